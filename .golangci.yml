@@ -1,4 +1,4 @@
-# golangci-lint v2. Run it with "make lint"; its version is pinned in tools/go.mod.
+# golangci-lint v2. Run it with "make lint"; its version is pinned in internal/tools/go.mod.
 version: "2"
 
 run:
@@ -30,7 +30,7 @@ linters:
     - wastedassign
 
   settings:
-    # docs/design.md, "Layout and import order". Tests may import what they like,
+    # docs/design.md, "Packages". Tests may import what they like,
     # but the engines stay behind their packages there, too.
     depguard:
       rules:
@@ -66,26 +66,67 @@ linters:
               desc: only internal/schedule knows gronx
         leaves:
           list-mode: lax
-          files: ["**/store/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "!$test"]
+          files: ["**/internal/disk/**", "**/dispatch/**", "**/internal/schedule/**", "**/raftfsm/mesh/**", "!$test"]
+          allow:
+            - github.com/chronos-go/chronos/internal/heap
+            - github.com/chronos-go/chronos/internal/lasting
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: store, dispatch, raftfsm/mesh and internal/schedule import no other package of the module
+              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/heap and internal/lasting
+        store:
+          list-mode: lax
+          files: ["**/store/**", "!$test"]
+          allow:
+            - github.com/chronos-go/chronos/internal/disk
+            - github.com/chronos-go/chronos/internal/lasting
+            - github.com/chronos-go/chronos/store/internal
+          deny:
+            - pkg: github.com/chronos-go/chronos
+              desc: of the module, store imports only internal/disk and internal/lasting
         mesh:
           list-mode: lax
           files: ["**/raftfsm/mesh/**"]
           deny:
             - pkg: github.com/hashicorp
               desc: raftfsm/mesh carries bytes between nodes and knows no Raft
+        machine:
+          list-mode: strict # the same entries must lead to the same bytes on every node
+          files: ["**/raftfsm/internal/machine/**", "!$test"]
+          allow:
+            - cmp
+            - bytes
+            - context
+            - errors
+            - fmt
+            - maps
+            - math$
+            - slices
+            - sort
+            - strconv
+            - strings
+            - sync$
+            - google.golang.org/protobuf
+            - github.com/chronos-go/chronos/store
+            - github.com/chronos-go/chronos/raftfsm/internal/command
         raftfsm:
           list-mode: lax
           files: ["**/raftfsm/**", "!$test"]
+          allow:
+            - github.com/chronos-go/chronos/internal/disk
+            - github.com/chronos-go/chronos/internal/lasting
           deny:
             - pkg: github.com/chronos-go/chronos$
-              desc: of the module, raftfsm imports only store
+              desc: of the module, raftfsm imports only store, internal/disk and internal/lasting
             - pkg: github.com/chronos-go/chronos/dispatch
-              desc: of the module, raftfsm imports only store
+              desc: of the module, raftfsm imports only store, internal/disk and internal/lasting
             - pkg: github.com/chronos-go/chronos/internal
-              desc: of the module, raftfsm imports only store
+              desc: of the module, raftfsm imports only store, internal/disk and internal/lasting
+        below-root:
+          list-mode: lax
+          files: ["**/internal/commit/**", "**/internal/declare/**", "**/internal/heap/**", "**/internal/missing/**", "**/internal/simulate/**", "!$test"]
+          deny:
+            - pkg: github.com/chronos-go/chronos$
+              desc: the root wires its internal packages; they import what is below them
         planner:
           list-mode: lax
           files: ["**/internal/planner/**", "!$test"]
@@ -94,6 +135,20 @@ linters:
               desc: of the module, internal/planner imports only store, raftfsm and internal/schedule
             - pkg: github.com/chronos-go/chronos/dispatch
               desc: of the module, internal/planner imports only store, raftfsm and internal/schedule
+        parts:
+          list-mode: lax
+          files: ["**/internal/agent/**", "**/internal/leader/**", "**/internal/overdue/**", "**/internal/eventlog/**", "!$test"]
+          deny:
+            - pkg: github.com/chronos-go/chronos$
+              desc: the root imports its parts, and gives them the functions that they need
+        leader:
+          list-mode: lax
+          files: ["**/internal/leader/**", "**/internal/overdue/**", "**/internal/eventlog/**", "!$test"]
+          deny:
+            - pkg: github.com/chronos-go/chronos/internal/agent
+              desc: internal/agent starts the leader's work, and nothing imports back
+            - pkg: github.com/chronos-go/chronos/dispatch
+              desc: only the root and internal/agent know the dispatcher
 
     errcheck:
       exclude-functions:
@@ -149,6 +204,8 @@ linters:
     rules:
       - path: (^|/)examples/.*main\.go$
         linters: [forbidigo, noctx]
+      - path: (^|/)cmd/chronos/main\.go$ # a program may end itself
+        linters: [forbidigo]
       - path: (^|/)internal/faults/ # programs of the fault tests
         linters: [forbidigo, noctx]
       - path: _test\.go$

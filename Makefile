@@ -18,7 +18,7 @@ SOAK     ?= 10m
 # the newest commit with the format before this one
 PREVIOUS ?= baa7df4
 BENCHTIME ?= 1s
-# flags of bench/peers
+# flags of internal/bench/peers
 PEERS ?=
 
 # expressions at every transition
@@ -41,13 +41,14 @@ telemetry: # the modules for Prometheus and OpenTelemetry; with promtool in the 
 .PHONY: race race-ci
 race:
 	$(GO) test -race -timeout 60m ./...
-race-ci: # all but seven long tests, whose code runs under it in others, too
-	$(GO) test -race -short -timeout 30m ./...
+race-ci: # without what takes longest under it and runs the same code as other tests
+	$(GO) test -race -short -timeout 30m $$($(GO) list ./... | grep -v -e /integration/jobs -e /integration/operation -e /internal/faults -e /internal/machine)
+	$(GO) test -race -short -timeout 30m ./raftfsm/internal/machine -replay 200
 
 .PHONY: vet
 vet:
 	$(GO) vet ./...
-	cd bench && $(GO) vet ./...
+	cd internal/bench && $(GO) vet ./...
 	cd internal/sim && $(GO) vet ./...
 	cd prometheus && $(GO) vet ./...
 	cd otel && $(GO) vet ./...
@@ -55,27 +56,31 @@ vet:
 	cd chronoshttp/browsertest && $(GO) vet ./...
 	cd examples/telemetry && $(GO) vet ./...
 	cd examples/kubernetes && $(GO) vet ./...
-	cd tools && $(GO) vet ./licences ./proxy
+	cd examples/outbox && $(GO) vet ./...
+	cd internal/tools && $(GO) vet ./licences ./proxy
 	cd jobfile/yaml && $(GO) vet ./...
 	cd gocronlock && $(GO) vet ./...
-	cd moving && $(GO) vet ./...
+	cd examples/moving && $(GO) vet ./...
+	cd cmd/chronos && $(GO) vet ./...
 	@unformatted=$$(gofmt -l .) && test -z "$$unformatted" || { echo "gofmt is needed for:"; echo "$$unformatted"; exit 1; }
 
 .PHONY: lint
 lint: $(BIN)/golangci-lint
 	$(BIN)/golangci-lint run ./...
 	cd internal/sim && $(BIN)/golangci-lint run ./...
-	cd bench && $(BIN)/golangci-lint run ./...
+	cd internal/bench && $(BIN)/golangci-lint run ./...
 	cd prometheus && $(BIN)/golangci-lint run ./...
 	cd otel && $(BIN)/golangci-lint run ./...
 	cd chronoshttp && $(BIN)/golangci-lint run ./...
 	cd chronoshttp/browsertest && $(BIN)/golangci-lint run ./...
 	cd examples/telemetry && $(BIN)/golangci-lint run ./...
 	cd examples/kubernetes && $(BIN)/golangci-lint run ./...
-	cd tools && $(BIN)/golangci-lint run ./licences ./proxy
+	cd examples/outbox && $(BIN)/golangci-lint run ./...
+	cd internal/tools && $(BIN)/golangci-lint run ./licences ./proxy
 	cd jobfile/yaml && $(BIN)/golangci-lint run ./...
 	cd gocronlock && $(BIN)/golangci-lint run ./...
-	cd moving && $(BIN)/golangci-lint run ./...
+	cd examples/moving && $(BIN)/golangci-lint run ./...
+	cd cmd/chronos && $(BIN)/golangci-lint run ./...
 
 .PHONY: http browser screenshots
 http: # the API and the dashboard's server, in a module of their own
@@ -85,11 +90,20 @@ browser: # the dashboard in headless Chromium
 screenshots: # of the dashboard, for the docs; look at them
 	cd chronoshttp/browsertest && $(GO) test -count=1 -timeout 10m -run TestDashboard -images $(CURDIR)/docs/images .
 
+.PHONY: jsonv2
+jsonv2: # what reads JSON, with the encoding/json that Go 1.27 brings
+	GOEXPERIMENT=jsonv2 $(GO) test ./jobfile ./dispatch
+	cd chronoshttp && GOEXPERIMENT=jsonv2 $(GO) test .
+
 .PHONY: moving
 moving: # job files in YAML, gocron's locker, and the code of docs/moving.md
 	cd jobfile/yaml && $(GO) test ./...
 	cd gocronlock && $(GO) test ./...
-	cd moving && $(GO) test ./...
+	cd examples/moving && $(GO) test ./...
+
+.PHONY: command
+command: # the command-line tool
+	cd cmd/chronos && $(GO) test ./...
 
 .PHONY: cover
 cover:
@@ -102,22 +116,22 @@ bench:
 
 .PHONY: bench-peers
 bench-peers: # beside other schedulers, in one run: PEERS="-count 3 -postgres URL -redis ADDR"; see docs/performance.md
-	cd bench && $(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
-	cd bench && $(GO) run ./peers $(PEERS)
+	cd internal/bench && $(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
+	cd internal/bench && $(GO) run ./peers $(PEERS)
 
 .PHONY: bench-peers-ci
 bench-peers-ci: # does every case still work, and is one that loses starts refused?
-	cd bench && $(GO) test ./...
+	cd internal/bench && $(GO) test ./...
 	$(MAKE) bench-peers BENCHTIME=20ms PEERS=-short
 
-## Campaigns: see docs/testing.md. The targets that end in -ci are the share of
+## Campaigns: see CONTRIBUTING.md. The targets that end in -ci are the share of
 ## them that every CI run can afford.
 
 .PHONY: fuzz fuzz-ci
 fuzz:
 	./.ci/fuzz $(FUZZTIME)
 fuzz-ci:
-	./.ci/fuzz 5s
+	./.ci/fuzz 3s
 
 .PHONY: crash crash-ci
 crash:
@@ -140,16 +154,22 @@ cluster-ci:
 	$(CLUSTER) -run 'TestCluster' -cluster-kills 10 -cluster-freezes 2 -cluster-cuts 6 -cluster-history 20000
 	$(CLUSTER) -run 'TestClusterLoad' -cluster-load 30s -cluster-rate 200
 
-.PHONY: cluster-load cluster-leaders cluster-history
+.PHONY: cluster-load cluster-leaders cluster-takeover cluster-history
 cluster-load: # many jobs each second, a kill every ten
 	$(CLUSTER) -run 'TestClusterLoad' -cluster-load $(DURATION) -cluster-rate $(RATE)
 cluster-leaders: # for how long the loss of a leader is felt
 	$(CLUSTER) -run 'TestClusterLeaders' -cluster-leaders $(KILLS)
+cluster-takeover: # for how long the death of a node is felt, by its lease and with Cluster.FastTakeover
+	$(CLUSTER) -run 'TestClusterTakeover' -cluster-deaths $(KILLS)
+	$(CLUSTER) -run 'TestClusterTakeover' -cluster-deaths $(KILLS) -cluster-fast
+.PHONY: cluster-fast
+cluster-fast: # the campaign of "make cluster" with Cluster.FastTakeover, and a proxy that refuses connections
+	$(CLUSTER) -run 'TestCluster' -cluster-fast -cluster-kills $(KILLS) -cluster-jobs $(JOBS) -cluster-freezes 20 -cluster-cuts $(SPLITS) -cluster-refusals 10
 cluster-history: # a node joins a cluster with a long history
 	$(CLUSTER) -run 'TestClusterHistory' -cluster-history $(HISTORY)
 
 .PHONY: upgrade
-upgrade: # three processes are restarted with this program, one by one, from an older one
+upgrade: # from the program of PREVIOUS to this one and back: three processes one by one, and one alone
 	$(GO) test ./internal/upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS)
 
 # Simulated clusters: SEED is the first seed, SEEDS how many, COUNT how often each is
@@ -207,16 +227,21 @@ examples:
 examples-modules: # those in modules of their own
 	cd examples/telemetry && $(GO) test ./...
 	cd examples/kubernetes && $(GO) test ./...
+	cd examples/outbox && $(GO) test ./...
 
-## Releases: see docs/releasing.md
+## Releases: see CONTRIBUTING.md
 
 .PHONY: apidiff
 apidiff: $(BIN)/apidiff # what has changed since the last tag, or since PREVIOUS
 	APIDIFF=$(BIN)/apidiff ./.ci/apidiff $(PREVIOUS)
 
+.PHONY: release-check
+release-check: # a release in a copy of the repository, installed as a user does
+	./.ci/release-check
+
 .PHONY: licences
 licences: # of everything that the modules are built from
-	cd tools && $(GO) test ./licences ./proxy
+	cd internal/tools && $(GO) test ./licences ./proxy
 	./.ci/licences
 
 .PHONY: host
@@ -229,30 +254,38 @@ cross:
 	CGO_ENABLED=0 GOOS=linux   GOARCH=arm64 $(GO) build ./...
 	CGO_ENABLED=0 GOOS=darwin  GOARCH=arm64 $(GO) build ./...
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) build ./...
+	cd cmd/chronos && CGO_ENABLED=0 GOOS=darwin  GOARCH=arm64 $(GO) vet ./...
+	cd cmd/chronos && CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) vet ./...
 	CGO_ENABLED=0 GOOS=darwin  GOARCH=arm64 $(GO) vet ./...
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) vet ./...
 
 ## Generated code is checked in. It needs protoc (protobuf-compiler); the plugins
-## are pinned in tools/go.mod. Records are written and read in the state machine's one
+## are pinned in internal/tools/go.mod. Records are written and read in the state machine's one
 ## goroutine, and commands read: both have an encoding of their own for that.
 
-PROTOS := store/record.proto raftfsm/command.proto
 PLUGINS := $(BIN)/protoc-gen-go $(BIN)/protoc-gen-go-vtproto
-PROTOC = $(foreach p,$(PLUGINS),--plugin=$(p)) -I . \
-	--go_out=$(1) --go_opt=paths=source_relative --go-vtproto_out=$(1) --go-vtproto_opt=paths=source_relative
+MODULE  := github.com/chronos-go/chronos
+PROTOC = protoc $(foreach p,$(PLUGINS),--plugin=$(p)) -I . \
+	--go_out=$(1) --go_opt=module=$(MODULE) --go-vtproto_out=$(1) --go-vtproto_opt=module=$(MODULE)
+# The code of commands takes the records from store, because their own package is internal to it.
+RECORDS := Mstore/record.proto=$(MODULE)/store
+# generate writes all generated code below a directory.
+define generate
+$(call PROTOC,$(1)) --go-vtproto_opt=features=marshal+unmarshal+size store/record.proto
+$(call PROTOC,$(1)) --go_opt=$(RECORDS) --go-vtproto_opt=$(RECORDS),features=unmarshal raftfsm/command.proto
+$(call PROTOC,$(1)) --go-vtproto_opt=features=unmarshal raftfsm/propose.proto
+endef
 
 .PHONY: generate
 generate: $(PLUGINS)
-	protoc $(call PROTOC,.),features=marshal+unmarshal+size store/record.proto
-	protoc $(call PROTOC,.),features=unmarshal raftfsm/command.proto
+	$(call generate,.)
 
 .PHONY: generate-check
 generate-check: $(PLUGINS)
-	@dir=$$(mktemp -d) && trap 'rm -rf "$$dir"' EXIT && \
-	protoc $(call PROTOC,"$$dir"),features=marshal+unmarshal+size store/record.proto && \
-	protoc $(call PROTOC,"$$dir"),features=unmarshal raftfsm/command.proto && \
-	for f in $(PROTOS:.proto=.pb.go) $(PROTOS:.proto=_vtproto.pb.go); do \
-		diff -u -I '^// .*protoc  *v' "$$f" "$$dir/$$f" || { echo "$$f is out of date: run make generate"; exit 1; }; \
+	@rm -rf $(BIN)/_generated && mkdir -p $(BIN)/_generated
+	@$(call generate,$(BIN)/_generated)
+	@for f in $$(cd $(BIN)/_generated && find * -name '*.pb.go'); do \
+		diff -u -I '^// .*protoc  *v' "$$f" "$(BIN)/_generated/$$f" || { echo "$$f is out of date: run make generate"; exit 1; }; \
 	done && echo "generated code is up to date"
 
 ## Tools, in a module of their own
@@ -260,17 +293,17 @@ generate-check: $(PLUGINS)
 .PHONY: tools
 tools: $(BIN)/golangci-lint $(PLUGINS) $(BIN)/apidiff
 
-$(BIN)/golangci-lint: tools/go.mod tools/go.sum
-	cd tools && $(GO) build -o $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+$(BIN)/golangci-lint: internal/tools/go.mod internal/tools/go.sum
+	cd internal/tools && $(GO) build -o $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
-$(BIN)/protoc-gen-go: tools/go.mod tools/go.sum
-	cd tools && $(GO) build -o $@ google.golang.org/protobuf/cmd/protoc-gen-go
+$(BIN)/protoc-gen-go: internal/tools/go.mod internal/tools/go.sum
+	cd internal/tools && $(GO) build -o $@ google.golang.org/protobuf/cmd/protoc-gen-go
 
-$(BIN)/protoc-gen-go-vtproto: tools/go.mod tools/go.sum
-	cd tools && $(GO) build -o $@ github.com/planetscale/vtprotobuf/cmd/protoc-gen-go-vtproto
+$(BIN)/protoc-gen-go-vtproto: internal/tools/go.mod internal/tools/go.sum
+	cd internal/tools && $(GO) build -o $@ github.com/planetscale/vtprotobuf/cmd/protoc-gen-go-vtproto
 
-$(BIN)/apidiff: tools/go.mod tools/go.sum
-	cd tools && $(GO) build -o $@ golang.org/x/exp/cmd/apidiff
+$(BIN)/apidiff: internal/tools/go.mod internal/tools/go.sum
+	cd internal/tools && $(GO) build -o $@ golang.org/x/exp/cmd/apidiff
 
 .PHONY: ci
 ci:

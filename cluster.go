@@ -1,63 +1,89 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
+	"fmt"
+	"maps"
 	"net"
+	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
-// Cluster makes a scheduler one of several that share one log: each due instant
-// is run once in the whole cluster, on any node that runs and has the handler,
-// and what a node was running when it died is found and resolved. Options.Node
-// names this one.
+// Cluster makes a scheduler one of several that share one log. Each due time runs once in the
+// whole cluster, on a node that is running and has the handler. When a node dies, its attempts
+// are retried or closed. Options.Node names this node.
 //
-// Three nodes go on when one of them is lost, five when two are. Writes may be
-// made on every node, and are on that node when the call returns.
+// Three nodes continue when one of them is lost, five when two are. Any node accepts writes,
+// and has applied a write when the call returns.
 type Cluster struct {
-	// ID names the cluster, so that two never mix. Required, at most 128 bytes.
+	// ID names the cluster, so that two clusters never mix. Required, at most 128 bytes.
 	ID string
-	// Listener takes connections of the other nodes. Required. The scheduler
-	// closes it. Whoever can connect and knows the ID can take part: use a TLS
-	// listener that asks for certificates of the cluster's own authority
-	// (tls.RequireAndVerifyClientCert), or a network that nobody else reaches.
+	// Listener accepts connections of the other nodes. Required. The scheduler closes it.
+	//
+	// Whoever can connect and knows the ID can take part. Use a TLS listener that requires
+	// certificates of the cluster's own authority (tls.RequireAndVerifyClientCert), or a
+	// network that nobody else can reach.
 	Listener net.Listener
-	// Dial connects to another node's address. Default: plain TCP, which goes
-	// with a plain TCP listener; with TLS, call the DialContext of a tls.Dialer
-	// that presents this node's certificate (docs/cluster.md has it).
+	// Dial connects to another node's address. The default is plain TCP, for a plain TCP
+	// listener. With TLS, use the DialContext of a tls.Dialer that presents this node's
+	// certificate (see docs/cluster.md).
 	Dial func(ctx context.Context, addr string) (net.Conn, error)
-	// Peers are the members of a new cluster, this node included, the same list
-	// on every node; it begins when all of them are there. Required. A node that has state takes only the addresses
-	// from it: addresses may change with every start. A node that the cluster has
-	// not got yet joins it; of its list only addresses matter, its own among
-	// them. It gets a vote when it has caught up, unless it is a Worker.
+	// Peers lists the members of a new cluster, including this node, with the same list on
+	// every node. Required. The cluster starts when all of them are up.
+	//
+	// A node that already has state takes only the addresses from the list, so they may change
+	// at every start. A node that is not yet a member joins the existing cluster. It also uses
+	// only the addresses, and its own must be among them. It gets a vote when it has caught up,
+	// unless it is a Worker.
 	Peers []Peer
-	// Worker makes this node one that never votes: it runs jobs and holds a
-	// replica, so that many processes can share the work of a few voters. It joins
-	// a cluster that others have formed.
+	// Worker makes this node one that never votes. It runs jobs and holds a replica, so that
+	// many processes can share the work of a few voters. It joins a cluster that other nodes
+	// have formed.
 	Worker bool
-	// Heartbeat is how long a node waits for its leader before it calls an
-	// election. Default 300 ms, for a local network; from 100 ms to 10 s. A
-	// leader that dies is replaced within about two of it.
+	// Heartbeat is how long a node waits for its leader before it calls an election. A leader
+	// that dies is replaced within about twice this time. Default 300 ms, for a local network;
+	// from 100 ms to 10 s.
 	Heartbeat time.Duration
-	// Lease is how long a node that nobody hears of keeps what it runs. It cancels
-	// it on its own somewhat sooner. Default 5 s; from ten times Heartbeat to 10
-	// minutes.
+	// Lease is how long a node without contact keeps its attempts. It cancels them itself
+	// shortly before that. Default 5 s, or ten times Heartbeat if that is longer; from ten
+	// times Heartbeat to 10 minutes.
 	Lease time.Duration
-	// RemoveDeadAfter has the leader take a member out that it has not heard of for
-	// so long, a Worker too; it counts from when it began to lead at the earliest.
-	// Voters are taken out only while the others can do without, and never so
-	// that fewer than three are left: of three, a dead one stays until another one
-	// has joined in its place. Who was taken out joins again with an empty
-	// directory. Default: never; at least 1 minute, and twice Lease. Give all
-	// members the same.
+	// RemoveDeadAfter makes the leader remove a member, also a Worker, that it has not heard
+	// from for this long. The time starts at the earliest when the leader is elected. Default:
+	// never; at least 1 minute and twice Lease. Give all members the same value.
+	//
+	// Voters are removed only while the others can do without them, and at least three always
+	// remain. Of three voters, a dead one stays until another node has joined in its place. A
+	// removed node can join again with an empty directory.
 	RemoveDeadAfter time.Duration
-	// JoinTimeout is how long New waits for the cluster. Default 1 minute.
+	// FastTakeover lets the others take over the jobs of a dead node within two seconds, instead of
+	// after Lease. It applies if the node's process has died and its machine still answers:
+	// the machine then refuses connections to the node's port. Give all members the same value.
+	//
+	// With it you state two things. If one is not true, a job may run twice at the same time.
+	//   - The address of each node in Peers is the process's own socket. There is no proxy, load
+	//     balancer, service mesh, virtual IP or Kubernetes Service in between, and no firewall that
+	//     rejects instead of dropping. Your program does not close Listener itself.
+	//   - Nothing that a handler has started goes on when the process is killed, such as a shell
+	//     command.
+	//
+	// See docs/cluster.md for networks in which to use it. Default: only Lease decides.
+	FastTakeover bool
+	// JoinTimeout is how long New waits for its peers, for a leader, and for another process
+	// that has the directory open. It may take longer while a node is brought up to date. The
+	// error says which nodes could be reached. Default 1 minute.
 	JoinTimeout time.Duration
 }
 
-// Peer is a node by its name (its Options.Node), and where it is.
+// Peer is a node, by its name (its Options.Node) and its address.
 type Peer struct{ Node, Addr string }
 
 const (
@@ -67,11 +93,11 @@ const (
 	leastDead        = time.Minute
 )
 
-// withDefaults checks the cluster options of a node.
+// withDefaults checks the cluster options of a node and fills in the defaults.
 func (c Cluster) withDefaults(o *Options) (Cluster, error) {
-	c.Heartbeat = orDefault(c.Heartbeat, defaultHeartbeat)
-	c.Lease = orDefault(c.Lease, max(defaultLease, 10*c.Heartbeat))
-	c.JoinTimeout = orDefault(c.JoinTimeout, defaultJoin)
+	c.Heartbeat = cmp.Or(c.Heartbeat, defaultHeartbeat)
+	c.Lease = cmp.Or(c.Lease, max(defaultLease, 10*c.Heartbeat))
+	c.JoinTimeout = cmp.Or(c.JoinTimeout, defaultJoin)
 	if c.Dial == nil {
 		c.Dial = func(ctx context.Context, addr string) (net.Conn, error) {
 			return new(net.Dialer).DialContext(ctx, "tcp", addr)
@@ -99,6 +125,7 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 	return c, c.checkPeers(o.Node)
 }
 
+// checkPeers requires a valid list of peers that names this node.
 func (c Cluster) checkPeers(node string) error {
 	seen := map[string]bool{}
 	for _, p := range c.Peers {
@@ -118,7 +145,7 @@ func (c Cluster) checkPeers(node string) error {
 	return nil
 }
 
-// addr is where the others reach this node.
+// addr returns the address at which the other nodes reach this one.
 func (c *Cluster) addr(node string) string {
 	for _, p := range c.Peers {
 		if p.Node == node {
@@ -128,11 +155,231 @@ func (c *Cluster) addr(node string) string {
 	return ""
 }
 
-// raftCluster is what the node's log is to know of it.
+// raftCluster converts the options to those of the log.
 func (c *Cluster) raftCluster() *raftfsm.Cluster {
-	out := &raftfsm.Cluster{ID: c.ID, Listener: c.Listener, Dial: c.Dial, HeartbeatTimeout: c.Heartbeat, Lease: c.Lease, Worker: c.Worker}
+	out := &raftfsm.Cluster{ID: c.ID, Listener: c.Listener, Dial: c.Dial, HeartbeatTimeout: c.Heartbeat, Lease: c.Lease, Worker: c.Worker, FastTakeover: c.FastTakeover}
 	for _, p := range c.Peers {
 		out.Peers = append(out.Peers, raftfsm.Peer{ID: p.Node, Addr: p.Addr})
 	}
 	return out
+}
+
+// levelPatience is how long a call waits until all members report their feature level. They do
+// so shortly after a cluster starts or is upgraded.
+const levelPatience = 5 * time.Second
+
+// level returns the feature level that a job needs, and the field that needs it.
+func (j *Job) level() (level uint32, field string) {
+	p := j.Placement
+	switch {
+	case j.Overlap == OverlapQueue:
+		return raftfsm.Level4, "Job.Overlap"
+	case j.TriggerOverlap != "":
+		return raftfsm.Level4, "Job.TriggerOverlap"
+	case !j.Follow.isZero():
+		return raftfsm.Level4, "Job.Follow"
+	case j.Concurrency.Rate != 0:
+		return raftfsm.Level4, "Job.Concurrency.Rate"
+	case j.PauseAfterFailures != 0:
+		return raftfsm.Level4, "Job.PauseAfterFailures"
+	case j.Retention.Versions != 0:
+		return raftfsm.Level4, "Job.Retention.Versions"
+	case j.Retry.MaxLost != 0:
+		return raftfsm.Level3, "Job.Retry.MaxLost"
+	case schedule.NeedsLevel3(j.Schedule.specs):
+		return raftfsm.Level3, "Job.Schedule"
+	case j.Webhook != nil && len(j.Webhook.RetryCodes) > 0:
+		return raftfsm.Level3, "Job.Webhook.RetryCodes"
+	case j.RunOnFullDisk:
+		return raftfsm.Level3, "Job.RunOnFullDisk"
+	case len(p.Labels) > 0 || p.EveryNode || p.Sticky:
+		return raftfsm.Level2, "Job.Placement"
+	case j.Concurrency.Key != "":
+		return raftfsm.Level2, "Job.Concurrency"
+	case j.SucceedWithin != 0:
+		return raftfsm.Level2, "Job.SucceedWithin"
+	}
+	return raftfsm.LevelFirst, ""
+}
+
+// awaitJob enables the feature level that a job needs. It refuses a job that a member of the
+// cluster would not understand.
+func (s *Scheduler) awaitJob(ctx context.Context, j *Job) error {
+	level, field := j.level()
+	return s.awaitLevel(ctx, level, field)
+}
+
+// checkLevel refuses a job that a member of the cluster would not understand. Unlike awaitJob,
+// it changes nothing.
+func (s *Scheduler) checkLevel(j *Job) error {
+	level, field := j.level()
+	if s.node.Level() >= level {
+		return nil
+	}
+	below, err := s.node.Below(level)
+	if err != nil || len(below) == 0 {
+		return translate(err)
+	}
+	return tooOld(field, level, below)
+}
+
+// awaitLevel enables the feature level that a field or call needs. It refuses the field if a
+// member of the cluster would not understand it.
+func (s *Scheduler) awaitLevel(ctx context.Context, level uint32, field string) error {
+	if s.node.Level() >= level {
+		return nil
+	}
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if _, err := actorOf(ctx); err != nil { // the call would fail, and a level cannot be lowered again
+		return err
+	}
+	for deadline := time.Now().Add(levelPatience); s.node.Level() < level; {
+		if s.closed() {
+			return ErrClosed
+		}
+		below, err := s.node.Below(level)
+		if err != nil {
+			return translate(err)
+		}
+		if len(below) == 0 {
+			return translate(s.node.RaiseTo(ctx, level, field+" needs it"))
+		}
+		if time.Now().After(deadline) {
+			return tooOld(field, level, below)
+		}
+		select {
+		case <-time.After(20 * time.Millisecond):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	return nil
+}
+
+// tooOld is the error that names a member whose version prevents the use of a field.
+func tooOld(field string, level uint32, below map[string]uint32) error {
+	node := slices.Min(slices.Collect(maps.Keys(below)))
+	if below[node] == 0 {
+		return invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
+	}
+	return invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, below[node])
+}
+
+// RemoveMember permanently removes a node from the cluster, whether it is up or not. You may
+// call it on any node. When the removed node's lease has expired, its attempts are retried or
+// closed, as each job's Delivery says.
+//
+// The removed node keeps its directory, and New refuses that directory from then on
+// (ErrConflict). The node can join again with an empty one.
+func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if s.options.Cluster == nil {
+		return invalid("node", "is no member: this scheduler has no cluster (Options.Cluster)")
+	}
+	members, votes := s.node.Voters(), 0
+	for _, voter := range members {
+		if voter {
+			votes++
+		}
+	}
+	voter, ok := members[node]
+	if !ok {
+		return fmt.Errorf("%w: node %q is no member", ErrNotFound, node)
+	}
+	if voter && votes == 1 {
+		return invalid("node", "%q is the last one that votes", node)
+	}
+	return translate(s.node.Remove(ctx, node))
+}
+
+// nodeConfig derives the configuration of the log from the options.
+func (s *Scheduler) nodeConfig() raftfsm.Config {
+	o := &s.options
+	cfg := raftfsm.Config{
+		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied,
+		Busy: s.dispatcher.Rush, TrustView: o.TrustView, LockTimeout: o.LockTimeout,
+	}
+	if c := o.Cluster; c != nil {
+		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
+		if c.FastTakeover {
+			s.port = agent.HoldListener(c.Listener)
+			cfg.Cluster.Listener = s.port
+		}
+		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
+	}
+	if p := testhook.ProcessOf(s.log); p != nil {
+		testhook.Rest(&cfg)
+		p.OnKill(s.dispatcher.Close)
+	}
+	if testhook.Raft != nil {
+		testhook.Raft(&cfg)
+	}
+	return cfg
+}
+
+// releasePort closes the cluster port once no handler runs any more. It needs to be called after the
+// dispatcher was closed.
+func (s *Scheduler) releasePort() {
+	if s.port != nil {
+		s.port.ReleaseAfter(s.dispatcher.Stuck)
+	}
+}
+
+// agentConfig derives the configuration of the agent, which runs this node's attempts.
+func (s *Scheduler) agentConfig() agent.Config {
+	o := &s.options
+	cfg := agent.Config{
+		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, DrainTimeout: o.DrainTimeout, Logger: s.log,
+		Dispatch: dispatch.Config{
+			Grace: o.StuckAfter, MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.around(),
+		},
+		Now: s.now, Propose: s.propose, EnableLevel: s.enableLevel, Verdict: verdict, SweepRestore: s.sweepRestore,
+		OriginName: func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
+		ParentsPayload: s.parentsPayload,
+	}
+	if c := o.Cluster; c != nil {
+		cfg.Cluster = &agent.Cluster{
+			Addr: c.addr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
+			Plan: s.planner.Run, Fenced: func() { s.held.lose(ErrFenced) },
+		}
+	}
+	return cfg
+}
+
+// startLimit is how long New waits, without a cluster, until its own log accepts the node.
+const startLimit = time.Minute
+
+// join registers this start of the node in the log. In a cluster, it waits up to JoinTimeout
+// for a leader.
+func (s *Scheduler) join() error {
+	limit := startLimit
+	if c := s.options.Cluster; c != nil {
+		limit = c.JoinTimeout
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	err := s.agent.Join(ctx)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w after %v: waited for a leader that accepts this node's session; %s (%w)", ErrNoLeader, limit, s.node.Reach(), err)
+	}
+	return err
+}
+
+// enableMax limits how long a call waits for a feature level that it can do without.
+const enableMax = time.Second
+
+// enableLevel enables a feature level for a call that can do without it, if all members know the level.
+func (s *Scheduler) enableLevel(ctx context.Context, level uint32, call string) {
+	if s.node.Level() >= level {
+		return
+	}
+	ctx, cancel := context.WithTimeout(ctx, enableMax)
+	defer cancel()
+	if below, err := s.node.Below(level); err == nil && len(below) == 0 {
+		_ = s.node.RaiseTo(ctx, level, call+" needs it") // the next call tries again
+	}
 }

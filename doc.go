@@ -1,216 +1,150 @@
-// Package chronos is a durable cron that a Go program carries inside itself.
-// [New] opens a directory, [Scheduler.Handle] registers functions,
-// [Scheduler.Put] declares jobs, and [Scheduler.Run] fires them until its
-// context ends. There is no database, broker or daemon beside it.
+// Package chronos runs scheduled jobs inside a Go program. It keeps jobs, retries and history
+// in a directory, without a database, broker or daemon, and loses none of them when the program
+// is killed.
 //
-//	s, err := chronos.New(chronos.Options{Dir: "data"})
-//	if err != nil {
-//		return err
+//	func main() {
+//		// Ctrl-C sends os.Interrupt; docker stop, Kubernetes and systemd send SIGTERM.
+//		ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+//		context.AfterFunc(ctx, stop) // a second signal ends the process at once
+//		if err := run(ctx); err != nil {
+//			log.Fatal(err)
+//		}
 //	}
-//	defer s.Close()
-//	err = s.Handle("greet", func(ctx context.Context, x chronos.Execution) error { ... })
-//	_, err = s.Put(ctx, chronos.Job{ID: "greet", Schedule: chronos.Cron("*/5 * * * *"), Handler: "greet"})
-//	err = s.Run(ctx)
 //
-// Everything that happens goes through a log on disk before it takes effect:
-// that a job was put, that an instant came due, who runs it, how it ended. Kill
-// the process at any moment and start it again: the jobs, their versions, their
-// schedules and their history are there, what was missed meanwhile is dealt with
-// as each job's policy says, and what was running is found and resolved.
+//	func run(ctx context.Context) error {
+//		s, err := chronos.New(chronos.Options{Dir: "data"}) // opens the directory; starts no jobs yet
+//		if err != nil {
+//			return err
+//		}
+//		defer s.Close()
+//		err = s.Handle("greet", func(ctx context.Context, x chronos.Execution) error {
+//			fmt.Println("hello, it is", x.Due)
+//			return nil // an error is retried as Job.Retry says
+//		})
+//		if err != nil {
+//			return err
+//		}
+//		_, err = s.Declare(ctx, "hello", []chronos.Job{ // all jobs of this program, at every start
+//			{ID: "greet", Handler: "greet", Schedule: chronos.Every(5 * time.Second)},
+//			{ID: "morning", Handler: "greet", Schedule: chronos.Cron("CRON_TZ=Europe/Berlin 0 9 * * MON-FRI")},
+//		})
+//		if err != nil {
+//			return err
+//		}
+//		return s.Run(ctx) // runs jobs until ctx ends, then lets running ones finish
+//	}
+//
+// # Other packages
+//
+//   - [chronostest] runs your jobs in virtual time, for tests.
+//   - [jobfile] reads jobs from JSON, YAML and crontabs.
+//   - [chronoshttp] is an HTTP API and a dashboard.
+//   - [prometheus] and [otel] report metrics and traces.
+//   - [dispatch] has Verify, for programs that receive webhooks.
 //
 // # Jobs
 //
-// A [Job] is a named, versioned definition: when to run, what to run, and what
-// to do when things do not go to plan. The zero value of every policy is its
-// default. Put creates or replaces; an unchanged definition makes no new version,
-// so a program declares its jobs whenever it starts. With [Job].Version set, Put
-// is a compare and swap. Every definition a job ever had is kept, with who put it
-// and why ([Scheduler.Versions], [WithActor]), and can be taken up again
-// ([Scheduler.Rollback]). A job that is deleted and put again is a new generation
-// that nothing old touches.
+// A [Job] says when to run, what to run, and what to do when something goes wrong. The zero
+// value of every policy is its default.
 //
-// A changed or resumed job counts from that moment: instants before the change
-// that had not fired are recorded, and do not run. After Put has returned no
-// execution begins under the old definition.
+// Call [Scheduler.Declare] with all jobs of your program whenever it starts. It adds new jobs,
+// changes those that differ, and removes those that the program no longer has ([deployments]).
+// [Scheduler.Put] creates or changes a single job, such as one for each customer. Chronos keeps
+// all versions of a job; [Scheduler.Rollback] restores one.
 //
-// [New] fires nothing. Jobs are in the directory from earlier starts, and their
-// handlers have to be registered first.
+// [Scheduler.Trigger] runs a job now, [Scheduler.Backfill] for due times in the past.
+// [Follow] runs a job after other jobs. [Scheduler.Pause], [Scheduler.Resume], [Scheduler.Cancel]
+// and [Scheduler.Delete] do what their names say.
 //
 // # Schedules
 //
-// A [Schedule] is a value: [Cron], [Every], [After] or [At], or a [Union] of
-// some, with a zone, bounds, jitter, days and times to leave out, business days
-// and a daylight-saving policy as methods. Constructors do not fail;
-// [Schedule.Err] and Put say what is wrong, and a schedule that can never be due
-// is wrong. [Schedule.NextN], [Schedule.Between] and [Schedule.Describe] show what
-// it comes to, [Schedule.String] and [ParseSchedule] are a text form.
-//
-// Cron expressions have 5 fields, 6 (seconds in front) or 7 (a year behind), and
-// are in UTC unless In names a zone. When both day fields are restricted, a day
-// matches if either does, as in Vixie cron; MatchBothDays asks for both. Daylight
-// saving follows Debian's cron(8): a job with a fixed time whose time falls into
-// the gap runs once, right after it, and runs once when its time comes twice; one
-// whose minute or hour field starts with * runs at every matching instant.
-// docs/schedules.md has the grammar, the rules and their sources.
-//
-// The due instants of Every lie on a lattice from its anchor, whatever happened
-// meanwhile. After counts from the committed end of the last execution. The time
-// zone must be known wherever the job is scheduled: a host that may run without
-// the system's zone database imports time/tzdata. When the zone data of the
-// machine changes, next instants follow.
+// A [Schedule] is a value: [Cron], [Every], [After], [At], or a [Union] of them. Methods set the
+// time zone, exceptions, bounds and jitter. The time zone is UTC by default. Constructors do not
+// fail: [Schedule.Err] and Put report what is wrong. [Schedule.NextN] and [Schedule.Describe]
+// show what a schedule means. There are [recipes] for common ones, and [exact rules], also for
+// daylight saving.
 //
 // # Handlers
 //
-// A [Handler] is called once per attempt. Its context ends at [Job].Timeout, when
-// the execution is canceled, and when the process stops; context.Cause says which
-// ([ErrCanceled], [ErrRevoked], [ErrStopping]). A nil error is success. Other
-// errors are repeated as [Retry] says, unless [Permanent] says that this is
-// useless or [RetryAfter] names the time; RetryAfter without an error puts the
-// execution off and counts as no failure. A panic is a failed attempt, with its
-// stack in the history. [JSON] makes a handler of a function with a typed payload,
-// [SetOutput] keeps a result. Options.Around sees every attempt on a node begin and
-// end, and gives it a context: for traces and measurements.
+// A [Handler] is called once for each attempt. Its context ends at [Job].Timeout, when the
+// execution is canceled, and when the process stops. After an error, Chronos retries as [Retry]
+// says, unless the error is [Permanent]. [JSON] decodes the payload, [SetOutput] keeps a result,
+// and [Checkpoint] lets the next attempt continue. A [Webhook] is an HTTP request in place of a
+// handler.
 //
-// A [Webhook] is an HTTP request in place of a handler. It is signed after the
-// Standard Webhooks specification; a Go receiver verifies it with
-// dispatch.Verify. Secrets are written once and never come back: reads show
-// [SecretKept], and a Put that contains it keeps the stored value. Link-local and
-// cloud metadata addresses are never called, whatever a name resolves to;
-// Options.BlockPrivate adds private and loopback addresses.
+// A handler can run more than once for the same execution: after an error, or because its
+// process died. [Execution].ID is the same each time. Use it to [make effects safe to repeat].
 //
-// # The ledger
+// # History
 //
-// Every (job, due instant) has exactly one row: an [Execution] that ran, or one
-// that says why nothing ran (skipped, missed or dropped, with a [Reason]). Long
-// ranges of missed instants share one row that counts them. Triggers and
-// backfills have rows of their own. A row has one ID for all of its attempts,
-// the same after a restart, and IDs of one job sort by due instant.
-// [Scheduler.Executions] lists rows newest first, [Scheduler.Wait] waits for one
-// to end, [Scheduler.Events] reports changes as they are committed. How much is
-// kept is a matter of [Retention].
+// The history, or ledger, has a record for every due time: an [Execution] that ran, or one whose
+// Status and [Reason] say why nothing ran. Triggers and backfills have records, too.
+// [Scheduler.Executions] lists them, [Scheduler.Wait] waits for one to end, and
+// [Scheduler.Events] reports changes. [Retention] limits how much is kept.
 //
 // # Policies
 //
-//   - [Overlap]: the job is due while it is unfinished. Skip, buffer one, buffer
-//     all, cancel or terminate the other, or allow all. Waiting for a retry is
-//     unfinished, too.
-//   - [Misfire]: an instant passed by more than a second with nobody able to fire
-//     it. Run the latest, the earliest, all or none of what was missed, bounded by
-//     CatchUpWindow and CatchUpMax.
-//   - StartDeadline: an execution that could not start in time is missed.
-//   - [Retry]: exponential delay with full jitter; the instant of the next attempt
-//     is on disk, so a restart neither forgets nor hurries it.
-//   - [Delivery]: the process died during an attempt. AtLeastOnce repeats it,
-//     AtMostOnce ends it as lost.
-//   - Priority, with ageing, when Options.Concurrency is used up.
-//   - [Concurrency]: jobs with the same key share a number of places.
+//   - [Overlap]: the job is due while it still runs. By default, it is skipped.
+//   - [Misfire]: the job was due when no process was running. By default, it runs late, once.
+//   - [Delivery]: the process died while the job ran. By default, the job is repeated.
+//   - [Retry]: the job failed. By default, it is not repeated.
+//   - [Concurrency]: jobs share a number of slots.
+//   - [Placement]: on which nodes of a cluster a job runs.
+//   - [Job].SucceedWithin: how long a job may go without a success before you are told.
 //
-// docs/semantics.md has the tables.
-//
-// # Overdue jobs
-//
-// A job that fails is in the ledger; one that does not run at all is easily
-// forgotten. With [Job].SucceedWithin a job that has not succeeded for so long is
-// overdue, whatever the cause: one [EventJobOverdue], [JobState].Overdue and
-// [NodeStatus].Overdue, until it succeeds, is paused or deleted, or is given another
-// limit. Each node finds that for itself, without a leader, too; Event.At tells that
-// it is the same breach. It takes a process that is up: whether one is at all has to
-// be watched from outside.
-//
-// # Jobs from files
-//
-// Package jobfile reads jobs from JSON (its module jobfile/yaml from YAML) and crontabs,
-// and makes the jobs of an owner what a file declares: what it no longer has is removed,
-// what others put stays. It does that with what anybody can call: [Scheduler.Check] tells
-// what Put would do, and Put with [Job].Version and [Scheduler.DeleteIf] change only
-// what nobody has changed meanwhile. docs/moving.md tells how to come here from other
-// schedulers.
+// The page about [policies] helps to choose.
 //
 // # Guarantees
 //
-// Of one process on one directory:
-//
-//   - A write that was acknowledged survives the kill of the process and a power
-//     cut, as far as the disk keeps what it says is synced. An error that is not
-//     [ErrInvalid], [ErrNotFound], [ErrConflict], [ErrDiskFull] or [ErrClosed] may
-//     leave open whether the write took effect; repeating Put, and Trigger with a
-//     key, is safe.
-//   - An attempt begins only after its assignment is on disk. With AtMostOnce no
-//     execution begins twice; with AtLeastOnce none that was begun is forgotten.
-//   - Every due instant of an enabled job is accounted for in the ledger, however
-//     many there are and whatever failed in between. A clock that is set back fires
-//     nothing twice.
-//   - With any Overlap but OverlapAllowAll a job has one live attempt at most. The
-//     result of an attempt that was given up is refused.
-//   - Damaged files are noticed (every log entry, record and snapshot carries a
-//     checksum), and rebuilt from what is intact or refused with [ErrCorrupt]; they
-//     are never taken for an empty directory.
-//   - A full disk refuses writes with [ErrDiskFull], and service goes on by itself
-//     when there is room (docs/operations.md has what is left of the risk).
+//   - What a call has acknowledged survives a kill of the process and a power cut, if the disk
+//     keeps what it reports as synced. After an error that matches [ErrUncertain], the call may
+//     still take effect.
+//   - An attempt begins only after its assignment is on disk. With AtLeastOnce, an attempt that
+//     a crash interrupted is repeated. With AtMostOnce, it is not; Retry and
+//     [Scheduler.Redrive] still repeat what has failed.
+//   - Unless the job allows overlaps, a second execution starts only when the first has ended,
+//     was abandoned or terminated. Late results are refused.
+//   - Setting the clock back runs nothing twice.
+//   - Damaged files are detected, and rebuilt or refused. A full disk refuses writes until there
+//     is free space.
 //   - A handler that panics, hangs or floods its output harms no other job.
 //
-// What proves each of these is in docs/guarantees.md, how it is tested in docs/testing.md.
-//
-// # Cluster
-//
-// With Options.Cluster several processes are one scheduler ([Cluster]). Each node
-// has a name (Options.Node), a directory, and a port for the others. Three voters
-// go on when one is lost. Any node takes writes, and has applied them when the
-// call returns; reads are served by the node itself, and [Scheduler.Sync] brings
-// it up to date first. The leader plans, and gives each execution to a node that
-// runs, has the handler and has room, the one with the fewest attempts, of equals the
-// first by name: where all are idle, that one runs everything. [Placement] asks for
-// labelled nodes, for every node, or for the one it ran on last. A Worker runs
-// jobs without a vote.
-//
-// A node that nobody hears of for most of Cluster.Lease cancels what it runs (the
-// cause is [ErrRevoked]) before the others give it away; its late results are
-// refused. What it ran is decided by each job's [Delivery], as after a crash.
-// Closing the leader hands leadership over first. [Scheduler.Lock] takes named
-// locks of the whole cluster, for work that is no job. docs/cluster.md tells how to
-// begin, secure, extend and repair a cluster.
-//
-// # Caveats
-//
-// A handler may run more than once for the same execution (AtLeastOnce is the
-// default, and Retry repeats): use [Execution].ID, or the growing
-// [Execution].FencingToken, to make effects safe to repeat. Nobody can promise
-// exactly once for effects outside the process.
-//
-// A goroutine cannot be killed. A handler that ignores its ended context is
-// reported as stuck after Options.StuckAfter and loses its place; it goes on until
-// it returns.
-//
-// A directory belongs to one process: a second one that opens it gets [ErrLocked].
-// Several processes share their jobs by replication, each with a directory of its
-// own (Options.Cluster). [ErrNoLeader] means that nothing can be committed for the
-// moment: in a cluster, that a majority of the voters is not in touch.
-//
-// Fires are committed up to 750 ms before they are due, so that durability
-// does not cost punctuality. Such a row is pending until its instant; an edit or a
-// pause in that time withdraws it.
-//
-// Payloads, outputs and the secrets of webhooks are in the directory as they are:
-// Chronos makes it readable for its user only, and encrypts nothing.
+// The page about [guarantees] lists the tests that prove them.
 //
 // # Shutdown
 //
-// When the context of Run ends, nothing new begins. What runs has
-// Options.DrainTimeout to finish; then its context ends, with the cause
-// ErrStopping, and what does not finish is handed back without burning an attempt:
-// the next Run starts it again (AtMostOnce: it ends as lost if it had begun). Run
-// returns an error that names handlers which did not return within
-// Options.StuckAfter. [Scheduler.Close] ends Run, if it runs, and closes the
-// files. Chronos installs no signal handlers, ends no process and starts no
-// goroutine that Close does not end.
+// When the context of Run ends, no new attempt begins. Running handlers have 7 s to finish
+// (Options.DrainTimeout). Then their contexts end, and what has not finished is repeated by the
+// next start. Run and [Scheduler.Close] together take less than the 10 s that docker stop waits.
+// Chronos installs no signal handlers and never ends the process.
+//
+// # Cluster
+//
+// A directory belongs to one process. With Options.Cluster, several processes with a directory
+// each share their jobs, and each due time runs once. Three continue when one is lost. Any of
+// them accepts calls. [Scheduler.Lock] is for work that is not a job. The page about the
+// [cluster] describes how to start and secure one.
 //
 // # Files
 //
-// Options.Dir holds a lock, the log (raft.db), snapshots of it (snapshots/), the
-// state that follows from both (state/), space set aside for a full disk
-// (reserve), starts that did not end well (starts), what has been reported as overdue (overdue) and, after damage, what was moved aside (quarantine/). The log and the
-// snapshots are the truth; the state is rebuilt from them at any doubt. [Scheduler.Backup]
-// writes all there is at one moment while work goes on, and [Scheduler.Restore]
-// brings that into a new scheduler without firing the past. docs/operations.md
-// tells more, and what to do about each error.
+// Payloads, outputs and webhook secrets are stored unencrypted, in files that only their user
+// can read. [Scheduler.Backup] writes the complete state while work continues, and
+// [Scheduler.Restore] loads it into a new scheduler. Do not copy or change the files of an open
+// directory. The page about [operations] explains them, and [troubleshooting] each message.
+//
+// [chronostest]: https://pkg.go.dev/github.com/chronos-go/chronos/chronostest
+// [jobfile]: https://pkg.go.dev/github.com/chronos-go/chronos/jobfile
+// [chronoshttp]: https://pkg.go.dev/github.com/chronos-go/chronos/chronoshttp
+// [prometheus]: https://pkg.go.dev/github.com/chronos-go/chronos/prometheus
+// [otel]: https://pkg.go.dev/github.com/chronos-go/chronos/otel
+// [dispatch]: https://pkg.go.dev/github.com/chronos-go/chronos/dispatch
+// [deployments]: https://github.com/chronos-go/chronos/blob/main/docs/deployments.md
+// [recipes]: https://github.com/chronos-go/chronos/blob/main/docs/recipes.md
+// [exact rules]: https://github.com/chronos-go/chronos/blob/main/docs/schedules.md
+// [make effects safe to repeat]: https://github.com/chronos-go/chronos/blob/main/docs/handlers.md#make-effects-safe-to-repeat
+// [policies]: https://github.com/chronos-go/chronos/blob/main/docs/policies.md
+// [guarantees]: https://github.com/chronos-go/chronos/blob/main/docs/guarantees.md
+// [cluster]: https://github.com/chronos-go/chronos/blob/main/docs/cluster.md
+// [operations]: https://github.com/chronos-go/chronos/blob/main/docs/operations.md
+// [troubleshooting]: https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md
 package chronos

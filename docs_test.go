@@ -113,18 +113,59 @@ func TestDocsLinks(t *testing.T) {
 	}
 }
 
-// What troubleshooting.md quotes is what the code says.
+// Every page that Go code names exists, with the heading.
+func TestDocsNamedInCode(t *testing.T) {
+	all := pages(t)
+	code := sources(t, func(name string) bool { return name != "docs_test.go" })
+	named := regexp.MustCompile(`\b(docs/[a-z-]+\.md)(?:#([a-z0-9-]+))?`).FindAllStringSubmatch(code, -1)
+	if len(named) < 20 {
+		t.Errorf("only %d names were found", len(named))
+	}
+	for _, m := range named {
+		if text, ok := all[m[1]]; !ok || m[2] != "" && !anchors(text)[m[2]] {
+			t.Errorf("code names %s, which does not exist", m[0])
+		}
+	}
+}
+
+// quotes lists the texts in the first cells of a page's tables.
+func quotes(page string) (out []string) {
+	for _, row := range regexp.MustCompile("(?m)^\\| (`[^|]*) \\|").FindAllStringSubmatch(page, -1) {
+		for _, quote := range regexp.MustCompile("`([^`]+)`").FindAllStringSubmatch(row[1], -1) {
+			out = append(out, quote[1])
+		}
+	}
+	return out
+}
+
+// What troubleshooting.md quotes is what the code says, and so is the damage in operations.md.
 func TestDocsErrors(t *testing.T) {
 	code := sources(t, func(name string) bool { return !strings.HasSuffix(name, "_test.go") })
 	code = strings.ReplaceAll(code, `\"`, `"`)
-	said := regexp.MustCompile("(?m)^\\| `([^`]+)`").FindAllStringSubmatch(read(t, "docs/troubleshooting.md"), -1)
-	if len(said) < 30 {
+	_, damage, _ := strings.Cut(read(t, "docs/operations.md"), "\n## Damage\n")
+	damage, _, _ = strings.Cut(damage, "\n## ")
+	said := append(quotes(read(t, "docs/troubleshooting.md")), quotes(damage)...)
+	if len(said) < 80 {
 		t.Errorf("only %d texts were found", len(said))
 	}
-	status := regexp.MustCompile(`^(Waiting|State\.Paused|New|(skipped|missed)\(\w+\))$`)
-	for _, m := range said {
-		if !status.MatchString(m[1]) && !strings.Contains(code, m[1]) {
-			t.Errorf("nothing says %q", m[1])
+	status := regexp.MustCompile(`^(Waiting|room|key|overlap|State\.Paused|PausedBy|chronos|New|(skipped|missed)\(\w+\))$`)
+	for _, text := range said {
+		if !status.MatchString(text) && !strings.Contains(code, text) {
+			t.Errorf("nothing says %q", text)
+		}
+	}
+}
+
+// The tests that guarantees.md names exist.
+func TestDocsProofs(t *testing.T) {
+	tests := sources(t, func(name string) bool { return strings.HasSuffix(name, "_test.go") })
+	named := regexp.MustCompile("`(Test\\w+)`").FindAllStringSubmatch(read(t, "docs/guarantees.md"), -1)
+	if len(named) < 30 {
+		t.Errorf("only %d tests are named", len(named))
+	}
+	for _, m := range named {
+		if !strings.Contains(tests, "func "+m[1]+"(") {
+			t.Errorf("there is no %s", m[1])
 		}
 	}
 }

@@ -4,51 +4,67 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
+	"slices"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf8"
 
+	"github.com/chronos-go/chronos/internal/labels"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Errors that callers tell apart with errors.Is. The text of an error says
-// what is wrong and what to do about it.
+// These errors can be told apart with errors.Is. The text of an error says what is wrong and
+// what to do about it.
 var (
-	// ErrNotFound: the job, version or execution does not exist. The text has the ID that
-	// was asked for; Scheduler.Jobs lists the jobs that there are.
+	// ErrNotFound means that the job, version or execution does not exist. The text has the ID
+	// that was requested. Scheduler.Jobs lists the existing jobs.
 	ErrNotFound = errors.New("chronos: not found")
-	// ErrConflict: the job is not at the version the caller expected, or the
-	// execution is not in a state that allows the call.
+	// ErrConflict means that the job is not at the version the caller expected, or that the
+	// current state does not allow the call.
 	ErrConflict = errors.New("chronos: conflict")
-	// ErrInvalid: an argument is not valid. The error is a *FieldError.
+	// ErrTriggersWaiting means that a job is not deleted because triggers wait for their time
+	// (DeleteOptions.DropTriggers). It also matches ErrConflict.
+	ErrTriggersWaiting = fmt.Errorf("%w: triggers are waiting", ErrConflict)
+	// ErrRejected means that a record would become too large. Nothing was changed, and
+	// repeating the call does not help.
+	ErrRejected = errors.New("chronos: rejected")
+	// ErrInvalid means that an argument is not valid. The error is usually a *FieldError, which
+	// names it.
 	ErrInvalid = errors.New("chronos: invalid")
-	// ErrNoLeader: nothing can be committed at the moment. The call may be
-	// repeated; it can have taken effect all the same.
+	// ErrNeverDue means that a schedule is valid but has no due time. It comes with ErrInvalid.
+	// For a job that runs only when it is triggered, leave Schedule empty.
+	ErrNeverDue = errors.New("chronos: schedule is never due")
+	// ErrNoLeader means that nothing can be committed at the moment. You may repeat the call,
+	// but it may already have taken effect.
 	ErrNoLeader = errors.New("chronos: no leader")
-	// ErrFenced: the attempt that reports is not the newest of its execution, or a
-	// lock was lost because its node was given up.
+	// ErrFenced means that a newer attempt of the execution exists, so the result of this one
+	// is refused. For a lock, it means that the lock was lost because its node's lease expired.
 	ErrFenced = errors.New("chronos: fenced")
-	// ErrClosed: the scheduler was closed.
+	// ErrClosed means that the scheduler was closed.
 	ErrClosed = errors.New("chronos: closed")
-	// ErrUncertain accompanies another error when a call may have taken effect
-	// all the same, or may yet. Repeating it is safe where the call says that it
-	// is idempotent: Put, PutAll, Delete, Pause, Resume, Cancel, and Trigger and
-	// Backfill with a Key.
+	// ErrUncertain accompanies another error if the call may have taken effect, or may still do
+	// so. These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume and Cancel, and
+	// Trigger and Backfill with a Key.
 	ErrUncertain = errors.New("chronos: the outcome is uncertain")
-	// ErrDiskFull: there is not enough room to write safely. Unless
-	// ErrUncertain comes with it, nothing was changed; service goes on by
-	// itself when there is room again.
+	// ErrDiskFull means that there is not enough free space to write safely. Nothing was
+	// changed, unless ErrUncertain comes with it. Service resumes by itself when there is free
+	// space again.
 	ErrDiskFull = errors.New("chronos: disk full")
-	// ErrLocked: another process has the directory open.
+	// ErrLocked means that another process has the directory open.
 	ErrLocked = errors.New("chronos: directory in use")
-	// ErrCorrupt: data on disk is damaged and could not be rebuilt. Nothing
-	// was deleted; the text names the file and the way back.
+	// ErrCorrupt means that data on disk is damaged and could not be rebuilt. Nothing was
+	// deleted. The text names the file and how to recover.
 	ErrCorrupt = errors.New("chronos: data is damaged")
-	// ErrStopped: this scheduler met something it must not pass over, and
-	// stopped. Reads go on; open the directory again after mending the cause.
+	// ErrStopped means that this scheduler found a problem that it must not ignore, and
+	// stopped. Reads still work. Fix the cause, then open the directory again.
 	ErrStopped = errors.New("chronos: stopped")
-	// ErrDiverged: the state of this node was not that of a majority after the
-	// same entry of the log, so it stopped. It matches ErrStopped, too. Open it
-	// again: New moves what is in its directory to quarantine, and the others
-	// send it theirs.
+	// ErrDiverged means that this node stopped because its state has diverged from that of a
+	// majority after the same log entry. It also matches ErrStopped. Open the node again: New
+	// moves the contents of its directory to quarantine, and the other nodes send it their
+	// state.
 	ErrDiverged = fmt.Errorf("%w: this node's state is not that of the others", ErrStopped)
 )
 
@@ -67,15 +83,40 @@ func invalid(field, format string, args ...any) error {
 	return &FieldError{Field: field, Reason: fmt.Sprintf(format, args...)}
 }
 
-// translate gives an error from within its public name.
-func translate(err error) error {
-	if errors.Is(err, raftfsm.ErrUncertain) && !errors.Is(err, ErrUncertain) {
-		return fmt.Errorf("%w (%w)", rename(err), ErrUncertain)
-	}
-	return rename(err)
+// noJob is the error for a job that does not exist.
+func noJob(id string) error { return fmt.Errorf("%w: job %q does not exist", ErrNotFound, id) }
+
+// noExecution is the error for an execution that the ledger does not have.
+func noExecution(id string) error {
+	return fmt.Errorf("%w: execution %q does not exist, or retention has taken it", ErrNotFound, id)
 }
 
-func rename(err error) error {
+// translate converts an error of an internal package to the public errors.
+func translate(err error) error {
+	if errors.Is(err, raftfsm.ErrUncertain) && !errors.Is(err, ErrUncertain) {
+		return fmt.Errorf("%w (%w)", toPublic(err), ErrUncertain)
+	}
+	return toPublic(err)
+}
+
+// publicError adds a public error, its name, to an error of an internal package.
+type publicError struct {
+	name, err error
+	repeated  bool // the text of err may begin with the same words as the name
+}
+
+func (e *publicError) Error() string {
+	text := "chronos: " + e.err.Error()
+	if e.repeated && strings.HasPrefix(text, e.name.Error()) {
+		return text
+	}
+	return e.name.Error() + ": " + e.err.Error()
+}
+
+func (e *publicError) Unwrap() []error { return []error{e.name, e.err} }
+
+// toPublic wraps an internal error, so that errors.Is finds the public error that stands for it.
+func toPublic(err error) error {
 	if peers := (*raftfsm.PeersError)(nil); errors.As(err, &peers) {
 		return invalid(peers.Path, "%s", peers.Reason)
 	}
@@ -97,11 +138,11 @@ func rename(err error) error {
 		{raftfsm.ErrLeftBehind, ErrConflict},
 	} {
 		if errors.Is(err, pair.inner) {
-			return fmt.Errorf("%w: %w", pair.outer, err)
+			return &publicError{name: pair.outer, err: err, repeated: "chronos: "+pair.inner.Error() == pair.outer.Error()}
 		}
 	}
 	if errors.Is(err, ErrNotFound) {
-		return err // it is from here
+		return err // it is public already
 	}
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
 		return err
@@ -109,18 +150,100 @@ func rename(err error) error {
 	return fmt.Errorf("chronos: %w", err)
 }
 
-// verdict turns a command's result into an error, nil if it was accepted.
+// verdict converts a command's result to an error. It returns nil if the command was accepted,
+// or if there was no command.
 func verdict(res *raftfsm.Result) error {
-	switch res.Code {
+	switch res.GetCode() {
 	case raftfsm.Code_CODE_OK:
 		return nil
 	case raftfsm.Code_CODE_NOT_FOUND:
 		return fmt.Errorf("%w: %s", ErrNotFound, res.Text)
 	case raftfsm.Code_CODE_FENCED:
 		return fmt.Errorf("%w: %s", ErrFenced, res.Text)
+	case raftfsm.Code_CODE_REJECTED:
+		return fmt.Errorf("%w: %s", ErrRejected, res.Text)
 	case raftfsm.Code_CODE_INVALID:
 		return fmt.Errorf("%w: %s", ErrInvalid, res.Text)
 	default:
 		return fmt.Errorf("%w: %s", ErrConflict, res.Text)
 	}
+}
+
+// Limits of a job's fields. The documentation of Job states them.
+const (
+	maxID          = 128
+	maxHandler     = 128
+	maxPayload     = 256 << 10
+	maxLabels      = 32
+	maxLabelKey    = labels.MaxKey
+	maxLabelValue  = labels.MaxValue
+	maxDescription = 1 << 10
+	maxNote        = 1 << 10
+	maxActor       = 256
+	maxKey         = 256 // of an idempotency key
+	maxAttempts    = 10_000
+	maxPriority    = 100
+	bufferMax      = 1_000
+	maxSlots       = 1_000_000
+	maxRate        = 1_000_000_000
+	maxKeyName     = 128 // of a concurrency key
+	catchUpDefault = 100
+	catchUpMost    = 10_000
+	maxDuration    = 100 * 365 * 24 * time.Hour // so that adding it to a time never overflows
+)
+
+// checkID refuses an ID that is empty, too long, or has characters that are not allowed.
+func checkID(field, id string) error {
+	if id == "" {
+		return invalid(field, "is required")
+	}
+	if len(id) > maxID {
+		return invalid(field, "has %d bytes; at most %d are allowed", len(id), maxID)
+	}
+	for i, c := range id {
+		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+		if letter || i > 0 && (c == '.' || c == '_' || c == '-' || c == '/') {
+			continue
+		}
+		return invalid(field, "%q has %q at byte %d; use letters, digits, '.', '_', '-' and '/', beginning with a letter or digit", id, c, i)
+	}
+	return nil
+}
+
+// checkText refuses a text that is too long, is not UTF-8 or has control characters.
+func checkText(field, text string, limit int) error {
+	switch {
+	case len(text) > limit:
+		return invalid(field, "has %d bytes; at most %d are allowed", len(text), limit)
+	case !utf8.ValidString(text):
+		return invalid(field, "is not valid UTF-8")
+	}
+	for _, r := range text {
+		if unicode.IsControl(r) && r != '\n' && r != '\t' {
+			return invalid(field, "contains the control character %U", r)
+		}
+	}
+	return nil
+}
+
+// checkLabels refuses too many labels, and keys or values that are not valid.
+func checkLabels(field string, labels map[string]string) error {
+	if len(labels) == 0 {
+		return nil
+	}
+	if len(labels) > maxLabels {
+		return invalid(field, "has %d entries; at most %d are allowed", len(labels), maxLabels)
+	}
+	for _, k := range slices.Sorted(maps.Keys(labels)) {
+		if k == "" {
+			return invalid(field, "has an empty key")
+		}
+		if err := checkText(field+" key", k, maxLabelKey); err != nil {
+			return err
+		}
+		if err := checkText(field+"["+k+"]", labels[k], maxLabelValue); err != nil {
+			return err
+		}
+	}
+	return nil
 }

@@ -5,6 +5,9 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/overdue"
+	"github.com/chronos-go/chronos/internal/replay"
+	"github.com/chronos-go/chronos/internal/waiters"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -23,13 +26,19 @@ const (
 	EventExecutionRetrying  EventKind = "execution.retrying"
 	EventExecutionEnded     EventKind = "execution.ended"
 	EventExecutionWithdrawn EventKind = "execution.withdrawn" // the job was edited before it started
-	// EventJobOverdue: the job has not succeeded within Job.SucceedWithin, as far as
-	// this node knows. It is no committed change: each node of a cluster finds it for
-	// itself, without a leader, too, and reports it once to each listener, also to one
-	// that begins while the job is overdue. What was reported before an orderly stop is
-	// not reported to anybody after it. It comes again after a crash: At, the instant at
-	// which the job was overdue, is the same then and on all nodes.
+	// EventJobOverdue reports that the job has not succeeded within Job.SucceedWithin, as far
+	// as this node knows. It is not a committed change: each node of a cluster detects it by
+	// itself, even without a leader. At, the time at which the job became overdue, is the same
+	// on all nodes.
+	//
+	// A node reports it once to each listener, also to one that starts while the job is
+	// overdue. After a clean stop, it does not report again what it reported before. After a
+	// crash it may, with the same At.
 	EventJobOverdue EventKind = "job.overdue"
+	// EventGap is not a change. It reports that events are missing here: they are not kept any more, they
+	// were of another scheduler, Restore has replaced the state, or the feature level was below 4. Read
+	// again what you derive from events. Only EventsAfter sends it.
+	EventGap EventKind = "gap"
 )
 
 var eventNames = map[raftfsm.ChangeKind]EventKind{
@@ -40,46 +49,56 @@ var eventNames = map[raftfsm.ChangeKind]EventKind{
 	raftfsm.ExecutionWithdrawn: EventExecutionWithdrawn,
 }
 
-// Event is one committed change, in the order of commitment (EventJobOverdue is none).
+// Event is one change. Events come in the order in which the changes were committed, except
+// EventJobOverdue, which is not a committed change.
 type Event struct {
 	Kind      EventKind
 	At        time.Time
 	Job       string
 	Version   uint64     // of the job, for job events
 	Execution *Execution // for execution events; without Output
-	// Instants is for EventExecutionEnded: how many instants that accounts for. A row
-	// for a range of them may grow, and is reported once more; else it is 1.
+	// Instants is how many due times an EventExecutionEnded accounts for, usually 1. A record
+	// for a range of due times may grow; then it is reported again.
 	Instants int
-	// Dropped counts the events before this one that this reader was too slow
-	// to get.
+	// Cursor is where EventsAfter continues after this event, on any node of the cluster. Events
+	// leaves it empty for EventJobOverdue.
+	Cursor string
+	// Dropped is how many events before this one were lost because this reader was too slow.
 	Dropped int
 }
 
-// eventBuffer is how many events wait for a reader before some are dropped.
+// eventBuffer is how many events wait for a slow reader before further ones are dropped.
 const eventBuffer = 1_024
 
-// hub hands committed changes to those who listen. It never waits for one.
+// hub passes committed changes to listeners and to calls of Wait. It never blocks on a slow
+// one.
 type hub struct {
 	mu      sync.Mutex
 	closed  bool
 	subs    map[*subscriber]bool
-	waiters map[string][]chan struct{} // by execution ID
+	waiting waiters.List // calls of Wait, by execution ID
 }
 
 type subscriber struct {
 	ch      chan Event
 	dropped int
-	greeted bool // has been told what stood when it began to listen
+	greeted bool // was sent the jobs that were overdue when it began to listen
+
+	// Of a listener that can read again what it has missed:
+	missed chan struct{} // signals that there is something
+	ended  chan struct{} // is closed with ch
 }
 
 func newHub() *hub {
-	return &hub{subs: map[*subscriber]bool{}, waiters: map[string][]chan struct{}{}}
+	return &hub{subs: map[*subscriber]bool{}}
 }
 
-// Events reports committed changes from now on, until ctx ends or the scheduler
-// is closed; then the channel is closed. Each call makes a listener of its own, which is
-// also told which jobs are overdue already (EventJobOverdue). A slow reader holds nothing up: beyond
-// 1,024 waiting events the newest are dropped, and counted in Event.Dropped.
+// Events reports committed changes from now on. It closes the channel when ctx ends or the
+// scheduler is closed. Each call creates a separate listener, which first receives the jobs
+// that are already overdue (EventJobOverdue).
+//
+// A slow reader delays nothing. When 1,024 events are waiting, further ones are dropped and
+// counted in Event.Dropped.
 func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 	sub := &subscriber{ch: make(chan Event, eventBuffer)}
 	if !s.hub.add(sub) || ctx.Err() != nil {
@@ -87,8 +106,134 @@ func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 		return sub.ch
 	}
 	context.AfterFunc(ctx, func() { s.hub.remove(sub) })
-	s.alarms.poke()
+	s.overdueJobs.Wake()
 	return sub.ch
+}
+
+// EventsAfter reports the changes after the one with this cursor (Event.Cursor), and then continues
+// like Events. The cursor may come from another node, or from before a restart. An empty one stands
+// for the oldest event that is kept. EventGap says where events are missing.
+//
+// Events are kept for Options.Retention.Age, but at most 100,000, or three for each record in the state
+// if that is more. A cluster keeps them from feature level 4 on: seven days after all members know that
+// level, or as soon as a job uses a field that needs it.
+//
+// Event.Execution of an earlier change is derived from the ledger. Fields that have changed since then
+// are as they are now, or empty.
+//
+// A slow reader delays nothing and loses no committed change. The channel is closed when ctx ends, when
+// the scheduler is closed, and when the events cannot be read.
+func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event {
+	sub := &subscriber{ch: make(chan Event, eventBuffer), missed: make(chan struct{}, 1), ended: make(chan struct{})}
+	out := make(chan Event)
+	if !s.hub.add(sub) {
+		s.hub.remove(sub)
+	}
+	stop := context.AfterFunc(ctx, func() { s.hub.remove(sub) })
+	s.overdueJobs.Wake()
+	f := &follower{s: s, sub: sub, out: out, from: replay.FromStart()}
+	if cursor != "" {
+		f.from = replay.After(replay.Parse(cursor))
+	}
+	go func() {
+		defer close(out)
+		defer s.hub.remove(sub)
+		defer stop()
+		f.run(ctx)
+	}()
+	return out
+}
+
+// follower sends events to a reader: those that the state has, and then those that happen.
+type follower struct {
+	s    *Scheduler
+	sub  *subscriber
+	out  chan<- Event
+	from *replay.Reader
+}
+
+func (f *follower) run(ctx context.Context) {
+	// Another node may have sent the cursor before this one has applied the change.
+	for replay.Newest(f.s.node.Store().Applied()).Number < f.from.At.Number {
+		if err := f.s.Sync(ctx); err == nil {
+			break
+		}
+		select {
+		case <-time.After(time.Second):
+		case <-f.sub.ended:
+			return
+		}
+	}
+	for f.catchUp() {
+		for next := true; next; {
+			select {
+			case ev, ok := <-f.sub.ch:
+				if !ok {
+					return
+				}
+				if next, ok = f.pass(ev); !ok {
+					return
+				}
+			case <-f.sub.missed:
+				next = false
+			}
+		}
+	}
+}
+
+// catchUp sends the events that the state has and the reader has not. It returns false if nobody reads
+// any more, or if they cannot be read.
+func (f *follower) catchUp() bool {
+	for more := true; more; {
+		var page []replay.Event
+		err := f.s.node.Store().View(func(r *store.Reader) (err error) {
+			page, more, err = f.from.Page(r)
+			return err
+		})
+		if err != nil {
+			return false
+		}
+		for _, c := range page {
+			ev := eventFrom(c.Change)
+			if c.Gap {
+				ev = Event{Kind: EventGap, At: f.s.now(), Cursor: ev.Cursor}
+			}
+			if !f.send(ev) {
+				return false
+			}
+		}
+	}
+	return true
+}
+
+// pass sends an event that has just happened. next is false if others come before it, which the state
+// has.
+func (f *follower) pass(ev Event) (next, ok bool) {
+	at := replay.Parse(ev.Cursor)
+	switch {
+	case at.Number == 0: // an overdue job, or a change below feature level 4
+		ev.Cursor = f.from.At.String()
+		if ev.Dropped > 0 && !f.send(Event{Kind: EventGap, At: ev.At, Cursor: ev.Cursor}) {
+			return false, false
+		}
+	case at.Number <= f.from.At.Number:
+		return true, true
+	case at.Number > f.from.At.Number+1:
+		return false, true
+	default:
+		f.from.Pass(at)
+	}
+	ev.Dropped = 0
+	return true, f.send(ev)
+}
+
+func (f *follower) send(ev Event) bool {
+	select {
+	case f.out <- ev:
+		return true
+	case <-f.sub.ended:
+		return false
+	}
 }
 
 func (h *hub) add(sub *subscriber) bool {
@@ -102,50 +247,65 @@ func (h *hub) remove(sub *subscriber) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.subs[sub] {
-		delete(h.subs, sub)
-		close(sub.ch)
+		h.end(sub)
 	}
 }
 
+func (h *hub) end(sub *subscriber) {
+	delete(h.subs, sub)
+	close(sub.ch)
+	if sub.ended != nil {
+		close(sub.ended)
+	}
+}
+
+// close closes the channels of all listeners and wakes all calls of Wait.
 func (h *hub) close() {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	h.closed = true
 	for sub := range h.subs {
-		delete(h.subs, sub)
-		close(sub.ch)
+		h.end(sub)
 	}
-	for id := range h.waiters {
-		h.release(id)
-	}
+	h.waiting.Close()
 }
 
+// publish sends a committed batch to the listeners, and wakes calls of Wait whose execution may
+// have ended.
 func (h *hub) publish(eff *raftfsm.Effects) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if eff.Restored {
-		for id := range h.waiters {
-			h.release(id)
+		h.waiting.WakeAll()
+	}
+	if eff.Restored || eff.Loaded {
+		for sub := range h.subs {
+			if sub.missed != nil {
+				sub.dropped++
+				sub.miss()
+			}
 		}
 	}
-	if len(h.subs) == 0 && len(h.waiters) == 0 {
+	waiting := h.waiting.Any()
+	if len(h.subs) == 0 && !waiting {
 		return
 	}
 	for _, c := range eff.Changes {
-		if c.Kind == raftfsm.ExecutionEnded || c.Kind == raftfsm.ExecutionWithdrawn {
-			h.release(store.JoinID(c.Job, c.Exec))
+		if waiting && (c.Kind == raftfsm.ExecutionEnded || c.Kind == raftfsm.ExecutionWithdrawn) {
+			h.waiting.Wake(store.JoinID(c.Job, c.Exec))
 		}
-		if len(h.subs) > 0 {
+		if len(h.subs) > 0 && eventNames[c.Kind] != "" {
 			h.send(eventFrom(c))
 		}
 	}
 }
 
+// eventFrom converts a committed change to an Event.
 func eventFrom(c raftfsm.Change) Event {
-	ev := Event{Kind: eventNames[c.Kind], At: instant(c.At), Job: c.Job, Version: c.Version}
+	ev := Event{Kind: eventNames[c.Kind], At: instant(c.At), Job: c.Job, Version: c.Version, Cursor: replay.PositionOf(c).String()}
 	if c.Execution != nil {
 		x := executionFrom(c.Job, c.Exec, c.Execution, instant(c.At))
-		x.Output = nil
+		x.Output = nil // it can be large, and many events may wait for a slow reader
 		ev.Execution = &x
 	}
 	if c.Kind == raftfsm.ExecutionEnded {
@@ -154,13 +314,17 @@ func eventFrom(c raftfsm.Change) Event {
 	return ev
 }
 
-// listened tells if anybody listens who has been told what stood before.
-func (h *hub) listened() bool { return h.some(true) }
+// overdueListeners connects the listeners with the monitor that detects overdue jobs.
+func (h *hub) overdueListeners() overdue.Listeners {
+	return overdue.Listeners{
+		Any: func() bool { return h.has(true) }, New: func() bool { return h.has(false) },
+		Greet: h.greet, Report: h.reportOverdue,
+	}
+}
 
-// expects tells if somebody has not been told that yet.
-func (h *hub) expects() bool { return h.some(false) }
-
-func (h *hub) some(greeted bool) bool {
+// has reports whether there is a listener that was already sent the overdue jobs (greeted), or
+// one that was not.
+func (h *hub) has(greeted bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for sub := range h.subs {
@@ -171,8 +335,8 @@ func (h *hub) some(greeted bool) bool {
 	return false
 }
 
-// greet tells those who have begun to listen what stands.
-func (h *hub) greet(events []Event) {
+// greet sends the jobs that are already overdue to new listeners.
+func (h *hub) greet(jobs []overdue.Job) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for sub := range h.subs {
@@ -180,22 +344,25 @@ func (h *hub) greet(events []Event) {
 			continue
 		}
 		sub.greeted = true
-		for _, ev := range events {
-			sub.send(ev)
+		for _, job := range jobs {
+			sub.send(overdueEvent(job))
 		}
 	}
 }
 
-// tell hands out an event that no committed batch has brought. Who has not been told what
-// stood before is told of it then.
-func (h *hub) tell(ev Event) {
+// reportOverdue sends a newly overdue job to all listeners except new ones, which greet serves.
+func (h *hub) reportOverdue(job overdue.Job) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for sub := range h.subs {
 		if sub.greeted {
-			sub.send(ev)
+			sub.send(overdueEvent(job))
 		}
 	}
+}
+
+func overdueEvent(job overdue.Job) Event {
+	return Event{Kind: EventJobOverdue, At: job.Since, Job: job.ID, Version: job.Version}
 }
 
 func (h *hub) send(ev Event) {
@@ -204,47 +371,24 @@ func (h *hub) send(ev Event) {
 	}
 }
 
+// send queues an event, or counts it as dropped if the reader is too slow.
 func (sub *subscriber) send(ev Event) {
 	ev.Dropped = sub.dropped
 	select {
 	case sub.ch <- ev:
 		sub.dropped = 0
 	default:
-		sub.dropped++
-	}
-}
-
-// wait gives a channel that is closed when the execution may have ended.
-func (h *hub) wait(id string) <-chan struct{} {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	ch := make(chan struct{})
-	if h.closed {
-		close(ch)
-		return ch
-	}
-	h.waiters[id] = append(h.waiters[id], ch)
-	return ch
-}
-
-// leave forgets a channel from wait.
-func (h *hub) leave(id string, ch <-chan struct{}) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	for i, w := range h.waiters[id] {
-		if w == ch {
-			h.waiters[id] = append(h.waiters[id][:i:i], h.waiters[id][i+1:]...)
-			break
+		if sub.missed == nil || replay.Parse(ev.Cursor).Number == 0 { // it cannot be read again
+			sub.dropped++
 		}
-	}
-	if len(h.waiters[id]) == 0 {
-		delete(h.waiters, id)
+		sub.miss()
 	}
 }
 
-func (h *hub) release(id string) {
-	for _, ch := range h.waiters[id] {
-		close(ch)
+// miss wakes a listener that can read again what it has missed.
+func (sub *subscriber) miss() {
+	select {
+	case sub.missed <- struct{}{}:
+	default:
 	}
-	delete(h.waiters, id)
 }

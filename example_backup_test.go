@@ -1,38 +1,110 @@
 package chronos_test
 
 import (
-	"bytes"
 	"context"
+	"errors"
 	"fmt"
+	"os"
+	"path/filepath"
 
 	"github.com/chronos-go/chronos"
 )
 
-// A backup is taken while the scheduler works, and goes into a new one. What was
-// called before is known there, and nothing of it runs again.
+// declareJobs is called at every start, with a backup only at the first start of a new directory.
+func declareJobs(ctx context.Context, s *chronos.Scheduler, backup string, jobs []chronos.Job) error {
+	if backup != "" { // a flag that you set once
+		f, err := os.Open(backup)
+		if err != nil {
+			return err
+		}
+		defer f.Close()
+		if err := s.Restore(ctx, f); err != nil {
+			return err
+		}
+	}
+	_, err := s.Declare(ctx, "billing", jobs)
+	return err
+}
+
+// A backup of a working scheduler is loaded into a new one. Nothing that has run before runs again.
 func ExampleScheduler_Restore() {
 	ctx := context.Background()
+	jobs := []chronos.Job{{ID: "invoice", Handler: "invoice"}}
 	old, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
-	_, err = old.Put(ctx, chronos.Job{ID: "invoice", Handler: "invoice"})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
+	if err := declareJobs(ctx, old, "", jobs); err != nil {
+		panic(err)
+	}
 	first, err := old.Trigger(ctx, "invoice", chronos.TriggerRequest{Key: "2026-11"})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 
-	var file bytes.Buffer // in real life a file, and a secret one
-	check(old.Backup(ctx, &file))
-	check(old.Close())
+	dir, err := os.MkdirTemp("", "backup")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "jobs.backup")
+	if err := errors.Join(writeBackup(ctx, old, path), old.Close()); err != nil {
+		panic(err)
+	}
 
-	s, err := chronos.New(chronos.Options{InMemory: true}) // a new directory, before anybody puts jobs
-	check(err)
+	s, err := chronos.New(chronos.Options{InMemory: true}) // in a program, with a new directory
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
-	check(s.Restore(ctx, &file))
+	if err := declareJobs(ctx, s, path, jobs); err != nil {
+		panic(err)
+	}
 
 	again, err := s.Trigger(ctx, "invoice", chronos.TriggerRequest{Key: "2026-11"})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println("the same execution:", again.ID == first.ID)
 	fmt.Printf("%s (%s)\n", again.Status, again.Reason)
 	// Output:
 	// the same execution: true
 	// lost (restore)
+}
+
+// writeBackup replaces the file at path when the new backup is complete.
+func writeBackup(ctx context.Context, s *chronos.Scheduler, path string) error {
+	f, err := os.OpenFile(path+".new", os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(s.Backup(ctx, f), f.Sync(), f.Close()); err != nil {
+		return err
+	}
+	return os.Rename(path+".new", path)
+}
+
+// A file takes the place of the backup before it only when it is complete and on disk.
+func ExampleScheduler_Backup() {
+	ctx := context.Background()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	dir, err := os.MkdirTemp("", "backup")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	path := filepath.Join(dir, "jobs.backup")
+	if err := writeBackup(ctx, s, path); err != nil {
+		panic(err)
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(info.Mode(), info.Size() > 0)
+	// Output: -rw------- true
 }

@@ -13,32 +13,43 @@ import (
 	"github.com/chronos-go/chronos/dispatch"
 )
 
-// A trigger runs a job outside its schedule. With a key it can be repeated
-// safely: the second call gives the first one's execution.
+// A trigger runs a job now. With a key, a repeated call returns the same execution.
 func ExampleScheduler_Trigger() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	check(s.Handle("mail", func(ctx context.Context, x chronos.Execution) error {
+	err = s.Handle("mail", func(ctx context.Context, x chronos.Execution) error {
 		fmt.Printf("mail to %s\n", x.Payload)
 		chronos.SetOutput(ctx, []byte("accepted"))
 		return nil
-	}))
-	_, err = s.Put(ctx, chronos.Job{ID: "mail", Handler: "mail"}) // no schedule: only when triggered
-	check(err)
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "mail", Handler: "mail"}); err != nil { // no schedule: only when triggered
+		panic(err)
+	}
 	go s.Run(ctx)
 
 	req := chronos.TriggerRequest{Key: "order-4711", Payload: []byte("ada@example.com")}
 	first, err := s.Trigger(ctx, "mail", req)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	second, err := s.Trigger(ctx, "mail", req)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println("one execution:", first.ID == second.ID)
 
 	x, err := s.Wait(ctx, first.ID)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Printf("%s: %s\n", x.Status, x.Output)
 	// Unordered output:
 	// one execution: true
@@ -46,32 +57,43 @@ func ExampleScheduler_Trigger() {
 	// succeeded: accepted
 }
 
-// Instants of the past get executions of their own, with their due instants.
+// Backfill runs a job for due times in the past.
 func ExampleScheduler_Backfill() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	check(s.Handle("aggregate", func(_ context.Context, x chronos.Execution) error {
+	err = s.Handle("aggregate", func(_ context.Context, x chronos.Execution) error {
 		fmt.Println("aggregate", x.Due.Format(time.DateTime))
 		return nil
-	}))
-	_, err = s.Put(ctx, chronos.Job{ID: "aggregate", Schedule: chronos.Cron("@hourly"), Handler: "aggregate"})
-	check(err)
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "aggregate", Schedule: chronos.Cron("@hourly"), Handler: "aggregate"}); err != nil {
+		panic(err)
+	}
 	n, err := s.Backfill(ctx, "aggregate", chronos.BackfillRequest{
 		From: time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC),
 		To:   time.Date(2025, 1, 1, 2, 30, 0, 0, time.UTC),
 	})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(n, "executions")
 
 	go s.Run(ctx)
 	for x, err := range s.Executions(ctx, chronos.Query{Job: "aggregate"}) {
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		if x.Origin == chronos.OriginBackfill {
-			_, err = s.Wait(ctx, x.ID)
-			check(err)
+			if _, err := s.Wait(ctx, x.ID); err != nil {
+				panic(err)
+			}
 		}
 	}
 	// Output:
@@ -81,21 +103,73 @@ func ExampleScheduler_Backfill() {
 	// aggregate 2025-01-01 02:00:00
 }
 
-// What ran, and what did not, and why.
-func ExampleScheduler_Executions() {
+// StartBackfill also shows what would run, how far it has come, and cancels it.
+func ExampleScheduler_StartBackfill() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx := context.Background()
-	_, err = s.Put(ctx, chronos.Job{ID: "sync", Handler: "nobody-has-it-yet"})
-	check(err)
-	_, err = s.Trigger(ctx, "sync", chronos.TriggerRequest{})
-	check(err)
-	_, err = s.Trigger(ctx, "sync", chronos.TriggerRequest{}) // the first one is unfinished
-	check(err)
+	if err := s.Handle("aggregate", func(context.Context, chronos.Execution) error { return nil }); err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "aggregate", Schedule: chronos.Cron("@daily"), Handler: "aggregate"}); err != nil {
+		panic(err)
+	}
+	req := chronos.BackfillRequest{
+		From: time.Date(2025, 1, 1, 0, 0, 0, 0, time.UTC), To: time.Date(2025, 12, 31, 0, 0, 0, 0, time.UTC),
+		Key: "new-tax-rate", DryRun: true,
+	}
+	plan, err := s.StartBackfill(ctx, "aggregate", req)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println("would run", plan.Created, "times, first for", plan.Due[0].Format(time.DateOnly))
+
+	req.DryRun = false
+	if _, err := s.StartBackfill(ctx, "aggregate", req); err != nil {
+		panic(err)
+	}
+	b, err := s.BackfillStatus(ctx, "aggregate", "new-tax-rate")
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(b.Waiting, "wait") // Run has not been called yet
+
+	n, err := s.CancelBackfill(ctx, "aggregate", "new-tax-rate", chronos.CancelBackfillOptions{})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(n, "canceled")
+	// Output:
+	// would run 365 times, first for 2025-01-01
+	// 365 wait
+	// 365 canceled
+}
+
+// The history says what ran, and why something did not.
+func ExampleScheduler_Executions() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx := context.Background()
+	if _, err := s.Put(ctx, chronos.Job{ID: "sync", Handler: "nobody-has-it-yet"}); err != nil {
+		panic(err)
+	}
+	if _, err := s.Trigger(ctx, "sync", chronos.TriggerRequest{}); err != nil {
+		panic(err)
+	}
+	if _, err := s.Trigger(ctx, "sync", chronos.TriggerRequest{}); err != nil { // the first one is unfinished
+		panic(err)
+	}
 
 	for x, err := range s.Executions(ctx, chronos.Query{Job: "sync", Limit: 10}) { // newest first
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		fmt.Printf("%s: reason %q, waits for %q\n", x.Status, x.Reason, x.Waiting)
 	}
 	// Output:
@@ -105,19 +179,27 @@ func ExampleScheduler_Executions() {
 
 func ExampleScheduler_Wait() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	check(s.Handle("answer", func(ctx context.Context, _ chronos.Execution) error {
+	err = s.Handle("answer", func(ctx context.Context, _ chronos.Execution) error {
 		chronos.SetOutput(ctx, []byte("42"))
 		return nil
-	}))
-	_, err = s.Put(ctx, chronos.Job{ID: "answer", Handler: "answer"})
-	check(err)
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "answer", Handler: "answer"}); err != nil {
+		panic(err)
+	}
 	go s.Run(ctx)
 	x, err := s.Trigger(ctx, "answer", chronos.TriggerRequest{})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 
 	patience, stop := context.WithTimeout(ctx, 10*time.Second)
 	defer stop()
@@ -127,28 +209,38 @@ func ExampleScheduler_Wait() {
 	// succeeded 42 <nil>
 }
 
-// A typed payload. One that does not decode fails for good, without retries.
+// JSON decodes the payload. If that fails, the execution fails without a retry.
 func ExampleJSON() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 
 	type order struct{ ID, Items int }
-	check(s.Handle("ship", chronos.JSON(func(_ context.Context, _ chronos.Execution, o order) error {
+	err = s.Handle("ship", chronos.JSON(func(_ context.Context, _ chronos.Execution, o order) error {
 		fmt.Printf("order %d has %d items\n", o.ID, o.Items)
 		return nil
-	})))
-	_, err = s.Put(ctx, chronos.Job{ID: "ship", Handler: "ship", Retry: chronos.Retry{MaxAttempts: 5}})
-	check(err)
+	}))
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "ship", Handler: "ship", Retry: chronos.Retry{MaxAttempts: 5}}); err != nil {
+		panic(err)
+	}
 	go s.Run(ctx)
 
 	for _, payload := range []string{`{"ID": 7, "Items": 2}`, `not JSON`} {
 		x, err := s.Trigger(ctx, "ship", chronos.TriggerRequest{Payload: []byte(payload)})
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		x, err = s.Wait(ctx, x.ID)
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		fmt.Println(x.Status, "after", x.Attempt, "attempt")
 	}
 	// Output:
@@ -157,37 +249,48 @@ func ExampleJSON() {
 	// failed after 1 attempt
 }
 
-// An error that no repetition can mend ends the execution.
+// Permanent ends an execution whose error no retry can fix.
 func ExamplePermanent() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	check(s.Handle("charge", func(context.Context, chronos.Execution) error {
+	err = s.Handle("charge", func(context.Context, chronos.Execution) error {
 		return chronos.Permanent(errors.New("the card is stolen"))
-	}))
-	_, err = s.Put(ctx, chronos.Job{ID: "charge", Handler: "charge", Retry: chronos.Retry{MaxAttempts: 10}})
-	check(err)
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "charge", Handler: "charge", Retry: chronos.Retry{MaxAttempts: 10}}); err != nil {
+		panic(err)
+	}
 	go s.Run(ctx)
 	x, err := s.Trigger(ctx, "charge", chronos.TriggerRequest{})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	x, err = s.Wait(ctx, x.ID)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(x.Status, x.Attempt, x.Error)
 	// Output:
 	// failed 1 the card is stolen
 }
 
-// The handler knows better than the retry policy when to try again. Without an
-// error it is a snooze, which counts as no failure.
+// RetryAfter sets the time of the next attempt. Without an error, it does not count as a failure.
 func ExampleRetryAfter() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	check(s.Handle("poll", func(_ context.Context, x chronos.Execution) error {
+	err = s.Handle("poll", func(_ context.Context, x chronos.Execution) error {
 		switch x.Attempt {
 		case 1:
 			return chronos.RetryAfter(10*time.Millisecond, errors.New("too many requests"))
@@ -196,14 +299,22 @@ func ExampleRetryAfter() {
 		default:
 			return nil
 		}
-	}))
-	_, err = s.Put(ctx, chronos.Job{ID: "poll", Handler: "poll", Retry: chronos.Retry{MaxAttempts: 2}})
-	check(err)
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "poll", Handler: "poll", Retry: chronos.Retry{MaxAttempts: 2}}); err != nil {
+		panic(err)
+	}
 	go s.Run(ctx)
 	x, err := s.Trigger(ctx, "poll", chronos.TriggerRequest{})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	x, err = s.Wait(ctx, x.ID)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	for _, a := range x.Attempts {
 		fmt.Println(a.Number, a.Status, a.Error)
 	}
@@ -215,10 +326,12 @@ func ExampleRetryAfter() {
 
 // A job that is an HTTP request, and a receiver that verifies it.
 func ExampleWebhook() {
-	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw" // as in the specification; make your own
+	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw" // from the specification; use your own
 	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		if err := dispatch.Verify(secret, r.Header, body, time.Now(), 0); err != nil {
 			http.Error(w, err.Error(), http.StatusUnauthorized)
 			return
@@ -228,7 +341,9 @@ func ExampleWebhook() {
 	defer receiver.Close()
 
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -238,14 +353,20 @@ func ExampleWebhook() {
 		Webhook: &chronos.Webhook{URL: receiver.URL, Secrets: []chronos.Secret{secret}},
 		Retry:   chronos.Retry{MaxAttempts: 5},
 	})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println("reads show", job.Webhook.Secrets)
 
 	go s.Run(ctx)
 	x, err := s.Trigger(ctx, "notify", chronos.TriggerRequest{})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	x, err = s.Wait(ctx, x.ID)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Printf("%s, HTTP %d: %s\n", x.Status, x.Attempts[0].HTTPStatus, x.Output)
 	// Output:
 	// reads show [[secret]]

@@ -9,11 +9,12 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Every start of a program may declare its jobs: what is unchanged makes no new
-// version. With Version set, Put is a compare and swap.
+// An unchanged job gets no new version. With Version set, Put is a compare and swap.
 func ExampleScheduler_Put() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx := context.Background()
 
@@ -27,14 +28,18 @@ func ExampleScheduler_Put() {
 	}
 	for range 2 {
 		stored, err := s.Put(ctx, job)
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		fmt.Println("version", stored.Version)
 	}
 
 	job.Timeout = time.Hour
-	job.Version = 1 // what we saw last
+	job.Version = 1 // the version that we have seen
 	stored, err := s.Put(ctx, job)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println("version", stored.Version)
 
 	_, err = s.Put(ctx, job) // still says 1
@@ -54,7 +59,9 @@ func ExampleScheduler_Put() {
 
 func ExampleScheduler_Jobs() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx := context.Background()
 
@@ -63,10 +70,14 @@ func ExampleScheduler_Jobs() {
 		{ID: "dunning", Handler: "h", Labels: map[string]string{"team": "billing"}},
 		{ID: "vacuum", Handler: "h", Labels: map[string]string{"team": "data"}},
 	})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(changed, "put")
 	for job, err := range s.Jobs(ctx, chronos.Selector{"team": "billing"}) {
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		fmt.Println(job.ID)
 	}
 	// Output:
@@ -75,48 +86,67 @@ func ExampleScheduler_Jobs() {
 	// dunning
 }
 
-// A paused job is not due, but can be triggered.
+// A paused job is not due. Trigger still runs it.
 func ExampleScheduler_Pause() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx := chronos.WithActor(context.Background(), "alice")
-	_, err = s.Put(ctx, chronos.Job{ID: "sync", Schedule: chronos.Every(time.Hour), Handler: "sync"})
-	check(err)
+	if _, err := s.Put(ctx, chronos.Job{ID: "sync", Schedule: chronos.Every(time.Hour), Handler: "sync"}); err != nil {
+		panic(err)
+	}
 
-	check(s.Pause(ctx, "sync", "the other side is down"))
+	if err := s.Pause(ctx, "sync", "the other side is down"); err != nil {
+		panic(err)
+	}
 	job, err := s.Get(ctx, "sync")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Printf("paused by %s: %s; due: %t\n", job.State.PausedBy, job.State.PauseNote, !job.State.NextDue.IsZero())
 
-	check(s.Resume(ctx, "sync"))
+	if err := s.Resume(ctx, "sync"); err != nil {
+		panic(err)
+	}
 	job, err = s.Get(ctx, "sync")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Printf("paused: %t; due: %t\n", job.State.Paused, !job.State.NextDue.IsZero())
 	// Output:
 	// paused by alice: the other side is down; due: false
 	// paused: false; due: true
 }
 
-// Every definition a job ever had is kept, with who put it and why.
+// Chronos keeps all versions of a job, with the actor and the note of each.
 func ExampleScheduler_Rollback() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx := chronos.WithActor(context.Background(), "alice")
 
 	job := chronos.Job{ID: "sync", Schedule: chronos.Every(time.Hour), Handler: "sync"}
-	_, err = s.Put(ctx, job)
-	check(err)
+	if _, err := s.Put(ctx, job); err != nil {
+		panic(err)
+	}
 	job.Schedule, job.Note = chronos.Every(time.Minute), "customers wait"
-	_, err = s.Put(ctx, job)
-	check(err)
+	if _, err := s.Put(ctx, job); err != nil {
+		panic(err)
+	}
 	now, err := s.Rollback(chronos.WithActor(ctx, "bob"), "sync", 1)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println("now", now.Schedule)
 
 	for v, err := range s.Versions(ctx, "sync") {
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		fmt.Printf("%d %s %s rolled back to %d %q\n", v.Number, v.Actor, v.Job.Schedule, v.RolledBackTo, v.Note)
 	}
 	// Output:
@@ -126,11 +156,35 @@ func ExampleScheduler_Rollback() {
 	// 3 bob @every 1h0m0s rolled back to 1 ""
 }
 
-// Jobs with the same concurrency key share its places, over all nodes: here no
-// more than two of a tenant's run at once.
+// Here, a program adapts a job every minute. Chronos keeps its newest 20 versions, and those of the last
+// hour.
+func ExampleRetention() {
+	s, err := chronos.New(chronos.Options{
+		InMemory:  true,
+		Retention: chronos.Retention{Age: 7 * 24 * time.Hour}, // of all jobs
+	})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	job, err := s.Put(context.Background(), chronos.Job{
+		ID: "price", Schedule: chronos.Every(time.Second), Handler: "price",
+		Retention: chronos.Retention{Count: 100, Versions: 20},
+	})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(job.Retention.Count, "executions,", job.Retention.Versions, "versions")
+	// Output: 100 executions, 20 versions
+}
+
+// Jobs with the same key share its slots in the whole cluster. Here, at most two jobs of a tenant
+// run at once.
 func ExampleConcurrency() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx := context.Background()
 
@@ -140,9 +194,13 @@ func ExampleConcurrency() {
 			Handler:     "report",
 			Concurrency: chronos.Concurrency{Key: "tenant-7", Limit: 2},
 		})
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		x, err := s.Trigger(ctx, "tenant-7/"+report, chronos.TriggerRequest{})
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		fmt.Println(x.Job, x.Status, x.Waiting)
 	}
 	// Output:
@@ -151,12 +209,16 @@ func ExampleConcurrency() {
 	// tenant-7/monthly pending key
 }
 
-// A node says what it is, and a job where it may run.
+// A job runs only on nodes with its labels.
 func ExamplePlacement() {
 	s, err := chronos.New(chronos.Options{InMemory: true, Labels: map[string]string{"zone": "eu-1"}})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
-	check(s.Handle("sweep", func(context.Context, chronos.Execution) error { return nil }))
+	if err := s.Handle("sweep", func(context.Context, chronos.Execution) error { return nil }); err != nil {
+		panic(err)
+	}
 	ctx, stop := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
@@ -167,20 +229,65 @@ func ExamplePlacement() {
 			Handler:   "sweep",
 			Placement: chronos.Placement{Labels: map[string]string{"zone": zone}},
 		})
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 	}
 	here, err := s.Trigger(ctx, "sweep-eu-1", chronos.TriggerRequest{})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	here, err = s.Wait(ctx, here.ID)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	there, err := s.Trigger(ctx, "sweep-us-2", chronos.TriggerRequest{})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(here.Job, here.Status, "on", here.Node)
 	fmt.Println(there.Job, there.Status, there.Waiting)
 
 	stop()
-	check(<-done)
+	if err := <-done; err != nil {
+		panic(err)
+	}
 	// Output:
 	// sweep-eu-1 succeeded on local
 	// sweep-us-2 pending room
+}
+
+// Diff shows what an edit changes. Secrets stay hidden.
+func ExampleJob_Diff() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx := context.Background()
+
+	before, err := s.Put(ctx, chronos.Job{ID: "report", Webhook: &chronos.Webhook{URL: "https://example.com"}})
+	if err != nil {
+		panic(err)
+	}
+	edit := before
+	edit.Timeout, edit.Labels = time.Minute, map[string]string{"team": "sales"}
+	edit.Webhook = &chronos.Webhook{URL: "https://example.com", Bearer: "hunter2"}
+	after, _, err := s.Check(ctx, edit)
+	if err != nil {
+		panic(err)
+	}
+	for _, change := range before.Diff(after) {
+		fmt.Println(change)
+	}
+	for _, change := range before.Diff(edit) { // also if it was not read
+		if change.Field == "webhook.bearer" {
+			fmt.Println(change.After)
+		}
+	}
+	// Output:
+	// labels[team]: not set -> sales
+	// timeout: not set -> 1m0s
+	// webhook.bearer: not set -> [secret]
+	// [secret]
 }

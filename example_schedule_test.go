@@ -7,12 +7,13 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// In New York the clock is put forward from 02:00 to 03:00 on 8 March 2026. A
-// job at 02:30 runs that day, too: once, at the first instant after the gap. On
-// 1 November 01:30 comes twice, and a fixed-time job runs at the first.
+// In New York, the clock skips from 02:00 to 03:00 on 8 March 2026. A job at 02:30 also runs on that
+// day, right after the gap. On 1 November, 01:30 comes twice, and the job runs the first time.
 func ExampleCron() {
 	zone, err := time.LoadLocation("America/New_York")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	show := func(s chronos.Schedule, t time.Time) {
 		for range 3 {
 			t, _ = s.Next(t)
@@ -30,8 +31,7 @@ func ExampleCron() {
 	// Mon 2 Nov 01:30 EST
 }
 
-// Every counts elapsed time from an anchor, so that it has the same instants
-// after every restart.
+// Every counts from its anchor, so it has the same due times after every restart.
 func ExampleEvery() {
 	s := chronos.Every(90 * time.Minute).Anchor(time.Date(2026, 1, 1, 6, 0, 0, 0, time.UTC))
 	t := time.Date(2026, 1, 1, 10, 0, 0, 0, time.UTC)
@@ -59,7 +59,9 @@ func ExampleAt() {
 // A schedule has a text form that can be stored and read back.
 func ExampleParseSchedule() {
 	zone, err := time.LoadLocation("Europe/Berlin")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	text := chronos.Cron("0 9 * * MON-FRI").In(zone).Jitter(time.Minute).String()
 	fmt.Println(text)
 	s, err := chronos.ParseSchedule(text)
@@ -73,7 +75,7 @@ func ExampleParseSchedule() {
 	// chronos: invalid Job.Schedule: hour: 25 is not between 0 and 23 (at byte 2 of "0 25 * * *"); the order of the fields is (second) minute hour day-of-month month day-of-week (year)
 }
 
-// A preview needs no scheduler, and tells what is wrong.
+// Next previews a schedule without a scheduler. Err says what is wrong with one.
 func ExampleSchedule_Next() {
 	s := chronos.Cron("0 12 L * *") // noon on the last day of the month
 	t := time.Date(2027, 12, 31, 12, 0, 0, 0, time.UTC)
@@ -86,13 +88,15 @@ func ExampleSchedule_Next() {
 	// 2028-01-31
 	// 2028-02-29
 	// 2028-03-31
-	// chronos: invalid Job.Schedule: expression: is never due before 2262-04-12 (in "0 0 30 2 *"); check the day-of-month against the months and years
+	// chronos: invalid Job.Schedule: expression: is never due before 2262-04-12 (in "0 0 30 2 *"); for the last day of the month write "0 0 L 2 *"; a job that only runs when it is triggered has an empty schedule
 }
 
-// Market hours: every ten minutes on weekdays, with a break, not on holidays.
+// Every ten minutes on weekdays, with a break at noon and once more in the evening, except on holidays.
 func ExampleUnion() {
 	zone, err := time.LoadLocation("Europe/London")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	s := chronos.Union(
 		chronos.Cron("*/10 8-16 * * MON-FRI").Except(chronos.Cron("0-10 12 * * *")),
 		chronos.Cron("30 17 * * MON-FRI"),
@@ -109,7 +113,7 @@ func ExampleUnion() {
 	// Tue 29 Dec 08:00
 }
 
-// Pay day is the 25th, or the business day before.
+// Payday is the 25th, or the business day before.
 func ExampleSchedule_OnBusinessDays() {
 	s := chronos.Cron("0 10 25 * *").OnBusinessDays(chronos.RollPreceding, "12-25..12-26")
 	for _, t := range s.NextN(time.Date(2026, 10, 1, 0, 0, 0, 0, time.UTC), 3) {
@@ -143,8 +147,7 @@ func ExampleSchedule_Except() {
 	// 04:00:00
 }
 
-// H spreads jobs that need no exact time: each gets one of its own by the hash
-// of its ID.
+// H gives each job a time of its own, derived from its ID.
 func ExampleSchedule_For() {
 	nightly := chronos.Cron("H H(0-5) * * *")
 	for _, id := range []string{"backup", "report", "cleanup"} {
@@ -158,7 +161,9 @@ func ExampleSchedule_For() {
 
 func ExampleSchedule_Describe() {
 	zone, err := time.LoadLocation("Europe/Berlin")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(chronos.Cron("0 9 * * MON-FRI").In(zone).Describe())
 	fmt.Println(chronos.Cron("*/15 22-2 * * *").ExceptDays("12-25").Describe())
 	fmt.Println(chronos.Every(90 * time.Second).Describe())
@@ -166,4 +171,24 @@ func ExampleSchedule_Describe() {
 	// At 09:00, Monday to Friday, Europe/Berlin
 	// Every 15 minutes from 22:00 to 02:59, except on 25 December, UTC
 	// Every 1 minute 30 seconds
+}
+
+func ExampleSchedule_EveryNth() {
+	berlin, err := time.LoadLocation("Europe/Berlin")
+	if err != nil {
+		panic(err)
+	}
+	everyOtherTuesday := chronos.Cron("0 6 * * TUE").In(berlin).EveryNth(2, chronos.Weeks, "2027-01-05")
+	workingHours := chronos.Every(45*time.Minute).In(berlin).Window("11:00", "02:00").ExceptDays("SAT..SUN")
+	payday := chronos.Cron("0 9 * * *").In(berlin).BusinessDay(-2, "12-25..12-26")
+
+	start := time.Date(2027, 3, 20, 0, 0, 0, 0, time.UTC)
+	for _, s := range []chronos.Schedule{everyOtherTuesday, workingHours, payday} {
+		next, _ := s.Next(start)
+		fmt.Println(next.In(berlin))
+	}
+	// Output:
+	// 2027-03-30 06:00:00 +0200 CEST
+	// 2027-03-20 01:15:00 +0100 CET
+	// 2027-03-30 09:00:00 +0200 CEST
 }

@@ -7,22 +7,26 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Before it is deployed: what would these jobs do in the last week of October?
+// What would these jobs do in the week in which the clock is put back?
 func ExampleSimulate() {
 	berlin, err := time.LoadLocation("Europe/Berlin")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	jobs := []chronos.Job{
 		{ID: "nightly", Schedule: chronos.Cron("30 2 * * *").In(berlin)},
 		{ID: "often", Schedule: chronos.Cron("*/10 * * * *")},
 	}
 	from := time.Date(2026, 10, 19, 0, 0, 0, 0, berlin)
 	begin := from.AddDate(0, 0, -1)
-	past := chronos.Execution{ // of the ledger: Scheduler.Executions
+	past := chronos.Execution{ // from Scheduler.Executions
 		Job: "often", Status: chronos.StatusSucceeded, EndedAt: begin.Add(12 * time.Minute),
 		Attempts: []chronos.Attempt{{Number: 1, Started: begin}},
 	}
 	sim, err := chronos.Simulate(jobs, from, from.AddDate(0, 0, 7).Add(-1), past)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	for _, j := range sim.Jobs {
 		fmt.Printf("%s: due %d times, %d of them while it still runs\n", j.Job, j.Instants, j.Overlaps)
 	}

@@ -3,46 +3,42 @@ package chronos_test
 import (
 	"context"
 	"fmt"
+	"os"
+	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos"
 )
 
-// check keeps the examples short; a host handles its errors.
-func check(err error) {
+// A whole program: open a directory, register handlers, declare jobs, run.
+func Example() {
+	s, err := chronos.New(chronos.Options{InMemory: true}) // your program sets Dir
 	if err != nil {
 		panic(err)
 	}
-}
-
-// The whole of it: open a directory, register handlers, put jobs, run.
-func Example() {
-	s, err := chronos.New(chronos.Options{InMemory: true}) // a host gives a Dir
-	check(err)
 	defer s.Close()
 
-	greeted := make(chan bool)
-	check(s.Handle("greet", func(_ context.Context, x chronos.Execution) error {
+	// Ctrl-C sends os.Interrupt; docker stop, Kubernetes and systemd send SIGTERM.
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+
+	err = s.Handle("greet", func(_ context.Context, x chronos.Execution) error {
 		fmt.Println("hello from", x.Job)
-		close(greeted)
+		stop() // so that the example ends without a signal
 		return nil
-	}))
-
-	ctx, cancel := context.WithCancel(context.Background())
-	defer cancel()
-	_, err = s.Put(ctx, chronos.Job{
-		ID:       "greet",
-		Schedule: chronos.Every(time.Second),
-		Handler:  "greet",
-		MaxRuns:  1,
 	})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
+	_, err = s.Declare(ctx, "hello", []chronos.Job{ // all jobs of this program, at every start
+		{ID: "greet", Handler: "greet", Schedule: chronos.Every(time.Second)},
+	})
+	if err != nil {
+		panic(err)
+	}
 
-	go func() {
-		<-greeted
-		cancel()
-	}()
-	fmt.Println(s.Run(ctx)) // fires until ctx ends, then drains
+	fmt.Println(s.Run(ctx)) // runs jobs until ctx ends, then lets running ones finish
 	// Output:
 	// hello from greet
 	// <nil>
@@ -53,7 +49,9 @@ func ExampleNew() {
 	fmt.Println(err)
 
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println("ready:", s.Status().Ready, "running:", s.Status().Running)
 	fmt.Println(s.Close(), s.Close())
 	// Output:
@@ -62,56 +60,73 @@ func ExampleNew() {
 	// <nil> <nil>
 }
 
-// Run can be given to an errgroup, or stand at the end of main. What it does
-// when its context ends is bounded by Options.DrainTimeout.
+// When the context of Run ends, running handlers have Options.DrainTimeout to finish. Then their
+// contexts end, too, and the next Run repeats them.
 func ExampleScheduler_Run() {
 	s, err := chronos.New(chronos.Options{InMemory: true, DrainTimeout: 50 * time.Millisecond})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	started := make(chan bool)
-	check(s.Handle("import", func(ctx context.Context, _ chronos.Execution) error {
+	err = s.Handle("import", func(ctx context.Context, _ chronos.Execution) error {
 		close(started)
-		<-ctx.Done() // DrainTimeout is over
+		<-ctx.Done() // DrainTimeout has passed
 		fmt.Println(context.Cause(ctx) == chronos.ErrStopping)
 		return ctx.Err()
-	}))
-	ctx, cancel := context.WithCancel(context.Background())
-	_, err = s.Put(ctx, chronos.Job{ID: "import", Handler: "import"})
-	check(err)
+	})
+	if err != nil {
+		panic(err)
+	}
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	defer stop()
+	if _, err := s.Put(ctx, chronos.Job{ID: "import", Handler: "import"}); err != nil {
+		panic(err)
+	}
 	x, err := s.Trigger(ctx, "import", chronos.TriggerRequest{})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 
 	go func() {
 		<-started
-		cancel()
+		stop() // as a signal does
 	}()
-	check(s.Run(ctx))
+	if err := s.Run(ctx); err != nil {
+		panic(err)
+	}
 
-	// The attempt was handed back. It does not count as a failure, and the next
-	// Run starts the execution again.
 	x, err = s.Execution(context.Background(), x.ID)
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(x.Status, x.Attempts[0].Status, x.Attempts[0].Reason)
 	// Output:
 	// true
 	// pending canceled shutdown
 }
 
-// Committed changes, as they happen.
+// Events reports changes as they are committed.
 func ExampleScheduler_Events() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	defer s.Close()
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	events := s.Events(ctx)
 
-	check(s.Handle("report", func(context.Context, chronos.Execution) error { return nil }))
-	_, err = s.Put(ctx, chronos.Job{ID: "report", Handler: "report"})
-	check(err)
+	if err := s.Handle("report", func(context.Context, chronos.Execution) error { return nil }); err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "report", Handler: "report"}); err != nil {
+		panic(err)
+	}
 	go s.Run(ctx)
-	_, err = s.Trigger(ctx, "report", chronos.TriggerRequest{})
-	check(err)
+	if _, err := s.Trigger(ctx, "report", chronos.TriggerRequest{}); err != nil {
+		panic(err)
+	}
 
 	for ev := range events {
 		if ev.Execution == nil {

@@ -1,59 +1,82 @@
 package chronos
 
 import (
+	"context"
 	"time"
 
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Execution is the running of one occurrence, or of a trigger or backfill: one
-// row of the ledger. Rows for instants at which nothing ran are executions,
-// too: their Status and Reason say why.
+// Execution is one record of the ledger: a run of a job at a due time, or for a trigger or
+// backfill. A due time at which nothing ran has an Execution too; its Status and Reason say
+// why.
 type Execution struct {
-	// ID is the same on every node and in every attempt. IDs of one job sort by
-	// due instant.
+	// ID is the same on every node and in every attempt. The IDs of one job sort by due time.
 	ID         string
 	Job        string
 	Generation uint64 // of the job
 	Version    uint64 // of the definition that the newest attempt had
-	Due        time.Time
-	Origin     Origin
-	Status     Status
-	Reason     Reason
-	// Waiting says what an execution that is pending waits for.
+	// Due is the due time, in UTC: midnight in Berlin is on the day before. For the day, use
+	// x.Due.In(berlin). For a trigger, it is the time of the call; see At.
+	Due    time.Time
+	Origin Origin
+	Status Status
+	Reason Reason
+	// Waiting says what a pending execution waits for.
 	Waiting Waiting
+	// Missing names the handler or label that the execution needs and that no running node has,
+	// for example `handler "report"`. If the execution was skipped or waits because of an
+	// earlier one of its job, Missing is what that earlier one needs. Only reads set it, not
+	// events. It is empty while no node is running.
+	Missing string
 
 	Attempt      int    // number of the current or newest attempt, from 1
 	FencingToken uint64 // of the newest attempt; grows with every attempt of the job
-	Node         string // who runs it, or ran it last
-	Target       string // the node that it is for, of a job for every node
+	Node         string // the node that runs it, or ran it last
+	Target       string // the node that it is for, if the job runs on every node
 
 	Payload         []byte // only inside a handler
-	Output          []byte // of the last attempt, once the execution is over
+	Output          []byte // of the last attempt, when the execution has ended or a stop interrupted the attempt
 	OutputTruncated bool
 	Error           string // of the newest attempt
+
+	// Progress is what the newest attempt has reported (the function Progress), or else an earlier
+	// one.
+	Progress ProgressReport
 
 	CreatedAt time.Time // when it was committed
 	ReadyAt   time.Time // when its current or next attempt may start
 	EndedAt   time.Time // when its end was committed
-	Attempts  []Attempt // the first and the newest nine
-	Elided    int       // attempts between those
+	Attempts  []Attempt // the first attempt and the newest nine
+	Elided    int       // how many attempts between those are left out
 
-	// A range row accounts for Count instants from Due to RangeTo at which
-	// nothing ran. Count is 1 otherwise. CountIsFloor: counting was cut off.
+	// One record can stand for a range of due times at which nothing ran: Count of them, from
+	// Due to RangeTo. Otherwise Count is 1. CountIsFloor reports that there may be more,
+	// because counting stopped at a limit.
 	RangeTo      time.Time
 	Count        int
 	CountIsFloor bool
 
+	// Parents is how many executions this one follows (Job.Follow). Scheduler.Parents lists
+	// them.
+	Parents int
+
+	HasCheckpoint bool // its next attempt continues from a checkpoint (LastCheckpoint)
+	HasPayload    bool // it is a trigger with a payload of its own, which only Redrive can use again
+
+	At          time.Time         // TriggerRequest.At of a trigger
 	Key         string            // idempotency key of a trigger
-	Actor, Note string            // who asked (WithActor) and what was said with it, for triggers and backfills
+	Actor, Note string            // the caller (WithActor) and the note of a trigger or backfill
 	Labels      map[string]string // of the job; only inside a handler
 }
 
-// Final tells if the execution is over.
+// Final reports whether the execution has ended.
 func (x Execution) Final() bool { return x.Status != StatusPending && x.Status != StatusRunning }
 
-// Ran tells if a handler or webhook was called for it.
+// Ran reports whether a handler or webhook was called for the execution.
 func (x Execution) Ran() bool { return x.Attempt > 0 }
 
 // Attempt is one call of the handler or the webhook.
@@ -68,25 +91,38 @@ type Attempt struct {
 	Reason       Reason
 	Error        string
 	HTTPStatus   int
-	Stuck        bool   // the handler ignored its context and was given up
+	Stuck        bool   // the handler ignored its ended context, and the attempt was abandoned
 	Stack        string // of a panic, while the attempt is the newest
 }
 
-// Status is where an execution stands.
+// These are the causes (context.Cause) that a handler sees when its context ends early.
+var (
+	// ErrCanceled means that a caller or the overlap policy canceled the execution.
+	ErrCanceled = agent.ErrCanceled
+	// ErrRevoked means that the attempt has already ended in the ledger, or that this node has
+	// lost it. Its result will be refused.
+	ErrRevoked = agent.ErrRevoked
+	// ErrStopping means that the node is stopping. If the handler now returns an error, the
+	// execution is requeued and the attempt does not count, unless the error is Permanent. A
+	// handler that learns of the stop in another way can return ErrStopping itself.
+	ErrStopping = dispatch.ErrDraining
+)
+
+// Status is the state of an execution.
 type Status string
 
 // The statuses. Succeeded and those after it are final.
 const (
-	StatusPending    Status = "pending"    // committed; waits for its instant, for room, or for a retry
-	StatusRunning    Status = "running"    // a node holds it, and its instant has come
-	StatusSucceeded  Status = "succeeded"  //
+	StatusPending    Status = "pending"    // committed; waits for its due time, for capacity, or for a retry
+	StatusRunning    Status = "running"    // assigned to a node, and due
+	StatusSucceeded  Status = "succeeded"  // the handler returned no error, or the webhook was accepted
 	StatusFailed     Status = "failed"     // after all retries
-	StatusCanceled   Status = "canceled"   // somebody, or a policy, asked for it
+	StatusCanceled   Status = "canceled"   // a caller or a policy canceled it
 	StatusTerminated Status = "terminated" // ended in the ledger while it ran; its result is refused
 	StatusTimedOut   Status = "timed_out"  // the last attempt exceeded Job.Timeout
-	StatusLost       Status = "lost"       // its node died, and the job is AtMostOnce; or it came unfinished with a backup
+	StatusLost       Status = "lost"       // its node died and it is not repeated, or a backup had it unfinished
 	StatusSkipped    Status = "skipped"    // never ran: Reason overlap or paused
-	StatusMissed     Status = "missed"     // never ran: nobody could fire it, or its deadline passed
+	StatusMissed     Status = "missed"     // never ran: no node could fire it, or its deadline passed
 	StatusDropped    Status = "dropped"    // never ran: the overlap buffer was full
 )
 
@@ -100,17 +136,19 @@ const (
 	ReasonDeadline   Reason = "deadline"     // Job.StartDeadline
 	ReasonPaused     Reason = "paused"       // due while the job was paused
 	ReasonWindow     Reason = "window"       // older than Job.CatchUpWindow
-	ReasonCatchUp    Reason = "catch_up"     // the misfire policy chose others
+	ReasonCatchUp    Reason = "catch_up"     // the misfire policy chose other due times
 	ReasonCatchUpMax Reason = "catch_up_max" // more than Job.CatchUpMax
 	ReasonBuffer     Reason = "buffer"       // the overlap buffer was full
 	ReasonEdit       Reason = "edit"         // overdue when the job was edited
-	ReasonZone       Reason = "zone"         // had passed when new time-zone data made it due
-	ReasonRestore    Reason = "restore"      // from before the backup was restored that the job came with
+	ReasonZone       Reason = "zone"         // new time-zone data made it due when that time had passed
+	ReasonRestore    Reason = "restore"      // from before the restore of a backup
 	ReasonDeleted    Reason = "deleted"      // the job was deleted
 	ReasonShutdown   Reason = "shutdown"     // the node stopped
-	ReasonRequest    Reason = "request"      // somebody asked
+	ReasonRequest    Reason = "request"      // a caller asked for it
 	ReasonStuck      Reason = "stuck"        // the handler ignored its context
-	ReasonNode       Reason = "node"         // a job for every node: none was there, or the one it was for was removed
+	ReasonNode       Reason = "node"         // for a job that runs on every node: there was no node, or its node was removed
+	ReasonMaxLost    Reason = "max_lost"     // as many attempts were lost as Job.Retry.MaxLost allows
+	ReasonDepth      Reason = "depth"        // more than 16 jobs followed each other (Job.Follow)
 )
 
 // Origin says where an execution came from.
@@ -121,6 +159,7 @@ const (
 	OriginSchedule Origin = "schedule"
 	OriginTrigger  Origin = "trigger"
 	OriginBackfill Origin = "backfill"
+	OriginFollow   Origin = "follow" // other executions ended (Job.Follow)
 )
 
 // Waiting says what a pending execution waits for.
@@ -128,11 +167,12 @@ type Waiting string
 
 // What a pending execution can wait for.
 const (
-	WaitingNone    Waiting = ""
-	WaitingRoom    Waiting = "room"    // a node that is up, has the handler and has room
-	WaitingInstant Waiting = "instant" // the instant of its next attempt
-	WaitingOverlap Waiting = "overlap" // another execution of the job
-	WaitingKey     Waiting = "key"     // a place of the job's concurrency key
+	WaitingNone     Waiting = ""
+	WaitingRoom     Waiting = "room"      // a node that is running, has the handler and has capacity
+	WaitingCapacity         = WaitingRoom // the same value under a clearer name
+	WaitingInstant  Waiting = "instant"   // the time of its next attempt, or of its trigger
+	WaitingOverlap  Waiting = "overlap"   // another execution of the job
+	WaitingKey      Waiting = "key"       // a slot of the job's concurrency key, or its rate
 )
 
 var (
@@ -151,32 +191,37 @@ var (
 		store.Reason_REASON_DELETED: ReasonDeleted, store.Reason_REASON_SHUTDOWN: ReasonShutdown,
 		store.Reason_REASON_REQUEST: ReasonRequest, store.Reason_REASON_STUCK: ReasonStuck,
 		store.Reason_REASON_ZONE: ReasonZone, store.Reason_REASON_NODE: ReasonNode, store.Reason_REASON_RESTORE: ReasonRestore,
+		store.Reason_REASON_MAX_LOST: ReasonMaxLost, store.Reason_REASON_DEPTH: ReasonDepth,
 	}
 	originNames = map[store.Origin]Origin{
 		store.Origin_ORIGIN_SCHEDULE: OriginSchedule, store.Origin_ORIGIN_TRIGGER: OriginTrigger,
-		store.Origin_ORIGIN_BACKFILL: OriginBackfill,
+		store.Origin_ORIGIN_BACKFILL: OriginBackfill, store.Origin_ORIGIN_FOLLOW: OriginFollow,
 	}
 	waitNames = map[store.Wait]Waiting{
 		store.Wait_WAIT_ROOM: WaitingRoom, store.Wait_WAIT_INSTANT: WaitingInstant,
 		store.Wait_WAIT_OVERLAP: WaitingOverlap, store.Wait_WAIT_KEY: WaitingKey, store.Wait_WAIT_ASSIGNED: WaitingInstant,
+		store.Wait_WAIT_TURN: WaitingOverlap, store.Wait_WAIT_TRIGGER: WaitingInstant,
 	}
 )
 
-// executionFrom reads a stored row as it stands at an instant: what is assigned
-// runs from the instant on at which it was allowed to start.
+// executionFrom converts a stored record to an Execution, as it stands at the time now. An
+// assigned execution counts as running from the time at which it may start.
 func executionFrom(job, exec string, x *store.Execution, now time.Time) Execution {
 	out := Execution{
 		ID: store.JoinID(job, exec), Job: job, Generation: x.Generation, Version: x.Version,
 		Due: instant(x.Due), Origin: originNames[x.Origin],
-		Status: statusNames[x.Status], Reason: reasonNames[x.Reason], Waiting: waitNames[x.Wait],
+		Status: statusAt(x, now), Reason: reasonNames[x.Reason], Waiting: waitNames[x.Wait],
 		Attempt: int(x.Attempts), FencingToken: x.Token, Node: x.Node, Target: x.Target,
 		Output: x.Output, OutputTruncated: x.Truncated, Error: x.Error,
 		CreatedAt: instant(x.CreatedAt), ReadyAt: instant(x.ReadyAt), EndedAt: instant(x.EndedAt),
 		Elided: int(x.Elided), RangeTo: instant(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
-		Key: x.Key, Actor: x.Actor, Note: x.Note,
+		At: instant(x.At), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.Parents), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
 	}
-	if x.Wait == store.Wait_WAIT_ASSIGNED && x.ReadyAt <= now.UnixNano() {
-		out.Status, out.Waiting = StatusRunning, WaitingNone
+	if p := x.Progress; p != nil {
+		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: instant(p.At)}
+	}
+	if out.Status == StatusRunning {
+		out.Waiting = WaitingNone
 	}
 	for _, a := range x.History {
 		out.Attempts = append(out.Attempts, Attempt{
@@ -188,10 +233,121 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	return out
 }
 
-// instant is the time of stored nanoseconds; zero stays zero.
+// statusAt returns the status of an execution as it stands at a time.
+func statusAt(x *store.Execution, now time.Time) Status {
+	if x.Wait == store.Wait_WAIT_ASSIGNED && x.ReadyAt <= now.UnixNano() {
+		return StatusRunning
+	}
+	return statusNames[x.Status]
+}
+
+// instant converts stored nanoseconds to a time. Zero becomes the zero time.
 func instant(ns int64) time.Time {
 	if ns == 0 {
 		return time.Time{}
 	}
 	return time.Unix(0, ns).UTC()
+}
+
+type actorKey struct{}
+
+// WithActor returns a context that names the person or program on whose behalf calls are made.
+// Versions, pauses, triggers and backfills store the actor, and a handler sees it in
+// Execution.Actor. At most 256 bytes.
+func WithActor(ctx context.Context, actor string) context.Context {
+	return context.WithValue(ctx, actorKey{}, actor)
+}
+
+func actorOf(ctx context.Context) (string, error) {
+	actor, _ := ctx.Value(actorKey{}).(string)
+	return actor, checkText("actor", actor, maxActor)
+}
+
+// Cancel asks an execution to end. A waiting one ends at once. For a running one, the context
+// ends, and the execution is canceled when its handler returns an error. An execution that has
+// ended stays as it is.
+func (s *Scheduler) Cancel(ctx context.Context, id string) error {
+	return s.cancel(ctx, id, false)
+}
+
+// Terminate ends an execution in the ledger at once, whether or not its handler respects its
+// context. A later result of the handler is refused.
+func (s *Scheduler) Terminate(ctx context.Context, id string) error {
+	return s.cancel(ctx, id, true)
+}
+
+func (s *Scheduler) cancel(ctx context.Context, id string, terminate bool) error {
+	job, exec, err := splitExecution(id)
+	if err != nil {
+		return err
+	}
+	body := &raftfsm.Cancel{Job: job, Execution: exec, Terminate: terminate}
+	_, err = s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}})
+	return err
+}
+
+// Redrive gives an execution that ended without success a new round of attempts, under the same
+// ID. It continues from the execution's checkpoint, if there is one (Checkpoint). It uses
+// the payload of a trigger again, if the execution ended at feature level 4 or later; at a lower
+// level such a payload is not kept, and Redrive refuses.
+func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
+	return s.RedriveWith(ctx, id, RedriveOptions{})
+}
+
+// Wait blocks until the execution has ended, and returns its final state.
+func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
+	for {
+		ended := s.hub.waiting.Add(id)
+		x, err := s.Execution(ctx, id)
+		if err != nil || x.Final() {
+			s.hub.waiting.Remove(id, ended)
+			return x, err
+		}
+		select {
+		case <-ended:
+			continue
+		case <-ctx.Done():
+			err = ctx.Err()
+		case <-s.node.Stopped():
+			err = translate(s.node.Err())
+		}
+		s.hub.waiting.Remove(id, ended)
+		return x, err
+	}
+}
+
+func splitExecution(id string) (job, exec string, err error) {
+	job, exec, ok := store.SplitID(id)
+	if !ok || checkID("id", job) != nil {
+		return "", "", invalid("id", "%q is not an execution ID", id)
+	}
+	return job, exec, nil
+}
+
+// RedriveOptions are the options of RedriveWith. The zero value is that of Redrive.
+type RedriveOptions struct {
+	// StartOver removes the execution's checkpoint, so that its next attempt starts from the
+	// beginning. Default: it continues from the checkpoint.
+	StartOver bool
+}
+
+// RedriveWith is Redrive with options.
+func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions) (Execution, error) {
+	job, exec, err := splitExecution(id)
+	if err != nil {
+		return Execution{}, err
+	}
+	if err := s.refuseRetired(job); err != nil {
+		return Execution{}, err
+	}
+	if o.StartOver {
+		if err := s.awaitLevel(ctx, raftfsm.Level4, "RedriveOptions.StartOver"); err != nil {
+			return Execution{}, err
+		}
+	}
+	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
+	if _, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}); err != nil {
+		return Execution{}, err
+	}
+	return s.Execution(ctx, id)
 }

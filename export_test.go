@@ -8,12 +8,6 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// StateOf is where a node's state stands, and its digest.
-func StateOf(s *Scheduler) (index, digest uint64) {
-	a := s.node.Store().Applied()
-	return a.Index, a.Digest
-}
-
 // Corrupt changes a scheduler's state beside the log, so that its own checks find
 // nothing wrong with it. Nothing may be applied meanwhile.
 func Corrupt(s *Scheduler) error {
@@ -28,7 +22,7 @@ func Corrupt(s *Scheduler) error {
 // ExpireInPart ends the lease of a node and resolves nothing of what it held: what a
 // leader leaves that dies after the first of several entries.
 func ExpireInPart(ctx context.Context, leader *Scheduler, node string) error {
-	sess := leader.sessions()[node]
+	sess := leader.agent.Sessions()[node]
 	body := &raftfsm.Expire{
 		Node: node, Incarnation: sess.GetIncarnation(), Term: leader.Status().Term, After: store.JoinID("zzz", "zzz"),
 	}

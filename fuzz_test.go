@@ -6,6 +6,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/integration/rig"
 )
 
 // FuzzScheduleText: a text is refused, or stands for a schedule that is written as
@@ -46,7 +47,7 @@ func FuzzIDs(f *testing.F) {
 	f.Add("a/", "a:x", "")
 	f.Add("", ":", "\x00")
 	f.Add("job", "job:vvvvvvvvvvvvv-t\xff@n", "é")
-	s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
+	s, err := chronos.New(chronos.Options{InMemory: true, Logger: rig.Quiet})
 	if err != nil {
 		f.Fatal(err)
 	}

@@ -4,26 +4,29 @@ import (
 	"bytes"
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
+	"net/http"
+	"sync/atomic"
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Handler runs one attempt of an execution. Its context ends at Job.Timeout,
-// when the execution is cancelled or revoked, and when the node stops;
-// context.Cause says which. A nil error is success; Permanent and RetryAfter
-// steer what follows another. A panic is a failed attempt.
+// Handler runs one attempt of an execution. Its context ends at Job.Timeout, when the execution
+// is canceled or revoked, and when the node stops. context.Cause returns the reason. A nil
+// error is success. Permanent and RetryAfter control what happens after another error. A panic
+// is a failed attempt.
 //
-// An attempt may be one of several (Job.Delivery, Job.Retry): use Execution.ID,
-// the same in all of them, or Execution.FencingToken, which grows, to make
-// effects safe to repeat.
+// An execution may have several attempts (Job.Delivery, Job.Retry). To make effects safe to
+// repeat, use Execution.ID, which is the same in all of them, or Execution.FencingToken, which
+// grows.
 type Handler func(ctx context.Context, x Execution) error
 
-// Handle registers the function that jobs name as their Handler. It may be
-// called at any time; executions of a handler that no node has wait for it. A
-// name can be registered once.
+// Handle registers the function that jobs name as their Handler. You may call it at any time,
+// but only once for each name. Executions whose handler no node has wait for it.
 func (s *Scheduler) Handle(name string, h Handler) error {
 	if name == "" {
 		return invalid("name", "is required")
@@ -38,34 +41,108 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 		return ErrClosed
 	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
-		return h(context.WithValue(ctx, attemptKey{}, a), executionOf(a, s.options.Node))
+		call, err := s.newHandlerCall(ctx, a)
+		if err != nil {
+			return err
+		}
+		return call.run(h, executionOf(a, s.options.Node))
 	})
 	if err != nil {
 		return invalid("name", "%v", err)
 	}
-	return s.announce()
+	return s.agent.AnnounceHandlers()
 }
 
-type attemptKey struct{}
+// Call describes an attempt that begins on this node, for Options.Around.
+type Call struct {
+	// Execution is what the handler receives, without the Payload.
+	Execution Execution
+	// Handler is the name of the handler; empty for a webhook.
+	Handler string
+	// Method and URL are those of a webhook's request. The URL has no query, because that may
+	// hold a secret.
+	Method, URL string
+	// Header is sent with a webhook's request; for a handler it is nil. A header that you set
+	// here replaces the job's own header of that name, but not those that Chronos sets. Headers
+	// that Webhook.Headers may not have are left out.
+	Header http.Header
+}
 
-// executionOf is what a handler gets to see of its attempt.
+// Around wraps each attempt that begins on this node. It is called right before the handler or
+// webhook, in the same goroutine, so its time counts as part of the attempt. If the attempt
+// times out or is canceled meanwhile, the handler or webhook is not called.
+//
+// The returned context replaces the attempt's, and must be derived from it. The returned
+// function is called once, when the attempt has ended on this node. It receives what is
+// reported about the attempt, with StatusTerminated if the result would be refused, and with
+// Stuck if the handler has not returned. The report waits for the function, but at most for
+// Options.StuckAfter.
+//
+// Both return values may be nil. A panic in either function is logged and does not affect the
+// attempt.
+type Around func(ctx context.Context, c Call) (context.Context, func(Attempt))
+
+// Middleware is another name for Around, as other job libraries use it.
+type Middleware = Around
+
+// around adapts the functions of Options.Around to the dispatcher.
+func (s *Scheduler) around() (out []func(context.Context, *dispatch.Attempt, http.Header) (context.Context, func(dispatch.Result))) {
+	for _, fn := range s.options.Around {
+		if fn == nil {
+			continue
+		}
+		out = append(out, func(ctx context.Context, a *dispatch.Attempt, h http.Header) (context.Context, func(dispatch.Result)) {
+			call := Call{Execution: callOf(a, s.options.Node), Handler: a.Handler, Header: h}
+			if a.Webhook != nil {
+				call.Method, call.URL = a.Webhook.Target()
+			}
+			ctx, done := fn(ctx, call)
+			if done == nil {
+				return ctx, nil
+			}
+			return ctx, func(res dispatch.Result) { done(attemptOf(a, s.options.Node, res)) }
+		})
+	}
+	return out
+}
+
+// attemptOf predicts the record that the ledger will have of an attempt, from what this node
+// knows.
+func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result) Attempt {
+	out := Attempt{
+		Number: a.Number, Node: node, FencingToken: a.Token, Version: a.Version,
+		Started: res.Started.Round(0).UTC(), Ended: res.Ended.Round(0).UTC(), Status: statusNames[agent.StatusOf(res.Outcome)],
+		Error: res.Error, HTTPStatus: res.HTTPStatus, Stuck: res.Stuck, Stack: res.Stack,
+	}
+	switch {
+	case res.Revoked:
+		out.Status = StatusTerminated
+	case res.Outcome == dispatch.HandedBack:
+		out.Status, out.Reason = StatusCanceled, ReasonShutdown
+	case res.Stuck:
+		out.Reason = ReasonStuck
+	}
+	return out
+}
+
+// executionOf returns the Execution that a handler receives.
 func executionOf(a *dispatch.Attempt, node string) Execution {
 	x := callOf(a, node)
-	x.Payload = bytes.Clone(a.Payload) // the job's other attempts share it
+	x.Payload = bytes.Clone(a.Payload) // a copy, because the job's attempts share it
 	return x
 }
 
-// callOf is the same without the payload.
+// callOf is executionOf without the payload.
 func callOf(a *dispatch.Attempt, node string) Execution {
 	return Execution{
 		ID: a.ID, Job: a.Job, Generation: a.Generation, Version: a.Version, Due: a.Due, Origin: Origin(a.Origin),
 		Status: StatusRunning, Attempt: a.Number, FencingToken: a.Token, Node: node, Target: store.KeyTarget(a.ID),
-		ReadyAt: a.StartAt, Count: 1, Key: a.Key, Actor: a.Actor, Note: a.Note, Labels: a.Labels,
+		ReadyAt: a.StartAt, Count: 1, At: a.At, Key: a.Key, Actor: a.Actor, Note: a.Note, Labels: a.Labels, Parents: a.Parents, HasCheckpoint: a.HasCheckpoint,
 	}
 }
 
-// JSON makes a Handler of a function with a typed payload. A payload that does
-// not decode fails for good; an empty one is the zero T.
+// JSON makes a Handler from a function with a typed payload. If the payload cannot be decoded,
+// the execution fails without a retry. An empty payload gives the zero T.
 func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Handler {
 	return func(ctx context.Context, x Execution) error {
 		var payload T
@@ -78,33 +155,75 @@ func JSON[T any](fn func(ctx context.Context, x Execution, payload T) error) Han
 	}
 }
 
-// SetOutput keeps b with the attempt, up to Options.MaxOutput bytes. The last
-// call counts. Outside a handler it does nothing.
+// SetOutput stores b as the output of the attempt, up to Options.MaxOutput bytes. A later call
+// replaces it. Outside a handler it does nothing.
 func SetOutput(ctx context.Context, b []byte) {
-	if a, ok := ctx.Value(attemptKey{}).(*dispatch.Attempt); ok {
-		a.SetOutput(b)
+	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
+		c.attempt.SetOutput(b)
 	}
 }
 
-// Permanent marks an error that no repetition can mend: the execution fails
-// without another attempt. Permanent(nil) is nil.
+// Permanent marks an error that no retry can fix: the execution fails without another attempt.
+// Permanent(nil) is nil.
 func Permanent(err error) error { return dispatch.Permanent(err) }
 
-// RetryAfter asks for the next attempt after d, in place of the delay of
-// Job.Retry. With a nil err it is a snooze: the execution is put off and the
-// attempt does not count.
+// RetryAfter requests the next attempt after d, instead of the delay of Job.Retry. There is one only
+// if Retry.MaxAttempts allows it. With a nil err it postpones the execution, and the attempt does not
+// count.
 func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d, err) }
 
-type actorKey struct{}
-
-// WithActor says on whose behalf calls with this context are made. Versions,
-// pauses, triggers and backfills keep it; a handler sees it in Execution.Actor. At most
-// 256 bytes.
-func WithActor(ctx context.Context, actor string) context.Context {
-	return context.WithValue(ctx, actorKey{}, actor)
+// handlerCall is one call of a handler. Functions such as SetOutput find it in the handler's context.
+type handlerCall struct {
+	s       *Scheduler
+	attempt *dispatch.Attempt
+	ctx     context.Context   // of the attempt
+	last    *store.Checkpoint // of an earlier attempt, nil if there is none
+	saved   atomic.Uint64     // checkpoints of this attempt
+	failed  atomic.Pointer[error]
+	logged  atomic.Bool
 }
 
-func actorOf(ctx context.Context) (string, error) {
-	actor, _ := ctx.Value(actorKey{}).(string)
-	return actor, checkText("actor", actor, maxActor)
+// fail makes the attempt fail, whatever the handler returns. It is for functions without an error that
+// could not tell the handler what it asked for.
+func (c *handlerCall) fail(err error) { c.failed.CompareAndSwap(nil, &err) }
+
+// run calls the handler.
+func (c *handlerCall) run(h Handler, x Execution) error {
+	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
+	if failed := c.failed.Load(); failed != nil {
+		return errors.Join(*failed, err)
+	}
+	return err
+}
+
+// handlerCallKey is the context key of the current handlerCall.
+type handlerCallKey struct{}
+
+// newHandlerCall prepares the call of a handler. It reads the checkpoint now, because a handler that
+// cannot get it must not start from the beginning.
+func (s *Scheduler) newHandlerCall(ctx context.Context, a *dispatch.Attempt) (*handlerCall, error) {
+	c := &handlerCall{s: s, attempt: a, ctx: ctx}
+	if !a.HasCheckpoint {
+		return c, nil
+	}
+	job, exec, _ := store.SplitID(a.ID)
+	err := s.view(func(r *store.Reader) (err error) {
+		c.last, err = r.Checkpoint(job, exec)
+		return err
+	})
+	if err != nil {
+		return nil, fmt.Errorf("reading the checkpoint of the execution: %w", err)
+	}
+	return c, nil
+}
+
+// revoked reports whether this node has lost the attempt.
+func (c *handlerCall) revoked() bool { return errors.Is(context.Cause(c.ctx), ErrRevoked) }
+
+// fencedOr returns ErrFenced if this node has lost the attempt, and else the error.
+func (c *handlerCall) fencedOr(err error) error {
+	if c.revoked() {
+		return fmt.Errorf("%w: the attempt was revoked (%w)", ErrFenced, err)
+	}
+	return err
 }

@@ -1,102 +1,123 @@
 package chronos
 
 import (
-	"fmt"
-	"io"
+	"cmp"
+	"maps"
+	"math"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
 )
 
-// Job is a named, versioned definition: when to run, what to run, and what to
-// do when things do not go to plan. The zero value of every policy is its
-// default.
+// Job is a named, versioned definition: when to run, what to run, and what to do when something
+// goes wrong. The zero value of every policy is its default.
 type Job struct {
-	// ID names the job: 1 to 128 letters, digits, '.', '_', '-' or '/',
-	// beginning with a letter or digit. Required. The ID of a job whose webhook
-	// is signed must not contain a '.' (Standard Webhooks).
+	// ID names the job: 1 to 128 letters, digits, '.', '_', '-' or '/', beginning with a letter
+	// or digit. Required. If the job has a signed webhook, the ID must not contain a '.'
+	// (Standard Webhooks).
 	ID string
-	// Schedule says when the job is due. The zero Schedule: only when triggered.
+	// Schedule says when the job is due. With the zero Schedule, it runs only when it is
+	// triggered.
 	Schedule Schedule
-	// Handler names the function to call, registered with Scheduler.Handle on
-	// some node. Exactly one of Handler and Webhook is set.
+	// Handler names the function to call. Register it with Scheduler.Handle on at least one
+	// node. Set exactly one of Handler and Webhook.
 	Handler string
-	// Webhook is an HTTP request to make instead.
+	// Webhook is an HTTP request to make in place of calling a handler.
 	Webhook *Webhook
-	// Payload is passed to the handler, or sent as the webhook's body. At most
-	// 256 KiB.
+	// Payload is passed to the handler, or sent as the webhook's body. At most 256 KiB.
 	Payload []byte
-	// Labels are for selection of jobs (Placement selects nodes); at most 32, keys up to 64 bytes and values up
-	// to 256.
+	// Labels describe the job, so that a Selector can pick it (Placement selects nodes). At
+	// most 32, with keys up to 64 bytes and values up to 256. OwnerLabel does not count.
 	Labels map[string]string
 	// Description is free text of up to 1 KiB.
 	Description string
 
-	// Overlap says what happens when the job is due while it still runs.
+	// Overlap says what happens when the job is due while an earlier execution is unfinished.
+	// Default OverlapSkip.
 	Overlap Overlap
-	// BufferMax bounds BufferAll. Default and maximum 1,000.
+	// TriggerOverlap is the overlap policy of triggers. With OverlapQueue, each trigger runs, one
+	// after the other. Default: that of Overlap, which by default skips a trigger while the job is
+	// busy.
+	TriggerOverlap Overlap
+	// BufferMax is how many executions may wait with OverlapBufferAll. Default and maximum
+	// 1,000.
 	BufferMax int
-	// Misfire says what happens to instants that passed by more than a second
-	// with nobody able to fire them.
+	// Misfire says what happens to due times that passed by more than a second because no node
+	// could fire them. Default MisfireLatest.
 	Misfire Misfire
-	// CatchUpMax bounds how many executions MisfireAll makes up for. Default 100,
-	// at most 10,000.
+	// CatchUpMax is how many missed due times MisfireAll runs late. Default 100, at most
+	// 10,000.
 	CatchUpMax int
-	// CatchUpWindow: older missed instants are not made up for. Default: no
+	// CatchUpWindow is the age above which missed due times are not run late. Default: no
 	// limit, but 24 hours for MisfireAll.
 	CatchUpWindow time.Duration
-	// StartDeadline: an execution that could not start within it is missed.
-	// Default: none.
+	// StartDeadline is how late an execution may start. One that could not start by then is
+	// missed. Default: no limit.
 	StartDeadline time.Duration
-	// Retry says how failed attempts are repeated. Default: not at all.
+	// Retry says how failed attempts are repeated. Default: they are not.
 	Retry Retry
-	// Delivery says what becomes of an attempt whose process died.
+	// Delivery says what happens to an attempt whose process died. Default AtLeastOnce.
 	Delivery Delivery
-	// Timeout ends an attempt's context. Default: none for handlers, 5 minutes
-	// for webhooks.
+	// Timeout is how long an attempt may take before its context ends. Default: no limit for
+	// handlers, 5 minutes for webhooks.
 	Timeout time.Duration
-	// Placement says on which nodes the job may run. Default: any.
+	// Placement says on which nodes the job may run. Default: on any.
 	Placement Placement
-	// Concurrency makes the job share a number of places with others. Default:
+	// Follow makes the job run after executions of other jobs have ended. Default: it follows
+	// none.
+	Follow Follow
+	// Concurrency makes the job share a number of slots with other jobs. Default: it shares
 	// none.
 	Concurrency Concurrency
-	// Priority: when there is not enough room, higher goes first; waiting for a
-	// minute outweighs one step, so that nothing starves. From -100 to 100.
+	// Priority orders executions that wait for capacity: higher goes first. Each minute of
+	// waiting outweighs one step, so that no execution waits indefinitely. From -100 to 100.
 	Priority int
-	// MaxRuns ends the schedule after so many scheduled executions. Default: no
-	// limit. Triggers do not count.
+	// MaxRuns ends the schedule after this many scheduled executions. Triggers do not count, and
+	// neither do due times that were skipped, missed or dropped. Default: no limit.
 	MaxRuns int
-	// RemoveAfter deletes the job when its schedule has no further instant and
-	// its last execution has ended; while it is paused it stays. The history stays
-	// as retention says.
+	// RemoveAfter deletes the job when its schedule has no further due time and its last
+	// execution has ended. A paused job stays. The history stays as Retention says. Your
+	// program may put such a job at every start: it does not come back.
 	RemoveAfter bool
-	// PauseOnFailure pauses the job when an execution ended as failed, after all
-	// retries.
+	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries,
+	// or is lost.
 	PauseOnFailure bool
-	// SucceedWithin: a job that has not succeeded for so long is overdue. That is
-	// one EventJobOverdue, and JobState.Overdue until it succeeds. It counts from
-	// the newest success, from the Put that made the job or changed this field or
-	// the Schedule, or from Resume, whichever is last. A job that somebody has
-	// paused is not overdue. Choose more than the longest time between two
-	// instants and an execution take together. Default: never overdue.
+	// PauseAfterFailures pauses the job when this many executions in a row have failed after all
+	// retries. After a Resume, it counts from the beginning. It excludes PauseOnFailure, which
+	// means 1. Default: never. At most 10,000.
+	PauseAfterFailures int
+	// RunOnFullDisk lets the job start while the disk is so full that no other job does.
+	// It is for jobs that report the condition or delete files. See
+	// docs/operations.md#full-disk.
+	RunOnFullDisk bool
+	// SucceedWithin is how long the job may go without a success before it is overdue. An
+	// overdue job is reported once by EventJobOverdue, and by JobState.Overdue until it
+	// succeeds. Default: never overdue.
+	//
+	// The time counts from the latest of these: the newest success, the Put that created the
+	// job or changed this field or the Schedule, and Resume. A job that somebody has paused is
+	// not overdue. Choose more than the longest time between two due times plus the duration of
+	// an execution.
 	SucceedWithin time.Duration
 	// Retention overrides Options.Retention, field by field.
 	Retention Retention
 
-	// Note is kept with the version that Put makes, beside the actor from
-	// WithActor. Not part of the definition: it makes no new version by itself.
+	// Note is stored with the version that Put creates, next to the actor from WithActor. It is
+	// not part of the definition: a new note alone creates no new version.
 	Note string
-	// Version, when set in a Put, is the version the caller last saw: Put
-	// answers ErrConflict if the job has another by now. MustNotExist: the job
-	// must be new. Reads set it.
+	// Version is the version that the caller last saw. If it is set, Put returns ErrConflict
+	// when the job has another version by now. MustNotExist requires that the job is new. Reads
+	// set it.
 	Version uint64
 
 	// State is set by reads and ignored by Put.
 	State JobState
 }
 
-// MustNotExist as Job.Version lets Put fail with ErrConflict if the job exists.
+// MustNotExist as Job.Version makes Put fail with ErrConflict if the job exists.
 const MustNotExist = ^uint64(0)
 
-// JobState is what the scheduler knows of a job beside its definition.
+// JobState is what the scheduler knows about a job, apart from its definition.
 type JobState struct {
 	CreatedAt, UpdatedAt time.Time
 	Actor                string // who made this version
@@ -104,200 +125,280 @@ type JobState struct {
 	Paused               bool
 	PausedBy, PauseNote  string
 	PausedAt             time.Time
-	NextDue              time.Time // zero: nothing is due
-	LastDue              time.Time // newest instant in the ledger
-	Exhausted            bool      // the schedule has no further instant
+	PausedUntil          time.Time // when the job resumes by itself (PauseUntil); zero if it does not
+	SkipDue              time.Time // the next run that is skipped (SkipRun); zero if there is none
+	NextDue              time.Time // zero if the job has no next due time
+	LastDue              time.Time // newest due time in the ledger
+	Exhausted            bool      // the schedule has no further due time
 	Runs                 int       // scheduled executions, counted against MaxRuns
 	Unfinished           int       // executions that are not final and not buffered
 	Buffered             int
-	Failures             int // final failures in a row
+	Triggers             int       // triggers that wait for their time (TriggerRequest.At)
+	NextTrigger          time.Time // when the first of them starts; zero if there is none, or the job is paused
+	Failures             int       // final failures in a row
 	LastStatus           Status
 	LastEnd, LastSuccess time.Time
-	// SucceedBy is when the job has to have succeeded again (Job.SucceedWithin); zero
-	// if it does not have to. Overdue: that has passed.
+	// SucceedBy is the time by which the job must succeed again (Job.SucceedWithin), zero if
+	// there is none. Overdue reports whether that time has passed.
 	SucceedBy time.Time
 	Overdue   bool
+	// Retiring reports whether the job's owner no longer declares it (Declare). It starts
+	// nothing new, and is removed when its executions have ended.
+	Retiring bool
 }
 
-// Overlap is what happens when a job is due while an execution of it is
-// unfinished anywhere in the cluster, one that waits for a retry included. The
-// meanings are Temporal's.
+// Overlap is what happens when a job is due while one of its executions is unfinished on any
+// node. An execution that waits for a retry is unfinished. The policies have the same meanings
+// as in Temporal.
 type Overlap string
 
 // The overlap policies.
 const (
 	OverlapSkip           Overlap = "skip"            // record it as skipped (default)
 	OverlapBufferOne      Overlap = "buffer_one"      // the first that is blocked waits, later ones are skipped
-	OverlapBufferAll      Overlap = "buffer_all"      // they wait in order, at most BufferMax, then are dropped
-	OverlapCancelOther    Overlap = "cancel_other"    // cancel the running one's context, start after it has ended
-	OverlapTerminateOther Overlap = "terminate_other" // end the running one in the ledger, refuse its result, start at once
+	OverlapBufferAll      Overlap = "buffer_all"      // they wait in order; beyond BufferMax they are dropped
+	OverlapCancelOther    Overlap = "cancel_other"    // cancel the context of the running one, and start when it has ended
+	OverlapTerminateOther Overlap = "terminate_other" // end the running one in the ledger, refuse its result, and start at once
 	OverlapAllowAll       Overlap = "allow_all"       // run side by side
+	OverlapQueue          Overlap = "queue"           // they wait in order, without a limit; none is skipped
 )
 
-// Misfire is what happens to instants that passed by more than a second with
-// nobody able to fire them. Each of them gets its place in the ledger.
+// Misfire is what happens to due times that passed by more than a second because no node could
+// fire them. The ledger records each of them, run or not.
 type Misfire string
 
-// The misfire policies.
+// The misfire policies. With MisfireAll, the overlap policy applies to what is run late:
+// OverlapBufferAll runs the executions one after the other, OverlapSkip only the first.
 const (
-	MisfireLatest   Misfire = "latest"   // one execution, for the last missed instant (default)
-	MisfireEarliest Misfire = "earliest" // one execution, for the first
-	MisfireAll      Misfire = "all"      // each, oldest first, at most CatchUpMax; under the overlap policy: OverlapBufferAll runs them one after the other, OverlapSkip only the first
+	MisfireLatest   Misfire = "latest"   // one execution, for the last missed due time (default)
+	MisfireEarliest Misfire = "earliest" // one execution, for the first missed due time
+	MisfireAll      Misfire = "all"      // each, oldest first, at most CatchUpMax
 	MisfireSkip     Misfire = "skip"     // none
 )
 
-// Delivery is what becomes of an attempt whose node died or lost contact.
+// Delivery is what happens to an attempt whose node died or lost contact.
 type Delivery string
 
 // The delivery guarantees.
 const (
 	AtLeastOnce Delivery = "at_least_once" // it is repeated under the same execution ID (default)
-	AtMostOnce  Delivery = "at_most_once"  // the execution ends as lost and is never repeated
+	AtMostOnce  Delivery = "at_most_once"  // the execution ends as lost; only Redrive repeats it
 )
 
-// Placement says on which nodes a job may run, beside that they have its handler
-// and room for it. Of those that may, an execution goes to the one with the fewest
-// attempts, running or waiting for their instant; of equals to the one whose name
-// (Options.Node) sorts first, so that where all are idle one node runs everything.
+// Placement says on which nodes a job may run. A node must also have the job's handler, and
+// capacity.
+//
+// Among the nodes that qualify, an execution goes to the one with the fewest attempts, both
+// running and waiting for their due time. Among equals, it goes to the one whose name
+// (Options.Node) sorts first. So if all nodes are idle, one node runs everything.
 type Placement struct {
-	// Labels: only nodes whose Options.Labels have all of these. Without such a
-	// node an execution waits (WaitingRoom). At most 32.
+	// Labels selects the nodes whose Options.Labels have all of these values. If there is none,
+	// an execution waits (WaitingCapacity). At most 32.
 	Labels map[string]string
-	// EveryNode: at each instant once on every node that runs then and can have
-	// it, each of them an execution of its own. It waits for that node, and for no
-	// other; the overlap policy looks at what is unfinished on that node. At an
-	// instant for which there is no node the ledger says missed, ReasonNode. A
-	// Trigger or Backfill runs on every node, too. Excludes Sticky, MaxRuns and a
+	// EveryNode runs the job once on every node that is running at the due time and qualifies.
+	// Each node has an execution of its own, which waits for that node only. The overlap policy
+	// looks only at the executions of that node.
+	//
+	// If no node qualifies at a due time, the ledger records it as missed, with ReasonNode. A
+	// Trigger or Backfill also runs on every node. EveryNode excludes Sticky, MaxRuns and a
 	// Schedule of After.
 	EveryNode bool
-	// Sticky: preferably where the job ran last, if that node has room: for
-	// handlers that keep something warm. Another node gets it rather than that it
-	// waits.
+	// Sticky prefers the node that ran the job last, for handlers that keep caches or
+	// connections. If that node has no capacity, another one runs the job without delay.
 	Sticky bool
 }
 
-// Concurrency is a number of places that jobs share over the whole cluster: at
-// most so many executions with the key are unfinished at once. One takes its
-// place when it is ready to start and keeps it until it is final, also while it
-// waits for a node or for its next attempt; without a place it waits
-// (WaitingKey), by priority and age.
+// Concurrency limits how many executions with the same key are unfinished at once in the whole
+// cluster. Jobs with the same key share these slots.
+//
+// An execution takes its slot when it is ready to start, and keeps it until it has ended. It
+// also keeps it while it waits for a node or for its next attempt. Executions without a slot
+// wait (WaitingKey), by priority and age.
 type Concurrency struct {
-	// Key names what is shared, for example "tenant-7". "" is none. At most 128
-	// bytes.
+	// Key names what the jobs share, for example "tenant-7". If it is empty, there is no limit.
+	// At most 128 bytes.
 	Key string
-	// Limit is the number of places, as this job sees it: give all jobs with one
-	// key the same. Default 1.
+	// Limit is the number of slots that this job respects. Give all jobs with the same key the
+	// same limit. Default 1, or no limit if Rate is set.
 	Limit int
+	// Rate is how many attempts with the key may start within any Per, in the whole cluster. It
+	// counts all attempts with the key, also repeated ones and those of jobs without a Rate.
+	// Attempts that have to wait do so like those without a slot. Default: no limit.
+	//
+	// An attempt counts when Chronos assigns it to a node. A job counts attempts from the Put on
+	// that gave it this Rate or Per.
+	Rate int
+	// Per is the period for Rate, at least a second. Default: a minute.
+	Per time.Duration
 }
 
-// Retry says how failed attempts are repeated. The delay before attempt n+1 is
-// Initial × Multiplier^(n-1), at most Max, of which a random share is taken
-// (full jitter).
+// Retry says how failed attempts are repeated. The delay before attempt n+1 is Initial ×
+// Multiplier^(n-1), at most Max. Chronos waits a random part of it (full jitter).
 type Retry struct {
 	MaxAttempts int           // counting the first; default 1: no retry. At most 10,000
 	Initial     time.Duration // default 1 s
 	Multiplier  float64       // default 2; at least 1
 	Max         time.Duration // default 1 h, or Initial if that is longer
 	MaxElapsed  time.Duration // no attempt later than this after the first began; default: no limit
-	NoJitter    bool          // take the whole delay
+	NoJitter    bool          // wait the whole delay
+	// MaxLost ends an execution as lost (ReasonMaxLost) when this many of its attempts were
+	// lost. An attempt is lost if its process died, froze or lost contact before it could
+	// report. Set it for a job that could kill its process. Default: no limit; at most 10,000.
+	//
+	// It counts attempts, not repetitions, so 1 means that a lost attempt is not repeated.
+	// Failed attempts, and those that a stopping node requeues, do not count.
+	MaxLost int
 }
 
-// Retention bounds a job's ledger. Zero fields take the default, negative ones
-// set no limit. Rows go in batches, so a ledger may hold a tenth more.
+// Retention limits a job's history. Zero fields take the default, negative ones set no limit.
+// Records are removed in batches, so a job may temporarily have up to a tenth more.
 type Retention struct {
 	Age   time.Duration // counted from an execution's end
 	Count int
+	// Versions is how many versions of the job's definition are kept (Scheduler.Versions). Those
+	// of the last hour, and those that unfinished executions have used, stay in any case.
+	// Default: all.
+	Versions int
 }
 
-// Secret is a value that is written once and never comes back: reads, logs,
-// errors and history show only that one is set. A Put that contains SecretKept
-// keeps the stored value. (Not so in an unexported field of a struct of yours: fmt
-// prints that without asking.)
-type Secret string
-
-// SecretKept is what reads show in place of a secret that is set.
-const SecretKept Secret = "[secret]"
-
-// String does not show the secret.
-func (s Secret) String() string {
-	if s == "" {
-		return ""
+// checkTarget requires exactly one of Handler and Webhook.
+func (j *Job) checkTarget() error {
+	switch {
+	case j.Handler == "" && j.Webhook == nil:
+		return invalid("Job.Handler", "is required unless Webhook is set")
+	case j.Handler != "" && j.Webhook != nil:
+		return invalid("Job.Handler", "and Webhook exclude each other; set one")
 	}
-	return string(SecretKept)
+	return checkText("Job.Handler", j.Handler, maxHandler)
 }
 
-// GoString does not show the secret.
-func (s Secret) GoString() string { return `"` + s.String() + `"` }
-
-// Format does not show the secret, whatever the verb: fmt asks for no String where
-// the verb does not fit.
-func (s Secret) Format(f fmt.State, verb rune) {
-	text := s.String()
-	if verb == 'q' || verb == 'v' && f.Flag('#') {
-		text = s.GoString()
+func (j *Job) checkTexts() error {
+	if len(j.Payload) > maxPayload {
+		return invalid("Job.Payload", "has %d bytes; at most %d are allowed: store it elsewhere and pass a reference", len(j.Payload), maxPayload)
 	}
-	_, _ = io.WriteString(f, text)
+	if err := checkText("Job.Description", j.Description, maxDescription); err != nil {
+		return err
+	}
+	return checkText("Job.Note", j.Note, maxNote)
 }
 
-// MarshalText does not show the secret.
-func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
-
-// Webhook is an HTTP request made in place of a handler. The job's payload is
-// its body. Requests carry webhook-id (the execution's ID, the same in every
-// attempt), webhook-timestamp and, with Secrets, webhook-signature after the
-// Standard Webhooks specification; and Chronos-Job, Chronos-Attempt,
-// Chronos-Due and Chronos-Fencing-Token.
-//
-// An answer of 2xx is success. 408, 425, 429, 5xx and network errors are
-// retried as Job.Retry says, heeding Retry-After; other answers fail for good.
-// Link-local and cloud metadata addresses are never called, and private ones
-// not with Options.BlockPrivate.
-type Webhook struct {
-	URL    string // absolute, http or https
-	Method string // default POST
-	// Headers are shown in reads. Authorization, Cookie and their like belong
-	// in SecretHeaders.
-	Headers       map[string]string
-	SecretHeaders map[string]Secret
-	BasicUser     string
-	BasicPassword Secret
-	Bearer        Secret
-	// Secrets sign the request: "whsec_" and base64 of 24 to 64 bytes. Several
-	// make several signatures, for key rotation. A Put keeps all stored ones
-	// (SecretKept for each, in order, beside new ones) or writes all of them out.
-	Secrets         []Secret
-	SuccessCodes    []int  // default: 2xx
-	MaxResponse     int    // bytes of the answer kept as output; default and maximum Options.MaxOutput
-	FollowRedirects int    // default 0: a redirect is a failure. At most 10
-	PauseOnGone     bool   // 410 pauses the job
-	ContentType     string // default application/json
-}
-
-// Format prints a webhook without its secrets, whatever the verb.
-func (w Webhook) Format(f fmt.State, verb rune) {
-	type plain Webhook // whose secrets are asked how they want to be printed
-	_, _ = fmt.Fprintf(f, fmt.FormatString(f, verb), plain(w))
-}
-
-// Version is one definition a job had.
-type Version struct {
-	Number       uint64
-	At           time.Time
-	Actor, Note  string
-	Deleted      bool   // this version is the job's deletion
-	RolledBackTo uint64 // the version whose definition a Rollback took up
-	Job          Job
-}
-
-// Selector picks jobs whose labels have all of these values. An empty one
-// picks every job.
-type Selector map[string]string
-
-func (sel Selector) matches(labels map[string]string) bool {
-	for k, v := range sel {
-		if got, ok := labels[k]; !ok || got != v {
-			return false
+// checkPlacement refuses fields that EveryNode excludes, and invalid labels.
+func (j *Job) checkPlacement() error {
+	if j.Placement.EveryNode {
+		const each = "excludes %s: each node has executions of its own"
+		switch specs := j.Schedule.specs; {
+		case j.Placement.Sticky:
+			return invalid("Job.Placement.EveryNode", "excludes Sticky: there is nothing to choose")
+		case j.MaxRuns != 0:
+			return invalid("Job.Placement.EveryNode", each, "MaxRuns")
+		case len(specs) == 1 && specs[0].Kind == schedule.KindAfter:
+			return invalid("Job.Placement.EveryNode", each, "a Schedule of After")
 		}
 	}
-	return true
+	return checkLabels("Job.Placement.Labels", j.Placement.Labels)
+}
+
+func (j *Job) checkConcurrency() error {
+	c := j.Concurrency
+	switch {
+	case c.Key == "" && c.Limit != 0:
+		return invalid("Job.Concurrency.Key", "is required with a Limit")
+	case c.Key == "" && c.Rate != 0:
+		return invalid("Job.Concurrency.Key", "is required with a Rate")
+	case c.Rate < 0 || c.Rate > maxRate:
+		return invalid("Job.Concurrency.Rate", "%d is not between 0 and %d", c.Rate, maxRate)
+	case c.Rate == 0 && c.Per != 0:
+		return invalid("Job.Concurrency.Rate", "is required with Per")
+	case c.Per != 0 && (c.Per < time.Second || c.Per > maxDuration):
+		return invalid("Job.Concurrency.Per", "%v is not between 1s and %v", c.Per, maxDuration)
+	case c.Rate != 0 && j.RunOnFullDisk:
+		return invalid("Job.Concurrency.Rate", "excludes RunOnFullDisk: attempts cannot be counted while the disk is full")
+	case c.Limit < 0 || c.Limit > maxSlots:
+		return invalid("Job.Concurrency.Limit", "%d is not between 0 and %d", c.Limit, maxSlots)
+	}
+	return checkText("Job.Concurrency.Key", c.Key, maxKeyName)
+}
+
+// checkPolicies refuses policies that do not exist.
+func (j *Job) checkPolicies() error {
+	if _, ok := code(overlapNames, j.Overlap); !ok {
+		return invalid("Job.Overlap", "%q is not an overlap policy; use one of the Overlap constants", j.Overlap)
+	}
+	if _, ok := code(overlapNames, j.TriggerOverlap); !ok {
+		return invalid("Job.TriggerOverlap", "%q is not an overlap policy; use one of the Overlap constants", j.TriggerOverlap)
+	}
+	if _, ok := code(misfireNames, j.Misfire); !ok {
+		return invalid("Job.Misfire", "%q is not a misfire policy; use one of the Misfire constants", j.Misfire)
+	}
+	if _, ok := code(deliveryNames, j.Delivery); !ok {
+		return invalid("Job.Delivery", "%q is not a delivery; use AtLeastOnce or AtMostOnce", j.Delivery)
+	}
+	if j.PauseOnFailure && j.PauseAfterFailures != 0 {
+		return invalid("Job.PauseAfterFailures", "excludes PauseOnFailure, which means 1; set one of them")
+	}
+	return nil
+}
+
+// checkNumbers refuses numbers and durations that are out of range.
+func (j *Job) checkNumbers() error {
+	for _, n := range []struct {
+		field    string
+		v        int
+		min, max int
+	}{
+		{"Job.BufferMax", j.BufferMax, 0, bufferMax},
+		{"Job.CatchUpMax", j.CatchUpMax, 0, catchUpMost},
+		{"Job.Priority", j.Priority, -maxPriority, maxPriority},
+		{"Job.MaxRuns", j.MaxRuns, 0, math.MaxInt},
+		{"Job.Retention.Count", j.Retention.Count, -1, math.MaxInt},
+		{"Job.Retention.Versions", j.Retention.Versions, -1, math.MaxInt},
+		{"Job.PauseAfterFailures", j.PauseAfterFailures, 0, maxAttempts},
+	} {
+		if n.v < n.min || n.v > n.max {
+			return invalid(n.field, "%d is not between %d and %d", n.v, n.min, n.max)
+		}
+	}
+	for _, d := range []struct {
+		field string
+		v     time.Duration
+	}{
+		{"Job.CatchUpWindow", j.CatchUpWindow}, {"Job.StartDeadline", j.StartDeadline}, {"Job.Timeout", j.Timeout},
+		{"Job.SucceedWithin", j.SucceedWithin},
+		{"Job.Retry.Initial", j.Retry.Initial}, {"Job.Retry.Max", j.Retry.Max}, {"Job.Retry.MaxElapsed", j.Retry.MaxElapsed},
+	} {
+		if d.v < 0 {
+			return invalid(d.field, "%v is negative", d.v)
+		}
+		if d.v > maxDuration {
+			return invalid(d.field, "%v is above %v", d.v, maxDuration)
+		}
+	}
+	return nil
+}
+
+// check refuses limits and delays that are out of range.
+func (r Retry) check() error {
+	if r.MaxAttempts < 0 || r.MaxAttempts > maxAttempts {
+		return invalid("Job.Retry.MaxAttempts", "%d is not between 0 and %d", r.MaxAttempts, maxAttempts)
+	}
+	if r.MaxLost < 0 || r.MaxLost > maxAttempts {
+		return invalid("Job.Retry.MaxLost", "%d is not between 0 and %d", r.MaxLost, maxAttempts)
+	}
+	if r.Multiplier != 0 && (r.Multiplier < 1 || r.Multiplier > 1000 || math.IsNaN(r.Multiplier)) {
+		return invalid("Job.Retry.Multiplier", "%v is not between 1 and 1000", r.Multiplier)
+	}
+	if r.Max != 0 && r.Max < cmp.Or(r.Initial, time.Second) {
+		return invalid("Job.Retry.Max", "%v is below the first delay of %v", r.Max, cmp.Or(r.Initial, time.Second))
+	}
+	return nil
+}
+
+// ownLabels returns the labels without OwnerLabel, which does not count against the limits.
+func (j *Job) ownLabels() map[string]string {
+	if _, owned := j.Labels[OwnerLabel]; !owned {
+		return j.Labels
+	}
+	out := maps.Clone(j.Labels)
+	delete(out, OwnerLabel)
+	return out
 }

@@ -1,7 +1,6 @@
 package chronos
 
 import (
-	"container/heap"
 	"context"
 	"fmt"
 	"iter"
@@ -9,17 +8,14 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/labels"
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/missing"
+	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// pageSize is how much a list reads at a time. Between pages it holds nothing,
-// so that a slow consumer costs the scheduler nothing.
-const (
-	pageSize  = 256
-	pageBytes = 1 << 20 // of output
-)
-
-// Get reads a job. Secrets are not shown.
+// Get returns a job. Secrets are shown as SecretKept.
 func (s *Scheduler) Get(ctx context.Context, id string) (Job, error) {
 	if err := s.begin(ctx); err != nil {
 		return Job{}, err
@@ -27,58 +23,48 @@ func (s *Scheduler) Get(ctx context.Context, id string) (Job, error) {
 	if err := checkID("id", id); err != nil {
 		return Job{}, err
 	}
-	now, err := s.look(id)
+	old, err := s.look(id)
 	if err != nil {
 		return Job{}, err
 	}
-	if now.rec == nil {
-		return Job{}, fmt.Errorf("%w: job %q does not exist", ErrNotFound, id)
+	if old.Job == nil {
+		return Job{}, noJob(id)
 	}
-	return s.jobWithState(id, now.rec, now.st), nil
+	return s.jobWithState(id, old.Job, old.Schedule), nil
 }
 
+// jobWithState converts a stored job, with its version and state.
 func (s *Scheduler) jobWithState(id string, rec *store.Job, st *store.Schedule) Job {
 	j := s.jobFrom(id, rec.Definition)
 	j.Version, j.Note = rec.Version, rec.Note
-	j.State = stateFrom(rec, st, time.Now())
+	j.State = stateFrom(rec, st, s.now())
 	return j
 }
 
-// pages makes a list of a function that reads the page after a position.
-func pages[T any](ctx context.Context, s *Scheduler, page func(r *store.Reader) (items []T, more bool, err error)) iter.Seq2[T, error] {
-	return func(yield func(T, error) bool) {
-		var none T
-		for more := true; more; {
-			if err := s.begin(ctx); err != nil {
-				yield(none, err)
-				return
-			}
-			var items []T
-			err := s.node.Store().View(func(r *store.Reader) (err error) {
-				items, more, err = page(r)
-				return err
-			})
-			if err != nil {
-				yield(none, translate(err))
-				return
-			}
-			for _, it := range items {
-				if !yield(it, nil) {
-					return
-				}
-			}
-		}
-	}
+// source is where lists read from.
+func (s *Scheduler) source() ledger.Source {
+	return ledger.Source{Begin: s.begin, View: s.view, Now: s.now}
 }
 
-// Jobs lists the jobs that the selector picks, by ID.
+// Jobs lists the jobs that the selector picks, sorted by ID.
 func (s *Scheduler) Jobs(ctx context.Context, sel Selector) iter.Seq2[Job, error] {
 	return s.JobsAfter(ctx, sel, "")
 }
 
-// JobsAfter is Jobs, beginning behind an ID: for paging. There need be no job of
-// that ID.
+// JobsAfter is Jobs for paging: it begins after the given ID. A job with that ID need not
+// exist.
 func (s *Scheduler) JobsAfter(ctx context.Context, sel Selector, id string) iter.Seq2[Job, error] {
+	return s.jobs(ctx, sel.matches, id)
+}
+
+// JobsMatching lists the jobs that a selector as in Kubernetes picks (ParseLabels), sorted by ID. It
+// begins after the ID after, or with the first job if that is empty.
+func (s *Scheduler) JobsMatching(ctx context.Context, q LabelQuery, after string) iter.Seq2[Job, error] {
+	return s.jobs(ctx, q.Matches, after)
+}
+
+// jobs lists the jobs whose labels match, after an ID.
+func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]string) bool, id string) iter.Seq2[Job, error] {
 	return func(yield func(Job, error) bool) {
 		from := ""
 		if id != "" {
@@ -88,16 +74,16 @@ func (s *Scheduler) JobsAfter(ctx context.Context, sel Selector, id string) iter
 			}
 			from = id + "\x00"
 		}
-		pages(ctx, s, func(r *store.Reader) (items []Job, more bool, err error) {
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Job, more bool, err error) {
 			read := 0
 			err = r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-				if read == pageSize {
+				if read == ledger.PageSize {
 					more = true
 					return false, nil
 				}
 				read++
 				from = id + "\x00"
-				job, ok, err := s.pick(r, id, decode, sel)
+				job, ok, err := s.pick(r, id, decode, matches)
 				if ok {
 					items = append(items, job)
 				}
@@ -108,9 +94,10 @@ func (s *Scheduler) JobsAfter(ctx context.Context, sel Selector, id string) iter
 	}
 }
 
-func (s *Scheduler) pick(r *store.Reader, id string, decode func() (*store.Job, error), sel Selector) (Job, bool, error) {
+// pick reads a job and reports whether it exists and its labels match.
+func (s *Scheduler) pick(r *store.Reader, id string, decode func() (*store.Job, error), matches func(labels map[string]string) bool) (Job, bool, error) {
 	rec, err := decode()
-	if err != nil || rec.Deleted || !sel.matches(labelsFrom(rec.Definition.Labels)) {
+	if err != nil || rec.Deleted || !matches(labelsFrom(rec.Definition.Labels)) {
 		return Job{}, false, err
 	}
 	st, err := r.Schedule(id)
@@ -120,8 +107,8 @@ func (s *Scheduler) pick(r *store.Reader, id string, decode func() (*store.Job, 
 	return s.jobWithState(id, rec, st), true, nil
 }
 
-// Versions lists what the job was, oldest first, deletions included, also of a
-// job that was deleted. Secrets are not shown.
+// Versions lists all versions of a job, oldest first, including deletions. It also works for a
+// deleted job. Secrets are shown as SecretKept.
 func (s *Scheduler) Versions(ctx context.Context, id string) iter.Seq2[Version, error] {
 	return func(yield func(Version, error) bool) {
 		if err := checkID("id", id); err != nil {
@@ -129,9 +116,9 @@ func (s *Scheduler) Versions(ctx context.Context, id string) iter.Seq2[Version, 
 			return
 		}
 		from, found := uint64(0), false
-		pages(ctx, s, func(r *store.Reader) (items []Version, more bool, err error) {
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Version, more bool, err error) {
 			err = r.Versions(id, from, func(n uint64, v *store.Version) (bool, error) {
-				if len(items) == pageSize {
+				if len(items) == ledger.PageSize {
 					more = true
 					return false, nil
 				}
@@ -156,7 +143,7 @@ func (s *Scheduler) versionFrom(id string, n uint64, v *store.Version) Version {
 	}
 }
 
-// Execution reads one row of the ledger.
+// Execution returns one record of the ledger.
 func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error) {
 	if err := s.begin(ctx); err != nil {
 		return Execution{}, err
@@ -166,41 +153,66 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 		return Execution{}, err
 	}
 	var x *store.Execution
+	var lacks string
 	err = s.node.Store().View(func(r *store.Reader) (err error) {
-		x, err = r.Execution(job, exec)
+		if x, err = r.Execution(job, exec); err == nil && x != nil {
+			lacks, err = (&missing.Finder{Reader: r}).Of(job, x)
+		}
 		return err
 	})
 	if err != nil {
 		return Execution{}, translate(err)
 	}
 	if x == nil {
-		return Execution{}, fmt.Errorf("%w: execution %q does not exist, or retention has taken it", ErrNotFound, id)
+		return Execution{}, noExecution(id)
 	}
-	return executionFrom(job, exec, x, time.Now()), nil
+	out := executionFrom(job, exec, x, s.now())
+	out.Missing = lacks
+	return out, nil
 }
 
-// Query picks rows of the ledger. The zero Query picks all.
+// Query selects records of the ledger. The zero Query selects all.
 type Query struct {
-	// Job: only this job's. Without it the rows of all jobs are merged, which
-	// costs a look at every job before the first row, and holds one row of each.
+	// Job selects the records of one job. If it is empty, the records of all jobs are merged.
+	// That reads every job before it returns the first record, and keeps one record of each job
+	// in memory.
+	//
+	// A query for what failed in all jobs does not: if Status has nothing but failed, timed out,
+	// lost, canceled and terminated, it reads an index. A directory from an older release gets
+	// the index in the background, once all members know it.
 	Job string
-	// Status: only rows with one of these.
+	// Labels selects the records of jobs with these labels (ParseLabels). The labels that a job has
+	// now decide, also for older records. Those of a deleted job are the last that it had. Default:
+	// all.
+	Labels LabelQuery
+	// Status selects records with one of these statuses. Default: all.
 	Status []Status
-	// From and To bound the due instant, both inclusive. A range row counts with
-	// its first instant.
+	// From and To limit the due time; both are inclusive. A record for a range of due times
+	// counts with its first one.
 	From, To time.Time
-	// After is the ID of the last row already seen, for paging.
+	// After is the ID of the last record that the caller has seen, for paging.
 	After string
-	// Limit ends the list. Default: no limit.
+	// Limit is how many records the list has at most. Default: no limit.
 	Limit int
 }
 
-// Executions lists rows of the ledger, newest due instant first.
+// Executions lists records of the ledger, newest due time first.
 func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution, error] {
 	return func(yield func(Execution, error) bool) {
+		selected, err := q.ledger()
+		if err != nil {
+			yield(Execution{}, err)
+			return
+		}
 		n := 0
-		for x, err := range s.matching(ctx, q) {
-			if !yield(x, err) || err != nil {
+		for row, err := range ledger.Executions(ctx, s.source(), selected) {
+			if err != nil {
+				yield(Execution{}, err)
+				return
+			}
+			x := executionFrom(row.Job, row.Exec, row.Record, row.ReadAt)
+			x.Missing = row.Missing
+			if !yield(x, nil) {
 				return
 			}
 			if n++; q.Limit > 0 && n == q.Limit {
@@ -210,72 +222,59 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 	}
 }
 
-func (s *Scheduler) matching(ctx context.Context, q Query) iter.Seq2[Execution, error] {
-	fail := func(err error) iter.Seq2[Execution, error] {
-		return func(yield func(Execution, error) bool) { yield(Execution{}, err) }
-	}
+// ledger checks a query, and converts it for the ledger.
+func (q Query) ledger() (out ledger.Query, err error) {
+	out = ledger.Query{Job: q.Job, After: q.After, Limit: q.Limit}
 	if q.Job != "" {
 		if err := checkID("Query.Job", q.Job); err != nil {
-			return fail(err)
+			return out, err
 		}
 	}
 	if q.Limit < 0 {
-		return fail(invalid("Query.Limit", "is negative"))
+		return out, invalid("Query.Limit", "is negative")
 	}
-	after := ""
 	if q.After != "" {
 		job, exec, err := splitExecution(q.After)
 		if err != nil || q.Job != "" && job != q.Job {
-			return fail(invalid("Query.After", "%q is no execution ID of this list", q.After))
+			return out, invalid("Query.After", "%q is not an execution ID of this list", q.After)
 		}
-		after = exec
-	}
-	if q.Job != "" {
-		page := pageSize
-		if q.Limit > 0 && len(q.Status) == 0 {
-			page = min(page, q.Limit)
+		due, ok := store.KeyDue(exec)
+		if !ok && q.Job == "" {
+			return out, invalid("Query.After", "%q is not an execution ID", q.After)
 		}
-		return s.history(ctx, q, q.Job, after, page)
+		out.AfterDue = due
 	}
-	return s.merged(ctx, q)
+	out.From, out.To = q.bounds()
+	if !q.Labels.query.IsZero() {
+		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
+	}
+	if len(q.Status) > 0 {
+		out.Failed = q.failed()
+		out.Wants = func(x *store.Execution, now time.Time) bool { return slices.Contains(q.Status, statusAt(x, now)) }
+	}
+	return out, nil
 }
 
-func (q Query) wants(x Execution) bool {
-	return (len(q.Status) == 0 || slices.Contains(q.Status, x.Status)) && (q.To.IsZero() || !x.Due.After(q.To))
-}
-
-// history lists one job's rows, newest first, those before key if it is set.
-func (s *Scheduler) history(ctx context.Context, q Query, job, before string, page int) iter.Seq2[Execution, error] {
-	return func(yield func(Execution, error) bool) {
-		from, to := q.bounds()
-		if before == "" && to != math.MaxInt64 {
-			before = store.KeyFloor(to + 1)
-		}
-		pages(ctx, s, func(r *store.Reader) (items []Execution, more bool, err error) {
-			read, bytes, now := 0, 0, time.Now()
-			err = r.ExecutionsReverse(job, before, func(exec string, x *store.Execution) (bool, error) {
-				if x.Due < from {
-					return false, nil
-				}
-				if read == page || bytes >= pageBytes {
-					more = true
-					return false, nil
-				}
-				read++
-				bytes += len(x.Output)
-				before = exec
-				if row := executionFrom(job, exec, x, now); q.wants(row) {
-					items = append(items, row)
-				}
-				return true, nil
-			})
-			return items, more, err
-		})(yield)
+// failed returns the stored statuses that a query selects. It returns nil unless the index of failures
+// has all executions with these statuses.
+func (q Query) failed() (out []store.Status) {
+	if slices.Contains(q.Status, StatusRunning) {
+		return nil
 	}
+	for stored, status := range statusNames {
+		if !slices.Contains(q.Status, status) {
+			continue
+		}
+		if !store.InFailureIndex(stored) {
+			return nil
+		}
+		out = append(out, stored)
+	}
+	return out
 }
 
-// bounds are From and To in nanoseconds; what lies outside of the instants that
-// can be due is no bound.
+// bounds returns From and To in nanoseconds. A bound outside the years 1970 to 2261 cannot be
+// written so; it becomes a value that excludes all records or none.
 func (q Query) bounds() (from, to int64) {
 	from, to = math.MinInt64, math.MaxInt64
 	if !q.From.IsZero() && q.From.Year() >= 1970 {
@@ -293,122 +292,156 @@ func (q Query) bounds() (from, to int64) {
 	return from, to
 }
 
-// cursor is one job's list within a merged one.
-type cursor struct {
-	head Execution
-	next func() (Execution, error, bool)
-	stop func()
+// Version is one definition that a job had, or its deletion.
+type Version struct {
+	Number       uint64
+	At           time.Time
+	Actor, Note  string
+	Deleted      bool   // this version is the job's deletion
+	RolledBackTo uint64 // the version whose definition a Rollback restored
+	Job          Job
 }
 
-type cursors []*cursor
-
-func (c cursors) Len() int { return len(c) }
-func (c cursors) Less(i, j int) bool {
-	a, b := c[i].head, c[j].head
-	if !a.Due.Equal(b.Due) {
-		return a.Due.After(b.Due)
-	}
-	return a.ID > b.ID
-}
-func (c cursors) Swap(i, j int) { c[i], c[j] = c[j], c[i] }
-func (c *cursors) Push(x any)   { *c = append(*c, x.(*cursor)) }
-func (c *cursors) Pop() any {
-	old := *c
-	x := old[len(old)-1]
-	*c = old[:len(old)-1]
-	return x
+// JobChange is a change of a job by a call, or by a policy of the job.
+type JobChange struct {
+	ID   string // for paging (ChangeQuery.After)
+	At   time.Time
+	Job  string
+	Kind EventKind // EventJobPut, EventJobDeleted, EventJobPaused or EventJobResumed
+	// Version is the job's version after the change. Versions has its definition.
+	Version uint64
+	// Actor is who asked for it (WithActor): "" if the caller named nobody, "chronos" if a policy
+	// of the job did it.
+	Actor, Note string
 }
 
-// merged lists the rows of all jobs, newest first.
-func (s *Scheduler) merged(ctx context.Context, q Query) iter.Seq2[Execution, error] {
-	return func(yield func(Execution, error) bool) {
-		all, err := s.openCursors(ctx, q)
-		defer func() {
-			for _, c := range all {
-				c.stop()
-			}
-		}()
+// ChangeQuery selects changes of jobs. The zero ChangeQuery selects all.
+type ChangeQuery struct {
+	Job   string // only of this job; it may be deleted
+	After string // the ID of the last change that the caller has seen, for paging
+	Limit int    // how many changes the list has at most. Default: no limit
+}
+
+var changeKinds = map[store.Changed]EventKind{
+	store.Changed_CHANGED_PUT: EventJobPut, store.Changed_CHANGED_DELETED: EventJobDeleted,
+	store.Changed_CHANGED_PAUSED: EventJobPaused, store.Changed_CHANGED_RESUMED: EventJobResumed,
+}
+
+// Changes lists who created, edited, deleted, paused and resumed jobs, newest first. Changes are
+// kept for Job.Retention.Age, also after the job was deleted. They are recorded from feature level 4
+// on; below it, Changes returns ErrConflict.
+func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobChange, error] {
+	return func(yield func(JobChange, error) bool) {
+		job, before, err := q.start()
 		if err != nil {
-			yield(Execution{}, err)
+			yield(JobChange{}, err)
 			return
 		}
-		heap.Init(&all)
-		for len(all) > 0 {
-			c := all[0]
-			if !yield(c.head, nil) {
-				return
+		left := q.Limit
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []JobChange, more bool, err error) {
+			if level := r.Applied().GetLevel(); level < raftfsm.Level4 {
+				return nil, false, fmt.Errorf("%w: changes of jobs are recorded from feature level 4 on, and level %d is in use", ErrConflict, level)
 			}
-			x, err, ok := c.next()
-			if err != nil {
-				yield(Execution{}, err)
-				return
-			}
-			if c.head = x; ok {
-				heap.Fix(&all, 0)
-			} else {
-				c.stop()
-				heap.Pop(&all)
-			}
-		}
-	}
-}
-
-func (s *Scheduler) openCursors(ctx context.Context, q Query) (cursors, error) {
-	var all cursors
-	afterDue := int64(0)
-	if q.After != "" {
-		_, exec, _ := splitExecution(q.After)
-		due, ok := store.KeyDue(exec)
-		if !ok {
-			return nil, invalid("Query.After", "%q is no execution ID", q.After)
-		}
-		afterDue = due
-	}
-	for id, err := range s.everyJob(ctx) {
-		if err != nil {
-			return all, err
-		}
-		before := ""
-		if q.After != "" {
-			before = store.KeyFloor(afterDue + 1)
-		}
-		next, stop := iter.Pull2(s.history(ctx, q, id, before, 1))
-		c := &cursor{next: next, stop: stop}
-		for {
-			x, err, ok := next()
-			if err != nil || !ok {
-				stop()
-				if err != nil {
-					return all, err
-				}
-				break
-			}
-			if q.After != "" && x.Due.UnixNano() == afterDue && x.ID >= q.After {
-				continue // listed before
-			}
-			c.head = x
-			all = append(all, c)
-			break
-		}
-	}
-	return all, nil
-}
-
-// everyJob lists the IDs of all jobs that have history, deleted ones included.
-func (s *Scheduler) everyJob(ctx context.Context) iter.Seq2[string, error] {
-	return func(yield func(string, error) bool) {
-		from := ""
-		pages(ctx, s, func(r *store.Reader) (items []string, more bool, err error) {
-			err = r.Jobs(from, func(id string, _ func() (*store.Job, error)) (bool, error) {
-				if len(items) == pageSize {
-					more = true
+			err = r.ChangesReverse(q.Job, before, job, func(of string, id store.ChangeID, c *store.JobChange) (bool, error) {
+				if more = len(items) == ledger.PageSize; more {
 					return false, nil
 				}
-				from = id + "\x00"
-				items = append(items, id)
-				return true, nil
+				job, before = of, &id
+				items = append(items, JobChange{
+					ID: store.JoinID(of, id.String()), At: instant(c.At), Job: of, Kind: changeKinds[c.Changed],
+					Version: c.Version, Actor: c.Actor, Note: c.Note,
+				})
+				left--
+				return left != 0, nil
 			})
 			return items, more, err
 		})(yield)
 	}
+}
+
+// start checks a query. It returns the change that its list begins after, nil if it begins with the newest.
+func (q ChangeQuery) start() (job string, id *store.ChangeID, err error) {
+	if q.Job != "" {
+		if err := checkID("ChangeQuery.Job", q.Job); err != nil {
+			return "", nil, err
+		}
+	}
+	if q.Limit < 0 {
+		return "", nil, invalid("ChangeQuery.Limit", "is negative")
+	}
+	if q.After == "" {
+		return "", nil, nil
+	}
+	job, text, _ := store.SplitID(q.After)
+	after, ok := store.ParseChangeID(text)
+	if !ok || q.Job != "" && job != q.Job {
+		return "", nil, invalid("ChangeQuery.After", "%q is not the ID of a change in this list", q.After)
+	}
+	return job, &after, nil
+}
+
+// Selector picks jobs that have all of these labels with these values. An empty one picks every
+// job.
+type Selector map[string]string
+
+func (sel Selector) matches(labels map[string]string) bool {
+	for k, v := range sel {
+		if got, ok := labels[k]; !ok || got != v {
+			return false
+		}
+	}
+	return true
+}
+
+// LabelQuery selects jobs by their labels, as a selector in Kubernetes does. ParseLabels makes one,
+// and JobsMatching and Query.Labels use it.
+// The zero LabelQuery selects all jobs.
+type LabelQuery struct{ query labels.Query }
+
+// ParseLabels reads a selector as in Kubernetes: requirements that are separated by commas. A job
+// has to meet all of them.
+//
+//	env=prod, env==prod    the label has this value
+//	env!=prod              it has another value, or the job does not have the label
+//	team in (a, b)         the label has one of these values
+//	team notin (a, b)      it has none of them, or the job does not have the label
+//	old                    the job has the label
+//	!old                   it does not
+//
+// A key or value with a space or one of the characters =!<>()," has to be in double quotes, as a
+// string in Go. A selector has at most 4 KiB and 64 requirements.
+func ParseLabels(text string) (LabelQuery, error) {
+	q, err := labels.Parse(text)
+	if err != nil {
+		return LabelQuery{}, invalid("labels", "%v", err)
+	}
+	return LabelQuery{q}, nil
+}
+
+// Matches reports whether a job with these labels is selected.
+func (q LabelQuery) Matches(labels map[string]string) bool { return q.query.Matches(labels) }
+
+// String returns a text that ParseLabels reads as the same query.
+func (q LabelQuery) String() string { return q.query.String() }
+
+// stateFrom returns what the scheduler knows about a job at the time now, apart from its
+// definition.
+func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
+	out := JobState{
+		CreatedAt: instant(rec.CreatedAt), UpdatedAt: instant(rec.UpdatedAt), Actor: rec.Actor, Generation: rec.Generation,
+	}
+	if st == nil {
+		return out
+	}
+	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, instant(st.PausedAt)
+	out.PausedUntil, out.SkipDue = instant(st.PauseUntil), instant(st.SkipDue)
+	out.NextDue, out.LastDue, out.Exhausted = instant(st.NextDue), instant(st.LastDue), st.Exhausted
+	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active), len(st.Buffer)+int(st.Queued)
+	out.Triggers, out.NextTrigger = int(st.Triggers), instant(st.NextTrigger)
+	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
+	out.LastEnd, out.LastSuccess = instant(st.LastEnd), instant(st.LastSuccess)
+	out.SucceedBy = instant(raftfsm.SucceedBy(rec.Definition, st))
+	out.Overdue = !out.SucceedBy.IsZero() && now.After(out.SucceedBy)
+	out.Retiring = raftfsm.Retired(rec.Definition)
+	return out
 }

@@ -12,10 +12,12 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// Lock is a named lock of the whole cluster, or of one process and the next one
-// on its directory. It is for work of the host's own, such as that of a leader;
-// jobs need none (see Overlap). It is lost when this node is given up: then its
-// Context ends, before anybody else can have the lock.
+// Lock is a named lock that holds in the whole cluster. Without a cluster, it holds in this
+// process. Use it for your program's own work, such as that of a leader; jobs do not need it
+// (see Overlap).
+//
+// The lock is lost when this node's lease expires. Its Context then ends before another node
+// can get the lock.
 type Lock struct {
 	name   string
 	token  uint64
@@ -24,37 +26,38 @@ type Lock struct {
 	cancel context.CancelCauseFunc
 }
 
-// Name is what the lock is called.
+// Name returns the name of the lock.
 func (l *Lock) Name() string { return l.name }
 
-// FencingToken grows with every holder of any lock: a resource that remembers the
-// highest one it has seen can refuse who has lost the lock and does not know it.
+// FencingToken returns a number that grows with every holder of any lock. A resource that
+// remembers the highest token can refuse a former holder that does not yet know that it lost
+// the lock.
 func (l *Lock) FencingToken() uint64 { return l.token }
 
-// Context ends when the lock is given back or lost; context.Cause is ErrFenced if
-// it was lost, and ErrClosed if the scheduler was closed.
+// Context returns a context that ends when the lock is released or lost. context.Cause is
+// ErrFenced if it was lost, and ErrClosed if the scheduler was closed.
 func (l *Lock) Context() context.Context { return l.ctx }
 
-// Unlock gives the lock back. It returns ErrFenced if it had been lost. After
-// another error it is given back as soon as that is possible.
+// Unlock releases the lock. It returns ErrFenced if the lock was already lost. After another
+// error, the scheduler keeps trying to release it.
 func (l *Lock) Unlock(ctx context.Context) error {
 	if !l.s.held.drop(l) {
 		if errors.Is(context.Cause(l.ctx), ErrFenced) {
 			return fmt.Errorf("%w: lock %q was lost", ErrFenced, l.name)
 		}
-		return nil // it was given back before
+		return nil // it was released before
 	}
 	cmd := &raftfsm.Command{Body: &raftfsm.Command_Release{Release: &raftfsm.Release{Name: l.name, Token: l.token}}}
 	res, err := l.s.propose(ctx, cmd)
 	if err != nil {
-		l.s.reporter.add(cmd) // until it is through
+		l.s.agent.Commit(cmd) // repeats it until it is committed
 		return err
 	}
 	return verdict(res)
 }
 
-// Lock waits for a lock until ctx ends. Who waits gets it in no particular order.
-// The name is at most 128 letters, digits and ._-/.
+// Lock waits for a lock until ctx ends. Waiting callers get it in no particular order. The name
+// has at most 128 characters: letters, digits, '.', '_', '-' and '/'.
 func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
 	for {
 		freed := s.held.changed()
@@ -64,15 +67,16 @@ func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
 		}
 		select {
 		case <-freed:
-		case <-time.After(time.Second): // the leader may have ended a lease without a word
+		case <-time.After(time.Second): // this node may not learn when the lock is free
 		case <-ctx.Done():
 			return nil, errors.Join(err, ctx.Err())
 		}
 	}
 }
 
-// TryLock takes a lock, or returns ErrConflict, with the name of the node that has
-// it, at once. A lock is not reentrant: who has it cannot take it again.
+// TryLock takes a lock without waiting for its holder. If the lock is taken, it returns
+// ErrConflict with the name of the node that holds it. A lock is not reentrant: its holder
+// cannot take it again.
 func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
@@ -80,13 +84,13 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	if err := checkID("name", name); err != nil {
 		return nil, err
 	}
-	got := make(chan claimed, 1)
+	got := make(chan acquired, 1)
 	s.held.asking.Go(func() { got <- s.acquire(name) })
 	select {
 	case c := <-got:
 		return c.lock, c.err
 	case <-ctx.Done():
-		s.held.asking.Go(func() { // it may come all the same
+		s.held.asking.Go(func() { // the lock may still be granted: release it then
 			if c := <-got; c.err == nil {
 				_ = c.lock.Unlock(context.Background())
 			}
@@ -95,14 +99,16 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	}
 }
 
-type claimed struct {
+// acquired is the result of acquire.
+type acquired struct {
 	lock *Lock
 	err  error
 }
 
-// acquire asks for a lock, and waits until its fate is known.
-func (s *Scheduler) acquire(name string) claimed {
-	incarnation := s.incarnation.Load()
+// acquire requests a lock. It repeats the request until it is certain whether the lock was
+// granted.
+func (s *Scheduler) acquire(name string) acquired {
+	incarnation := s.agent.Incarnation()
 	body := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewString()}
 	res, err := s.propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: body}})
 	for wait := 10 * time.Millisecond; errors.Is(err, ErrUncertain) && !s.closed(); wait = min(2*wait, time.Second) {
@@ -115,33 +121,33 @@ func (s *Scheduler) acquire(name string) claimed {
 	}
 	switch {
 	case err != nil:
-		return claimed{err: err}
+		return acquired{err: err}
 	case res.Code == raftfsm.Code_CODE_BUSY:
-		return claimed{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, res.Text)}
+		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, res.Text)}
 	case res.Code != raftfsm.Code_CODE_OK:
-		return claimed{err: verdict(res)}
+		return acquired{err: verdict(res)}
 	}
 	l := &Lock{name: name, token: res.Token, s: s}
 	l.ctx, l.cancel = context.WithCancelCause(context.Background())
-	if !s.held.keep(l, func() bool { return s.incarnation.Load() == incarnation && !s.closed() }) {
+	if !s.held.keep(l, func() bool { return s.agent.Incarnation() == incarnation && !s.closed() }) {
 		l.cancel(ErrFenced)
 		if s.closed() {
-			s.giveBack([]*Lock{l})
+			s.releaseLocks([]*Lock{l})
 		}
-		return claimed{err: fmt.Errorf("%w: the node was given up while it took lock %q", ErrFenced, name)}
+		return acquired{err: fmt.Errorf("%w: the node was given up while it took lock %q", ErrFenced, name)}
 	}
-	return claimed{lock: l}
+	return acquired{lock: l}
 }
 
-// heldLocks are the locks that this process has.
+// heldLocks are the locks that this process holds.
 type heldLocks struct {
 	mu     sync.Mutex
 	locks  map[*Lock]struct{}
-	wake   chan struct{}
-	asking sync.WaitGroup
+	wake   chan struct{}  // closed when a lock may be free; nil if nobody waits
+	asking sync.WaitGroup // requests that have no certain answer yet
 }
 
-// keep takes a lock in, if it is still valid.
+// keep adds a lock if it is still valid, and reports whether it was.
 func (h *heldLocks) keep(l *Lock, valid func() bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -155,7 +161,7 @@ func (h *heldLocks) keep(l *Lock, valid func() bool) bool {
 	return true
 }
 
-// drop forgets a lock and ends its context; false if it is not there any more.
+// drop removes a lock and ends its context. It reports whether the lock was still held.
 func (h *heldLocks) drop(l *Lock) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -165,7 +171,7 @@ func (h *heldLocks) drop(l *Lock) bool {
 	return ok
 }
 
-// lose ends all of them, and says which those were.
+// lose ends the contexts of all locks, removes them, and returns them.
 func (h *heldLocks) lose(cause error) []*Lock {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -178,30 +184,29 @@ func (h *heldLocks) lose(cause error) []*Lock {
 	return lost
 }
 
-// giveBackMost bounds how long a scheduler that closes tries to give its locks back:
-// the others may be gone, too.
-const giveBackMost = time.Second
+// releaseTimeout is how long a closing scheduler tries to release its locks. The other nodes may
+// be down, too.
+const releaseTimeout = time.Second
 
-// giveBack lets the others of a cluster have locks at once that would be free when
-// this node's lease ends. Their contexts have ended. On a single node the next
-// opening does it.
-func (s *Scheduler) giveBack(locks []*Lock) {
-	if s.member == nil || len(locks) == 0 {
+// releaseLocks releases locks whose contexts have ended, so that other nodes can take them before
+// this node's lease ends. Without a cluster, the next start releases them.
+func (s *Scheduler) releaseLocks(locks []*Lock) {
+	if s.options.Cluster == nil || len(locks) == 0 {
 		return
 	}
-	now := time.Now().UnixNano()
+	now := s.now().UnixNano()
 	cmds := make([]*raftfsm.Command, len(locks))
 	for i, l := range locks {
 		cmds[i] = &raftfsm.Command{Now: now, Body: &raftfsm.Command_Release{Release: &raftfsm.Release{Name: l.name, Token: l.token}}}
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), giveBackMost)
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
 	defer cancel()
 	if _, err := s.node.Propose(ctx, cmds); err != nil {
 		s.log.Info("chronos: locks could not be given back; they are free when the lease of this node ends", "count", len(locks), "error", err)
 	}
 }
 
-// changed is closed when some lock may have become free.
+// changed returns a channel that is closed when a lock may have become free.
 func (h *heldLocks) changed() <-chan struct{} {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -211,6 +216,7 @@ func (h *heldLocks) changed() <-chan struct{} {
 	return h.wake
 }
 
+// freed wakes the callers that wait for a lock.
 func (h *heldLocks) freed() {
 	h.mu.Lock()
 	defer h.mu.Unlock()

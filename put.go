@@ -1,316 +1,192 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
+	"errors"
 	"fmt"
+	"runtime"
+	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/declare"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// countMax bounds how many instants an edit or a resume counts one by one; what
-// it passes over beyond that is recorded as "at least so many".
-const countMax = 1_000_000
-
-// Put creates the job, or replaces its definition, and gives it back as stored.
-// A definition that is unchanged makes no new version, so every node may
-// declare its jobs whenever it starts. With Job.Version set it is a compare and
-// swap. A changed job counts from now on: instants before the edit that had not
-// fired are recorded as missed, and an execution that was to start a moment
-// later does not start under the old definition once Put has returned.
+// Put creates a job or replaces its definition, and returns the job as stored. An unchanged
+// definition creates no new version, so every node may put its jobs whenever it starts. With
+// Job.Version set, Put is a compare and swap.
+//
+// If an edit leaves the schedule as it was, the next due time stays, and the new Misfire policy
+// decides about missed due times. If the schedule has changed, that policy decides only about
+// the missed due times that both schedules have. After Put has returned, no execution starts
+// under the old definition.
+//
+// A new job whose last due time was in the last 15 minutes runs once, at once. If it was
+// earlier, Put returns ErrInvalid. With RemoveAfter it instead does nothing, and returns the
+// job with Version 0 and State.Exhausted. It does the same for a job that was removed after its
+// last run, so your program may put such a job at every start. If you change its date, it runs
+// again.
 func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.begin(ctx); err != nil {
 		return Job{}, err
 	}
-	return s.put(ctx, job, 0)
+	if err := s.validate(&job); err != nil {
+		return Job{}, err
+	}
+	if err := s.checkCircle(&job, nil); err != nil {
+		return Job{}, err
+	}
+	if _, err := actorOf(ctx); err != nil { // before a feature level is raised for the job
+		return Job{}, err
+	}
+	if err := s.awaitJob(ctx, &job); err != nil {
+		return Job{}, err
+	}
+	stored, err := s.commitOne(ctx, job.ID, func(old planner.Standing) (*raftfsm.Command, error) { return s.putJob(ctx, &job, old) })
+	if err == nil && stored.ID == "" {
+		stored = s.jobOver(job)
+	}
+	return stored, err
 }
 
-// Check tells what Put would do with the job, and does nothing: it gives the job as
-// it would be stored, with its defaults filled in and the version that it has now (0
-// if it is new), and whether that would be a new version. Errors are those of Put,
-// ErrConflict for Job.Version included. It goes by what this node knows; Sync brings
-// a node of a cluster up to date first.
+// Check reports what Put would do with the job, without doing it. It returns the job as it
+// would be stored, with its defaults and its current version (0 if it is new). changes reports
+// whether Put would create a new version.
+//
+// The errors are those of Put, including ErrConflict for Job.Version. Check uses what this node
+// knows; in a cluster, call Sync first to bring it up to date.
 func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes bool, err error) {
 	if err := s.begin(ctx); err != nil {
 		return Job{}, false, err
 	}
-	if err := s.awaitJob(ctx, &job); err != nil {
+	if err := s.checkLevel(&job); err != nil {
 		return Job{}, false, err
 	}
-	cmd, err := s.putCommand(ctx, job, 0)
+	if err := s.validate(&job); err != nil {
+		return Job{}, false, err
+	}
+	if err := s.checkCircle(&job, nil); err != nil {
+		return Job{}, false, err
+	}
+	old, err := s.look(job.ID)
 	if err != nil {
 		return Job{}, false, err
+	}
+	cmd, err := s.putJob(ctx, &job, old)
+	if err != nil {
+		return Job{}, false, err
+	}
+	if cmd == nil {
+		return s.jobOver(job), false, nil
 	}
 	put := cmd.GetPut()
 	if put.HasExpect && put.ExpectVersion != put.BaseVersion {
 		return Job{}, false, fmt.Errorf("%w: job %q is at version %d (0: there is none), not at %d", ErrConflict, job.ID, put.BaseVersion, put.ExpectVersion)
 	}
-	now, err := s.look(job.ID)
-	if err != nil {
-		return Job{}, false, err
-	}
 	stored = s.jobFrom(job.ID, put.Definition)
 	stored.Version, stored.Note = put.BaseVersion, job.Note
-	if now.rec != nil {
-		stored.State = stateFrom(now.rec, now.st, time.Now())
+	if old.Job != nil {
+		stored.State = stateFrom(old.Job, old.Schedule, s.now())
 	}
-	return stored, now.rec == nil || !proto.Equal(now.rec.Definition, put.Definition), nil
+	return stored, old.Job == nil || !proto.Equal(old.Job.Definition, put.Definition), nil
 }
 
-func (s *Scheduler) put(ctx context.Context, job Job, rollback uint64) (Job, error) {
-	if err := s.awaitJob(ctx, &job); err != nil {
-		return Job{}, err
+// PutAll puts many jobs and returns how many were new or changed. It validates all of them
+// before it writes anything. Then it commits them in log entries of up to a few hundred jobs,
+// each of which is applied as a whole. After an error, some jobs may have been put; calling
+// PutAll again is safe.
+func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err error) {
+	if err := s.begin(ctx); err != nil {
+		return 0, err
 	}
-	stored, _, err := s.commitPut(ctx, job.ID, func() (*raftfsm.Command, error) { return s.putCommand(ctx, job, rollback) })
-	return stored, err
-}
-
-// commitPut commits what a function makes of the job as it is now, and again if
-// the job has changed meanwhile.
-func (s *Scheduler) commitPut(ctx context.Context, job string, command func() (*raftfsm.Command, error)) (stored Job, changed bool, err error) {
-	id, err := commandID()
-	if err != nil {
-		return Job{}, false, err
+	if err := s.validateAll(jobs); err != nil {
+		return 0, err
 	}
-	for {
-		cmd, err := command()
-		if err != nil {
-			return Job{}, false, err
+	for i := range jobs {
+		if err := s.awaitJob(ctx, &jobs[i]); err != nil {
+			return 0, fmt.Errorf("job %s: %w", jobs[i].ID, err)
 		}
-		cmd.Id = id[:]
-		res, err := s.propose(ctx, cmd)
-		if err != nil {
-			return Job{}, false, err
-		}
-		if res.Code == raftfsm.Code_CODE_STALE {
-			if err := s.stale(ctx, job, res); err != nil {
-				return Job{}, false, err
+	}
+	err = s.commits.Each(ctx, commit.Changes{
+		Jobs: len(jobs),
+		ID:   func(i int) string { return jobs[i].ID },
+		Command: func(i int, old planner.Standing) (*raftfsm.Command, error) {
+			return s.putJob(ctx, &jobs[i], old)
+		},
+		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
+			if err = cmp.Or(err, verdict(res)); err != nil {
+				return fmt.Errorf("job %s: %w", jobs[i].ID, err)
 			}
-			id[15]++ // the answer "look again" is remembered, too
-			continue
-		}
-		if err := verdict(res); err != nil {
-			return Job{}, false, err
-		}
-		return s.stored(cmd, res), res.Changed, nil
-	}
-}
-
-// stored is the job as this Put left it. It was committed: whatever happens to
-// the job or to the caller's context afterwards does not make it an error.
-func (s *Scheduler) stored(cmd *raftfsm.Command, res *raftfsm.Result) Job {
-	put := cmd.GetPut()
-	if now, err := s.look(put.Job); err == nil && now.rec.GetVersion() == res.Version {
-		return s.jobWithState(put.Job, now.rec, now.st)
-	}
-	job := s.jobFrom(put.Job, put.Definition)
-	job.Version, job.Note = res.Version, cmd.Note
-	return job
-}
-
-// stale prepares another try: the job changed between reading and committing,
-// or its deletion is still under way and is helped along.
-func (s *Scheduler) stale(ctx context.Context, job string, res *raftfsm.Result) error {
-	if res.Count == 0 {
-		return ctx.Err()
-	}
-	// Version 0: should somebody have put the job anew meanwhile, it stays.
-	help := &raftfsm.Delete{Job: job, HasExpect: true}
-	_, err := s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Delete{Delete: help}})
-	return err
-}
-
-// seen is what a proposer read of a job before it decided.
-type seen struct {
-	rec   *store.Job // nil if there is no such job now
-	st    *store.Schedule
-	ahead planner.Instants // due, and in the ledger already
-}
-
-// due is where the schedule stands, or stood still when the job was paused.
-func (old seen) due() int64 {
-	switch {
-	case old.rec == nil:
-		return 0
-	case old.st.Paused:
-		return old.st.PausedDue
-	}
-	return old.st.NextDue
-}
-
-func (s *Scheduler) look(job string) (out seen, err error) {
-	err = s.node.Store().View(func(r *store.Reader) (err error) {
-		out, err = seenBy(r, job)
-		return err
-	})
-	return out, translate(err)
-}
-
-func seenBy(r *store.Reader, job string) (out seen, err error) {
-	out.st = &store.Schedule{}
-	rec, err := r.Job(job)
-	if err != nil || rec == nil || rec.Deleted {
-		return out, err
-	}
-	out.rec = rec
-	st, err := r.Schedule(job)
-	if err != nil || st == nil {
-		return out, err
-	}
-	out.st = st
-	if due := out.due(); due == 0 || due > time.Now().UnixNano() {
-		return out, nil
-	}
-	out.ahead, err = planner.Ahead(r, job, st, out.due())
-	return out, err
-}
-
-func (s *Scheduler) putCommand(ctx context.Context, job Job, rollback uint64) (*raftfsm.Command, error) {
-	if err := checkID("Job.ID", job.ID); err != nil {
-		return nil, err
-	}
-	old, err := s.look(job.ID)
-	if err != nil {
-		return nil, err
-	}
-	if err := s.validate(&job, old.rec.GetDefinition()); err != nil {
-		return nil, err
-	}
-	return s.makePut(ctx, job, job.definition(old.rec.GetDefinition()), old, rollback)
-}
-
-func (s *Scheduler) makePut(ctx context.Context, job Job, def *store.Definition, old seen, rollback uint64) (*raftfsm.Command, error) {
-	actor, err := actorOf(ctx)
-	if err != nil {
-		return nil, err
-	}
-	now := time.Now()
-	put := &raftfsm.Put{Job: job.ID, Definition: def, RollbackTo: rollback, BaseVersion: old.rec.GetVersion(), BaseDue: old.due(), BaseWithdrawn: old.st.Withdrawn}
-	if job.Version != 0 {
-		put.HasExpect = true
-		if job.Version != MustNotExist {
-			put.ExpectVersion = job.Version
-		}
-	}
-	cmd := &raftfsm.Command{Now: now.UnixNano(), Actor: actor, Note: job.Note, Body: &raftfsm.Command_Put{Put: put}}
-	if old.rec != nil && proto.Equal(old.rec.Definition, def) {
-		return cmd, nil // unchanged: the state machine says so
-	}
-	if put.NextDue, err = s.firstDue(job.ID, def.Schedule, now); err != nil {
-		return nil, err
-	}
-	put.Overdue = s.overdue(job.ID, old, now, store.Reason_REASON_EDIT)
-	return cmd, nil
-}
-
-// firstDue is a schedule's first instant after now, 0 for the zero Schedule. It
-// goes by the same time-zone data as the planner.
-func (s *Scheduler) firstDue(job, text string, now time.Time) (int64, error) {
-	if text == "" {
-		return 0, nil
-	}
-	c, err := s.schedules.Get(text, job)
-	if err != nil {
-		return 0, scheduleError(err)
-	}
-	next, ok := c.Next(now)
-	if !ok {
-		return 0, invalid("Job.Schedule", "%s has no instant after now (%s)", text, now.UTC().Format(time.RFC3339))
-	}
-	return next.UnixNano(), nil
-}
-
-// overdue accounts for the instants of the schedule that passed by now without
-// a fire, nil if there are none: as skipped if the job is paused, and else as
-// missed for this reason.
-func (s *Scheduler) overdue(job string, old seen, now time.Time, why store.Reason) *raftfsm.Span {
-	return s.overdueUpTo(countMax, job, old, now, why)
-}
-
-// overdueUpTo is overdue with another bound to what is counted one by one.
-func (s *Scheduler) overdueUpTo(most uint64, job string, old seen, now time.Time, why store.Reason) *raftfsm.Span {
-	first := old.due()
-	if first == 0 || first > now.UnixNano() {
-		return nil
-	}
-	span := &raftfsm.Span{From: first, To: first, Count: 1, Status: store.Status_STATUS_MISSED, Reason: why}
-	if old.st.Paused {
-		span.Status, span.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED
-	}
-	def := old.rec.Definition
-	if def.FixedDelay > 0 || def.Schedule == "" {
-		return span
-	}
-	c, err := s.schedules.Get(def.Schedule, job)
-	if err != nil {
-		return span
-	}
-	if !c.Due(time.Unix(0, first)) { // by time-zone data that is no more
-		next, ok := c.Next(time.Unix(0, first))
-		if span.From = next.UnixNano(); !ok || next.After(now) {
+			if res.GetChanged() {
+				changed++
+			}
 			return nil
-		}
-	}
-	span.Count, span.To, span.More = planner.Count(c, span.From, now.UnixNano(), most)
-	return old.without(span, c)
+		},
+	})
+	return changed, err
 }
 
-// without leaves out of a span what has a row of its own.
-func (old seen) without(span *raftfsm.Span, c *schedule.Schedule) *raftfsm.Span {
-	if len(old.ahead) == 0 {
-		return span
-	}
-	first, last := int64(0), int64(0)
-	for at, more := time.Unix(0, span.From), true; more && at.UnixNano() <= span.To; at, more = c.Next(at) {
-		due := at.UnixNano()
-		if old.ahead[due] {
-			span.Count--
-			continue
-		}
-		if last = due; first == 0 {
-			first = due
-		}
-	}
-	if first == 0 {
-		return nil
-	}
-	span.From, span.To = first, last
-	return span
-}
-
-// checkSchedule says what is wrong with a job's schedule. One that many jobs have is
-// compiled once.
-func (s *Scheduler) checkSchedule(job *Job) error {
-	if job.Schedule.err == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.Schedule.specs) {
-		return nil
-	}
-	return job.Schedule.For(job.ID).Err() // in the words of who made it
-}
-
-// checkDue refuses a schedule without a further instant, unless the job has it
-// already.
-func (s *Scheduler) checkDue(job *Job) error {
-	_, bad := s.firstDue(job.ID, job.Schedule.String(), time.Now())
-	if bad == nil {
-		return nil
-	}
-	old, err := s.look(job.ID)
-	if err != nil {
+// validateAll validates a list of jobs and refuses IDs that occur twice.
+func (s *Scheduler) validateAll(jobs []Job) error {
+	valid, wrong := checkIDs(jobs)
+	if err := s.validateInParallel(jobs[:valid]); err != nil {
 		return err
 	}
-	if old.rec != nil && proto.Equal(old.rec.Definition, job.definition(old.rec.Definition)) {
-		return nil
+	if wrong != nil {
+		return wrong
 	}
-	return bad
+	for i, list := 0, byID(jobs); i < len(jobs); i++ {
+		if err := s.checkCircle(&jobs[i], list); err != nil {
+			return fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
+		}
+	}
+	return nil
 }
 
-// Rollback makes a new version of the job with the definition that an earlier
-// version had, its secrets included.
+// checkIDs returns how many jobs at the beginning of a list have valid IDs that differ, and what is
+// wrong with the next one.
+func checkIDs(jobs []Job) (valid int, err error) {
+	ids := make(map[string]bool, len(jobs))
+	for i := range jobs {
+		if err := checkID("Job.ID", jobs[i].ID); err != nil {
+			return i, fmt.Errorf("job %d: %w", i, err)
+		}
+		if ids[jobs[i].ID] {
+			return i, fmt.Errorf("job %d: %w", i, invalid("Job.ID", "%q occurs twice", jobs[i].ID))
+		}
+		ids[jobs[i].ID] = true
+	}
+	return len(jobs), nil
+}
+
+// validateInParallel validates each job, on all processors. It returns the error of the first job
+// that is not valid.
+func (s *Scheduler) validateInParallel(jobs []Job) error {
+	size := max(100, len(jobs)/runtime.GOMAXPROCS(0)+1)
+	errs := make([]error, len(jobs)/size+1)
+	var parts sync.WaitGroup
+	for n := range errs {
+		parts.Go(func() {
+			for i := n * size; i < min((n+1)*size, len(jobs)) && errs[n] == nil; i++ {
+				if err := s.validate(&jobs[i]); err != nil {
+					errs[n] = fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
+				}
+			}
+		})
+	}
+	parts.Wait()
+	return cmp.Or(errs...)
+}
+
+// Rollback creates a new version of the job with the definition of an earlier version,
+// including its secrets.
 func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Job, error) {
 	if err := s.begin(ctx); err != nil {
 		return Job{}, err
@@ -321,28 +197,239 @@ func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Jo
 	if err := s.catchUp(ctx); err != nil {
 		return Job{}, err
 	}
-	job, _, err := s.commitPut(ctx, id, func() (*raftfsm.Command, error) { return s.rollbackCommand(ctx, id, version) })
-	return job, err
+	return s.commitOne(ctx, id, func(old planner.Standing) (*raftfsm.Command, error) { return s.rollbackCommand(ctx, id, version, old) })
 }
 
-func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint64) (*raftfsm.Command, error) {
-	old, err := s.look(id)
-	if err != nil {
-		return nil, err
-	}
-	if old.rec == nil {
+// rollbackCommand makes the command that restores an earlier definition.
+func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint64, old planner.Standing) (*raftfsm.Command, error) {
+	if old.Job == nil {
 		return nil, fmt.Errorf("%w: job %q does not exist; Put it, Versions still shows its definitions", ErrNotFound, id)
 	}
 	var v *store.Version
-	err = s.node.Store().View(func(r *store.Reader) (err error) {
+	err := s.view(func(r *store.Reader) (err error) {
 		v, err = r.Version(id, version)
 		return err
 	})
 	if err != nil {
-		return nil, translate(err)
+		return nil, err
 	}
-	if v == nil || v.Deleted {
+	if v == nil || v.Deleted || raftfsm.Retired(v.Definition) {
 		return nil, fmt.Errorf("%w: job %q has no version %d to go back to", ErrNotFound, id, version)
 	}
-	return s.makePut(ctx, s.jobFrom(id, v.Definition), v.Definition, old, version)
+	job := s.jobFrom(id, v.Definition)
+	cmd, err := s.putCommand(ctx, &job, v.Definition, old)
+	if cmd != nil {
+		cmd.GetPut().RollbackTo = version
+	}
+	return cmd, err
+}
+
+// commitOne changes one job and returns it as stored. command makes the change from the job's
+// current state, and is called again if the job changes meanwhile. If there is nothing to do,
+// commitOne returns the zero Job.
+func (s *Scheduler) commitOne(ctx context.Context, id string, command func(planner.Standing) (*raftfsm.Command, error)) (stored Job, err error) {
+	err = s.commits.Each(ctx, commit.Changes{
+		Jobs:    1,
+		ID:      func(int) string { return id },
+		Command: func(_ int, old planner.Standing) (*raftfsm.Command, error) { return command(old) },
+		Done: func(_ int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error {
+			if err = cmp.Or(err, verdict(res)); err == nil && cmd != nil {
+				stored = s.stored(cmd, res)
+			}
+			return err
+		},
+	})
+	return stored, err
+}
+
+// putJob makes the command that puts a valid job in place of what is stored.
+func (s *Scheduler) putJob(ctx context.Context, job *Job, old planner.Standing) (*raftfsm.Command, error) {
+	def, err := job.replacing(old.Job.GetDefinition())
+	if err != nil {
+		return nil, err
+	}
+	return s.putCommand(ctx, job, def, old)
+}
+
+// putCommand makes the command that gives a job a definition. Its fields Base... say from which
+// state it was computed, and ExpectVersion what the caller demands: the state machine compares both.
+// putCommand returns nil if the job does not exist and would have nothing left to do.
+func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.Standing) (*raftfsm.Command, error) {
+	actor, err := actorOf(ctx)
+	if err != nil {
+		return nil, err
+	}
+	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
+	if !unchanged {
+		if err := s.awaitStart(ctx, def, old); err != nil {
+			return nil, err
+		}
+	}
+	now := s.now()
+	put := &raftfsm.Put{Job: job.ID, Definition: def, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.Schedule.Withdrawn}
+	if job.Version != 0 {
+		put.HasExpect = true
+		if job.Version != MustNotExist {
+			put.ExpectVersion = job.Version
+		}
+	}
+	cmd := &raftfsm.Command{Now: now.UnixNano(), Actor: actor, Note: job.Note, Body: &raftfsm.Command_Put{Put: put}}
+	if unchanged {
+		return cmd, nil // the state machine reports that nothing changed
+	}
+	due, err := s.afterPut(job, def, old, now)
+	if err != nil {
+		return nil, err
+	}
+	if due.Ended && put.ExpectVersion == 0 {
+		return nil, nil
+	}
+	put.NextDue, put.Overdue, cmd.Id = due.Next, due.Passed, due.CommandID
+	return cmd, nil
+}
+
+// afterPut decides when a job is due after it was put. A job that has had its last run does not
+// run again if its owner declares it, because that happens at every start. A plain Put, or one
+// with a Version, runs it again.
+func (s *Scheduler) afterPut(job *Job, def *store.Definition, old planner.Standing, now time.Time) (planner.AfterPut, error) {
+	again := job.Version != 0 || declare.OwnerOf(def) == ""
+	due, err := s.dueTimes.AfterPut(job.ID, def, old, again, now)
+	if errors.Is(err, planner.ErrPassed) {
+		err = invalid("Job.Schedule", "%s has no due time after now (%s); if the program puts it at every start, set RemoveAfter", def.Schedule, now.UTC().Format(time.RFC3339))
+	}
+	if bad := (*schedule.Error)(nil); errors.As(err, &bad) {
+		err = scheduleError(err)
+	}
+	return due, err
+}
+
+// awaitStart lets an execution that is about to start do so before an edit would withdraw it.
+// This is only needed below feature level 3, where its delay (After) would start again.
+func (s *Scheduler) awaitStart(ctx context.Context, def *store.Definition, old planner.Standing) error {
+	in, soon := old.StartsSoon(def, s.now())
+	if s.node.Level() >= raftfsm.Level3 || !soon {
+		return nil
+	}
+	select {
+	case <-time.After(min(in, time.Second)):
+		return nil
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}
+
+// stored returns the job as this Put left it. The Put is committed, so later changes to the
+// job, or the end of the caller's context, must not turn it into an error.
+func (s *Scheduler) stored(cmd *raftfsm.Command, res *raftfsm.Result) Job {
+	put := cmd.GetPut()
+	if now, err := s.look(put.Job); err == nil && now.Job.GetVersion() == res.Version {
+		return s.jobWithState(put.Job, now.Job, now.Schedule)
+	}
+	job := s.jobFrom(put.Job, put.Definition)
+	job.Version, job.Note = res.Version, cmd.Note
+	return job
+}
+
+// jobOver returns the result of a Put that had nothing to do, because the job's last due time
+// has passed.
+func (s *Scheduler) jobOver(job Job) Job {
+	out := s.jobFrom(job.ID, job.definition(nil))
+	out.Note, out.State.Exhausted = job.Note, true
+	return out
+}
+
+// look reads the current definition and schedule state of a job.
+func (s *Scheduler) look(job string) (out planner.Standing, err error) {
+	err = s.view(func(r *store.Reader) (err error) {
+		out, err = planner.ReadStanding(r, job)
+		return err
+	})
+	return out, err
+}
+
+// checkSchedule refuses a schedule that is not valid. It compiles a schedule that many jobs
+// share only once.
+func (s *Scheduler) checkSchedule(job *Job) error {
+	if job.Schedule.err == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.ID, job.Schedule.specs) {
+		return nil
+	}
+	return job.Schedule.HashKey(job.ID).Err() // has the errors of its constructor and methods
+}
+
+// checkDue refuses a schedule whose due times have all passed. It accepts one if the job keeps its
+// schedule, has RemoveAfter, or has missed a due time that still counts (planner.AfterPut).
+func (s *Scheduler) checkDue(job *Job) error {
+	text, now := job.Schedule.String(), s.now()
+	if text == "" {
+		return nil
+	}
+	sched, err := s.schedules.Get(text, job.ID)
+	if err != nil {
+		return scheduleError(err)
+	}
+	if _, ahead := sched.Next(now); ahead {
+		return nil
+	}
+	old, err := s.look(job.ID)
+	if err != nil {
+		return err
+	}
+	def := job.definition(old.Job.GetDefinition())
+	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
+		return nil
+	}
+	_, err = s.afterPut(job, def, old, now)
+	return err
+}
+
+// reviewSchedule refuses a valid schedule that means something else to the scheduler whose
+// notation it uses. It logs a warning if that is only possible. If the same schedule is already
+// stored for the job, it is accepted.
+func (s *Scheduler) reviewSchedule(j *Job) error {
+	warnings, wrong := schedule.Review(j.Schedule.specs)
+	if j.Schedule.zoneWarning != "" {
+		warnings = append(warnings, j.Schedule.zoneWarning)
+	}
+	if wrong == nil && len(warnings) == 0 {
+		return nil
+	}
+	text := j.Schedule.String()
+	old, err := s.look(j.ID)
+	if err != nil || old.Job.GetDefinition().GetSchedule() == text {
+		return err
+	}
+	if wrong != nil {
+		return scheduleError(wrong)
+	}
+	if s.schedules.FirstWarning(text) {
+		for _, reason := range warnings {
+			s.log.Warn("chronos: schedule may not say what was meant", "job", j.ID, "schedule", text, "reason", reason)
+		}
+	}
+	return nil
+}
+
+// validate checks a job before anything is changed. An error names the field.
+func (s *Scheduler) validate(j *Job) error {
+	for _, check := range []func() error{
+		func() error { return checkID("Job.ID", j.ID) },
+		j.checkTarget,
+		func() error { return s.checkSchedule(j) },
+		func() error { return s.reviewSchedule(j) },
+		j.checkTexts,
+		func() error { return checkLabels("Job.Labels", j.ownLabels()) },
+		j.checkPlacement,
+		j.checkFollow,
+		j.checkConcurrency,
+		j.checkPolicies,
+		j.checkNumbers,
+		j.Retry.check,
+		func() error { return s.checkWebhook(j) },
+		func() error { return s.checkDue(j) },
+	} {
+		if err := check(); err != nil {
+			return err
+		}
+	}
+	return nil
 }

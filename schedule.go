@@ -5,32 +5,30 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"slices"
-	"strings"
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/localzone"
 	"github.com/chronos-go/chronos/internal/schedule"
 )
 
-// Schedule is a set of instants at which a job is due. It is a value: its
-// methods return changed copies. Constructors do not fail; what is wrong with
-// a schedule is said by Err, and by Put. The zero Schedule has no instants: a
-// job with it only runs when it is triggered.
+// Schedule is the set of times at which a job is due. It is a value: its methods return changed
+// copies. Constructors do not fail; Err and Put report what is wrong. The zero Schedule has no
+// due times: a job with it runs only when it is triggered.
 //
-// The sets combine: [Union] joins them, Except and ExceptDays leave instants
-// out, From and Until bound them, OnBusinessDays moves them. A method of a union
-// applies to each of its schedules. docs/schedules.md has the rules and the
-// grammar of expressions.
+// Schedules can be combined. [Union] joins them, Except and ExceptDays exclude times, From and
+// Until limit them, and OnBusinessDays moves them. A method of a union applies to each of its
+// schedules. docs/schedules.md has the rules and the grammar of expressions.
 type Schedule struct {
-	specs []schedule.Spec // the union of these; none is the zero Schedule
-	err   error           // what a constructor or a method could not do
-	owner string          // the stored job that it was read from: what H is the hash of
-	memo  *compiled       // of specs
+	specs       []schedule.Spec // their union is the schedule; the zero Schedule has none
+	err         error           // the first error of a constructor or method
+	owner       string          // ID of the stored job that it was read from; H hashes it
+	zoned       uint64          // one bit for each of specs whose zone was set by its text or by In
+	zoneWarning string          // why Put warns that In has replaced the zone of the text; "": it has not
+	memo        *compiled       // the compiled specs
 }
 
-// compiled holds what a Schedule compiles to, once it has been asked for. All
-// copies of a value share it.
+// compiled caches the compiled form and the text of a Schedule. All copies of a value share it.
 type compiled struct {
 	once  sync.Once
 	sched *schedule.Schedule
@@ -44,60 +42,72 @@ func newSchedule(err error, specs ...schedule.Spec) Schedule {
 	return Schedule{specs: specs, err: err, memo: new(compiled)}
 }
 
-// Cron is due when a cron expression matches, in UTC unless In says otherwise.
-// It takes 5 fields (minute hour day-of-month month day-of-week), 6 (a second
-// in front) or 7 (a year behind), names, ranges, steps, lists, the day words L,
-// L-3, LW, 15W, FRIL and FRI#2 (Quartz), H for a value by the hash of the job's
-// ID (Jenkins), and the macros @yearly @annually @monthly @weekly @daily
-// @midnight @hourly. Days of the week are 0 to 7, 0 and 7 being Sunday (Quartz
-// counts from 1). As in Vixie cron, a day matches if day-of-month or
-// day-of-week does when both are restricted. In a daylight-saving gap a job with
-// a fixed time runs once, right after it; in a repeat it runs in the first pass
-// only (Debian's cron(8)). It takes the whole text form as well, so that a
-// schedule of a configuration file needs no other function: "@every 90s",
-// "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; except=12-25".
+// Cron is due when a cron expression matches, in UTC unless In sets another time zone. An
+// expression has 5 fields (minute hour day-of-month month day-of-week), 6 (seconds first) or 7
+// (a year last).
+//
+// A field can have names, ranges, steps and lists. Days can also be L, L-3, LW, 15W, FRIL and
+// FRI#2, as in Quartz. H stands for a value that is derived from the job's ID, as in Jenkins.
+// The macros are @yearly @annually @monthly @weekly @daily @midnight @hourly.
+//
+// Days of the week are 0 to 7, where 0 and 7 are Sunday (Quartz counts from 1). When both
+// day-of-month and day-of-week are restricted, a day matches if either does, as in Vixie cron.
+//
+// A job with a fixed time that falls into a daylight-saving gap runs once, right after the gap.
+// If its time comes twice, it runs the first time only. This follows Debian's cron(8).
+//
+// Cron also accepts the complete text form, so that schedules from a configuration file need no
+// other function: "@every 90s", "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; except=12-25".
 func Cron(expr string) Schedule {
 	specs, err := schedule.Parse(expr)
 	if err != nil {
 		specs = []schedule.Spec{{Expr: expr}}
 	}
-	return newSchedule(err, specs...)
+	s := newSchedule(err, specs...)
+	s.zoned = schedule.Zoned(expr, specs)
+	return s
 }
 
-// Every is due every d, at least a millisecond, counted in elapsed time from
-// an anchor (1970-01-01T00:00:00Z, or Anchor): the same instants on every node
-// and after every restart. It knows no daylight saving.
+// Every is due every d, at least 1 ms. Its due times are aligned to an anchor,
+// 1970-01-01T00:00:00Z unless Anchor sets another one. So they are the same on every node and
+// after every restart. Every counts elapsed time and ignores daylight saving.
 func Every(d time.Duration) Schedule {
 	return newSchedule(nil, schedule.Spec{Kind: schedule.KindEvery, Period: d})
 }
 
-// After is due d after the committed end of the job's last execution, and first
-// d after it was put.
+// After is due d after the committed end of the job's last execution. It is first due d after
+// the job was put.
 func After(d time.Duration) Schedule {
 	return newSchedule(nil, schedule.Spec{Kind: schedule.KindAfter, Period: d})
 }
 
-// At is due once. An instant that has passed when the job is put is refused.
+// At is due once. Put describes what happens if that time has passed.
 func At(t time.Time) Schedule {
 	return newSchedule(nil, schedule.Spec{Kind: schedule.KindAt, Anchor: t})
 }
 
-// Union is due whenever one of the schedules is, once if several are at the same
-// instant: at most 64, and none of them After. Jitter is that of the first one
-// which is due and has some.
+// Union is due whenever one of the schedules is, and only once if several are due at the same
+// time. It takes at most 64 schedules, none of them After. The jitter is that of the first due
+// schedule that has some.
 func Union(schedules ...Schedule) Schedule {
 	var specs []schedule.Spec
 	var err error
+	var zoned uint64
+	zoneWarning := ""
 	for _, s := range schedules {
+		zoned |= s.zoned << len(specs)
 		specs = append(specs, s.specs...)
 		if err == nil {
 			err = s.err
 		}
+		zoneWarning = cmp.Or(zoneWarning, s.zoneWarning)
 	}
 	if err == nil && len(specs) == 0 {
 		err = &schedule.Error{Field: "union", Reason: "has no schedules", Hint: "join 1 to 64", Pos: -1}
 	}
-	return newSchedule(err, specs...)
+	out := newSchedule(err, specs...)
+	out.zoned, out.zoneWarning = zoned, zoneWarning
+	return out
 }
 
 // ParseSchedule reads the text form that String writes.
@@ -109,7 +119,7 @@ func ParseSchedule(text string) (Schedule, error) {
 	return s, s.Err()
 }
 
-// parseSchedule is ParseSchedule without the look at what the text means.
+// parseSchedule is ParseSchedule without the check whether the schedule can be due.
 func parseSchedule(text string) (Schedule, error) {
 	if text == "" {
 		return Schedule{}, nil
@@ -118,205 +128,25 @@ func parseSchedule(text string) (Schedule, error) {
 	if err != nil {
 		return Schedule{}, scheduleError(err)
 	}
-	return newSchedule(nil, specs...), nil
+	s := newSchedule(nil, specs...)
+	s.zoned = schedule.Zoned(text, specs)
+	return s, nil
 }
 
-// with returns a copy in which every rule is changed.
-func (s Schedule) with(change func(*schedule.Spec)) Schedule {
-	if s.IsZero() {
-		return s
-	}
-	specs := slices.Clone(s.specs)
-	for i := range specs {
-		change(&specs[i])
-	}
-	out := newSchedule(s.err, specs...)
-	out.owner = s.owner
-	return out
-}
-
-// failed returns a copy with an error of a method, unless it has one already.
-func (s Schedule) failed(field, reason, hint string) Schedule {
-	if s.err != nil || s.IsZero() {
-		return s
-	}
-	return newSchedule(&schedule.Error{Field: field, Reason: reason, Hint: hint, Pos: -1}, s.specs...)
-}
-
-// In sets the time zone of a cron schedule, and of the days that ExceptDays
-// leaves out: one that time.LoadLocation gave for an IANA name such as
-// "Europe/Berlin". time.Local is refused, because it differs between machines,
-// and so are nil and locations that time.FixedZone made: for a fixed offset there
-// are names such as "Etc/GMT-2", which is UTC+2.
-func (s Schedule) In(loc *time.Location) Schedule {
-	if loc == nil {
-		return s.failed("zone", "is nil", "look at the error of time.LoadLocation")
-	}
-	if schedule.Fixed(loc) {
-		s = s.failed("zone", fmt.Sprintf("%q has a fixed offset and is not known by that name", loc), `load an IANA zone: "Etc/GMT-2" is UTC+2`)
-	}
-	return s.with(func(spec *schedule.Spec) { spec.Zone = loc.String() })
-}
-
-// From keeps only due instants that are not before t.
-func (s Schedule) From(t time.Time) Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.From = t })
-}
-
-// Until keeps only due instants that are not after t.
-func (s Schedule) Until(t time.Time) Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Until = t })
-}
-
-// Anchor sets the instant from which Every counts.
-func (s Schedule) Anchor(t time.Time) Schedule {
-	if slices.ContainsFunc(s.specs, func(spec schedule.Spec) bool { return spec.Kind == schedule.KindAt }) {
-		s = s.failed("anchor", "At has none", "set it on Every, before Union")
-		return s
-	}
-	return s.with(func(spec *schedule.Spec) { spec.Anchor = t })
-}
-
-// Jitter delays each start by a stable share of d, at most 24 hours, different
-// for each job and due instant, and never up to the next due instant. The due
-// instant in the ledger stays the nominal one.
-func (s Schedule) Jitter(d time.Duration) Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Jitter = d })
-}
-
-// SkipGap leaves out fixed times that a daylight-saving gap swallows, instead
-// of running once after the gap.
-func (s Schedule) SkipGap() Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Gap = schedule.GapSkip })
-}
-
-// RepeatFirst runs in the first pass of a repeated hour only. It is the default
-// for fixed times.
-func (s Schedule) RepeatFirst() Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Repeat = schedule.RepeatFirst })
-}
-
-// RepeatBoth runs in both passes of a repeated hour. It is the default for an
-// expression whose minute or hour field starts with "*", "?" or "H/".
-func (s Schedule) RepeatBoth() Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Repeat = schedule.RepeatBoth })
-}
-
-// RepeatLast runs in the second pass of a repeated hour only.
-func (s Schedule) RepeatLast() Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.Repeat = schedule.RepeatLast })
-}
-
-// MatchBothDays makes a cron day match only if day-of-month and day-of-week
-// both do.
-func (s Schedule) MatchBothDays() Schedule {
-	return s.with(func(spec *schedule.Spec) { spec.AndDays = true })
-}
-
-// ExceptDays leaves out the due times of a cron schedule, or of Every, that lie
-// on one of the days, in the schedule's zone. A day is written as a date
-// ("2026-12-24"), as the same date of every year ("12-25"), as a day of the week
-// ("SAT"), or as a range of one of these ("2026-12-24..2027-01-02",
-// "12-24..01-02", "FRI..SUN"). Months come before days, as in a date. It adds to
-// the days that are left out already.
-func (s Schedule) ExceptDays(days ...string) Schedule {
-	if len(days) == 0 {
-		return s
-	}
-	if slices.Contains(days, "") {
-		s = s.failed("except", "a day is empty", "name it, or leave it out")
-	}
-	return s.with(func(spec *schedule.Spec) { spec.Except = joined(spec.Except, strings.Join(days, ","), ",") })
-}
-
-// Except leaves out the times of a cron schedule that another one matches on the
-// wall clock: "every ten minutes, but not from 2 to 4" is
-//
-//	Cron("*/10 * * * *").Except(Cron("* 2-3 * * *"))
-//
-// The other one is a cron expression, or a union of some, in the same zone and
-// without options beside MatchBothDays; there may be six in all. Without a
-// seconds field it leaves out whole minutes. Daylight saving comes afterwards: a
-// time that is left out is due in neither pass of a repeated hour. Of a union,
-// every member has to be a cron schedule, and to keep some due time.
-func (s Schedule) Except(other Schedule) Schedule {
-	if s.err == nil && other.err != nil && !s.IsZero() {
-		s = newSchedule(other.err, s.specs...)
-	}
-	for _, out := range other.specs {
-		plain := schedule.Spec{Expr: out.Expr, Zone: out.Zone, AndDays: out.AndDays}
-		if out != plain || strings.ContainsAny(out.Expr, "+&") {
-			s = s.failed("except", out.String()+" is no plain cron expression", "leave out a cron expression without options, or days with ExceptDays")
-		}
-		for _, spec := range s.specs {
-			if out.Zone != "" && out.Zone != cmp.Or(spec.Zone, "UTC") {
-				s = s.failed("except", out.String()+" is in another zone", "set the zone of both, or only of the whole, after Except")
-			}
-		}
-		s = s.with(func(spec *schedule.Spec) { spec.Not = joined(spec.Not, out.AsNot(), "+") })
-	}
-	return s
-}
-
-// Roll is what OnBusinessDays does with a due time on a day that is no business
-// day. Following, preceding and modified following are business day conventions of
-// ISDA, modified preceding and nearest are QuantLib's.
-type Roll string
-
-// The conventions. The time of day stays.
-const (
-	RollFollowing         Roll = "following"          // to the next business day
-	RollPreceding         Roll = "preceding"          // to the one before
-	RollModifiedFollowing Roll = "modified-following" // to the next one in the same month, else to the one before
-	RollModifiedPreceding Roll = "modified-preceding" // to the one before in the same month, else to the next one
-	RollNearest           Roll = "nearest"            // to the nearer one, to the next one if both are as near
-)
-
-// OnBusinessDays moves the due times of a cron schedule that lie on a holiday or
-// on a weekend to a business day; those that meet there are one. Holidays are
-// written like the days of ExceptDays. The weekend is Saturday and Sunday, unless
-// days of the week are among the holidays ("FRI..SAT"): then only what is listed
-// is without business. A second call takes the place of the first. Days that
-// ExceptDays leaves out are left out after the move.
-func (s Schedule) OnBusinessDays(roll Roll, holidays ...string) Schedule {
-	code, ok := schedule.RollNamed(string(roll))
-	if !ok {
-		s = s.failed("roll", fmt.Sprintf("%.40q is no business day convention", string(roll)), "use following, preceding, modified-following, modified-preceding or nearest: the constants of type Roll")
-	}
-	return s.with(func(spec *schedule.Spec) { spec.Roll, spec.Holidays = code, strings.Join(holidays, ",") })
-}
-
-// For sets what H in a cron expression is the hash of (seed= in the text form).
-// Put takes the ID of the job unless For has named another one, and a schedule
-// that was read from the scheduler knows its job. Any other preview of a schedule
-// with H needs For: without it, H is the hash of an empty ID.
-func (s Schedule) For(id string) Schedule {
-	if !schedule.Hashed(s.specs) {
-		return s
-	}
-	return newSchedule(s.err, schedule.For(id, s.specs)...)
-}
-
-func joined(list, more, sep string) string {
-	if list == "" {
-		return more
-	}
-	return list + sep + more
-}
-
-// IsZero tells if the schedule has no instants because it was never set.
+// IsZero reports whether the schedule is the zero Schedule, which has no due times.
 func (s Schedule) IsZero() bool { return s.memo == nil }
 
-// Err says what is wrong with the schedule, nil if nothing is. A schedule that
-// can never be due is an error.
+// Err returns what is wrong with the schedule, nil if it is valid. A schedule that can never be
+// due is an error. For a new job, Put and Check also refuse expressions that mean something
+// else to the scheduler whose notation they use.
 func (s Schedule) Err() error {
 	_, err := s.compile()
 	return err
 }
 
-// Next is the first due instant after t, in UTC; false if there is none, or if
-// the schedule is not valid. For After it is t plus the delay. The first call
-// compiles the schedule, later ones do not allocate.
+// Next returns the first due time after t, in UTC. It returns false if there is none, or if the
+// schedule is not valid. For After, it returns t plus the delay. The first call compiles the
+// schedule; later calls do not allocate.
 func (s Schedule) Next(t time.Time) (time.Time, bool) {
 	c, err := s.compile()
 	if err != nil || c == nil {
@@ -325,7 +155,18 @@ func (s Schedule) Next(t time.Time) (time.Time, bool) {
 	return c.Next(t)
 }
 
-// NextN are the first n due instants after t, or as many as there are.
+// Prev returns the last due time before t, in UTC. It returns false if there is none, or if the
+// schedule is not valid. It also does so for After, whose due times depend on when executions
+// end.
+func (s Schedule) Prev(t time.Time) (time.Time, bool) {
+	c, err := s.compile()
+	if err != nil || c == nil {
+		return time.Time{}, false
+	}
+	return c.Prev(t)
+}
+
+// NextN returns the first n due times after t, in UTC, or fewer if there are no more.
 func (s Schedule) NextN(t time.Time, n int) []time.Time {
 	var out []time.Time
 	for next, ok := s.Next(t); ok && len(out) < n; next, ok = s.Next(next) {
@@ -334,8 +175,8 @@ func (s Schedule) NextN(t time.Time, n int) []time.Time {
 	return out
 }
 
-// Between are the due instants from one instant up to another, both included. If
-// to is the zero Time they go on as long as the loop does.
+// Between lists the due times between two times, both inclusive. If to is the zero Time, the
+// list has no end.
 func (s Schedule) Between(from, to time.Time) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
 		for t, ok := s.Next(from.Add(-1)); ok && (to.IsZero() || !t.After(to)); t, ok = s.Next(t) {
@@ -346,8 +187,8 @@ func (s Schedule) Between(from, to time.Time) iter.Seq[time.Time] {
 	}
 }
 
-// Describe says in plain words when the schedule is due: "At 09:00, Monday to
-// Friday, Europe/Berlin". It is "" for a schedule that is not valid.
+// Describe says in words when the schedule is due: "At 09:00, Monday to Friday, Europe/Berlin".
+// It returns "" for a schedule that is not valid.
 func (s Schedule) Describe() string {
 	c, err := s.compile()
 	if err != nil || c == nil {
@@ -356,8 +197,8 @@ func (s Schedule) Describe() string {
 	return c.Describe()
 }
 
-// String is the text form, which ParseSchedule reads back: for example
-// "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI" or "@every 1m30s; jitter=10s".
+// String returns the text form, which ParseSchedule reads: for example "CRON_TZ=Europe/Berlin 0
+// 9 * * MON-FRI" or "@every 1m30s; jitter=10s".
 func (s Schedule) String() string {
 	if s.memo == nil {
 		return schedule.Format(s.specs)
@@ -366,8 +207,8 @@ func (s Schedule) String() string {
 	return s.memo.text
 }
 
-// MarshalText implements encoding.TextMarshaler. It fails where the text would
-// not say what was asked of the constructor or a method.
+// MarshalText implements encoding.TextMarshaler. It fails if a constructor or method had an
+// error, because the text would then not express the intended schedule.
 func (s Schedule) MarshalText() ([]byte, error) {
 	if s.err != nil {
 		return nil, scheduleError(s.err)
@@ -385,7 +226,7 @@ func (s *Schedule) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// compile is nil without an error for the zero Schedule.
+// compile returns the compiled schedule. For the zero Schedule it returns nil without an error.
 func (s Schedule) compile() (*schedule.Schedule, error) {
 	if s.memo == nil {
 		return nil, nil
@@ -404,13 +245,41 @@ func (s Schedule) compile() (*schedule.Schedule, error) {
 	return s.memo.sched, s.memo.err
 }
 
+// scheduleError converts an error of the internal package to a *FieldError for Job.Schedule.
 func scheduleError(err error) error {
 	if err == nil {
 		return nil
 	}
-	var bad *schedule.Error
-	if errors.As(err, &bad) {
-		return &FieldError{Field: "Job.Schedule", Reason: bad.Message()}
+	out := &FieldError{Field: "Job.Schedule", Reason: err.Error()}
+	if bad := (*schedule.Error)(nil); errors.As(err, &bad) {
+		out.Reason = bad.Message()
 	}
-	return &FieldError{Field: "Job.Schedule", Reason: err.Error()}
+	if errors.Is(err, schedule.ErrNeverDue) {
+		return neverDueError{out}
+	}
+	return out
+}
+
+// neverDueError is a *FieldError that also matches ErrNeverDue.
+type neverDueError struct{ reason *FieldError }
+
+func (e neverDueError) Error() string { return e.reason.Error() }
+
+func (e neverDueError) Unwrap() error { return e.reason }
+
+func (e neverDueError) Is(target error) bool { return target == ErrNeverDue }
+
+// LocalZone returns the time zone of this machine by its IANA name, such as "Europe/Berlin". A
+// Schedule needs the name, because time.Local differs between machines. Use LocalZone for
+// schedules that come from cron or from another scheduler that runs on local time.
+//
+// It looks at TZ, /etc/localtime and /etc/timezone. If none of them exists, the zone is UTC, as
+// in Go. It fails if it cannot find the name, as on Windows, or if /etc/localtime is a copy. In
+// that case set TZ, or name the zone yourself.
+func LocalZone() (*time.Location, error) {
+	zone, err := localzone.Find()
+	if err != nil {
+		return nil, fmt.Errorf("chronos: %w", err)
+	}
+	return zone, nil
 }

@@ -1,149 +1,262 @@
 package chronos
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"slices"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/simulate"
 )
 
-// Bounds of a Simulation. They are part of the documentation of its fields.
-const (
-	simulatedInstants = 1_000_000
-	simulatedFires    = 10_000
-	simulatedMinutes  = 366 * 24 * 60
-	simulatedShifts   = 1_000
-	simulatedPast     = 100 // durations of a job
-	simulatedNamed    = 10  // jobs that Cut names
-)
+// simulatedPast is how many past executions of each job are used for its expected duration.
+const simulatedPast = 100
 
-// Simulation is what jobs would do from one instant up to another, both included:
-// plain data, for tests and for a dashboard. It is bounded; Cut says what the bounds
-// have left out.
+// Simulation is what jobs would do in a period, for tests and dashboards. Its size is limited;
+// Cut says what was left out.
 type Simulation struct {
 	From, To time.Time
-	// Until is up to where every instant of every job was counted: To, unless there are
-	// more than 1,000,000. From there on jobs are cut off that have had their share of
-	// these, 1,000,000 by the number of jobs with a schedule; the others go on until they
-	// have had it. SimulatedJob.Until says up to where each was counted.
+	// Until is the time up to which every due time of every job was counted. It is To, unless
+	// there are more than 1,000,000 due times. In that case each scheduled job has an equal
+	// share of 1,000,000, and is cut off after Until when it has used its share.
+	// SimulatedJob.Until says up to when each job was counted.
 	Until time.Time
-	// Instants is how many due instants were counted, 2,000,000 at most.
+	// Instants is how many due times were counted, at most 2,000,000.
 	Instants int
-	// Jobs has a row for each job, in the order they came in.
+	// Jobs has an entry for each job, in the order of the argument.
 	Jobs []SimulatedJob
-	// Fires are the due instants in order, the first 10,000 of them.
+	// Fires lists the first 10,000 due times in order.
 	Fires []SimulatedFire
-	// Load has a row for each minute in which something is due or starts, in order, the
-	// first 527,040 of them: 366 days. Peak is that of all minutes in which most starts;
-	// the first of several. After Until both are without the jobs that were cut off.
+	// Load has an entry for each minute in which a job is due or starts, in order. It has at
+	// most 527,040 entries: 366 days. Peak is the minute in which most executions start, the
+	// first one if there are several. After Until, both lack the jobs that were cut off.
 	Load []SimulatedMinute
 	Peak SimulatedMinute
-	// Clock has the daylight-saving shifts that a job has due times in, in order, the
-	// first 1,000 of them.
+	// Clock lists, in order, the first 1,000 daylight-saving changes that affect a due time of
+	// a job.
 	Clock []ClockShift
-	// Cut says in words what was left out because of a bound; empty if nothing was.
+	// Cut says in words what was left out because of a limit. It is empty if nothing was.
 	Cut []string
 }
 
 // SimulatedJob is what one job would do.
 type SimulatedJob struct {
 	Job         string
-	Instants    int       // at which it is due, up to Until
-	First, Last time.Time // of them; zero if there is none
-	// Until is up to where they were counted: Simulation.To, unless there were too many.
+	Instants    int       // how many due times it has, up to Until
+	First, Last time.Time // the first and the last due time; zero if there is none
+	// Until is the time up to which its due times were counted. It is Simulation.To, unless
+	// there were too many.
 	Until time.Time
-	// Typical and Slow are the median and the 95th percentile of how long its past
-	// executions took, from the start of the first attempt to the end of the last one,
-	// waiting for retries included; Samples is how many of the past there were, at
-	// most the newest 100. Zero without a past.
+	// Typical and Slow are the median and the 95th percentile of the duration of its past
+	// executions. The duration is from the start of the first attempt to the end of the last
+	// one, including the time between them. Samples is how many past executions were used, at
+	// most the newest 100. All three are zero if there are none.
 	Typical, Slow time.Duration
 	Samples       int
-	// Overlaps is at how many instants it would still be unfinished if every execution
-	// took Typical, SlowOverlaps if every one took Slow. Lost is how many of the former
-	// would not run because of that, by its overlap policy.
+	// Overlaps is at how many due times the job would still be unfinished if every execution
+	// took Typical. SlowOverlaps is the same for Slow. Lost is how many of the Overlaps would
+	// not run, because of the overlap policy.
 	Overlaps, SlowOverlaps, Lost int
-	// Note says what the numbers do not: that it is paused, or what was assumed.
+	// Note adds what the numbers do not show: that the job is paused, or what was assumed.
 	Note string
 }
 
-// SimulatedFire is one due instant of a job.
+// SimulatedFire is one due time of a job.
 type SimulatedFire struct {
 	Job string
 	Due time.Time
-	// Start is when it would start: Due with the schedule's jitter, or the expected end
-	// of the execution that it would wait for. Zero if it would not run.
+	// Start is when the execution would start: at Due plus the schedule's jitter, or at the
+	// expected end of the execution that it would wait for. It is zero if it would not run.
 	Start time.Time
-	// Overlap says that the job would still be unfinished at Due, by its typical
-	// duration. Status and Reason are then what the ledger would say of an instant that
-	// does not run: StatusSkipped or StatusDropped.
+	// Overlap reports whether the job would still be unfinished at Due, given its typical
+	// duration. If the execution would not run, Status is StatusSkipped or StatusDropped, and
+	// Reason says why.
 	Overlap bool
 	Status  Status
 	Reason  Reason
 }
 
-// SimulatedMinute is a minute in which something is due or starts.
+// SimulatedMinute is a minute in which a job is due or an execution starts.
 type SimulatedMinute struct {
 	At     time.Time // when it begins
-	Due    int       // instants in it
-	Starts int       // what starts in it: later than due with jitter, or out of a buffer
-	// Unfinished is how many executions would be unfinished at once, at most, as one
-	// of them starts; by typical durations, so without a past it counts those that
-	// start at the same instant.
+	Due    int       // how many due times it has
+	Starts int       // how many executions start in it; jitter and buffering delay them
+	// Unfinished is how many executions would be unfinished at once, at most, given their
+	// typical durations. Without past executions, it counts those that start at the same time.
 	Unfinished int
 }
 
-// ClockShift is a change of the clock that a job has due times in.
+// ClockShift is a daylight-saving change that affects due times of a job.
 type ClockShift struct {
 	Job  string
-	At   time.Time // when the clock is changed, in the job's zone
+	At   time.Time // when the clock changes, in the job's time zone
 	Zone string
-	By   time.Duration // forward if positive: times are missing; otherwise they come twice
-	// First is the first of the job's times that are missing or come twice, as the
-	// clock shows it ("02:30:00"), and Times how many there are; at most 1,000 are
-	// counted.
+	By   time.Duration // if positive, the clock goes forward and times are missing; otherwise times come twice
+	// First is the first of the job's times that are missing or come twice, as the clock shows
+	// it ("02:30:00"). Times is how many there are; counting stops at 1,000.
 	First string
 	Times int
-	// What says what the job's schedule does there.
+	// What describes what the job's schedule does at the change.
 	What string
 }
 
-// Simulate says what jobs would do from one instant up to another, both included,
-// without running them: what would be due when, how much starts in a minute, which
-// overlaps are to be expected, and what happens when the clock is put forward or back.
-// Jobs may come from code that is not deployed yet, or from Scheduler.Jobs; what a
-// stored one has in its State counts (Paused, Runs, NextDue of a fixed delay).
+// Simulate predicts, without running anything, what jobs would do between two times, both
+// inclusive. It shows the due times, how many executions start in each minute, which overlaps
+// to expect, and what happens at daylight-saving changes. The jobs may come from code that is
+// not deployed yet, or from Scheduler.Jobs. For a stored job, its State is respected (Paused, SkipDue,
+// Runs, and NextDue of a fixed delay).
 //
-// The past are executions by which it expects how long the next ones take: those of
-// Scheduler.Executions, for example, newest first. Of each job the first 100 count
-// that ran to their end. Without a past executions take no time, and nothing overlaps.
+// Simulate estimates durations from past executions, such as those of Scheduler.Executions,
+// newest first. It uses the first 100 of each job that succeeded, failed or timed out. Without them,
+// executions take no time, and nothing overlaps.
 //
-// It assumes that a scheduler is there all the time and has room, and that everything
-// succeeds. Job.Misfire, StartDeadline, Retry, Concurrency and the number of nodes play
-// no part.
+// A job that follows others (Job.Follow) runs when their executions are expected to end, as far as
+// these jobs are in the list. Simulate counts such an end as a due time.
 //
-// An error names the jobs, and matches ErrInvalid: one that Put would refuse for what
-// concerns its schedule and policies, or two with one ID. The simulation is that of the
-// others then; it is empty if the range is not valid.
+// It assumes that a scheduler with free capacity is always running, and that every execution
+// succeeds. It ignores Job.Misfire, StartDeadline, Retry, Concurrency.Limit and the number of nodes.
+//
+// An error matches ErrInvalid and names the jobs whose schedule or policies Put would refuse,
+// or whose ID occurs twice. The simulation then covers the other jobs. It is empty if the range
+// is not valid.
 func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, error) {
 	if err := checkRange(from, to); err != nil {
 		return Simulation{}, err
 	}
-	sim := &simulator{out: Simulation{From: from.UTC(), To: to.UTC(), Until: to.UTC()}, from: from, to: to}
 	var errs []error
+	valid := make([]simulate.Job, 0, len(jobs))
+	checked := make([]*Job, 0, len(jobs)) // the same ones
+	var schedules compiledSchedules
 	known := durations(past)
 	seen := map[string]bool{}
-	for _, j := range jobs {
+	for i := range jobs {
+		j := &jobs[i]
 		if seen[j.ID] {
 			errs = append(errs, fmt.Errorf("job %q: %w", j.ID, invalid("Job.ID", "is that of another job")))
 			continue
 		}
 		seen[j.ID] = true
-		if err := sim.add(j, known[j.ID]); err != nil {
+		one, err := j.simulated(known[j.ID], &schedules)
+		if err != nil {
 			errs = append(errs, fmt.Errorf("job %q: %w", j.ID, err))
+			continue
+		}
+		valid, checked = append(valid, one), append(checked, j)
+	}
+	return simulationFrom(simulate.Run(valid, links(checked), from, to), from, to), errors.Join(errs...)
+}
+
+// simulated returns what a simulation needs to know about a job. It does not check the rest: a
+// stored job does not show its secrets, and a planned one may not have a handler yet.
+func (j *Job) simulated(known []time.Duration, schedules *compiledSchedules) (simulate.Job, error) {
+	if err := checkID("Job.ID", j.ID); err != nil {
+		return simulate.Job{}, err
+	}
+	sched, err := schedules.get(j.Schedule.HashKey(j.ID))
+	if err != nil {
+		return simulate.Job{}, err
+	}
+	for _, check := range []func() error{j.checkPlacement, j.checkFollow, j.checkConcurrency, j.checkPolicies, j.checkNumbers, j.Retry.check} {
+		if err := check(); err != nil {
+			return simulate.Job{}, err
 		}
 	}
-	sim.run()
-	return sim.out, errors.Join(errs...)
+	overlap, _ := code(overlapNames, j.Overlap)
+	limit := j.Concurrency
+	if limit.Rate == 0 {
+		limit = Concurrency{}
+	}
+	return simulate.Job{
+		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(limit.Per, time.Minute), PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,
+		ID: j.ID, Schedule: sched, Overlap: overlap, BufferMax: cmp.Or(j.BufferMax, bufferMax), MaxRuns: j.MaxRuns,
+		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
+		Typical: percentile(known, 50), Slow: percentile(known, 95), Samples: len(known),
+	}, nil
+}
+
+// compiledSchedules compiles each schedule once, because many jobs have the same, and loads each time
+// zone once.
+type compiledSchedules struct {
+	compiler schedule.Compiler
+	known    map[schedule.Spec]*schedule.Schedule
+}
+
+func (c *compiledSchedules) get(s Schedule) (*schedule.Schedule, error) {
+	if len(s.specs) == 0 || s.err != nil {
+		return s.compile()
+	}
+	specs := s.specs
+	if s.owner != "" {
+		specs = schedule.For(s.owner, specs)
+	}
+	shared := len(specs) == 1 && specs[0].Seed == ""
+	if known := c.known[specs[0]]; shared && known != nil {
+		return known, nil
+	}
+	out, err := c.compiler.Compile(specs...)
+	if err != nil {
+		return nil, scheduleError(err)
+	}
+	if shared {
+		if c.known == nil {
+			c.known = map[schedule.Spec]*schedule.Schedule{}
+		}
+		c.known[specs[0]] = out
+	}
+	return out, nil
+}
+
+// links returns which jobs follow each other, by their positions. Those that wait for failures do
+// not, because every execution is expected to succeed.
+func links(jobs []*Job) (out []simulate.Link) {
+	at := make(map[string]int, len(jobs))
+	for i, j := range jobs {
+		at[j.ID] = i
+	}
+	for i, j := range jobs {
+		f := j.Follow
+		if f.isZero() || f.On == FollowFailure {
+			continue
+		}
+		link := simulate.Link{Follower: i, Any: f.On == FollowAny, Each: f.Each}
+		if f.Job != "" {
+			if parent, ok := at[f.Job]; ok {
+				link.Parent = parent
+				out = append(out, link)
+			}
+			continue
+		}
+		for parent, other := range jobs {
+			if parent != i && Selector(f.Labels).matches(other.Labels) {
+				link.Parent = parent
+				out = append(out, link)
+			}
+		}
+	}
+	return out
+}
+
+// simulationFrom converts the result of the internal package to the public types.
+func simulationFrom(in simulate.Result, from, to time.Time) Simulation {
+	out := Simulation{From: from.UTC(), To: to.UTC(), Until: in.Until, Instants: in.Instants, Peak: SimulatedMinute(in.Peak), Cut: in.Cut}
+	out.Jobs = slices.Grow(out.Jobs, len(in.Jobs))
+	for _, j := range in.Jobs {
+		out.Jobs = append(out.Jobs, SimulatedJob(*j))
+	}
+	for _, f := range in.Fires {
+		out.Fires = append(out.Fires, SimulatedFire{
+			Job: f.Job, Due: f.Due, Start: f.Start, Overlap: f.Overlap, Status: statusNames[f.Status], Reason: reasonNames[f.Reason],
+		})
+	}
+	for _, m := range in.Load {
+		out.Load = append(out.Load, SimulatedMinute(m))
+	}
+	for _, x := range in.Clock {
+		out.Clock = append(out.Clock, ClockShift(x))
+	}
+	return out
 }
 
 func checkRange(from, to time.Time) error {
@@ -156,7 +269,7 @@ func checkRange(from, to time.Time) error {
 	return nil
 }
 
-// durations are how long executions of each job took, sorted.
+// durations returns how long past executions of each job took, sorted.
 func durations(past []Execution) map[string][]time.Duration {
 	out := map[string][]time.Duration{}
 	for i := range past {
@@ -171,8 +284,8 @@ func durations(past []Execution) map[string][]time.Duration {
 	return out
 }
 
-// duration is for how long an execution was unfinished after its first start; one that
-// was cut short says nothing.
+// duration returns how long an execution was unfinished after its first start. It reports false
+// for one that was interrupted, whose duration means nothing.
 func duration(x *Execution) (time.Duration, bool) {
 	switch x.Status {
 	case StatusSucceeded, StatusFailed, StatusTimedOut:
@@ -185,7 +298,7 @@ func duration(x *Execution) (time.Duration, bool) {
 	return x.EndedAt.Sub(x.Attempts[0].Started), true
 }
 
-// percentile is by nearest rank.
+// percentile returns the p-th percentile by the nearest-rank method.
 func percentile(sorted []time.Duration, p int) time.Duration {
 	if len(sorted) == 0 {
 		return 0

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/integration/rig"
 )
 
 var monday = time.Date(2026, 3, 2, 0, 0, 0, 0, time.UTC)
@@ -56,7 +57,7 @@ func TestSimulate(t *testing.T) {
 		{ID: "over", Schedule: chronos.At(monday.Add(-time.Hour))},
 	}
 	sim := simulate(t, jobs, monday, monday.Add(2*time.Hour))
-	same(t, "fires", fireText(sim), []string{"a 00:00", "b 00:00", "twice 00:00", "b 00:30", "a 01:00", "b 01:00", "twice 01:00", "b 01:30", "a 02:00", "b 02:00"})
+	rig.WantSame(t, "fires", fireText(sim), []string{"a 00:00", "b 00:00", "twice 00:00", "b 00:30", "a 01:00", "b 01:00", "twice 01:00", "b 01:30", "a 02:00", "b 02:00"})
 	counts := map[string]int{}
 	for _, j := range sim.Jobs {
 		counts[j.Job] = j.Instants
@@ -87,13 +88,14 @@ func TestSimulateOverlap(t *testing.T) {
 		"":                            {"job 00:00", "job 00:10 overlaps skipped(overlap)", "job 00:20 overlaps skipped(overlap)", "job 00:30", "job 00:40 overlaps skipped(overlap)"},
 		chronos.OverlapBufferOne:      {"job 00:00", "job 00:10 at 00:25 overlaps", "job 00:20 overlaps skipped(overlap)", "job 00:30 at 00:50 overlaps", "job 00:40 overlaps skipped(overlap)"},
 		chronos.OverlapBufferAll:      {"job 00:00", "job 00:10 at 00:25 overlaps", "job 00:20 at 00:50 overlaps", "job 00:30 at 01:15 overlaps", "job 00:40 overlaps dropped(buffer)"},
+		chronos.OverlapQueue:          {"job 00:00", "job 00:10 at 00:25 overlaps", "job 00:20 at 00:50 overlaps", "job 00:30 at 01:15 overlaps", "job 00:40 at 01:40 overlaps"},
 		chronos.OverlapAllowAll:       {"job 00:00", "job 00:10 overlaps", "job 00:20 overlaps", "job 00:30 overlaps", "job 00:40 overlaps"},
 		chronos.OverlapTerminateOther: {"job 00:00", "job 00:10 overlaps", "job 00:20 overlaps", "job 00:30 overlaps", "job 00:40 overlaps"},
 		chronos.OverlapCancelOther:    {"job 00:00", "job 00:10 overlaps", "job 00:20 overlaps", "job 00:30 overlaps", "job 00:40 overlaps"},
 	} {
 		job := chronos.Job{ID: "job", Schedule: chronos.Cron("*/10 * * * *"), Overlap: policy, BufferMax: 2}
 		sim := simulate(t, []chronos.Job{job}, monday, monday.Add(40*time.Minute), past...)
-		same(t, string(policy), fireText(sim), want)
+		rig.WantSame(t, string(policy), fireText(sim), want)
 		row, most := sim.Jobs[0], 0
 		for _, m := range sim.Load {
 			most = max(most, m.Unfinished)
@@ -134,26 +136,26 @@ func TestSimulatePast(t *testing.T) {
 // A fixed delay counts from the ends.
 func TestSimulateAfter(t *testing.T) {
 	job := chronos.Job{ID: "job", Schedule: chronos.After(20 * time.Minute)}
-	same(t, "without a past", fireText(simulate(t, []chronos.Job{job}, monday, monday.Add(time.Hour))), []string{"job 00:20", "job 00:40", "job 01:00"})
+	rig.WantSame(t, "without a past", fireText(simulate(t, []chronos.Job{job}, monday, monday.Add(time.Hour))), []string{"job 00:20", "job 00:40", "job 01:00"})
 	past := took("job", 10*time.Minute, chronos.StatusSucceeded)
-	same(t, "with one", fireText(simulate(t, []chronos.Job{job}, monday, monday.Add(time.Hour), past)), []string{"job 00:20", "job 00:50"})
+	rig.WantSame(t, "with one", fireText(simulate(t, []chronos.Job{job}, monday, monday.Add(time.Hour), past)), []string{"job 00:20", "job 00:50"})
 	job.State.NextDue = monday.Add(5 * time.Minute)
-	same(t, "stored", fireText(simulate(t, []chronos.Job{job}, monday, monday.Add(time.Hour), past)), []string{"job 00:05", "job 00:35"})
+	rig.WantSame(t, "stored", fireText(simulate(t, []chronos.Job{job}, monday, monday.Add(time.Hour), past)), []string{"job 00:05", "job 00:35"})
 }
 
 // H is the hash of the job's ID, and jitter that of the job: as when it is put.
 func TestSimulateHashAndJitter(t *testing.T) {
 	job := chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Cron("H H * * *").Jitter(10 * time.Minute)}
-	bubble(t, chronos.Options{}, func(r *rig) {
-		r.handle(succeed)
-		sim := simulate(t, []chronos.Job{job}, epoch, at("2 00:00:00"))
-		stored := simulate(t, []chronos.Job{r.put(job)}, epoch, at("2 00:00:00"))
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Succeed)
+		sim := simulate(t, []chronos.Job{job}, rig.Epoch, rig.At("2 00:00:00"))
+		stored := simulate(t, []chronos.Job{r.MustPut(job)}, rig.Epoch, rig.At("2 00:00:00"))
 		if !reflect.DeepEqual(sim, stored) || len(sim.Fires) != 1 {
 			t.Fatalf("%+v\n%+v", sim, stored)
 		}
-		r.start()
-		r.until("2 00:00:00")
-		if got, want := r.starts(), clockText(sim.Fires[0].Start); got != want || sim.Fires[0].Start.Equal(sim.Fires[0].Due) {
+		r.Start()
+		r.AdvanceTo("2 00:00:00")
+		if got, want := r.StartText(), rig.ClockText(sim.Fires[0].Start); got != want || sim.Fires[0].Start.Equal(sim.Fires[0].Due) {
 			t.Errorf("it started at %s, and was to at %s", got, want)
 		}
 	})
@@ -174,7 +176,7 @@ func TestSimulateClock(t *testing.T) {
 	for _, c := range sim.Clock {
 		got = append(got, fmt.Sprintf("%s %s %v: %s", c.Job, c.At.Format(time.RFC3339), c.By, c.What))
 	}
-	same(t, "shifts", got, []string{
+	rig.WantSame(t, "shifts", got, []string{
 		"fixed 2026-03-29T03:00:00+02:00 1h0m0s: 02:30:00 is missing: it is due once, right after the gap, at 2026-03-29T03:00:00+02:00",
 		"skips 2026-03-29T03:00:00+02:00 1h0m0s: 02:30:00 is missing: left out (SkipGap)",
 		"last 2026-03-29T03:00:00+02:00 1h0m0s: 02:30:00 is missing: it is due once, right after the gap, at 2026-03-29T03:00:00+02:00",
@@ -253,6 +255,22 @@ func TestSimulateShareOfMany(t *testing.T) {
 	}
 	if len(sim.Cut) != 12 || !strings.Contains(sim.Cut[10], "1990 more jobs") {
 		t.Errorf("%q", sim.Cut)
+	}
+}
+
+// TestSimulateSharesBesideRareJobs: jobs that have had their share are cut off, also if others are due at the
+// same times and have not.
+func TestSimulateSharesBesideRareJobs(t *testing.T) {
+	var jobs []chronos.Job
+	for i := range 60 {
+		jobs = append(jobs, chronos.Job{ID: fmt.Sprint("hourly-", i), Schedule: chronos.Cron(fmt.Sprint(i, " * * * *"))})
+	}
+	for i := range 2000 {
+		jobs = append(jobs, chronos.Job{ID: fmt.Sprint("often-", i), Schedule: chronos.Every(time.Second)})
+	}
+	sim := simulate(t, jobs, monday, monday.AddDate(0, 0, 1))
+	if sim.Instants > 1_004_000 || sim.Jobs[59].Instants != 24 {
+		t.Errorf("%d due times, %d of an hourly job", sim.Instants, sim.Jobs[59].Instants)
 	}
 }
 
@@ -338,4 +356,25 @@ func TestSimulateJSON(t *testing.T) {
 	if again, err := json.Marshal(back); err != nil || string(again) != string(text) || back.Instants != 12 {
 		t.Errorf("%v\n%s\n%s", err, text, again)
 	}
+}
+
+// A pause with an end, a skipped run and a rate decide what a stored job will do.
+func TestSimulatePausesAndRates(t *testing.T) {
+	hourly := chronos.Cron("0 * * * *")
+	limit := chronos.Concurrency{Key: "api", Rate: 2, Per: 10 * time.Minute}
+	jobs := []chronos.Job{
+		{ID: "later", Schedule: hourly, State: chronos.JobState{Paused: true, PausedUntil: monday.Add(time.Hour)}},
+		{ID: "skips", Schedule: hourly, State: chronos.JobState{SkipDue: monday.Add(time.Hour)}},
+	}
+	sim := simulate(t, jobs, monday, monday.Add(2*time.Hour))
+	rig.WantSame(t, "fires", fireText(sim), []string{"skips 00:00", "skips 01:00 skipped(request)", "later 02:00", "skips 02:00"})
+	if sim.Jobs[1].Lost != 0 || sim.Jobs[1].Instants != 3 {
+		t.Errorf("%+v", sim.Jobs[1])
+	}
+	jobs = nil
+	for _, id := range []string{"a", "b", "c", "d", "e"} {
+		jobs = append(jobs, chronos.Job{ID: id, Schedule: hourly, Concurrency: limit})
+	}
+	sim = simulate(t, append(jobs, chronos.Job{ID: "free", Schedule: hourly}), monday, monday.Add(time.Minute))
+	rig.WantSame(t, "fires", fireText(sim), []string{"a 00:00", "b 00:00", "c 00:00 at 00:10", "d 00:00 at 00:10", "e 00:00 at 00:20", "free 00:00"})
 }

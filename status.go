@@ -1,140 +1,150 @@
 package chronos
 
 import (
+	"cmp"
 	"maps"
 	"slices"
+	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/missing"
+	"github.com/chronos-go/chronos/internal/replay"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
-// NodeStatus is how a scheduler stands, for people and for a readiness probe.
+// NodeStatus is the state of a scheduler, for people and for a readiness probe.
 type NodeStatus struct {
 	Node string
-	// Ready says that writes are accepted: the scheduler is open and has not
-	// stopped, its disk has room, and it leads, or knows a leader that has answered
-	// it within seven tenths of the lease. A node that was removed is not ready.
-	// It says nothing of Run, which Running does, nor of whether somebody else
-	// is up to date.
+	// Ready reports whether writes are accepted. The scheduler must be open and not stopped,
+	// and its disk must have free space. It must also lead, or know a leader that has answered
+	// it within 70% of the lease. A removed node is not ready. Ready does not depend on Run
+	// (see Running), nor on whether this node is up to date.
 	Ready   bool
-	Running bool  // Run runs: jobs fire
+	Running bool  // Run is running, so jobs fire
 	Err     error // what stopped the scheduler, nil while it works
 
 	Attempts int // running on this node
-	Assigned int // assigned to this node, waiting for their instant
-	Stuck    int // given up, but their handlers have not returned
+	Assigned int // assigned to this node, waiting for their due time
+	Stuck    int // abandoned attempts whose handlers have not returned
 	Handlers []string
 
-	// In a cluster: who leads, as far as this node knows, and whether this node
-	// does; who is in it, by name; and when this node last had word of a leader that
-	// leads a majority. A leader has it of itself.
+	// The next four fields are set in a cluster. Leader is the name of the leader, as far as
+	// this node knows, and Leading reports whether this node is it. Members lists the nodes by
+	// name. LastContact is when this node last heard from a leader with a majority; a leader
+	// sets it for itself.
 	Leader      string
 	Leading     bool
 	Members     []Member
 	LastContact time.Time
 
-	// NextDue is the earliest instant at which something is due in the whole cluster,
-	// a retry and a start deadline included, zero if nothing is.
+	// NextDue is the earliest time at which something is due in the whole cluster, including
+	// retries and start deadlines. It is zero if nothing is.
 	NextDue time.Time
-	// Waiting counts executions that are due and wait for room, or for a place of a
+	// Waiting counts due executions that wait for capacity, or for a slot or the rate of a
 	// concurrency key.
 	Waiting []Backlog
-	// Overdue counts the jobs that have not succeeded within Job.SucceedWithin, as far
-	// as this node knows; OverdueJobs names those that have been so the longest, at
-	// most 100.
+	// Overdue is how many jobs have not succeeded within Job.SucceedWithin, as far as this node
+	// knows. OverdueJobs names those that have been overdue longest, at most 100.
 	Overdue     int
 	OverdueJobs []string
-	// Ended counts the executions that have ended, in the whole cluster, since New
-	// returned: all that this node has applied one by one. Unlike Events nothing is
-	// ever dropped; but a node that is sent the state as a whole, after it was long
-	// away, has not seen what led to it.
+	// Ended counts the executions of the whole cluster that have ended since New returned.
+	// Unlike Events, it drops nothing. But after a long absence, a node may receive the state
+	// as a whole; it then misses the executions that ended meanwhile.
 	Ended []Ended
-	// Trouble names jobs that cannot be scheduled, and why. The others go on. In
-	// a cluster its leader knows them.
+	// Trouble names jobs that cannot be scheduled, and why. Other jobs are not affected. In a
+	// cluster, only the leader knows them.
 	Trouble map[string]string
 
-	Level                           int // feature level in use: what all members know
+	Level                           int // feature level in use, which all members know
 	AppliedIndex, CommitIndex, Term uint64
-	SnapshotIndex                   uint64 // the log entry up to which the newest snapshot goes
+	SnapshotIndex                   uint64 // the last log entry in the newest snapshot
 	LogBytes                        int64  // since the last snapshot
 	Queue                           int    // commands waiting to be committed
 	Records                         uint64 // in the state
-	DiskFull                        bool   // writes are refused until there is room
-	DiskFree, DiskTotal             uint64 // bytes of the volume of Options.Dir; zero in memory, or if it does not tell
+	DiskFull                        bool   // writes are refused until there is free space
+	DiskFree, DiskTotal             uint64 // bytes of the volume of Options.Dir; zero if in memory or unknown
 	Recovered                       string // what New had to repair, empty if nothing
+	// Cursor is where EventsAfter continues with what happens after this status.
+	Cursor string
 }
 
-// Backlog is how many executions wait for the same: for a place of a concurrency
-// key, or for room on a node that can run them.
+// Backlog is how many executions wait for the same thing: a slot of a concurrency key, or
+// capacity on a node that can run them.
 type Backlog struct {
-	Key     string            // of the places; empty: they wait for room
-	Handler string            // what a node has to have; empty: they are webhooks, or wait for a key
-	Labels  map[string]string // and what else, by the job's Placement
-	Node    string            // if only this node may run them: the job runs on every node
+	Key     string            // the concurrency key; empty if they wait for capacity
+	Handler string            // the handler that a node must have; empty for webhooks, or if Key is set
+	Labels  map[string]string // the labels that a node must have (Placement.Labels)
+	Node    string            // the only node that may run them, if the job runs on every node
 	Count   int
-	Nobody  bool // no node that runs can run them: they wait until one does
-	// Since is when the one that is first in line could have started. Priority may have
-	// put it before others that wait longer. Zero if nobody is there any more.
+	Nobody  bool // no running node is eligible; they wait until one is
+	// Since is when the first in line could have started. Because of its priority, it may be
+	// ahead of others that have waited longer. It is zero if no execution waits any more.
 	Since time.Time
 }
 
-// Ended is how many executions ended in one way. Of those that never ran (skipped,
-// missed, dropped) every instant counts, also where many share a row.
+// Ended is how many executions ended with the same status and reason. For those that never ran
+// (skipped, missed, dropped), it counts every due time, even if many share a record.
 type Ended struct {
 	Status Status
 	Reason Reason
 	Count  uint64
 }
 
-// Member is a node of a cluster, by what it last said of itself.
+// OutcomeCount is another name for Ended.
+type OutcomeCount = Ended
+
+// Member is a node of a cluster, as it last described itself.
 type Member struct {
 	Node        string
-	Addr        string // where this node reaches it
-	Capacity    int    // how many attempts it takes at once; 0: it does not run
-	Attempts    int    // assigned to it: running, or waiting for their instant
+	Addr        string // the address at which this node reaches it
+	Capacity    int    // how many attempts it runs at once; 0 if Run is not running
+	Attempts    int    // assigned to it: running, or waiting for their due time
 	Handlers    []string
 	Voter       bool
-	Removed     bool // it is no member any more; it is listed until what it ran is resolved
-	Held        bool // its beats are missing: it gets nothing new until they come again
-	Expired     bool // its lease has run out, and it has not come back
+	Removed     bool // it was removed; it stays listed until its attempts are recovered
+	Held        bool // unschedulable: it misses lease renewals, and gets no new attempts until they resume
+	Expired     bool // its lease has expired, and it has not rejoined
 	Incarnation uint64
 	Labels      map[string]string
-	Level       int // feature level that its program knows
+	Level       int // the feature level that its program supports
 
-	// What the leader knows by its beats (by default twice a second). On another
-	// node this is as of LastContact. AppliedIndex is how far it has applied the log, Behind
-	// how many entries of it the leader had applied beyond that, and Delay how long
-	// ago it had applied the first of those.
+	// The leader knows the following from lease renewals, by default two each second. On
+	// another node, they are as of LastContact.
+	//
+	// LastBeat is the last renewal. AppliedIndex is the last log entry that the node has
+	// applied. Behind is how many more entries the leader had applied by then. Delay is how
+	// long before that renewal the leader had applied the first of these.
 	LastBeat     time.Time // zero if the leader has had none
 	AppliedIndex uint64
 	Behind       uint64
 	Delay        time.Duration
-	// Differs says that its state was not the leader's after the same entry. When a
-	// majority agrees, who has something else stops with ErrDiverged; otherwise
-	// nothing happens but this and an error in the log, and a person has to decide.
+	// Differs reports whether its state has diverged from the leader's after the same log
+	// entry. If a majority agrees, a node with another state stops with ErrDiverged. Otherwise,
+	// Chronos only reports it here and logs an error, and a person must decide.
 	Differs bool
 }
 
-// ready tells if writes are accepted.
+// ready reports whether writes are accepted.
 func (s *Scheduler) ready(raft raftfsm.Status, members map[string]raftfsm.Member) bool {
 	if s.closed() || raft.Stopped != nil || raft.DiskFull {
 		return false
 	}
-	if s.member == nil {
+	if s.options.Cluster == nil {
 		return raft.Leader
 	}
 	_, member := members[s.options.Node]
-	return member && (raft.Leader || raft.LeaderID != "" && s.member.alive())
+	return member && (raft.Leader || raft.LeaderID != "" && s.agent.Alive())
 }
 
-// Status tells how this scheduler stands. It does not fail, also when closed.
+// Status returns the state of this scheduler. It never fails, even after Close.
 func (s *Scheduler) Status() NodeStatus {
 	s.mu.Lock()
 	running := s.runEnd != nil
 	s.mu.Unlock()
 	raft := s.node.Status()
-	sessions := s.sessions()
+	sessions := s.agent.Sessions()
+	applied := s.node.Store().Applied()
 	out := NodeStatus{
 		Node: s.options.Node, Running: running && !s.closed(),
 		Attempts: s.dispatcher.Running(), Assigned: s.dispatcher.Pending(), Stuck: s.dispatcher.Stuck(),
@@ -143,17 +153,17 @@ func (s *Scheduler) Status() NodeStatus {
 		Trouble:      maps.Clone(s.planner.Trouble()),
 		AppliedIndex: raft.AppliedIndex, CommitIndex: raft.CommitIndex, Term: raft.Term, SnapshotIndex: raft.SnapshotIndex,
 		LogBytes: raft.LogBytes, Queue: raft.Queue, DiskFull: raft.DiskFull, DiskFree: raft.DiskFree, DiskTotal: raft.DiskTotal,
-		Ended: s.tally.list(), Recovered: raft.Recovered,
-		Records: s.node.Store().Applied().GetRecords(), Level: int(s.node.Level()),
+		Ended: s.outcomes.list(), Recovered: raft.Recovered,
+		Records: applied.GetRecords(), Cursor: replay.Newest(applied).String(), Level: int(s.node.Level()),
 	}
-	out.Overdue, out.OverdueJobs = s.alarms.overdue()
+	out.Overdue, out.OverdueJobs = s.overdueJobs.Overdue()
 	if err := s.node.Err(); err != nil {
 		out.Err = translate(err)
 	}
 	members := map[string]raftfsm.Member{}
-	if s.member != nil {
+	if s.options.Cluster != nil {
 		members = s.node.Members()
-		out.Leader, out.Leading, out.LastContact = raft.LeaderID, raft.Leader, s.member.lastContact()
+		out.Leader, out.Leading, out.LastContact = raft.LeaderID, raft.Leader, s.agent.LastContact()
 		out.Members = s.members(sessions, members)
 	}
 	out.Ready = s.ready(raft, members)
@@ -163,22 +173,7 @@ func (s *Scheduler) Status() NodeStatus {
 	return out
 }
 
-// sessions lists what the nodes have said of themselves.
-func (s *Scheduler) sessions() map[string]*store.Session {
-	out := map[string]*store.Session{}
-	err := s.node.Store().View(func(r *store.Reader) error {
-		return r.Sessions(func(node string, sess *store.Session) (bool, error) {
-			out[node] = sess
-			return true, nil
-		})
-	})
-	if err != nil && !s.closed() {
-		s.log.Warn("chronos: sessions cannot be read", "error", err)
-	}
-	return out
-}
-
-// members lists the nodes by name.
+// members lists the nodes of the cluster, sorted by name.
 func (s *Scheduler) members(sessions map[string]*store.Session, known map[string]raftfsm.Member) []Member {
 	out := make([]Member, 0, len(sessions))
 	for _, node := range slices.Sorted(maps.Keys(sessions)) {
@@ -198,7 +193,7 @@ func (s *Scheduler) members(sessions map[string]*store.Session, known map[string
 	return out
 }
 
-// backlog lists what waits.
+// backlog lists what due executions wait for.
 func (s *Scheduler) backlog(sessions map[string]*store.Session) (out []Backlog) {
 	for _, b := range s.node.Backlog(sessions) {
 		out = append(out, Backlog{
@@ -206,4 +201,74 @@ func (s *Scheduler) backlog(sessions map[string]*store.Session) (out []Backlog) 
 		})
 	}
 	return out
+}
+
+// outcomeCounts counts how executions end, for metrics. It counts as the log is applied, because a
+// listener of Events can lose some. It starts when New returns: what is applied before may have
+// been counted before a restart.
+type outcomeCounts struct {
+	mu    sync.Mutex
+	begun bool
+	ended map[outcomeKey]uint64
+}
+
+type outcomeKey struct {
+	status store.Status
+	reason store.Reason
+}
+
+func (t *outcomeCounts) start() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.begun, t.ended = true, map[outcomeKey]uint64{}
+}
+
+// observe counts the executions that ended in a committed batch.
+func (t *outcomeCounts) observe(eff *raftfsm.Effects) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if !t.begun {
+		return
+	}
+	for i := range eff.Changes {
+		c := &eff.Changes[i]
+		if c.Kind == raftfsm.ExecutionEnded && c.Execution.Status != store.Status_STATUS_PENDING { // else it was redriven at once
+			t.ended[outcomeKey{c.Execution.Status, c.Execution.Reason}] += max(c.Instants, 1)
+		}
+	}
+}
+
+// list returns the counts, sorted by status and reason.
+func (t *outcomeCounts) list() []Ended {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	out := make([]Ended, 0, len(t.ended))
+	for k, n := range t.ended {
+		out = append(out, Ended{Status: statusNames[k.status], Reason: reasonNames[k.reason], Count: n})
+	}
+	slices.SortFunc(out, func(a, b Ended) int {
+		return cmp.Or(cmp.Compare(a.Status, b.Status), cmp.Compare(a.Reason, b.Reason))
+	})
+	return out
+}
+
+// missing counts the executions that wait for something that no running node has, such as a
+// handler or a label. The keys of counts name what is missing. waits reports whether any execution
+// waits for a node.
+func (s *Scheduler) missing() (counts map[string]int, waits bool) {
+	sessions := s.agent.Sessions()
+	counts = map[string]int{}
+	for _, b := range s.node.Backlog(sessions) {
+		if b.Key != "" {
+			continue
+		}
+		waits = true
+		if !b.Nobody {
+			continue
+		}
+		if what := missing.Name(sessions, b.Handler, b.Node, b.Labels); what != "" {
+			counts[what] += b.Count
+		}
+	}
+	return counts, waits
 }

@@ -1,15 +1,16 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"errors"
 	"net/http"
 )
 
-// ErrUnauthenticated is what Config.Authorize answers with when it is not known
-// who asks: the caller gets 401 and Config.Challenge.
+// ErrUnauthenticated is what Config.Authorize returns if it does not know the caller. The
+// response is 401, with Config.Challenge.
 var ErrUnauthenticated = errors.New("chronoshttp: not authenticated")
 
-// Action is what a request wants to do.
+// Action is the kind of a request, for Config.Authorize.
 type Action string
 
 // The actions.
@@ -25,27 +26,28 @@ const (
 	ActionCancel    Action = "cancel"
 	ActionTerminate Action = "terminate"
 	ActionRedrive   Action = "redrive"
+	ActionBackup    Action = "backup" // only with Config.AllowBackup
 )
 
 // actions are all there are.
 var actions = []Action{
 	ActionRead, ActionPut, ActionDelete, ActionPause, ActionResume, ActionRollback,
-	ActionTrigger, ActionBackfill, ActionCancel, ActionTerminate, ActionRedrive,
+	ActionTrigger, ActionBackfill, ActionCancel, ActionTerminate, ActionRedrive, ActionBackup,
 }
 
-// Access is what is to be allowed or refused. A list over all jobs, and a stream
-// of all events, are asked for once, with Job empty: who may read that sees all
-// jobs.
+// Access is what Config.Authorize allows or refuses. For a list of all jobs, or a stream of all
+// events, it is called once, with an empty Job. If it allows that, the caller sees all jobs.
 type Access struct {
 	Action    Action
 	Job       string // empty: no particular one
 	Execution string // empty: no particular one
-	// Probe: nothing is to be done. The dashboard asks what to offer.
+	// Probe reports that nothing will be done: the dashboard asks which actions it may offer.
 	Probe bool
 }
 
-// allow asks the host. It answers with who asks, or with a refusal.
-func (h *Handler) allow(r *http.Request, a Access) (string, *problem) {
+// authorize asks your program (Config.Authorize) whether a request may do something. It returns the
+// name of the caller, or the answer that refuses the request.
+func (h *Handler) authorize(r *http.Request, a Access) (string, *problem) {
 	if h.config.Authorize == nil {
 		h.log.Warn("chronoshttp: everything is refused, because Config.Authorize is not set")
 		return "", &problem{Status: http.StatusForbidden, Code: codeForbidden,
@@ -60,7 +62,7 @@ func (h *Handler) allow(r *http.Request, a Access) (string, *problem) {
 	}
 	h.log.Info("chronoshttp: refused", "action", a.Action, "job", a.Job, "execution", a.Execution, "remote", r.RemoteAddr, "error", err)
 	if errors.Is(err, ErrUnauthenticated) {
-		return "", &problem{Status: http.StatusUnauthorized, Code: codeUnauthenticated, Detail: "say who you are", challenge: h.config.Challenge}
+		return "", &problem{Status: http.StatusUnauthorized, Code: codeUnauthenticated, Detail: "say who you are", challenge: cmp.Or(h.config.Challenge, defaultChallenge)}
 	}
 	return "", &problem{Status: http.StatusForbidden, Code: codeForbidden, Detail: "you may not do this (" + string(a.Action) + ")"}
 }

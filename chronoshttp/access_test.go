@@ -42,10 +42,10 @@ func TestAuthorizeIsAskedForEverything(t *testing.T) {
 			}
 			return "ann", nil
 		}
-		bubble(t, Config{Authorize: authorize}, func(t *testing.T, r *rig) {
+		bubble(t, Config{Authorize: authorize, AllowBackup: true}, func(t *testing.T, r *rig) {
 			r.put(chronos.Job{ID: "a/b"})
 			for _, rt := range routes {
-				if rt.media != "" {
+				if rt.media == "text/event-stream" {
 					continue // does not end
 				}
 				asked = nil
@@ -148,6 +148,14 @@ func TestCORS(t *testing.T) {
 		equal(t, "credentials", got.header.Get("Access-Control-Allow-Credentials"), "")
 		equal(t, "another", header(preflight(r, "https://evil.example")), "")
 		put := r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok"}}`, "Origin", ui, "Sec-Fetch-Site", "cross-site").want(http.StatusOK)
+		// A browser sends a POST without a body, or a form, with the user's cookies and asks nobody.
+		for _, simple := range [][]string{nil, {"Authorization", "Basic dTpw"}, {"Content-Type", "text/plain"}, {"Content-Type", "application/x-www-form-urlencoded"}} {
+			r.call("POST", base+"/jobs/job:trigger", nil, append(simple, "Origin", ui, "Sec-Fetch-Site", "cross-site")...).problem(http.StatusForbidden, codeCrossOrigin, "")
+		}
+		for _, asked := range [][]string{{"Content-Type", "application/json"}, {"X-Requested-With", "fetch"}, {"Idempotency-Key", "k"}, {"Authorization", "Bearer t"}} {
+			r.call("POST", base+"/jobs/job:trigger", nil, append(asked, "Origin", ui, "Sec-Fetch-Site", "cross-site")...).want(http.StatusAccepted)
+		}
+		r.call("POST", base+"/jobs/job:trigger", nil, "Origin", ui, "Sec-Fetch-Site", "same-origin").want(http.StatusAccepted)
 		equal(t, "origin", header(put), ui)
 		equal(t, "vary", put.header.Get("Vary"), "Origin")
 		equal(t, "pages", header(r.call("GET", "/", nil, "Origin", ui)), "")

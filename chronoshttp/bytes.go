@@ -19,8 +19,9 @@ func asText(b []byte) (text *string, encoded string) {
 	return nil, base64.StdEncoding.EncodeToString(b)
 }
 
-// fromText is nil if nothing was given, and empty if an empty text was.
-func fromText(field string, text *string, encoded string) ([]byte, error) {
+// textOrBase64 returns the bytes that a request gives as a text or as base64. They are nil if it
+// gives neither, and empty if the text is.
+func textOrBase64(field string, text *string, encoded string) ([]byte, error) {
 	switch {
 	case text != nil && encoded != "":
 		return nil, invalid(field, "and "+field+"_base64 exclude each other; set one")

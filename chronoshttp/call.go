@@ -1,15 +1,10 @@
 package chronoshttp
 
 import (
-	"bytes"
 	"encoding/json"
-	"errors"
 	"fmt"
-	"io"
-	"mime"
 	"net/http"
 	"strconv"
-	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -72,58 +67,6 @@ func (c *call) instant(name string) (time.Time, error) {
 // page reads how many items are asked for.
 func (c *call) page() (int, error) { return c.number("limit", 100, 1, 1000) }
 
-// read decodes the body, and refuses what it does not know. An empty body is left
-// as it is if that is allowed.
-func (c *call) read(into any) error {
-	body, err := io.ReadAll(c.r.Body)
-	var large *http.MaxBytesError
-	switch {
-	case errors.As(err, &large):
-		return problem{Status: http.StatusRequestEntityTooLarge, Code: codeTooLarge, Detail: fmt.Sprintf("the body may have %d bytes (Config.MaxBody)", large.Limit)}
-	case err != nil:
-		return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
-	case len(body) == 0 && c.route.empty:
-		return nil
-	}
-	media, _, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
-	if err != nil || media != "application/json" {
-		return problem{Status: http.StatusUnsupportedMediaType, Code: codeMediaType, Detail: "send Content-Type: application/json"}
-	}
-	dec := json.NewDecoder(bytes.NewReader(body))
-	dec.DisallowUnknownFields()
-	if err := dec.Decode(into); err != nil {
-		return bodyProblem(err)
-	}
-	if _, err := dec.Token(); !errors.Is(err, io.EOF) {
-		return invalid("body", "has something behind its JSON value")
-	}
-	return nil
-}
-
-// bodyProblem says what is wrong with a body. It quotes nothing of it: secrets may
-// be in there.
-func bodyProblem(err error) error {
-	var kind *json.UnmarshalTypeError
-	var syntax *json.SyntaxError
-	var p problem
-	switch {
-	case errors.As(err, &p):
-		return p
-	case errors.As(err, &kind):
-		field := kind.Field
-		if field == "" {
-			field = "body"
-		}
-		return invalid(field, fmt.Sprintf("is a JSON %s; it has to be one that fits %s", kind.Value, kind.Type.Kind()))
-	case errors.As(err, &syntax):
-		return invalid("body", fmt.Sprintf("is not JSON (at byte %d)", syntax.Offset))
-	}
-	if name, ok := strings.CutPrefix(err.Error(), "json: unknown field "); ok {
-		return invalid(strings.Trim(name, `"`), "is no field of this call")
-	}
-	return invalid("body", "is not JSON, or is cut off")
-}
-
 // send answers with a value as JSON.
 func (c *call) send(v any) error {
 	b, err := json.Marshal(v)
@@ -143,15 +86,4 @@ func (c *call) send(v any) error {
 func (c *call) done() error {
 	c.w.WriteHeader(c.route.status)
 	return nil
-}
-
-// etag is the entity tag of a job's version.
-func etag(version uint64) string { return `"` + strconv.FormatUint(version, 10) + `"` }
-
-// tagVersion reads what etag wrote.
-func tagVersion(tag string) (uint64, bool) {
-	text, opened := strings.CutPrefix(strings.TrimSpace(tag), `"`)
-	text, closed := strings.CutSuffix(text, `"`)
-	n, err := strconv.ParseUint(text, 10, 64)
-	return n, opened && closed && err == nil && n > 0 && n != chronos.MustNotExist
 }

@@ -17,50 +17,58 @@ const (
 	defaultMaxBody    = 1 << 20
 	defaultMaxStreams = 100
 	defaultHeartbeat  = 15 * time.Second
+	defaultChallenge  = `Bearer realm="chronos"`
 )
 
-// Config says what a Handler serves, and to whom.
+// Config has the options of a Handler.
 type Config struct {
-	// Scheduler is what is served. Required. The handler does not close it.
+	// Scheduler is the scheduler to serve. Required. The handler does not close it.
 	Scheduler *chronos.Scheduler
-	// Authorize decides on every request, the pages of the dashboard included.
-	// Default: everything is refused. It answers with who asks, which versions,
-	// pauses and triggers keep as their actor (at most 256 bytes), or with an
-	// error: ErrUnauthenticated becomes 401, any other 403. The text of the error
-	// goes to Logger, not to the caller.
+	// Authorize decides about every request, including the pages of the dashboard. Default:
+	// every request is refused.
 	//
-	// It is called again every Heartbeat while a stream of events is open, and
-	// once for each Action when the dashboard asks what it may offer
-	// (Access.Probe), so it should be quick and change nothing.
+	// It returns the name of the caller, at most 256 bytes, which is stored as the actor of
+	// versions, pauses and triggers. If it returns ErrUnauthenticated, the response is 401, and
+	// after any other error 403. The text of the error is logged, not sent.
+	//
+	// It should be fast and change nothing. While a stream of events is open, it is called again
+	// every Heartbeat. The dashboard calls it for each Action to learn what it may offer
+	// (Access.Probe).
 	Authorize func(r *http.Request, a Access) (actor string, err error)
-	// Challenge is sent as WWW-Authenticate with every 401, for example
-	// `Basic realm="chronos"`. Default: no such header.
+	// Challenge is sent as WWW-Authenticate with every 401. With `Basic realm="chronos"`,
+	// browsers ask for a password. Default `Bearer realm="chronos"`, with which they do not.
 	Challenge string
-	// AllowedOrigins may call the API from their own pages (CORS), each
-	// "scheme://host" or "scheme://host:port". Cookies are not let through: they
-	// have to send an Authorization header. Default: none.
+	// AllowedOrigins lists the origins whose pages may call the API (CORS), each as
+	// "scheme://host" or "scheme://host:port". Default: none.
+	//
+	// Their requests need an Authorization header: a response to a request with cookies is not
+	// shown to them. A POST also needs Content-Type: application/json, X-Requested-With or
+	// Idempotency-Key, so that the browser asks this handler first.
 	AllowedOrigins []string
-	// TrustedOrigins may send writes although the browser calls them cross-site:
-	// the origins under which a proxy serves the dashboard, if it changes the Host
-	// header. Default: none.
+	// TrustedOrigins lists the origins under which a proxy serves the dashboard, if it changes
+	// the Host header. Their writes are accepted although the browser marks them as cross-site.
+	// Default: none.
 	TrustedOrigins []string
-	// NoDashboard leaves the pages out and serves the API only.
+	// NoDashboard serves only the API.
 	NoDashboard bool
-	// MaxBody bounds the body of a request. Default 1 MiB.
+	// AllowBackup lets callers whom Authorize allows ActionBackup download a backup. It has what no
+	// other call shows: the secrets of webhooks. Default: nobody can.
+	AllowBackup bool
+	// MaxBody is the maximum size of a request's body. Default 1 MiB.
 	MaxBody int64
-	// MaxStreams bounds the streams of events that are open at once; who is
-	// beyond it gets 503. Default 100.
+	// MaxStreams is how many streams of events may be open at once. Further ones get 503.
+	// Default 100.
 	MaxStreams int
-	// Heartbeat is how often a stream of events sends a beat, so that both ends and
-	// the proxies between see that it is alive. Default 15 s, at least 1 s.
+	// Heartbeat is how often a stream of events sends a sign of life, so that proxies keep it
+	// open. Default 15 s, at least 1 s.
 	Heartbeat time.Duration
-	// Logger gets refusals, and errors that are not the caller's. Default
+	// Logger receives refusals, and errors that are not the caller's fault. Default
 	// slog.Default().
 	Logger *slog.Logger
 }
 
-// Handler serves the API and the dashboard. It is a http.Handler for any mux;
-// under a prefix, put it behind http.StripPrefix.
+// Handler is an http.Handler that serves the API and the dashboard. To mount it under a prefix,
+// use http.StripPrefix.
 type Handler struct {
 	config  Config
 	log     *slog.Logger
@@ -74,9 +82,9 @@ type Handler struct {
 	end     context.CancelFunc
 }
 
-// New makes a handler.
+// New returns the handler for the API and the dashboard. Config says who may use them.
 func New(c Config) (*Handler, error) {
-	if err := c.fill(); err != nil {
+	if err := c.checkAndFill(); err != nil {
 		return nil, err
 	}
 	h := &Handler{
@@ -101,7 +109,8 @@ func New(c Config) (*Handler, error) {
 	return h, nil
 }
 
-func (c *Config) fill() error {
+// checkAndFill refuses invalid fields, and sets defaults for those that are not set.
+func (c *Config) checkAndFill() error {
 	switch {
 	case c.Scheduler == nil:
 		return wrong("Scheduler", "is required: pass what chronos.New gave")
@@ -132,46 +141,52 @@ func wrong(field, reason string) error {
 	return &chronos.FieldError{Field: "Config." + field, Reason: reason}
 }
 
-// Close ends the streams of events, which http.Server.Shutdown would wait for
-// otherwise: pass it to http.Server.RegisterOnShutdown. Other requests go on.
+// Close ends the streams of events. http.Server.Shutdown would wait for them, so pass Close to
+// http.Server.RegisterOnShutdown. Other requests continue.
 func (h *Handler) Close() { h.closing.Do(h.end) }
 
-// ServeHTTP serves one request.
+// ServeHTTP serves a request: a call of the API, or a file of the dashboard. It refuses requests
+// that the page of another site may have made with the credentials of a user.
 func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	secure(w.Header())
-	if h.cors(w, r) {
+	if h.allowOrigin(w, r) {
 		return
 	}
 	if err := h.guard.Check(r); err != nil {
-		h.refuse(w, r, problem{Status: http.StatusForbidden, Code: codeCrossOrigin,
+		h.sendProblem(w, r, problem{Status: http.StatusForbidden, Code: codeCrossOrigin,
 			Detail: "a page of another origin sent this; if a proxy serves the dashboard under another host, name it in Config.TrustedOrigins"})
 		return
 	}
-	rt, call, refused := find(r)
-	if refused != nil {
-		if refused.Status == http.StatusNotFound && h.page(w, r) {
-			return
-		}
-		h.refuse(w, r, *refused)
+	if h.origins[r.Header.Get("Origin")] && !mustAskFirst(r) {
+		h.sendProblem(w, r, problem{Status: http.StatusForbidden, Code: codeCrossOrigin,
+			Detail: "a page of another origin has to send Content-Type: application/json, X-Requested-With or Idempotency-Key with a POST"})
 		return
 	}
-	h.serve(w, r, rt, call)
+	rt, call, refused := findRoute(r)
+	if refused != nil {
+		if refused.Status == http.StatusNotFound && h.serveDashboard(w, r) {
+			return
+		}
+		h.sendProblem(w, r, *refused)
+		return
+	}
+	h.runRoute(w, r, rt, call)
 }
 
-// serve runs a route of the API.
-func (h *Handler) serve(w http.ResponseWriter, r *http.Request, rt *route, call call) {
+// runRoute carries out a call of the API, if the caller is allowed to make it.
+func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, rt *route, call call) {
 	w.Header().Set("Cache-Control", "no-store")
 	call.h, call.w, call.r = h, w, r
-	access := Access{Action: rt.action, Job: call.job(), Execution: call.execution()}
-	actor, refused := h.allow(r, access)
+	access := Access{Action: rt.action, Job: call.jobID(), Execution: call.execution()}
+	actor, refused := h.authorize(r, access)
 	if refused != nil {
-		h.refuse(w, r, *refused)
+		h.sendProblem(w, r, *refused)
 		return
 	}
 	call.actor = actor
 	call.ctx = chronos.WithActor(r.Context(), actor)
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
-	err := rt.check(&call)
+	err := rt.checkParams(&call)
 	if err == nil {
 		err = rt.run(&call)
 	}
@@ -189,5 +204,5 @@ func (h *Handler) fail(w http.ResponseWriter, r *http.Request, err error) {
 	if p.Status >= http.StatusInternalServerError {
 		h.log.Warn("chronoshttp: request failed", "method", r.Method, "path", r.URL.Path, "error", err)
 	}
-	h.refuse(w, r, p)
+	h.sendProblem(w, r, p)
 }

@@ -17,7 +17,10 @@ type sessionJSON struct {
 func session(c *call) error {
 	out := sessionJSON{Actor: c.actor, Actions: []Action{}, Node: c.sched().Status().Node, Now: time.Now().UTC()}
 	for _, action := range actions {
-		if _, refused := c.h.allow(c.r, Access{Action: action, Probe: true}); refused == nil {
+		if action == ActionBackup && !c.h.config.AllowBackup {
+			continue
+		}
+		if _, refused := c.h.authorize(c.r, Access{Action: action, Probe: true}); refused == nil {
 			out.Actions = append(out.Actions, action)
 		}
 	}
@@ -40,7 +43,9 @@ type statusMark struct {
 	members string
 }
 
-func (c *call) mark() statusMark {
+// statusSummary returns the parts of the cluster's status whose change an open dashboard must hear
+// of at once.
+func (c *call) statusSummary() statusMark {
 	st := c.sched().Status()
 	m := statusMark{leader: st.Leader, term: st.Term, ready: st.Ready, running: st.Running}
 	for _, n := range st.Members {

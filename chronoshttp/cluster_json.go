@@ -71,6 +71,7 @@ type backlogJSON struct {
 	Nobody  bool              `json:"nobody,omitempty" doc:"no node that runs can run them"`
 }
 
+// showStatus converts the status of a node to the form that the API returns.
 func showStatus(st chronos.NodeStatus) clusterJSON {
 	out := clusterJSON{
 		Now: time.Now().UTC(), Node: st.Node, Ready: st.Ready, Running: st.Running,

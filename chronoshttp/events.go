@@ -1,10 +1,10 @@
 package chronoshttp
 
 import (
+	"cmp"
 	"encoding/json"
 	"fmt"
 	"net/http"
-	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -28,7 +28,7 @@ type eventJSON struct {
 // resetJSON is the data of a reset event: there were events that this stream does
 // not have, so the reader reads anew what it shows.
 type resetJSON struct {
-	Reason  string `json:"reason" doc:"reconnected: events between Last-Event-ID and now are not known any more; dropped: the reader was too slow"`
+	Reason  string `json:"reason" doc:"reconnected: events after Last-Event-ID are not known any more; dropped: the reader was too slow"`
 	Dropped int    `json:"dropped,omitempty" doc:"how many events are missing, if that is known"`
 }
 
@@ -42,12 +42,13 @@ type beatJSON struct {
 type stream struct {
 	*call
 	control *http.ResponseController
-	prefix  string // of the IDs of its events
-	n       int
+	after   string // the ID of the last event that the caller has seen, as it says
+	id      string // of the newest event, empty if there was none yet
 	only    string // events of this job, if it is set
 }
 
-func events(c *call) error {
+// streamEvents sends the scheduler's events to the caller as they happen (server-sent events).
+func streamEvents(c *call) error {
 	select {
 	case c.h.streams <- struct{}{}:
 		defer func() { <-c.h.streams }()
@@ -59,10 +60,9 @@ func events(c *call) error {
 		return c.done()
 	}
 	s := &stream{
-		call: c, control: http.NewResponseController(c.w), only: c.param("job"),
-		prefix: fmt.Sprintf("%s-%x-", c.sched().Status().Node, time.Now().UnixNano()),
+		call: c, control: http.NewResponseController(c.w), only: c.param("job"), after: cmp.Or(c.r.Header.Get("Last-Event-ID"), c.param("after")),
 	}
-	feed := c.sched().Events(c.r.Context()) // before the headers: what is done after them is in the stream
+	feed := s.open() // before the headers: what is done after them is in the stream
 	header := c.w.Header()
 	header.Set("Content-Type", "text/event-stream")
 	header.Set("Cache-Control", "no-store, no-transform")
@@ -71,28 +71,40 @@ func events(c *call) error {
 	if err := s.begin(); err != nil {
 		return nil // nobody listens any more
 	}
-	s.run(feed)
+	s.copyEvents(feed)
 	return nil
+}
+
+// open begins to read events, after the last one that the caller has seen.
+func (s *stream) open() <-chan chronos.Event {
+	if s.after != "" {
+		return s.sched().EventsAfter(s.r.Context(), s.after)
+	}
+	s.id = s.sched().Status().Cursor // first: the caller may leave before it has seen what is in the feed
+	return s.sched().Events(s.r.Context())
 }
 
 func (s *stream) begin() error {
 	if err := s.write(reconnectText); err != nil {
 		return err
 	}
-	if s.r.Header.Get("Last-Event-ID") != "" {
-		return s.event("reset", resetJSON{Reason: "reconnected"})
+	if s.after != "" {
+		return nil // it continues, and copyEvents sends the status soon
 	}
 	return s.event("status", showStatus(s.sched().Status()))
 }
 
-// run copies events until the reader is gone, the scheduler or the handler is
-// closed, or the reader may not read any more.
-func (s *stream) run(feed <-chan chronos.Event) {
+// copyEvents sends events until the caller hangs up or is not allowed to read any more, or until
+// the scheduler or the handler is closed.
+func (s *stream) copyEvents(feed <-chan chronos.Event) {
 	beat := time.NewTicker(s.h.config.Heartbeat)
 	defer beat.Stop()
 	look := time.NewTicker(statusEvery)
 	defer look.Stop()
-	mark := s.mark()
+	var mark statusMark // of the status that the caller has; one that was away has an old one
+	if s.after == "" {
+		mark = s.statusSummary()
+	}
 	for {
 		var err error
 		select {
@@ -100,14 +112,14 @@ func (s *stream) run(feed <-chan chronos.Event) {
 			if !ok {
 				return
 			}
-			err = s.pass(ev)
+			err = s.sendEvent(ev)
 		case <-look.C:
-			if now := s.mark(); now != mark {
+			if now := s.statusSummary(); now != mark {
 				mark = now
 				err = s.event("status", showStatus(s.sched().Status()))
 			}
 		case <-beat.C:
-			if _, refused := s.h.allow(s.r, Access{Action: ActionRead, Job: s.only}); refused != nil {
+			if _, refused := s.h.authorize(s.r, Access{Action: ActionRead, Job: s.only}); refused != nil {
 				return
 			}
 			err = s.beat()
@@ -122,8 +134,15 @@ func (s *stream) run(feed <-chan chronos.Event) {
 	}
 }
 
-// pass writes an event of the scheduler.
-func (s *stream) pass(ev chronos.Event) error {
+// sendEvent sends one event of the scheduler. If events were lost before it, because the caller was
+// slow, it says so first.
+func (s *stream) sendEvent(ev chronos.Event) error {
+	if ev.Cursor != "" {
+		s.id = ev.Cursor
+	}
+	if ev.Kind == chronos.EventGap {
+		return s.event("reset", resetJSON{Reason: "reconnected"})
+	}
 	if ev.Dropped > 0 {
 		if err := s.event("reset", resetJSON{Reason: "dropped", Dropped: ev.Dropped}); err != nil {
 			return err
@@ -145,10 +164,11 @@ func (s *stream) event(name string, data any) error {
 	if err != nil {
 		return err
 	}
-	s.n++
-	var text strings.Builder
-	fmt.Fprintf(&text, "id: %s%d\nevent: %s\ndata: %s\n\n", s.prefix, s.n, name, b)
-	return s.write(text.String())
+	text := fmt.Sprintf("event: %s\ndata: %s\n\n", name, b)
+	if s.id != "" { // without one, the caller keeps the ID that it has
+		text = "id: " + s.id + "\n" + text
+	}
+	return s.write(text)
 }
 
 func (s *stream) beat() error {

@@ -6,6 +6,7 @@ import (
 	"errors"
 	"net/http"
 	"net/http/httptest"
+	"net/url"
 	"strings"
 	"sync"
 	"testing"
@@ -122,7 +123,7 @@ func TestEvents(t *testing.T) {
 		if ev.Job != "a" || ev.Execution == nil || ev.Execution.Status != chronos.StatusSucceeded || ev.Execution.Output != nil {
 			t.Errorf("%+v", ev)
 		}
-		if !strings.Contains(all.text.String(), "retry: 2000\n") || !strings.Contains(all.text.String(), "\nid: local-") && !strings.Contains(all.text.String(), "id: local-") {
+		if !strings.Contains(all.text.String(), "retry: 2000\n") || !strings.Contains(all.text.String(), "id: ") {
 			t.Errorf("%s", all.text.String())
 		}
 		all.cancel()
@@ -243,5 +244,30 @@ func TestEventsStatus(t *testing.T) {
 		}
 		l.cancel()
 		l.ended()
+	})
+}
+
+// TestEventsContinue: a stream goes on after the last event that its reader has seen.
+func TestEventsContinue(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "a", PauseAfterFailures: 1}) // raises the feature level
+		first := r.listen("/events", nil)
+		equal(t, "first", first.names(), "status")
+		text := first.text.String()
+		_, id, _ := strings.Cut(text, "id: ")
+		id, _, _ = strings.Cut(id, "\n")
+		first.cancel()
+		r.put(chronos.Job{ID: "b"})
+		second, third := r.listen("/events", nil, "Last-Event-ID", id), r.listen("/events?after="+id, nil)
+		r.put(chronos.Job{ID: "c"})
+		equal(t, "second", second.names(), "job.put job.put")
+		equal(t, "third", third.names(), "job.put job.put")
+		time.Sleep(statusEvery)
+		equal(t, "the status of now", second.names(), "job.put job.put status")
+		second.cancel()
+		third.cancel()
+		forged := r.listen("/events?after="+url.QueryEscape("x\nevent: forged\ndata: 1\n\n"), nil)
+		equal(t, "an ID that is not one", forged.names(), "reset job.put job.put job.put")
+		forged.cancel()
 	})
 }

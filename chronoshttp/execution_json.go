@@ -18,6 +18,7 @@ type executionJSON struct {
 	Final           bool            `json:"final" doc:"it is over"`
 	Reason          chronos.Reason  `json:"reason,omitempty" doc:"why it ended as it did"`
 	Waiting         chronos.Waiting `json:"waiting,omitempty" doc:"what a pending one waits for"`
+	Missing         string          `json:"missing,omitempty" doc:"the handler or label that it, or the one before it, waits for and no running node has"`
 	Attempt         int             `json:"attempt" doc:"number of the current or newest attempt; 0: nothing was called"`
 	FencingToken    uint64          `json:"fencing_token" doc:"of the newest attempt"`
 	Node            string          `json:"node,omitempty" doc:"who runs it, or ran it last"`
@@ -34,9 +35,20 @@ type executionJSON struct {
 	RangeTo         time.Time       `json:"range_to,omitzero" doc:"the last instant that the row accounts for, if there are several"`
 	Count           int             `json:"count" doc:"how many instants the row accounts for"`
 	CountIsFloor    bool            `json:"count_is_floor,omitempty" doc:"there may be more"`
+	Progress        *progressJSON   `json:"progress,omitempty" doc:"how far it has come, if its handler says so"`
+	HasCheckpoint   bool            `json:"has_checkpoint,omitempty" doc:"its next attempt continues from a checkpoint"`
+	HasPayload      bool            `json:"has_payload,omitempty" doc:"a trigger with a payload of its own, which only a redrive can use again"`
+	Parents         int             `json:"parents,omitempty" doc:"how many executions it follows"`
+	At              time.Time       `json:"at,omitzero" doc:"when a trigger was to run, if it named a time"`
 	Key             string          `json:"key,omitempty" doc:"idempotency key of a trigger"`
 	Actor           string          `json:"actor,omitempty" doc:"who asked, for triggers and backfills"`
 	Note            string          `json:"note,omitempty" doc:"and why"`
+}
+
+type progressJSON struct {
+	Done  int64     `json:"done" doc:"of total"`
+	Total int64     `json:"total,omitempty" doc:"absent: unknown"`
+	At    time.Time `json:"at" doc:"when it was committed"`
 }
 
 type attemptJSON struct {
@@ -51,18 +63,23 @@ type attemptJSON struct {
 	Error        string         `json:"error,omitempty" doc:"what the handler said"`
 	HTTPStatus   int            `json:"http_status,omitempty" doc:"what the webhook's receiver answered"`
 	Stuck        bool           `json:"stuck,omitempty" doc:"the handler ignored its context and was given up"`
+	Log          string         `json:"log,omitempty" doc:"what its handler has logged (chronos.LogHandler); not in lists"`
 	Stack        string         `json:"stack,omitempty" doc:"of a panic; not in lists"`
 }
 
-// showExecution shows a row. In lists it leaves out what may be long.
+// showExecution converts an execution to the form that the API returns. In lists (whole is false),
+// it leaves out what may be long.
 func showExecution(x chronos.Execution, whole bool) executionJSON {
 	out := executionJSON{
 		ID: x.ID, Job: x.Job, Generation: x.Generation, Version: x.Version, Due: x.Due, Origin: x.Origin,
-		Status: x.Status, Final: x.Final(), Reason: x.Reason, Waiting: x.Waiting, Attempt: x.Attempt, FencingToken: x.FencingToken,
+		Status: x.Status, Final: x.Final(), Reason: x.Reason, Waiting: x.Waiting, Missing: x.Missing, Attempt: x.Attempt, FencingToken: x.FencingToken,
 		Node: x.Node, Target: x.Target, OutputTruncated: x.OutputTruncated, Error: x.Error,
 		CreatedAt: x.CreatedAt, ReadyAt: x.ReadyAt, EndedAt: x.EndedAt, Elided: x.Elided, RangeTo: x.RangeTo,
-		Count: x.Count, CountIsFloor: x.CountIsFloor, Key: x.Key, Actor: x.Actor, Note: x.Note,
+		Count: x.Count, CountIsFloor: x.CountIsFloor, HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload, Parents: x.Parents, At: x.At, Key: x.Key, Actor: x.Actor, Note: x.Note,
 		Attempts: make([]attemptJSON, len(x.Attempts)),
+	}
+	if p := x.Progress; !p.At.IsZero() {
+		out.Progress = &progressJSON{Done: p.Done, Total: p.Total, At: p.At}
 	}
 	if whole {
 		out.Output, out.OutputBase64 = asText(x.Output)

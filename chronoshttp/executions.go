@@ -12,8 +12,12 @@ type executionsJSON struct {
 	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
 }
 
-func (c *call) query() (q chronos.Query, err error) {
+// executionQuery reads from the parameters of a request which executions it asks for.
+func (c *call) executionQuery() (q chronos.Query, err error) {
 	q = chronos.Query{Job: c.param("job"), After: c.param("cursor")}
+	if q.Labels, err = chronos.ParseLabels(c.param("labels")); err != nil {
+		return q, err
+	}
 	for _, s := range c.params("status") {
 		if !statuses[chronos.Status(s)] {
 			return q, invalid("status", fmt.Sprintf("%q is none", s))
@@ -33,18 +37,19 @@ var statuses = map[chronos.Status]bool{
 	chronos.StatusSkipped: true, chronos.StatusMissed: true, chronos.StatusDropped: true,
 }
 
+// listExecutions answers with one page of executions, newest first.
 func listExecutions(c *call) error {
 	limit, err := c.page()
 	if err != nil {
 		return err
 	}
-	q, err := c.query()
+	q, err := c.executionQuery()
 	if err != nil {
 		return err
 	}
 	origin, node := chronos.Origin(c.param("origin")), c.param("node")
 	switch origin {
-	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill:
+	case "", chronos.OriginSchedule, chronos.OriginTrigger, chronos.OriginBackfill, chronos.OriginFollow:
 	default:
 		return invalid("origin", fmt.Sprintf("%q is none", origin))
 	}
@@ -73,14 +78,45 @@ func getExecution(c *call) error {
 	if err != nil {
 		return err
 	}
-	return c.send(showExecution(x, true))
+	logs, err := c.sched().Logs(c.ctx, c.id)
+	if err != nil {
+		return err
+	}
+	out := showExecution(x, true)
+	for _, l := range logs {
+		for i := range out.Attempts {
+			if out.Attempts[i].Number == l.Attempt {
+				out.Attempts[i].Log = l.Text
+			}
+		}
+	}
+	return c.send(out)
 }
 
-func cancelExecution(c *call) error    { return c.ended(c.sched().Cancel(c.ctx, c.id)) }
+func cancelExecution(c *call) error {
+	waiting, err := c.flag("unless_started")
+	if err != nil {
+		return err
+	}
+	if waiting != nil && *waiting {
+		return c.ended(c.sched().CancelTrigger(c.ctx, c.id))
+	}
+	return c.ended(c.sched().Cancel(c.ctx, c.id))
+}
+
 func terminateExecution(c *call) error { return c.ended(c.sched().Terminate(c.ctx, c.id)) }
 
+// redriveJSON is the body of a redrive.
+type redriveJSON struct {
+	StartOver bool `json:"start_over,omitempty" doc:"remove its checkpoint, and start from the beginning; by default it continues from there"`
+}
+
 func redriveExecution(c *call) error {
-	_, err := c.sched().Redrive(c.ctx, c.id)
+	var body redriveJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	_, err := c.sched().RedriveWith(c.ctx, c.id, chronos.RedriveOptions{StartOver: body.StartOver})
 	return c.ended(err)
 }
 

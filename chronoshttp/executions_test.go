@@ -1,7 +1,11 @@
 package chronoshttp
 
 import (
+	"context"
+	"errors"
 	"fmt"
+	"io"
+	"log/slog"
 	"net/http"
 	"net/url"
 	"slices"
@@ -50,6 +54,8 @@ func TestListExecutions(t *testing.T) {
 			"?origin=schedule&job=a":            10,
 			"?node=local":                       16,
 			"?node=other":                       0,
+			"?labels=!team":                     16,
+			"?labels=team":                      0,
 			"?from=2000-01-01T00:09:00Z":        4,
 			"?to=2000-01-01T00:01:00Z":          1,
 			"?job=a&limit=4":                    4,
@@ -124,6 +130,31 @@ func TestCancelTerminateRedrive(t *testing.T) {
 		r.call("POST", x+":redrive", nil).want(http.StatusOK)
 		r.pass(time.Second)
 		equal(t, "attempts", decode[executionJSON](r.get(x)).Attempt, 2)
+		saves := func(ctx context.Context, _ chronos.Execution) error {
+			slog.New(chronos.LogHandler(slog.DiscardHandler)).InfoContext(ctx, "discarded")
+			slog.New(chronos.LogHandler(slog.NewTextHandler(io.Discard, nil))).InfoContext(ctx, "begun")
+			chronos.Progress(ctx, 1, 2)
+			time.Sleep(4 * time.Second)
+			if _, found := chronos.LastCheckpoint(ctx); found {
+				return nil
+			}
+			return errors.Join(errors.New("interrupted"), chronos.Checkpoint(ctx, []byte("half")))
+		}
+		if err := r.s.Handle("saves", saves); err != nil {
+			t.Fatal(err)
+		}
+		r.put(chronos.Job{ID: "long", Handler: "saves"})
+		x = start("long")
+		r.pass(5 * time.Second)
+		equal(t, "log", decode[executionJSON](r.get(x)).Attempts[0].Log, "time=2000-01-01T00:00:05.000Z level=INFO msg=begun\n")
+		equal(t, "progress", *decode[executionJSON](r.get(x)).Progress, progressJSON{Done: 1, Total: 2, At: epoch.Add(8 * time.Second)})
+		equal(t, "checkpoint", decode[executionJSON](r.get(x)).HasCheckpoint, true)
+		r.call("POST", x+":redrive", `{"start_over": true}`).want(http.StatusOK)
+		r.pass(5 * time.Second)
+		equal(t, "started over", decode[executionJSON](r.get(x)).Status, chronos.StatusFailed)
+		r.call("POST", x+":redrive", nil).want(http.StatusOK)
+		r.pass(5 * time.Second)
+		equal(t, "continued", decode[executionJSON](r.get(x)).Status, chronos.StatusSucceeded)
 		x = start("busy")
 		r.call("POST", x+":redrive", nil).problem(http.StatusConflict, codeConflict, "")
 		r.call("POST", base+"/executions/busy:none:cancel", nil).problem(http.StatusNotFound, codeNotFound, "")
@@ -138,10 +169,25 @@ func TestBackfill(t *testing.T) {
 			return r.call("POST", base+"/jobs/job:backfill", body, headers...)
 		}
 		body := `{"from": "2000-01-01T00:02:00Z", "to": "2000-01-01T00:04:00Z", "note": "again"}`
+		plan := decode[backfilledJSON](fill(strings.Replace(body, "{", `{"dry_run": true, `, 1)).want(http.StatusAccepted))
+		if plan.Count != 3 || len(plan.Due) != 3 || plan.ID != "" {
+			t.Errorf("the dry run answers %+v", plan)
+		}
 		equal(t, "count", decode[backfilledJSON](fill(body, "Idempotency-Key", "k").want(http.StatusAccepted)).Count, 3)
 		fill(body, "Idempotency-Key", "k").want(http.StatusAccepted)
 		r.pass(time.Minute)
 		equal(t, "rows", len(rows(r.get(base+"/executions?origin=backfill"))), 3)
+		made := decode[backfilledJSON](fill(strings.Replace(body, "{", `{"track": true, `, 1)).want(http.StatusAccepted))
+		r.pass(time.Minute)
+		all := decode[backfillsJSON](r.get(base + "/jobs/job:backfills").want(http.StatusOK)).Items
+		if len(all) != 1 || all[0].ID != made.ID || all[0].Succeeded != 3 || all[0].Actor != "ann" {
+			t.Errorf("backfill %s: %+v", made.ID, all)
+		}
+		cancel := func(id string) *reply {
+			return r.call("POST", base+"/jobs/job:cancel-backfill", `{"backfill": "`+id+`", "started": true}`)
+		}
+		equal(t, "canceled", decode[canceledBackfillJSON](cancel(made.ID).want(http.StatusOK)).Count, 0)
+		cancel("other").problem(http.StatusNotFound, codeNotFound, "")
 		fill(`{"to": "2000-01-01T00:04:00Z"}`).problem(http.StatusBadRequest, codeInvalid, "from")
 		fill(`{"from": "2000-01-01T00:02:00Z", "to": "2000-01-01T00:01:00Z"}`).problem(http.StatusBadRequest, codeInvalid, "to")
 		fill(`{"from": "x", "to": "2000-01-01T00:01:00Z"}`).problem(http.StatusBadRequest, codeInvalid, "")

@@ -179,7 +179,7 @@ func (r *rig) call(method, path string, body any, headers ...string) *reply {
 	r.h.ServeHTTP(w, req)
 	synctest.Wait()
 	out := &reply{t: r.t, what: method + " " + path, status: w.Code, header: w.Header(), body: w.Body.Bytes()}
-	out.conforms(req, text)
+	out.conforms(req, bytes.TrimPrefix(text, []byte("\ufeff")))
 	return out
 }
 
@@ -204,7 +204,7 @@ func (a *reply) conforms(req *http.Request, body []byte) {
 		spec.validate(a.t, a.what, map[string]any{"$ref": "#/components/schemas/Problem"}, a.body)
 		return
 	}
-	rt, _, refused := find(req)
+	rt, _, refused := findRoute(req)
 	if refused != nil {
 		a.t.Fatalf("%s: %v", a.what, refused)
 	}

@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"mime"
 	"net/http"
 	"strings"
 )
@@ -21,9 +22,28 @@ func secure(h http.Header) {
 	h.Set("Permissions-Policy", "camera=(), geolocation=(), microphone=()")
 }
 
-// cors lets the pages of some origins call the API. It answers a preflight
-// request, and says so.
-func (h *Handler) cors(w http.ResponseWriter, r *http.Request) bool {
+// mustAskFirst reports whether a browser asks the server before a page of another origin may send
+// such a request. A form, or a POST without a body, is sent without asking, with the user's cookies
+// and the password that the browser knows. Requests other than POST always count as asked.
+func mustAskFirst(r *http.Request) bool {
+	if r.Method != http.MethodPost || r.Header.Get("Sec-Fetch-Site") == "same-origin" {
+		return true
+	}
+	for _, name := range []string{"X-Requested-With", "Idempotency-Key", "If-Match", "If-None-Match"} {
+		if r.Header.Get(name) != "" {
+			return true
+		}
+	}
+	if scheme, _, _ := strings.Cut(r.Header.Get("Authorization"), " "); strings.EqualFold(scheme, "Bearer") {
+		return true // browsers send Basic by themselves, and this only if a script says so
+	}
+	media, _, err := mime.ParseMediaType(r.Header.Get("Content-Type"))
+	return err == nil && media == "application/json"
+}
+
+// allowOrigin lets the pages of some other origins call the API (Config.AllowedOrigins, CORS). If
+// the request is only a browser's question whether that is allowed, it answers, and returns true.
+func (h *Handler) allowOrigin(w http.ResponseWriter, r *http.Request) bool {
 	if len(h.origins) == 0 || !strings.HasPrefix(r.URL.Path, base) {
 		return false
 	}
@@ -40,7 +60,7 @@ func (h *Handler) cors(w http.ResponseWriter, r *http.Request) bool {
 		return false
 	}
 	header.Set("Access-Control-Allow-Methods", "GET, PUT, POST, DELETE")
-	header.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, If-Match, If-None-Match, Idempotency-Key, Last-Event-ID")
+	header.Set("Access-Control-Allow-Headers", "Authorization, Content-Type, If-Match, If-None-Match, Idempotency-Key, Last-Event-ID, X-Requested-With")
 	header.Set("Access-Control-Max-Age", "600")
 	w.WriteHeader(http.StatusNoContent)
 	return true

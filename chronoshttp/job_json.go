@@ -18,36 +18,40 @@ type jobJSON struct {
 
 // putJSON is the body of a put.
 type putJSON struct {
-	Definition definitionJSON `json:"definition" doc:"what the job is to be, as a whole"`
-	Note       string         `json:"note,omitempty" doc:"kept with the version; at most 1 KiB"`
+	Definition definitionJSON `json:"definition" doc:"the whole definition; what is left out gets its default, also in a job that exists"`
+	Note       string         `json:"note,omitempty" doc:"why; kept with the version; at most 1 KiB"`
 }
 
 // definitionJSON is what a job is. Fields that are not there have their default.
 type definitionJSON struct {
-	Schedule       string            `json:"schedule,omitempty" doc:"the text form of docs/schedules.md, such as CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; empty: only when triggered"`
-	Handler        string            `json:"handler,omitempty" doc:"the name of the function to call; exactly one of handler and webhook is set"`
-	Webhook        *webhookJSON      `json:"webhook,omitempty" doc:"the request to make"`
-	Payload        *string           `json:"payload,omitempty" doc:"what the handler gets, if it is text"`
-	PayloadBase64  string            `json:"payload_base64,omitempty" doc:"what the handler gets, if it is no text"`
-	Labels         map[string]string `json:"labels,omitempty" doc:"for selection"`
+	Schedule       string            `json:"schedule,omitempty" doc:"when to run, in the text form of docs/schedules.md, such as CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; default: only when triggered"`
+	Handler        string            `json:"handler,omitempty" doc:"the name of the function to call; set either handler or webhook"`
+	Webhook        *webhookJSON      `json:"webhook,omitempty" doc:"the request to send instead of calling a function"`
+	Payload        *string           `json:"payload,omitempty" doc:"what the handler or the webhook receives, as text"`
+	PayloadBase64  string            `json:"payload_base64,omitempty" doc:"the same in base64, for a payload that is not text"`
+	Labels         map[string]string `json:"labels,omitempty" doc:"keys and values to select jobs by"`
 	Description    string            `json:"description,omitempty" doc:"free text"`
-	Overlap        chronos.Overlap   `json:"overlap,omitempty" doc:"when the job is due while it still runs; default skip"`
-	BufferMax      int               `json:"buffer_max,omitempty" doc:"bounds the overlap buffer; default and maximum 1000"`
-	Misfire        chronos.Misfire   `json:"misfire,omitempty" doc:"what becomes of missed instants; default latest"`
-	CatchUpMax     int               `json:"catch_up_max,omitempty" doc:"bounds misfire all; default 100"`
-	CatchUpWindow  duration          `json:"catch_up_window,omitzero" doc:"older missed instants are not made up for"`
-	StartDeadline  duration          `json:"start_deadline,omitzero" doc:"an execution that could not start within it is missed"`
-	Retry          *retryJSON        `json:"retry,omitempty" doc:"how failed attempts are repeated; default: not at all"`
-	Delivery       chronos.Delivery  `json:"delivery,omitempty" doc:"what becomes of an attempt whose process died; default at_least_once"`
-	Timeout        duration          `json:"timeout,omitzero" doc:"ends an attempt"`
-	Placement      *placementJSON    `json:"placement,omitempty" doc:"on which nodes it may run; default: any"`
-	Concurrency    *concurrencyJSON  `json:"concurrency,omitempty" doc:"places that it shares with other jobs"`
-	Priority       int               `json:"priority,omitempty" doc:"from -100 to 100; higher goes first when room is short"`
-	MaxRuns        int               `json:"max_runs,omitempty" doc:"ends the schedule after so many scheduled executions"`
-	RemoveAfter    bool              `json:"remove_after,omitempty" doc:"deletes the job when nothing of it is left to do"`
+	Overlap        chronos.Overlap   `json:"overlap,omitempty" doc:"what to do when the job is due while it still runs; default skip"`
+	TriggerOverlap chronos.Overlap   `json:"trigger_overlap,omitempty" doc:"the same for triggers; default: as overlap says"`
+	BufferMax      int               `json:"buffer_max,omitempty" doc:"how many executions may wait for their turn; default and maximum 1000"`
+	Misfire        chronos.Misfire   `json:"misfire,omitempty" doc:"which due times to run late that were missed while no scheduler ran; default latest"`
+	CatchUpMax     int               `json:"catch_up_max,omitempty" doc:"how many due times misfire all runs late; default 100"`
+	CatchUpWindow  duration          `json:"catch_up_window,omitzero" doc:"due times that were missed longer ago than this are not run late; default: no limit"`
+	StartDeadline  duration          `json:"start_deadline,omitzero" doc:"an execution that cannot start within this time is missed; default: no limit"`
+	Retry          *retryJSON        `json:"retry,omitempty" doc:"when to repeat a failed attempt; default: never"`
+	Delivery       chronos.Delivery  `json:"delivery,omitempty" doc:"whether to repeat an attempt whose process died; default at_least_once"`
+	Timeout        duration          `json:"timeout,omitzero" doc:"ends an attempt that takes longer; default: no limit"`
+	Placement      *placementJSON    `json:"placement,omitempty" doc:"which nodes may run it; default: any"`
+	Follow         *followJSON       `json:"follow,omitempty" doc:"runs the job after executions of other jobs have ended; default: after none"`
+	Concurrency    *concurrencyJSON  `json:"concurrency,omitempty" doc:"limits how many executions of several jobs run at once"`
+	Priority       int               `json:"priority,omitempty" doc:"from -100 to 100; when capacity is short, higher ones start first; default 0"`
+	MaxRuns        int               `json:"max_runs,omitempty" doc:"ends the schedule after this many scheduled executions; default: no limit"`
+	RemoveAfter    bool              `json:"remove_after,omitempty" doc:"deletes the job when its schedule and its executions have ended"`
 	PauseOnFailure bool              `json:"pause_on_failure,omitempty" doc:"pauses the job when an execution failed after all retries"`
-	SucceedWithin  duration          `json:"succeed_within,omitzero" doc:"it is overdue when it has not succeeded for so long; default: never"`
-	Retention      *retentionJSON    `json:"retention,omitempty" doc:"bounds its ledger; default: as the scheduler's"`
+	PauseAfter     int               `json:"pause_after_failures,omitempty" doc:"pauses the job when this many executions in a row failed after all retries; default: never"`
+	RunOnFullDisk  bool              `json:"run_on_full_disk,omitempty" doc:"lets the job start while the disk is so full that no other job does"`
+	SucceedWithin  duration          `json:"succeed_within,omitzero" doc:"the job is overdue when it has not succeeded for this long; default: never"`
+	Retention      *retentionJSON    `json:"retention,omitempty" doc:"how long to keep its history; default: as the scheduler does"`
 }
 
 type webhookJSON struct {
@@ -60,6 +64,7 @@ type webhookJSON struct {
 	Bearer          chronos.Secret            `json:"bearer,omitempty" doc:"never shown"`
 	Secrets         []chronos.Secret          `json:"secrets,omitempty" doc:"keys that sign the request; never shown"`
 	SuccessCodes    []int                     `json:"success_codes,omitempty" doc:"default: 2xx"`
+	RetryCodes      []int                     `json:"retry_codes,omitempty" doc:"status codes to retry in addition to 408, 425, 429 and 5xx"`
 	MaxResponse     int                       `json:"max_response,omitempty" doc:"bytes of the answer that are kept"`
 	FollowRedirects int                       `json:"follow_redirects,omitempty" doc:"default 0; at most 10"`
 	PauseOnGone     bool                      `json:"pause_on_gone,omitempty" doc:"an answer of 410 pauses the job"`
@@ -73,22 +78,33 @@ type retryJSON struct {
 	Max         duration `json:"max,omitzero" doc:"default 1h"`
 	MaxElapsed  duration `json:"max_elapsed,omitzero" doc:"no attempt later than this after the first began"`
 	NoJitter    bool     `json:"no_jitter,omitempty" doc:"take the whole delay, not a random share of it"`
+	MaxLost     int      `json:"max_lost,omitempty" doc:"lost attempts after which the execution ends as lost; default: no limit"`
 }
 
 type placementJSON struct {
 	Labels    map[string]string `json:"labels,omitempty" doc:"only nodes that have all of these"`
-	EveryNode bool              `json:"every_node,omitempty" doc:"at each instant once on every node"`
-	Sticky    bool              `json:"sticky,omitempty" doc:"preferably where it ran last"`
+	EveryNode bool              `json:"every_node,omitempty" doc:"runs once on every node at each due time"`
+	Sticky    bool              `json:"sticky,omitempty" doc:"prefers the node where it ran last"`
+}
+
+type followJSON struct {
+	Job    string            `json:"job,omitempty" doc:"the job to follow; set either job or labels"`
+	Labels map[string]string `json:"labels,omitempty" doc:"follows all jobs that have all of these"`
+	On     chronos.Ending    `json:"on,omitempty" doc:"how an execution must end; default success"`
+	Each   bool              `json:"each,omitempty" doc:"runs once for each execution, not once for all that ended while the job was busy"`
 }
 
 type concurrencyJSON struct {
-	Key   string `json:"key,omitempty" doc:"names what is shared"`
-	Limit int    `json:"limit,omitempty" doc:"the number of places; default 1"`
+	Key   string   `json:"key,omitempty" doc:"names what is shared, such as tenant-7; all jobs with this key share the limit"`
+	Limit int      `json:"limit,omitempty" doc:"how many executions with the key run at once; default 1, or no limit with a rate"`
+	Rate  int      `json:"rate,omitempty" doc:"how many attempts with the key may start within any per; default: no limit"`
+	Per   duration `json:"per,omitzero" doc:"the period for rate; default 1m"`
 }
 
 type retentionJSON struct {
-	Age   duration `json:"age,omitzero" doc:"counted from the end; negative: no limit"`
-	Count int      `json:"count,omitempty" doc:"how many rows; negative: no limit"`
+	Age      duration `json:"age,omitzero" doc:"removes a record this long after its end; negative: no limit"`
+	Count    int      `json:"count,omitempty" doc:"how many records to keep; negative: no limit"`
+	Versions int      `json:"versions,omitempty" doc:"how many versions of the definition to keep; default: all"`
 }
 
 // stateJSON is what the scheduler knows of a job.
@@ -97,17 +113,23 @@ type stateJSON struct {
 	UpdatedAt   time.Time      `json:"updated_at,omitzero" doc:"when this version was put"`
 	Actor       string         `json:"actor,omitempty" doc:"who made this version"`
 	Generation  uint64         `json:"generation" doc:"grows when the job is deleted and put again"`
-	Paused      bool           `json:"paused" doc:"its schedule stands still"`
+	Paused      bool           `json:"paused" doc:"its schedule is paused"`
 	PausedBy    string         `json:"paused_by,omitempty" doc:"who paused it"`
 	PauseNote   string         `json:"pause_note,omitempty" doc:"and why"`
 	PausedAt    time.Time      `json:"paused_at,omitzero" doc:"and when"`
+	PausedUntil time.Time      `json:"paused_until,omitzero" doc:"when it resumes by itself; absent: it does not"`
+	SkipDue     time.Time      `json:"skip_due,omitzero" doc:"the next run that is skipped, as somebody asked; absent: none is"`
 	NextDue     time.Time      `json:"next_due,omitzero" doc:"absent: nothing is due"`
-	LastDue     time.Time      `json:"last_due,omitzero" doc:"the newest instant in the ledger"`
-	Exhausted   bool           `json:"exhausted" doc:"the schedule has no further instant"`
+	LastDue     time.Time      `json:"last_due,omitzero" doc:"the newest due time in the history"`
+	Exhausted   bool           `json:"exhausted" doc:"the schedule has no further due time"`
+	Retiring    bool           `json:"retiring,omitempty" doc:"no program declares the job any more; it is removed when its executions have ended"`
 	Runs        int            `json:"runs" doc:"scheduled executions, counted against max_runs"`
 	Unfinished  int            `json:"unfinished" doc:"executions that are not final and not buffered"`
 	Buffered    int            `json:"buffered" doc:"executions that wait in the overlap buffer"`
+	Triggers    int            `json:"triggers" doc:"triggers that wait for their time"`
+	NextTrigger time.Time      `json:"next_trigger,omitzero" doc:"when the first of them runs; absent: none waits, or the job is paused"`
 	Failures    int            `json:"failures" doc:"final failures in a row"`
+	LastError   string         `json:"last_error,omitempty" doc:"the error of the newest failed execution; absent if there are no failures"`
 	LastStatus  chronos.Status `json:"last_status,omitempty" doc:"how the newest execution that is over ended"`
 	LastEnd     time.Time      `json:"last_end,omitzero" doc:"when"`
 	LastSuccess time.Time      `json:"last_success,omitzero" doc:"when one succeeded last"`
@@ -115,6 +137,7 @@ type stateJSON struct {
 	Overdue     bool           `json:"overdue,omitempty" doc:"that has passed"`
 }
 
+// showJob converts a job to the form that the API returns.
 func showJob(j chronos.Job) jobJSON {
 	s := j.State
 	return jobJSON{
@@ -122,52 +145,57 @@ func showJob(j chronos.Job) jobJSON {
 		State: stateJSON{
 			CreatedAt: s.CreatedAt, UpdatedAt: s.UpdatedAt, Actor: s.Actor, Generation: s.Generation,
 			Paused: s.Paused, PausedBy: s.PausedBy, PauseNote: s.PauseNote, PausedAt: s.PausedAt,
-			NextDue: s.NextDue, LastDue: s.LastDue, Exhausted: s.Exhausted, Runs: s.Runs,
-			Unfinished: s.Unfinished, Buffered: s.Buffered, Failures: s.Failures,
+			PausedUntil: s.PausedUntil, SkipDue: s.SkipDue,
+			NextDue: s.NextDue, LastDue: s.LastDue, Exhausted: s.Exhausted, Retiring: s.Retiring, Runs: s.Runs,
+			Unfinished: s.Unfinished, Buffered: s.Buffered, Triggers: s.Triggers, NextTrigger: s.NextTrigger, Failures: s.Failures,
 			LastStatus: s.LastStatus, LastEnd: s.LastEnd, LastSuccess: s.LastSuccess,
 			SucceedBy: s.SucceedBy, Overdue: s.Overdue,
 		},
 	}
 }
 
+// showDefinition converts what a program declares of a job to the form that the API returns.
 func showDefinition(j chronos.Job) definitionJSON {
 	d := definitionJSON{
 		Schedule: j.Schedule.String(), Handler: j.Handler, Labels: j.Labels, Description: j.Description,
-		Overlap: j.Overlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax,
+		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax,
 		CatchUpWindow: duration(j.CatchUpWindow), StartDeadline: duration(j.StartDeadline), Delivery: j.Delivery,
-		Timeout: duration(j.Timeout), Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure,
+		Timeout: duration(j.Timeout), Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk,
 		SucceedWithin: duration(j.SucceedWithin),
 	}
 	d.Payload, d.PayloadBase64 = asText(j.Payload)
 	if w := j.Webhook; w != nil {
 		d.Webhook = &webhookJSON{
 			URL: w.URL, Method: w.Method, Headers: w.Headers, SecretHeaders: w.SecretHeaders, BasicUser: w.BasicUser,
-			BasicPassword: w.BasicPassword, Bearer: w.Bearer, Secrets: w.Secrets, SuccessCodes: w.SuccessCodes,
+			BasicPassword: w.BasicPassword, Bearer: w.Bearer, Secrets: w.Secrets, SuccessCodes: w.SuccessCodes, RetryCodes: w.RetryCodes,
 			MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
 		}
 	}
 	if r := j.Retry; r != (chronos.Retry{}) {
-		d.Retry = &retryJSON{r.MaxAttempts, duration(r.Initial), r.Multiplier, duration(r.Max), duration(r.MaxElapsed), r.NoJitter}
+		d.Retry = &retryJSON{r.MaxAttempts, duration(r.Initial), r.Multiplier, duration(r.Max), duration(r.MaxElapsed), r.NoJitter, r.MaxLost}
 	}
 	if p := j.Placement; len(p.Labels) > 0 || p.EveryNode || p.Sticky {
 		d.Placement = &placementJSON{p.Labels, p.EveryNode, p.Sticky}
 	}
+	if f := j.Follow; f.Job != "" || len(f.Labels) > 0 {
+		d.Follow = (*followJSON)(&f)
+	}
 	if c := j.Concurrency; c != (chronos.Concurrency{}) {
-		d.Concurrency = &concurrencyJSON{c.Key, c.Limit}
+		d.Concurrency = &concurrencyJSON{c.Key, c.Limit, c.Rate, duration(c.Per)}
 	}
 	if r := j.Retention; r != (chronos.Retention{}) {
-		d.Retention = &retentionJSON{duration(r.Age), r.Count}
+		d.Retention = &retentionJSON{duration(r.Age), r.Count, r.Versions}
 	}
 	return d
 }
 
-// job makes a chronos.Job of a definition.
-func (d definitionJSON) job(id string) (chronos.Job, error) {
+// toJob converts a definition from a request to a job.
+func (d definitionJSON) toJob(id string) (chronos.Job, error) {
 	j := chronos.Job{
 		ID: id, Handler: d.Handler, Labels: d.Labels, Description: d.Description,
-		Overlap: d.Overlap, BufferMax: d.BufferMax, Misfire: d.Misfire, CatchUpMax: d.CatchUpMax,
+		Overlap: d.Overlap, TriggerOverlap: d.TriggerOverlap, BufferMax: d.BufferMax, Misfire: d.Misfire, CatchUpMax: d.CatchUpMax,
 		CatchUpWindow: time.Duration(d.CatchUpWindow), StartDeadline: time.Duration(d.StartDeadline), Delivery: d.Delivery,
-		Timeout: time.Duration(d.Timeout), Priority: d.Priority, MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter, PauseOnFailure: d.PauseOnFailure,
+		Timeout: time.Duration(d.Timeout), Priority: d.Priority, MaxRuns: d.MaxRuns, RemoveAfter: d.RemoveAfter, PauseOnFailure: d.PauseOnFailure, PauseAfterFailures: d.PauseAfter, RunOnFullDisk: d.RunOnFullDisk,
 		SucceedWithin: time.Duration(d.SucceedWithin),
 	}
 	var err error
@@ -176,28 +204,31 @@ func (d definitionJSON) job(id string) (chronos.Job, error) {
 			return j, err
 		}
 	}
-	if j.Payload, err = fromText("definition.payload", d.Payload, d.PayloadBase64); err != nil {
+	if j.Payload, err = textOrBase64("definition.payload", d.Payload, d.PayloadBase64); err != nil {
 		return j, err
 	}
 	if w := d.Webhook; w != nil {
 		j.Webhook = &chronos.Webhook{
 			URL: w.URL, Method: w.Method, Headers: w.Headers, SecretHeaders: w.SecretHeaders, BasicUser: w.BasicUser,
-			BasicPassword: w.BasicPassword, Bearer: w.Bearer, Secrets: w.Secrets, SuccessCodes: w.SuccessCodes,
+			BasicPassword: w.BasicPassword, Bearer: w.Bearer, Secrets: w.Secrets, SuccessCodes: w.SuccessCodes, RetryCodes: w.RetryCodes,
 			MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
 		}
 	}
 	if r := d.Retry; r != nil {
 		j.Retry = chronos.Retry{MaxAttempts: r.MaxAttempts, Initial: time.Duration(r.Initial), Multiplier: r.Multiplier,
-			Max: time.Duration(r.Max), MaxElapsed: time.Duration(r.MaxElapsed), NoJitter: r.NoJitter}
+			Max: time.Duration(r.Max), MaxElapsed: time.Duration(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: r.MaxLost}
 	}
 	if p := d.Placement; p != nil {
 		j.Placement = chronos.Placement{Labels: p.Labels, EveryNode: p.EveryNode, Sticky: p.Sticky}
 	}
+	if f := d.Follow; f != nil {
+		j.Follow = chronos.Follow(*f)
+	}
 	if c := d.Concurrency; c != nil {
-		j.Concurrency = chronos.Concurrency{Key: c.Key, Limit: c.Limit}
+		j.Concurrency = chronos.Concurrency{Key: c.Key, Limit: c.Limit, Rate: c.Rate, Per: time.Duration(c.Per)}
 	}
 	if r := d.Retention; r != nil {
-		j.Retention = chronos.Retention{Age: time.Duration(r.Age), Count: r.Count}
+		j.Retention = chronos.Retention{Age: time.Duration(r.Age), Count: r.Count, Versions: r.Versions}
 	}
 	return j, nil
 }

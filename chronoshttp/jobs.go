@@ -5,6 +5,7 @@ import (
 	"errors"
 	"iter"
 	"net/http"
+	"slices"
 	"strings"
 	"time"
 
@@ -19,11 +20,13 @@ type jobsJSON struct {
 
 // jobFilter picks jobs beyond what a chronos.Selector does.
 type jobFilter struct {
-	labels                     chronos.Selector
-	text, handler              string
-	paused, failing, unfinised *bool
+	labels                               chronos.Selector
+	query                                chronos.LabelQuery
+	text, handler                        string
+	paused, failing, overdue, unfinished *bool
 }
 
+// jobFilter reads from the parameters of a request which jobs it asks for.
 func (c *call) jobFilter() (f jobFilter, err error) {
 	f = jobFilter{labels: chronos.Selector{}, text: strings.ToLower(c.param("q")), handler: c.param("handler")}
 	for _, l := range c.params("label") {
@@ -33,23 +36,31 @@ func (c *call) jobFilter() (f jobFilter, err error) {
 		}
 		f.labels[key] = value
 	}
+	if f.query, err = chronos.ParseLabels(c.param("labels")); err != nil {
+		return f, err
+	}
 	if f.paused, err = c.flag("paused"); err != nil {
 		return f, err
 	}
 	if f.failing, err = c.flag("failing"); err != nil {
 		return f, err
 	}
-	f.unfinised, err = c.flag("unfinished")
+	if f.overdue, err = c.flag("overdue"); err != nil {
+		return f, err
+	}
+	f.unfinished, err = c.flag("unfinished")
 	return f, err
 }
 
 func (f jobFilter) wants(j chronos.Job) bool {
 	is := func(want *bool, got bool) bool { return want == nil || *want == got }
-	return is(f.paused, j.State.Paused) && is(f.failing, j.State.Failures > 0) && is(f.unfinised, j.State.Unfinished+j.State.Buffered > 0) &&
-		(f.handler == "" || f.handler == j.Handler) &&
+	return is(f.paused, j.State.Paused) && is(f.failing, j.State.Failures > 0) && is(f.overdue, j.State.Overdue) &&
+		is(f.unfinished, j.State.Unfinished+j.State.Buffered > 0) &&
+		f.query.Matches(j.Labels) && (f.handler == "" || f.handler == j.Handler) &&
 		(f.text == "" || strings.Contains(strings.ToLower(j.ID+"\n"+j.Description), f.text))
 }
 
+// listJobs answers with one page of jobs.
 func listJobs(c *call) error {
 	limit, err := c.page()
 	if err != nil {
@@ -71,7 +82,11 @@ func listJobs(c *call) error {
 			out.NextCursor = out.Items[limit-1].ID
 			break
 		}
-		out.Items = append(out.Items, showJob(j))
+		shown, err := c.showJob(j)
+		if err != nil {
+			return err
+		}
+		out.Items = append(out.Items, shown)
 	}
 	return c.send(out)
 }
@@ -94,16 +109,23 @@ func getJob(c *call) error {
 }
 
 func (c *call) sendJob(j chronos.Job) error {
-	c.w.Header().Set("ETag", etag(j.Version))
-	return c.send(showJob(j))
-}
-
-func putJob(c *call) error {
-	var body putJSON
-	if err := c.read(&body); err != nil {
+	if j.Version != 0 { // 0: there was nothing to do, and there is no such job
+		c.w.Header().Set("ETag", etag(j.Version))
+	}
+	shown, err := c.showJob(j)
+	if err != nil {
 		return err
 	}
-	j, err := body.Definition.job(c.id)
+	return c.send(shown)
+}
+
+// putJob adds or replaces the job that a request describes.
+func putJob(c *call) error {
+	var body putJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	j, err := body.Definition.toJob(c.id)
 	if err != nil {
 		return err
 	}
@@ -115,10 +137,11 @@ func putJob(c *call) error {
 	return c.sendJob(stored)
 }
 
-// compareAndPut puts a job if it is as If-Match and If-None-Match say.
+// compareAndPut puts a job, if the stored one is at the version that the headers If-Match and
+// If-None-Match ask for.
 func (c *call) compareAndPut(j chronos.Job) (chronos.Job, error) {
-	match, none := c.r.Header.Get("If-Match"), c.r.Header.Get("If-None-Match")
-	var ok bool
+	match, none := strings.Join(c.r.Header.Values("If-Match"), ", "), c.r.Header.Get("If-None-Match")
+	var err error
 	switch {
 	case match == "" && none == "":
 		return c.sched().Put(c.ctx, j)
@@ -131,22 +154,35 @@ func (c *call) compareAndPut(j chronos.Job) (chronos.Job, error) {
 	case match == "*":
 		return c.putExisting(j)
 	default:
-		if j.Version, ok = tagVersion(match); !ok {
-			return j, noTag
+		if j.Version, err = c.expectedVersion(match, j.ID); err != nil {
+			return j, err
 		}
 	}
 	stored, err := c.sched().Put(c.ctx, j)
-	return stored, c.unmatched(err, j.ID)
+	return stored, c.explainConflict(err, j.ID)
 }
 
-var noTag = invalid("If-Match", `has to be one ETag as the API gives it, such as "3", or *`)
+// expectedVersion returns the version that a job must have according to If-Match. If the header
+// lists several, it is the one that the job has.
+func (c *call) expectedVersion(match, id string) (uint64, error) {
+	versions, ok := parseIfMatch(match)
+	if !ok {
+		return 0, invalid("If-Match", `has to be ETags as the API gives them, such as "3", or *`)
+	}
+	if len(versions) > 1 {
+		if now, err := c.sched().Get(c.ctx, id); err == nil && slices.Contains(versions, now.Version) {
+			return now.Version, nil
+		}
+	}
+	return versions[0], nil
+}
 
-// putExisting replaces a job, whatever version it has, and makes none.
+// putExisting replaces a job, whatever version it has. If there is none, it returns an error.
 func (c *call) putExisting(j chronos.Job) (chronos.Job, error) {
 	for {
 		now, err := c.sched().Get(c.ctx, j.ID)
 		if err != nil {
-			return j, c.unmatched(err, j.ID)
+			return j, c.explainConflict(err, j.ID)
 		}
 		j.Version = now.Version
 		stored, err := c.sched().Put(c.ctx, j)
@@ -156,8 +192,8 @@ func (c *call) putExisting(j chronos.Job) (chronos.Job, error) {
 	}
 }
 
-// unmatched makes a conflict about the version a failed precondition.
-func (c *call) unmatched(err error, id string) error {
+// explainConflict makes a conflict about the version a failed precondition.
+func (c *call) explainConflict(err error, id string) error {
 	if !errors.Is(err, chronos.ErrConflict) && !errors.Is(err, chronos.ErrNotFound) {
 		return err
 	}
@@ -176,33 +212,57 @@ func deleteJob(c *call) error {
 	return c.done()
 }
 
-// compareAndDelete deletes a job if it is as If-Match says.
+// compareAndDelete deletes a job, if that is at the version that the header If-Match asks for.
 func (c *call) compareAndDelete() error {
-	match := c.r.Header.Get("If-Match")
+	drop, err := c.flag("drop_triggers")
+	if err != nil {
+		return err
+	}
+	o := chronos.DeleteOptions{DropTriggers: drop != nil && *drop}
+	match := strings.Join(c.r.Header.Values("If-Match"), ", ")
 	switch match {
 	case "":
-		return c.sched().Delete(c.ctx, c.id)
+		return c.sched().DeleteWith(c.ctx, c.id, o)
 	case "*":
-		return c.unmatched(c.sched().Delete(c.ctx, c.id), c.id)
+	default:
+		if o.Version, err = c.expectedVersion(match, c.id); err != nil {
+			return err
+		}
 	}
-	version, ok := tagVersion(match)
-	if !ok {
-		return noTag
+	if err = c.sched().DeleteWith(c.ctx, c.id, o); errors.Is(err, chronos.ErrTriggersWaiting) {
+		return err // the version is right
 	}
-	return c.unmatched(c.sched().DeleteIf(c.ctx, c.id, version), c.id)
+	return c.explainConflict(err, c.id)
 }
 
-// noteJSON is the body of a pause.
+// noteJSON is the body of a pause. The published schema has its name.
 type noteJSON struct {
-	Note string `json:"note,omitempty" doc:"why; at most 1 KiB"`
+	Note  string    `json:"note,omitempty" doc:"why; at most 1 KiB"`
+	Until time.Time `json:"until,omitzero" doc:"when the job resumes by itself; default: it does not"`
 }
 
 func pauseJob(c *call) error {
 	var body noteJSON
-	if err := c.read(&body); err != nil {
+	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	return c.changed(c.sched().Pause(c.ctx, c.id, body.Note))
+	if body.Until.IsZero() {
+		return c.changed(c.sched().Pause(c.ctx, c.id, body.Note))
+	}
+	return c.changed(c.sched().PauseUntil(c.ctx, c.id, body.Until, body.Note))
+}
+
+// skipJSON is the body of a request to skip a run.
+type skipJSON struct {
+	Due time.Time `json:"due" doc:"when that run is due, as state.next_due has shown it; 409 if it is not the next one any more"`
+}
+
+func skipRun(c *call) error {
+	var body skipJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	return c.changed(c.sched().SkipRun(c.ctx, c.id, body.Due))
 }
 
 func resumeJob(c *call) error { return c.changed(c.sched().Resume(c.ctx, c.id)) }
@@ -220,6 +280,7 @@ type nextJSON struct {
 	Items []time.Time `json:"items" doc:"the instants, earliest first"`
 }
 
+// nextDue answers with the next due times of a job.
 func nextDue(c *call) error {
 	n, err := c.number("limit", 10, 1, 1000)
 	if err != nil {
@@ -236,7 +297,7 @@ func nextDue(c *call) error {
 	if from.IsZero() {
 		from = time.Now()
 	}
-	return c.send(nextJSON{first(n, fires(c.ctx, j, from.Add(1), time.Time{}, 0))})
+	return c.send(nextJSON{first(n, simulatedDue(c.ctx, j, from.Add(1), time.Time{}, 0))})
 }
 
 // first are the first n instants.
@@ -251,16 +312,20 @@ func first(n int, of iter.Seq[time.Time]) []time.Time {
 	return out
 }
 
-// fires are the instants at which a job would be due, if nothing changes. What
-// only runs when it is triggered, is paused or is exhausted has none. A fixed delay
-// is counted as if its executions took a certain time.
-func fires(ctx context.Context, j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[time.Time] {
+// simulatedDue returns the times at which a job would be due if nothing changes. A job that is
+// paused, has ended or has no schedule has none. For a fixed delay, each execution is assumed to
+// take the time takes.
+func simulatedDue(ctx context.Context, j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
-		if j.State.Paused || j.State.Exhausted || j.Schedule.IsZero() {
+		until := j.State.PausedUntil
+		if j.State.Paused && until.IsZero() || j.State.Exhausted || j.Schedule.IsZero() {
 			return
 		}
+		if j.State.Paused && !from.After(until) {
+			from = until.Add(1)
+		}
 		left := j.MaxRuns - j.State.Runs
-		for at := range instants(j, from, to, takes) {
+		for at := range dueTimes(j, from, to, takes) {
 			if j.MaxRuns > 0 && left <= 0 || ctx.Err() != nil {
 				return
 			}
@@ -274,8 +339,10 @@ func fires(ctx context.Context, j chronos.Job, from, to time.Time, takes time.Du
 	}
 }
 
-// instants are those of a job's schedule.
-func instants(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[time.Time] {
+// dueTimes returns the due times of a job's schedule up to a time. It may begin before from; see
+// firesFrom. For a schedule that counts from the end of the last run, it assumes that each run takes
+// the given time.
+func dueTimes(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[time.Time] {
 	if !fixedDelay(j) {
 		return j.Schedule.Between(firesFrom(j, from), to)
 	}
@@ -292,8 +359,9 @@ func instants(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[t
 
 func fixedDelay(j chronos.Job) bool { return strings.HasPrefix(j.Schedule.String(), "@after") }
 
-// firesFrom is from where to count: for a number of runs that is bounded, that is
-// the next instant there is.
+// firesFrom returns the time from which to walk through the due times of a job. That is usually the
+// time asked for. A job with MaxRuns begins at its next due time, because the runs between that and
+// the time asked for use up its number, too.
 func firesFrom(j chronos.Job, from time.Time) time.Time {
 	next := j.State.NextDue
 	if next.IsZero() || !next.Before(from) || j.MaxRuns == 0 {

@@ -51,7 +51,7 @@ func TestCompareAndSwap(t *testing.T) {
 		put("3", "If-Match", `"1"`).problem(http.StatusPreconditionFailed, codePrecondition, "")
 		put("3", "If-Match", `*`).want(http.StatusOK)
 		put("4").want(http.StatusOK)
-		for _, bad := range []string{`1`, `W/"4"`, `"4", "5"`, `"0"`, `"18446744073709551615"`, `"x"`} {
+		for _, bad := range []string{`1`, `W/4`, `"4", 5`, `"0"`, `"18446744073709551615"`, `"x"`} {
 			put("5", "If-Match", bad).problem(http.StatusBadRequest, codeInvalid, "If-Match")
 		}
 		put("5", "If-None-Match", `"4"`).problem(http.StatusBadRequest, codeInvalid, "If-None-Match")
@@ -80,7 +80,7 @@ func TestCompareAndDelete(t *testing.T) {
 		p := remove(`"1"`)
 		equal(t, "version", p.problem(http.StatusPreconditionFailed, codePrecondition, "").Version, 2)
 		equal(t, "ETag", p.header.Get("ETag"), `"2"`)
-		for _, bad := range []string{`2`, `W/"2"`, `"1", "2"`, `"0"`, `"18446744073709551615"`, `"x"`} {
+		for _, bad := range []string{`2`, `W/2`, `"1", 2`, `"0"`, `"18446744073709551615"`, `"x"`} {
 			remove(bad).problem(http.StatusBadRequest, codeInvalid, "If-Match")
 		}
 		r.get(base + "/jobs/job").want(http.StatusOK)
@@ -96,16 +96,61 @@ func TestCompareAndDelete(t *testing.T) {
 	})
 }
 
+// Proxies that compress answers change ETags, and a caller may send several.
+func TestTagsOfProxies(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		put := func(match string) *reply {
+			return r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok"}}`, "If-Match", match)
+		}
+		r.call("PUT", base+"/jobs/job", `{"definition": {"handler": "ok"}}`).want(http.StatusOK)
+		for _, match := range []string{`"1"`, `W/"1"`, `"1-gzip"`, `W/"1-br"`, `"1;gzip"`, `"1--gzip"`, `"7", "1"`, `W/"9-gzip", W/"1-gzip"`} {
+			put(match).want(http.StatusOK)
+		}
+		for _, match := range []string{`W/"2"`, `"2-gzip"`, `"2", "3"`} {
+			put(match).problem(http.StatusPreconditionFailed, codePrecondition, "")
+		}
+		r.call("DELETE", base+"/jobs/job", nil, "If-Match", `W/"3", W/"1-gzip"`).want(http.StatusNoContent)
+	})
+}
+
+// TestBodiesAsSent reads bodies as programs and editors make them, or says in which field
+// and why it does not.
+func TestBodiesAsSent(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		for _, c := range []struct{ name, body, media, field, reason string }{
+			{"a byte-order mark", "\ufeff{\"definition\": {\"handler\": \"ok\", \"description\": \"M\u00fcller\"}}", "", "", ""},
+			{"Latin-1 that says so", "{\"definition\": {\"handler\": \"ok\", \"description\": \"M\xfcller\"}}", "application/json; charset=ISO-8859-1", "", ""},
+			{"Latin-1 that does not", "{\"definition\": {\"handler\": \"ok\", \"description\": \"M\xfcller\"}}", "", "body", "is not UTF-8 (at byte 50)"},
+			{"a name twice", `{"definition": {"handler": "ok"}, "definition": {"handler": "ok"}}`, "", "definition", "appears twice"},
+			{"a name twice within", `{"definition": {"handler": "ok", "retry": {"initial": "1s", "initial": "2s"}}}`, "", "definition.retry.initial", "appears twice"},
+			{"a duration without a unit", `{"definition": {"handler": "ok", "timeout": 90}}`, "", "definition.timeout", `has no unit; write it as text, such as "90s"`},
+		} {
+			headers := []string{}
+			if c.media != "" {
+				headers = []string{"Content-Type", c.media}
+			}
+			answer := r.call("PUT", base+"/jobs/job", c.body, headers...)
+			if c.field == "" {
+				equal(t, c.name, decode[jobJSON](answer.want(http.StatusOK)).Definition.Description, "M\u00fcller")
+			} else if p := answer.problem(http.StatusBadRequest, codeInvalid, c.field); !strings.Contains(p.Detail, c.reason) {
+				t.Errorf("%s: got %s, want %s", c.name, p.Detail, c.reason)
+			}
+		}
+		p := r.call("POST", base+"/jobs/job:backfill", `{"from": "2020-01-01T00:00:00", "to": "2021-01-01T00:00:00"}`).problem(http.StatusBadRequest, codeInvalid, "from")
+		equal(t, "detail", p.Detail, "from needs RFC 3339, as in 2026-01-02T15:04:05Z")
+	})
+}
+
 func TestBodiesThatAreRefused(t *testing.T) {
 	bubble(t, Config{Authorize: anybody, MaxBody: 2_000}, func(t *testing.T, r *rig) {
 		path := base + "/jobs/job"
 		for body, field := range map[string]string{
-			`{"definition": {"handler": "ok", "shedule": "@daily"}}`:                          "shedule",
+			`{"definition": {"handler": "ok", "shedule": "@daily"}}`:                          "definition.shedule",
 			`{"definition": {"handler": "ok"}, "version": 3}`:                                 "version",
 			`{"definition": {"handler": "ok"}} {}`:                                            "body",
 			`{"definition": {"handler": "ok"`:                                                 "body",
 			`{"definition": {"handler": 7}}`:                                                  "definition.handler",
-			`{"definition": {"handler": "ok", "timeout": "soon"}}`:                            "body",
+			`{"definition": {"handler": "ok", "timeout": "soon"}}`:                            "definition.timeout",
 			`{"definition": {"handler": "ok", "payload": "a", "payload_base64": "YQ=="}}`:     "definition.payload",
 			`{"definition": {"handler": "ok", "payload_base64": "?"}}`:                        "definition.payload_base64",
 			`{"definition": {}}`:                                                              "definition.handler",
@@ -138,7 +183,7 @@ func TestPathsAndMethods(t *testing.T) {
 		r.put(chronos.Job{ID: "a"})
 		got := r.call("PATCH", base+"/jobs/a", nil)
 		got.problem(http.StatusMethodNotAllowed, codeMethod, "")
-		equal(t, "Allow", got.header.Get("Allow"), "DELETE, GET, PUT")
+		equal(t, "Allow", got.header.Get("Allow"), "DELETE, GET, HEAD, PUT")
 		r.call("GET", base+"/jobs/a:pause", nil).problem(http.StatusMethodNotAllowed, codeMethod, "")
 		r.call("DELETE", base+"/jobs/a:versions", nil).problem(http.StatusMethodNotAllowed, codeMethod, "")
 		r.get(base+"/nothing").problem(http.StatusNotFound, codeNotFound, "")
@@ -184,11 +229,15 @@ func TestListJobs(t *testing.T) {
 			"?unfinished=true":                "b",
 			"?unfinished=false&failing=false": "a c",
 			"?label=team%3Dnone":              "",
+			"?labels=team+in+(x,y),env!%3Dp":  "a/b",
+			"?labels=!team&label=team%3Dx":    "",
 			"?cursor=a%2Fb":                   "b c",
 			"?limit=2":                        "a a/b",
 		} {
 			equal(t, query, ids(r.get(base+"/jobs"+query)), want)
 		}
+		r.get(base+"/jobs?labels=team%3D(x)").problem(http.StatusBadRequest, codeInvalid, "labels")
+		r.get(base+"/executions?labels=,").problem(http.StatusBadRequest, codeInvalid, "labels")
 		r.get(base+"/jobs?label=team").problem(http.StatusBadRequest, codeInvalid, "label")
 		r.get(base+"/jobs?paused=1").problem(http.StatusBadRequest, codeInvalid, "paused")
 		r.get(base+"/jobs?limit=0").problem(http.StatusBadRequest, codeInvalid, "limit")
@@ -220,6 +269,19 @@ func TestPauseResumeDelete(t *testing.T) {
 		if j.State.Paused || !j.State.NextDue.Equal(epoch.Add(time.Hour)) {
 			t.Errorf("%+v", j.State)
 		}
+		due := j.State.NextDue.Format(time.RFC3339)
+		if j = decode[jobJSON](r.call("POST", base+"/jobs/job:skip", `{"due": "`+due+`"}`).want(http.StatusOK)); !j.State.SkipDue.Equal(j.State.NextDue) {
+			t.Errorf("%+v", j.State)
+		}
+		r.call("POST", base+"/jobs/job:skip", `{"due": "2000-01-01T07:00:00Z"}`).problem(http.StatusConflict, codeConflict, "")
+		j = decode[jobJSON](r.call("POST", base+"/jobs/job:pause", `{"until": "2000-01-01T00:30:00Z"}`).want(http.StatusOK))
+		if !j.State.Paused || !j.State.PausedUntil.Equal(epoch.Add(30*time.Minute)) {
+			t.Errorf("%+v", j.State)
+		}
+		if next := decode[nextJSON](r.get(base + "/jobs/job:next?limit=1")).Items; len(next) != 1 || !next[0].Equal(epoch.Add(time.Hour)) {
+			t.Errorf("after the pause: %v", next)
+		}
+		r.call("POST", base+"/jobs/job:resume", nil).want(http.StatusOK)
 		next := decode[nextJSON](r.get(base + "/jobs/job:next?limit=2&from=2000-01-01T05:00:00Z").want(http.StatusOK)).Items
 		if len(next) != 2 || !next[0].Equal(epoch.Add(6*time.Hour)) || !next[1].Equal(epoch.Add(7*time.Hour)) {
 			t.Errorf("next: %v", next)

@@ -79,10 +79,18 @@ type builder struct {
 	t       *testing.T
 	schemas object
 	enums   map[string][]string
+	closed  bool // what is described has no other fields: it is only sent, never answered
 }
 
 func (b *builder) document() object {
 	paths := object{}
+	for _, rt := range routes { // later versions may answer with more fields
+		if rt.result != nil {
+			b.schema(reflect.TypeOf(rt.result))
+		}
+	}
+	b.schema(reflect.TypeFor[problem]())
+	b.closed = true
 	for _, rt := range routes {
 		at, ok := paths[rt.path].(object)
 		if !ok {
@@ -95,7 +103,7 @@ func (b *builder) document() object {
 		}
 		at[key] = b.operation(rt)
 	}
-	b.schema(reflect.TypeFor[problem]())
+	b.closed = false
 	b.schema(reflect.TypeFor[resetJSON]())
 	b.schema(reflect.TypeFor[beatJSON]())
 	return object{
@@ -104,7 +112,7 @@ func (b *builder) document() object {
 			"title": "Chronos", "version": "1",
 			"description": "Paths are relative to where the host has mounted the handler. Who may do what is decided by the host. " +
 				"Times are RFC 3339, durations are text such as 1m30s. IDs of jobs and executions may contain slashes, written as they are or as %2F. " +
-				"Fields and parameters that are not named here are refused. docs/http.md tells more.",
+				"Fields and parameters of a request that are not named here are refused. Answers may have more fields in later versions. docs/http.md tells more.",
 			"license": object{"name": "Apache-2.0", "identifier": "Apache-2.0"},
 		},
 		"servers":    []any{object{"url": "."}},
@@ -129,7 +137,12 @@ func (b *builder) operation(rt route) object {
 		op["parameters"] = params
 	}
 	if rt.body != nil {
-		op["requestBody"] = object{"required": !rt.empty, "content": object{"application/json": object{"schema": b.schema(reflect.TypeOf(rt.body))}}}
+		content := object{"schema": b.schema(reflect.TypeOf(rt.body))}
+		op["requestBody"] = object{"required": !rt.empty, "content": object{"application/json": content}}
+		if rt.name == "putJob" {
+			op["requestBody"].(object)["description"] = "The whole definition of the job, and a note. A field that is left out gets its default, also in a job that exists. A secret written as [secret] keeps its stored value."
+			content["examples"] = putExamples
+		}
 	}
 	answer := object{"description": "done"}
 	if rt.result != nil {
@@ -150,7 +163,10 @@ func (b *builder) operation(rt route) object {
 }
 
 func tag(path string) string {
-	name, _, _ := strings.Cut(strings.TrimPrefix(path, base+"/"), "/")
+	name := strings.TrimPrefix(path, base+"/")
+	if i := strings.IndexAny(name, "/:"); i > 0 {
+		name = name[:i]
+	}
 	return name
 }
 
@@ -172,6 +188,8 @@ func (b *builder) schema(t reflect.Type) object {
 	switch t {
 	case reflect.TypeFor[time.Time]():
 		return object{"type": "string", "format": "date-time"}
+	case reflect.TypeFor[[]byte]():
+		return object{"type": "string", "format": "binary"}
 	case reflect.TypeFor[duration]():
 		return object{"type": "string", "pattern": `^-?0?([0-9.]+(ns|us|µs|ms|s|m|h))+$`, "examples": []string{"1m30s"}}
 	}
@@ -212,7 +230,10 @@ func (b *builder) structure(t reflect.Type) object {
 		return ref
 	}
 	props, required := object{}, []string{}
-	s := object{"type": "object", "properties": props, "additionalProperties": false}
+	s := object{"type": "object", "properties": props}
+	if b.closed {
+		s["additionalProperties"] = false
+	}
 	b.schemas[name] = s
 	for i := range t.NumField() {
 		f := t.Field(i)
@@ -469,7 +490,7 @@ func TestWholeJob(t *testing.T) {
 	if err := json.Unmarshal(b, &d); err != nil {
 		t.Fatal(err)
 	}
-	back, err := d.job(j.ID)
+	back, err := d.toJob(j.ID)
 	if err != nil {
 		t.Fatal(err)
 	}

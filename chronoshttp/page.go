@@ -29,7 +29,7 @@ var mediaTypes = map[string]string{
 	".html": "text/html; charset=utf-8", ".css": "text/css; charset=utf-8", ".js": "text/javascript; charset=utf-8", ".svg": "image/svg+xml",
 }
 
-// loadAssets reads the files once. They were checked when the package was built.
+// loadAssets reads the files of the dashboard, which are embedded in the program.
 func loadAssets() map[string]asset {
 	out := map[string]asset{}
 	err := fs.WalkDir(assetFiles, "assets", func(name string, d fs.DirEntry, err error) error {
@@ -56,8 +56,9 @@ func loadAssets() map[string]asset {
 	return out
 }
 
-// page serves a file of the dashboard, and says whether there is one.
-func (h *Handler) page(w http.ResponseWriter, r *http.Request) bool {
+// serveDashboard answers with a file of the dashboard. It returns false if there is none at this
+// path.
+func (h *Handler) serveDashboard(w http.ResponseWriter, r *http.Request) bool {
 	if h.assets == nil || r.Method != http.MethodGet && r.Method != http.MethodHead {
 		return false
 	}
@@ -65,8 +66,8 @@ func (h *Handler) page(w http.ResponseWriter, r *http.Request) bool {
 	if !ok && r.URL.Path != "" {
 		return false
 	}
-	if _, refused := h.allow(r, Access{Action: ActionRead}); refused != nil {
-		h.refuse(w, r, *refused)
+	if _, refused := h.authorize(r, Access{Action: ActionRead}); refused != nil {
+		h.sendProblem(w, r, *refused)
 		return true
 	}
 	if r.URL.Path == "" { // StripPrefix took all of it: the page needs a slash to find its files

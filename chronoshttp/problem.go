@@ -91,8 +91,11 @@ var sentinels = []struct {
 	code   string
 }{
 	{chronos.ErrInvalid, http.StatusBadRequest, codeInvalid},
+	{chronos.ErrNeverDue, http.StatusBadRequest, codeInvalid},
 	{chronos.ErrNotFound, http.StatusNotFound, codeNotFound},
+	{chronos.ErrTriggersWaiting, http.StatusConflict, codeConflict},
 	{chronos.ErrConflict, http.StatusConflict, codeConflict},
+	{chronos.ErrRejected, http.StatusConflict, codeConflict},
 	{chronos.ErrFenced, http.StatusConflict, codeConflict},
 	{chronos.ErrDiskFull, http.StatusInsufficientStorage, codeDiskFull},
 	{chronos.ErrNoLeader, http.StatusServiceUnavailable, codeNoLeader},
@@ -104,7 +107,7 @@ var sentinels = []struct {
 	{context.Canceled, http.StatusGatewayTimeout, codeTimeout},
 }
 
-// problemOf makes a problem of any error.
+// problemOf converts an error to the answer that the API gives: status, code and explanation.
 func problemOf(err error) problem {
 	var p problem
 	if errors.As(err, &p) {
@@ -126,14 +129,15 @@ func problemOf(err error) problem {
 	return p
 }
 
-// fieldName is the API's name of a field that chronos calls "Job.Retry.MaxAttempts".
+// fieldName returns the name that a field of the library has in the API:
+// "definition.retry.max_attempts" for "Job.Retry.MaxAttempts".
 func fieldName(field string) string {
 	switch field {
 	case "Job.ID", "id":
 		return "id"
 	case "Job.Note", "note":
 		return "note"
-	case "Query.After":
+	case "Query.After", "ChangeQuery.After":
 		return "cursor"
 	case "TriggerRequest.Key":
 		return "Idempotency-Key"
@@ -143,14 +147,13 @@ func fieldName(field string) string {
 	case !ok:
 		return field
 	case kind == "Job":
-		return "definition." + snake(rest)
+		return "definition." + snakeCase(rest)
 	}
-	return snake(rest)
+	return snakeCase(rest)
 }
 
-// snake writes "Retry.MaxAttempts" as "retry.max_attempts". What is in brackets, a
-// key, stays.
-func snake(s string) string {
+// snakeCase writes "Retry.MaxAttempts" as "retry.max_attempts". A key in brackets stays as it is.
+func snakeCase(s string) string {
 	s, key, _ := strings.Cut(s, "[")
 	var b strings.Builder
 	runes := []rune(s)
@@ -167,8 +170,8 @@ func snake(s string) string {
 	return b.String()
 }
 
-// refuse answers with a problem.
-func (h *Handler) refuse(w http.ResponseWriter, r *http.Request, p problem) {
+// sendProblem answers with an error, in the format of RFC 9457 (application/problem+json).
+func (h *Handler) sendProblem(w http.ResponseWriter, r *http.Request, p problem) {
 	p.Type, p.Title = problemDocs+p.Code, titles[p.Code]
 	header := w.Header()
 	header.Set("Content-Type", "application/problem+json")

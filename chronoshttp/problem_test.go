@@ -24,6 +24,7 @@ func TestProblemOf(t *testing.T) {
 		{&chronos.FieldError{Field: "Job.Retry.MaxAttempts", Reason: "is odd"}, 400, codeInvalid, false},
 		{fmt.Errorf("x: %w", chronos.ErrNotFound), 404, codeNotFound, false},
 		{fmt.Errorf("x: %w", chronos.ErrConflict), 409, codeConflict, false},
+		{chronos.ErrRejected, 409, codeConflict, false},
 		{chronos.ErrFenced, 409, codeConflict, false},
 		{chronos.ErrDiskFull, 507, codeDiskFull, false},
 		{fmt.Errorf("%w (%w)", chronos.ErrNoLeader, chronos.ErrUncertain), 503, codeNoLeader, true},
@@ -92,7 +93,7 @@ func TestProblemsAreDocumented(t *testing.T) {
 
 func TestFieldNames(t *testing.T) {
 	for in, want := range map[string]string{
-		"Job.ID": "id", "id": "id", "Job.Note": "note", "note": "note", "Query.After": "cursor", "TriggerRequest.Key": "Idempotency-Key",
+		"Job.ID": "id", "id": "id", "Job.Note": "note", "note": "note", "Query.After": "cursor", "ChangeQuery.After": "cursor", "TriggerRequest.Key": "Idempotency-Key",
 		"Job.Webhook.URL": "definition.webhook.url", "Job.Retry.MaxAttempts": "definition.retry.max_attempts",
 		"Job.Labels[My.Key]": "definition.labels[My.Key]", "BackfillRequest.From": "from", "Job.CatchUpMax": "definition.catch_up_max",
 		"Job.Webhook.SecretHeaders[X-Key]": "definition.webhook.secret_headers[X-Key]", "Query.Job": "job",

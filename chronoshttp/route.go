@@ -54,7 +54,8 @@ type call struct {
 	actor string
 }
 
-func (c *call) job() string {
+// jobID returns the job that a request is about, "" if it is about none or about all.
+func (c *call) jobID() string {
 	switch {
 	case strings.HasPrefix(c.route.path, base+"/jobs/"):
 		return c.id
@@ -74,9 +75,9 @@ func (c *call) execution() string {
 	return ""
 }
 
-// find looks for the route of a request. Where there is none it says what to
+// findRoute returns the route of the API that a request is for. If there is none, it returns the
 // answer.
-func find(r *http.Request) (*route, call, *problem) {
+func findRoute(r *http.Request) (*route, call, *problem) {
 	method := r.Method
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -84,7 +85,7 @@ func find(r *http.Request) (*route, call, *problem) {
 	var allowed []string
 	for i := range routes {
 		rt := &routes[i]
-		id, ok := rt.match(r.URL.Path)
+		id, ok := rt.matchPath(r.URL.Path)
 		if !ok {
 			continue
 		}
@@ -96,15 +97,18 @@ func find(r *http.Request) (*route, call, *problem) {
 	if len(allowed) == 0 {
 		return nil, call{}, &problem{Status: http.StatusNotFound, Code: codeNotFound, Detail: "there is nothing at this path; openapi.json has all there is"}
 	}
+	if slices.Contains(allowed, http.MethodGet) {
+		allowed = append(allowed, http.MethodHead)
+	}
 	slices.Sort(allowed)
 	allow := strings.Join(allowed, ", ")
 	return nil, call{}, &problem{Status: http.StatusMethodNotAllowed, Code: codeMethod, Detail: "use " + allow, allow: allow}
 }
 
-// match takes the ID out of a path. IDs of jobs and executions may hold slashes;
-// what follows their last colon is part of the path if it is a word that some
-// route has there, and part of the ID otherwise.
-func (rt *route) match(path string) (id string, ok bool) {
+// matchPath reports whether a path belongs to this route, and returns the ID in it. IDs of jobs and
+// executions may have slashes and colons. What follows the last colon is part of the path if some
+// route has that word there, and else part of the ID.
+func (rt *route) matchPath(path string) (id string, ok bool) {
 	prefix, suffix, has := strings.Cut(rt.path, "{id}")
 	if !has {
 		return "", path == rt.path
@@ -131,9 +135,9 @@ var words = func() map[string]bool {
 	return out
 }()
 
-// check refuses parameters that the route does not have: a filter with a
-// misspelt name would not filter.
-func (rt *route) check(c *call) error {
+// checkParams refuses parameters that the call does not have: a filter with a misspelled name would
+// not filter. It also waits for the newest state if the caller asks for that.
+func (rt *route) checkParams(c *call) error {
 	for name, values := range c.r.URL.Query() {
 		i := slices.IndexFunc(rt.query, func(p param) bool { return p.name == name })
 		if i < 0 {

@@ -11,6 +11,20 @@ var (
 	headerKey   = param{name: "Idempotency-Key", kind: "string", doc: "makes the call idempotent: the same key for the same job has one effect; at most 256 bytes"}
 	headerMatch = param{name: "If-Match", kind: "string", doc: "the ETag that was seen: 412 if the job has another by now; *: there has to be one"}
 	paramJob    = param{name: "job", kind: "string", doc: "only this job's"}
+
+	paramLabels = param{name: "labels", kind: "string", doc: "only jobs with these labels, as a selector in Kubernetes: env!=prod, team in (a,b), !old"}
+
+	// paramsOfJobs select jobs (jobFilter).
+	paramsOfJobs = []param{
+		{name: "label", kind: "string", many: true, doc: "key=value; only jobs that have all of them"},
+		paramLabels,
+		{name: "q", kind: "string", doc: "only jobs with this text in their ID or description, in any case"},
+		{name: "handler", kind: "string", doc: "only jobs of this handler"},
+		{name: "paused", kind: "boolean", doc: "only jobs that are paused, or are not"},
+		{name: "failing", kind: "boolean", doc: "only jobs whose newest executions failed, or did not"},
+		{name: "overdue", kind: "boolean", doc: "only jobs that have not succeeded in time (succeed_within), or have"},
+		{name: "unfinished", kind: "boolean", doc: "only jobs that have unfinished executions, or have none"},
+	}
 )
 
 // routes are all operations of the API.
@@ -19,15 +33,11 @@ var routes = slices.Concat(jobRoutes, versionRoutes, executionRoutes, otherRoute
 var jobRoutes = []route{
 	{
 		method: "GET", path: base + "/jobs", action: ActionRead, name: "listJobs", doc: "List jobs, by ID", status: http.StatusOK, result: jobsJSON{}, run: listJobs,
-		query: []param{
-			{name: "label", kind: "string", many: true, doc: "key=value; only jobs that have all of them"},
-			{name: "q", kind: "string", doc: "only jobs with this text in their ID or description, in any case"},
-			{name: "handler", kind: "string", doc: "only jobs of this handler"},
-			{name: "paused", kind: "boolean", doc: "only jobs that are paused, or are not"},
-			{name: "failing", kind: "boolean", doc: "only jobs whose newest executions failed, or did not"},
-			{name: "unfinished", kind: "boolean", doc: "only jobs that have unfinished executions, or have none"},
-			paramLimit, paramCursor, paramSync,
-		},
+		query: slices.Concat(paramsOfJobs, []param{paramLimit, paramCursor, paramSync}),
+	},
+	{
+		method: "GET", path: base + "/jobs:summary", action: ActionRead, name: "summarizeJobs", doc: "Count jobs by state, and list those that fail",
+		status: http.StatusOK, result: summaryJSON{}, run: summarizeJobs, query: slices.Concat(paramsOfJobs, []param{paramLimit, paramSync}),
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}", action: ActionRead, name: "getJob", doc: "Read a job", status: http.StatusOK, result: jobJSON{}, run: getJob,
@@ -43,11 +53,16 @@ var jobRoutes = []route{
 	},
 	{
 		method: "DELETE", path: base + "/jobs/{id}", action: ActionDelete, name: "deleteJob", doc: "Delete a job; its history stays as long as retention keeps it",
+		query:  []param{{name: "drop_triggers", kind: "boolean", doc: "cancel triggers that wait for their time; without it, 409 while some wait"}},
 		header: []param{headerMatch}, status: http.StatusNoContent, run: deleteJob,
 	},
 	{
-		method: "POST", path: base + "/jobs/{id}:pause", action: ActionPause, name: "pauseJob", doc: "Stop a job's schedule", body: noteJSON{}, empty: true,
+		method: "POST", path: base + "/jobs/{id}:pause", action: ActionPause, name: "pauseJob", doc: "Stop a job's schedule, until somebody resumes it or until a given time", body: noteJSON{}, empty: true,
 		status: http.StatusOK, result: jobJSON{}, run: pauseJob,
+	},
+	{
+		method: "POST", path: base + "/jobs/{id}:skip", action: ActionPause, name: "skipRun", doc: "Skip a job's next run", body: skipJSON{},
+		status: http.StatusOK, result: jobJSON{}, run: skipRun,
 	},
 	{
 		method: "POST", path: base + "/jobs/{id}:resume", action: ActionResume, name: "resumeJob", doc: "Let a job's schedule go on, from now",
@@ -58,14 +73,22 @@ var jobRoutes = []route{
 		header: []param{headerKey}, body: triggerJSON{}, empty: true, status: http.StatusAccepted, result: executionJSON{}, run: triggerJob,
 	},
 	{
-		method: "POST", path: base + "/jobs/{id}:backfill", action: ActionBackfill, name: "backfillJob", doc: "Make executions for the instants of a range of the past, at most 1000",
+		method: "POST", path: base + "/jobs/{id}:backfill", action: ActionBackfill, name: "backfillJob", doc: "Make executions for the due times of a range of the past: at most 1000, or 100000 with the overlap policy queue",
 		header: []param{headerKey}, body: backfillJSON{}, status: http.StatusAccepted, result: backfilledJSON{}, run: backfillJob,
+	},
+	{
+		method: "GET", path: base + "/jobs/{id}:backfills", action: ActionRead, name: "listBackfills", doc: "List a job's newest backfills, and how their executions have ended",
+		status: http.StatusOK, result: backfillsJSON{}, run: listBackfills, query: []param{paramSync},
+	},
+	{
+		method: "POST", path: base + "/jobs/{id}:cancel-backfill", action: ActionCancel, name: "cancelBackfill", doc: "Cancel the executions of a backfill that have not started",
+		body: cancelBackfillJSON{}, status: http.StatusOK, result: canceledBackfillJSON{}, run: cancelBackfill,
 	},
 	{
 		method: "GET", path: base + "/jobs/{id}:next", action: ActionRead, name: "nextDue", doc: "When a job is due next, by its schedule", status: http.StatusOK, result: nextJSON{}, run: nextDue,
 		query: []param{
-			{name: "limit", kind: "integer", doc: "how many instants at most; 1 to 1000, by default 10"},
-			{name: "from", kind: "time", doc: "after this instant; by default now"},
+			{name: "limit", kind: "integer", doc: "how many due times at most; 1 to 1000, by default 10"},
+			{name: "from", kind: "time", doc: "after this time; by default now"},
 			paramSync,
 		},
 	},
@@ -93,15 +116,15 @@ var versionRoutes = []route{
 
 var executionRoutes = []route{
 	{
-		method: "GET", path: base + "/executions", action: ActionRead, name: "listExecutions", doc: "List the ledger of one job, or of all, newest due instant first",
+		method: "GET", path: base + "/executions", action: ActionRead, name: "listExecutions", doc: "List the ledger of one job, or of all, newest due time first",
 		status: http.StatusOK, result: executionsJSON{}, run: listExecutions,
 		query: []param{
-			paramJob,
+			paramJob, paramLabels,
 			{name: "status", kind: "string", many: true, enum: chronos.Status(""), doc: "only with one of these"},
 			{name: "origin", kind: "string", enum: chronos.Origin(""), doc: "only what came from there"},
 			{name: "node", kind: "string", doc: "only what this node ran last"},
-			{name: "from", kind: "time", doc: "due at this instant or later"},
-			{name: "to", kind: "time", doc: "due at this instant or earlier"},
+			{name: "from", kind: "time", doc: "due at this time or later"},
+			{name: "to", kind: "time", doc: "due at this time or earlier"},
 			paramLimit, paramCursor, paramSync,
 		},
 	},
@@ -110,16 +133,25 @@ var executionRoutes = []route{
 		status: http.StatusOK, result: executionJSON{}, run: getExecution, query: []param{paramSync},
 	},
 	{
-		method: "POST", path: base + "/executions/{id}:cancel", action: ActionCancel, name: "cancelExecution", doc: "Ask an execution to end",
-		status: http.StatusOK, result: executionJSON{}, run: cancelExecution,
+		method: "GET", path: base + "/executions/{id}:parents", action: ActionRead, name: "listParents", doc: "List the executions that an execution follows, oldest first",
+		status: http.StatusOK, result: parentsJSON{}, run: listParents, query: []param{paramLimit, paramCursor, paramSync},
 	},
 	{
-		method: "POST", path: base + "/executions/{id}:terminate", action: ActionTerminate, name: "terminateExecution", doc: "End an execution in the ledger, whether or not its handler heeds that",
+		method: "POST", path: base + "/executions/{id}:cancel", action: ActionCancel, name: "cancelExecution", doc: "Ask an execution to end",
+		status: http.StatusOK, result: executionJSON{}, run: cancelExecution,
+		query: []param{{name: "unless_started", kind: "boolean", doc: "409 if it has started: for a trigger that waits for its time"}},
+	},
+	{
+		method: "POST", path: base + "/executions/{id}:move", action: ActionTrigger, name: "moveTrigger", doc: "Run a trigger at another time; 409 if it has started",
+		body: moveJSON{}, status: http.StatusOK, result: executionJSON{}, run: moveTrigger,
+	},
+	{
+		method: "POST", path: base + "/executions/{id}:terminate", action: ActionTerminate, name: "terminateExecution", doc: "End an execution in the ledger, whether or not its handler respects that",
 		status: http.StatusOK, result: executionJSON{}, run: terminateExecution,
 	},
 	{
 		method: "POST", path: base + "/executions/{id}:redrive", action: ActionRedrive, name: "redriveExecution", doc: "Give an execution that ended without success a new round of attempts",
-		status: http.StatusOK, result: executionJSON{}, run: redriveExecution,
+		body: redriveJSON{}, empty: true, status: http.StatusOK, result: executionJSON{}, run: redriveExecution,
 	},
 }
 
@@ -129,6 +161,10 @@ var otherRoutes = []route{
 		body: simulateJSON{}, empty: true, status: http.StatusOK, result: simulationJSON{}, run: simulate,
 	},
 	{
+		method: "GET", path: base + "/changes", action: ActionRead, name: "listChanges", doc: "List who changed, deleted, paused and resumed jobs, newest first",
+		status: http.StatusOK, result: changesJSON{}, run: listChanges, query: []param{paramJob, paramLimit, paramCursor, paramSync},
+	},
+	{
 		method: "GET", path: base + "/cluster", action: ActionRead, name: "getCluster", doc: "How the scheduler stands, as the node that answers knows it",
 		status: http.StatusOK, result: clusterJSON{}, run: clusterStatus,
 	},
@@ -136,11 +172,15 @@ var otherRoutes = []route{
 		method: "GET", path: base + "/session", action: ActionRead, name: "getSession", doc: "Who asks, and what they may do", status: http.StatusOK, result: sessionJSON{}, run: session,
 	},
 	{
-		method: "GET", path: base + "/events", action: ActionRead, name: "streamEvents", status: http.StatusOK, media: "text/event-stream", result: eventJSON{}, run: events,
+		method: "GET", path: base + "/events", action: ActionRead, name: "streamEvents", status: http.StatusOK, media: "text/event-stream", result: eventJSON{}, run: streamEvents,
 		doc: "Server-sent events from now on: one for each committed change (the name of the event is its kind), status when the cluster has changed, beat when there was nothing for a while, " +
-			"and reset when events are missing, after which the reader has to read anew what it shows. With Last-Event-ID a reset comes first: nothing is replayed",
-		query:  []param{paramJob},
+			"and reset when events are missing, after which the reader has to read anew what it shows. With Last-Event-ID, the stream continues after that event",
+		query:  []param{paramJob, {name: "after", kind: "string", doc: "like Last-Event-ID, for callers that cannot set headers"}},
 		header: []param{{name: "Last-Event-ID", kind: "string", doc: "the ID of the last event that was seen; browsers send it when they connect again"}},
+	},
+	{
+		method: "GET", path: base + "/backup", action: ActionBackup, name: "getBackup", status: http.StatusOK, media: "application/octet-stream", result: []byte(nil), run: sendBackup,
+		doc: "A backup for Scheduler.Restore, with the secrets of webhooks; only if the program allows that. If the connection ends early, it is not complete",
 	},
 	{
 		method: "GET", path: base + "/openapi.json", action: ActionRead, name: "getOpenAPI", doc: "This file", status: http.StatusOK, result: map[string]any{}, run: openAPI,

@@ -77,19 +77,21 @@ type loadJSON struct {
 	Count int       `json:"count" doc:"how often something is due in it"`
 }
 
+// simulate answers with what jobs will do in a time to come: stored ones, and drafts that the
+// request describes.
 func simulate(c *call) error {
 	var body simulateJSON
-	if err := c.read(&body); err != nil {
+	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	if err := body.fill(); err != nil {
+	if err := body.checkAndFill(); err != nil {
 		return err
 	}
-	jobs, err := c.simulated(body)
+	jobs, err := c.jobsToSimulate(body)
 	if err != nil {
 		return err
 	}
-	past, err := c.past(jobs)
+	past, err := c.recentExecutions(jobs)
 	if err != nil {
 		return err
 	}
@@ -101,11 +103,13 @@ func simulate(c *call) error {
 	if refused != nil { // stored by another release, perhaps; the simulation is that of the others
 		out.Cut = append(out.Cut, refused.Error())
 	}
-	out.Jobs = c.simulatedJobs(body, sim, jobs)
+	out.Jobs = c.showSimulatedJobs(body, sim, jobs)
 	return c.send(out)
 }
 
-func (b *simulateJSON) fill() error {
+// checkAndFill sets defaults for the range and the buckets of a simulation, and refuses invalid
+// ones.
+func (b *simulateJSON) checkAndFill() error {
 	if b.From.IsZero() {
 		b.From = time.Now().UTC()
 	}
@@ -126,8 +130,9 @@ func (b *simulateJSON) fill() error {
 	return nil
 }
 
-// simulated are the jobs that a simulation is about.
-func (c *call) simulated(body simulateJSON) (jobs []chronos.Job, err error) {
+// jobsToSimulate returns the jobs that a request names or describes. If it does neither, these are
+// all jobs.
+func (c *call) jobsToSimulate(body simulateJSON) (jobs []chronos.Job, err error) {
 	seen := map[string]bool{}
 	for _, id := range body.Jobs {
 		j, err := c.sched().Get(c.ctx, id)
@@ -141,7 +146,7 @@ func (c *call) simulated(body simulateJSON) (jobs []chronos.Job, err error) {
 		jobs = append(jobs, j)
 	}
 	for _, d := range body.Drafts {
-		j, err := d.job()
+		j, err := d.toJob()
 		if err != nil {
 			return nil, err
 		}
@@ -163,12 +168,12 @@ func (c *call) simulated(body simulateJSON) (jobs []chronos.Job, err error) {
 	return jobs, nil
 }
 
-// job is a draft as a job, with everything checked that a simulation needs.
-func (d draftJSON) job() (chronos.Job, error) {
+// toJob converts a draft to a job. It refuses a draft that cannot be simulated.
+func (d draftJSON) toJob() (chronos.Job, error) {
 	if d.ID == "" {
 		return chronos.Job{}, invalid("drafts.id", "is required")
 	}
-	j, err := d.Definition.job(d.ID)
+	j, err := d.Definition.toJob(d.ID)
 	if err != nil {
 		return j, err
 	}
@@ -178,9 +183,9 @@ func (d draftJSON) job() (chronos.Job, error) {
 	return j, err
 }
 
-// past are the newest executions of jobs, by which it is known how long they take. What
-// runs all the time must not hide the others, so each has its share of what is read.
-func (c *call) past(jobs []chronos.Job) (out []chronos.Execution, err error) {
+// recentExecutions returns the newest executions of jobs, which show how long they take. Each job
+// has an equal share of what is read, so that one that runs all the time does not hide the others.
+func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, err error) {
 	each := min(pastEach, max(pastLeast, pastMost/max(1, len(jobs))))
 	for _, j := range jobs {
 		n := 0
@@ -197,6 +202,7 @@ func (c *call) past(jobs []chronos.Job) (out []chronos.Execution, err error) {
 	return out, nil
 }
 
+// showSimulation converts a simulation to the form that the API returns.
 func showSimulation(body simulateJSON, sim chronos.Simulation) simulationJSON {
 	out := simulationJSON{
 		From: body.From, To: body.To, Bucket: body.Bucket, Total: sim.Instants, Complete: true,
@@ -213,12 +219,12 @@ func showSimulation(body simulateJSON, sim chronos.Simulation) simulationJSON {
 	for _, x := range sim.Clock {
 		out.Clock = append(out.Clock, shiftJSON{x.Job, x.At, x.Zone, duration(x.By), x.First, x.Times, x.What})
 	}
-	out.load(sim.Load)
+	out.addLoad(sim.Load)
 	return out
 }
 
-// load adds minutes up to buckets, and picks the busiest.
-func (s *simulationJSON) load(minutes []chronos.SimulatedMinute) {
+// addLoad adds the due times of each minute to its bucket, and picks the busiest minutes.
+func (s *simulationJSON) addLoad(minutes []chronos.SimulatedMinute) {
 	size := int64(time.Duration(s.Bucket) / time.Minute)
 	for _, m := range minutes {
 		if m.Due == 0 { // what was due earlier starts in it
@@ -236,7 +242,9 @@ func (s *simulationJSON) load(minutes []chronos.SimulatedMinute) {
 	s.Busiest = s.Busiest[:min(busiestMost, len(s.Busiest))]
 }
 
-func (c *call) simulatedJobs(body simulateJSON, sim chronos.Simulation, jobs []chronos.Job) []simulatedJobJSON {
+// showSimulatedJobs converts the results of a simulation for each job to the form that the API
+// returns, busiest job first.
+func (c *call) showSimulatedJobs(body simulateJSON, sim chronos.Simulation, jobs []chronos.Job) []simulatedJobJSON {
 	byID := map[string]chronos.Job{}
 	for _, j := range jobs {
 		byID[j.ID] = j
@@ -246,7 +254,7 @@ func (c *call) simulatedJobs(body simulateJSON, sim chronos.Simulation, jobs []c
 		j := byID[row.Job]
 		line := simulatedJobJSON{
 			ID: row.Job, Count: row.Instants, Paused: j.State.Paused, Estimated: fixedDelay(j), Note: row.Note,
-			First:   first(min(firstMost, row.Instants), fires(c.ctx, j, body.From, body.To.Add(-1), row.Typical)),
+			First:   first(min(firstMost, row.Instants), simulatedDue(c.ctx, j, body.From, body.To.Add(-1), row.Typical)),
 			Typical: duration(row.Typical), Slow: duration(row.Slow), Overlaps: row.Overlaps, Lost: row.Lost,
 		}
 		if row.Until.Before(sim.To) {

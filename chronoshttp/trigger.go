@@ -11,20 +11,22 @@ type triggerJSON struct {
 	Payload       *string         `json:"payload,omitempty" doc:"in place of the job's, if it is text"`
 	PayloadBase64 string          `json:"payload_base64,omitempty" doc:"in place of the job's, if it is no text"`
 	Overlap       chronos.Overlap `json:"overlap,omitempty" doc:"in place of the job's policy"`
+	At            time.Time       `json:"at,omitzero" doc:"when to run it; default: now"`
 	Note          string          `json:"note,omitempty" doc:"kept with the execution; at most 1 KiB"`
 }
 
+// triggerJob runs a job now, outside its schedule.
 func triggerJob(c *call) error {
 	var body triggerJSON
-	if err := c.read(&body); err != nil {
+	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	payload, err := fromText("payload", body.Payload, body.PayloadBase64)
+	payload, err := textOrBase64("payload", body.Payload, body.PayloadBase64)
 	if err != nil {
 		return err
 	}
 	x, err := c.sched().Trigger(c.ctx, c.id, chronos.TriggerRequest{
-		Key: c.r.Header.Get("Idempotency-Key"), Payload: payload, Overlap: body.Overlap, Note: body.Note,
+		Key: c.r.Header.Get("Idempotency-Key"), Payload: payload, Overlap: body.Overlap, At: body.At, Note: body.Note,
 	})
 	if err != nil {
 		return err
@@ -32,28 +34,16 @@ func triggerJob(c *call) error {
 	return c.send(showExecution(x, true))
 }
 
-// backfillJSON is the body of a backfill.
-type backfillJSON struct {
-	From    time.Time       `json:"from" doc:"the first instant"`
-	To      time.Time       `json:"to" doc:"the last instant; both are included"`
-	Overlap chronos.Overlap `json:"overlap,omitempty" doc:"default buffer_all: one after the other"`
-	Note    string          `json:"note,omitempty" doc:"kept with the executions"`
+// moveJSON is the body of a request to move a trigger.
+type moveJSON struct {
+	At time.Time `json:"at" doc:"when to run it; a time that has passed: now"`
 }
 
-type backfilledJSON struct {
-	Count int `json:"count" doc:"how many executions were made"`
-}
-
-func backfillJob(c *call) error {
-	var body backfillJSON
-	if err := c.read(&body); err != nil {
+func moveTrigger(c *call) error {
+	var body moveJSON
+	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	n, err := c.sched().Backfill(c.ctx, c.id, chronos.BackfillRequest{
-		From: body.From, To: body.To, Overlap: body.Overlap, Key: c.r.Header.Get("Idempotency-Key"), Note: body.Note,
-	})
-	if err != nil {
-		return err
-	}
-	return c.send(backfilledJSON{n})
+	_, err := c.sched().MoveTrigger(c.ctx, c.id, body.At)
+	return c.ended(err)
 }

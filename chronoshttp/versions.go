@@ -29,8 +29,8 @@ func showVersion(v chronos.Version) versionJSON {
 	return versionJSON{Number: v.Number, At: v.At, Actor: v.Actor, Note: v.Note, Deleted: v.Deleted, RolledBackTo: v.RolledBackTo, Definition: showDefinition(v.Job)}
 }
 
-// listVersions lists the newest first. The library has them oldest first, so what
-// may be in the page is kept while the others pass by.
+// listVersions answers with one page of a job's versions, newest first. The library returns them
+// oldest first, so this keeps those that may be on the page.
 func listVersions(c *call) error {
 	limit, err := c.page()
 	if err != nil {
@@ -79,6 +79,7 @@ type changeJSON struct {
 	After  any    `json:"after,omitempty" doc:"absent: it is not set"`
 }
 
+// diffVersions answers with the fields in which two versions of a job differ.
 func diffVersions(c *call) error {
 	out := diffJSON{Changes: []changeJSON{}}
 	var err error
@@ -104,18 +105,18 @@ func diffVersions(c *call) error {
 			return fmt.Errorf("%w: job %q has no version %d", chronos.ErrNotFound, c.id, number)
 		}
 	}
-	if out.Changes, err = changes(definitionOf(*found[0]), definitionOf(*found[1])); err != nil {
-		return err
+	for _, change := range definitionOf(*found[0]).Diff(definitionOf(*found[1])) {
+		out.Changes = append(out.Changes, changeJSON(change))
 	}
 	return c.send(out)
 }
 
 // definitionOf is empty for a deletion.
-func definitionOf(v chronos.Version) definitionJSON {
+func definitionOf(v chronos.Version) chronos.Job {
 	if v.Deleted {
-		return definitionJSON{}
+		return chronos.Job{}
 	}
-	return showDefinition(v.Job)
+	return v.Job
 }
 
 // rollbackJSON is the body of a rollback.
@@ -123,9 +124,10 @@ type rollbackJSON struct {
 	Version uint64 `json:"version" doc:"the version whose definition is to be taken up, its secrets included"`
 }
 
+// rollbackJob gives a job the definition of an earlier version again.
 func rollbackJob(c *call) error {
 	var body rollbackJSON
-	if err := c.read(&body); err != nil {
+	if err := c.readBody(&body); err != nil {
 		return err
 	}
 	if body.Version == 0 {

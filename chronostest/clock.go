@@ -14,10 +14,9 @@ import (
 // any chain of retries that somebody would want to see the end of.
 const patience = 366 * 24 * time.Hour
 
-// Advance lets d of virtual time pass, and returns when everything that has come
-// due by then has begun, and what takes no time has ended. Fires are committed up to
-// a second before they are due, so that an instant shortly ahead may have its row
-// already.
+// Advance lets d of virtual time pass. When it returns, everything that has come due has begun,
+// and what takes no time has ended. The next due time may already have its record, because
+// executions are committed up to a second ahead.
 func (k *Kit) Advance(d time.Duration) {
 	k.tb.Helper()
 	if d < 0 {
@@ -27,7 +26,7 @@ func (k *Kit) Advance(d time.Duration) {
 	synctest.Wait()
 }
 
-// AdvanceTo is Advance up to an instant that has not passed.
+// AdvanceTo is Advance up to a time, which must not have passed.
 func (k *Kit) AdvanceTo(t time.Time) {
 	k.tb.Helper()
 	if time.Until(t) < 0 {
@@ -36,9 +35,9 @@ func (k *Kit) AdvanceTo(t time.Time) {
 	k.Advance(time.Until(t))
 }
 
-// AdvanceToDue is Advance up to the next instant at which one of the jobs is due,
-// which it returns in UTC. Without jobs it is any of all jobs. Retries are not due
-// instants. If nothing is ever due, the test ends, and says for each job why.
+// AdvanceToDue is Advance up to the next time at which one of the given jobs is due, or any job
+// if none is given. It returns that time in UTC. Retries do not count. If nothing will ever be
+// due, it ends the test and says why for each job.
 func (k *Kit) AdvanceToDue(jobs ...string) time.Time {
 	k.tb.Helper()
 	due, why := k.nextDue(jobs)
@@ -79,7 +78,7 @@ func (k *Kit) nextDue(jobs []string) (due time.Time, why string) {
 	return due, strings.Join(reasons, "; ")
 }
 
-// Jobs are all jobs as they are stored, by ID: for chronos.Simulate, say.
+// Jobs returns all stored jobs, sorted by ID, for example for chronos.Simulate.
 func (k *Kit) Jobs() []chronos.Job {
 	k.tb.Helper()
 	return k.jobs(nil)
@@ -112,7 +111,7 @@ func (k *Kit) job(name string) chronos.Job {
 	return j
 }
 
-// whyIdle says why a job has no next instant.
+// whyIdle says why a job has no next due time.
 func whyIdle(j chronos.Job) string {
 	switch {
 	case j.State.Paused:
@@ -120,15 +119,15 @@ func whyIdle(j chronos.Job) string {
 	case j.Schedule.IsZero():
 		return "has no schedule"
 	case j.State.Exhausted:
-		return "has had its last instant"
+		return "has had its last due time"
 	case j.State.Unfinished > 0:
 		return "is unfinished, and counts from its end"
 	}
-	return "has no next instant"
+	return "has no next due time"
 }
 
-// AdvanceToEnd lets time pass until the newest execution of a job is over, retries
-// included, and returns it. If it is not over after a year, the test ends.
+// AdvanceToEnd lets time pass until the newest execution of a job has ended, including its
+// retries, and returns it. If it has not ended after a year, the test ends.
 func (k *Kit) AdvanceToEnd(job string) chronos.Execution {
 	k.tb.Helper()
 	rows := k.Executions(job)

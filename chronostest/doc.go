@@ -1,39 +1,66 @@
-// Package chronostest lets a host test its jobs in virtual time. A test runs the
-// real schedulers, with the handlers and jobs that the program declares, inside a
-// bubble of testing/synctest: a night of schedules takes milliseconds, and always
-// comes out the same.
+// Package chronostest tests your jobs in virtual time. It runs the jobs and handlers that your
+// program declares on real schedulers: a night takes milliseconds, and always gives the same
+// result.
 //
 //	func TestNightly(t *testing.T) {
 //		synctest.Test(t, func(t *testing.T) {
-//			k := chronostest.New(t, chronostest.Options{Declare: jobs.Declare})
+//			k := chronostest.New(t, chronostest.Options{Declare: declareShop})
 //			due := k.AdvanceToDue("nightly")
 //			k.AdvanceToEnd("nightly")
 //			k.AssertRan("nightly", due)
 //		})
 //	}
 //
-// A [Kit] is a scheduler in memory, or with Options.Nodes a cluster over pipes.
-// Time stands still while anything is at work, and goes on when the test sleeps or
-// waits: [Kit.Advance], [Kit.AdvanceTo], [Kit.AdvanceToDue] and [Kit.AdvanceToEnd].
-// [Kit.AssertRan], [Kit.AssertStatus] and [Kit.AssertNotDue] look at one instant,
-// [Kit.AssertLedger] at all that happened; what they say when they fail is why a job
-// did not run. [Kit.Kill], [Kit.Stop], [Kit.CutOff] and [Kit.Restart] are what
-// happens to nodes. [RunNow] runs one handler, once, also without virtual time.
+// Here declareShop is the function of your program that registers the handlers and declares the
+// jobs. Your main function calls it between chronos.New and Run:
 //
-// To see when jobs would run, without running them, there is [chronos.Simulate].
+//	func declareShop(s *chronos.Scheduler) error {
+//		if err := errors.Join(s.Handle("report", report), s.Handle("import", importOrders)); err != nil {
+//			return err
+//		}
+//		berlin, err := time.LoadLocation("Europe/Berlin")
+//		if err != nil {
+//			return err
+//		}
+//		_, err = s.Declare(context.Background(), "shop", []chronos.Job{
+//			{ID: "nightly", Handler: "report", Schedule: chronos.Cron("30 2 * * *").In(berlin)},
+//			{ID: "often", Handler: "import", Schedule: chronos.Cron("*/10 6-9 * * *").In(berlin)},
+//		})
+//		return err
+//	}
 //
-// # Inside a bubble
+// The examples on this page use the same function. In them, inTest(func(t *testing.T) { ... })
+// stands for a test function with synctest.Test, because an example has no testing.T. A report
+// takes a minute, and an import a quarter of an hour.
 //
-// A goroutine that waits for something outside of the bubble holds the clock up: a
-// socket, a file lock, a process. Handlers that use real ones are for [RunNow]; in
-// a bubble give them a fake. Goroutines that a handler starts have to end, since
-// the bubble ends with the last one. The testing.T to use is the one that
-// synctest.Test gives to its function.
+// A [Kit] is one scheduler, or a cluster (Options.Nodes).
 //
-// A year of a single scheduler takes about ten seconds of a core, and an hour of
-// three nodes, which beat several times a second, somewhat longer. Nothing is synced to disk, and what is done every minute
-// in production (retention, a look at the time-zone data) is done every hour or day.
-// A test that needs a certain day begins there, with Options.Start.
+//   - [Kit.Advance], [Kit.AdvanceTo], [Kit.AdvanceToDue] and [Kit.AdvanceToEnd] let time pass.
+//   - [Kit.AssertRan], [Kit.AssertStatus], [Kit.AssertNotDue] and [Kit.AssertLedger] check what
+//     ran. If they fail, they say why a job did not run.
+//   - [Kit.Kill], [Kit.Stop], [Kit.Restart] and [Kit.CutOff] test crashes, deployments and a
+//     broken network.
 //
-// docs/testing-your-jobs.md has more of it.
+// [RunNow] runs one handler once, without virtual time. [chronos.Simulate] shows when jobs would
+// run, without running them.
+//
+// # Bubbles
+//
+// synctest.Test runs its function in a bubble. Its clock stands still while a goroutine works,
+// and jumps ahead when all of them wait.
+//
+//   - Give New the testing.T that synctest.Test passes to its function.
+//   - A goroutine that waits for something outside the bubble, such as a socket, a file lock or
+//     a process, stops the clock. Give handlers a fake in its place, or test them with RunNow.
+//   - Goroutines that a handler starts must end before the test does.
+//
+// # Speed
+//
+// A year of one scheduler takes about ten seconds of processor time, and an hour of three nodes
+// about 16: they renew their leases several times a second. Begin shortly before what you test
+// (Options.Start). Ten times longer Cluster.Heartbeat and Cluster.Lease, set in Options.Adjust,
+// halve the time of a cluster.
+//
+// Two things differ from production: nothing is synced to disk, and retention and time-zone data
+// are checked every hour or day, not every minute.
 package chronostest

@@ -120,3 +120,20 @@ func TestDocs(t *testing.T) {
 
 // squeezed is code without its indentation.
 func squeezed(code string) string { return strings.Join(strings.Fields(code), " ") + " " }
+
+// The package comment shows the function that the examples use.
+func TestPackageComment(t *testing.T) {
+	comment, err := os.ReadFile("doc.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	code, err := os.ReadFile("example_test.go")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, shown, _ := strings.Cut(string(code), "\nfunc declareShop(")
+	shown, _, found := strings.Cut(shown, "\n}\n")
+	if text := strings.ReplaceAll(string(comment), "//", ""); !found || !strings.Contains(squeezed(text), squeezed("func declareShop("+shown)) {
+		t.Errorf("doc.go does not show declareShop as it is:\n%s", shown)
+	}
+}

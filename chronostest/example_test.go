@@ -12,8 +12,8 @@ import (
 	"github.com/chronos-go/chronos/chronostest"
 )
 
-// declareShop is a function of the program, which main calls between chronos.New and
-// Run: it registers the handlers and puts the jobs.
+// declareShop registers the handlers and declares the jobs. The main function of the program
+// calls it between chronos.New and Run.
 func declareShop(s *chronos.Scheduler) error {
 	if err := errors.Join(s.Handle("report", report), s.Handle("import", importOrders)); err != nil {
 		return err
@@ -22,7 +22,7 @@ func declareShop(s *chronos.Scheduler) error {
 	if err != nil {
 		return err
 	}
-	_, err = s.PutAll(context.Background(), []chronos.Job{
+	_, err = s.Declare(context.Background(), "shop", []chronos.Job{
 		{ID: "nightly", Handler: "report", Schedule: chronos.Cron("30 2 * * *").In(berlin)},
 		{ID: "often", Handler: "import", Schedule: chronos.Cron("*/10 6-9 * * *").In(berlin)},
 	})
@@ -43,11 +43,7 @@ func work(ctx context.Context, d time.Duration) error {
 	}
 }
 
-// In a project this is
-//
-//	func TestNightly(t *testing.T) {
-//		synctest.Test(t, func(t *testing.T) { ... })
-//	}
+// inTest stands for a test function with synctest.Test.
 func ExampleNew() {
 	inTest(func(t *testing.T) {
 		k := chronostest.New(t, chronostest.Options{Declare: declareShop})
@@ -59,7 +55,7 @@ func ExampleNew() {
 	// Output: succeeded after 1m0s
 }
 
-// Would this have run on the Sunday on which the clock is put forward?
+// Does the job run on the Sunday when the clock is put forward?
 func ExampleKit_AssertRan() {
 	inTest(func(t *testing.T) {
 		berlin, _ := time.LoadLocation("Europe/Berlin")
@@ -113,7 +109,7 @@ func ExampleKit_AssertLedger() {
 	// Output: 2026-03-02T06:10:00+01:00 skipped(overlap)
 }
 
-// A month of a schedule, with the Sunday on which the clock is put back.
+// A month of a schedule, with the Sunday when the clock is put back.
 func ExampleKit_AdvanceTo() {
 	inTest(func(t *testing.T) {
 		berlin, _ := time.LoadLocation("Europe/Berlin")
@@ -168,7 +164,7 @@ func ExampleKit_CutOff() {
 	// Output: another one leads: true
 }
 
-// The program is down for a night: the instant is made up for when it starts again.
+// The program is down for a night, and runs the missed job when it starts again.
 func ExampleKit_Stop() {
 	inTest(func(t *testing.T) {
 		k := chronostest.New(t, chronostest.Options{Declare: declareShop})
@@ -181,7 +177,7 @@ func ExampleKit_Stop() {
 	// Output: [2000-01-01T01:30:00Z succeeded]
 }
 
-// One handler with one payload; no bubble is needed.
+// One handler with one payload. This needs no synctest.Test.
 func ExampleRunNow() {
 	inTest(func(t *testing.T) {
 		type order struct{ Number int }
@@ -202,7 +198,7 @@ func ExampleRunNow() {
 	// failed: there is no order 0
 }
 
-// A job of the program, now.
+// RunNow triggers a job of the program.
 func ExampleKit_RunNow() {
 	inTest(func(t *testing.T) {
 		k := chronostest.New(t, chronostest.Options{Declare: declareShop})
@@ -212,8 +208,7 @@ func ExampleKit_RunNow() {
 	// Output: trigger succeeded
 }
 
-// What would the coming night look like, with the jobs as they are stored and the
-// durations of the past?
+// What will be due in the next day, given how long past executions took?
 func ExampleKit_Jobs() {
 	inTest(func(t *testing.T) {
 		k := chronostest.New(t, chronostest.Options{Declare: declareShop})

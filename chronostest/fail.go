@@ -24,10 +24,11 @@ func (k *Kit) known(name string) *node {
 	return n
 }
 
-// Stop ends a node as a deployment does: its Run gets its DrainTimeout, which is
-// virtual time, then it is closed. A single scheduler in memory is not closed,
-// since it would forget everything: only its Run ends, and nothing is due until
-// Restart. The test fails if Run or Close return an error.
+// Stop stops a node as a deployment does: its handlers have DrainTimeout of virtual time to
+// finish, then it is closed. The test fails if Run or Close returns an error.
+//
+// A single scheduler in memory is not closed, because it would lose its state. Only its Run
+// ends, and nothing is due until Restart.
 func (k *Kit) Stop(name string) {
 	k.tb.Helper()
 	n := k.up(name)
@@ -41,11 +42,9 @@ func (k *Kit) Stop(name string) {
 	synctest.Wait()
 }
 
-// Kill ends a node as kill -9 does, as far as anybody else can tell: it is cut off
-// at once, and what is in its directory at this moment is all that Restart finds.
-// A goroutine cannot be killed, so the contexts of handlers that it runs end (the
-// cause is ErrStopping), and what they return is lost. A single scheduler has to be
-// OnDisk.
+// Kill ends a node like kill -9. It is disconnected at once, and Restart finds only what is in
+// its directory at this moment. A goroutine cannot be killed, so the contexts of its handlers
+// end with the cause ErrStopping, and their results are lost. A single scheduler must be OnDisk.
 func (k *Kit) Kill(name string) {
 	k.tb.Helper()
 	n := k.up(name)
@@ -66,9 +65,9 @@ func (k *Kit) Kill(name string) {
 	synctest.Wait()
 }
 
-// Restart starts a node that was stopped or killed: its directory is opened,
-// Options.Declare called, and it runs. In a cluster that has lost its majority it
-// fails the test, after a minute of virtual time; RestartAll starts several at once.
+// Restart opens the directory of a stopped or killed node, calls Options.Declare, and runs the
+// scheduler. It fails the test if the cluster has no majority after a minute of virtual time. To
+// start several nodes at once, use RestartAll.
 func (k *Kit) Restart(name string) {
 	k.tb.Helper()
 	n := k.known(name)
@@ -83,7 +82,7 @@ func (k *Kit) Restart(name string) {
 	}
 }
 
-// RestartAll is Restart of all nodes that are down, at the same time.
+// RestartAll restarts all nodes that are down, at the same time.
 func (k *Kit) RestartAll() {
 	k.tb.Helper()
 	if n := k.nodes[k.names[0]]; n.s != nil && n.ran == nil { // one in memory
@@ -94,8 +93,8 @@ func (k *Kit) RestartAll() {
 	k.begin(down...)
 }
 
-// CutOff takes a node of a cluster off the network. It goes on by itself: it gives
-// up what it runs before its lease (Cluster.Lease) ends, and the others take over.
+// CutOff disconnects a node of a cluster from the network. The node keeps running. It cancels
+// its attempts before its lease (Cluster.Lease) expires, and the others take over.
 func (k *Kit) CutOff(name string) {
 	k.tb.Helper()
 	n := k.member("CutOff", name)
@@ -103,7 +102,7 @@ func (k *Kit) CutOff(name string) {
 	k.net.Isolate(n.addr)
 }
 
-// Reconnect undoes CutOff.
+// Reconnect ends a CutOff.
 func (k *Kit) Reconnect(name string) {
 	k.tb.Helper()
 	n := k.member("Reconnect", name)

@@ -6,9 +6,8 @@ import (
 	"testing/synctest"
 )
 
-// inTest gives an example what it needs and does not have: a test, and a bubble. The
-// testing package would announce it with -v, leave it out with -skip, and repeat it
-// with -count.
+// inTest runs an example as a test in a bubble. It hides the test from the testing package, which
+// would announce it with -v, omit it with -skip, and repeat it with -count.
 func inTest(test func(t *testing.T)) {
 	for name, value := range map[string]string{"test.v": "false", "test.run": "", "test.skip": ""} {
 		f := flag.Lookup(name).Value

@@ -24,33 +24,29 @@ const maxNodes = 7
 
 // Options say what New opens. Only Declare is required.
 type Options struct {
-	// Declare is what your program does between chronos.New and Run: it registers
-	// the handlers and puts the jobs. It is called whenever a node is started, on
-	// each node, as your program would. Required. An error fails the test.
+	// Declare is the function of your program that registers the handlers and declares the jobs.
+	// New and Restart call it on each node. An error fails the test. Required.
 	Declare func(s *chronos.Scheduler) error
-	// Start is where the clock stands when the schedulers are opened. To get there
-	// costs nothing. Default: where it stands; a bubble begins at
-	// 2000-01-01T00:00:00Z, and no clock goes back.
+	// Start is the time at which the schedulers are opened. Default: now; a bubble begins at
+	// 2000-01-01T00:00:00Z. It cannot be in the past.
 	Start time.Time
-	// Nodes makes a cluster of so many voters, called node-1, node-2 and so on,
-	// that are connected by pipes. From 1 to 7. Default 1: a scheduler that is
-	// alone, called node-1.
+	// Nodes is the number of nodes of a cluster, from 1 to 7. They are called node-1, node-2 and
+	// so on. Default 1: a scheduler without a cluster, called node-1.
 	Nodes int
-	// OnDisk keeps the state of a single scheduler in tb.TempDir, so that it can be
-	// killed and restarted. Default: it is in memory, which is several times as
-	// fast. A cluster is always on disk.
+	// OnDisk keeps the state of a single scheduler in tb.TempDir, so that it can be killed and
+	// restarted. Default: it is in memory, which is several times as fast. A cluster is always
+	// on disk.
 	OnDisk bool
-	// Adjust changes the options of a node before it is opened: its Concurrency,
-	// Labels, Logger and so on. Node and the directory are given. Default: those of
-	// chronos.Options, without a log, and with a Retention that keeps everything.
+	// Adjust changes the options of a node before it is opened, such as Concurrency, Labels or
+	// Logger. It cannot change Node and Dir. Default: the defaults of chronos.Options, without a
+	// log, and with a Retention that keeps everything.
 	Adjust func(node string, o *chronos.Options)
-	// Zone is where the times in ledgers and messages are written. Default UTC.
+	// Zone is the time zone of times in ledgers and messages. Default UTC.
 	Zone *time.Location
 }
 
-// Kit is a scheduler on virtual time, or a cluster of them. Its methods are to be
-// called from the goroutine of the test. Where one cannot do what it is asked to
-// do, it ends the test with Fatal and says why.
+// Kit is a scheduler or a cluster in virtual time. Call its methods in the goroutine of the
+// test. If one of them cannot do what you ask, it ends the test with Fatal and says why.
 type Kit struct {
 	tb      testing.TB
 	options Options
@@ -61,9 +57,9 @@ type Kit struct {
 	gone    sync.WaitGroup // killed nodes that are still being closed
 }
 
-// New opens the schedulers, has them declare their jobs, and lets them run. It has
-// to be called inside a bubble, with the testing.T of the bubble: the one that
-// synctest.Test gives to its function. They are closed when the test ends.
+// New opens the schedulers, lets them declare their jobs, and runs them. Call it inside a
+// bubble, with the testing.T that synctest.Test passes to its function. The end of the test
+// closes them.
 func New(tb testing.TB, options Options) *Kit {
 	tb.Helper()
 	requireBubble(tb)
@@ -182,19 +178,19 @@ func (k *Kit) close() {
 	}
 }
 
-// Nodes are the names of all nodes, those that are down among them.
+// Nodes returns the names of all nodes, including those that are down.
 func (k *Kit) Nodes() []string { return slices.Clone(k.names) }
 
-// Node is the scheduler of a node that is up, for calls of your own. After a
-// restart it is another one.
+// Node returns the scheduler of a running node, for your own calls. After a restart, it is
+// another one.
 func (k *Kit) Node(name string) *chronos.Scheduler {
 	k.tb.Helper()
 	n := k.up(name)
 	return n.s
 }
 
-// Scheduler is the scheduler to make calls on: of a cluster the leader, or where
-// nobody leads the node that has heard the most.
+// Scheduler returns the scheduler for your own calls. In a cluster, it is the leader's, or
+// without a leader that of the node that is most up to date.
 func (k *Kit) Scheduler() *chronos.Scheduler {
 	k.tb.Helper()
 	var best *chronos.Scheduler
@@ -218,8 +214,7 @@ func (k *Kit) Scheduler() *chronos.Scheduler {
 	return best
 }
 
-// Leader is the name of the node that leads. It waits for up to 30 s of virtual
-// time for one to be elected.
+// Leader returns the name of the leader. It waits up to 30 s of virtual time for an election.
 func (k *Kit) Leader() string {
 	k.tb.Helper()
 	const step = 50 * time.Millisecond

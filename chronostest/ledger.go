@@ -18,9 +18,8 @@ const (
 	most   = 60
 )
 
-// Executions are the rows of a job's ledger, oldest due instant first: what ran,
-// and what did not and why. Rows for instants that lie ahead are left out. It ends the
-// test if there never was such a job.
+// Executions returns a job's records up to now, oldest due time first. If the job never existed,
+// it ends the test.
 func (k *Kit) Executions(job string) []chronos.Execution {
 	k.tb.Helper()
 	synctest.Wait()
@@ -38,7 +37,7 @@ func (k *Kit) Executions(job string) []chronos.Execution {
 	return rows
 }
 
-// Ledger is Executions with a line for each row, in Options.Zone:
+// Ledger returns the records of Executions as lines, with times in Options.Zone:
 //
 //	2026-03-29T03:00:00+02:00 succeeded
 //	2026-03-29T03:05:00+02:00 failed after 3 attempts
@@ -49,8 +48,8 @@ func (k *Kit) Executions(job string) []chronos.Execution {
 //	2026-03-29T04:10:00+02:00 pending(room)
 //	2026-03-29T04:15:00+02:00 pending(instant) after 2 attempts
 //
-// What follows pending is what it waits for. Attempts are counted where there was more
-// than one. A row of a job for every node ends in "on" and the node.
+// The word after pending is what the execution waits for. The number of attempts is shown if
+// there was more than one. The records of a job for every node end in "on" and the node.
 func (k *Kit) Ledger(job string) []string {
 	k.tb.Helper()
 	rows := k.Executions(job)
@@ -114,8 +113,8 @@ func outcome(status chronos.Status, reason chronos.Reason) string {
 	return string(status) + "(" + string(reason) + ")"
 }
 
-// AssertLedger fails the test unless Ledger gives just these lines. It shows both,
-// and the first that differs.
+// AssertLedger fails the test unless Ledger returns exactly these lines. The message shows both,
+// and where they differ.
 func (k *Kit) AssertLedger(job string, want ...string) {
 	k.tb.Helper()
 	got := k.Ledger(job)
@@ -150,17 +149,17 @@ func list(lines []string, at int) string {
 	return text
 }
 
-// AssertRan fails the test unless the job was due at an instant, ran, and
-// succeeded. It returns the row. What kept it from it is in the message.
+// AssertRan fails the test unless the job was due at the given time, ran and succeeded. It
+// returns the record. The message says why the job did not run.
 func (k *Kit) AssertRan(job string, due time.Time) chronos.Execution {
 	k.tb.Helper()
 	return k.AssertStatus(job, due, chronos.StatusSucceeded, chronos.ReasonNone)
 }
 
-// AssertStatus fails the test unless the ledger says this of an instant at which the
-// job was due by its schedule: for example StatusSkipped with ReasonOverlap,
-// StatusMissed with ReasonCatchUp, StatusFailed with ReasonNone. It returns the
-// row. Of several rows of a job for every node all have to say it.
+// AssertStatus fails the test unless the job was due at the given time with this result: for
+// example StatusSkipped with ReasonOverlap, StatusMissed with ReasonCatchUp, or StatusFailed
+// with ReasonNone. It returns the record. If the job runs on every node, all of its records must
+// have this result.
 func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, reason chronos.Reason) chronos.Execution {
 	k.tb.Helper()
 	rows := k.rowsAt(job, due)
@@ -178,8 +177,8 @@ func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, rea
 	return rows[0]
 }
 
-// AssertNotDue fails the test if the job was due at an instant, whether it ran or
-// not, or will be.
+// AssertNotDue fails the test if the job was or will be due at the given time, whether it runs
+// or not.
 func (k *Kit) AssertNotDue(job string, at time.Time) {
 	k.tb.Helper()
 	if rows := k.rowsAt(job, at); len(rows) > 0 {
@@ -302,7 +301,7 @@ func explain(x chronos.Execution) string {
 	if text, ok := reasons[x.Reason]; ok {
 		return text
 	}
-	return "docs/semantics.md has what that means"
+	return "docs/policies.md explains it"
 }
 
 func waits(x chronos.Execution) string {
@@ -335,4 +334,6 @@ var reasons = map[chronos.Reason]string{
 	chronos.ReasonRequest:    "somebody asked for it",
 	chronos.ReasonStuck:      "the handler ignored its ended context",
 	chronos.ReasonNode:       "the job is for every node, and there was none",
+	chronos.ReasonMaxLost:    "as many of its attempts were lost as Job.Retry.MaxLost allows",
+	chronos.ReasonDepth:      "more than 16 jobs followed each other (Job.Follow)",
 }

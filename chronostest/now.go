@@ -11,18 +11,17 @@ import (
 	"github.com/chronos-go/chronos/internal/testhook"
 )
 
-// RunNow runs a job's handler once, in a scheduler of its own that is gone
-// afterwards, and returns how that ended. It needs no bubble, so the handler may
-// use real sockets and databases; inside a bubble it takes virtual time.
+// RunNow runs a job's handler once, in a scheduler of its own, and returns the result. It needs
+// no bubble, so the handler may use real sockets and databases. Inside a bubble, it uses virtual
+// time.
 //
-// The payload is job.Payload, and everything is as in production: JSON decodes,
-// Job.Timeout holds, a panic is a failure with its stack in Attempts[0].Stack,
-// SetOutput is in Output. There is one attempt, whatever job.Retry says: an error
-// is StatusFailed; RetryAfter without one leaves StatusPending, with the next
-// attempt's instant in ReadyAt. Job.Schedule and Placement play no part. ID and
-// Handler may be empty. With a nil handler the job has to have a Webhook, which is sent.
+// The handler gets job.Payload. As in production, Job.Timeout ends its context, and a panic is a
+// failure with its stack in Attempts[0].Stack. There is only one attempt, whatever Job.Retry
+// says. After RetryAfter without an error, the status is StatusPending, and ReadyAt is the time
+// of the next attempt. Schedule and Placement have no effect.
 //
-// A handler that fails does not fail the test. A job that Put would refuse does.
+// ID and Handler may be empty. If handler is nil, the job must have a Webhook, which is sent. A
+// handler that fails does not fail the test; a job that Put would refuse does.
 func RunNow(tb testing.TB, job chronos.Job, handler chronos.Handler) chronos.Execution {
 	tb.Helper()
 	x, err := runNow(job, handler)
@@ -89,10 +88,9 @@ func attempt(ctx context.Context, s *chronos.Scheduler, job string) (chronos.Exe
 	return x, chronos.ErrClosed
 }
 
-// RunNow triggers a job of the kit and lets time pass until that execution is over,
-// retries included. Options are as for chronos.Scheduler.Trigger: a nil payload is
-// the job's own. It is under the job's policies, so look at the Status of the
-// answer: it may be StatusSkipped. The schedules go on meanwhile.
+// RunNow triggers a job of the kit, lets time pass until that execution has ended, including its
+// retries, and returns it. A nil payload is the job's own. The job's policies apply, so the
+// Status may be StatusSkipped. Other jobs run meanwhile.
 func (k *Kit) RunNow(job string, payload []byte) chronos.Execution {
 	k.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)

@@ -74,6 +74,30 @@ func TestOverlapSkip(t *testing.T) {
 	})
 }
 
+// A pause ends by the clock of the test, and a skipped run says who asked for it.
+func TestPausedUntilAndSkipped(t *testing.T) {
+	job := chronos.Job{Schedule: chronos.Cron("*/5 * * * *"), Concurrency: chronos.Concurrency{Key: "api", Rate: 1, Per: 7 * time.Minute}}
+	observed(t, chronostest.Options{Start: start, Declare: declare(succeed, job)}, func(t *testing.T, f *fake, k *chronostest.Kit) {
+		if err := k.Scheduler().PauseUntil(t.Context(), "job", at(t, "2026-03-02T08:42:00Z"), "migration"); err != nil {
+			t.Fatal(err)
+		}
+		k.AdvanceTo(at(t, "2026-03-02T08:43:00Z"))
+		if err := k.Scheduler().SkipRun(t.Context(), "job", at(t, "2026-03-02T08:45:00Z")); err != nil {
+			t.Fatal(err)
+		}
+		k.AdvanceTo(at(t, "2026-03-02T08:58:00Z"))
+		f.passes(t, func() {
+			k.AssertStatus("job", at(t, "2026-03-02T08:35:00Z"), chronos.StatusSkipped, chronos.ReasonPaused)
+			k.AssertStatus("job", at(t, "2026-03-02T08:45:00Z"), chronos.StatusSkipped, chronos.ReasonRequest)
+			k.AssertRan("job", at(t, "2026-03-02T08:50:00Z"))
+			if x := k.AssertRan("job", at(t, "2026-03-02T08:55:00Z")); !x.Attempts[0].Started.Equal(at(t, "2026-03-02T08:57:00Z")) {
+				t.Errorf("its rate has it start at %s", x.Attempts[0].Started)
+			}
+		})
+		f.fails(t, func() { k.AssertRan("job", at(t, "2026-03-02T08:45:00Z")) }, "got skipped(request): somebody asked for it")
+	})
+}
+
 func TestPaused(t *testing.T) {
 	job := chronos.Job{Schedule: chronos.Cron("*/5 * * * *")}
 	observed(t, chronostest.Options{Start: start, Declare: declare(succeed, job)}, func(t *testing.T, f *fake, k *chronostest.Kit) {

@@ -23,12 +23,21 @@ func TestSimulationComesTrue(t *testing.T) {
 		jobs = append(jobs, j)
 		past = append(past, chronos.Execution{Job: j.ID, Status: chronos.StatusSucceeded, EndedAt: from, Attempts: []chronos.Attempt{{Started: from.Add(-d)}}})
 	}
-	for _, policy := range []chronos.Overlap{"", chronos.OverlapBufferOne, chronos.OverlapBufferAll, chronos.OverlapAllowAll, chronos.OverlapTerminateOther, chronos.OverlapCancelOther} {
+	for _, policy := range []chronos.Overlap{"", chronos.OverlapBufferOne, chronos.OverlapBufferAll, chronos.OverlapAllowAll, chronos.OverlapTerminateOther, chronos.OverlapCancelOther, chronos.OverlapQueue} {
 		add(chronos.Job{Schedule: chronos.Cron("*/20 * * * *").In(loc), Overlap: policy, BufferMax: 5}, 47*time.Minute+13*time.Second) // no end falls on an instant
 		add(chronos.Job{Schedule: chronos.Cron("30 2,3,5 * * *").In(loc).RepeatBoth(), Overlap: policy}, 71*time.Minute+17*time.Second)
 	}
 	add(chronos.Job{Schedule: chronos.After(20 * time.Minute)}, 13*time.Minute)
 	add(chronos.Job{Schedule: chronos.Every(time.Hour).Jitter(30 * time.Minute), MaxRuns: 7}, 0)
+
+	first := map[string]string{"first": "yes"}
+	add(chronos.Job{Schedule: chronos.Every(40 * time.Minute), Labels: first}, 11*time.Minute)
+	parent := jobs[len(jobs)-1].ID
+	add(chronos.Job{Schedule: chronos.Every(50 * time.Minute), Labels: first}, 7*time.Minute)
+	add(chronos.Job{Follow: chronos.Follow{Job: parent}}, 53*time.Minute)
+	add(chronos.Job{Follow: chronos.Follow{Labels: first, Each: true}}, 13*time.Minute)
+	add(chronos.Job{Follow: chronos.Follow{Labels: first}, Overlap: chronos.OverlapAllowAll}, 61*time.Minute)
+	add(chronos.Job{Follow: chronos.Follow{Job: jobs[len(jobs)-2].ID, On: chronos.FollowAny}}, time.Minute)
 
 	work := func(ctx chronos.Execution) time.Duration { return takes[ctx.Job] }
 	o := chronostest.Options{Start: from.Add(-time.Second), Zone: loc, Declare: declare(timed(work), jobs...)}
@@ -38,7 +47,7 @@ func TestSimulationComesTrue(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		k.AdvanceTo(to.Add(24 * time.Hour)) // what was buffered has an end
+		k.AdvanceTo(to.Add(48 * time.Hour)) // what was buffered or queued has an end
 		type key struct {
 			job string
 			due int64

@@ -6,8 +6,10 @@ import (
 	"net/http"
 )
 
-// around calls who wants to stand around an attempt, and gives the context for it.
-func (d *Dispatcher) around(a *Attempt) context.Context {
+// callBeforeAttempt calls the functions of Config.Around, which may wrap an attempt, for example in
+// a trace span. It returns the context for the handler or the webhook, and keeps the functions that
+// have to be called after the attempt (callAfterAttempt).
+func (d *Dispatcher) callBeforeAttempt(a *Attempt) context.Context {
 	ctx := a.ctx
 	if len(d.cfg.Around) == 0 {
 		return ctx
@@ -33,8 +35,9 @@ func (d *Dispatcher) around(a *Attempt) context.Context {
 	return ctx
 }
 
-// tell says how an attempt ended to who stands around it, the innermost first.
-func (d *Dispatcher) tell(a *Attempt, result *Result) {
+// callAfterAttempt calls the functions that Config.Around returned for an attempt, with the
+// attempt's result. The last one comes first, as with deferred calls.
+func (d *Dispatcher) callAfterAttempt(a *Attempt, result *Result) {
 	a.mu.Lock()
 	ended := a.ended
 	a.ended = nil
@@ -46,11 +49,12 @@ func (d *Dispatcher) tell(a *Attempt, result *Result) {
 	}
 }
 
-// guarded survives what it calls: who looks on does not fail an attempt.
+// guarded calls fn and logs its panic, so that a function of Config.Around cannot fail an
+// attempt.
 func (d *Dispatcher) guarded(a *Attempt, fn func()) {
 	defer func() {
 		if p := recover(); p != nil {
-			d.log.Error("Around panicked", append(a.logAttrs(), "panic", fmt.Sprint(p))...)
+			d.log.Error("chronos: Around panicked; the attempt continues", append(a.logAttrs(), "panic", fmt.Sprint(p))...)
 		}
 	}()
 	fn()

@@ -8,34 +8,42 @@ import (
 	"time"
 )
 
-// Handler is the code of a job. The context ends at the attempt's timeout, when
-// the attempt is cancelled or revoked, and when the node stops; context.Cause
-// tells which. The attempt is shared with the dispatcher and only to be read,
-// but for SetOutput.
+// Handler is the code of a job. Its context ends at the attempt's timeout, when the attempt is
+// canceled or revoked, and when the node stops. context.Cause returns the reason. The
+// dispatcher also uses the attempt, so a handler may only read it, and call SetOutput.
 type Handler func(ctx context.Context, a *Attempt) error
 
-// Attempt is one call of a handler or a webhook, as the state machine assigned
-// it to this node. It belongs to the dispatcher from Assign on.
+// Attempt is one call of a handler or a webhook that was assigned to this node. It belongs to
+// the dispatcher from Assign on.
 type Attempt struct {
 	ID         string            // of the execution, the same in all of its attempts
 	Job        string            // ID of the job
 	Labels     map[string]string // of the job
-	Generation uint64            // of the job: grows when it is deleted and put again
+	Generation uint64            // of the job; grows when the job is deleted and put again
 	Version    uint64            // of the job's definition
 	Number     int               // 1 for the first attempt
 	Token      uint64            // fencing token: grows with every attempt of the job
-	Session    uint64            // incarnation of the node that it was given to
-	Due        time.Time         // the nominal instant
-	StartAt    time.Time         // when to start; what is past starts at once
-	Origin     string            // "schedule", "trigger" or "backfill"
+	Session    uint64            // incarnation of the node that it was assigned to
+	Due        time.Time         // when the job was due
+	StartAt    time.Time         // when to start; if that has passed, at once
+	Origin     string            // "schedule", "trigger", "backfill" or "follow"
+	At         time.Time         // time that a trigger named; zero if it did not
 	Key        string            // idempotency key of a trigger
 	Actor      string            // who asked for a trigger or backfill
-	Note       string            // and what was said with it
+	Note       string            // the note of a trigger or backfill
+	Parents    int               // how many executions it follows
 	Payload    []byte
-	Handler    string        // name of the handler; empty when Webhook is set
-	Webhook    *Webhook      // what to call instead of a handler
-	Timeout    time.Duration // 0: none for handlers, 5 minutes for webhooks
-	Tag        any           // whatever the caller needs with the Result; it comes back there
+	// LoadPayload, if not nil, returns the payload of a webhook when it is sent.
+	LoadPayload func(context.Context) ([]byte, error)
+	Handler     string        // name of the handler; empty when Webhook is set
+	Webhook     *Webhook      // what to call instead of a handler
+	AtMostOnce  bool          // a webhook's request must not reach the receiver twice
+	Timeout     time.Duration // 0: none for handlers, 5 minutes for webhooks
+	// HasCheckpoint reports whether an earlier attempt has saved how far it had come.
+	HasCheckpoint bool
+	// Previous is where to look for the previous success of the job.
+	Previous string
+	Tag      any // any value of the caller; it is returned in the Result
 
 	output output
 	header http.Header // what Config.Around adds to a webhook's request
@@ -45,13 +53,13 @@ type Attempt struct {
 	cancel context.CancelCauseFunc
 	call   Handler // nil: no handler of that name when the attempt came due
 
-	moment *moment // that it waits for; guarded by Dispatcher.mu
-	index  int     // among its attempts
+	moment *moment // the group of attempts that it waits in; guarded by Dispatcher.mu
+	index  int     // its position in that group
 
-	// mu guards what follows until the state is ending or stuck; nobody changes it
-	// after that. The attempt's goroutine reads ctx without. Taken after
-	// Dispatcher.mu where both are needed: starting 10,000 attempts at one instant
-	// takes no common lock but the one that takes them from those that wait.
+	// mu guards the following fields until the state is ending or stuck; after that they do not
+	// change. Only the attempt's own goroutine may read ctx without it. Take it after
+	// Dispatcher.mu if you need both. Each attempt has its own lock, so that 10,000 attempts
+	// can start at the same time without waiting for a common one.
 	mu           sync.Mutex
 	ctx          context.Context // what the handler gets
 	started      time.Time
@@ -59,39 +67,39 @@ type Attempt struct {
 	stop         stop
 	ended        []func(Result) // from Config.Around; to be called once
 	revoked      bool           // the result is not to be reported
-	patience     *time.Timer    // gives the running attempt up
-	patienceEnds time.Time
+	abandonTimer *time.Timer    // abandons the running attempt when it fires
+	abandonAt    time.Time
 }
 
-// state is where an attempt is on its way.
+// state is the phase that an attempt is in.
 type state uint8
 
 const (
-	waiting  state = iota // for its moment
-	starting              // its moment has come, the handler is not called yet
+	waiting  state = iota // for its start time
+	starting              // its start time has come, but its handler has not been called yet
 	running               // the handler is called
-	ending                // its result is decided and being reported
+	ending                // its result is known and is being reported
 	stuck                 // reported, but the handler has not returned
 )
 
-// stop is who asked a running attempt to end. The deadline is not among them:
-// the context tells.
+// stop says who asked a running attempt to end. The timeout is not listed here, because the
+// context shows it.
 type stop uint8
 
 const (
 	stopNone   stop = iota
 	stopDrain       // the node stops
-	stopCancel      // somebody wants the execution to end; outranks the node's stopping
+	stopCancel      // the execution was canceled; takes precedence over stopDrain
 )
 
-// key is what makes an attempt unique.
+// key identifies an attempt.
 type key struct {
 	id    string
 	token uint64
 }
 
-// prepare makes an attempt ready to wait. StartAt is brought onto the monotonic
-// clock as seen from now.
+// prepare makes an attempt ready to wait. It converts StartAt to the monotonic clock, so that
+// setting the wall clock back does not delay the attempt.
 func (a *Attempt) prepare(now time.Time, maxOutput int) {
 	a.setState(waiting)
 	a.StartAt = a.StartAt.Round(0) // the wall clock's reading only
@@ -108,7 +116,7 @@ func (a *Attempt) setState(s state) {
 
 func (a *Attempt) key() key { return key{a.ID, a.Token} }
 
-// target names what the attempt calls, for logs and errors.
+// target names the handler or webhook of the attempt, for logs and errors.
 func (a *Attempt) target() string {
 	if a.Webhook != nil {
 		return "webhook " + cleanURL(a.Webhook.URL)
@@ -119,7 +127,7 @@ func (a *Attempt) target() string {
 // maxTimeout is 146 years, so that adding to a timeout does not overflow.
 const maxTimeout time.Duration = 1 << 62
 
-// timeout returns how long the attempt may take; 0 is for ever.
+// timeout returns how long the attempt may take; 0 means no limit.
 func (a *Attempt) timeout() time.Duration {
 	if a.Timeout <= 0 && a.Webhook != nil {
 		return webhookTimeout
@@ -127,22 +135,20 @@ func (a *Attempt) timeout() time.Duration {
 	return min(max(a.Timeout, 0), maxTimeout)
 }
 
-// deadline returns the context for the handler.
-func (a *Attempt) deadline() (context.Context, context.CancelFunc) {
+// handlerContext returns the context for the handler, which ends at the timeout.
+func (a *Attempt) handlerContext() (context.Context, context.CancelFunc) {
 	if timeout := a.timeout(); timeout > 0 {
 		return context.WithTimeout(a.ctx, timeout)
 	}
 	return a.ctx, func() {}
 }
 
-// SetOutput keeps a copy of b as the attempt's output, in place of what was set
-// before. What is longer than Config.MaxOutput is cut and marked as truncated.
-// It may be called from several goroutines; after the attempt has ended it does
-// nothing.
+// SetOutput stores a copy of b as the attempt's output and replaces an earlier one. It cuts off
+// what exceeds Config.MaxOutput, and marks the output as truncated. It is safe for concurrent
+// use. After the attempt has ended, it does nothing.
 func (a *Attempt) SetOutput(b []byte) { a.output.set(b, false) }
 
-// output is what an attempt leaves behind. The zero value keeps up to
-// defaultMaxOutput bytes.
+// output is the output of an attempt. The zero value keeps up to defaultMaxOutput bytes.
 type output struct {
 	mu        sync.Mutex
 	max       int
@@ -151,7 +157,8 @@ type output struct {
 	sealed    bool
 }
 
-// set replaces the output. cut says that b is already a part of something longer.
+// set keeps a copy of b as the attempt's output. It truncates b if that exceeds the limit. cut says
+// that the caller has already done so. After the attempt has ended (sealed), set does nothing.
 func (o *output) set(b []byte, cut bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()
@@ -166,7 +173,7 @@ func (o *output) set(b []byte, cut bool) {
 	o.data = slices.Clone(b[:min(len(b), limit)])
 }
 
-// seal returns the output and refuses any other from now on.
+// seal returns the output and ignores later changes.
 func (o *output) seal() (data []byte, truncated bool) {
 	o.mu.Lock()
 	defer o.mu.Unlock()

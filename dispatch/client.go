@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"cmp"
 	"crypto/tls"
 	"errors"
 	"net"
@@ -10,41 +11,75 @@ import (
 	"time"
 )
 
-// newTransport makes the transport of our own client: guarded dials, no proxy,
-// bounded connections, headers and waits.
+// newTransport returns the transport of this package's own client. It checks addresses, uses no
+// proxy, and limits connections, headers and waiting times.
 func newTransport(blockPrivate bool) *http.Transport {
-	return guardedTransport(&net.Dialer{
+	return newTransportWith(&net.Dialer{
 		Timeout:   10 * time.Second,
 		KeepAlive: 30 * time.Second,
 		Control:   Guard(blockPrivate),
 	})
 }
 
-// guardedTransport is newTransport around a given dialer.
-func guardedTransport(dialer *net.Dialer) *http.Transport {
+// newTransportWith returns the transport of newTransport, for connections that the dialer makes.
+func newTransportWith(dialer *net.Dialer) *http.Transport {
 	return &http.Transport{
-		Proxy:                  nil, // a proxy would dial in our place, past the guard
+		Proxy:                  nil, // a proxy would connect in place of this client, without its address check
 		DialContext:            dialer.DialContext,
 		TLSClientConfig:        &tls.Config{MinVersion: tls.VersionTLS12},
 		TLSHandshakeTimeout:    10 * time.Second,
 		ExpectContinueTimeout:  time.Second,
 		IdleConnTimeout:        90 * time.Second,
 		MaxIdleConns:           256,
-		MaxIdleConnsPerHost:    64,  // of few, most would be closed and made anew: that costs more than a request
-		MaxConnsPerHost:        256, // the rest waits its turn instead of using up file descriptors
+		MaxIdleConnsPerHost:    64,  // with fewer, most connections would be closed and opened again, which costs more than a request
+		MaxConnsPerHost:        256, // further requests wait instead of using up file descriptors
 		MaxResponseHeaderBytes: 64 << 10,
-		DisableCompression:     true, // answers are short, and a limit on bytes is one on bytes sent
+		DisableCompression:     true, // responses are short, and the size limit applies to the bytes that were sent
 		ForceAttemptHTTP2:      true,
+		// Without pings, a connection that died silently fails requests for about 15 minutes.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 15 * time.Second, PingTimeout: 10 * time.Second},
 	}
 }
 
-// errDowngrade refuses a redirect that would send the payload in the clear.
+// onceClient returns a copy of c that opens a new connection for each request. Otherwise
+// net/http may repeat a request when a reused connection dies, and an attempt with AtMostOnce
+// could reach its receiver twice. A client whose transport is not an *http.Transport stays as
+// it is.
+func onceClient(c *http.Client) *http.Client {
+	transport := transportOf(c)
+	if transport == nil {
+		return c
+	}
+	transport = transport.Clone()
+	transport.DisableKeepAlives = true
+	// HTTP/2 is disabled, because its requests would share a connection.
+	if transport.Protocols == nil || transport.Protocols.HTTP1() {
+		transport.Protocols = new(http.Protocols)
+		transport.Protocols.SetHTTP1(true)
+		transport.ForceAttemptHTTP2 = false
+		transport.TLSNextProto = make(map[string]func(string, *tls.Conn) http.RoundTripper)
+		if transport.TLSClientConfig != nil {
+			transport.TLSClientConfig.NextProtos = nil
+		}
+	}
+	once := *c
+	once.Transport = transport
+	return &once
+}
+
+// transportOf returns the client's transport if it is an *http.Transport, else nil.
+func transportOf(c *http.Client) *http.Transport {
+	transport, _ := cmp.Or(c.Transport, http.DefaultTransport).(*http.Transport)
+	return transport
+}
+
+// errDowngrade refuses a redirect that would send the payload unencrypted.
 var errDowngrade = errors.New("the redirect leads from https to http, which is refused; change the webhook's URL")
 
-// redirect is an http.Client's CheckRedirect. A redirect is followed if the
-// webhook has some left and the method stays: one that turns a POST into a GET
-// would lose the payload and look like success. Once a hop has left the origin of
-// the URL, secrets and signatures are not sent any more.
+// redirect decides about a redirect, as the CheckRedirect of an http.Client. It follows up to
+// FollowRedirects of them, and only if the method stays the same. A POST that becomes a GET
+// would lose the payload and look like success. Once a redirect leads to another origin,
+// secrets and signatures are no longer sent.
 func (w *Webhook) redirect(req *http.Request, via []*http.Request) error {
 	first := via[0]
 	switch {
@@ -67,7 +102,7 @@ func (w *Webhook) redirect(req *http.Request, via []*http.Request) error {
 	return nil
 }
 
-// origin is the part of a URL that says who gets the request.
+// origin returns the scheme, host and port of a URL. Secrets are sent only to the same origin.
 func origin(u *url.URL) [3]string {
 	port := u.Port()
 	if port == "" {

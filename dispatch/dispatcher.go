@@ -17,75 +17,80 @@ const (
 	defaultGrace     = 30 * time.Second
 	defaultMaxOutput = 64 << 10
 
-	// clockCheck is how often the wall clock is looked at while attempts wait.
+	// clockCheck is how often the wall clock is checked while attempts wait.
 	clockCheck = time.Second
 
-	// waitCheck is how often Config.Wait is asked while something is due.
+	// waitCheck is how often Config.Wait is called while attempts are due.
 	waitCheck = 10 * time.Millisecond
 )
 
-// Config is what a Dispatcher needs. The zero value works: it reports to nobody.
+// Config configures a Dispatcher. The zero value works, but results are discarded.
 type Config struct {
-	// Grace is how long a handler may ignore its context before it is reported
-	// as stuck and its slot is given up. Default 30 s.
+	// Grace is how long a handler may ignore its ended context. Then it is reported as stuck
+	// and loses its slot. Default 30 s.
 	Grace time.Duration
 
-	// MaxOutput is how many bytes of output are kept of one attempt. Default 64 KiB.
+	// MaxOutput is how many bytes of an attempt's output are kept. Default 64 KiB.
 	MaxOutput int
 
-	// Client sends webhooks instead of this package's own client. It keeps its
-	// transport, jar and timeout, and with them the duty to guard addresses;
-	// redirects are the webhook's business with either.
+	// Client sends webhooks in place of this package's own client. Its transport, cookie jar
+	// and timeout are used, so it must check addresses itself. Redirects follow the webhook's
+	// settings in both cases.
 	Client *http.Client
 
-	// BlockPrivate makes the own client refuse loopback, private and all other
-	// special-purpose addresses. Link-local addresses and cloud metadata services
-	// are refused always.
+	// BlockPrivate makes the own client refuse loopback, private and all other special-purpose
+	// addresses. It always refuses link-local addresses and cloud metadata services.
 	BlockPrivate bool
 
-	// Logger gets what no Result can say. Default: none.
+	// Logger receives problems that no Result can report. Default: none.
 	Logger *slog.Logger
 
-	// MayStart is asked right before a handler is called; nil is always yes. An
-	// attempt that may not start is dropped without a report, as if it had been
-	// revoked: who forbids it has given it up.
+	// MayStart is called right before a handler; nil allows every attempt. If it returns false,
+	// the attempt is dropped without a report, as if it had been revoked.
 	MayStart func(*Attempt) bool
 
-	// Wait is asked when attempts come due; nil is never. While it answers true they
-	// wait, and can be taken back; it is asked again and again.
+	// Wait is called repeatedly while attempts are due. While it returns true, they do not
+	// start and can still be recalled. If it is nil, they start at once.
 	Wait func() bool
 
-	// Around is called before each handler and webhook that begins, in the attempt's
-	// goroutine, in order. It may give a context, made from the one it gets, that takes
-	// its place; and a function that is told how the attempt ended, once, before
-	// Report, which waits for it no longer than Grace. What panics in there is dropped. An
-	// attempt that was cancelled or timed out meanwhile is not begun any more. The header
-	// is added to a webhook's request, as far as it is valid, and nil for a handler.
+	// Around lists functions that are called in order before each handler or webhook, in the
+	// attempt's goroutine. If the attempt is canceled or times out meanwhile, its handler is
+	// not called.
+	//
+	// Each function may return a context that replaces the attempt's, and must derive it from
+	// the one it receives. It may also return a function that is called once with the result,
+	// before Report. Report waits for it, but at most for Grace. Panics are logged and do not
+	// affect the attempt.
+	//
+	// The header is nil for a handler. Its valid entries are added to a webhook's request.
 	Around []func(context.Context, *Attempt, http.Header) (context.Context, func(Result))
 
-	// Report takes the result of every attempt, once; that of a handler that was
-	// stuck when the node stopped (HandedBack and Stuck) once more, as HandedBack,
-	// when it has returned after all. It may be called from several goroutines at
-	// once. Until it returns the attempt is remembered, and Drain waits; and what
-	// ended at the same busy instant may wait behind it.
+	// Report receives the result of every attempt, once, with one exception. A handler can be
+	// stuck when the node stops (HandedBack and Stuck). If it returns later, it is reported
+	// again, as HandedBack.
+	//
+	// Report may be called concurrently. Until it returns, the attempt counts as live, and
+	// Drain waits for it. When many attempts end at the same time, their results may wait for
+	// each other.
 	Report func(Result)
 }
 
-// Dispatcher runs the attempts of one node. Its methods may be called from any
-// goroutine.
+// Dispatcher runs the attempts of one node. Its methods are safe for concurrent use.
 type Dispatcher struct {
 	cfg    Config
 	log    *slog.Logger
 	client *http.Client
-	own    *http.Transport // of our own client, to be closed; nil for the host's
+	once   func() *http.Client // for attempts with AtMostOnce
+	own    *http.Transport     // of this package's own client; nil if Config.Client is set
 
-	wake      chan struct{} // something new waits
+	wake      chan struct{} // signals that new attempts wait
 	quit      chan struct{} // closed by Close
 	done      chan struct{} // closed when the timer goroutine has ended
 	closeOnce sync.Once
 	running   atomic.Int64
-	beginning atomic.Int64 // their instant has come, and their handlers are not called yet
-	endings   endings
+	beginning atomic.Int64 // attempts that are due, but whose handlers have not been called yet
+	held      heldResults
+	term      atomic.Pointer[term]
 
 	mu       sync.Mutex
 	handlers map[string]Handler
@@ -93,12 +98,12 @@ type Dispatcher struct {
 	waiting  waitlist
 	stuck    map[*Attempt]struct{}
 	ended    recent
-	refusal  error           // not nil: nothing is started, and this is why
+	refusal  error           // if not nil, why no attempt is started
 	idle     []chan struct{} // closed when live becomes empty
 }
 
-// New returns a Dispatcher that starts attempts as soon as they are assigned and
-// due. It owns a goroutine until Close.
+// New returns a Dispatcher that starts assigned attempts when they are due. Call Close to end
+// its goroutine.
 func New(cfg Config) *Dispatcher {
 	if cfg.Grace <= 0 {
 		cfg.Grace = defaultGrace
@@ -121,18 +126,21 @@ func New(cfg Config) *Dispatcher {
 		done:     make(chan struct{}),
 		handlers: make(map[string]Handler),
 		live:     make(map[key]*Attempt),
+		waiting:  newWaitlist(),
 		stuck:    make(map[*Attempt]struct{}),
 	}
+	d.term.Store(&term{until: context.Background(), over: make(chan struct{})})
 	if d.client == nil {
 		d.own = newTransport(cfg.BlockPrivate)
 		d.client = &http.Client{Transport: d.own}
 	}
-	go d.keepTime()
+	d.once = sync.OnceValue(func() *http.Client { return onceClient(d.client) })
+	go d.startWhenDue()
 	return d
 }
 
-// Handle registers a handler. It may be called while attempts run; an attempt
-// whose handler is missing when it comes due is handed back.
+// Handle registers a handler. You may call it while attempts run. An attempt whose handler is
+// missing when it comes due is requeued: its result is HandedBack.
 func (d *Dispatcher) Handle(name string, h Handler) error {
 	if name == "" {
 		return errors.New("dispatch: a handler needs a name")
@@ -156,7 +164,7 @@ func (d *Dispatcher) Handlers() []string {
 	return slices.Sorted(maps.Keys(d.handlers))
 }
 
-// Running returns how many attempts are being run, stuck ones not counted.
+// Running returns how many attempts are running, without stuck ones.
 func (d *Dispatcher) Running() int {
 	return int(d.running.Load())
 }
@@ -166,36 +174,37 @@ func (d *Dispatcher) Beginning() int {
 	return int(d.beginning.Load())
 }
 
-// rushMin is from how many attempts on an instant is a rush.
+// rushMin is how many attempts at the same time count as a rush.
 const rushMin = 200
 
-// Rush tells if many attempts begin just now, or will within a time.
+// Rush reports whether many attempts are beginning now, or will begin within the given time.
+// Other work can then wait.
 func (d *Dispatcher) Rush(within time.Duration) bool {
 	if d.Beginning() >= rushMin {
 		return true
 	}
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.waiting.many(time.Now().Add(within), rushMin)
+	return d.waiting.hasAtLeast(time.Now().Add(within), rushMin)
 }
 
-// Pending returns how many attempts wait for their instant.
+// Pending returns how many attempts wait for their start time.
 func (d *Dispatcher) Pending() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return d.waiting.size
 }
 
-// Stuck returns how many handlers were given up and have not returned yet.
+// Stuck returns how many abandoned handlers have not returned yet.
 func (d *Dispatcher) Stuck() int {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	return len(d.stuck)
 }
 
-// Assign takes attempts over, to start each at its StartAt. An attempt that is
-// already known by ID and Token is ignored. While the dispatcher drains and when
-// it is closed, attempts are handed back.
+// Assign accepts attempts and starts each at its StartAt. It ignores an attempt whose ID and
+// Token it already knows. While the dispatcher drains, and after Close, attempts are requeued:
+// their result is HandedBack.
 func (d *Dispatcher) Assign(attempts []*Attempt) {
 	var refused []*Attempt
 	now := time.Now()
@@ -222,7 +231,7 @@ func (d *Dispatcher) Assign(attempts []*Attempt) {
 	}
 }
 
-// Started tells if an attempt is about to run or runs here. Its result is still
+// Started reports whether an attempt is starting or running here, so that its result is still
 // to come.
 func (d *Dispatcher) Started(id string, token uint64) bool {
 	d.mu.Lock()
@@ -236,9 +245,9 @@ func (d *Dispatcher) Started(id string, token uint64) bool {
 	return a.state == starting || a.state == running
 }
 
-// Recall takes an attempt back that has not started. It answers true when the
-// attempt is gone and nothing will be reported, false when it runs, has ended or
-// is not known.
+// Recall withdraws an attempt that has not started. It returns true if the attempt was
+// withdrawn; nothing is then reported. It returns false if the attempt is running, has ended or
+// is unknown.
 func (d *Dispatcher) Recall(id string, token uint64) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -257,9 +266,9 @@ func (d *Dispatcher) Recall(id string, token uint64) bool {
 	return true
 }
 
-// Cancel ends an attempt: one that has not started is reported as Canceled
-// without its handler being called, one that runs gets its context cancelled with
-// the cause. It answers false when there is no such attempt, or it has ended.
+// Cancel ends an attempt. One that has not started is reported as Canceled, and its handler is
+// not called. For a running one, the context ends with the cause. Cancel returns false if there
+// is no such attempt or it has ended.
 func (d *Dispatcher) Cancel(id string, token uint64, cause error) bool {
 	if cause == nil {
 		cause = context.Canceled
@@ -276,7 +285,7 @@ func (d *Dispatcher) Cancel(id string, token uint64, cause error) bool {
 	case waiting:
 		d.waiting.remove(a)
 		a.state = ending
-		go d.decline(a, Canceled, cause)
+		go d.reportUnstarted(a, Canceled, cause)
 	case starting, running:
 		a.stop = stopCancel
 		d.stopLocked(a, cause)
@@ -286,8 +295,8 @@ func (d *Dispatcher) Cancel(id string, token uint64, cause error) bool {
 	return true
 }
 
-// Revoke ends an attempt whose token was taken away: its context is cancelled
-// with the cause, and its result is not reported.
+// Revoke ends an attempt that this node has lost: its context ends with the cause, and its
+// result is not reported.
 func (d *Dispatcher) Revoke(id string, token uint64, cause error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -309,7 +318,7 @@ func (d *Dispatcher) Revoke(id string, token uint64, cause error) {
 	}
 }
 
-// RevokeAll revokes every attempt there is.
+// RevokeAll revokes every attempt.
 func (d *Dispatcher) RevokeAll(cause error) {
 	d.mu.Lock()
 	keys := slices.Collect(maps.Keys(d.live))
@@ -319,8 +328,8 @@ func (d *Dispatcher) RevokeAll(cause error) {
 	}
 }
 
-// Live returns the attempts that were assigned and have not been reported, by
-// execution and token.
+// Live returns the attempts that were assigned and have not been reported. It maps execution
+// IDs to tokens.
 func (d *Dispatcher) Live() map[string]uint64 {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -331,7 +340,7 @@ func (d *Dispatcher) Live() map[string]uint64 {
 	return out
 }
 
-// dropLocked forgets an attempt.
+// dropLocked removes an attempt, and wakes Drain if it was the last one.
 func (d *Dispatcher) dropLocked(a *Attempt) {
 	delete(d.live, a.key())
 	if len(d.live) > 0 {
@@ -343,26 +352,27 @@ func (d *Dispatcher) dropLocked(a *Attempt) {
 	d.idle = nil
 }
 
-// keepTime starts attempts when they come due. It is the only one to take them from those
-// that wait in order to start them.
-func (d *Dispatcher) keepTime() {
+// startWhenDue waits until attempts are due, and starts them. It is the only goroutine that does.
+// It looks again whenever new attempts were assigned, and every clockCheck, because the wall clock
+// may have been set.
+func (d *Dispatcher) startWhenDue() {
 	defer close(d.done)
 	timer := time.NewTimer(clockCheck)
 	defer timer.Stop()
-	last := newStretch()
-	defer last.close()
+	precise := newPreciseTimer()
+	defer precise.close()
 	for {
 		batch, next, more := d.takeDue()
 		d.launch(batch)
 		var fired <-chan time.Time
 		if more {
-			timer.Reset(min(last.approach(next), clockCheck))
+			timer.Reset(min(precise.untilNextStep(next), clockCheck))
 			fired = timer.C
 		}
 		select {
 		case <-fired:
-		case ok := <-last.woke:
-			last.awoke(ok)
+		case ok := <-precise.woke:
+			precise.waitEnded(ok)
 		case <-d.wake:
 		case <-d.quit:
 			return
@@ -370,17 +380,19 @@ func (d *Dispatcher) keepTime() {
 	}
 }
 
-// takeDue takes the attempts whose instant has come from those that wait, in one round
-// under the lock, and says when the next one comes due, if any waits.
+// takeDue removes the due attempts from the waiting ones, all under a single lock, and marks them
+// as starting. next is when to call takeDue again, and more reports whether any attempt waits.
+//
+// While the node is stopping, or Config.Wait asks for it, due attempts stay where they are.
 func (d *Dispatcher) takeDue() (batch []*Attempt, next time.Time, more bool) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	now := time.Now()
 	first := d.waiting.first()
-	if first != nil && d.cfg.Wait != nil && first.due(now) && d.cfg.Wait() {
+	if first != nil && first.due(now) && (d.stopping() || d.cfg.Wait != nil && d.cfg.Wait()) {
 		return nil, now.Add(waitCheck), true
 	}
-	batch = d.waiting.due(now)
+	batch = d.waiting.takeDue(now)
 	for _, a := range batch {
 		a.call = d.handlers[a.Handler]
 		a.setState(starting)

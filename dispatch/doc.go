@@ -1,77 +1,81 @@
-// Package dispatch runs attempts on one node: it calls Go handlers and
-// webhooks, at their instant, and reports how each one ended. It is the part of
-// Chronos that touches the outside world, and it knows neither Raft nor Badger.
+// Package dispatch runs attempts on one node: it calls Go handlers and webhooks when they are
+// due, and reports how each one ended. It is the part of Chronos that runs your code and sends
+// requests. It does not depend on Raft or Badger.
 //
-// # The way of an attempt
+// Programs use package chronos in place of this one. They need this package only to check the
+// webhooks that they receive ([Verify]), and to protect an HTTP client of their own ([Guard]).
 //
-// The state machine hands over attempts with [Dispatcher.Assign] once their
-// assignment is committed. They wait on one heap, ordered by StartAt, behind one
-// timer. When the timer fires, all attempts that are due leave the heap under a
-// single lock, and each is started in a goroutine of its own. What the handler
-// did comes back as one [Result] through Config.Report:
+// # The life of an attempt
+//
+// The state machine passes attempts to [Dispatcher.Assign] when their assignment is committed.
+// They wait in one heap, ordered by StartAt, with one timer. When the timer fires, all due
+// attempts leave the heap under a single lock, and each runs in a goroutine of its own.
+// Config.Report receives one [Result] for each:
 //
 //	Assign ─► waiting ─► running ─► Report(Result)
 //	             │          │
-//	             │          ├─ Revoke: context cancelled, nothing reported
-//	             │          ├─ Cancel: context cancelled, Canceled
+//	             │          ├─ Revoke: context canceled, nothing reported
+//	             │          ├─ Cancel: context canceled, Canceled
 //	             │          ├─ Timeout: deadline, TimedOut
-//	             │          └─ neither obeyed within Grace: reported as stuck
-//	             ├─ Recall: gone, nothing reported
+//	             │          └─ handler ignores that for Grace: reported as stuck
+//	             ├─ Recall: withdrawn, nothing reported
 //	             ├─ Cancel: Canceled, the handler is never called
 //	             └─ Drain:  HandedBack, the handler is never called
 //
+// HandedBack means that the attempt is requeued and does not count.
+//
 // # Guarantees
 //
-//   - Report is called exactly once for every attempt that was assigned and
-//     neither recalled nor revoked, whatever the handler does: return, panic,
-//     call runtime.Goexit, or never come back.
-//   - No attempt starts before its StartAt, and no (ID, Token) starts twice:
-//     a second Assign of an attempt that waits, runs or has run is ignored.
-//     (Ended attempts are remembered by number, the last 16,384 of them.)
-//   - After Recall has answered true, and after Revoke or Cancel of an attempt
-//     that had not started, the handler is not called.
-//   - Assign, Recall, Cancel and Revoke never wait for a handler, for the network
-//     or for Report. They may be called where the log is applied.
-//   - A handler that panics, hangs or returns a broken error harms no other one.
+//   - Report is called exactly once for every assigned attempt that is neither recalled nor
+//     revoked. This holds whatever the handler does: return, panic, call runtime.Goexit, or
+//     never return. ([Config] has one exception.)
+//   - No attempt starts before its StartAt, and no (ID, Token) starts twice. A second Assign of
+//     an attempt that waits, runs or has run is ignored. (The last 16,384 ended attempts are
+//     remembered.)
+//   - The handler is not called after Recall has returned true, nor after Revoke or Cancel of
+//     an attempt that had not started.
+//   - Assign, Recall, Cancel and Revoke never wait for a handler, for the network or for
+//     Report. They may be called where the log is applied.
+//   - A handler that panics, hangs or returns a broken error does not affect other handlers.
 //
 // # Clocks
 //
-// StartAt is read on this node's wall clock when the attempt is assigned, and
-// waited for on the monotonic clock. A clock that is set back meanwhile delays
-// nothing; one that is set forward past StartAt starts the attempt within a
-// second.
+// StartAt is compared with this node's wall clock when the attempt is assigned; the attempt
+// then waits on the monotonic clock. Setting the wall clock back meanwhile delays nothing. If
+// it is set forward past StartAt, the attempt starts within a second.
 //
-// # Errors steer
+// # Errors
 //
-// A handler's error is one failed attempt; the state machine decides about the
-// next one. [Permanent] says that repeating is useless, [RetryAfter] when to try
-// next; RetryAfter with a nil error puts the execution off without counting the
-// attempt. A nil error is a success even when the context had ended, as long as
-// the attempt had not been declared stuck.
+// An error from a handler is one failed attempt; the state machine decides about the next one.
+// [Permanent] marks an error that no retry can fix. [RetryAfter] sets the time of the next
+// attempt; with a nil error, it postpones the execution and the attempt does not count. A nil
+// error is a success even if the context had ended, unless the attempt was already reported as
+// stuck.
 //
 // # Webhooks
 //
-// A [Webhook] is sent as the Standard Webhooks specification says: webhook-id is
-// the execution ID and the same in every attempt, so a receiver can recognise
-// repetitions; several signing secrets give several signatures, so that secrets
-// can be rotated. [Verify] is the receiver's side. 2xx is success (or what
-// SuccessCodes lists); 408, 425, 429, 5xx and network errors may be repeated,
-// after what Retry-After asks for; everything else is permanent.
+// A [Webhook] is sent as the Standard Webhooks specification defines. Its webhook-id is the
+// execution ID, which is the same in every attempt, so a receiver can recognize repetitions.
+// With several signing secrets, it has several signatures, so that secrets can be rotated. The
+// receiver checks them with [Verify].
 //
-// The client of this package follows no redirect unless told to, uses no proxy
-// from the environment, and checks every address at the moment of connecting,
-// after name resolution. Link-local addresses and the metadata services of cloud
-// providers are never reached, private ranges are refused by Config.BlockPrivate.
-// A host that passes its own Config.Client answers for these checks itself; it
-// can put [Guard] into its dialer.
+// A response of 2xx, or one that SuccessCodes lists, is success. After 408, 425, 429, 5xx and
+// network errors, the webhook may be repeated, after the delay in Retry-After if there is one.
+// Every other response is a permanent failure.
 //
-// Secrets (SecretHeaders, password, bearer token, signing secrets) are sent and
-// never come back: they are replaced in errors and in the kept output.
+// By default, the client of this package follows no redirects. It uses no proxy from the
+// environment. It checks every address when it connects, after name resolution: it never
+// connects to link-local addresses and the metadata services of cloud providers.
+// Config.BlockPrivate also blocks private ranges. If you set Config.Client, that client must do
+// these checks itself; you can use [Guard] in its dialer.
+//
+// Secrets (SecretHeaders, password, bearer token, signing secrets) are sent but never returned:
+// they are replaced in errors and in the stored output.
 //
 // # Caveats
 //
-// A goroutine cannot be killed. A handler that ignores its context runs on after
-// it was reported as stuck; its late result is dropped, and [Dispatcher.Stuck]
-// counts it until it returns. The number of running attempts is not limited
-// here: whoever assigns them keeps count.
+// A goroutine cannot be killed. A handler that ignores its context continues after it was
+// reported as stuck. Its late result is dropped, and [Dispatcher.Stuck] counts it until it
+// returns. This package does not limit the number of running attempts; the caller of Assign
+// does.
 package dispatch

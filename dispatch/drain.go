@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -9,41 +10,36 @@ import (
 )
 
 const (
-	// reportSlack is how much longer than Grace a drain waits for results to be
-	// taken.
+	// reportSlack is how much longer than Grace a drain waits until Report has taken all
+	// results.
 	reportSlack = time.Second
+	// namedAfter is how long after their contexts have ended the log names handlers that have
+	// not returned.
+	namedAfter = time.Second
 	// maxNamed is how many handlers an error of Drain names.
 	maxNamed = 10
 )
 
-// Drain stops starting attempts. Those that wait are handed back at once; those
-// that run may finish until ctx ends. Then their contexts are cancelled with
-// ErrDraining, and one that answers with an error is handed back. Drain waits up
-// to Grace more for them, and for their results to be taken by Report. The error
-// wraps ErrStuck and names the handlers that did not return.
+// Drain stops starting attempts. Waiting ones are requeued at once (HandedBack), and running
+// ones may finish until ctx ends. Then their contexts end with ErrDraining, and an attempt
+// whose handler returns an error is requeued.
+//
+// Drain waits up to Grace longer for the handlers, and until Report has taken their results. If
+// handlers did not return, the error wraps ErrStuck and names them.
 func (d *Dispatcher) Drain(ctx context.Context) error {
 	return d.drain(ctx, ErrDraining)
 }
 
-// Resume lets attempts start again after Drain has returned. It does nothing
-// after Close.
-func (d *Dispatcher) Resume() {
-	d.mu.Lock()
-	defer d.mu.Unlock()
-	select {
-	case <-d.quit:
-	default:
-		d.refusal = nil
-	}
-}
+// Resume lets attempts start again after Drain has returned. After Close it does nothing.
+func (d *Dispatcher) Resume() { d.ResumeUntil(context.Background()) }
 
-// Close drains without time to finish, if that was not done before, and ends the
-// timer goroutine. It does not wait for stuck handlers but logs how many there
-// are. Attempts assigned later are handed back. Close may be called repeatedly.
+// Close drains, without time to finish, unless that was done before. Then it ends the timer
+// goroutine. Attempts that are assigned later are requeued. It does not wait for handlers that
+// were already reported as stuck; Stuck counts them. Close may be called more than once.
 func (d *Dispatcher) Close() {
 	d.closeOnce.Do(func() {
 		d.mu.Lock()
-		close(d.quit) // under the lock: Resume looks at it
+		close(d.quit) // under the lock, because Resume reads it
 		d.mu.Unlock()
 		over, cancel := context.WithCancel(context.Background())
 		cancel()
@@ -52,17 +48,21 @@ func (d *Dispatcher) Close() {
 		if d.own != nil {
 			d.own.CloseIdleConnections()
 		}
-		if err != nil {
-			d.log.Warn("closed with handlers still running", "stuck", d.Stuck(), "error", err)
+		if err != nil && !errors.Is(err, ErrStuck) {
+			d.log.Warn("chronos: closed before all results were taken", "error", err)
 		}
 	})
 }
 
-// drain is Drain, with the reason that attempts handed back unstarted get.
+// drain does the work of Drain and Close. It requeues waiting attempts for the given reason, and
+// waits for running ones until ctx ends. Then it ends their contexts, and waits for at most Grace
+// longer. If handlers ignore that, it logs their names after a second: the process may be killed
+// before Grace has passed.
 func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 	d.mu.Lock()
 	d.refusal = reason
-	batch := d.waiting.all()
+	d.endTermLocked()
+	batch := d.waiting.takeAll()
 	for _, a := range batch {
 		a.setState(ending)
 	}
@@ -77,12 +77,12 @@ func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 
 	select {
 	case <-idle:
-		return d.leftovers()
+		return d.errUnfinished()
 	default:
 	}
 	select {
 	case <-idle:
-		return d.leftovers()
+		return d.errUnfinished()
 	case <-ctx.Done():
 	}
 	d.stopRunning()
@@ -90,19 +90,32 @@ func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 	defer limit.Stop()
 	select {
 	case <-idle:
+		return d.errUnfinished()
+	case <-limit.C:
+		return d.errUnfinished()
+	case <-time.After(namedAfter):
+	}
+	// The process may be killed before Grace has passed. Then this is the only report.
+	if err := d.errUnfinished(); err != nil {
+		d.log.Warn("chronos: handlers have not returned since their contexts ended; waiting at most this long", "duration", d.cfg.Grace, "error", err)
+	}
+	select {
+	case <-idle:
 	case <-limit.C:
 	}
-	return d.leftovers()
+	return d.errUnfinished()
 }
 
-// handBack reports attempts that are not to be started. It does not wait.
+// handBack reports that attempts will not start here, so that they are requeued. It does not
+// wait.
 func (d *Dispatcher) handBack(attempts []*Attempt, reason error) {
 	for _, a := range attempts {
-		go d.decline(a, HandedBack, reason)
+		go d.reportUnstarted(a, HandedBack, reason)
 	}
 }
 
-// stopRunning cancels what runs. One that was cancelled before keeps its reason.
+// stopRunning ends the contexts of running attempts. One that was canceled before keeps its
+// reason.
 func (d *Dispatcher) stopRunning() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -118,9 +131,9 @@ func (d *Dispatcher) stopRunning() {
 	}
 }
 
-// leftovers describes what is not over: handlers that did not return, and
-// results that Report has not taken.
-func (d *Dispatcher) leftovers() error {
+// errUnfinished returns an error that names the handlers which have not returned, and says how many
+// results Report has not taken. It returns nil if there are none of both.
+func (d *Dispatcher) errUnfinished() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var names []string

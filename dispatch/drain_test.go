@@ -145,9 +145,8 @@ func TestCancelOutranksDrain(t *testing.T) {
 
 func TestClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		var log bytes.Buffer
 		rec := &recorder{}
-		d := New(Config{Grace: time.Second, Report: rec.report, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		d := New(Config{Grace: time.Second, Report: rec.report})
 		release := make(chan struct{})
 		mustHandle(t, d, "deaf", func(context.Context, *Attempt) error { <-release; return nil })
 		mustHandle(t, d, "h", func(ctx context.Context, _ *Attempt) error { <-ctx.Done(); return ctx.Err() })
@@ -165,8 +164,8 @@ func TestClose(t *testing.T) {
 				t.Errorf("%+v", r)
 			}
 		}
-		if len(rec.all()) != 4 || d.Stuck() != 1 || !strings.Contains(log.String(), "stuck=1") {
-			t.Errorf("%d results, %d stuck, log %q", len(rec.all()), d.Stuck(), log.String())
+		if len(rec.all()) != 4 || d.Stuck() != 1 {
+			t.Errorf("%d results, %d stuck", len(rec.all()), d.Stuck())
 		}
 		close(release) // or the bubble would not end
 	})
@@ -188,5 +187,31 @@ func TestDrainNamesNoMoreThanTen(t *testing.T) {
 			t.Errorf("error %v", err)
 		}
 		close(release)
+	})
+}
+
+// A process may be killed before the grace is over. Its log says who held it up.
+func TestDrainNamesWhoHoldsItUp(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		d, _ := start(t, Config{Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		release := make(chan struct{})
+		mustHandle(t, d, "deaf", func(context.Context, *Attempt) error { <-release; return nil })
+		mustHandle(t, d, "h", func(ctx context.Context, _ *Attempt) error { <-ctx.Done(); return ctx.Err() })
+		d.Assign([]*Attempt{attempt("x", "deaf"), attempt("y", "h")})
+		synctest.Wait()
+		over, cancel := context.WithCancel(t.Context())
+		cancel()
+		drained := make(chan error)
+		go func() { drained <- d.Drain(over) }()
+		time.Sleep(2 * time.Second)
+		synctest.Wait()
+		if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "handler deaf") || strings.Contains(text, "handler h ") {
+			t.Errorf("log %q", text)
+		}
+		close(release)
+		if err := <-drained; err != nil {
+			t.Error(err)
+		}
 	})
 }

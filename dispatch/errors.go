@@ -7,12 +7,13 @@ import (
 )
 
 var (
-	// ErrDraining is the cause (context.Cause) a handler sees when the node
-	// stops and the time to finish is over. An error returned after it hands the
-	// attempt back; it does not count.
+	// ErrDraining is the cause (context.Cause) that a handler sees when the node is stopping
+	// and the time to finish has passed. If the handler then returns an error, the attempt is
+	// requeued and does not count. Errors from Permanent, and from RetryAfter without an error,
+	// keep their meaning.
 	ErrDraining = errors.New("dispatch: this node is stopping")
 
-	// ErrStuck is wrapped by the error of Drain when handlers did not return.
+	// ErrStuck is wrapped by the error of Drain if handlers did not return.
 	ErrStuck = errors.New("dispatch: handlers did not return")
 
 	errClosed = errors.New("dispatch: this node's dispatcher is closed")
@@ -21,9 +22,8 @@ var (
 	ErrSignature = errors.New("dispatch: webhook signature not valid")
 )
 
-// Permanent marks err as one that no repetition can mend: the execution fails
-// without another attempt. The mark is transparent for errors.Is and errors.As,
-// and the text is err's own. Permanent(nil) is nil.
+// Permanent marks err as an error that no retry can fix: the execution fails without another
+// attempt. errors.Is, errors.As and the text work as for err itself. Permanent(nil) is nil.
 func Permanent(err error) error {
 	if err == nil {
 		return nil
@@ -36,16 +36,16 @@ type permanentError struct{ err error }
 func (e *permanentError) Error() string { return e.err.Error() }
 func (e *permanentError) Unwrap() error { return e.err }
 
-// RetryAfter asks for the next attempt after d instead of the job's back-off.
-// With a nil err it is a snooze: the execution is put off by d and the attempt
-// is not counted. A negative d means at once.
+// RetryAfter requests the next attempt after d instead of the job's retry delay. With a nil
+// err, it postpones the execution by d, and the attempt does not count. A negative d means at
+// once.
 func RetryAfter(d time.Duration, err error) error {
 	return &retryError{after: max(d, 0), err: err}
 }
 
 type retryError struct {
 	after time.Duration
-	err   error // nil: snooze
+	err   error // nil if the execution is only postponed
 }
 
 func (e *retryError) Error() string {
@@ -57,8 +57,7 @@ func (e *retryError) Error() string {
 
 func (e *retryError) Unwrap() error { return e.err }
 
-// FieldError says which field of a Webhook is not valid, and why. It never
-// quotes a secret.
+// FieldError says which field of a Webhook is not valid, and why. It never quotes a secret.
 type FieldError struct {
 	Field  string // as in the struct, with the key for maps: Headers[X-Tenant]
 	Reason string // what is wrong and what would be right

@@ -52,7 +52,7 @@ func FuzzRetryAfter(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, value string) {
 		wait, ok := retryAfter(value, time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC))
-		if ok != (wait > 0) || wait > maxRetryAfter {
+		if wait < 0 || wait > maxRetryAfter || wait > 0 && !ok {
 			t.Fatalf("%q asks for %v, %v", value, wait, ok)
 		}
 	})

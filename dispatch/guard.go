@@ -9,15 +9,15 @@ import (
 	"code.dny.dev/ssrf"
 )
 
-// BlockedError is why a webhook was not sent: the address is one that webhooks
-// must not reach. It is permanent.
+// BlockedError means that a webhook was not sent, because webhooks must not reach its address.
+// It is permanent.
 type BlockedError struct {
 	Addr   netip.Addr
-	Rule   string // what the address is
-	Always bool   // no switch allows it
+	Rule   string // what kind of address it is
+	Always bool   // no option allows the address
 }
 
-// Error says which rule and what to do.
+// Error says why the address is refused and what to do.
 func (e *BlockedError) Error() string {
 	remedy := "private addresses are blocked on this node (BlockPrivate); " +
 		"use a public address, or switch the block off if this target is meant"
@@ -27,11 +27,12 @@ func (e *BlockedError) Error() string {
 	return fmt.Sprintf("address %s is refused: %s; %s", e.Addr, e.Rule, remedy)
 }
 
-// Guard returns the address check of this package's own client, for the Control
-// field of a net.Dialer. It sees the address that is about to be connected to,
-// after resolution, and so it holds against DNS rebinding and for every hop of a
-// redirect. Link-local addresses and cloud metadata services are refused always;
-// blockPrivate adds loopback, private and all other special-purpose ranges.
+// Guard returns the address check of this package's own client, for the Control field of a
+// net.Dialer. It always refuses link-local addresses and cloud metadata services. blockPrivate
+// adds loopback, private and all other special-purpose ranges.
+//
+// It checks the address right before the connection, after name resolution. So it also protects
+// against DNS rebinding, and covers every redirect.
 func Guard(blockPrivate bool) func(network, address string, c syscall.RawConn) error {
 	var private *ssrf.Guardian
 	if blockPrivate {
@@ -48,7 +49,7 @@ func Guard(blockPrivate bool) func(network, address string, c syscall.RawConn) e
 			return fmt.Errorf("address %q is refused: %w", address, err)
 		}
 		addr := target.Addr().Unmap().WithZone("")
-		// What an IPv6 address carries is reached through a gateway: it counts, too.
+		// A gateway may forward to an IPv4 address inside the IPv6 address, so check both.
 		for _, ip := range append(embeddedIPv4(addr), addr) {
 			if rule := alwaysRefused(ip, metadata); rule != "" {
 				return &BlockedError{Addr: addr, Rule: rule, Always: true}
@@ -61,9 +62,8 @@ func Guard(blockPrivate bool) func(network, address string, c syscall.RawConn) e
 	}
 }
 
-// refusePrivate checks an address against the special-purpose ranges. One behind
-// the well-known NAT64 prefix is judged by the IPv4 address it stands for, for a
-// network that has IPv6 only reaches the public IPv4 hosts that way.
+// refusePrivate refuses special-purpose ranges. Behind the well-known NAT64 prefix, it checks
+// the embedded IPv4 address, because IPv6-only networks reach public IPv4 addresses that way.
 func refusePrivate(g *ssrf.Guardian, addr netip.Addr) error {
 	ip := addr
 	if ssrf.IPv6NAT64Prefix.Contains(addr) {
@@ -80,14 +80,14 @@ func refusePrivate(g *ssrf.Guardian, addr netip.Addr) error {
 	return &BlockedError{Addr: addr, Rule: "private or special-purpose range " + strings.Trim(rule, "()")}
 }
 
-// rule is a range and what it is.
+// rule is an address range with its description.
 type rule struct {
 	prefix netip.Prefix
 	name   string
 }
 
-// metadataRules lists where providers answer with credentials, beyond the
-// link-local ranges.
+// metadataRules lists the addresses at which cloud providers return credentials, except
+// link-local ones.
 func metadataRules() []rule {
 	p := netip.MustParsePrefix
 	return []rule{
@@ -101,7 +101,7 @@ func metadataRules() []rule {
 	}
 }
 
-// alwaysRefused names the rule by which no webhook reaches ip; empty if none.
+// alwaysRefused returns why no webhook may reach ip, or "" if it may.
 func alwaysRefused(ip netip.Addr, metadata []rule) string {
 	if ip.IsLinkLocalUnicast() || ip.IsLinkLocalMulticast() || ip.IsInterfaceLocalMulticast() {
 		return "link-local address"
@@ -114,9 +114,9 @@ func alwaysRefused(ip netip.Addr, metadata []rule) string {
 	return ""
 }
 
-// embeddedIPv4 returns the IPv4 addresses an IPv6 address may stand for: NAT64
-// (RFC 6052, and RFC 8215 in its two usual forms), SIIT (RFC 2765), 6to4, Teredo,
-// and the old IPv4-compatible form.
+// embeddedIPv4 returns the IPv4 addresses that an IPv6 address may stand for. It knows NAT64
+// (RFC 6052, and RFC 8215 in its two usual forms), SIIT (RFC 2765), 6to4, Teredo, and the old
+// IPv4-compatible form.
 func embeddedIPv4(addr netip.Addr) []netip.Addr {
 	if !addr.Is6() {
 		return nil

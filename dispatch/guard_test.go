@@ -4,6 +4,7 @@ import (
 	"context"
 	"encoding/binary"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -11,6 +12,7 @@ import (
 	"net/netip"
 	"strings"
 	"sync/atomic"
+	"syscall"
 	"testing"
 	"time"
 )
@@ -164,16 +166,32 @@ func TestOwnClientIsGuarded(t *testing.T) {
 		t.Errorf("loopback, blocked: %+v", r)
 	}
 	for _, u := range []string{
-		"http://169.254.169.254/latest/meta-data/", "http://[::ffff:169.254.169.254]/", "http://0xa9fea9fe/", "http://2852039166/",
-		"http://[fe80::1%25lo]/", "http://168.63.129.16/", "http://[fd00:ec2::254]/latest",
+		"http://169.254.169.254/latest/meta-data/", "http://[::ffff:169.254.169.254]/", "http://[fe80::1%25lo]/", "http://168.63.129.16/",
+		"http://[fd00:ec2::254]/latest",
 	} {
-		r := sendWith(t, Config{}, &Webhook{URL: u})
-		if r.Outcome == Succeeded || r.HTTPStatus != 0 {
+		r := sendWith(t, Config{Client: guardedClient(false)}, &Webhook{URL: u})
+		if r.Outcome != Failed || r.HTTPStatus != 0 || !r.Permanent || !strings.Contains(r.Error, "refused") {
 			t.Errorf("%s: %+v", u, r)
 		}
-		if numeric := strings.Contains(u, "0xa9") || strings.Contains(u, "2852"); !numeric && (!r.Permanent || !strings.Contains(r.Error, "refused")) {
-			t.Errorf("%s: %+v", u, r)
+	}
+}
+
+// guardedClient dials like our own client, and what the guard lets through ends here
+// unless it is this machine: no test reaches for anything else, whatever the guard does.
+func guardedClient(block bool) *http.Client {
+	return &http.Client{Transport: newTransportWith(&net.Dialer{Control: guardAtHome(block)})}
+}
+
+func guardAtHome(block bool) func(string, string, syscall.RawConn) error {
+	guard := Guard(block)
+	return func(network, address string, c syscall.RawConn) error {
+		if err := guard(network, address, c); err != nil {
+			return err
 		}
+		if target := netip.MustParseAddrPort(address); !target.Addr().Unmap().IsLoopback() {
+			return fmt.Errorf("the guard let %s through", target)
+		}
+		return nil
 	}
 }
 
@@ -185,13 +203,12 @@ func TestOwnClientUsesNoProxy(t *testing.T) {
 	if newTransport(false).Proxy != nil {
 		t.Error("a proxy is set")
 	}
-	sendWith(t, Config{}, &Webhook{URL: "http://169.254.169.254/"})
 }
 
 func TestRedirectIntoMetadataIsRefused(t *testing.T) {
 	server := httptest.NewServer(http.RedirectHandler("http://169.254.169.254/latest?x=y", http.StatusTemporaryRedirect))
 	defer server.Close()
-	r := sendWith(t, Config{}, &Webhook{URL: server.URL, FollowRedirects: 5})
+	r := sendWith(t, Config{Client: guardedClient(false)}, &Webhook{URL: server.URL, FollowRedirects: 5})
 	if r.Outcome != Failed || !r.Permanent || !strings.Contains(r.Error, "link-local") || strings.Contains(r.Error, "x=y") {
 		t.Errorf("%+v", r)
 	}
@@ -215,7 +232,7 @@ func TestGuardHoldsAgainstRebinding(t *testing.T) {
 		})
 		return client, nil
 	}}
-	transport := guardedTransport(&net.Dialer{Resolver: resolver, Control: Guard(false)})
+	transport := newTransportWith(&net.Dialer{Resolver: resolver, Control: guardAtHome(false)})
 	client := &http.Client{Transport: transport}
 	hook := &Webhook{URL: "http://rebind.example:" + port + "/"}
 

@@ -30,7 +30,7 @@ func TestRedirectsAreGuarded(t *testing.T) {
 	defer home.Close()
 	_, port, _ := net.SplitHostPort(home.Listener.Addr().String())
 	for _, block := range []bool{false, true} {
-		guarded := guardedTransport(&net.Dialer{Control: Guard(block)})
+		guarded := newTransportWith(&net.Dialer{Control: guardAtHome(block)})
 		client := &http.Client{Transport: &http.Transport{DialContext: func(ctx context.Context, network, addr string) (net.Conn, error) {
 			if strings.HasPrefix(addr, "public.example:") { // only this name leads to the test's server
 				return net.Dial("tcp", home.Listener.Addr().String())
@@ -83,7 +83,7 @@ func TestGuardHoldsAgainstPrivateRebinding(t *testing.T) {
 		if err != nil || len(seen) != 1 || seen[0].IsPrivate() || seen[0].IsLoopback() {
 			t.Fatalf("the first look shows %v, %v", seen, err)
 		}
-		transport := guardedTransport(&net.Dialer{Resolver: resolver, Control: Guard(true)})
+		transport := newTransportWith(&net.Dialer{Resolver: resolver, Control: guardAtHome(true)})
 		r := sendWith(t, Config{Client: &http.Client{Transport: transport}}, &Webhook{URL: "http://rebind.example:" + port + "/"})
 		if r.Outcome != Failed || !r.Permanent || !strings.Contains(r.Error, inside+" is refused") || lookups.Load() < 2 {
 			t.Errorf("%s, %d lookups: %+v", inside, lookups.Load(), r)

@@ -5,19 +5,22 @@ import (
 	"sync/atomic"
 )
 
-// launch is a batch of attempts that begin now, each in a goroutine of its own, which
-// makes the next one before it calls its handler. So the scheduler has one of them to
-// run for each processor, whatever the handlers do, and not ten thousand with as many
-// stacks: a handler that returns at once leaves its goroutine to the next.
+// launch starts a large batch of attempts. Each runs in its own goroutine, which starts the
+// next one before it calls its handler. So only about one new goroutine for each processor
+// waits to run, instead of 10,000 with as many stacks. The goroutine of a handler that returns
+// at once can be reused for the next attempt.
 type launch struct {
 	d     *Dispatcher
 	batch []*Attempt
-	next  atomic.Int64 // of batch
+	next  atomic.Int64 // index of the next attempt in batch
 }
 
-// launchMin is from how many attempts on that is worth it.
+// launchMin is the batch size from which launch is faster than starting all goroutines at once.
 const launchMin = 128
 
+// launch runs due attempts, each in a goroutine of its own. It starts the goroutines of a small
+// batch itself. In a large batch, one for each processor begins, and each starts the next; see the
+// type launch.
 func (d *Dispatcher) launch(batch []*Attempt) {
 	if len(batch) < launchMin {
 		for _, a := range batch {
@@ -27,15 +30,16 @@ func (d *Dispatcher) launch(batch []*Attempt) {
 	}
 	l := &launch{d: d, batch: batch}
 	for range runtime.GOMAXPROCS(0) {
-		go l.run()
+		go l.runNext()
 	}
 }
 
-// launchTurn is after how many starts of a batch who else waits for the processor that
-// makes the next one has a turn.
+// launchTurn is after how many starts the batch yields the processor to other goroutines.
 const launchTurn = 8_192
 
-func (l *launch) run() {
+// runNext takes the next attempt of the batch. First it starts the goroutine for the one after
+// that, because this attempt may take long. Then it runs its own.
+func (l *launch) runNext() {
 	i := int(l.next.Add(1)) - 1
 	if i >= len(l.batch) {
 		return
@@ -44,9 +48,9 @@ func (l *launch) run() {
 		runtime.Gosched()
 	}
 	if i+1 < len(l.batch) {
-		go l.run()
+		go l.runNext()
 	}
 	a := l.batch[i]
-	l.batch[i] = nil // a handler that takes an hour holds on to no other attempt
+	l.batch[i] = nil // so that a long handler does not keep the other attempts in memory
 	l.d.run(a)
 }

@@ -1,12 +1,12 @@
 package dispatch
 
-// recentMax is how many ended attempts are remembered: what a node may have run
-// while the commits of its results were under way, with room to spare.
+// recentMax is how many ended attempts are remembered. It is well above the number that a node
+// can run while their results are being committed.
 const recentMax = 16_384
 
-// recent remembers the attempts that ended last, so that one that is assigned
-// again before its result is committed (after a restored snapshot, say) does not
-// run twice. It grows with use, up to recentMax.
+// recent remembers the attempts that ended last. An attempt may be assigned again before its
+// result is committed, for example after a snapshot was restored. It must not run twice. recent
+// grows with use, up to recentMax.
 type recent struct {
 	keys map[key]struct{}
 	ring []key
@@ -18,6 +18,8 @@ func (r *recent) has(k key) bool {
 	return ok
 }
 
+// add notes that an attempt has ended, so that Assign ignores it if it comes again. If recentMax
+// attempts are noted, the oldest one is forgotten.
 func (r *recent) add(k key) {
 	if r.has(k) {
 		return

@@ -15,20 +15,19 @@ import (
 const (
 	redacted = "[redacted]"
 
-	// shortSecret is the length below which a secret is replaced only where it
-	// stands alone: a password of one letter must not make a text unreadable.
+	// shortSecret is the length below which a secret is replaced only as a whole word.
+	// Otherwise a password of one letter would make a text unreadable.
 	shortSecret = 4
 
-	// derivedSecret is the length from which parts and encodings of a secret are
-	// looked for, too.
+	// derivedSecret is the length from which parts and encodings of a secret are replaced, too.
 	derivedSecret = 8
 )
 
 // redactor replaces the secrets of one webhook in texts.
 type redactor struct{ secrets []string } // longest first
 
-// redactor collects what must not come back: the secrets, the words they consist
-// of ("Bearer x" is also x), and the forms in which an echo may show them.
+// redactor collects the texts that logs and results must not show: the webhook's secrets, their
+// parts (for "Bearer x" also x), and the encodings in which a response may repeat them.
 func (w *Webhook) redactor() redactor {
 	var r redactor
 	for _, value := range w.SecretHeaders {
@@ -49,7 +48,7 @@ func (w *Webhook) redactor() redactor {
 	}
 	for _, secret := range w.Secrets {
 		r.add(secret)
-		r.addPart(strings.TrimPrefix(secret, secretPrefix))
+		r.addPart(strings.TrimPrefix(strings.TrimPrefix(secret, secretPrefix), privatePrefix))
 	}
 	slices.SortFunc(r.secrets, func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b))
@@ -58,6 +57,7 @@ func (w *Webhook) redactor() redactor {
 	return r
 }
 
+// add adds a secret and its encodings.
 func (r *redactor) add(secret string) {
 	if secret == "" {
 		return
@@ -70,8 +70,8 @@ func (r *redactor) add(secret string) {
 	}
 }
 
-// forms are the ways in which an echo, or an error that quotes it, writes a text:
-// in a URL, in JSON, as Go quotes it, and quoted once more.
+// forms returns the encodings in which a response or an error may repeat a text: in a URL, in
+// JSON, and quoted by Go once or twice.
 func forms(s string) []string {
 	inner := func(quoted string) string { return quoted[1 : len(quoted)-1] }
 	inJSON, _ := json.Marshal(s)
@@ -82,7 +82,8 @@ func forms(s string) []string {
 	}
 }
 
-// addPart adds a word of a secret, and what a URL that holds it takes apart.
+// addPart adds a part of a secret. It also adds the pieces between slashes, because a URL may
+// be split there.
 func (r *redactor) addPart(part string) {
 	for _, p := range append(strings.Split(part, "/"), part) {
 		if len(p) >= derivedSecret {
@@ -91,14 +92,15 @@ func (r *redactor) addPart(part string) {
 	}
 }
 
+// addDerived adds a text that is derived from a secret, unless it is too short.
 func (r *redactor) addDerived(secret string) {
 	if len(secret) >= derivedSecret {
 		r.secrets = append(r.secrets, secret)
 	}
 }
 
-// text returns s without the secrets. If s was cut off at its end, the beginning
-// of a secret there is replaced, too.
+// text returns s without the secrets. If s was truncated (cut), it also replaces the beginning
+// of a secret at its end.
 func (r redactor) text(s string, cut bool) string {
 	for _, secret := range r.secrets {
 		s = replaceSecret(s, secret)
@@ -116,7 +118,7 @@ func (r redactor) text(s string, cut bool) string {
 	return s
 }
 
-// replaceSecret replaces a secret everywhere, a short one only as a whole word.
+// replaceSecret replaces a secret everywhere, but a short one only as a whole word.
 func replaceSecret(s, secret string) string {
 	if len(secret) >= shortSecret {
 		return strings.ReplaceAll(s, secret, redacted)
@@ -150,12 +152,12 @@ func isWord(c byte) bool {
 
 var urlInText = regexp.MustCompile(`(?i)\bhttps?://[^\s"'<>]+`)
 
-// scrubURLs cuts user names, passwords and queries out of the URLs in a text.
+// scrubURLs removes user names, passwords and queries from the URLs in a text.
 func scrubURLs(s string) string {
 	return urlInText.ReplaceAllStringFunc(s, cleanURL)
 }
 
-// cleanURL returns scheme://host/path of a URL.
+// cleanURL returns a URL without user, password, query and fragment.
 func cleanURL(raw string) string {
 	raw, _, _ = strings.Cut(raw, "#")
 	raw, _, _ = strings.Cut(raw, "?")
@@ -176,7 +178,7 @@ func cleanURL(raw string) string {
 // capText returns s as valid UTF-8 of at most limit bytes.
 func capText(s string, limit int) string {
 	const mark = "…"
-	// Replacing what is not UTF-8 can make a text longer: cut before and after.
+	// Replacing invalid UTF-8 can make a text longer, so truncate it before and after.
 	long := len(s) > limit
 	if long {
 		s = s[:limit]

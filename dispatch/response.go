@@ -9,29 +9,32 @@ import (
 	"time"
 )
 
-// maxRetryAfter is the longest wait an answer can ask for.
+// maxRetryAfter is the longest delay that a response can request.
 const maxRetryAfter = 24 * time.Hour
 
-// judge says what an answer means: success, a failure that may pass, with the
-// wait it asks for, or one that stays.
-func (w *Webhook) judge(resp *http.Response, now time.Time) returned {
+// evaluate decides from a response how the attempt has ended. SuccessCodes are a success, or any
+// 2xx if there are none. Of the failures, these allow a retry: 408, 425, 429, 5xx, RetryCodes, and
+// a response with a Retry-After header. All others are permanent, and 410 (Gone) also pauses the
+// job if PauseOnGone is set.
+func (w *Webhook) evaluate(resp *http.Response, now time.Time) returned {
 	code := resp.StatusCode
 	r := returned{status: code}
 	if w.success(code) {
 		return r
 	}
 	err := fmt.Errorf("webhook answered %s", statusText(code))
+	if code >= 300 && code < 400 {
+		err = w.redirectError(resp, err)
+	}
+	wait, asked := retryAfter(resp.Header.Get("Retry-After"), now)
 	switch {
-	case retryable(code):
-		r.err = err
-		if wait, ok := retryAfter(resp.Header.Get("Retry-After"), now); ok {
-			r.err = RetryAfter(wait, err)
-		}
 	case code == http.StatusGone && w.PauseOnGone:
 		r.pause = true
 		r.err = Permanent(err)
-	case code >= 300 && code < 400:
-		r.err = Permanent(w.redirectError(resp, err))
+	case wait > 0:
+		r.err = RetryAfter(wait, err)
+	case asked || w.retryable(code):
+		r.err = err
 	default:
 		r.err = Permanent(err)
 	}
@@ -45,16 +48,17 @@ func (w *Webhook) success(code int) bool {
 	return code >= 200 && code < 300
 }
 
-// retryable reports whether a status stands for something that may pass.
-func retryable(code int) bool {
+// retryable reports whether a status means a failure that may be temporary.
+func (w *Webhook) retryable(code int) bool {
 	switch code {
 	case http.StatusRequestTimeout, http.StatusTooEarly, http.StatusTooManyRequests:
 		return true
 	}
-	return code >= 500
+	return code >= 500 || slices.Contains(w.RetryCodes, code)
 }
 
-// redirectError says why a redirect was not followed and what to do.
+// redirectError extends the error for a redirect that was not followed: where it leads, why it was
+// not followed, and what to do.
 func (w *Webhook) redirectError(resp *http.Response, err error) error {
 	to, locErr := resp.Location()
 	if locErr != nil {
@@ -68,35 +72,29 @@ func (w *Webhook) redirectError(resp *http.Response, err error) error {
 	return fmt.Errorf("%w, a redirect to %s, %s", err, cleanURL(to.String()), why)
 }
 
-// statusText is the code with its standard name; what the server calls it is not
-// repeated.
+// statusText returns the code with its standard name. It does not repeat the server's own text.
 func statusText(code int) string {
 	return strings.TrimSpace(strconv.Itoa(code) + " " + http.StatusText(code))
 }
 
-// retryAfter reads a Retry-After header: seconds or a date. What is not in the
-// future, or neither of the two, is none, and the job's own back-off holds.
-func retryAfter(value string, now time.Time) (time.Duration, bool) {
+// retryAfter reads a Retry-After header. valid reports whether it has a number of seconds or a
+// date, and so requests another attempt. If that time has passed, wait is 0, and the job's own
+// retry delay applies.
+func retryAfter(value string, now time.Time) (wait time.Duration, valid bool) {
 	value = strings.TrimSpace(value)
 	if value == "" {
 		return 0, false
 	}
-	var wait time.Duration
 	if strings.Trim(value, "0123456789") == "" {
 		seconds, err := strconv.ParseInt(value, 10, 64)
 		if err != nil || seconds > int64(maxRetryAfter/time.Second) { // too long for an int64, too
 			return maxRetryAfter, true
 		}
-		wait = time.Duration(seconds) * time.Second
-	} else {
-		at, err := http.ParseTime(value)
-		if err != nil {
-			return 0, false
-		}
-		wait = at.Sub(now)
+		return time.Duration(seconds) * time.Second, true
 	}
-	if wait <= 0 {
+	at, err := http.ParseTime(value)
+	if err != nil {
 		return 0, false
 	}
-	return min(wait, maxRetryAfter), true
+	return min(max(at.Sub(now), 0), maxRetryAfter), true
 }

@@ -10,7 +10,7 @@ import (
 const (
 	maxError = 4 << 10  // bytes of Result.Error
 	maxStack = 8 << 10  // bytes of Result.Stack
-	maxScan  = 64 << 10 // bytes of an error's text that are looked at
+	maxScan  = 64 << 10 // bytes of an error's text that are searched for secrets
 )
 
 // Outcome is how an attempt ended.
@@ -19,10 +19,10 @@ type Outcome uint8
 // The outcomes.
 const (
 	Succeeded  Outcome = iota + 1
-	Failed             // an error, a panic, an answer that is no success
+	Failed             // an error, a panic, or a response that is not a success
 	TimedOut           // an error after the attempt's deadline
-	Canceled           // an error after Cancel, or cancelled before it started
-	HandedBack         // not done, through no fault of its own; it does not count
+	Canceled           // an error after Cancel, or canceled before it started
+	HandedBack         // requeued because this node could not run or finish it; does not count
 )
 
 // String returns the outcome as a word, for logs.
@@ -42,7 +42,7 @@ func (o Outcome) String() string {
 	return fmt.Sprintf("Outcome(%d)", uint8(o))
 }
 
-// Result is what one attempt came to.
+// Result describes how one attempt ended.
 type Result struct {
 	ID      string // of the execution
 	Job     string
@@ -50,27 +50,27 @@ type Result struct {
 	Tag     any // the attempt's
 	Outcome Outcome
 
-	Permanent     bool          // repeating is useless
+	Permanent     bool          // a retry cannot succeed
 	RetryAfter    time.Duration // when to try next, if HasRetryAfter
 	HasRetryAfter bool
-	Snooze        bool // put off by RetryAfter; the attempt does not count
-	PauseJob      bool // the receiver is gone for good (410) and the webhook asks to pause then
+	Snooze        bool // postponed by RetryAfter; the attempt does not count
+	PauseJob      bool // the receiver answered 410 (Gone), and PauseOnGone is set
 
 	Error      string // valid UTF-8, at most 4 KiB, no secrets of the webhook in it
 	Stack      string // of a panic, at most 8 KiB
 	HTTPStatus int    // of a webhook's answer; 0 if there was none
 	Output     []byte // from SetOutput, or the body of the webhook's answer
-	Truncated  bool   // Output is not all there was
+	Truncated  bool   // Output was truncated
 
 	Started time.Time // zero when the handler was not called
 	Ended   time.Time
 
 	Stuck      bool // the handler ignores its context and is still running
 	NotStarted bool // the handler was not called
-	Revoked    bool // it is not reported: only who stands around the attempt hears of it
+	Revoked    bool // not reported; only the functions of Config.Around receive it
 }
 
-// returned is what calling a handler or a webhook came to.
+// returned is the immediate result of calling a handler or a webhook.
 type returned struct {
 	err      error
 	panicked bool
@@ -79,7 +79,7 @@ type returned struct {
 	pause    bool
 }
 
-// advice is what a handler's error asks for.
+// advice is what a handler's error says about the next attempt.
 type advice struct {
 	text       string
 	permanent  bool
@@ -89,9 +89,9 @@ type advice struct {
 	isDeadline bool
 }
 
-// consult reads an error. Error, Is, As and Unwrap are the host's code, so it
-// survives their panics.
-func consult(err error) (v advice) {
+// readError returns what a handler's error says: its text, and whether and when to try again. The
+// methods of the error may be those of your program, so readError recovers from their panics.
+func readError(err error) (v advice) {
 	defer func() {
 		if p := recover(); p != nil {
 			v.text = fmt.Sprintf("an error of type %T, whose methods panic: %v", err, p)
@@ -111,29 +111,33 @@ func consult(err error) (v advice) {
 	return v
 }
 
-// conclude makes the result of an attempt whose handler has returned at an instant.
-func conclude(a *Attempt, r returned, at time.Time) *Result {
-	res := a.result(at)
+// newResult makes the result of an attempt from what its handler or webhook has returned. at is
+// when it did.
+func newResult(a *Attempt, r returned, at time.Time) *Result {
+	res := a.commonResult(at)
 	res.Started = a.started
 	res.HTTPStatus = r.status
 	if r.err == nil {
 		res.Outcome = Succeeded
 		return res
 	}
-	v := consult(r.err)
+	v := readError(r.err)
 	res.Outcome = outcome(a.ctx, a.stop, r.panicked, v.isDeadline)
+	if res.Outcome == HandedBack && (v.permanent || v.snooze) { // the error itself says what follows
+		res.Outcome = Failed
+	}
 	res.Permanent = v.permanent
 	res.RetryAfter, res.HasRetryAfter = v.after, v.hasAfter
 	res.Snooze = v.snooze && res.Outcome == Failed
 	res.PauseJob = r.pause
-	res.Error = a.errorText(explain(a.ctx, v.text, a.stop))
+	res.Error = a.errorText(addCause(a.ctx, v.text, a.stop))
 	res.Stack = capText(r.stack, maxStack)
 	return res
 }
 
-// outcome ranks the reasons an attempt that brought an error can have ended for:
-// a wish to cancel, a panic (never excused by a context), the deadline, the
-// node's stopping, the handler's own failure.
+// outcome decides how an attempt with an error has ended. If several reasons apply, the first
+// of these counts: a cancellation, a panic, the timeout, the stop of the node, the handler's
+// own failure.
 func outcome(ctx context.Context, asked stop, panicked, isDeadline bool) Outcome {
 	switch {
 	case asked == stopCancel:
@@ -148,9 +152,9 @@ func outcome(ctx context.Context, asked stop, panicked, isDeadline bool) Outcome
 	return Failed
 }
 
-// deadlineHit reports whether the context's own deadline ended it. A dialer keeps
-// the same deadline with a timer of its own and may be a moment ahead of the
-// context; its timeout error counts when the instant is reached.
+// deadlineHit reports whether the attempt's timeout ended it. A network connection has its own
+// timer for the same deadline, and may time out just before the context does. That counts if
+// the deadline has passed.
 func deadlineHit(ctx context.Context, isDeadline bool) bool {
 	if err := ctx.Err(); err != nil {
 		return errors.Is(err, context.DeadlineExceeded)
@@ -159,9 +163,9 @@ func deadlineHit(ctx context.Context, isDeadline bool) bool {
 	return ok && isDeadline && !time.Now().Before(at)
 }
 
-// explain adds to an error why the context ended, which "context canceled" does
-// not say.
-func explain(ctx context.Context, text string, asked stop) string {
+// addCause adds the reason why a context ended to an error text, because "context canceled" does
+// not say it.
+func addCause(ctx context.Context, text string, asked stop) string {
 	if asked == stopNone || ctx.Err() == nil {
 		return text
 	}
@@ -169,28 +173,29 @@ func explain(ctx context.Context, text string, asked stop) string {
 	if cause == nil {
 		return text
 	}
-	reason := consult(cause).text
+	reason := readError(cause).text
 	if reason == text || reason == context.Canceled.Error() {
 		return text
 	}
 	return text + " (" + reason + ")"
 }
 
-// unstarted makes the result of an attempt whose handler is not called.
-func unstarted(a *Attempt, o Outcome, reason error) *Result {
-	res := a.result(time.Now())
+// notStartedResult makes the result of an attempt whose handler is not called.
+func notStartedResult(a *Attempt, o Outcome, reason error) *Result {
+	res := a.commonResult(time.Now())
 	res.Outcome = o
 	res.NotStarted = true
-	res.Error = a.errorText(consult(reason).text)
+	res.Error = a.errorText(readError(reason).text)
 	return res
 }
 
-// abandoned makes the result of an attempt whose handler ignores its context.
-func abandoned(a *Attempt, grace time.Duration) *Result {
-	res := a.result(time.Now())
+// stuckResult makes the result of an attempt whose handler has not returned, although its context
+// ended a while ago (grace). The error says why the context ended.
+func stuckResult(a *Attempt, grace time.Duration) *Result {
+	res := a.commonResult(time.Now())
 	res.Started = a.started
 	res.Stuck = true
-	why := "it was cancelled"
+	why := "it was canceled"
 	switch res.Outcome = outcome(a.ctx, a.stop, false, true); res.Outcome {
 	case TimedOut:
 		why = "its timeout"
@@ -202,14 +207,15 @@ func abandoned(a *Attempt, grace time.Duration) *Result {
 	return res
 }
 
-// result fills in what all results have in common, and closes the output.
-func (a *Attempt) result(ended time.Time) *Result {
+// commonResult makes a result with the fields that all results have. It also closes the output:
+// later calls of SetOutput do nothing.
+func (a *Attempt) commonResult(ended time.Time) *Result {
 	res := &Result{ID: a.ID, Job: a.Job, Token: a.Token, Tag: a.Tag, Ended: ended}
 	res.Output, res.Truncated = a.output.seal()
 	return res
 }
 
-// errorText makes a text fit for Result.Error.
+// errorText prepares a text for Result.Error: it removes secrets and limits the length.
 func (a *Attempt) errorText(text string) string {
 	text, long := text[:min(len(text), maxScan)], len(text) > maxScan
 	if a.Webhook != nil {

@@ -12,32 +12,33 @@ import (
 
 var errGoexit = errors.New("handler called runtime.Goexit")
 
-// run is an attempt's goroutine.
+// run runs one attempt, from its start to its result, in the attempt's goroutine.
 func (d *Dispatcher) run(a *Attempt) {
-	ctx, cancel := a.deadline()
+	ctx, cancel := a.handlerContext()
 	defer cancel()
-	begun := d.begin(ctx, a)
-	d.begun()
+	begun := d.markRunning(ctx, a)
+	d.doneBeginning()
 	if !begun {
-		d.skip(a)
+		d.reportNotStarted(a)
 		return
 	}
-	// What the handler does, runtime.Goexit included, ends here.
+	// This runs however the handler ends, even by runtime.Goexit.
 	r := returned{err: errGoexit}
-	defer func() { d.end(a, r) }()
+	defer func() { d.handlerReturned(a, r) }()
 	d.invoke(a, &r)
 }
 
-// begin is the last look before the handler is called: it answers false when the
-// attempt was cancelled on its way here, or when there is no handler. From then
-// on, whoever cancels the attempt sets the end of the patience with it.
-func (d *Dispatcher) begin(ctx context.Context, a *Attempt) bool {
+// markRunning makes the last decision before the handler is called. It returns false if the handler
+// must not be called: the attempt was canceled or revoked, the node is stopping, or there is no
+// such handler. Otherwise the attempt counts as running. If it has a timeout, it is abandoned Grace
+// later.
+func (d *Dispatcher) markRunning(ctx context.Context, a *Attempt) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if d.cfg.MayStart != nil && !d.cfg.MayStart(a) {
 		a.revoked = true
 	}
-	if a.revoked || a.ctx.Err() != nil || a.call == nil && a.Webhook == nil {
+	if a.revoked || a.ctx.Err() != nil || a.call == nil && a.Webhook == nil || d.stopping() {
 		d.running.Add(-1)
 		a.state = ending
 		return false
@@ -46,29 +47,32 @@ func (d *Dispatcher) begin(ctx context.Context, a *Attempt) bool {
 	a.started = time.Now()
 	a.ctx = ctx
 	if timeout := a.timeout(); timeout > 0 {
-		d.giveUpInLocked(a, timeout+d.cfg.Grace)
+		d.abandonAfterLocked(a, timeout+d.cfg.Grace)
 	}
 	return true
 }
 
-// skip ends an attempt that was not begun.
-func (d *Dispatcher) skip(a *Attempt) {
+// reportNotStarted reports an attempt that markRunning has refused. It is requeued, unless it was
+// canceled.
+func (d *Dispatcher) reportNotStarted(a *Attempt) {
 	var res *Result
 	cause := context.Cause(a.ctx)
 	switch {
 	case a.stop == stopCancel:
-		res = unstarted(a, Canceled, cause)
+		res = notStartedResult(a, Canceled, cause)
 	case cause != nil:
-		res = unstarted(a, HandedBack, cause)
+		res = notStartedResult(a, HandedBack, cause)
+	case d.awaitDrain():
+		res = notStartedResult(a, HandedBack, ErrDraining)
 	default:
-		res = unstarted(a, HandedBack, fmt.Errorf("this node has no handler %q; "+
+		res = notStartedResult(a, HandedBack, fmt.Errorf("this node has no handler %q; "+
 			"register it before Run, on every node that shall run the job", a.Handler))
 	}
-	d.finish(a, res)
+	d.callAfterAndReport(a, res)
 }
 
-// invoke calls the handler or the webhook. If it never comes back to here, by
-// runtime.Goexit, r stays as it was.
+// invoke calls the handler, or sends the webhook, and stores the outcome in r. A panic becomes an
+// error. If the handler calls runtime.Goexit, r stays as it was.
 func (d *Dispatcher) invoke(a *Attempt, r *returned) {
 	defer func() {
 		if p := recover(); p != nil {
@@ -79,20 +83,19 @@ func (d *Dispatcher) invoke(a *Attempt, r *returned) {
 			}
 		}
 	}()
-	ctx := d.around(a)
-	if len(d.cfg.Around) > 0 && a.ctx.Err() != nil { // it took its time: by now somebody else may have the attempt
+	ctx := d.callBeforeAttempt(a)
+	if len(d.cfg.Around) > 0 && a.ctx.Err() != nil { // Around took too long: another node may have the attempt by now
 		*r = returned{err: context.Cause(a.ctx)}
 		return
 	}
 	if a.Webhook != nil {
-		*r = d.post(ctx, a)
+		*r = d.sendWebhook(ctx, a)
 		return
 	}
 	*r = returned{err: a.call(ctx, a)}
 }
 
-// stackOfPanic returns the stack from the panic on, without the frames of the
-// recovery.
+// stackOfPanic returns the stack of a panic, without the frames that handle it.
 func stackOfPanic() string {
 	stack := debug.Stack()
 	if i := bytes.Index(stack, []byte("\npanic(")); i >= 0 {
@@ -101,88 +104,94 @@ func stackOfPanic() string {
 	return string(stack)
 }
 
-// end takes the attempt of a handler that has returned to its conclusion, unless
-// it was given up before.
-func (d *Dispatcher) end(a *Attempt, r returned) {
+// handlerReturned makes and reports the result of an attempt whose handler has returned. An attempt
+// that failed because the node is stopping is requeued. If the attempt was abandoned before, it
+// already has a result.
+func (d *Dispatcher) handlerReturned(a *Attempt, r returned) {
 	a.mu.Lock()
 	late := a.state == stuck
 	if !late {
 		a.state = ending
 		d.running.Add(-1)
 	}
-	if a.patience != nil {
-		a.patience.Stop()
+	if a.abandonTimer != nil {
+		a.abandonTimer.Stop()
 	}
 	a.mu.Unlock()
 	switch at := time.Now(); {
 	case late:
-		d.endLate(a)
+		d.stuckHandlerReturned(a)
 	case r.err == nil && r.status == 0:
 		a.output.seal()
-		a.cancel(nil) // whatever the handler left running has no business any more
-		if !d.later(ended{a: a, at: at}) {
-			d.finish(a, conclude(a, r, at))
+		a.cancel(nil) // ends what the handler left running
+		if !d.holdResult(heldResult{a: a, at: at}) {
+			d.callAfterAndReport(a, newResult(a, r, at))
 		}
 	default:
-		res := conclude(a, r, at)
+		res := newResult(a, r, at)
 		a.cancel(nil)
-		if !d.later(ended{a, at, res}) {
-			d.finish(a, res)
+		if res.Outcome == Failed && !r.panicked && r.status == 0 && !res.Permanent && d.interruptedByStop(r.err) {
+			res.Outcome = HandedBack
+		}
+		if !d.holdResult(heldResult{a, at, res}) {
+			d.callAfterAndReport(a, res)
 		}
 	}
 }
 
-// endLate is the end of a handler that was given up.
-func (d *Dispatcher) endLate(a *Attempt) {
+// stuckHandlerReturned handles the return of a handler whose attempt was abandoned.
+func (d *Dispatcher) stuckHandlerReturned(a *Attempt) {
 	d.mu.Lock()
 	delete(d.stuck, a)
 	d.mu.Unlock()
-	d.log.Info("stuck "+a.target()+" has returned; its result is dropped", a.logAttrs()...)
-	d.tell(a, abandoned(a, d.cfg.Grace)) // if it hung before anybody could be told
-	d.returnLate(a)
+	d.log.Info("chronos: handler of an abandoned attempt has returned; dropping its result", a.logAttrs()...)
+	d.callAfterAttempt(a, stuckResult(a, d.cfg.Grace)) // in case it was stuck before Config.Around had returned
+	d.requeueStuck(a)
 }
 
-// returnLate reports an attempt once more that was stuck when the node stopped,
-// and that nobody else could have meanwhile: now it can be handed back.
-func (d *Dispatcher) returnLate(a *Attempt) {
+// requeueStuck reports an attempt again if it was stuck when the node stopped. No other node can
+// have received it meanwhile, so it can now be requeued.
+func (d *Dispatcher) requeueStuck(a *Attempt) {
 	if a.revoked || outcome(a.ctx, a.stop, false, true) != HandedBack {
 		return
 	}
-	res := a.result(time.Now())
+	res := a.commonResult(time.Now())
 	res.Outcome, res.Started = HandedBack, a.started
 	res.Error = a.errorText("returned after it had been given up as stuck while the node stopped")
-	d.deliver(a, res)
+	d.callReport(a, res)
 }
 
-// giveUpInLocked sets the end of the patience with a running attempt, unless it
-// ends sooner.
-func (d *Dispatcher) giveUpInLocked(a *Attempt, wait time.Duration) {
+// abandonAfterLocked abandons a running attempt after the given time, unless it is to be abandoned
+// sooner.
+func (d *Dispatcher) abandonAfterLocked(a *Attempt, wait time.Duration) {
 	until := time.Now().Add(wait)
 	switch {
-	case a.patience == nil:
-		a.patience = time.AfterFunc(wait, func() { d.giveUp(a) })
-	case until.Before(a.patienceEnds):
-		a.patience.Reset(wait)
+	case a.abandonTimer == nil:
+		a.abandonTimer = time.AfterFunc(wait, func() { d.abandon(a) })
+	case until.Before(a.abandonAt):
+		a.abandonTimer.Reset(wait)
 	default:
 		return
 	}
-	a.patienceEnds = until
+	a.abandonAt = until
 }
 
-// stopLocked cancels the context of an attempt that is about to run or runs. If
-// it runs, the grace begins.
+// stopLocked ends the context of an attempt that is starting or running. A running one is
+// abandoned after Grace.
 func (d *Dispatcher) stopLocked(a *Attempt, cause error) {
 	a.cancel(cause)
 	if a.state == running {
-		d.giveUpInLocked(a, d.cfg.Grace)
+		d.abandonAfterLocked(a, d.cfg.Grace)
 	}
 }
 
-// giveUp reports an attempt as stuck.
-func (d *Dispatcher) giveUp(a *Attempt) {
+// abandon stops waiting for a handler that ignores its ended context. The attempt is reported as
+// stuck, so that others can use its capacity. The result of a revoked attempt is not reported, so
+// abandon logs it. If the handler has returned meanwhile, abandon does nothing.
+func (d *Dispatcher) abandon(a *Attempt) {
 	d.mu.Lock()
 	a.mu.Lock()
-	late := a.state == running
+	late, revoked := a.state == running, a.revoked
 	if late {
 		a.state = stuck
 		d.running.Add(-1)
@@ -193,55 +202,60 @@ func (d *Dispatcher) giveUp(a *Attempt) {
 	if !late {
 		return
 	}
-	d.log.Warn("stuck: the "+a.target()+" ignores its context; its slot is given up", a.logAttrs()...)
-	d.finish(a, abandoned(a, d.cfg.Grace))
+	if revoked {
+		d.log.Warn("chronos: handler did not return after its attempt was revoked; freeing its slot", a.logAttrs()...)
+	}
+	d.callAfterAndReport(a, stuckResult(a, d.cfg.Grace))
 }
 
-// finish reports a result unless the attempt was revoked. Who stands around is told
-// before; one that does not come back from that holds it up for the grace.
-func (d *Dispatcher) finish(a *Attempt, res *Result) {
+// callAfterAndReport ends an attempt: it calls the functions that Config.Around returned, and then
+// reports the result. If those functions do not return within Grace, it reports the result without
+// waiting for them.
+func (d *Dispatcher) callAfterAndReport(a *Attempt, res *Result) {
 	if len(d.cfg.Around) == 0 {
-		d.settle(a, res)
+		d.reportUnlessRevoked(a, res)
 		return
 	}
 	var once sync.Once
-	report := func() { once.Do(func() { d.settle(a, res) }) }
-	defer report() // also if what is told calls runtime.Goexit
+	report := func() { once.Do(func() { d.reportUnlessRevoked(a, res) }) }
+	defer report() // even if a function of Config.Around calls runtime.Goexit
 	patience := time.AfterFunc(d.cfg.Grace, func() {
-		d.log.Error("Around does not return from an attempt's end; it is reported all the same", a.logAttrs()...)
+		d.log.Error("chronos: Around did not return after an attempt; reporting the attempt without it", a.logAttrs()...)
 		report()
 	})
 	defer patience.Stop()
-	d.tell(a, res)
+	d.callAfterAttempt(a, res)
 }
 
-func (d *Dispatcher) settle(a *Attempt, res *Result) {
+// reportUnlessRevoked reports a result. The result of a revoked attempt is dropped, because another
+// node has the attempt now.
+func (d *Dispatcher) reportUnlessRevoked(a *Attempt, res *Result) {
 	if a.revoked {
 		d.forget(a, res)
 		return
 	}
-	d.deliver(a, res)
+	d.callReport(a, res)
 }
 
-// deliver hands a result to Report and then forgets the attempt, also if Report
-// panics.
-func (d *Dispatcher) deliver(a *Attempt, res *Result) {
+// callReport passes a result to Config.Report and then forgets the attempt, even if Report panics.
+func (d *Dispatcher) callReport(a *Attempt, res *Result) {
 	defer d.forget(a, res)
 	defer func() {
 		if p := recover(); p != nil {
-			d.log.Error("Report panicked", append(a.logAttrs(), "panic", fmt.Sprint(p))...)
+			d.log.Error("chronos: Report panicked; the result of an attempt may be lost", append(a.logAttrs(), "panic", fmt.Sprint(p))...)
 		}
 	}()
 	d.cfg.Report(*res)
 }
 
-// decline reports an attempt that is not to be started.
-func (d *Dispatcher) decline(a *Attempt, o Outcome, reason error) {
-	d.deliver(a, unstarted(a, o, reason))
+// reportUnstarted reports an attempt that was still waiting, and does not start.
+func (d *Dispatcher) reportUnstarted(a *Attempt, o Outcome, reason error) {
+	d.callReport(a, notStartedResult(a, o, reason))
 }
 
-// forget drops an attempt that is over. It is remembered by number, so that it is
-// not run twice; not when it was handed back unstarted, for that one may come again.
+// forget removes an attempt that has ended, and remembers its ID and token so that it does not
+// run twice. It does not remember one that was requeued before it started, because that one may
+// be assigned again.
 func (d *Dispatcher) forget(a *Attempt, res *Result) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -251,7 +265,7 @@ func (d *Dispatcher) forget(a *Attempt, res *Result) {
 	d.dropLocked(a)
 }
 
-// logAttrs names an attempt in a log line.
+// logAttrs returns the log fields that identify an attempt.
 func (a *Attempt) logAttrs() []any {
 	return []any{"job", a.Job, "execution", a.ID, "attempt", a.Number, "token", a.Token}
 }

@@ -262,6 +262,25 @@ func TestOutput(t *testing.T) {
 	}
 }
 
+// Nobody gets a result that says that a revoked attempt is stuck, so the log does.
+func TestStuckAfterRevoke(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var log bytes.Buffer
+		d, rec := start(t, Config{Grace: 10 * time.Second, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+		release := make(chan struct{})
+		mustHandle(t, d, "deaf", func(context.Context, *Attempt) error { <-release; return nil })
+		d.Assign([]*Attempt{attempt("x", "deaf")})
+		synctest.Wait()
+		d.Revoke("x", 1, nil)
+		time.Sleep(time.Minute)
+		synctest.Wait() // for the log
+		if text := log.String(); len(rec.all()) != 0 || d.Stuck() != 1 || strings.Count(text, "level=WARN") != 1 {
+			t.Errorf("%d results, %d stuck, log %q", len(rec.all()), d.Stuck(), text)
+		}
+		close(release)
+	})
+}
+
 func TestStuck(t *testing.T) {
 	for _, c := range []struct {
 		name    string
@@ -301,7 +320,7 @@ func TestStuck(t *testing.T) {
 				if took := r.Ended.Sub(r.Started); took != 70*time.Second {
 					t.Errorf("given up after %v", took)
 				}
-				if d.Running() != 0 || d.Stuck() != 1 || !strings.Contains(log.String(), "stuck") || !strings.Contains(log.String(), "level=WARN") {
+				if d.Running() != 0 || d.Stuck() != 1 || log.Len() != 0 {
 					t.Errorf("running %d, stuck %d, log %q", d.Running(), d.Stuck(), log.String())
 				}
 				if d.Cancel("x", 1, nil) || d.Recall("x", 1) {

@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"crypto/ed25519"
 	"encoding/base64"
 	"errors"
 	"net/http"
@@ -119,21 +120,68 @@ func TestVerify(t *testing.T) {
 	}
 	// What is shifted from the ID into the body must not verify, though the signed bytes are the same.
 	signed, _ := decodeSecret(vectorSecret)
-	h := vectorHeader(set("webhook-id", "a.1614265330"), set("webhook-signature", signature(signed, "a.1614265330", vectorTime().Unix(), nil)))
+	h := vectorHeader(set("webhook-id", "a.1614265330"), set("webhook-signature", signed.sign(content("a.1614265330", vectorTime().Unix(), nil))))
 	if Verify(vectorSecret, h, nil, vectorTime(), 0) == nil {
 		t.Error("an ID with a dot verifies")
+	}
+}
+
+// A key pair of which the receiver has the public half.
+var pair = ed25519.NewKeyFromSeed([]byte(strings.Repeat("s", ed25519.SeedSize)))
+
+func publicKey() string {
+	return publicPrefix + base64.StdEncoding.EncodeToString(pair[ed25519.SeedSize:])
+}
+
+func TestKeyPair(t *testing.T) {
+	seed, whole := privatePrefix+base64.StdEncoding.EncodeToString(pair.Seed()), privatePrefix+base64.StdEncoding.EncodeToString(pair)
+	signed, err := Sign(seed, vectorID, vectorTime(), []byte(vectorBody))
+	if same, _ := Sign(whole, vectorID, vectorTime(), []byte(vectorBody)); err != nil || signed != same {
+		t.Fatalf("%s by the seed, %s by the whole key, %v", signed, same, err)
+	}
+	raw, _ := base64.StdEncoding.DecodeString(strings.TrimPrefix(signed, "v1a,"))
+	if !ed25519.Verify(pair.Public().(ed25519.PublicKey), []byte(vectorID+".1614265330."+vectorBody), raw) {
+		t.Error("not a signature of ID, seconds and body")
+	}
+	other := ed25519.NewKeyFromSeed([]byte(strings.Repeat("o", ed25519.SeedSize)))
+	for _, c := range []struct {
+		name, secret, signature, body string
+		ok                            bool
+	}{
+		{"public key", publicKey(), signed, vectorBody, true},
+		{"private key", seed, signed, vectorBody, true},
+		{"beside another", publicKey(), vectorSignature + " " + signed, vectorBody, true},
+		{"other body", publicKey(), signed, vectorBody + " ", false},
+		{"other key", publicPrefix + base64.StdEncoding.EncodeToString(other[ed25519.SeedSize:]), signed, vectorBody, false},
+		{"shared secret", vectorSecret, signed, vectorBody, false},
+		{"signature of a shared secret", publicKey(), vectorSignature, vectorBody, false},
+		{"cut", publicKey(), signed[:40], vectorBody, false},
+		{"damaged key", privatePrefix + base64.StdEncoding.EncodeToString(append(pair.Seed(), other[ed25519.SeedSize:]...)), signed, vectorBody, false},
+	} {
+		h := vectorHeader(func(h http.Header) { h.Set("webhook-signature", c.signature) })
+		if err := Verify(c.secret, h, []byte(c.body), vectorTime(), 0); (err == nil) != c.ok || err != nil && !errors.Is(err, ErrSignature) {
+			t.Errorf("%s: %v", c.name, err)
+		}
+	}
+	if _, err := Sign(publicKey(), vectorID, vectorTime(), nil); err == nil {
+		t.Error("a public key signs")
 	}
 }
 
 func FuzzVerify(f *testing.F) {
 	f.Add(vectorSecret, vectorID, "1614265330", vectorSignature, []byte(vectorBody))
 	f.Add("whsec_", "", "-1", "v1,", []byte(nil))
+	f.Add(publicKey(), vectorID, "1614265330", "v1a,"+secretOf(64)[6:], []byte(vectorBody))
+	f.Add("whsk_"+secretOf(32)[6:], vectorID, "1614265330", "v1a,", []byte(nil))
 	f.Add(secretOf(64), "a.b", "99999999999999999999", "v1,a v1,b", []byte{0xff})
 	f.Fuzz(func(t *testing.T, secret, id, stamp, sig string, body []byte) {
 		h := http.Header{"Webhook-Id": {id}, "Webhook-Timestamp": {stamp}, "Webhook-Signature": {sig}}
 		if err := Verify(secret, h, body, vectorTime(), time.Minute); err == nil {
 			// Whatever verifies is what Sign makes of the same.
 			want, err := Sign(secret, id, vectorTime(), body)
+			if strings.HasPrefix(secret, publicPrefix) {
+				return
+			}
 			if err != nil || stamp == "1614265330" && !strings.Contains(sig, want) {
 				t.Errorf("verified: %q %q %q", id, stamp, sig)
 			}

@@ -12,26 +12,26 @@ import (
 
 // Limits of a webhook's definition.
 const (
-	maxURL          = 4096 // bytes
-	maxMethod       = 32
-	maxHeaders      = 64
-	maxHeaderName   = 128
-	maxHeaderValue  = 8 << 10
-	maxHeaderBytes  = 32 << 10 // all names and values
-	maxCredential   = 4096
-	maxSecrets      = 8
-	maxSuccessCodes = 100
-	maxRedirects    = 10
-	maxResponse     = 16 << 20
+	maxURL         = 4096 // bytes
+	maxMethod      = 32
+	maxHeaders     = 64
+	maxHeaderName  = 128
+	maxHeaderValue = 8 << 10
+	maxHeaderBytes = 32 << 10 // all names and values
+	maxCredential  = 4096
+	maxSecrets     = 8
+	maxCodes       = 100
+	maxRedirects   = 10
+	maxResponse    = 16 << 20
 )
 
-// Validate returns a *FieldError for the first field that is not valid, in a
-// fixed order, or nil. The address is not among what is checked: names resolve to
-// something else tomorrow, so that is done when connecting.
+// Validate returns a *FieldError for the first field that is not valid, or nil. The order of
+// the checks is fixed. It does not check the address that the URL leads to: a name may resolve
+// to another one later, so that check happens at the connection.
 func (w *Webhook) Validate() error {
 	checks := []func() *FieldError{
 		w.checkURL, w.checkMethod, w.checkHeaders, w.checkCredentials, w.checkSecrets,
-		w.checkAnswer,
+		w.checkResponseRules,
 	}
 	for _, check := range checks {
 		if err := check(); err != nil {
@@ -45,7 +45,8 @@ func invalid(field, format string, args ...any) *FieldError {
 	return &FieldError{Field: field, Reason: fmt.Sprintf(format, args...)}
 }
 
-// checkURL does not quote the URL: it may hold a password where none belongs.
+// checkURL requires an absolute http or https URL. It does not quote the URL, which may contain
+// a password.
 func (w *Webhook) checkURL() *FieldError {
 	const field = "URL"
 	if w.URL == "" {
@@ -78,6 +79,7 @@ func (w *Webhook) checkURL() *FieldError {
 	return nil
 }
 
+// checkMethod refuses what is not an HTTP method, and the methods CONNECT and TRACE.
 func (w *Webhook) checkMethod() *FieldError {
 	const field = "Method"
 	if w.Method == "" {
@@ -93,6 +95,7 @@ func (w *Webhook) checkMethod() *FieldError {
 	return nil
 }
 
+// checkHeaders checks all headers, their number and their total size, and refuses duplicates.
 func (w *Webhook) checkHeaders() *FieldError {
 	if n := len(w.Headers) + len(w.SecretHeaders); n > maxHeaders {
 		return invalid("Headers", "there are %d with SecretHeaders; at most %d are allowed", n, maxHeaders)
@@ -130,6 +133,8 @@ func (w *Webhook) checkHeaders() *FieldError {
 	return nil
 }
 
+// checkHeader checks the name and the value of one header. secret reports whether it is in
+// SecretHeaders.
 func (w *Webhook) checkHeader(field, name, value string, secret bool) *FieldError {
 	lower := strings.ToLower(name)
 	switch {
@@ -149,8 +154,8 @@ func (w *Webhook) checkHeader(field, name, value string, secret bool) *FieldErro
 	return nil
 }
 
-// reservedHeader reports whether a header, in lower case, frames the request or
-// says what Chronos vouches for.
+// reservedHeader reports whether a header, in lower case, belongs to HTTP itself or is set by
+// Chronos.
 func reservedHeader(lower string) bool {
 	switch lower {
 	case "host", "content-length", "transfer-encoding", "connection", "keep-alive", "proxy-connection",
@@ -160,8 +165,7 @@ func reservedHeader(lower string) bool {
 	return strings.HasPrefix(lower, "webhook-") || strings.HasPrefix(lower, "chronos-")
 }
 
-// sensitiveHeader reports whether a header, in lower case, is known to carry
-// credentials.
+// sensitiveHeader reports whether a header, in lower case, usually carries credentials.
 func sensitiveHeader(lower string) bool {
 	switch lower {
 	case "authorization", "proxy-authorization", "cookie", "cookie2", "set-cookie",
@@ -176,6 +180,8 @@ func sensitiveHeader(lower string) bool {
 	return false
 }
 
+// checkCredentials checks the user, the password and the token, and refuses two kinds of
+// authentication.
 func (w *Webhook) checkCredentials() *FieldError {
 	switch {
 	case w.basic() && w.Bearer != "":
@@ -199,25 +205,35 @@ func (w *Webhook) checkCredentials() *FieldError {
 	return nil
 }
 
+// checkSecrets requires that each secret can sign. A public key, which is for the receiver, cannot.
 func (w *Webhook) checkSecrets() *FieldError {
 	if len(w.Secrets) > maxSecrets {
 		return invalid("Secrets", "there are %d; at most %d are allowed", len(w.Secrets), maxSecrets)
 	}
 	for i, secret := range w.Secrets {
-		if _, err := decodeSecret(secret); err != nil {
+		k, err := decodeSecret(secret)
+		if err != nil {
 			return invalid(fmt.Sprintf("Secrets[%d]", i), "%v", err)
+		}
+		if k.shared == nil && k.private == nil {
+			return invalid(fmt.Sprintf("Secrets[%d]", i), "is a public key, for the receiver; put the private key (whsk_) here")
 		}
 	}
 	return nil
 }
 
-func (w *Webhook) checkAnswer() *FieldError {
-	if len(w.SuccessCodes) > maxSuccessCodes {
-		return invalid("SuccessCodes", "there are %d; at most %d are allowed", len(w.SuccessCodes), maxSuccessCodes)
+// checkResponseRules checks the fields that say which responses are a success, which allow a retry,
+// and how much of them is read.
+func (w *Webhook) checkResponseRules() *FieldError {
+	if err := checkCodes("SuccessCodes", w.SuccessCodes); err != nil {
+		return err
 	}
-	for i, code := range w.SuccessCodes {
-		if code < 100 || code > 599 {
-			return invalid(fmt.Sprintf("SuccessCodes[%d]", i), "%d is not between 100 and 599", code)
+	if err := checkCodes("RetryCodes", w.RetryCodes); err != nil {
+		return err
+	}
+	for i, code := range w.RetryCodes {
+		if w.success(code) {
+			return invalid(fmt.Sprintf("RetryCodes[%d]", i), "%d is a success here", code)
 		}
 	}
 	if w.MaxResponse < 0 || w.MaxResponse > maxResponse {
@@ -225,6 +241,19 @@ func (w *Webhook) checkAnswer() *FieldError {
 	}
 	if w.FollowRedirects < 0 || w.FollowRedirects > maxRedirects {
 		return invalid("FollowRedirects", "%d is not between 0 and %d", w.FollowRedirects, maxRedirects)
+	}
+	return nil
+}
+
+// checkCodes refuses numbers that are not HTTP status codes, and lists that are too long.
+func checkCodes(field string, codes []int) *FieldError {
+	if len(codes) > maxCodes {
+		return invalid(field, "there are %d; at most %d are allowed", len(codes), maxCodes)
+	}
+	for i, code := range codes {
+		if code < 100 || code > 599 {
+			return invalid(fmt.Sprintf("%s[%d]", field, i), "%d is not between 100 and 599", code)
+		}
 	}
 	return nil
 }
@@ -241,8 +270,8 @@ func validToken(s string) bool {
 	return s != ""
 }
 
-// validHeaderValue reports whether s can stand in a header as it is: no control
-// characters but tabs, only ASCII, nothing to trim.
+// validHeaderValue reports whether s can be sent as a header value unchanged: ASCII without
+// control characters except tabs, and without spaces at the ends.
 func validHeaderValue(s string) bool {
 	for i := range len(s) {
 		if c := s[i]; c < ' ' && c != '\t' || c >= 0x7f {

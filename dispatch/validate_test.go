@@ -93,11 +93,16 @@ func TestValidate(t *testing.T) {
 		{"secret too short", Webhook{URL: u, Secrets: []string{secretOf(23)}}, "Secrets[0]"},
 		{"secret too long", Webhook{URL: u, Secrets: []string{secretOf(65)}}, "Secrets[0]"},
 		{"secret empty", Webhook{URL: u, Secrets: []string{""}}, "Secrets[0]"},
+		{"public key", Webhook{URL: u, Secrets: []string{publicKey()}}, "Secrets[0]"},
+		{"private key too short", Webhook{URL: u, Secrets: []string{"whsk_" + secretOf(31)[6:]}}, "Secrets[0]"},
 		{"too many secrets", Webhook{URL: u, Secrets: slices.Repeat([]string{vectorSecret}, maxSecrets+1)}, "Secrets"},
 
 		{"code too low", Webhook{URL: u, SuccessCodes: []int{99}}, "SuccessCodes[0]"},
 		{"code too high", Webhook{URL: u, SuccessCodes: []int{200, 600}}, "SuccessCodes[1]"},
-		{"too many codes", Webhook{URL: u, SuccessCodes: slices.Repeat([]int{200}, maxSuccessCodes+1)}, "SuccessCodes"},
+		{"too many codes", Webhook{URL: u, SuccessCodes: slices.Repeat([]int{200}, maxCodes+1)}, "SuccessCodes"},
+		{"retry code too high", Webhook{URL: u, RetryCodes: []int{404, 600}}, "RetryCodes[1]"},
+		{"retry of a success", Webhook{URL: u, RetryCodes: []int{404, 204}}, "RetryCodes[1]"},
+		{"too many retry codes", Webhook{URL: u, RetryCodes: slices.Repeat([]int{404}, maxCodes+1)}, "RetryCodes"},
 		{"response negative", Webhook{URL: u, MaxResponse: -1}, "MaxResponse"},
 		{"response too big", Webhook{URL: u, MaxResponse: maxResponse + 1}, "MaxResponse"},
 		{"redirects negative", Webhook{URL: u, FollowRedirects: -1}, "FollowRedirects"},
@@ -190,7 +195,10 @@ func FuzzValidate(f *testing.F) {
 			return // a host that is no domain name
 		}
 		head, _, _ := strings.Cut(wire.String(), "\r\n\r\n")
-		want := len(req.Header) + 3 // request line, Host, Content-Length
+		want := 3 // request line, Host, Content-Length
+		for _, values := range req.Header {
+			want += len(values)
+		}
 		if _, ok := req.Header[http.CanonicalHeaderKey("User-Agent")]; ok && req.Header.Get("User-Agent") == "" {
 			want-- // an empty one is left out
 		}

@@ -10,7 +10,7 @@ import (
 func TestWaitlistOrder(t *testing.T) {
 	now := time.Now()
 	for _, c := range []struct{ due, later int }{{0, 5}, {5, 0}, {5, 500}, {100, 10}, {5000, 0}, {5000, 700}} {
-		var w waitlist
+		w := newWaitlist()
 		var gone int
 		for i := range c.due + c.later {
 			a := &Attempt{Number: i, StartAt: now}
@@ -30,16 +30,16 @@ func TestWaitlistOrder(t *testing.T) {
 		}
 		inOrder := func(a, b *Attempt) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.Number, b.Number)) }
 		left := w.size
-		got := w.due(now)
+		got := w.takeDue(now)
 		if len(got) != c.due-gone || w.size != left-len(got) || !slices.IsSortedFunc(got, inOrder) {
 			t.Errorf("%+v: took %d, left %d", c, len(got), w.size)
 		}
-		for i, m := range w.next {
+		for i, m := range w.next.All() {
 			if m.index != i || m.left == 0 || w.newest[m.startAt.UnixNano()] != m {
 				t.Fatalf("%+v: moment %d is %+v", c, i, m)
 			}
 		}
-		rest := w.due(now.Add(time.Hour))
+		rest := w.takeDue(now.Add(time.Hour))
 		if len(rest)+len(got) != left || !slices.IsSortedFunc(rest, inOrder) || w.size != 0 || len(w.newest) != 0 {
 			t.Errorf("%+v: of the rest %d, left %d", c, len(rest), w.size)
 		}
@@ -50,7 +50,7 @@ func TestWaitlistOrder(t *testing.T) {
 // and attempts of a moment that has gone begin another.
 func TestWaitlistTaken(t *testing.T) {
 	now := time.Now()
-	var w waitlist
+	w := newWaitlist()
 	made := func() *Attempt {
 		a := &Attempt{StartAt: now}
 		a.prepare(now, 0)
@@ -59,7 +59,7 @@ func TestWaitlistTaken(t *testing.T) {
 	}
 	a, b := made(), made()
 	w.remove(a)
-	if got := w.due(now); len(got) != 1 || got[0] != b {
+	if got := w.takeDue(now); len(got) != 1 || got[0] != b {
 		t.Fatalf("took %v", got)
 	}
 	c := made()
@@ -68,7 +68,7 @@ func TestWaitlistTaken(t *testing.T) {
 		t.Errorf("left: %+v", w)
 	}
 	d := made()
-	if got := w.all(); len(got) != 1 || got[0] != d || w.first() != nil {
+	if got := w.takeAll(); len(got) != 1 || got[0] != d || w.first() != nil {
 		t.Errorf("took %v", got)
 	}
 }
@@ -77,7 +77,7 @@ func TestWaitlistTaken(t *testing.T) {
 // taken back next is the right one.
 func TestWaitlistShrinks(t *testing.T) {
 	now := time.Now()
-	var w waitlist
+	w := newWaitlist()
 	keep := &Attempt{StartAt: now}
 	keep.prepare(now, 0)
 	w.add(keep)
@@ -90,7 +90,7 @@ func TestWaitlistShrinks(t *testing.T) {
 	if n := len(w.first().attempts); n > compactMin+1 || w.first().attempts[keep.index] != keep {
 		t.Errorf("%d places for one attempt", n)
 	}
-	if got := w.all(); len(got) != 1 || got[0] != keep {
+	if got := w.takeAll(); len(got) != 1 || got[0] != keep {
 		t.Errorf("took %v", got)
 	}
 }
@@ -98,14 +98,14 @@ func TestWaitlistShrinks(t *testing.T) {
 // TestWaitlistMany counts across moments, and none beyond the horizon.
 func TestWaitlistMany(t *testing.T) {
 	now := time.Now()
-	var w waitlist
+	w := newWaitlist()
 	for i := range 100 {
 		a := &Attempt{StartAt: now.Add(time.Duration(1+i/10) * time.Second)}
 		a.prepare(now, 0)
 		w.add(a)
 	}
 	for within, count := range map[time.Duration]int{0: 0, time.Second: 10, 5 * time.Second: 50, time.Hour: 100} {
-		if then := now.Add(within); !w.many(then, count) || w.many(then, count+1) {
+		if then := now.Add(within); !w.hasAtLeast(then, count) || w.hasAtLeast(then, count+1) {
 			t.Errorf("within %v there are not %d", within, count)
 		}
 	}
@@ -115,7 +115,7 @@ func TestWaitlistMany(t *testing.T) {
 // long as the clock says, whoever waits for the same instant.
 func TestWaitlistClockSetBack(t *testing.T) {
 	now := time.Now()
-	var w waitlist
+	w := newWaitlist()
 	first, second := &Attempt{StartAt: now.Add(time.Minute)}, &Attempt{StartAt: now.Add(time.Minute)}
 	first.prepare(now, 0)
 	second.prepare(now, 0)
@@ -124,8 +124,8 @@ func TestWaitlistClockSetBack(t *testing.T) {
 	w.add(second)
 	// The wall clock is an hour behind: only the monotonic one has come to it.
 	seen := now.Add(time.Minute)
-	w.next[0].startAt, w.next[1].startAt = now.Add(time.Hour), now.Add(time.Hour)
-	if got := w.due(seen); len(got) != 1 || got[0] != first {
+	w.next.All()[0].startAt, w.next.All()[1].startAt = now.Add(time.Hour), now.Add(time.Hour)
+	if got := w.takeDue(seen); len(got) != 1 || got[0] != first {
 		t.Errorf("took %d", len(got))
 	}
 }
@@ -144,18 +144,18 @@ func TestClockSteps(t *testing.T) {
 	} {
 		a := &Attempt{StartAt: now.Add(time.Minute)}
 		a.prepare(now, 0)
-		var w waitlist
+		w := newWaitlist()
 		w.add(a)
-		if got := len(w.due(c.now)); got != c.due {
+		if got := len(w.takeDue(c.now)); got != c.due {
 			t.Errorf("%s: %d due, want %d", c.name, got, c.due)
 		}
 	}
 	for _, at := range []time.Time{{}, time.Unix(1<<50, 0)} {
 		a := &Attempt{StartAt: at}
 		a.prepare(now, 0)
-		var w waitlist
+		w := newWaitlist()
 		w.add(a)
-		if got := len(w.due(now)) == 1; got != at.Before(now) {
+		if got := len(w.takeDue(now)) == 1; got != at.Before(now) {
 			t.Errorf("StartAt %v: due %v", at, got)
 		}
 	}

@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"net/url"
@@ -15,46 +14,58 @@ import (
 )
 
 const (
-	// webhookTimeout ends a webhook whose attempt has no timeout: a receiver that
-	// never answers must not hold a slot for ever.
+	// webhookTimeout ends a webhook whose attempt has no timeout. Otherwise a receiver that
+	// never answers would hold a slot indefinitely.
 	webhookTimeout = 5 * time.Minute
 
 	userAgent   = "Chronos (+https://github.com/chronos-go/chronos)"
 	contentType = "application/json"
+
+	headerIdempotency = "Idempotency-Key"
 )
 
-// Webhook is an HTTP request to make instead of calling a handler. Check it with
-// Validate before it is stored: what Validate refuses is not sent safely.
+// Webhook is an HTTP request in place of a handler. Call Validate before you store one: a
+// webhook that Validate refuses is not safe to send.
 type Webhook struct {
 	URL    string // absolute, http or https
 	Method string // default POST
 
 	Headers       map[string]string
-	SecretHeaders map[string]string `json:"-"` // as Headers, but never shown
+	SecretHeaders map[string]string `json:"-"` // like Headers, but never shown
 
 	BasicUser     string
 	BasicPassword string `json:"-"`
 	Bearer        string `json:"-"` // token; excludes basic authentication
 
-	// Secrets sign the request after the Standard Webhooks specification. Each is
-	// "whsec_" and base64, or base64 alone, of 24 to 64 bytes. With several, the
-	// request carries a signature by each, for rotation.
+	// Secrets sign the request as the Standard Webhooks specification defines. With several,
+	// the request has a signature by each, so that you can rotate them. Each secret is one of
+	// these:
+	//
+	//   - "whsec_" and base64, or base64 alone, of 24 to 64 bytes. The receiver checks the
+	//     signature with the same secret.
+	//   - "whsk_" and the base64 of an Ed25519 private key. The receiver checks it with the
+	//     public key.
 	Secrets []string `json:"-"`
 
 	SuccessCodes    []int  // default: 2xx
-	MaxResponse     int    // bytes of the answer kept as output; default, and at most, Config.MaxOutput
+	RetryCodes      []int  // retried in addition to 408, 425, 429 and 5xx
+	MaxResponse     int    // bytes of the response kept as output; default and maximum Config.MaxOutput
 	FollowRedirects int    // how many redirects to follow; 0: none
-	PauseOnGone     bool   // an answer of 410 asks for the job to be paused
+	PauseOnGone     bool   // a response of 410 (Gone) requests that the job is paused
 	ContentType     string // default application/json, if there is a payload
 }
 
-// Format prints a webhook without its secrets, whatever the verb.
+// Format prints only the method and the URL without secrets, whatever the verb.
 func (w Webhook) Format(f fmt.State, _ rune) {
 	fmt.Fprintf(f, "Webhook(%s %s)", w.method(), cleanURL(w.URL))
 }
 
-// LogValue gives a log the same.
+// LogValue returns the same text as Format, for logs.
 func (w Webhook) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(w)) }
+
+// Target returns the method and the URL. It leaves out user, query and fragment, because they
+// may contain secrets.
+func (w *Webhook) Target() (method, url string) { return w.method(), cleanURL(w.URL) }
 
 func (w *Webhook) method() string {
 	if w.Method == "" {
@@ -63,10 +74,11 @@ func (w *Webhook) method() string {
 	return w.Method
 }
 
-// basic reports whether basic authentication is asked for.
+// basic reports whether the webhook uses basic authentication.
 func (w *Webhook) basic() bool { return w.BasicUser != "" || w.BasicPassword != "" }
 
-// request makes the HTTP request of an attempt, signed at the instant now.
+// request makes the HTTP request of an attempt, with all headers and the signature for the time
+// now. The webhook's own headers replace the defaults, and those of Config.Around replace both.
 func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http.Request, error) {
 	req, err := http.NewRequestWithContext(ctx, w.method(), w.URL, bytes.NewReader(a.Payload))
 	if err != nil {
@@ -83,7 +95,7 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 	for name, value := range w.SecretHeaders {
 		h.Set(name, value)
 	}
-	w.addHeader(h, a.header)
+	w.addFromAround(h, a.header)
 	if w.ContentType != "" {
 		h.Set("Content-Type", w.ContentType)
 	}
@@ -97,12 +109,15 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 	h.Set("Chronos-Attempt", strconv.Itoa(a.Number))
 	h.Set("Chronos-Due", a.Due.UTC().Format(time.RFC3339Nano))
 	h.Set("Chronos-Fencing-Token", strconv.FormatUint(a.Token, 10))
+	if _, ok := h[headerIdempotency]; !ok && !a.AtMostOnce {
+		h[headerIdempotency] = []string{} // is not sent; it allows net/http to repeat a request if the receiver had just closed the connection
+	}
 	return req, w.sign(h, a, now)
 }
 
-// addHeader takes over what Config.Around has added: what could also be one of the
-// webhook's own headers. The rest is left out, for it would fail the request.
-func (w *Webhook) addHeader(h, added http.Header) {
+// addFromAround adds the headers that Config.Around has set, if the webhook itself could have them.
+// It leaves out the others, because they would make the request fail.
+func (w *Webhook) addFromAround(h, added http.Header) {
 	for name, values := range added {
 		var valid []string
 		for _, value := range values {
@@ -116,8 +131,8 @@ func (w *Webhook) addHeader(h, added http.Header) {
 	}
 }
 
-// sign sets the headers of the Standard Webhooks specification. Without secrets
-// there is no signature, but ID and timestamp are sent all the same.
+// sign sets the headers that the Standard Webhooks specification defines: ID, timestamp, and a
+// signature for each secret. Without secrets there is no signature.
 func (w *Webhook) sign(h http.Header, a *Attempt, now time.Time) error {
 	h.Set(headerID, headerValue(a.ID))
 	h.Set(headerTimestamp, strconv.FormatInt(now.Unix(), 10))
@@ -135,66 +150,10 @@ func (w *Webhook) sign(h http.Header, a *Attempt, now time.Time) error {
 	return nil
 }
 
-// headerValue returns s if it can stand in a header, else escaped as in a URL.
+// headerValue returns s if it is valid in a header. Otherwise it escapes s as in a URL.
 func headerValue(s string) string {
 	if validHeaderValue(s) {
 		return s
 	}
 	return url.PathEscape(s)
-}
-
-// post sends the attempt's webhook and judges the answer. A body is read as far
-// as it is kept; the answer's status decides even if the body breaks off.
-func (d *Dispatcher) post(ctx context.Context, a *Attempt) returned {
-	w := a.Webhook
-	req, err := w.request(ctx, a, time.Now())
-	if err != nil {
-		return returned{err: Permanent(err)}
-	}
-	client := *d.client
-	client.CheckRedirect = w.redirect
-	resp, err := client.Do(req)
-	if err != nil {
-		return returned{err: sendError(req, err)}
-	}
-	defer resp.Body.Close()
-	limit := d.cfg.MaxOutput
-	if w.MaxResponse > 0 {
-		limit = min(limit, w.MaxResponse)
-	}
-	body, truncated := readBody(resp.Body, limit)
-	text := w.redactor().text(body, truncated)
-	a.output.set([]byte(text[:min(len(text), limit)]), truncated || len(text) > limit)
-	return w.judge(resp, time.Now())
-}
-
-// readBody reads at most limit bytes, and one more to see whether there are more.
-// A body that breaks off counts as truncated.
-func readBody(body io.Reader, limit int) (text string, truncated bool) {
-	b, err := io.ReadAll(io.LimitReader(body, int64(limit)+1))
-	if len(b) > limit {
-		return string(b[:limit]), true
-	}
-	return string(b), err != nil
-}
-
-var errLocation = errors.New("the answer is a redirect to what is not a URL")
-
-// sendError describes a request that got no answer. Most such failures may pass;
-// a refused address or redirect stays.
-func sendError(req *http.Request, err error) error {
-	target, cause := req.URL.String(), err
-	var wrapped *url.Error
-	if errors.As(err, &wrapped) {
-		target, cause = wrapped.URL, wrapped.Err
-	}
-	if strings.HasPrefix(cause.Error(), "failed to parse Location") {
-		cause = errLocation // net/http would quote it
-	}
-	described := fmt.Errorf("%s %s: %w", req.Method, cleanURL(target), cause)
-	var blocked *BlockedError
-	if errors.As(err, &blocked) || errors.Is(err, errDowngrade) {
-		return Permanent(described)
-	}
-	return described
 }

@@ -204,7 +204,7 @@ func TestWebhookTimeInABubble(t *testing.T) {
 		{"timeout", "/slow", 10 * time.Second, false, TimedOut, 10 * time.Second, 0},
 		{"no timeout is five minutes", "/never", 0, false, TimedOut, webhookTimeout, 0},
 		{"cancelled", "/never", time.Hour, true, Canceled, 15 * time.Second, 0},
-		{"status came, body does not", "/drip", time.Minute, false, Succeeded, time.Minute, 200},
+		{"status came, body does not", "/drip", time.Minute, false, TimedOut, time.Minute, 200},
 		{"failure came, body does not", "/dripfail", time.Minute, false, TimedOut, time.Minute, 500},
 	} {
 		t.Run(c.name, func(t *testing.T) {

@@ -1,34 +1,31 @@
-// Package gocronlock lets the processes of a gocron v2 scheduler share their work by the
-// locks of a Chronos cluster: gocron's Locker and Elector, without Redis, etcd or a
-// database beside the program.
+// Package gocronlock lets several processes with gocron v2 share their jobs, without Redis, etcd
+// or a database. It implements gocron's Locker and Elector with the locks of a Chronos cluster.
 //
 //	locker, err := gocronlock.NewLocker(s, gocronlock.Options{})
 //	scheduler, err := gocron.NewScheduler(gocron.WithDistributedLocker(locker))
 //
-// or, so that one process runs everything,
+// or, if one process is to run everything,
 //
 //	elector, err := gocronlock.NewElector(s, gocronlock.Options{})
 //	scheduler, err := gocron.NewScheduler(gocron.WithDistributedElector(elector))
 //
-// Either is a first step: gocron keeps its jobs, and they are in no ledger. What is missed
-// while no process runs stays missed, and nothing is repeated. docs/moving.md has the way
-// on: the same functions as jobs of Chronos, where every instant runs once without a
-// locker.
+// Use it as a first step. The jobs are still gocron's: there is no history and no retry, and due
+// times without a process are lost. The page about [moving] describes the next step.
 //
 // # Which one
 //
-// The Elector is exact while a leader lives: one process runs everything. When it dies or
-// is cut off, another one takes over as soon as its lease has run out (Cluster.Lease);
-// instants in between run nowhere. The leader's jobs, which do not know of that, go on
-// until they end.
+// The Elector is the safer choice. One process runs everything. When it dies or loses contact,
+// another one takes over after its lease has expired (Cluster.Lease). Due times in between are
+// lost. Running jobs of the old process continue, because gocron does not tell them.
 //
-// The Locker spreads jobs, one lock for each name, and depends on clocks: gocron asks for
-// the lock when its own timer goes off. The lock is therefore kept for Options.Hold after
-// it was taken, also if the job is over sooner, so that a process whose clock is a little
-// late does not run the same instant again. Hold has to be longer than twice what clocks
-// differ, and shorter than the shortest interval. Give jobs a name (gocron.WithName): the default is
-// that of the function, and two jobs of one function would share a lock. Jobs at an
-// interval need gocron.WithStartAt, or each process counts from its own start.
+// The Locker spreads the jobs, with a lock for each name. It depends on clocks, because each
+// process asks for the lock when its own timer fires. Options.Hold therefore keeps the lock for a
+// while, even if the job ends sooner. It must be longer than twice the difference between the
+// clocks, and shorter than the shortest interval.
 //
-// It is a module of its own (tags gocronlock/v...).
+// With a Locker, give each job a name (gocron.WithName). The default is the name of its function,
+// so two jobs with the same function would share a lock. Jobs with an interval need
+// gocron.WithStartAt, because each process would otherwise count from its own start.
+//
+// [moving]: https://github.com/chronos-go/chronos/blob/main/docs/moving.md
 package gocronlock

@@ -4,7 +4,7 @@ go 1.25.0
 
 require (
 	github.com/chronos-go/chronos v0.0.0
-	github.com/go-co-op/gocron/v2 v2.21.2
+	github.com/go-co-op/gocron/v2 v2.23.2
 )
 
 require (

@@ -15,18 +15,16 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Options of a Locker or an Elector. The zero value is fine.
+// Options configure a Locker or an Elector. The zero value has the defaults.
 type Options struct {
-	// Prefix begins the names of the locks. Give each application its own. Default
-	// "gocron".
+	// Prefix begins the names of the locks. Give each application its own. Default "gocron".
 	Prefix string
-	// Hold is how long a Locker keeps a lock at least, counted from when it was taken.
-	// Default 1 s; negative: it is given back as soon as the job is over.
+	// Hold is the shortest time for which a Locker keeps a lock. Default 1 s. If it is negative,
+	// the lock is released when the job has ended.
 	Hold time.Duration
-	// Patience bounds how long asking for a lock, or giving one back, may take while this
-	// process hears of no majority. A Locker is not more patient than half of Hold: later
-	// the lock could be free because another process has run the job and is done, and this
-	// one may have asked late. Default 5 s.
+	// Patience is how long a call waits for a lock, or for its release, while this process has
+	// no contact with a majority. Default 5 s. A Locker waits at most half of Hold: after that,
+	// the lock could be free because another process has already run the job.
 	Patience time.Duration
 }
 
@@ -65,8 +63,8 @@ func lockName(prefix, key string) string {
 	return prefix + "/" + hex.EncodeToString(sum[:16])
 }
 
-// Locker is a gocron.Locker. It needs no Close: a scheduler that closes gives its locks
-// back.
+// Locker is a gocron.Locker. It needs no Close, because a scheduler that closes releases its
+// locks.
 type Locker struct {
 	s       *chronos.Scheduler
 	options Options
@@ -74,7 +72,8 @@ type Locker struct {
 
 var _ gocron.Locker = (*Locker)(nil)
 
-// NewLocker makes a Locker on a scheduler, which has to be open, and need not run.
+// NewLocker returns a Locker that uses the locks of a scheduler. The scheduler must be open, but
+// need not run.
 func NewLocker(s *chronos.Scheduler, o Options) (*Locker, error) {
 	o, err := o.check()
 	if err != nil {
@@ -83,8 +82,8 @@ func NewLocker(s *chronos.Scheduler, o Options) (*Locker, error) {
 	return &Locker{s: s, options: o}, nil
 }
 
-// Lock takes the lock of a job, or fails at once: with an error that matches
-// chronos.ErrConflict if another process has it, and then this one skips the run.
+// Lock acquires the lock of a job. If another process has it, Lock returns at once with an error
+// that matches chronos.ErrConflict, and gocron skips the run.
 func (l *Locker) Lock(ctx context.Context, key string) (gocron.Lock, error) {
 	patience := l.options.Patience
 	if l.options.Hold > 0 {
@@ -106,8 +105,9 @@ type lock struct {
 	taken   time.Time
 }
 
-// Unlock gives the lock back, or leaves that to a timer if it is too early. The error is
-// chronos.ErrFenced if the lock was lost while the job ran.
+// Unlock releases the lock. If less than Hold has passed since Lock, a timer releases it later, so
+// that a process with a slower clock does not run the job again. The error is chronos.ErrFenced if
+// the lock was lost while the job ran.
 func (l *lock) Unlock(ctx context.Context) error {
 	early := l.options.Hold - time.Since(l.taken)
 	if early <= 0 || l.held.Context().Err() != nil {
@@ -127,8 +127,8 @@ func (l *lock) Unlock(ctx context.Context) error {
 	return nil
 }
 
-// Elector is a gocron.Elector. The leader is who has a lock: the first one that asks, for
-// as long as it lives.
+// Elector is a gocron.Elector. The leader is the process that has a lock: the first one that
+// asks for it, until that process ends or loses contact.
 type Elector struct {
 	s       *chronos.Scheduler
 	options Options
@@ -141,7 +141,8 @@ type Elector struct {
 
 var _ gocron.Elector = (*Elector)(nil)
 
-// NewElector makes an Elector on a scheduler, which has to be open, and need not run.
+// NewElector returns an Elector that uses the locks of a scheduler. The scheduler must be open,
+// but need not run.
 func NewElector(s *chronos.Scheduler, o Options) (*Elector, error) {
 	o, err := o.check()
 	if err != nil {
@@ -150,8 +151,8 @@ func NewElector(s *chronos.Scheduler, o Options) (*Elector, error) {
 	return &Elector{s: s, options: o, name: lockName(o.Prefix, "leader"), turn: make(chan struct{}, 1)}, nil
 }
 
-// IsLeader is nil if this process leads, and becomes the leader if nobody is. The error
-// says who leads.
+// IsLeader returns nil if this process is the leader. It becomes the leader if there is none.
+// The error names the leader.
 func (e *Elector) IsLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, e.options.Patience)
 	defer cancel()
@@ -184,7 +185,7 @@ func (e *Elector) take(ctx context.Context) error {
 
 func (e *Elector) give() { <-e.turn }
 
-// Close gives leadership up, for good. A scheduler that closes does so, too.
+// Close gives up the leadership permanently. A scheduler that closes also does this.
 func (e *Elector) Close(ctx context.Context) error {
 	if err := e.take(ctx); err != nil {
 		return err
@@ -197,18 +198,17 @@ func (e *Elector) Close(ctx context.Context) error {
 	return e.held.Unlock(ctx)
 }
 
-// Leadership is a gocron.Elector for which the leader is the node that leads the Chronos
-// cluster: nothing is taken, but it moves whenever the cluster elects another one. A
-// worker never leads.
+// Leadership is a gocron.Elector that follows the leader of the Chronos cluster. It takes no
+// lock, but moves to another process with each election. A worker never leads.
 type Leadership struct{ s *chronos.Scheduler }
 
 var _ gocron.Elector = Leadership{}
 
-// NewLeadership makes a Leadership. The scheduler has to be a node of a cluster.
+// NewLeadership returns a Leadership. The scheduler must be a node of a cluster.
 func NewLeadership(s *chronos.Scheduler) Leadership { return Leadership{s} }
 
-// IsLeader is nil if this node led the cluster during the call: it asks a majority, for
-// up to 5 s.
+// IsLeader returns nil if this node led the cluster during the call. It asks a majority, for up
+// to 5 s.
 func (l Leadership) IsLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, 5*time.Second)
 	defer cancel()

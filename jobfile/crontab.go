@@ -10,12 +10,13 @@ import (
 	"maps"
 	"strings"
 	"time"
+	"unicode/utf8"
 
 	"github.com/chronos-go/chronos"
 )
 
-// Command is what a line of a crontab runs, as a job's payload has it. A handler made
-// with chronos.JSON takes it:
+// Command is what a line of a crontab runs. It is the payload of the job, and a handler made
+// with chronos.JSON receives it:
 //
 //	s.Handle("shell", chronos.JSON(func(ctx context.Context, _ chronos.Execution, c jobfile.Command) error {
 //		cmd := exec.CommandContext(ctx, "/bin/sh", "-c", c.Command)
@@ -23,36 +24,37 @@ import (
 //	}))
 type Command struct {
 	Command string            `json:"command"`
-	Stdin   string            `json:"stdin,omitempty"` // what follows the first %
-	User    string            `json:"user,omitempty"`  // of a system crontab
-	Env     map[string]string `json:"env,omitempty"`   // what the lines above it set
+	Stdin   string            `json:"stdin,omitempty"` // the text after the first %
+	User    string            `json:"user,omitempty"`  // the user column of a system crontab
+	Env     map[string]string `json:"env,omitempty"`   // the variables that lines above it set
 }
 
-// CrontabOptions say how a crontab is read. Zone is required.
+// CrontabOptions say how to read a crontab. Zone is required.
 type CrontabOptions struct {
-	// System: the lines have a user in front of the command, as in /etc/crontab and
+	// System means that each line has a user before the command, as in /etc/crontab and
 	// /etc/cron.d.
 	System bool
-	// Zone is where the times are meant that no CRON_TZ= stands above: the zone of the
-	// machine on which cron ran, by its IANA name. Cron took it for granted; Chronos
-	// does not, and would take UTC. Required.
+	// Zone is the time zone of lines without a CRON_TZ= above them. Give the zone of the
+	// machine on which cron ran, by its IANA name. Cron uses it implicitly, but Chronos would
+	// use UTC. Required.
 	Zone *time.Location
-	// Prefix begins every ID, "backup/" for example.
+	// Prefix is put in front of every ID, for example "backup/".
 	Prefix string
-	// Handler is called with the Command as its payload. Default "shell".
+	// Handler is the name of the handler that receives the Command. Default "shell".
 	Handler string
-	// CommandIsHandler makes each command the name of a handler, without a payload: for
-	// programs whose crontab names what they do themselves. Then Handler must be "".
+	// CommandIsHandler makes each command the name of a handler, without a payload. Use it if
+	// the crontab names functions of your program. Handler must then be "".
 	CommandIsHandler bool
-	// Job is what all jobs begin with: their policies, labels and so on. Chronos' own
-	// defaults are not what cron does: a job that is still running is not started
-	// again, and one that was missed is made up for once. OverlapAllowAll and
-	// MisfireSkip are what cron does.
+	// Job has the fields that all jobs share, such as policies and labels.
+	//
+	// The defaults of Chronos differ from cron: a job that is still running is not started
+	// again, and missed due times are run late once. For the behavior of cron, set
+	// OverlapAllowAll and MisfireSkip.
 	Job chronos.Job
 }
 
-// Note is something of a crontab that a person should know of: it was not carried over,
-// or means something else.
+// Note is a part of a crontab that was not carried over or has another meaning now. A person
+// should read it.
 type Note struct {
 	Line int
 	Text string
@@ -60,38 +62,44 @@ type Note struct {
 
 func (n Note) String() string { return fmt.Sprintf("line %d: %s", n.Line, n.Text) }
 
-// ParseCrontab makes a job of each line of a crontab, in the order of the file. What
-// was not carried over is in the notes. All that is wrong comes in one *Error, with the
-// line.
+// ParseCrontab converts each line of a crontab to a job, in the order of the file. The notes
+// say what was not carried over. It reads up to 100,000 lines with commands.
 //
-// An ID is made of what the line runs, as whom: it stays when blanks, comments, the
-// order, the schedule or a variable change, so that Reconcile then changes the job. Where
-// several lines run the same, the schedule is part of their IDs.
+// All problems are in one *Error, with their lines. A single line that cannot be read prevents
+// all jobs: without its job, Reconcile would remove that job.
+//
+// The ID of a job is derived from the command and its user. It does not change with white
+// space, comments, the order, the schedule or variables, so Reconcile changes the existing job.
+// If several lines run the same command, their IDs also depend on the schedule.
 func ParseCrontab(r io.Reader, o CrontabOptions) ([]chronos.Job, []Note, error) {
 	if err := o.check(); err != nil {
 		return nil, nil, err
 	}
-	text, err := read(r)
+	text, err := ReadText(r)
 	if err != nil {
 		return nil, nil, err
 	}
-	c := &crontab{options: o, env: map[string]string{}}
+	c := &crontab{options: o, env: map[string]string{}, schedules: map[string]chronos.Schedule{}}
 	lines := bufio.NewScanner(bytes.NewReader(text))
 	lines.Buffer(nil, maxFile+1)
-	for lines.Scan() {
+	for lines.Scan() && len(c.problems) < MaxProblems {
 		c.line++
-		c.read(strings.Trim(lines.Text(), " \t\r"))
+		c.readLine(strings.Trim(lines.Text(), " \t\r"))
+		if len(c.entries) > maxEntries {
+			return nil, nil, whole(c.line, 0, "runs more than %d commands; split the crontab", maxEntries)
+		}
 	}
 	if err := lines.Err(); err != nil {
 		return nil, nil, whole(c.line+1, 0, "cannot be read: %v", err)
 	}
-	jobs := c.jobs()
+	jobs := c.makeJobs()
 	if len(c.problems) > 0 {
 		return nil, c.notes, &Error{Problems: c.problems}
 	}
 	return jobs, c.notes, nil
 }
 
+// check refuses options that are missing or exclude each other.
 func (o CrontabOptions) check() error {
 	switch {
 	case o.Zone == nil:
@@ -104,23 +112,28 @@ func (o CrontabOptions) check() error {
 	return nil
 }
 
-// entry is a line that runs something.
+// maxEntries is how many lines with commands a crontab may have.
+const maxEntries = 100_000
+
+// entry is a line that runs a command.
 type entry struct {
 	line     int
-	timing   string // five fields, or a word with @
+	timing   string // five fields, or a word that begins with @
 	schedule chronos.Schedule
 	command  Command
 }
 
-// crontab is one that is being read, from top to bottom.
+// crontab is the state while a crontab is read from top to bottom.
 type crontab struct {
-	options  CrontabOptions
-	line     int
-	env      map[string]string
-	zone     *time.Location // of CRON_TZ
-	entries  []entry
-	notes    []Note
-	problems []Problem
+	options   CrontabOptions
+	line      int
+	env       map[string]string
+	zone      *time.Location // set by CRON_TZ
+	continued bool           // the line before ends in a backslash
+	schedules map[string]chronos.Schedule
+	entries   []entry
+	notes     []Note
+	problems  []Problem
 }
 
 func (c *crontab) problem(format string, args ...any) {
@@ -131,24 +144,36 @@ func (c *crontab) note(format string, args ...any) {
 	c.notes = append(c.notes, Note{c.line, fmt.Sprintf(format, args...)})
 }
 
-func (c *crontab) read(line string) {
+// readLine reads one line of a crontab: a comment, a setting (NAME=value) or a command.
+func (c *crontab) readLine(line string) {
+	continued := c.continued
+	c.continued = strings.HasSuffix(line, "\\")
 	switch {
 	case line == "" || line[0] == '#':
+		c.continued = false
+		return
+	case continued: // part of a line that was refused
+		return
+	case c.continued:
+		c.problem("ends in a backslash, and a crontab has no continuation lines; write the command in one line, or in a script")
+		return
+	case !utf8.ValidString(line):
+		c.problem("is not UTF-8; save the crontab as UTF-8")
 		return
 	case strings.IndexFunc(line, func(r rune) bool { return r < ' ' && r != '\t' }) >= 0:
 		c.problem("has a control character; is this a crontab?")
 		return
 	}
 	if name, value, ok := setting(line); ok {
-		c.set(name, value)
+		c.applySetting(name, value)
 		return
 	}
-	if e, ok := c.entry(line); ok {
+	if e, ok := c.readEntry(line); ok {
 		c.entries = append(c.entries, e)
 	}
 }
 
-// setting splits NAME = value, with or without quotes.
+// setting splits a line of the form NAME = value, with or without quotes.
 func setting(line string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(line, "=")
 	name = unquote(strings.Trim(name, " \t"))
@@ -165,7 +190,7 @@ func unquote(s string) string {
 	return s
 }
 
-// notCarried are settings for cron itself, and what there is instead.
+// notCarried lists the settings for cron itself, with what Chronos offers instead.
 var notCarried = map[string]string{
 	"MAILTO":                    "the error and the output of each execution are in the ledger, and Events and the metrics tell of failures",
 	"MAILFROM":                  "no mail is sent",
@@ -177,7 +202,8 @@ var notCarried = map[string]string{
 	"USER":                      "the process runs as the user that it has",
 }
 
-func (c *crontab) set(name, value string) {
+// applySetting applies a setting, such as PATH or CRON_TZ, to the lines below it.
+func (c *crontab) applySetting(name, value string) {
 	switch instead, cron := notCarried[name]; {
 	case name == "CRON_TZ":
 		zone, err := time.LoadLocation(value)
@@ -194,45 +220,72 @@ func (c *crontab) set(name, value string) {
 		if name == "TZ" {
 			c.note("TZ is passed on to the commands; it does not move their times (in some crons it does: CRON_TZ is honoured)")
 		}
+		c.env = maps.Clone(c.env) // a copy, because lines above use the old one
 		c.env[name] = value
 	}
 }
 
-// entry reads a line that runs something.
-func (c *crontab) entry(line string) (entry, bool) {
+// readEntry reads a line that runs a command: when, as which user, and with what standard input. It
+// returns false if the line cannot become a job.
+func (c *crontab) readEntry(line string) (entry, bool) {
 	e := entry{line: c.line}
-	if rest, ok := strings.CutPrefix(line, "-"); ok { // cronie: no word about it in the log
+	if rest, ok := strings.CutPrefix(line, "-"); ok { // in cronie, it disables logging of the line
 		c.note("the - in front is not carried over: it kept cron from logging the line")
 		line = strings.TrimLeft(rest, " \t")
 	}
 	count := 5
 	if strings.HasPrefix(line, "@") {
 		count = 1
-	}
-	timing, rest := words(line, count)
-	if e.timing = strings.Join(timing, " "); len(timing) < count {
-		c.problem("is neither NAME=value nor five fields and a command")
+	} else if !c.checkFields(line) {
 		return e, false
 	}
+	timing, rest := firstWords(line, count)
+	e.timing = strings.Join(timing, " ")
 	if strings.EqualFold(e.timing, "@reboot") {
-		c.problem("@reboot is no instant; call what it runs when your program starts, before Scheduler.Run, or Trigger a job without a Schedule there, and take the line out")
+		c.note("@reboot is not imported: call %.80q when your program starts, or Trigger a job without a Schedule there", rest)
 		return e, false
 	}
 	if c.options.System {
-		user, command := words(rest, 1)
+		user, command := firstWords(rest, 1)
 		if rest = command; len(user) == 1 {
 			e.command.User = user[0]
 		}
+		if strings.ContainsAny(e.command.User, "/|&;<>()$'\"") {
+			c.problem("names the user %.60q, which is not a name; is this the crontab of one user (System: false)?", e.command.User)
+			return e, false
+		}
 	}
-	if e.command.Command, e.command.Stdin = split(rest); e.command.Command == "" {
+	rest = c.withoutFlags(rest)
+	if e.command.Command, e.command.Stdin = splitStdin(rest); e.command.Stdin != "" {
+		c.note("what follows the first %% is standard input of the command; BusyBox's cron takes it as a part of the command. Write \\%% for a percent sign")
+	}
+	if e.command.Command == "" {
 		c.problem("has no command%s", map[bool]string{true: " behind the user", false: ""}[c.options.System])
 		return e, false
 	}
-	return e, c.compile(&e)
+	return e, c.compileSchedule(&e)
 }
 
-// words takes some words off a line.
-func words(line string, n int) (out []string, rest string) {
+// withoutFlags removes the flags that OpenBSD's cron, and others like it, allow before a
+// command.
+func (c *crontab) withoutFlags(command string) string {
+	meaning := map[string]string{
+		"-n": "cron mails the output only if the command fails; Events and the metrics tell of failures",
+		"-s": "cron runs it once at a time, which is the default here (OverlapSkip)",
+		"-q": "cron does not log the line",
+	}
+	for {
+		flag, rest := firstWords(command, 1)
+		if len(flag) == 0 || meaning[flag[0]] == "" {
+			return command
+		}
+		c.note("the flag %s is not carried over: %s", flag[0], meaning[flag[0]])
+		command = rest
+	}
+}
+
+// firstWords splits the first n words off a line.
+func firstWords(line string, n int) (out []string, rest string) {
 	rest = line
 	for len(out) < n {
 		rest = strings.TrimLeft(rest, " \t")
@@ -245,9 +298,9 @@ func words(line string, n int) (out []string, rest string) {
 	return out, strings.Trim(rest, " \t")
 }
 
-// split parts a command from what it reads: the first % that has no backslash begins
-// its standard input, and further ones are line ends there.
-func split(text string) (command, stdin string) {
+// splitStdin separates a command from its standard input, as cron does. The input begins after the
+// first % without a backslash; further ones are line ends.
+func splitStdin(text string) (command, stdin string) {
 	var parts []string
 	var b strings.Builder
 	for i := 0; i < len(text); i++ {
@@ -265,14 +318,15 @@ func split(text string) (command, stdin string) {
 	parts = append(parts, b.String())
 	command = strings.Trim(parts[0], " \t")
 	stdin = strings.Join(parts[1:], "\n")
-	if stdin != "" && !strings.HasSuffix(stdin, "\n") { // cron ends the last line if nothing else does
+	if stdin != "" && !strings.HasSuffix(stdin, "\n") { // cron adds the last line end if it is missing
 		stdin += "\n"
 	}
 	return command, stdin
 }
 
-// compile makes a schedule of the fields.
-func (c *crontab) compile(e *entry) bool {
+// compileSchedule converts the time fields of a line to a schedule. It returns false if cron or
+// Chronos does not know them.
+func (c *crontab) compileSchedule(e *entry) bool {
 	if strings.HasPrefix(e.timing, "@") && !crontabWords[strings.ToLower(e.timing)] {
 		c.problem("%.40q is no word that a crontab has; use @hourly, @daily, @weekly, @monthly, @yearly or five fields", e.timing)
 		return false
@@ -285,31 +339,49 @@ func (c *crontab) compile(e *entry) bool {
 	if strings.HasPrefix(timing, "@") {
 		timing = strings.ToLower(timing)
 	}
+	var err error
+	if e.schedule, err = c.scheduleFor(c.shortenSteps(timing)); err != nil {
+		reason := err.Error()
+		if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
+			reason = bad.Reason
+		}
+		c.problem("%s", reason)
+	}
+	if !c.options.CommandIsHandler {
+		e.command.Env = c.env
+	}
+	return err == nil
+}
+
+// scheduleFor returns the schedule for time fields. It compiles the same fields only once, because
+// many lines share them.
+func (c *crontab) scheduleFor(timing string) (chronos.Schedule, error) {
 	zone := c.options.Zone
 	if c.zone != nil {
 		zone = c.zone
 	}
-	e.schedule = chronos.Cron(timing)
+	key := zone.String() + " " + timing
+	if known, ok := c.schedules[key]; ok {
+		return known, nil
+	}
+	s := chronos.Cron(timing)
 	if zone.String() != "UTC" {
-		e.schedule = e.schedule.In(zone)
+		s = s.In(zone)
 	}
-	err := e.schedule.Err()
-	var bad *chronos.FieldError
-	if errors.As(err, &bad) {
-		c.problem("%s", bad.Reason)
+	err := s.Err()
+	if err == nil {
+		c.schedules[key] = s
 	}
-	if !c.options.CommandIsHandler {
-		e.command.Env = maps.Clone(c.env)
-	}
-	return err == nil
+	return s, err
 }
 
 var crontabWords = map[string]bool{
 	"@yearly": true, "@annually": true, "@monthly": true, "@weekly": true, "@daily": true, "@midnight": true, "@hourly": true,
 }
 
-// jobs makes the jobs, once it is known which lines run the same.
-func (c *crontab) jobs() []chronos.Job {
+// makeJobs converts all commands of the file to jobs. It runs last, because the ID of a job depends
+// on whether other lines run the same command.
+func (c *crontab) makeJobs() []chronos.Job {
 	same := map[string]int{}
 	for _, e := range c.entries {
 		same[e.base()]++
@@ -323,7 +395,7 @@ func (c *crontab) jobs() []chronos.Job {
 			continue
 		}
 		lines[id] = e.line
-		job, err := c.job(e, id)
+		job, err := c.makeJob(e, id)
 		if err != nil {
 			c.problem("%v", err)
 			continue
@@ -333,7 +405,9 @@ func (c *crontab) jobs() []chronos.Job {
 	return jobs
 }
 
-func (c *crontab) job(e entry, id string) (chronos.Job, error) {
+// makeJob converts one line to a job. Its handler gets the command in the payload or, with
+// CommandIsHandler, has the command as its name.
+func (c *crontab) makeJob(e entry, id string) (chronos.Job, error) {
 	job := c.options.Job
 	job.Labels = maps.Clone(job.Labels)
 	job.ID, job.Schedule = id, e.schedule

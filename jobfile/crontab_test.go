@@ -77,7 +77,7 @@ NAME = " quoted "
 	if c := command(t, jobs[1]); c.Env["NAME"] != " quoted " {
 		t.Errorf("%v", c.Env)
 	}
-	if len(notes) != 2 || notes[0].Line != 4 || !strings.HasPrefix(notes[0].String(), "line 4: MAILTO is not carried over: ") || notes[1].Line != 11 {
+	if len(notes) != 3 || notes[0].Line != 4 || !strings.HasPrefix(notes[0].String(), "line 4: MAILTO is not carried over: ") || notes[1].Line != 10 || notes[2].Line != 11 {
 		t.Errorf("%v", notes)
 	}
 }
@@ -152,10 +152,9 @@ func TestCrontabProblems(t *testing.T) {
 		text, want string
 		o          jobfile.CrontabOptions
 	}{
-		{"\n@reboot start", "line 2: @reboot is no instant; call what it runs when your program starts", jobfile.CrontabOptions{}},
 		{"* * * * *", "line 1: has no command", jobfile.CrontabOptions{}},
 		{"* * * * * root", "line 1: has no command behind the user", jobfile.CrontabOptions{System: true}},
-		{"* * * *", "line 1: is neither NAME=value nor five fields and a command", jobfile.CrontabOptions{}},
+		{"* * * *", "line 1: has four time fields", jobfile.CrontabOptions{}},
 		{"hello", "line 1: is neither NAME=value", jobfile.CrontabOptions{}},
 		{"* * * * * a\n61 * * * * b", "line 2: ", jobfile.CrontabOptions{}},
 		{"@every_minute x", "line 1: \"@every_minute\" is no word that a crontab has", jobfile.CrontabOptions{}},
@@ -181,6 +180,74 @@ func TestCrontabProblems(t *testing.T) {
 		if _, _, err := jobfile.ParseCrontab(strings.NewReader(""), o); !errors.Is(err, chronos.ErrInvalid) {
 			t.Errorf("%+v: %v", o, err)
 		}
+	}
+}
+
+// TestCrontabsAsSaved reads crontabs of other crons, and as people and their computers save
+// them.
+func TestCrontabsAsSaved(t *testing.T) {
+	for _, c := range []struct {
+		name, text string
+		system     bool
+		want       string // schedule and command of each job, or the problem
+		notes      string // parts of the notes, in order
+	}{
+		{"old Macs", "# nightly\r30 2 * * * backup\r0 9 * * 1-5 report\r", false, "30 2 * * * backup; 0 9 * * 1-5 report", ""},
+		{"Windows, with a byte-order mark", "\ufeff30 2 * * * backup\r\n", false, "30 2 * * * backup", ""},
+		{"UTF-16", "\xff\xfe3\x000\x00 \x002\x00 \x00*\x00 \x00*\x00 \x00*\x00 \x00x\x00\n\x00", false, "30 2 * * * x", ""},
+		{"a comment in Latin-1", "# t\xe4glich\n30 2 * * * backup\n", false, "30 2 * * * backup", ""},
+		{"a command in Latin-1", "30 2 * * * t\xe4glich\n", false, "line 1: is not UTF-8; save the crontab as UTF-8", ""},
+		{"flags of OpenBSD", "0 * * * * -n /usr/bin/newsyslog\n30 1 * * * -s -q /bin/sh /etc/daily\n", false,
+			"0 * * * * /usr/bin/newsyslog; 30 1 * * * /bin/sh /etc/daily", "line 1: the flag -n|line 2: the flag -s|line 2: the flag -q"},
+		{"a percent sign", "0 2 * * * pg_dump > $(date +%Y).sql\n", false, "0 2 * * * pg_dump > $(date +", "line 1: what follows the first %"},
+		{"steps that are too long", "*/90 * * * * poll\n0 8-17/30,20 */45 * * x\n", false, "0 * * * * poll; 0 8,20 1 * * x", "every 90 minutes was meant, write @every 90m|line 2: cron runs 8-17/30|line 2: cron runs */45"},
+		{"@reboot", "*/5 * * * * root echo a\n@reboot root /usr/local/bin/serve\n", true, "*/5 * * * * echo a", "line 2: @reboot is not imported"},
+		{"a user called jan", "0 5 * * * jan backup\n", true, "0 5 * * * backup", ""},
+		{"six fields", "*/10 * * * * * /usr/bin/poll\n", false, "line 1: has six time fields", ""},
+		{"seven fields", "0 */10 * * * ? 2026 /usr/bin/poll\n", false, "line 1: has seven time fields", ""},
+		{"four fields", "0 5 * * /usr/bin/x\n", false, "line 1: has four time fields", ""},
+		{"a user's crontab as the system's", "30 2 * * * /usr/local/bin/backup --full\n", true, "line 1: names the user \"/usr/local/bin/backup\", which is not a name; is this the crontab of one user (System: false)?", ""},
+		{"a continued line", "09,39 * * * * root a && \\\n  ( b; sleep 9; )\n", true, "line 1: ends in a backslash", ""},
+	} {
+		jobs, notes, err := jobfile.ParseCrontab(strings.NewReader(c.text), jobfile.CrontabOptions{Zone: time.UTC, System: c.system})
+		var got []string
+		for _, j := range jobs {
+			got = append(got, j.Schedule.String()+" "+command(t, j).Command)
+		}
+		text := strings.Join(got, "; ")
+		if bad := (*jobfile.Error)(nil); errors.As(err, &bad) && len(bad.Problems) == 1 {
+			text = bad.Problems[0].String()
+		}
+		if err == nil && text != c.want || err != nil && !strings.HasPrefix(text, c.want) {
+			t.Errorf("%s: got %s, %v, want %s", c.name, text, err, c.want)
+		}
+		rest := fmt.Sprint(notes)
+		for part := range strings.SplitSeq(c.notes, "|") {
+			_, after, found := strings.Cut(rest, part)
+			if !found {
+				t.Errorf("%s: got notes %v, want %s", c.name, notes, c.notes)
+			}
+			rest = after
+		}
+		if c.notes == "" && len(notes) > 0 {
+			t.Errorf("%s: got notes %v", c.name, notes)
+		}
+	}
+}
+
+// A file that is something else shows ten problems, and a large one its limit.
+func TestCrontabLimits(t *testing.T) {
+	_, _, err := jobfile.ParseCrontab(strings.NewReader(strings.Repeat("Tue Jun 2 04:08:01 UTC 2026 Hello\n", 200_000)), jobfile.CrontabOptions{Zone: time.UTC})
+	var bad *jobfile.Error
+	if !errors.As(err, &bad) || len(bad.Problems) != jobfile.MaxProblems || len(err.Error()) > 2_000 || !strings.HasSuffix(err.Error(), "and at least 990 others") {
+		t.Errorf("a log file gives %.300v", err)
+	}
+	var large strings.Builder
+	for i := range 100_001 {
+		fmt.Fprintf(&large, "%d %d * * * run %d\n", i%60, i/60%24, i)
+	}
+	if _, _, err := jobfile.ParseCrontab(strings.NewReader(large.String()), jobfile.CrontabOptions{Zone: time.UTC}); err == nil || !strings.Contains(err.Error(), "line 100001: runs more than 100000 commands") {
+		t.Errorf("%.300v", err)
 	}
 }
 
@@ -214,7 +281,7 @@ func FuzzParseCrontab(f *testing.F) {
 	f.Fuzz(func(t *testing.T, text string, system, handlers bool) {
 		o := jobfile.CrontabOptions{Zone: time.UTC, System: system, CommandIsHandler: handlers}
 		jobs, notes, err := jobfile.ParseCrontab(strings.NewReader(text), o)
-		lines := strings.Count(text, "\n") + 1
+		lines := strings.Count(text, "\n") + strings.Count(text, "\r") + 1 // each of them can end a line
 		for _, n := range notes {
 			if n.Line < 1 || n.Line > lines || n.Text == "" {
 				t.Fatalf("%v", n)

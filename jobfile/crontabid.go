@@ -7,13 +7,14 @@ import (
 	"strings"
 )
 
-// base is what a line runs, as whom: what its ID is made of.
+// base returns what the ID of a line is derived from: the user, the command and its input.
 func (e entry) base() string {
 	return e.command.User + "\x00" + e.command.Command + "\x00" + e.command.Stdin
 }
 
-// id is a name that a person recognizes, and a hash that keeps names apart. It is
-// frozen by a test: another ID would be another job.
+// id returns an ID that consists of a readable name and a hash, which makes it unique. A test
+// ensures that IDs never change, because another ID would be another job. With timed set, the
+// ID also depends on the schedule.
 func (e entry) id(prefix string, timed bool) string {
 	of := e.base()
 	if timed {
@@ -23,10 +24,11 @@ func (e entry) id(prefix string, timed bool) string {
 	return prefix + e.name() + "-" + hex.EncodeToString(sum[:4])
 }
 
-// maxName bounds the part of an ID that is for people.
+// maxName is the maximum length of the readable part of an ID.
 const maxName = 40
 
-// name is made of the program and what follows it.
+// name returns the readable part of a job's ID, from the program and its arguments: "backup-db" for
+// "/usr/bin/backup db".
 func (e entry) name() string {
 	var b strings.Builder
 	for i, word := range strings.Fields(e.command.Command) {

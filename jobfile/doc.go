@@ -1,5 +1,5 @@
-// Package jobfile takes jobs from files: it reads and writes them as JSON, imports
-// crontabs, and makes a scheduler's jobs what a file declares.
+// Package jobfile reads and writes jobs as JSON, imports crontabs, and reconciles a scheduler's
+// jobs with a file.
 //
 //	jobs, err := jobfile.Parse(file)
 //	plan, err := jobfile.Reconcile(ctx, s, "jobs.json", jobs, jobfile.ReconcileOptions{})
@@ -7,9 +7,9 @@
 //
 // # The file
 //
-// A file is one object with a list of jobs. Fields are those of [chronos.Job], in small
-// letters with underscores; what is left out has its default. Durations are texts
-// ("5m", "1h30m"), schedules are in the text form of docs/schedules.md:
+// A file is one object with a list of jobs. The fields are those of [chronos.Job], in lower
+// case with underscores. A field that is left out has its default. Durations are texts ("5m",
+// "1h30m"). Schedules are in the text form of docs/schedules.md:
 //
 //	{
 //	  "jobs": [
@@ -28,46 +28,52 @@
 //	  ]
 //	}
 //
-// A payload is a text (payload), any JSON (payload_json, which the handler gets without
-// blanks), or bytes (payload_base64). A name that is not known, or is there twice, is
-// refused, with its line and what was meant, perhaps: a misspelled field would be a
-// policy that is not there. All that is wrong comes in one [Error].
+// A payload is a text (payload), any JSON (payload_json, which the handler gets without white
+// space), or bytes (payload_base64).
 //
-// YAML is read by a module of its own, github.com/chronos-go/chronos/jobfile/yaml.
+// A field that is unknown or occurs twice is an error, because a misspelled policy would
+// otherwise have no effect. The error has the line and, if possible, the name that was meant.
+// All problems of a file are in one [Error].
+//
+// Files may be UTF-8 or UTF-16, with or without a byte-order mark, and with any line ends. They
+// may have up to 64 MiB, nested up to 100 levels deep.
+//
+// The module github.com/chronos-go/chronos/jobfile/yaml reads YAML.
 //
 // # Secrets
 //
-// A file holds no secrets, but says where they are: {"env": NAME} or {"file": PATH};
-// {"keep": true} leaves what the scheduler has. One that is written out is refused. No
-// error shows any of them. [Write] never writes one.
+// A file never contains secrets. It says where they are: {"env": NAME} or {"file": PATH};
+// {"keep": true} keeps the stored one. A secret that is written in the file is refused. Errors
+// never show secrets, and [Write] never writes them.
 //
 // # Reconcile
 //
-// [Reconcile] takes jobs with an owner: the name of the file or the program. It sets the
-// label [OwnerLabel] on each, and knows by it, the next time, which jobs it may remove.
-// Jobs of others with the same ID are a [ConflictError]; ReconcileOptions.Adopt takes
-// them over. Give each file its own owner, and do not change it: under another name
-// nothing is that owner's. Adding, changing and removing is all it does: whether a job is
-// paused, and its history, stay as they are.
+// [Reconcile] takes jobs and their owner: the name of the file or the program. It sets the
+// label [OwnerLabel] on each job, so that the next call knows which jobs it may remove. If a
+// job with the same ID belongs to another owner, the result is a [ConflictError];
+// ReconcileOptions.Adopt can take the job over.
 //
-// With DryRun the [Plan] is made and nothing else; everything is checked then as Put
-// would, secrets included. A file without jobs, which may be one that is not there,
-// removes nothing unless AllowEmpty says so, and MaxRemove bounds how much goes at once.
+// Give each file its own owner, and do not change it: under another name, the existing jobs
+// belong to somebody else. Reconcile only adds, changes and removes jobs. It does not change
+// whether a job is paused, nor its history.
 //
-// A job that removes itself when it has run its course (remove_after) may stay in the
-// file: it is [Over], which the plan says, and not run again. It is added when its
-// schedule or max_runs is another one than before. Where only max_runs ends it, its history
-// has to tell: take it out of the file before that is forgotten (Retention), or it runs
-// again.
+// With DryRun, Reconcile only makes the [Plan]. It still checks everything as Put would,
+// including secrets. A file without jobs may be a file that is missing, so it removes nothing
+// unless AllowEmpty is set. MaxRemove limits how many jobs are removed at once.
 //
-// Two processes may reconcile at the same time, as they do when they start together: each
-// job is put, or deleted, only if it is still what the plan was made for. With the same
-// file both succeed. With different files, during a deployment, the later one wins, or
-// both find a conflict for some job: do it again, with the newer one.
+// A job that removes itself after its last run (remove_after) may stay in the file. The plan
+// then shows it as [Over], and it does not run again. If you change its schedule or max_runs,
+// it is added again. If only max_runs ended it, Reconcile needs its history to know that. Take
+// such a job out of the file before its history expires (Retention), or it runs again.
+//
+// Two processes may reconcile at the same time, for example when they start together. Each job
+// is put or deleted only if it is still as the plan found it. With the same file, both succeed.
+// With different files, during a deployment, the later one wins, or both report a conflict for
+// some jobs. Then reconcile again with the newer file.
 //
 // # Crontabs
 //
-// [ParseCrontab] makes jobs of the lines of a crontab: once, to move over, or each time,
-// with Reconcile, where a crontab stays the source. Its comment tells what becomes of
-// each part.
+// [ParseCrontab] converts the lines of a crontab to jobs. Use it once, to move to Chronos, or
+// at every start together with Reconcile, if the crontab stays the source. Its comment
+// describes what happens to each part.
 package jobfile

@@ -3,7 +3,6 @@ package jobfile_test
 import (
 	"context"
 	"fmt"
-	"io"
 	"log/slog"
 	"os"
 	"strings"
@@ -13,15 +12,11 @@ import (
 	"github.com/chronos-go/chronos/jobfile"
 )
 
-func check(err error) {
+func Example() {
+	s, err := chronos.New(chronos.Options{InMemory: true, Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		panic(err)
 	}
-}
-
-func Example() {
-	s, err := chronos.New(chronos.Options{InMemory: true, Logger: slog.New(slog.NewTextHandler(io.Discard, nil))})
-	check(err)
 	defer s.Close()
 	ctx := context.Background()
 
@@ -35,9 +30,13 @@ func Example() {
 		]}`,
 	} {
 		jobs, err := jobfile.Parse(strings.NewReader(file))
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		plan, err := jobfile.Reconcile(ctx, s, "shop/jobs.json", jobs, jobfile.ReconcileOptions{})
-		check(err)
+		if err != nil {
+			panic(err)
+		}
 		fmt.Println(plan)
 	}
 	// Output:
@@ -49,7 +48,7 @@ func Example() {
 	// 0 to add, 1 to change, 1 to remove, 0 unchanged
 }
 
-// A misspelled field is not passed over.
+// A misspelled field is an error.
 func ExampleParse() {
 	_, err := jobfile.Parse(strings.NewReader(`{"jobs": [
 		{"id": "nightly", "schedule": "30 2 * * *", "handler": "report", "timout": "1h"}
@@ -59,11 +58,14 @@ func ExampleParse() {
 	// chronos: job file: line 2: jobs[0].timout (job "nightly") is no field that a job file knows; "timeout" was meant, perhaps
 }
 
-// What a scheduler has, as a file to begin with.
+// Write makes a file of existing jobs, to begin with.
 func ExampleWrite() {
-	check(jobfile.Write(os.Stdout, []chronos.Job{{
+	err := jobfile.Write(os.Stdout, []chronos.Job{{
 		ID: "nightly", Schedule: chronos.Cron("30 2 * * *"), Handler: "report", Payload: []byte(`{"format":"pdf"}`), Timeout: time.Hour,
-	}}, jobfile.WriteOptions{}))
+	}}, jobfile.WriteOptions{})
+	if err != nil {
+		panic(err)
+	}
 	// Output:
 	// {
 	//   "jobs": [
@@ -82,12 +84,16 @@ func ExampleWrite() {
 
 func ExampleParseCrontab() {
 	berlin, err := time.LoadLocation("Europe/Berlin")
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	jobs, notes, err := jobfile.ParseCrontab(strings.NewReader(`
 MAILTO=ops@example.com
 30 2 * * *  /usr/local/bin/backup --full
 `), jobfile.CrontabOptions{Zone: berlin})
-	check(err)
+	if err != nil {
+		panic(err)
+	}
 	fmt.Println(jobs[0].ID, jobs[0].Schedule.Describe())
 	fmt.Println(notes[0])
 	// Output:

@@ -7,69 +7,32 @@ import (
 	"fmt"
 	"io"
 	"strings"
-	"unicode/utf8"
 )
 
-const (
-	// maxFile bounds a file: ten thousand jobs have some five megabytes.
-	maxFile = 64 << 20
-	// maxDepth bounds how deep values are nested; a job needs seven, a payload what
-	// is left.
-	maxDepth = 100
-)
+// maxDepth is how deep values may be nested. A job needs seven levels; the rest is for
+// payloads.
+const maxDepth = 100
 
-// read takes a whole file.
-func read(r io.Reader) ([]byte, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxFile+1))
-	if err != nil {
-		return nil, fmt.Errorf("chronos: job file: %w", err)
-	}
-	if len(b) > maxFile {
-		return nil, whole(0, 0, "has more than %d MiB; split it, and give each part an owner of its own", maxFile>>20)
-	}
-	b = bytes.TrimPrefix(b, []byte("\xef\xbb\xbf"))
-	if i := invalidUTF8(b); i >= 0 {
-		line, column := place(b, i)
-		return nil, whole(line, column, "is not UTF-8; write bytes that are no text as payload_base64")
-	}
-	return b, nil
-}
-
-func invalidUTF8(b []byte) int {
-	for i := 0; i < len(b); {
-		r, n := utf8.DecodeRune(b[i:])
-		if r == utf8.RuneError && n == 1 {
-			return i
-		}
-		i += n
-	}
-	return -1
-}
-
-// place is the line and the column of an offset. Columns count bytes.
-func place(b []byte, offset int) (line, column int) {
-	offset = min(offset, len(b))
-	line = 1 + bytes.Count(b[:offset], []byte("\n"))
-	return line, offset - bytes.LastIndexByte(b[:offset], '\n')
-}
-
-// jsonReader makes Values of JSON. encoding/json alone takes a name twice, and knows
-// no lines.
+// jsonReader converts JSON to Values. encoding/json alone accepts names that occur twice, and
+// reports no lines.
 type jsonReader struct {
 	text   []byte
 	dec    *json.Decoder
-	seen   int // up to which offset lines were counted
+	seen   int // the offset up to which lines were counted
 	line   int
-	lineAt int // offset of the line
+	lineAt int // offset at which the line begins
+	job    func(Value)
 }
 
-// parseJSON reads one value, and nothing behind it.
-func parseJSON(b []byte) (Value, error) {
-	r := &jsonReader{text: b, dec: json.NewDecoder(bytes.NewReader(b)), line: 1}
+// parseJSON parses a text that consists of one JSON value. If job is set, it receives the items of
+// the list "jobs" one by one. They are not kept, because values take many times the memory of their
+// text.
+func parseJSON(b []byte, job func(Value)) (Value, error) {
+	r := &jsonReader{text: b, dec: json.NewDecoder(bytes.NewReader(b)), line: 1, job: job}
 	r.dec.UseNumber()
-	v, err := r.value(0)
+	v, err := r.readValue(0, nil)
 	if err != nil {
-		return Value{}, r.failed(err)
+		return Value{}, r.locateError(err)
 	}
 	if _, err := r.dec.Token(); !errors.Is(err, io.EOF) {
 		line, column := r.next()
@@ -78,12 +41,9 @@ func parseJSON(b []byte) (Value, error) {
 	return v, nil
 }
 
-// next is the place of the next token.
+// next returns the line and column of the next token.
 func (r *jsonReader) next() (line, column int) {
-	i := int(r.dec.InputOffset())
-	for i < len(r.text) && strings.IndexByte(" \t\r\n,:", r.text[i]) >= 0 {
-		i++
-	}
+	i := r.token(int(r.dec.InputOffset()))
 	for ; r.seen < i; r.seen++ {
 		if r.text[r.seen] == '\n' {
 			r.line++
@@ -93,28 +53,41 @@ func (r *jsonReader) next() (line, column int) {
 	return r.line, i - r.lineAt + 1
 }
 
-func (r *jsonReader) failed(err error) error {
+// token returns the offset of the first token at or after i.
+func (r *jsonReader) token(i int) int {
+	for i < len(r.text) && strings.IndexByte(" \t\r\n,:", r.text[i]) >= 0 {
+		i++
+	}
+	return i
+}
+
+// locateError converts an error of encoding/json to one that says where in the file the mistake is,
+// and what to look for.
+func (r *jsonReader) locateError(err error) error {
 	var known *Error
 	if errors.As(err, &known) {
 		return err
-	}
-	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-		line, column := place(r.text, len(r.text))
-		if len(bytes.TrimSpace(r.text)) == 0 {
-			return whole(line, column, `is empty; no jobs at all are written as {"jobs": []}`)
-		}
-		return whole(line, column, "ends too early: something is not closed")
 	}
 	at := int(r.dec.InputOffset())
 	var syntax *json.SyntaxError
 	if errors.As(err, &syntax) && int(syntax.Offset) > 0 {
 		at = max(at, int(syntax.Offset)-1)
 	}
+	at = r.token(at) // versions of encoding/json differ in whether the offset includes a comma
+	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || at >= len(r.text) {
+		line, column := place(r.text, len(r.text))
+		if len(bytes.TrimSpace(r.text)) == 0 {
+			return whole(line, column, `is empty; no jobs at all are written as {"jobs": []}`)
+		}
+		return whole(line, column, "ends too early: something is not closed")
+	}
 	line, column := place(r.text, at)
 	return whole(line, column, "is no JSON at column %d; look for a comma, a quote or a bracket that is missing, and leave out comments", column)
 }
 
-func (r *jsonReader) value(depth int) (Value, error) {
+// readValue reads the next value. If it is a list and each is set, each receives the items, and
+// they are not kept.
+func (r *jsonReader) readValue(depth int, each func(Value)) (Value, error) {
 	line, column := r.next()
 	if depth > maxDepth {
 		return Value{}, whole(line, column, "is nested more than %d deep", maxDepth)
@@ -135,20 +108,25 @@ func (r *jsonReader) value(depth int) (Value, error) {
 	case json.Delim:
 		if token == '[' {
 			v.Kind = List
-			v.Items, err = r.items(depth)
+			v.Items, err = r.readItems(depth, each)
 		} else {
 			v.Kind = Object
-			v.Fields, err = r.fields(depth)
+			v.Fields, err = r.readFields(depth)
 		}
 	}
 	return v, err
 }
 
-func (r *jsonReader) items(depth int) (items []Value, err error) {
+// readItems reads the items of a list, up to its end.
+func (r *jsonReader) readItems(depth int, each func(Value)) (items []Value, err error) {
 	for r.dec.More() {
-		item, err := r.value(depth + 1)
+		item, err := r.readValue(depth+1, nil)
 		if err != nil {
 			return nil, err
+		}
+		if each != nil {
+			each(item)
+			continue
 		}
 		items = append(items, item)
 	}
@@ -156,7 +134,8 @@ func (r *jsonReader) items(depth int) (items []Value, err error) {
 	return items, err
 }
 
-func (r *jsonReader) fields(depth int) (fields []Field, err error) {
+// readFields reads the fields of an object, up to its end.
+func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 	for r.dec.More() {
 		line, column := r.next()
 		name, err := r.dec.Token()
@@ -164,7 +143,11 @@ func (r *jsonReader) fields(depth int) (fields []Field, err error) {
 			return nil, err
 		}
 		f := Field{Name: name.(string), Line: line, Column: column}
-		if f.Value, err = r.value(depth + 1); err != nil {
+		var each func(Value)
+		if depth == 0 && f.Name == "jobs" {
+			each = r.job
+		}
+		if f.Value, err = r.readValue(depth+1, each); err != nil {
 			return nil, err
 		}
 		fields = append(fields, f)

@@ -4,13 +4,14 @@ import (
 	"os"
 )
 
-// Options say where the values of secrets come from. The zero value is fine.
+// Options say where the values of secrets come from. The zero value uses the environment and
+// the files of the process.
 type Options struct {
-	// LookupEnv finds the variable of {"env": NAME}. Default os.LookupEnv.
+	// LookupEnv returns the variable of {"env": NAME}. Default os.LookupEnv.
 	LookupEnv func(name string) (string, bool)
-	// ReadFile reads the file of {"file": PATH}. Default os.ReadFile, so whoever may
-	// write the job file can have any file sent that the process can read. Bound it
-	// where that is not wanted: (*os.Root).ReadFile does.
+	// ReadFile reads the file of {"file": PATH}. With the default, os.ReadFile, whoever can
+	// write the job file can have any file sent that the process can read. To prevent that, use
+	// (*os.Root).ReadFile.
 	ReadFile func(path string) ([]byte, error)
 }
 

@@ -8,26 +8,26 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// OwnerLabel is the label by which Reconcile knows what an owner has declared. Only
-// Reconcile sets it; a job without it belongs to nobody that reconciles.
-const OwnerLabel = "chronos.owner"
+// OwnerLabel is the label that records which owner has declared a job. Only Reconcile and
+// chronos.Scheduler.Declare set it. A job without it has no owner.
+const OwnerLabel = chronos.OwnerLabel
 
-// Conflict is a job of a file that somebody else has.
+// Conflict is a job of a file that belongs to another owner, or to none.
 type Conflict struct {
 	Job   string
-	Owner string // "" if nobody that reconciles has declared it
+	Owner string // "" if the job has no owner
 }
 
-// ConflictError says which jobs belong to others. It matches chronos.ErrConflict, and
-// means that nothing was changed.
+// ConflictError lists the jobs of a file that belong to others. Nothing was changed. It matches
+// chronos.ErrConflict.
 type ConflictError struct {
-	Owner     string // who asked
+	Owner     string // the owner that called Reconcile
 	Conflicts []Conflict
 }
 
 func (e *ConflictError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "chronos: job file: %d jobs are not those of owner %q, so nothing was changed:", len(e.Conflicts), e.Owner)
+	fmt.Fprintf(&b, "chronos: job file: some jobs do not belong to owner %q, so nothing was changed:", e.Owner)
 	for _, c := range e.Conflicts {
 		whose := "has no owner (it was put by a program, perhaps)"
 		if c.Owner != "" {
@@ -41,7 +41,7 @@ func (e *ConflictError) Error() string {
 // Is makes errors.Is(err, chronos.ErrConflict) true.
 func (e *ConflictError) Is(target error) bool { return target == chronos.ErrConflict }
 
-// owned is a copy of a job with its owner's label.
+// owned returns a copy of a job with its owner's label.
 func owned(job chronos.Job, owner string) chronos.Job {
 	labels := maps.Clone(job.Labels)
 	if labels == nil {

@@ -6,28 +6,27 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Parse reads jobs from JSON. All that is wrong comes in one *Error.
+// Parse reads jobs from JSON. All problems are in one *Error.
 func Parse(r io.Reader) ([]chronos.Job, error) { return ParseWith(r, Options{}) }
 
-// ParseWith is Parse with options.
+// ParseWith is like Parse. The options say where secrets are read from.
 func ParseWith(r io.Reader, o Options) ([]chronos.Job, error) {
-	b, err := read(r)
+	b, err := ReadText(r)
 	if err != nil {
 		return nil, err
 	}
-	v, err := parseJSON(b)
+	if err := onlyUTF8(b); err != nil {
+		return nil, err
+	}
+	d := newDecoder(o)
+	v, err := parseJSON(b, d.addJob)
 	if err != nil {
 		return nil, err
 	}
-	return Decode(v, o)
+	return d.decode(v)
 }
 
-// Decode makes jobs of a file that has been read: for formats beside JSON.
+// Decode converts a parsed file to jobs. Use it for formats other than JSON.
 func Decode(v Value, o Options) ([]chronos.Job, error) {
-	d := &decoder{options: o.withDefaults()}
-	jobs := d.file(v)
-	if len(d.problems) > 0 {
-		return nil, &Error{Problems: d.problems}
-	}
-	return jobs, nil
+	return newDecoder(o).decode(v)
 }

@@ -3,6 +3,7 @@ package jobfile_test
 import (
 	"errors"
 	"io/fs"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -95,7 +96,7 @@ func TestParseProblems(t *testing.T) {
 		{"unknown", job(`"colour": "red"`), "it knows buffer_max, catch_up_max"},
 		{"field twice", job(`"timeout": "1m", "timeout": "2m"`), "line 2: jobs[0].timeout (job \"a\") is there twice"},
 		{"inner", job(`"retry": {"attempts": 3}`), "jobs[0].retry.attempts (job \"a\") is no field"},
-		{"duration", job(`"timeout": "5 minutes"`), `jobs[0].timeout (job "a") is "5 minutes", which is no duration; write it like 5m`},
+		{"duration", job(`"timeout": "5 moons"`), `jobs[0].timeout (job "a") is "5 moons", which is not a duration; write it like 90s`},
 		{"no unit", job(`"timeout": 300`), `has no unit; write it as a text, such as "5m"`},
 		{"integer", job(`"priority": 1.5`), "is 1.5 where a whole number is wanted"},
 		{"kind", job(`"priority": "1"`), "is a text where a number is wanted"},
@@ -146,10 +147,56 @@ func TestParseAllProblems(t *testing.T) {
 	}
 }
 
-// An empty list is no error: it says that there are no jobs.
+// TestParsePage parses the file that docs/deployments.md shows.
+func TestParsePage(t *testing.T) {
+	page, err := os.ReadFile("../docs/deployments.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, file, _ := strings.Cut(string(page), "```json\n")
+	file, _, _ = strings.Cut(file, "```")
+	secrets := jobfile.Options{LookupEnv: func(string) (string, bool) { return "s3cret", true }}
+	jobs, err := jobfile.ParseWith(strings.NewReader(file), secrets)
+	if err != nil || len(jobs) != 2 {
+		t.Errorf("%d jobs, %v", len(jobs), err)
+	}
+}
+
+// An empty list is not an error: it says that there are no jobs.
 func TestParseNone(t *testing.T) {
 	jobs, err := jobfile.Parse(strings.NewReader("\ufeff" + `{"jobs": []}`))
 	if err != nil || jobs == nil || len(jobs) != 0 {
 		t.Errorf("%v, %v", jobs, err)
+	}
+}
+
+// TestFilesAsSaved reads files, and files with secrets, as people and Windows save them.
+func TestFilesAsSaved(t *testing.T) {
+	utf16 := func(text string) string {
+		var b strings.Builder
+		for _, r := range text {
+			b.WriteByte(byte(r))
+			b.WriteByte(byte(r >> 8))
+		}
+		return b.String()
+	}
+	const plain = "{\"jobs\": [{\"id\": \"a\", \"handler\": \"h\", \"description\": \"M\u00fcller\"}]}\r\n"
+	for name, text := range map[string]string{
+		"UTF-8": plain, "a byte-order mark": "\ufeff" + plain, "UTF-16 with a mark": "\xff\xfe" + utf16(plain), "UTF-16 without": utf16(plain), "old Macs": strings.ReplaceAll(plain, "\r\n", "\r"),
+	} {
+		jobs, err := jobfile.Parse(strings.NewReader(text))
+		if err != nil || len(jobs) != 1 || jobs[0].Description != "M\u00fcller" {
+			t.Errorf("%s: got %+v, %v", name, jobs, err)
+		}
+	}
+	if _, err := jobfile.Parse(strings.NewReader("{\"jobs\": [\n{\"id\": \"a\", \"description\": \"M\xfcller\"}]}")); err == nil || !strings.Contains(err.Error(), "line 2: is not UTF-8: save the file as UTF-8") {
+		t.Errorf("Latin-1: %v", err)
+	}
+	for _, content := range []string{"s3cret", "s3cret\n", "\ufeffs3cret\r\n", "\xff\xfe" + utf16("s3cret\r\n")} {
+		o := jobfile.Options{ReadFile: func(string) ([]byte, error) { return []byte(content), nil }}
+		jobs, err := jobfile.ParseWith(strings.NewReader(`{"jobs": [{"id": "a", "webhook": {"url": "https://example.com", "basic_user": "u", "basic_password": {"file": "p"}}}]}`), o)
+		if err != nil || jobs[0].Webhook.BasicPassword != "s3cret" {
+			t.Errorf("a secret in %q: %v", content, err)
+		}
 	}
 }

@@ -1,11 +1,8 @@
 package jobfile
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
-	"maps"
-	"reflect"
 	"slices"
 	"strings"
 
@@ -21,39 +18,40 @@ const (
 	Update    Action = "change"
 	Remove    Action = "remove"
 	Unchanged Action = "unchanged"
-	// Over: it has RemoveAfter, has run its course and is gone; or it is there, differs, and
-	// its last instant has passed. There is nothing to do.
+	// Over means that there is nothing to do for a job that has ended. Either it has
+	// RemoveAfter, had its last run and was removed. Or it still exists and differs, but its
+	// last due time has passed.
 	Over Action = "over"
 )
 
-// Step is what becomes of one job.
+// Step is what Reconcile does with one job.
 type Step struct {
 	Job    string
 	Action Action
-	// Fields are what differs, by their names in a job file, sorted. A secret is named
-	// where nothing else differs.
+	// Fields lists the fields that differ, by their names in a job file, sorted. A secret is
+	// named only if nothing else differs.
 	Fields []string
-	// Note says what became of a job that is Over.
+	// Note says how a job that is Over has ended.
 	Note string
-	// Version is the one that the plan was made for (0: there was none), and once the
-	// step is done the new one (Remove: the one that was removed).
+	// Version is the version that the plan was made for, 0 if there was none. After the step is
+	// done, it is the new version, or for Remove the one that was removed.
 	Version uint64
-	// Done: it was done, by this call or, just before, by another one that wanted the
-	// same. Err: it was not, and why.
+	// Done reports whether the step was done, by this call or by another one that wanted the
+	// same. Err says why it was not.
 	Done bool
 	Err  error
 
-	job chronos.Job // as it is to be put
+	job chronos.Job // the job to put
 }
 
-// Plan is what Reconcile is about to do, or has done: the jobs of the file in its
-// order, then those that are to be removed, by ID.
+// Plan is what Reconcile will do or has done. It lists the jobs of the file in their order,
+// then the jobs to remove, sorted by ID.
 type Plan struct {
 	Owner string
 	Steps []Step
 }
 
-// Count is how many jobs have an action.
+// Count returns how many jobs have an action.
 func (p Plan) Count(a Action) int {
 	n := 0
 	for _, s := range p.Steps {
@@ -64,7 +62,7 @@ func (p Plan) Count(a Action) int {
 	return n
 }
 
-// Changes tells if there is anything to do.
+// Changes reports whether there is anything to do.
 func (p Plan) Changes() bool { return p.Count(Unchanged)+p.Count(Over) != len(p.Steps) }
 
 // Err joins the errors of all steps.
@@ -82,7 +80,8 @@ var past = map[Action]string{Add: "added", Update: "changed", Remove: "removed",
 
 var signs = map[Action]string{Add: "+", Update: "~", Remove: "-", Over: "."}
 
-// String shows what changes and what is over, a line for each job, and what it comes to.
+// String describes the plan for people: a line for each job that changes or had its last run, and
+// then a summary.
 func (p Plan) String() string {
 	var b strings.Builder
 	for _, s := range p.Steps {
@@ -108,55 +107,32 @@ func (p Plan) String() string {
 	return b.String()
 }
 
-// differences are the fields in which two jobs differ, both as a read shows them.
-func differences(before, after chronos.Job) []string {
-	a, b := leaves(before), leaves(after)
-	names := maps.Clone(a)
-	maps.Copy(names, b)
+// changedFields returns the names of the fields in which two jobs differ. Both jobs must be as a
+// read shows them. Only labels are split by key.
+func changedFields(before, after chronos.Job) []string {
 	var out []string
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if !reflect.DeepEqual(a[name], b[name]) {
-			out = append(out, name)
+	for _, change := range before.Diff(after) {
+		name, _, _ := strings.Cut(change.Field, "[")
+		switch name {
+		case "labels":
+			name = change.Field
+		case "payload":
+			name = payloadField(after.Payload)
 		}
-	}
-	if before.Labels[OwnerLabel] != after.Labels[OwnerLabel] {
-		out = append(out, "labels["+OwnerLabel+"]")
+		out = append(out, name)
 	}
 	if len(out) == 0 {
-		out = []string{"a secret of webhook"}
+		return []string{"a secret of webhook"}
 	}
-	return out
+	slices.Sort(out)
+	return slices.Compact(out)
 }
 
-// leaves are a job's fields by their path. A list is a leaf, and so is a payload.
-func leaves(j chronos.Job) map[string]any {
-	out := map[string]any{}
-	written, err := jobToJSON(j, WriteOptions{})
-	if err != nil {
-		return out // a schedule that this program no longer reads
+// payloadField returns the name of the field that has a payload in a job file.
+func payloadField(payload []byte) string {
+	var written jobJSON
+	if written.setPayload(payload); written.PayloadJSON != nil {
+		return "payload_json"
 	}
-	written.Note = "" // makes no version
-	text, err := json.Marshal(written)
-	if err != nil {
-		return out
-	}
-	var tree map[string]any
-	if err := json.Unmarshal(text, &tree); err != nil {
-		return out
-	}
-	for name, v := range tree {
-		inner, ok := v.(map[string]any)
-		if !ok || name == "payload_json" {
-			out[name] = v
-			continue
-		}
-		for key, v := range inner {
-			if name == "labels" {
-				out["labels["+key+"]"] = v
-			} else {
-				out[name+"."+key] = v
-			}
-		}
-	}
-	return out
+	return "payload"
 }

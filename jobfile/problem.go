@@ -7,10 +7,10 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Problem is one thing that is wrong with a file, and what to do about it. It never
-// holds the value of a secret.
+// Problem is one thing that is wrong with a file, with what to do about it. It never contains a
+// secret.
 type Problem struct {
-	Line, Column int    // from 1; 0 where there is no place
+	Line, Column int    // from 1; 0 if unknown
 	Path         string // for example jobs[2].retry.initial; "" for the file as a whole
 	Job          string // the job's ID, if it is known
 	Reason       string
@@ -31,23 +31,41 @@ func (p Problem) String() string {
 	return b.String() + p.Reason
 }
 
-// Error is all that is wrong with a file. It matches chronos.ErrInvalid.
+// MaxProblems is how many problems an Error has at most. Reading stops there.
+const MaxProblems = 1_000
+
+// shownProblems is how many problems the text of an Error shows.
+const shownProblems = 10
+
+// Error lists what is wrong with a file. It matches chronos.ErrInvalid.
 type Error struct {
-	Problems []Problem // in the order of the file
+	Problems []Problem // in the order of the file, up to MaxProblems
 }
 
+// Error shows the first ten problems and how many more there are.
 func (e *Error) Error() string {
-	lines := make([]string, len(e.Problems))
-	for i, p := range e.Problems {
-		lines[i] = p.String()
+	var b strings.Builder
+	b.WriteString("chronos: job file: ")
+	for i, p := range e.Problems[:min(len(e.Problems), shownProblems)] {
+		if i > 0 {
+			b.WriteString("\n\t")
+		}
+		b.WriteString(p.String())
 	}
-	return "chronos: job file: " + strings.Join(lines, "\n\t")
+	if others := len(e.Problems) - shownProblems; others > 0 {
+		more := ""
+		if len(e.Problems) >= MaxProblems {
+			more = "at least "
+		}
+		fmt.Fprintf(&b, "\n\tand %s%d others", more, others)
+	}
+	return b.String()
 }
 
 // Is makes errors.Is(err, chronos.ErrInvalid) true.
 func (e *Error) Is(target error) bool { return target == chronos.ErrInvalid }
 
-// whole is an error about the file as a whole, or a place of it.
+// whole returns an error about the whole file, or about a position in it.
 func whole(line, column int, format string, args ...any) *Error {
 	return &Error{Problems: []Problem{{Line: line, Column: column, Reason: fmt.Sprintf(format, args...)}}}
 }

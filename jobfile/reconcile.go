@@ -4,60 +4,56 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
+	"slices"
 
 	"github.com/chronos-go/chronos"
 )
 
-// ErrRemovesTooMuch says that a file would remove more jobs than ReconcileOptions allow. Nothing
-// was changed.
+// ErrRemovesTooMuch means that a file would remove more jobs than ReconcileOptions allow.
+// Nothing was changed.
 var ErrRemovesTooMuch = errors.New("chronos: job file: it would remove too much")
 
-// ReconcileOptions say how far Reconcile may go. The zero value is fine.
+// ReconcileOptions limit what Reconcile may do. With the zero value, it takes over no jobs, and
+// a file without jobs removes nothing.
 type ReconcileOptions struct {
-	// DryRun makes the plan, with everything checked as Put would, and does nothing.
+	// DryRun makes the plan and checks everything as Put would, but changes nothing.
 	DryRun bool
-	// AllowEmpty lets a file without any job remove all that the owner has. Without it
-	// that is ErrRemovesTooMuch: a file that was not written, or not mounted, looks
-	// just like it.
+	// AllowEmpty lets a file without jobs remove all jobs of the owner. Without it, that is
+	// ErrRemovesTooMuch, because a file that was not written or not mounted looks the same.
 	AllowEmpty bool
-	// MaxRemove, if it is not zero, is how many jobs may be removed at once; more are
-	// ErrRemovesTooMuch.
+	// MaxRemove is how many jobs one call may remove. More are ErrRemovesTooMuch. Default: no
+	// limit.
 	MaxRemove int
-	// Adopt tells if a job of the file that exists already, and has another owner or
-	// none, is to become this owner's. It gets the job as it is. Without it such jobs
-	// are a *ConflictError.
+	// Adopt reports whether an existing job that has another owner, or none, becomes this
+	// owner's. Without it, such jobs are a *ConflictError.
 	Adopt func(existing chronos.Job) bool
-	// Note is kept with the versions of jobs that have none of their own: the revision
-	// of the file, for example.
+	// Note is stored with the versions of jobs that have no note of their own, for example the
+	// revision of the file.
 	Note string
 
-	before func(Action) // set by tests: what others do before jobs are put (Add) and removed (Remove)
+	before func(Action) // set by tests, to change jobs before this call puts (Add) or removes (Remove) them
 }
 
-// sideBySide is how many jobs are changed at a time: they share commits.
-const sideBySide = 64
-
-// Reconcile makes the jobs that an owner has declared those that are given: it adds
-// what is missing, changes what differs, and removes what this owner declared earlier
-// and does not declare any more. It never touches a job of anybody else. Jobs that are
-// as they should be get no new version.
+// Reconcile makes the given list the complete set of an owner's jobs. It adds missing jobs and
+// changes those that differ. It removes jobs that this owner declared earlier and that are no
+// longer in the list. It never changes jobs of others. Unchanged jobs get no new version.
 //
-// First it makes the plan: everything is checked, and where anything is wrong, or a
-// job belongs to somebody else, nothing is changed at all. Then each job is put or
-// deleted if it is still at the version that the plan was made for, so that two
-// processes may do this at once. Where one of them finds that the other has done the
-// same, that is fine; where it has done something else, that job's Err is
-// chronos.ErrConflict, and the answer is to call Reconcile again.
+// First, Reconcile checks everything and makes the plan. If anything is wrong, or a job belongs
+// to somebody else, nothing is changed. Then chronos.Scheduler.DeclareWith puts or removes each
+// job, if it is still at the version that the plan was made for.
 //
-// A job with RemoveAfter that has run its course and is gone stays gone, as long as its
-// schedule and MaxRuns are what they were: it is Over, and not added again (where only
-// MaxRuns has ended it, until its history is forgotten: see Retention). One whose last
-// instant has passed is Over even when nothing is known of it any more; where it is
-// still there, it stays as it is.
+// So two processes may call Reconcile at the same time. If both want the same, both succeed. If
+// another call has made a different change, the job's Err is chronos.ErrConflict; call
+// Reconcile again.
 //
-// Jobs are removed last, and only when all others went well. What was done, and what
-// not, is in the Plan, also when there is an error.
+// A job with RemoveAfter that had its last run and was removed is Over: it is not added again
+// while its schedule and MaxRuns stay the same. If only MaxRuns ended it, this holds until its
+// history expires (see Retention). A job whose last due time has passed is Over even without
+// history. If it still exists, it stays as it is.
+//
+// Jobs are removed last, and only if all other changes succeeded. A removed job starts nothing
+// new, and disappears when its running and waiting executions have ended. The Plan says what
+// was done and what was not, even if there is an error.
 func Reconcile(ctx context.Context, s *chronos.Scheduler, owner string, jobs []chronos.Job, o ReconcileOptions) (Plan, error) {
 	if err := checkOwner(owner, jobs); err != nil {
 		return Plan{Owner: owner}, err
@@ -66,25 +62,22 @@ func Reconcile(ctx context.Context, s *chronos.Scheduler, owner string, jobs []c
 		return Plan{Owner: owner}, err
 	}
 	r := &reconciler{Plan: Plan{Owner: owner}, s: s, options: o, declared: map[string]bool{}}
-	if err := r.plan(ctx, jobs); err != nil {
+	if err := r.makePlan(ctx, jobs); err != nil {
 		return r.Plan, err
 	}
 	if err := r.guard(len(jobs)); err != nil || o.DryRun {
 		return r.Plan, err
 	}
-	r.others(Add)
-	r.each(func(a Action) bool { return a == Add || a == Update }, func(step *Step) { r.put(ctx, step) })
-	if failed := r.Err(); failed != nil {
-		r.each(func(a Action) bool { return a == Remove }, func(step *Step) {
-			step.Err = errors.New("others could not be put, so nothing is removed; mend that and reconcile again")
-		})
-		return r.Plan, r.Err()
+	if r.Changes() {
+		r.others(Add)
+		r.others(Remove)
+		r.carryOut(ctx)
 	}
-	r.others(Remove)
-	r.each(func(a Action) bool { return a == Remove }, func(step *Step) { r.remove(ctx, step) })
 	return r.Plan, r.Err()
 }
 
+// checkOwner refuses a missing owner, jobs with the label of another owner, and IDs that occur
+// twice.
 func checkOwner(owner string, jobs []chronos.Job) error {
 	if owner == "" || len(owner) > 256 {
 		return &chronos.FieldError{Field: "owner", Reason: "is required: a text of up to 256 bytes that names the file or the program, and stays the same"}
@@ -102,7 +95,7 @@ func checkOwner(owner string, jobs []chronos.Job) error {
 	return nil
 }
 
-// reconciler is one call of Reconcile.
+// reconciler is the state of one call of Reconcile.
 type reconciler struct {
 	Plan
 	s        *chronos.Scheduler
@@ -111,21 +104,23 @@ type reconciler struct {
 	foreign  []Conflict
 }
 
+// others runs the hook with which tests simulate other processes.
 func (r *reconciler) others(next Action) {
 	if r.options.before != nil {
 		r.options.before(next)
 	}
 }
 
-// plan looks at all jobs before anything is changed.
-func (r *reconciler) plan(ctx context.Context, jobs []chronos.Job) error {
+// makePlan decides for all jobs what to do, before anything is changed. It returns an error if a
+// job is not valid or belongs to another owner.
+func (r *reconciler) makePlan(ctx context.Context, jobs []chronos.Job) error {
 	var wrong []error
 	for _, job := range jobs {
 		r.declared[job.ID] = true
 		if job.Note == "" {
 			job.Note = r.options.Note
 		}
-		if err := r.step(ctx, owned(job, r.Owner)); err != nil {
+		if err := r.planJob(ctx, owned(job, r.Owner)); err != nil {
 			wrong = append(wrong, fmt.Errorf("job %q: %w", job.ID, err))
 		}
 	}
@@ -136,7 +131,7 @@ func (r *reconciler) plan(ctx context.Context, jobs []chronos.Job) error {
 		if err != nil {
 			return err
 		}
-		if !r.declared[existing.ID] {
+		if !r.declared[existing.ID] && !existing.State.Retiring {
 			r.Steps = append(r.Steps, Step{Job: existing.ID, Action: Remove, Version: existing.Version})
 		}
 	}
@@ -146,11 +141,12 @@ func (r *reconciler) plan(ctx context.Context, jobs []chronos.Job) error {
 	return nil
 }
 
-// tries is how often a job is looked at that changes all the time.
+// tries is how often a job is read again if it changes while it is being planned.
 const tries = 5
 
-// step plans one job.
-func (r *reconciler) step(ctx context.Context, job chronos.Job) (err error) {
+// planJob decides what to do with one job of the list: add it, change it or leave it. If the job
+// changes meanwhile, it looks again.
+func (r *reconciler) planJob(ctx context.Context, job chronos.Job) (err error) {
 	for range tries {
 		var before, after chronos.Job
 		var changes bool
@@ -165,7 +161,7 @@ func (r *reconciler) step(ctx context.Context, job chronos.Job) (err error) {
 		}
 		if job.Version = before.Version; !exists {
 			job.Version = chronos.MustNotExist
-			over, note, err := r.over(ctx, job)
+			over, note, err := r.hadLastRun(ctx, job)
 			if err != nil {
 				return err
 			}
@@ -178,19 +174,19 @@ func (r *reconciler) step(ctx context.Context, job chronos.Job) (err error) {
 		if errors.Is(err, chronos.ErrConflict) {
 			continue // it has changed in between
 		}
-		if exists && r.passed(before, job, err) {
-			r.Steps = append(r.Steps, Step{Job: job.ID, Action: Over, Note: asItWas, Version: before.Version, Done: true})
-			return nil
-		}
 		if err != nil {
 			return err
+		}
+		if exists && changes && r.hasNoDueLeft(before, job) {
+			r.Steps = append(r.Steps, Step{Job: job.ID, Action: Over, Note: noteUnchanged, Version: before.Version, Done: true})
+			return nil
 		}
 		step := Step{Job: job.ID, Action: Unchanged, Version: before.Version, job: job}
 		switch {
 		case !exists:
 			step.Action = Add
 		case changes:
-			step.Action, step.Fields = Update, differences(before, after)
+			step.Action, step.Fields = Update, changedFields(before, after)
 		}
 		step.Done = step.Action == Unchanged
 		r.Steps = append(r.Steps, step)
@@ -199,7 +195,7 @@ func (r *reconciler) step(ctx context.Context, job chronos.Job) (err error) {
 	return err
 }
 
-// guard refuses a plan that removes too much.
+// guard refuses a plan that removes too many jobs.
 func (r *reconciler) guard(declared int) error {
 	removes := r.Count(Remove)
 	switch most := r.options.MaxRemove; {
@@ -211,58 +207,106 @@ func (r *reconciler) guard(declared int) error {
 	return nil
 }
 
-// each does the steps that a function picks, several at a time.
-func (r *reconciler) each(picks func(Action) bool, do func(*Step)) {
-	var wg sync.WaitGroup
-	places := make(chan struct{}, sideBySide)
-	for i := range r.Steps {
-		step := &r.Steps[i]
-		if !picks(step.Action) {
-			continue
+// carryOut adds and changes jobs as planned, and then removes others. A job that somebody has
+// changed after the plan was made stays as it is. If that change was the planned one, carryOut
+// continues; otherwise the step gets an error.
+func (r *reconciler) carryOut(ctx context.Context) {
+	var jobs []chronos.Job
+	planned := map[string]uint64{} // versions of the jobs to remove
+	for _, step := range r.Steps {
+		switch step.Action {
+		case Add, Update:
+			if step.Done {
+				continue
+			}
+			jobs = append(jobs, step.job)
+		case Remove:
+			planned[step.Job] = step.Version
 		}
-		places <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-places }()
-			do(step)
-		})
 	}
-	wg.Wait()
+	declared, err := r.s.DeclareWith(ctx, r.Owner, jobs, chronos.DeclareOptions{
+		AllowEmpty: true,
+		Adopt:      func(chronos.Job) bool { return true }, // plan has already called ReconcileOptions.Adopt
+		Remove:     func(existing chronos.Job) bool { return planned[existing.ID] == existing.Version },
+	})
+	failed := map[string]error{}
+	var some *chronos.DeclareError
+	if errors.As(err, &some) {
+		for _, job := range some.Jobs {
+			failed[job.Job] = job.Err
+		}
+	}
+	done, again := map[string]bool{}, false
+	for _, id := range slices.Concat(declared.Added, declared.Changed, declared.Removed) {
+		done[id] = true
+	}
+	for i := range r.Steps {
+		switch step := &r.Steps[i]; {
+		case step.Done:
+		case done[step.Job]:
+			r.finish(ctx, step)
+		case failed[step.Job] != nil && r.isAsPlanned(ctx, step, failed[step.Job]):
+			again = true
+		case failed[step.Job] != nil:
+			step.Err = failed[step.Job]
+			if errors.Is(step.Err, chronos.ErrConflict) {
+				step.Err = fmt.Errorf("somebody has changed it meanwhile, reconcile again: %w", step.Err)
+			}
+		case some != nil && step.Action == Remove && r.Err() == nil: // it is removed in the next round
+		case some != nil && step.Action == Remove:
+			step.Err = errors.New("other jobs could not be put, so nothing is removed; fix them and reconcile again")
+		case err != nil && some == nil:
+			step.Err = err
+		case step.Action == Remove:
+			r.removed(ctx, step)
+		default: // another call has done the same
+			r.finish(ctx, step)
+		}
+	}
+	if again && r.Err() == nil && slices.ContainsFunc(r.Steps, func(s Step) bool { return !s.Done }) {
+		r.carryOut(ctx)
+	}
 }
 
-func (r *reconciler) put(ctx context.Context, step *Step) {
-	stored, err := r.s.Put(ctx, step.job)
-	if errors.Is(err, chronos.ErrConflict) {
-		stored, err = r.settled(ctx, step.job, err)
+// isAsPlanned reports whether a job that somebody has changed after the plan was made is now as
+// planned. If so, its step is done.
+func (r *reconciler) isAsPlanned(ctx context.Context, step *Step, err error) bool {
+	if !errors.Is(err, chronos.ErrConflict) || r.s.Sync(ctx) != nil {
+		return false
 	}
-	if err != nil {
-		step.Err = err
+	now, err := r.s.Get(ctx, step.Job)
+	if err != nil || now.Labels[OwnerLabel] != r.Owner {
+		return false
+	}
+	job := step.job
+	job.Version = now.Version
+	if _, changes, err := r.s.Check(ctx, job); err != nil || changes {
+		return false
+	}
+	step.Done, step.Version = true, now.Version
+	return true
+}
+
+// finish marks a step as done and stores the job's new version.
+func (r *reconciler) finish(ctx context.Context, step *Step) {
+	step.Done = true
+	if step.Action == Remove {
 		return
 	}
-	step.Done, step.Version = true, stored.Version
-}
-
-// settled looks at a job that somebody changed after the plan was made: if it is now
-// as it should be, that is fine.
-func (r *reconciler) settled(ctx context.Context, job chronos.Job, conflict error) (chronos.Job, error) {
-	now, err := r.s.Get(ctx, job.ID)
-	if err == nil && now.Labels[OwnerLabel] == r.Owner {
-		job.Version = now.Version
-		after, changes, err := r.s.Check(ctx, job)
-		if err == nil && !changes {
-			return after, nil
-		}
+	if now, err := r.s.Get(context.WithoutCancel(ctx), step.Job); err == nil {
+		step.Version = now.Version
 	}
-	return chronos.Job{}, fmt.Errorf("somebody has changed it meanwhile, reconcile again: %w", conflict)
 }
 
-func (r *reconciler) remove(ctx context.Context, step *Step) {
-	err := r.s.DeleteIf(ctx, step.Job, step.Version)
-	switch {
-	case err == nil || errors.Is(err, chronos.ErrNotFound): // another one has removed it
+// removed decides about a job that this call did not remove: another call has removed it, or it
+// has changed.
+func (r *reconciler) removed(ctx context.Context, step *Step) {
+	switch now, err := r.s.Get(ctx, step.Job); {
+	case errors.Is(err, chronos.ErrNotFound), now.State.Retiring: // another call has removed it
 		step.Done = true
-	case errors.Is(err, chronos.ErrConflict):
-		step.Err = fmt.Errorf("somebody has changed it meanwhile, reconcile again: %w", err)
-	default:
+	case err != nil:
 		step.Err = err
+	default:
+		step.Err = fmt.Errorf("somebody has changed it meanwhile, reconcile again: %w", chronos.ErrConflict)
 	}
 }

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -117,7 +118,7 @@ func TestReconcileDryRun(t *testing.T) {
 		b := job("b")
 		b.Retry.MaxAttempts = 3
 		dry := r.declare("file", jobfile.ReconcileOptions{DryRun: true}, b, job("c"))
-		wantPlan(t, dry, "~ b (retry.initial, retry.max, retry.max_attempts, retry.multiplier)\n+ c\n- a\n1 to add, 1 to change, 1 to remove, 0 unchanged")
+		wantPlan(t, dry, "~ b (retry.max_attempts)\n+ c\n- a\n1 to add, 1 to change, 1 to remove, 0 unchanged")
 		for _, s := range dry.Steps {
 			if s.Done {
 				t.Errorf("done: %+v", s)
@@ -374,6 +375,29 @@ func TestReconcileCluster(t *testing.T) {
 			}
 			if n != len(part) {
 				t.Errorf("%d jobs, want %d", n, len(part))
+			}
+		}
+	})
+}
+
+// What runs when its job is taken out of the file ends as usual; the job is removed once.
+func TestReconcileLetsExecutionsEnd(t *testing.T) {
+	course(t, chronos.Options{}, func(r *rig, _ *atomic.Int64) {
+		slow := job("slow")
+		slow.Handler = "slow" // takes a minute
+		r.declare("file", jobfile.ReconcileOptions{}, slow, job("kept"))
+		r.pass(time.Hour + time.Second)
+		plan := r.declare("file", jobfile.ReconcileOptions{}, job("kept"))
+		if s := plan.Steps[1]; s.Action != jobfile.Remove || !s.Done || s.Err != nil || s.Version != 1 {
+			t.Errorf("%+v", s)
+		}
+		wantPlan(t, r.declare("file", jobfile.ReconcileOptions{}, job("kept")), "0 to add, 0 to change, 0 to remove, 1 unchanged")
+		r.wantJobs("kept file v1", "slow file v2")
+		r.pass(2 * time.Minute)
+		r.wantJobs("kept file v1")
+		for x, err := range r.Executions(r.ctx, chronos.Query{Job: "slow"}) {
+			if err != nil || x.Status != chronos.StatusSucceeded {
+				t.Errorf("%s %v", x.Status, err)
 			}
 		}
 	})

@@ -7,18 +7,19 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Reference says where a secret is, since a job file never holds one. Exactly one
-// field is set.
+// Reference says where a secret is, because a job file never contains one. Set exactly one
+// field.
 type Reference struct {
 	Env  string `json:"env,omitempty"`  // an environment variable
-	File string `json:"file,omitempty"` // a file; one line's end behind the secret is no part of it
-	Keep bool   `json:"keep,omitempty"` // what the scheduler has stored for the job stays
+	File string `json:"file,omitempty"` // a file with the secret; one line end after it is ignored
+	Keep bool   `json:"keep,omitempty"` // keep the secret that is stored for the job
 }
 
 const secretForm = `write {"env": "NAME"}, {"file": "PATH"} or, to keep what is stored, {"keep": true}`
 
-// secret reads a reference and follows it. Nothing that it says has a part of a value:
-// who writes a secret into the file by mistake does not find it in a log.
+// secret returns a function that reads a reference to a secret, and fetches the secret into to. Its
+// problems never quote a value. So a secret that was written in the file by mistake does not get
+// into a log.
 func secret(to *chronos.Secret) func(spot) {
 	return func(p spot) {
 		if p.v.Kind == String {
@@ -44,6 +45,7 @@ func secret(to *chronos.Secret) func(spot) {
 	}
 }
 
+// fromEnv reads a secret from the environment variable that the reference names.
 func (p spot) fromEnv() chronos.Secret {
 	value, ok := p.d.options.LookupEnv(p.v.Text)
 	switch {
@@ -55,20 +57,21 @@ func (p spot) fromEnv() chronos.Secret {
 	return p.value(value)
 }
 
+// fromFile reads a secret from the file that the reference names.
 func (p spot) fromFile() chronos.Secret {
 	b, err := p.d.options.ReadFile(p.v.Text)
 	if err != nil {
 		p.problem("cannot be read: %v", err)
 		return ""
 	}
-	value := strings.TrimSuffix(strings.TrimSuffix(string(b), "\n"), "\r")
+	value := strings.TrimSuffix(strings.TrimSuffix(string(toUTF8(b)), "\n"), "\r")
 	if value == "" {
 		p.problem("names the file %.200q, which is empty", p.v.Text)
 	}
 	return p.value(value)
 }
 
-// value refuses what would not be taken as a value.
+// value refuses the text that stands for a secret in reads.
 func (p spot) value(v string) chronos.Secret {
 	if chronos.Secret(v) == chronos.SecretKept {
 		p.problem(`leads to the text that stands for a secret, not to one; write {"keep": true} to keep what is stored`)
@@ -76,7 +79,7 @@ func (p spot) value(v string) chronos.Secret {
 	return chronos.Secret(v)
 }
 
-// check says what is wrong with a reference that is to be written.
+// check refuses a reference that does not have exactly one field set.
 func (r Reference) check() error {
 	n := 0
 	for _, set := range []bool{r.Env != "", r.File != "", r.Keep} {

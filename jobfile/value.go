@@ -6,7 +6,7 @@ import (
 	"strconv"
 )
 
-// Kind is what a Value is.
+// Kind is the type of a Value.
 type Kind int
 
 // The kinds of JSON.
@@ -23,8 +23,8 @@ func (k Kind) String() string {
 	return [...]string{"null", "a boolean", "a number", "a text", "a list", "an object"}[k]
 }
 
-// Value is a piece of a job file with the place where it stands: what [Decode] makes
-// jobs of. It lets other formats than JSON have the same model, and the same errors.
+// Value is a part of a job file with its position. [Decode] converts it to jobs, so that
+// formats other than JSON share the fields and the errors of JSON files.
 type Value struct {
 	Kind         Kind
 	Line, Column int     // from 1
@@ -33,14 +33,14 @@ type Value struct {
 	Fields       []Field // of an Object, in the order of the file
 }
 
-// Field is one member of an object.
+// Field is one field of an object.
 type Field struct {
 	Name         string
 	Line, Column int
 	Value        Value
 }
 
-// field finds a member of an object.
+// field returns the field of an object with the given name.
 func (v Value) field(name string) (Value, bool) {
 	for _, f := range v.Fields {
 		if f.Name == name {
@@ -50,7 +50,7 @@ func (v Value) field(name string) (Value, bool) {
 	return Value{}, false
 }
 
-// appendJSON writes a value without blanks, members in the order of the file.
+// appendJSON writes a value as JSON without white space. Fields keep the order of the file.
 func (v Value) appendJSON(b *bytes.Buffer) {
 	switch v.Kind {
 	case Null:
@@ -84,13 +84,13 @@ func comma(b *bytes.Buffer, i int) {
 	}
 }
 
-// quote writes a text without the escapes that are only for HTML.
+// quote writes a text as JSON, without the escapes that only HTML needs.
 func quote(b *bytes.Buffer, text string) {
 	e := json.NewEncoder(b)
 	e.SetEscapeHTML(false)
-	if err := e.Encode(text); err != nil { // no text fails
+	if err := e.Encode(text); err != nil { // does not happen for texts
 		b.WriteString(strconv.Quote(text))
 		return
 	}
-	b.Truncate(b.Len() - 1) // the line's end
+	b.Truncate(b.Len() - 1) // removes the line end
 }

@@ -14,19 +14,19 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// WriteOptions say how jobs are written. The zero value is fine for jobs that were
-// read from a scheduler.
+// WriteOptions say how to write jobs. The zero value suits jobs that were read from a
+// scheduler.
 type WriteOptions struct {
-	// Secret says where a secret is, by the job's ID and the path of the field, such as
-	// webhook.bearer or webhook.secret_headers[Authorization]. Without it a secret that
-	// a read shows as SecretKept is written as {"keep": true}, and any other one is an
-	// error: it would be lost, or shown.
+	// Secret says where a secret is. It receives the job's ID and the path of the field, such
+	// as webhook.bearer or webhook.secret_headers[Authorization].
+	//
+	// Without it, a secret that a read shows as SecretKept is written as {"keep": true}. Any
+	// other secret is an error, because the file must not contain it.
 	Secret func(job, path string) Reference
 }
 
-// Write writes jobs as JSON that Parse reads back: in their order, without what has
-// its default, and without secrets. State and Version are no part of it, nor is the
-// label with the owner, which Reconcile sets.
+// Write writes jobs as JSON that Parse can read. It keeps their order, and leaves out defaults
+// and secrets. It also leaves out State, Version and the owner's label, which Reconcile sets.
 func Write(w io.Writer, jobs []chronos.Job, o WriteOptions) error {
 	file := struct {
 		Jobs []jobJSON `json:"jobs"`
@@ -49,7 +49,7 @@ func Write(w io.Writer, jobs []chronos.Job, o WriteOptions) error {
 	return err
 }
 
-// jobJSON is a job as it is written; decodeJob reads the same names.
+// jobJSON is the written form of a job. decodeJob reads the same names.
 type jobJSON struct {
 	ID             string            `json:"id"`
 	Description    string            `json:"description,omitempty"`
@@ -61,6 +61,7 @@ type jobJSON struct {
 	PayloadBase64  string            `json:"payload_base64,omitempty"`
 	Labels         map[string]string `json:"labels,omitempty"`
 	Overlap        chronos.Overlap   `json:"overlap,omitempty"`
+	TriggerOverlap chronos.Overlap   `json:"trigger_overlap,omitempty"`
 	BufferMax      int               `json:"buffer_max,omitempty"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty"`
 	CatchUpMax     int               `json:"catch_up_max,omitempty"`
@@ -70,11 +71,14 @@ type jobJSON struct {
 	Delivery       chronos.Delivery  `json:"delivery,omitempty"`
 	Timeout        span              `json:"timeout,omitzero"`
 	Placement      *placementJSON    `json:"placement,omitempty"`
+	Follow         *followJSON       `json:"follow,omitempty"`
 	Concurrency    concurrencyJSON   `json:"concurrency,omitzero"`
 	Priority       int               `json:"priority,omitempty"`
 	MaxRuns        int               `json:"max_runs,omitempty"`
 	RemoveAfter    bool              `json:"remove_after,omitempty"`
 	PauseOnFailure bool              `json:"pause_on_failure,omitempty"`
+	PauseAfter     int               `json:"pause_after_failures,omitempty"`
+	RunOnFullDisk  bool              `json:"run_on_full_disk,omitempty"`
 	SucceedWithin  span              `json:"succeed_within,omitzero"`
 	Retention      retentionJSON     `json:"retention,omitzero"`
 	Note           string            `json:"note,omitempty"`
@@ -90,6 +94,7 @@ type webhookJSON struct {
 	Bearer          *Reference           `json:"bearer,omitempty"`
 	Secrets         []Reference          `json:"secrets,omitempty"`
 	SuccessCodes    []int                `json:"success_codes,omitempty"`
+	RetryCodes      []int                `json:"retry_codes,omitempty"`
 	MaxResponse     int                  `json:"max_response,omitempty"`
 	FollowRedirects int                  `json:"follow_redirects,omitempty"`
 	PauseOnGone     bool                 `json:"pause_on_gone,omitempty"`
@@ -103,6 +108,7 @@ type retryJSON struct {
 	Max         span    `json:"max,omitzero"`
 	MaxElapsed  span    `json:"max_elapsed,omitzero"`
 	NoJitter    bool    `json:"no_jitter,omitempty"`
+	MaxLost     int     `json:"max_lost,omitempty"`
 }
 
 type placementJSON struct {
@@ -111,14 +117,24 @@ type placementJSON struct {
 	Sticky    bool              `json:"sticky,omitempty"`
 }
 
+type followJSON struct {
+	Job    string            `json:"job,omitempty"`
+	Labels map[string]string `json:"labels,omitempty"`
+	On     chronos.Ending    `json:"on,omitempty"`
+	Each   bool              `json:"each,omitempty"`
+}
+
 type concurrencyJSON struct {
 	Key   string `json:"key,omitempty"`
 	Limit int    `json:"limit,omitempty"`
+	Rate  int    `json:"rate,omitempty"`
+	Per   span   `json:"per,omitzero"`
 }
 
 type retentionJSON struct {
-	Age   span `json:"age,omitzero"`
-	Count int  `json:"count,omitempty"`
+	Age      span `json:"age,omitzero"`
+	Count    int  `json:"count,omitempty"`
+	Versions int  `json:"versions,omitempty"`
 }
 
 // span is a duration as text.
@@ -126,6 +142,7 @@ type span time.Duration
 
 func (s span) MarshalText() ([]byte, error) { return []byte(time.Duration(s).String()), nil }
 
+// jobToJSON converts a job to the form that it has in a job file.
 func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	if err := j.Schedule.Err(); err != nil {
 		return jobJSON{}, err // Parse would not read it back
@@ -136,14 +153,14 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	}
 	out := jobJSON{
 		ID: j.ID, Description: j.Description, Schedule: string(text), Handler: j.Handler, Labels: j.Labels, Note: j.Note,
-		Overlap: j.Overlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax, Delivery: j.Delivery,
+		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax, Delivery: j.Delivery,
 		CatchUpWindow: span(j.CatchUpWindow), StartDeadline: span(j.StartDeadline), Timeout: span(j.Timeout), SucceedWithin: span(j.SucceedWithin),
 		Retry: retryJSON{
 			MaxAttempts: j.Retry.MaxAttempts, Initial: span(j.Retry.Initial), Multiplier: j.Retry.Multiplier,
-			Max: span(j.Retry.Max), MaxElapsed: span(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter,
+			Max: span(j.Retry.Max), MaxElapsed: span(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
 		},
-		Concurrency: concurrencyJSON(j.Concurrency), Retention: retentionJSON{span(j.Retention.Age), j.Retention.Count},
-		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure,
+		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, span(j.Concurrency.Per)}, Retention: retentionJSON{span(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
+		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk,
 	}
 	if _, owned := j.Labels[OwnerLabel]; owned {
 		out.Labels = maps.Clone(j.Labels)
@@ -151,6 +168,9 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	}
 	if p := j.Placement; len(p.Labels) > 0 || p.EveryNode || p.Sticky {
 		out.Placement = (*placementJSON)(&p)
+	}
+	if f := j.Follow; f.Job != "" || len(f.Labels) > 0 {
+		out.Follow = (*followJSON)(&f)
 	}
 	out.leaveOutDefaults()
 	out.setPayload(j.Payload)
@@ -160,7 +180,7 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	return out, err
 }
 
-// leaveOutDefaults takes away what a read fills in.
+// leaveOutDefaults removes the values that a job has anyway when they are not in the file.
 func (j *jobJSON) leaveOutDefaults() {
 	if j.Overlap == chronos.OverlapSkip {
 		j.Overlap = ""
@@ -174,12 +194,18 @@ func (j *jobJSON) leaveOutDefaults() {
 	if r := j.Retry; r == (retryJSON{MaxAttempts: 1, Initial: span(time.Second), Multiplier: 2, Max: span(time.Hour)}) {
 		j.Retry = retryJSON{}
 	}
-	if j.Concurrency.Key != "" && j.Concurrency.Limit == 1 {
+	if j.Follow != nil && j.Follow.On == chronos.FollowSuccess {
+		j.Follow.On = ""
+	}
+	if j.Concurrency.Rate != 0 && j.Concurrency.Per == span(time.Minute) {
+		j.Concurrency.Per = 0
+	}
+	if j.Concurrency.Key != "" && j.Concurrency.Limit == 1 && j.Concurrency.Rate == 0 {
 		j.Concurrency.Limit = 0
 	}
 }
 
-// setPayload writes it in the form that is read best, of those that give the same bytes.
+// setPayload writes the payload in the most readable form that preserves its bytes.
 func (j *jobJSON) setPayload(b []byte) {
 	switch {
 	case len(b) == 0:
@@ -192,13 +218,14 @@ func (j *jobJSON) setPayload(b []byte) {
 	}
 }
 
-// sameJSON tells if reading an object or a list gives just these bytes again.
+// sameJSON reports whether b is a JSON object or list that gives the same bytes when it is read and
+// written again. Then the payload can be written as JSON.
 func sameJSON(b []byte) bool {
-	v, err := parseJSON(b)
+	v, err := parseJSON(b, nil)
 	if err != nil || v.Kind != Object && v.Kind != List {
 		return false
 	}
-	if _, bad := twice("", v); bad {
+	if _, bad := duplicateName("", v); bad {
 		return false
 	}
 	var again bytes.Buffer
@@ -206,14 +233,15 @@ func sameJSON(b []byte) bool {
 	return bytes.Equal(again.Bytes(), b)
 }
 
-// references finds where the secrets of a job are.
+// references finds the references for the secrets of a job, and keeps the first error.
 type references struct {
 	job     string
 	options WriteOptions
 	err     error
 }
 
-func (r *references) find(path string, s chronos.Secret) Reference {
+// referenceTo returns what to write in place of a secret, so that a reader can find it.
+func (r *references) referenceTo(path string, s chronos.Secret) Reference {
 	if s == chronos.SecretKept && r.options.Secret == nil {
 		return Reference{Keep: true}
 	}
@@ -230,18 +258,21 @@ func (r *references) find(path string, s chronos.Secret) Reference {
 	return ref
 }
 
+// one is find for an optional secret. It returns nil if none is set.
 func (r *references) one(path string, s chronos.Secret) *Reference {
 	if s == "" {
 		return nil
 	}
-	ref := r.find(path, s)
+	ref := r.referenceTo(path, s)
 	return &ref
 }
 
+// webhookToJSON converts a webhook to the form that it has in a job file, with references in place
+// of secrets.
 func webhookToJSON(job string, w *chronos.Webhook, o WriteOptions) (*webhookJSON, error) {
 	refs := &references{job: job, options: o}
 	out := &webhookJSON{
-		URL: w.URL, Method: w.Method, Headers: w.Headers, BasicUser: w.BasicUser, SuccessCodes: w.SuccessCodes,
+		URL: w.URL, Method: w.Method, Headers: w.Headers, BasicUser: w.BasicUser, SuccessCodes: w.SuccessCodes, RetryCodes: w.RetryCodes,
 		MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
 		BasicPassword: refs.one("webhook.basic_password", w.BasicPassword), Bearer: refs.one("webhook.bearer", w.Bearer),
 	}
@@ -252,10 +283,10 @@ func webhookToJSON(job string, w *chronos.Webhook, o WriteOptions) (*webhookJSON
 		if out.SecretHeaders == nil {
 			out.SecretHeaders = map[string]Reference{}
 		}
-		out.SecretHeaders[name] = refs.find("webhook.secret_headers["+name+"]", w.SecretHeaders[name])
+		out.SecretHeaders[name] = refs.referenceTo("webhook.secret_headers["+name+"]", w.SecretHeaders[name])
 	}
 	for i, s := range w.Secrets {
-		out.Secrets = append(out.Secrets, refs.find(fmt.Sprintf("webhook.secrets[%d]", i), s))
+		out.Secrets = append(out.Secrets, refs.referenceTo(fmt.Sprintf("webhook.secrets[%d]", i), s))
 	}
 	return out, refs.err
 }

@@ -28,6 +28,9 @@ func fill(t *testing.T, path string, v reflect.Value, n *int) {
 	case chronos.Misfire:
 		v.Set(reflect.ValueOf(chronos.MisfireAll))
 		return
+	case chronos.Ending:
+		v.Set(reflect.ValueOf(chronos.FollowFailure))
+		return
 	case chronos.Delivery:
 		v.Set(reflect.ValueOf(chronos.AtMostOnce))
 		return

@@ -1,6 +1,5 @@
-// Package chronosotel gives a scheduler's attempts spans, and its numbers to
-// OpenTelemetry. It knows OpenTelemetry's API only: which SDK, and where to, is the
-// host's to say.
+// Package chronosotel reports traces and metrics of a scheduler to OpenTelemetry. It uses only
+// OpenTelemetry's API: your program chooses the SDK and the exporter.
 //
 //	t, err := chronosotel.New(chronosotel.Options{}) // the global providers
 //	if err != nil {
@@ -12,13 +11,13 @@
 //	}
 //	err = t.Observe(s)
 //
-// Every attempt is a span of its own, of a trace of its own, because hours may lie
-// between two of them; it is linked to the attempt before it. A handler finds its span in
-// its context, and a webhook's request carries it (traceparent). Where the attempts of
-// an execution shall be one trace, and links shall hold over nodes and restarts, too,
-// give the SDK's tracer provider the IDs of this package: [NewIDs].
+// Each attempt is a span in a trace of its own, because hours can lie between two attempts. It is
+// linked to the attempt before it. The handler's context contains the span, and a webhook's
+// request carries it (traceparent). To have all attempts of an execution in one trace, also on
+// other nodes and after a restart, give the SDK's tracer provider the IDs of [NewIDs].
 //
-// docs/telemetry.md lists spans and metrics. The number of series is bounded: by the
-// handlers that the host has registered, and by Options.MaxJobs for those of single
-// jobs.
+// The number of series is limited: by the handlers that your program registers and, for series of
+// single jobs, by Options.MaxJobs. The page about [telemetry] lists spans and metrics.
+//
+// [telemetry]: https://github.com/chronos-go/chronos/blob/main/docs/telemetry.md
 package chronosotel

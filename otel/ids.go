@@ -9,16 +9,15 @@ import (
 	"go.opentelemetry.io/otel/trace"
 )
 
-// IDs makes the IDs of an attempt's span of the execution's, so that they are
-// known wherever they are needed: all attempts of an execution are one trace, whatever
-// node they run on, and each is linked to the one before it. All other spans get IDs by
-// chance. It is an IDGenerator of the SDK:
+// IDs is an IDGenerator for the SDK. It derives the IDs of an attempt's span from its execution.
+// So all attempts of an execution are in one trace, on whatever node they run, and each is
+// linked to the one before it. Other spans get random IDs.
 //
 //	sdktrace.NewTracerProvider(sdktrace.WithIDGenerator(chronosotel.NewIDs("production")), ...)
 type IDs struct{ seed string }
 
-// NewIDs makes a generator. The seed names the scheduler: give all nodes of a cluster
-// the same one, and another cluster whose spans go to the same place another.
+// NewIDs returns a generator. The seed names the scheduler: use the same one on all nodes of a
+// cluster, and a different one for each cluster that reports to the same place.
 func NewIDs(seed string) *IDs { return &IDs{seed} }
 
 type attemptKey struct{}
@@ -35,7 +34,7 @@ func withAttempt(ctx context.Context, execution string, number int) (context.Con
 	return context.WithValue(ctx, attemptKey{}, ref), ref
 }
 
-// NewIDs gives a root span its IDs.
+// NewIDs returns the IDs of a root span.
 func (g *IDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
 	if ref, ok := ctx.Value(attemptKey{}).(*attemptRef); ok {
 		ref.ids = g
@@ -48,7 +47,7 @@ func (g *IDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
 	return id, g.NewSpanID(ctx, id)
 }
 
-// NewSpanID gives a span within a trace its ID.
+// NewSpanID returns the ID of a span within a trace.
 func (g *IDs) NewSpanID(context.Context, trace.TraceID) (id trace.SpanID) {
 	for !id.IsValid() {
 		_, _ = rand.Read(id[:])

@@ -48,7 +48,7 @@ var readings = []reading{
 	{"chronos.running", "", "1 while Run runs: the node takes attempts.", always(func(st *chronos.NodeStatus) float64 { return truth(st.Running) })},
 	{"chronos.stopped", "", "1 if the node has met something that it cannot go on from.", always(func(st *chronos.NodeStatus) float64 { return truth(st.Err != nil) })},
 	{"chronos.attempts.running", "{attempt}", "Attempts that run on this node.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Attempts) })},
-	{"chronos.attempts.assigned", "{attempt}", "Attempts that this node holds and whose instant has not come.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Assigned) })},
+	{"chronos.attempts.assigned", "{attempt}", "Attempts that this node holds and whose due time has not come.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Assigned) })},
 	{"chronos.attempts.stuck", "{attempt}", "Attempts on this node that were given up and whose handlers have not returned.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Stuck) })},
 	{"chronos.commands.queued", "{command}", "Commands of this node that wait to be committed.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Queue) })},
 	{"chronos.term", "", "Raft's term.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Term) })},
@@ -80,7 +80,7 @@ var readings = []reading{
 	{"chronos.members.differing", "", "Members whose state is not the leader's.", clustered(func(st *chronos.NodeStatus) float64 {
 		return count(st, func(m chronos.Member) bool { return m.Differs })
 	})},
-	{"chronos.next_due_timestamp", "s", "Earliest instant at which something is due.", func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
+	{"chronos.next_due_timestamp", "s", "Earliest time at which something is due.", func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
 		return seconds(st.NextDue), !st.NextDue.IsZero()
 	}},
 	{"chronos.jobs.overdue", "", "Jobs that have not succeeded within Job.SucceedWithin, as far as this node knows.", always(func(st *chronos.NodeStatus) float64 { return float64(st.Overdue) })},
@@ -116,7 +116,9 @@ func flag(fn func(st *chronos.JobState) float64) func(*chronos.JobState) (float6
 	return func(st *chronos.JobState) (float64, bool) { return fn(st), true }
 }
 
-func instant(fn func(st *chronos.JobState) time.Time) func(*chronos.JobState) (float64, bool) {
+// timestamp makes a reading of a time that a job has, in seconds since 1970. A job without that time
+// has no such reading.
+func timestamp(fn func(st *chronos.JobState) time.Time) func(*chronos.JobState) (float64, bool) {
 	return func(st *chronos.JobState) (float64, bool) {
 		at := fn(st)
 		return seconds(at), !at.IsZero()
@@ -124,9 +126,9 @@ func instant(fn func(st *chronos.JobState) time.Time) func(*chronos.JobState) (f
 }
 
 var jobReadings = []jobReading{
-	{"chronos.job.next_due_timestamp", "s", "When the job is due next.", instant(func(st *chronos.JobState) time.Time { return st.NextDue })},
-	{"chronos.job.last_success_timestamp", "s", "When the job has succeeded last.", instant(func(st *chronos.JobState) time.Time { return st.LastSuccess })},
-	{"chronos.job.succeed_by_timestamp", "s", "When the job has to have succeeded again.", instant(func(st *chronos.JobState) time.Time { return st.SucceedBy })},
+	{"chronos.job.next_due_timestamp", "s", "When the job is due next.", timestamp(func(st *chronos.JobState) time.Time { return st.NextDue })},
+	{"chronos.job.last_success_timestamp", "s", "When the job has succeeded last.", timestamp(func(st *chronos.JobState) time.Time { return st.LastSuccess })},
+	{"chronos.job.succeed_by_timestamp", "s", "When the job has to have succeeded again.", timestamp(func(st *chronos.JobState) time.Time { return st.SucceedBy })},
 	{"chronos.job.failures_in_a_row", "", "Executions of the job in a row that have failed for good.", flag(func(st *chronos.JobState) float64 { return float64(st.Failures) })},
 	{"chronos.job.overdue", "", "1 if the job has not succeeded in time.", flag(func(st *chronos.JobState) float64 { return truth(st.Overdue) })},
 	{"chronos.job.paused", "", "1 while the job is paused.", flag(func(st *chronos.JobState) float64 { return truth(st.Paused) })},
@@ -152,7 +154,8 @@ var (
 	durationBuckets = []float64{.01, .05, .1, .5, 1, 5, 15, 60, 300, 900, 3600, 6 * 3600}
 )
 
-func (i *instruments) make(m metric.Meter) error {
+// create creates all metrics at the meter.
+func (i *instruments) create(m metric.Meter) error {
 	var errs []error
 	note := func(err error) { errs = append(errs, err) }
 	gauge := func(name, unit, help string) metric.Float64ObservableGauge {
@@ -167,14 +170,14 @@ func (i *instruments) make(m metric.Meter) error {
 		metric.WithDescription("How long attempts on this node took."), metric.WithExplicitBucketBoundaries(durationBuckets...))
 	note(err)
 	i.lateness, err = m.Float64Histogram("chronos.attempt.lateness", metric.WithUnit("s"),
-		metric.WithDescription("From the instant at which an execution was due, jitter included, to its first attempt, on this node."),
+		metric.WithDescription("From the time at which an execution was due, jitter included, to its first attempt, on this node."),
 		metric.WithExplicitBucketBoundaries(latenessBuckets...))
 	note(err)
 	i.ended, err = m.Int64ObservableCounter("chronos.executions",
-		metric.WithDescription("Executions that have ended in the cluster, and instants at which nothing ran, since this node began."))
+		metric.WithDescription("Executions that have ended in the cluster, and due times at which nothing ran, since this node began."))
 	note(err)
 	i.queue, err = m.Int64ObservableGauge("chronos.queue.length",
-		metric.WithDescription("Executions that are due and wait: for room on a node, for a place of a concurrency key, or for a node that can run them when there is none (nobody)."))
+		metric.WithDescription("Executions that are due and wait: for free capacity on a node, for a slot of a concurrency key, or for a node that can run them when there is none (nobody)."))
 	note(err)
 	i.truncated, err = m.Int64ObservableGauge("chronos.job_series_truncated", metric.WithDescription("1 if more jobs than Options.MaxJobs could have series."))
 	note(err)
@@ -199,8 +202,9 @@ func (i *instruments) observables() []metric.Observable {
 	return out
 }
 
-// attempt measures one; what it returns is called with its end.
-func (i *instruments) attempt(ctx context.Context, c chronos.Call) func(chronos.Attempt) {
+// measureAttempt measures how late an attempt starts. The result is called when the attempt has
+// ended, and measures how long it took.
+func (i *instruments) measureAttempt(ctx context.Context, c chronos.Call) func(chronos.Attempt) {
 	handler := c.Handler
 	if handler == "" {
 		handler = webhook
@@ -216,7 +220,8 @@ func (i *instruments) attempt(ctx context.Context, c chronos.Call) func(chronos.
 	}
 }
 
-func (i *instruments) observe(o metric.Observer, st chronos.NodeStatus, now time.Time) {
+// observeStatus reports the metrics that come from the status of the node.
+func (i *instruments) observeStatus(o metric.Observer, st chronos.NodeStatus, now time.Time) {
 	for n, r := range readings {
 		if v, ok := r.value(&st, now); ok {
 			o.ObserveFloat64(i.readings[n], v)
@@ -225,7 +230,7 @@ func (i *instruments) observe(o metric.Observer, st chronos.NodeStatus, now time
 	for _, e := range ended(st.Ended) {
 		o.ObserveInt64(i.ended, int64(e.Count), metric.WithAttributes(attribute.String("status", string(e.Status)), attribute.String("reason", string(e.Reason))))
 	}
-	length, age := queues(st.Waiting, now)
+	length, age := sumQueues(st.Waiting, now)
 	for waiting, n := range length {
 		of := metric.WithAttributes(attribute.String("waiting", waiting))
 		o.ObserveInt64(i.queue, n, of)
@@ -239,10 +244,10 @@ var ends = map[chronos.Status][]chronos.Reason{
 	chronos.StatusSucceeded:  {chronos.ReasonNone},
 	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck},
 	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck},
-	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown},
+	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown, chronos.ReasonMaxLost},
 	chronos.StatusCanceled:   {chronos.ReasonRequest, chronos.ReasonOverlap, chronos.ReasonDeleted},
 	chronos.StatusTerminated: {chronos.ReasonRequest, chronos.ReasonOverlap},
-	chronos.StatusSkipped:    {chronos.ReasonOverlap, chronos.ReasonPaused},
+	chronos.StatusSkipped:    {chronos.ReasonOverlap, chronos.ReasonPaused, chronos.ReasonDepth},
 	chronos.StatusMissed: {
 		chronos.ReasonCatchUp, chronos.ReasonCatchUpMax, chronos.ReasonWindow, chronos.ReasonDeadline,
 		chronos.ReasonEdit, chronos.ReasonDeleted, chronos.ReasonZone, chronos.ReasonNode,
@@ -263,8 +268,10 @@ func ended(counted []chronos.Ended) []chronos.Ended {
 	return out
 }
 
-// queues sums up what waits, by what for: there may be any number of keys.
-func queues(waiting []chronos.Backlog, now time.Time) (length map[string]int64, age map[string]float64) {
+// sumQueues returns how many executions wait, and for how long the first has waited, by the reason:
+// no free capacity ("room"), a concurrency key, or no node that can run them ("nobody"). There may
+// be any number of keys, so they are one.
+func sumQueues(waiting []chronos.Backlog, now time.Time) (length map[string]int64, age map[string]float64) {
 	length = map[string]int64{"room": 0, "key": 0, "nobody": 0}
 	age = map[string]float64{}
 	for _, b := range waiting {
@@ -283,7 +290,7 @@ func queues(waiting []chronos.Backlog, now time.Time) (length map[string]int64, 
 	return length, age
 }
 
-// observeJobs shows a bounded number of jobs. What could not be read is not shown.
+// observeJobs reports the metrics of each job, for at most Options.MaxJobs jobs.
 func (t *Telemetry) observeJobs(ctx context.Context, o metric.Observer, s *chronos.Scheduler) {
 	n, more := 0, int64(0)
 	for j, err := range s.Jobs(ctx, t.options.Jobs) {

@@ -58,7 +58,7 @@ func TestNames(t *testing.T) {
 		t.Fatal(err)
 	}
 	n := &names{made: map[string]bool{}}
-	if err := new(instruments).make(n); err != nil {
+	if err := new(instruments).create(n); err != nil {
 		t.Fatal(err)
 	}
 	listed := 0

@@ -13,8 +13,9 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// start begins the span of an attempt, and puts it into the context and the headers.
-func (t *Telemetry) start(ctx context.Context, c chronos.Call) (context.Context, trace.Span) {
+// startSpan begins the span of an attempt. It puts the span into the context for the handler, and
+// into the headers of a webhook. The span links to that of the attempt before.
+func (t *Telemetry) startSpan(ctx context.Context, c chronos.Call) (context.Context, trace.Span) {
 	x := c.Execution
 	name, kind := c.Handler, trace.SpanKindInternal
 	if name == "" {
@@ -32,6 +33,9 @@ func (t *Telemetry) start(ctx context.Context, c chronos.Call) (context.Context,
 			attribute.Int64("chronos.attempt.fencing_token", int64(x.FencingToken)),
 			attribute.String("chronos.node", x.Node),
 		),
+	}
+	if c.Handler == "" {
+		options = append(options, trace.WithAttributes(requestAttributes(c.Method, c.URL)...))
 	}
 	before, known := t.newest.of(x.ID)
 	if known {
@@ -52,13 +56,17 @@ func (t *Telemetry) start(ctx context.Context, c chronos.Call) (context.Context,
 	return ctx, span
 }
 
-func (t *Telemetry) finish(span trace.Span, id string, a chronos.Attempt) {
+// endSpan ends the span of an attempt, and adds how the attempt has ended.
+func (t *Telemetry) endSpan(span trace.Span, id string, a chronos.Attempt) {
 	attrs := []attribute.KeyValue{attribute.String("chronos.attempt.status", string(a.Status))}
 	if a.Reason != "" {
 		attrs = append(attrs, attribute.String("chronos.attempt.reason", string(a.Reason)))
 	}
 	if a.HTTPStatus != 0 {
 		attrs = append(attrs, attribute.Int("http.response.status_code", a.HTTPStatus))
+	}
+	if kind := errorType(a); kind != "" {
+		attrs = append(attrs, attribute.String("error.type", kind))
 	}
 	span.SetAttributes(attrs...)
 	switch a.Status {
@@ -75,7 +83,7 @@ func (t *Telemetry) finish(span trace.Span, id string, a chronos.Attempt) {
 }
 
 // newest is the newest span of executions that may have a further attempt.
-type newest struct {
+type latestSpans struct {
 	max int
 
 	mu    sync.Mutex
@@ -83,16 +91,20 @@ type newest struct {
 	order []string // as they came, those that were dropped included
 }
 
-func newNewest(most int) newest { return newest{max: most, spans: map[string]trace.SpanContext{}} }
+func newNewest(most int) latestSpans {
+	return latestSpans{max: most, spans: map[string]trace.SpanContext{}}
+}
 
-func (n *newest) of(id string) (trace.SpanContext, bool) {
+func (n *latestSpans) of(id string) (trace.SpanContext, bool) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	sc, ok := n.spans[id]
 	return sc, ok
 }
 
-func (n *newest) set(id string, sc trace.SpanContext) {
+// set notes the newest span of an execution, so that the next attempt can link to it. If there are
+// too many, the oldest one is forgotten.
+func (n *latestSpans) set(id string, sc trace.SpanContext) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	if _, ok := n.spans[id]; !ok {
@@ -103,18 +115,18 @@ func (n *newest) set(id string, sc trace.SpanContext) {
 		delete(n.spans, n.order[0])
 		n.order = n.order[1:]
 	}
-	n.tidy()
+	n.compact()
 }
 
-func (n *newest) drop(id string) {
+func (n *latestSpans) drop(id string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.spans, id)
-	n.tidy()
+	n.compact()
 }
 
-// tidy forgets those that were dropped, when they are more than those that are not.
-func (n *newest) tidy() {
+// compact removes the executions from order that were dropped, when they are more than the others.
+func (n *latestSpans) compact() {
 	if len(n.order) < 2*len(n.spans)+64 {
 		return
 	}

@@ -15,22 +15,22 @@ import (
 
 const scope = "github.com/chronos-go/chronos/otel"
 
-// Options configure a Telemetry. The zero value uses what is global.
+// Options configure a Telemetry. The zero value uses the global providers.
 type Options struct {
-	// TracerProvider makes spans. Default: the global one.
+	// TracerProvider creates the spans. Default: the global one.
 	TracerProvider trace.TracerProvider
-	// MeterProvider takes numbers. Default: the global one.
+	// MeterProvider receives the metrics. Default: the global one.
 	MeterProvider metric.MeterProvider
-	// Propagator writes a webhook's headers. Default: W3C Trace Context (traceparent,
-	// tracestate), whatever is global.
+	// Propagator writes the trace context to the headers of webhooks. Default: W3C Trace Context
+	// (traceparent, tracestate), whatever the global one is.
 	Propagator propagation.TextMapPropagator
-	// MaxLinked is how many executions are remembered whose next attempt may be
-	// linked to the newest one. Default 10,000.
+	// MaxLinked is for how many executions the newest attempt is remembered, so that the next
+	// one can be linked to it. Default 10,000.
 	MaxLinked int
-	// MaxJobs is how many jobs have series of their own, in the order of their IDs.
-	// Default 500; -1: none.
+	// MaxJobs is how many jobs have series of their own, in the order of their IDs. Default 500;
+	// -1 stands for none.
 	MaxJobs int
-	// Jobs picks those that may have them. Default: all.
+	// Jobs selects the jobs that may have series of their own. Default: all.
 	Jobs chronos.Selector
 }
 
@@ -40,19 +40,19 @@ const (
 	webhook          = "webhook" // in place of a handler's name
 )
 
-// Telemetry is spans and numbers of one scheduler. Make it before the scheduler, whose
-// Options.Around takes its Around; then let it Observe the scheduler.
+// Telemetry reports the spans and metrics of one scheduler. Create it first and put its Around
+// into the scheduler's Options.Around. Then call Observe with the scheduler.
 type Telemetry struct {
 	options     Options
 	tracer      trace.Tracer
-	newest      newest
+	newest      latestSpans
 	instruments instruments
 
 	mu           sync.Mutex
 	registration metric.Registration
 }
 
-// New makes the instruments. An error is that of the meter provider.
+// New creates a Telemetry with all metrics. An error comes from the meter provider.
 func New(o Options) (*Telemetry, error) {
 	if o.TracerProvider == nil {
 		o.TracerProvider = otel.GetTracerProvider()
@@ -70,22 +70,20 @@ func New(o Options) (*Telemetry, error) {
 		o.MaxJobs = defaultMaxJobs
 	}
 	t := &Telemetry{options: o, tracer: o.TracerProvider.Tracer(scope), newest: newNewest(o.MaxLinked)}
-	return t, t.instruments.make(o.MeterProvider.Meter(scope))
+	return t, t.instruments.create(o.MeterProvider.Meter(scope))
 }
 
-// Around gives attempts their spans and measures them: put it into
-// chronos.Options.Around.
+// Around creates a span for each attempt and measures it. Put it into chronos.Options.Around.
 func (t *Telemetry) Around(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
-	ctx, span := t.start(ctx, c)
-	ended := t.instruments.attempt(ctx, c)
+	ctx, span := t.startSpan(ctx, c)
+	ended := t.instruments.measureAttempt(ctx, c)
 	return ctx, func(a chronos.Attempt) {
 		ended(a)
-		t.finish(span, c.Execution.ID, a)
+		t.endSpan(span, c.Execution.ID, a)
 	}
 }
 
-// Observe has the scheduler asked for its numbers whenever they are collected, until
-// Close.
+// Observe lets metrics include the state of a scheduler, whenever they are collected, until Close.
 func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -94,7 +92,7 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	}
 	reg, err := t.options.MeterProvider.Meter(scope).RegisterCallback(func(ctx context.Context, o metric.Observer) error {
 		now := time.Now()
-		t.instruments.observe(o, s.Status(), now)
+		t.instruments.observeStatus(o, s.Status(), now)
 		if t.options.MaxJobs > 0 {
 			t.observeJobs(ctx, o, s)
 		}
@@ -104,8 +102,7 @@ func (t *Telemetry) Observe(s *chronos.Scheduler) error {
 	return err
 }
 
-// Close ends what Observe has begun. It is to be called before the scheduler is
-// closed, or after.
+// Close ends Observe. Call it before or after the scheduler is closed.
 func (t *Telemetry) Close() error {
 	t.mu.Lock()
 	defer t.mu.Unlock()

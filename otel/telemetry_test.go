@@ -1,6 +1,9 @@
 package chronosotel_test
 
 import (
+	"net"
+	"strconv"
+
 	"context"
 	"errors"
 	"fmt"
@@ -168,7 +171,7 @@ func TestWebhook(t *testing.T) {
 	spans := tracetest.NewInMemoryExporter()
 	n := open(t, spans, chronosotel.Options{}, chronos.Options{})
 	n.run()
-	n.put(chronos.Job{ID: "job", Webhook: &chronos.Webhook{URL: server.URL}, Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Millisecond}})
+	n.put(chronos.Job{ID: "job", Webhook: &chronos.Webhook{URL: server.URL + "/hook?token=secret"}, Retry: chronos.Retry{MaxAttempts: 2, Initial: time.Millisecond}})
 	x, err := n.Trigger(t.Context(), "job", chronos.TriggerRequest{})
 	if err != nil {
 		t.Fatal(err)
@@ -185,6 +188,13 @@ func TestWebhook(t *testing.T) {
 		want := fmt.Sprintf("00-%s-%s-01", s.SpanContext.TraceID(), s.SpanContext.SpanID())
 		if got[i] != want || s.Name != "attempt webhook" || s.SpanKind != trace.SpanKindClient || attr(s, "http.response.status_code") != []string{"503", "200"}[i] {
 			t.Errorf("request %d has %q, its span is %s: %s %v", i, got[i], want, s.Name, s.Attributes)
+		}
+		address := server.Listener.Addr().(*net.TCPAddr)
+		for name, want := range map[string]string{"http.request.method": "POST", "url.full": server.URL + "/hook", "server.address": address.IP.String(),
+			"server.port": strconv.Itoa(address.Port), "error.type": []string{"503", ""}[i]} {
+			if attr(s, name) != want {
+				t.Errorf("request %d: %s is %q, want %q", i, name, attr(s, name), want)
+			}
 		}
 	}
 	if len(all[1].Links) != 1 || !all[1].Links[0].SpanContext.Equal(all[0].SpanContext) {

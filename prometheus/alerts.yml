@@ -1,15 +1,15 @@
-# Alerts that one should have, see docs/telemetry.md. The numbers are to begin with. What is of
+# Alerts that one should have, see docs/failures.md. The numbers are to begin with. What is of
 # the whole cluster is told by each of its nodes: if you have several clusters, add the label
 # that tells them apart to each "by" and to the aggregations without one.
 groups:
   - name: chronos
     rules:
       - alert: ChronosDown
-        expr: up{job="chronos"} == 0
+        expr: up{job="chronos"} == 0 or absent(up{job="chronos"}) # the name of the scrape job
         for: 5m
         labels: {severity: page}
         annotations:
-          summary: "{{ $labels.instance }} is not scraped"
+          summary: "{{ if $labels.instance }}{{ $labels.instance }} is not scraped{{ else }}no scrape job is named chronos{{ end }}"
       - alert: ChronosJobOverdue
         expr: max(chronos_jobs_overdue) > 0
         labels: {severity: page}
@@ -22,7 +22,7 @@ groups:
           summary: "job {{ $labels.job_id }} has failed {{ $value }} times in a row"
       - alert: ChronosLate
         expr: |
-          1 - sum(rate(chronos_attempt_lateness_seconds_bucket{le="10"}[15m]))
+          1 - sum(rate(chronos_attempt_lateness_seconds_bucket{le=~"10(\\.0)?"}[15m]))
             / sum(rate(chronos_attempt_lateness_seconds_count[15m])) > 0.01
         for: 5m
         labels: {severity: ticket}

@@ -10,17 +10,17 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// Options configure a Collector. The zero value is right for most.
+// Options configure a Collector. The zero value suits most programs.
 type Options struct {
-	// MaxJobs is how many jobs have series of their own, in the order of their IDs.
-	// Default 500; -1: none. chronos_job_series_truncated is 1 when there are more.
+	// MaxJobs is how many jobs have series of their own, in the order of their IDs. Default 500;
+	// -1 stands for none. If there are more jobs, chronos_job_series_truncated is 1.
 	MaxJobs int
-	// Jobs picks those that may have them. Default: all.
+	// Jobs selects the jobs that may have series of their own. Default: all.
 	Jobs chronos.Selector
-	// Refresh is how old what is shown of single jobs may be. Default 15 s.
+	// Refresh is the maximum age of the values for single jobs. Default 15 s.
 	Refresh time.Duration
-	// LatenessBuckets and DurationBuckets are the bounds of the histograms, in seconds.
-	// Default: from 5 ms to 5 min, and from 10 ms to 6 h.
+	// LatenessBuckets and DurationBuckets are the bounds of the histograms, in seconds. Default:
+	// from 5 ms to 5 min, and from 10 ms to 6 h.
 	LatenessBuckets, DurationBuckets []float64
 }
 
@@ -35,8 +35,8 @@ var (
 	durationBuckets = []float64{.01, .05, .1, .5, 1, 5, 15, 60, 300, 900, 3600, 6 * 3600}
 )
 
-// Collector collects from one scheduler. Make it before the scheduler, whose
-// Options.Around takes its Around; then let it Observe the scheduler.
+// Collector reports the metrics of one scheduler. Create it first and put its Around into the
+// scheduler's Options.Around. Then call Observe with the scheduler.
 type Collector struct {
 	options  Options
 	attempts *prometheus.CounterVec
@@ -48,7 +48,8 @@ type Collector struct {
 	s  *chronos.Scheduler
 }
 
-// New makes a collector, which shows nothing of a scheduler yet.
+// New returns a collector, to be registered with Prometheus. Call Observe to connect it to a
+// scheduler.
 func New(o Options) *Collector {
 	if o.MaxJobs == 0 {
 		o.MaxJobs = defaultMaxJobs
@@ -72,13 +73,14 @@ func New(o Options) *Collector {
 		}, []string{"handler"}),
 		lateness: prometheus.NewHistogramVec(prometheus.HistogramOpts{
 			Name: "chronos_attempt_lateness_seconds", Buckets: o.LatenessBuckets,
-			Help: "From the instant at which an execution was due, jitter included, to its first attempt, on this node.",
+			Help: "From the time at which an execution was due, jitter included, to its first attempt, on this node.",
 		}, []string{"handler"}),
 		jobs: newJobSeries(o),
 	}
 }
 
-// Around measures attempts: put it into chronos.Options.Around.
+// Around measures how late attempts start, how long they take and how they end. Put it into
+// chronos.Options.Around.
 func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Context, func(chronos.Attempt)) {
 	handler := call.Handler
 	if handler == "" {
@@ -96,7 +98,7 @@ func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Cont
 	}
 }
 
-// Observe sets the scheduler that is shown, until it is closed.
+// Observe sets the scheduler whose state is reported, until that is closed.
 func (c *Collector) Observe(s *chronos.Scheduler) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -112,7 +114,7 @@ func (c *Collector) scheduler() *chronos.Scheduler {
 	return c.s
 }
 
-// Describe implements prometheus.Collector.
+// Describe lists all metrics for Prometheus (prometheus.Collector).
 func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	c.attempts.Describe(ch)
 	c.duration.Describe(ch)
@@ -128,7 +130,7 @@ func (c *Collector) Describe(ch chan<- *prometheus.Desc) {
 	}
 }
 
-// Collect implements prometheus.Collector.
+// Collect sends the current values of all metrics to Prometheus (prometheus.Collector).
 func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 	c.attempts.Collect(ch)
 	c.duration.Collect(ch)
@@ -138,8 +140,8 @@ func (c *Collector) Collect(ch chan<- prometheus.Metric) {
 		return
 	}
 	now := time.Now()
-	collectStatus(ch, s.Status(), now)
+	sendStatus(ch, s.Status(), now)
 	if c.options.MaxJobs > 0 {
-		c.jobs.collect(ch, s, now)
+		c.jobs.sendMetrics(ch, s, now)
 	}
 }

@@ -1,6 +1,6 @@
-// Package chronosprom shows Prometheus how a scheduler is: how late executions begin
-// and how long they take, how they end, what waits and for how long, which jobs fail
-// or are overdue, and how the node is.
+// Package chronosprom reports metrics of a scheduler to Prometheus: how late executions start,
+// how long they take and how they end, what waits, which jobs fail or are overdue, and the state
+// of the node.
 //
 //	c := chronosprom.New(chronosprom.Options{})
 //	s, err := chronos.New(chronos.Options{Dir: "data", Around: []chronos.Around{c.Around}})
@@ -10,11 +10,13 @@
 //	c.Observe(s)
 //	prometheus.MustRegister(c)
 //
-// Some metrics are of one node: add them up over the instances. Others are of the
-// whole cluster, and each node tells the same as far as it has applied the log: take the
-// maximum. docs/telemetry.md says which is which; grafana.json is a dashboard and
-// alerts.yml are rules to begin with.
+// Some metrics describe one node: sum them over the instances. Others describe the whole cluster,
+// and every node reports them: take the maximum. The page about [telemetry] lists both. The
+// directory of this package has a dashboard for Grafana (grafana.json) and alert rules
+// (alerts.yml).
 //
-// The number of series is bounded: by the handlers that the host has registered,
-// and by Options.MaxJobs for those of single jobs.
+// The number of series is limited: by the handlers that your program registers and, for series of
+// single jobs, by Options.MaxJobs.
+//
+// [telemetry]: https://github.com/chronos-go/chronos/blob/main/docs/telemetry.md
 package chronosprom

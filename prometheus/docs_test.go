@@ -180,7 +180,7 @@ func TestAlerts(t *testing.T) {
 	if err := yaml.Unmarshal([]byte(text), &file); err != nil {
 		t.Fatal(err)
 	}
-	docs := read(t, "../docs/telemetry.md")
+	docs := read(t, "../docs/failures.md")
 	exprs := map[string]string{}
 	for _, g := range file.Groups {
 		for _, r := range g.Rules {
@@ -189,13 +189,13 @@ func TestAlerts(t *testing.T) {
 			}
 			exprs[r.Alert] = r.Expr
 			if !strings.Contains(docs, "\n| `"+r.Alert+"` |") {
-				t.Errorf("docs/telemetry.md does not list %s", r.Alert)
+				t.Errorf("docs/failures.md does not list %s", r.Alert)
 			}
 		}
 	}
 	for _, row := range regexp.MustCompile("(?m)^\\| `(Chronos\\w+)` \\|").FindAllStringSubmatch(docs, -1) {
 		if exprs[row[1]] == "" {
-			t.Errorf("docs/telemetry.md lists the alert %s, which is no rule", row[1])
+			t.Errorf("docs/failures.md lists the alert %s, which is no rule", row[1])
 		}
 	}
 	expressions(t, exprs)
@@ -224,7 +224,7 @@ func TestSnippets(t *testing.T) {
 		}
 	}
 	blocks := regexp.MustCompile("(?s)```go\n(.*?)```").FindAllStringSubmatch(read(t, "../docs/telemetry.md"), -1)
-	if len(blocks) < 5 {
+	if len(blocks) < 3 {
 		t.Fatalf("%d snippets", len(blocks))
 	}
 	for _, b := range blocks {

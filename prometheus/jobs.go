@@ -40,7 +40,7 @@ var jobMetrics = []jobMetric{
 }
 
 var (
-	jobEndedDesc  = gauge("chronos_job_executions_total", "Executions of the job that have ended, and instants at which it did not run, since this node began, by events: see chronos_events_dropped_total.", "job_id", "status")
+	jobEndedDesc  = gauge("chronos_job_executions_total", "Executions of the job that have ended, and due times at which it did not run, since this node began, by events: see chronos_events_dropped_total.", "job_id", "status")
 	truncatedDesc = gauge("chronos_job_series_truncated", "1 if more jobs than Options.MaxJobs could have series.")
 	droppedDesc   = gauge("chronos_events_dropped_total", "Events that came too fast to be counted for single jobs.")
 )
@@ -68,12 +68,13 @@ func newJobSeries(o Options) *jobSeries {
 func (js *jobSeries) follow(events <-chan chronos.Event) {
 	go func() {
 		for ev := range events {
-			js.count(ev)
+			js.countEnded(ev)
 		}
 	}()
 }
 
-func (js *jobSeries) count(ev chronos.Event) {
+// countEnded counts the executions of each job that have ended, from the scheduler's events.
+func (js *jobSeries) countEnded(ev chronos.Event) {
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	js.dropped += uint64(ev.Dropped)
@@ -91,8 +92,9 @@ func (js *jobSeries) count(ev chronos.Event) {
 	of[ev.Execution.Status] += uint64(ev.Instants)
 }
 
-func (js *jobSeries) collect(ch chan<- prometheus.Metric, s *chronos.Scheduler, now time.Time) {
-	js.refresh(s, now)
+// sendMetrics sends the metrics of each job to Prometheus.
+func (js *jobSeries) sendMetrics(ch chan<- prometheus.Metric, s *chronos.Scheduler, now time.Time) {
+	js.readJobs(s, now)
 	js.mu.Lock()
 	defer js.mu.Unlock()
 	for i := range js.jobs {
@@ -118,9 +120,9 @@ func (js *jobSeries) counted(job string) map[chronos.Status]uint64 {
 	return out
 }
 
-// refresh looks at the jobs if the last look is too old. What could not be read is
-// shown as it was.
-func (js *jobSeries) refresh(s *chronos.Scheduler, now time.Time) {
+// readJobs reads the jobs, unless the last time was less than Options.Refresh ago. If it fails, the
+// metrics stay as they were.
+func (js *jobSeries) readJobs(s *chronos.Scheduler, now time.Time) {
 	js.reading.Lock()
 	defer js.reading.Unlock()
 	js.mu.Lock()

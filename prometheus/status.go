@@ -55,7 +55,7 @@ var statusMetrics = []statusMetric{
 	{gauge("chronos_running", "1 while Run runs: the node takes attempts."), always(func(st *chronos.NodeStatus) float64 { return truth(st.Running) })},
 	{gauge("chronos_stopped", "1 if the node has met something that it cannot go on from."), always(func(st *chronos.NodeStatus) float64 { return truth(st.Err != nil) })},
 	{gauge("chronos_attempts_running", "Attempts that run on this node."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Attempts) })},
-	{gauge("chronos_attempts_assigned", "Attempts that this node holds and whose instant has not come."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Assigned) })},
+	{gauge("chronos_attempts_assigned", "Attempts that this node holds and whose due time has not come."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Assigned) })},
 	{gauge("chronos_attempts_stuck", "Attempts on this node that were given up and whose handlers have not returned."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Stuck) })},
 	{gauge("chronos_commands_queued", "Commands of this node that wait to be committed."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Queue) })},
 	{gauge("chronos_term", "Raft's term."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Term) })},
@@ -85,7 +85,7 @@ var statusMetrics = []statusMetric{
 		return count(st, func(m chronos.Member) bool { return m.Differs })
 	})},
 
-	{gauge("chronos_next_due_timestamp_seconds", "Earliest instant at which something is due."), func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
+	{gauge("chronos_next_due_timestamp_seconds", "Earliest time at which something is due."), func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
 		return seconds(st.NextDue), !st.NextDue.IsZero()
 	}},
 	{gauge("chronos_jobs_overdue", "Jobs that have not succeeded within Job.SucceedWithin, as far as this node knows."), always(func(st *chronos.NodeStatus) float64 { return float64(st.Overdue) })},
@@ -108,14 +108,15 @@ func count(st *chronos.NodeStatus, want func(chronos.Member) bool) (n float64) {
 func seconds(t time.Time) float64 { return float64(t.UnixNano()) / 1e9 }
 
 var (
-	endedDesc = gauge("chronos_executions_total", "Executions that have ended in the cluster, and instants at which nothing ran, since this node began.", "status", "reason")
-	queueDesc = gauge("chronos_queue_length", "Executions that are due and wait: for room on a node, for a place of a concurrency key, or for a node that can run them when there is none (nobody).", "waiting")
+	endedDesc = gauge("chronos_executions_total", "Executions that have ended in the cluster, and due times at which nothing ran, since this node began.", "status", "reason")
+	queueDesc = gauge("chronos_queue_length", "Executions that are due and wait: for free capacity on a node, for a slot of a concurrency key, or for a node that can run them when there is none (nobody).", "waiting")
 	ageDesc   = gauge("chronos_queue_age_seconds", "How long the one that is first in line has waited, of the queue where that is longest.", "waiting")
 )
 
 var otherDescs = []*prometheus.Desc{endedDesc, queueDesc, ageDesc, jobEndedDesc, truncatedDesc, droppedDesc}
 
-func collectStatus(ch chan<- prometheus.Metric, st chronos.NodeStatus, now time.Time) {
+// sendStatus sends the metrics that come from the status of the node.
+func sendStatus(ch chan<- prometheus.Metric, st chronos.NodeStatus, now time.Time) {
 	for _, m := range statusMetrics {
 		if v, ok := m.value(&st, now); ok {
 			ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, v)
@@ -124,7 +125,7 @@ func collectStatus(ch chan<- prometheus.Metric, st chronos.NodeStatus, now time.
 	for _, e := range ended(st.Ended) {
 		ch <- prometheus.MustNewConstMetric(endedDesc, prometheus.CounterValue, float64(e.Count), string(e.Status), string(e.Reason))
 	}
-	length, age := queues(st.Waiting, now)
+	length, age := sumQueues(st.Waiting, now)
 	for waiting := range length {
 		ch <- prometheus.MustNewConstMetric(queueDesc, prometheus.GaugeValue, length[waiting], waiting)
 		ch <- prometheus.MustNewConstMetric(ageDesc, prometheus.GaugeValue, age[waiting], waiting)
@@ -137,10 +138,10 @@ var ends = map[chronos.Status][]chronos.Reason{
 	chronos.StatusSucceeded:  {chronos.ReasonNone},
 	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck},
 	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck},
-	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown},
+	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown, chronos.ReasonMaxLost},
 	chronos.StatusCanceled:   {chronos.ReasonRequest, chronos.ReasonOverlap, chronos.ReasonDeleted},
 	chronos.StatusTerminated: {chronos.ReasonRequest, chronos.ReasonOverlap},
-	chronos.StatusSkipped:    {chronos.ReasonOverlap, chronos.ReasonPaused},
+	chronos.StatusSkipped:    {chronos.ReasonOverlap, chronos.ReasonPaused, chronos.ReasonDepth},
 	chronos.StatusMissed: {
 		chronos.ReasonCatchUp, chronos.ReasonCatchUpMax, chronos.ReasonWindow, chronos.ReasonDeadline,
 		chronos.ReasonEdit, chronos.ReasonDeleted, chronos.ReasonZone, chronos.ReasonNode,
@@ -161,8 +162,10 @@ func ended(counted []chronos.Ended) []chronos.Ended {
 	return out
 }
 
-// queues sums up what waits, by what for: there may be any number of keys.
-func queues(waiting []chronos.Backlog, now time.Time) (length, age map[string]float64) {
+// sumQueues returns how many executions wait, and for how long the first has waited, by the reason:
+// no free capacity ("room"), a concurrency key, or no node that can run them ("nobody"). There may
+// be any number of keys, so they are one.
+func sumQueues(waiting []chronos.Backlog, now time.Time) (length, age map[string]float64) {
 	length = map[string]float64{"room": 0, "key": 0, "nobody": 0}
 	age = map[string]float64{}
 	for _, b := range waiting {

@@ -5,98 +5,112 @@ import (
 	"fmt"
 	"time"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Close ends the node: nothing more is accepted, what is under way gets a
-// bounded time, and Raft, log, state and lock are closed in that order. It is
-// idempotent, and leaves no goroutine behind unless a system call hangs; then
-// it says so and leaves the files locked, because who hangs may still write.
+// Close ends the node. It accepts no more commands, gives those under way a bounded time, and
+// closes Raft, log and state, then unlocks the directory. It leaves no goroutine behind.
 //
-// When the disk has no room for what the state must still write, Close answers
-// store.ErrDiskFull, and can be called again.
-func (n *Node) Close() error {
+// If the disk does not answer in time, Close returns ErrNotClosed and continues in the
+// background. The files stay locked meanwhile. If the process ends first, nothing is lost, but
+// the next start takes longer. If the disk is full, Close returns store.ErrDiskFull. In both
+// cases it can be called again.
+func (n *Node) Close() error { return n.CloseWithin(n.cfg.CloseTimeout) }
+
+// CloseWithin is like Close, with a limit of its own instead of Config.CloseTimeout.
+func (n *Node) CloseWithin(limit time.Duration) error {
+	done := make(chan error, 1)
+	go func() { done <- n.closeAll(limit) }()
+	t := time.NewTimer(limit)
+	defer t.Stop()
+	select {
+	case err := <-done:
+		return err
+	case <-t.C:
+		return fmt.Errorf("%w: %q: the disk did not take the last writes within %v; the files stay locked until it has, or until the process ends", ErrNotClosed, n.cfg.Dir, limit)
+	}
+}
+
+// closeAll closes Raft, and then the state. If the disk is full, the state stays open, and a later
+// call tries again.
+func (n *Node) closeAll(limit time.Duration) error {
 	n.closeMu.Lock()
 	defer n.closeMu.Unlock()
-	if !n.down {
-		n.down = true
-		n.closeErr = n.closeRaft()
+	if !n.raftClosed {
+		n.raftClosed = true
+		n.closeRaft(limit)
 	}
-	if n.closeErr != nil || n.closed {
+	if n.closeErr != nil || n.stateClosed {
 		return n.closeErr
 	}
 	if err := n.st.Close(); err != nil {
 		if !errors.Is(err, store.ErrDiskFull) {
 			n.closeErr = err
-			n.unlock()
+			n.dir.Unlock()
 		}
 		return err
 	}
-	n.closed = true
-	if n.starts != nil && !n.spoiled.Load() {
-		n.starts.ended()
-	}
-	n.unlock()
+	n.stateClosed = true
+	n.startSucceeded()
+	n.dir.Unlock()
 	return nil
 }
 
-func (n *Node) unlock() {
-	if n.lock != nil {
-		n.lock.Unlock()
+// startSucceeded ends the count of failed starts, unless the state is damaged.
+func (n *Node) startSucceeded() {
+	if !n.cfg.InMemory && !n.stateCondemned.Load() {
+		storage.StartSucceeded(n.cfg.Dir)
 	}
 }
 
-// closeRaft closes everything above the state.
-func (n *Node) closeRaft() error {
-	n.open.Store(false)
+// closeRaft closes everything but the state: proposer, state machine, Raft and the log file. It
+// waits up to wait for the outcome of proposed commands.
+func (n *Node) closeRaft(wait time.Duration) {
+	n.reporting.Store(false)
 	close(n.closing)
-	wait := n.cfg.CloseTimeout
-	if n.prop != nil {
-		n.prop.close(wait / 2)
+	if n.proposer != nil {
+		n.proposer.close(wait / 2)
 	}
 	if n.fsm != nil {
 		if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {
-			n.spoil(err)
+			n.condemnState(err)
 		}
 		n.fsm.close()
 	}
-	if !within(wait/2, n.endRaft) {
-		return fmt.Errorf("raftfsm: %q: Raft did not end within %v; its files stay locked until the process ends", n.cfg.Dir, wait)
+	n.stopRaft()
+	if n.proposer != nil && !endsWithin(wait/2, n.proposer.waiting.Wait) {
+		n.log.Warn("chronos: Raft did not answer all proposals before the node closed", "path", n.cfg.Dir)
 	}
-	if n.prop != nil && !within(wait/2, n.prop.waiting.Wait) {
-		n.log.Warn("chronos: Raft left proposals unanswered", "dir", n.cfg.Dir)
+	if err := n.logs.Close(); err != nil {
+		n.log.Warn("chronos: cannot close the log file", "path", n.cfg.Dir, "error", err)
 	}
-	if err := n.logs.close(); err != nil {
-		n.log.Warn("chronos: closing the log", "dir", n.cfg.Dir, "error", err)
-	}
-	return nil
 }
 
-// endRaft ends Raft and what talks to it.
-func (n *Node) endRaft() {
+// stopRaft ends Raft, the connections to other nodes, and the goroutines that use them.
+func (n *Node) stopRaft() {
 	if n.raft == nil {
-		n.closeNet()
+		n.closeConnections()
 		return
 	}
-	n.lead.close()
-	within(answerMax, n.lead.settle)
-	n.logs.release()
+	n.leadership.close()
+	endsWithin(barrierWait, n.leadership.wait)
+	n.logs.StopWaiting()
 	down := n.raft.Shutdown()
-	n.closeNet() // before the wait: a peer that stands still would hold it up for as long as a question may take
+	n.closeConnections() // before the wait, because Raft waits for peers that do not answer
 	_ = down.Error()
-	n.owned.Wait()
-	if !within(answerMax, n.lead.settle) {
-		n.log.Warn("chronos: Raft left a question unanswered", "dir", n.cfg.Dir)
+	n.tasks.Wait()
+	if !endsWithin(barrierWait, n.leadership.wait) {
+		n.log.Warn("chronos: Raft did not answer a barrier before the node closed", "path", n.cfg.Dir)
 	}
 }
 
-// answerMax bounds what a leader that ends waits for the answer whether it has all
-// that was committed. One without a majority gets none as long as it leads, which
-// with slow timers is longer than Close may take.
-const answerMax = time.Second
+// barrierWait is how long Close waits for the barrier of a new leader. Without a majority, Raft
+// does not answer that before the node stops leading, which can take longer than Close may.
+const barrierWait = time.Second
 
-// within runs fn and waits for it, but not for ever.
-func within(limit time.Duration, fn func()) bool {
+// endsWithin runs fn and reports whether it ended in time.
+func endsWithin(limit time.Duration, fn func()) bool {
 	done := make(chan struct{})
 	go func() {
 		fn()

@@ -16,31 +16,32 @@ import (
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 )
 
-// Cluster says with whom a node shares its log. Every node of a new cluster is
-// given the same list of peers; a node that has state takes only the addresses
-// from it.
+// Cluster describes the cluster that a node belongs to. Every node of a new cluster needs the same
+// list of peers. A node that has state takes only the addresses from the list.
 type Cluster struct {
-	// ID names the cluster. A directory and a connection of another cluster
-	// are refused.
+	// ID names the cluster. A node refuses directories and connections of another cluster.
 	ID string
-	// Listener takes the connections of the other nodes, and Dial makes ours.
-	// Who may take part is theirs to decide.
+	// Listener accepts connections from the other nodes, and Dial connects to them. They must keep
+	// out everyone who may not take part, for example with mutual TLS.
 	Listener net.Listener
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	// Peers are the voters of a new cluster, this node included.
 	Peers []Peer
-	// Worker makes the node one that never votes: it holds a replica and runs
-	// jobs. It joins a cluster that others have formed.
+	// Worker makes this a node that never votes. It holds a replica, runs jobs, and joins a cluster
+	// that other nodes have formed.
 	Worker bool
-	// Lease is how long a node that is not heard of counts as alive: another one
-	// of its name is refused as long. Default 5 s.
+	// Lease is how long a node counts as alive after its last lease renewal. Until then, another
+	// process with the same node name is refused. Default 5 s.
 	Lease time.Duration
-	// HeartbeatTimeout is how long a follower waits for its leader before it
-	// calls an election. Default 300 ms.
+	// FastTakeover allows to ask whether a node's machine refuses connections to the node's port
+	// (TryContact). All nodes must have it.
+	FastTakeover bool
+	// HeartbeatTimeout is how long a follower waits for its leader before it starts an election.
+	// Default 300 ms.
 	HeartbeatTimeout time.Duration
 }
 
-// Peer is a node by its name, and where it is.
+// Peer is the name and the address of a node.
 type Peer struct{ ID, Addr string }
 
 func (c *Cluster) lease() time.Duration { return cmp.Or(c.Lease, leaseDefault) }
@@ -52,26 +53,28 @@ const (
 	leaseDefault     = 5 * time.Second
 )
 
+// check returns an error if the options of node id are incomplete or contradict each other. trust
+// is Config.TrustView.
 func (c *Cluster) check(id string, trust bool) error {
 	switch {
 	case c.ID == "" || c.Listener == nil || c.Dial == nil:
-		return errors.New("raftfsm: Cluster.ID, Listener and Dial are required")
+		return errors.New("Cluster.ID, Listener and Dial are required")
 	case !slices.ContainsFunc(c.Peers, func(p Peer) bool { return p.ID == id }):
-		return fmt.Errorf("raftfsm: node %q is not among its peers", id)
+		return fmt.Errorf("node %q is not among its peers", id)
 	case trust:
-		return errors.New("raftfsm: TrustView is for a node that has no peers: what this one lost, the others have")
+		return errors.New("TrustView is for a node that has no peers: what this one lost, the others have")
 	}
 	return nil
 }
 
-// logID is the name of the cluster's log, the same on every node.
+// logID returns the ID of the cluster's log, the same on every node.
 func (c *Cluster) logID() string {
 	sum := sha256.Sum256([]byte("chronos cluster " + c.ID))
 	return hex.EncodeToString(sum[:16])
 }
 
-// configuration is the first one, the same on every node. A server's address is
-// its name: the mesh knows where that is. See epoch.go.
+// configuration returns Raft's first configuration, the same on every node. The address of a server
+// is its name, because the mesh knows where each node is.
 func (c *Cluster) configuration() (conf raft.Configuration) {
 	peers := slices.SortedFunc(slices.Values(c.Peers), func(a, b Peer) int { return cmp.Compare(a.ID, b.ID) })
 	for _, p := range peers {
@@ -80,24 +83,8 @@ func (c *Cluster) configuration() (conf raft.Configuration) {
 	return conf
 }
 
-// firstConfiguration is that of a new directory.
-func (c *Config) firstConfiguration(id string) raft.Configuration {
-	if c.Cluster != nil {
-		return c.Cluster.configuration()
-	}
-	return singleConfiguration(id)
-}
-
-// newLogID names the log of a new directory.
-func (c *Config) newLogID() string {
-	if c.Cluster != nil {
-		return c.Cluster.logID()
-	}
-	return randomID()
-}
-
-// openMesh makes the node reachable. Before its log is open it answers one
-// question only: whether there is a cluster already.
+// openMesh makes the node reachable. Until its log is open, it answers only the question whether
+// there is a cluster already.
 func (n *Node) openMesh() error {
 	c := n.cfg.Cluster
 	if err := c.check(n.cfg.ID, n.cfg.TrustView); err != nil {
@@ -108,18 +95,19 @@ func (n *Node) openMesh() error {
 		book[p.ID] = p.Addr
 	}
 	n.layer = newStreamLayer(n.cfg.ID)
-	n.desk = newDesk(n)
+	n.server = newRPCServer(n)
 	n.mesh = mesh.New(mesh.Config{
 		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: book, Logger: n.log,
-		Epoch: n.epoch.now, OnEpoch: n.differs,
-	}, map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.layer.take, mesh.Commands: n.desk.serve})
+		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch, OnLeave: n.probe,
+	}, map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.layer.take, mesh.Commands: n.server.serve})
 	n.layer.mesh = n.mesh
-	n.links, n.pulse = newLinks(n.mesh), newLinks(n.mesh)
+	n.commandClient, n.controlClient = newRPCClient(n.mesh), newRPCClient(n.mesh)
 	n.mesh.Start()
 	return nil
 }
 
-// openTransport gives Raft its way to the other nodes.
+// openTransport creates the transport by which Raft reaches the other nodes. A node without a
+// cluster gets one in memory.
 func (n *Node) openTransport() {
 	if n.cfg.Cluster == nil {
 		_, n.trans = raft.NewInmemTransport(raft.ServerAddress(n.id))
@@ -127,12 +115,13 @@ func (n *Node) openTransport() {
 	}
 	n.trans = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
 		Stream: n.layer, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
-		Timeout: transportTimeout, Logger: raftLogger(n.log), MsgpackUseNewTimeFormat: true,
+		Timeout: transportTimeout, Logger: raftLogger(newPeerLog(n.log, true)), MsgpackUseNewTimeFormat: true,
 	})
+	n.leadership.beforeFirst = n.holdStaleSessions
 }
 
-// closeNet ends what talks to other nodes. Raft is down.
-func (n *Node) closeNet() {
+// closeConnections closes the connections to other nodes. Raft must be shutting down.
+func (n *Node) closeConnections() {
 	switch t := n.trans.(type) {
 	case *raft.NetworkTransport:
 		t.CloseStreams()
@@ -142,30 +131,30 @@ func (n *Node) closeNet() {
 	}
 	if n.mesh != nil {
 		n.layer.close()
-		n.links.close()
-		n.pulse.close()
+		n.commandClient.close()
+		n.controlClient.close()
 		_ = n.mesh.Close()
-		n.desk.wait()
+		n.server.wait()
 	}
 }
 
-// awaitCluster waits until this node has applied what was committed when it
-// asked. It may take its time, as long as it gets on.
+// awaitCluster waits until this node is a member of the cluster and its state is up to date. It
+// ends with an error if the node was removed, or if the state makes no progress for StartTimeout.
 func (n *Node) awaitCluster() error {
 	greeted := make(chan struct{})
-	n.owned.Go(func() {
+	n.tasks.Go(func() {
 		defer close(greeted)
-		n.greet()
+		n.callOthers()
 	})
-	last, since := n.st.Index(), time.Now()
+	last, since := n.st.Index(), time.Now().Add(-n.waited)
 	for asked := time.Now(); ; {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		err := n.takePart(ctx)
+		err := n.nextJoinStep(ctx)
 		cancel()
 		if err == nil {
 			<-greeted
 		}
-		if behind := n.epoch.leftBehind(); behind != nil {
+		if behind := n.epoch.supersededBy(); behind != nil {
 			return behind
 		}
 		if stopped := n.Err(); err == nil || stopped != nil {
@@ -178,14 +167,14 @@ func (n *Node) awaitCluster() error {
 			asked = time.Now()
 		}
 		if errors.Is(err, ErrRemoved) {
-			return n.removed()
+			return n.removedError()
 		}
 		if at := n.st.Index(); at != last {
 			last, since = at, time.Now()
 		}
 		if time.Since(since) > n.cfg.StartTimeout {
-			return fmt.Errorf("%w after %v: Raft is %s at entry %d, the state at %d (%w)",
-				ErrNoLeader, n.cfg.StartTimeout, n.raft.State(), n.raft.LastIndex(), last, err)
+			return fmt.Errorf("%w after %v: waited for a leader that brings this node up to date; %s (Raft is %s at entry %d, the state at %d: %w)",
+				ErrNoLeader, n.cfg.StartTimeout, n.Reach(), n.raft.State(), n.raft.LastIndex(), last, err)
 		}
 		select { // a proposal may fail at once
 		case <-time.After(10 * time.Millisecond):

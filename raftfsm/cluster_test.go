@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -14,6 +15,7 @@ import (
 	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/internal/pipenet"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -131,7 +133,9 @@ func (c *trio) same() {
 			c.t.Fatalf("%s is at entry %d, the leader at %d", name, n.Store().Applied().GetIndex(), lead.Store().Applied().GetIndex())
 		}
 		cancel()
-		sameState(c.t, name, want, dump(c.t, n.Store()))
+		if got := dump(c.t, n.Store()); !maps.Equal(want, got) {
+			c.t.Fatalf("%s has other records than the leader: %d of %d", name, len(got), len(want))
+		}
 	}
 	c.sameSums()
 }
@@ -145,8 +149,8 @@ func (c *trio) sameSums() {
 	}
 	at, compared := map[uint64]said{}, 0
 	for name, n := range c.nodes {
-		for i := range n.fsm.trail.steps {
-			s := n.fsm.trail.step(i)
+		for i := range n.fsm.checksums.steps {
+			s := n.fsm.checksums.step(i)
 			if first, ok := at[s.index]; !ok {
 				at[s.index] = said{name, s.sum}
 			} else if compared++; first.sum != s.sum {
@@ -392,8 +396,13 @@ func TestClusterWorkerFirst(t *testing.T) {
 		c.names = c.names[:3]
 		c.start("a", "b", "c")
 		fill(t, c.nodes["a"], 0, 3)
-		empty := &createLog{dir: filepath.Join(c.dir, "w"), logID: c.config("w").Cluster.logID(), nodeID: "w", term: 1, noSync: true}
-		if err := errors.Join(empty.write(nil), empty.rename()); err != nil {
+		join := (&Node{cfg: c.config("w").withDefaults()}).storageConfig()
+		join.Cluster.MayForm = func(time.Duration) (bool, error) { return true, nil }
+		empty, err := storage.Open(join) // a node that ends before it has joined
+		if err == nil {
+			err = empty.Close()
+		}
+		if err != nil {
 			t.Fatal(err)
 		}
 		c.names = append(c.names, "w")
@@ -515,16 +524,13 @@ func ledger(t *testing.T, n *Node, job string) (rows map[string]bool, counted ui
 	return rows, counted
 }
 
-// hanging is a log whose disk hangs while somebody else has taken it.
-type hanging struct {
-	logBackend
-	taken chan struct{}
-}
+// hanging is the disk of a log. It hangs while somebody else has taken it.
+type hanging struct{ taken chan struct{} }
 
-func (h *hanging) StoreLogs(logs []*raft.Log) error {
+func (h *hanging) write() error {
 	h.taken <- struct{}{}
-	defer func() { <-h.taken }()
-	return h.logBackend.StoreLogs(logs)
+	<-h.taken
+	return nil
 }
 
 // A leader whose disk hangs is replaced, and comes back when the disk does; what
@@ -536,10 +542,7 @@ func TestClusterSickLeader(t *testing.T) {
 		c.change = func(cfg *Config) {
 			h := &hanging{taken: make(chan struct{}, 1)}
 			disks[cfg.ID] = h
-			cfg.backend = func(b logBackend) logBackend {
-				h.logBackend = b
-				return h
-			}
+			cfg.LogWrite = h.write
 		}
 		c.start("a", "b", "c")
 		defer c.close()

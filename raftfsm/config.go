@@ -6,104 +6,110 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Config says what a node is. The zero value of every field but Dir (or
-// InMemory) is right for most.
+// Config has the options of a node. Only Dir or InMemory is required. The zero value of every other
+// field is right for most programs.
 type Config struct {
-	// ID names the node. Empty: the name in the directory, or a random one
-	// for a new directory. A directory does not change its name.
+	// ID names the node. If it is empty, the node takes the name in the directory, or a random one
+	// for a new directory. The name of a directory never changes.
 	ID string
-	// Dir holds everything the node keeps.
+	// Dir is the directory for all files of the node.
 	Dir string
 	// InMemory keeps nothing on disk.
 	InMemory bool
-	// Logger receives what an operator should know; nil is silence.
+	// Logger receives what an operator should know. If it is nil, nothing is logged.
 	Logger *slog.Logger
-	// OnApply is called after each committed batch, in log order, from Apply's
-	// goroutine: it must not block and must not propose. What is applied
-	// while Open brings the state up to date is not reported: the host starts
-	// from the state it finds.
+	// OnApply is called after each committed batch, in log order. It must not block and must not
+	// propose, because the state machine waits for it. It is not called for what OpenNode applies:
+	// read the state after that.
 	OnApply func(*Effects)
-	// TrustView takes the state in state/ as the truth when raft.db is missing
-	// or damaged, and begins a new log there. Undamaged, which is checked, the
-	// state of a single node holds whatever was ever acknowledged, after a crash
-	// all but the last second. Where raft.db has only lost its end, what it has
-	// is kept as well. For one start, by a person's decision.
+	// TrustView lets OpenNode start a new log from the state in state/ if raft.db is missing or
+	// damaged. OpenNode verifies the state first. The intact state of a single node has every
+	// acknowledged write, except those of the last second before a crash. If raft.db has only lost
+	// its end, its other entries are kept as well. Set it for one start only, and only if a person
+	// has decided to.
 	TrustView bool
 
-	// Cluster makes the node one of several; nil: it is alone. ID is required
-	// then.
+	// Cluster makes the node a member of a cluster, and requires ID. If it is nil, the node is
+	// alone.
 	Cluster *Cluster
 
-	// StartTimeout bounds how long Open waits without progress. Default 10 s.
+	// LockTimeout is how long OpenNode waits for another process to release Dir. Default 2 s;
+	// negative: not at all.
+	LockTimeout time.Duration
+	// StartTimeout is how long OpenNode waits without progress before it fails. Default 10 s.
 	StartTimeout time.Duration
-	// EntryTimeout is how long an entry may take before its commands are
-	// proposed once more, under the same IDs. Default 10 s.
+	// EntryTimeout is how long a log entry may take before its commands are proposed again, under
+	// the same IDs. Default 10 s.
 	EntryTimeout time.Duration
-	// LeaderTimeout is how long Propose looks for a leader. Default 5 s.
+	// LeaderTimeout is how long Propose waits for a leader. Default 5 s.
 	LeaderTimeout time.Duration
 	// CloseTimeout bounds Close. Default 10 s.
 	CloseTimeout time.Duration
-	// SnapshotThreshold is how many entries make a new snapshot due. Default 8192.
+	// SnapshotThreshold is how many new log entries make a snapshot due. Default 8192.
 	SnapshotThreshold uint64
-	// SnapshotInterval is how often that is looked at. Default 2 minutes.
+	// SnapshotInterval is how often Raft checks SnapshotThreshold. Default 2 minutes.
 	SnapshotInterval time.Duration
-	// SnapshotBytes is how many bytes of entries make one due at once:
-	// raft.db grows with what lies between snapshots and never shrinks.
-	// Default 64 MiB.
+	// SnapshotBytes is how many bytes of new log entries make a snapshot due at once. raft.db grows
+	// with the entries between snapshots and never shrinks. Default 64 MiB.
 	SnapshotBytes int64
 
-	// CommitTimeout is how often an idle leader of a cluster tells its followers
-	// how far the log is committed: what a follower's caller waits at the most
-	// beyond the commit. Default 20 ms.
+	// CommitTimeout is how often an idle leader tells its followers how far the log is committed. A
+	// caller on a follower waits at most this much longer than the commit takes. Default 20 ms.
 	CommitTimeout time.Duration
 
-	// NoSync gives up durability. For tests: the control that must fail.
+	// NoSync gives up durability: files are not synced. For tests that must detect the loss.
 	NoSync bool
-	// Busy tells if there will be something more urgent than the store's background
-	// work within a time. Nil is never.
+	// Busy reports whether something more urgent than the store's background work is due within a
+	// time. If it is nil, nothing is.
 	Busy func(within time.Duration) bool
-	// NoCompaction runs the store without compactors. For simulated days.
+	// NoCompaction runs the store without compactors. For simulations.
 	NoCompaction bool
-	// SingleTimeout is that of Raft's timers on a node that is alone. Nobody else
-	// votes, so it says nothing about failure; an election is called for at once
-	// when the node opens. Default 500 ms; longer for simulated years, which would
-	// be spent with a leader's look at itself.
+	// SingleTimeout is the timeout of Raft's elections and heartbeats on a node that is alone. It
+	// does not delay the start, because such a node elects itself at once. Default 500 ms.
+	// Simulations of years set it higher, because a leader checks itself at this interval.
 	SingleTimeout time.Duration
 
-	// MaxLevel lets the node play an older program: it knows feature levels up
-	// to this one. For tests.
+	// MaxLevel makes the node behave like an older program, which knows feature levels only up to
+	// this one. For tests.
 	MaxLevel uint32
-	// Guard says how much room the disk has to have. Tests put a full disk here.
+	// RollbackPeriod is how long all members must have known a feature level before the cluster
+	// uses it, unless a call needs it. Until then you can go back to the previous release. Default
+	// 7 days.
+	RollbackPeriod time.Duration
+	// Guard sets how much free space the disk must have. Tests simulate a full disk with it.
 	Guard store.GuardOptions
-	// LogWrite, if it is set, comes before each write to the log, and its error is
-	// the write's. For tests: slow and failing disks.
+	// LogWrite, if not nil, is called before each write to the log. If it returns an error, the
+	// write fails with it. For tests of slow and failing disks.
 	LogWrite func() error
 
-	backend   func(logBackend) logBackend // tests inject write errors
-	noCompare bool                        // tests: the control that finds no divergence
-	atStep    func(step string) error     // tests end a recovery between its steps
+	noCompare bool                    // for tests: do not compare checksums
+	atStep    func(step string) error // for tests, which end a quorum recovery between two steps
 }
 
 const (
-	// maxAppendEntries bounds what a follower that is behind is sent at once: it has
-	// to arrive, and to be on its disk, within transportTimeout, or it is sent
-	// again, for ever. At 512 KiB each, 32 take 1.7 MB a second.
+	// maxAppendEntries bounds how many entries a follower that is behind receives at once. They
+	// must be on its disk within transportTimeout, or the leader sends them again, indefinitely.
+	// With 512 KiB each, that requires 1.7 MB a second.
 	maxAppendEntries = 32
 	transportTimeout = 10 * time.Second
 	trailingLogs     = 64
 	healthyAfter     = time.Minute
 )
 
-// withDefaults fills in what was left out.
+// withDefaults returns the configuration with a value for each field that is not set.
 func (c Config) withDefaults() Config {
 	if c.Logger == nil {
 		c.Logger = slog.New(slog.DiscardHandler)
 	}
 	if c.OnApply == nil {
 		c.OnApply = func(*Effects) {}
+	}
+	if c.LockTimeout == 0 {
+		c.LockTimeout = 2 * time.Second
 	}
 	if c.SnapshotThreshold == 0 {
 		c.SnapshotThreshold = 8192
@@ -122,6 +128,7 @@ func (c Config) withDefaults() Config {
 		{&c.SnapshotInterval, 2 * time.Minute},
 		{&c.CommitTimeout, 20 * time.Millisecond},
 		{&c.SingleTimeout, 500 * time.Millisecond},
+		{&c.RollbackPeriod, 7 * 24 * time.Hour},
 	} {
 		if *d.at <= 0 {
 			*d.at = d.def
@@ -130,7 +137,26 @@ func (c Config) withDefaults() Config {
 	return c
 }
 
-// raftConfig is Raft's view of the configuration.
+// storageConfig returns the options for opening the directory.
+func (n *Node) storageConfig() storage.Config {
+	c := &n.cfg
+	out := storage.Config{
+		Dir: c.Dir, Node: c.ID, TrustView: c.TrustView, LockTimeout: c.LockTimeout, Level: c.level(),
+		SnapshotBytes: c.SnapshotBytes, Guard: c.Guard,
+		Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
+		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync,
+		BeforeWrite: c.LogWrite, AtStep: c.atStep,
+	}
+	if c.Cluster != nil {
+		out.Cluster = &storage.Cluster{
+			ID: c.Cluster.ID, LogID: c.Cluster.logID(), Worker: c.Cluster.Worker, Configuration: c.Cluster.configuration(),
+			MayForm: n.awaitFormation, Answers: n.isRunning, Learn: n.learnAddress,
+		}
+	}
+	return out
+}
+
+// raftConfig returns the configuration for Raft, which reports changes of leadership on notify.
 func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	rc := raft.DefaultConfig()
 	rc.LocalID = raft.ServerID(id)
@@ -141,19 +167,17 @@ func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	}
 	rc.HeartbeatTimeout, rc.ElectionTimeout, rc.LeaderLeaseTimeout = timeout, timeout, timeout
 	rc.MaxAppendEntries = maxAppendEntries
-	// The proposer batches, with two entries in flight. A buffer in front of
-	// Raft would add nothing but a place where futures are forgotten when
-	// Raft shuts down (raft #498).
+	// The proposer batches already. A buffer in Raft would only add a place where futures are
+	// forgotten when Raft shuts down (raft #498).
 	rc.BatchApplyCh = false
 	rc.ShutdownOnRemove = false
 	rc.SnapshotThreshold = c.SnapshotThreshold
 	rc.SnapshotInterval = c.SnapshotInterval
-	// How much log stays behind a snapshot is decided by logStore.DeleteRange:
-	// as much as the older of the two snapshots needs. Fewer than a few would
-	// let a compaction empty the log.
+	// LogStore.DeleteRange decides how many entries remain after a compaction: as many as the older
+	// of the two snapshots needs. TrailingLogs only prevents that a compaction empties the log.
 	rc.TrailingLogs = trailingLogs
 	rc.NotifyCh = notify
-	rc.Logger = raftLogger(c.Logger)
+	rc.Logger = raftLogger(newPeerLog(c.Logger, false))
 	rc.NoLegacyTelemetry = true
 	return rc
 }

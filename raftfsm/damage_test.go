@@ -1,7 +1,7 @@
 package raftfsm
 
 import (
-	"bytes"
+	"encoding/binary"
 	"errors"
 	"flag"
 	"fmt"
@@ -113,18 +113,13 @@ func TestFlippedMetaPage(t *testing.T) {
 	b := makeBase(t)
 	for _, dir := range []string{b.clean, b.killed, b.behind} {
 		alter(t, filepath.Join(dir, logName), func(file []byte) []byte {
-			read := func(offset int64) boltHeader {
-				h, err := (&boltFile{f: bytes.NewReader(file)}).meta(offset)
-				if err != nil {
-					t.Fatal(err)
-				}
-				return h
+			// A meta page has its size at byte 24, its transaction at 64 and ends at 80.
+			size := int(binary.NativeEndian.Uint32(file[24:]))
+			newer := 0
+			if binary.NativeEndian.Uint64(file[size+64:]) > binary.NativeEndian.Uint64(file[64:]) {
+				newer = size
 			}
-			at := int64(0)
-			if h := read(0); read(int64(h.pageSize)).txid > h.txid {
-				at = int64(h.pageSize)
-			}
-			file[at+boltPageHeader+boltMetaSize-1] ^= 1
+			file[newer+79] ^= 1
 			return file
 		})
 	}
@@ -136,31 +131,40 @@ func TestFlippedMetaPage(t *testing.T) {
 	}
 }
 
-// TestFailedStarts: a node that died soon after each of two starts rebuilds
-// its state at the third.
+// TestFailedStarts: however many processes in a row end soon after their start, a healthy
+// state is checked and stays. One whose check ends the process several times is rebuilt.
 func TestFailedStarts(t *testing.T) {
 	b := makeBase(t)
 	dir := b.killed
-	for i := range 3 {
+	quarantined := func() int {
+		found, _ := filepath.Glob(filepath.Join(dir, "quarantine", "*", "state"))
+		return len(found)
+	}
+	start := func() (recovered string) {
+		t.Helper()
 		n := mustOpen(t, testConfig(t, dir))
 		if jobs(t, n) != baseJobs || sum(t, n) == "" {
 			t.Fatal("lost something")
 		}
-		recovered := n.Status().Recovered
-		// makeBase killed the first one; so the second start here is the third.
-		if (recovered != "") != (i == 1) {
-			t.Errorf("start %d: recovered %q", i, recovered)
+		recovered = n.Status().Recovered
+		count, err := os.ReadFile(filepath.Join(dir, "starts"))
+		if err := errors.Join(err, n.Close(), os.WriteFile(filepath.Join(dir, "starts"), count, 0o600)); err != nil {
+			t.Fatal(err) // the count is what a killed process leaves
 		}
-		next := copyDir(t, dir)
-		if err := n.Close(); err != nil {
-			t.Fatal(err)
-		}
-		dir = next
+		return recovered
 	}
-	if found, _ := filepath.Glob(filepath.Join(dir, "quarantine", "*", "state")); len(found) != 1 {
-		t.Errorf("quarantined: %v", found)
+	for i := range 8 {
+		if recovered := start(); recovered != "" || quarantined() > 0 {
+			t.Errorf("start %d: recovered %q, %d quarantined", i, recovered, quarantined())
+		}
+	}
+	if err := os.WriteFile(filepath.Join(dir, "starts"), []byte("5\n"), 0o600); err != nil { // three of these in the check
+		t.Fatal(err)
 	}
 	n := mustOpen(t, testConfig(t, dir))
+	if n.Status().Recovered == "" || quarantined() != 1 || jobs(t, n) != baseJobs {
+		t.Errorf("a state whose check does not end: recovered %q, %d quarantined, %d jobs", n.Status().Recovered, quarantined(), jobs(t, n))
+	}
 	if err := n.Close(); err != nil {
 		t.Fatal(err)
 	}
@@ -176,7 +180,7 @@ func TestDamageWhileOpen(t *testing.T) {
 	n := mustOpen(t, testConfig(t, dir))
 	fill(t, n, 0, 20)
 	want := sum(t, n)
-	n.damaged(fmt.Errorf("%w: flipped bit", store.ErrCorrupt))
+	n.stateDamaged(fmt.Errorf("%w: flipped bit", store.ErrCorrupt))
 	if _, err := n.Propose(t.Context(), []*Command{put("x")}); !errors.Is(err, ErrStopped) || !errors.Is(err, store.ErrCorrupt) {
 		t.Errorf("a stopped node took a command: %v", err)
 	}
@@ -204,7 +208,7 @@ func TestFailedStateWhileOpen(t *testing.T) {
 	dir := t.TempDir()
 	n := mustOpen(t, testConfig(t, dir))
 	fill(t, n, 0, 20)
-	n.failed(fmt.Errorf("%w: msync: input/output error", store.ErrFailed))
+	n.stateFailed(fmt.Errorf("%w: msync: input/output error", store.ErrFailed))
 	<-n.Stopped()
 	if n.IsLeader() || !errors.Is(n.Status().Stopped, store.ErrFailed) {
 		t.Errorf("status of a stopped node: %+v", n.Status())

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"crypto/rand"
 	"crypto/sha256"
 	"encoding/binary"
 	"encoding/hex"
@@ -12,7 +13,19 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
 	"github.com/chronos-go/chronos/store"
+)
+
+// Names in a node's directory.
+const (
+	logName         = "raft.db"
+	watermarkName   = "raft.last"
+	snapshotDir     = "snapshots"
+	snapshotContent = "state.bin"
+	peersApplied    = "peers.json.applied"
 )
 
 // put is a command that leaves a trace: a job with that ID.
@@ -23,7 +36,8 @@ func put(id string) *Command {
 }
 
 func commandID() []byte {
-	id, _ := hex.DecodeString(randomID())
+	id := make([]byte, 16)
+	_, _ = rand.Read(id)
 	return id
 }
 
@@ -162,11 +176,11 @@ func remove(t testing.TB, path ...string) {
 // snapshotDirs lists the snapshots, newest first.
 func snapshotDirs(t testing.TB, dir string) []string {
 	t.Helper()
-	s, err := openSnapshots(dir, testConfig(t, dir).withDefaults().Logger)
+	s, err := raft.NewFileSnapshotStoreWithLogger(dir, 2, hclog.NewNullLogger())
 	if err != nil {
 		t.Fatal(err)
 	}
-	list, err := s.files.List()
+	list, err := s.List()
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -1,41 +1,44 @@
-// Package raftfsm puts every change of state through a Raft log.
+// Package raftfsm commits every change of state to a Raft log, and applies it to the store of each
+// node.
 //
-// # The way of a command
+// # How a command is applied
 //
-// A Command carries the outcome of a decision, never a question: whoever
-// proposes it has read the clock, the schedule and the time zone already.
-// Node.Propose hands it to the proposer, which packs whatever is waiting into
-// one log entry (below 512 KiB, at most two under way). When the entry is
-// committed, the state machine applies it to the store in one transaction that
-// also holds the applied index, and each caller gets its own results.
+// A Command holds the result of a decision. Its proposer has already read the clock, the schedule
+// and the time zone, so every node applies the same change. Node.Propose packs the commands that
+// wait into one log entry, of less than 512 KiB. At most two entries are under way. When an entry
+// is committed, the state machine applies it to the store in one transaction, which also sets the
+// applied index. Then each caller gets the results of its own commands.
 //
 // # What is on disk
 //
 //	raft.db      log and term (raft-boltdb); the truth since the last snapshot
 //	snapshots/   the two newest snapshots; the truth up to there
-//	state/       the view: what applying all of it has led to
-//	quarantine/  what was moved aside, never deleted by the same start
-//	starts       how many starts in a row did not end well
+//	state/       the view: the state after all of these entries
+//	quarantine/  files that a start has moved aside; that start never deletes them
+//	starts       how many starts in a row failed
+//	level.json   how long all members have known a newer feature level
 //
 // # Guarantees
 //
-//   - An acknowledged command is durable: in the log, and in the view.
-//   - Entries, snapshots, and settings carry checksums that are verified on
-//     every read; raft.db's pages are checked before Bolt maps them.
-//   - OpenNode never answers with a state that lacks something acknowledged, and
-//     never with an empty one where there was one. See evidence.go for what it
-//     does in which case: keep the view, rebuild it from snapshot and log, give
-//     Raft a snapshot of the view to start from, or refuse and say what to do.
-//   - The log reaches back to the older of the two kept snapshots.
-//   - A command or an entry version that this build does not know stops the
-//     node. So does a panic in Apply, a record that fails its checksum, and a
-//     write error of the log other than a full disk. The host goes on.
-//   - A full disk refuses commands with store.ErrDiskFull and serves again
-//     when there is room.
+//   - An acknowledged command is durable: it is in the log and in the state.
+//   - Entries, snapshots and settings have checksums, which every read verifies. The pages of
+//     raft.db are checked before Bolt maps them.
+//   - OpenNode never returns a node whose state lacks an acknowledged command, or is empty
+//     although there was one. It keeps the state, rebuilds it from snapshot and log, or lets
+//     Raft start from a snapshot of the state. Otherwise it returns an error that says what
+//     to do.
+//   - The log reaches back to the older of the two snapshots.
+//   - A command whose records would exceed the limits of the store is rejected on every node.
+//     It changes nothing, and the next command is applied.
+//   - A command or an entry version that this build does not know stops the node. So does a
+//     panic in Apply, a record with a wrong checksum, or a write error of the log other than a
+//     full disk. Your program continues.
+//   - On a full disk, commands fail with store.ErrDiskFull until there is free space. Jobs with
+//     RunOnFullDisk can still run until a reserve is used up.
 //
 // # Caveats
 //
-// A caller that stops waiting does not withdraw its command: see ErrUncertain.
-// Whether this node leads is a hint; only a committed entry is a licence.
-// Without Config.Cluster no port is opened, and the transport is in memory.
+// A caller that stops waiting does not withdraw its command: see ErrUncertain. Node.IsLeader is
+// only a hint. Only a committed entry proves that a decision holds. Without Config.Cluster the node
+// opens no port, and its transport is in memory.
 package raftfsm

@@ -3,43 +3,47 @@ package raftfsm
 import (
 	"errors"
 	"fmt"
+	"log/slog"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Errors that callers tell apart. A full disk is store.ErrDiskFull, damage
-// that could not be healed is store.ErrCorrupt (see DamageError).
+// Errors that callers can distinguish. A full disk is store.ErrDiskFull. Damage that could not be
+// repaired is store.ErrCorrupt (see DamageError).
 var (
-	// ErrClosed: the node was closed.
-	ErrClosed = errors.New("raftfsm: node is closed")
-	// ErrNoLeader: for some time nobody could commit anything.
-	ErrNoLeader = errors.New("raftfsm: no leader")
-	// ErrStopped: the state machine met something it must not skip, or the
-	// log's disk failed. It wraps the cause. The node stays readable; it
-	// commits nothing until the host opens it again.
-	ErrStopped = errors.New("raftfsm: node stopped")
-	// ErrTooLarge: a single command exceeds what one log entry may hold.
-	ErrTooLarge = errors.New("raftfsm: command too large")
-	// ErrUncertain accompanies another error when the command may have been
-	// applied, or may be later. Ask again with the same command ID.
-	ErrUncertain = errors.New("raftfsm: the command may still be applied")
-	// ErrWrongNode: the directory belongs to a node of another name.
-	ErrWrongNode = errors.New("raftfsm: directory belongs to another node")
-	// ErrWrongCluster: the directory belongs to another cluster, or to none.
-	ErrWrongCluster = errors.New("raftfsm: directory belongs to another cluster")
-	// ErrRemoved: the node was a member once.
-	ErrRemoved = errors.New("raftfsm: the node was removed from the cluster")
-	// ErrLeftBehind: the cluster was recovered from the loss of its majority, and
-	// this directory is of before, or of another recovery.
-	ErrLeftBehind = errors.New("raftfsm: the directory was left behind when the cluster was recovered")
-	// ErrDiverged: the state of this node was not that of the others.
-	ErrDiverged = errors.New("raftfsm: the state of this node is not that of the others")
-	// ErrForgotten: the cluster knows this node, but its directory is empty.
-	ErrForgotten = errors.New("raftfsm: the cluster knows this node, whose directory is empty")
+	// ErrClosed means that the node was closed.
+	ErrClosed = errors.New("node is closed")
+	// ErrNotClosed means that Close has not ended in time. It continues, and can be called again.
+	ErrNotClosed = errors.New("not closed yet")
+	// ErrNoLeader means that for some time no node could commit anything.
+	ErrNoLeader = errors.New("no leader")
+	// ErrStopped means that the state machine found something that it must not skip, or that the
+	// disk of the log failed. It wraps the cause. The node can still be read, but commits nothing
+	// until your program opens it again.
+	ErrStopped = errors.New("node stopped")
+	// ErrTooLarge means that a single command exceeds what one log entry may hold.
+	ErrTooLarge = errors.New("command too large")
+	// ErrUncertain accompanies another error if the command may have been applied, or may be later.
+	// Propose the command again with the same ID to get its result.
+	ErrUncertain = errors.New("the command may still be applied")
+	// ErrWrongNode means that the directory belongs to a node of another name.
+	ErrWrongNode = storage.ErrWrongNode
+	// ErrWrongCluster means that the directory belongs to another cluster, or to none.
+	ErrWrongCluster = storage.ErrWrongCluster
+	// ErrRemoved means that the node was a member, and was removed from the cluster.
+	ErrRemoved = errors.New("the node was removed from the cluster")
+	// ErrLeftBehind means that the cluster was recovered from the loss of its majority, and that
+	// this directory is from before that, or from another recovery.
+	ErrLeftBehind = errors.New("the directory was left behind when the cluster was recovered")
+	// ErrDiverged means that the state of this node was not that of the other members.
+	ErrDiverged = errors.New("the state of this node is not that of the others")
+	// ErrForgotten means that the cluster knows this node, but the node's directory is empty.
+	ErrForgotten = errors.New("the cluster knows this node, whose directory is empty")
 )
 
-// entryResult is what applying one log entry gave: one result per command, or
-// the reason why the state machine stopped.
+// entryResult is the outcome of one log entry: a result for each command, or the reason why the
+// state machine stopped.
 type entryResult struct {
 	results []*Result
 	err     error
@@ -47,18 +51,10 @@ type entryResult struct {
 
 // DamageError reports a file that cannot be trusted and could not be rebuilt.
 // It matches store.ErrCorrupt.
-type DamageError struct {
-	Path   string // the file or directory
-	Reason string // what is wrong with it
-	Remedy string // what a person can do
-}
+type DamageError = storage.DamageError
 
-func (e *DamageError) Error() string {
-	return fmt.Sprintf("raftfsm: %s: %s. %s", e.Path, e.Reason, e.Remedy)
-}
-
-// Unwrap makes the error match store.ErrCorrupt.
-func (e *DamageError) Unwrap() error { return store.ErrCorrupt }
+// PeersError says why a peers file was refused. Nothing was changed.
+type PeersError = storage.PeersError
 
 func stoppedBy(cause error) error {
 	if errors.Is(cause, ErrClosed) {
@@ -68,3 +64,15 @@ func stoppedBy(cause error) error {
 }
 
 func uncertain(err error) error { return fmt.Errorf("%w (%w)", err, ErrUncertain) }
+
+// RetryLevel returns the level at which a caller that tries again logs err. A full disk, a missing
+// leader and a node that closes get Debug. Each is logged when it begins and ends, and not again
+// with every attempt.
+func RetryLevel(err error) slog.Level {
+	for _, lasting := range []error{store.ErrDiskFull, ErrNoLeader, ErrClosed} {
+		if errors.Is(err, lasting) {
+			return slog.LevelDebug
+		}
+	}
+	return slog.LevelWarn
+}

@@ -3,14 +3,12 @@ package raftfsm
 import (
 	"context"
 	"errors"
-	"io"
 	"sync/atomic"
 	"syscall"
 	"testing"
 	"time"
 
-	"github.com/hashicorp/raft"
-
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -18,8 +16,8 @@ import (
 // that knows it. Nothing is skipped.
 func TestUnknownCommandStopsTheNode(t *testing.T) {
 	for name, data := range map[string][]byte{
-		"unknown command": sealEntry([]byte{0x0a, 0x00}),
-		"unknown version": {envelopeVersion + 1, 0, 0, 0, 0},
+		"unknown command": command.Seal([]byte{0x0a, 0x00}),
+		"unknown version": {255, 0, 0, 0, 0},
 		"garbage":         []byte("garbage"),
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -98,24 +96,30 @@ func TestFullDisk(t *testing.T) {
 // other write error is fail-stop and never acknowledged.
 func TestLogWriteErrors(t *testing.T) {
 	dir := t.TempDir()
-	fault := &faultyBackend{}
+	var fault atomic.Pointer[error]
 	cfg := testConfig(t, dir)
-	cfg.backend = func(b logBackend) logBackend { fault.logBackend = b; return fault }
+	cfg.LogWrite = func() error {
+		if err := fault.Load(); err != nil {
+			return *err
+		}
+		return nil
+	}
+	breakWith := func(err error) { fault.Store(&err) }
 	n := mustOpen(t, cfg)
 	fill(t, n, 0, 5)
-	fault.breakWith(syscall.ENOSPC)
+	breakWith(syscall.ENOSPC)
 	if _, err := n.Propose(t.Context(), []*Command{put("job-0005")}); !errors.Is(err, store.ErrDiskFull) || !errors.Is(err, ErrUncertain) {
 		t.Errorf("no room in the log: %v", err)
 	}
 	time.Sleep(1200 * time.Millisecond) // Raft stands for election and waits for room
-	fault.breakWith(nil)
+	fault.Store(nil)
 	fill(t, n, 5, 10)
 
-	fault.breakWith(syscall.EIO)
+	breakWith(syscall.EIO)
 	if _, err := n.Propose(t.Context(), []*Command{put("never")}); !errors.Is(err, ErrStopped) {
 		t.Errorf("failed fsync: %v", err)
 	}
-	fault.breakWith(nil)
+	fault.Store(nil)
 	if _, err := n.Propose(t.Context(), []*Command{put("never")}); !errors.Is(err, ErrStopped) || !errors.Is(err, syscall.EIO) {
 		t.Errorf("after a failed fsync: %v", err)
 	}
@@ -128,39 +132,31 @@ func TestLogWriteErrors(t *testing.T) {
 	}
 }
 
-// hungBackend stops answering while it is hung, as a sick disk does.
-type hungBackend struct {
-	logBackend
-	hung atomic.Bool
-	free chan struct{}
-}
-
-func (h *hungBackend) StoreLogs(l []*raft.Log) error {
-	if h.hung.Load() {
-		<-h.free
-	}
-	return h.logBackend.StoreLogs(l)
-}
-
 // TestHungDisk: Propose and Close are bounded even when a write never ends;
 // the directory then stays locked, because the write may still come.
 func TestHungDisk(t *testing.T) {
 	dir := t.TempDir()
-	disk := &hungBackend{free: make(chan struct{})}
+	var hung atomic.Bool
+	free := make(chan struct{})
 	cfg := testConfig(t, dir)
 	cfg.EntryTimeout, cfg.CloseTimeout = 200*time.Millisecond, time.Second
-	cfg.backend = func(b logBackend) logBackend { disk.logBackend = b; return disk }
+	cfg.LogWrite = func() error {
+		if hung.Load() {
+			<-free
+		}
+		return nil
+	}
 	n := mustOpen(t, cfg)
 	fill(t, n, 0, 3)
-	disk.hung.Store(true)
+	hung.Store(true)
 	ctx, cancel := context.WithTimeout(t.Context(), 500*time.Millisecond)
 	defer cancel()
 	if _, err := n.Propose(ctx, []*Command{put("x")}); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, ErrUncertain) {
 		t.Errorf("got %v", err)
 	}
 	start := time.Now()
-	if err := n.Close(); err == nil {
-		t.Error("close found nothing wrong")
+	if err := n.Close(); !errors.Is(err, ErrNotClosed) {
+		t.Errorf("close: %v", err)
 	}
 	if d := time.Since(start); d > 3*time.Second {
 		t.Errorf("close took %v", d)
@@ -168,9 +164,9 @@ func TestHungDisk(t *testing.T) {
 	if _, err := OpenNode(testConfig(t, dir)); !errors.Is(err, store.ErrLocked) {
 		t.Errorf("opened under a write that hangs: %v", err)
 	}
-	close(disk.free)
-	time.Sleep(50 * time.Millisecond)
-	_ = disk.logBackend.(io.Closer).Close()
-	_ = n.st.Close()
-	n.lock.Unlock()
+	close(free)
+	if err := n.Close(); err != nil {
+		t.Errorf("closed again, after the disk has answered: %v", err)
+	}
+	mustOpen(t, testConfig(t, dir))
 }

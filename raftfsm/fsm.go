@@ -1,43 +1,31 @@
 package raftfsm
 
 import (
+	"context"
 	"errors"
 	"fmt"
 	"log/slog"
 	"runtime/debug"
-	"strings"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/machine"
 	"github.com/chronos-go/chronos/store"
 )
 
-// A transaction is committed before it outgrows what Badger takes at once.
-// Where a batch is cut does not change the state: entries are applied whole,
-// and nothing in memory outlives an entry unless the store holds it too.
-const (
-	commitCells = 8_000
-	commitBytes = 512 << 10
-)
-
-// fsm applies the log to the store. It has no clock, no randomness and no
-// cron: the same entries lead to the same bytes, however they are batched.
+// fsm is the state machine that Raft calls. It lets internal/machine apply log entries, and commits
+// the result to the store. If that fails, it stops this node.
 type fsm struct {
 	st      *store.Store
+	machine *machine.Machine
 	onApply func(*Effects)
 	log     *slog.Logger
-	level   uint32 // what this program knows
 
-	applied progress
-	trail   *trail // nil without companions
-
-	// Derived from the store by reload, and kept in step by Apply, which holds mu
-	// meanwhile: others ask how much waits.
-	mu sync.Mutex
-	derived
+	applied   progress
+	checksums *recentChecksums // nil on a node that is alone
 
 	stopOnce sync.Once
 	stopCh   chan struct{}
@@ -45,37 +33,21 @@ type fsm struct {
 	closing  atomic.Bool
 }
 
-// derived is what Apply would otherwise look up again and again.
-type derived struct {
-	sessions map[string]*session
-	waiting  map[string]int  // executions that wait for room, by class
-	queued   int             // sum of waiting
-	gated    map[string]int  // executions that wait for a place, by concurrency key
-	fronts   fronts          // of both
-	ajar     map[string]bool // gates to be looked at
-	answers  answers
-	loading  *store.Loading // nil unless a restore is under way
-}
-
-type session struct {
-	*store.Session
-	handlers map[string]bool
-	load     int64 // attempts this incarnation holds
-}
-
-func newFSM(st *store.Store, onApply func(*Effects), log *slog.Logger) *fsm {
+// newFSM returns the state machine of a program that knows feature levels up to level.
+func newFSM(st *store.Store, level uint32, onApply func(*Effects), log *slog.Logger) *fsm {
 	if onApply == nil {
 		onApply = func(*Effects) {}
 	}
-	f := &fsm{st: st, onApply: onApply, log: log, level: Level, stopCh: make(chan struct{})}
-	if err := f.reload(); err != nil {
+	f := &fsm{st: st, onApply: onApply, log: log, stopCh: make(chan struct{})}
+	var err error
+	if f.machine, err = machine.New(st, level); err != nil {
 		f.stop(err)
 	}
 	f.applied.advance(st.Index())
 	return f
 }
 
-// stopped tells why the FSM applies nothing any more, nil while it does.
+// stopped returns why the state machine has stopped, nil while it applies entries.
 func (f *fsm) stopped() error {
 	if p := f.stopErr.Load(); p != nil {
 		return *p
@@ -83,8 +55,8 @@ func (f *fsm) stopped() error {
 	return nil
 }
 
-// stop ends Apply for good without advancing the applied index: the host goes
-// on, this node does not.
+// stop ends Apply permanently, without advancing the applied index. Your program continues, but
+// this node does not.
 func (f *fsm) stop(err error) {
 	f.stopOnce.Do(func() {
 		f.stopErr.Store(&err)
@@ -95,7 +67,7 @@ func (f *fsm) stop(err error) {
 	})
 }
 
-// close lets an Apply that waits for disk space give up.
+// close stops the state machine, also if Apply waits for disk space.
 func (f *fsm) close() {
 	f.closing.Store(true)
 	f.stop(ErrClosed)
@@ -104,7 +76,9 @@ func (f *fsm) close() {
 // Apply implements raft.FSM.
 func (f *fsm) Apply(l *raft.Log) any { return f.ApplyBatch([]*raft.Log{l})[0] }
 
-// ApplyBatch implements raft.BatchingFSM.
+// ApplyBatch applies committed log entries to the state, and returns the results of their commands.
+// Raft calls it. After an error, the state machine stops: to skip an entry would make this node
+// diverge.
 func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	out := make([]any, len(logs))
 	for i := 0; i < len(logs); {
@@ -121,8 +95,8 @@ func (f *fsm) ApplyBatch(logs []*raft.Log) []any {
 	return out
 }
 
-// applySome applies entries from the front of logs in one transaction, as
-// many as fit, and says how many those were.
+// applySome applies entries from the front of logs in one transaction, as many as fit. Then it
+// reports what follows from them (onApply), and returns how many entries it applied.
 func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 	defer func() {
 		if r := recover(); r != nil {
@@ -135,26 +109,24 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 	tx := f.st.Begin()
 	defer tx.Discard()
 	eff := &Effects{}
-	if n, err = f.fill(tx, eff, logs, out); err != nil {
+	if n, err = f.applyToTx(tx, eff, logs, out); err != nil {
 		return 0, err
 	}
 	eff.LogTime = tx.Applied().GetLogTime()
 	if err := f.commit(tx); err != nil {
 		return 0, err
 	}
-	if f.trail != nil {
-		f.trail.add(f.st.Applied())
+	if f.checksums != nil {
+		f.checksums.add(f.st.Applied())
 	}
 	f.onApply(eff)
 	f.applied.advance(logs[n-1].Index)
 	return n, nil
 }
 
-// fill applies entries from the front of logs to a transaction, as many as it may
-// hold.
-func (f *fsm) fill(tx *store.Tx, eff *Effects, logs []*raft.Log, out []any) (n int, err error) {
-	f.mu.Lock()
-	defer f.mu.Unlock()
+// applyToTx applies entries from the front of logs to a transaction, until that is full. It returns
+// how many entries it applied.
+func (f *fsm) applyToTx(tx *store.Tx, eff *Effects, logs []*raft.Log, out []any) (n int, err error) {
 	for n < len(logs) {
 		l := logs[n]
 		res, err := f.applyEntry(tx, eff, l)
@@ -163,18 +135,19 @@ func (f *fsm) fill(tx *store.Tx, eff *Effects, logs []*raft.Log, out []any) (n i
 		}
 		out[n] = res
 		n++
-		if cells, bytes := tx.Size(); cells >= commitCells || bytes >= commitBytes || f.checkpoint(l.Index) {
+		if machine.Full(tx) || f.checkpoint(l.Index) {
 			break
 		}
 	}
 	return n, nil
 }
 
-// checkpoint tells if a commit has to end with an entry, on every node.
-func (f *fsm) checkpoint(index uint64) bool { return f.trail != nil && index%checkpointEvery == 0 }
+// checkpoint reports whether every node must end a commit with this entry, so that the checksums of
+// the nodes can be compared.
+func (f *fsm) checkpoint(index uint64) bool { return f.checksums != nil && index%checkpointEvery == 0 }
 
-// commit waits for room on a full disk: the entry is in the log already, so it
-// cannot be refused any more, and skipping it would be a hole.
+// commit commits a transaction. On a full disk it waits for free space. The entry is already in the
+// log, so this node can neither refuse nor skip it.
 func (f *fsm) commit(tx *store.Tx) error {
 	for {
 		err := tx.Commit()
@@ -189,99 +162,60 @@ func (f *fsm) commit(tx *store.Tx) error {
 	}
 }
 
+// applyEntry applies one entry. An entry without commands, which Raft writes for itself, only
+// advances the applied index.
 func (f *fsm) applyEntry(tx *store.Tx, eff *Effects, l *raft.Log) (*entryResult, error) {
-	applied := tx.Applied()
-	if l.Index <= applied.GetIndex() {
-		return &entryResult{}, nil // the view held it before the restart
-	}
-	applied.Index, applied.Term = l.Index, l.Term
 	if l.Type != raft.LogCommand {
+		machine.Advance(tx, l.Index, l.Term)
 		return &entryResult{}, nil
 	}
-	batch, err := decodeBatch(l.Data)
-	if err != nil {
-		return nil, err
-	}
-	if err := validateBatch(batch); err != nil {
-		return nil, err
-	}
-	e := &entry{f: f, tx: tx, eff: eff, index: l.Index, applied: applied}
-	res := &entryResult{results: make([]*Result, len(batch.Commands))}
-	for i, c := range batch.Commands {
-		if res.results[i], err = e.command(c); err != nil {
-			return nil, err
-		}
-		res.results[i].Index = l.Index
-	}
-	if err := e.settle(); err != nil {
-		return nil, err
-	}
-	return res, e.remember()
+	results, err := f.machine.Apply(tx, eff, l.Index, l.Term, l.Data)
+	return &entryResult{results: results}, err
 }
 
-// reload derives the memory part from the store, after opening and after a
-// restore.
-func (f *fsm) reload() error {
-	d := derived{
-		sessions: map[string]*session{},
-		waiting:  map[string]int{},
-		gated:    map[string]int{},
-		fronts:   fronts{},
-		ajar:     map[string]bool{},
-		answers:  newAnswers(),
-	}
-	err := f.st.View(func(r *store.Reader) (err error) {
-		if d.loading, err = r.Loading(); err != nil {
-			return err
-		}
-		err = r.Sessions(func(node string, s *store.Session) (bool, error) {
-			d.sessions[node] = newSession(s)
-			return true, nil
-		})
-		if err != nil {
-			return err
-		}
-		err = r.Active("", "", "", func(_, _ string, a *store.Active) (bool, error) {
-			if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
-				s.load++
-			}
-			return true, nil
-		})
-		if err != nil {
-			return err
-		}
-		err = r.Waiting("", func(w store.WaitingEntry) (bool, error) {
-			d.fronts.join(w)
-			if key, ok := strings.CutPrefix(w.Class, gatePrefix); ok {
-				d.gated[key]++
-				d.ajar[key] = true
-				return true, nil
-			}
-			d.waiting[w.Class]++
-			d.queued++
-			return true, nil
-		})
-		if err != nil {
-			return err
-		}
-		return r.Results(func(index uint64, a *store.Answers) (bool, error) {
-			d.answers.add(index, a)
-			return true, nil
-		})
-	})
-	if err != nil {
-		return err
-	}
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	f.derived = d
-	return nil
+// progress knows how far this node has applied the log, and lets callers wait for an entry.
+type progress struct {
+	mu      sync.Mutex
+	index   uint64
+	waiting int
+	moved   chan struct{}
 }
 
-func newSession(s *store.Session) *session {
-	out := &session{Session: s, handlers: map[string]bool{}}
-	for _, h := range s.Handlers {
-		out.handlers[h] = true
+func (p *progress) advance(index uint64) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	p.index = max(p.index, index)
+	if p.waiting > 0 {
+		close(p.moved)
+		p.waiting, p.moved = 0, nil
 	}
-	return out
+}
+
+// reached reports whether an entry has been applied.
+func (p *progress) reached(index uint64) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.index >= index
+}
+
+// wait returns when an entry has been applied, or with an error when ctx ends.
+func (p *progress) wait(ctx context.Context, index uint64) error {
+	for {
+		p.mu.Lock()
+		if p.index >= index {
+			p.mu.Unlock()
+			return nil
+		}
+		if p.moved == nil {
+			p.moved = make(chan struct{})
+		}
+		p.waiting++
+		moved := p.moved
+		p.mu.Unlock()
+		select {
+		case <-moved:
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
 }

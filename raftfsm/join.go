@@ -1,54 +1,57 @@
 package raftfsm
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
+	"strconv"
+	"strings"
+	"sync"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
 
-// How a node comes to be a member. The first ones begin together, all of them,
-// each with the same configuration; whoever comes later begins with an empty log, is added
-// without a vote, and gets one, unless it is a worker, when it has caught up. A
-// node whose disk is lost has forgotten what it acknowledged: it is taken out
-// first, and comes back like a new one.
+// How a node becomes a member: the first nodes begin together, each with the same configuration. A
+// later one begins with an empty log and is added without a vote. When it has caught up, it gets
+// one, unless it is a worker. A node that has lost its disk no longer has the entries that it
+// acknowledged. So it is removed first, and joins like a new one.
 
-// mayForm holds a new directory back until all of the peers are new (together
-// they are the cluster), or until the cluster that is there has said how this node
-// comes in. One peer that cannot be asked may be a cluster already: whoever is
-// not sure waits.
-func (n *Node) mayForm() (join bool, err error) {
-	if n.cfg.Cluster == nil {
-		return false, nil
-	}
+// awaitFormation decides at the first start of a node whether it joins an existing cluster (join is
+// true) or forms a new one with its peers. It forms one only when all peers have answered that they
+// are new, too: one that does not answer may be part of a cluster.
+func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 	if !n.cfg.Cluster.Worker {
-		n.desk.setStage(stageNew)
+		n.server.setStage(stageNew)
 	}
-	for begun := time.Now(); ; {
+	begun := time.Now().Add(-waited)
+	defer func() { n.waited = time.Since(begun) }()
+	for {
 		said := map[stage]int{}
 		for _, one := range n.askPeers(askStage, nil) {
-			if one.code == saidStage && len(one.body) == 1 {
+			if one.code == replyStage && len(one.body) == 1 {
 				said[stage(one.body[0])]++
 			}
 		}
 		others := len(n.cfg.Cluster.Peers) - 1
 		switch {
 		case said[stageMember] > 0:
-			if err = n.forget(); err == nil {
+			if err = n.removeSelf(); err == nil {
 				return true, nil
 			}
-		case said[stageStranger] > 0:
+		case said[stageNotMember] > 0:
 			return true, nil
 		case said[stageNew] == others && !n.cfg.Cluster.Worker:
 			return false, nil
 		}
 		if time.Since(begun) > n.cfg.StartTimeout {
-			return false, errors.Join(err, fmt.Errorf("%w after %v: a new cluster begins when all its peers are there; %d of %d other ones answer",
-				ErrNoLeader, n.cfg.StartTimeout, said[stageNew], others))
+			return false, errors.Join(err, fmt.Errorf("%w after %v: waited for all peers, with which a new cluster begins, or for the cluster to take this node in; %s",
+				ErrNoLeader, n.cfg.StartTimeout, n.Reach()))
 		}
 		select {
 		case <-time.After(50 * time.Millisecond):
@@ -58,16 +61,17 @@ func (n *Node) mayForm() (join bool, err error) {
 	}
 }
 
-// forget has the cluster take this node out, whose disk is lost. It is refused
-// while a process of its name is alive.
-func (n *Node) forget() error {
-	n.log.Warn("chronos: the cluster knows this node, and its directory is empty: it is taken out, and joins like a new one", "node", n.cfg.ID)
+// removeSelf is for a node that has lost its disk. It asks the cluster to remove the member that it
+// was, so that it can join again with an empty one. The cluster refuses while another process has
+// the same node name.
+func (n *Node) removeSelf() error {
+	n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
 	var refused error
 	for _, one := range n.askPeers(askLeave, []byte(n.cfg.ID)) {
 		switch one.code {
-		case saidDone:
+		case replyDone:
 			return nil
-		case saidWrong:
+		case replyRefused:
 			refused = fmt.Errorf("%w: %s", ErrForgotten, one.body)
 		}
 	}
@@ -77,17 +81,18 @@ func (n *Node) forget() error {
 	return refused
 }
 
-// askPeers asks all others at once.
-func (n *Node) askPeers(question byte, body []byte) (answers []wireFrame) {
+// askPeers asks all other nodes the same question at once. The answer of a node that does not
+// answer within a second is an empty frame.
+func (n *Node) askPeers(question byte, body []byte) (answers []frame) {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	others := n.others()
-	got := make(chan wireFrame, len(others))
+	others := n.otherNodes()
+	got := make(chan frame, len(others))
 	for _, node := range others {
-		n.owned.Go(func() {
-			f, _, err := n.pulse.ask(ctx, node, question, body)
+		n.tasks.Go(func() {
+			f, _, err := n.controlClient.ask(ctx, node, question, body)
 			if err != nil {
-				f = wireFrame{}
+				f = frame{}
 			}
 			got <- f
 		})
@@ -98,25 +103,55 @@ func (n *Node) askPeers(question byte, body []byte) (answers []wireFrame) {
 	return answers
 }
 
-// wasRemoved asks the others if the cluster has this node, which has state and
-// finds no leader, no more. Only who reaches a leader can say so.
+// Reach describes, for an error text, which other nodes this one can reach now, and why it cannot
+// reach the rest.
+func (n *Node) Reach() string {
+	if n.cfg.Cluster == nil {
+		return "this node has no others"
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.heartbeat())
+	defer cancel()
+	others := n.otherNodes()
+	failed := make([]error, len(others))
+	var calls sync.WaitGroup
+	for i, node := range others {
+		calls.Go(func() {
+			if err := n.tryConnect(ctx, node); !errors.Is(err, mesh.ErrEpoch) {
+				failed[i] = err
+			}
+		})
+	}
+	calls.Wait()
+	var reached, not []string
+	for i, node := range others {
+		if failed[i] == nil {
+			reached = append(reached, strconv.Quote(node))
+		} else {
+			not = append(not, fmt.Sprintf("%q at %s (%v)", node, cmp.Or(n.Addr(node), "an unknown address"), failed[i]))
+		}
+	}
+	return "reached " + cmp.Or(strings.Join(reached, ", "), "no other node") + "; could not reach " + cmp.Or(strings.Join(not, ", "), "none")
+}
+
+// wasRemoved asks the other nodes whether the cluster has removed this one. Only nodes that reach
+// a leader can answer.
 func (n *Node) wasRemoved() bool {
-	if n.blank {
+	if n.joining {
 		return false
 	}
 	for _, one := range n.askPeers(askStage, nil) {
-		if one.code == saidStage && len(one.body) == 1 && stage(one.body[0]) == stageStranger {
+		if one.code == replyStage && len(one.body) == 1 && stage(one.body[0]) == stageNotMember {
 			return true
 		}
 	}
 	return false
 }
 
-// takePart is one step towards being a member whose state is up to date; nil
-// when it is.
-func (n *Node) takePart(ctx context.Context) error {
-	suffrage, member := n.suffrage(n.id)
-	if !member && !n.blank {
+// nextJoinStep takes the next step to become a member: to be added without a vote, to catch up, and
+// to get a vote. It returns nil when the node is a member and its state is up to date.
+func (n *Node) nextJoinStep(ctx context.Context) error {
+	suffrage, member := n.membership(n.id)
+	if !member && !n.joining {
 		return ErrRemoved
 	}
 	if !member {
@@ -131,11 +166,11 @@ func (n *Node) takePart(ctx context.Context) error {
 	return nil
 }
 
-var errJoining = errors.New("raftfsm: on its way into the cluster")
+var errJoining = errors.New("on its way into the cluster")
 
-// seek finds out why there is no leader for long: this node may have been taken
-// out while nobody could tell it.
-func (n *Node) seek() {
+// watchRemoval stops the node if it was removed while it could not reach the others. It asks them
+// when there has been no leader for a while.
+func (n *Node) watchRemoval() {
 	look := time.NewTicker(n.cfg.Cluster.lease())
 	defer look.Stop()
 	for alone := 0; ; {
@@ -147,32 +182,35 @@ func (n *Node) seek() {
 		if _, leader := n.raft.LeaderWithID(); leader != "" || n.fsm.stopped() != nil {
 			alone = 0
 		} else if alone++; alone > 1 && n.wasRemoved() {
-			n.fsm.stop(n.removed())
+			n.fsm.stop(n.removedError())
 			return
 		}
 	}
 }
 
-// removed is the error of a node that is no member any more.
-func (n *Node) removed() error {
+// removedError is the error of a removed node.
+func (n *Node) removedError() error {
 	return fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
 }
 
+// askToJoin asks the cluster to add this node without a vote or, if vote is set, to give it one. It
+// never returns nil: errJoining means that the cluster has agreed, and nextJoinStep has to be
+// called again.
 func (n *Node) askToJoin(vote bool) error {
 	flag := byte(0)
 	if vote {
 		flag = 1
 	}
 	for _, one := range n.askPeers(askJoin, []byte{flag}) {
-		if one.code == saidDone {
+		if one.code == replyDone {
 			return errJoining // as soon as the configuration is here
 		}
 	}
 	return fmt.Errorf("%w: no leader took it in", ErrNoLeader)
 }
 
-// suffrage tells if a node is a member, and if it votes.
-func (n *Node) suffrage(node string) (raft.ServerSuffrage, bool) {
+// membership returns whether a node is a member of the cluster, and whether it votes.
+func (n *Node) membership(node string) (raft.ServerSuffrage, bool) {
 	f := n.raft.GetConfiguration()
 	if f.Error() != nil {
 		return 0, false
@@ -185,7 +223,7 @@ func (n *Node) suffrage(node string) (raft.ServerSuffrage, bool) {
 	return 0, false
 }
 
-// Voters names the members, and tells which of them vote.
+// Voters returns the names of all members. The value is true for those that vote.
 func (n *Node) Voters() map[string]bool {
 	out := map[string]bool{}
 	f := n.raft.GetConfiguration()
@@ -198,23 +236,25 @@ func (n *Node) Voters() map[string]bool {
 	return out
 }
 
-// admit takes a node in, at its own request: without a vote first.
-func (n *Node) admit(node string, vote bool) error {
-	now, _ := n.epoch.now()
-	id, addr := raft.ServerID(node), addressIn(node, now)
-	switch _, member := n.suffrage(node); {
+// addMember adds a node to the cluster at its own request: first without a vote, and with a second
+// call (vote) with one.
+func (n *Node) addMember(node string, vote bool) error {
+	now, _ := n.epoch.current()
+	id, addr := raft.ServerID(node), storage.Address(node, now)
+	switch _, member := n.membership(node); {
 	case member && vote:
 		return n.raft.AddVoter(id, addr, 0, n.cfg.EntryTimeout).Error()
 	case vote:
-		return fmt.Errorf("raftfsm: %q is no member", node)
+		return fmt.Errorf("%q is not a member", node)
 	case member:
 		return nil
 	}
 	return n.raft.AddNonvoter(id, addr, 0, n.cfg.EntryTimeout).Error()
 }
 
-// Remove takes a member out for good. What it runs is resolved when its lease
-// ends, or at once if it is down already.
+// Remove removes a member from the cluster permanently. Its attempts are recovered when its lease
+// expires, or at once if the member is down already. While there is no leader, Remove tries again
+// until ctx ends.
 func (n *Node) Remove(ctx context.Context, node string) error {
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		err := n.removeOnce(ctx, node)
@@ -229,33 +269,35 @@ func (n *Node) Remove(ctx context.Context, node string) error {
 	}
 }
 
+// removeOnce removes a member if this node leads, and asks the leader otherwise. A leader cannot
+// remove itself: it transfers leadership and returns ErrNoLeader, so that the caller tries again.
 func (n *Node) removeOnce(ctx context.Context, node string) error {
 	if n.IsLeader() {
 		if node == n.id {
 			return errors.Join(ErrNoLeader, n.TransferLeadership())
 		}
-		n.changing.Lock()
-		defer n.changing.Unlock()
-		return n.dropLocked(node)
+		n.removing.Lock()
+		defer n.removing.Unlock()
+		return n.removeLocked(node)
 	}
 	_, leader := n.raft.LeaderWithID()
-	if leader == "" || n.links == nil {
+	if leader == "" || n.commandClient == nil {
 		return ErrNoLeader
 	}
-	f, _, err := n.links.ask(ctx, string(leader), askRemove, []byte(node))
+	f, _, err := n.commandClient.ask(ctx, string(leader), askRemove, []byte(node))
 	switch {
 	case err != nil:
 		return fmt.Errorf("%w: %w", ErrNoLeader, err)
-	case f.code == saidDone:
+	case f.code == replyDone:
 		return nil
-	case f.code == saidWrong:
-		return errors.New("raftfsm: " + string(f.body))
+	case f.code == replyRefused:
+		return errors.New(string(f.body))
 	}
 	return ErrNoLeader
 }
 
-// learnMembers takes from the state where nodes are that no list of peers names.
-func (n *Node) learnMembers() {
+// learnAddresses reads from the state the addresses of nodes that are not configured as peers.
+func (n *Node) learnAddresses() {
 	err := n.st.View(func(r *store.Reader) error {
 		return r.Sessions(func(node string, sess *store.Session) (bool, error) {
 			if n.mesh.Addr(node) == "" {
@@ -265,6 +307,6 @@ func (n *Node) learnMembers() {
 		})
 	})
 	if err != nil {
-		n.log.Warn("chronos: addresses of members cannot be read", "error", err)
+		n.log.Warn("chronos: cannot read the addresses of members", "error", err)
 	}
 }

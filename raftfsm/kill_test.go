@@ -5,10 +5,12 @@ import (
 	"context"
 	"flag"
 	"fmt"
+	"log/slog"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"strings"
 	"sync"
 	"testing"
 	"time"
@@ -33,7 +35,8 @@ func TestMain(m *testing.M) {
 // victim puts jobs from several goroutines and says which were acknowledged.
 // Snapshots and compactions come all the time.
 func victim(dir string) {
-	n, err := OpenNode(Config{Dir: dir, SnapshotBytes: 32 << 10})
+	said := slog.New(slog.NewTextHandler(os.Stdout, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	n, err := OpenNode(Config{Dir: dir, SnapshotBytes: 32 << 10, Logger: said})
 	if err != nil {
 		fmt.Println("error", err)
 		os.Exit(1)
@@ -57,7 +60,9 @@ func victim(dir string) {
 	wg.Wait()
 }
 
-// TestKill: no acknowledged command is lost by kill -9, whenever it comes.
+// TestKill: no acknowledged command is lost by kill -9, whenever it comes. It damages
+// nothing, so no start has anything to complain of, and the state is never set aside,
+// however many processes in a row end within their first second.
 func TestKill(t *testing.T) {
 	dir := t.TempDir()
 	acked := map[string]bool{}
@@ -81,7 +86,10 @@ func TestKill(t *testing.T) {
 		t.Errorf("%d of %d acknowledged jobs lost", lost, len(acked))
 	}
 	quarantined, _ := filepath.Glob(filepath.Join(dir, "quarantine", "*"))
-	t.Logf("%d jobs acknowledged in %d lives, log at %d, quarantines kept: %d", len(acked), *kills, n.Status().LastIndex, len(quarantined))
+	if len(quarantined) > 0 {
+		t.Errorf("a healthy state was set aside: %q", quarantined)
+	}
+	t.Logf("%d jobs acknowledged in %d lives, log at %d", len(acked), *kills, n.Status().LastIndex)
 }
 
 func runVictim(t *testing.T, dir string, acked map[string]bool, cycle int) {
@@ -120,6 +128,9 @@ func runVictim(t *testing.T, dir string, acked map[string]bool, cycle int) {
 			acked[rest] = true
 		case "error":
 			t.Errorf("life %d: %s", cycle, lines.Text())
+		}
+		if strings.HasPrefix(word, "time=") {
+			t.Errorf("life %d logs %s", cycle, lines.Text())
 		}
 	}
 	_ = c.Wait()

@@ -1,29 +1,37 @@
 package raftfsm
 
 import (
+	"errors"
 	"log/slog"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
 )
 
-// leadership follows what Raft says of this node's role. Its owner is leader
-// from the moment a barrier was applied: then everything that earlier leaders
-// committed is in the state.
+// leadership follows Raft's elections. An elected node leads only after it has applied a barrier,
+// because then its state has everything that earlier leaders committed.
 type leadership struct {
-	raft   *raft.Raft
-	log    *slog.Logger
-	notify chan bool // Raft blocks on it: always drained
-	out    chan bool // newest change, for the host
-	late   time.Duration
-	pass   func() // called when this node was elected, and is not ready after late; nil for none
-	leads  atomic.Bool
-	since  atomic.Pointer[time.Time] // when it last began to lead
+	raft             *raft.Raft
+	log              *slog.Logger
+	notify           chan bool // Raft blocks on it: always drained
+	changes          chan bool // newest change, for the reader of LeaderCh
+	readyWithin      time.Duration
+	transferIfBehind func() // called if this node was elected and does not lead within readyWithin; may be nil
+	// beforeFirst is called before this node leads, if it has neither led nor followed a leader
+	// since it was opened. It may be nil.
+	beforeFirst func() error
+	// answered is called with Raft's answer to each barrier. It may be nil.
+	answered func(error)
+	leads    atomic.Bool
+	since    atomic.Pointer[time.Time] // when it last began to lead
 
-	followed atomic.Pointer[string]  // the newest leader that got a beat of this node, since this one led
-	deposed  atomic.Pointer[deposed] // with the newest election; nil if it does not know of any
+	followed atomic.Pointer[string]  // leader that this node last sent a lease renewal to, since it led itself
+	deposed  atomic.Pointer[deposed] // leader that fell silent before the newest election; nil if none is known
 
 	ready     chan struct{} // closed when this node leads for the first time
 	readyOnce sync.Once
@@ -31,27 +39,30 @@ type leadership struct {
 	done      sync.WaitGroup
 }
 
-// deposed is a leader whose silence had this node elected.
+// deposed is a leader that fell silent, so that this node was elected.
 type deposed struct {
 	node    string
 	elected time.Time
 }
 
-// depose notes, with an election, who led before: if its heartbeats had been missing for
-// long enough to call one. A leader that hands over is heard until then.
-func (l *leadership) depose() {
+// noteDeposed notes, after an election, which leader fell silent before it. A leader that
+// transferred its leadership sent heartbeats until then, and does not count. first reports whether
+// this node has neither led nor followed a leader before.
+func (l *leadership) noteDeposed() (first bool) {
 	var d *deposed
-	if node := l.followed.Swap(nil); node != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
+	node := l.followed.Swap(nil)
+	if node != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
 		d = &deposed{*node, time.Now()}
 	}
 	l.deposed.Store(d)
+	return node == nil && l.since.Load() == nil
 }
 
 func newLeadership(log *slog.Logger) *leadership {
 	return &leadership{
 		log:     log,
 		notify:  make(chan bool, 4),
-		out:     make(chan bool, 1),
+		changes: make(chan bool, 1),
 		ready:   make(chan struct{}),
 		closing: make(chan struct{}),
 	}
@@ -59,42 +70,48 @@ func newLeadership(log *slog.Logger) *leadership {
 
 func (l *leadership) start(r *raft.Raft) {
 	l.raft = r
-	l.done.Go(l.follow)
+	l.done.Go(l.watchRaft)
 }
 
-// follow runs until close. Raft may still notify then; the channel's buffer
-// takes what a shutting down Raft, which does not block, has to say.
-func (l *leadership) follow() {
-	var caughtUp chan error // answers of the barrier under way
-	var again, late <-chan time.Time
-	elected := false
+// watchRaft decides when this node leads. Raft reports that it was elected. Then the node applies
+// a barrier, which is the newest entry, and leads when that has succeeded. If that takes too long,
+// it calls transferIfBehind, so that another node can lead. watchRaft runs until close.
+func (l *leadership) watchRaft() {
+	var caughtUp chan error    // answers of the barrier under way
+	var again <-chan time.Time // when to repeat a barrier that has failed
+	var late <-chan time.Time  // when the barrier has taken too long
+	elected, first := false, false
 	barrier := func() {
 		caughtUp, again = make(chan error, 1), nil
 		done := caughtUp
-		l.done.Go(func() { done <- l.raft.Barrier(time.Second).Error() })
+		first := first
+		l.done.Go(func() { done <- l.catchUp(first) })
 	}
 	for {
 		select {
 		case up := <-l.notify:
 			elected, late = up, nil
 			if !up {
-				l.set(false)
+				l.setLeads(false)
 				continue
 			}
-			l.depose()
-			late = time.After(l.late)
+			first = l.noteDeposed()
+			late = time.After(l.readyWithin)
 			if caughtUp == nil {
 				barrier()
 			}
 		case <-late:
-			if elected && !l.leads.Load() && l.pass != nil {
-				l.done.Go(l.pass)
+			if elected && !l.leads.Load() && l.transferIfBehind != nil {
+				l.done.Go(l.transferIfBehind)
 			}
 		case err := <-caughtUp:
 			caughtUp = nil
+			if l.answered != nil {
+				l.answered(err)
+			}
 			switch {
 			case err == nil && elected:
-				l.set(true)
+				l.setLeads(true)
 			case elected:
 				again = time.After(20 * time.Millisecond)
 			}
@@ -103,14 +120,15 @@ func (l *leadership) follow() {
 				barrier()
 			}
 		case <-l.closing:
-			l.set(false)
+			l.setLeads(false)
 			return
 		}
 	}
 }
 
-// set publishes a change; a reader that is late sees the newest.
-func (l *leadership) set(leads bool) {
+// setLeads notes whether this node leads, and tells the reader of LeaderCh. A slow reader sees only
+// the newest change.
+func (l *leadership) setLeads(leads bool) {
 	if leads {
 		now := time.Now()
 		l.since.Store(&now)
@@ -118,19 +136,89 @@ func (l *leadership) set(leads bool) {
 	if l.leads.Swap(leads) == leads {
 		return
 	}
-	l.log.Debug("chronos: leadership", "leader", leads)
+	l.log.Debug("chronos: leadership changed", "leader", leads)
 	select {
-	case <-l.out:
+	case <-l.changes:
 	default:
 	}
-	l.out <- leads
+	l.changes <- leads
 	if leads {
 		l.readyOnce.Do(func() { close(l.ready) })
 	}
 }
 
-// close ends it. Raft answers the barrier while it runs, or when it ends.
+// close ends watchRaft. Raft answers a running barrier at the latest when it ends.
 func (l *leadership) close() { close(l.closing) }
 
-// settle waits for the goroutines; bounded by the caller.
-func (l *leadership) settle() { l.done.Wait() }
+// wait waits until the goroutines have ended. The caller limits how long.
+func (l *leadership) wait() { l.done.Wait() }
+
+// Led reports whether this process leads the cluster in a term, or has led it. Call it while
+// entries of that term are applied.
+//
+// Each term has at most one leader. So of all nodes that apply an entry, only one has led the
+// entry's term. That node does what must happen once in the cluster without being committed, such
+// as logging for operators.
+func (n *Node) Led(term uint64) bool {
+	if n.members.ledTerm.Load() == term {
+		return true
+	}
+	// Raft enters a new term as a follower or a candidate. So a node that leads between two reads
+	// of the same term leads that term.
+	leads := n.raft.CurrentTerm() == term && n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
+	if leads {
+		n.members.ledTerm.Store(term)
+	}
+	return leads
+}
+
+// catchUp waits until everything that earlier leaders committed is applied. If first is true, it
+// then calls beforeFirst, which must come before any other command.
+func (l *leadership) catchUp(first bool) error {
+	err := l.raft.Barrier(time.Second).Error()
+	if err == nil && first && l.beforeFirst != nil {
+		err = l.beforeFirst()
+	}
+	return err
+}
+
+// After a power failure of all nodes, the state still has the sessions from before, and some nodes
+// are not up yet. Work for such a session would count as lost although it never started. So a node
+// that is elected before it has led or followed a leader makes all sessions unschedulable, before
+// it accepts other commands. A node that starts opens a new session. One that was up all the time
+// is schedulable again after its next lease renewal.
+
+// holdStaleSessions makes all nodes unschedulable until they renew their lease. A new leader calls
+// it after a start, because it does not know yet which of the nodes in the state are still alive.
+func (n *Node) holdStaleSessions() error {
+	if n.Level() < Level2 { // older members do not know the command
+		return nil
+	}
+	batch, applied := &command.Batch{}, n.st.Applied()
+	err := n.st.View(func(r *store.Reader) error {
+		return r.Sessions(func(node string, s *store.Session) (bool, error) {
+			if s.Capacity > 0 && !s.Held && !s.Expired {
+				hold := &Hold{Node: node, Incarnation: s.Incarnation, Term: n.raft.CurrentTerm(), Held: true}
+				batch.Commands = append(batch.Commands, &command.Command{Now: applied.GetLogTime(), Body: &command.Command_Hold{Hold: hold}})
+			}
+			return true, nil
+		})
+	})
+	if err != nil || len(batch.Commands) == 0 {
+		return err
+	}
+	data, err := command.Encode(batch)
+	if err != nil {
+		return err
+	}
+	f := n.raft.Apply(data, time.Second)
+	if err := f.Error(); err != nil {
+		return err
+	}
+	res, ok := f.Response().(*entryResult)
+	if !ok {
+		return errors.New("no answer from the state machine")
+	}
+	n.log.Debug("chronos: sessions from before the start are unschedulable until their nodes are heard", "count", len(batch.Commands))
+	return res.err
+}

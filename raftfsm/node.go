@@ -11,232 +11,198 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Node is one member of the log: it takes commands, and applies what is
-// committed to its store.
+// Node is one participant in the Raft log. It proposes commands, and applies committed ones to its
+// store.
 type Node struct {
 	cfg    Config
 	log    *slog.Logger
 	id     string
-	lock   *store.DirLock
-	guard  *store.Guard
-	starts *starts
-	plan   plan
+	dir    *storage.Directory
+	guard  *store.Guard  // nil in memory
+	waited time.Duration // before Raft began: for another process, or for the other nodes
 
-	st    *store.Store
-	fsm   *fsm
-	logs  *logStore
-	snaps raft.SnapshotStore
-	trans raft.Transport
-	raft  *raft.Raft
-	lead  *leadership
-	prop  *proposer
+	st         *store.Store
+	fsm        *fsm
+	logs       *storage.LogStore
+	snaps      raft.SnapshotStore
+	trans      raft.Transport
+	raft       *raft.Raft
+	leadership *leadership
+	proposer   *proposer
 
-	// With companions:
-	mesh  *mesh.Mesh
-	layer *streamLayer
-	links *links // for commands
-	pulse *links // for beats and questions, which wait behind no command
-	desk  *desk
-	epoch epochs // of the cluster, as this node has it
-	blank bool   // it began with an empty log: it is to join
-	beats beats
-	roll  roll
+	// For a node that is one of several:
+	mesh          *mesh.Mesh
+	layer         *streamLayer
+	commandClient *rpcClient // for commands
+	controlClient *rpcClient // for lease renewals and questions, which must not wait for commands
+	server        *rpcServer
+	epoch         clusterEpoch // counts recoveries from a lost majority
+	joining       bool         // its log is empty, so it has to join
+	renewals      renewals
+	refusals      refusalStreaks
+	members       memberStatus
 
 	contacts contacts
-	changing sync.Mutex // held while members are taken out
+	removing sync.Mutex // held while a member is removed
 
-	open    atomic.Bool // effects are reported
-	spoiled atomic.Bool // the state is not to be used again
-	damage  atomic.Pointer[error]
-	closing chan struct{}
-	owned   sync.WaitGroup
+	rollbackClock *rollbackClock
 
-	closeMu  sync.Mutex
-	down     bool  // Raft has ended, or never will
-	closed   bool  // so has the state
-	closeErr error // what was left to say of it
+	transfers  transfers
+	rejections rejections // of commands, because of a transfer
+	asideUntil time.Time  // this node is off the network until then, if not zero; see mustStepAside
+	diskHangs  bool       // the log's disk does not answer, as was logged last
+
+	reporting      atomic.Bool // effects are reported
+	stateCondemned atomic.Bool // the next start rebuilds the state
+	stateError     atomic.Pointer[error]
+	closing        chan struct{}
+	tasks          sync.WaitGroup
+
+	closeMu     sync.Mutex
+	raftClosed  bool  // closeRaft was called
+	stateClosed bool  // the state is closed
+	closeErr    error // returned by every later Close
 }
 
-// OpenNode opens a node: directory, state, log, Raft. It returns when the node
-// leads and its state is up to date. Where state and log disagree, or either
-// is damaged, it heals what can be healed without losing anything that was
-// acknowledged, and refuses with a DamageError otherwise.
+// OpenNode opens a node: directory, state, log and Raft. It returns when the state is up to date;
+// a node that is alone leads by then. It repairs damage if that loses no acknowledged write, and
+// returns a DamageError otherwise.
 func OpenNode(cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
 	n := &Node{cfg: cfg, log: cfg.Logger, closing: make(chan struct{})}
-	n.lead = newLeadership(n.log)
+	n.leadership = newLeadership(n.log)
 	if cfg.Cluster != nil {
 		if err := n.openMesh(); err != nil {
 			return nil, err
 		}
 	}
 	if err := n.openFiles(); err != nil {
-		n.closeNet()
+		n.closeConnections()
 		return nil, err
 	}
 	err := n.startRaft()
 	if err == nil {
-		err = n.await()
+		err = n.awaitReady()
 	}
 	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	n.logs.forget()
-	n.blank = false // it has come in
-	n.open.Store(true)
-	if damage := n.damage.Load(); damage != nil {
+	n.logs.EndStart()
+	n.joining = false // it is a member now
+	n.reporting.Store(true)
+	if damage := n.stateError.Load(); damage != nil {
 		n.fsm.stop(*damage)
 	}
-	n.owned.Go(n.keep)
+	n.tasks.Go(n.maintain)
 	if n.mesh != nil {
-		n.owned.Go(n.watch)
-		n.owned.Go(n.seek)
+		n.tasks.Go(n.watchDisk)
+		n.tasks.Go(n.watchRemoval)
 	}
 	return n, nil
 }
 
-// openFiles opens what is below Raft, on disk or in memory.
-func (n *Node) openFiles() error {
+// openFiles opens the log, the snapshots and the state, on disk or in memory.
+func (n *Node) openFiles() (err error) {
+	open := storage.Open
 	if n.cfg.InMemory {
-		return n.openMemory()
+		open = storage.OpenMemory
 	}
-	starts := startsIn(n.cfg.Dir)
-	_, encoder := raft.NewInmemTransport("")
-	r := &recovery{cfg: &n.cfg, log: n.log, trans: encoder, onDamage: n.damaged, onFailure: n.failed, mayForm: n.mayForm, answers: n.answers, learn: n.learn}
-	if err := r.run(); err != nil {
-		return errors.Join(err, r.release())
+	if n.dir, err = open(n.storageConfig()); err != nil {
+		return err
 	}
-	if r.confKnown {
-		n.epoch.begin(epochOf(r.conf))
-	} else {
-		n.epoch.begin("")
-	}
-	n.id, n.lock, n.guard, n.plan = r.nodeID, r.lock, r.guard, r.plan
-	n.starts, n.st, n.logs, n.snaps = &starts, r.view, r.logs, r.snaps
-	logs, snaps := r.logs, r.snaps
-	snaps.taken = logs.snapshotTaken
-	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
-	if n.cfg.backend != nil {
-		logs.backend = n.cfg.backend(logs.backend)
-	}
-	if n.cfg.LogWrite != nil {
-		logs.backend = &watchedBackend{logBackend: logs.backend, before: n.cfg.LogWrite}
-	}
+	n.epoch.set(n.dir.Epoch)
+	n.rollbackClock = newRollbackClock(&n.cfg)
+	n.waited = max(n.waited, n.dir.Waited)
+	n.id, n.guard, n.st, n.logs, n.snaps = n.dir.Node, n.dir.Guard, n.dir.State, n.dir.Log, n.dir.Snapshots
 	return nil
 }
 
-func (n *Node) openMemory() (err error) {
-	n.id = n.cfg.ID
-	if n.id == "" {
-		n.id = randomID()
-	}
-	n.st, err = store.Open(store.Options{InMemory: true, Logger: n.log, OnCorrupt: n.damaged, OnFailed: n.failed, Busy: n.cfg.Busy, NoCompaction: n.cfg.NoCompaction})
-	if err != nil {
-		return err
-	}
-	n.logs = newLogStore(raft.NewInmemStore(), "memory", n.cfg.SnapshotBytes)
-	join, err := n.mayForm()
-	if err != nil {
-		return err
-	}
-	conf := n.cfg.firstConfiguration(n.id)
-	first := &conf
-	if join {
-		first = nil
-		n.epoch.begin("")
-	} else {
-		n.epoch.begin(mesh.Unrecovered)
-	}
-	c := &createLog{logID: n.cfg.newLogID(), nodeID: n.id, term: 1}
-	n.snaps = &memorySnapshots{taken: n.logs.snapshotTaken}
-	return errors.Join(c.fill(n.logs, first), n.st.SetLogID(c.logID))
-}
-
-// startRaft starts Raft, which restores a snapshot first when the plan says
-// so. NewRaft panics on some damage: that is an error here.
+// startRaft starts Raft, the state machine and the proposer. Raft first restores a snapshot if the
+// state needs it. NewRaft panics on some damage, which becomes an error.
 func (n *Node) startRaft() error {
 	n.openTransport()
-	n.fsm = newFSM(n.st, n.applied, n.log)
-	n.fsm.level = n.cfg.level()
+	n.fsm = newFSM(n.st, n.cfg.level(), n.reportApplied, n.log)
 	if err := n.cfg.checkLevel(n.st.Applied()); err != nil {
 		return err
 	}
 	if n.mesh != nil {
-		n.fsm.trail = newTrail(n.st.Applied())
+		n.fsm.checksums = newRecentChecksums(n.st.Applied())
 	}
-	n.logs.fail = n.fsm.stop
-	rc := n.cfg.raftConfig(n.id, n.lead.notify)
-	rc.NoSnapshotRestoreOnStart = !n.plan.restore
+	rc := n.cfg.raftConfig(n.id, n.leadership.notify)
+	rc.NoSnapshotRestoreOnStart = !n.dir.RestoreSnapshot
 	machine := &restorer{fsm: n.fsm}
-	err := guarded(func() (err error) {
+	err := storage.PanicsAsErrors(func() (err error) {
 		n.raft, err = raft.NewRaft(rc, machine, n.logs, n.logs, n.snaps, n.trans)
 		return err
 	})
 	if err != nil {
 		n.raft = nil
-		return fmt.Errorf("raftfsm: start Raft: %w", errors.Join(err, machine.err))
+		return fmt.Errorf("start Raft: %w", errors.Join(err, machine.err))
 	}
-	n.blank = n.raft.LastIndex() == 0
-	n.logs.running.Store(true)
+	n.joining = n.raft.LastIndex() == 0
+	n.logs.RaftRuns(n.fsm.stop)
 	if n.cfg.Cluster != nil {
-		n.lead.late, n.lead.pass = max(lateMin, rc.HeartbeatTimeout), n.passOn
+		n.leadership.readyWithin, n.leadership.transferIfBehind = max(catchUpMin, rc.HeartbeatTimeout), n.transferIfBehind
 	}
-	n.lead.start(n.raft)
-	n.prop = newProposer(&proposer{
-		apply:    n.raft.Apply,
-		room:     n.room,
-		fsm:      n.fsm,
-		timeout:  n.cfg.EntryTimeout,
-		patience: n.cfg.LeaderTimeout,
-		forward:  n.forwarding(),
+	n.leadership.answered = n.rejections.noteAnswer
+	n.leadership.start(n.raft)
+	n.proposer = newProposer(&proposer{
+		apply:          n.raft.Apply,
+		answered:       n.rejections.noteAnswer,
+		checkFreeSpace: n.checkSpace,
+		mayUseReserve:  n.mayUseReserve,
+		fsm:            n.fsm,
+		timeout:        n.cfg.EntryTimeout,
+		patience:       n.cfg.LeaderTimeout,
+		forward:        n.forwarder(),
 	})
-	if n.desk != nil {
-		n.learnMembers()
+	if n.server != nil {
+		n.learnAddresses()
 		n.epoch.follow(n.raft)
-		n.owned.Go(n.observe)
-		n.desk.take()
+		n.tasks.Go(n.watchHeartbeats)
+		n.server.acceptCommands()
 	}
-	if at := n.raft.LastIndex(); at < n.plan.expect {
+	if err := n.dir.CheckStart(n.raft.LastIndex()); err != nil {
 		if machine.err != nil {
-			return fmt.Errorf("raftfsm: restore: %w", machine.err)
+			return fmt.Errorf("restore: %w", machine.err)
 		}
-		return &DamageError{Path: n.cfg.Dir, Remedy: remedyAll,
-			Reason: fmt.Sprintf("Raft starts at entry %d, the log and the snapshots go to %d", at, n.plan.expect)}
+		return err
 	}
 	return n.Err()
 }
 
-// applied passes effects on, once the host has seen the state they build on.
-func (n *Node) applied(e *Effects) {
+// reportApplied reads what follows from applied entries: addresses of nodes, and which nodes were
+// removed. Once the node is open, it passes that on to Config.OnApply.
+func (n *Node) reportApplied(e *Effects) {
 	if n.mesh != nil {
 		for _, o := range e.Opened {
 			n.mesh.Learn(o.Node, o.Addr)
-			n.beats.hear(o.Node, o.Incarnation)
+			n.renewals.renew(o.Node, o.Incarnation)
 		}
 		for _, node := range e.Forgotten {
-			n.beats.forget(node)
-			n.roll.forget(node)
+			n.renewals.forgetNode(node)
+			n.members.forgetNode(node)
 		}
 	}
-	if n.open.Load() {
+	if n.reporting.Load() {
 		n.cfg.OnApply(e)
 	}
 }
 
-func (n *Node) room() error {
+func (n *Node) checkSpace() error {
 	if n.guard == nil {
 		return nil
 	}
 	return n.guard.Check()
 }
 
-// campaign makes a single node elect itself now instead of after a timeout
-// that waits for others.
-func (n *Node) campaign() {
+// electSelf makes a single node elect itself at once, without the timeout that waits for others.
+func (n *Node) electSelf() {
 	trans := n.trans.(*raft.InmemTransport)
 	to := trans.LocalAddr()
 	trans.Connect(to, trans)
@@ -245,20 +211,21 @@ func (n *Node) campaign() {
 		ProtocolVersion: raft.ProtocolVersionMax, ID: []byte(n.id), Addr: []byte(to),
 	}}
 	if err := trans.TimeoutNow(raft.ServerID(n.id), to, req, &raft.TimeoutNowResponse{}); err != nil {
-		n.log.Debug("chronos: no early election", "error", err)
+		n.log.Debug("chronos: cannot start an early election", "error", err)
 	}
 }
 
-// await waits until this node's state is up to date.
-func (n *Node) await() error {
+// awaitReady waits until this node's state is up to date.
+func (n *Node) awaitReady() error {
 	if n.cfg.Cluster != nil {
 		return n.awaitCluster()
 	}
 	return n.awaitLeader()
 }
 
-// forwarding is the proposer's way to another node that leads, nil without any.
-func (n *Node) forwarding() func(context.Context, []byte) ([]*Result, uint64, error) {
+// forwarder returns the function with which the proposer lets the leader commit commands, if that
+// is another node. It returns nil if there are no other nodes.
+func (n *Node) forwarder() func(context.Context, []byte) ([]*Result, uint64, error) {
 	if n.cfg.Cluster == nil {
 		return nil
 	}
@@ -269,7 +236,7 @@ func (n *Node) forwarding() func(context.Context, []byte) ([]*Result, uint64, er
 		}
 		asking, cancel := n.whileLeading(ctx, leader)
 		defer cancel()
-		results, index, err := n.links.commit(asking, string(leader), body)
+		results, index, err := n.commandClient.commit(asking, string(leader), body)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -277,16 +244,15 @@ func (n *Node) forwarding() func(context.Context, []byte) ([]*Result, uint64, er
 	}
 }
 
-// leaderCheck is how often a node that waits for its leader sees if it still is.
+// leaderCheck is how often a node that waits for its leader checks that it still leads.
 const leaderCheck = 20 * time.Millisecond
 
-// whileLeading is a context that ends when another node does not lead any more,
-// as far as this one knows. A leader that stands still, or that the network
-// swallows, keeps its connections and never answers: whoever waited for it for
-// long would have no lane left for its successor, or to be that itself.
+// whileLeading returns a context that ends when this node learns that another one no longer leads.
+// A leader that is suspended or cut off keeps its connections open and never answers. Waiting for
+// it would block the proposer, also for the next leader.
 func (n *Node) whileLeading(ctx context.Context, leader raft.ServerID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
-	n.owned.Go(func() {
+	n.tasks.Go(func() {
 		tick := time.NewTicker(leaderCheck)
 		defer tick.Stop()
 		for {
@@ -304,16 +270,16 @@ func (n *Node) whileLeading(ctx context.Context, leader raft.ServerID) (context.
 	return ctx, func() { cancel(nil) }
 }
 
-// awaitLeader waits until this node leads and has applied the log. A long
-// replay may take its time, as long as it gets on.
+// awaitLeader is for a node without a cluster. It waits until the node leads and has applied the
+// log. It ends with an error if the state makes no progress for StartTimeout.
 func (n *Node) awaitLeader() error {
-	n.campaign()
+	n.electSelf()
 	last, since := n.st.Index(), time.Now()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
 		select {
-		case <-n.lead.ready:
+		case <-n.leadership.ready:
 			return n.Err()
 		case <-n.fsm.stopCh:
 			return stoppedBy(n.fsm.stopped())
@@ -329,85 +295,86 @@ func (n *Node) awaitLeader() error {
 	}
 }
 
-// damaged hears from the store, perhaps while the node still opens, that the
-// state is not what was written.
-func (n *Node) damaged(err error) {
-	n.spoil(err)
-	n.damage.Store(&err)
-	if n.open.Load() {
+// stateDamaged is called by the store when the state is damaged, also while the node opens.
+func (n *Node) stateDamaged(err error) {
+	n.condemnState(err)
+	n.stateError.Store(&err)
+	if n.reporting.Load() {
 		n.fsm.stop(err)
 	}
 }
 
-// failed hears from the store, perhaps while the node still opens, that it writes nothing
-// any more. A leader that has nothing to apply would learn it from nobody else, and lead on.
-func (n *Node) failed(err error) {
-	n.damage.CompareAndSwap(nil, &err)
-	if n.open.Load() {
+// stateFailed is called by the store when it cannot write any more, also while the node opens.
+// Without it, a leader that has nothing to apply would not notice, and continue to lead.
+func (n *Node) stateFailed(err error) {
+	n.stateError.CompareAndSwap(nil, &err)
+	if n.reporting.Load() {
 		n.fsm.stop(err)
 	}
 }
 
-// spoil makes the next start rebuild the state.
-func (n *Node) spoil(err error) {
-	if n.spoiled.Swap(true) || n.cfg.InMemory {
+// condemnState makes the next start rebuild the state.
+func (n *Node) condemnState(err error) {
+	if n.stateCondemned.Swap(true) || n.cfg.InMemory {
 		return
 	}
-	startsIn(n.cfg.Dir).condemn(err.Error())
+	storage.RebuildState(n.cfg.Dir, err)
 }
 
-// keep does what has to be done beside the log while the node is open.
-func (n *Node) keep() {
+// maintain does the background work of an open node. It takes a snapshot when the log is long. It
+// notes when the start has succeeded, when damage was found, and how long all members have known a
+// feature level.
+func (n *Node) maintain() {
 	healthy := time.NewTimer(healthyAfter)
 	defer healthy.Stop()
 	stopped := n.fsm.stopCh
 	for {
 		select {
-		case <-n.logs.heavy:
+		case <-n.logs.SnapshotDue():
 			if err := n.Snapshot(); err != nil {
-				n.log.Warn("chronos: snapshot for the sake of the log's size", "error", err)
+				n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
 			}
 		case <-healthy.C:
-			if n.starts != nil && !n.spoiled.Load() {
-				n.starts.ended()
-			}
+			n.startSucceeded()
 		case <-stopped:
 			stopped = nil
 			if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {
-				n.spoil(err)
+				n.condemnState(err)
 			}
+		case <-n.rollbackClock.unsaved:
+			n.rollbackClock.save()
 		case <-n.closing:
+			n.rollbackClock.save()
 			return
 		}
 	}
 }
 
-// Store is the node's state, for reading.
+// Store returns the node's state, for reading.
 func (n *Node) Store() *store.Store { return n.st }
 
-// ID is the node's name.
+// ID returns the node's name.
 func (n *Node) ID() string { return n.id }
 
-// Propose commits commands and returns their results, in order; this node
-// has applied them by then. Commands of one call are applied in order, in one
-// entry if they fit into one; when not, the results of those that were
-// applied come with the error.
+// Propose commits commands and returns their results, in order. When it returns, this node has
+// applied them. The commands are applied in order, in one entry if they fit. Otherwise some may be
+// applied before an error: their results come with it.
 //
-// An error that matches ErrUncertain leaves open whether the commands were or
-// will be applied; ctx ending is one such case. The same command with the same
-// ID may be proposed again: it gets its first answer. Without ErrUncertain
-// they were not applied and will not be.
+// If the error matches ErrUncertain, the commands may have been applied, or may be later. That can
+// happen when ctx ends, for example. Propose the same command with the same ID again to get its
+// first result. After any other error, the commands without a result were not applied and will not
+// be.
 func (n *Node) Propose(ctx context.Context, cmds []*Command) ([]*Result, error) {
-	return n.prop.propose(ctx, cmds)
+	return n.proposer.propose(ctx, cmds)
 }
 
-// IsLeader says whether this node leads and its state holds everything that
-// was committed before. It is a hint: by the time it is read it may be over.
-func (n *Node) IsLeader() bool { return n.lead.leads.Load() && n.fsm.stopped() == nil }
+// IsLeader reports whether this node leads and its state has everything that was committed before.
+// It is a hint, because the node may have lost leadership when the caller reads the answer.
+func (n *Node) IsLeader() bool { return n.leadership.leads.Load() && n.fsm.stopped() == nil }
 
-// LeaderCh delivers changes of IsLeader. It is for one reader, which sees at
-// least the newest.
-func (n *Node) LeaderCh() <-chan bool { return n.lead.out }
+// LeaderCh returns a channel that delivers changes of IsLeader. Only one reader may use it. A slow
+// reader sees at least the newest change.
+func (n *Node) LeaderCh() <-chan bool { return n.leadership.changes }
 
 // Snapshot takes a snapshot now, so that the log can be shortened. It returns
 // when the snapshot is on disk.
@@ -415,7 +382,7 @@ func (n *Node) Snapshot() error {
 	if err := n.fsm.stopped(); err != nil {
 		return stoppedBy(err)
 	}
-	if err := n.room(); err != nil {
+	if err := n.checkSpace(); err != nil {
 		return err
 	}
 	err := n.raft.Snapshot().Error()

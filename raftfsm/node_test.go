@@ -212,7 +212,7 @@ func TestLogStaysBounded(t *testing.T) {
 	}
 	eventually(t, func() bool { return n.Status().LogBytes < cfg.SnapshotBytes && n.Status().SnapshotIndex > 100 })
 	list, err := n.snaps.List()
-	if err != nil || len(list) != snapshotsKept {
+	if err != nil || len(list) != 2 {
 		t.Fatalf("%d snapshots, %v", len(list), err)
 	}
 	first, _ := n.logs.FirstIndex()

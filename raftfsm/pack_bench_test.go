@@ -8,6 +8,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -24,7 +25,7 @@ func (atOnceFuture) Error() error    { return nil }
 func (f atOnceFuture) Response() any { return f.result }
 
 func (a *atOnce) apply(data []byte, _ time.Duration) raft.ApplyFuture {
-	b, err := decodeBatch(data)
+	b, err := command.Decode(data)
 	if err != nil {
 		panic(err)
 	}

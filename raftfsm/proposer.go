@@ -5,46 +5,50 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"runtime"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
-// proposer is the one door to the log. It packs whatever waits into one entry,
-// so that the cost of consensus and of a fsync is per entry, not per command.
-// Two lanes take turns at packing: while one entry is on its way, the next one
-// fills. Answers go back to each caller.
+// proposer commits all commands. It packs those that wait into one log entry, so that consensus and
+// fsync cost time per entry, not per command. Two lanes take turns: while one entry is being
+// committed, the next one fills. Each caller gets the results of its own commands.
 //
-// What Raft answers with "leadership lost", or not at all, may be applied or
-// not. The proposer asks again with the same commands: those with an ID get
-// their first answer, those without are idempotent by themselves.
+// If Raft answers "leadership lost", or not at all, the entry may be applied or not. Then the
+// proposer proposes the same commands again. Those with an ID get their first answer, and those
+// without are idempotent.
 type proposer struct {
-	apply    func(data []byte, timeout time.Duration) raft.ApplyFuture
-	room     func() error // the disk guard
-	fsm      stopper
-	timeout  time.Duration // per attempt
-	patience time.Duration // without a leader
-	// forward has another node, which leads, commit commands, and waits until
-	// they are applied here; nil if there are no other nodes.
+	apply          func(data []byte, timeout time.Duration) raft.ApplyFuture
+	answered       func(error)  // called with Raft's answer to each entry; may be nil
+	checkFreeSpace func() error // returns an error while the disk is full; may be nil
+	// spares reports whether commands may be committed on a full disk. If it is nil, none may.
+	mayUseReserve func(body []byte) bool
+	fsm           stopper
+	timeout       time.Duration // per attempt
+	patience      time.Duration // without a leader
+	// forward lets the leader commit commands, if that is another node, and waits until they are
+	// applied here. It is nil if there are no other nodes.
 	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
 
-	queue   chan *request
-	packing chan struct{} // held by the lane that packs
-	carry   *request      // did not fit into the last entry; guarded by packing
-	full    atomic.Pointer[error]
+	queue    chan *request
+	packing  chan struct{} // held by the lane that packs
+	leftOver *request      // did not fit into the last entry; guarded by packing
+	full     atomic.Pointer[error]
 
-	closing   chan struct{} // no new requests
-	abort     chan struct{} // no more waiting
-	gone      chan struct{} // the lanes have ended
-	once      sync.Once
-	abortOnce sync.Once
-	lanes     sync.WaitGroup
-	waiting   sync.WaitGroup // futures that Raft still owes an answer
-	owed      atomic.Int64
+	closing    chan struct{} // no new requests
+	abort      chan struct{} // no more waiting
+	gone       chan struct{} // the lanes have ended
+	once       sync.Once
+	abortOnce  sync.Once
+	lanes      sync.WaitGroup
+	waiting    sync.WaitGroup // futures that Raft still owes an answer
+	unanswered atomic.Int64
 }
 
 // stopper is the state machine as the proposer sees it.
@@ -56,15 +60,20 @@ type stopper interface {
 const (
 	lanes      = 2
 	queueDepth = 1024
-	// owedLimit is how many futures may be overdue before a lane waits for
-	// its own instead of proposing once more: each retry adds to the log.
-	owedLimit = 8
-	retryMin  = 5 * time.Millisecond
-	retryMax  = 250 * time.Millisecond
+	// owedLimit is how many entries Raft may owe an answer before a lane waits for its own, instead
+	// of proposing it again. Each retry adds to the log.
+	unansweredMax = 8
+	retryMin      = 5 * time.Millisecond
+	retryMax      = 250 * time.Millisecond
+	// fullPatience is how long an entry may take on a full disk before its callers get an error.
+	// The disk is checked at this interval.
+	fullPatience = 100 * time.Millisecond
 )
 
-var errOverdue = errors.New("raftfsm: no answer from Raft in time")
+var errOverdue = errors.New("no answer from Raft in time")
 
+// newProposer starts a proposer, whose functions and limits the caller has set. Several goroutines
+// (lanes) commit batches in turns.
 func newProposer(p *proposer) *proposer {
 	p.queue = make(chan *request, queueDepth)
 	p.packing = make(chan struct{}, 1)
@@ -72,7 +81,7 @@ func newProposer(p *proposer) *proposer {
 	p.abort = make(chan struct{})
 	p.gone = make(chan struct{})
 	for range lanes {
-		p.lanes.Go(p.lane)
+		p.lanes.Go(p.commitBatches)
 	}
 	go func() {
 		p.lanes.Wait()
@@ -81,11 +90,11 @@ func newProposer(p *proposer) *proposer {
 	return p
 }
 
-// propose hands commands to the log and waits for their results, in order.
-// Commands of one call stay in order; those that fit share an entry. When the
-// call fails part-way, the results so far come with the error.
+// propose commits commands and returns their results, in order. The commands of one call stay in
+// order, and share an entry if they fit. If only some are committed, their results come with the
+// error.
 func (p *proposer) propose(ctx context.Context, cmds []*Command) ([]*Result, error) {
-	chunks, err := chunk(cmds)
+	chunks, err := splitIntoRequests(cmds)
 	if err != nil {
 		return nil, err
 	}
@@ -101,9 +110,10 @@ func (p *proposer) propose(ctx context.Context, cmds []*Command) ([]*Result, err
 	return out, nil
 }
 
-// submit queues one request and waits for its answer.
+// submit queues one request, and waits until its commands are committed and applied. If the caller
+// stops waiting, the request may be committed nevertheless (ErrUncertain).
 func (p *proposer) submit(r *request) ([]*Result, error) {
-	if err := p.refusal(); err != nil {
+	if err := p.whyRefused(r); err != nil {
 		return nil, err
 	}
 	if err := r.ctx.Err(); err != nil {
@@ -131,9 +141,10 @@ func (p *proposer) submit(r *request) ([]*Result, error) {
 	}
 }
 
-// refusal is why nothing is accepted now. On a full disk one lane asks for
-// room again with every request that got this far.
-func (p *proposer) refusal() error {
+// whyRefused returns why a request is not accepted now, nil if it is: the node closes, the state
+// machine has stopped, or the disk is full. While the disk is full, each request checks again
+// whether there is free space.
+func (p *proposer) whyRefused(r *request) error {
 	select {
 	case <-p.closing:
 		return ErrClosed
@@ -145,15 +156,40 @@ func (p *proposer) refusal() error {
 	if p.full.Load() == nil {
 		return nil
 	}
-	return p.checkRoom()
+	if err := p.checkSpace(); err != nil && !p.usesReserve(r) {
+		return err
+	}
+	return nil
 }
 
-// checkRoom asks the disk guard and remembers the answer for the door.
-func (p *proposer) checkRoom() error {
-	if p.room == nil {
+// usesReserve reports whether a request is carried out although the disk is full.
+func (p *proposer) usesReserve(r *request) bool {
+	return p.mayUseReserve != nil && p.mayUseReserve(r.body)
+}
+
+// refuseForFullDisk refuses the requests of a batch that must wait because the disk is full, and
+// returns the rest. reserve reports whether the disk is full, so that the rest uses the reserve.
+func (p *proposer) refuseForFullDisk(batch []*request) (rest []*request, reserve bool) {
+	full := p.checkSpace()
+	if full == nil {
+		return batch, false
+	}
+	for _, r := range batch {
+		if p.usesReserve(r) {
+			rest = append(rest, r)
+		} else {
+			refuse([]*request{r}, full)
+		}
+	}
+	return rest, true
+}
+
+// checkSpace asks the disk guard for free space, and remembers the answer for whyRefused.
+func (p *proposer) checkSpace() error {
+	if p.checkFreeSpace == nil {
 		return nil
 	}
-	if err := p.room(); err != nil {
+	if err := p.checkFreeSpace(); err != nil {
 		p.full.Store(&err)
 		return err
 	}
@@ -161,8 +197,8 @@ func (p *proposer) checkRoom() error {
 	return nil
 }
 
-// lane packs an entry, commits it, and packs the next.
-func (p *proposer) lane() {
+// commitBatches packs a batch, commits it, and packs the next.
+func (p *proposer) commitBatches() {
 	for {
 		batch, ok := p.pack()
 		if !ok {
@@ -172,7 +208,8 @@ func (p *proposer) lane() {
 	}
 }
 
-// pack waits for a request and takes what else is there, as far as it fits.
+// pack makes the next batch. It waits for a request, and adds the others that wait, as long as they
+// fit into one log entry. It returns false when the proposer closes.
 func (p *proposer) pack() ([]*request, bool) {
 	select {
 	case p.packing <- struct{}{}:
@@ -180,11 +217,12 @@ func (p *proposer) pack() ([]*request, bool) {
 		return nil, false
 	}
 	defer func() { <-p.packing }()
-	first := p.carry
-	p.carry = nil
+	first := p.leftOver
+	p.leftOver = nil
 	for first == nil || !first.take() {
 		select {
 		case first = <-p.queue:
+			runtime.Gosched() // lets callers that are about to propose share the entry
 		case <-p.closing:
 			return nil, false
 		}
@@ -193,8 +231,8 @@ func (p *proposer) pack() ([]*request, bool) {
 	for {
 		select {
 		case r := <-p.queue:
-			if size+len(r.body) > entryBytes || weight+r.weight > entryCells {
-				p.carry = r
+			if size+len(r.body) > command.MaxBytes || weight+r.weight > command.MaxCells {
+				p.leftOver = r
 				return batch, true
 			}
 			if r.take() {
@@ -206,14 +244,19 @@ func (p *proposer) pack() ([]*request, bool) {
 	}
 }
 
-// commit proposes the batch until its fate is known or nobody waits for it.
+// commit proposes a batch, and passes the results to its callers. While there is no leader, or the
+// outcome is not known, it tries again. It ends when no caller waits any more.
 func (p *proposer) commit(batch []*request) {
 	var leaderless time.Time
 	for delay := retryMin; ; delay = min(2*delay, retryMax) {
 		if batch = stillWanted(batch); len(batch) == 0 {
 			return
 		}
-		results, err := p.attempt(batch)
+		var reserve bool
+		if batch, reserve = p.refuseForFullDisk(batch); len(batch) == 0 {
+			return
+		}
+		results, err := p.proposeOnce(batch, reserve)
 		if err == nil {
 			deliver(batch, results)
 			return
@@ -243,26 +286,22 @@ func (p *proposer) commit(batch []*request) {
 	}
 }
 
-// attempt proposes the batch once. Its errors are Raft's where Raft may be
-// asked again, and final otherwise.
-func (p *proposer) attempt(batch []*request) ([]*Result, error) {
+// proposeOnce proposes a batch once, here or at the leader. It returns Raft's error if the batch
+// may be proposed again, and a final error otherwise.
+func (p *proposer) proposeOnce(batch []*request, reserve bool) ([]*Result, error) {
 	if err := p.fsm.stopped(); err != nil {
 		return nil, stoppedBy(err)
-	}
-	if err := p.checkRoom(); err != nil {
-		return nil, err
 	}
 	bodies, n := make([][]byte, len(batch)), 0
 	for i, r := range batch {
 		bodies[i], n = r.body, n+r.n
 	}
-	f := p.apply(sealEntry(bodies...), p.timeout)
-	err := p.await(f)
+	f, err := p.applyAndWait(command.Seal(bodies...), reserve)
 	if errors.Is(err, raft.ErrNotLeader) && p.forward != nil {
-		return p.abroad(batch, bodies, n)
+		return p.commitAtLeader(batch, bodies, n, reserve)
 	}
 	if err != nil {
-		return nil, p.failed(batch, err)
+		return nil, p.explainFailure(batch, err)
 	}
 	res, _ := f.Response().(*entryResult)
 	switch {
@@ -280,32 +319,59 @@ func (p *proposer) attempt(batch []*request) ([]*Result, error) {
 	return nil, stoppedBy(res.err)
 }
 
-// abroad has the leader commit a batch.
-func (p *proposer) abroad(batch []*request, bodies [][]byte, n int) ([]*Result, error) {
+// commitAtLeader lets the leader, which is another node, commit a batch. It waits until the batch
+// is applied here, too.
+func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, n int, reserve bool) ([]*Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
-	p.lanes.Go(func() { // close ends the wait
-		select {
-		case <-p.abort:
-			cancel()
-		case <-ctx.Done():
-		}
-	})
+	full := make(chan error, 1)
+	p.lanes.Go(func() { p.watchForward(ctx, cancel, reserve, full) })
 	results, index, err := p.forward(ctx, bytes.Join(bodies, nil))
+	if err != nil {
+		select {
+		case err := <-full:
+			return nil, p.explainFailure(batch, err)
+		default:
+		}
+	}
 	switch {
+	case errors.Is(err, store.ErrDiskFull):
+		return nil, err // the leader refused them
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return nil, errOverdue // committed, and not applied here
+		return nil, errOverdue // committed, but not applied here in time
 	case err != nil:
-		return nil, p.failed(batch, err)
+		return nil, p.explainFailure(batch, err)
 	case len(results) != n:
 		markTried(batch)
-		return nil, fmt.Errorf("raftfsm: the leader answered %d commands with %d results, at entry %d", n, len(results), index)
+		return nil, fmt.Errorf("the leader answered %d commands with %d results, at entry %d", n, len(results), index)
 	}
 	return results, nil
 }
 
-// failed sorts what Raft answered.
-func (p *proposer) failed(batch []*request, err error) error {
+// watchForward ends the wait for a batch that another node commits. It does so when the proposer
+// closes, or when the batch cannot be applied here because the disk is full.
+func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, reserve bool, full chan<- error) {
+	defer cancel()
+	look := time.NewTicker(fullPatience)
+	defer look.Stop()
+	for {
+		select {
+		case <-look.C:
+			if err := p.checkSpace(); err != nil && !reserve {
+				full <- err
+				return
+			}
+		case <-p.abort:
+			return
+		case <-ctx.Done():
+			return
+		}
+	}
+}
+
+// explainFailure turns Raft's error into the one that proposeOnce returns. If the entry may be in
+// the log nevertheless, it notes that for the callers.
+func (p *proposer) explainFailure(batch []*request, err error) error {
 	if stop := p.fsm.stopped(); stop != nil {
 		markTried(batch)
 		return stoppedBy(stop)
@@ -314,43 +380,55 @@ func (p *proposer) failed(batch []*request, err error) error {
 	case errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, ErrClosed):
 		markTried(batch)
 		return ErrClosed
-	case errors.Is(err, errOverdue):
-		if full := p.checkRoom(); full != nil { // Apply waits for room: so may the caller
-			markTried(batch)
-			return full
-		}
 	case errors.Is(err, store.ErrDiskFull):
-		markTried(batch) // the log may have it all the same
+		markTried(batch) // the log may have it nevertheless
 	}
 	return err
 }
 
-// await waits for Raft's answer, but not for ever: Raft forgets some (#498).
-func (p *proposer) await(f raft.ApplyFuture) error {
-	done := make(chan error, 1)
-	p.owed.Add(1)
+// applyAndWait passes an entry to Raft and waits for its answer. The wait has a limit, because Raft
+// forgets some entries (raft #498). On a full disk it ends early, unless the entry may use the
+// reserve.
+func (p *proposer) applyAndWait(entry []byte, reserve bool) (raft.ApplyFuture, error) {
+	done := make(chan raft.ApplyFuture, 1)
+	p.unanswered.Add(1)
 	p.waiting.Go(func() {
-		done <- f.Error()
-		p.owed.Add(-1)
+		f := p.apply(entry, p.timeout)
+		_ = f.Error()
+		p.unanswered.Add(-1)
+		done <- f
 	})
-	var overdue <-chan time.Time
-	if p.owed.Load() <= owedLimit {
-		t := time.NewTimer(p.timeout)
-		defer t.Stop()
-		overdue = t.C
-	}
-	select {
-	case err := <-done:
-		return err
-	case <-overdue:
-		return errOverdue
-	case <-p.abort:
-		return ErrClosed
+	begun, limited := time.Now(), p.unanswered.Load() <= unansweredMax
+	look := time.NewTimer(min(fullPatience, p.timeout))
+	defer look.Stop()
+	for {
+		select {
+		case f := <-done:
+			err := f.Error()
+			if p.answered != nil {
+				p.answered(err)
+			}
+			return f, err
+		case <-look.C:
+			if err := p.checkSpace(); err != nil && !reserve {
+				return nil, err
+			}
+			left := p.timeout - time.Since(begun)
+			if limited && left <= 0 {
+				return nil, errOverdue
+			}
+			if !limited {
+				left = fullPatience
+			}
+			look.Reset(min(fullPatience, left))
+		case <-p.abort:
+			return nil, ErrClosed
+		}
 	}
 }
 
-// close lets in nothing more, gives what is under way until wait is over, and
-// ends the lanes.
+// close accepts no more requests, waits for those under way for at most the given time, and ends
+// the lanes.
 func (p *proposer) close(wait time.Duration) {
 	p.once.Do(func() { close(p.closing) })
 	t := time.NewTimer(wait)
@@ -363,5 +441,5 @@ func (p *proposer) close(wait time.Duration) {
 	<-p.gone
 }
 
-// depth is how many requests wait to be packed.
+// depth returns how many requests wait to be packed.
 func (p *proposer) depth() int { return len(p.queue) }

@@ -13,14 +13,15 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
 // fakeRaft answers proposals as a test wants, and keeps what it was given.
 type fakeRaft struct {
 	mu      sync.Mutex
-	entries []*Batch
-	answer  func(attempt int, b *Batch) (error, bool) // false: never answers
+	entries []*command.Batch
+	answer  func(attempt int, b *command.Batch) (error, bool) // false: never answers
 	delay   time.Duration
 	flying  atomic.Int32
 	most    atomic.Int32
@@ -39,7 +40,7 @@ func (f *fakeRaft) stop(err error) { f.stopErr.Store(&err) }
 
 type fakeFuture struct {
 	f   *fakeRaft
-	b   *Batch
+	b   *command.Batch
 	err error
 	ok  bool
 }
@@ -67,7 +68,7 @@ func (f *fakeFuture) Response() any {
 }
 
 func (f *fakeRaft) apply(data []byte, _ time.Duration) raft.ApplyFuture {
-	b, err := decodeBatch(data)
+	b, err := command.Decode(data)
 	if err != nil {
 		panic(err)
 	}
@@ -82,7 +83,7 @@ func (f *fakeRaft) apply(data []byte, _ time.Duration) raft.ApplyFuture {
 	return out
 }
 
-func (f *fakeRaft) seen() []*Batch {
+func (f *fakeRaft) seen() []*command.Batch {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	return slices.Clone(f.entries)
@@ -152,9 +153,9 @@ func TestProposerLimits(t *testing.T) {
 	p := startProposer(f)
 	defer f.end(p)
 	for name, cmds := range map[string][]*Command{
-		"bytes":  {noted("", entryBytes)},
-		"weight": {{Body: &Command_Backfill{Backfill: &Backfill{Due: make([]int64, entryCells)}}}},
-		"second": {noted("", 1), noted("", entryBytes)},
+		"bytes":  {noted("", command.MaxBytes)},
+		"weight": {{Body: &Command_Backfill{Backfill: &Backfill{Due: make([]int64, command.MaxCells)}}}},
+		"second": {noted("", 1), noted("", command.MaxBytes)},
 	} {
 		if _, err := p.propose(t.Context(), cmds); !errors.Is(err, ErrTooLarge) {
 			t.Errorf("%s: %v", name, err)
@@ -185,8 +186,8 @@ func TestProposerLimits(t *testing.T) {
 		}
 	}
 	for _, e := range f.seen() {
-		data, _ := encodeBatch(e)
-		if len(data) > entryBytes+envelopeHeader || len(data) > raft.SuggestedMaxDataSize {
+		data, _ := command.Encode(e)
+		if len(data) > command.MaxBytes+len(command.Seal()) || len(data) > raft.SuggestedMaxDataSize {
 			t.Errorf("entry of %d bytes", len(data))
 		}
 	}
@@ -240,7 +241,7 @@ func TestProposerRetries(t *testing.T) {
 		raft.ErrLeadershipTransferInProgress, raft.ErrAbortedByRestore,
 	} {
 		synctest.Test(t, func(t *testing.T) {
-			f := &fakeRaft{answer: func(n int, _ *Batch) (error, bool) {
+			f := &fakeRaft{answer: func(n int, _ *command.Batch) (error, bool) {
 				if n <= 4 {
 					return cause, true
 				}
@@ -266,7 +267,7 @@ func TestProposerRetries(t *testing.T) {
 // TestProposerForgottenFuture: Raft never answers (#498).
 func TestProposerForgottenFuture(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeRaft{answer: func(n int, _ *Batch) (error, bool) { return nil, n > 2 }}
+		f := &fakeRaft{answer: func(n int, _ *command.Batch) (error, bool) { return nil, n > 2 }}
 		p := startProposer(f)
 		defer f.end(p)
 		start := time.Now()
@@ -278,14 +279,14 @@ func TestProposerForgottenFuture(t *testing.T) {
 		}
 	})
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeRaft{answer: func(int, *Batch) (error, bool) { return nil, false }}
+		f := &fakeRaft{answer: func(int, *command.Batch) (error, bool) { return nil, false }}
 		p := startProposer(f)
 		ctx, cancel := context.WithTimeout(t.Context(), time.Hour)
 		defer cancel()
 		if _, err := p.propose(ctx, []*Command{noted("", 0)}); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, ErrUncertain) {
 			t.Errorf("got %v", err)
 		}
-		if len(f.seen()) > owedLimit+lanes {
+		if len(f.seen()) > unansweredMax+lanes {
 			t.Errorf("%d attempts: each one grows the log", len(f.seen()))
 		}
 		start := time.Now()
@@ -298,7 +299,7 @@ func TestProposerForgottenFuture(t *testing.T) {
 
 func TestProposerNoLeader(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeRaft{answer: func(n int, _ *Batch) (error, bool) {
+		f := &fakeRaft{answer: func(n int, _ *command.Batch) (error, bool) {
 			if n == 1 {
 				return raft.ErrLeadershipLost, true
 			}
@@ -321,7 +322,7 @@ func TestProposerNoLeader(t *testing.T) {
 
 func TestProposerClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		f := &fakeRaft{answer: func(int, *Batch) (error, bool) { return nil, false }}
+		f := &fakeRaft{answer: func(int, *command.Batch) (error, bool) { return nil, false }}
 		p := startProposer(f, func(p *proposer) { p.timeout = time.Hour })
 		var wg sync.WaitGroup
 		var open, sure atomic.Int32
@@ -355,7 +356,7 @@ func TestProposerFullDisk(t *testing.T) {
 		f := &fakeRaft{}
 		var full atomic.Bool
 		p := startProposer(f, func(p *proposer) {
-			p.room = func() error {
+			p.checkFreeSpace = func() error {
 				if full.Load() {
 					return store.ErrDiskFull
 				}
@@ -376,13 +377,103 @@ func TestProposerFullDisk(t *testing.T) {
 	})
 }
 
+// TestProposerFullDiskUnderLoad: when the disk fills while entries wait for it, all callers
+// are told within moments: those whose entry is under way that it may still be applied,
+// those in the queue and those that come later that it will not be.
+func TestProposerFullDiskUnderLoad(t *testing.T) {
+	stuck := func(ctx context.Context, _ []byte) ([]*Result, uint64, error) {
+		<-ctx.Done()
+		return nil, 0, ctx.Err()
+	}
+	for name, with := range map[string]func(*fakeRaft, *proposer){
+		"a write that waits": func(f *fakeRaft, _ *proposer) {
+			f.answer = func(int, *command.Batch) (error, bool) { return nil, false }
+		},
+		"a queue that is not emptied": func(_ *fakeRaft, p *proposer) {
+			p.apply = func(_ []byte, d time.Duration) raft.ApplyFuture {
+				time.Sleep(d)
+				return &fakeFuture{f: &fakeRaft{}, err: raft.ErrEnqueueTimeout, ok: true}
+			}
+		},
+		"a batch that the leader has, and that is not applied here": func(f *fakeRaft, p *proposer) {
+			f.answer = func(int, *command.Batch) (error, bool) { return raft.ErrNotLeader, true }
+			p.forward = stuck
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { fullUnderLoad(t, with) })
+		})
+	}
+}
+
+func fullUnderLoad(t *testing.T, with func(*fakeRaft, *proposer)) {
+	f := &fakeRaft{}
+	var full atomic.Bool
+	p := startProposer(f, func(p *proposer) {
+		with(f, p)
+		p.checkFreeSpace = func() error {
+			if full.Load() {
+				return store.ErrDiskFull
+			}
+			return nil
+		}
+	})
+	defer f.end(p)
+	var open, sure atomic.Int32
+	var wg sync.WaitGroup
+	call := func() {
+		begun := time.Now()
+		_, err := p.propose(t.Context(), []*Command{noted("", 200<<10)})
+		if !errors.Is(err, store.ErrDiskFull) || time.Since(begun) > time.Second+2*fullPatience {
+			t.Errorf("%v after %v", err, time.Since(begun))
+		}
+		if errors.Is(err, ErrUncertain) {
+			open.Add(1)
+		} else {
+			sure.Add(1)
+		}
+	}
+	for range 50 {
+		wg.Go(call)
+	}
+	time.Sleep(time.Second)
+	full.Store(true)
+	for range 50 {
+		wg.Go(call)
+	}
+	wg.Wait()
+	if n := open.Load(); n < 2 || n > 4 || sure.Load() != 100-n { // two entries of up to two commands were under way
+		t.Errorf("%d calls are uncertain, %d are not", open.Load(), sure.Load())
+	}
+}
+
+// TestProposerFullLeader: what a leader has refused, because its disk is full, is not
+// proposed again, and certainly not applied.
+func TestProposerFullLeader(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fakeRaft{answer: func(int, *command.Batch) (error, bool) { return raft.ErrNotLeader, true }}
+		asked := 0
+		p := startProposer(f, func(p *proposer) {
+			p.forward = func(context.Context, []byte) ([]*Result, uint64, error) {
+				asked++
+				return nil, 0, fmt.Errorf("%w: on the leader", store.ErrDiskFull)
+			}
+		})
+		defer f.end(p)
+		_, err := p.propose(t.Context(), []*Command{noted("", 0)})
+		if !errors.Is(err, store.ErrDiskFull) || errors.Is(err, ErrUncertain) || asked != 1 {
+			t.Errorf("%v after %d questions", err, asked)
+		}
+	})
+}
+
 // TestProposerWrongAnswer: results that do not match stop the node.
 func TestProposerWrongAnswer(t *testing.T) {
 	f := &fakeRaft{}
 	p := startProposer(f, func(p *proposer) {
 		p.apply = func(data []byte, d time.Duration) raft.ApplyFuture {
 			fut := f.apply(data, d).(*fakeFuture)
-			fut.b = &Batch{}
+			fut.b = &command.Batch{}
 			return fut
 		}
 	})

@@ -4,10 +4,12 @@ import (
 	"context"
 	"fmt"
 	"sync/atomic"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 )
 
-// request is what one caller wants in one entry: its commands, encoded by the
-// caller, so that the caller's memory is not read later.
+// request has the commands of one caller for one entry. The caller encodes them, so it may change
+// its own memory afterwards.
 type request struct {
 	ctx    context.Context
 	body   []byte
@@ -29,24 +31,25 @@ const (
 	requestDropped
 )
 
-// chunk encodes commands and splits them where an entry would overflow.
-func chunk(cmds []*Command) ([]*request, error) {
+// splitIntoRequests encodes commands, and puts them into requests that each fit into one log entry.
+func splitIntoRequests(cmds []*Command) ([]*request, error) {
 	var out []*request
 	var cur *request
 	for i, c := range cmds {
 		if c == nil || c.Body == nil {
-			return nil, fmt.Errorf("raftfsm: command %d has no body", i)
+			return nil, fmt.Errorf("command %d has no body", i)
 		}
-		body, err := appendCommand(nil, c)
+		logged := c.toLog()
+		body, err := command.Append(nil, logged)
 		if err != nil {
-			return nil, fmt.Errorf("raftfsm: command %d: %w", i, err)
+			return nil, fmt.Errorf("command %d: %w", i, err)
 		}
-		weight := weigh(c, len(body))
-		if len(body) > entryBytes || weight > entryCells {
+		weight := command.Cells(logged, len(body))
+		if len(body) > command.MaxBytes || weight > command.MaxCells {
 			return nil, fmt.Errorf("%w: command %d (%T) has %d bytes of at most %d, and touches up to %d cells of at most %d: split it",
-				ErrTooLarge, i, c.Body, len(body), entryBytes, weight, entryCells)
+				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxCells)
 		}
-		if cur == nil || len(cur.body)+len(body) > entryBytes || cur.weight+weight > entryCells {
+		if cur == nil || len(cur.body)+len(body) > command.MaxBytes || cur.weight+weight > command.MaxCells {
 			cur = &request{done: make(chan answer, 1)}
 			out = append(out, cur)
 		}
@@ -55,7 +58,7 @@ func chunk(cmds []*Command) ([]*request, error) {
 	return out, nil
 }
 
-// take claims the request for an entry; false when its caller has gone.
+// take claims the request for an entry. It returns false if the caller no longer waits.
 func (r *request) take() bool {
 	if r.ctx.Err() != nil {
 		r.state.CompareAndSwap(requestWaits, requestDropped)
@@ -63,8 +66,8 @@ func (r *request) take() bool {
 	return r.state.CompareAndSwap(requestWaits, requestTaken)
 }
 
-// giveUp is the caller leaving. What no lane has taken is certain not to be
-// applied.
+// giveUp is called when the caller stops waiting. If nobody has begun to commit the request, it
+// will certainly not be applied. Otherwise the outcome is uncertain, unless the answer is there.
 func (r *request) giveUp(cause error) ([]*Result, error) {
 	if r.state.CompareAndSwap(requestWaits, requestDropped) {
 		return nil, cause
@@ -80,7 +83,7 @@ func (r *request) giveUp(cause error) ([]*Result, error) {
 	}
 }
 
-// stillWanted drops the requests whose callers have gone.
+// stillWanted drops the requests whose callers no longer wait.
 func stillWanted(batch []*request) []*request {
 	kept := batch[:0]
 	for _, r := range batch {

@@ -7,13 +7,15 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
 	"github.com/chronos-go/chronos/store"
 )
 
-// Snapshot implements raft.FSM. It is cheap: it pins a state, once Badger has it
-// without the log, which may be shortened behind a snapshot. A stopped state machine
-// has none: Raft believes that every entry it handed over was applied, so a snapshot
-// would claim what the state does not hold.
+// Snapshot returns the current state for a snapshot. Raft calls it. Nothing is copied yet, but the
+// state is flushed to disk, because Raft may shorten the log when the snapshot is complete.
+//
+// A stopped state machine returns an error. Raft believes that every entry was applied, so the
+// snapshot would claim entries that the state does not have.
 func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	if err := f.stopped(); err != nil {
 		return nil, stoppedBy(err)
@@ -29,34 +31,34 @@ func (f *fsm) Snapshot() (raft.FSMSnapshot, error) {
 	return &snapshotter{content: f.st.Snapshot(), stop: f.stopCh, fail: f.stop}, nil
 }
 
-// errStale: a snapshot came behind what followed it. A leader sends one more than once, over
-// more than one connection, when it takes a node out and in again; Raft takes whichever
-// comes last, and panics then, because its log begins behind the newer one. Going back
-// would start once more what has been started.
-var errStale = errors.New("raftfsm: a snapshot came too late")
+// errStale means that a snapshot is older than the state. A leader can send several over different
+// connections, when it removes a node and adds it again. Raft would use the one that arrives last,
+// and then panic, because its log begins after the newer one. An older state would also start
+// executions a second time.
+var errStale = errors.New("a snapshot came too late")
 
-// Restore implements raft.FSM. The store swaps the new state in when it is
-// complete and verified; a kill half-way leaves the old one.
+// Restore replaces the state by that of a snapshot, which the leader has sent or the directory has.
+// Raft calls it. The store replaces its state when the new one is complete and verified. If the
+// process ends before that, the old state remains.
 func (f *fsm) Restore(r io.ReadCloser) error {
 	if err := f.stopped(); err != nil {
 		return stoppedBy(err)
 	}
-	if c, ok := contentOf(r); ok && c.index < f.st.Index() {
-		return fmt.Errorf("%w: the snapshot is of entry %d, the state of %d", errStale, c.index, f.st.Index())
+	if index, ok := storage.SnapshotIndex(r); ok && index < f.st.Index() {
+		return fmt.Errorf("%w: the snapshot is of entry %d, the state of %d", errStale, index, f.st.Index())
 	}
 	if err := f.st.Restore(r); err != nil {
 		return err
 	}
-	if at := levelOf(f.st.Applied()); at > f.level {
-		err := fmt.Errorf("%w (level %d; this program knows %d)", ErrLevel, at, f.level)
+	if err := f.machine.CheckLevel(); err != nil {
 		f.stop(err)
 		return err
 	}
-	if err := f.reload(); err != nil {
+	if err := f.machine.Reload(); err != nil {
 		return err
 	}
-	if f.trail != nil {
-		f.trail.restart(f.st.Applied())
+	if f.checksums != nil {
+		f.checksums.restart(f.st.Applied())
 	}
 	f.onApply(&Effects{Restored: true})
 	f.applied.advance(f.st.Index())
@@ -70,13 +72,13 @@ type snapshotter struct {
 	fail    func(error)
 }
 
-// Persist implements raft.FSMSnapshot. It gives up when the node closes.
+// Persist implements raft.FSMSnapshot. It fails when the node closes.
 func (s *snapshotter) Persist(sink raft.SnapshotSink) error {
 	_, err := s.content.WriteTo(abortable{w: sink, stop: s.stop})
 	if err != nil {
 		_ = sink.Cancel()
 		if errors.Is(err, store.ErrCorrupt) {
-			s.fail(err) // writing it out has read and summed up all of the state
+			s.fail(err) // to write the snapshot, the store reads and verifies the whole state
 		}
 		return err
 	}
@@ -86,12 +88,13 @@ func (s *snapshotter) Persist(sink raft.SnapshotSink) error {
 // Release implements raft.FSMSnapshot.
 func (s *snapshotter) Release() { s.content.Release() }
 
-// abortable fails as soon as stop is closed.
+// abortable is a writer that fails as soon as stop is closed.
 type abortable struct {
 	w    io.Writer
 	stop <-chan struct{}
 }
 
+// Write fails when the node closes, so that Close does not wait for the rest of a large snapshot.
 func (a abortable) Write(p []byte) (int, error) {
 	select {
 	case <-a.stop:
@@ -101,8 +104,8 @@ func (a abortable) Write(p []byte) (int, error) {
 	}
 }
 
-// restorer keeps why a restore failed: Raft turns it into text, and tries the
-// next snapshot.
+// restorer remembers why a restore failed. Raft would turn the error into text, and try the next
+// snapshot.
 type restorer struct {
 	*fsm
 	err error

@@ -1,26 +1,31 @@
 package raftfsm
 
-// Status is what an operator or a readiness probe asks for.
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/machine"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Status describes a node for operators and readiness probes.
 type Status struct {
 	ID            string
-	State         string // Raft's word: Leader, Follower, Candidate, Shutdown
+	State         string // Raft's state: Leader, Follower, Candidate, Shutdown
 	Leader        bool   // leads, and its state is up to date
-	LeaderID      string // who leads, as far as this node knows
+	LeaderID      string // name of the leader, as far as this node knows
 	Term          uint64
 	LastIndex     uint64 // end of the log
 	CommitIndex   uint64
 	AppliedIndex  uint64 // in the state, durable
 	SnapshotIndex uint64 // newest snapshot
-	LogBytes      int64  // appended since then
+	LogBytes      int64  // bytes appended to the log since then
 	Queue         int    // proposals waiting to be packed
 	DiskFull      bool
 	DiskFree      uint64 // bytes that may still be written to the volume, and its size; 0 if that is not known
 	DiskTotal     uint64
-	Recovered     string // what Open had to repair, "" if nothing
-	Stopped       error  // why nothing is applied any more, nil while it is
+	Recovered     string // what OpenNode repaired, "" if nothing
+	Stopped       error  // why the state machine has stopped, nil while it applies entries
 }
 
-// Status tells how the node is.
+// Status returns the state of the node.
 func (n *Node) Status() Status {
 	_, leader := n.raft.LeaderWithID()
 	s := Status{
@@ -32,10 +37,10 @@ func (n *Node) Status() Status {
 		LastIndex:    n.raft.LastIndex(),
 		CommitIndex:  n.raft.CommitIndex(),
 		AppliedIndex: n.st.Index(),
-		LogBytes:     n.logs.appended(),
-		Queue:        n.prop.depth(),
+		LogBytes:     n.logs.BytesSinceSnapshot(),
+		Queue:        n.proposer.depth(),
 		DiskFull:     n.guard != nil && n.guard.Full(),
-		Recovered:    n.plan.why,
+		Recovered:    n.dir.Recovered,
 		Stopped:      n.fsm.stopped(),
 	}
 	if n.guard != nil {
@@ -45,4 +50,37 @@ func (n *Node) Status() Status {
 		s.SnapshotIndex = list[0].Index
 	}
 	return s
+}
+
+// Stopped returns a channel that is closed when the state machine stops. It stops when the node
+// closes, or at an error that it must not skip.
+func (n *Node) Stopped() <-chan struct{} { return n.fsm.stopCh }
+
+// Err returns why the state machine has stopped, nil while it applies entries. The error matches
+// ErrStopped or ErrClosed.
+func (n *Node) Err() error {
+	if err := n.fsm.stopped(); err != nil {
+		return stoppedBy(err)
+	}
+	return nil
+}
+
+// Load returns how many attempts are assigned to an incarnation of a node. Each start of a node is
+// a new incarnation.
+func (n *Node) Load(node string, incarnation uint64) int {
+	return n.fsm.machine.Load(node, incarnation)
+}
+
+// Backlog counts executions that wait for the same thing: a slot of a concurrency key, or free
+// capacity on a node that can run them.
+type Backlog = machine.Backlog
+
+// Backlog lists the waiting executions, given the sessions of the nodes: first by concurrency key,
+// then by what a node needs to run them.
+func (n *Node) Backlog(sessions map[string]*store.Session) []Backlog {
+	out, err := n.fsm.machine.Backlog(sessions)
+	if err != nil {
+		n.log.Debug("chronos: what waits cannot be read", "error", err)
+	}
+	return out
 }

@@ -2,13 +2,12 @@ package store
 
 import "errors"
 
-// Close ends the store and marks the stop as clean. It waits for open views,
-// snapshots and the open transaction, if there is one; scans under way end
-// early with ErrClosed. When the disk has
-// no room for what Badger must still write, Close answers ErrDiskFull and can
-// be called again; until then the store is closed to everybody else.
+// Close closes the store and marks the stop as clean. It waits for open views, snapshots and the
+// open transaction; scans end early with ErrClosed. If there is too little free space for what
+// Badger still has to write, Close returns ErrDiskFull and can be called again. All other calls
+// return ErrClosed meanwhile.
 func (s *Store) Close() error {
-	s.shutOut()
+	s.refuseCalls()
 	s.exclusive.Lock()
 	defer s.exclusive.Unlock()
 	g := s.live()
@@ -18,7 +17,7 @@ func (s *Store) Close() error {
 	g.retire()
 	s.wg.Wait()
 	<-g.idle
-	if err := s.roomToClose(g); err != nil {
+	if err := s.checkSpaceToClose(g); err != nil {
 		return err
 	}
 	err := s.lastFlush(g)
@@ -26,31 +25,31 @@ func (s *Store) Close() error {
 		return err
 	}
 	if err == nil { // Badger has more to write out now
-		if err := s.roomToClose(g); err != nil {
+		if err := s.checkSpaceToClose(g); err != nil {
 			return err
 		}
 	}
-	err = errors.Join(err, s.shut(g))
+	err = errors.Join(err, s.closeGeneration(g))
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.gen = nil
 	return err
 }
 
-// lastFlush writes what is pending, unless an earlier write failed.
+// lastFlush flushes, unless an earlier write failed.
 func (s *Store) lastFlush(g *generation) error {
 	if s.failure() == nil {
-		return s.flush(g, last)
+		return s.flush(g, flushLast)
 	}
 	return nil
 }
 
-// shutOut lets nobody in any more and hurries those who are in.
-func (s *Store) shutOut() {
+// refuseCalls makes new calls return ErrClosed, and ends scans.
+func (s *Store) refuseCalls() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.closed = true
-	for _, g := range s.badgers {
+	for _, g := range s.generations {
 		g.aborted.Store(true)
 	}
 	s.stop()
@@ -62,16 +61,17 @@ func (s *Store) live() *generation {
 	return s.gen
 }
 
-// shut closes Badger and leaves CLEAN behind when all went well.
-func (s *Store) shut(g *generation) error {
+// closeGeneration closes Badger, marks the stop as clean if nothing has failed, and unlocks the
+// directory.
+func (s *Store) closeGeneration(g *generation) error {
 	err := s.stopGeneration(g)
 	if err == nil && s.failure() == nil && g.dir != "" {
 		if err := s.layout.writeClean(g.name); err != nil {
-			s.log.Warn("store: this stop could not be marked as clean, the next start takes longer", "error", err)
+			s.log.Warn("chronos: cannot mark this stop as clean; the next start takes longer", "path", s.layout.state, "error", err)
 		}
 	}
-	if s.lock != nil {
-		s.lock.Unlock()
+	if s.dirLock != nil {
+		s.dirLock.Unlock()
 	}
 	return err
 }

@@ -6,51 +6,58 @@ import (
 	"slices"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// Commit makes everything the transaction did the state that everybody reads, in one
-// step with the applied index. It is durable by the log that it came from; Badger has
-// it by the next Flush. On ErrDiskFull nothing was touched and the transaction
-// lives: call Commit again when there is room. After any other error it is over.
+// Commit makes all changes of the transaction visible at once, with the applied index. The Raft log
+// makes them durable, and the next Flush writes them to Badger. On a full disk they stay in memory,
+// up to a limit. Beyond it Commit returns ErrDiskFull and changes nothing: call it again once there
+// is free space. Any other error ends the transaction.
 func (t *Tx) Commit() error {
-	if t.over != nil {
-		return t.over
+	if t.ended != nil {
+		return t.ended
 	}
 	if err := t.s.failure(); err != nil {
 		t.end(err, false)
 		return err
 	}
-	if err := t.s.room(t.gen); err != nil {
+	if err := t.s.flushIfTooMuch(t.gen); err != nil {
 		if !errors.Is(err, ErrDiskFull) {
 			t.end(err, false)
 		}
 		return err
 	}
 	next := proto.CloneOf(t.applied)
-	l := newLayer(t.changes(next), next)
-	if t.gen.pending.add(l) {
-		signal(t.s.enough)
+	l := memory.NewLayer(t.collectChanges(next), next)
+	if t.gen.pending.Add(l) {
+		signal(t.s.flushDue)
 	} else {
-		signal(t.s.dirty)
+		signal(t.s.changed)
 	}
 	t.s.applied.Store(next)
 	t.end(ErrClosed, true)
 	return nil
 }
 
-// room asks whether there may be one more commit: there has to be room on the disk
-// for what waits for it, and not too much of that.
-func (s *Store) room(g *generation) error {
-	if err := s.checkRoom(g); err != nil {
-		return err
-	}
-	if !g.pending.crowded() {
+// flushIfTooMuch writes pending commits to Badger if there are too many for another one. On a full
+// disk nothing can be written, so more commits may be pending. It returns ErrDiskFull when that
+// limit is reached, too.
+func (s *Store) flushIfTooMuch(g *generation) error {
+	if err := s.checkSpace(g); err != nil {
+		if g.pending.IsFull() {
+			return err
+		}
 		return nil
 	}
-	return s.flush(g, awaited)
+	if !g.pending.NeedsFlush() {
+		return nil
+	}
+	return s.flush(g, flushAwaited)
 }
 
-// signal wakes who writes to Badger.
+// signal wakes the flusher without waiting for it.
 func signal(ch chan<- struct{}) {
 	select {
 	case ch <- struct{}{}:
@@ -58,31 +65,31 @@ func signal(ch chan<- struct{}) {
 	}
 }
 
-// changes is what the transaction has changed, in key order, and what that does to the
-// digest and the count.
-func (t *Tx) changes(next *Applied) []delta {
+// collectChanges returns the records that the transaction changes, by key. In next, it updates the
+// digest and the number of records.
+func (t *Tx) collectChanges(next *Applied) []memory.Change {
 	last := t.s.applied.Load()
 	next.Digest, next.Records = last.Digest, last.Records
-	out := make([]delta, 0, t.cells)
-	for _, name := range slices.Sorted(maps.Keys(t.overlay.segments)) {
-		for _, c := range t.overlay.segments[name].settle() {
+	out := make([]memory.Change, 0, t.cells)
+	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
+		for _, c := range t.cache.segments[name].dirtyByKey() {
 			if c.changed() {
-				out = append(out, delta{key: c.key, value: c.value, had: c.old != nil})
-				account(c, next)
+				out = append(out, memory.Change{Key: c.key, Value: c.value, Existed: c.old != nil})
+				addToDigest(c, next)
 			}
 		}
 	}
 	return out
 }
 
-// account keeps digest and count in step with one cell.
-func account(c *cell, next *Applied) {
+// addToDigest updates digest and count for the change of one cell.
+func addToDigest(c *cell, next *Applied) {
 	if c.old != nil {
-		next.Digest -= recordHash(c.key, c.old)
+		next.Digest -= codec.Hash(c.key, c.old)
 		next.Records--
 	}
 	if c.value != nil {
-		next.Digest += recordHash(c.key, c.value)
+		next.Digest += codec.Hash(c.key, c.value)
 		next.Records++
 	}
 }

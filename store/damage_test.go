@@ -14,6 +14,8 @@ import (
 	"sync"
 	"sync/atomic"
 	"testing"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 var damages = flag.Int("damages", 6, "flipped bits and truncations per file in the damage tests")
@@ -212,16 +214,16 @@ func TestRotWhileOpen(t *testing.T) {
 	flush(t, s)
 	key := jobKey("job-000001")
 	w := s.gen.db.NewTransaction(true)
-	value, err := seal(key, &Job{Version: 5})
+	value, err := codec.Seal(key, &Job{Version: 5})
 	if err != nil {
 		t.Fatal(err)
 	}
 	value[len(value)-1] ^= 4
-	s.gen.overlay = newOverlay() // what a transaction still knows it does not read
+	s.gen.txCache = newTxCache() // what a transaction still knows it does not read
 	if err := errors.Join(w.Set(key, value), w.Commit()); err != nil {
 		t.Fatal(err)
 	}
-	s.gen.pending.close() // nor does anybody read what Badger said before
+	s.gen.pending.Close() // nor does anybody read what Badger said before
 	for name, err := range map[string]error{
 		"get":     s.View(func(r *Reader) error { _, err := r.Job("job-000001"); return err }),
 		"scan":    s.View(func(r *Reader) error { return r.Scan([]byte("jobs/"), nil, all) }),

@@ -5,10 +5,14 @@ import (
 	"errors"
 	"flag"
 	"fmt"
+	"hash/crc32"
 	"os"
 	"path/filepath"
 	"strings"
 	"testing"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")
@@ -101,7 +105,7 @@ func takeImage(t testing.TB, dir string) image {
 	t.Helper()
 	im := image{}
 	err := filepath.WalkDir(dir, func(path string, d os.DirEntry, err error) error {
-		if err != nil || d.IsDir() || d.Name() == nameReserve {
+		if err != nil || d.IsDir() || d.Name() == disk.ReserveName {
 			return err
 		}
 		content, err := os.ReadFile(path)
@@ -260,7 +264,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 		dir := t.TempDir()
 		closeStore(t, open(t, Options{Dir: dir}))
 		text := "chronos state 9 gen-000001 "
-		content := fmt.Appendf(nil, "%s%08x\n", text, recordSum(nil, []byte(text)))
+		content := fmt.Appendf(nil, "%s%08x\n", text, crc32.Checksum([]byte(text), codec.Castagnoli))
 		if err := os.WriteFile(layoutOf(dir).current(), content, 0o600); err != nil {
 			t.Fatal(err)
 		}

@@ -5,21 +5,26 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// Flush writes to Badger what was committed before: it is there without the log
-// when this returns. On ErrDiskFull nothing was touched.
-func (s *Store) Flush() error { return s.flushNow(awaited) }
+// Flush writes the pending commits to Badger. After it the log is not needed to recover them. On
+// ErrDiskFull nothing has changed.
+func (s *Store) Flush() error { return s.flushNow(flushAwaited) }
 
-// urgency is who waits for a flush.
+// urgency says who waits for a flush, and so how soon it has to run.
 type urgency uint8
 
 const (
-	awaited urgency = iota // somebody does
-	patient                // nobody: it gives way to what is more urgent
-	last                   // Close, which has looked whether there is room
+	flushAwaited urgency = iota // a caller
+	flushPatient                // nobody, so it waits for more urgent work
+	flushLast                   // Close, which has checked the free space
 )
 
+// flushNow writes the pending commits to Badger, if there is enough free space and no earlier write
+// has failed. A patient flush first waits until few handlers are about to start, but not for long.
 func (s *Store) flushNow(u urgency) error {
 	g, err := s.pin()
 	if err != nil {
@@ -29,17 +34,18 @@ func (s *Store) flushNow(u urgency) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
-	if err := s.checkRoom(g); err != nil {
+	if err := s.checkSpace(g); err != nil {
 		return err
 	}
-	if u == patient && s.opts.Busy != nil {
-		g.yield(s, flushAhead, time.Now().Add(flushPatience))
+	if u == flushPatient && s.opts.Busy != nil {
+		g.giveWay(s, flushAhead, time.Now().Add(flushPatience))
 	}
 	return s.flush(g, u)
 }
 
-// How long a flush gives way to what is more urgent, and how far that lies ahead: what
-// Badger does in the background when a flush has ended takes longer than a part of it.
+// A patient flush waits for more urgent work, for at most flushPatience. Before it starts, it waits
+// only for work that is due within flushAhead, and before each part only for work due within
+// partAhead. flushAhead is longer, because Badger's background work follows the flush.
 const (
 	flushPatience = time.Second
 	flushAhead    = 400 * time.Millisecond
@@ -47,10 +53,10 @@ const (
 	yieldPause    = 5 * time.Millisecond
 )
 
-// yield waits while there is something more urgent, unless somebody waits for the flush or
-// for what it holds.
-func (g *generation) yield(s *Store, ahead time.Duration, until time.Time) {
-	for s.opts.Busy(ahead) && time.Now().Before(until) && !g.pending.crowded() && g.wanted.Load() == 0 {
+// giveWay waits while there is more urgent work, unless a caller waits for the flush or for the
+// lock that it holds.
+func (g *generation) giveWay(s *Store, ahead time.Duration, until time.Time) {
+	for s.opts.Busy(ahead) && time.Now().Before(until) && !g.pending.NeedsFlush() && g.waiting.Load() == 0 {
 		select {
 		case <-time.After(yieldPause):
 		case <-s.ctx.Done():
@@ -59,83 +65,89 @@ func (g *generation) yield(s *Store, ahead time.Duration, until time.Time) {
 	}
 }
 
-// flush writes what is pending in a generation when it begins. Whoever waited while
-// another one failed writes nothing: a part of what he would write upon may be missing.
+// flush writes the pending commits to Badger, until none is left. If an earlier flush has failed,
+// it writes nothing, because the state in Badger may be incomplete.
 func (s *Store) flush(g *generation, u urgency) error {
-	return g.write(func() error {
-		g.urgency, g.patience = u, time.Now().Add(flushPatience)
+	return g.writeToBadger(func() error {
+		g.urgency, g.giveWayUntil = u, time.Now().Add(flushPatience)
 		for {
 			if err := s.failure(); err != nil {
 				return err
 			}
-			layers, all := g.pending.freeze()
+			layers, all := g.pending.Freeze()
 			if len(layers) == 0 {
 				return nil
 			}
-			if err := s.flushLayers(g, flatten(layers)); err != nil || all {
+			if err := s.flushLayers(g, memory.Merge(layers)); err != nil || all {
 				return err
 			}
 		}
 	})
 }
 
-func (s *Store) flushLayers(g *generation, l *layer) error {
+// flushLayers writes commits, merged into one layer, to Badger. Then they are no longer pending.
+// After an error other than a full disk, the store accepts no more writes.
+func (s *Store) flushLayers(g *generation, l *memory.Layer) error {
 	if err := s.writeLayer(g, l); err != nil {
 		if errors.Is(err, ErrDiskFull) {
-			return s.refuse(err)
+			return s.wakeWatch(err)
 		}
-		// Badger has put the writes in its memtable before it could not sync
-		// them: what a restart will find is open.
+		// Badger had the writes in its memtable when it failed to sync them, so it is not known
+		// what a restart will find.
 		return s.fail(err)
 	}
-	if g.mark != nil {
-		g.mark.set(l.applied.Index)
+	if g.watermark != nil {
+		g.watermark.set(l.Applied.Index)
 	}
-	b, err := openBase(g.db)
-	if err != nil {
+	if err := g.pending.Flushed(); err != nil {
 		return s.fail(err)
 	}
-	g.pending.written(b)
 	return nil
 }
 
-func (s *Store) writeLayer(g *generation, l *layer) error {
-	format := &Format{Version: formatOf(l.applied), LogId: s.LogID()}
-	if g.torn != nil || l.large() {
+// writeLayer writes a layer in one Badger transaction, or in several if it is large.
+func (s *Store) writeLayer(g *generation, l *memory.Layer) error {
+	format := &Format{Version: formatOf(l.Applied), LogId: s.LogID()}
+	if g.partial != nil || isLarge(l) {
 		return s.writeLarge(g, l, format)
 	}
-	if err := g.writeLayer(l, format); err != nil {
+	if err := g.writeTransaction(l, format); err != nil {
 		return err
 	}
-	return g.settle(l.bytes)
+	return g.afterWrite(l.Size)
 }
 
-func (g *generation) writeLayer(l *layer, format *Format) error {
+// writeTransaction writes a layer in one Badger transaction. It adds the records of the store
+// itself: format, and the applied index of the layer.
+func (g *generation) writeTransaction(l *memory.Layer, format *Format) error {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
-	for i := range l.changes {
-		if err := stage(w, &l.changes[i]); err != nil {
+	for i := range l.Changes {
+		if err := addChange(w, &l.Changes[i]); err != nil {
 			return err
 		}
 	}
-	if err := stageMeta(w, format, l.applied); err != nil {
+	if err := addOwnRecords(w, format, l.Applied); err != nil {
 		return err
 	}
 	return w.Commit()
 }
 
-func stage(w *badger.Txn, c *delta) error {
+// addChange adds a change to a Badger transaction. A record that was created and deleted since the last
+// flush is not in Badger, and needs nothing.
+func addChange(w *badger.Txn, c *memory.Change) error {
 	switch {
-	case c.value != nil:
-		return w.Set(c.key, c.value)
-	case c.had:
-		return w.Delete(c.key)
+	case c.Value != nil:
+		return w.Set(c.Key, c.Value)
+	case c.Existed:
+		return w.Delete(c.Key)
 	}
 	return nil
 }
 
-// stageMeta writes the engine's own records.
-func stageMeta(w *badger.Txn, format *Format, applied *Applied) error {
+// addOwnRecords adds the records meta/format and meta/applied to a Badger transaction, except those
+// that are nil.
+func addOwnRecords(w *badger.Txn, format *Format, applied *Applied) error {
 	for _, m := range []struct {
 		key []byte
 		m   Message
@@ -144,7 +156,7 @@ func stageMeta(w *badger.Txn, format *Format, applied *Applied) error {
 		if !m.on {
 			continue
 		}
-		value, err := seal(m.key, m.m)
+		value, err := codec.Seal(m.key, m.m)
 		if err != nil {
 			return err
 		}
@@ -155,12 +167,12 @@ func stageMeta(w *badger.Txn, format *Format, applied *Applied) error {
 	return nil
 }
 
-// flushDelay is how long a commit is pending at the most, on a disk with room. It bounds
-// what a start after a crash applies again, and what is lost with a log that is lost.
+// flushDelay is how long a commit is pending at most, unless the disk is full. It limits what a
+// start after a crash applies again, and what is lost together with the log.
 const flushDelay = 3 * time.Second
 
-// startFlusher writes what is pending: when a commit finds that it is enough, and some
-// time after the first.
+// startFlusher flushes in the background: when a commit makes a flush due, and flushDelay after the
+// first pending commit.
 func (s *Store) startFlusher() {
 	s.wg.Go(func() {
 		t := time.NewTimer(flushDelay)
@@ -170,7 +182,7 @@ func (s *Store) startFlusher() {
 			select {
 			case <-s.ctx.Done():
 				return
-			case <-s.dirty:
+			case <-s.changed:
 				if !armed {
 					t.Reset(flushDelay)
 					armed = true
@@ -178,16 +190,16 @@ func (s *Store) startFlusher() {
 				continue
 			case <-t.C:
 				armed = false
-			case <-s.enough:
+			case <-s.flushDue:
 			}
-			err := s.flushNow(patient)
+			err := s.flushNow(flushPatient)
 			switch {
 			case err == nil, errors.Is(err, ErrClosed):
-			case errors.Is(err, ErrDiskFull): // there may be room soon, and no commit
+			case errors.Is(err, ErrDiskFull): // retry, because there may be no further commit
 				t.Reset(flushDelay)
 				armed = true
 			default:
-				s.log.Error("store: what was committed could not be written", "dir", s.layout.state, "error", err)
+				s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.state, "error", err)
 			}
 		}
 	})

@@ -9,11 +9,14 @@ import (
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
 // refused is a layer that Badger does not take: the key is one of its own.
-func refused(s *Store, size int) *layer {
-	return newLayer([]delta{{key: []byte("!badger!x"), value: bytes.Repeat([]byte("x"), size)}}, s.Applied())
+func refused(s *Store, size int) *memory.Layer {
+	return memory.NewLayer([]memory.Change{{Key: []byte("!badger!x"), Value: bytes.Repeat([]byte("x"), size)}}, s.Applied())
 }
 
 // job tells if a job can be read.
@@ -41,7 +44,7 @@ func TestFlushBehindFailedOne(t *testing.T) {
 		g := s.live()
 		g.writing.Lock()
 		jobs(t, s, 10, 10)
-		g.pending.add(refused(s, 1))
+		g.pending.Add(refused(s, 1))
 		var both sync.WaitGroup
 		var errs [2]error
 		for i := range errs {
@@ -73,8 +76,8 @@ func TestFlushFollowsFailedOne(t *testing.T) {
 	begun, end := make(chan struct{}), make(chan struct{})
 	var failed sync.WaitGroup
 	failed.Go(func() {
-		_ = g.write(func() error {
-			g.pending.freeze()
+		_ = g.writeToBadger(func() error {
+			g.pending.Freeze()
 			close(begun)
 			<-end
 			return s.fail(errors.New("fsync: input/output error"))
@@ -84,7 +87,7 @@ func TestFlushFollowsFailedOne(t *testing.T) {
 	jobs(t, s, 20, 10)
 	close(end)
 	failed.Wait()
-	if err := s.flush(g, awaited); !errors.Is(err, ErrFailed) { // Flush looked before
+	if err := s.flush(g, flushAwaited); !errors.Is(err, ErrFailed) { // Flush looked before
 		t.Error(err)
 	}
 	for _, id := range []string{"job-000012", "job-000022"} {
@@ -106,18 +109,18 @@ func TestFlushFollowsFailedOne(t *testing.T) {
 func TestFlushAfterFullDisk(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
-		d := newDisk(1 << 30)
+		d := newVolume(1 << 30)
 		s := open(t, Options{Dir: dir, Guard: guardOn(t, dir, d)})
 		time.Sleep(2 * flushDelay)
 		jobs(t, s, 0, 10)
 		d.free.Store(1 << 20)
 		time.Sleep(2 * flushDelay)
-		if s.live().pending.size() == 0 {
+		if pendingSize(s.live()) == 0 {
 			t.Fatal("it was written to a full disk: this shows nothing")
 		}
 		d.free.Store(1 << 30)
 		time.Sleep(3 * flushDelay)
-		if n := s.live().pending.size(); n > 0 {
+		if n := pendingSize(s.live()); n > 0 {
 			t.Errorf("%d bytes are still pending", n)
 		}
 	})
@@ -126,14 +129,14 @@ func TestFlushAfterFullDisk(t *testing.T) {
 // TestCommitEndsWithFailedFlush: a commit that waits for a flush, and sees it fail, is over.
 func TestCommitEndsWithFailedFlush(t *testing.T) {
 	s := open(t, Options{InMemory: true})
-	s.live().pending.add(refused(s, 2*pendingBytes))
+	s.live().pending.Add(refused(s, 2*memory.FlushBytes))
 	tx := s.Begin()
 	defer tx.Discard()
 	if err := tx.PutJob("a", &Job{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := tx.Commit(); !errors.Is(err, ErrFailed) || !errors.Is(tx.over, ErrFailed) {
-		t.Errorf("%v; the transaction is over: %v", err, tx.over)
+	if err := tx.Commit(); !errors.Is(err, ErrFailed) || !errors.Is(tx.ended, ErrFailed) {
+		t.Errorf("%v; the transaction is over: %v", err, tx.ended)
 	}
 }
 
@@ -143,7 +146,7 @@ func TestFailedIsNotFull(t *testing.T) {
 	var heard []error
 	s := open(t, Options{InMemory: true, OnFailed: func(err error) { heard = append(heard, err) }})
 	for range 2 {
-		err := s.fail(blameState(fmt.Errorf("read: %w", syscall.ENOSPC)))
+		err := s.fail(damage.Classify(fmt.Errorf("read: %w", syscall.ENOSPC)))
 		if !errors.Is(err, ErrFailed) || errors.Is(err, ErrDiskFull) {
 			t.Error(err)
 		}
@@ -177,7 +180,7 @@ func TestFlushGivesWay(t *testing.T) {
 			out, list = list, nil
 			return out
 		}
-		written := func() bool { return s.live().pending.size() == 0 }
+		written := func() bool { return pendingSize(s.live()) == 0 }
 		begun := time.Now()
 		jobs(t, s, 0, 10)
 		busy(begun.Add(flushDelay + flushPatience/2))

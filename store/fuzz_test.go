@@ -11,6 +11,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 func sorted[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
@@ -24,7 +26,7 @@ func FuzzRestore(f *testing.F) {
 	}
 	f.Add(stream)
 	f.Add(stream[:len(stream)/2])
-	f.Add([]byte(snapshotMagic + "\x00\x00\x00\x01H\x00\x00\x00\x00\x00\x00\x00\x00"))
+	f.Add([]byte(codec.SnapshotMagic + "\x00\x00\x00\x01H\x00\x00\x00\x00\x00\x00\x00\x00"))
 	var empty bytes.Buffer
 	sn := open(f, Options{InMemory: true}).Snapshot()
 	if _, err := sn.WriteTo(&empty); err != nil {
@@ -46,45 +48,6 @@ func FuzzRestore(f *testing.F) {
 		}
 		if got := dump(t, s); !strings.HasPrefix(got, want) {
 			t.Fatal("restored something else")
-		}
-	})
-}
-
-// FuzzEnvelope: only what seal made is opened, and only under its key.
-func FuzzEnvelope(f *testing.F) {
-	value, err := seal([]byte("jobs/a"), &Job{Version: 3, Note: "n"})
-	if err != nil {
-		f.Fatal(err)
-	}
-	f.Add([]byte("jobs/a"), value)
-	f.Add([]byte("jobs/b"), value)
-	f.Add([]byte(""), []byte{1, 0, 0, 0, 0})
-	f.Add([]byte("k"), []byte{})
-	f.Fuzz(func(t *testing.T, key, value []byte) {
-		payload, err := unseal(key, value)
-		if err != nil {
-			if !errors.Is(err, ErrCorrupt) {
-				t.Fatal(err)
-			}
-			return
-		}
-		j := &Job{}
-		if err := decode(key, payload, j); err != nil {
-			if !errors.Is(err, ErrCorrupt) {
-				t.Fatal(err)
-			}
-			return
-		}
-		again, err := seal(key, j)
-		if err != nil {
-			t.Fatal(err)
-		}
-		if _, err := unseal(key, again); err != nil {
-			t.Fatal(err)
-		}
-		again[len(again)-1] ^= 1
-		if _, err := unseal(key, again); !errors.Is(err, ErrCorrupt) {
-			t.Fatal("a flipped bit went unseen")
 		}
 	})
 }
@@ -151,7 +114,7 @@ func FuzzBackup(f *testing.F) {
 		case !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrFormat):
 			t.Fatal(err)
 		}
-		if err := CheckLoaded(key, file); err == nil && (leftBehind(key) || writableKey(key) != nil) {
+		if err := CheckLoaded(key, file); err == nil && (isSkipped(key) || writableKey(key) != nil) {
 			t.Fatalf("%q may be loaded", key)
 		}
 	})
@@ -161,7 +124,7 @@ func FuzzBackup(f *testing.F) {
 // written; a name in it may lead nowhere else.
 func FuzzClean(f *testing.F) {
 	sealed := func(body string) []byte {
-		return fmt.Appendf([]byte(body), "%08x\n", crc32.Checksum([]byte(body), castagnoli))
+		return fmt.Appendf([]byte(body), "%08x\n", crc32.Checksum([]byte(body), codec.Castagnoli))
 	}
 	f.Add([]byte("chronos clean 000001\n16 00ff name.sst\n"), true)
 	f.Add([]byte("chronos clean 000001\n-1 zz ../name\n"), true)

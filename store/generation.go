@@ -9,99 +9,106 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// generation is one Badger directory (or one in memory). A restore makes the
-// next one; the old one is closed when its last reader has left.
+// generation is one state in one Badger directory, or in memory. A restore creates the next one.
+// The old one is closed when its last reader has left.
 type generation struct {
-	name string
-	dir  string
-	real string // dir as the system shows it
-	db   *badger.DB
+	name    string
+	dir     string
+	realDir string // absolute and without links, as the system lists mapped files
+	db      *badger.DB
 
-	files *mapped    // nil in memory
-	mark  *watermark // nil in memory
-	redo  *os.File   // nil in memory
+	files     *logSpace  // nil in memory
+	watermark *watermark // nil in memory
+	redo      *os.File   // nil in memory
 
-	overlay *overlay // of the one transaction that is open
-	pending pending  // committed, and not yet in Badger
+	txCache *txCache        // for the one open transaction
+	pending *memory.Pending // committed, and not yet in Badger
 
-	aborted atomic.Bool // the store closes: readers shall come to an end
+	aborted atomic.Bool // the store closes, so scans end early
 
-	writing  chanLock             // one flush, hush or close at a time
-	urgency  urgency              // of the flush under way
-	patience time.Time            // until when it gives way
-	wanted   atomic.Int32         // who waits for that
-	torn     *Applied             // a flush has begun, and the disk was full before its end
-	hushing  atomic.Bool          // a hush is under way
-	noRoom   atomic.Bool          // quiet is set until there is room
-	quiet    *badger.StreamWriter // set while Badger does nothing in the background
-	wrote    time.Time            // when something was written last
-	letWent  time.Time            // when its tables were let go of last
-	shut     bool                 // Badger is closed
+	writing        channelLock          // one flush, pause or close at a time
+	urgency        urgency              // of the current flush
+	giveWayUntil   time.Time            // until when the current flush waits for more urgent work
+	waiting        atomic.Int32         // how many callers wait for writing
+	partial        *Applied             // set while a flush in parts is not complete
+	pausing        atomic.Bool          // pauseForFullDisk is at work
+	diskFull       atomic.Bool          // paused is set until there is free space
+	paused         *badger.StreamWriter // set while Badger's background work is paused
+	lastWrite      time.Time
+	tablesReleased time.Time // when releaseTables last released the tables
+	closed         bool      // Badger is closed
 
 	mu      sync.Mutex
 	readers int
 	retired bool
-	idle    chan struct{} // closed when retired and without readers
+	idle    chan struct{} // closed once it is retired and has no readers
 }
 
 func newGeneration(name, dir string, db *badger.DB) *generation {
 	return &generation{
-		name: name, dir: dir, db: db, overlay: newOverlay(), pending: pending{db: db},
-		writing: newChanLock(), idle: make(chan struct{}), wrote: time.Now(),
+		name: name, dir: dir, db: db, txCache: newTxCache(), pending: memory.NewPending(db, readApplied),
+		writing: newChannelLock(), idle: make(chan struct{}), lastWrite: time.Now(),
 	}
 }
 
-// openGeneration opens Badger in a directory and what stands beside it.
+// openGeneration opens a generation: a directory with one copy of the state. It holds Badger's
+// files, and two of the store, WATERMARK and REDO.
 func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation, error) {
 	db, err := openBadger(dir, o, log)
 	if err != nil {
 		return nil, err
 	}
 	g := newGeneration(name, dir, db)
+	if o.SmallCache {
+		g.txCache.turn = smallCacheTurn
+	}
 	if o.InMemory {
 		return g, nil
 	}
-	g.files, g.real = newMapped(dir), realPath(dir)
-	if g.mark, err = openWatermark(dir, !o.NoSync); err != nil {
+	g.files, g.realDir = newLogSpace(dir), realPath(dir)
+	if g.watermark, err = openWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
 	var full bool
 	if g.redo, full, err = openRedo(dir); err != nil {
-		g.mark.close()
+		g.watermark.close()
 		return nil, errors.Join(err, db.Close())
 	}
 	if full {
-		g.torn = &Applied{} // until mend has looked
+		g.partial = &Applied{} // until completePartial has checked
 	}
 	return g, nil
 }
 
-// close closes Badger; nobody may be left inside.
+// close closes Badger and the files next to it. There must be no readers left.
 func (g *generation) close() (err error) {
-	defer trap(&err)
+	defer damage.Recover(&err)
 	g.lock()
 	defer g.writing.Unlock()
-	g.wakeLocked()
-	g.shut = true
-	g.pending.close()
-	if g.mark != nil {
-		g.mark.close()
+	g.resumeLocked()
+	g.closed = true
+	g.pending.Close()
+	if g.watermark != nil {
+		g.watermark.close()
 		g.closeRedo()
 	}
 	return g.db.Close()
 }
 
-// settle is told of everything that Badger has written.
-func (g *generation) settle(size int) error {
+// afterWrite allocates disk space for new logs after Badger has written size bytes.
+func (g *generation) afterWrite(size int) error {
 	if g.files == nil {
 		return nil
 	}
-	return g.files.settle(size)
+	return g.files.afterWrite(size)
 }
 
-// enter pins the generation; false when it is on its way out.
+// enter keeps the generation open until leave. It returns false if the generation is retired.
 func (g *generation) enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -112,6 +119,7 @@ func (g *generation) enter() bool {
 	return true
 }
 
+// leave ends what enter began.
 func (g *generation) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -121,7 +129,8 @@ func (g *generation) leave() {
 	}
 }
 
-// retire lets nobody in any more. When idle is closed, nobody is left.
+// retire keeps new readers out, so that the generation can be closed. Once idle is closed, there
+// are no readers left.
 func (g *generation) retire() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -133,3 +142,23 @@ func (g *generation) retire() {
 		close(g.idle)
 	}
 }
+
+// channelLock is a mutex that may be held while Badger writes. Badger's writers can wait for its
+// compactors, and those for a timer. In a test with a simulated clock, time advances only while
+// every goroutine waits for a channel or a timer, and a sync.Mutex is neither.
+type channelLock chan struct{}
+
+func newChannelLock() channelLock { return make(channelLock, 1) }
+
+func (l channelLock) Lock() { l <- struct{}{} }
+
+func (l channelLock) TryLock() bool {
+	select {
+	case l <- struct{}{}:
+		return true
+	default:
+		return false
+	}
+}
+
+func (l channelLock) Unlock() { <-l }

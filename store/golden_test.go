@@ -15,6 +15,8 @@ import (
 	"google.golang.org/protobuf/proto"
 	"google.golang.org/protobuf/reflect/protoreflect"
 	"google.golang.org/protobuf/reflect/protoregistry"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 // goldenValue derives a field's value from its name, so that a field which
@@ -33,7 +35,7 @@ func goldenValue(f protoreflect.FieldDescriptor, depth int) protoreflect.Value {
 		return protoreflect.ValueOfInt32(int32(n))
 	case protoreflect.Int64Kind:
 		return protoreflect.ValueOfInt64(-n << 20)
-	case protoreflect.Uint32Kind:
+	case protoreflect.Uint32Kind, protoreflect.Fixed32Kind:
 		return protoreflect.ValueOfUint32(uint32(n))
 	case protoreflect.Uint64Kind:
 		return protoreflect.ValueOfUint64(uint64(n) << 30)
@@ -119,7 +121,7 @@ func TestGoldenRecords(t *testing.T) {
 			now := typ.New()
 			goldenFill(now, 0)
 			key := []byte("golden/" + name)
-			value, err := seal(key, now.Interface().(Message))
+			value, err := codec.Seal(key, now.Interface().(Message))
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -129,18 +131,18 @@ func TestGoldenRecords(t *testing.T) {
 				if err != nil {
 					t.Fatal(err)
 				}
-				payload, err := unseal(key, old)
+				payload, err := codec.Unseal(key, old)
 				if err != nil {
 					t.Fatal(err)
 				}
 				m := typ.New()
-				if err := decode(key, payload, m.Interface().(Message)); err != nil {
+				if err := codec.Decode(key, payload, m.Interface().(Message)); err != nil {
 					t.Fatal(err)
 				}
 				if err := goldenCheck(m); err != nil {
 					t.Fatal(err)
 				}
-				if again, err := seal(key, m.Interface().(Message)); err != nil || !bytes.Equal(again, old) {
+				if again, err := codec.Seal(key, m.Interface().(Message)); err != nil || !bytes.Equal(again, old) {
 					t.Fatalf("an old record is encoded in another way: %v", err)
 				}
 			}
@@ -189,12 +191,25 @@ func TestGoldenKeys(t *testing.T) {
 		"due":           dueKey(at, DueReady, "a.job", "exec"),
 		"due-negative":  dueKey(-1, DueTick, "a.job", ""),
 		"waiting":       waitingKey(WaitingEntry{Class: "c", Rank: -5, Job: "a.job", Exec: "exec"}),
+		"follower":      followerKey("a.job", 258),
+		"end":           endKey(1 << 40),
+		"parent":        parentKey("a.job", ExecutionKey(at, Origin_ORIGIN_FOLLOW, "1z"), 3),
+		"logs":          logsKey("a.job", ScheduledKey(at, 37)),
+		"checkpoint":    checkpointKey("a.job", ScheduledKey(at, 37)),
+		"later":         laterKey("a.job", TriggerEntry{at, "exec"}),
+		"kept":          keptKey("a.job", KeptForKey, TriggerEntry{at, "exec"}),
 		"backfill":      []byte(ExecutionKey(at, Origin_ORIGIN_BACKFILL, "b1")),
 		"floor":         []byte(KeyFloor(at)),
 		"id":            []byte(JoinID("a.job", "exec")),
+		"change":        changeKey("a.job", 3),
+		"changed":       changedKey("a.job", 3),
+		"events":        eventsKey(258),
+		"events-gone":   keyRemovedEvents,
+		"failure":       failureKey(Failure{Status_STATUS_FAILED, 7, "a.job", "exec"}),
+		"failure-index": keyFailureIndex,
 		"meta-applied":  keyApplied,
 		"meta-format":   keyFormat,
-		"state-pointer": pointer("gen-000001"),
+		"state-pointer": currentContent("gen-000001"),
 	}
 	path := filepath.Join("testdata", "keys.golden")
 	if *update {

@@ -2,49 +2,68 @@ package store
 
 import (
 	"cmp"
+	"crypto/sha256"
 	"encoding/base32"
 	"encoding/binary"
+	"encoding/hex"
 	"errors"
 	"strconv"
 	"strings"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
-// Key prefixes. A job ID holds no zero byte, so a zero byte ends it; what
-// follows is fixed in width or last, so that bytes sort as the parts do.
+// Key prefixes. A zero byte ends a job ID, which contains none. The parts after it have a fixed
+// width or come last, so that keys sort as their parts do.
 const (
-	prefixJobs       = "jobs/"
-	prefixVersions   = "versions/"
-	prefixSchedule   = "schedule/"
-	prefixExecutions = "executions/"
-	prefixLocks      = "locks/"
-	prefixHeld       = "held/"
-	prefixPlaces     = "places/"
-	prefixDue        = "due/"
-	prefixActive     = "active/"
-	prefixWaiting    = "waiting/"
-	prefixNodes      = "nodes/"
-	prefixResults    = "results/"
-	prefixTriggers   = "keys/"
-	prefixPayloads   = "payloads/"
-	prefixLoading    = "loading/"
-	prefixMeta       = "meta/"
+	prefixJobs        = "jobs/"        // jobs
+	prefixVersions    = "versions/"    // definitions that jobs have had
+	prefixSchedule    = "schedule/"    // how far each job has come
+	prefixExecutions  = "executions/"  // the ledger
+	prefixLocks       = "locks/"       // jobs whose running attempt excludes others
+	prefixHeld        = "held/"        // locks that the program has acquired
+	prefixPlaces      = "places/"      // slots and rates of concurrency keys
+	prefixDue         = "due/"         // index of what is due, by time
+	prefixActive      = "active/"      // index of unfinished executions, by job
+	prefixWaiting     = "waiting/"     // queues of executions
+	prefixNodes       = "nodes/"       // sessions of nodes
+	prefixResults     = "results/"     // answers to commands, for repeated ones
+	prefixTriggers    = "keys/"        // idempotency keys of triggers
+	prefixPayloads    = "payloads/"    // payloads of triggers
+	prefixLoading     = "loading/"     // exists while a backup is restored
+	prefixFollowers   = "followers/"   // who follows whom
+	prefixEnds        = "ends/"        // ends that not all followers know yet
+	prefixParents     = "parents/"     // ends that an execution follows
+	prefixLogs        = "logs/"        // what attempts have logged
+	prefixCheckpoints = "checkpoints/" // how far executions have come
+	prefixLater       = "later/"       // index of triggers that wait for their time
+	prefixKept        = "kept/"        // index of ended triggers, by their end
+	prefixFailures    = "failures/"    // index of executions without success, by status
+	prefixIndexes     = "indexes/"     // how far the index of failures has come, and which events are gone
+	prefixChanges     = "changes/"     // who changed a job, by job
+	prefixChanged     = "changed/"     // index of these changes, newest of all jobs last
+	prefixEvents      = "events/"      // what log entries have changed, by number
+	prefixMeta        = "meta/"        // records of the store itself
 )
 
-// keyLoading names the one record below loading/.
+// keyLoading is the key of the only record below loading/.
 const keyLoading = prefixLoading + "restore"
 
-// DueKind says what the planner has to look at when an entry of the due index
-// comes up.
+// DueKind says what the planner has to do at the time of an entry of the due index.
 type DueKind byte
 
 // The kinds of due index entries.
 const (
-	DueTick     DueKind = 1 // a schedule's next instant
+	DueTick     DueKind = 1 // the next due time of a schedule
 	DueReady    DueKind = 2 // the next attempt of an execution
-	DueDeadline DueKind = 3 // the last instant at which an execution may start
+	DueDeadline DueKind = 3 // the last time at which an execution may start
+	// From feature level 4 on.
+	DueResume  DueKind = 4 // the end of a pause
+	DueRate    DueKind = 5 // a concurrency key may start another attempt: Exec is the key, and Job is empty
+	DueTrigger DueKind = 6 // the first trigger of a job that waits for its time
 )
 
-var errKey = errors.New("store: malformed key")
+var errKey = errors.New("malformed key")
 
 func jobKey(id string) []byte      { return []byte(prefixJobs + id) }
 func scheduleKey(id string) []byte { return []byte(prefixSchedule + id) }
@@ -84,16 +103,17 @@ func jobPrefix(prefix, job string) []byte {
 	return append(key, 0)
 }
 
-// orderedInstant keeps the order of signed instants in unsigned bytes.
-func orderedInstant(ns int64) uint64 { return uint64(ns) ^ 1<<63 }
+// orderedTime returns a time as a number whose big-endian bytes sort as the times do. timeOfKey
+// reverses it.
+func orderedTime(ns int64) uint64 { return uint64(ns) ^ 1<<63 }
 
-func instantOf(ordered uint64) int64 { return int64(ordered ^ 1<<63) }
+func timeOfKey(ordered uint64) int64 { return int64(ordered ^ 1<<63) }
 
-// dueKey is due/{instant}{kind}{job}\x00{exec}.
+// dueKey returns the key due/{due time}{kind}{job}\x00{exec}.
 func dueKey(at int64, kind DueKind, job, exec string) []byte {
 	key := make([]byte, 0, len(prefixDue)+10+len(job)+len(exec))
 	key = append(key, prefixDue...)
-	key = binary.BigEndian.AppendUint64(key, orderedInstant(at))
+	key = binary.BigEndian.AppendUint64(key, orderedTime(at))
 	key = append(key, byte(kind))
 	key = append(key, job...)
 	key = append(key, 0)
@@ -108,6 +128,7 @@ type DueEntry struct {
 	Exec string
 }
 
+// parseDueKey splits the key of an entry in the due index into its parts.
 func parseDueKey(key []byte) (DueEntry, error) {
 	rest := key[len(prefixDue):]
 	if len(rest) < 10 {
@@ -118,34 +139,53 @@ func parseDueKey(key []byte) (DueEntry, error) {
 		return DueEntry{}, errKey
 	}
 	return DueEntry{
-		At:   instantOf(binary.BigEndian.Uint64(rest)),
+		At:   timeOfKey(binary.BigEndian.Uint64(rest)),
 		Kind: DueKind(rest[8]),
 		Job:  job,
 		Exec: exec,
 	}, nil
 }
 
-// WaitingEntry is one execution that waits for a node with room.
+// WaitingEntry is one execution that waits for a node with free capacity.
 type WaitingEntry struct {
-	Class string
+	Class string // the name of its queue: see QueueName
 	Rank  int64
 	Job   string
 	Exec  string
 }
 
-// waitingKey is waiting/{class}\x00{rank}{job}\x00{exec}.
+// waitingKey returns the key waiting/{class}\x00{rank}{job}\x00{exec}.
 func waitingKey(w WaitingEntry) []byte {
-	key := binary.BigEndian.AppendUint64(jobPrefix(prefixWaiting, w.Class), orderedInstant(w.Rank))
+	key := binary.BigEndian.AppendUint64(jobPrefix(prefixWaiting, w.Class), orderedTime(w.Rank))
 	key = append(key, w.Job...)
 	key = append(key, 0)
 	return append(key, w.Exec...)
 }
 
-// Before tells who is first of two in one queue.
+// longQueue is the prefix of queue names for classes that are too long for a key. No class begins
+// with it.
+const longQueue = "long:"
+
+// QueueName returns the name of the queue in which an execution of a class waits. That is the class
+// itself if it fits into the key of the entry, else a hash of the class. Executions of one class
+// can wait in both queues, because the length of the key depends on their IDs.
+func QueueName(class, job, exec string) string {
+	if len(prefixWaiting)+len(class)+1+8+len(job)+1+len(exec) <= codec.MaxKey {
+		return class
+	}
+	sum := sha256.Sum256([]byte(class))
+	return longQueue + hex.EncodeToString(sum[:])
+}
+
+// IsLongQueue reports whether a queue's name is a hash of its class.
+func IsLongQueue(name string) bool { return strings.HasPrefix(name, longQueue) }
+
+// Before reports whether w comes before o in their queue.
 func (w WaitingEntry) Before(o WaitingEntry) bool {
 	return cmp.Or(cmp.Compare(w.Rank, o.Rank), cmp.Compare(w.Job, o.Job), cmp.Compare(w.Exec, o.Exec)) < 0
 }
 
+// parseWaitingKey splits the key of an entry in a waiting queue into its parts.
 func parseWaitingKey(key []byte) (WaitingEntry, error) {
 	class, rest, ok := strings.Cut(string(key[len(prefixWaiting):]), "\x00")
 	if !ok || len(rest) < 9 {
@@ -155,7 +195,7 @@ func parseWaitingKey(key []byte) (WaitingEntry, error) {
 	if !ok {
 		return WaitingEntry{}, errKey
 	}
-	rank := instantOf(binary.BigEndian.Uint64([]byte(rest[:8])))
+	rank := timeOfKey(binary.BigEndian.Uint64([]byte(rest[:8])))
 	return WaitingEntry{Class: class, Rank: rank, Job: job, Exec: exec}, nil
 }
 
@@ -168,26 +208,23 @@ func parseJobKey(prefix string, key []byte) (job, rest string, err error) {
 	return job, rest, nil
 }
 
-// instantText is how an instant stands in an execution's ID: 13 characters
-// that sort as the instants do.
-var instantText = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
+// timeText encodes a time in the ID of an execution, as 13 characters that sort as the times do.
+var timeText = base32.NewEncoding("0123456789abcdefghijklmnopqrstuv").WithPadding(base32.NoPadding)
 
-// ExecutionKey names an execution within its job: the due instant first, so
-// that IDs sort by it, then where it came from. The same occurrence has the
-// same key on every node and in every attempt.
+// ExecutionKey returns the key of an execution within its job: the due time, by which keys sort,
+// and then its origin. An execution has the same key on every node and in every attempt.
 func ExecutionKey(due int64, origin Origin, suffix string) string {
 	var b [8]byte
-	binary.BigEndian.PutUint64(b[:], orderedInstant(due))
-	return instantText.EncodeToString(b[:]) + "-" + originLetter(origin) + suffix
+	binary.BigEndian.PutUint64(b[:], orderedTime(due))
+	return timeText.EncodeToString(b[:]) + "-" + originLetter(origin) + suffix
 }
 
-// ScheduledKey is the execution key of the occurrence (generation, due).
+// ScheduledKey returns the key of a scheduled execution.
 func ScheduledKey(due int64, generation uint64) string {
 	return ExecutionKey(due, Origin_ORIGIN_SCHEDULE, strconv.FormatUint(generation, 36))
 }
 
-// KeyGeneration is the generation of the occurrence that an execution's key is of; 0 if it is
-// of none.
+// KeyGeneration returns the generation in the key of a scheduled execution, 0 for other executions.
 func KeyGeneration(exec string) uint64 {
 	_, rest, _ := strings.Cut(KeyOccurrence(exec), "-"+originLetter(Origin_ORIGIN_SCHEDULE))
 	generation, err := strconv.ParseUint(rest, 36, 64)
@@ -197,11 +234,11 @@ func KeyGeneration(exec string) uint64 {
 	return generation
 }
 
-// targetMark stands before the node that an execution is for. Job IDs and what
-// else a key consists of do not contain it.
+// targetMark separates a key from the node that an execution is for. No other part of a key
+// contains it.
 const targetMark = "@"
 
-// TargetKey is the key of what is for one node; key itself when it is for any.
+// TargetKey adds a node to a key. For "", which means any node, it returns the key itself.
 func TargetKey(key, node string) string {
 	if node == "" {
 		return key
@@ -209,45 +246,55 @@ func TargetKey(key, node string) string {
 	return key + targetMark + node
 }
 
-// KeyTarget is the node that an execution is for, by its key; "" = any.
+// KeyTarget returns the node that an execution is for, "" if it is for any.
 func KeyTarget(exec string) string {
 	_, node, _ := strings.Cut(exec, targetMark)
 	return node
 }
 
-// KeyOccurrence is an execution's key without the node that it is for: the same
-// for all executions of one occurrence.
+// KeyOccurrence returns a key without the node, which is the same for the executions of all nodes
+// at one due time.
 func KeyOccurrence(exec string) string {
 	base, _, _ := strings.Cut(exec, targetMark)
 	return base
 }
 
-// KeyFloor sorts before every execution key with this due instant or a later one.
+// KeyFloor returns a text that sorts before every key with this due time or a later one, and after
+// all others.
 func KeyFloor(due int64) string {
 	var b [8]byte
-	binary.BigEndian.PutUint64(b[:], orderedInstant(due))
-	return instantText.EncodeToString(b[:])
+	binary.BigEndian.PutUint64(b[:], orderedTime(due))
+	return timeText.EncodeToString(b[:])
 }
 
-// KeyDue reads the due instant back from an execution key.
+// KeyDue returns the due time in a key, false if the text is not a key.
 func KeyDue(key string) (int64, bool) {
 	text, _, ok := strings.Cut(key, "-")
 	if !ok || len(text) != 13 {
 		return 0, false
 	}
-	b, err := instantText.DecodeString(text)
+	b, err := timeText.DecodeString(text)
 	if err != nil || len(b) != 8 {
 		return 0, false
 	}
-	return instantOf(binary.BigEndian.Uint64(b)), true
+	return timeOfKey(binary.BigEndian.Uint64(b)), true
 }
 
+// KeyBackfill returns the ID of the backfill that has created the execution with a key, "" if none has.
+func KeyBackfill(exec string) string {
+	_, id, _ := strings.Cut(KeyOccurrence(exec), "-"+originLetter(Origin_ORIGIN_BACKFILL))
+	return id
+}
+
+// originLetter returns the letter that stands for an origin in the key of an execution.
 func originLetter(o Origin) string {
 	switch o {
 	case Origin_ORIGIN_TRIGGER:
 		return "t"
 	case Origin_ORIGIN_BACKFILL:
 		return "b"
+	case Origin_ORIGIN_FOLLOW:
+		return "f"
 	default:
 		return "s"
 	}

@@ -9,19 +9,23 @@ import (
 	"path/filepath"
 	"strconv"
 	"strings"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// Names within the host's directory and within state/.
+// Names in the directory of the program and in state/.
 const (
 	nameState    = "state"
-	nameCurrent  = "CURRENT"  // names the live generation; replaced by rename
-	nameCreating = "CREATING" // there while the very first generation is made
-	nameClean    = "CLEAN"    // left by a clean stop
+	nameCurrent  = "CURRENT"  // names the live generation
+	nameCreating = "CREATING" // exists while the first generation is created
+	nameClean    = "CLEAN"    // written by a clean stop
 	nameLock     = "LOCK"
 	genPrefix    = "gen-"
 )
 
-// layout answers where things are.
+// layout knows the paths in a state directory.
 type layout struct{ state string }
 
 func layoutOf(dir string) layout { return layout{state: filepath.Join(dir, nameState)} }
@@ -31,20 +35,21 @@ func (l layout) creating() string          { return filepath.Join(l.state, nameC
 func (l layout) clean() string             { return filepath.Join(l.state, nameClean) }
 func (l layout) lock() string              { return filepath.Join(l.state, nameLock) }
 func (l layout) gen(name string) string    { return filepath.Join(l.state, name) }
-func (l layout) setCurrent(n string) error { return WriteDurably(l.current(), pointer(n)) }
+func (l layout) setCurrent(n string) error { return disk.WriteDurably(l.current(), currentContent(n)) }
 
-// pointer is the content of CURRENT: the format first, so that a build that
-// does not know it refuses before it opens anything else.
-func pointer(gen string) []byte {
+// currentContent returns the content of CURRENT. The format comes first, so that a build which does
+// not know it opens nothing else.
+func currentContent(gen string) []byte {
 	text := fmt.Sprintf("chronos state %d %s ", firstFormat, gen)
-	return fmt.Appendf(nil, "%s%08x\n", text, crc32.Checksum([]byte(text), castagnoli))
+	return fmt.Appendf(nil, "%s%08x\n", text, crc32.Checksum([]byte(text), codec.Castagnoli))
 }
 
-// readCurrent answers the live generation, "" when there is no state yet.
+// readCurrent reads the file CURRENT, which names the generation in use: the directory with the
+// newest state. It returns "" if there is no state yet.
 func (l layout) readCurrent() (string, error) {
 	content, err := os.ReadFile(l.current())
 	if errors.Is(err, fs.ErrNotExist) {
-		return "", l.mayBeNew()
+		return "", l.checkNew()
 	}
 	if err != nil {
 		return "", err
@@ -53,25 +58,24 @@ func (l layout) readCurrent() (string, error) {
 	var version uint32
 	var gen, sum string
 	if _, err := fmt.Sscanf(text, "chronos state %d %s %s\n", &version, &gen, &sum); err != nil {
-		return "", corrupt("%q is unreadable", l.current())
+		return "", damage.Errorf("%q is unreadable", l.current())
 	}
 	body := strings.TrimSuffix(text, sum+"\n")
-	if want := fmt.Sprintf("%08x", crc32.Checksum([]byte(body), castagnoli)); sum != want || body == text {
-		return "", corrupt("%q does not match its checksum", l.current())
+	if want := fmt.Sprintf("%08x", crc32.Checksum([]byte(body), codec.Castagnoli)); sum != want || body == text {
+		return "", damage.Errorf("%q does not match its checksum", l.current())
 	}
 	if err := checkFormat(version, l.state); err != nil {
 		return "", err
 	}
 	if _, ok := genNumber(gen); !ok {
-		return "", corrupt("%q names %q, which is no generation", l.current(), gen)
+		return "", damage.Errorf("%q names %q, which is no generation", l.current(), gen)
 	}
 	return gen, nil
 }
 
-// mayBeNew says whether a state directory without CURRENT is a new one. One
-// with generations in it has lost its pointer, and nothing is silently empty;
-// unless they are left from the very first start, killed before it was done.
-func (l layout) mayBeNew() error {
+// checkNew returns ErrCorrupt if a state directory has generations but no CURRENT. It accepts
+// generations that are left from a first start that was killed; then CREATING exists.
+func (l layout) checkNew() error {
 	gens, err := l.generations()
 	if err != nil || len(gens) == 0 {
 		return err
@@ -79,9 +83,11 @@ func (l layout) mayBeNew() error {
 	if _, err := os.Stat(l.creating()); err == nil {
 		return nil
 	}
-	return corrupt("%q is missing, but %q has %d generations of state", l.current(), l.state, len(gens))
+	return damage.Errorf("%q is missing, but %q has %d generations of state", l.current(), l.state, len(gens))
 }
 
+// genNumber returns the number in the name of a generation, such as 7 for gen-000007. It returns
+// false for any other name.
 func genNumber(name string) (uint64, bool) {
 	digits, ok := strings.CutPrefix(name, genPrefix)
 	if !ok {
@@ -91,6 +97,8 @@ func genNumber(name string) (uint64, bool) {
 	return n, err == nil
 }
 
+// generations lists the generations that exist: directories with one copy of the state each.
+// Normally there is one.
 func (l layout) generations() ([]string, error) {
 	entries, err := os.ReadDir(l.state)
 	if err != nil {
@@ -105,7 +113,7 @@ func (l layout) generations() ([]string, error) {
 	return gens, nil
 }
 
-// nextGeneration answers a name that no generation here has had.
+// nextGeneration returns a name for another generation, higher than all that exist.
 func (l layout) nextGeneration() (string, error) {
 	gens, err := l.generations()
 	if err != nil {
@@ -119,9 +127,9 @@ func (l layout) nextGeneration() (string, error) {
 	return fmt.Sprintf("%s%06d", genPrefix, top+1), nil
 }
 
-// sweep removes what killed starts and restores have left: every generation
-// but the live one, and half-written small files.
-func (l layout) sweep(live string) error {
+// removeLeftovers removes what killed starts and restores have left: all generations but the live
+// one, and temporary files.
+func (l layout) removeLeftovers(live string) error {
 	gens, err := l.generations()
 	if err != nil {
 		return err

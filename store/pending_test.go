@@ -7,6 +7,9 @@ import (
 	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
 // contents is what a store should hold: sealed values by key.
@@ -38,7 +41,7 @@ func TestPendingReads(t *testing.T) {
 				case 2:
 					if len(views) > 0 {
 						compareView(t, rng, views[0])
-						views[0].r.view.release()
+						views[0].r.view.Release()
 						views[0].r.gen.leave()
 						views = views[1:]
 					}
@@ -46,7 +49,7 @@ func TestPendingReads(t *testing.T) {
 			}
 			for _, v := range views {
 				compareView(t, rng, v)
-				v.r.view.release()
+				v.r.view.Release()
 				v.r.gen.leave()
 			}
 			if err := s.Verify(t.Context()); err != nil {
@@ -96,7 +99,7 @@ func randomCommit(t *testing.T, rng *rand.Rand, s *Store, before contents) conte
 			continue
 		}
 		m := &Job{Version: rng.Uint64()}
-		now[string(key)], _ = seal(key, m)
+		now[string(key)], _ = codec.Seal(key, m)
 		if err := tx.Put(key, m); err != nil {
 			t.Fatal(err)
 		}
@@ -122,7 +125,7 @@ func compareView(t *testing.T, rng *rand.Rand, v seen) {
 		}
 	}
 	count := 0
-	err := v.r.each(func(key, value []byte) error {
+	err := v.r.eachRecord(func(key, value []byte) error {
 		if count++; !bytes.Equal(v.want[string(key)], value) {
 			return fmt.Errorf("%q is %x", key, value)
 		}
@@ -209,51 +212,34 @@ func TestPendingKilled(t *testing.T) {
 // than so much in memory.
 func TestPendingFlushesByItself(t *testing.T) {
 	s := open(t, Options{InMemory: true})
-	for n := range 10 * pendingBytes / 100_000 {
+	for n := range 10 * memory.FlushBytes / 100_000 {
 		change(t, s, func(tx *Tx) error {
 			return tx.PutPayload("j", fmt.Sprint(n), bytes.Repeat([]byte{byte(n)}, 100_000))
 		})
 		// Twice as much may be on its way to Badger, and as much has come meanwhile.
-		if size := s.gen.pending.size(); size > 4*pendingBytes+300_000 {
+		if size := pendingSize(s.gen); size > 4*memory.FlushBytes+300_000 {
 			t.Fatalf("%d bytes are pending", size)
 		}
 	}
-	b, err := openBase(s.gen.db)
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer b.leave()
-	if b.applied.Index == 0 {
+	if flushedIndex(t, s) == 0 {
 		t.Fatal("nothing was written")
 	}
 }
 
-// TestPendingKeepsLayersFew: commits that change nothing leave no more layers to look
-// through than others do.
-func TestPendingKeepsLayersFew(t *testing.T) {
-	s := open(t, Options{InMemory: true})
-	p := &s.live().pending
-	for n := range 2_000 {
-		change(t, s, func(tx *Tx) error {
-			if n%100 > 0 {
-				return nil
-			}
-			return tx.PutJob(fmt.Sprint(n), &Job{})
-		})
-		p.mu.Lock()
-		layers := len(p.fresh)
-		p.mu.Unlock()
-		if layers > 16 {
-			t.Fatalf("%d layers after %d commits", layers, n+1)
-		}
-	}
-	flush(t, s)
-	b, err := openBase(s.gen.db)
+// pendingSize is how many bytes a flush of a generation would write.
+func pendingSize(g *generation) int {
+	_, bytes := g.pending.Size()
+	return bytes
+}
+
+// flushedIndex is up to where Badger's state follows the log.
+func flushedIndex(t *testing.T, s *Store) uint64 {
+	t.Helper()
+	txn := s.gen.db.NewTransaction(false)
+	defer txn.Discard()
+	applied, err := readApplied(txn)
 	if err != nil {
 		t.Fatal(err)
 	}
-	defer b.leave()
-	if b.applied.Index != 2_000 {
-		t.Errorf("Badger stands at %d", b.applied.Index)
-	}
+	return applied.Index
 }

@@ -4,19 +4,20 @@ import (
 	"bytes"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// Reader is a consistent read-only view: everything it answers is as of one
-// committed batch. It is valid until the function given to View returns.
+// Reader reads the state after one commit. It is valid until the function given to View returns.
 type Reader struct {
 	records
 	gen  *generation
-	view *view
+	view *memory.View
 	log  string // the log ID
 }
 
-// View runs fn on the state as it is now. Commits go on beside it; Close and
-// the removal of an old generation wait for it.
+// View calls fn with a reader of the current state. Commits do not wait for it; Close does.
 func (s *Store) View(fn func(r *Reader) error) error {
 	g, err := s.pin()
 	if err != nil {
@@ -27,13 +28,13 @@ func (s *Store) View(fn func(r *Reader) error) error {
 	if err != nil {
 		return err
 	}
-	defer r.view.release()
+	defer r.view.Release()
 	return fn(r)
 }
 
-// newReader pins what is committed.
+// newReader returns a reader of the newest commit.
 func (s *Store) newReader(g *generation) (*Reader, error) {
-	v, err := g.pending.view()
+	v, err := g.pending.View()
 	if err != nil {
 		return nil, err
 	}
@@ -42,33 +43,32 @@ func (s *Store) newReader(g *generation) (*Reader, error) {
 	return r, nil
 }
 
-// Applied is where in the log this view stands.
-func (r *Reader) Applied() *Applied { return proto.CloneOf(r.view.applied) }
+// Applied returns the position in the log of this state.
+func (r *Reader) Applied() *Applied { return proto.CloneOf(r.view.Applied) }
 
-// Get reads one record; false when it is absent. ErrCorrupt when what is on
-// disk is not what was written.
+// Get reads a record. It returns false if there is none.
 func (r *Reader) Get(key []byte, into Message) (bool, error) {
-	value, err := r.view.get(key)
+	value, err := r.view.Get(key)
 	if err != nil || value == nil {
 		return false, err
 	}
-	return true, decode(key, value[envelopeHeader:], into)
+	return true, codec.Decode(key, value[codec.EnvelopeSize:], into)
 }
 
-// Scan walks the records with a prefix in ascending order, from the first key
-// that is not below from. Key and decode are valid within the callback only.
+// Scan reads the records with a prefix in ascending order, starting at the key from. Key and decode
+// are valid within the callback only.
 func (r *Reader) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
 	start := prefix
 	if bytes.Compare(from, start) > 0 {
 		start = from
 	}
-	return r.walk(prefix, start, false, fn)
+	return r.scanUntilClose(prefix, start, false, fn)
 }
 
-// ScanReverse walks the records with a prefix in descending order, from the
-// last key that is not above from, or from the prefix's last when from is nil.
+// ScanReverse reads the records with a prefix in descending order, starting at the key from, or at
+// the last one if from is nil.
 func (r *Reader) ScanReverse(prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
-	end := behind(prefix)
+	end := memory.PrefixEnd(prefix)
 	start := from
 	if from == nil || (end != nil && bytes.Compare(from, end) > 0) {
 		start = end
@@ -76,16 +76,18 @@ func (r *Reader) ScanReverse(prefix, from []byte, fn func(key []byte, decode fun
 	if bytes.Compare(from, prefix) < 0 && from != nil {
 		return nil
 	}
-	return r.walk(prefix, start, true, fn)
+	return r.scanUntilClose(prefix, start, true, fn)
 }
 
-func (r *Reader) walk(prefix, start []byte, reverse bool, fn func(key []byte, decode func(Message) error) (bool, error)) error {
-	sc, err := r.view.scan(prefix, start, reverse)
+// scanUntilClose calls fn with each record with a prefix, in either direction. If the store closes
+// meanwhile, it returns ErrClosed.
+func (r *Reader) scanUntilClose(prefix, start []byte, reverse bool, fn func(key []byte, decode func(Message) error) (bool, error)) error {
+	sc, err := r.view.Scan(prefix, start, reverse)
 	if err != nil {
 		return err
 	}
-	defer sc.close()
-	return sc.each(func(key []byte, decode func(Message) error) (bool, error) {
+	defer sc.Close()
+	return sc.Each(func(key []byte, decode func(Message) error) (bool, error) {
 		if r.gen.aborted.Load() {
 			return false, ErrClosed
 		}

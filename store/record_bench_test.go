@@ -2,6 +2,8 @@ package store
 
 import (
 	"testing"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 // benchmarkRecords are those that a fire and a finish write.
@@ -37,7 +39,7 @@ func BenchmarkSeal(b *testing.B) {
 		b.Run(r.name, func(b *testing.B) {
 			b.ReportAllocs()
 			for b.Loop() {
-				value, err := seal(r.key, r.m)
+				value, err := codec.Seal(r.key, r.m)
 				if err != nil {
 					b.Fatal(err)
 				}
@@ -51,7 +53,7 @@ func BenchmarkSeal(b *testing.B) {
 func BenchmarkUnseal(b *testing.B) {
 	for _, r := range benchmarkRecords() {
 		b.Run(r.name, func(b *testing.B) {
-			value, err := seal(r.key, r.m)
+			value, err := codec.Seal(r.key, r.m)
 			if err != nil {
 				b.Fatal(err)
 			}
@@ -59,9 +61,9 @@ func BenchmarkUnseal(b *testing.B) {
 			b.ReportAllocs()
 			b.SetBytes(int64(len(value)))
 			for b.Loop() {
-				payload, err := unseal(r.key, value)
+				payload, err := codec.Unseal(r.key, value)
 				if err == nil {
-					err = decode(r.key, payload, into)
+					err = codec.Decode(r.key, payload, into)
 				}
 				if err != nil {
 					b.Fatal(err)

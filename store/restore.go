@@ -8,25 +8,26 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// A restore to disk goes through a smaller memtable than normal work, because Badger
-// keeps the buffers of the last eight that it wrote out; afterwards it is opened again
-// with that of normal work. In memory there is only one opening, and what a flush
-// writes at once has to fit. A transaction must have room for one record of the largest
-// size on top of restoreBytes.
+// A restore to disk uses a smaller memtable than normal work, because Badger keeps the buffers of
+// the last eight memtables. Then Badger is opened again with the normal size. A restore in memory
+// opens Badger once, with the normal size. A transaction must have space for restoreBytes and one
+// record of the largest size.
 const (
 	restoreTable = memTableSize / 2
 	restoreCells = 4_000
 	restoreBytes = 160 << 10
 )
 
-// Restore replaces the state by a snapshot's. The snapshot goes into a new
-// generation, is checked on the way in and again on disk, made durable, and
-// only then does CURRENT change, by one rename: an error or a kill at any
-// moment leaves the state that was there. Views that are open stay on the old
-// generation; it is removed when the last of them has ended. The store keeps
-// its own log ID, if it has one. No transaction may be open.
+// Restore replaces the state with that of a snapshot. It writes the snapshot to a new generation,
+// checks it while reading and again on disk, and makes it durable. Then one rename changes CURRENT,
+// so an error or a kill at any moment leaves the old state. Open views stay on the old generation,
+// which is removed when they have ended. The store keeps its log ID, if it has one. There may be no
+// open transaction.
 func (s *Store) Restore(r io.Reader) error {
 	s.exclusive.Lock()
 	defer s.exclusive.Unlock()
@@ -46,28 +47,29 @@ func (s *Store) Restore(r io.Reader) error {
 	if id := s.LogID(); id != "" {
 		in.format.LogId = id
 	}
-	g, err := s.build(in)
+	g, err := s.buildGeneration(in)
 	if err != nil {
 		return err
 	}
-	if err := s.publish(g); err != nil {
+	if err := s.makeCurrent(g); err != nil {
 		return err
 	}
-	s.swap(old, g, in)
-	return s.step("swap")
+	s.replaceLive(old, g, in)
+	return s.failpoint("swap")
 }
 
-// step lets a test fail a restore where it likes.
-func (s *Store) step(name string) error {
+// failpoint lets a test fail a restore or flush at a step.
+func (s *Store) failpoint(name string) error {
 	if s.opts.failpoint == nil {
 		return nil
 	}
 	return s.opts.failpoint(name)
 }
 
-// build makes the new generation, durable and checked. On an error nothing of
-// it is left, as far as removing is possible; Open sweeps the rest.
-func (s *Store) build(in *snapshotReader) (g *generation, err error) {
+// buildGeneration writes a snapshot to a new generation (a directory with one copy of the state),
+// makes it durable, and checks it. The old generation stays in use. After an error it removes what
+// it can; the next start removes the rest.
+func (s *Store) buildGeneration(in *snapshotReader) (g *generation, err error) {
 	name, dir := "memory", ""
 	if !s.opts.InMemory {
 		if name, err = s.layout.nextGeneration(); err != nil {
@@ -88,7 +90,7 @@ func (s *Store) build(in *snapshotReader) (g *generation, err error) {
 			err = errors.Join(err, os.RemoveAll(dir))
 		}
 	}()
-	// While it is filled nothing of it needs to be durable.
+	// It does not need to be durable before it is complete.
 	loose := s.opts
 	loose.NoSync = true
 	if dir != "" {
@@ -97,41 +99,44 @@ func (s *Store) build(in *snapshotReader) (g *generation, err error) {
 	if g, err = s.startGeneration(name, dir, loose); err != nil {
 		return g, err
 	}
-	if err = s.fill(g, in); err != nil {
+	if err = s.copyRecords(g, in); err != nil {
 		return g, err
 	}
 	if dir != "" {
-		if g, err = s.harden(g); err != nil {
+		if g, err = s.reopenDurable(g); err != nil {
 			return g, err
 		}
 	}
-	return g, s.readBack(g)
+	return g, s.verifyGeneration(g)
 }
 
-// fill writes all records and then, behind them, the engine's own.
-func (s *Store) fill(g *generation, in *snapshotReader) error {
-	if err := s.step("fill"); err != nil {
+// copyRecords writes all records of a snapshot to a new generation, and last those that make it
+// complete, meta/format and meta/applied.
+func (s *Store) copyRecords(g *generation, in *snapshotReader) error {
+	if err := s.failpoint("fill"); err != nil {
 		return err
 	}
 	for done := false; !done; {
 		if s.ctx.Err() != nil {
 			return ErrClosed
 		}
-		if err := s.checkRoom(g); err != nil {
+		if err := s.checkSpace(g); err != nil {
 			return err
 		}
 		var err error
-		if done, err = fillSome(g, in); err != nil {
+		if done, err = copySomeRecords(g, in); err != nil {
 			return err
 		}
 	}
-	if err := s.step("meta"); err != nil {
+	if err := s.failpoint("meta"); err != nil {
 		return err
 	}
-	return g.write(func() error { return writeMeta(g.db, in.format, in.applied) })
+	return g.writeToBadger(func() error { return writeMeta(g.db, in.format, in.applied) })
 }
 
-func fillSome(g *generation, in *snapshotReader) (done bool, err error) {
+// copySomeRecords writes the next records of a snapshot in one Badger transaction. It returns true
+// after the last one.
+func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
 	size := 0
@@ -147,54 +152,56 @@ func fillSome(g *generation, in *snapshotReader) (done bool, err error) {
 		if err := w.Set(both[:len(key):len(key)], both[len(key):]); err != nil {
 			return false, err
 		}
-		size += len(both) + cellCost
+		size += len(both) + memory.ChangeCost
 	}
-	if err := g.write(w.Commit); err != nil {
+	if err := g.writeToBadger(w.Commit); err != nil {
 		return false, err
 	}
 	if g.files != nil {
-		return done, g.files.settle(size)
+		return done, g.files.afterWrite(size)
 	}
 	return done, nil
 }
 
-// harden closes the new generation, which writes out what is in memory, syncs
-// every file of it, and opens it as it will be used.
-func (s *Store) harden(g *generation) (*generation, error) {
-	if err := s.step("close"); err != nil {
+// reopenDurable makes a new generation durable. It closes Badger, so that everything is in files,
+// syncs these, and opens Badger again with the options of normal work.
+func (s *Store) reopenDurable(g *generation) (*generation, error) {
+	if err := s.failpoint("close"); err != nil {
 		return g, err
 	}
 	if err := s.stopGeneration(g); err != nil {
 		return nil, err
 	}
-	if err := s.step("sync"); err != nil {
+	if err := s.failpoint("sync"); err != nil {
 		return nil, err
 	}
-	if err := syncTree(g.dir); err != nil {
+	if err := disk.SyncFiles(g.dir); err != nil {
 		return nil, err
 	}
 	return s.startGeneration(g.name, g.dir, s.opts)
 }
 
-// readBack verifies what is on disk, not what went in.
-func (s *Store) readBack(g *generation) error {
-	if err := s.step("verify"); err != nil {
+// verifyGeneration verifies the state on disk.
+func (s *Store) verifyGeneration(g *generation) error {
+	if err := s.failpoint("verify"); err != nil {
 		return err
 	}
 	r, err := s.newReader(g)
 	if err != nil {
 		return err
 	}
-	defer r.view.release()
+	defer r.view.Release()
 	return r.verify(s.ctx)
 }
 
-// publish makes the new generation the one that a start would open.
-func (s *Store) publish(g *generation) error {
-	err := s.step("current")
+// makeCurrent writes the name of the new generation to CURRENT, so that the next start opens it. If
+// that fails, the generation is removed. If it is not known whether it failed, the store accepts no
+// more writes.
+func (s *Store) makeCurrent(g *generation) error {
+	err := s.failpoint("current")
 	if err == nil && g.dir != "" {
 		if err = s.layout.setCurrent(g.name); err != nil {
-			// Which generation a start would find is open now.
+			// It is not known which generation a start would open.
 			err = s.fail(err)
 		}
 	}
@@ -206,10 +213,10 @@ func (s *Store) publish(g *generation) error {
 	return err
 }
 
-// swap makes the new generation the live one and sees the old one off.
-func (s *Store) swap(old, g *generation, in *snapshotReader) {
-	if g.mark != nil {
-		g.mark.set(in.applied.Index)
+// replaceLive uses the new generation from now on, and discards the old one.
+func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
+	if g.watermark != nil {
+		g.watermark.set(in.applied.Index)
 	}
 	s.mu.Lock()
 	s.gen = g
@@ -217,17 +224,16 @@ func (s *Store) swap(old, g *generation, in *snapshotReader) {
 	s.applied.Store(proto.CloneOf(in.applied))
 	s.logID.Store(&in.format.LogId)
 	s.discard(old)
-	s.log.Info("store: restored a snapshot", "index", in.applied.Index, "records", in.applied.Records,
-		"generation", g.name)
+	s.log.Info("chronos: installed a snapshot", "path", g.dir, "index", in.applied.Index, "count", in.applied.Records)
 }
 
-// discard closes and deletes a generation when nobody reads it any more: at
-// once if that is now, beside the work otherwise.
+// discard closes and deletes a generation: at once if it has no readers, else in the background
+// when the last one has left.
 func (s *Store) discard(g *generation) {
 	g.retire()
 	select {
 	case <-g.idle:
-		if s.roomToClose(g) == nil {
+		if s.checkSpaceToClose(g) == nil {
 			s.remove(g)
 			return
 		}
@@ -235,9 +241,9 @@ func (s *Store) discard(g *generation) {
 	}
 	s.wg.Go(func() {
 		<-g.idle
-		// Badger writes out its memtable even now. When the store is closed
-		// before there is room for that, the next Open sweeps what is left.
-		for s.roomToClose(g) != nil {
+		// Closing Badger writes its memtable, which needs free space. If the store is closed before
+		// there is enough, the next start removes the files.
+		for s.checkSpaceToClose(g) != nil {
 			select {
 			case <-s.ctx.Done():
 				return
@@ -248,19 +254,26 @@ func (s *Store) discard(g *generation) {
 	})
 }
 
-func (s *Store) roomToClose(g *generation) error {
+// checkSpaceToClose checks the free space for what Badger writes when it is closed, after a last
+// flush.
+func (s *Store) checkSpaceToClose(g *generation) error {
 	if s.guard == nil {
 		return nil
 	}
-	return s.guard.checkLast(g.files.unwritten() + int64(g.pending.room()))
+	changes, size := g.pending.Size()
+	if changes >= MaxCells || size >= MaxBytes {
+		size *= 2 // REDO, and then the log of Badger's memtable
+	}
+	return s.guard.CheckLast(g.files.unwritten() + int64(size))
 }
 
+// remove closes a generation without readers, and deletes its files.
 func (s *Store) remove(g *generation) {
 	err := s.stopGeneration(g)
 	if g.dir != "" {
 		err = errors.Join(err, os.RemoveAll(g.dir))
 	}
 	if err != nil {
-		s.log.Warn("store: removing a generation", "dir", g.dir, "error", err)
+		s.log.Warn("chronos: cannot remove replaced state; the next start removes it", "path", g.dir, "error", err)
 	}
 }

@@ -9,6 +9,8 @@ import (
 	"os"
 	"strings"
 	"testing"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 func snapshotOf(t testing.TB, s *Store) []byte {
@@ -221,24 +223,24 @@ func TestRestoreBesideViews(t *testing.T) {
 // reframe rewrites a stream frame by frame.
 func reframe(t *testing.T, stream []byte, edit func(i int, kind byte, content []byte) (byte, []byte)) []byte {
 	t.Helper()
-	in := &frameReader{r: bytes.NewReader(stream)}
+	in := codec.NewFrameReader(bytes.NewReader(stream))
 	var b bytes.Buffer
-	out := &frameWriter{w: &b}
-	if err := errors.Join(in.magic(), out.magic()); err != nil {
+	out := codec.NewFrameWriter(&b)
+	if err := errors.Join(in.ReadMagic(), out.WriteMagic()); err != nil {
 		t.Fatal(err)
 	}
 	for i := 0; ; i++ {
-		kind, content, err := in.next()
+		kind, content, err := in.Next()
 		if err != nil {
 			t.Fatal(err)
 		}
 		newKind, newContent := edit(i, kind, bytes.Clone(content))
 		if newKind != 0 {
-			if err := out.frame(newKind, newContent); err != nil {
+			if err := out.WriteFrame(newKind, newContent); err != nil {
 				t.Fatal(err)
 			}
 		}
-		if kind == frameEnd {
+		if kind == codec.FrameEnd {
 			return b.Bytes()
 		}
 	}
@@ -250,7 +252,7 @@ func TestBadSnapshots(t *testing.T) {
 	if !bytes.Equal(reframe(t, stream, keep), stream) {
 		t.Fatal("reframing changes the stream")
 	}
-	head := len(snapshotMagic) + 4
+	head := len(codec.SnapshotMagic) + 4
 	with := func(at int, b ...byte) []byte {
 		out := bytes.Clone(stream)
 		copy(out[at:], b)
@@ -264,13 +266,13 @@ func TestBadSnapshots(t *testing.T) {
 		"huge frame":       with(head+1, 0xff, 0xff, 0xff, 0xff),
 		"huge stored":      with(head+5, 0xff, 0xff, 0xff, 0xff),
 		"bad checksum":     with(head+9, 0, 0, 0, 0),
-		"without end":      stream[:len(stream)-frameHeader-16],
+		"without end":      stream[:len(stream)-codec.FrameHeaderSize-16],
 		"no header":        reframe(t, stream, func(i int, k byte, c []byte) (byte, []byte) { return k * byte(min(i, 1)), c }),
 		"a frame missing":  reframe(t, stream, func(i int, k byte, c []byte) (byte, []byte) { return k * byte(min(1, max(i-2, 2-i))), c }),
 		"end says less":    reframe(t, stream, editEnd(func(e []byte) { e[7]-- })),
 		"end says other":   reframe(t, stream, editEnd(func(e []byte) { e[15]++ })),
-		"long end":         reframe(t, stream, func(_ int, k byte, c []byte) (byte, []byte) { return k, longer(k == frameEnd, c) }),
-		"long header":      reframe(t, stream, func(_ int, k byte, c []byte) (byte, []byte) { return k, longer(k == frameHead, c) }),
+		"long end":         reframe(t, stream, func(_ int, k byte, c []byte) (byte, []byte) { return k, longer(k == codec.FrameEnd, c) }),
+		"long header":      reframe(t, stream, func(_ int, k byte, c []byte) (byte, []byte) { return k, longer(k == codec.FrameHead, c) }),
 		"unknown kind":     reframe(t, stream, func(i int, k byte, c []byte) (byte, []byte) { return k + byte(i&1), c }),
 		"engine's own key": reframe(t, stream, withRecord(t, keyApplied, &Applied{})),
 		"no segment":       reframe(t, stream, withRecord(t, []byte("zz"), &Applied{})),
@@ -293,7 +295,7 @@ func TestBadSnapshots(t *testing.T) {
 			t.Fatalf("%s: the state has changed", name)
 		}
 	}
-	newer := with(len(snapshotMagic), 0, 0, 0, 2)
+	newer := with(len(codec.SnapshotMagic), 0, 0, 0, 2)
 	if err := s.Restore(bytes.NewReader(newer)); !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "upgrade") {
 		t.Error(err)
 	}
@@ -309,7 +311,7 @@ func (f failing) Read([]byte) (int, error) { return 0, f.err }
 
 func editEnd(fn func([]byte)) func(int, byte, []byte) (byte, []byte) {
 	return func(_ int, k byte, c []byte) (byte, []byte) {
-		if k == frameEnd {
+		if k == codec.FrameEnd {
 			fn(c)
 		}
 		return k, c
@@ -325,13 +327,13 @@ func longer(yes bool, c []byte) []byte {
 
 // withRecord appends a record to the last data frame.
 func withRecord(t *testing.T, key []byte, m *Applied) func(int, byte, []byte) (byte, []byte) {
-	value, err := seal(key, m)
+	value, err := codec.Seal(key, m)
 	if err != nil {
 		t.Fatal(err)
 	}
 	return func(i int, k byte, c []byte) (byte, []byte) {
-		if k == frameData && i == 2 {
-			c = appendBytes(appendBytes(c, key), value)
+		if k == codec.FrameData && i == 2 {
+			c = codec.AppendBytes(codec.AppendBytes(c, key), value)
 		}
 		return k, c
 	}

@@ -12,53 +12,56 @@ import (
 	"time"
 
 	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/badgerfile"
+	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// Options says where the state is and how careful to be with it.
+// Options configures a store.
 type Options struct {
-	// Dir is the host's directory; the state is in state/ below it.
+	// Dir is the directory of the program. The state is in state/ below it.
 	Dir string
-	// InMemory keeps everything on the heap and nothing on disk.
+	// InMemory keeps the state in memory only.
 	InMemory bool
-	// Logger receives what is worth knowing; nil is silence.
+	// Logger receives messages; nil discards them.
 	Logger *slog.Logger
-	// OnCorrupt hears, from a goroutine of the store, that a verification in
-	// the background found damage. It must not call Close.
+	// OnCorrupt is called from a goroutine of the store when a check in the background finds
+	// damage. It must not call Close.
 	OnCorrupt func(error)
-	// OnFailed hears, once, that a write failed half-way, so that nothing more is
-	// written (ErrFailed). It is called in the middle of things: it must not call
-	// the store.
+	// OnFailed is called once if a write fails halfway, after which the store writes nothing
+	// (ErrFailed). It must not call the store, which holds locks then.
 	OnFailed func(error)
-	// Busy is asked by a flush that nobody waits for whether there will be something
-	// more urgent within a time; nil is never. While it answers true the flush waits,
-	// for a second at the most.
+	// Busy reports whether more urgent work is due within a time; nil means never. While it returns
+	// true, a flush in the background waits, up to a second.
 	Busy func(within time.Duration) bool
-	// Guard watches the disk. Nil makes one for Dir with the default sizes.
+	// Guard checks the free space. Nil means a new one for Dir with the default sizes.
 	Guard *Guard
-	// NoSync gives up durability. For tests: the control that must fail.
+	// SmallCache keeps few records in memory between transactions, for a state in which each record
+	// is read about once.
+	SmallCache bool
+	// NoSync turns durability off, for tests.
 	NoSync bool
-	// NoCompaction runs Badger without its compactors, whose ticks dominate
-	// a simulated day. For tests.
+	// NoCompaction runs Badger without its compactors, in tests: their ticks take most of the time
+	// of a simulated day.
 	NoCompaction bool
-	// verifyInline overrides up to how many records an unclean start is
-	// verified before Open returns; tests set it.
+	// verifyInline replaces the constant of that name in tests.
 	verifyInline uint64
-	// roomy is for a disk with room for large compactions.
-	roomy bool
-	// memTable is the memtable's size while a restore to disk is under way.
+	// largeCompactions is set if the disk has space for them.
+	largeCompactions bool
+	// memTable is the size of the memtable during a restore to disk.
 	memTable int64
-	// failpoint, when set, is asked before each step of a restore.
+	// failpoint is called before each step of a restore or large flush, in tests.
 	failpoint func(step string) error
 }
 
-// Store is the state of one node. Its methods may be called from any
-// goroutine; a Tx is the exception.
+// Store is the state of one node. All goroutines may call its methods.
 type Store struct {
 	opts    Options
 	log     *slog.Logger
 	layout  layout
 	guard   *Guard
-	lock    *DirLock
+	dirLock *DirLock
 	unclean bool
 
 	applied atomic.Pointer[Applied]
@@ -66,25 +69,24 @@ type Store struct {
 	failed  atomic.Pointer[error]
 	txOpen  atomic.Bool
 
-	exclusive sync.Mutex // one Restore or Close at a time
-	mu        sync.Mutex // what follows
-	gen       *generation
-	badgers   []*generation // every one whose Badger is open
-	closed    bool
+	exclusive   sync.Mutex // one Restore or Close at a time
+	mu          sync.Mutex // guards the fields up to closed
+	gen         *generation
+	generations []*generation // every one whose Badger is open
+	closed      bool
 
-	stop    context.CancelFunc
-	ctx     context.Context
-	refused chan struct{}  // wakes the watch
-	dirty   chan struct{}  // tells the flusher that there is something
-	enough  chan struct{}  // and that there is much
-	wg      sync.WaitGroup // collector, verification, removal of old generations
+	stop     context.CancelFunc
+	ctx      context.Context
+	diskFull chan struct{}  // wakes the watch
+	changed  chan struct{}  // wakes the flusher: a commit is pending
+	flushDue chan struct{}  // wakes the flusher: so much is pending that it must flush now
+	wg       sync.WaitGroup // collector, verification, removal of old generations
 }
 
-// Open opens the state below Dir, or creates an empty one where there is none.
-// Whatever looks wrong is ErrCorrupt: the caller quarantines the state and
-// rebuilds it. ErrDiskFull, ErrLocked and ErrFormat say what they say.
+// Open opens the state below Dir, or creates an empty one if there is none. If a check fails it
+// returns ErrCorrupt: then call Quarantine and rebuild the state.
 func Open(o Options) (s *Store, err error) {
-	s = &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), refused: make(chan struct{}, 1), dirty: make(chan struct{}, 1), enough: make(chan struct{}, 1)}
+	s = &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), diskFull: make(chan struct{}, 1), changed: make(chan struct{}, 1), flushDue: make(chan struct{}, 1)}
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -94,10 +96,10 @@ func Open(o Options) (s *Store, err error) {
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	defer func() {
 		if p := recover(); p != nil {
-			err = corrupt("opening %q panicked: %v", s.layout.state, p)
+			err = damage.Errorf("opening %q panicked: %v", s.layout.state, p)
 		}
 		if err != nil {
-			s.abandon()
+			s.closeFailedOpen()
 			s = nil
 		}
 	}()
@@ -110,47 +112,49 @@ func Open(o Options) (s *Store, err error) {
 		return s, err
 	}
 	s.startFlusher()
-	s.startCollector()
-	s.startWatch()
+	s.startMaintenance()
+	s.watchDisk()
 	return s, s.verifyStart()
 }
 
-// abandon gives back what a failed Open holds.
-func (s *Store) abandon() {
+// closeFailedOpen releases what a failed Open holds.
+func (s *Store) closeFailedOpen() {
 	s.stop()
 	s.wg.Wait()
 	if s.gen != nil {
 		_ = s.stopGeneration(s.gen)
 	}
-	if s.lock != nil {
-		s.lock.Unlock()
+	if s.dirLock != nil {
+		s.dirLock.Unlock()
 	}
 }
 
 func (s *Store) openMemory() error {
 	var err error
-	s.opts.roomy = true
+	s.opts.largeCompactions = true
 	if s.gen, err = s.startGeneration("memory", "", s.opts); err != nil {
 		return err
 	}
 	if err := writeMeta(s.gen.db, &Format{Version: firstFormat}, &Applied{}); err != nil {
 		return err
 	}
-	return s.load()
+	return s.loadOwnRecords()
 }
 
+// openDisk opens the state in the directory, or creates an empty one. Before that, it locks the
+// directory, checks the free space, and removes what killed processes have left.
 func (s *Store) openDisk() error {
 	if s.opts.Dir == "" {
-		return errors.New("store: Options.Dir is empty")
+		return errors.New("Options.Dir is empty")
 	}
 	if err := os.MkdirAll(s.layout.state, 0o700); err != nil {
 		return err
 	}
-	lock, err := lockFile(s.layout.lock(), s.layout.state)
+	lock, err := disk.LockFile(s.layout.lock(), s.layout.state)
 	if err != nil {
 		return err
 	}
-	s.lock = lock
+	s.dirLock = lock
 	if s.guard = s.opts.Guard; s.guard == nil {
 		if s.guard, err = NewGuard(s.opts.Dir, GuardOptions{Logger: s.log}); err != nil {
 			return err
@@ -159,27 +163,27 @@ func (s *Store) openDisk() error {
 	if err := s.guard.Check(); err != nil {
 		return err
 	}
-	s.opts.roomy = s.guard.roomy()
+	s.opts.largeCompactions = s.guard.HasLargeFloor()
 	name, err := s.layout.readCurrent()
 	if err != nil {
 		return err
 	}
-	if err := s.layout.sweep(name); err != nil {
+	if err := s.layout.removeLeftovers(name); err != nil {
 		return err
 	}
 	if name == "" {
-		return s.create()
+		return s.createState()
 	}
-	return s.reopen(name)
+	return s.openState(name)
 }
 
-// create makes the first generation. CREATING tells a later start that what
-// it finds without a CURRENT never was anybody's state.
-func (s *Store) create() error {
+// createState creates an empty state. The file CREATING exists meanwhile: a start that finds it
+// knows that an earlier one was killed here, and that nothing is lost.
+func (s *Store) createState() error {
 	if err := os.WriteFile(s.layout.creating(), nil, 0o600); err != nil {
 		return err
 	}
-	if err := errors.Join(syncDir(s.layout.state), syncDir(s.opts.Dir)); err != nil {
+	if err := errors.Join(disk.SyncDir(s.layout.state), disk.SyncDir(s.opts.Dir)); err != nil {
 		return err
 	}
 	name, err := s.layout.nextGeneration()
@@ -196,22 +200,22 @@ func (s *Store) create() error {
 	if err := writeMeta(s.gen.db, &Format{Version: firstFormat}, &Applied{}); err != nil {
 		return err
 	}
-	if err := syncDir(dir); err != nil { // Badger has synced the files
+	if err := disk.SyncDir(dir); err != nil { // Badger has synced the files
 		return err
 	}
 	if err := s.layout.setCurrent(name); err != nil {
 		return err
 	}
-	if err := removeDurably(s.layout.creating()); err != nil {
+	if err := disk.RemoveDurably(s.layout.creating()); err != nil {
 		return err
 	}
-	return s.load()
+	return s.loadOwnRecords()
 }
 
-// reopen opens the live generation. Nothing of it is mapped, and nothing is
-// written, before its files are known to be good.
-func (s *Store) reopen(name string) error {
-	if err := removeDurably(s.layout.creating()); err != nil {
+// openState opens the existing state. After a crash it first checks Badger's files, because Badger
+// may end the process if they are damaged.
+func (s *Store) openState(name string) error {
+	if err := disk.RemoveDurably(s.layout.creating()); err != nil {
 		return err
 	}
 	dir := s.layout.gen(name)
@@ -221,29 +225,30 @@ func (s *Store) reopen(name string) error {
 	}
 	s.unclean = !clean
 	if s.unclean {
-		s.log.Info("store: the last stop was not clean, checking the state", "dir", dir)
-		if err := inspect(dir); err != nil {
+		s.log.Info("chronos: last stop was not clean; checking the state", "path", dir)
+		if err := badgerfile.Inspect(dir); err != nil {
 			return err
 		}
 	}
-	if err := removeDurably(s.layout.clean()); err != nil {
+	if err := disk.RemoveDurably(s.layout.clean()); err != nil {
 		return err
 	}
 	if s.gen, err = s.startGeneration(name, dir, s.opts); err != nil {
 		return err
 	}
-	if err := s.load(); err != nil {
+	if err := s.loadOwnRecords(); err != nil {
 		return err
 	}
-	return s.gen.mark.compare(s.applied.Load().Index)
+	return s.gen.watermark.compare(s.applied.Load().Index)
 }
 
-// load reads the engine's own records of the generation just opened.
-func (s *Store) load() error {
+// loadOwnRecords reads the log ID and the applied index from Badger, after it has completed a write
+// that a crash has interrupted.
+func (s *Store) loadOwnRecords() error {
 	if err := s.checkWritten(); err != nil {
 		return err
 	}
-	if err := s.mend(s.gen); err != nil {
+	if err := s.completePartial(s.gen); err != nil {
 		return err
 	}
 	txn := s.gen.db.NewTransaction(false)
@@ -261,7 +266,7 @@ func (s *Store) load() error {
 	return nil
 }
 
-// checkWritten refuses what a newer build wrote, before anything of it is changed.
+// checkWritten returns ErrFormat if a newer build wrote the state, before anything is changed.
 func (s *Store) checkWritten() error {
 	txn := s.gen.db.NewTransaction(false)
 	defer txn.Discard()
@@ -272,20 +277,19 @@ func (s *Store) checkWritten() error {
 	return checkFormat(format.Version, s.layout.state)
 }
 
-// Applied is a copy of the newest committed position in the log.
+// Applied returns the newest committed position in the log.
 func (s *Store) Applied() *Applied { return proto.CloneOf(s.applied.Load()) }
 
-// Index is the newest committed entry of the log.
+// Index returns the index of the newest committed log entry.
 func (s *Store) Index() uint64 { return s.applied.Load().GetIndex() }
 
-// Level is the feature level that the newest committed entry has left; see
-// [Applied].
+// Level returns the feature level after the newest committed log entry; see [Applied].
 func (s *Store) Level() uint32 { return s.applied.Load().GetLevel() }
 
-// LogID ties this state to its Raft log; "" until it is set.
+// LogID returns the ID of the Raft log that the state belongs to, "" until it is set.
 func (s *Store) LogID() string { return *s.logID.Load() }
 
-// SetLogID writes the log ID. It is durable when this returns.
+// SetLogID durably writes which Raft log the state belongs to.
 func (s *Store) SetLogID(id string) error {
 	g, err := s.pin()
 	if err != nil {
@@ -295,11 +299,11 @@ func (s *Store) SetLogID(id string) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
-	if err := s.checkRoom(g); err != nil {
+	if err := s.checkSpace(g); err != nil {
 		return err
 	}
-	return g.write(func() error {
-		if err := s.failure(); err != nil { // while this one waited
+	return g.writeToBadger(func() error {
+		if err := s.failure(); err != nil { // another write may have failed meanwhile
 			return err
 		}
 		if err := writeMeta(g.db, &Format{Version: formatOf(s.applied.Load()), LogId: id}, nil); err != nil {
@@ -314,13 +318,13 @@ func (s *Store) format() *Format {
 	return &Format{Version: formatOf(s.applied.Load()), LogId: s.LogID()}
 }
 
-// Unclean says that the stop before this start was not a clean one.
+// Unclean reports whether the last stop before this start was not clean.
 func (s *Store) Unclean() bool { return s.unclean }
 
-// Guard is the disk guard that this store asks before it writes; nil in memory.
+// Guard returns the guard of the store's disk, nil in memory.
 func (s *Store) Guard() *Guard { return s.guard }
 
-// pin answers the live generation, which stays open until it is left.
+// pin returns the live generation, which stays open until leave.
 func (s *Store) pin() (*generation, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -330,14 +334,14 @@ func (s *Store) pin() (*generation, error) {
 	return s.gen, nil
 }
 
-// startGeneration opens a generation, stopGeneration closes it; between them
-// the watch knows of it.
+// startGeneration opens a generation, whose background work watchDisk controls until
+// stopGeneration.
 func (s *Store) startGeneration(name, dir string, o Options) (*generation, error) {
 	g, err := openGeneration(name, dir, o, s.log)
 	if err == nil {
 		s.mu.Lock()
 		defer s.mu.Unlock()
-		s.badgers = append(s.badgers, g)
+		s.generations = append(s.generations, g)
 	}
 	return g, err
 }
@@ -346,39 +350,40 @@ func (s *Store) stopGeneration(g *generation) error {
 	err := g.close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.badgers = slices.DeleteFunc(s.badgers, func(o *generation) bool { return o == g })
+	s.generations = slices.DeleteFunc(s.generations, func(o *generation) bool { return o == g })
 	return err
 }
 
-func (s *Store) running() []*generation {
+func (s *Store) openGenerations() []*generation {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	return slices.Clone(s.badgers)
+	return slices.Clone(s.generations)
 }
 
-// lives tells if a generation is the one that is read and written, as long as any is.
-func (s *Store) lives(g *generation) bool {
+// isLive reports whether a generation is the one that calls read and write.
+func (s *Store) isLive(g *generation) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return s.gen == g && !s.closed && s.failed.Load() == nil
 }
 
-// checkRoom asks whether a commit may touch the disk.
-func (s *Store) checkRoom(g *generation) error {
+// checkSpace returns ErrDiskFull if there is too little free space to write. It also lets watchDisk
+// know.
+func (s *Store) checkSpace(g *generation) error {
 	if s.guard == nil {
 		return nil
 	}
 	err := s.guard.Check()
 	if err == nil {
-		err = g.files.ready()
+		err = g.files.retry()
 	}
 	if err != nil {
-		return s.refuse(err)
+		return s.wakeWatch(err)
 	}
 	return nil
 }
 
-// failure answers why the store writes nothing any more, nil while it does.
+// failure returns why the store writes nothing any more, nil while it does.
 func (s *Store) failure() error {
 	if p := s.failed.Load(); p != nil {
 		return *p
@@ -386,8 +391,8 @@ func (s *Store) failure() error {
 	return nil
 }
 
-// fail ends all writing. The error never is ErrDiskFull, whatever the cause: who waits
-// for room would wait for ever.
+// fail ends all writing. It returns an error that does not match ErrDiskFull, whatever the cause,
+// because waiting for free space does not help.
 func (s *Store) fail(cause error) error {
 	err := fmt.Errorf("%w: close it and open it again: %w", ErrFailed, cause)
 	if errors.Is(cause, ErrDiskFull) {

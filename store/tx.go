@@ -4,130 +4,134 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
 var (
-	errTxOpen   = errors.New("store: another transaction is open")
-	errScanning = errors.New("store: no writing within a scan of the same transaction")
+	errTxOpen   = errors.New("another transaction is open")
+	errScanning = errors.New("cannot write within a scan of the same transaction")
 )
 
-// Tx collects what one batch of log entries does and commits it as a whole,
-// together with the index up to which the log is applied. It reads its own writes. Not safe for concurrent use, and one at a time.
+// Tx is a transaction: it collects the changes of one or more log entries and commits them as a
+// whole, together with the applied index. It reads its own writes. A store has one Tx at a time,
+// for use by one goroutine.
 type Tx struct {
 	records
 	s       *Store
 	gen     *generation
-	view    *view
-	overlay *overlay
+	view    *memory.View
+	cache   *txCache
 	applied *Applied
 	cells   int // dirty cells
 	bytes   int // their keys and values, roughly
-	scans   int // under way
-	over    error
+	scans   int // running scans
+	ended   error
 }
 
-// Begin starts the transaction. When that is not possible every call on it
-// answers why.
+// Begin starts a transaction. If that fails, each call on the transaction returns the error.
 func (s *Store) Begin() *Tx {
 	t := &Tx{s: s, applied: &Applied{}}
 	t.src = t
 	g, err := s.pin()
 	if err != nil {
-		t.over = err
+		t.ended = err
 		return t
 	}
 	if !s.txOpen.CompareAndSwap(false, true) {
 		g.leave()
-		t.over = errTxOpen
+		t.ended = errTxOpen
 		return t
 	}
-	v, err := g.pending.view()
+	v, err := g.pending.View()
 	if err != nil {
 		s.txOpen.Store(false)
 		g.leave()
-		t.over = err
+		t.ended = err
 		return t
 	}
-	t.gen, t.overlay, t.view = g, g.overlay, v
+	t.gen, t.cache, t.view = g, g.txCache, v
 	t.applied = s.Applied()
 	return t
 }
 
-// Applied is the caller's to change: index, term, log time and sequence.
-// Digest and records are computed by Commit.
+// Applied returns the record meta/applied, which says up to which log entry the state has come.
+// Commit writes it together with the changes. Before that, the caller updates its fields for the
+// entries that it applies: index, term, log time, sequence and level. Commit computes the others,
+// the digest and the number of records.
 func (t *Tx) Applied() *Applied { return t.applied }
 
-// Size tells how much a commit would write: cells against MaxCells, bytes
-// against MaxBytes.
+// Size returns how much a commit would write, to be compared with MaxCells and MaxBytes.
 func (t *Tx) Size() (cells, bytes int) { return t.cells, t.bytes }
 
-// MaxCells and MaxBytes are what one Badger transaction can carry. Commit takes
-// more, which is flushed in parts: see redo.go.
+// MaxCells and MaxBytes are the limits of one Badger transaction. Commit accepts more, and the
+// store writes that in parts; see redo_file.go.
 const (
 	MaxCells = batchCells - 16
 	MaxBytes = batchBytes - 4096
-	// MaxRecord is the largest encoded record Put takes.
-	MaxRecord = maxValue - 64
+	// MaxRecord is the size of the largest encoded record that Put accepts.
+	MaxRecord = codec.MaxRecord
 )
 
-// cell answers what is known of a key, and asks the tables if nothing is.
-func (t *Tx) cell(key []byte) (*segment, *cell, error) {
-	if t.over != nil {
-		return nil, nil, t.over
+// cell returns what the transaction knows of a record: its committed value and the new one. The
+// first time, it reads the committed value, unless the cache has it from an earlier transaction.
+func (t *Tx) cell(key []byte) (*cell, error) {
+	if t.ended != nil {
+		return nil, t.ended
 	}
-	seg := t.overlay.segment(key)
-	if c := t.overlay.find(seg, key); c != nil {
-		return seg, c, nil
+	if c := t.cache.find(key); c != nil {
+		return c, nil
 	}
-	old, err := t.view.get(key)
+	old, err := t.view.Get(key)
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
-	return seg, t.overlay.learn(seg, key, old), nil
+	return t.cache.remember(key, old), nil
 }
 
-// absent takes a caller's word that there is no such record: the tables need not be
-// asked. What is known already stands.
+// absent notes that a record does not exist, because the caller promises so; see NoExecution. It
+// changes nothing if the cache knows the record.
 func (t *Tx) absent(key []byte) error {
-	if t.over != nil {
-		return t.over
+	if t.ended != nil {
+		return t.ended
 	}
-	if seg := t.overlay.segment(key); t.overlay.find(seg, key) == nil {
-		t.overlay.learn(seg, key, nil)
+	if t.cache.find(key) == nil {
+		t.cache.remember(key, nil)
 	}
 	return nil
 }
 
-// Job reads jobs/{id}; nil when there is none. The record is shared by all who read
-// it, also after the transaction: whoever changes it changes a copy.
+// Job reads jobs/{id}, nil if there is none. All readers share the record, also after the
+// transaction: change only a copy.
 func (t *Tx) Job(id string) (*Job, error) {
 	key := jobKey(id)
-	_, c, err := t.cell(key)
+	c, err := t.cell(key)
 	if err != nil || c.value == nil {
 		return nil, err
 	}
 	if c.job == nil {
 		j := &Job{}
-		if err := decode(key, c.value[envelopeHeader:], j); err != nil {
+		if err := codec.Decode(key, c.value[codec.EnvelopeSize:], j); err != nil {
 			return nil, err
 		}
-		t.overlay.change(c, c.value, j)
+		t.cache.change(c, c.value, j)
 	}
 	return c.job, nil
 }
 
-// Get reads a record as this transaction sees it; false when it is absent.
+// Get reads a record with the writes of this transaction. It returns false if there is none.
 func (t *Tx) Get(key []byte, into Message) (bool, error) {
-	_, c, err := t.cell(key)
+	c, err := t.cell(key)
 	if err != nil || c.value == nil {
 		return false, err
 	}
-	return true, decode(key, c.value[envelopeHeader:], into)
+	return true, codec.Decode(key, c.value[codec.EnvelopeSize:], into)
 }
 
 // Put writes a record.
 func (t *Tx) Put(key []byte, m Message) error {
-	value, err := seal(key, m)
+	value, err := codec.Seal(key, m)
 	if err != nil {
 		return err
 	}
@@ -137,9 +141,11 @@ func (t *Tx) Put(key []byte, m Message) error {
 	return t.set(key, value)
 }
 
-// Delete removes a record; nothing happens when it is absent.
+// Delete removes a record, if it exists.
 func (t *Tx) Delete(key []byte) error { return t.set(key, nil) }
 
+// set changes a record within the transaction; a nil value deletes it. It saves the previous value
+// for Undo.
 func (t *Tx) set(key, value []byte) error {
 	if t.scans > 0 {
 		return errScanning
@@ -147,7 +153,7 @@ func (t *Tx) set(key, value []byte) error {
 	if err := writableKey(key); err != nil {
 		return err
 	}
-	seg, c, err := t.cell(key)
+	c, err := t.cell(key)
 	if err != nil {
 		return err
 	}
@@ -155,78 +161,78 @@ func (t *Tx) set(key, value []byte) error {
 		t.bytes += len(value) - len(c.value)
 	} else {
 		t.cells++
-		t.bytes += len(key) + len(value) + cellCost
+		t.bytes += len(key) + len(value) + memory.ChangeCost
 	}
-	t.overlay.change(c, value, nil)
-	c.done = false
-	seg.touch(c)
+	t.cache.undo = append(t.cache.undo, undoEntry{c, c.value, c.job, c.notNeeded})
+	t.cache.change(c, value, nil)
+	c.notNeeded = false
+	c.touch()
 	return nil
 }
 
-// done says of a record that was just written that it will hardly be read again.
-func (t *Tx) done(key []byte) {
-	if c := t.overlay.segment(key).young[string(key)]; c != nil {
-		c.done = true
+// notNeeded notes that a record which was just written will hardly be read again.
+func (t *Tx) notNeeded(key []byte) {
+	if c := t.cache.find(key); c != nil {
+		c.notNeeded = true
 	}
 }
 
-// cellCost is what Badger adds to a key and a value when it measures a
-// transaction, rounded up.
-const cellCost = 16
-
-// maxKey keeps keys below what Badger takes, with its time stamp.
-const maxKey = 4096
-
-// writableKey refuses what is not a record's key. meta/ is the engine's own.
+// writableKey returns an error if records cannot have this key. Keys below meta/ belong to the
+// store.
 func writableKey(key []byte) error {
-	if len(key) > maxKey || len(segmentOf(key)) == 0 || bytes.HasPrefix(key, []byte(prefixMeta)) {
+	if len(key) > codec.MaxKey {
+		return fmt.Errorf("%w: key %.64q has %d bytes, at most %d fit", ErrTooBig, key, len(key), codec.MaxKey)
+	}
+	if len(segmentOf(key)) == 0 || bytes.HasPrefix(key, []byte(prefixMeta)) {
 		return fmt.Errorf("%w: %.64q", errKey, key)
 	}
 	return nil
 }
 
-// Scan walks the records with a prefix in ascending order, from the first key
-// that is not below from, own writes included. Key and decode are valid within
-// the callback only, and the callback may not write.
+// Scan reads the records with a prefix in ascending order, starting at the key from, with the
+// writes of this transaction. Key and decode are valid within the callback only, and the callback
+// may not write.
 func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
-	if t.over != nil {
-		return t.over
+	if t.ended != nil {
+		return t.ended
 	}
 	start := prefix
 	if bytes.Compare(from, start) > 0 {
 		start = from
 	}
-	sc, err := t.view.scan(prefix, start, false, own(t.overlay.within(prefix, start)))
+	sc, err := t.view.Scan(prefix, start, false, runOf(t.cache.dirtyWithPrefix(prefix, start)))
 	if err != nil {
 		return err
 	}
-	defer sc.close()
+	defer sc.Close()
 	t.scans++
 	defer func() { t.scans-- }()
-	return sc.each(fn)
+	return sc.Each(fn)
 }
 
-// own is what this transaction has written so far.
-func own(cells []*cell) run {
-	r := run{changes: make([]delta, len(cells))}
+// runOf returns cells as changes for a scan.
+func runOf(cells []*cell) memory.Run {
+	r := memory.Run{Changes: make([]memory.Change, len(cells))}
 	for i, c := range cells {
-		r.changes[i] = delta{key: c.key, value: c.value}
+		r.Changes[i] = memory.Change{Key: c.key, Value: c.value}
 	}
 	return r
 }
 
-// Discard ends the transaction without a trace. After Commit it does nothing.
+// Discard ends the transaction without changes. After Commit it does nothing.
 func (t *Tx) Discard() { t.end(ErrClosed, false) }
 
+// end ends the transaction. Its changes stay in the cache if they were committed, and are dropped
+// otherwise. Later calls return why.
 func (t *Tx) end(why error, committed bool) {
 	if t.gen == nil {
 		return
 	}
-	t.over = why
-	t.overlay.end(committed)
-	t.view.release()
+	t.ended = why
+	t.cache.end(committed)
+	t.view.Release()
 	t.gen.leave()
 	t.gen = nil
-	t.overlay = nil
+	t.cache = nil
 	t.s.txOpen.Store(false)
 }

@@ -9,6 +9,8 @@ import (
 	"slices"
 	"strings"
 	"testing"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 // model is what a Tx should be: a sorted map that can be thrown away.
@@ -189,10 +191,13 @@ func TestTxRules(t *testing.T) {
 	if err := s.Begin().Commit(); !errors.Is(err, errTxOpen) {
 		t.Errorf("two transactions at once: %v", err)
 	}
-	for _, key := range []string{"", "nosegment", "meta/applied", strings.Repeat("k/", maxKey)} {
+	for _, key := range []string{"", "nosegment", "meta/applied"} {
 		if err := tx.Put([]byte(key), &Reference{}); !errors.Is(err, errKey) {
 			t.Errorf("key %.20q: %v", key, err)
 		}
+	}
+	if err := tx.PutJob(strings.Repeat("k", codec.MaxKey), &Job{}); !errors.Is(err, ErrTooBig) {
+		t.Errorf("a key of 4 KiB: %v", err)
 	}
 	if err := tx.PutJob("big", &Job{Note: strings.Repeat("x", MaxRecord)}); !errors.Is(err, ErrTooBig) {
 		t.Errorf("a record of 1 MiB: %v", err)

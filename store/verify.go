@@ -3,22 +3,27 @@ package store
 import (
 	"bytes"
 	"context"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// verifyInline is up to how many records an unclean start is verified before
-// Open returns, about a quarter of a second; above, it is done beside.
+// verifyInline is how many records Open verifies at most before it returns, after an unclean stop.
+// That takes about a quarter of a second. More records are verified in the background.
 const verifyInline = 200_000
 
-// Verify reads every record, checks its envelope, and compares their sum and
-// count with what the newest batch recorded. ErrCorrupt when they differ.
+// Verify reads and checks all records, and compares their digest and count with those of the newest
+// commit. It returns ErrCorrupt if they differ.
 func (s *Store) Verify(ctx context.Context) error {
 	return s.View(func(r *Reader) error { return r.verify(ctx) })
 }
 
+// verify reads all records, and compares their digest and number with those that the commit of r
+// has noted. Reading also checks the checksum of each record.
 func (r *Reader) verify(ctx context.Context) error {
 	var digest, count uint64
-	err := r.each(func(key, value []byte) error {
-		digest += recordHash(key, value)
+	err := r.eachRecord(func(key, value []byte) error {
+		digest += codec.Hash(key, value)
 		if count++; count%1024 == 0 {
 			return ctx.Err()
 		}
@@ -27,77 +32,64 @@ func (r *Reader) verify(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	return r.match(digest, count)
+	return r.compareDigest(digest, count)
 }
 
-// match compares a sum over all records with the applied record's.
-func (r *Reader) match(digest, count uint64) error {
-	if digest != r.view.applied.Digest || count != r.view.applied.Records {
-		return corrupt("at index %d there should be %d records with digest %016x, there are %d with %016x",
-			r.view.applied.Index, r.view.applied.Records, r.view.applied.Digest, count, digest)
+// compareDigest compares digest and count with those of the newest commit.
+func (r *Reader) compareDigest(digest, count uint64) error {
+	if digest != r.view.Applied.Digest || count != r.view.Applied.Records {
+		return damage.Errorf("at index %d there should be %d records with digest %016x, there are %d with %016x",
+			r.view.Applied.Index, r.view.Applied.Records, r.view.Applied.Digest, count, digest)
 	}
 	return nil
 }
 
-// each walks all records, the engine's own left out, as bytes.
-func (r *Reader) each(fn func(key, value []byte) error) error {
-	sc, err := r.view.scan(nil, nil, false)
+// eachRecord calls fn with the key and the encoded value of each record, except the store's own.
+func (r *Reader) eachRecord(fn func(key, value []byte) error) error {
+	sc, err := r.view.Scan(nil, nil, false)
 	if err != nil {
 		return err
 	}
-	defer sc.close()
+	defer sc.Close()
 	for {
-		ok, err := sc.next()
+		ok, err := sc.Next()
 		if err != nil || !ok {
 			return err
 		}
 		if r.gen.aborted.Load() {
 			return ErrClosed
 		}
-		if bytes.HasPrefix(sc.key, []byte(prefixMeta)) {
+		if bytes.HasPrefix(sc.Key, []byte(prefixMeta)) {
 			continue
 		}
-		if err := fn(sc.key, sc.value); err != nil {
+		if err := fn(sc.Key, sc.Value); err != nil {
 			return err
 		}
 	}
 }
 
-// verifyStart checks what was opened: at once after an unclean stop when there
-// is little of it, beside the work otherwise. After a clean stop the files are
-// known to be the ones Badger left; that it left all there was to leave is
-// checked here, for its compaction drops a table that it could not create.
+// verifyStart verifies a state on disk at each start. It does so before Open returns if the last
+// stop was unclean and there are few records, else in the background. A clean stop is not enough:
+// if Badger's compaction cannot create a table, it goes on without it. All files then match the list
+// of the clean stop (CLEAN), but records are missing.
 func (s *Store) verifyStart() error {
 	if s.unclean && s.applied.Load().Records <= s.opts.verifyInline {
 		return s.Verify(s.ctx)
 	}
 	if !s.opts.InMemory {
-		s.wg.Go(s.scrub)
+		s.wg.Go(s.verifyAndReport)
 	}
 	return nil
 }
 
-// scrub verifies beside the work and reports what it finds.
-func (s *Store) scrub() {
-	g := s.live()
-	err := s.Verify(s.ctx)
-	if err == nil || s.ctx.Err() != nil || s.live() != g {
-		return // fine, interrupted, or replaced by a restore meanwhile
-	}
-	s.log.Error("store: verification failed", "dir", s.layout.state, "error", err)
-	if s.opts.OnCorrupt != nil {
-		s.opts.OnCorrupt(err)
-	}
-}
-
-// Dump hands out everything that two nodes at the same index must agree on,
-// in key order: all records, and meta/applied. Slices are valid within fn only.
+// Dump calls fn with everything that must be equal on two nodes at the same index, in key order:
+// all records, and meta/applied. Slices are valid within fn only.
 func (s *Store) Dump(fn func(key, value []byte) error) error {
 	return s.View(func(r *Reader) error {
-		if err := r.each(fn); err != nil {
+		if err := r.eachRecord(fn); err != nil {
 			return err
 		}
-		value, err := r.view.applied.MarshalVT()
+		value, err := r.view.Applied.MarshalVT()
 		if err != nil {
 			return err
 		}

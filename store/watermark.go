@@ -5,13 +5,15 @@ import (
 	"hash/crc32"
 	"os"
 	"path/filepath"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// watermark remembers the newest index that a commit has acknowledged, in a
-// small file that is overwritten in place and never synced. It is written
-// after the commit, so whatever of it survives a crash is at most what Badger
-// must still have: a damaged write-ahead log, whose tail Badger drops without
-// a word, shows as a state older than its watermark.
+// watermark keeps the newest flushed index in a small file, which is overwritten in place and never
+// synced. It is written after the flush, so after a crash Badger must have at least that index. If
+// Badger has dropped the damaged end of its log, which it does not report, the state is older than
+// its watermark.
 type watermark struct {
 	f    *os.File
 	keep bool
@@ -20,6 +22,8 @@ type watermark struct {
 
 const nameWatermark = "APPLIED"
 
+// openWatermark opens the file WATERMARK and reads the index in it, which says up to which log
+// entry Badger had everything. It ignores an index with a wrong checksum.
 func openWatermark(dir string, keep bool) (*watermark, error) {
 	f, err := os.OpenFile(filepath.Join(dir, nameWatermark), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
@@ -28,29 +32,30 @@ func openWatermark(dir string, keep bool) (*watermark, error) {
 	w := &watermark{f: f, keep: keep}
 	var b [12]byte
 	if _, err := f.ReadAt(b[:], 0); err == nil {
-		if crc32.Checksum(b[:8], castagnoli) == binary.BigEndian.Uint32(b[8:]) {
+		if crc32.Checksum(b[:8], codec.Castagnoli) == binary.BigEndian.Uint32(b[8:]) {
 			w.last = binary.BigEndian.Uint64(b[:])
 		}
 	}
 	return w, nil
 }
 
-// set is best effort: without it damage is found a little later, by digest.
+// set writes the index. It ignores errors: without the watermark, the digest shows damage a little
+// later.
 func (w *watermark) set(index uint64) {
 	if !w.keep {
 		return
 	}
 	var b [12]byte
 	binary.BigEndian.PutUint64(b[:], index)
-	binary.BigEndian.PutUint32(b[8:], crc32.Checksum(b[:8], castagnoli))
+	binary.BigEndian.PutUint32(b[8:], crc32.Checksum(b[:8], codec.Castagnoli))
 	_, _ = w.f.WriteAt(b[:], 0)
 	w.last = index
 }
 
-// compare refuses a state that has lost acknowledged commits.
+// compare returns ErrCorrupt if the state lacks acknowledged commits.
 func (w *watermark) compare(applied uint64) error {
 	if w.keep && applied < w.last {
-		return corrupt("commits up to index %d were acknowledged, the state ends at %d", w.last, applied)
+		return damage.Errorf("commits up to index %d were acknowledged, the state ends at %d", w.last, applied)
 	}
 	return nil
 }

@@ -6,7 +6,7 @@ body:
     attributes:
       value: |
         A vulnerability is not for here: see [SECURITY.md](https://github.com/chronos-go/chronos/security/policy).
-        The text of an error is often in [docs/operations.md](https://github.com/chronos-go/chronos/blob/main/docs/operations.md), with what to do.
+        The text of an error is often in [docs/troubleshooting.md](https://github.com/chronos-go/chronos/blob/main/docs/troubleshooting.md), with what to do.
   - type: input
     id: version
     attributes:

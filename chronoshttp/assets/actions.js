@@ -1,62 +1,137 @@
-// What can be done, each with a question before it.
+// What a user can do. Each action asks first.
 
 import { ask, toast } from './dialog.js';
 import { may, post } from './api.js';
-import { h, path } from './dom.js';
+import { at, failures, h, path, plural } from './dom.js';
 
-const note = { name: 'note', label: 'Why (kept in the history)', placeholder: 'optional' };
+const note = { name: 'note', label: 'Reason (optional, kept in the history)' };
+const newKey = () => crypto.randomUUID?.() || `${Date.now()}-${Math.random()}`; // a repeated request with it has one effect
+
+const consequences = {
+  trigger: 'in addition to the schedule.',
+  pause: 'Nothing starts by schedule until you resume it. Running executions continue.',
+  resume: 'The schedule continues from now. Due times during the pause are recorded as skipped.',
+};
 
 export async function trigger(job) {
-  const key = crypto.randomUUID?.() || `${Date.now()}-${Math.random()}`; // pressed twice is meant once
+  const key = newKey();
   const done = await ask({
     title: `Trigger ${job.id}?`,
-    text: ['It runs now, beside its schedule, with the definition it has.', job.state.paused && 'It is paused: that holds up the schedule only.'].filter(Boolean),
+    text: [`It runs now, ${consequences.trigger}`, job.state.paused && 'It is paused, but that stops only its schedule.'].filter(Boolean),
     confirm: 'Trigger',
-    fields: [{ name: 'payload', label: 'Payload in place of the job’s own', lines: 3, placeholder: 'leave empty for the job’s own' }, note],
-    act: (v) => post(`/jobs/${path(job.id)}:trigger`, { note: v.note || undefined, payload: v.payload || undefined }, { 'Idempotency-Key': key }),
+    fields: [{ name: 'payload', label: 'Payload', lines: 3, placeholder: 'empty: the payload of the job' }, note, { name: 'at', label: 'Run at (optional)', type: 'datetime-local' }],
+    act: (v) => post(`/jobs/${path(job.id)}:trigger`, { note: v.note || undefined, payload: v.payload || undefined, at: v.at ? new Date(v.at).toISOString() : undefined }, { 'Idempotency-Key': key }),
   });
-  if (done) toast(`${job.id} was triggered: ${done.status}${done.reason ? `, ${done.reason}` : ''}`, done.status === 'skipped' ? 'warn' : 'good');
+  if (done) toast(`Triggered ${job.id}: ${done.status}${done.reason ? `, ${done.reason}` : ''}`, done.status === 'skipped' ? 'warn' : 'good');
   return done;
 }
 
 export async function pause(job) {
   const done = await ask({
-    title: `Pause ${job.id}?`, text: 'Nothing of its schedule fires until it is resumed. What runs goes on.', confirm: 'Pause', fields: [note],
-    act: (v) => post(`/jobs/${path(job.id)}:pause`, { note: v.note || undefined }),
+    title: `Pause ${job.id}?`, text: consequences.pause, confirm: 'Pause',
+    fields: [note, { name: 'until', label: 'Resume at (optional)', type: 'datetime-local' }],
+    act: (v) => post(`/jobs/${path(job.id)}:pause`, { note: v.note || undefined, until: v.until ? new Date(v.until).toISOString() : undefined }),
   });
-  if (done) toast(`${job.id} is paused`);
+  if (done) toast(`Paused ${job.id}`);
   return done;
 }
 
 export async function resume(job) {
   const done = await ask({
-    title: `Resume ${job.id}?`, text: 'Its schedule goes on from now. Instants that fell into the pause are recorded as skipped.', confirm: 'Resume',
+    title: `Resume ${job.id}?`, text: consequences.resume, confirm: 'Resume',
     act: () => post(`/jobs/${path(job.id)}:resume`),
   });
-  if (done) toast(`${job.id} goes on`);
+  if (done) toast(`Resumed ${job.id}`);
+  return done;
+}
+
+// skip skips the next run of a job, or has it take place after all.
+export async function skip(job) {
+  const due = job.state.next_due;
+  const back = job.state.skip_due === due;
+  const done = await ask({
+    title: back ? `Run ${job.id} at its next due time?` : `Skip the next run of ${job.id}?`,
+    text: back ? `The run at ${at(due)} is not skipped any more.` : `Nothing runs at ${at(due)}. The history records it as skipped.`,
+    confirm: back ? 'Run it' : 'Skip it',
+    act: () => (back ? post(`/jobs/${path(job.id)}:resume`) : post(`/jobs/${path(job.id)}:skip`, { due })),
+  });
+  if (done) toast(back ? `${job.id} runs at its next due time` : `Skipping the next run of ${job.id}`);
+  return done;
+}
+
+const bulk = {
+  trigger: { verb: 'Trigger', past: 'Triggered', text: `They run now, ${consequences.trigger}`, fields: [note], send: (id, v, key) => post(`/jobs/${path(id)}:trigger`, { note: v.note || undefined }, { 'Idempotency-Key': key }) },
+  pause: { verb: 'Pause', past: 'Paused', text: consequences.pause.replace('resume it', 'resume them'), fields: [note], send: (id, v) => post(`/jobs/${path(id)}:pause`, { note: v.note || undefined }) },
+  resume: { verb: 'Resume', past: 'Resumed', text: consequences.resume.replace('The schedule continues', 'Their schedules continue'), send: (id) => post(`/jobs/${path(id)}:resume`) },
+};
+
+// actOnAll triggers, pauses or resumes several jobs after one question. The dialog names
+// the jobs that failed, and its button then tries only those again.
+export async function actOnAll(action, ids) {
+  const { verb, past, text, fields, send } = bulk[action];
+  const left = new Map(ids.map((id) => [id, newKey()]));
+  const names = ids.slice(0, 10).join(', ') + (ids.length > 10 ? ` and ${ids.length - 10} others` : '');
+  let skipped = 0;
+  const done = await ask({
+    title: `${verb} ${plural(ids.length, 'job')}?`, text: [names, text], confirm: `${verb} ${plural(ids.length, 'job')}`, fields,
+    act: async (v) => {
+      const waiting = [...left]; const problems = [];
+      const worker = async () => {
+        for (let next = waiting.pop(); next; next = waiting.pop()) {
+          const [id, key] = next;
+          try {
+            const answer = await send(id, v, key);
+            if (answer?.status === 'skipped') skipped++;
+            left.delete(id);
+          } catch (error) {
+            problems.push(`${id}: ${error.detail || error.message}`);
+          }
+        }
+      };
+      await Promise.all([1, 2, 3, 4].map(worker)); // a browser has six connections, and the events take one
+      if (problems.length) {
+        const more = problems.length > 3 ? `; and ${problems.length - 3} more` : '';
+        throw Object.assign(new Error(problems.slice(0, 3).join('; ') + more), { title: `${problems.length} of ${plural(ids.length, 'job')} failed` });
+      }
+      return true;
+    },
+  });
+  if (done) toast(`${past} ${plural(ids.length, 'job')}${skipped ? `; ${skipped} skipped, because they still run` : ''}`, skipped ? 'warn' : 'good');
   return done;
 }
 
 export async function rollback(job, version) {
   const done = await ask({
     title: `Roll ${job.id} back to version ${version}?`, danger: true, confirm: `Roll back to ${version}`,
-    text: 'A new version is made with the definition of that one, its secrets included. Instants from before do not fire again.',
+    text: `This creates a new version with the definition of version ${version}, including its secrets. Past due times do not run again.`,
     act: () => post(`/jobs/${path(job.id)}:rollback`, { version }),
   });
   if (done) toast(`${job.id} has version ${done.version} now`);
   return done;
 }
 
+export async function cancelBackfill(job, backfill) {
+  const done = await ask({
+    title: 'Cancel this backfill?', danger: true, confirm: 'Cancel backfill', dismiss: 'Close',
+    text: 'Its waiting executions end at once. Those that run go on.',
+    act: () => post(`/jobs/${path(job)}:cancel-backfill`, { backfill: backfill.id }),
+  });
+  if (done) toast(`Canceled ${plural(done.count, 'execution')}`);
+  return done;
+}
+
 const ends = {
-  cancel: ['Cancel this execution?', 'Its handler is asked to end. What only waits ends at once.', 'Cancel execution', 'was asked to end'],
-  terminate: ['Terminate this execution?', 'It ends in the ledger at once, whatever its handler does; what that reports later is refused.', 'Terminate', 'was terminated'],
-  redrive: ['Run this execution again?', 'It gets a new round of attempts, under the same ID.', 'Run again', 'runs again'],
+  cancel: ['Cancel this execution?', 'Chronos asks its handler to stop. An execution that has not started ends at once.', 'Cancel execution', 'Canceling', 'Close'],
+  terminate: ['Terminate this execution?', 'It ends in the history at once, even if its handler continues. What the handler reports later is rejected.', 'Terminate', 'Terminated'],
+  redrive: ['Run this execution again?', 'It gets new attempts under the same ID.', 'Run again', 'Running again:'],
 };
 
 export async function end(x, how) {
-  const [title, text, confirm, said] = ends[how];
-  const done = await ask({ title, text: [x.id, text], confirm, danger: how !== 'redrive', act: () => post(`/executions/${path(x.id)}:${how}`) });
-  if (done) toast(`${x.id} ${said}`);
+  const [title, text, confirm, said, dismiss] = ends[how];
+  const fields = how === 'redrive' && x.has_checkpoint ? [{ name: 'over', type: 'checkbox', label: 'Start over, instead of continuing from its checkpoint' }] : [];
+  const act = (v) => post(`/executions/${path(x.id)}:${how}`, v.over ? { start_over: true } : undefined);
+  const done = await ask({ title, text: [x.id, text], confirm, dismiss, danger: how !== 'redrive', fields, act });
+  if (done) toast(`${said} ${x.id}`);
   return done;
 }
 
@@ -64,6 +139,12 @@ export async function end(x, how) {
 export function button(action, label, act, props) {
   if (!may(action)) return null;
   return h('button', { type: 'button', ...props, on: { click: act } }, label);
+}
+
+// skipButton is for the job's own page: lists have no room for it.
+export function skipButton(job, after) {
+  const back = job.state.skip_due === job.state.next_due;
+  return job.state.next_due && button(back ? 'resume' : 'pause', back ? 'Do not skip' : 'Skip next run', async () => { if (await skip(job)) after(); }, { 'data-key': `skip ${job.id}` });
 }
 
 export function jobButtons(job, after) {
@@ -80,7 +161,7 @@ export function executionButtons(x, after) {
   if (!x.final) {
     return h('span', { class: 'buttons' }, button('cancel', 'Cancel', run('cancel'), name('Cancel')), x.status === 'running' && button('terminate', 'Terminate', run('terminate'), name('Terminate')));
   }
-  if (['failed', 'timed_out', 'lost', 'canceled', 'terminated'].includes(x.status) && x.attempt > 0) {
+  if ([...failures, 'canceled', 'terminated'].includes(x.status) && x.attempt > 0) {
     return h('span', { class: 'buttons' }, button('redrive', 'Run again', run('redrive'), name('Run again')));
   }
   return null;

@@ -13,16 +13,26 @@ export class Problem extends Error {
   }
 }
 
+// address is that of a part of the API. A page that was opened as
+// http://user:password@host/ has the password in its address, and fetch refuses to use
+// such an address. The browser sends the password by itself.
+export function address(path) {
+  const url = new URL(`api/v1${path}`, document.baseURI);
+  url.username = '';
+  url.password = '';
+  return url.href;
+}
+
 async function call(method, path, body, headers) {
   let answer;
   try {
-    answer = await fetch(`api/v1${path}`, {
+    answer = await fetch(address(path), {
       method, credentials: 'same-origin', cache: 'no-store',
       headers: { ...(body === undefined ? {} : { 'Content-Type': 'application/json' }), ...headers },
       body: body === undefined ? undefined : JSON.stringify(body),
     });
   } catch {
-    throw new Problem({ title: 'The server cannot be reached', detail: 'It may be down, or the network is. What is shown may be old.' }, 0);
+    throw new Problem({ title: 'Cannot reach the server', detail: 'The server or the network may be down. This page may show old data.' }, 0);
   }
   const text = await answer.text();
   let value = null;

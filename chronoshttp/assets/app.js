@@ -43,13 +43,14 @@ async function show(focus) {
   if (mine === turn) main.removeAttribute('aria-busy');
 }
 
-// refresh reads anew what the page shows. Events come in bursts: there is at most
-// one read at a time, and one a second.
-let reading = false; let again = false; let last = 0;
+// refresh reads again what the page shows. Events come in bursts: there is at most one
+// read at a time, and one a second. If a read takes long, because there are many jobs, the
+// next one waits ten times as long, so that an open page takes little of the server.
+let reading = false; let again = false; let next = 0;
 async function refresh() {
   if (reading) { again = true; return; }
   reading = true;
-  const page = current;
+  const page = current; const began = Date.now();
   try {
     await page.update();
     if (page === current) page.error?.replaceChildren();
@@ -59,15 +60,16 @@ async function refresh() {
       else toast(error.message, 'bad');
     }
   }
-  last = Date.now();
+  next = Date.now() + Math.min(10_000, Math.max(1000, 10 * (Date.now() - began)));
   reading = false;
+  if (page !== current) next = 0;
   if (again || page !== current) { again = false; soon(); }
 }
 
 let planned;
 function soon() {
   if (planned) return;
-  planned = setTimeout(() => { planned = undefined; refresh(); }, Math.max(0, 1000 - (Date.now() - last)));
+  planned = setTimeout(() => { planned = undefined; refresh(); }, Math.max(0, next - Date.now()));
 }
 
 function theme() {
@@ -83,7 +85,7 @@ let leader;
 function noted(status) {
   setNow(status.now);
   if (status.clustered && leader !== undefined && leader !== status.leader) {
-    toast(status.leader ? `${status.leader} leads now` : 'The cluster has no leader at the moment', status.leader ? 'good' : 'bad');
+    toast(status.leader ? `${status.leader} is the leader now` : 'The cluster has no leader', status.leader ? 'good' : 'bad');
   }
   if (status.clustered) leader = status.leader || '';
 }
@@ -102,7 +104,8 @@ async function start() {
   }
   addEventListener('hashchange', () => show(true));
   connect({
-    onEvent: soon, onReset: soon,
+    onEvent: soon,
+    onReset: () => { toast('Some events were missed. The page reads everything again.'); soon(); },
     onStatus: (status) => { noted(status); soon(); },
     onState: (state) => {
       const live = document.getElementById('live');
@@ -111,7 +114,7 @@ async function start() {
       document.getElementById('live-text').textContent = state;
     },
   });
-  setInterval(() => { if (!document.hidden) soon(); }, 30_000); // next due instants move on without events
+  setInterval(() => { if (!document.hidden) soon(); }, 30_000); // the next due times move on without events
   await show(false);
 }
 

@@ -1,6 +1,6 @@
 // Charts as SVG. Each has a text beside it that says the same.
 
-import { clock, day, executionHref, h, now, s, span } from './dom.js';
+import { clock, day, executionHref, failures, h, now, s, span } from './dom.js';
 
 export const ranges = [['60000', 'minute'], ['900000', '15 minutes'], ['3600000', '1 hour'], ['21600000', '6 hours'], ['86400000', '24 hours'], ['604800000', '7 days']];
 
@@ -19,7 +19,7 @@ export function quantile(sorted, q) {
 }
 export const numbers = (xs, of) => xs.map(of).filter((v) => v !== null).sort((a, b) => a - b);
 
-// ticks are instants at which a label helps.
+// ticks are the times that get a label.
 function ticks(from, to, most) {
   const steps = [1, 5, 10, 30, 60, 120, 300, 600, 900, 1800, 3600, 7200, 10800, 21600, 43200, 86400].map((v) => v * 1000);
   const step = steps.find((v) => (to - from) / v <= most) || 86_400_000;
@@ -31,27 +31,41 @@ function ticks(from, to, most) {
 
 function axis(from, to, x, height, width) {
   const { out, step } = ticks(from, to, Math.max(2, Math.floor(width / 90)));
-  const fits = (t) => x(t) <= x(to) - 22;
+  const fits = (t) => x(t) <= x(to) - 22 && x(t) >= 26;
   const text = (t) => (step >= 86_400_000 ? day(new Date(t)).slice(5) : clock(new Date(t), step < 60_000));
   return out.map((t) => s('g', { class: 'tick' }, s('line', { x1: x(t), x2: x(t), y1: 0, y2: height }), fits(t) && s('text', { x: x(t), y: height + 18, 'text-anchor': 'middle' }, text(t))));
 }
 
-// timeline draws executions in lanes. The table below it has the same, so that it
-// is hidden from those who do not see it.
+const laneBound = 50;
+
+// laneNames are the lanes that are drawn. If there are too many, those with failures go
+// first, and then those with the newest executions.
+function laneNames(xs, lane) {
+  const failed = new Map();
+  for (const x of xs) failed.set(lane(x), failed.get(lane(x)) || failures.includes(x.status));
+  const all = [...failed.keys()];
+  const names = all.length > laneBound ? all.sort((a, b) => failed.get(b) - failed.get(a)).slice(0, laneBound) : all;
+  return { names: names.sort(), all: all.length };
+}
+
+// timeline draws executions in lanes. Where it is narrow, the name of a lane is above its
+// marks. The table below the chart has the same executions, so a screen reader skips the
+// chart.
 export function timeline(xs, { width, from, to, lane, by }) {
-  const names = [...new Set(xs.map(lane))].sort();
+  const { names, all } = laneNames(xs, lane);
+  const rows = new Map(names.map((name, i) => [name, i]));
   const narrow = width < 600;
-  const left = narrow ? 104 : 190; const row = 30; const height = names.length * row; const right = 12;
+  const left = narrow ? 10 : 190; const right = 12; const row = narrow ? 46 : 30; const mid = narrow ? 32 : 15; const height = names.length * row;
+  const letters = Math.floor((narrow ? width - 16 : 180) / 7);
   const x = (t) => left + ((Math.min(Math.max(t, from), to) - from) / (to - from)) * (width - left - right);
-  const y = (name) => names.indexOf(name) * row;
-  const fit = (name) => { const n = narrow ? 11 : 26; return name.length > n ? `${name.slice(0, n - 1)}…` : name; };
-  return s('svg', { class: 'timeline', width, height: height + 26, viewBox: `0 0 ${width} ${height + 26}`, 'aria-hidden': 'true', focusable: 'false' },
-    names.map((name, i) => s('g', null,
-      s('rect', { class: i % 2 ? 'lane odd' : 'lane', x: 0, y: i * row, width, height: row }),
-      s('text', { class: 'lanename', x: 8, y: i * row + row / 2 + 4 }, fit(name), s('title', null, name)))),
+  const fit = (name) => (name.length > letters ? `${name.slice(0, letters - 1)}…` : name);
+  return [s('svg', { class: 'timeline', width, height: height + 26, viewBox: `0 0 ${width} ${height + 26}`, 'aria-hidden': 'true', focusable: 'false' },
+    names.map((_, i) => s('rect', { class: i % 2 ? 'lane odd' : 'lane', x: 0, y: i * row, width, height: row })),
     axis(from, to, x, height, width - left - right),
     s('line', { class: 'now', x1: x(now()), x2: x(now()), y1: 0, y2: height }),
-    [...xs].reverse().map((e) => mark(e, x, y(lane(e)) + row / 2, by, from)));
+    names.map((name, i) => s('text', { class: 'lanename', x: 8, y: i * row + (narrow ? 15 : 19) }, fit(name), s('title', null, name))),
+    xs.filter((e) => rows.has(lane(e))).reverse().map((e) => mark(e, x, rows.get(lane(e)) * row + mid, by, from))),
+  all > names.length && h('p', { class: 'faint' }, `The chart shows ${names.length} of ${all.toLocaleString('en')} ${by}s, failing ones first.`)];
 }
 
 // hollow is the mark of what did not run, or has not yet: the chart and its legend
@@ -97,13 +111,20 @@ export function describe(e) {
   if (e.node) parts.push(`on ${e.node}`);
   if (e.attempt > 1) parts.push(`${e.attempt} attempts`);
   if (lasted(e) !== null) parts.push(`took ${span(lasted(e))}`);
-  if (e.count > 1) parts.push(`${e.count} instants`);
+  if (e.count > 1) parts.push(`${e.count} due times`);
   return parts.join(', ');
 }
 
-export function legend(kinds) {
-  return h('ul', { class: 'legend', 'aria-hidden': 'true' }, kinds.map(([kind, text]) => h('li', null,
-    ['skipped', 'missed', 'dropped', 'pending'].includes(kind) ? s('svg', { class: `x ${kind}`, width: 18, height: 16, 'aria-hidden': 'true', focusable: 'false' }, hollow(kind, 9, 8)) : h('span', { class: `key ${kind}` }), text)));
+const order = ['succeeded', ...failures, 'running', 'pending', 'canceled', 'terminated', 'skipped', 'missed', 'dropped'];
+
+// legend explains the marks of executions, and counts them by status.
+export function legend(xs) {
+  const counts = Object.groupBy(xs, (x) => x.status);
+  const sign = (status) => (['skipped', 'missed', 'dropped', 'pending'].includes(status)
+    ? s('svg', { class: `x ${status}`, width: 18, height: 16, 'aria-hidden': 'true', focusable: 'false' }, hollow(status, 9, 8)) : h('span', { class: `key ${status}` }));
+  return h('ul', { class: 'legend', 'aria-label': 'Executions by status' },
+    order.filter((status) => counts[status]).map((status) => h('li', null, sign(status), `${counts[status].length.toLocaleString('en')} ${status.replace('_', ' ')}`)),
+    xs.some((x) => x.attempts.length > 1) && h('li', null, h('span', { class: 'key wait' }), 'waiting for a retry'));
 }
 
 // scatter draws one value of each execution over time, with its median and 95th
@@ -118,8 +139,8 @@ export function scatter(title, points, { width, from, to }) {
   const lines = [1, 10, 100, 1000, 10_000, 60_000, 600_000, 3_600_000, 36_000_000].filter((v) => v <= ceil);
   const p50 = quantile(values, 0.5); const p95 = quantile(values, 0.95);
   const text = values.length
-    ? `${title}: ${values.length} executions, median ${span(p50)} (solid line), 95th percentile ${span(p95)} (dashed), most ${span(values[values.length - 1])}.`
-    : `${title}: nothing in this time.`;
+    ? `${title}: ${values.length} executions, median ${span(p50)} (solid line), 95th percentile ${span(p95)} (dashed), max ${span(values[values.length - 1])}.`
+    : `${title}: nothing in this period.`;
   return h('figure', { class: 'plot' },
     h('figcaption', null, text),
     s('svg', { role: 'img', 'aria-label': text, width, height: height + 26, viewBox: `0 0 ${width} ${height + 26}` },
@@ -139,10 +160,10 @@ export function plots(xs, { width, from, to }) {
   ];
 }
 
-// wide is the room for a chart in a container.
+// wide is the width for a chart in a container.
 export const wide = (el) => Math.max(280, Math.floor(el.clientWidth || el.parentElement?.clientWidth || 800));
 
-// onResize draws anew when the container's width has changed.
+// onResize draws again when the container's width has changed.
 export function onResize(el, draw) {
   let width = 0;
   const observer = new ResizeObserver(() => { const w = wide(el); if (Math.abs(w - width) > 4) { width = w; draw(); } });

@@ -13,15 +13,16 @@ export function clusterPage() {
     swap(tiles, overview(st));
     swap(nodes, st.clustered ? st.members.map((m) => member(m, st)) : single(st));
     swap(waiting, st.waiting.length ? table('Waiting', ['For', { name: 'Executions', class: 'right' }, 'Since', ''], st.waiting.map((w) => [
-      w.key ? ['a place of ', h('code', null, w.key)] : [w.handler ? ['a node with ', h('code', null, w.handler)] : 'a node', w.node && ` on ${w.node}`, w.labels && ` (${Object.entries(w.labels).map(([k, v]) => `${k}=${v}`).join(', ')})`],
-      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('Nothing waits', 'Whatever is due has room.'));
+      w.key ? ['a slot of ', h('code', null, w.key)] : [w.handler ? ['a node with ', h('code', null, w.handler)] : 'a node', w.node && ` on ${w.node}`, w.labels && ` (${Object.entries(w.labels).map(([k, v]) => `${k}=${v}`).join(', ')})`],
+      h('span', { class: 'num' }, String(w.count)), when(w.since, false), w.nobody ? chip('failed', 'no node has it') : ''])) : empty('Nothing is waiting', 'There is capacity for everything that is due.'));
     const bad = Object.entries(st.trouble || {});
-    swap(trouble, bad.length > 0 && section('Cannot be scheduled', table('Jobs that cannot be scheduled', ['Job', 'Why'], bad.map(([id, why]) => [jobLink(id), why]))));
+    swap(trouble, bad.length > 0 && section('Cannot be scheduled', table('Jobs that cannot be scheduled', ['Job', 'Reason'], bad.slice(0, 100).map(([id, why]) => [jobLink(id), why])),
+      bad.length > 100 && h('p', { class: 'faint' }, `and ${plural(bad.length - 100, 'other job')}.`)));
     swap(store, facts([
-      ['Answers', st.node], ['Writes', st.ready ? 'accepted' : 'refused'], ['Fires', st.running ? 'yes' : 'no'], st.error && ['Stopped by', h('span', { class: 'wrong' }, st.error)],
-      ['Log applied', `${st.applied_index.toLocaleString('en')} of ${st.commit_index.toLocaleString('en')}`], ['Since the snapshot', bytes(st.log_bytes)], ['Records', st.records.toLocaleString('en')],
-      ['Commands waiting', String(st.queue)], st.stuck > 0 && ['Stuck handlers', String(st.stuck)], ['Disk', st.disk_full ? h('span', { class: 'wrong' }, 'full') : st.disk_total ? `${gib(st.disk_free)} of ${gib(st.disk_total)} GiB free` : 'has room'],
-      ['Feature level', String(st.level)], st.clustered && ['Word of a leader', when(st.last_contact, false)], st.recovered && ['Repaired at the start', st.recovered],
+      ['Name', st.node], ['Writes', st.ready ? 'accepted' : 'refused'], ['Runs jobs', st.running ? 'yes' : 'no'], st.error && ['Stopped by', h('span', { class: 'wrong' }, st.error)],
+      ['Log applied', `${st.applied_index.toLocaleString('en')} of ${st.commit_index.toLocaleString('en')}`], ['Log since the snapshot', bytes(st.log_bytes)], ['Records', st.records.toLocaleString('en')],
+      ['Commands waiting', String(st.queue)], st.stuck > 0 && ['Stuck handlers', String(st.stuck)], ['Disk', st.disk_full ? h('span', { class: 'wrong' }, 'full') : st.disk_total ? `${gib(st.disk_free)} of ${gib(st.disk_total)} GiB free` : 'has space'],
+      ['Feature level', String(st.level)], st.clustered && ['Last contact with the leader', when(st.last_contact, false)], st.recovered && ['Repaired at start', st.recovered],
     ]));
   }
 
@@ -40,18 +41,18 @@ function member(m, st) {
   const away = m.removed || m.expired || m.held;
   return h('article', { class: `node ${leads ? 'leads' : ''} ${away ? 'away' : ''}`, 'aria-label': m.node },
     h('div', { class: 'nodehead' }, h('h2', null, m.node), h('span', { class: 'chips' },
-      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'not heard of') : m.held ? chip('missed', 'misses beats') : !leads && chip('idle', m.voter ? 'voter' : 'worker'),
-      m.differs && chip('failed', 'state differs'))),
+      leads && chip('succeeded', 'leader'), m.removed ? chip('canceled', 'removed') : m.expired ? chip('failed', 'lease expired') : m.held ? chip('missed', 'unschedulable') : !leads && chip('idle', m.voter ? 'voter' : 'worker'),
+      m.differs && chip('failed', 'state has diverged'))),
     meter(m),
     facts([
-      ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Behind', m.behind ? [plural(m.behind, 'entry', 'entries'), m.delay && `, ${m.delay}`] : 'nothing'], ['Last beat', when(m.last_beat, false)],
+      ['Address', h('code', { class: 'clip' }, m.addr || '–')], ['Log', m.behind ? [plural(m.behind, 'entry', 'entries'), ' behind', m.delay && `, ${m.delay.replace(/\.\d+/, '')}`] : 'up to date'], ['Last renewal', when(m.last_beat, false)],
       ['Handlers', m.handlers.length ? m.handlers.join(', ') : '–'], m.labels && ['Labels', Object.entries(m.labels).map(([k, v]) => `${k}=${v}`).join(', ')],
     ]));
 }
 
 function meter(m) {
-  const text = m.capacity ? `${m.attempts} of ${m.capacity.toLocaleString('en')} places` : 'does not run';
-  return h('div', { class: 'meter' }, h('span', null, text), m.capacity > 0 && h('meter', { min: 0, max: m.capacity, value: m.attempts, 'aria-label': `Places in use: ${text}` }));
+  const text = m.capacity ? `${m.attempts} of ${m.capacity.toLocaleString('en')} slots in use` : 'runs no jobs';
+  return h('div', { class: 'meter' }, h('span', null, text), m.capacity > 0 && h('meter', { min: 0, max: m.capacity, value: m.attempts, 'aria-label': text }));
 }
 
 function single(st) {

@@ -11,7 +11,7 @@ export function toast(text, kind = 'good') {
 
 // ask shows a question and answers with what was entered, or null. An error of
 // `act` is shown in the dialog, which stays open.
-export function ask({ title, text, confirm, danger, fields = [], act }) {
+export function ask({ title, text, confirm, danger, fields = [], dismiss = 'Cancel', act }) {
   const dialog = document.getElementById('dialog');
   const back = document.activeElement;
   const key = back?.dataset?.key;
@@ -19,19 +19,19 @@ export function ask({ title, text, confirm, danger, fields = [], act }) {
     const inputs = {};
     const wrong = h('p', { class: 'wrong', role: 'alert' });
     const yes = h('button', { type: 'submit', class: danger ? 'danger' : 'primary', id: 'dialog-confirm' }, confirm);
-    const no = h('button', { type: 'button', on: { click: () => dialog.close() } }, 'Keep as it is');
+    const no = h('button', { type: 'button', on: { click: () => dialog.close() } }, dismiss);
     const form = h('form', {
       on: {
         submit: async (e) => {
           e.preventDefault();
-          const values = Object.fromEntries(Object.entries(inputs).map(([name, el]) => [name, el.value]));
+          const values = Object.fromEntries(Object.entries(inputs).map(([name, el]) => [name, el.type === 'checkbox' ? el.checked : el.value]));
           yes.disabled = true;
           wrong.textContent = '';
           try {
             const result = await act(values);
             finish(result ?? true);
           } catch (error) {
-            wrong.textContent = [error.title, error.detail || error.message].filter(Boolean).join(': ') + (error.uncertain ? ' It may have taken effect all the same.' : '');
+            wrong.textContent = [error.title, error.detail || error.message].filter(Boolean).join(': ') + (error.uncertain ? ' It may have taken effect anyway.' : '');
             yes.disabled = false;
           }
         },

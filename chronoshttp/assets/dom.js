@@ -66,7 +66,7 @@ export function relative(t) {
   return d > 0 ? `in ${text}` : `${text} ago`;
 }
 
-// when shows an instant: relative, kept up to date, with the absolute time beside it.
+// when shows a time: relative, kept up to date, with the absolute time next to it.
 export function when(text, both = true) {
   if (!text) return h('span', { class: 'faint' }, '–');
   const t = new Date(text);
@@ -88,6 +88,9 @@ setInterval(() => {
   }
 }, 1000);
 
+// failures are the statuses of executions that failed.
+export const failures = ['failed', 'timed_out', 'lost'];
+
 const marks = {
   succeeded: '✓', failed: '✕', timed_out: '✕', lost: '✕', canceled: '■', terminated: '■', running: '▶', pending: '○',
   skipped: '◇', missed: '△', dropped: '▽', paused: '‖', waiting: '○', idle: '·', exhausted: '·',
@@ -97,8 +100,11 @@ export function chip(kind, text) {
   return h('span', { class: `chip ${kind}` }, h('span', { class: 'mark', 'aria-hidden': 'true' }, marks[kind] || '·'), text || kind.replace('_', ' '));
 }
 
-const waits = { room: 'waits for room', instant: 'waits for its instant', overlap: 'waits its turn', key: 'waits for a place' };
-export const statusChip = (x) => chip(x.status, x.status.replace('_', ' ') + (x.reason ? ` (${x.reason.replace('_', ' ')})` : x.waiting ? `, ${waits[x.waiting] || x.waiting}` : ''));
+const waits = { room: 'waiting for capacity', instant: 'not due yet', overlap: 'waiting for its turn', key: 'waiting for a slot' };
+// progressText is how far an execution has come, '' if it does not say so.
+const progressText = ({ progress: p }) => (!p ? '' : p.total ? `${Math.floor((100 * p.done) / p.total)} %` : `${p.done.toLocaleString('en')} done`);
+
+export const statusChip = (x) => chip(x.status, x.status.replace('_', ' ') + (x.status === 'running' && x.progress ? `, ${progressText(x)}` : '') + (x.reason ? ` (${x.reason.replace('_', ' ')})` : x.waiting ? `, ${waits[x.waiting] || x.waiting}` : '') + (x.missing ? `: no node has ${x.missing}` : ''));
 
 export const path = (id) => id.split('/').some((p) => p === '' || p === '.' || p === '..') ? encodeURIComponent(id) : id.split('/').map(encodeURIComponent).join('/');
 export const jobLink = (id) => h('a', { href: `#/jobs/${encodeURIComponent(id)}`, class: 'id', 'data-key': `job ${id}` }, id);
@@ -126,7 +132,7 @@ export const empty = (title, text) => h('div', { class: 'empty' }, h('p', { clas
 
 export function failure(error, retry) {
   return h('div', { class: 'notice bad', role: 'alert' },
-    h('p', { class: 'strong' }, error.title || 'This could not be read'),
+    h('p', { class: 'strong' }, error.title || 'Cannot read this'),
     h('p', null, error.detail || error.message || String(error)),
     retry && h('button', { type: 'button', on: { click: retry } }, 'Try again'));
 }

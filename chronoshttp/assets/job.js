@@ -1,8 +1,8 @@
 // One job: what it is, when it is due, its history and its versions.
 
-import { at, chip, empty, facts, h, now, path, section, swap, table, when } from './dom.js';
+import { at, chip, empty, facts, h, jobLink, now, path, section, swap, table, when } from './dom.js';
 import { get, may, query } from './api.js';
-import { jobButtons, rollback } from './actions.js';
+import { cancelBackfill, jobButtons, rollback, skipButton } from './actions.js';
 import { onResize, plots, timeline, wide } from './charts.js';
 import { jobState } from './jobs.js';
 import { ledger } from './ledger.js';
@@ -12,15 +12,15 @@ export function jobPage(id) {
   const error = h('div');
   const head = h('div', { class: 'head' }, h('h1', null, id));
   const about = h('div'); const next = h('div'); const lanes = h('div', { class: 'chart' }); const chart = h('div', { class: 'chart' });
-  const rows = h('div'); const versions = h('div'); const diff = h('div', { 'aria-live': 'polite' });
+  const rows = h('div'); const versions = h('div'); const backfills = h('div'); const changes = h('div'); const diff = h('div', { 'aria-live': 'polite' });
   let limit = 20; let xs = []; let chosen = null; let drawn = '';
   const again = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
 
   function draw() {
     const ran = xs.filter((x) => x.attempt > 0);
-    if (!xs.length) { swap(lanes, empty('Nothing is in the ledger yet')); swap(chart, empty('It has not run yet')); return; }
+    if (!xs.length) { swap(lanes, empty('No executions yet')); swap(chart, empty('It has not run yet')); return; }
     const to = now() + 1000; const oldest = Math.min(...xs.map((x) => Date.parse(x.due))); const from = Math.min(oldest, to - 60_000) - (to - oldest) * 0.02;
-    swap(lanes, timeline(xs, { width: wide(lanes), from, to, lane: (x) => x.node || 'nobody', by: 'node' }));
+    swap(lanes, timeline(xs, { width: wide(lanes), from, to, lane: (x) => x.node || 'no node', by: 'node' }));
     swap(chart, ran.length ? plots(ran, { width: wide(chart), from, to }) : empty('It has not run yet'));
   }
 
@@ -29,8 +29,8 @@ export function jobPage(id) {
     const show = (v) => (v === undefined ? h('span', { class: 'faint' }, 'not set') : h('code', null, typeof v === 'string' ? v : JSON.stringify(v)));
     swap(diff, h('h3', null, `From version ${from} to ${to}`),
       d.changes.length ? table('Changes', ['Field', 'Before', 'After'], d.changes.map((c) => [h('code', null, c.field), h('span', { class: 'before' }, show(c.before)), h('span', { class: 'after' }, show(c.after))]), { class: 'diff' })
-        : h('p', null, 'They are the same.'),
-      h('p', { class: 'faint' }, 'Secrets are never read, so they are not compared.'));
+        : h('p', null, 'No differences.'),
+      h('p', { class: 'faint' }, 'Secrets are not shown, so they are not compared.'));
   }
 
   function drawVersions(list, job) {
@@ -42,7 +42,7 @@ export function jobPage(id) {
     const form = h('form', {
       on: { submit: (e) => { e.preventDefault(); const f = new FormData(form); chosen = { from: Number(f.get('from')), to: Number(f.get('to')) }; if (chosen.from && chosen.to) compare(chosen.from, chosen.to).catch((x) => swap(diff, h('p', { class: 'wrong' }, x.message))); } },
     },
-    table('Versions, newest first', ['Version', ...(several ? ['From', 'To'] : []), 'Made', 'By', 'Note', { name: 'Actions', hidden: true, class: 'end' }], list.items.map((v) => [
+    table('Versions, newest first', ['Version', ...(several ? ['From', 'To'] : []), 'Created', 'By', 'Note', { name: 'Actions', hidden: true, class: 'end' }], list.items.map((v) => [
       h('span', null, String(v.number), v.number === job?.version && [' ', chip('succeeded', 'current')], v.deleted && [' ', chip('canceled', 'deletion')]),
       ...(several ? [pick('from', v), pick('to', v)] : []), when(v.at), v.actor || h('span', { class: 'faint' }, '–'),
       [v.rolled_back_to && h('span', { class: 'label' }, `back to ${v.rolled_back_to}`), v.note || (!v.rolled_back_to && h('span', { class: 'faint' }, '–'))],
@@ -66,25 +66,46 @@ export function jobPage(id) {
     body.hidden = false;
     xs = history.items.slice(0, 100);
     swap(head, h('div', null, h('h1', null, id), job && jobState(job), job?.definition.description && h('p', { class: 'faint' }, job.definition.description)),
-      job ? jobButtons(job, again) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history is kept as long as retention says.'));
+      job ? h('span', { class: 'buttons' }, skipButton(job, again), jobButtons(job, again)) : h('p', { class: 'notice warn' }, 'This job was deleted. Its history stays until its retention ends.'));
     if (job) swap(about, definition(job));
-    swap(next, due.items.length ? h('ol', { class: 'instants' }, due.items.map((t) => h('li', null, when(t))))
-      : empty('Nothing is due', job?.state.paused ? 'The job is paused.' : job?.definition.schedule ? 'Its schedule is over.' : 'It runs only when it is triggered.'));
+    swap(next, due.items.length ? h('ol', { class: 'times' }, due.items.map((t) => h('li', null, when(t))))
+      : empty('Nothing is due', job?.state.paused ? 'The job is paused.' : job?.definition.schedule ? 'Its schedule has ended.' : 'It runs only when it is triggered.'));
     draw();
     swap(rows, history.items.length ? [ledger('Executions, newest first', history.items.slice(0, limit), { job: true, after: again }),
-      (history.items.length > limit || history.next_cursor) && limit < 1000 && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'older', on: { click: () => { limit = Math.min(1000, limit + 80); again(); } } }, 'Show older ones'))]
-      : empty('Nothing is in the ledger yet'));
+      (history.items.length > limit || history.next_cursor) && limit < 1000 && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'older', on: { click: () => { limit = Math.min(1000, limit + 80); again(); } } }, 'Show older'))]
+      : empty('No executions yet'));
     drawVersions(list, job);
+    swap(backfills, job && await backfillsOf(id, again));
+    swap(changes, await changesOf(id));
   }
 
   const body = h('div', { hidden: true }, h('div', { class: 'columns' }, section('Definition', about), section('Next due', next)),
-    section('Where it ran', lanes), section('Lateness and duration', chart), section('History', rows), section('Versions', versions, diff));
+    section('Where it ran', lanes), section('Lateness and duration', chart), section('History', rows), backfills, section('Versions', versions, diff), section('Changes', changes));
   const stop = onResize(chart, draw);
   return {
     title: id, error, update, leave: stop,
-    node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Where this is' }, h('a', { href: '#/jobs' }, 'Jobs'), ' / ', h('span', { 'aria-current': 'page' }, id)), head, error,
+    node: h('div', null, h('nav', { class: 'crumbs', 'aria-label': 'Breadcrumb' }, h('a', { href: '#/jobs' }, 'Jobs'), ' / ', h('span', { 'aria-current': 'page' }, id)), head, error,
       body),
   };
+}
+
+// backfillsOf shows how far the backfills of a job have come, if it has any.
+async function backfillsOf(job, after) {
+  const { items } = await get(`/jobs/${path(job)}:backfills`);
+  if (!items.length) return null;
+  return section('Backfills', table('Backfills, newest first', ['Due times', 'Started', 'Waiting', 'Running', 'Succeeded', 'Failed', 'Others', { name: 'Actions', hidden: true, class: 'end' }], items.map((b) => [
+    [when(b.first), ' to ', when(b.last)], when(b.at), ...[b.waiting, b.running, b.succeeded, b.failed, b.canceled + b.skipped].map(String),
+    b.waiting > 0 && may('cancel') && h('button', { type: 'button', class: 'small danger', 'aria-label': `Cancel the backfill from ${b.first}`, 'data-key': `backfill ${b.id}`, on: { click: async () => { if (await cancelBackfill(job, b)) after(); } } }, 'Cancel')])));
+}
+
+// changesOf shows who changed, paused and resumed a job.
+async function changesOf(job) {
+  const list = await get(`/changes${query({ job, limit: 20 })}`);
+  if (!list.recorded) return empty('Not recorded yet', 'The cluster records changes once all of its nodes have run this release for seven days.');
+  if (!list.items.length) return empty('No changes');
+  return table('Changes, newest first', ['What', 'When', 'By', 'Note'], list.items.map((c) => [
+    { 'job.put': `version ${c.version}`, 'job.deleted': 'deleted', 'job.paused': 'paused', 'job.resumed': 'resumed' }[c.kind],
+    when(c.at), c.actor || h('span', { class: 'faint' }, '–'), c.note || h('span', { class: 'faint' }, '–')]));
 }
 
 function definition(job) {
@@ -92,21 +113,26 @@ function definition(job) {
   const policy = (name, value) => value !== undefined && [name, String(value)];
   const pairs = (m) => h('span', { class: 'labels' }, Object.entries(m).map(([k, v]) => h('span', { class: 'label' }, `${k}=${v}`)));
   return facts([
-    ['Schedule', d.schedule ? [h('div', null, job.schedule_in_words), h('code', null, d.schedule)] : 'only when triggered'],
+    ['Schedule', d.schedule ? [h('div', null, job.schedule_in_words), h('code', null, d.schedule)] : d.follow ? 'after other jobs' : 'only when triggered'],
+    d.follow && ['Follows', [d.follow.job ? jobLink(d.follow.job) : ['all jobs with ', pairs(d.follow.labels)], ` (${{ failure: 'after failures', any: 'after any end' }[d.follow.on] || 'after successes'}${d.follow.each ? ', one by one' : ''})`]],
     d.handler ? ['Handler', h('code', null, d.handler)] : ['Webhook', h('code', { class: 'clip' }, `${d.webhook.method || 'POST'} ${d.webhook.url}`)],
     d.labels && ['Labels', pairs(d.labels)],
     d.payload && ['Payload', h('pre', null, d.payload.length > 2000 ? `${d.payload.slice(0, 2000)}…` : d.payload)],
-    d.payload_base64 && ['Payload', 'bytes that are no text'],
+    d.payload_base64 && ['Payload', 'binary data'],
     ['Overlap', (d.overlap || 'skip').replace('_', ' ')], ['Misfire', d.misfire || 'latest'], ['Delivery', (d.delivery || 'at_least_once').replaceAll('_', ' ')],
     ['Retry', d.retry?.max_attempts > 1 ? `up to ${d.retry.max_attempts} attempts${d.retry.initial ? `, first after ${d.retry.initial}` : ''}` : 'none'],
-    policy('Timeout', d.timeout), policy('Start deadline', d.start_deadline), policy('Priority', d.priority), policy('Runs at most', d.max_runs),
-    d.concurrency && ['Shares places', `${d.concurrency.key} (${d.concurrency.limit || 1})`],
-    d.placement && ['Placement', [d.placement.every_node && 'every node ', d.placement.sticky && 'where it ran last ', d.placement.labels && pairs(d.placement.labels)]],
-    policy('Has to succeed within', d.succeed_within),
-    d.pause_on_failure && ['On failure', 'it pauses'],
+    policy('Timeout', d.timeout), policy('Start deadline', d.start_deadline), policy('Priority', d.priority), policy('Max runs', d.max_runs),
+    d.concurrency && ['Concurrency', [(d.concurrency.limit || !d.concurrency.rate) && `at most ${d.concurrency.limit || 1} at once`, d.concurrency.rate && `at most ${d.concurrency.rate} in ${d.concurrency.per || '1m'}`].filter(Boolean).join(', ') + ` with the key ${d.concurrency.key}`],
+    d.placement && ['Placement', [d.placement.every_node && 'every node ', d.placement.sticky && 'preferably where it ran last ', d.placement.labels && pairs(d.placement.labels)]],
+    policy('Must succeed within', d.succeed_within),
+    d.pause_on_failure && ['After a failure', 'pause'],
+    d.pause_after_failures && [`After ${d.pause_after_failures} failures in a row`, 'pause'],
+    d.run_on_full_disk && ['On a full disk', 'run'],
     ['Version', [String(job.version), st.actor && ` by ${st.actor}`, ', ', when(st.updated_at, false)]],
-    st.paused && ['Paused', [at(st.paused_at), st.paused_by && ` by ${st.paused_by}`, st.pause_note && `: ${st.pause_note}`]],
+    st.paused && ['Paused', [at(st.paused_at), st.paused_by && ` by ${st.paused_by}`, st.pause_note && `: ${st.pause_note}`, st.paused_until && ['; resumes ', when(st.paused_until)]]],
+    st.skip_due && ['Skips the run at', when(st.skip_due)],
     ['Last success', when(st.last_success)],
-    st.succeed_by && [st.overdue ? 'Overdue since' : 'Has to succeed by', when(st.succeed_by)],
+    st.last_error && ['Last error', h('span', { class: 'wrong' }, st.last_error)],
+    st.succeed_by && [st.overdue ? 'Overdue since' : 'Must succeed by', when(st.succeed_by)],
   ]);
 }

@@ -1,8 +1,8 @@
 // All jobs, with their state and what is due next.
 
 import { chip, empty, h, jobLink, plural, setNow, swap, table, when } from './dom.js';
-import { get, query } from './api.js';
-import { jobButtons } from './actions.js';
+import { get, may, most, query } from './api.js';
+import { actOnAll, jobButtons } from './actions.js';
 
 export function jobState(job) {
   const st = job.state;
@@ -10,76 +10,126 @@ export function jobState(job) {
   if (st.paused) out.push(chip('paused'));
   if (st.unfinished > 0) out.push(chip('running', st.unfinished === 1 ? 'active' : `${st.unfinished} active`));
   if (st.buffered > 0) out.push(chip('waiting', `${st.buffered} buffered`));
+  if (st.triggers > 0) out.push(chip('waiting', `${st.triggers} triggered for later`));
   if (st.overdue) out.push(chip('missed', 'overdue'));
-  if (st.failures > 0) out.push(chip('failed', st.failures === 1 ? 'failed last' : `${st.failures} failures in a row`));
-  if (!out.length) out.push(st.exhausted && job.definition.schedule ? chip('exhausted', 'over') : chip('idle', job.definition.schedule ? 'scheduled' : 'on demand'));
+  if (st.failures > 0) out.push(chip('failed', st.failures === 1 ? 'failing' : `${st.failures} failures in a row`));
+  if (!out.length) out.push(st.exhausted && job.definition.schedule ? chip('exhausted', 'ended') : chip('idle', job.definition.schedule ? 'scheduled' : 'on demand'));
   return h('span', { class: 'chips' }, out);
+}
+
+// views are the states by which the list can be filtered, with the parameter of the API,
+// the name, the count in a summary, and the test of a job.
+const views = [
+  ['', 'All', 'total', () => true], ['failing', 'Failing', 'failing', () => true], ['overdue', 'Overdue', 'overdue', (st) => st.overdue],
+  ['unfinished', 'Active', 'active', (st) => st.unfinished + st.buffered > 0], ['paused', 'Paused', 'paused', (st) => st.paused],
+];
+
+// readJobs reads the jobs of a view, failing ones first. The summary has the failing ones,
+// so that of the others no more is read than is shown.
+async function readJobs(view, filter, limit) {
+  const [param, , count, fits] = view;
+  const summary = await get(`/jobs:summary${query({ ...filter, limit: Math.min(limit, 1000) })}`);
+  const wanted = { ...filter, ...(param && { [param]: 'true' }) };
+  const items = summary.failing <= summary.items.length ? summary.items.filter((job) => fits(job.state))
+    : (await most('/jobs', { ...wanted, failing: 'true' }, limit)).items;
+  if (param !== 'failing' && items.length < limit) items.push(...(await most('/jobs', { ...wanted, failing: 'false' }, limit - items.length)).items);
+  return { items: items.slice(0, limit), total: Math.max(summary[count], items.length), summary };
 }
 
 export function jobsPage() {
   const pageSize = 100;
-  let shown = pageSize;
+  let shown = pageSize; let view = views[0]; let turn = 0; let timer;
   const error = h('div');
   const tiles = h('div', { class: 'tiles' });
   const list = h('div', { id: 'list' });
-  const search = h('input', { type: 'search', id: 'search', placeholder: 'ID or description', autocomplete: 'off', on: { input: () => { shown = pageSize; later(); } } });
-  const state = h('select', { id: 'state', on: { change: () => { shown = pageSize; update().catch(fail); } } },
-    [['', 'All'], ['failing', 'Failing'], ['unfinished', 'Active'], ['paused', 'Paused']].map(([value, text]) => h('option', { value }, text)));
-  const label = h('input', { id: 'label', placeholder: 'key=value', autocomplete: 'off', size: '12', on: { change: () => { shown = pageSize; update().catch(fail); } } });
-  const found = h('span', { class: 'faint', role: 'status', id: 'found' });
-
-  let timer;
-  const later = () => { clearTimeout(timer); timer = setTimeout(() => update().catch(fail), 250); };
   const fail = (e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message));
-
-  async function read() {
-    const params = { q: search.value.trim(), label: label.value.trim() || undefined };
-    if (state.value) params[state.value] = 'true';
-    const items = [];
-    let cursor;
-    do {
-      const page = await get(`/jobs${query({ ...params, cursor, limit: Math.min(1000, shown - items.length) })}`);
-      items.push(...page.items);
-      cursor = page.next_cursor;
-    } while (cursor && items.length < shown);
-    return { items, more: Boolean(cursor) };
-  }
+  const again = () => update().catch(fail);
+  const change = () => { shown = pageSize; again(); };
+  const search = h('input', { type: 'search', id: 'search', placeholder: 'ID or description', autocomplete: 'off', on: { input: () => { clearTimeout(timer); timer = setTimeout(change, 250); } } });
+  const label = h('input', { id: 'label', placeholder: 'env=prod, !old', title: 'As a selector in Kubernetes: env!=prod, team in (a,b), !old', autocomplete: 'off', size: '16', on: { change } });
+  const found = h('span', { class: 'faint', role: 'status', id: 'found' });
+  const choose = (v) => () => { view = v; mark(); change(); };
+  const tabs = views.map((v) => h('button', { type: 'button', 'data-view': v[0] || 'all', on: { click: choose(v) } }, v[1], ' ', h('span', { class: 'count' })));
+  const mark = () => tabs.forEach((tab, i) => tab.setAttribute('aria-pressed', views[i] === view));
+  mark();
+  const selection = selectionBar(again);
 
   async function update() {
-    const [jobs, status] = await Promise.all([read(), get('/cluster')]);
+    const mine = ++turn;
+    const [jobs, status] = await Promise.all([readJobs(view, { q: search.value.trim(), labels: label.value.trim() }, shown), get('/cluster')]);
+    if (mine !== turn) return; // the filter has changed since
     setNow(status.now);
     swap(error);
     swap(tiles, overview(status));
-    found.textContent = `${plural(jobs.items.length, 'job')}${jobs.more ? ' shown, there are more' : ''}`;
+    tabs.forEach((tab, i) => { tab.lastChild.textContent = jobs.summary[views[i][2]].toLocaleString('en'); });
+    const more = jobs.items.length < jobs.total;
+    found.textContent = more ? `${jobs.items.length.toLocaleString('en')} of ${plural(jobs.total, 'job')}` : plural(jobs.total, 'job');
+    selection.show(jobs.items.map((job) => job.id));
     if (!jobs.items.length) {
-      const filtered = search.value || state.value || label.value;
-      swap(list, filtered ? empty('No job is like this', 'Change or clear the filter above.')
+      const filtered = search.value || view[0] || label.value;
+      swap(list, filtered ? empty('No matching jobs', 'Change or clear the filter above.')
         : empty('There are no jobs yet', 'A program declares its jobs with Scheduler.Put; PUT api/v1/jobs/ID does the same.'));
       return;
     }
-    swap(list, table('Jobs', ['Job', 'Schedule', 'State', 'Next due', 'Last', { name: 'Actions', hidden: true, class: 'end' }],
-      jobs.items.map((job) => row(job, status.trouble || {}, () => update().catch(fail)))),
-    jobs.more && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more', on: { click: () => { shown += pageSize; update().catch(fail); } } }, 'Show more')));
+    swap(list, table('Jobs', ['Job', 'Schedule', 'State', 'Next due', 'Last run', { name: 'Actions', hidden: true, class: 'end' }],
+      jobs.items.map((job) => row(job, status.trouble || {}, again, selection))),
+    more && h('p', { class: 'more' }, h('button', { type: 'button', 'data-key': 'more', on: { click: () => { shown += pageSize; again(); } } }, 'Show more')));
   }
 
   return {
     title: 'Jobs', error, update,
     node: h('div', null, h('h1', null, 'Jobs'), error, tiles,
       h('form', { class: 'filter', role: 'search', on: { submit: (e) => e.preventDefault() } },
-        h('label', { for: 'search' }, 'Search', search), h('label', { for: 'state' }, 'State', state), h('label', { for: 'label' }, 'Label', label), found),
-      list),
+        h('div', { class: 'views', role: 'group', 'aria-label': 'State' }, tabs),
+        h('label', { for: 'search' }, 'Search', search), h('label', { for: 'label' }, 'Labels', label), found),
+      selection.node, list),
   };
 }
 
-function row(job, trouble, after) {
-  const d = job.definition;
+// selectionBar keeps which of the shown jobs are selected, and acts on all of them.
+function selectionBar(after) {
+  const selected = new Set(); let shown = [];
+  const actions = [['trigger', 'Trigger'], ['pause', 'Pause'], ['resume', 'Resume']].filter(([action]) => may(action));
+  const all = h('input', { type: 'checkbox', id: 'select-all', on: { change: () => { selected.clear(); if (all.checked) shown.forEach((id) => selected.add(id)); tick(); mark(); } } });
+  const count = h('span', { role: 'status' });
+  const act = (action) => async () => { if (await actOnAll(action, [...selected])) selected.clear(); after(); };
+  const buttons = h('span', { class: 'buttons' }, actions.map(([action, text]) => h('button', { type: 'button', 'aria-label': `${text} selected jobs`, on: { click: act(action) } }, text)));
+  const node = h('div', { class: 'selection', hidden: true }, h('label', { for: 'select-all' }, all, 'Select all'), count, buttons);
+
+  // tick makes the boxes of the list show what is selected.
+  function tick() { for (const box of document.querySelectorAll('#list input[type=checkbox]')) box.checked = selected.has(box.value); }
+  function mark() {
+    all.checked = selected.size > 0 && selected.size === shown.length;
+    all.indeterminate = selected.size > 0 && !all.checked;
+    count.textContent = selected.size ? `${selected.size} selected` : '';
+    buttons.hidden = !selected.size;
+    node.classList.toggle('some', selected.size > 0);
+  }
+  return {
+    node,
+    show(ids) { // nothing stays selected that cannot be seen
+      shown = ids;
+      const seen = new Set(ids);
+      for (const id of selected) if (!seen.has(id)) selected.delete(id);
+      node.hidden = !actions.length || !ids.length;
+      mark();
+    },
+    box: (id) => actions.length > 0 && h('input', {
+      type: 'checkbox', value: id, checked: selected.has(id), 'aria-label': `Select ${id}`, 'data-key': `select ${id}`,
+      on: { change: (e) => { if (e.target.checked) selected.add(id); else selected.delete(id); mark(); } },
+    }),
+  };
+}
+
+function row(job, trouble, after, selection) {
+  const d = job.definition; const st = job.state;
   return [
-    h('div', { class: 'jobcell' }, jobLink(job.id), d.description && h('div', { class: 'faint' }, d.description),
+    h('div', { class: 'jobcell' }, h('div', { class: 'jobname' }, selection.box(job.id), jobLink(job.id)), d.description && h('div', { class: 'faint' }, d.description),
       d.labels && h('div', { class: 'labels' }, Object.entries(d.labels).map(([k, v]) => h('span', { class: 'label' }, `${k}=${v}`)))),
     h('div', { class: 'words' }, job.schedule_in_words || (d.schedule ? '' : h('span', { class: 'faint' }, 'only when triggered')), d.schedule && h('div', { class: 'faint mono' }, d.schedule)),
     [jobState(job), trouble[job.id] && h('div', { class: 'wrong' }, trouble[job.id]), job.state.paused && job.state.pause_note && h('div', { class: 'faint' }, job.state.pause_note)],
     when(job.state.next_due),
-    job.state.last_status ? h('div', null, h('div', null, chip(job.state.last_status)), when(job.state.last_end, false)) : h('span', { class: 'faint never' }, 'never ran'),
+    st.last_status ? h('div', null, h('div', null, chip(st.last_status)), when(st.last_end, false), st.last_error && h('div', { class: 'wrong short', title: st.last_error }, st.last_error)) : h('span', { class: 'faint never' }, 'never ran'),
     jobButtons(job, after),
   ];
 }
@@ -96,12 +146,12 @@ export function overview(st) {
   return [
     tile('Due next', when(st.next_due), null),
     tile('Running', String(active), st.clustered ? `on ${plural(st.members.filter((m) => m.capacity > 0 && !m.expired && !m.removed).length, 'node')}` : `on ${st.node}`),
-    tile('Waiting for room', String(waiting), nobody ? 'some of it for a handler that no node has' : null, nobody ? 'warn' : ''),
+    tile('Waiting for capacity', String(waiting), nobody ? 'some need a handler that no node has' : null, nobody ? 'warn' : ''),
     tile('Leader', st.clustered ? st.leader || 'none' : st.node, st.clustered ? `term ${st.term}` : 'a single process', st.clustered && !st.leader ? 'bad' : ''),
     st.error && tile('Stopped', 'yes', st.error, 'bad'),
     st.disk_full && tile('Disk', 'full', 'writes are refused', 'bad'),
     st.overdue > 0 && tile('Overdue', plural(st.overdue, 'job'), 'no success in time', 'bad'),
     trouble > 0 && tile('Cannot be scheduled', plural(trouble, 'job'), null, 'bad'),
-    !st.running && tile('Fires', 'no', `${st.node} does not run`, 'warn'),
+    !st.running && tile('Runs jobs', 'no', `Scheduler.Run does not run on ${st.node}`, 'warn'),
   ].filter(Boolean);
 }

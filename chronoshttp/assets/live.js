@@ -1,33 +1,34 @@
 // The stream of events. It connects again by itself, also when the server said no
 // for a while, and when nothing at all was heard for too long.
 
+import { address, query } from './api.js';
+
 const silence = 45_000; // three beats of the default
 const kinds = ['job.put', 'job.deleted', 'job.paused', 'job.resumed', 'job.overdue', 'execution.created', 'execution.assigned',
   'execution.retrying', 'execution.ended', 'execution.withdrawn'];
 
 export function connect({ onEvent, onStatus, onReset, onState }) {
-  let source; let heard = Date.now(); let wait = 1000; let timer; let before = false;
+  let source; let heard = Date.now(); let wait = 1000; let timer; let last = '';
 
   function open() {
     clearTimeout(timer);
     source?.close();
     heard = Date.now();
-    source = new EventSource('api/v1/events');
+    source = new EventSource(address('/events') + query({ after: last })); // the browser itself sends the newest ID when it connects again
     source.onopen = () => {
       wait = 1000;
       heard = Date.now();
       onState('live');
-      if (before) onReset(); // whatever happened meanwhile was not seen
-      before = true;
     };
     source.onerror = () => {
       onState('reconnecting');
       if (source.readyState === EventSource.CLOSED) again();
     };
-    source.addEventListener('reset', () => { heard = Date.now(); onReset(); });
-    source.addEventListener('status', (e) => { heard = Date.now(); onStatus(JSON.parse(e.data)); });
-    source.addEventListener('beat', () => { heard = Date.now(); });
-    for (const kind of kinds) source.addEventListener(kind, (e) => { heard = Date.now(); onEvent(JSON.parse(e.data)); });
+    const listen = (kind, then) => source.addEventListener(kind, (e) => { heard = Date.now(); last = e.lastEventId || last; then(JSON.parse(e.data)); });
+    listen('reset', onReset);
+    listen('status', onStatus);
+    listen('beat', () => {});
+    for (const kind of kinds) listen(kind, onEvent);
   }
 
   function again() {

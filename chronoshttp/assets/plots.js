@@ -1,10 +1,11 @@
 // How late executions begin, and how long they take.
 
-import { empty, h, jobLink, now, plural, span, swap, table } from './dom.js';
+import { empty, failures, h, jobLink, now, plural, span, swap, table } from './dom.js';
 import { get, most } from './api.js';
 import { lasted, lateness, numbers, onResize, plots, quantile, ranges, wide } from './charts.js';
 
-const bound = 5000;
+const bound = 5000; // executions that are read at most
+const rowBound = 100; // jobs in the table
 
 export function plotsPage() {
   const error = h('div');
@@ -19,7 +20,7 @@ export function plotsPage() {
 
   function draw() {
     if (xs.length) swap(chart, plots(xs, { width: wide(chart), from, to }));
-    else swap(chart, empty('Nothing ran in this time', 'Choose a longer time, or another job.'));
+    else swap(chart, empty('Nothing ran in this period', 'Choose a longer period, or another job.'));
   }
 
   async function update() {
@@ -29,13 +30,14 @@ export function plotsPage() {
     const read = await most('/executions', { from: new Date(from).toISOString(), job: job.value.trim() }, bound);
     swap(error);
     xs = read.items.filter((x) => x.attempt > 0);
-    found.textContent = `${plural(xs.length, 'execution')} that ran${read.more ? '; older ones of this time are not shown' : ''}`;
+    found.textContent = `${plural(xs.length, 'execution')} that ran${read.more ? '; older ones are not shown' : ''}`;
     draw();
-    const jobs = [...new Set(xs.map((x) => x.job))].sort();
+    const jobs = Object.entries(Object.groupBy(xs, (x) => x.job)).sort(([a, as], [b, bs]) => failed(bs) - failed(as) || (a < b ? -1 : 1));
     rows.parentElement.hidden = !jobs.length;
     swap(rows, jobs.length > 0 && table('By job', ['Job', { name: 'Ran', class: 'right' }, { name: 'Failed', class: 'right' }, { name: 'Late, median', class: 'right' }, { name: 'Late, p95', class: 'right' },
-      { name: 'Late, most', class: 'right' }, { name: 'Took, median', class: 'right' }, { name: 'Took, p95', class: 'right' }, { name: 'Took, most', class: 'right' }],
-    jobs.map((name) => line(name, xs.filter((x) => x.job === name)))));
+      { name: 'Late, max', class: 'right' }, { name: 'Duration, median', class: 'right' }, { name: 'Duration, p95', class: 'right' }, { name: 'Duration, max', class: 'right' }],
+    jobs.slice(0, rowBound).map(([name, of]) => line(name, of))),
+    jobs.length > rowBound && h('p', { class: 'faint' }, `The table shows ${rowBound} of ${plural(jobs.length, 'job')}, failing ones first.`));
   }
 
   const stop = onResize(chart, draw);
@@ -43,14 +45,16 @@ export function plotsPage() {
     title: 'Plots', error, update, leave: stop,
     node: h('div', null, h('h1', null, 'Lateness and duration'), error,
       h('form', { class: 'filter', on: { submit: (e) => { e.preventDefault(); change(); } } },
-        h('label', { for: 'range' }, 'Time', range), h('label', { for: 'job' }, 'Job', job, names), found),
+        h('label', { for: 'range' }, 'Period', range), h('label', { for: 'job' }, 'Job', job, names), found),
       h('section', { class: 'card', 'aria-label': 'Plots' }, chart), h('section', { class: 'card', 'aria-label': 'By job' }, rows)),
   };
 }
 
+const failed = (xs) => xs.filter((x) => failures.includes(x.status)).length;
+
 function line(name, xs) {
   const show = (v) => h('span', { class: 'num' }, v === null ? '–' : span(Math.max(0, v)));
   const late = numbers(xs, lateness); const took = numbers(xs, lasted);
-  return [jobLink(name), h('span', { class: 'num' }, String(xs.length)), h('span', { class: 'num' }, String(xs.filter((x) => ['failed', 'timed_out', 'lost'].includes(x.status)).length)),
+  return [jobLink(name), h('span', { class: 'num' }, String(xs.length)), h('span', { class: 'num' }, String(failed(xs))),
     ...[late, took].flatMap((v) => [0.5, 0.95, 1].map((q) => show(quantile(v, q))))];
 }

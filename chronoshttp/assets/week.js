@@ -10,7 +10,7 @@ export function weekPage() {
   const error = h('div'); const map = h('div'); const shifts = h('div'); const cut = h('div'); const busy = h('div'); const jobs = h('div'); const note = h('p', { class: 'faint', role: 'status' });
   const lists = h('div', { class: 'columns wide' }, h('section', { class: 'card' }, h('h2', null, 'By job'), jobs), h('section', { class: 'card' }, h('h2', null, 'Busiest minutes'), busy));
   const change = () => update().catch((e) => swap(error, h('p', { class: 'notice bad', role: 'alert' }, e.detail || e.message)));
-  const which = h('select', { id: 'which', on: { change } }, h('option', { value: 'rare' }, 'without very frequent ones'), h('option', { value: 'all' }, 'all'));
+  const which = h('select', { id: 'which', on: { change } }, h('option', { value: 'rare' }, 'hide very frequent jobs'), h('option', { value: 'all' }, 'all jobs'));
 
   async function update() {
     const from = Math.floor(now() / hour) * hour;
@@ -25,9 +25,9 @@ export function weekPage() {
       sim = jobs.length ? await post('/simulate', { ...body, jobs }) : { ...sim, total: 0, complete: true, clock: [], cut: [] };
     }
     swap(error);
-    note.textContent = `${plural(sim.total, 'instant')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${left}`;
+    note.textContent = `${plural(sim.total, 'due time')} in the seven days from ${day(new Date(from))} ${clock(new Date(from), false)} on, if nothing changes.${left}`;
     const short = sim.jobs.filter((j) => j.counted_to).length;
-    swap(cut, !sim.complete && h('p', { class: 'notice warn' }, 'There is too much to count it all. From ', at(sim.counted_to), ` on, the map and the busiest minutes are without ${plural(short, 'job')}: “By job” says up to where ${short === 1 ? 'it was' : 'each was'} counted.`),
+    swap(cut, !sim.complete && h('p', { class: 'notice warn' }, 'There is too much to count it all. After ', at(sim.counted_to), `, the map and the busiest minutes are without ${plural(short, 'job')}: “By job” shows how far ${short === 1 ? 'it was' : 'each was'} counted.`),
       sim.cut?.filter((text) => !text.startsWith('instants of job') && !text.startsWith('nor are')).map((text) => h('p', { class: 'notice warn' }, `Left out: ${text}`)));
     lists.hidden = !sim.total;
     if (!sim.total) {
@@ -37,11 +37,11 @@ export function weekPage() {
     }
     swap(map, heat(sim, from));
     swap(busy, table('Busiest minutes', ['Minute', { name: 'Due', class: 'right' }], sim.busiest.map((b) => [at(b.at), h('span', { class: 'num' }, String(b.count))])));
-    swap(shifts, sim.clock.length > 0 && section('Clocks are put forward or back', table('Clocks are put forward or back', ['Job', 'When', 'Zone', 'Times', 'What happens'], sim.clock.map((c) => [jobLink(c.job), at(c.at), c.zone,
+    swap(shifts, sim.clock.length > 0 && section('Clock changes', table('Clock changes', ['Job', 'When', 'Zone', 'Times', 'What happens'], sim.clock.map((c) => [jobLink(c.job), at(c.at), c.zone,
       c.times === 1 ? c.first : `${c.first} and ${plural(c.times - 1, 'other')}`, c.what]))));
     const shown = sim.jobs.slice(0, most);
-    swap(jobs, table('By job', ['Job', { name: 'Due', class: 'right' }, 'First', 'Remarks'], shown.map((j) => [h('div', { class: 'jobcell' }, jobLink(j.id)), h('span', { class: 'num' }, j.count.toLocaleString('en')), at(j.first[0]),
-      [j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} to be expected, by a typical ${j.typical}${j.lost ? `: ${plural(j.lost, 'instant')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
+    swap(jobs, table('By job', ['Job', { name: 'Due', class: 'right' }, 'First', 'Notes'], shown.map((j) => [h('div', { class: 'jobcell' }, jobLink(j.id)), h('span', { class: 'num' }, j.count.toLocaleString('en')), at(j.first[0]),
+      [j.note, j.overlaps > 0 && `${plural(j.overlaps, 'overlap')} expected if it takes ${j.typical}, as usual${j.lost ? `: ${plural(j.lost, 'due time')} will not run` : ''}`, j.counted_to && ['counted up to ', at(j.counted_to)]].filter(Boolean).map((text) => h('div', null, text))])),
     sim.jobs.length > most && h('p', { class: 'faint' }, `and ${plural(sim.jobs.length - most, 'job')} that are due less often.`));
   }
 
@@ -80,6 +80,6 @@ function heat(sim, from) {
     h('tbody', null, days.map((d) => h('tr', null, h('th', { scope: 'row' }, `${weekday(d)} ${d.slice(5)}`), hours.map((n) => {
       const count = counts.get(`${d} ${n}`);
       if (count === undefined) return h('td', { class: 'none' });
-      return h('td', { class: `h${level(count)}`, title: `${d} ${String(n).padStart(2, '0')}:00, ${partly.has(`${d} ${n}`) ? 'at least ' : ''}${plural(count, 'instant')}` }, count ? short(count) : h('span', { class: 'hidden' }, '0'));
+      return h('td', { class: `h${level(count)}`, title: `${d} ${String(n).padStart(2, '0')}:00, ${partly.has(`${d} ${n}`) ? 'at least ' : ''}${plural(count, 'due time')}` }, count ? short(count) : h('span', { class: 'hidden' }, '0'));
     }))))));
 }

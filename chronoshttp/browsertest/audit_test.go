@@ -42,7 +42,7 @@ func small(img image.Image) image.Image {
 }
 
 // widest names what is wider than the screen.
-const widest = `[...document.querySelectorAll('main *, header *')].filter((e) => e.getBoundingClientRect().right > 381 && !e.closest('.scroll, nav'))
+const widest = `[...document.querySelectorAll('main *, header *')].filter((e) => e.getBoundingClientRect().right > 391 && !e.closest('.scroll, nav'))
 	.slice(0, 5).map((e) => e.tagName + '.' + (e.getAttribute('class') || '') + ' ' + (e.innerText || '').slice(0, 40)).join('; ')`
 
 // audit looks at what is shown for what a screen reader or weak eyes would stumble

@@ -193,7 +193,7 @@ func (b *browser) focus() string {
 
 func (b *browser) tabTo(name string) {
 	b.t.Helper()
-	for range 60 {
+	for range 120 {
 		if b.focus() == name {
 			return
 		}

@@ -48,8 +48,10 @@ func TestDashboard(t *testing.T) {
 	part("list", func(t *testing.T) { testList(t, b, base) })
 	part("trigger", func(t *testing.T) { testTrigger(t, b, w, base) })
 	part("pause", func(t *testing.T) { testPause(t, b, w, base) })
+	part("several", func(t *testing.T) { testSeveral(t, b, w, base) })
 	part("cancel", func(t *testing.T) { testCancel(t, b, w, base) })
 	part("rollback", func(t *testing.T) { testRollback(t, b, w, base) })
+	part("backfills", func(t *testing.T) { testBackfills(t, b, w, base) })
 	part("keyboard", func(t *testing.T) { testKeyboard(t, b, base) })
 	part("viewer", func(t *testing.T) { testViewer(t, b, w, base) })
 	part("theme", func(t *testing.T) { testTheme(t, b, base) })
@@ -69,9 +71,15 @@ func testList(t *testing.T, b *browser, base string) {
 	b.run(chromedp.SendKeys("#search", "BILLING/inv", chromedp.ByQuery))
 	b.wait("document.querySelectorAll('#list tbody tr').length === 1")
 	b.set("#search", "nothing like it")
-	b.has("#list", "No job is like this")
+	b.has("#list", "No matching jobs")
 	b.open(base, "jobs")
-	b.set("#state", "paused")
+	b.has("button[data-view=all]", "All 13")
+	b.has("button[data-view=paused]", "Paused 1")
+	b.has("#list tbody tr", "connection refused") // of feed/partner
+	b.wait("document.querySelector('#list .id').innerText === 'feed/partner'")
+	b.click("button[data-view=failing]")
+	b.lacks("#list", "newsletter")
+	b.click("button[data-view=paused]")
 	b.wait("document.querySelectorAll('#list tbody tr').length === 1")
 	b.has("#list", "newsletter")
 	b.has("#list", "the list is being cleaned")
@@ -83,7 +91,7 @@ func testTrigger(t *testing.T, b *browser, w *world, base string) {
 	b.has("dialog", "Trigger report/nightly?")
 	b.run(chromedp.SendKeys("#dialog-note", "asked by support", chromedp.ByQuery))
 	b.confirm()
-	b.has("#toasts", "report/nightly was triggered")
+	b.has("#toasts", "Triggered report/nightly")
 	b.open(base, "jobs/report%2Fnightly")
 	b.has("main table", "succeeded") // live: it ends after a while
 	b.has("main table", "trigger")
@@ -121,6 +129,59 @@ func testPause(t *testing.T, b *browser, w *world, base string) {
 	}
 }
 
+// testSeveral pauses two jobs at once, and resumes one of them when the other is gone.
+func testSeveral(t *testing.T, b *browser, w *world, base string) {
+	s := w.nodes[w.leader()]
+	paused := func(id string) bool {
+		j, err := s.Get(t.Context(), id)
+		return err == nil && j.State.Paused
+	}
+	b.open(base, "jobs")
+	b.click("input[aria-label='Select backup']")
+	b.click("input[aria-label='Select report/evening']")
+	b.has(".selection", "2 selected")
+	time.Sleep(1500 * time.Millisecond) // the list is read again, and keeps the selection
+	b.wait("document.querySelector(\"input[aria-label='Select backup']\").checked")
+	b.button("Pause selected jobs")
+	b.has("dialog", "Pause 2 jobs?")
+	b.has("dialog", "backup, report/evening")
+	b.run(chromedp.SendKeys("#dialog-note", "both", chromedp.ByQuery))
+	b.confirm()
+	b.has("#toasts", "Paused 2 jobs")
+	b.has("#list", "both")
+	if !paused("backup") || !paused("report/evening") {
+		t.Error("they are not both paused")
+	}
+	b.lacks(".selection", "selected")
+	b.set("#search", "report/")
+	b.wait("document.querySelectorAll('#list tbody tr').length === 3")
+	b.click("#select-all")
+	b.has(".selection", "3 selected")
+	b.button("Resume selected jobs")
+	nightly, err := s.Get(t.Context(), "report/nightly")
+	if err != nil {
+		t.Fatal(err)
+	}
+	if err := s.Delete(t.Context(), nightly.ID); err != nil {
+		t.Fatal(err)
+	}
+	b.click("#dialog-confirm")
+	b.has("dialog .wrong", "1 of 3 jobs failed: report/nightly: ")
+	b.click("dialog button[type=button]")
+	b.wait("document.querySelectorAll('#list tbody tr').length === 2")
+	if paused("report/evening") || !paused("backup") {
+		t.Error("more or less than the selected jobs were resumed")
+	}
+	if err := s.Resume(t.Context(), "backup"); err != nil {
+		t.Fatal(err)
+	}
+	nightly.Version = 0
+	if _, err := s.Put(t.Context(), nightly); err != nil {
+		t.Fatal(err)
+	}
+	b.complaints() // the refused call
+}
+
 func testCancel(t *testing.T, b *browser, w *world, base string) {
 	x, err := w.nodes[w.leader()].Trigger(t.Context(), "index/rebuild", chronos.TriggerRequest{})
 	if err != nil {
@@ -142,6 +203,33 @@ func testCancel(t *testing.T, b *browser, w *world, base string) {
 	b.button("Terminate " + x.ID)
 	b.confirm()
 	b.has(".head", "terminated")
+}
+
+// testBackfills cancels a backfill whose executions wait for a node that does not exist.
+func testBackfills(t *testing.T, b *browser, w *world, base string) {
+	ctx, node := t.Context(), w.nodes[w.leader()]
+	job := chronos.Job{ID: "archive", Handler: "work", Schedule: chronos.Every(time.Hour), Placement: chronos.Placement{Labels: map[string]string{"disk": "tape"}}}
+	if _, err := node.Put(ctx, job); err != nil {
+		t.Fatal(err)
+	}
+	now := time.Now()
+	made, err := node.StartBackfill(ctx, "archive", chronos.BackfillRequest{From: now.Add(-5 * time.Hour), To: now})
+	if err != nil || made.Created != 5 {
+		t.Fatalf("%+v, %v", made, err)
+	}
+	b.open(base, "jobs/archive")
+	b.has("main", "Backfills")
+	b.click("button[data-key='backfill " + made.ID + "']")
+	b.has("dialog", "Cancel this backfill?")
+	b.confirm()
+	b.wait("!document.querySelector('button[data-key^=backfill]')")
+	got, err := node.BackfillStatus(ctx, "archive", made.ID)
+	if err != nil || got.Canceled != 5 {
+		t.Errorf("%+v, %v", got, err)
+	}
+	if err := node.Delete(ctx, "archive"); err != nil {
+		t.Error(err)
+	}
 }
 
 func testRollback(t *testing.T, b *browser, w *world, base string) {
@@ -212,8 +300,8 @@ func testViewer(t *testing.T, b *browser, w *world, base string) {
 	b.has("#list", "newsletter")
 	for _, page := range []string{"jobs", "timeline", "jobs/billing%2Finvoices"} {
 		b.open(base, page)
-		for _, verb := range []string{"Trigger", "Pause", "Resume", "Cancel", "Terminate", "Run again", "Roll back"} {
-			b.wait(`!document.querySelector('button[aria-label^="` + verb + `"]')`)
+		for _, verb := range []string{"Select", "Trigger", "Pause", "Resume", "Cancel", "Terminate", "Run again", "Roll back"} {
+			b.wait(`!document.querySelector('main [aria-label^="` + verb + `"]')`)
 		}
 	}
 }
@@ -272,7 +360,7 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 			}
 		}
 		for _, theme := range []string{"light", "dark"} {
-			b.look(1200, p.height, theme)
+			b.look(1280, p.height, theme)
 			b.open(base, fragment)
 			if p.name == "timeline" || p.name == "plots" {
 				b.set("#range", "60000")
@@ -282,18 +370,18 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 			for _, wrong := range eval[[]string](b, audit) {
 				t.Errorf("%s, %s: %s", p.name, theme, wrong)
 			}
-			b.rightLooks(p.name+", "+theme, 1200)
+			b.rightLooks(p.name+", "+theme, 1280)
 			b.keep(p.name + "-" + theme)
-			b.look(380, 800, theme)
+			b.look(390, 844, theme)
 			time.Sleep(200 * time.Millisecond)
-			b.rightLooks(p.name+", "+theme, 380)
+			b.rightLooks(p.name+", "+theme, 390)
 			if p.name == "jobs" || p.name == "timeline" {
 				b.keep(p.name + "-narrow-" + theme)
 			}
 		}
 	}
 	for _, theme := range []string{"light", "dark"} {
-		b.look(1200, 760, theme)
+		b.look(1280, 760, theme)
 		b.open(base, "jobs/billing%2Finvoices")
 		b.click("input[aria-label='Compare from version 1']")
 		b.click("button[data-key=compare]")
@@ -308,7 +396,7 @@ func testPages(t *testing.T, b *browser, w *world, base string) {
 		b.keep("dialog-" + theme)
 		b.keys(kb.Escape)
 	}
-	b.look(1200, 800, "light")
+	b.look(1280, 800, "light")
 }
 
 // rightLooks checks what is shown on a screen of a width.
@@ -411,9 +499,9 @@ func testKill(t *testing.T, b *browser, w *world) {
 	b.has(".node.leads h2", leader)
 	w.kill(leader)
 	b.wait("!['" + leader + "', ''].includes(document.querySelector('.node.leads h2')?.innerText ?? '')")
-	b.has("#toasts", "leads now")
+	b.has("#toasts", "is the leader now")
 	b.has(".node.away", leader)
-	b.has(".node.away", "not heard of")
+	b.has(".node.away", "lease expired")
 	b.open(w.url(w.follower()), "jobs/mail%2Freminders")
 	done := "[...document.querySelectorAll('main table tbody tr')].filter((r) => r.innerText.includes('succeeded') && !r.innerText.includes('" + leader + "')).length"
 	before := eval[int](b, done)
@@ -436,14 +524,14 @@ func TestWeekCut(t *testing.T) {
 	server := serve(t, s, func(*http.Request, chronoshttp.Access) (string, error) { return "", nil })
 	b.look(1200, 800, "light")
 	b.open(server.URL+"/ops/chronos/", "week")
-	b.has("main [role=status]", "168 instants")
+	b.has("main [role=status]", "168 due times")
 	b.has("main [role=status]", "Left out: 1 job that is due more often")
 	b.lacks("main", "too much to count")
 	b.set("#which", "all")
 	b.has("main .notice", "too much to count it all")
 	b.has("main .notice", "without 1 job")
 	b.has("main table", "counted up to")
-	b.wait("document.querySelector('td[title*=\"at least 1 instant\"]')") // the hourly one, after the other was cut off
+	b.wait("document.querySelector('td[title*=\"at least 1 due time\"]')") // the hourly one, after the other was cut off
 	b.keep("week-cut-light")
 	b.look(380, 800, "dark")
 	if wide := eval[int](b, "document.documentElement.scrollWidth"); wide > 380 {

@@ -84,7 +84,7 @@ func (w *world) start(name string) {
 
 // serve serves the dashboard under a prefix.
 func serve(t *testing.T, s *chronos.Scheduler, authorize func(*http.Request, chronoshttp.Access) (string, error)) *httptest.Server {
-	h, err := chronoshttp.New(chronoshttp.Config{Scheduler: s, Logger: quiet, Heartbeat: 2 * time.Second, Authorize: authorize})
+	h, err := chronoshttp.New(chronoshttp.Config{Scheduler: s, Logger: quiet, Heartbeat: 2 * time.Second, Challenge: `Basic realm="chronos"`, Authorize: authorize})
 	if err != nil {
 		t.Fatal(err)
 	}

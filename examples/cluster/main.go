@@ -1,14 +1,12 @@
-// Cluster shows one scheduler that is replicated over three processes, in about
-// twenty seconds. It starts them itself, on this machine, with TLS on both sides
-// of every connection. They share the work; the one that leads is killed with
-// SIGKILL, the others go on; it is started again and takes part again. In the end
-// the ledger is compared with what was seen: every due instant has to be there,
-// and none twice.
+// Cluster shows three processes that share their jobs, in about twenty seconds. It starts them on
+// this machine, connected by TLS. Then it kills the leader with SIGKILL. The others continue, and
+// the killed one is started again. In the end, it compares the history with what ran: every due
+// time must be there, and none twice.
 //
 //	go run ./examples/cluster
 //
-// node.go is what a program needs to be a node of a cluster, certs.go has the
-// certificates. The rest is the show: it starts, kills and watches the nodes.
+// node.go is what your program needs to be a node of a cluster, and certs.go makes the
+// certificates. The other files start, kill and watch the nodes.
 package main
 
 import (
@@ -18,6 +16,7 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 )
 
@@ -25,7 +24,8 @@ func main() {
 	if dir := os.Getenv(nodeEnv); dir != "" {
 		os.Exit(nodeMain(dir, os.Stdin, os.Stdout))
 	}
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := show(ctx, os.Stdout, 3500*time.Millisecond)
 	stop()
 	if err != nil {

@@ -1,22 +1,20 @@
-// Deploy shows how a new version of a service takes over from the old one without
-// losing or doubling work: on SIGTERM the old process says that it is not ready,
-// takes nothing new, lets what runs finish for a while, hands the rest back and
-// lets go of its directory; the new one, which has waited for that, goes on.
+// Deploy shows how a new release of a service takes over from the old one without losing work. On
+// SIGTERM, the old process reports that it is not ready. It starts nothing new, lets running jobs
+// finish for a while, requeues the others, and releases its directory. The new process has waited
+// for that, and continues.
 //
 //	go run ./examples/deploy
 //
-// shows it with both of them in this one process, and ends by itself. To try it
-// with two real ones, start the service, start it once more elsewhere, and end the
-// first one with Ctrl-C:
+// This runs both in one process, and ends by itself. To try it with two processes, start the service
+// twice, and stop the first one with Ctrl-C:
 //
 //	go run ./examples/deploy -addr 127.0.0.1:8080 -dir /tmp/chronos-deploy
 //	go run ./examples/deploy -addr 127.0.0.1:8081 -dir /tmp/chronos-deploy
 //	curl -i http://127.0.0.1:8081/readyz
 //
-// service.go is what a program of yours needs. In a cluster each node has its own
-// directory, and the others go on: nodes are restarted one by one, each when the
-// one before is ready again, the leader last (examples/kubernetes leaves that to
-// a StatefulSet; main_test.go here does it in virtual time).
+// service.go is what your program needs. In a cluster, restart the nodes one by one, each when the
+// one before is ready, and the leader last: main_test.go does it in virtual time, and
+// examples/kubernetes leaves it to a StatefulSet.
 package main
 
 import (
@@ -36,6 +34,7 @@ func main() {
 	dir := flag.String("dir", "", "the directory of the scheduler")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	var err error
 	if *addr != "" {
 		err = serve(ctx, *addr, *dir)
@@ -59,8 +58,8 @@ func serve(ctx context.Context, addr, dir string) error {
 		return err
 	}
 	s := &service{
-		name: addr, dir: dir, out: &printer{w: os.Stdout}, drain: 10 * time.Second, step: time.Second,
-		notice: func() { time.Sleep(5 * time.Second) }, // so long a load balancer may take to ask again
+		name: addr, dir: dir, out: &printer{w: os.Stdout}, drain: 5 * time.Second, step: time.Second,
+		notice: func() { time.Sleep(2 * time.Second) }, // a load balancer has to ask again in this time
 	}
 	return s.run(ctx, l)
 }

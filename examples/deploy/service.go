@@ -75,11 +75,12 @@ func (s *service) run(ctx context.Context, l net.Listener) (err error) {
 
 const waits = "waits: another process has the directory"
 
-// open waits for the process before this one to let go of the directory.
+// open waits for the process before this one to let go of the directory. New would do that
+// by itself; here a signal ends the wait, and readyz says what it is for.
 func (s *service) open(ctx context.Context) (*chronos.Scheduler, error) {
 	for told := false; ; told = true {
 		sched, err := chronos.New(chronos.Options{
-			Dir: s.dir, DrainTimeout: s.drain, StuckAfter: 5 * time.Second,
+			Dir: s.dir, LockTimeout: -1, DrainTimeout: s.drain, StuckAfter: 2 * time.Second,
 			Logger: slog.Default().With("service", s.name),
 		})
 		if !errors.Is(err, chronos.ErrLocked) {
@@ -109,7 +110,7 @@ func (s *service) readyz(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// declare is the same at each start.
+// declare has the jobs follow the code at every start: what a release no longer has is removed.
 func (s *service) declare(ctx context.Context, sched *chronos.Scheduler) error {
 	err := errors.Join(
 		sched.Handle("tick", func(context.Context, chronos.Execution) error { return nil }),
@@ -134,7 +135,7 @@ func (s *service) declare(ctx context.Context, sched *chronos.Scheduler) error {
 	if err != nil {
 		return err
 	}
-	_, err = sched.PutAll(ctx, []chronos.Job{
+	_, err = sched.Declare(ctx, "deploy", []chronos.Job{
 		{
 			ID: "tick", Handler: "tick", Schedule: chronos.Every(200 * time.Millisecond), Overlap: chronos.OverlapAllowAll,
 			Misfire: chronos.MisfireAll, CatchUpMax: 10_000, // what comes due while nobody has the directory is made up for

@@ -1,8 +1,7 @@
-// Hello shows Chronos in about ten seconds: jobs that fire, one that fails and
-// is tried again, one that is skipped because it is still busy, and the history
-// of it all. Start it a second time on the same directory to see that it
-// remembers, and what it does about the instants it missed meanwhile. Kill it
-// with -9 in the middle, if you like: that is what it is made for.
+// Hello is a tour of about ten seconds. It shows jobs that run, one that fails and is retried, one
+// that is skipped because it is still running, and their history. Start it a second time: it
+// continues with the same directory, and runs what was missed meanwhile. You can also kill it
+// with -9 in the middle.
 //
 //	go run ./examples/hello
 package main
@@ -19,6 +18,7 @@ import (
 	"path/filepath"
 	"strings"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -29,7 +29,8 @@ func main() {
 	length := flag.Duration("for", 10*time.Second, "how long to watch")
 	flag.Parse()
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := show(ctx, os.Stdout, *dir, *length)
 	stop()
 	if err != nil {
@@ -38,8 +39,7 @@ func main() {
 	}
 }
 
-// defaultDir is the same at every start, so that the second one finds what the
-// first one left.
+// defaultDir returns the same directory at every start.
 func defaultDir() string {
 	if cache, err := os.UserCacheDir(); err == nil {
 		return filepath.Join(cache, "chronos-hello")
@@ -66,7 +66,7 @@ func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (e
 		return err
 	}
 
-	out.line("Now it runs for %v:", length)
+	out.line("Running for %v:", length)
 	watching, stop := context.WithCancel(context.Background())
 	events := s.Events(watching)
 	var watcher sync.WaitGroup
@@ -74,7 +74,7 @@ func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (e
 
 	running, cancel := context.WithTimeout(ctx, length)
 	defer cancel()
-	err = s.Run(running) // fires until running ends, then lets what runs finish
+	err = s.Run(running) // runs jobs until running ends, then lets running ones finish
 	stop()
 	watcher.Wait()
 	if err != nil {
@@ -83,8 +83,8 @@ func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (e
 	return history(context.WithoutCancel(ctx), out, s, dir)
 }
 
-// declare registers the handlers and puts the jobs. Every start does it: a
-// definition that is unchanged makes no new version.
+// declare registers the handlers and declares the jobs. A program does this at every start.
+// Unchanged jobs stay as they are.
 func declare(ctx context.Context, out *printer, s *chronos.Scheduler) error {
 	handlers := map[string]chronos.Handler{
 		"greet": func(_ context.Context, x chronos.Execution) error {
@@ -116,24 +116,27 @@ func declare(ctx context.Context, out *printer, s *chronos.Scheduler) error {
 	jobs := []chronos.Job{
 		{ID: "greet", Handler: "greet", Schedule: chronos.Every(2 * time.Second), Description: "says hello"},
 		{
-			ID: "shaky", Handler: "shaky", Schedule: chronos.Every(5 * time.Second), Description: "fails first, is tried again a second later",
+			ID: "shaky", Handler: "shaky", Schedule: chronos.Every(5 * time.Second), Description: "fails first, and is retried after a second",
 			Retry: chronos.Retry{MaxAttempts: 4, Initial: time.Second, NoJitter: true},
 		},
-		{ID: "slow", Handler: "slow", Schedule: chronos.Every(2 * time.Second), Description: "takes 3s, so it is still busy when it is due again"},
+		{ID: "slow", Handler: "slow", Schedule: chronos.Every(2 * time.Second), Description: "takes 3 seconds, so it is due again while it still runs"},
 	}
-	out.line("The jobs:")
-	for _, job := range jobs {
-		stored, err := s.Put(ctx, job)
+	declared, err := s.Declare(ctx, "hello", jobs)
+	if err != nil {
+		return err
+	}
+	out.line("The jobs (%s):", declared)
+	for job, err := range s.Jobs(ctx, nil) {
 		if err != nil {
 			return err
 		}
-		out.line("  %-6s  %-9s  version %d  %s", stored.ID, stored.Schedule, stored.Version, stored.Description)
+		out.line("  %-6s  %-9s  %s", job.ID, job.Schedule, job.Description)
 	}
 	out.line("")
 	return nil
 }
 
-// again says why an attempt is not the first.
+// again says why a handler runs again.
 func again(x chronos.Execution) string {
 	if x.Attempt == 1 {
 		return ""
@@ -141,7 +144,7 @@ func again(x chronos.Execution) string {
 	return fmt.Sprintf(" (attempt %d: the process died during the one before)", x.Attempt)
 }
 
-// remember tells what is in the directory from earlier starts.
+// remember shows what the directory has from earlier starts.
 func remember(ctx context.Context, out *printer, s *chronos.Scheduler) error {
 	var ran, missed int
 	var last time.Time
@@ -160,44 +163,44 @@ func remember(ctx context.Context, out *printer, s *chronos.Scheduler) error {
 		}
 	}
 	if ran == 0 {
-		out.line("The directory is new: there is nothing to remember yet.\n")
+		out.line("The directory is new. Start this program again to see what it keeps.\n")
 		return nil
 	}
-	out.line("It remembers: %d executions that ran, %d instants that were missed, the last entry %v ago.",
+	out.line("The directory has %d executions from earlier starts, and %d missed due times. The last record is %v old.",
 		ran, missed, time.Since(last).Round(time.Second))
 	for job, err := range s.Jobs(ctx, nil) {
 		if err != nil {
 			return err
 		}
 		if due := job.State.NextDue; due.Before(time.Now()) && !due.IsZero() {
-			out.line("  %-6s  was due at %s, and nobody was there: one execution makes up for what was missed", job.ID, clock(due))
+			out.line("  %-6s  was due at %s, when this program was not running: it runs late, once", job.ID, clock(due))
 		}
 	}
 	out.line("")
 	return nil
 }
 
-// watch tells what is committed, as far as the handlers do not say it themselves.
+// watch prints the events that handlers do not print themselves.
 func watch(out *printer, events <-chan chronos.Event) {
 	for ev := range events {
 		x := ev.Execution
 		switch {
 		case ev.Kind == chronos.EventExecutionRetrying:
-			out.event(ev.Job, "failed (%s) and is tried again at %s", x.Error, clock(x.ReadyAt))
+			out.event(ev.Job, "failed (%s), and is retried at %s", x.Error, clock(x.ReadyAt))
 		case ev.Kind != chronos.EventExecutionEnded:
 		case x.Status == chronos.StatusSkipped:
-			out.event(ev.Job, "is due, but still busy: skipped")
+			out.event(ev.Job, "is due, but still running: skipped")
 		case x.Status == chronos.StatusMissed:
-			out.event(ev.Job, "missed %d instants, from %s to %s", x.Count, clock(x.Due), clock(x.RangeTo))
+			out.event(ev.Job, "missed %d due times, from %s to %s", x.Count, clock(x.Due), clock(x.RangeTo))
 		case x.Status != chronos.StatusSucceeded:
 			out.event(ev.Job, "ended: %s %s", x.Status, x.Error)
 		}
 	}
 }
 
-// history prints the newest rows of the ledger.
+// history prints the newest records.
 func history(ctx context.Context, out *printer, s *chronos.Scheduler, dir string) error {
-	out.line("\nThe history, newest first. Every instant has its row, whether or not something ran:")
+	out.line("\nThe history, newest first. It has a record for every due time, run or not:")
 	out.line("  %-10s  %-6s  %s", "due", "job", "status")
 	for x, err := range s.Executions(ctx, chronos.Query{Limit: 25}) {
 		if err != nil {
@@ -206,21 +209,21 @@ func history(ctx context.Context, out *printer, s *chronos.Scheduler, dir string
 		note := ""
 		switch {
 		case x.Count > 1:
-			note = fmt.Sprintf("%d instants up to %s (%s)", x.Count, clock(x.RangeTo), x.Reason)
+			note = fmt.Sprintf("%d due times until %s (%s)", x.Count, clock(x.RangeTo), x.Reason)
 		case x.Attempt > 1:
-			note = fmt.Sprintf("%d attempts, the first ended as %s", x.Attempt, x.Attempts[0].Status)
+			note = fmt.Sprintf("%d attempts; the first %s", x.Attempt, x.Attempts[0].Status)
 		case x.Reason != "":
 			note = string(x.Reason)
 		}
 		out.line("%s", strings.TrimRight(fmt.Sprintf("  %-10s  %-6s  %-9s  %s", clock(x.Due), x.Job, x.Status, note), " "))
 	}
-	out.line("\nStart it again, and it goes on from here. To begin anew, remove %s", dir)
+	out.line("\nStart it again, and it continues from here. To begin from scratch, remove %s", dir)
 	return nil
 }
 
 func clock(t time.Time) string { return t.Local().Format("15:04:05.0") }
 
-// printer keeps lines whole: handlers run side by side.
+// printer writes whole lines, because handlers run concurrently.
 type printer struct {
 	mu sync.Mutex
 	w  io.Writer

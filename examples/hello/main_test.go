@@ -9,37 +9,37 @@ import (
 	"time"
 )
 
-// The example is its own test: twice on one directory, with five minutes
-// between, on a clock that does not take them.
+// TestShow runs the example twice on one directory, five minutes of virtual time apart.
 func TestShow(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := t.TempDir()
 		first := watched(t, dir)
 		contains(t, first,
-			"nothing to remember yet",
-			"greet   @every 2s  version 1",
+			"The directory is new.",
+			"3 added",
+			"greet   @every 2s  ",
 			"greet   says hello",
-			"shaky   failed (no luck) and is tried again at ",
+			"shaky   failed (no luck), and is retried at ",
 			"shaky   works this time, at attempt 2",
-			"slow    is due, but still busy: skipped",
+			"slow    is due, but still running: skipped",
 			"The history, newest first",
-			"succeeded  2 attempts, the first ended as failed",
+			"succeeded  2 attempts; the first failed",
 			"skipped    overlap",
 		)
 
 		time.Sleep(5 * time.Minute)
 		second := watched(t, dir)
 		contains(t, second,
-			"It remembers: ",
-			"the last entry 5m",
+			"executions from earlier starts",
+			"The last record is 5m",
 			"slow    was due at ",
-			"greet   @every 2s  version 1",  // declared again, unchanged
-			"slow    missed 150 instants, ", // the last one of them runs
-			"missed     150 instants up to ",
+			"3 unchanged",
+			"slow    missed 149 due times, ", // the last one of them runs
+			"missed     149 due times until ",
 			"(catch_up)",
 		)
-		if strings.Contains(second, "nothing to remember") {
-			t.Error("the second start remembers nothing")
+		if strings.Contains(second, "The directory is new.") {
+			t.Error("the second start found a new directory")
 		}
 	})
 }
@@ -63,7 +63,8 @@ func TestShowEndsEarly(t *testing.T) {
 func watched(t *testing.T, dir string) string {
 	t.Helper()
 	var out bytes.Buffer
-	if err := show(t.Context(), &out, dir, 10*time.Second); err != nil {
+	// It ends between two due times: at one, it is chance whether another execution starts.
+	if err := show(t.Context(), &out, dir, 9500*time.Millisecond); err != nil {
 		t.Fatal(err)
 	}
 	return out.String()

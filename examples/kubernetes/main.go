@@ -1,12 +1,12 @@
-// Kubernetes is a node of a cluster that runs as a StatefulSet: who it is and who
-// the others are follows from its pod's name, its certificates are in a secret,
-// and it answers a liveness and a readiness probe. docs/kubernetes.md has how to
-// start it and how to replace a pod's volume; the manifests are in manifests/.
+// Kubernetes is a node of a cluster that runs as a StatefulSet. Its name, and the names of the other
+// nodes, follow from the name of its pod. Its certificates are in a secret, and it answers liveness
+// and readiness probes. docs/kubernetes.md describes how to start it and how to replace a volume.
+// The manifests are in manifests/.
 //
 //	go run . -secret | kubectl apply -f -     # certificates for a trial
 //	kubectl apply -f manifests
 //
-// It reads its environment: see config.go.
+// config.go lists the environment variables.
 package main
 
 import (
@@ -34,6 +34,7 @@ func main() {
 	secret := flag.Bool("secret", false, "print a secret with new certificates, and end")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	var err error
 	if *secret {
 		err = printSecret(os.Stdout)
@@ -61,7 +62,7 @@ func run(ctx context.Context) error {
 	if err != nil {
 		return errors.Join(err, web.Close())
 	}
-	n := &node{config: c, notice: notice, dial: (&net.Dialer{Timeout: 2 * time.Second}).DialContext}
+	n := &node{config: c, notice: notice, dial: (&net.Dialer{Timeout: 2 * time.Second}).DialContext, lookup: net.DefaultResolver.LookupHost}
 	defer context.AfterFunc(ctx, n.leave)()
 	return n.run(ctx, web, port)
 }

@@ -145,7 +145,7 @@ func TestManifests(t *testing.T) {
 		"the service is the one of the set":                  m.service.Name == m.set.Spec.ServiceName && m.service.Name == env["CHRONOS_SERVICE"],
 		"the service is headless":                            svc.ClusterIP == corev1.ClusterIPNone,
 		"nodes find each other before they are ready":        svc.PublishNotReadyAddresses,
-		"nodes start side by side":                           m.set.Spec.PodManagementPolicy == appsv1.ParallelPodManagement,
+		"an update waits until all nodes are ready":          m.set.Spec.PodManagementPolicy == appsv1.OrderedReadyPodManagement,
 		"an odd number of nodes":                             *m.set.Spec.Replicas >= 3 && *m.set.Spec.Replicas%2 == 1,
 		"the program listens at the port of the cluster":     strconv.Itoa(int(ports["cluster"])) == env["CHRONOS_CLUSTER_PORT"],
 		"and at that of the probes":                          strconv.Itoa(int(ports["http"])) == env["CHRONOS_HTTP_PORT"],

@@ -19,6 +19,7 @@ type node struct {
 	config
 	notice time.Duration
 	dial   func(ctx context.Context, network, addr string) (net.Conn, error)
+	lookup func(ctx context.Context, host string) ([]string, error)
 
 	scheduler atomic.Pointer[chronos.Scheduler]
 	stopping  atomic.Bool
@@ -78,18 +79,40 @@ func (n *node) probes() http.Handler {
 			http.Error(w, s.Status().Err.Error(), http.StatusServiceUnavailable)
 		}
 	})
-	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc("GET /readyz", func(w http.ResponseWriter, r *http.Request) {
 		s := n.scheduler.Load()
 		switch {
 		case n.stopping.Load():
 			http.Error(w, "stopping", http.StatusServiceUnavailable)
+		case s != nil && s.Status().Ready && s.Status().Running:
+		case n.awaitsPod(r.Context()):
 		case s == nil:
 			http.Error(w, "waiting for the others", http.StatusServiceUnavailable)
-		case !s.Status().Ready || !s.Status().Running:
-			http.Error(w, "no leader, no room, or not running", http.StatusServiceUnavailable)
+		default:
+			http.Error(w, "no leader, no free disk space, or not running", http.StatusServiceUnavailable)
 		}
 	})
 	return mux
+}
+
+// awaitsPod reports whether a pod with a higher ordinal does not exist. The controller
+// creates it only when this pod says that it is ready, and this one may need it for a
+// majority. No update deletes a pod meanwhile, because one is missing.
+func (n *node) awaitsPod(ctx context.Context) bool {
+	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
+	defer cancel()
+	higher := false
+	for _, p := range n.peers {
+		if higher {
+			host, _, _ := net.SplitHostPort(p.Addr)
+			_, err := n.lookup(ctx, host)
+			if missing := (*net.DNSError)(nil); errors.As(err, &missing) && missing.IsNotFound {
+				return true
+			}
+		}
+		higher = higher || p.Node == n.name
+	}
+	return false
 }
 
 // declare is the same on every node, and at each start.

@@ -28,6 +28,23 @@ func (d *dns) set(name, addr string) {
 	d.addrs[name] = addr
 }
 
+func (d *dns) remove(name string) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	delete(d.addrs, name)
+}
+
+func (d *dns) lookup(_ context.Context, host string) ([]string, error) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	for addr := range d.addrs {
+		if strings.HasPrefix(addr, host+":") {
+			return []string{"127.0.0.1"}, nil
+		}
+	}
+	return nil, &net.DNSError{Err: "no such host", Name: host, IsNotFound: true}
+}
+
 func (d *dns) dial(ctx context.Context, network, addr string) (net.Conn, error) {
 	d.mu.Lock()
 	real, ok := d.addrs[addr]
@@ -62,7 +79,7 @@ func start(t *testing.T, d *dns, c config) *pod {
 		}
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	p := &pod{node: &node{config: c, dial: d.dial}, url: "http://" + web.Addr().String(), stop: stop, done: make(chan error, 1)}
+	p := &pod{node: &node{config: c, dial: d.dial, lookup: d.lookup}, url: "http://" + web.Addr().String(), stop: stop, done: make(chan error, 1)}
 	go func() { p.done <- p.run(ctx, web, port) }()
 	return p
 }
@@ -106,14 +123,12 @@ func (p *pod) until(t *testing.T, want int) {
 	}
 }
 
-// The pods of the manifests become a cluster; one loses its volume and is filled
-// anew.
-func TestCluster(t *testing.T) {
-	m := read(t)
+// configsOf are the configurations of the pods that the manifests describe, each with a
+// volume.
+func configsOf(t *testing.T, m *manifests) []config {
+	t.Helper()
 	certs := mount(t, newSecret(t))
-	d := &dns{addrs: map[string]string{}}
 	configs := make([]config, *m.set.Spec.Replicas)
-	pods := make([]*pod, len(configs))
 	for i := range configs {
 		env := m.environment(t, i)
 		env["CHRONOS_TLS"], env["CHRONOS_VOLUME"] = certs, t.TempDir()
@@ -123,11 +138,20 @@ func TestCluster(t *testing.T) {
 		}
 		configs[i] = c
 	}
+	return configs
+}
+
+// The pods of the manifests become a cluster; one loses its volume and is filled
+// anew.
+func TestCluster(t *testing.T) {
+	d := &dns{addrs: map[string]string{}}
+	configs := configsOf(t, read(t))
+	pods := make([]*pod, len(configs))
 	for i := range pods[1:] {
 		pods[i] = start(t, d, configs[i])
 	}
-	if code, text := pods[0].ask(t, "/readyz"); code != http.StatusServiceUnavailable || text != "waiting for the others" {
-		t.Errorf("before all are there: %d %s", code, text)
+	if code, text := pods[0].ask(t, "/readyz"); code != http.StatusOK {
+		t.Errorf("the controller would not create the next pod: %d %s", code, text)
 	}
 	last := len(pods) - 1
 	pods[last] = start(t, d, configs[last])

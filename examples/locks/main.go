@@ -1,13 +1,11 @@
-// Locks shows work that only one node of a cluster does at a time: a lock with its
-// fencing token, and what happens when the node that has it is cut off from the
-// others, and when it is closed. Work that comes due needs nothing of this: a job
-// runs once in the whole cluster anyway.
+// Locks shows work that only one node of a cluster does at a time: a lock with a fencing token, and
+// what happens when its node loses contact or closes. Jobs need no lock, because each due time runs
+// once in the whole cluster anyway.
 //
 //	go run ./examples/locks
 //
-// The three nodes are in this one process, on the loopback interface; it ends by
-// itself. leader.go is what a program of yours needs. A real cluster has TLS: see
-// examples/tls.
+// The three nodes are in this one process, on the loopback interface. It ends by itself. leader.go
+// is what your program needs. A real cluster uses TLS: see examples/tls.
 package main
 
 import (
@@ -17,11 +15,13 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := show(ctx, os.Stdout)
 	stop()
 	if err != nil {

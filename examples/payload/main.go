@@ -1,8 +1,7 @@
-// Payload shows typed payloads: a struct is encoded into a job and decoded in its
-// handler, the result comes back the same way, and a payload says its version, so
-// that what an older program has stored is still understood. One that nobody can
-// read fails for good, without a retry; one of a newer program is tried again,
-// because in the middle of a deployment a newer process may take it.
+// Payload shows typed payloads. A struct is encoded into a job, decoded in its handler, and the
+// result comes back the same way. Payloads contain a version, so that the program understands what
+// an older release has stored. A payload that it cannot read fails without a retry. One with a
+// newer version is retried, because during a deployment a newer process may take it.
 //
 //	go run ./examples/payload
 //
@@ -18,13 +17,15 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := show(ctx, os.Stdout)
 	stop()
 	if err != nil {

@@ -1,6 +1,6 @@
-// Reconcile takes its jobs from a file, and follows it: change the file while the
-// program runs, and its jobs change; take a job out, and it is gone. What somebody put by
-// other means stays. A file that is not valid, or is empty all at once, changes nothing.
+// Reconcile takes its jobs from a file and follows it. Change the file while the program runs, and
+// its jobs change. Remove a job from the file, and it is deleted. Jobs from elsewhere stay. A file
+// that is not valid, or that is suddenly empty, changes nothing.
 //
 //	go run ./examples/reconcile -dry-run
 //	go run ./examples/reconcile -file examples/reconcile/jobs.json
@@ -18,6 +18,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -33,11 +34,14 @@ func main() {
 	flag.Parse()
 	p.out = os.Stdout
 
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	end := stop
 	if *length > 0 {
-		ctx, stop = context.WithTimeout(ctx, *length)
+		ctx, end = context.WithTimeout(ctx, *length)
 	}
 	err := p.run(ctx)
+	end()
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

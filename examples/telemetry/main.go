@@ -1,12 +1,11 @@
-// Telemetry serves the metrics of a scheduler to Prometheus, and writes a span for
-// each attempt to its standard output, where a program of yours sends them to a
-// collector.
+// Telemetry serves the metrics of a scheduler to Prometheus, and writes a span for each attempt to
+// its standard output. Your program would send the spans to a collector.
 //
 //	go run .
 //	curl http://127.0.0.1:9464/metrics
 //
-// It is a module of its own, because of what the two clients need. Dashboard and
-// alerts: docs/telemetry.md.
+// It is a module of its own, because the two clients have many dependencies. docs/telemetry.md
+// describes the metrics, and docs/failures.md the alerts.
 package main
 
 import (
@@ -19,6 +18,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 
 	prom "github.com/prometheus/client_golang/prometheus"
@@ -36,7 +36,8 @@ func main() {
 	addr := flag.String("addr", "127.0.0.1:9464", "where to serve /metrics")
 	dir := flag.String("dir", "", "the directory of the scheduler; empty: in memory")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := run(ctx, *addr, *dir)
 	stop()
 	if err != nil {

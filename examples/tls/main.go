@@ -1,14 +1,13 @@
-// TLS shows a cluster whose nodes prove themselves to each other by certificates
-// of an authority that is made on the fly: who has none, or one of somebody else,
-// is refused. Then everything is renewed while the cluster works, the authority
-// included, and what was signed by the old one is refused, too.
+// TLS shows a cluster whose nodes authenticate each other with certificates. A node without a
+// certificate, or with one from another authority, is refused. Then all certificates are renewed
+// while the cluster works, including that of the authority. After that, the old ones are refused,
+// too.
 //
 //	go run ./examples/tls
 //
-// The three nodes are in this one process, on the loopback interface; it ends by
-// itself. identity.go is what a node of yours needs, authority.go stands for
-// the one that you have: cert-manager, Vault, step-ca. For three processes, and
-// what happens when one is killed, see examples/cluster.
+// The three nodes are in this one process, on the loopback interface. It ends by itself. identity.go
+// is what your node needs. authority.go stands for your own authority, such as cert-manager, Vault
+// or step-ca.
 package main
 
 import (
@@ -18,11 +17,13 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 )
 
 func main() {
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	err := show(ctx, os.Stdout)
 	stop()
 	if err != nil {

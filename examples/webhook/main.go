@@ -1,10 +1,10 @@
-// Webhook shows a job that is an HTTP request: how a receiver verifies its
-// signature, what happens when the receiver is busy, and that a repetition can
-// be told from a new request by its webhook-id. Receiver and scheduler are both
-// in this program, on the loopback interface; it ends by itself after a few
-// seconds.
+// Webhook shows a job that sends an HTTP request: how a receiver verifies the signature, what
+// happens while the receiver is busy, and how it recognizes a repetition by the webhook-id.
 //
 //	go run ./examples/webhook
+//
+// Receiver and scheduler are both in this program, on the loopback interface. It ends by itself
+// after a few seconds.
 package main
 
 import (
@@ -17,7 +17,9 @@ import (
 	"net"
 	"net/http"
 	"os"
+	"os/signal"
 	"sync"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -25,7 +27,11 @@ import (
 )
 
 func main() {
-	if err := show(context.Background(), os.Stdout); err != nil {
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
+	err := show(ctx, os.Stdout)
+	stop()
+	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		os.Exit(1)
 	}
@@ -52,7 +58,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	defer func() { err = errors.Join(err, s.Close()) }()
 	job, err := s.Put(ctx, chronos.Job{
 		ID:       "invoices",
-		Schedule: chronos.Cron("0 6 1 * *"), // at 06:00 on the first of the month; today it is triggered
+		Schedule: chronos.Cron("0 6 1 * *"), // at 06:00 on the first of the month
 		Webhook:  &chronos.Webhook{URL: url, Secrets: []chronos.Secret{chronos.Secret(secret)}},
 		Payload:  []byte(`{"month":"2026-11"}`),
 		Retry:    chronos.Retry{MaxAttempts: 5},

@@ -27,7 +27,7 @@ type Authority struct {
 // Identity is what a node needs to prove itself and to know the others, in PEM.
 type Identity struct{ CA, Cert, Key []byte }
 
-// New makes an authority whose certificates are valid for a day.
+// New makes an authority for tests, which can issue certificates. They are valid for a day.
 func New() (*Authority, error) {
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
@@ -77,7 +77,8 @@ func encode(kind string, der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: kind, Bytes: der})
 }
 
-// TLS is mutual TLS 1.3, for listening and for dialing.
+// TLS returns the configuration with which a node listens and dials. Both sides must have a
+// certificate of the authority (mutual TLS 1.3).
 func (i Identity) TLS() (*tls.Config, error) {
 	cert, err := tls.X509KeyPair(i.Cert, i.Key)
 	if err != nil {

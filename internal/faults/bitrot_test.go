@@ -273,7 +273,7 @@ func copyFile(from, to string) (err error) {
 	}
 	for off := 0; off < len(content); off += 1 << 16 {
 		part := content[off:min(off+1<<16, len(content))]
-		if zero(part) {
+		if isAllZero(part) {
 			continue
 		}
 		if _, err := f.WriteAt(part, int64(off)); err != nil {

@@ -42,6 +42,8 @@ func check(journal []event, d *dump, settled bool) *checker {
 	return k
 }
 
+// newChecker prepares the check of a scheduler's state (the dump) against what happened outside of
+// it (the journal). settled says that nothing was running any more when the dump was made.
 func newChecker(journal []event, d *dump, settled bool) *checker {
 	k := &checker{dump: d, journal: journal, settled: settled, calls: map[string]*call{}, byJob: map[string][]event{}}
 	for i := range journal {
@@ -85,8 +87,8 @@ func (k *checker) fault(kind, job string, at int64, format string, args ...any) 
 	k.found = append(k.found, violation{kind, job, fmt.Sprintf(format, args...), at})
 }
 
-// checkVersions: every acknowledged put and delete is in the version history
-// once, with what was put, and nothing is there that nobody asked for.
+// checkVersions checks the history of a job's definitions. Every acknowledged put and delete must
+// be in it once, with what was put, and nothing else may be there.
 func (k *checker) checkVersions(id string, j *jobDump) {
 	bySeq := map[string]versionDump{}
 	for i, v := range j.Versions {
@@ -115,6 +117,7 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 		}
 		v, ok := bySeq[seq]
 		switch {
+		case !ok && c.begin.Op == "put" && c.end.Version == 0 && c.begin.Plan.Remove: // it was over
 		case !ok:
 			k.fault("lost", id, c.begin.T, "acknowledged %s %s made no version", c.begin.Op, seq)
 		case c.begin.Op == "put" && c.end.Version != 0 && c.end.Version != v.Number:
@@ -124,6 +127,7 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 	k.checkCurrent(id, j)
 }
 
+// checkCurrent checks that a job is as its newest version says.
 func (k *checker) checkCurrent(id string, j *jobDump) {
 	if len(j.Versions) == 0 {
 		if j.Exists {
@@ -137,8 +141,8 @@ func (k *checker) checkCurrent(id string, j *jobDump) {
 	}
 }
 
-// checkPause: the last answered pause or resume counts, unless a call that
-// could have changed it came later.
+// checkPause checks that a job is paused if the last acknowledged call paused it, and not if that
+// resumed it.
 func (k *checker) checkPause(id string, j *jobDump) {
 	var last *call
 	for _, e := range k.byJob[id] {
@@ -160,8 +164,8 @@ func (k *checker) checkPause(id string, j *jobDump) {
 	}
 }
 
-// checkRequests: every acknowledged trigger and backfill has its rows, and
-// none of them twice.
+// checkRequests checks that every acknowledged trigger and backfill has its executions, none of
+// them twice.
 func (k *checker) checkRequests(id string, j *jobDump) {
 	byKey, byActor, byID := map[string]int{}, map[string]int{}, map[string]bool{}
 	for _, r := range j.Rows {
@@ -191,7 +195,8 @@ func (k *checker) checkRequests(id string, j *jobDump) {
 	}
 }
 
-// checkRows looks at each row by itself.
+// checkRows checks each record of the ledger alone: nothing may be left unfinished, and no
+// execution may be lost that is to run at least once.
 func (k *checker) checkRows(id string, j *jobDump) {
 	for _, r := range j.Rows {
 		p := k.planOf(j, r.Version)
@@ -224,7 +229,7 @@ func (k *checker) planOf(j *jobDump, version uint64) *plan {
 	return c.begin.Plan
 }
 
-// report is what was found, with the timelines of the jobs concerned.
+// report describes the mistakes that were found, with what happened to the jobs at that time.
 func (k *checker) report() string {
 	var b strings.Builder
 	shown := map[string]bool{}
@@ -242,8 +247,8 @@ func (k *checker) report() string {
 	return b.String()
 }
 
-// timeline is what happened to a job around an instant (around the end, if at
-// is 0), by all accounts.
+// timeline lists what happened to a job around a time, from the journal and from the ledger. If at
+// is 0, it is around the end.
 func (k *checker) timeline(job string, at int64) string {
 	const around = int64(2500 * time.Millisecond)
 	if at == 0 {

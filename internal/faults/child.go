@@ -59,7 +59,7 @@ type refusal struct {
 	Corrupt, Full, Stopped bool
 }
 
-// childMain is the whole of a child process.
+// childMain runs a scheduler in a process of its own, so that a test can kill it.
 func childMain(text string) int {
 	var cfg childConfig
 	if err := json.Unmarshal([]byte(text), &cfg); err != nil {
@@ -117,6 +117,8 @@ func (c *child) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(f, nil)).With("pid", os.Getpid())
 }
 
+// run opens a scheduler and writes down what its directory has. Then it does what the test wants:
+// work until it is stopped, or only check that the directory can be used.
 func (c *child) run() int {
 	s, err := chronos.New(chronos.Options{
 		Dir: c.cfg.Dir, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
@@ -134,7 +136,7 @@ func (c *child) run() int {
 	c.rec.write(event{Kind: "open"})
 	fmt.Println("ready")
 	if c.cfg.Mode == modeLook {
-		return c.look()
+		return c.checkAndClose()
 	}
 	return c.work()
 }
@@ -153,9 +155,9 @@ func fail(what string, err error) int {
 	return 1
 }
 
-// look sees if a directory that opened also serves, and closes it. Damage that
-// is noticed only now is an answer, too.
-func (c *child) look() int {
+// checkAndClose checks that a directory which opened can also be used, and closes it. An error that
+// reports damage is a right answer, too.
+func (c *child) checkAndClose() int {
 	err := c.probe()
 	closed := c.s.Close()
 	if err == nil {
@@ -170,6 +172,7 @@ func (c *child) look() int {
 	return 0
 }
 
+// probe puts, triggers and deletes a job.
 func (c *child) probe() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
@@ -183,7 +186,7 @@ func (c *child) probe() error {
 	return c.s.Delete(ctx, "probe")
 }
 
-// work runs until the parent says "stop" (or kills the process).
+// work runs jobs and makes calls until the test sends an order, or kills the process.
 func (c *child) work() int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
@@ -229,7 +232,8 @@ func behind(j chronos.Job) bool {
 	return !j.State.NextDue.IsZero() && time.Since(j.State.NextDue) > behindBy
 }
 
-// catchUp waits until no job is behind, and notes when that was.
+// catchUp waits until no job has due times that were missed and not handled yet, and notes when
+// that was.
 func (c *child) catchUp(ctx context.Context) error {
 	for {
 		late, now := "", time.Now()
@@ -253,8 +257,8 @@ func (c *child) catchUp(ctx context.Context) error {
 	}
 }
 
-// settle waits until no job is behind, pauses every job and waits until nothing is
-// unfinished.
+// settle brings the scheduler to rest, so that the ledger can be checked: it waits until nothing
+// missed is left to handle, pauses every job, and waits until nothing is unfinished.
 func (c *child) settle() error {
 	ctx, cancel := context.WithTimeout(context.Background(), settleLimit)
 	defer cancel()
@@ -292,8 +296,8 @@ func (c *child) settle() error {
 	}
 }
 
-// handle is the only handler. Start and end of each attempt go to the journal,
-// so that what ran is known from outside the library.
+// handle is the handler of all jobs. It writes the start and the end of each attempt to the
+// journal, so that what ran is known from outside the library.
 func (c *child) handle(ctx context.Context, x chronos.Execution) (err error) {
 	var w work
 	if err := json.Unmarshal(x.Payload, &w); err != nil {

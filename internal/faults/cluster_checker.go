@@ -9,8 +9,8 @@ import (
 // resolved, and started again where it may be.
 const resolveLimit = 10 * time.Second
 
-// checkCluster holds what the nodes of a cluster say against the journal, which
-// the parent and all nodes share. Each node has settled and dumped.
+// checkCluster checks the state of all nodes of a cluster against the journal, which the test and
+// all nodes share, and against each other.
 func checkCluster(journal []event, dumps map[string]*dump, lease time.Duration) *checker {
 	names := make([]string, 0, len(dumps))
 	for name := range dumps {
@@ -36,14 +36,14 @@ func (k *checker) checkPace(limit time.Duration) {
 	limit += k.longestOutage()
 	for id, j := range k.dump.Jobs {
 		for _, r := range j.Rows {
-			if took := k.unfinishedFor(j, r); took > limit {
+			if took := k.longestGap(j, r); took > limit {
 				k.fault("stuck", id, r.Due, "unfinished for %v: %s", took, r)
 			}
 		}
 	}
 }
 
-// longestOutage is for how long nobody had a majority.
+// longestOutage returns how long, at most, no majority of the nodes could communicate.
 func (k *checker) longestOutage() (longest time.Duration) {
 	since := int64(0)
 	for _, e := range k.journal {
@@ -57,9 +57,10 @@ func (k *checker) longestOutage() (longest time.Duration) {
 	return longest
 }
 
-// unfinishedFor is how long an execution that ran took from when it could have been
-// started to the end of an attempt, or from one such end to the next.
-func (k *checker) unfinishedFor(j *jobDump, r rowDump) time.Duration {
+// longestGap returns for how long, at most, an execution made no progress: from when it could have
+// started to the end of its first attempt, or from the end of one attempt to that of the next. It
+// returns 0 for an execution that has not run or has not ended.
+func (k *checker) longestGap(j *jobDump, r rowDump) time.Duration {
 	if r.Attempt == 0 || r.Ended == 0 {
 		return 0
 	}

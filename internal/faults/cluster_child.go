@@ -26,6 +26,7 @@ type nodeConfig struct {
 	Snapshot         uint64             // entries between snapshots
 	Identity         authority.Identity // for mutual TLS
 	Via              map[string]string  // where to reach other nodes' addresses, where that is not the address
+	FastTakeover     bool
 }
 
 // orderLimit bounds each call that a node is told to make. It is longer than any
@@ -60,6 +61,7 @@ func (c *nodeConfig) dialer(config *tls.Config) func(context.Context, string) (n
 	}
 }
 
+// openNode opens this process's node of the cluster.
 func (c *child) openNode() error {
 	n := c.cfg.Cluster
 	config, err := n.Identity.TLS()
@@ -74,13 +76,14 @@ func (c *child) openNode() error {
 		Dir: c.cfg.Dir, Node: n.Node, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
 		Cluster: &chronos.Cluster{
 			ID: "faults", Listener: tls.NewListener(l, config), Dial: n.dialer(config),
-			Peers: n.Peers, Heartbeat: n.Heartbeat, Lease: n.Lease,
+			Peers: n.Peers, Heartbeat: n.Heartbeat, Lease: n.Lease, FastTakeover: n.FastTakeover,
 		},
 	})
 	return err
 }
 
-// runNode is a node of a cluster until its standard input ends.
+// runNode runs a node of a cluster, and carries out the orders of the test until its standard input
+// ends.
 func (c *child) runNode() int {
 	if err := c.openNode(); err != nil {
 		return refuse(err)
@@ -94,7 +97,7 @@ func (c *child) runNode() int {
 	run := make(chan error, 1)
 	go func() { run <- c.s.Run(ctx) }()
 	fmt.Println("ready")
-	if err := c.obeyAll(os.Stdin, os.Stdout); err != nil {
+	if err := c.carryOutOrders(os.Stdin, os.Stdout); err != nil {
 		return fail("orders", err)
 	}
 	cancel()
@@ -107,7 +110,9 @@ func (c *child) runNode() int {
 	return 0
 }
 
-func (c *child) obeyAll(in io.Reader, out io.Writer) error {
+// carryOutOrders reads orders from the test, and answers each. Several may be under way at the same
+// time.
+func (c *child) carryOutOrders(in io.Reader, out io.Writer) error {
 	var mu sync.Mutex
 	var working sync.WaitGroup
 	defer working.Wait()
@@ -119,7 +124,7 @@ func (c *child) obeyAll(in io.Reader, out io.Writer) error {
 		}
 		working.Go(func() {
 			a := answer{N: o.N}
-			if err := c.obey(o, &a); err != nil {
+			if err := c.carryOut(o, &a); err != nil {
 				a.Err = err.Error()
 			}
 			text, _ := json.Marshal(a) // cannot fail: strings and numbers

@@ -18,7 +18,8 @@ const (
 	cutAll   = "all"   // nobody hears anybody
 )
 
-// waysOf are the ways to cut. with is the other end of a pair.
+// waysOf lists which connections a cut of some kind interrupts, each with its direction. with is
+// the other node if a pair is separated.
 func waysOf(kind, node, with string, names []string) (ways []way) {
 	for _, a := range names {
 		for _, b := range names {
@@ -35,15 +36,16 @@ func waysOf(kind, node, with string, names []string) (ways []way) {
 
 // severed is what became of the nodes while the network was cut.
 type severed struct {
-	cut, heal event
-	kept      int           // attempts that the node began, or went on to begin, while it was alone
-	last      time.Duration // after the cut
-	others    time.Duration // until the first start committed after the cut by those who have a majority; 0: none
-	wrong     []string
+	cut, heal  event
+	kept       int           // attempts that the node began, or went on to begin, while it was alone
+	last       time.Duration // after the cut
+	untilStart time.Duration // until the first start committed after the cut by those who have a majority; 0: none
+	wrong      []string
 }
 
-// allSevered finds every cut.
-func allSevered(k *checker, lease time.Duration) (all []*severed) {
+// findCuts finds every time in the journal at which the network was cut, and checks what happened
+// then.
+func findCuts(k *checker, lease time.Duration) (all []*severed) {
 	for i, e := range k.journal {
 		if e.Kind != "cut" {
 			continue
@@ -53,15 +55,18 @@ func allSevered(k *checker, lease time.Duration) (all []*severed) {
 			continue
 		}
 		s := &severed{cut: e, heal: k.journal[i+to]}
-		s.judge(k, lease)
+		s.checkStarts(k, lease)
 		all = append(all, s)
 	}
 	return all
 }
 
-// judge looks at what was started during a cut. Tokens grow with the log: from the
-// first one on of anything made after the cut, all were given out after it.
-func (s *severed) judge(k *checker, lease time.Duration) {
+// checkStarts checks which attempts started during a cut. A node that was cut off may not start
+// anything after its lease has expired, nor anything that was committed after the cut. The others
+// must start something.
+//
+// Fencing tokens grow with the log. So they show what was committed after the cut.
+func (s *severed) checkStarts(k *checker, lease time.Duration) {
 	after := uint64(math.MaxUint64)
 	for _, j := range k.dump.Jobs {
 		for _, r := range j.Rows {
@@ -76,8 +81,8 @@ func (s *severed) judge(k *checker, lease time.Duration) {
 		}
 		since := time.Duration(e.Mono - s.cut.Mono)
 		switch alone := s.cut.Text == cutAll || s.cut.Text != cutPair && e.Node == s.cut.Node; {
-		case !alone && e.Token >= after && s.others == 0:
-			s.others = since
+		case !alone && e.Token >= after && s.untilStart == 0:
+			s.untilStart = since
 		case !alone:
 		case since > lease:
 			s.wrong = append(s.wrong, fmt.Sprintf("started %v after the cut, beyond its lease: %s", since, e))
@@ -87,7 +92,7 @@ func (s *severed) judge(k *checker, lease time.Duration) {
 			s.kept, s.last = s.kept+1, since
 		}
 	}
-	if s.cut.Text != cutAll && s.others == 0 && time.Duration(s.heal.Mono-s.cut.Mono) > lease+resolveLimit {
+	if s.cut.Text != cutAll && s.untilStart == 0 && time.Duration(s.heal.Mono-s.cut.Mono) > lease+resolveLimit {
 		s.wrong = append(s.wrong, "the majority started nothing")
 	}
 }
@@ -99,21 +104,21 @@ func (s *severed) String() string {
 	}
 	return fmt.Sprintf("%s %s for %v: %d starts there, the last after %v; the others' first one committed after the cut: %v",
 		who, s.cut.Text, time.Duration(s.heal.Mono-s.cut.Mono).Round(time.Millisecond), s.kept, s.last.Round(time.Millisecond),
-		s.others.Round(time.Millisecond))
+		s.untilStart.Round(time.Millisecond))
 }
 
-// cutFigures sums all cuts up.
+// cutFigures describes all cuts in a few figures, for the log of the test.
 func cutFigures(all []*severed) string {
-	leaders, others, kinds := []time.Duration{}, []time.Duration{}, map[string]int{}
+	leaderCut, otherCut, kinds := []time.Duration{}, []time.Duration{}, map[string]int{}
 	for _, s := range all {
 		kinds[s.cut.Text]++
 		switch {
-		case s.others == 0:
+		case s.untilStart == 0:
 		case strings.Contains(s.cut.Op, "leader"):
-			leaders = append(leaders, s.others)
+			leaderCut = append(leaderCut, s.untilStart)
 		default:
-			others = append(others, s.others)
+			otherCut = append(otherCut, s.untilStart)
 		}
 	}
-	return fmt.Sprintf("cuts: %v\nthe leader cut off, to the first start committed after it: %s\nanother one: %s", kinds, distribution(leaders), distribution(others))
+	return fmt.Sprintf("cuts: %v\nthe leader cut off, to the first start committed after it: %s\nanother one: %s", kinds, distribution(leaderCut), distribution(otherCut))
 }

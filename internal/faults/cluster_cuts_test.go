@@ -18,7 +18,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-var clusterCuts = flag.Int("cluster-cuts", 1, "times that the network is cut in TestClusterCut")
+var clusterCuts = flag.Int("cluster-cuts", 0, "times that the network is cut in TestClusterCut; 0 skips it")
 
 // wire has the nodes' connections go through wires.
 func (c *cluster) wire() {
@@ -72,17 +72,20 @@ func (n *cutter) round(i int) {
 	if i > 0 && n.rng.IntN(2) == 0 {
 		away = n.span(n.c.lease/6, n.c.lease)
 	}
-	n.c.wires.set(waysOf(kind, m.name(), leader.name(), clusterNames)...)
+	n.c.wires.setCuts(waysOf(kind, m.name(), leader.name(), clusterNames)...)
 	n.c.rec.write(cut)
 	time.Sleep(away)
 	n.c.rec.write(event{Kind: "heal"})
-	n.c.wires.set()
+	n.c.wires.setCuts()
 }
 
 // TestClusterCut: the network between three nodes is cut, in every way there is. Who
 // is alone starts nothing that was committed after the cut, and nothing at all
 // beyond its lease; a majority goes on; afterwards all have the same bytes.
 func TestClusterCut(t *testing.T) {
+	if *clusterCuts == 0 {
+		t.Skip("make cluster-ci runs it")
+	}
 	t.Parallel()
 	c := prepare(t, 200)
 	c.wire()
@@ -99,7 +102,8 @@ func TestClusterCut(t *testing.T) {
 	w.stop()
 	c.settle()
 	k := c.examine()
-	all := allSevered(k, c.lease)
+	c.checkTakeovers(k)
+	all := findCuts(k, c.lease)
 	if len(all) != *clusterCuts {
 		t.Errorf("%d cuts are in the journal", len(all))
 	}
@@ -193,11 +197,11 @@ func TestWires(t *testing.T) {
 	if !says(near, far, "one", time.Minute) || !says(far, near, "two", time.Minute) {
 		t.Fatal("they do not hear each other")
 	}
-	w.set(way{"a", "b"})
+	w.setCuts(way{"a", "b"})
 	if says(near, far, "lost", 50*time.Millisecond) || !says(far, near, "three", time.Minute) {
 		t.Fatal("one direction is not cut, or both are")
 	}
-	w.set()
+	w.setCuts()
 	got := make([]byte, 4)
 	_ = far.SetReadDeadline(time.Now().Add(time.Minute))
 	if _, err := io.ReadFull(far, got); err != nil || string(got) != "lost" {
@@ -227,10 +231,10 @@ func TestSevered(t *testing.T) {
 	made := &dump{Jobs: map[string]*jobDump{"x": {Rows: []rowDump{{Created: 2000e6, Tokens: []uint64{12}}, {Created: 1, Tokens: []uint64{10}}}}}}
 	judge := func(journal []event) *severed {
 		k := newChecker(journal, made, true)
-		return allSevered(k, lease)[0]
+		return findCuts(k, lease)[0]
 	}
 	for _, kind := range []string{cutAlone, cutDeaf, cutMute} {
-		if s := judge(story(kind)); len(s.wrong) > 0 || s.others != 1500*time.Millisecond || s.kept != 1 {
+		if s := judge(story(kind)); len(s.wrong) > 0 || s.untilStart != 1500*time.Millisecond || s.kept != 1 {
 			t.Errorf("%s: %v, %s", kind, s.wrong, s)
 		}
 		late := story(kind)

@@ -14,8 +14,10 @@ type failovers struct {
 	next           []time.Duration // death of a leader to the next start on another node
 	planned        []time.Duration // … to the first start of what was committed after it
 	again          []time.Duration // death of any node to the next attempt of what it ran
+	all            []time.Duration // death of any node until each job has started again on another one
 }
 
+// failoversOf measures in the journal how soon the cluster continued after each kill of a node.
 func failoversOf(k *checker) *failovers {
 	f := &failovers{}
 	created := map[string]int64{}
@@ -28,7 +30,8 @@ func failoversOf(k *checker) *failovers {
 		if e.Kind != "kill" {
 			continue
 		}
-		f.takeOver(k.journal, i)
+		f.measureTakeOver(k.journal, i)
+		f.untilAll(k.journal, i)
 		if e.Text == "opening" {
 			f.opening++
 			continue
@@ -55,8 +58,8 @@ func (f *failovers) note(to *[]time.Duration, journal []event, at int, counts fu
 	}
 }
 
-// takeOver follows what a node ran when it died.
-func (f *failovers) takeOver(journal []event, at int) {
+// measureTakeOver measures when other nodes repeated what a node was running when it was killed.
+func (f *failovers) measureTakeOver(journal []event, at int) {
 	running := map[string]bool{}
 	for _, e := range journal[:at] {
 		switch {
@@ -77,12 +80,34 @@ func (f *failovers) takeOver(journal []event, at int) {
 	}
 }
 
+// untilAll notes when the last of the jobs that had started before a death started on another node. It
+// leaves out a death after which a job never started again, as at the end of the journal.
+func (f *failovers) untilAll(journal []event, at int) {
+	due := map[string]bool{}
+	for _, e := range journal[:at] {
+		if e.Kind == "start" {
+			due[e.Job] = true
+		}
+	}
+	for _, e := range journal[at+1:] {
+		if e.Kind != "start" || e.Node == journal[at].Node || !due[e.Job] {
+			continue
+		}
+		delete(due, e.Job)
+		if len(due) == 0 {
+			f.all = append(f.all, time.Duration(e.Mono-journal[at].Mono))
+			return
+		}
+	}
+}
+
 func (f *failovers) String() string {
 	var b strings.Builder
 	fmt.Fprintf(&b, "%d kills, %d of leaders; %d more while opening\n", f.kills, f.leaders, f.opening)
 	fmt.Fprintf(&b, "leader's death to the next start on another node: %s\n", distribution(f.next))
 	fmt.Fprintf(&b, "leader's death to the first start committed after it: %s\n", distribution(f.planned))
-	fmt.Fprintf(&b, "a node's death to the next attempt of what it ran: %s", distribution(f.again))
+	fmt.Fprintf(&b, "a node's death to the next attempt of what it ran: %s\n", distribution(f.again))
+	fmt.Fprintf(&b, "a node's death until every job had started on another node: %s", distribution(f.all))
 	return b.String()
 }
 

@@ -53,6 +53,9 @@ func (m *member) thaw() {
 // have run it meanwhile, and the ledger believes one of them. Further rounds take
 // any node, also for shorter than that.
 func TestClusterFrozen(t *testing.T) {
+	if *clusterFreezes == 0 {
+		t.Skip("make cluster-ci runs it")
+	}
 	t.Parallel()
 	c := newCluster(t, 200)
 	w := newCallers(c, heldPlans(20))
@@ -79,14 +82,16 @@ func TestClusterFrozen(t *testing.T) {
 	time.Sleep(time.Second)
 	w.stop()
 	c.settle()
-	judgeFrozen(t, c.examine())
+	k := c.examine()
+	c.checkTakeovers(k)
+	judgeFrozen(t, k)
 	c.stop()
 }
 
 func judgeFrozen(t *testing.T, k *checker) {
 	t.Helper()
 	held := 0
-	for _, f := range allFrozen(k) {
+	for _, f := range findFreezes(k) {
 		t.Log(f)
 		held += len(f.held)
 		for _, text := range f.wrong {

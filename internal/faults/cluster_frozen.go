@@ -21,8 +21,9 @@ type frozen struct {
 	wrong    []string
 }
 
-// allFrozen finds every time a node stood still.
-func allFrozen(k *checker) (all []*frozen) {
+// findFreezes finds every time in the journal at which the process of a node was suspended, and
+// checks what happened then.
+func findFreezes(k *checker) (all []*frozen) {
 	for i, e := range k.journal {
 		if e.Kind != "frozen" {
 			continue
@@ -37,17 +38,17 @@ func allFrozen(k *checker) (all []*frozen) {
 
 func frozenOf(k *checker, node string, from, to int) *frozen {
 	f := &frozen{node: node, away: time.Duration(k.journal[to].Mono - k.journal[from].Mono)}
-	f.hold(k.journal, node, from)
+	f.collectRunning(k.journal, node, from)
 	for _, a := range f.held {
-		f.judge(k, a, from, to)
+		f.classify(k, a, from, to)
 	}
-	f.elsewhere(k, node, from, to)
-	f.listen(k.journal, from, to)
+	f.checkOthers(k, node, from, to)
+	f.measureSilence(k.journal, from, to)
 	return f
 }
 
-// hold collects what the node ran when it stood still.
-func (f *frozen) hold(journal []event, node string, from int) {
+// collectRunning collects the attempts that a node was running when its process was suspended.
+func (f *frozen) collectRunning(journal []event, node string, from int) {
 	open := map[string]*attempt{}
 	key := func(e event) string { return fmt.Sprint(e.Exec, e.Token) }
 	for i := range journal {
@@ -67,7 +68,9 @@ func (f *frozen) hold(journal []event, node string, from int) {
 	}
 }
 
-func (f *frozen) judge(k *checker, a *attempt, from, to int) {
+// classify decides what became of an attempt that was running on a suspended node, and whether that
+// is right.
+func (f *frozen) classify(k *checker, a *attempt, from, to int) {
 	switch by, _ := ledgerEnd(k.dump.Jobs[a.start.Job], a); {
 	case a.end == nil:
 		f.wrong = append(f.wrong, fmt.Sprintf("the handler did not come back: %s", a.start))
@@ -92,8 +95,9 @@ func (f *frozen) taken(k *checker, a *attempt) bool {
 	})
 }
 
-// elsewhere looks at what was started while the node stood still.
-func (f *frozen) elsewhere(k *checker, node string, from, to int) {
+// checkOthers checks that the suspended node started nothing, and measures when others started
+// something new.
+func (f *frozen) checkOthers(k *checker, node string, from, to int) {
 	created := map[string]int64{}
 	for _, j := range k.dump.Jobs {
 		for _, r := range j.Rows {
@@ -111,8 +115,8 @@ func (f *frozen) elsewhere(k *checker, node string, from, to int) {
 	}
 }
 
-// listen finds how long nothing at all was started.
-func (f *frozen) listen(journal []event, from, to int) {
+// measureSilence measures how long no node started anything.
+func (f *frozen) measureSilence(journal []event, from, to int) {
 	last := journal[from].Mono
 	for _, e := range journal[from:] {
 		if e.Kind == "start" {

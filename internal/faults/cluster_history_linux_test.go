@@ -14,7 +14,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-var clusterHistory = flag.Int("cluster-history", 5_000, "executions that the cluster of TestClusterHistory has when a node joins")
+var clusterHistory = flag.Int("cluster-history", 0, "executions that the cluster of TestClusterHistory has when a node joins; 0 skips it")
 
 const (
 	historyJobs  = 16
@@ -26,6 +26,9 @@ const (
 // of it, while jobs are due each second. It catches up and votes; nothing that is
 // due in between waits for that; in the end it holds the same bytes as the others.
 func TestClusterHistory(t *testing.T) {
+	if *clusterHistory == 0 {
+		t.Skip("make cluster-ci runs it")
+	}
 	c := newCluster(t, uint64(min(8192, max(50, *clusterHistory/500))))
 	c.fill(*clusterHistory)
 	w := newCallers(c, loadPlans(historyFires))

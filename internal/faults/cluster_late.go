@@ -14,6 +14,7 @@ type lateStarts struct {
 	calm []time.Duration // due when no node had died in the last five seconds
 }
 
+// startsOf measures how late attempts started, in all and without those shortly after a kill.
 func startsOf(k *checker) *lateStarts {
 	s := &lateStarts{}
 	scheduled := map[string]bool{}

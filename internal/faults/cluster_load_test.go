@@ -15,6 +15,7 @@ var (
 	clusterLoad    = flag.Duration("cluster-load", 0, "how long TestClusterLoad runs; 0 skips it")
 	clusterRate    = flag.Int("cluster-rate", 1_000, "jobs of TestClusterLoad, each due every second")
 	clusterLeaders = flag.Int("cluster-leaders", 0, "leaders that TestClusterLeaders kills; 0 skips it")
+	clusterDeaths  = flag.Int("cluster-deaths", 0, "nodes that TestClusterTakeover kills; 0 skips it")
 	clusterProfile = flag.String("cluster-profile", "", "where to leave a profile of the leader of TestClusterLoad")
 )
 
@@ -118,6 +119,53 @@ func TestClusterLeaders(t *testing.T) {
 		t.Errorf("%d of %d kills met the leader", f.leaders, *clusterLeaders)
 	}
 	c.identical()
+}
+
+// TestClusterTakeover: leaders and followers are killed in turn, and stay dead until the others run
+// all jobs. It is for the distribution of how long that takes, with -cluster-fast and without.
+func TestClusterTakeover(t *testing.T) {
+	if *clusterDeaths == 0 {
+		t.Skip("takes real time: -cluster-deaths 100")
+	}
+	c := newCluster(t, 1000)
+	w := newCallers(c, clusterPlans(20))
+	w.putAll()
+	w.start()
+	t.Logf("load average at the start %s", loadAverage())
+	for i := range *clusterDeaths {
+		c.awaitReady()
+		time.Sleep(2 * time.Second) // so that all nodes run something
+		m, text := c.awaitReady(), "leader"
+		if i%2 == 1 {
+			m, text = c.followerOf(m), "follower"
+		}
+		m.kill(m.process(), text)
+		time.Sleep(c.lease + 2*time.Second)
+		if err := m.ready(m.launch()); err != nil {
+			t.Fatal(err)
+		}
+	}
+	w.stop()
+	t.Logf("load average at the end %s", loadAverage())
+	c.settle()
+	k := c.examine()
+	f := failoversOf(k)
+	t.Log(f)
+	if len(f.all) < *clusterDeaths*9/10 {
+		t.Errorf("after %d of %d deaths all jobs ran again", len(f.all), *clusterDeaths)
+	}
+	clusterControl(t, k)
+	c.identical()
+}
+
+// followerOf returns a node other than the leader.
+func (c *cluster) followerOf(leader *member) *member {
+	for _, m := range c.members {
+		if m != leader {
+			return m
+		}
+	}
+	return nil
 }
 
 // profile has a node look at itself for ten seconds.

@@ -11,8 +11,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// obey does what the parent wants of this node.
-func (c *child) obey(o order, a *answer) error {
+// carryOut does what one order of the test says, and adds the outcome to the answer.
+func (c *child) carryOut(o order, a *answer) error {
 	ctx, cancel := context.WithTimeout(chronos.WithActor(context.Background(), o.Seq), orderLimit)
 	defer cancel()
 	switch o.Op {
@@ -34,24 +34,24 @@ func (c *child) obey(o order, a *answer) error {
 		_, err := c.s.PauseAll(ctx, nil, "settling")
 		return err
 	}
-	return c.tell(ctx, o, a)
+	return c.answerQuestion(ctx, o, a)
 }
 
-// tell answers orders that change nothing.
-func (c *child) tell(ctx context.Context, o order, a *answer) error {
+// answerQuestion carries out orders that only ask for something.
+func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 	switch o.Op {
 	case opStatus:
 		return c.status(a)
 	case opSync:
 		return c.s.Sync(ctx)
 	case opBehind:
-		return c.count(ctx, a, func(j chronos.Job) int { return btoi(behind(j)) })
+		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return btoi(behind(j)) })
 	case opUnfinishedOf:
 		j, err := c.s.Get(ctx, o.Job)
 		a.Count = j.State.Unfinished
 		return err
 	case opUnfinished:
-		return c.count(ctx, a, func(j chronos.Job) int { return j.State.Unfinished + j.State.Buffered })
+		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return j.State.Unfinished + j.State.Buffered })
 	case opDump:
 		return c.dumpNode(ctx, o.Path)
 	case opRows:
@@ -87,7 +87,7 @@ func (c *child) rows(job string, a *answer) error {
 	return nil
 }
 
-// profile is that of the processor, for ten seconds.
+// profile writes a profile of ten seconds of this process's processor time.
 func profile(path string) error {
 	f, err := os.Create(path)
 	if err != nil {
@@ -112,8 +112,8 @@ func btoi(b bool) int {
 	return 0
 }
 
-// count adds something up over all jobs, as the whole cluster knows them.
-func (c *child) count(ctx context.Context, a *answer, of func(chronos.Job) int) error {
+// sumOverJobs adds something up over all jobs, in the newest state of the cluster.
+func (c *child) sumOverJobs(ctx context.Context, a *answer, of func(chronos.Job) int) error {
 	if err := c.s.Sync(ctx); err != nil {
 		return err
 	}
@@ -126,8 +126,7 @@ func (c *child) count(ctx context.Context, a *answer, of func(chronos.Job) int) 
 	return nil
 }
 
-// dumpNode writes down everything that this node's own state says of the jobs that
-// leave a trace outside.
+// dumpNode writes down what this node's own state says of all jobs that the journal knows.
 func (c *child) dumpNode(ctx context.Context, path string) error {
 	if err := c.s.Sync(ctx); err != nil {
 		return err

@@ -57,8 +57,9 @@ func (n *nodesSeen) enter(k *checker, id string, j *jobDump, a *attempt) {
 	}
 }
 
-// live enters an attempt of an exclusive job, and compares it with those that are not over.
-func (n *nodesSeen) live(k *checker, id string, j *jobDump, a *attempt) {
+// addAttempt compares an attempt of an exclusive job with those that were still running when it
+// started. That is a fault unless the older one had been revoked.
+func (n *nodesSeen) addAttempt(k *checker, id string, j *jobDump, a *attempt) {
 	key := fmt.Sprintf("%s %d", id, a.start.Gen)
 	var still []*attempt
 	for _, b := range n.running[key] {

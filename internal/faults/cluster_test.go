@@ -15,10 +15,12 @@ import (
 )
 
 var (
-	clusterKills   = flag.Int("cluster-kills", 3, "kills of TestCluster")
-	clusterFreezes = flag.Int("cluster-freezes", 1, "times that a node stands still in TestClusterFrozen")
-	clusterJobs    = flag.Int("cluster-jobs", 50, "jobs of TestCluster, each due every second")
-	clusterPeriod  = flag.Duration("cluster-period", 1500*time.Millisecond, "how long all nodes are up between two kills, about")
+	clusterKills    = flag.Int("cluster-kills", 3, "kills of TestCluster")
+	clusterFreezes  = flag.Int("cluster-freezes", 0, "times that a node stands still in TestClusterFrozen; 0 skips it")
+	clusterJobs     = flag.Int("cluster-jobs", 50, "jobs of TestCluster, each due every second")
+	clusterFast     = flag.Bool("cluster-fast", false, "the nodes have Cluster.FastTakeover")
+	clusterRefusals = flag.Int("cluster-refusals", 0, "times that a proxy refuses connections in TestClusterRefusals; 0 skips it")
+	clusterPeriod   = flag.Duration("cluster-period", 1500*time.Millisecond, "how long all nodes are up between two kills, about")
 )
 
 // cluster is three nodes, each a process with a directory of its own, that speak
@@ -75,7 +77,7 @@ func (c *cluster) addMember(peers []chronos.Peer, i int) *member {
 	m := &member{t: c.t, rec: c.rec, cfg: childConfig{
 		Dir: dir, Journal: c.journal(), Dump: dir + ".dump", Log: dir + ".log", Seed: uint64(i),
 		Cluster: &nodeConfig{
-			Node: peers[i].Node, Peers: peers, Heartbeat: 300 * time.Millisecond, Lease: c.lease, Snapshot: c.snapshot, Identity: id,
+			Node: peers[i].Node, Peers: peers, Heartbeat: 300 * time.Millisecond, Lease: c.lease, Snapshot: c.snapshot, Identity: id, FastTakeover: *clusterFast,
 		},
 	}}
 	c.members = append(c.members, m)
@@ -241,7 +243,7 @@ func (c *cluster) figures(k *checker) string {
 				what += "(" + string(r.Reason) + ")"
 			}
 			seen[what] += r.Count
-			slowest = max(slowest, k.unfinishedFor(j, r))
+			slowest = max(slowest, k.longestGap(j, r))
 			if r.Origin == chronos.OriginSchedule {
 				instants += r.Count
 			}
@@ -286,6 +288,7 @@ func TestCluster(t *testing.T) {
 	c.settle()
 	k := c.examine()
 	t.Log(failoversOf(k))
+	c.checkTakeovers(k)
 	clusterControl(t, k)
 	c.stop()
 }

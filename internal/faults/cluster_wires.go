@@ -4,6 +4,7 @@ import (
 	"errors"
 	"io"
 	"net"
+	"slices"
 	"sync"
 
 	"github.com/chronos-go/chronos"
@@ -18,42 +19,86 @@ type wires struct {
 	cuts    map[way]bool
 	passing map[way]int // what is on its way
 	closed  bool
-	ends    map[net.Conn]bool
+	ends    map[net.Conn]way
+	ports   map[way]net.Listener
 
-	ports []net.Listener
-	owned sync.WaitGroup
+	targets map[string]string // addresses of the nodes
+	owned   sync.WaitGroup
 }
 
 // way is a direction from one node to another.
 type way struct{ from, to string }
 
-// newWires opens a port for every way there is.
+// newWires opens a port for each direction between two nodes, so that a test can cut each of them.
 func newWires(peers []chronos.Peer) (w *wires, via map[way]string, err error) {
-	w, via = &wires{cuts: map[way]bool{}, passing: map[way]int{}, ends: map[net.Conn]bool{}}, map[way]string{}
-	w.changed = sync.NewCond(&w.mu)
+	w = &wires{
+		cuts: map[way]bool{}, passing: map[way]int{}, ends: map[net.Conn]way{},
+		ports: map[way]net.Listener{}, targets: map[string]string{},
+	}
+	w.changed, via = sync.NewCond(&w.mu), map[way]string{}
+	for _, from := range peers {
+		w.targets[from.Node] = from.Addr
+	}
 	for _, from := range peers {
 		for _, to := range peers {
 			if from == to {
 				continue
 			}
-			l, err := net.Listen("tcp", "127.0.0.1:0")
-			if err != nil {
+			on := way{from.Node, to.Node}
+			if err := w.open(on, "127.0.0.1:0"); err != nil {
 				return nil, nil, errors.Join(err, w.close())
 			}
-			w.ports = append(w.ports, l)
-			via[way{from.Node, to.Node}] = l.Addr().String()
-			w.owned.Go(func() { w.accept(l, way{from.Node, to.Node}, to.Addr) })
+			via[on] = w.ports[on].Addr().String()
 		}
 	}
 	return w, via, nil
 }
 
-func (w *wires) close() error {
-	var errs []error
-	for _, l := range w.ports {
-		errs = append(errs, l.Close())
+// open accepts connections of one direction at an address.
+func (w *wires) open(on way, addr string) error {
+	l, err := net.Listen("tcp", addr)
+	if err != nil {
+		return err
 	}
 	w.mu.Lock()
+	w.ports[on] = l
+	w.mu.Unlock()
+	w.owned.Go(func() { w.accept(l, on) })
+	return nil
+}
+
+// refuse hangs up the connections of these directions and refuses new ones, as a proxy does that has
+// no target. reopen ends that.
+func (w *wires) refuse(ways ...way) (reopen func() error, err error) {
+	w.mu.Lock()
+	defer w.mu.Unlock()
+	var errs []error
+	for _, on := range ways {
+		errs = append(errs, w.ports[on].Close())
+	}
+	for conn, on := range w.ends {
+		if slices.Contains(ways, on) {
+			conn.Close()
+		}
+	}
+	return func() error {
+		var errs []error
+		for _, on := range ways {
+			errs = append(errs, w.open(on, w.ports[on].Addr().String()))
+		}
+		return errors.Join(errs...)
+	}, errors.Join(errs...)
+}
+
+// close closes all ports and connections.
+func (w *wires) close() error {
+	w.mu.Lock()
+	var errs []error
+	for _, l := range w.ports {
+		if err := l.Close(); !errors.Is(err, net.ErrClosed) {
+			errs = append(errs, err)
+		}
+	}
 	w.closed = true
 	for conn := range w.ends {
 		conn.Close()
@@ -64,8 +109,8 @@ func (w *wires) close() error {
 	return errors.Join(errs...)
 }
 
-// set cuts these ways, and no others. When it returns, nothing passes there.
-func (w *wires) set(ways ...way) {
+// setCuts cuts these directions, and no others. When it returns, no data passes there.
+func (w *wires) setCuts(ways ...way) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	clear(w.cuts)
@@ -80,45 +125,46 @@ func (w *wires) set(ways ...way) {
 	}
 }
 
-func (w *wires) accept(l net.Listener, on way, addr string) {
+func (w *wires) accept(l net.Listener, on way) {
 	for {
 		conn, err := l.Accept()
 		if err != nil {
 			return
 		}
-		w.owned.Go(func() { w.join(conn, on, addr) })
+		w.owned.Go(func() { w.connectNodes(conn, on) })
 	}
 }
 
-// join connects two nodes until one of them has enough.
-func (w *wires) join(near net.Conn, on way, addr string) {
+// connectNodes connects two nodes, and copies data in both directions until one of them hangs up.
+func (w *wires) connectNodes(near net.Conn, on way) {
 	defer near.Close()
 	back := way{on.to, on.from}
-	if !w.keep(near) || !w.pass(on, nil) || !w.pass(back, nil) {
+	if !w.keep(near, on) || !w.passOrWait(on, nil) || !w.passOrWait(back, nil) {
 		return
 	}
 	defer w.forget(near)
-	far, err := net.Dial("tcp", addr)
+	far, err := net.Dial("tcp", w.targets[on.to])
 	if err != nil {
 		return
 	}
 	defer far.Close()
-	if !w.keep(far) {
+	if !w.keep(far, on) {
 		return
 	}
 	defer w.forget(far)
 	var both sync.WaitGroup
-	both.Go(func() { w.copy(on, near, far) })
-	both.Go(func() { w.copy(back, far, near) })
+	both.Go(func() { w.copyData(on, near, far) })
+	both.Go(func() { w.copyData(back, far, near) })
 	both.Wait()
 }
 
-// copy carries one direction. Its end is news, too, and does not pass a cut.
-func (w *wires) copy(on way, from, to net.Conn) {
+// copyData copies the data of one direction. While that is cut, it waits, also with the end of the
+// connection.
+func (w *wires) copyData(on way, from, to net.Conn) {
 	buf := make([]byte, 32<<10)
 	for {
 		n, err := from.Read(buf)
-		passed := w.pass(on, func() error {
+		passed := w.passOrWait(on, func() error {
 			_, err := to.Write(buf[:n])
 			return err
 		})
@@ -132,9 +178,9 @@ func (w *wires) copy(on way, from, to net.Conn) {
 	}
 }
 
-// pass waits until a way is open, and does something before it is cut. It is
-// false when that failed.
-func (w *wires) pass(on way, do func() error) bool {
+// passOrWait waits until a direction is not cut, and then calls do. A cut waits until do has
+// returned. passOrWait returns false if do failed or the wires are closed.
+func (w *wires) passOrWait(on way, do func() error) bool {
 	w.mu.Lock()
 	for w.cuts[on] && !w.closed {
 		w.changed.Wait()
@@ -151,13 +197,13 @@ func (w *wires) pass(on way, do func() error) bool {
 	return !closed && (do == nil || do() == nil)
 }
 
-func (w *wires) keep(conn net.Conn) bool {
+func (w *wires) keep(conn net.Conn, on way) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.closed {
 		return false
 	}
-	w.ends[conn] = true
+	w.ends[conn] = on
 	return true
 }
 

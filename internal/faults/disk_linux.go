@@ -35,7 +35,8 @@ type write struct {
 	data []byte
 }
 
-// newDisk mounts a disk with the content of an image at path, a regular file.
+// newDisk mounts a simulated disk at path, with the content image. It can lose what was written but
+// not flushed, as in a power cut.
 func newDisk(path string, image []byte) (*disk, error) {
 	if err := os.WriteFile(path, nil, 0o600); err != nil {
 		return nil, err
@@ -75,9 +76,9 @@ func (m cutMode) String() string {
 	return [...]string{"all written", "only flushed", "random pages", "torn write"}[m]
 }
 
-// arm lets the cut come with the n-th write from now on, so that it falls
-// between a write and the flush behind it. It comes after the limit at latest.
-func (d *disk) arm(n int, limit time.Duration) {
+// cutAtWrite lets the power cut happen at the n-th write from now on, so that it falls between a
+// write and the flush after it. It happens after limit at the latest.
+func (d *disk) cutAtWrite(n int, limit time.Duration) {
 	d.mu.Lock()
 	d.fuse = n
 	d.mu.Unlock()
@@ -86,22 +87,23 @@ func (d *disk) arm(n int, limit time.Duration) {
 	case <-time.After(limit):
 		d.mu.Lock()
 		defer d.mu.Unlock()
-		d.blow()
+		d.cutNow()
 	}
 }
 
-func (d *disk) blow() {
+func (d *disk) cutNow() {
 	if d.dead == 0 {
 		d.dead = time.Now().UnixNano()
 		close(d.blown)
 	}
 }
 
-// remains is what is left on the disk after the cut at an instant.
-func (d *disk) remains(mode cutMode, rng *rand.Rand) (image []byte, at int64, unflushed int) {
+// afterCut returns what the disk has after the power cut. mode says how much of what was not
+// flushed is there: all, some blocks, or only the beginning.
+func (d *disk) afterCut(mode cutMode, rng *rand.Rand) (image []byte, at int64, unflushed int) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	d.blow()
+	d.cutNow()
 	image = d.durable
 	upTo := len(d.pending)
 	if mode == cutTears && upTo > 0 {
@@ -124,6 +126,7 @@ func (d *disk) remains(mode cutMode, rng *rand.Rand) (image []byte, at int64, un
 	return image, d.dead, len(d.pending)
 }
 
+// write keeps written data as pending until the next flush. After a power cut it does nothing.
 func (d *disk) write(at int64, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -133,7 +136,7 @@ func (d *disk) write(at int64, data []byte) {
 	copy(d.now[at:], data)
 	d.pending = append(d.pending, write{at, append([]byte(nil), data...)})
 	if d.fuse--; d.fuse == 0 {
-		d.blow()
+		d.cutNow()
 	}
 }
 
@@ -163,7 +166,7 @@ func sparseCopy(image []byte) []byte {
 	out := make([]byte, len(image))
 	for off := 0; off < len(image); off += 4096 {
 		block := image[off:min(off+4096, len(image))]
-		if !zero(block) {
+		if !isAllZero(block) {
 			copy(out[off:], block)
 		}
 	}
@@ -191,6 +194,7 @@ const (
 	fuseHeader   = 40
 )
 
+// serve answers the requests of the kernel for the file (FUSE) until it is unmounted.
 func (d *disk) serve() {
 	defer close(d.done)
 	buf := make([]byte, fuseMaxWrite+4096)
@@ -206,7 +210,7 @@ func (d *disk) serve() {
 	}
 }
 
-// answer serves one request.
+// answer answers one request of the kernel.
 func (d *disk) answer(req []byte) {
 	ne := binary.NativeEndian
 	unique, body := ne.Uint64(req[8:]), req[fuseHeader:]
@@ -250,6 +254,7 @@ func (d *disk) answer(req []byte) {
 	_, _ = syscall.Write(d.fd, append(head, out...)) // ENOENT: the request was given up
 }
 
+// attributes returns size and mode of the file, in the format of FUSE.
 func (d *disk) attributes() []byte {
 	ne := binary.NativeEndian
 	out := make([]byte, 104)

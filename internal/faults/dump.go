@@ -84,6 +84,7 @@ func (c *child) dump(path string) error {
 	return c.dumpJobs(path, ids)
 }
 
+// dumpJobs writes down what the scheduler says of some jobs, for the checker.
 func (c *child) dumpJobs(path string, ids []string) (err error) {
 	out := dump{At: time.Now().UnixNano(), Jobs: map[string]*jobDump{}}
 	for _, id := range ids {
@@ -101,7 +102,7 @@ func (c *child) dumpJobs(path string, ids []string) (err error) {
 	return os.Rename(path+".tmp", path)
 }
 
-// jobIDs are the jobs there are, and those that the journal says there were.
+// jobIDs lists all jobs that exist, and those that existed according to the journal.
 func (c *child) jobIDs() ([]string, error) {
 	seen := map[string]bool{}
 	for j, err := range c.s.Jobs(context.Background(), nil) {
@@ -127,6 +128,7 @@ func (c *child) jobIDs() ([]string, error) {
 	return ids, nil
 }
 
+// dumpJob reads all that the scheduler says of one job: its definition, versions and executions.
 func dumpJob(s *chronos.Scheduler, id string) (*jobDump, error) {
 	ctx := context.Background()
 	out := &jobDump{}
@@ -160,6 +162,7 @@ func dumpJob(s *chronos.Scheduler, id string) (*jobDump, error) {
 	return out, nil
 }
 
+// rowFrom converts an execution to the form that the checker reads.
 func rowFrom(x chronos.Execution) rowDump {
 	r := rowDump{
 		ID: x.ID, Gen: x.Generation, Version: x.Version, Due: nanos(x.Due), To: nanos(x.RangeTo), Count: x.Count,
@@ -191,7 +194,7 @@ func readDump(path string) (*dump, error) {
 	return &d, json.Unmarshal(text, &d)
 }
 
-// differences says in what two dumps are not the same; the probe does not count.
+// differences describes how two dumps differ, "" if they do not.
 func differences(want, got *dump) string {
 	var out []string
 	for id, a := range want.Jobs {

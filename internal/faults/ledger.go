@@ -1,12 +1,11 @@
 package faults
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/ledgercheck"
 )
 
 // A job's life in the version history is cut into generations (from a put to
@@ -19,54 +18,38 @@ import (
 // edit or deletion in that time can leave a row for an instant after it.
 const lookAhead = int64(1500 * time.Millisecond)
 
-type slot struct {
-	required bool
-	rows     []string
-}
+// lateMost is how old the date of a new job may be that runs all the same.
+const lateMost = 15 * time.Minute
 
-type generation struct {
-	first, last uint64 // versions
-	slots       map[int64]*slot
-	gen         uint64 // as the rows call it
-}
-
-func (g *generation) add(instants []int64, required bool) {
-	for _, t := range instants {
-		s := g.slots[t]
-		if s == nil {
-			s = &slot{}
-			g.slots[t] = s
-		}
-		s.required = s.required || required
-	}
-}
-
-// generations lays out which instants must and which may be in the ledger.
-func (k *checker) generations(id string, j *jobDump) []*generation {
-	var out []*generation
-	var g *generation
-	doubts := k.doubts(id, j)
+// expectedRecords lists the due times that must have a record in the ledger of a job, and those
+// that may have one.
+func (k *checker) expectedRecords(id string, j *jobDump) []*ledgercheck.Generation {
+	var out []*ledgercheck.Generation
+	var g *ledgercheck.Generation
+	doubts := k.maybePaused(id, j)
 	for i, v := range j.Versions {
 		if v.Deleted {
 			g = nil
 			continue
 		}
 		if g == nil {
-			g = &generation{first: v.Number, slots: map[int64]*slot{}}
+			g = ledgercheck.NewGeneration(v.Number)
 			out = append(out, g)
 		}
-		g.last = v.Number
+		g.Last = v.Number
 		c := k.calls[v.Actor]
 		if c == nil {
 			continue // reported elsewhere
 		}
-		k.layOut(id, g, c.begin, v, j, i, doubts)
+		k.addVersion(id, g, c.begin, v, j, i, doubts)
 	}
 	return out
 }
 
-// layOut adds the instants of one version.
-func (k *checker) layOut(id string, g *generation, put event, v versionDump, j *jobDump, i int, doubts []interval) {
+// addVersion adds the due times of one version of a job to those that are expected. It is not known
+// exactly when a version began and ended to count, so due times near these moments may have a
+// record.
+func (k *checker) addVersion(id string, g *ledgercheck.Generation, put event, v versionDump, j *jobDump, i int, doubts []ledgercheck.Interval) {
 	p := put.Plan
 	from, surely := put.T, v.At // it holds from somewhere in (put.T, v.At]
 	var until, atMost int64     // up to somewhere in [until, atMost]
@@ -76,28 +59,36 @@ func (k *checker) layOut(id string, g *generation, put event, v versionDump, j *
 		if c := k.calls[next.Actor]; c != nil {
 			until = c.begin.T
 		}
-		g.last = next.Number
+		if !slices.ContainsFunc(j.Versions[i+1:], func(v versionDump) bool { return v.Deleted }) {
+			pending, _ := k.completeUntil(id, j, p) // an edit keeps what is due, and the planner may not have come to it yet
+			until = min(until, pending)
+		}
+		g.Last = next.Number
 	} else {
-		until, atMost = k.horizon(id, j, p)
+		until, atMost = k.completeUntil(id, j, p)
 	}
 	until = max(until, surely) // nothing may have come due at all
-	g.add(p.instants(from, surely), false)
-	g.add(p.instants(until, atMost), false)
-	for _, t := range p.instants(surely, until) {
-		g.add([]int64{t}, !covered(doubts, t))
+	g.Add(p.dueTimes(from, surely), false)
+	if p.At != 0 { // put a little late, it runs all the same
+		g.Add(p.dueTimes(from-int64(lateMost), from), false)
+	}
+	g.Add(p.dueTimes(until, atMost), false)
+	for _, t := range p.dueTimes(surely, until) {
+		g.Add([]int64{t}, !ledgercheck.Covered(doubts, t))
 	}
 }
 
-// horizon is how far the ledger of a job that exists has to be complete: up to
-// what comes due next. What was overdue when a job was paused is accounted for
-// by the resume, edit or deletion. In the end the campaign waits until no job is
-// behind, and pauses then: what was due before that wait ended has its row, however
-// late it came. In the middle of one the newest row tells how far the job had come; one
-// that was fired ahead of the newest edit says nothing of that edit's instants.
-func (k *checker) horizon(id string, j *jobDump, p *plan) (until, atMost int64) {
+// completeUntil returns up to when the ledger of a job must have a record for each due time
+// (until), and up to when it may have one (atMost).
+//
+//   - If the job has a next due time, the ledger is complete up to that.
+//   - If it was paused at the end of the test, it is complete up to when the test found that
+//     nothing missed was left to handle.
+//   - If it was paused before, the newest record shows how far it had come.
+func (k *checker) completeUntil(id string, j *jobDump, p *plan) (until, atMost int64) {
 	switch {
-	case j.Paused && k.settled && k.evenBefore(id, j) != 0:
-		return k.evenBefore(id, j) - int64(behindBy), j.PausedAt + lookAhead
+	case j.Paused && k.settled && k.caughtUpAt(id, j) != 0:
+		return k.caughtUpAt(id, j) - int64(behindBy), j.PausedAt + lookAhead
 	case j.Paused && k.settled:
 		return j.PausedAt - int64(time.Second) - lagging(j), j.PausedAt + lookAhead
 	case j.Paused:
@@ -119,9 +110,9 @@ func (k *checker) horizon(id string, j *jobDump, p *plan) (until, atMost int64) 
 // behindBy is for how long an instant may have passed in a job that is not behind.
 const behindBy = time.Second
 
-// evenBefore is when the campaign found that no job is behind, before it paused this
-// one for good; 0 if the pause is another one.
-func (k *checker) evenBefore(id string, j *jobDump) (at int64) {
+// caughtUpAt returns when the test found that no job had missed due times left to handle, before it
+// paused this one at the end. It returns 0 if the pause is another one.
+func (k *checker) caughtUpAt(id string, j *jobDump) (at int64) {
 	pos := -1
 	for _, e := range k.journal {
 		if e.Kind == "even" && e.T <= j.PausedAt {
@@ -149,23 +140,16 @@ func lagging(j *jobDump) (late int64) {
 	return late
 }
 
-type interval struct{ from, to int64 }
-
-func covered(list []interval, t int64) bool {
-	return slices.ContainsFunc(list, func(v interval) bool { return t >= v.from && t <= v.to })
-}
-
-// doubts are the times in which a job may have been paused without a resume
-// that says so in the ledger. A pause that is answered, and next a resume that
-// is answered, leave none: those instants are rows that say "paused".
-func (k *checker) doubts(id string, j *jobDump) []interval {
+// maybePaused returns the times in which a job may have been paused without a record that says so.
+// There are none between a pause and a resume that were both acknowledged.
+func (k *checker) maybePaused(id string, j *jobDump) []ledgercheck.Interval {
 	var ops []*call
 	for _, e := range k.byJob[id] {
 		if e.Kind == "begin" && (e.Op == "put" || e.Op == "delete" || e.Op == "pause" || e.Op == "resume") {
 			ops = append(ops, k.calls[e.Seq])
 		}
 	}
-	var out []interval
+	var out []ledgercheck.Interval
 	for i, c := range ops {
 		if c.begin.Op != "pause" {
 			continue
@@ -173,10 +157,10 @@ func (k *checker) doubts(id string, j *jobDump) []interval {
 		if i+1 < len(ops) && c.acked() && ops[i+1].begin.Op == "resume" && ops[i+1].acked() && !k.pausedBefore(ops[:i]) {
 			continue
 		}
-		v := interval{from: c.begin.T, to: k.dump.At + int64(time.Hour)}
+		v := ledgercheck.Interval{From: c.begin.T, To: k.dump.At + int64(time.Hour)}
 		for _, later := range ops[i+1:] {
 			if later.acked() && later.begin.Op != "pause" && (later.begin.Op != "put" || later.end.Version == 1) {
-				v.to = later.end.T
+				v.To = later.end.T
 				break
 			}
 		}
@@ -185,8 +169,8 @@ func (k *checker) doubts(id string, j *jobDump) []interval {
 	return out
 }
 
-// pausedBefore tells if the job may have been paused already: then a pause
-// changes nothing, and the doubt began earlier.
+// pausedBefore reports whether the job may have been paused already before a pause, which then
+// changes nothing.
 func (k *checker) pausedBefore(ops []*call) bool {
 	for _, c := range slices.Backward(ops) {
 		switch {
@@ -200,102 +184,17 @@ func (k *checker) pausedBefore(ops []*call) bool {
 	return false
 }
 
-// checkLedger: every due instant has exactly one row.
+// checkLedger checks that every due time has exactly one record.
 func (k *checker) checkLedger(id string, j *jobDump) {
-	gens := k.generations(id, j)
-	var ranges []rowDump
+	var records []ledgercheck.Record
 	for _, r := range j.Rows {
-		switch {
-		case r.Origin != chronos.OriginSchedule:
-		case r.Count > 1 || r.To > r.Due:
-			ranges = append(ranges, r)
-		default:
-			k.enter(gens, id, r)
+		if r.Origin == chronos.OriginSchedule {
+			records = append(records, ledgercheck.Record{
+				ID: r.ID, Generation: r.Gen, Version: r.Version, Due: r.Due, To: r.To, Count: r.Count, CountIsFloor: r.Floor, Text: r,
+			})
 		}
 	}
-	for _, r := range ranges {
-		k.enterRange(gens, id, r)
-	}
-	for _, g := range gens {
-		var missing []int64
-		for t, s := range g.slots {
-			switch {
-			case len(s.rows) == 0 && s.required:
-				missing = append(missing, t)
-			case len(s.rows) > 1:
-				k.fault("ledger", id, t, "instant %s is in %d rows: %v", clock(t), len(s.rows), s.rows)
-			}
-		}
-		slices.Sort(missing)
-		if len(missing) > 0 {
-			k.fault("ledger", id, missing[0], "%d instants of versions %d to %d have no row, the first at %s",
-				len(missing), g.first, g.last, clock(missing[0]))
-		}
-	}
-}
-
-func (k *checker) generationOf(gens []*generation, id string, r rowDump) *generation {
-	for _, g := range gens {
-		if r.Version < g.first || r.Version > g.last {
-			continue
-		}
-		if g.gen == 0 {
-			g.gen = r.Gen
-		}
-		if g.gen != r.Gen {
-			k.fault("ledger", id, r.Due, "row of generation %d among those of %d: %s", r.Gen, g.gen, r)
-		}
-		return g
-	}
-	k.fault("ledger", id, r.Due, "row of no generation: %s", r)
-	return nil
-}
-
-// enter puts a row into the slot of its instant.
-func (k *checker) enter(gens []*generation, id string, r rowDump) {
-	g := k.generationOf(gens, id, r)
-	if g == nil {
-		return
-	}
-	s := g.slots[r.Due]
-	if s == nil {
-		k.fault("ledger", id, r.Due, "row for an instant that was not due: %s", r)
-		return
-	}
-	s.rows = append(s.rows, r.ID)
-}
-
-// enterRange puts a row into the slots it accounts for. Instants within that
-// have rows of their own, such as an edit leaves behind when they were fired
-// ahead, must not be counted in it.
-func (k *checker) enterRange(gens []*generation, id string, r rowDump) {
-	g := k.generationOf(gens, id, r)
-	if g == nil {
-		return
-	}
-	surely, maybe := 0, 0
-	for t, s := range g.slots {
-		if t < r.Due || t > r.To || len(s.rows) > 0 && single(s.rows[0]) {
-			continue
-		}
-		s.rows = append(s.rows, rangeMark+r.ID)
-		if maybe++; s.required {
-			surely++
-		}
-	}
-	if !r.Floor && (r.Count < surely || r.Count > maybe) {
-		k.fault("ledger", id, r.Due, "row counts %d instants, there are %s: %s", r.Count, between(surely, maybe), r)
-	}
-}
-
-// rangeMark goes before the IDs of range rows in a slot.
-const rangeMark = "range "
-
-func single(row string) bool { return !strings.HasPrefix(row, rangeMark) }
-
-func between(a, b int) string {
-	if a == b {
-		return fmt.Sprint(a)
-	}
-	return fmt.Sprintf("%d to %d", a, b)
+	ledgercheck.Check(k.expectedRecords(id, j), records, func(at int64, format string, args ...any) {
+		k.fault("ledger", id, at, format, args...)
+	})
 }

@@ -68,16 +68,16 @@ func TestCheckerEarlierPause(t *testing.T) {
 	journal, d, _ := paused(rand.New(rand.NewPCG(1, 5)))
 	k := newChecker(journal, d, true)
 	tick := d.Jobs["tick"]
-	if k.evenBefore("tick", tick) == 0 {
+	if k.caughtUpAt("tick", tick) == 0 {
 		t.Error("the final pause is not seen as such")
 	}
 	tick.PausedAt = journal[3].T - 1
-	if k.evenBefore("tick", tick) != 0 {
+	if k.caughtUpAt("tick", tick) != 0 {
 		t.Error("an earlier pause counts as the final one")
 	}
 	journal, d, _ = paused(rand.New(rand.NewPCG(1, 5)))
 	k = newChecker(append(journal, event{T: journal[4].T, Kind: "begin", Seq: "1-3", Op: "resume", Job: "tick"}), d, true)
-	if k.evenBefore("tick", d.Jobs["tick"]) != 0 {
+	if k.caughtUpAt("tick", d.Jobs["tick"]) != 0 {
 		t.Error("a job that was resumed after is held to it")
 	}
 }
@@ -95,11 +95,11 @@ func TestCheckerPausedAfterEdit(t *testing.T) {
 	k := &checker{dump: d}
 	ahead := rowDump{Gen: 1, Version: 1, Due: t0 + sec + sec/25, Count: 1, Origin: "schedule", Status: "pending", Created: edit - sec/20}
 	j.Rows = []rowDump{ahead}
-	if until, _ := k.horizon("tick", j, p); until >= t0+sec {
+	if until, _ := k.completeUntil("tick", j, p); until >= t0+sec {
 		t.Errorf("a row from before the edit is taken for one of its own")
 	}
 	j.Rows[0].Created = edit + sec/20
-	if until, _ := k.horizon("tick", j, p); until < t0+sec {
+	if until, _ := k.completeUntil("tick", j, p); until < t0+sec {
 		t.Errorf("a row of the edit's own says nothing")
 	}
 }

@@ -8,9 +8,9 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// plan is a job as the tests put it. It holds what the checker needs to know
-// in a form of its own, so that the checker never asks the library what a
-// schedule means.
+// plan is one job of the workload: the tests put it into the scheduler, and the checker later
+// computes from it when the job had to run. It has a form of its own, so that the checker never asks
+// the library what a schedule means.
 type plan struct {
 	Job string `json:"job"`
 	// One of these, or none for a job that is only triggered.
@@ -49,6 +49,7 @@ func (p *plan) String() string {
 	return string(b)
 }
 
+// schedule returns the schedule of the job.
 func (p *plan) schedule() chronos.Schedule {
 	var s chronos.Schedule
 	switch {
@@ -74,6 +75,7 @@ func (p *plan) payload() []byte {
 	return b
 }
 
+// job returns the plan as a job for the scheduler.
 func (p *plan) job() chronos.Job {
 	j := chronos.Job{
 		ID: p.Job, Schedule: p.schedule(), Handler: "work", Payload: p.payload(),
@@ -96,8 +98,8 @@ func (p *plan) job() chronos.Job {
 	return j
 }
 
-// instants lists the due instants in (from, to], by counting.
-func (p *plan) instants(from, to int64) []int64 {
+// dueTimes lists the due times in (from, to], by counting.
+func (p *plan) dueTimes(from, to int64) []int64 {
 	step := p.Every
 	if p.CronStep > 0 {
 		step = int64(time.Second) // every second is looked at on its own

@@ -41,8 +41,8 @@ func cutOnce(t *testing.T, cfg *childConfig, image []byte, mode cutMode, rng *ra
 	} else {
 		time.Sleep(time.Duration(rng.IntN(200)) * time.Millisecond)
 	}
-	m.disk.arm(1+rng.IntN(40), time.Second)
-	left, at, unflushed := m.disk.remains(mode, rng)
+	m.disk.cutAtWrite(1+rng.IntN(40), time.Second)
+	left, at, unflushed := m.disk.afterCut(mode, rng)
 	p.kill() // what it did since the cut, it did to nowhere
 	t.Logf("power cut: %s, %d writes were not flushed", mode, unflushed)
 	if opened && !cfg.NoSync {

@@ -37,6 +37,7 @@ type event struct {
 	pos int // line in the journal, once it is read
 }
 
+// String returns an event as one line of text, for reports of faults.
 func (e event) String() string {
 	at := time.Unix(0, e.T).UTC().Format("15:04:05.000")
 	s := fmt.Sprintf("%s pid %d %-5s %s", at, e.PID, e.Kind, e.Op)
@@ -106,7 +107,7 @@ func (r *recorder) put(e event) {
 	}
 }
 
-// readJournal reads what was recorded; a last line cut off by a kill is left out.
+// readJournal reads what was recorded. It ignores a last line that a kill has cut off.
 func readJournal(path string) ([]event, error) {
 	content, err := os.ReadFile(path)
 	if err != nil {

@@ -8,8 +8,8 @@ type attempt struct {
 	end   *event
 }
 
-// checkStarts holds what really ran against the ledger and against the
-// promises about it.
+// checkStarts compares what really ran with the ledger, and checks what the library promises about
+// it.
 func (k *checker) checkStarts(id string, j *jobDump) {
 	var ran []*attempt
 	open := map[uint64]*attempt{} // by token
@@ -52,7 +52,8 @@ func (k *checker) checkStarts(id string, j *jobDump) {
 	k.checkExclusive(id, j, ran)
 }
 
-// checkAttempts looks at all attempts of one execution.
+// checkAttempts checks all attempts of one execution: how many there may be, and that their fencing
+// tokens grow.
 func (k *checker) checkAttempts(id string, j *jobDump, r *rowDump, list []*attempt) {
 	if p := k.planOf(j, r.Version); p != nil && p.AtMostOnce && len(list) > 1 {
 		k.fault("double", id, list[1].start.T, "at most once, and started %d times: %s", len(list), list[1].start)
@@ -82,9 +83,8 @@ func succeeded(list []*attempt, token uint64) bool {
 	})
 }
 
-// checkExclusive: tokens grow in the order in which attempts start, and a job
-// with an exclusive policy never has two of them live. One generation's
-// handlers may still be at their end when the next one starts.
+// checkExclusive checks that fencing tokens grow in the order in which attempts start, and that a
+// job which may not overlap never has two attempts at the same time.
 func (k *checker) checkExclusive(id string, j *jobDump, ran []*attempt) {
 	live := map[uint64]*attempt{} // by generation
 	last := map[uint64]uint64{}
@@ -102,7 +102,7 @@ func (k *checker) checkExclusive(id string, j *jobDump, ran []*attempt) {
 		}
 		last[gen] = a.start.Token
 		if k.nodes != nil {
-			k.nodes.live(k, id, j, a)
+			k.nodes.addAttempt(k, id, j, a)
 			continue
 		}
 		before := live[gen]

@@ -9,8 +9,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// fixedPlans are jobs that are put once and then only triggered: one of every
-// policy, on schedules that come due several times between two faults.
+// fixedPlans returns jobs that are put once and then only triggered: one of every policy, with
+// schedules that are due several times between two faults.
 func fixedPlans() []*plan {
 	every := func(d time.Duration) int64 { return int64(d) }
 	return []*plan{
@@ -52,7 +52,7 @@ func (c *child) startWorkers(ctx context.Context, wg *sync.WaitGroup) {
 	})
 }
 
-// call makes one call and records it before and after.
+// call makes one call to the scheduler, and writes it to the journal before and after.
 func (c *child) call(op, job string, p *plan, fn func(ctx context.Context, seq string, ack *event) error) {
 	seq := c.seq()
 	if p != nil {
@@ -82,8 +82,8 @@ func (c *child) put(p *plan) {
 	})
 }
 
-// putFixed puts the fixed jobs where they are not there yet, and resumes those
-// that were paused for an end that did not come.
+// putFixed puts the fixed jobs that do not exist yet, and resumes those that an earlier process has
+// paused.
 func (c *child) putFixed(ctx context.Context) {
 	for _, p := range fixedPlans() {
 		if ctx.Err() != nil {
@@ -142,7 +142,7 @@ func (c *child) oneShots(ctx context.Context) {
 	}
 }
 
-// edit changes one job in every way there is.
+// edit changes one job again and again, in every possible way.
 func (c *child) edit(ctx context.Context, job string) {
 	for ctx.Err() == nil {
 		switch n := c.random(20); {

@@ -2,8 +2,8 @@ package faults
 
 import "encoding/binary"
 
-// zero tells if nothing but zeros is in b.
-func zero(b []byte) bool {
+// isAllZero reports whether b has nothing but zeros.
+func isAllZero(b []byte) bool {
 	for len(b) >= 8 {
 		if binary.NativeEndian.Uint64(b) != 0 {
 			return false

@@ -70,9 +70,9 @@ func (c *conn) wake() {
 	c.moved.Broadcast()
 }
 
-// send says when what is sent now will be there, and sees to it that the reader
-// looks then.
-func (c *conn) send(l *lane) time.Time {
+// arrivalTime returns when data that is sent now arrives, and wakes the reader then. Data never
+// overtakes earlier data.
+func (c *conn) arrivalTime(l *lane) time.Time {
 	if l.delay == 0 && !l.last.After(time.Now()) {
 		return time.Time{}
 	}
@@ -106,6 +106,8 @@ type deadline struct {
 
 func (d *deadline) passed() bool { return !d.at.IsZero() && !d.at.After(time.Now()) }
 
+// set replaces the deadline of a Read or Write, and wakes the caller when it has passed. The zero
+// Time means none.
 func (d *deadline) set(at time.Time, wake func()) {
 	d.at = at
 	if d.timer != nil {
@@ -134,7 +136,7 @@ func (e *end) Read(b []byte) (int, error) {
 		case e.read.passed():
 			return 0, os.ErrDeadlineExceeded
 		case len(e.in.chunks) > 0 && e.in.arrived(e.in.chunks[0].at):
-			return e.take(b), nil
+			return e.readChunk(b), nil
 		case len(e.in.chunks) == 0 && e.in.ended && e.in.arrived(e.in.last):
 			return 0, io.EOF
 		case len(b) == 0:
@@ -144,7 +146,9 @@ func (e *end) Read(b []byte) (int, error) {
 	}
 }
 
-func (e *end) take(b []byte) int {
+// readChunk copies data that has arrived to b. If the sender waits because too much is under way,
+// it can continue.
+func (e *end) readChunk(b []byte) int {
 	first := &e.in.chunks[0]
 	n := copy(b, first.b)
 	if first.b = first.b[n:]; len(first.b) == 0 {
@@ -171,7 +175,7 @@ func (e *end) Write(b []byte) (int, error) {
 		case e.write.passed():
 			return 0, os.ErrDeadlineExceeded
 		case e.out.size < window:
-			e.out.chunks = append(e.out.chunks, chunk{at: c.send(e.out), b: append([]byte(nil), b...)})
+			e.out.chunks = append(e.out.chunks, chunk{at: c.arrivalTime(e.out), b: append([]byte(nil), b...)})
 			e.out.size += len(b)
 			c.moved.Broadcast()
 			return len(b), nil
@@ -191,7 +195,7 @@ func (e *end) Close() error {
 	e.closed = true
 	e.read.set(time.Time{}, nil)
 	e.write.set(time.Time{}, nil)
-	c.send(e.out)
+	c.arrivalTime(e.out)
 	e.out.ended = true
 	c.moved.Broadcast()
 	if c.ends[0].closed && c.ends[1].closed {

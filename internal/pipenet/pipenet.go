@@ -8,8 +8,10 @@ package pipenet
 import (
 	"context"
 	"errors"
+	"fmt"
 	"net"
 	"sync"
+	"syscall"
 	"time"
 )
 
@@ -18,6 +20,7 @@ type Network struct {
 	mu   sync.Mutex
 	open map[string]*listener
 	away map[string]bool // isolated
+	dead map[string]bool // their processes have died
 	ways map[way]*state
 	live map[*conn]struct{}
 }
@@ -33,8 +36,9 @@ type state struct {
 }
 
 var (
-	errNobody = errors.New("pipenet: nobody listens there")
-	errClosed = errors.New("pipenet: the listener was closed")
+	errNobody = fmt.Errorf("pipenet: nobody listens there: %w", syscall.ECONNREFUSED)
+	errClosed = fmt.Errorf("pipenet: the listener was closed: %w", syscall.ECONNREFUSED)
+	errDead   = errors.New("pipenet: the process is dead")
 	errReset  = errors.New("pipenet: connection reset")
 )
 
@@ -47,6 +51,7 @@ func (n *Network) Listen(addr string) net.Listener {
 		n.open = map[string]*listener{}
 	}
 	n.open[addr] = l
+	delete(n.dead, addr)
 	return l
 }
 
@@ -55,12 +60,15 @@ func (n *Network) Listen(addr string) net.Listener {
 // context ends.
 func (n *Network) Dialer(from string) func(ctx context.Context, to string) (net.Conn, error) {
 	return func(ctx context.Context, to string) (net.Conn, error) {
-		if err := n.reach(ctx, from, to); err != nil {
+		if err := n.awaitRoundTrip(ctx, from, to); err != nil {
 			return nil, err
 		}
 		n.mu.Lock()
-		l := n.open[to]
+		l, dead := n.open[to], n.dead[from]
 		n.mu.Unlock()
+		if dead {
+			return nil, errDead
+		}
 		if l == nil {
 			return nil, errNobody
 		}
@@ -78,8 +86,9 @@ func (n *Network) Dialer(from string) func(ctx context.Context, to string) (net.
 	}
 }
 
-// reach waits until a first packet would be there and back.
-func (n *Network) reach(ctx context.Context, from, to string) error {
+// awaitRoundTrip waits as long as a first packet and its answer take. While the link is cut, it
+// waits until that ends.
+func (n *Network) awaitRoundTrip(ctx context.Context, from, to string) error {
 	for {
 		n.mu.Lock()
 		there, back, away := n.ways[way{from, to}], n.ways[way{to, from}], n.away[from] || n.away[to]
@@ -181,6 +190,8 @@ func (n *Network) Delay(from, to string, d time.Duration) {
 	n.change(from, to, func(s *state) { s.delay = d })
 }
 
+// change changes the state of one direction of a link: whether it is cut, and its delay. That also
+// applies to open connections.
 func (n *Network) change(from, to string, how func(*state)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -215,6 +226,18 @@ func (n *Network) Drop(addr string) {
 		delete(n.open, addr)
 	}
 	n.reset(func(w way) bool { return w.from == addr || w.to == addr })
+}
+
+// Die is Drop for a process that the test cannot end: it makes no connections any more. Its address
+// refuses them until somebody listens there again.
+func (n *Network) Die(addr string) {
+	n.Drop(addr)
+	n.mu.Lock()
+	defer n.mu.Unlock()
+	if n.dead == nil {
+		n.dead = map[string]bool{}
+	}
+	n.dead[addr] = true
 }
 
 // reset loses connections. The lock is held.

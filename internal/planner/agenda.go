@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"maps"
 	"math"
 	"strconv"
 	"sync"
@@ -9,19 +10,19 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// agenda is what the planner keeps in memory: how far the due index has been
-// dealt with, and what of it has to be looked at again. It does not grow with
-// the jobs that are idle.
+// agenda is what the planner keeps in memory: how far it has processed the due index, and which
+// entries it has to look at again. Idle jobs take no memory in it.
 type agenda struct {
 	mu sync.Mutex
-	// watermark is where the next scan starts: everything below is dealt with
-	// or held. Seeking from it passes by the tombstones of what was due before.
-	watermark int64
-	next      int64            // earliest instant known beyond the last scan, maxInstant if none
-	held      map[string]*held // by job, or by job, kind, execution and instant
-	freed     map[string]bool  // keys of held entries that may be looked at now
-	trouble   map[string]string
-	settle    bool // the state machine left work for another entry
+	// watermark is where the next scan starts: everything below is processed or held. Seeking from
+	// it skips the tombstones of earlier entries.
+	watermark  int64
+	next       int64            // earliest due time known beyond the last scan, maxInstant if none
+	held       map[string]*held // by job, or by job, kind, execution and due time
+	freed      map[string]bool  // keys of held entries that may be looked at now
+	trouble    map[string]string
+	rejected   map[string]string // jobs of held entries whose commands were rejected, by the same key
+	needsEntry bool              // the state machine needs another log entry to finish its work
 }
 
 type held struct {
@@ -38,12 +39,12 @@ func (a *agenda) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.watermark, a.next = minInstant, minInstant
-	a.held, a.freed, a.trouble = map[string]*held{}, map[string]bool{}, map[string]string{}
+	a.held, a.freed, a.trouble, a.rejected = map[string]*held{}, map[string]bool{}, map[string]string{}, map[string]string{}
 }
 
-// holdKey tells the start deadline of an execution from its next attempt, and from
-// another deadline that an edit gave it: the index has lost the old one then, but it
-// is held until it is over.
+// holdKey returns the key of a held entry. It distinguishes the start deadline of an execution from
+// its next attempt, and from a deadline that an edit has replaced. That one is no longer in the
+// index, but stays held until it has passed.
 func holdKey(e store.DueEntry) string {
 	if e.Kind == store.DueTick {
 		return e.Job
@@ -51,8 +52,9 @@ func holdKey(e store.DueEntry) string {
 	return e.Job + "\x00" + string(rune(e.Kind)) + e.Exec + "\x00" + strconv.FormatInt(e.At, 10)
 }
 
-// observe notes what a committed batch changed, and tells if the planner
-// should look now.
+// observe notes what a committed batch means for the planner, and reports whether the planner
+// should look now. That is the case if something is due earlier, if a job that was held is no
+// longer busy, or if the state machine needs another entry.
 func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -64,7 +66,7 @@ func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 		}
 	}
 	for _, job := range eff.Freed {
-		if a.held[job] != nil {
+		if a.held[job] != nil && a.rejected[job] == "" {
 			a.freed[job] = true
 			wake = true
 		}
@@ -74,17 +76,19 @@ func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 		case raftfsm.JobPut, raftfsm.JobDeleted, raftfsm.JobPaused:
 			delete(a.trouble, c.Job)
 			delete(a.held, c.Job)
+			maps.DeleteFunc(a.rejected, func(_, job string) bool { return job == c.Job })
 		}
 	}
 	if eff.More {
-		a.settle, wake = true, true
+		a.needsEntry, wake = true, true
 	}
 	return wake
 }
 
-// begin hands out the range to scan and the held entries whose time has come.
-// What is observed while the scan is under way lowers the watermark again.
-func (a *agenda) begin(now int64) (from int64, ready []store.DueEntry, settle bool) {
+// startScan begins a pass over the due index. It returns where to start, the held entries whose
+// time has come, and whether the state machine needs another log entry. Changes that are observed
+// during the scan lower the watermark again.
+func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, settle bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for key, h := range a.held {
@@ -94,27 +98,27 @@ func (a *agenda) begin(now int64) (from int64, ready []store.DueEntry, settle bo
 		}
 	}
 	clear(a.freed)
-	from, settle = a.watermark, a.settle
-	a.watermark, a.next, a.settle = maxInstant, maxInstant, false
+	from, settle = a.watermark, a.needsEntry
+	a.watermark, a.next, a.needsEntry = maxInstant, maxInstant, false
 	return from, ready, settle
 }
 
-// unsettle notes that the entry which the state machine waits for was not made.
-func (a *agenda) unsettle() {
+// entryStillNeeded notes that the log entry which the state machine needs was not written.
+func (a *agenda) entryStillNeeded() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.settle = true
+	a.needsEntry = true
 }
 
-// end says how far the scan came and what lies beyond.
-func (a *agenda) end(scanned, next int64) {
+// endScan notes how far the scan came, and the next due time beyond that.
+func (a *agenda) endScan(scanned, next int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.watermark = min(a.watermark, scanned)
 	a.next = min(a.next, next)
 }
 
-// hold keeps an entry to be looked at again at an instant.
+// hold keeps an entry until the planner looks at it again, at the time at.
 func (a *agenda) hold(e store.DueEntry, at int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -127,7 +131,7 @@ func (a *agenda) isHeld(e store.DueEntry) bool {
 	return a.held[holdKey(e)] != nil
 }
 
-// setTrouble notes that a job cannot be planned; true if that is news.
+// setTrouble notes why a job cannot be planned. It reports whether that is new.
 func (a *agenda) setTrouble(job, why string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -140,12 +144,14 @@ func (a *agenda) setTrouble(job, why string) bool {
 func (a *agenda) clearTrouble(job string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	delete(a.trouble, job)
+	if !a.rejects(job) {
+		delete(a.trouble, job)
+	}
 }
 
-// due is the earliest instant that waits, and the earliest at which something
-// has to be done about it.
-func (a *agenda) due(lookAhead int64) (next, act int64) {
+// nextTimes returns the earliest due time that waits, and the earliest time at which the planner
+// has to act: before that due time by the look-ahead, or when a held entry has to be looked at.
+func (a *agenda) nextTimes(lookAhead int64) (next, act int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	next, act = a.next, maxInstant

@@ -85,7 +85,7 @@ func TestAhead(t *testing.T) {
 		{13 * sec, nil},
 	} {
 		err := st.View(func(r *store.Reader) error {
-			got, err := Ahead(r, "j", &store.Schedule{Generation: 2, LastDue: 12 * sec}, c.first)
+			got, err := dueTimesWithRecordAhead(r, "j", &store.Schedule{Generation: 2, LastDue: 12 * sec}, c.first)
 			if !maps.Equal(got, c.want) {
 				t.Errorf("from %d s on: %v, not %v", c.first/sec, got, c.want)
 			}

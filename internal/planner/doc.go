@@ -1,19 +1,17 @@
-// Package planner decides, on the leader, what has come due. It reads the due
-// index, asks the schedule for what follows, and proposes Fire commands; the
-// state machine decides what becomes of them. The planner holds no truth: it
-// may die at any moment, and the next one finds the same index.
+// Package planner decides, on the leader, which jobs are due. It reads the due index, asks the
+// schedule for the next due time, and proposes Fire commands. The state machine decides what they
+// change. The planner has no state of its own to lose: it may stop at any moment, and the next one
+// finds the same index.
 //
 // # Look-ahead
 //
-// Fires are committed a little before they are due, so that at the instant
-// itself only a timer stands between tick and handler. While a job is busy
-// this cannot be done, because it may still become free: such a job is held
-// until it is, or until its instant.
+// Fires are committed shortly before they are due. So at the due time only a timer stands between
+// schedule and handler. For a busy job this is not possible, because it may still become free. Such
+// a job is held until it is free, or until its due time.
 //
 // # Misfires
 //
-// An instant that is overdue by more than a second is a misfire, and the job's
-// policy says what becomes of it. However many instants an outage has passed
-// over, they are accounted for in bounded steps, between which other jobs get
-// their turn.
+// A due time that is overdue by more than a second is a misfire, and the job's misfire policy
+// decides whether it runs late. However many due times an outage has missed, they are recorded in
+// steps of limited size. Between the steps, other jobs are planned.
 package planner

@@ -15,30 +15,32 @@ import (
 )
 
 const (
-	// batchMax bounds how much of the due index one pass takes up.
+	// batchMax limits how many commands one pass collects.
 	batchMax = 4_000
-	// lookMax bounds a sleep, so that a step of the wall clock is seen.
+	// lookMax limits a sleep, so that the planner notices a change of the wall clock.
 	lookMax = int64(time.Second)
-	// steadyMax is that of a clock that nobody steps.
+	// steadyMax is the same limit for a clock that nobody changes.
 	steadyMax = int64(24 * time.Hour)
-	// troubleDelay is how long a job that cannot be planned is left alone.
+	// troubleDelay is how long the planner holds a job that cannot be planned.
 	troubleDelay = int64(time.Minute)
 	// retryDelay is the pause after a proposal that failed.
 	retryDelay = 100 * time.Millisecond
 )
 
-// Config is what a planner needs of its host.
+// Config is what a planner needs from its scheduler.
 type Config struct {
 	View      func(func(*store.Reader) error) error
 	Propose   func(context.Context, []*raftfsm.Command) ([]*raftfsm.Result, error)
 	Schedules *schedule.Cache
 	LookAhead time.Duration
 	Retention Retention // of jobs that set none of their own
-	// Steady says that nothing but time moves the clock or changes the time-zone
-	// data: they are looked at rarely, and retention is. For simulated years, which
-	// would be spent with looking.
+	// Steady means that nothing but time moves the clock, and that the time-zone data stays the
+	// same. Then the planner checks both rarely, and also runs retention rarely. It is for
+	// simulated years, which would spend most of their time on these checks.
 	Steady bool
-	Logger *slog.Logger
+	// DiskFull reports whether only jobs with RunOnFullDisk can start. Nil: they all can.
+	DiskFull func() bool
+	Logger   *slog.Logger
 }
 
 // Planner turns the due index into Fire commands.
@@ -48,9 +50,10 @@ type Planner struct {
 	horizon horizon
 	janitor *janitor
 	wake    chan struct{}
+	full    bool // the disk was full in the newest pass
 }
 
-// New makes a planner; Run sets it to work.
+// New returns a planner. It does nothing until Run.
 func New(cfg Config) *Planner {
 	p := &Planner{cfg: cfg, janitor: newJanitor(cfg), wake: make(chan struct{}, 1)}
 	p.agenda.reset()
@@ -58,7 +61,7 @@ func New(cfg Config) *Planner {
 	return p
 }
 
-// Observe takes in what an applied batch means for the plan. It never blocks.
+// Observe updates the plan after a batch was applied. It never blocks.
 func (p *Planner) Observe(eff *raftfsm.Effects) {
 	p.janitor.observe(eff)
 	p.horizon.observe(eff)
@@ -77,7 +80,7 @@ func (p *Planner) poke() {
 	}
 }
 
-// Trouble names the jobs that cannot be planned, and why.
+// Trouble returns the jobs that cannot be planned, and why.
 func (p *Planner) Trouble() map[string]string {
 	p.agenda.mu.Lock()
 	defer p.agenda.mu.Unlock()
@@ -88,14 +91,14 @@ func (p *Planner) Trouble() map[string]string {
 	return out
 }
 
-// Run plans until ctx ends. It starts with a look at the whole index. It
-// returns when all that it started has ended.
+// Run plans until ctx ends. It starts with a look at the whole due index. It returns when all
+// goroutines that it started have ended.
 func (p *Planner) Run(ctx context.Context) {
 	p.agenda.reset()
 	var beside sync.WaitGroup
 	defer beside.Wait()
 	beside.Go(func() { p.janitor.run(ctx) })
-	beside.Go(func() { p.survey(ctx) })
+	beside.Go(func() { p.adjustDueTimes(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -106,7 +109,7 @@ func (p *Planner) Run(ctx context.Context) {
 		case <-timer.C:
 		}
 		if err := p.pass(ctx); err != nil && ctx.Err() == nil {
-			p.complain(err)
+			p.logRetry(err)
 			if !pause(ctx, retryDelay) {
 				return
 			}
@@ -115,14 +118,12 @@ func (p *Planner) Run(ctx context.Context) {
 	}
 }
 
-func (p *Planner) complain(err error) {
-	level := slog.LevelWarn
-	if errors.Is(err, raftfsm.ErrNoLeader) || errors.Is(err, raftfsm.ErrClosed) {
-		level = slog.LevelDebug
-	}
-	p.cfg.Logger.Log(context.Background(), level, "chronos: planning is held up and will be tried again", "error", err)
+// logRetry logs that planning has failed and is tried again.
+func (p *Planner) logRetry(err error) {
+	p.cfg.Logger.Log(context.Background(), raftfsm.RetryLevel(err), "chronos: planning is held up and will be tried again", "error", err)
 }
 
+// pause waits for d. It returns false if ctx ends first.
 func pause(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
@@ -134,9 +135,10 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
+// sleep returns how long the planner can wait until it has to act.
 func (p *Planner) sleep() time.Duration {
-	_, act := p.agenda.due(int64(p.cfg.LookAhead))
-	now, most := time.Now().UnixNano(), lookMax
+	_, act := p.agenda.nextTimes(int64(p.cfg.LookAhead))
+	now, most := p.now(), lookMax
 	if p.cfg.Steady {
 		most = steadyMax
 	}
@@ -146,7 +148,7 @@ func (p *Planner) sleep() time.Duration {
 	return time.Duration(max(act-now, 0))
 }
 
-// pass deals with everything that is due by now plus the look-ahead.
+// pass plans everything that is due by now plus the look-ahead.
 func (p *Planner) pass(ctx context.Context) error {
 	work, err := p.collect()
 	if err != nil {
@@ -165,17 +167,20 @@ type item struct {
 	priority int32
 }
 
-// byPriority sorts work so that of what is due at one instant the most
-// important gets what room there is.
+// byPriority orders work by due time. Among equal due times the highest priority comes first, and
+// so receives free capacity first.
 func byPriority(a, b item) int {
 	return cmp.Or(cmp.Compare(a.entry.At, b.entry.At), cmp.Compare(b.priority, a.priority))
 }
 
-// collect reads what is due and makes the commands for it.
+// collect reads the due index up to the look-ahead, and the held entries whose time has come. It
+// returns the commands for them, earliest first. If the state machine needs another log entry, it
+// adds a Barrier, which changes nothing.
 func (p *Planner) collect() ([]item, error) {
-	now := time.Now().UnixNano()
+	p.lookAtDisk()
+	now := p.now()
 	horizon := now + int64(p.cfg.LookAhead)
-	from, ready, settle := p.agenda.begin(now)
+	from, ready, settle := p.agenda.startScan(now)
 	scanned, next := horizon+1, int64(maxInstant)
 	var work []item
 	err := p.cfg.View(func(r *store.Reader) error {
@@ -199,28 +204,45 @@ func (p *Planner) collect() ([]item, error) {
 			p.agenda.hold(e, now)
 		}
 	}
-	p.agenda.end(scanned, next)
+	p.agenda.endScan(scanned, next)
 	slices.SortStableFunc(work, byPriority)
-	if settle {
+	if settle && p.full {
+		p.agenda.entryStillNeeded()
+	} else if settle {
 		work = append(work, item{cmd: &raftfsm.Command{Now: now, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}})
 	}
 	return work, err
 }
 
-// plan adds the command for one due entry, or holds the entry back.
+// plan adds the command for one entry of the due index to work: a Fire for a job that is due, a
+// Ready for an execution whose next attempt may start or whose start deadline has passed. If
+// nothing can be done now, it holds the entry, or ignores one that is outdated.
 func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]item) {
 	cmd, priority := &raftfsm.Command{Now: now}, int32(0)
+	if p.full && !p.runsOnFullDisk(r, e, now) {
+		return
+	}
+	if (e.Kind == store.DueResume || e.Kind == store.DueRate) && e.At > now {
+		p.agenda.hold(e, e.At)
+		return
+	}
 	switch e.Kind {
+	case store.DueResume:
+		if cmd = p.endPause(r, e, now); cmd == nil {
+			return
+		}
+	case store.DueRate:
+		cmd.Body = &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: e.Exec, At: e.At}}
 	case store.DueTick:
 		fire, prio, err := p.tick(r, e, now)
 		var bad *scheduleError
 		if err != nil && !errors.As(err, &bad) {
-			p.agenda.hold(e, now+int64(retryDelay)) // the store has to say what is wrong with it
-			p.complain(err)
+			p.agenda.hold(e, now+int64(retryDelay)) // the store cannot read it now
+			p.logRetry(err)
 			return
 		}
 		if err != nil {
-			p.giveUp(e, now, err)
+			p.holdTrouble(e, now, err)
 			return
 		}
 		if fire == nil {
@@ -236,19 +258,27 @@ func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]ite
 			return
 		}
 		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Deadline: true}}
+	case store.DueTrigger:
+		if e.At > now { // it may still be moved or canceled
+			p.agenda.hold(e, e.At)
+			return
+		}
+		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
 	}
 	*work = append(*work, item{e, cmd, priority})
 }
 
-// giveUp leaves a job alone for a while that cannot be planned. The others go
-// on, and the job is named in the status.
-func (p *Planner) giveUp(e store.DueEntry, now int64, err error) {
+// holdTrouble keeps a job that cannot be planned away from the planner for troubleDelay. The other
+// jobs continue, and Trouble returns this one.
+func (p *Planner) holdTrouble(e store.DueEntry, now int64, err error) {
 	p.agenda.hold(e, now+troubleDelay)
 	if p.agenda.setTrouble(e.Job, err.Error()) {
 		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err)
 	}
 }
 
+// propose commits the commands of work. After an error, the next pass plans the same entries again.
+// Entries whose command was refused are held.
 func (p *Planner) propose(ctx context.Context, work []item) error {
 	cmds := make([]*raftfsm.Command, len(work))
 	for i, it := range work {
@@ -257,23 +287,14 @@ func (p *Planner) propose(ctx context.Context, work []item) error {
 	results, err := p.cfg.Propose(ctx, cmds)
 	if err != nil {
 		for _, it := range work {
-			if it.entry.Job == "" {
-				p.agenda.unsettle()
+			if it.entry.Kind == 0 { // a Barrier
+				p.agenda.entryStillNeeded()
 				continue
 			}
-			p.agenda.end(it.entry.At, it.entry.At)
+			p.agenda.endScan(it.entry.At, it.entry.At)
 		}
 		return err
 	}
-	for i, res := range results {
-		if res.Code == raftfsm.Code_CODE_BUSY {
-			p.agenda.hold(work[i].entry, max(work[i].entry.At, time.Now().UnixNano()+int64(busyDelay)))
-		}
-	}
+	p.holdRefused(work, results)
 	return nil
 }
-
-// busyDelay is how long a fire waits whose instant has come while its job is still
-// busy: a node was asked to give an attempt back, and has not answered yet. It may
-// be far away, or dead.
-const busyDelay = 10 * time.Millisecond

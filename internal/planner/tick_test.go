@@ -117,7 +117,7 @@ func TestCount(t *testing.T) {
 		{100, 99, 1000, 0, 0, false},
 		{100, 1000, 3, 3, 120, true},
 	} {
-		count, last, more := Count(sched, c.first*sec, c.until*sec, c.limit)
+		count, last, more := countDue(sched, c.first*sec, c.until*sec, c.limit)
 		if count != c.count || last != c.last*sec || more != c.more {
 			t.Errorf("%+v: got %d, %d, %v", c, count, last/sec, more)
 		}
@@ -127,7 +127,7 @@ func TestCount(t *testing.T) {
 // TestTroubleEnds: a job that can be planned again is no longer named.
 func TestTroubleEnds(t *testing.T) {
 	p := New(Config{Schedules: new(schedule.Cache), LookAhead: time.Second, Logger: slog.New(slog.DiscardHandler)})
-	p.giveUp(store.DueEntry{Kind: store.DueTick, Job: "j"}, 0, errors.New("unreadable"))
+	p.holdTrouble(store.DueEntry{Kind: store.DueTick, Job: "j"}, 0, errors.New("unreadable"))
 	if len(p.Trouble()) != 1 {
 		t.Fatal("a job that cannot be planned is not named")
 	}
@@ -161,32 +161,32 @@ func TestTroubleEnds(t *testing.T) {
 func TestAgenda(t *testing.T) {
 	var a agenda
 	a.reset()
-	if from, _, _ := a.begin(0); from != minInstant {
+	if from, _, _ := a.startScan(0); from != minInstant {
 		t.Fatalf("the first scan starts at %d, not at the beginning", from)
 	}
 	// While the scan runs, something earlier is put: the next scan starts there.
 	a.observe(&raftfsm.Effects{Due: 50})
-	a.end(100, 200)
-	if from, _, _ := a.begin(0); from != 50 {
+	a.endScan(100, 200)
+	if from, _, _ := a.startScan(0); from != 50 {
 		t.Fatalf("the next scan starts at %d, not at 50", from)
 	}
-	a.end(100, 200)
-	if next, act := a.due(10); next != 200 || act != 190 {
+	a.endScan(100, 200)
+	if next, act := a.nextTimes(10); next != 200 || act != 190 {
 		t.Fatalf("next %d, to act at %d", next, act)
 	}
 
 	tick := store.DueEntry{At: 150, Kind: store.DueTick, Job: "j"}
 	a.hold(tick, 150)
-	if _, act := a.due(10); act != 150 {
+	if _, act := a.nextTimes(10); act != 150 {
 		t.Fatalf("a held entry is to be looked at at %d, not at 150", act)
 	}
-	if _, ready, _ := a.begin(100); len(ready) != 0 {
+	if _, ready, _ := a.startScan(100); len(ready) != 0 {
 		t.Fatal("a held entry came up before its instant")
 	}
 	if !a.observe(&raftfsm.Effects{Freed: []string{"j"}}) {
 		t.Fatal("a job that became free does not wake the planner")
 	}
-	if _, ready, _ := a.begin(100); len(ready) != 1 || ready[0] != tick {
+	if _, ready, _ := a.startScan(100); len(ready) != 1 || ready[0] != tick {
 		t.Fatalf("a job that became free does not come up: %v", ready)
 	}
 	a.hold(tick, 150)

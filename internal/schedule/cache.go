@@ -6,51 +6,72 @@ import (
 	"time"
 )
 
-// Cache compiles schedules from their text form, each once: many jobs share one
-// text. The zero value is ready, and safe for concurrent use.
+// Cache compiles each schedule once from its text form, because many jobs share one text. The zero
+// value is ready, and safe for concurrent use.
 type Cache struct {
 	compiler Compiler // loads each zone once
 
 	mu     sync.Mutex
 	byText map[string]cached
 	round  int // of Refresh: what was compiled before one is not kept after it
+	warned map[string]bool
 }
 
 type cached struct {
 	sched *Schedule
 	of    []Spec // what it was compiled from
-	specs []Spec // if it depends on the job instead
+
+	// If the text has an H, its schedule depends on the job. It is kept under the key of keyFor.
+	specs   []Spec
+	choices []choice
 }
 
-// cacheKept bounds the memory: beyond it, each schedule takes the place of some
-// other one.
+// keyFor returns the key of the schedule that a text with H describes for a job. Jobs for which H
+// stands for the same values share a schedule.
+func (c *cached) keyFor(text, job string) string {
+	key := make([]byte, 0, len(text)+1+len(c.choices))
+	key = append(append(key, text...), 0)
+	for _, one := range c.choices {
+		key = append(key, byte(one.of(job)))
+	}
+	return string(key)
+}
+
+// cacheKept limits the memory: beyond it, each new schedule replaces some other one.
 const cacheKept = 10_000
 
-// Get returns the schedule that a text describes for a job.
+// Get returns the schedule that a text describes for a job. It compiles each text only once. With H
+// in it, it does so once for each combination of values that H stands for.
 func (c *Cache) Get(text, job string) (*Schedule, error) {
-	found, round, ok := c.look(text)
-	switch {
-	case ok && found.specs == nil:
+	found, round, ok := c.cachedFor(text)
+	if ok && found.specs == nil {
 		return found.sched, nil
-	case ok:
-		return c.get(text+"\x00"+job, For(job, found.specs))
 	}
-	specs, err := Parse(text)
-	if err != nil {
-		return nil, err
+	if !ok {
+		specs, err := Parse(text)
+		if err != nil {
+			return nil, err
+		}
+		if !Hashed(specs) {
+			return c.compile(text, specs, round)
+		}
+		choices, valid := choicesOf(specs)
+		if !valid {
+			return c.compiler.Compile(For(job, specs)...) // returns the error
+		}
+		found = cached{specs: specs, choices: choices}
+		c.keep(text, found, round)
 	}
-	if Hashed(specs) {
-		c.keep(text, cached{specs: specs}, round)
-		return c.get(text+"\x00"+job, For(job, specs))
+	key := found.keyFor(text, job)
+	shared, round, ok := c.cachedFor(key)
+	if ok {
+		return shared.sched, nil
 	}
-	return c.get(text, specs)
+	return c.compile(key, For(job, found.specs), round)
 }
 
-func (c *Cache) get(key string, specs []Spec) (*Schedule, error) {
-	found, round, ok := c.look(key)
-	if ok {
-		return found.sched, nil
-	}
+// compile compiles the schedule of a key and keeps it.
+func (c *Cache) compile(key string, specs []Spec, round int) (*Schedule, error) {
 	sched, err := c.compiler.Compile(specs...)
 	if err == nil {
 		c.keep(key, cached{sched: sched, of: specs}, round)
@@ -58,10 +79,10 @@ func (c *Cache) get(key string, specs []Spec) (*Schedule, error) {
 	return sched, err
 }
 
-// Specs is Parse, spared where the schedule is compiled already. What it returns is shared,
-// and not to be changed.
+// Specs is like Parse, but does not parse a text whose schedule is compiled already. The result is
+// shared, so callers must not change it.
 func (c *Cache) Specs(text string) ([]Spec, error) {
-	switch found, _, ok := c.look(text); {
+	switch found, _, ok := c.cachedFor(text); {
 	case !ok:
 		return Parse(text)
 	case found.specs != nil:
@@ -71,16 +92,37 @@ func (c *Cache) Specs(text string) ([]Spec, error) {
 	}
 }
 
-// Knows tells if the schedule that a text describes is compiled already, and from these
-// Specs. The text alone does not say that: it is faithful only to what can be compiled.
-func (c *Cache) Knows(text string, specs []Spec) bool {
-	found, _, ok := c.look(text)
+// Knows reports whether the schedule that a text describes for a job is already compiled, and from
+// these Specs. The text alone does not show that: it is faithful only to what can be compiled.
+func (c *Cache) Knows(text, job string, specs []Spec) bool {
+	found, _, ok := c.cachedFor(text)
+	if ok && found.specs != nil {
+		shared, _, compiled := c.cachedFor(found.keyFor(text, job))
+		return compiled && shared.sched != nil && slices.Equal(found.specs, specs)
+	}
 	return ok && found.sched != nil && slices.Equal(found.of, specs)
 }
 
-// Refresh looks if the machine's time-zone data has changed, as far as it
-// matters in the next ten years. If so, it compiles everything anew from then on
-// and tells so.
+// warnedMax limits how many texts are warned of.
+const warnedMax = 100
+
+// FirstWarning reports whether a warning about a text is the first. One line is enough for a text
+// that a thousand jobs share, or that is put at every start of a program.
+func (c *Cache) FirstWarning(text string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.warned[text] || len(c.warned) >= warnedMax {
+		return false
+	}
+	if c.warned == nil {
+		c.warned = map[string]bool{}
+	}
+	c.warned[text] = true
+	return true
+}
+
+// Refresh reports whether the machine's time-zone data has changed, as far as it matters in the
+// next ten years. If so, the cache compiles all schedules again, each when it is next used.
 func (c *Cache) Refresh(now time.Time) (changed bool) {
 	if changed = c.compiler.refresh(now); changed {
 		c.mu.Lock()
@@ -91,13 +133,14 @@ func (c *Cache) Refresh(now time.Time) (changed bool) {
 	return changed
 }
 
-func (c *Cache) look(key string) (found cached, round int, ok bool) {
+func (c *Cache) cachedFor(key string) (found cached, round int, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	found, ok = c.byText[key]
 	return found, c.round, ok
 }
 
+// keep stores a schedule, unless Refresh has found new time-zone data since round.
 func (c *Cache) keep(key string, v cached, round int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

@@ -11,7 +11,7 @@ import (
 
 const daySeconds = 24 * 60 * 60
 
-// lastDay is the day on which the horizon lies, east of it.
+// lastDay is the civil day of lastSecond in zones east of UTC.
 const lastDay = lastSecond/daySeconds + 1
 
 // The year table starts a little before the first year, because civil time may
@@ -30,13 +30,15 @@ type plan struct {
 	allDays          bool           // every day of every month and year matches
 	days             [shapes]uint32 // bit d: day d of a month of that shape matches
 	years            [tableYears / 64]uint64
+	cycle            *cycle // nil: every day, week and month counts
 }
 
 // shapes is the number of kinds of month: 28 to 31 days, starting on one of
 // seven weekdays.
 const shapes = 4 * 7
 
-// next returns the first civil second at or after c that matches, or forever.
+// next returns the first second at or after c that matches. Both are civil times: what a clock on
+// the wall shows, in seconds. It returns forever if there is none.
 func (p *plan) next(c int64) int64 {
 	day := floorDiv(c, daySeconds)
 	found, ok := p.nextDay(day)
@@ -78,6 +80,18 @@ func (p *plan) nextClock(s int) (int, bool) {
 
 // nextDay returns the first matching day at or after day.
 func (p *plan) nextDay(day int64) (int64, bool) {
+	for {
+		found, ok := p.nextDate(p.cycle.next(day))
+		if !ok || p.cycle.has(found) {
+			return found, ok
+		}
+		day = found
+	}
+}
+
+// nextDate returns the first matching day at or after day, by year, month and day of the month. It
+// ignores business days and cycles of weeks; see nextDay.
+func (p *plan) nextDate(day int64) (int64, bool) {
 	if p.allDays {
 		return day, true
 	}
@@ -100,7 +114,7 @@ func (p *plan) nextDay(day int64) (int64, bool) {
 	return 0, false
 }
 
-// everyDay tells if the day fields match every day of a month.
+// everyDay reports whether the day fields match every day of a month.
 func (p *plan) everyDay() bool {
 	for i, days := range p.days {
 		if days != 1<<(28+i/7+1)-2 {
@@ -110,7 +124,7 @@ func (p *plan) everyDay() bool {
 	return true
 }
 
-// hasDay tells if day matches.
+// hasDay reports whether day matches.
 func (p *plan) hasDay(day int64) bool {
 	y, m, d := date(day)
 	return p.hasYear(y) && p.months>>m&1 != 0 && p.days[shape(dayOf(y, m, 1), monthLength(y, m))]>>d&1 != 0

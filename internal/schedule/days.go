@@ -41,10 +41,11 @@ func parseDays(field, text string) (*days, error) {
 	return set, nil
 }
 
-// plainDay is an item in normal form.
+// plainDay returns an item in normal form.
 func plainDay(item string) string { return strings.ToUpper(strings.Join(strings.Fields(item), "")) }
 
-// add adds one item; it returns what is wrong with it.
+// add adds one item to the set of days: a date, a day of the year, a day of the week, or a range of
+// them. It returns what is wrong with the item, "" if nothing is.
 func (s *days) add(item string) string {
 	low, high, ranged := strings.Cut(item, "..")
 	if !ranged {
@@ -61,6 +62,7 @@ func (s *days) add(item string) string {
 	return "is no day"
 }
 
+// addDates adds a range of dates; it returns what is wrong with it.
 func (s *days) addDates(low, high string) string {
 	from, err := time.Parse(time.DateOnly, low)
 	if err != nil {
@@ -80,6 +82,7 @@ func (s *days) addDates(low, high string) string {
 	return ""
 }
 
+// addYearly adds a range of days in every year; it returns what is wrong with it.
 func (s *days) addYearly(low, high string) string {
 	const leapYear = "2000-"
 	from, err := time.Parse(time.DateOnly, leapYear+low)
@@ -101,6 +104,7 @@ func (s *days) addYearly(low, high string) string {
 	}
 }
 
+// addWeekdays adds a range of days of the week; it returns what is wrong with it.
 func (s *days) addWeekdays(low, high string) string {
 	names := weekday.spec().names
 	from, to := slices.Index(names, low), slices.Index(names, high)
@@ -129,7 +133,7 @@ func (s *days) merge() {
 	s.ranges = merged
 }
 
-// has tells if day is in the set. The nil set is empty.
+// has reports whether day is in the set. The nil set is empty.
 func (s *days) has(day int64) bool {
 	if s == nil {
 		return false
@@ -167,17 +171,19 @@ func (s *days) nextFree(day int64) int64 {
 	return day
 }
 
-// longest returns the longest run of days that are all in the set, and its first
-// day. Runs longer than limit are not told apart. Without ranges the set comes
-// round with the weeks, or with 28 years (a century without a leap day has no
-// year, or pair of years, that is not among those); a range matters where it is.
-func (s *days) longest(limit int64) (from, length int64) {
+// longestRun returns the first day and the length of the longest run of days that are all in the
+// set. It does not compare runs longer than limit.
+//
+// Without ranges the set repeats every week, or every 28 years if it has days of the year. Century
+// years without a leap day add nothing new: 28 years have every year, and pair of years, that
+// occurs there. A range matters only near its own dates.
+func (s *days) longestRun(limit int64) (from, length int64) {
 	look := func(day, to int64) {
 		for ; day <= to && length <= limit; day++ {
-			if end := s.run(day, limit); end-day > length {
+			if end := s.runEnd(day, limit); end-day > length {
 				from, length = day, end-day
 			}
-			day = max(day, s.run(day, limit))
+			day = max(day, s.runEnd(day, limit))
 		}
 	}
 	cycle := int64(14)
@@ -191,17 +197,16 @@ func (s *days) longest(limit int64) (from, length int64) {
 	return from, length
 }
 
-// run returns the end of the run of days in the set that begins at day, at most
+// runEnd returns the end of the run of days in the set that begins at day, at most
 // a little more than limit later; day itself if it is not in the set.
-func (s *days) run(day, limit int64) int64 {
+func (s *days) runEnd(day, limit int64) int64 {
 	for first := day; s.has(day) && day-first <= limit; {
 		day = max(day, s.rangeEnd(day)) + 1
 	}
 	return day
 }
 
-// workweek is the set with Saturday and Sunday in it, unless it names days of
-// the week itself.
+// workweek adds Saturday and Sunday to the set, unless it names days of the week itself.
 func (s *days) workweek() {
 	if s.weekdays == 0 {
 		s.weekdays = 1<<0 | 1<<6

@@ -8,9 +8,8 @@ import (
 	"time"
 )
 
-// Describe says in English when the schedule is due. It speaks of what was
-// compiled, so that it cannot differ from what runs: an H is the value that it
-// came to.
+// Describe says in English when the schedule is due. It describes what was compiled, so that it
+// cannot differ from what runs. For an H it names the value that the hash has chosen.
 func (s *Schedule) Describe() string {
 	text := s.rules[0].describe()
 	for i := range s.rules[1:] {
@@ -19,6 +18,8 @@ func (s *Schedule) Describe() string {
 	return text
 }
 
+// describe returns the description of one rule in words, such as "At 09:00, Monday to Friday,
+// Europe/Berlin".
 func (r *rule) describe() string {
 	s := r.spec
 	var clauses []string
@@ -27,10 +28,7 @@ func (r *rule) describe() string {
 	case KindCron:
 		clauses = r.describeCron()
 	case KindEvery:
-		add("Every %s", everyText(s.Period))
-		if !s.Anchor.IsZero() {
-			add("counted from %s", instantText(s.Anchor))
-		}
+		clauses = r.describeEvery()
 	case KindAfter:
 		add("%s after the end of the last execution", durationText(s.Period))
 	case KindAt:
@@ -39,15 +37,12 @@ func (r *rule) describe() string {
 	if s.Except != "" {
 		add("except on %s", daysText(s.Except))
 	}
-	if s.Kind == KindCron || s.Except != "" {
+	if s.usesZone() {
 		add("%s", cmp.Or(s.Zone, "UTC"))
+	} else if s.Zone != "" {
+		add("whatever the time in %s", s.Zone)
 	}
-	if !s.From.IsZero() {
-		add("from %s", instantText(s.From))
-	}
-	if !s.Until.IsZero() {
-		add("until %s", instantText(s.Until))
-	}
+	clauses = append(clauses, r.boundTexts()...)
 	if s.Jitter != 0 {
 		add("each start put off by up to %s", durationText(s.Jitter))
 	}
@@ -58,7 +53,10 @@ func (r *rule) describe() string {
 // leaves out its times.
 func (r *rule) describeCron() []string {
 	s := r.spec
-	clauses := describeExpr(s.Expr, s.Seed, s.AndDays)
+	clauses := describeExpr(s)
+	if s.BusinessDay != 0 {
+		clauses = append(clauses, businessDayText(s.BusinessDay), "with no business on "+closedText(s.Holidays))
+	}
 	if s.Roll != RollNone {
 		clauses = append(clauses, rollText(s.Roll), "with no business on "+closedText(s.Holidays))
 	}
@@ -74,14 +72,15 @@ func (r *rule) describeCron() []string {
 	if s.Repeat != RepeatAuto {
 		clauses = append(clauses, "at "+map[Repeat]string{RepeatFirst: "the first", RepeatBoth: "both", RepeatLast: "the second"}[s.Repeat]+" of times that come twice")
 	}
-	return clauses
+	return append(clauses, r.changeTexts()...)
 }
 
+// notTexts returns the clauses for the expressions of Not.
 func notTexts(s Spec) (clauses []string) {
 	word := "but not "
 	for item := range strings.SplitSeq(s.Not, "+") {
 		expr, and := cutAnd(item)
-		text := strings.Join(describeExpr(expr, s.Seed, and), ", ")
+		text := strings.Join(describeExpr(Spec{Expr: expr, Seed: s.Seed, AndDays: and}), ", ")
 		clauses = append(clauses, word+lowerFirst(text))
 		word = "nor "
 	}
@@ -89,18 +88,24 @@ func notTexts(s Spec) (clauses []string) {
 }
 
 // describeExpr describes an expression that has been compiled before.
-func describeExpr(expr, seed string, andDays bool) []string {
-	x, err := parseExpression(expr, seed)
+func describeExpr(s Spec) []string {
+	x, err := parseExpression(s.Expr, s.Seed)
 	if err != nil {
-		return []string{expr}
+		return []string{s.Expr}
 	}
-	p, err := compilePlan(&x, andDays)
+	p, err := compilePlan(&x, s)
 	if err != nil {
-		return []string{expr}
+		return []string{s.Expr}
 	}
 	clauses := []string{p.clockText()}
-	if text := x.daysText(andDays); text != "" && !p.everyDay() {
+	if text := x.daysText(s.AndDays); text != "" && !p.everyDay() {
 		clauses = append(clauses, text)
+	}
+	if s.Short == ShortLast {
+		clauses = append(clauses, "or on the last day of a shorter month")
+	}
+	if c := s.Cycle; c != (Cycle{}) {
+		clauses = append(clauses, fmt.Sprintf("only in every %s %s, counted from %s", ordinal(c.N), unitNames()[c.Unit], c.First))
 	}
 	if p.months != 1<<13-2 {
 		clauses = append(clauses, "in "+listText(runs(uint64(p.months), 1, 12), monthName, " to "))
@@ -111,9 +116,10 @@ func describeExpr(expr, seed string, andDays bool) []string {
 	return clauses
 }
 
-// clockText describes the times of the day.
+// clockText describes the times of the day: as a list if they are few, and otherwise by a rule such
+// as "Every 5 minutes".
 func (p *plan) clockText() string {
-	seconds, minutes, hours := unit(p.seconds, 60), unit(p.minutes, 60), unit(uint64(p.hours), 24)
+	seconds, minutes, hours := describeMask(p.seconds, 60), describeMask(p.minutes, 60), describeMask(uint64(p.hours), 24)
 	if seconds.count*minutes.count*hours.count <= 6 {
 		return "At " + p.clockList()
 	}
@@ -159,17 +165,19 @@ func (p *plan) clockList() string {
 	return and(times)
 }
 
-// clockUnit is what can be said of the values of a clock field.
+// clockUnit describes the values of a clock field.
 type clockUnit struct {
 	mask        uint64
 	size, count int
 	every       bool
 	run         bool // neighbours, perhaps round the end; from first to last
 	first, last int
-	step        int // they come every step all the time, 0 if not
+	step        int // distance of the values if they come at equal intervals all the time, else 0
 }
 
-func unit(mask uint64, size int) clockUnit {
+// describeMask finds what is regular about the values in mask, of a field with size values: whether
+// it has all of them, neighbors only, or steps of the same size.
+func describeMask(mask uint64, size int) clockUnit {
 	u := clockUnit{mask: mask, size: size, count: bits.OnesCount64(mask)}
 	u.every = u.count == size
 	u.first, u.last = bits.TrailingZeros64(mask), 63-bits.LeadingZeros64(mask)
@@ -240,7 +248,7 @@ func (p *plan) yearList() (list [][2]int) {
 	return list
 }
 
-// runs returns the runs of neighbours in a mask.
+// runs returns the runs of neighbors among the bits in mask, each with its first and last value.
 func runs(mask uint64, lo, hi int) (list [][2]int) {
 	for v := lo; v <= hi; v++ {
 		if mask>>v&1 == 0 {
@@ -296,6 +304,7 @@ func counted(n int, name string) string {
 	return fmt.Sprintf("%d %ss", n, name)
 }
 
+// ordinal returns a number as in "3rd".
 func ordinal(n int) string {
 	suffix := "th"
 	if n%100 < 11 || n%100 > 13 {
@@ -313,7 +322,7 @@ func ordinal(n int) string {
 
 func lowerFirst(text string) string { return strings.ToLower(text[:1]) + text[1:] }
 
-// everyText is the duration as it follows "every": "hour" for one of them.
+// everyText returns a duration as it follows "every": "hour" for one hour.
 func everyText(d time.Duration) string {
 	text := durationText(d)
 	if one, ok := strings.CutPrefix(text, "1 "); ok && !strings.Contains(one, " ") {

@@ -24,12 +24,12 @@ func (x *expression) daysText(andDays bool) string {
 	case len(days) == 0:
 		return "on " + and(weekdays)
 	case !andDays && !x.star[monthday] && !x.star[weekday]:
-		return "on " + joinText(append(days, weekdays...), " or on ")
+		return "on " + and(days) + ", and also on " + and(weekdays)
 	}
 	return "on " + and(days) + " if that is " + joinText(weekdays, " or ")
 }
 
-// plainDays tells if no part of the field depends on the month.
+// plainDays reports whether no part of the field depends on the month.
 func (x *expression) plainDays(f field) bool {
 	for _, p := range x.lists[f] {
 		if p.text == "" {
@@ -39,8 +39,8 @@ func (x *expression) plainDays(f field) bool {
 	return true
 }
 
-// dayTexts names the values and the parts that depend on the month; nothing if
-// every day matches.
+// dayTexts describes the day-of-month or the day-of-week field. values are the days that are the
+// same in every month. It returns nothing if every day matches.
 func (x *expression) dayTexts(f field, values []string) []string {
 	texts := values
 	for _, p := range x.lists[f] {
@@ -54,6 +54,7 @@ func (x *expression) dayTexts(f field, values []string) []string {
 	return texts
 }
 
+// monthDays names the days of the month that do not depend on the month.
 func (x *expression) monthDays() []string {
 	mask, err := maskOf(x.lists[monthday], monthday, 1, 31, func(v int) time.Time { return time.Date(2001, 1, v, 0, 0, 0, 0, time.UTC) })
 	if err != nil || mask == 0 {
@@ -62,7 +63,7 @@ func (x *expression) monthDays() []string {
 	if list := runs(mask, 1, 31); len(list) <= 6 {
 		return []string{"the " + listText(list, ordinal, " to ")}
 	}
-	u := unit(mask>>1, 31)
+	u := describeMask(mask>>1, 31)
 	for step := 2; step < 8; step++ {
 		if mask>>1 == steps64(u.first, step, 31) {
 			return []string{fmt.Sprintf("every %s day of the month from the %s on", ordinal(step), ordinal(u.first+1))}
@@ -71,13 +72,14 @@ func (x *expression) monthDays() []string {
 	return []string{"the " + listText(runs(mask, 1, 31), ordinal, " to ")}
 }
 
+// weekdays names the days of the week that do not depend on the month.
 func (x *expression) weekdays() []string {
 	mask, err := maskOf(x.lists[weekday], weekday, 0, 6, func(v int) time.Time { return time.Date(2001, 1, 7+v, 0, 0, 0, 0, time.UTC) })
 	if err != nil || mask == 0 {
 		return nil
 	}
 	week := mask>>1 | mask&1<<6 // from Monday on
-	if u := unit(week, 7); u.run && u.count > 2 {
+	if u := describeMask(week, 7); u.run && u.count > 2 {
 		return []string{weekdayName(u.first+1) + " to " + weekdayName(u.last+1)}
 	}
 	var names []string
@@ -89,6 +91,8 @@ func (x *expression) weekdays() []string {
 	return names
 }
 
+// describe returns a day that depends on the month in words, such as "the last Friday of the
+// month".
 func (m monthDay) describe() string {
 	before := "the last day of the month"
 	if m.n == 1 {

@@ -14,11 +14,24 @@ type Error struct {
 	Text   string // what was read: the text (Parse) or the expression (Compile), if it is known
 }
 
+// ErrNeverDue is matched by the error of a schedule that is valid but has no due time.
+var ErrNeverDue = errors.New("schedule is never due")
+
+// neverError carries ErrNeverDue next to the Error that says why.
+type neverError struct{ reason *Error }
+
+func noDue(field, reason, hint string) error {
+	return neverError{&Error{field, reason, hint, -1, ""}}
+}
+
+func (e neverError) Error() string   { return e.reason.Error() }
+func (e neverError) Unwrap() []error { return []error{e.reason, ErrNeverDue} }
+
 // shownText is how much of a text an error shows.
 const shownText = 80
 
-// in says in which text an error stands, and in which part of the Spec.
-func in(err error, prefix, text string) error {
+// withText adds to an error the text that it is about, and a prefix for the part of the Spec.
+func withText(err error, prefix, text string) error {
 	var e *Error
 	if errors.As(err, &e) {
 		e.Field = prefix + e.Field
@@ -34,7 +47,7 @@ func (e *Error) Error() string {
 	return "schedule: " + e.Message()
 }
 
-// Message is the same without the name of the package.
+// Message returns the text of Error without the name of the package.
 func (e *Error) Message() string {
 	text := e.Field + ": " + e.Reason
 	switch {

@@ -28,6 +28,7 @@ type fieldSpec struct {
 	names    []string
 }
 
+// spec returns the name, the range and the names of values of a field.
 func (f field) spec() fieldSpec {
 	switch f {
 	case second:

@@ -7,11 +7,15 @@ import (
 	"github.com/adhocore/gronx"
 )
 
-// compilePlan turns an expression into tables. What a part means is asked of
-// gronx, value by value, at reference times in UTC; how fields combine is ours.
-func compilePlan(x *expression, andDays bool) (*plan, error) {
+// compilePlan turns an expression into tables of bits, in which the next match is found quickly.
+// gronx decides which values a part matches, one by one, at reference times in UTC. This package
+// decides how the fields combine.
+func compilePlan(x *expression, s Spec) (*plan, error) {
 	p := &plan{}
 	var err error
+	if p.cycle, err = compileCycle(s.Cycle); err != nil {
+		return nil, err
+	}
 	mask := func(f field, lo, hi int, at func(v int) time.Time) (bits uint64) {
 		if err == nil {
 			bits, err = maskOf(x.lists[f], f, lo, hi, at)
@@ -27,14 +31,14 @@ func compilePlan(x *expression, andDays bool) (*plan, error) {
 		p.years[i] = mask(year, 0, 63, func(v int) time.Time { return time.Date(from+v, 1, 1, 0, 0, 0, 0, time.UTC) })
 	}
 	if err == nil {
-		err = p.compileDays(x, andDays)
+		err = p.compileDays(x, s)
 	}
 	p.firstSecond, _ = p.nextClock(0)
 	return p, err
 }
 
-// maskOf sets the bits of the values from lo to hi for which a part that does
-// not depend on the shape of the month is due.
+// maskOf returns as bits which of the values from lo to hi a field matches. It ignores parts that
+// depend on the month, such as L.
 func maskOf(parts []part, f field, lo, hi int, at func(v int) time.Time) (uint64, error) {
 	var mask uint64
 	for _, p := range parts {
@@ -54,6 +58,7 @@ func maskOf(parts []part, f field, lo, hi int, at func(v int) time.Time) (uint64
 	return mask, nil
 }
 
+// partDue reports whether a part matches the value that the field has at a time.
 func partDue(p part, f field, at time.Time) (bool, error) {
 	if p.text == "*" {
 		return true, nil
@@ -67,8 +72,9 @@ func partDue(p part, f field, at time.Time) (bool, error) {
 	return due, nil
 }
 
-// compileDays fills the table of days for every shape of month.
-func (p *plan) compileDays(x *expression, andDays bool) error {
+// compileDays computes which days match, for each kind of month: there are 28, by length and by the
+// weekday on which the month begins.
+func (p *plan) compileDays(x *expression, s Spec) error {
 	// January 2001 has 31 days; 7 January 2001 was a Sunday.
 	plainDays, err := maskOf(x.lists[monthday], monthday, 1, 31, func(v int) time.Time { return time.Date(2001, 1, v, 0, 0, 0, 0, time.UTC) })
 	if err != nil {
@@ -78,13 +84,16 @@ func (p *plan) compileDays(x *expression, andDays bool) error {
 	if err != nil {
 		return err
 	}
-	either := !andDays && !x.star[monthday] && !x.star[weekday]
+	either := !s.AndDays && !x.star[monthday] && !x.star[weekday]
 	p.allDays = true
 	for i := range p.days {
 		length, first := 28+i/7, i%7
 		all := uint32(1)<<(length+1) - 2
-		days := uint32(plainDays) | shapedDays(x.lists[monthday], first, length)
-		weekdays := spread(plainWeekdays, first) | shapedDays(x.lists[weekday], first, length)
+		days := uint32(plainDays) | shapedDays(x.lists[monthday], first, length, s.Short)
+		if s.Short == ShortLast && days>>(length+1) != 0 {
+			days |= 1 << length
+		}
+		weekdays := spread(plainWeekdays, first) | shapedDays(x.lists[weekday], first, length, s.Short)
 		if either {
 			p.days[i] = (days | weekdays) & all
 		} else {
@@ -101,9 +110,9 @@ func (p *plan) compileDays(x *expression, andDays bool) error {
 
 // shapedDays returns the days of a month of the given shape that match one of
 // the parts that depend on it.
-func shapedDays(parts []part, first, length int) (days uint32) {
+func shapedDays(parts []part, first, length int, short Short) (days uint32) {
 	for _, p := range parts {
-		days |= p.shape.in(first, length)
+		days |= p.shape.daysInMonth(first, length, short)
 	}
 	return days
 }

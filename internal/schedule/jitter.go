@@ -5,11 +5,10 @@ import (
 	"time"
 )
 
-// Offset returns by how much the execution of the job at due is put off: a
-// stable pseudo-random duration in [0, Jitter), such that due plus the offset
-// stays before next (the zero Time if nothing follows). It depends on the job
-// and due only, so that every node and every version of this package gives the
-// same answer; the test freezes some.
+// Offset returns how long the execution of a job at due is delayed: a stable pseudo-random duration
+// in [0, Jitter). Due plus the offset stays before next (the zero Time if nothing follows), and
+// does not pass the end of the schedule. The offset depends on the job and due only, so that every
+// node and every version of this package gives the same answer. A test pins some of them.
 func (s *Schedule) Offset(job string, due, next time.Time) time.Duration {
 	limit := s.jitter(due)
 	if !next.IsZero() {
@@ -22,21 +21,20 @@ func (s *Schedule) Offset(job string, due, next time.Time) time.Duration {
 	return time.Duration(scaled)
 }
 
-// jitter is that of the first rule that has one and is due then.
+// jitter returns the jitter of the first rule that has one and is due then, limited by the end of
+// that rule.
 func (s *Schedule) jitter(due time.Time) time.Duration {
-	if len(s.rules) == 1 {
-		return s.rules[0].spec.Jitter
-	}
 	for i := range s.rules {
-		if r := &s.rules[i]; r.spec.Jitter != 0 && r.next(due.UnixNano()-1) == due.UnixNano() {
-			return r.spec.Jitter
+		r := &s.rules[i]
+		if len(s.rules) == 1 || r.spec.Jitter != 0 && r.next(due.UnixNano()-1) == due.UnixNano() {
+			return min(r.spec.Jitter, time.Duration(r.until-due.UnixNano()))
 		}
 	}
 	return 0
 }
 
-// hash is FNV-1a over the job and the instant, followed by the finalizer of
-// MurmurHash3 because FNV alone leaves the high bits of short inputs alike.
+// hash returns a number that depends on the job and the due time, for jitter. It is FNV-1a. The
+// finalizer of MurmurHash3 follows, because FNV alone leaves the high bits of short inputs alike.
 func hash(job string, due int64) uint64 {
 	const offset, prime = 14695981039346656037, 1099511628211
 	h := uint64(offset)

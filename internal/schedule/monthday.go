@@ -19,10 +19,14 @@ const (
 	nthWeekday                  // n#week: the week-th weekday n
 )
 
-// in returns the matching days of a month that starts on the weekday first, bit
-// d for day d.
-func (m monthDay) in(first, length int) uint32 {
+// daysInMonth returns the day that this stands for (such as the last Friday) in a month that starts
+// on the weekday first. The result has bit d for day d. short says what happens if the month does
+// not have the day.
+func (m monthDay) daysInMonth(first, length int, short Short) uint32 {
 	day := 0
+	if m.kind == nearestWorkday && short == ShortLast {
+		m.n = min(m.n, length)
+	}
 	switch m.kind {
 	case fromEnd:
 		day = length - m.n

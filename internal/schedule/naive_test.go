@@ -27,6 +27,10 @@ type naive struct {
 	text                                string
 	and, seconds                        bool
 
+	short    bool
+	cycle    Cycle
+	business int
+
 	roll             Roll
 	holidays, except dayList
 	not              []naive
@@ -41,13 +45,63 @@ func (n naive) beyond() bool {
 func (n naive) fixed() bool { return !n.min.star() && !n.hour.star() }
 
 func (n naive) matchDay(c civil) bool {
-	if !n.year.match(c) || !n.mon.match(c) {
+	if !n.year.match(c) || !n.mon.match(c) || !n.counts(c) || n.business != 0 && !n.isBusinessDay(c) {
 		return false
 	}
 	if n.and || n.dom.star() || n.dow.star() {
-		return n.dom.match(c) && n.dow.match(c)
+		return n.matchMonthDay(c) && n.dow.match(c)
 	}
-	return n.dom.match(c) || n.dow.match(c)
+	return n.matchMonthDay(c) || n.dow.match(c)
+}
+
+// matchMonthDay looks on the last day of a short month at the days that it lacks, as
+// January has them.
+func (n naive) matchMonthDay(c civil) bool {
+	if last := lastDayOf(c); n.short && c.Day() == last {
+		for d := last + 1; d <= 31; d++ {
+			if n.dom.match(time.Date(2001, 1, d, 0, 0, 0, 0, time.UTC)) {
+				return true
+			}
+		}
+	}
+	return n.dom.match(c)
+}
+
+// counts steps from the first date to the last one before c at which a period begins.
+func (n naive) counts(c civil) bool {
+	if n.cycle.N == 0 {
+		return true
+	}
+	first, _ := time.Parse(time.DateOnly, n.cycle.First)
+	day := c.Truncate(24 * time.Hour)
+	if day.Before(first) {
+		return false
+	}
+	switch n.cycle.Unit {
+	case Week:
+		for first.Weekday() != time.Monday {
+			first = first.AddDate(0, 0, -1)
+		}
+		return int(day.Sub(first).Hours())/24/7%n.cycle.N == 0
+	case Month:
+		return (12*(day.Year()-first.Year())+int(day.Month())-int(first.Month()))%n.cycle.N == 0
+	}
+	return int(day.Sub(first).Hours())/24%n.cycle.N == 0
+}
+
+// isBusinessDay lists the business days of the month.
+func (n naive) isBusinessDay(c civil) bool {
+	var open []int
+	for d := 1; d <= lastDayOf(c); d++ {
+		if !n.closed(time.Date(c.Year(), c.Month(), d, 0, 0, 0, 0, time.UTC)) {
+			open = append(open, d)
+		}
+	}
+	i := n.business - 1
+	if n.business < 0 {
+		i = len(open) + n.business
+	}
+	return 0 <= i && i < len(open) && open[i] == c.Day()
 }
 
 func (n naive) matchClock(c civil) bool { return n.sec.match(c) && n.min.match(c) && n.hour.match(c) }
@@ -125,7 +179,12 @@ func (n naive) spec() Spec {
 	for _, other := range n.not {
 		not = append(not, Spec{Expr: other.text, AndDays: other.and}.AsNot())
 	}
-	return Spec{Expr: n.text, AndDays: n.and, Roll: n.roll, Holidays: n.holidays.text, Except: n.except.text, Not: strings.Join(not, "+")}
+	s := Spec{Expr: n.text, AndDays: n.and, Roll: n.roll, Holidays: n.holidays.text, Except: n.except.text, Not: strings.Join(not, "+"),
+		Cycle: n.cycle, BusinessDay: n.business}
+	if n.short {
+		s.Short = ShortLast
+	}
+	return s
 }
 
 // dayList is a list of days. The zero value is empty.
@@ -188,7 +247,20 @@ func randomDayItem(r *rand.Rand) (item string, match func(c civil) bool, weekday
 
 // modified adds to some expressions what moves and leaves out due times.
 func (n naive) modified(r *rand.Rand) naive {
-	if r.IntN(4) == 0 {
+	if r.IntN(6) == 0 {
+		first := time.Date(1970+r.IntN(70), 1, 1+r.IntN(366), 0, 0, 0, 0, time.UTC)
+		n.cycle = Cycle{1 + r.IntN([]int{3, 20}[r.IntN(2)]), Unit(r.IntN(3)), first.Format(time.DateOnly)}
+	}
+	n.short = !strings.ContainsAny(n.dom.text, "LlWw") && r.IntN(4) == 0
+	if n.dom.text == "*" && n.dow.text == "*" && r.IntN(4) == 0 {
+		if n.business = 1 + r.IntN(22); r.IntN(2) == 0 {
+			n.business = -n.business
+		}
+		if r.IntN(2) == 0 {
+			n.holidays = randomDays(r)
+		}
+	}
+	if n.business == 0 && r.IntN(4) == 0 {
 		n.roll, n.moved = Roll(1+r.IntN(5)), map[int64]bool{}
 		if r.IntN(2) == 0 {
 			n.holidays = randomDays(r)

@@ -2,7 +2,7 @@ package schedule
 
 import "strings"
 
-// maxNot bounds the expressions that may be left out, because there is a table
+// maxNot limits the expressions that may be left out, because there is a table
 // of all their combinations.
 const maxNot = 6
 
@@ -20,7 +20,7 @@ func cutAnd(item string) (expr string, and bool) {
 	return strings.CutPrefix(item, "& ")
 }
 
-// compileNot compiles the expressions that are left out.
+// compileNot compiles the expressions whose times are left out.
 func compileNot(s Spec) (plans []*plan, err error) {
 	if s.Not == "" {
 		return nil, nil
@@ -33,11 +33,11 @@ func compileNot(s Spec) (plans []*plan, err error) {
 		expr, and := cutAnd(item)
 		x, err := parseExpression(expr, s.Seed)
 		if err != nil {
-			return nil, in(err, "not: ", expr)
+			return nil, withText(err, "not: ", expr)
 		}
-		p, err := compilePlan(&x, and)
+		p, err := compilePlan(&x, Spec{AndDays: and})
 		if err != nil {
-			return nil, in(err, "not: ", expr)
+			return nil, withText(err, "not: ", expr)
 		}
 		if !x.second {
 			p.seconds = 1<<60 - 1 // the whole minute

@@ -1,6 +1,7 @@
 package schedule
 
 import (
+	"errors"
 	"flag"
 	"fmt"
 	"math/rand/v2"
@@ -183,6 +184,13 @@ func TestOracleCatches(t *testing.T) {
 		"no expression is left out":   func(r *rule) { r.cron.wall.not = nil },
 		"no day moves":                func(r *rule) { r.cron.wall.roll = nil },
 		"a value of the hours is off": func(r *rule) { r.cron.wall.plan.hours ^= 1 << 2 },
+		"every week counts":           func(r *rule) { r.cron.wall.plan.cycle = nil },
+		"weeks begin on Sunday":       func(r *rule) { shiftWeeks(r.cron.wall.plan.cycle) },
+		"the next business day": func(r *rule) {
+			if r.cron.wall.business != nil {
+				r.cron.wall.business.n++
+			}
+		},
 	} {
 		r, caught := rand.New(rand.NewPCG(1, 1)), 0
 		for range 4000 {
@@ -210,9 +218,15 @@ func TestOracleCatches(t *testing.T) {
 	}
 }
 
+func shiftWeeks(c *cycle) {
+	if c != nil && c.unit == Week {
+		c.begin++
+	}
+}
+
 // neverDue tells if a schedule was refused for what the oracle cannot rule out.
 func neverDue(err error) bool {
-	return strings.Contains(err.Error(), "never due") || strings.Contains(err.Error(), "leave no")
+	return errors.Is(err, ErrNeverDue) || strings.Contains(err.Error(), "leave no business day")
 }
 
 func clock(list []int64, zone string) (texts []string) {

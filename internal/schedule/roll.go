@@ -2,9 +2,9 @@ package schedule
 
 import "slices"
 
-// Roll is what happens to a due time on a day that is no business day: to which
-// day it moves, at the same time of day. Following, preceding and modified
-// following are business day conventions of ISDA, the others of QuantLib.
+// Roll says to which day a due time moves if its day is not a business day. The time of day stays
+// the same. Following, preceding and modified following are business day conventions of ISDA, the
+// others of QuantLib.
 type Roll uint8
 
 // The conventions.
@@ -32,7 +32,7 @@ type calendar struct {
 	closed *days // all days but the business days
 }
 
-// newCalendar reads a list of days that are no business days.
+// newCalendar returns a calendar for a list of days that are not business days.
 func newCalendar(roll Roll, holidays string) (*calendar, error) {
 	closed := &days{}
 	if holidays != "" {
@@ -42,7 +42,7 @@ func newCalendar(roll Roll, holidays string) (*calendar, error) {
 		}
 	}
 	closed.workweek()
-	if from, length := closed.longest(maxClosed + 1); length > maxClosed {
+	if from, length := closed.longestRun(maxClosed + 1); length > maxClosed {
 		return nil, &Error{"holidays", "leave no business day for more than a month, from " + dayText(from), "name the days that are closed; the others are business days", -1, ""}
 	}
 	return &calendar{roll, closed}, nil
@@ -57,8 +57,9 @@ func (c *calendar) preceding(day int64) int64 {
 	return day
 }
 
-// move returns the business day to which a day moves.
-func (c *calendar) move(day int64) int64 {
+// moveToBusinessDay returns the business day to which a due day moves, by the convention of the
+// calendar. A business day stays.
+func (c *calendar) moveToBusinessDay(day int64) int64 {
 	if !c.closed.has(day) {
 		return day
 	}

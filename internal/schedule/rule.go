@@ -1,33 +1,36 @@
 package schedule
 
-import "time"
+import (
+	"fmt"
+	"time"
+)
 
 // rule is a compiled Spec.
 type rule struct {
 	spec        Spec
 	from, until int64 // inclusive bounds, Unix nanoseconds
 	zone        *time.Location
-	cron        cron  // KindCron
-	fixed       bool  // KindCron: a fixed-time job
-	except      *days // KindEvery; a cron has them in its wall
+	cron        cron       // KindCron
+	fixed       bool       // KindCron: a fixed-time job
+	except      *days      // KindEvery; a cron has them in its wall
+	window      *dayWindow // KindEvery: nil for the whole day
 	meter       meter
 }
 
-// never is the answer of a rule that has come to its end.
+// never is the answer of a rule that is not due any more.
 const never = int64(-1)
 
+// compileRule compiles a Spec. It returns an error if the rule is never due.
 func compileRule(s Spec, zone *time.Location, m meter) (rule, error) {
-	r := rule{spec: s.normal(), until: lastNano, zone: zone, meter: m}
-	if !s.From.IsZero() {
-		r.from = s.From.UnixNano()
-	}
-	if !s.Until.IsZero() {
-		r.until = s.Until.UnixNano()
-	}
-	var err error
-	if s.Kind == KindCron {
+	r := rule{spec: s.normalized(), until: lastNano, zone: zone, meter: m}
+	err := r.setBounds(s)
+	switch {
+	case err != nil:
+	case s.Kind == KindCron:
 		r.cron, r.fixed, err = compileCron(s, zone)
-	} else if s.Except != "" {
+	case s.Window != "":
+		r.window, err = compileWindow(r.spec, zone, m)
+	case s.Except != "":
 		r.except, err = parseDays("except", s.Except)
 	}
 	if err != nil {
@@ -36,13 +39,16 @@ func compileRule(s Spec, zone *time.Location, m meter) (rule, error) {
 	if r.cron.wall != nil {
 		r.cron.wall.meter = m
 	}
-	return r, r.mustFire()
+	return r, r.errNeverDue()
 }
 
+// compileCron compiles the expression and the policies of a cron schedule. fixed reports whether it
+// is due at fixed times of the day, in contrast to every hour or minute. That decides what happens
+// when clocks are put forward or back.
 func compileCron(s Spec, zone *time.Location) (c cron, fixed bool, err error) {
 	x, err := parseExpression(s.Expr, s.Seed)
 	if err != nil {
-		return cron{}, false, in(err, "", s.Expr)
+		return cron{}, false, withText(err, "", s.Expr)
 	}
 	w, err := compileWall(s, &x)
 	if err != nil {
@@ -59,8 +65,9 @@ func compileCron(s Spec, zone *time.Location) (c cron, fixed bool, err error) {
 	return c, fixed, nil
 }
 
+// compileWall compiles everything about a cron schedule that does not depend on the zone.
 func compileWall(s Spec, x *expression) (*wall, error) {
-	p, err := compilePlan(x, s.AndDays)
+	p, err := compilePlan(x, s)
 	if err != nil {
 		return nil, err
 	}
@@ -80,11 +87,15 @@ func compileWall(s Spec, x *expression) (*wall, error) {
 	if err != nil {
 		return nil, err
 	}
-	return newWall(p, roll, except, not), nil
+	w := newWall(p, roll, except, not)
+	if w.business, err = compileBusinessDay(s, x); w.business != nil {
+		w.simple = false
+	}
+	return w, err
 }
 
-// mustFire refuses a rule without a single instant.
-func (r *rule) mustFire() error {
+// errNeverDue returns an error if the rule has no due time at all, and says what to change.
+func (r *rule) errNeverDue() error {
 	if r.spec.Kind == KindAfter {
 		return nil // it depends on when the executions end
 	}
@@ -95,21 +106,29 @@ func (r *rule) mustFire() error {
 	free.from, free.until = 0, lastNano
 	switch {
 	case free.next(-1) != never:
-		return &Error{"from, until", "no due instant lies between the bounds", "widen them", -1, ""}
+		return noDue("from, until", "no due time lies between the bounds", "widen them")
 	case r.spec.Except != "" || r.spec.Not != "":
-		return &Error{"except, not", "leave no due instant before 2262-04-12", "leave out less", -1, ""}
+		return noDue("except, not", "leave no due time before 2262-04-12", "leave out less")
 	}
-	return &Error{"expression", "is never due before 2262-04-12", "check the day-of-month against the months and years", -1, ""}
+	hint := "a job that only runs when it is triggered has an empty schedule"
+	if better := repairDate(r.spec.Expr); better != "" && isDue(better) {
+		hint = fmt.Sprintf("for the last day of the month write %q; %s", better, hint)
+	}
+	return noDue("expression", "is never due before 2262-04-12", hint)
 }
 
-// next returns the first due instant after low, or never.
+// next returns the first due time after low, or never.
 func (r *rule) next(low int64) int64 {
 	next := never
 	switch r.spec.Kind {
 	case KindCron:
 		next = r.nextCron(max(low, r.from-1))
 	case KindEvery:
-		next = r.nextEvery(max(low, r.from-1))
+		if low = max(low, r.from-1); r.window != nil {
+			next = r.window.next(low)
+		} else {
+			next = r.nextEvery(low)
+		}
 	case KindAfter:
 		next = r.nextAfter(max(low, 0))
 	case KindAt:
@@ -129,11 +148,12 @@ func (r *rule) nextCron(low int64) int64 {
 	return t * int64(time.Second)
 }
 
-// nextEvery steps along the lattice, over the days that are left out.
+// nextEvery returns the first due time of an interval after low. It skips the days that are left
+// out.
 func (r *rule) nextEvery(low int64) int64 {
 	for {
 		r.meter.step()
-		at := r.lattice(low)
+		at := r.nextAligned(low)
 		if at == never || r.except == nil {
 			return at
 		}
@@ -145,8 +165,8 @@ func (r *rule) nextEvery(low int64) int64 {
 	}
 }
 
-// lattice returns the first Anchor + n*Period after low.
-func (r *rule) lattice(low int64) int64 {
+// nextAligned returns the first time after low that is a whole number of periods from the anchor.
+func (r *rule) nextAligned(low int64) int64 {
 	period, anchor := int64(r.spec.Period), int64(0)
 	if !r.spec.Anchor.IsZero() {
 		anchor = r.spec.Anchor.UnixNano()
@@ -159,8 +179,7 @@ func (r *rule) lattice(low int64) int64 {
 	return low + step
 }
 
-// afterDays returns the first instant from at on whose day, in the zone, is not
-// left out.
+// afterDays returns the first time from at on whose day, in the zone, is not left out.
 func (r *rule) afterDays(at int64) int64 {
 	for t := floorDiv(at, int64(time.Second)); t <= lastSecond; {
 		r.meter.step()

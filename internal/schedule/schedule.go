@@ -11,6 +11,9 @@ import (
 // concurrent use.
 type Schedule struct {
 	rules []rule
+
+	former *Schedule // see Replacing
+	until  int64
 }
 
 // Compiler compiles many Specs and loads each time zone once for all of them.
@@ -29,7 +32,7 @@ func Compile(specs ...Spec) (*Schedule, error) {
 	return new(Compiler).Compile(specs...)
 }
 
-// Compile is like the function of that name.
+// Compile is like the function Compile, but uses the zones that c has loaded.
 func (c *Compiler) Compile(specs ...Spec) (*Schedule, error) {
 	if err := checkUnion(specs); err != nil {
 		return nil, err
@@ -42,7 +45,7 @@ func (c *Compiler) Compile(specs ...Spec) (*Schedule, error) {
 			if len(specs) > 1 {
 				prefix = fmt.Sprintf("schedule %d of the union: ", i+1)
 			}
-			return nil, in(err, prefix, spec.String())
+			return nil, withText(err, prefix, spec.String())
 		}
 	}
 	return s, nil
@@ -59,6 +62,8 @@ func (c *Compiler) rule(spec Spec) (rule, error) {
 	return compileRule(spec, zone, c.meter)
 }
 
+// checkUnion checks the number of Specs and the length of their text form, and that a delay stands
+// alone.
 func checkUnion(specs []Spec) error {
 	if n := len(specs); n == 0 || n > MaxRules {
 		return &Error{"union", fmt.Sprintf("has %d schedules", n), fmt.Sprintf("join 1 to %d", MaxRules), -1, ""}
@@ -75,6 +80,7 @@ func checkUnion(specs []Spec) error {
 	return nil
 }
 
+// zone returns a time zone, which it loads only once.
 func (c *Compiler) zone(name string) (*time.Location, error) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -92,8 +98,8 @@ func (c *Compiler) zone(name string) (*time.Location, error) {
 	return zone, nil
 }
 
-// refresh forgets the zones if the data of one of them has changed, and tells if
-// it has. A change that makes no difference for years is none.
+// refresh forgets the zones if the data of one of them has changed, and reports whether it has. A
+// change that makes no difference in the next ten years does not count.
 func (c *Compiler) refresh(now time.Time) (changed bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -108,9 +114,8 @@ func (c *Compiler) refresh(now time.Time) (changed bool) {
 	return changed
 }
 
-// Specs returns the Specs in normal form: single blanks in expressions and none
-// in lists of days, times in UTC, the zone UTC written as "". Parse gives them
-// back for their [Format].
+// Specs returns the Specs in normal form: single blanks in expressions and none in lists of days,
+// times in UTC, the zone UTC written as "". Parse returns the same Specs for their [Format].
 func (s *Schedule) Specs() []Spec {
 	specs := make([]Spec, len(s.rules))
 	for i := range s.rules {
@@ -119,11 +124,11 @@ func (s *Schedule) Specs() []Spec {
 	return specs
 }
 
-// Is tells if the schedule is a single Spec of this kind.
+// Is reports whether the schedule is a single Spec of this kind.
 func (s *Schedule) Is(k Kind) bool { return len(s.rules) == 1 && s.rules[0].spec.Kind == k }
 
-// Next returns the first due instant strictly after the given one, in UTC, or
-// false if there is none any more. It does not allocate.
+// Next returns the first due time strictly after the given time, in UTC, or false if there is none.
+// It does not allocate.
 func (s *Schedule) Next(after time.Time) (time.Time, bool) {
 	next := s.next(unixNano(after))
 	if next == never {
@@ -132,13 +137,25 @@ func (s *Schedule) Next(after time.Time) (time.Time, bool) {
 	return time.Unix(0, next).UTC(), true
 }
 
-// Due tells if the schedule is due at an instant. For KindAfter it has no
-// meaning.
+// Due reports whether the schedule is due at a time. For KindAfter it has no meaning.
 func (s *Schedule) Due(at time.Time) bool {
-	return inHorizon(at) && s.next(at.UnixNano()-1) == at.UnixNano()
+	if !inHorizon(at) {
+		return false
+	}
+	low := at.UnixNano() - 1
+	return s.next(low) == low+1 || s.former != nil && s.nextOwn(low) == low+1
 }
 
 func (s *Schedule) next(low int64) int64 {
+	if s.former != nil && low < s.until {
+		return s.nextReplacing(low)
+	}
+	return s.nextOwn(low)
+}
+
+// nextOwn returns the first due time after low by the schedule's own rules, without a former
+// schedule.
+func (s *Schedule) nextOwn(low int64) int64 {
 	next := s.rules[0].next(low)
 	for i := 1; i < len(s.rules); i++ {
 		if other := s.rules[i].next(low); next == never || other != never && other < next {
@@ -148,8 +165,7 @@ func (s *Schedule) next(low int64) int64 {
 	return next
 }
 
-// unixNano returns t within the horizon, where -1 stands for every instant
-// before 1970.
+// unixNano returns t within the range of due times, where -1 stands for every time before 1970.
 func unixNano(t time.Time) int64 {
 	switch {
 	case inHorizon(t):

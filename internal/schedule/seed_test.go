@@ -11,7 +11,7 @@ import (
 // hashedValues returns the values that a part with H stands for.
 func hashedValues(t *testing.T, f field, text, seed string) (values []int) {
 	t.Helper()
-	parts, err := f.parsePart(token{text, 0}, seed)
+	parts, err := f.parsePart(token{text, 0}, hasher(seed))
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}

@@ -2,7 +2,7 @@ package schedule
 
 import "time"
 
-// shiftTimes is up to how many due times of one shift are counted.
+// shiftTimes limits how many due times of one shift are counted.
 const shiftTimes = 1_000
 
 // Shift is a change of a zone's offset that a rule has due times in: civil times
@@ -17,20 +17,22 @@ type Shift struct {
 	Fill       bool   // of a gap: the rule is due right after it
 	Skip       bool   // of a gap: it would be, but for GapSkip
 	Repeat     Repeat // of a repeat: RepeatFirst, RepeatBoth or RepeatLast
-	Correction bool   // it is too long for daylight saving: both policies stand aside
+	Correction bool   // it is too long for daylight saving: neither policy applies
 }
 
-// Shifts calls yield for each shift in [from, to] and each rule that has due times
-// in it, rule by rule, until it returns false. Only cron rules have.
+// Shifts calls yield for each shift in [from, to] and each rule that has due times in it, rule by
+// rule, until yield returns false. Only cron rules have such due times.
 func (s *Schedule) Shifts(from, to time.Time, yield func(Shift) bool) {
 	for i := range s.rules {
-		if r := &s.rules[i]; r.spec.Kind == KindCron && r.zone != time.UTC && !r.shifts(from, to, yield) {
+		if r := &s.rules[i]; r.spec.Kind == KindCron && r.zone != time.UTC && !r.eachShift(from, to, yield) {
 			return
 		}
 	}
 }
 
-func (r *rule) shifts(from, to time.Time, yield func(Shift) bool) bool {
+// eachShift calls yield with each change of the zone's offset that concerns due times of this rule.
+// It returns false if yield did.
+func (r *rule) eachShift(from, to time.Time, yield func(Shift) bool) bool {
 	low, high := ceilSecond(unixNano(from)), floorDiv(unixNano(to), int64(time.Second))
 	for p := periodAt(r.zone, low-1); p.end <= high; {
 		q := periodAt(r.zone, p.end)
@@ -46,7 +48,7 @@ func (r *rule) shifts(from, to time.Time, yield func(Shift) bool) bool {
 
 func ceilSecond(nano int64) int64 { return -floorDiv(-nano, int64(time.Second)) }
 
-// shift looks at one change of the offset.
+// shift returns the Shift for one change of the offset, false if the rule has no due times in it.
 func (r *rule) shift(at, before, after int64) (Shift, bool) {
 	by := after - before
 	low, high := at+before, at+after // the civil times of a gap

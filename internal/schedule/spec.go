@@ -20,7 +20,7 @@ const (
 const (
 	lastNano   = math.MaxInt64
 	lastSecond = lastNano / int64(time.Second)
-	instants   = "1970-01-01T00:00:00Z to 2262-04-11T23:47:16Z"
+	timeRange  = "1970-01-01T00:00:00Z to 2262-04-11T23:47:16Z"
 )
 
 // Kind is the sort of schedule a Spec describes.
@@ -34,6 +34,7 @@ const (
 	KindAt                // once, at Anchor
 )
 
+// String returns the kind as it is written in a schedule, such as "every".
 func (k Kind) String() string {
 	switch k {
 	case KindCron:
@@ -48,7 +49,7 @@ func (k Kind) String() string {
 	return fmt.Sprintf("Kind(%d)", uint8(k))
 }
 
-// Gap is what a fixed-time job does with civil times that do not exist.
+// Gap says what a fixed-time job does with civil times that do not exist.
 type Gap uint8
 
 // What to do in a gap.
@@ -57,7 +58,7 @@ const (
 	GapSkip             // do not run
 )
 
-// Repeat is in which passes a job runs when civil times occur twice.
+// Repeat says in which passes a job runs when civil times occur twice.
 type Repeat uint8
 
 // What to do in a repeat.
@@ -68,6 +69,15 @@ const (
 	RepeatLast                // second pass only
 )
 
+// Short says what happens to a day of the month in a month that does not have it.
+type Short uint8
+
+// What to do in a month that is too short.
+const (
+	ShortSkip Short = iota // it is not due
+	ShortLast              // it is due on the last day
+)
+
 // Spec describes a schedule, or one rule of a union. It is a comparable value:
 // two Specs in normal form (see [Schedule.Specs]) describe the same schedule in
 // the same words if and only if they are equal.
@@ -75,31 +85,40 @@ type Spec struct {
 	Kind   Kind
 	Expr   string        // KindCron: the expression, without a time zone
 	Period time.Duration // KindEvery, KindAfter: at least MinPeriod
-	Anchor time.Time     // KindEvery: one of the instants, zero = 1970; KindAt: the instant
+	Anchor time.Time     // KindEvery: one of the due times, zero = 1970; KindAt: the due time
 	Zone   string        // IANA name, "" = UTC; KindCron and Except depend on it
 
-	From, Until time.Time     // inclusive bounds on due instants, zero = none
+	From, Until time.Time     // inclusive bounds on due times, zero = none
+	FirstDay    string        // in place of From: a date in the zone, the first day on which it can be due
+	LastDay     string        // in place of Until: a date in the zone, the last day on which it can be due
 	Jitter      time.Duration // at most MaxJitter, 0 = none
 
 	Gap     Gap    // KindCron
 	Repeat  Repeat // KindCron
 	AndDays bool   // KindCron: a day must match day-of-month and day-of-week
+	Short   Short  // KindCron: what becomes of days of the month that a month does not have
+	Cycle   Cycle  // KindCron: only every n-th day, week or month
 	Seed    string // KindCron: H is taken from its hash; see [For]
 
-	Roll     Roll   // KindCron: days move to business days
-	Holidays string // with Roll: a list of days, see [MaxDays]; "" = Saturdays and Sundays
-	Except   string // KindCron, KindEvery: a list of days that are left out
-	Not      string // KindCron: expressions, separated by +, whose times are left out; see [Spec.AsNot]
+	Roll        Roll   // KindCron: days move to business days
+	BusinessDay int    // KindCron: the n-th business day of the month, from its end if negative
+	Holidays    string // with Roll or BusinessDay: a list of days, see [MaxDays]; "" = Saturdays and Sundays
+	Except      string // KindCron, KindEvery: a list of days that are left out
+	Not         string // KindCron: expressions, separated by +, whose times are left out; see [Spec.AsNot]
+	Window      string // KindEvery: the part of each day in which it is due, such as 11:00..02:00
 }
 
-// normal returns s with single blanks in the expression, times in UTC without a
-// monotonic reading, and the zone UTC written as "".
-func (s Spec) normal() Spec {
+// normalized returns s in the form in which equal schedules are equal: single blanks in the
+// expression, times in UTC without a monotonic reading, and the zone UTC written as "".
+func (s Spec) normalized() Spec {
 	s.Expr = plainExpr(s.Expr)
 	s.Anchor, s.From, s.Until = plainTime(s.Anchor), plainTime(s.From), plainTime(s.Until)
 	s.Holidays = normalList(s.Holidays, ",", ",", plainDay)
 	s.Except = normalList(s.Except, ",", ",", plainDay)
 	s.Not = normalList(s.Not, "+", " + ", plainExpr)
+	if s.Window != "" {
+		s.Window = plainWindow(s.Window)
+	}
 	if s.Zone == "UTC" {
 		s.Zone = ""
 	}
@@ -146,13 +165,16 @@ func (s Spec) validate() error {
 		return err
 	}
 	if s.Jitter < 0 || s.Jitter > MaxJitter {
-		return &Error{"jitter", s.Jitter.String() + " is not between 0 and 24h", "spread due instants by at most a day", -1, ""}
+		return &Error{"jitter", s.Jitter.String() + " is not between 0 and 24h", "spread due times by at most a day", -1, ""}
 	}
 	if s.Gap > GapSkip {
 		return &Error{"gap", fmt.Sprintf("%d is no gap policy", s.Gap), "use GapShift or GapSkip", -1, ""}
 	}
 	if s.Repeat > RepeatLast {
 		return &Error{"repeat", fmt.Sprintf("%d is no repeat policy", s.Repeat), "use RepeatAuto, RepeatFirst, RepeatBoth or RepeatLast", -1, ""}
+	}
+	if s.Short > ShortLast {
+		return &Error{"short", fmt.Sprintf("%d is no policy for short months", s.Short), "use ShortSkip or ShortLast", -1, ""}
 	}
 	if s.Roll > RollNearest {
 		return &Error{"roll", fmt.Sprintf("%d is no business day convention", s.Roll), "use " + strings.Join(rollNames()[1:], ", "), -1, ""}
@@ -163,13 +185,14 @@ func (s Spec) validate() error {
 	return s.validateElapsed()
 }
 
+// validateTimes refuses times out of range, and an end before the beginning.
 func (s Spec) validateTimes() error {
 	for _, v := range []struct {
 		field string
 		at    time.Time
 	}{{"anchor", s.Anchor}, {"from", s.From}, {"until", s.Until}} {
 		if !v.at.IsZero() && !inHorizon(v.at) {
-			return &Error{v.field, v.at.UTC().Format(time.RFC3339) + " is out of range", "choose an instant from " + instants, -1, ""}
+			return &Error{v.field, v.at.UTC().Format(time.RFC3339) + " is out of range", "choose a time from " + timeRange, -1, ""}
 		}
 	}
 	if !s.From.IsZero() && !s.Until.IsZero() && s.Until.Before(s.From) {
@@ -178,15 +201,19 @@ func (s Spec) validateTimes() error {
 	return nil
 }
 
+// validateCron refuses options that a cron schedule cannot have.
 func (s Spec) validateCron() error {
 	if s.Period != 0 {
 		return &Error{"period", "a cron schedule has none", "use KindEvery for a period, or leave it out", -1, ""}
 	}
 	if !s.Anchor.IsZero() {
-		return &Error{"anchor", "a cron schedule has none", "use From for the first instant, or leave it out", -1, ""}
+		return &Error{"anchor", "a cron schedule has none", "use From for the first due time, or leave it out", -1, ""}
 	}
-	if s.Holidays != "" && s.Roll == RollNone {
+	if s.Holidays != "" && s.Roll == RollNone && s.BusinessDay == 0 {
 		return &Error{"holidays", "change nothing without roll", "say where due times on these days move, or leave the days out with except", -1, ""}
+	}
+	if s.Window != "" {
+		return &Error{"window", "is for an interval, and this is a cron expression", "write @every 45m; window=11:00..02:00, or name the hours in the expression", -1, ""}
 	}
 	if !seedText(s.Seed) {
 		return &Error{"seed", fmt.Sprintf("%.40q is not allowed", s.Seed), fmt.Sprintf("use up to %d letters, digits and ._-/", MaxSeed), -1, ""}
@@ -203,7 +230,8 @@ func seedText(seed string) bool {
 	return len(seed) <= MaxSeed
 }
 
-// validateElapsed checks the kinds that have nothing to do with civil time.
+// validateElapsed refuses options that only a cron schedule can have. The other kinds count elapsed
+// time, whatever clocks show.
 func (s Spec) validateElapsed() error {
 	if s.Expr != "" {
 		return &Error{"expression", "only a cron schedule has one", "leave it out, or use KindCron", -1, ""}
@@ -214,17 +242,23 @@ func (s Spec) validateElapsed() error {
 	for _, o := range []struct {
 		field string
 		set   bool
-	}{{"roll", s.Roll != RollNone}, {"holidays", s.Holidays != ""}, {"not", s.Not != ""}, {"seed", s.Seed != ""}} {
+	}{
+		{"roll", s.Roll != RollNone}, {"business-day", s.BusinessDay != 0}, {"holidays", s.Holidays != ""}, {"not", s.Not != ""}, {"seed", s.Seed != ""},
+		{"every", s.Cycle != Cycle{}}, {"short", s.Short != ShortSkip},
+	} {
 		if o.set {
 			return &Error{o.field, "only a cron schedule has it, and this is @" + s.Kind.String(), "leave it out, or write a cron expression", -1, ""}
 		}
+	}
+	if s.Window != "" && s.Kind != KindEvery {
+		return &Error{"window", "only an interval has it, and this is @" + s.Kind.String(), "leave it out, or write @every 45m", -1, ""}
 	}
 	if s.Except != "" && s.Kind != KindEvery {
 		return &Error{"except", "only a cron schedule and a period have days to leave out, and this is @" + s.Kind.String(), "leave it out", -1, ""}
 	}
 	if s.Kind == KindAt {
 		if s.Anchor.IsZero() {
-			return &Error{"anchor", "is missing", "set it to the instant at which the job is due", -1, ""}
+			return &Error{"anchor", "is missing", "set it to the time at which the job is due", -1, ""}
 		}
 		if s.Period != 0 {
 			return &Error{"period", "a one-shot has none", "use KindEvery for a period, or leave it out", -1, ""}
@@ -235,7 +269,7 @@ func (s Spec) validateElapsed() error {
 		return &Error{"period", s.Period.String() + " is too short", "use at least " + MinPeriod.String(), -1, ""}
 	}
 	if s.Kind == KindAfter && !s.Anchor.IsZero() {
-		return &Error{"anchor", "a delay after completion has none", "use From for the first instant, or leave it out", -1, ""}
+		return &Error{"anchor", "a delay after completion has none", "use From for the first due time, or leave it out", -1, ""}
 	}
 	return nil
 }

@@ -15,16 +15,21 @@ type option struct {
 	write func(s Spec) string
 }
 
-// options returns the options in the order in which String writes them.
+// options returns all options of the text form, in the order in which String writes them: their
+// names, and how to read and write them.
 func options() []option {
 	return []option{
 		{"anchor", func(s *Spec, v string) error { return readTime(&s.Anchor, v) }, writeAnchor},
-		{"from", func(s *Spec, v string) error { return readTime(&s.From, v) }, func(s Spec) string { return writeTime(s.From) }},
-		{"until", func(s *Spec, v string) error { return readTime(&s.Until, v) }, func(s Spec) string { return writeTime(s.Until) }},
+		{"from", func(s *Spec, v string) error { return readBound(&s.From, &s.FirstDay, v) }, func(s Spec) string { return s.FirstDay + writeTime(s.From) }},
+		{"until", func(s *Spec, v string) error { return readBound(&s.Until, &s.LastDay, v) }, func(s Spec) string { return s.LastDay + writeTime(s.Until) }},
 		{"jitter", func(s *Spec, v string) error { return readDuration(&s.Jitter, v) }, writeJitter},
 		{"gap", readGap, writeGap},
 		{"repeat", readRepeat, writeRepeat},
 		{"days", readDays, writeDays},
+		{"short", readShort, func(s Spec) string { return writeName(shortNames(), int(s.Short)) }},
+		{"every", readCycle, func(s Spec) string { return s.Cycle.String() }},
+		{"window", readText(func(s *Spec) *string { return &s.Window }), func(s Spec) string { return s.Window }},
+		{"business-day", readBusinessDay, writeBusinessDay},
 		{"roll", readRoll, writeRoll},
 		{"holidays", readText(func(s *Spec) *string { return &s.Holidays }), func(s Spec) string { return s.Holidays }},
 		{"except", readText(func(s *Spec) *string { return &s.Except }), func(s Spec) string { return s.Except }},
@@ -45,21 +50,22 @@ func optionNames() string {
 // the syntax of the form, not the schedule: Compile does that.
 func Parse(text string) ([]Spec, error) {
 	specs, err := parseUnion(text)
-	return specs, in(err, "", text)
+	return specs, withText(err, "", text)
 }
 
+// parseUnion does the work of Parse. Its errors do not quote the text.
 func parseUnion(text string) ([]Spec, error) {
 	if len(text) > MaxText {
 		return nil, &Error{"text", fmt.Sprintf("is longer than %d bytes", MaxText), "shorten the schedule", MaxText, ""}
 	}
+	text, pos := withoutSurroundings(text)
 	for i := range len(text) {
 		if c := text[i]; c != '\t' && (c < ' ' || c > '~') {
 			r, _ := utf8.DecodeRuneInString(text[i:])
-			return nil, &Error{"text", fmt.Sprintf("holds %q", r), "a schedule is one line of ASCII", i, ""}
+			return nil, &Error{"text", fmt.Sprintf("holds %q", r), lineHint(text), pos + i, ""}
 		}
 	}
 	var specs []Spec
-	pos := 0
 	for rule := range strings.SplitSeq(text, "|") {
 		s, err := parseRule(rule, pos)
 		if err != nil {
@@ -71,7 +77,8 @@ func parseUnion(text string) ([]Spec, error) {
 	return specs, checkUnion(specs)
 }
 
-// parseRule reads one schedule of a union; it stands at pos in the text.
+// parseRule reads one of the schedules that | joins. pos is where it begins in the text, for
+// errors.
 func parseRule(text string, pos int) (Spec, error) {
 	body, rest, more := strings.Cut(text, ";")
 	s, err := parseBody(body, pos)
@@ -87,10 +94,10 @@ func parseRule(text string, pos int) (Spec, error) {
 		}
 		pos += len(item) + 1
 	}
-	return s.normal(), nil
+	return s.normalized(), nil
 }
 
-// parseBody reads the zone and the schedule proper, all up to the first option.
+// parseBody reads a schedule up to its first option: the time zone, and the expression or interval.
 func parseBody(text string, pos int) (Spec, error) {
 	var s Spec
 	body, pos := trim(text, pos)
@@ -121,11 +128,30 @@ func parseBody(text string, pos int) (Spec, error) {
 		s.Kind = KindAt
 		err = located(readTime(&s.Anchor, argument), "instant", at)
 	default:
-		s.Expr = body
+		err = located(parseForeign(&s, body), "schedule", pos)
 	}
 	return s, err
 }
 
+// parseForeign reads a cron expression, or what another scheduler writes in its place. It checks a
+// translated expression at once, so that an error is about what was written.
+func parseForeign(s *Spec, text string) error {
+	foreign, err := readEventBridge(s, text)
+	if err != nil {
+		return err
+	}
+	if !foreign && !readAnnotation(s, text) && !readCalendarEvent(s, text) {
+		s.Expr = text
+		return nil
+	}
+	if s.Kind == KindCron {
+		_, err = readExpression(s.Expr, hasher(""))
+	}
+	return err
+}
+
+// parseOption reads one option, which stands at pos in the text. seen holds the names of earlier
+// ones.
 func parseOption(s *Spec, item string, pos int, seen map[string]bool) error {
 	item, pos = trim(item, pos)
 	name, value, ok := strings.Cut(item, "=")
@@ -145,6 +171,9 @@ func parseOption(s *Spec, item string, pos int, seen map[string]bool) error {
 	if lower := strings.ToLower(name); lower == "tz" || lower == "cron_tz" || lower == "zone" {
 		hint = "CRON_TZ=" + value + " stands in front of the schedule"
 	}
+	if strings.HasPrefix(name, "BY") || name == "INTERVAL" || name == "COUNT" {
+		hint = "a recurrence rule of iCalendar (RRULE) is not a schedule here; write a cron expression, and every=2 weeks for an interval"
+	}
 	return &Error{"option", fmt.Sprintf("%q is unknown", name), hint, pos, ""}
 }
 
@@ -160,7 +189,7 @@ func Format(specs []Spec) string {
 // String returns the text form. Parse gives back the same Spec, in normal form,
 // if Compile accepts it.
 func (s Spec) String() string {
-	s = s.normal()
+	s = s.normalized()
 	var b strings.Builder
 	if s.Zone != "" {
 		b.WriteString("CRON_TZ=" + s.Zone + " ")
@@ -198,10 +227,38 @@ func readTime(to *time.Time, v string) error {
 		return &Error{Reason: fmt.Sprintf("%q is no RFC 3339 time", v), Hint: "write it as 2026-11-23T06:00:00Z"}
 	}
 	if !inHorizon(t) {
-		return &Error{Reason: fmt.Sprintf("%q is out of range", v), Hint: "choose an instant from " + instants}
+		return &Error{Reason: fmt.Sprintf("%q is out of range", v), Hint: "choose a time from " + timeRange}
 	}
 	*to = t
 	return nil
+}
+
+// readBound reads a time, or a date that stands for a whole day.
+func readBound(to *time.Time, day *string, v string) error {
+	if _, err := time.Parse(time.DateOnly, v); err == nil {
+		*day = v
+		return nil
+	}
+	return readTime(to, v)
+}
+
+func readBusinessDay(s *Spec, v string) error {
+	n, ok := number(strings.TrimPrefix(v, "-"))
+	if !ok || n == 0 {
+		return &Error{Reason: fmt.Sprintf("%.40q is not a number", v), Hint: "write 1 for the first business day of the month, and -1 for the last"}
+	}
+	if v[0] == '-' {
+		n = -n
+	}
+	s.BusinessDay = n
+	return nil
+}
+
+func writeBusinessDay(s Spec) string {
+	if s.BusinessDay == 0 {
+		return ""
+	}
+	return fmt.Sprint(s.BusinessDay)
 }
 
 func writeTime(t time.Time) string {
@@ -219,12 +276,57 @@ func writeAnchor(s Spec) string {
 }
 
 func readDuration(to *time.Duration, v string) error {
-	d, err := time.ParseDuration(v)
+	d, err := ParseDuration(v)
 	if err != nil {
-		return &Error{Reason: fmt.Sprintf("%q is no duration", v), Hint: "write it as 90s, 5m or 24h (there is no unit longer than the hour)"}
+		return &Error{Reason: fmt.Sprintf("%q is no duration", v), Hint: "write it as 90s, 5m or 24h"}
 	}
 	*to = d
 	return nil
+}
+
+// ParseDuration reads a duration as Go writes it (1h30m), or as people do (2 days, 90 min).
+// A day has 24 hours.
+func ParseDuration(text string) (time.Duration, error) {
+	d, err := time.ParseDuration(text)
+	if err != nil {
+		return time.ParseDuration(shortUnits(text))
+	}
+	return d, nil
+}
+
+// shortUnits writes a duration as people do ("1 day", "2 hours 30 min") the way Go reads
+// it. A text that is no such duration stays as it is.
+func shortUnits(v string) string {
+	var b strings.Builder
+	for rest := strings.ToLower(v); rest != ""; {
+		rest = strings.TrimLeft(rest, " \t,")
+		digits := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789"))]
+		rest = strings.TrimLeft(rest[len(digits):], " \t")
+		unit := rest[:len(rest)-len(strings.TrimLeft(rest, "abcdefghijklmnopqrstuvwxyz"))]
+		rest = rest[len(unit):]
+		n, ok := number(digits)
+		if !ok {
+			return v
+		}
+		switch strings.TrimSuffix(unit, "s") {
+		case "week", "w":
+			fmt.Fprintf(&b, "%dh", n*7*24)
+		case "day", "d":
+			fmt.Fprintf(&b, "%dh", n*24)
+		case "hour", "hr", "h":
+			fmt.Fprintf(&b, "%dh", n)
+		case "minute", "min", "m":
+			fmt.Fprintf(&b, "%dm", n)
+		case "second", "sec", "":
+			if unit == "" {
+				return v
+			}
+			fmt.Fprintf(&b, "%ds", n)
+		default:
+			return v
+		}
+	}
+	return b.String()
 }
 
 func writeJitter(s Spec) string {
@@ -242,7 +344,8 @@ func gapNames() []string { return []string{GapShift: "shift", GapSkip: "skip"} }
 func repeatNames() []string {
 	return []string{RepeatAuto: "auto", RepeatFirst: "first", RepeatBoth: "both", RepeatLast: "last"}
 }
-func daysNames() []string { return []string{"or", "and"} }
+func daysNames() []string  { return []string{"or", "and"} }
+func shortNames() []string { return []string{ShortSkip: "skip", ShortLast: "last"} }
 func rollNames() []string {
 	return []string{
 		RollNone: "none", RollFollowing: "following", RollPreceding: "preceding", RollModifiedFollowing: "modified-following",
@@ -268,13 +371,19 @@ func readDays(s *Spec, v string) error {
 	return err
 }
 
+func readShort(s *Spec, v string) error {
+	i, err := readName(shortNames(), v)
+	s.Short = Short(i)
+	return err
+}
+
 func readRoll(s *Spec, v string) error {
 	i, err := readName(rollNames(), v)
 	s.Roll = Roll(i)
 	return err
 }
 
-// readText keeps a value that Compile is to check.
+// readText returns a function that stores a value unchecked, because Compile checks it.
 func readText(field func(*Spec) *string) func(*Spec, string) error {
 	return func(s *Spec, v string) error {
 		if strings.Trim(v, " \t") == "" {

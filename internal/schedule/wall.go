@@ -2,19 +2,22 @@ package schedule
 
 import "math/bits"
 
-// A wall is the set of civil seconds at which a rule is due: those that its
-// expression matches, on days moved to business days, without what is left out.
-// Zones come afterwards.
+// wall is the set of civil seconds at which a rule is due: those that its expression matches, on
+// days moved to business days, without the days and times that are left out. It does not depend on
+// the zone.
 type wall struct {
-	plan   *plan
-	roll   *calendar // nil: days stay
-	except *days     // nil: none
-	not    []*plan
-	free   []int // by set of active plans in not: first second of a day that is left, -1 if none is
-	simple bool  // only the plan
-	meter  meter
+	plan     *plan
+	roll     *calendar    // nil: days stay
+	business *businessDay // nil: the day fields choose
+	except   *days        // nil: none
+	not      []*plan
+	free     []int // by set of active plans in not: first second of a day that is left, -1 if none is
+	simple   bool  // only the plan
+	meter    meter
 }
 
+// newWall returns a wall. For each combination of expressions in not, it computes the first second
+// of a day that remains.
 func newWall(p *plan, roll *calendar, except *days, not []*plan) *wall {
 	w := &wall{plan: p, roll: roll, except: except, not: not, simple: roll == nil && except == nil && len(not) == 0}
 	if len(not) > 0 {
@@ -69,7 +72,10 @@ func (w *wall) nextDay(day int64) (int64, bool) {
 
 // nextMoved returns the first day at or after day that matches, once moved.
 func (w *wall) nextMoved(day int64) (int64, bool) {
-	if w.roll == nil {
+	switch {
+	case w.business != nil:
+		return w.business.next(day, w.plan)
+	case w.roll == nil:
 		return w.plan.nextDay(day)
 	}
 	for from := w.roll.first(day); ; {
@@ -78,7 +84,7 @@ func (w *wall) nextMoved(day int64) (int64, bool) {
 		if !ok {
 			return 0, false
 		}
-		if moved := w.roll.move(found); moved >= day {
+		if moved := w.roll.moveToBusinessDay(found); moved >= day {
 			return moved, true
 		}
 		from = found + 1
@@ -121,8 +127,8 @@ func (w *wall) nextLeft(s, active int) (int, bool) {
 	}
 }
 
-// secondsLeft returns the seconds of a minute of the day that the plan matches
-// and none of the active ones, if the plan matches the minute.
+// secondsLeft returns the seconds of a minute of the day that the plan matches, and none of the
+// active ones. The plan must match the minute.
 func (w *wall) secondsLeft(minute, active int) uint64 {
 	left := w.plan.seconds
 	for i, p := range w.not {

@@ -17,6 +17,7 @@ type period struct {
 	start, end, offset int64
 }
 
+// periodAt returns the period of a zone that t lies in.
 func periodAt(zone *time.Location, t int64) period {
 	if zone == time.UTC {
 		return period{-forever, forever, 0}
@@ -39,8 +40,8 @@ func periodAt(zone *time.Location, t int64) period {
 	return p
 }
 
-// Fixed tells if a location has one offset for ever and is not what the machine
-// knows by its name: one that the program made itself.
+// Fixed reports whether the program has made a location itself: it has only one offset, and is not
+// the zone that the machine knows by its name.
 func Fixed(zone *time.Location) bool {
 	name := zone.String()
 	if zone == time.UTC || name == "Local" { // which is refused for what it is
@@ -53,7 +54,7 @@ func Fixed(zone *time.Location) bool {
 	return err != nil || name == "" || !sameZone(zone, known, 0)
 }
 
-// sameZone tells if two zones have the same offsets for ten years from now on.
+// sameZone reports whether two zones have the same offsets for ten years from now on.
 func sameZone(a, b *time.Location, now int64) bool {
 	const years = 10 * 366 * daySeconds
 	for t := now; t < now+years; {

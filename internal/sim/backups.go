@@ -49,7 +49,7 @@ func (w *world) keep(b *backup, newer bool) {
 }
 
 // revival is a new world of one node into which a backup was restored.
-type revival struct {
+type restoredRun struct {
 	w      *world
 	backup *backup
 	begun  int64 // when Restore was called
@@ -58,18 +58,19 @@ type revival struct {
 	again  map[string]string // what triggers with old keys answered, by call
 }
 
-// revive restores the backup that was kept, when all else is over, lets the new
-// scheduler work for a while and asks it for everything.
-func (w *world) revive() *revival {
+// restoreBackup restores the backup that a caller has made, after the simulation has ended. The new
+// scheduler then runs for a while, so that it can be checked, too. It returns nil if there is no
+// backup.
+func (w *world) restoreBackup() *restoredRun {
 	if w.backup == nil {
 		return nil
 	}
 	pro := w.pro
 	pro.Length = 20 * pro.Unit
-	v := &revival{w: newWorld(w.seed, pro, w.dir), backup: w.backup, again: map[string]string{}}
+	v := &restoredRun{w: newWorld(w.seed, pro, w.dir), backup: w.backup, again: map[string]string{}}
 	v.w.log.out, v.w.verbose, v.w.dirs, v.w.puts = w.log.out, w.verbose, w.dirs, w.puts
 	v.w.log.calls = w.log.calls // they are what the plans are known by
-	v.w.shape(1)
+	v.w.addFirstMembers(1)
 	v.w.clustered = false
 	v.w.start("a")
 	if !v.w.allUp() {
@@ -85,9 +86,9 @@ func (w *world) revive() *revival {
 		v.w.closeAll()
 		return v
 	}
-	v.retrigger(s)
+	v.repeatTriggers(s)
 	time.Sleep(pro.Length)
-	if v.w.pauseAll() && v.w.finished() {
+	if v.w.pauseAll() && v.w.awaitFinished() {
 		v.dumps = v.w.dumpAll()
 	}
 	v.w.closeAll()
@@ -95,8 +96,9 @@ func (w *world) revive() *revival {
 	return v
 }
 
-// retrigger asks for executions by keys of which the answers are in the backup.
-func (v *revival) retrigger(s *chronos.Scheduler) {
+// repeatTriggers repeats triggers with idempotency keys that the backup knows. They must get the
+// first answer.
+func (v *restoredRun) repeatTriggers(s *chronos.Scheduler) {
 	for _, c := range v.w.log.calls {
 		if c.op != "trigger" || c.arg == "" || !c.acked() || c.end >= v.backup.call.begin || !once(c.job) {
 			continue

@@ -24,7 +24,7 @@ type checker struct {
 	spans    *spans
 }
 
-// newChecker sorts what was noted.
+// newChecker sorts what the simulation has noted, by job.
 func newChecker(w *world, d *dumps) *checker {
 	k := &checker{
 		w: w, log: w.log, dumps: d, jobs: d.byNode[d.nodes[0]], calls: map[string]*call{}, byJob: map[string][]*call{},
@@ -43,15 +43,16 @@ func newChecker(w *world, d *dumps) *checker {
 	for _, a := range w.log.attempts {
 		k.attempts[a.job] = append(k.attempts[a.job], a)
 	}
-	k.spans = k.accepted()
+	k.spans = k.succeededAttempts()
 	return k
 }
 
-// check is the whole of it. The revival is nil if there was none.
-func check(w *world, d *dumps, v *revival) {
+// check compares what the scheduler says with what really happened, and with what the library
+// promises. v is nil if no backup was restored.
+func check(w *world, d *dumps, v *restoredRun) {
 	k := newChecker(w, d)
 	if v != nil {
-		k.checkRevival(v)
+		k.checkRestored(v)
 	}
 	for id, j := range k.jobs {
 		k.checkVersions(id, j)
@@ -62,13 +63,16 @@ func check(w *world, d *dumps, v *revival) {
 		k.checkPlacement(id, j)
 		k.checkOverdue(id, j)
 		k.checkSkips(id, j)
+		k.checkSkipped(id, j)
+		k.checkFollow(id, j)
 	}
 	for job := range k.attempts {
 		if k.jobs[job] == nil {
 			k.fault("lost", job, k.attempts[job][0].start, "started, and there was no such job")
 		}
 	}
-	k.checkPlaces()
+	k.checkSlots()
+	k.checkRates()
 	k.checkSame()
 	k.checkLocks()
 	k.checkLinear()
@@ -78,7 +82,7 @@ func (k *checker) fault(kind, job string, at int64, format string, args ...any) 
 	k.log.fault(kind, job, at, format, args...)
 }
 
-// planOf is what was put as a version of a job, nil if unknown.
+// planOf returns the plan that was put as a version of a job, nil if that is not known.
 func (k *checker) planOf(j *jobDump, version uint64) *plan {
 	if version == 0 || version > uint64(len(j.versions)) {
 		return nil
@@ -93,8 +97,8 @@ func (k *checker) planOf(j *jobDump, version uint64) *plan {
 	return nil
 }
 
-// checkVersions: every acknowledged put, rollback and delete is in the version
-// history once, with what was put, and nothing is there that nobody asked for.
+// checkVersions checks the history of a job's definitions. Every acknowledged put, rollback and
+// delete must be in it once, with what was put, and nothing else may be there.
 func (k *checker) checkVersions(id string, j *jobDump) {
 	bySeq := map[string]uint64{}
 	for i, v := range j.versions {
@@ -129,6 +133,9 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 		if c.op == "rollback" && n == 0 { // to what it was already
 			continue
 		}
+		if n == 0 && c.op == "put" && c.version == 0 && c.plan.Remove { // it was over
+			continue
+		}
 		if n == 0 {
 			k.fault("lost", id, c.begin, "acknowledged %s %s made no version", c.op, c.seq)
 		} else if c.version != 0 && c.version != n {
@@ -153,7 +160,7 @@ func (k *checker) removes(j *jobDump, i int) bool {
 	return p != nil && p.Remove
 }
 
-// checkRequests: every acknowledged trigger and backfill has its rows, and none of
+// checkRequests checks that every acknowledged trigger and backfill has its executions, none of
 // them twice.
 func (k *checker) checkRequests(id string, j *jobDump) {
 	byKey, byActor, byID := map[string]int{}, map[string]int{}, map[string]bool{}
@@ -165,10 +172,13 @@ func (k *checker) checkRequests(id string, j *jobDump) {
 		if r.Origin == chronos.OriginTrigger && r.Key != "" {
 			byKey[strings.TrimSpace(r.Key+" "+r.Target)]++
 		}
+		if !r.At.IsZero() && r.Status == chronos.StatusSkipped {
+			k.fault("lost", id, nanos(r.At), "a trigger with a time of its own was skipped: %s", row(r))
+		}
 		if r.Origin == chronos.OriginBackfill {
 			byActor[r.Actor]++
 		}
-		if c := k.calls[r.Actor]; r.Origin != chronos.OriginSchedule && (c == nil || c.job != id) {
+		if c := k.calls[r.Actor]; r.Origin != chronos.OriginSchedule && r.Origin != chronos.OriginFollow && (c == nil || c.job != id) {
 			k.fault("ledger", id, nanos(r.Due), "row of a call that nobody made: %s", row(r))
 		}
 	}
@@ -188,7 +198,8 @@ func (k *checker) checkRequests(id string, j *jobDump) {
 	}
 }
 
-// checkRows looks at each row by itself.
+// checkRows checks each record of the ledger alone: nothing may be left unfinished, and no
+// execution may be lost that is to run at least once.
 func (k *checker) checkRows(id string, j *jobDump) {
 	ran := map[uint64]int{}
 	for _, r := range j.rows {
@@ -240,7 +251,7 @@ func (k *checker) checkOutput(id string, r chronos.Execution) {
 	}
 }
 
-// checkFailures: no more attempts fail than may.
+// checkFailures checks that no more attempts of an execution have failed than its job allows.
 func (k *checker) checkFailures(id string, p *plan, r chronos.Execution) {
 	if r.Elided > 0 || k.redriven[r.ID] || !once(id) {
 		return
@@ -291,7 +302,7 @@ func difference(a, b *jobDump) string {
 	return fmt.Sprintf("%+v and %+v; %d and %d rows", a.job, b.job, len(a.rows), len(b.rows))
 }
 
-// checkLocks: tokens of a lock grow from one call that got it to the next.
+// checkLocks checks that the fencing tokens of a lock grow from each acquisition to the next.
 func (k *checker) checkLocks() {
 	var got []*call
 	for _, c := range k.log.calls {

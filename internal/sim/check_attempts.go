@@ -7,8 +7,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// checkAttempts holds what really ran against the ledger and against the promises
-// about it.
+// checkAttempts compares the attempts that really ran with the ledger, and checks what the library
+// promises about them.
 func (k *checker) checkAttempts(id string, j *jobDump) {
 	rows := map[string]*chronos.Execution{}
 	for i := range j.rows {
@@ -44,8 +44,8 @@ func (k *checker) checkAttempts(id string, j *jobDump) {
 	k.checkEdits(id, j)
 }
 
-// checkReports: each attempt is reported once, by the node that ran it, and what it
-// reported is in the ledger only after it had come to that.
+// checkReports checks that each attempt is in the ledger once, on the node that ran it, and not as
+// a success before its handler had returned.
 func (k *checker) checkReports(id string, j *jobDump, byToken map[uint64]*attempt) {
 	for _, r := range j.rows {
 		seen := map[uint64]bool{}
@@ -64,9 +64,8 @@ func (k *checker) checkReports(id string, j *jobDump, byToken map[uint64]*attemp
 	}
 }
 
-// checkEdits: nothing begins under a definition after the call that replaced it has
-// returned: not on the node of that call, and on another one not for longer than its
-// lease, in which it may not have heard of it.
+// checkEdits checks that no attempt begins under an old definition after a call has replaced it.
+// The node of that call must know the new one at once, and others after their lease at the latest.
 func (k *checker) checkEdits(id string, j *jobDump) {
 	for _, a := range k.attempts[id] {
 		for _, v := range j.versions {
@@ -83,7 +82,7 @@ func (k *checker) checkEdits(id string, j *jobDump) {
 	}
 }
 
-// checkExecution looks at all attempts of one execution.
+// checkExecution checks all attempts of one execution.
 func (k *checker) checkExecution(id string, j *jobDump, r *chronos.Execution, list []*attempt) {
 	p := k.planOf(j, r.Version)
 	if r.Attempt == 0 {
@@ -130,8 +129,8 @@ func succeeded(list []*attempt, token uint64) bool {
 	return slices.ContainsFunc(list, func(a *attempt) bool { return a.token == token && a.how == "ok" })
 }
 
-// checkTokens: the tokens of an exclusive job grow in the order in which attempts
-// start.
+// checkTokens checks that the fencing tokens of a job which may not overlap grow in the order in
+// which its attempts start.
 func (k *checker) checkTokens(id string, list []*attempt) {
 	type lane struct {
 		gen    uint64

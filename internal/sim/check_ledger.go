@@ -1,12 +1,11 @@
 package sim
 
 import (
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/ledgercheck"
 )
 
 // A job's life in the version history is cut into generations, from a put to the
@@ -18,55 +17,36 @@ import (
 // the execution had begun before it was recalled.
 const lookAhead = int64(1100 * time.Millisecond)
 
-type slot struct {
-	required bool
-	rows     []string
-	targets  map[string]bool // of rows that are for one node
-}
+// lateMost is how old the date of a new job may be that runs all the same.
+const lateMost = 15 * time.Minute
 
-type generation struct {
-	first, last uint64 // versions
-	slots       map[int64]*slot
-	gen         uint64 // as the rows call it
-}
-
-func (g *generation) add(instants []int64, required bool) {
-	for _, t := range instants {
-		s := g.slots[t]
-		if s == nil {
-			s = &slot{}
-			g.slots[t] = s
-		}
-		s.required = s.required || required
-	}
-}
-
-// generations lays out which instants must and which may be in the ledger.
-func (k *checker) generations(id string, j *jobDump) []*generation {
-	var out []*generation
-	var g *generation
-	doubts := k.doubts(id, j)
+// expectedRecords lists the due times that must have a record in the ledger of a job, and those
+// that may have one.
+func (k *checker) expectedRecords(id string, j *jobDump) []*ledgercheck.Generation {
+	var out []*ledgercheck.Generation
+	var g *ledgercheck.Generation
+	doubts := k.maybePaused(id, j)
 	for i, v := range j.versions {
 		if v.Deleted {
 			g = nil
 			continue
 		}
 		if g == nil {
-			g = &generation{first: v.Number, slots: map[int64]*slot{}}
+			g = ledgercheck.NewGeneration(v.Number)
 			out = append(out, g)
 		}
-		g.last = v.Number
+		g.Last = v.Number
 		if p := k.planOf(j, v.Number); p != nil {
-			k.layOut(g, p, j, i, doubts)
+			k.addVersion(g, p, j, i, doubts)
 		}
 	}
 	return out
 }
 
-// layOut adds the instants of one version. It holds from the instant that it is
-// stamped with up to that of the next one: they are the moments at which the caller
-// looked at the clock, and the schedule is cut there.
-func (k *checker) layOut(g *generation, p *plan, j *jobDump, i int, doubts []interval) {
+// addVersion adds the due times of one version of a job to those that are expected. A version
+// counts from its own time up to that of the next one, because that is when the callers looked at
+// the clock.
+func (k *checker) addVersion(g *ledgercheck.Generation, p *plan, j *jobDump, i int, doubts []ledgercheck.Interval) {
 	from := nanos(j.versions[i].At)
 	var until, atMost int64 // up to somewhere in [until, atMost]
 	if i+1 < len(j.versions) {
@@ -79,17 +59,20 @@ func (k *checker) layOut(g *generation, p *plan, j *jobDump, i int, doubts []int
 				atMost += int64(4 * k.w.pro.Lease)
 			}
 		}
-		g.last = next.Number
+		g.Last = next.Number
 	} else {
-		until, atMost = k.horizon(j, p)
+		until, atMost = k.completeUntil(j, p)
 	}
 	if p.MaxRuns > 0 {
 		until = min(until, lastRun(j))
 	}
 	until = max(until, from) // nothing may have been due yet when it was paused
-	g.add(p.instants(until, atMost), false)
-	for _, t := range p.instants(from, until) {
-		g.add([]int64{t}, !covered(doubts, t))
+	g.Add(p.dueTimes(until, atMost), false)
+	if p.At != 0 { // put a little late, it runs all the same
+		g.Add(p.dueTimes(from-int64(lateMost), from), false)
+	}
+	for _, t := range p.dueTimes(from, until) {
+		g.Add([]int64{t}, !ledgercheck.Covered(doubts, t))
 	}
 }
 
@@ -104,10 +87,10 @@ func lastRun(j *jobDump) (at int64) {
 	return at
 }
 
-// horizon is how far the ledger of a job that exists has to be complete. What the
-// settler paused was up to date; what somebody else paused may have been overdue,
-// and is then accounted for when it goes on.
-func (k *checker) horizon(j *jobDump, p *plan) (until, atMost int64) {
+// completeUntil returns up to when the ledger of a job must have a record for each due time
+// (until), and up to when it may have one (atMost). A job that was paused at the end is up to date.
+// In one that somebody had paused before, missed due times may still wait for the resume.
+func (k *checker) completeUntil(j *jobDump, p *plan) (until, atMost int64) {
 	st := j.job.State
 	switch paused := nanos(st.PausedAt); {
 	case st.Paused && st.PausedBy == settler:
@@ -126,26 +109,19 @@ func (k *checker) horizon(j *jobDump, p *plan) (until, atMost int64) {
 	return k.dumps.at - int64(time.Second), k.dumps.at
 }
 
-type interval struct{ from, to int64 }
-
-func covered(list []interval, t int64) bool {
-	return slices.ContainsFunc(list, func(v interval) bool { return t >= v.from && t <= v.to })
-}
-
-// doubts are the times in which a job may have been paused without a resume that
-// says so in the ledger. A pause that is answered, and next a resume that is
-// answered, leave none: those instants are rows that say "paused".
-func (k *checker) doubts(id string, j *jobDump) []interval {
+// maybePaused returns the times in which a job may have been paused without a record that says so.
+// There are none between a pause and a resume that were both acknowledged.
+func (k *checker) maybePaused(id string, j *jobDump) []ledgercheck.Interval {
 	var ops []*call
 	for _, c := range k.byJob[id] {
 		if c.op == "put" || c.op == "delete" || c.op == "pause" || c.op == "resume" || c.op == "rollback" {
 			ops = append(ops, c)
 		}
 		if c.plan != nil && c.plan.PauseFail {
-			return []interval{{0, k.dumps.at}}
+			return []ledgercheck.Interval{{From: 0, To: k.dumps.at}}
 		}
 	}
-	var out []interval
+	var out []ledgercheck.Interval
 	for i, c := range ops {
 		if c.op != "pause" || c.err != nil && !c.unsure {
 			continue
@@ -153,10 +129,10 @@ func (k *checker) doubts(id string, j *jobDump) []interval {
 		if i+1 < len(ops) && c.acked() && ops[i+1].op == "resume" && ops[i+1].acked() && !pausedBefore(ops[:i]) {
 			continue
 		}
-		v := interval{from: c.begin, to: k.dumps.at + int64(time.Hour)}
+		v := ledgercheck.Interval{From: c.begin, To: k.dumps.at + int64(time.Hour)}
 		for _, later := range ops[i+1:] {
 			if c.acked() && later.acked() && (later.op == "resume" || later.op == "delete") {
-				v.to = later.end
+				v.To = later.end
 				break
 			}
 		}
@@ -165,8 +141,8 @@ func (k *checker) doubts(id string, j *jobDump) []interval {
 	return out
 }
 
-// pausedBefore tells if the job may have been paused already: then a pause changes
-// nothing, and the doubt began earlier.
+// pausedBefore reports whether the job may have been paused already before a pause, which then
+// changes nothing.
 func pausedBefore(ops []*call) bool {
 	for _, c := range slices.Backward(ops) {
 		switch {
@@ -180,101 +156,25 @@ func pausedBefore(ops []*call) bool {
 	return false
 }
 
-// checkLedger: every due instant has exactly one row.
+// checkLedger checks that every due time has exactly one record.
 func (k *checker) checkLedger(id string, j *jobDump) {
-	gens := k.generations(id, j)
-	var ranges []chronos.Execution
+	var records []ledgercheck.Record
 	for _, r := range j.rows {
-		p := k.planOf(j, r.Version)
-		switch {
-		case r.Origin != chronos.OriginSchedule || p != nil && p.After > 0:
-		case r.Count > 1 || r.RangeTo.After(r.Due):
-			ranges = append(ranges, r)
-		default:
-			k.enter(gens, id, r)
-		}
-	}
-	for _, r := range ranges {
-		k.enterRange(gens, id, r)
-	}
-	for _, g := range gens {
-		var missing []int64
-		for t, s := range g.slots {
-			k.log.count("instants checked", 1)
-			switch {
-			case len(s.rows) == 0 && s.required:
-				missing = append(missing, t)
-			case len(s.rows) > 1 && len(s.targets) < len(s.rows):
-				k.fault("ledger", id, t, "instant %s is in %d rows: %v", clock(t), len(s.rows), s.rows)
-			}
-		}
-		slices.Sort(missing)
-		if len(missing) > 0 {
-			k.fault("ledger", id, missing[0], "%d instants of versions %d to %d have no row, the first at %s, the last at %s",
-				len(missing), g.first, g.last, clock(missing[0]), clock(missing[len(missing)-1]))
-		}
-	}
-}
-
-func (k *checker) generationOf(gens []*generation, id string, r chronos.Execution) *generation {
-	for _, g := range gens {
-		if r.Version < g.first || r.Version > g.last {
+		if p := k.planOf(j, r.Version); r.Origin != chronos.OriginSchedule || p != nil && p.After > 0 {
 			continue
 		}
-		if g.gen == 0 {
-			g.gen = r.Generation
-		}
-		if g.gen != r.Generation {
-			k.fault("ledger", id, nanos(r.Due), "row of generation %d among those of %d: %s", r.Generation, g.gen, row(r))
-		}
-		return g
+		records = append(records, ledgercheck.Record{
+			ID: r.ID, Generation: r.Generation, Version: r.Version, Due: nanos(r.Due), To: nanos(r.RangeTo),
+			Count: r.Count, CountIsFloor: r.CountIsFloor, Target: r.Target, Text: rowText(r),
+		})
 	}
-	k.fault("ledger", id, nanos(r.Due), "row of no generation: %s", row(r))
-	return nil
+	checked := ledgercheck.Check(k.expectedRecords(id, j), records, func(at int64, format string, args ...any) {
+		k.fault("ledger", id, at, format, args...)
+	})
+	k.log.count("due times checked", checked)
 }
 
-// enter puts a row into the slot of its instant.
-func (k *checker) enter(gens []*generation, id string, r chronos.Execution) {
-	g := k.generationOf(gens, id, r)
-	if g == nil {
-		return
-	}
-	s := g.slots[nanos(r.Due)]
-	if s == nil {
-		k.fault("ledger", id, nanos(r.Due), "row for an instant that was not due: %s", row(r))
-		return
-	}
-	s.rows = append(s.rows, r.ID)
-	if r.Target != "" { // one for each node
-		if s.targets == nil {
-			s.targets = map[string]bool{}
-		}
-		s.targets[r.Target] = true
-	}
-}
+// rowText is an execution that describes itself.
+type rowText chronos.Execution
 
-// enterRange puts a row into the slots it accounts for. Instants within that have
-// rows of their own, such as an edit leaves behind when they were fired ahead, must
-// not be counted in it.
-func (k *checker) enterRange(gens []*generation, id string, r chronos.Execution) {
-	g := k.generationOf(gens, id, r)
-	if g == nil {
-		return
-	}
-	surely, maybe := 0, 0
-	for t, s := range g.slots {
-		if t < nanos(r.Due) || t > nanos(r.RangeTo) || len(s.rows) > 0 && !strings.HasPrefix(s.rows[0], rangeMark) {
-			continue
-		}
-		s.rows = append(s.rows, rangeMark+r.ID)
-		if maybe++; s.required {
-			surely++
-		}
-	}
-	if !r.CountIsFloor && (r.Count < surely || r.Count > maybe) {
-		k.fault("ledger", id, nanos(r.Due), "row counts %d instants, there are %s: %s", r.Count, fmt.Sprintf("%d to %d", surely, maybe), row(r))
-	}
-}
-
-// rangeMark goes before the IDs of range rows in a slot.
-const rangeMark = "range "
+func (r rowText) String() string { return row(chronos.Execution(r)) }

@@ -7,10 +7,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// checkSkips: an instant that was fired while another one of the job was unfinished
-// is skipped, if the job says no more. It does not wait, either: by the ledger alone
-// two may seem to run one after the other that would not both have run. Only jobs
-// that were put once: an edit may have let both in.
+// checkSkips checks that a due time is skipped if an earlier execution of the job is unfinished,
+// which is the default. It looks only at jobs that were put once, because an edit may allow both.
 func (k *checker) checkSkips(id string, j *jobDump) {
 	p := k.planOf(j, 1)
 	if len(j.versions) != 1 || p == nil || p.Overlap != "" || p.After > 0 {

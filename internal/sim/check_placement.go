@@ -8,9 +8,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// checkPlacement: what asks for labels begins only where they are, and what is for
-// one node only there; a job for every node has a row for each that had a part in
-// the instant.
+// checkPlacement checks that attempts start only on nodes with the labels that their job asks for.
+// A job for every node must have an execution for each node that could run it when it was due.
 func (k *checker) checkPlacement(id string, j *jobDump) {
 	for _, a := range k.attempts[id] {
 		p := k.planOf(j, a.version)
@@ -38,14 +37,13 @@ func (k *checker) checkPlacement(id string, j *jobDump) {
 	}
 }
 
-// checkEveryNode looks whether an instant has rows for all nodes that surely had a
-// part in it: those that began something before it was fired, of which the end was
-// accepted after that. In between their sessions were open, with room.
+// checkEveryNode checks that a due time has records for all nodes that certainly took part. These
+// are nodes on which an attempt began before that time, and succeeded after it.
 func (k *checker) checkEveryNode(id string, p *plan, rows []chronos.Execution) {
 	if rows[0].Target == "" && rows[0].Reason != chronos.ReasonNode {
 		return // it was not fired
 	}
-	fired, seen := k.firing(id, rows)
+	fired, seen := k.firedBetween(id, rows)
 	if seen == 0 {
 		return
 	}
@@ -60,9 +58,9 @@ func (k *checker) checkEveryNode(id string, p *plan, rows []chronos.Execution) {
 	}
 }
 
-// firing is between which moments an instant was fired: when the call was made, and
-// when the first of its executions began. seen is 0 if none did.
-func (k *checker) firing(id string, rows []chronos.Execution) (fired, seen int64) {
+// firedBetween returns when the executions of a due time were created, at the earliest and at the
+// latest: when the command was made, and when the first of them began. seen is 0 if none has begun.
+func (k *checker) firedBetween(id string, rows []chronos.Execution) (fired, seen int64) {
 	fired = nanos(rows[0].CreatedAt)
 	for _, r := range rows {
 		fired = min(fired, nanos(r.CreatedAt))
@@ -106,7 +104,8 @@ type spans struct {
 	longest int64
 }
 
-func (k *checker) accepted() *spans {
+// succeededAttempts returns the attempts whose success is in the ledger, by their start.
+func (k *checker) succeededAttempts() *spans {
 	s := &spans{}
 	for id, j := range k.jobs {
 		tokens := map[uint64]bool{}
@@ -137,12 +136,11 @@ func (s *spans) over(from, to int64) (out []*attempt) {
 	return out
 }
 
-// checkPlaces: no more executions of a concurrency key are unfinished than it has
-// places. One has its place from before its first attempt until it is final, also
-// while it waits for the next one; the ledger's word is enough for that, so a
-// handler that runs on where nobody hears of it makes no difference. One that was
-// given a new round has let go of its place in between, and is left out.
-func (k *checker) checkPlaces() {
+// checkSlots checks that no more executions of a concurrency key are unfinished at the same time
+// than it has slots. An execution has its slot from before its first attempt until it ends, also
+// while it waits for a retry. Those that were repeated by a redrive are left out, because they had
+// no slot in between.
+func (k *checker) checkSlots() {
 	type edge struct {
 		at     int64
 		begins bool
@@ -159,7 +157,7 @@ func (k *checker) checkPlaces() {
 		for i := range j.rows {
 			r := &j.rows[i]
 			p := k.planOf(j, r.Version)
-			if p == nil || p.Key == "" || !once(id) || first[r.ID] == 0 || k.redriven[r.ID] || nanos(r.EndedAt) <= first[r.ID] {
+			if p == nil || p.Places == 0 || !once(id) || first[r.ID] == 0 || k.redriven[r.ID] || nanos(r.EndedAt) <= first[r.ID] {
 				continue
 			}
 			places[p.Key] = p.Places

@@ -7,9 +7,9 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// checkRevival holds what a restored scheduler says against what the old one said in
-// the end, and against the moment of the backup.
-func (k *checker) checkRevival(v *revival) {
+// checkRestored compares a restored scheduler with the old one at its end, and with the time of the
+// backup.
+func (k *checker) checkRestored(v *restoredRun) {
 	defer func() {
 		for what, n := range v.w.log.counts {
 			if strings.HasPrefix(what, "restored") {
@@ -45,10 +45,12 @@ func (k *checker) checkRevival(v *revival) {
 	}
 }
 
-// checkRestoredRows: what had ended before the backup is there as it was, what came
-// after it is not, and what was under way is lost. An end is stamped by the node that
-// saw it, which may have had to look for a new leader before that was committed.
-func (k *checker) checkRestoredRows(v *revival, id string, j, old *jobDump) {
+// checkRestoredRows checks the executions in a restored scheduler. Those that had ended before the
+// backup must be as they were, unfinished ones must be lost, and later ones must not be there.
+//
+// The node that saw an end notes its time, but may have had to wait for a leader before that was
+// committed.
+func (k *checker) checkRestoredRows(v *restoredRun, id string, j, old *jobDump) {
 	before, after := v.backup.call.begin-int64(2*k.w.pro.Lease), v.backup.call.end
 	was, is := map[string]*chronos.Execution{}, map[string]*chronos.Execution{}
 	for i := range old.rows {
@@ -89,8 +91,9 @@ func (k *checker) checkRestoredRows(v *revival, id string, j, old *jobDump) {
 	}
 }
 
-// checkRestoredStarts: nothing of the past begins, and no token comes twice.
-func (k *checker) checkRestoredStarts(v *revival, old *checker) {
+// checkRestoredStarts checks that a restored scheduler runs no due times of the past, and uses no
+// fencing token again.
+func (k *checker) checkRestoredStarts(v *restoredRun, old *checker) {
 	highest, known := uint64(0), map[string]bool{}
 	for _, a := range old.log.attempts {
 		highest = max(highest, a.token)

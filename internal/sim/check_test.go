@@ -56,20 +56,20 @@ func TestChecker(t *testing.T) {
 		t.Errorf("in order: %+v", found)
 	}
 	for want, change := range map[string]func(*world, *jobDump){
-		"ledger: 1 instants of versions 1 to 1 have no row": func(w *world, j *jobDump) { j.rows, w.log.attempts = j.rows[:2], w.log.attempts[:2] },
-		"ledger: instant 01 00:00:20.000 is in 2 rows":      func(_ *world, j *jobDump) { r := j.rows[1]; r.ID += "2"; j.rows = append(j.rows, r) },
-		"ledger: row for an instant that was not due":       func(_ *world, j *jobDump) { j.rows[1].Due = j.rows[1].Due.Add(time.Second) },
-		"ledger: succeeded, but its handler did not":        func(w *world, _ *jobDump) { w.log.attempts[1].how = "work failed" },
-		"ledger: its handler succeeded":                     func(_ *world, j *jobDump) { j.rows[1].Status = chronos.StatusFailed },
-		"stuck: unfinished at the end":                      func(_ *world, j *jobDump) { j.rows[1].Status = chronos.StatusRunning },
-		"lost: given up although":                           func(_ *world, j *jobDump) { j.rows[1].Status = chronos.StatusLost },
-		"lost: started without a row":                       func(_ *world, j *jobDump) { j.rows = j.rows[:2] },
-		"lost: token 99 was given out":                      func(w *world, _ *jobDump) { w.log.attempts[1].token = 99 },
-		"fence: token 12 started after 12":                  func(w *world, _ *jobDump) { w.log.attempts[1].token = 12 },
-		"double: token 11 started twice":                    func(w *world, _ *jobDump) { a := *w.log.attempts[1]; w.log.attempts = append(w.log.attempts, &a) },
-		"fence: token 11 is twice in the history":           func(_ *world, j *jobDump) { j.rows[1].Attempts = append(j.rows[1].Attempts, j.rows[1].Attempts[0]) },
-		"fence: the row has it on b":                        func(_ *world, j *jobDump) { j.rows[1].Attempts[0].Node = "b" },
-		"fence: succeeded before its handler had returned":  func(w *world, _ *jobDump) { w.log.attempts[1].end += 1e9 },
+		"ledger: 1 due times of versions 1 to 1 have no record": func(w *world, j *jobDump) { j.rows, w.log.attempts = j.rows[:2], w.log.attempts[:2] },
+		"ledger: due time 01 00:00:20.000 is in 2 records":      func(_ *world, j *jobDump) { r := j.rows[1]; r.ID += "2"; j.rows = append(j.rows, r) },
+		"ledger: record for a time at which nothing was due":    func(_ *world, j *jobDump) { j.rows[1].Due = j.rows[1].Due.Add(time.Second) },
+		"ledger: succeeded, but its handler did not":            func(w *world, _ *jobDump) { w.log.attempts[1].how = "work failed" },
+		"ledger: its handler succeeded":                         func(_ *world, j *jobDump) { j.rows[1].Status = chronos.StatusFailed },
+		"stuck: unfinished at the end":                          func(_ *world, j *jobDump) { j.rows[1].Status = chronos.StatusRunning },
+		"lost: given up although":                               func(_ *world, j *jobDump) { j.rows[1].Status = chronos.StatusLost },
+		"lost: started without a row":                           func(_ *world, j *jobDump) { j.rows = j.rows[:2] },
+		"lost: token 99 was given out":                          func(w *world, _ *jobDump) { w.log.attempts[1].token = 99 },
+		"fence: token 12 started after 12":                      func(w *world, _ *jobDump) { w.log.attempts[1].token = 12 },
+		"double: token 11 started twice":                        func(w *world, _ *jobDump) { a := *w.log.attempts[1]; w.log.attempts = append(w.log.attempts, &a) },
+		"fence: token 11 is twice in the history":               func(_ *world, j *jobDump) { j.rows[1].Attempts = append(j.rows[1].Attempts, j.rows[1].Attempts[0]) },
+		"fence: the row has it on b":                            func(_ *world, j *jobDump) { j.rows[1].Attempts[0].Node = "b" },
+		"fence: succeeded before its handler had returned":      func(w *world, _ *jobDump) { w.log.attempts[1].end += 1e9 },
 		"double: at most once": func(w *world, j *jobDump) {
 			w.log.calls[0].plan.Delivery = chronos.AtMostOnce
 			a := *w.log.attempts[1]
@@ -152,7 +152,7 @@ func TestCheckerPlacement(t *testing.T) {
 			inOrder(w, j)
 			j.rows, w.log.attempts = slices.Delete(j.rows, 4, 5), slices.Delete(w.log.attempts, 4, 5)
 		},
-		"ledger: instant 01 00:00:20.000 is in 3 rows": func(w *world, j *jobDump) {
+		"ledger: due time 01 00:00:20.000 is in 3 records": func(w *world, j *jobDump) {
 			inOrder(w, j)
 			r := j.rows[1]
 			r.ID += "2"
@@ -187,6 +187,12 @@ func TestCheckerPlacement(t *testing.T) {
 		"overdue: a#0 says that it is overdue since 01 00:00:10.500, and it had": func(w *world, j *jobDump) {
 			resumedAt(w, j, 9.5e9, 9.5e9, nil)
 			w.log.alarms[0].by, w.log.alarms[0].at = w.log.alarms[0].by+7.5e9, w.log.alarms[0].at+7.5e9
+		},
+		"rate: 2 attempts with the key k start within 10s, and 1 may within 20s": func(w *world, _ *jobDump) {
+			w.log.calls[0].plan.Key, w.log.calls[0].plan.Rate, w.log.calls[0].plan.Per = "k", 1, 20*time.Second
+		},
+		"skip: s-1 skipped this run, and it took place": func(w *world, j *jobDump) {
+			w.log.calls = append(w.log.calls, &call{seq: "s-1", op: "skip", job: "fixed/00", expect: uint64(nanos(j.rows[1].Due)), beginPos: 3, endPos: 4})
 		},
 		"key: 2 executions of k are unfinished": func(w *world, j *jobDump) {
 			w.log.calls[0].plan.Key, w.log.calls[0].plan.Places = "k", 1
@@ -229,7 +235,7 @@ func TestCheckerRestore(t *testing.T) {
 		w, j := ran()
 		w.log.attempts = w.log.attempts[2:]
 		taken := begin.Add(25 * time.Second).UnixNano()
-		v := &revival{w: w, backup: &backup{call: &call{seq: "backup-1", op: "backup", begin: taken, end: taken}}, begun: taken + 2e9, ended: taken + 2e9, dumps: asked(j)}
+		v := &restoredRun{w: w, backup: &backup{call: &call{seq: "backup-1", op: "backup", begin: taken, end: taken}}, begun: taken + 2e9, ended: taken + 2e9, dumps: asked(j)}
 		change(w, j)
 		check(old, asked(before), v)
 		return old.log.found
@@ -239,7 +245,7 @@ func TestCheckerRestore(t *testing.T) {
 	}
 	for want, change := range map[string]func(*world, *jobDump){
 		"restore: restored: had ended before the backup, and is not there": func(_ *world, j *jobDump) { j.rows = j.rows[1:] },
-		"ledger: restored: 1 instants of versions 1 to 1 have no row":      func(_ *world, j *jobDump) { j.rows = j.rows[:2] },
+		"ledger: restored: 1 due times of versions 1 to 1 have no record":  func(_ *world, j *jobDump) { j.rows = j.rows[:2] },
 		"restore: restored: is another":                                    func(_ *world, j *jobDump) { j.rows[0].Attempt++ },
 		"restore: restored: fires the past":                                func(w *world, j *jobDump) { w.log.attempts[0].due = nanos(j.rows[1].Due) },
 		"restore: restored: token 11 was given out before":                 func(w *world, _ *jobDump) { w.log.attempts[0].token = 11 },
@@ -280,8 +286,8 @@ func TestLiveChecks(t *testing.T) {
 		h := &holding{name: "l", proc: a.proc, token: 1, ctx: t.Context()}
 		second := *h
 		second.token = 2
-		w.log.take(h)
-		w.log.take(&second)
+		w.log.noteLock(h)
+		w.log.noteLock(&second)
 		if len(w.log.found) != 2 || w.log.found[1].kind != "lock" {
 			t.Errorf("found %+v", w.log.found)
 		}
@@ -324,7 +330,7 @@ func TestWhen(t *testing.T) {
 		from, _ := time.Parse(time.RFC3339, c.from)
 		to, _ := time.Parse(time.RFC3339, c.to)
 		var got []string
-		for _, at := range c.w.instants(from.UnixNano(), to.UnixNano()) {
+		for _, at := range c.w.dueTimes(from.UnixNano(), to.UnixNano()) {
 			got = append(got, time.Unix(0, at).UTC().Format("02T15:04"))
 		}
 		if s := strings.Join(got, " "); s != c.want {

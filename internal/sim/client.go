@@ -31,9 +31,9 @@ func (w *world) tell(who string) string {
 	return fmt.Sprintf("%s-%d", who, w.log.counts["named "+who])
 }
 
-// do makes a call and notes it before and after. What fn returns beside the error
-// fills in the answer. A call on a process that dies has no answer.
-func (w *world) do(p *proc, c *call, limit time.Duration, fn func(context.Context, *chronos.Scheduler) (func(), error)) {
+// makeCall makes a call to a scheduler, and notes it before and after. fn returns how to fill in
+// the answer. If the process is killed meanwhile, the outcome is uncertain.
+func (w *world) makeCall(p *proc, c *call, limit time.Duration, fn func(context.Context, *chronos.Scheduler) (func(), error)) {
 	c.node = p.String()
 	if c.plan != nil {
 		c.plan.Work.Seq = c.seq
@@ -105,7 +105,7 @@ func (c *caller) call(op, job, arg string, fn func(ctx context.Context, s *chron
 
 func (c *caller) callOn(p *proc, op, job, arg string, fn func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error)) *call {
 	k := &call{seq: c.w.tell(c.name), op: op, job: job, arg: arg}
-	c.w.do(p, k, c.limit(), func(ctx context.Context, s *chronos.Scheduler) (func(), error) { return fn(ctx, s, k) })
+	c.w.makeCall(p, k, c.limit(), func(ctx context.Context, s *chronos.Scheduler) (func(), error) { return fn(ctx, s, k) })
 	return k
 }
 
@@ -118,6 +118,7 @@ func (c *caller) put(p *plan, expect uint64) *call {
 	return c.putOn(on, p, expect)
 }
 
+// putOn puts a job on one node. If expect is not 0, the job must be at that version.
 func (c *caller) putOn(on *proc, p *plan, expect uint64) *call {
 	mine := *p // another call may put the same plan once more
 	p = &mine
@@ -125,20 +126,20 @@ func (c *caller) putOn(on *proc, p *plan, expect uint64) *call {
 	if expect != 0 {
 		k.arg = fmt.Sprintf("expecting %d", expect)
 	}
-	c.w.do(on, k, c.limit(), func(ctx context.Context, s *chronos.Scheduler) (func(), error) {
+	c.w.makeCall(on, k, c.limit(), func(ctx context.Context, s *chronos.Scheduler) (func(), error) {
 		job := p.job()
 		job.Version = expect
 		got, err := s.Put(ctx, job)
 		return func() { k.version = got.Version }, err
 	})
 	if k.acked() && c.r.IntN(4) == 0 && expect == 0 {
-		c.ownWrite(on, k)
+		c.readOwnWrite(on, k)
 	}
 	return k
 }
 
-// ownWrite: a call that wrote is to be seen by a read on the same node.
-func (c *caller) ownWrite(on *proc, k *call) {
+// readOwnWrite checks that a read on the same node sees a put that has returned.
+func (c *caller) readOwnWrite(on *proc, k *call) {
 	if on.killed() {
 		return
 	}
@@ -178,7 +179,7 @@ func (c *caller) resume(job string) *call {
 	})
 }
 
-// get reads a job, linearizably.
+// get reads the newest state of a job.
 func (c *caller) get(job string) *call {
 	return c.call("get", job, "", func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
 		if err := s.Sync(ctx); err != nil {
@@ -206,9 +207,9 @@ func (c *caller) rollback(job string, version uint64) *call {
 	return k
 }
 
-func (c *caller) trigger(job, key string, overlap chronos.Overlap) *call {
+func (c *caller) trigger(job, key string, overlap chronos.Overlap, at time.Time) *call {
 	return c.call("trigger", job, key, func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
-		x, err := s.Trigger(ctx, job, chronos.TriggerRequest{Key: key, Overlap: overlap})
+		x, err := s.Trigger(ctx, job, chronos.TriggerRequest{Key: key, Overlap: overlap, At: at})
 		return func() { k.exec = x.ID }, err
 	})
 }

@@ -9,8 +9,8 @@ import (
 	"path/filepath"
 )
 
-// copyTree copies a directory as it is. What is zero becomes a hole: Badger's
-// files are mostly that.
+// copyTree copies a directory. Blocks of zeros become holes in the files, because Badger's files
+// are mostly zeros.
 func copyTree(from, to string) error {
 	return filepath.WalkDir(from, func(path string, d fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
@@ -32,6 +32,7 @@ func copyTree(from, to string) error {
 
 var nothing [64 << 10]byte
 
+// copyFile copies a file, and leaves out blocks of zeros.
 func copyFile(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {

@@ -14,7 +14,7 @@ func (w *world) cut(from, to string) {
 	defer w.mu.Unlock()
 	w.cuts[[2]string{from, to}] = true
 	w.net.Cut(from, to)
-	w.lonely()
+	w.findCutOff()
 }
 
 func (w *world) mend(from, to string) {
@@ -22,10 +22,10 @@ func (w *world) mend(from, to string) {
 	defer w.mu.Unlock()
 	delete(w.cuts, [2]string{from, to})
 	w.net.Mend(from, to)
-	w.lonely()
+	w.findCutOff()
 }
 
-// heal mends everything.
+// heal ends all cuts and delays of the network.
 func (w *world) heal() {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -36,12 +36,12 @@ func (w *world) heal() {
 		}
 	}
 	clear(w.cuts)
-	w.lonely()
+	w.findCutOff()
 }
 
-// lonely finds out who is cut off: who can ask nobody and be answered. The lock is
-// held.
-func (w *world) lonely() {
+// findCutOff finds nodes that cannot exchange messages with any other, and lets checkFencing look
+// at them later. The lock is held.
+func (w *world) findCutOff() {
 	for name, addr := range w.addrs {
 		off := len(w.addrs) > 1
 		for _, other := range slices.Sorted(maps.Values(w.addrs)) {
@@ -52,16 +52,16 @@ func (w *world) lonely() {
 		switch was := w.alone[name]; {
 		case off && was == 0:
 			w.alone[name] = now()
-			w.watch(name, w.alone[name])
+			w.checkFencing(name, w.alone[name])
 		case !off:
 			delete(w.alone, name)
 		}
 	}
 }
 
-// watch looks, when a node has been cut off for what its lease is worth to it,
-// whether it has given up everything.
-func (w *world) watch(name string, at int64) {
+// checkFencing checks that a node which is cut off runs nothing any more when its lease has
+// expired.
+func (w *world) checkFencing(name string, at int64) {
 	p := w.procs[name]
 	if p == nil {
 		return

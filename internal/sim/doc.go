@@ -24,9 +24,9 @@
 // The checker (check*.go) shares no code with the library. It goes by what the
 // callers noted of their calls and what the handlers noted of themselves, and
 // holds the ledgers of all nodes against that; due instants come from a naive
-// model (naive.go). It is not that of internal/faults, whose journal is that of
-// processes with clocks and an order of writes of their own: here all events are
-// in one order, on one clock, and most bounds are exact.
+// model (when.go). With internal/faults it shares internal/ledgercheck. The rest differs:
+// that journal is one of processes with clocks and an order of writes of their own, while
+// here all events are in one order, on one clock, and most bounds are exact.
 //
 // It is a module of its own, so that what it needs is in no host's module graph.
 package sim

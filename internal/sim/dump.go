@@ -27,6 +27,7 @@ type jobDump struct {
 	rows     []chronos.Execution // oldest first
 }
 
+// dumpAll reads all that each node says of all jobs.
 func (w *world) dumpAll() *dumps {
 	d := &dumps{at: now(), byNode: map[string]map[string]*jobDump{}}
 	ids := w.jobs()
@@ -54,11 +55,11 @@ func (w *world) dumpAll() *dumps {
 		}
 	}
 	slices.Sort(d.nodes)
-	w.digests()
+	w.compareDigests()
 	return d
 }
 
-// jobs lists every job that a call was about.
+// jobs lists every job that was put.
 func (w *world) jobs() (out []string) {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
@@ -73,6 +74,7 @@ func (w *world) jobs() (out []string) {
 	return out
 }
 
+// dumpJob reads all that a scheduler says of one job: its definition, versions and executions.
 func dumpJob(s *chronos.Scheduler, id string) (*jobDump, error) {
 	ctx, d := context.Background(), &jobDump{}
 	job, err := s.Get(ctx, id)
@@ -101,18 +103,18 @@ func dumpJob(s *chronos.Scheduler, id string) (*jobDump, error) {
 	return d, nil
 }
 
-// digests compares the states of all nodes, byte by byte: the sum over all records
-// that each keeps, at the same index of the log, which is computed anew here.
-func (w *world) digests() {
+// compareDigests checks that the states of all nodes are equal, byte by byte. It computes their
+// digests from copies of their files, when all have applied the same log entry.
+func (w *world) compareDigests() {
 	type state struct {
 		index, digest, records uint64
 	}
 	states := map[string]state{}
 	for range 50 { // somebody may still have to hear of the newest entry
 		clear(states)
-		w.rest(func() {
+		w.atRest(func() {
 			for _, p := range w.up() {
-				st, err := digest(w.newDir("digest"), p.dir)
+				st, err := computeDigest(w.newDir("digest"), p.dir)
 				if err != nil {
 					w.log.fault("digest", "", now(), "%s: %v", p, err)
 				}
@@ -128,6 +130,7 @@ func (w *world) digests() {
 	w.log.fault("digest", "", now(), "the nodes' states differ: %+v", states)
 }
 
+// same reports whether all values of a map are equal.
 func same[T comparable](m map[string]T) bool {
 	var first *T
 	for _, v := range m {
@@ -141,8 +144,8 @@ func same[T comparable](m map[string]T) bool {
 	return true
 }
 
-// digest opens a copy of a state and adds up its records.
-func digest(copied, dir string) (*store.Applied, error) {
+// computeDigest opens a copy of a state, and verifies its digest.
+func computeDigest(copied, dir string) (*store.Applied, error) {
 	if err := copyTree(dir, copied); err != nil {
 		return nil, err
 	}

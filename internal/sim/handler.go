@@ -32,9 +32,9 @@ func between(r *rand.Rand, a, b time.Duration) time.Duration {
 	return a + time.Duration(r.Int64N(int64(b-a)+1))
 }
 
-// handler is what every process registers. It notes its start and its end, and
-// does what the payload says; what that leaves open is drawn from the seed, the
-// execution and the attempt.
+// handler is the handler of all jobs. It notes the start and the end of each attempt, and does what
+// the job's payload says. Random choices depend only on the seed, the execution and the attempt, so
+// that a simulation can be repeated.
 func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
 	var w work
 	if err := json.Unmarshal(x.Payload, &w); err != nil {
@@ -46,12 +46,15 @@ func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
 	}
 	if put := p.w.putBy(w.Seq); put != nil {
 		a.exclusive = put.exclusive()
-		if once(x.Job) {
+		if once(x.Job) && put.Places > 0 {
 			a.key, a.places = put.Key, put.Places
 		}
 	}
 	if at := p.w.strayed(p); at != 0 && ctx.Err() == nil {
 		p.w.log.fault("fence", x.Job, now(), "cut off since %s, and begins %s", clock(at), a)
+	}
+	if early := time.Until(x.At); !x.At.IsZero() && early > 0 {
+		p.w.log.fault("early", x.Job, now(), "%s begins %v before the time of its trigger", a, early)
 	}
 	p.w.log.beginAttempt(a)
 	defer func() {
@@ -66,11 +69,17 @@ func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
 		p.w.log.endAttempt(a, how)
 	}()
 	r := random(p.w.seed, x.ID, x.Attempt)
+	if r.IntN(4) == 0 {
+		p.checkpoint(ctx, a)
+	}
+	if x.Parents > 0 {
+		p.readParents(ctx, x)
+	}
 	if w.Out > 0 {
 		out, _ := json.Marshal(map[string]any{"exec": x.ID, "attempt": x.Attempt, "fill": fmt.Sprintf("%*d", w.Out, 0)})
 		chronos.SetOutput(ctx, out)
 	}
-	if err := p.labour(ctx, w, between(r, w.Min, w.Max)); err != nil {
+	if err := p.work(ctx, w, between(r, w.Min, w.Max)); err != nil {
 		return err
 	}
 	switch n := r.IntN(100); {
@@ -86,7 +95,9 @@ func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
 	return nil
 }
 
-func (p *proc) labour(ctx context.Context, w work, d time.Duration) error {
+// work waits as long as an attempt is to take. Some attempts ignore the end of their context
+// (Deaf), and some wait for it (Hold).
+func (p *proc) work(ctx context.Context, w work, d time.Duration) error {
 	ended := ctx.Done()
 	if w.Deaf {
 		ended = nil

@@ -5,10 +5,9 @@ import "slices"
 // demands are the labels that jobs may ask a node for.
 var demands = []string{"gpu", "ssd"}
 
-// labels are those of a node, the same at each of its starts. Each demand is met by
-// one of the founders at least, one of them meets both, and who joins later in the
-// place of another meets all: nothing waits for ever.
-func (w *world) labels(name string) map[string]string {
+// labelsOf returns the labels of a node, the same at each of its starts. Together, the nodes have
+// all that jobs ask for, so that nothing waits forever.
+func (w *world) labelsOf(name string) map[string]string {
 	r := random(w.seed, "labels")
 	order := r.Perm(len(w.founded))
 	out := map[string]string{"zone": string(rune('x' + random(w.seed, "zone", name).IntN(2)))}

@@ -19,9 +19,9 @@ type register struct {
 	seq     string
 }
 
-// checkLinear: the calls on each register are as if they had happened at one
-// place, each at one moment between its begin and its end. What is uncertain may
-// have happened, then or later, or not at all.
+// checkLinear checks that some jobs behave like registers in one place: each call must take effect
+// at one moment between its begin and its end (linearizability). A call with an uncertain outcome
+// may take effect later, or never.
 func (k *checker) checkLinear() {
 	for id, calls := range k.byJob {
 		if !strings.HasPrefix(id, "register/") {
@@ -44,6 +44,8 @@ func (k *checker) checkLinear() {
 	}
 }
 
+// operation converts a call for the check of linearizability. It returns false for calls that
+// certainly did nothing.
 func operation(c *call) (porcupine.Operation, bool) {
 	op := porcupine.Operation{Input: c, Output: c, Call: int64(c.beginPos), Return: int64(c.endPos)}
 	if c.endPos == 0 || c.unsure {
@@ -58,6 +60,7 @@ func operation(c *call) (porcupine.Operation, bool) {
 	return op, true
 }
 
+// model describes for the check of linearizability what calls do to a register.
 func model() porcupine.Model {
 	m := porcupine.NondeterministicModel{
 		Init: func() []any { return []any{register{}} },
@@ -72,7 +75,8 @@ func model() porcupine.Model {
 	return m.ToModel()
 }
 
-// step gives the states in which a register may be after a call.
+// step returns the states in which a register may be after a call with that answer. There are none
+// if the answer is wrong.
 func step(r register, c *call) []register {
 	next, answer := apply(r, c)
 	switch {
@@ -98,7 +102,7 @@ func visible(r register) uint64 {
 	return 0
 }
 
-// apply is what a call does, and how it is answered.
+// apply returns what a call does to a register, and the right answer.
 func apply(r register, c *call) (register, error) {
 	switch c.op {
 	case "put":

@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// locks takes and gives back one of two locks.
+// locks acquires and releases one of two locks, again and again.
 func (c *caller) locks() {
 	for c.pause() {
 		p := c.on()
@@ -36,9 +36,10 @@ func (c *caller) locks() {
 	}
 }
 
+// hold keeps a lock for a while, and releases it.
 func (c *caller) hold(p *proc, k *call, l *chronos.Lock) {
 	h := &holding{name: l.Name(), node: p.String(), proc: p, token: l.FencingToken(), ctx: l.Context(), call: k}
-	c.w.log.take(h)
+	c.w.log.noteLock(h)
 	select {
 	case <-l.Context().Done():
 	case <-p.dead:

@@ -26,7 +26,9 @@ type log struct {
 	found    []violation
 	counts   map[string]int
 	closed   bool
-	out      io.Writer // gets every line at once, if it is there
+
+	checkpoints map[string]checkpoint // by execution
+	out         io.Writer             // gets every line at once, if it is there
 }
 
 // line is one event of the timeline.
@@ -47,7 +49,7 @@ type violation struct {
 }
 
 func newLog() *log {
-	return &log{live: map[string]map[*attempt]bool{}, keyed: map[string]map[*attempt]bool{}, ending: map[string]bool{}, holders: map[string]map[*holding]bool{}, counts: map[string]int{}}
+	return &log{live: map[string]map[*attempt]bool{}, keyed: map[string]map[*attempt]bool{}, ending: map[string]bool{}, holders: map[string]map[*holding]bool{}, counts: map[string]int{}, checkpoints: map[string]checkpoint{}}
 }
 
 func now() int64 { return time.Now().UnixNano() }
@@ -138,6 +140,7 @@ func (l *log) beginCall(c *call) {
 	l.calls = append(l.calls, c)
 }
 
+// endCall notes the end of a call. fill adds the answer.
 func (l *log) endCall(c *call, fill func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -195,8 +198,8 @@ func (a *attempt) String() string {
 // process is dead, or its context has ended.
 func (a *attempt) over() bool { return a.endPos != 0 || a.proc.killed() || a.ctx.Err() != nil }
 
-// begin notes a start, and looks at once whether another attempt of an exclusive
-// job is live: the contexts are here to be asked.
+// beginAttempt notes the start of an attempt. It checks at once whether another attempt of the same
+// job is running that should not be, because their contexts can be asked only now.
 func (l *log) beginAttempt(a *attempt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -215,7 +218,7 @@ func (l *log) beginAttempt(a *attempt) {
 		return
 	}
 	if a.exclusive {
-		for _, other := range l.join(l.live, fmt.Sprint(a.job, " ", a.gen, " ", a.target), a) {
+		for _, other := range l.addToGroup(l.live, fmt.Sprint(a.job, " ", a.gen, " ", a.target), a) {
 			l.faultLocked("exclusive", a.job, a.start, "two live attempts: %s, and %s", other, a)
 		}
 	}
@@ -224,9 +227,9 @@ func (l *log) beginAttempt(a *attempt) {
 	}
 }
 
-// join adds an attempt to those of a group, and answers with the others of it that
-// are live.
-func (l *log) join(groups map[string]map[*attempt]bool, group string, a *attempt) (others []*attempt) {
+// addToGroup adds an attempt to a group, and returns the others of the group that are still
+// running.
+func (l *log) addToGroup(groups map[string]map[*attempt]bool, group string, a *attempt) (others []*attempt) {
 	if groups[group] == nil {
 		groups[group] = map[*attempt]bool{}
 	}
@@ -244,7 +247,7 @@ func (l *log) join(groups map[string]map[*attempt]bool, group string, a *attempt
 // enterKey looks whether a concurrency key has more live holders than places.
 func (l *log) enterKey(a *attempt) {
 	holders := map[string]*attempt{a.exec: a}
-	for _, other := range l.join(l.keyed, a.key, a) {
+	for _, other := range l.addToGroup(l.keyed, a.key, a) {
 		holders[other.exec] = other
 	}
 	if len(holders) > a.places {
@@ -260,6 +263,7 @@ func (l *log) terminating(exec string) {
 	l.ending[exec] = true
 }
 
+// endAttempt notes how an attempt has ended.
 func (l *log) endAttempt(a *attempt, how string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -295,8 +299,8 @@ type holding struct {
 	call       *call
 }
 
-// take notes that a lock was got, which nobody else may have.
-func (l *log) take(h *holding) {
+// noteLock notes that a lock was acquired. It is a fault if somebody else still has it.
+func (l *log) noteLock(h *holding) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts["locks taken"]++

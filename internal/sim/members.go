@@ -11,8 +11,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// replace takes a member out for good and has a new one join in its place.
-func (w *world) replace(r *rand.Rand, target string) bool {
+// replaceMember removes a member permanently, and lets a new one join in its place.
+func (w *world) replaceMember(r *rand.Rand, target string) bool {
 	if len(w.members()) < 3 || !w.well(target) || !w.occupy(target) {
 		return false
 	}
@@ -40,7 +40,7 @@ func (w *world) replace(r *rand.Rand, target string) bool {
 	return true
 }
 
-// remove asks for the removal of a member, until the answer is sure.
+// remove removes a member from the cluster, and asks again until the answer is certain.
 func (w *world) remove(r *rand.Rand, target string) bool {
 	for unsure := false; unsure || !w.over(); time.Sleep(w.pro.Heartbeat) {
 		all := w.up()
@@ -50,7 +50,7 @@ func (w *world) remove(r *rand.Rand, target string) bool {
 		}
 		p := all[r.IntN(len(all))]
 		c := &call{seq: w.tell("nemesis"), op: "remove", arg: target}
-		w.do(p, c, 4*w.pro.Lease, func(ctx context.Context, s *chronos.Scheduler) (func(), error) {
+		w.makeCall(p, c, 4*w.pro.Lease, func(ctx context.Context, s *chronos.Scheduler) (func(), error) {
 			return nil, s.RemoveMember(ctx, target)
 		})
 		if c.err == nil || errors.Is(c.err, chronos.ErrNotFound) {
@@ -79,6 +79,7 @@ func (w *world) addWorker(_ *rand.Rand, _ string) bool {
 	return true
 }
 
+// join lets a new node join the cluster.
 func (w *world) join(worker bool) {
 	w.mu.Lock()
 	w.dirs++

@@ -23,7 +23,7 @@ var faults = []fault{
 	{"cut a link", 6, true, (*world).cutLink},
 	{"split", 4, true, (*world).split},
 	{"delay", 8, true, (*world).slowLinks},
-	{"connections lost", 6, true, (*world).lose},
+	{"connections lost", 6, true, (*world).breakConnections},
 	{"kill", 12, false, (*world).crash},
 	{"restart", 6, false, (*world).restart},
 	{"leader stopped", 6, true, (*world).retire},
@@ -35,9 +35,9 @@ var faults = []fault{
 	{"failing disk", 4, false, (*world).failingDisk},
 	{"full disk", 4, false, (*world).fullDisk},
 	{"lost disk", 3, true, (*world).lostDisk},
-	{"member replaced", 3, true, (*world).replace},
-	{"rolling restart", 3, false, (*world).roll},
-	{"majority lost", 2, true, (*world).bereave},
+	{"member replaced", 3, true, (*world).replaceMember},
+	{"rolling restart", 3, false, (*world).restartAll},
+	{"majority lost", 2, true, (*world).loseMajorityForever},
 	{"worker added", 2, true, (*world).addWorker},
 }
 
@@ -51,8 +51,8 @@ func (w *world) chosen() (out []fault) {
 	return out
 }
 
-// nemesis does one thing after the other, sometimes two at once, until the
-// simulation's time is over.
+// nemesis causes one random fault after the other, sometimes two at the same time, until the
+// simulation's time has passed.
 func (w *world) nemesis() {
 	r := random(w.seed, "nemesis")
 	slots := make(chan struct{}, 2)
@@ -104,8 +104,8 @@ func (w *world) addr(name string) string {
 
 type link struct{ from, to string }
 
-// during cuts links, and mends them after a while.
-func (w *world) during(links []link, d time.Duration, format string, args ...any) bool {
+// cutFor cuts links of the network for a while.
+func (w *world) cutFor(links []link, d time.Duration, format string, args ...any) bool {
 	w.log.say("", "", "NEMESIS %s for %v", fmt.Sprintf(format, args...), d.Round(time.Millisecond))
 	for _, l := range links {
 		w.cut(l.from, l.to)
@@ -118,8 +118,8 @@ func (w *world) during(links []link, d time.Duration, format string, args ...any
 	return true
 }
 
-// cutOff separates a node from all others. Longer than a lease it is also as near
-// as a simulation comes to a frozen process, which runs on meanwhile.
+// cutOff separates a node from all others, for a while. If that is longer than a lease, it is like
+// a frozen process.
 func (w *world) cutOff(r *rand.Rand, target string) bool {
 	if r.IntN(2) == 0 {
 		if l := w.leader(); l != "" {
@@ -131,9 +131,10 @@ func (w *world) cutOff(r *rand.Rand, target string) bool {
 	for _, o := range w.others(target) {
 		links = append(links, link{at, w.addr(o)}, link{w.addr(o), at})
 	}
-	return w.during(links, w.some(r), "%s is cut off", target)
+	return w.cutFor(links, w.some(r), "%s is cut off", target)
 }
 
+// cutOneWay lets a node only send or only receive, for a while.
 func (w *world) cutOneWay(r *rand.Rand, target string) bool {
 	if r.IntN(2) == 0 {
 		if l := w.leader(); l != "" {
@@ -149,7 +150,7 @@ func (w *world) cutOneWay(r *rand.Rand, target string) bool {
 			links = append(links, link{w.addr(o), at})
 		}
 	}
-	return w.during(links, w.some(r), "%s is cut off one way (out: %v)", target, out)
+	return w.cutFor(links, w.some(r), "%s is cut off one way (out: %v)", target, out)
 }
 
 func (w *world) cutLink(r *rand.Rand, target string) bool {
@@ -159,10 +160,10 @@ func (w *world) cutLink(r *rand.Rand, target string) bool {
 	if r.IntN(2) == 0 {
 		links = append(links, link{w.addr(o), w.addr(target)})
 	}
-	return w.during(links, w.some(r), "link of %s and %s, %d ways", target, o, len(links))
+	return w.cutFor(links, w.some(r), "link of %s and %s, %d ways", target, o, len(links))
 }
 
-// split cuts the cluster in two.
+// split separates the cluster into two parts, for a while.
 func (w *world) split(r *rand.Rand, _ string) bool {
 	names := w.members()
 	r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
@@ -173,10 +174,11 @@ func (w *world) split(r *rand.Rand, _ string) bool {
 			links = append(links, link{w.addr(a), w.addr(b)}, link{w.addr(b), w.addr(a)})
 		}
 	}
-	return w.during(links, w.some(r), "%v and %v are split", names[:at], names[at:])
+	return w.cutFor(links, w.some(r), "%v and %v are split", names[:at], names[at:])
 }
 
-// slowLinks delays all of a node's links, up to what an election waits for.
+// slowLinks delays the messages of a node for a while, but not so much that a leader must be
+// replaced.
 func (w *world) slowLinks(r *rand.Rand, target string) bool {
 	d, most := w.some(r), between(r, time.Millisecond, w.pro.Heartbeat/2)
 	w.log.say("", "", "NEMESIS links of %s are delayed by up to %v for %v", target, most, d)
@@ -194,8 +196,8 @@ func (w *world) slowLinks(r *rand.Rand, target string) bool {
 	return true
 }
 
-// lose breaks connections, a few times.
-func (w *world) lose(r *rand.Rand, target string) bool {
+// breakConnections breaks all connections of a node, a few times.
+func (w *world) breakConnections(r *rand.Rand, target string) bool {
 	w.log.say("", "", "NEMESIS connections of %s are lost", target)
 	for range 1 + r.IntN(5) {
 		for _, o := range w.others(target) {
@@ -208,8 +210,8 @@ func (w *world) lose(r *rand.Rand, target string) bool {
 	return true
 }
 
-// down keeps a node away for a while.
-func (w *world) down(r *rand.Rand, name string, end func(string)) bool {
+// takeDown ends a node with the function end, and starts it again after a while.
+func (w *world) takeDown(r *rand.Rand, name string, end func(string)) bool {
 	if !w.occupy(name) {
 		return false
 	}
@@ -224,17 +226,17 @@ func (w *world) down(r *rand.Rand, name string, end func(string)) bool {
 	return true
 }
 
-func (w *world) crash(r *rand.Rand, target string) bool   { return w.down(r, target, w.kill) }
-func (w *world) restart(r *rand.Rand, target string) bool { return w.down(r, target, w.shut) }
+func (w *world) crash(r *rand.Rand, target string) bool   { return w.takeDown(r, target, w.kill) }
+func (w *world) restart(r *rand.Rand, target string) bool { return w.takeDown(r, target, w.stop) }
 
 func (w *world) retire(r *rand.Rand, _ string) bool {
 	l := w.leader()
-	return l != "" && w.down(r, l, w.shut)
+	return l != "" && w.takeDown(r, l, w.stop)
 }
 
 func (w *world) behead(r *rand.Rand, _ string) bool {
 	l := w.leader()
-	return l != "" && w.down(r, l, w.kill)
+	return l != "" && w.takeDown(r, l, w.kill)
 }
 
 // crashAll kills every process.
@@ -243,6 +245,8 @@ func (w *world) crashAll(r *rand.Rand, _ string) bool { return w.outage(r, false
 // crashAndMove has them come back under other addresses.
 func (w *world) crashAndMove(r *rand.Rand, _ string) bool { return w.outage(r, true) }
 
+// outage kills all nodes at once, and starts them again after a while. If moved is set, they have
+// new addresses then.
 func (w *world) outage(r *rand.Rand, moved bool) bool {
 	var mine []string
 	for _, n := range w.members() {
@@ -264,7 +268,7 @@ func (w *world) outage(r *rand.Rand, moved bool) bool {
 		w.heal()
 		w.mu.Lock()
 		w.move()
-		w.lonely()
+		w.findCutOff()
 		w.mu.Unlock()
 	}
 	for _, n := range mine {
@@ -282,7 +286,7 @@ func (w *world) diskOf(name string) *disk {
 	return nil
 }
 
-// slowDisk lets each write to the log take up to a heartbeat or two.
+// slowDisk makes each write to a node's log slow for a while: up to two heartbeats.
 func (w *world) slowDisk(r *rand.Rand, target string) bool {
 	d := w.diskOf(target)
 	if d == nil {
@@ -301,13 +305,13 @@ func (w *world) slowDisk(r *rand.Rand, target string) bool {
 	})
 	w.sleep(w.some(r))
 	if r.IntN(3) == 0 { // it ends by a kill, perhaps within a write
-		return w.down(r, target, w.kill)
+		return w.takeDown(r, target, w.kill)
 	}
 	d.set(plenty, nil)
 	return true
 }
 
-// hungDisk does not answer at all for a while.
+// hungDisk lets the disk of a node hang for a while.
 func (w *world) hungDisk(r *rand.Rand, target string) bool {
 	d := w.diskOf(target)
 	if d == nil {
@@ -333,7 +337,7 @@ func (w *world) failingDisk(r *rand.Rand, target string) bool {
 	d.set(plenty, func() error { return syscall.EIO })
 	w.sleep(w.some(r))
 	w.vacate(target)
-	return w.down(r, target, w.kill)
+	return w.takeDown(r, target, w.kill)
 }
 
 func (w *world) fullDisk(r *rand.Rand, target string) bool {
@@ -348,8 +352,8 @@ func (w *world) fullDisk(r *rand.Rand, target string) bool {
 	return true
 }
 
-// lostDisk starts a node under its old name in an empty directory. Only one at a
-// time, and only while the others are well: it loses what only it had.
+// lostDisk replaces the disk of a node by an empty one. It does so only while all others are well,
+// because what only this node had is lost.
 func (w *world) lostDisk(r *rand.Rand, target string) bool {
 	if len(w.members()) < 3 || !w.well(target) || !w.occupy(target) {
 		return false

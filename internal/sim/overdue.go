@@ -15,7 +15,7 @@ type alarm struct {
 	at   int64 // when it was said
 }
 
-// listen notes which jobs a process says are overdue, until it is closed or killed.
+// listen notes which jobs a process reports as overdue, until it is closed or killed.
 func (p *proc) listen() {
 	events := p.s.Events(context.Background())
 	p.w.running.Go(func() {
@@ -37,10 +37,11 @@ func (l *log) overdue(p *proc, e chronos.Event) {
 	l.alarms = append(l.alarms, alarm{p, e.Job, nanos(e.At), now()})
 }
 
-// checkOverdue holds the alarms against the ledger: each is for a time that counts
-// from the put, a success or a resume, is said once by a process, and not before it has
-// passed; and a job that was overdue for long is said to be. Which of several edits
-// counted cannot be seen from outside: only jobs that were put once are looked at.
+// checkOverdue checks the alarms about overdue jobs. Each must be right, and each process may
+// report it once. A job that was overdue for long must have been reported.
+//
+// It looks only at jobs that were put once, because it cannot be seen from outside which of several
+// edits counted.
 func (k *checker) checkOverdue(id string, j *jobDump) {
 	p := k.planOf(j, 1)
 	if len(j.versions) != 1 || p == nil || p.Within == 0 {
@@ -105,9 +106,8 @@ func (k *checker) resumed(id string, at int64) bool {
 	})
 }
 
-// wantAlarm: that a job was overdue from one moment to another is said by one of
-// the processes that were there all the time, if these are most of the members. One
-// that is cut off may not know since when.
+// wantAlarm checks that somebody has reported a job that was overdue from by to until. It expects
+// that only if most members were running all the time.
 func (k *checker) wantAlarm(id string, by, until int64, said []*proc) {
 	late := by + int64(2*k.w.pro.Lease) + 5e9 // a node waits for a lease when it is out of touch
 	if until <= late || len(said) > 0 {

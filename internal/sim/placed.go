@@ -7,9 +7,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// placedPlans draws the jobs that ask for nodes, and those that share places. They
-// are put once, like the fixed ones. What shares places must not ask for more than
-// there are in the long run.
+// placedPlans returns random jobs that ask for certain nodes, and jobs that share concurrency keys.
+// They are put once.
 func (w *world) placedPlans() (out []*plan) {
 	r, u := random(w.seed, "placed"), w.pro.Unit
 	every := func(name string, from, to int, p plan) {
@@ -27,6 +26,9 @@ func (w *world) placedPlans() (out []*plan) {
 	overlap := []chronos.Overlap{chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapBufferOne}[r.IntN(4)]
 	every("each2", 2, 4, plan{EveryNode: true, Overlap: overlap, Delivery: chronos.AtMostOnce, Deadline: 4 * u, Work: work(4 * u)})
 
+	for i := range 3 { // they could start twice as often
+		every(fmt.Sprintf("rate.%d", i), 3, 5, plan{Key: "rate", Rate: 4, Per: 12 * u, Attempts: 3, Work: failing(work(u))})
+	}
 	for places := 1; places <= 3; places++ {
 		for i := range 3 {
 			overlap := []chronos.Overlap{"", chronos.OverlapBufferOne, chronos.OverlapCancelOther}[r.IntN(3)]
@@ -51,8 +53,9 @@ func failing(w work) work {
 	return w
 }
 
-// place gives a plan that is edited all the time demands and places of its own.
-func (c *caller) place(p *plan) {
+// randomizePlacement lets some of the jobs that are edited all the time ask for certain nodes, or
+// use a concurrency key.
+func (c *caller) randomizePlacement(p *plan) {
 	if c.r.IntN(4) == 0 {
 		p.Needs = []string{demands[c.r.IntN(len(demands))]}
 	}

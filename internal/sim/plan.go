@@ -38,7 +38,11 @@ type plan struct {
 	Sticky     bool             `json:",omitempty"`
 	Key        string           `json:",omitempty"` // shared with others, that have as many
 	Places     int              `json:",omitempty"`
+	Rate       int              `json:",omitempty"` // so many attempts with the key start within Per
+	Per        time.Duration    `json:",omitempty"`
 	Within     time.Duration    `json:",omitempty"` // it has to succeed in this time
+	Follow     string           `json:",omitempty"` // another job, after each of whose executions it runs
+	Each       bool             `json:",omitempty"` // once for each, not once for all that have ended meanwhile
 	Work       work
 }
 
@@ -69,6 +73,7 @@ func (p *plan) payload() []byte {
 	return b
 }
 
+// schedule returns the schedule of the job.
 func (p *plan) schedule() chronos.Schedule {
 	switch {
 	case p.At != 0:
@@ -92,6 +97,7 @@ func (p *plan) schedule() chronos.Schedule {
 	return s
 }
 
+// job returns the plan as a job for the scheduler.
 func (p *plan) job() chronos.Job {
 	handler := p.Handler
 	if handler == "" {
@@ -103,7 +109,7 @@ func (p *plan) job() chronos.Job {
 		Delivery: p.Delivery, Retry: chronos.Retry{MaxAttempts: p.Attempts, Initial: p.Initial, NoJitter: p.NoJitter},
 		Timeout: p.Timeout, StartDeadline: p.Deadline, Priority: p.Priority, MaxRuns: p.MaxRuns,
 		RemoveAfter: p.Remove, PauseOnFailure: p.PauseFail, Placement: p.placement(),
-		Concurrency: chronos.Concurrency{Key: p.Key, Limit: p.Places}, SucceedWithin: p.Within,
+		Concurrency: chronos.Concurrency{Key: p.Key, Limit: p.Places, Rate: p.Rate, Per: p.Per}, SucceedWithin: p.Within, Follow: p.follow(),
 	}
 }
 
@@ -118,14 +124,14 @@ func (p *plan) placement() chronos.Placement {
 	return at
 }
 
-// instants lists the due instants in (from, to], by counting.
-func (p *plan) instants(from, to int64) []int64 {
+// dueTimes lists the due instants in (from, to], by counting.
+func (p *plan) dueTimes(from, to int64) []int64 {
 	if p.At > from && p.At <= to {
 		return []int64{p.At}
 	}
 	var out []int64
 	for i := range p.When {
-		out = append(out, p.When[i].instants(from, to)...)
+		out = append(out, p.When[i].dueTimes(from, to)...)
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// fixedPlans draws the jobs that are put once: each policy is in some of them.
+// fixedPlans returns random jobs that are put once. Each policy is in some of them.
 func (w *world) fixedPlans() (out []*plan) {
 	r := random(w.seed, "plans")
 	overlaps := []chronos.Overlap{
@@ -16,7 +16,7 @@ func (w *world) fixedPlans() (out []*plan) {
 	}
 	for i := range w.pro.Jobs {
 		p := &plan{Job: fmt.Sprintf("fixed/%02d", i), Overlap: overlaps[i%len(overlaps)]}
-		w.draw(r, p)
+		w.randomize(r, p)
 		if i%7 == 6 { // one that only few nodes can run
 			p.Handler = "rare"
 		}
@@ -40,12 +40,12 @@ func (w *world) fixedPlans() (out []*plan) {
 	return out
 }
 
-// draw fills in schedule, policies and work.
-func (w *world) draw(r *rand.Rand, p *plan) {
+// randomize gives a plan a random schedule, random policies and random work.
+func (w *world) randomize(r *rand.Rand, p *plan) {
 	u := w.pro.Unit
-	p.When = []when{w.when(r)}
+	p.When = []when{w.randomSchedule(r)}
 	if r.IntN(6) == 0 {
-		p.When = append(p.When, w.when(r))
+		p.When = append(p.When, w.randomSchedule(r))
 	}
 	p.Work = work{Max: between(r, 0, 2*u), Out: r.IntN(200)}
 	switch r.IntN(8) {
@@ -83,8 +83,8 @@ func (w *world) draw(r *rand.Rand, p *plan) {
 	p.Priority = r.IntN(5) - 2
 }
 
-// when draws a schedule that comes due every few units.
-func (w *world) when(r *rand.Rand) when {
+// randomSchedule returns a schedule that is due every few units of time.
+func (w *world) randomSchedule(r *rand.Rand) when {
 	u := w.pro.Unit
 	n := r.IntN(8)
 	switch {
@@ -108,11 +108,11 @@ func (w *world) when(r *rand.Rand) when {
 
 var zones = []string{"", "Europe/Berlin", "America/New_York", "Asia/Kathmandu"}
 
-// randomPlan is one for a job that is edited all the time.
+// randomPlan returns a random definition for a job that is edited all the time.
 func (c *caller) randomPlan(job string) *plan {
 	u := c.w.pro.Unit
 	p := &plan{Job: job, Work: work{Max: between(c.r, 0, u)}}
-	p.When = []when{c.w.when(c.r)}
+	p.When = []when{c.w.randomSchedule(c.r)}
 	if c.r.IntN(2) == 0 {
 		p.Overlap = []chronos.Overlap{chronos.OverlapBufferOne, chronos.OverlapBufferAll, chronos.OverlapAllowAll}[c.r.IntN(3)]
 	}
@@ -122,6 +122,6 @@ func (c *caller) randomPlan(job string) *plan {
 	if r := random(c.w.seed, "within", job); r.IntN(3) == 0 {
 		p.Within = between(r, u, 10*u)
 	}
-	c.place(p)
+	c.randomizePlacement(p)
 	return p
 }

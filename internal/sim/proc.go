@@ -53,7 +53,7 @@ func (p *proc) die() {
 	})
 }
 
-// open is the start of the process. It blocks as long as New does.
+// open starts the scheduler of the process. It returns when New does.
 func (p *proc) open() error {
 	w := p.w
 	o := chronos.Options{
@@ -84,7 +84,7 @@ func (p *proc) open() error {
 	return nil
 }
 
-// close ends the process in order.
+// close stops the scheduler of the process, as a program does that ends normally.
 func (p *proc) close() error {
 	if p.s == nil {
 		return nil

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// roll restarts all nodes in order, one by one, each when the one before is back,
-// the leader last: what an upgrade does.
-func (w *world) roll(r *rand.Rand, _ string) bool {
+// restartAll restarts all nodes one after the other, as an upgrade does. The leader is the last
+// one.
+func (w *world) restartAll(r *rand.Rand, _ string) bool {
 	names, last := w.members(), w.leader()
 	r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	slices.SortStableFunc(names, func(a, b string) int { return boolCompare(a == last, b == last) })
@@ -21,7 +21,7 @@ func (w *world) roll(r *rand.Rand, _ string) bool {
 		if !w.occupy(n) {
 			return false
 		}
-		w.shut(n)
+		w.stop(n)
 		w.start(n)
 		w.vacate(n)
 		if !w.await(n, 10*w.pro.Lease) {
@@ -31,11 +31,11 @@ func (w *world) roll(r *rand.Rand, _ string) bool {
 	return true
 }
 
-// bereave has all nodes but the leader, and of five but one more, lost for ever at
-// one moment, with their disks. The survivors go on by a peers file, as the
-// documentation has it, and the others come back with empty ones. The leader has
-// everything that was acknowledged, so nothing may be lost.
-func (w *world) bereave(r *rand.Rand, _ string) bool {
+// loseMajorityForever destroys most nodes at the same moment, with their disks. Only the leader
+// survives, and of five nodes another one. The survivors continue with a peers file, as the
+// documentation says, and the others join again with empty disks. The leader has everything that was
+// acknowledged, so nothing may be lost.
+func (w *world) loseMajorityForever(r *rand.Rand, _ string) bool {
 	names := w.members()
 	if len(names) < 3 || !w.occupyAll(names) {
 		return false
@@ -72,15 +72,15 @@ func (w *world) bereave(r *rand.Rand, _ string) bool {
 	for _, n := range lost {
 		w.start(n)
 	}
-	w.awaitAnyway(func() bool { return w.voting(names) })
+	w.awaitAnyway(func() bool { return w.allVote(names) })
 	return true
 }
 
-// loseMajority kills all but the survivors at one moment of rest, if the cluster is
-// well then: nobody is cut off or down, and all say the same of who leads.
+// loseMajority kills all nodes but the survivors at the same moment. It does nothing unless the
+// cluster is well: no node may be cut off or down, and all must know the same leader.
 func (w *world) loseMajority(r *rand.Rand, names []string) (lost, survivors, dead []string) {
-	w.rest(func() {
-		leader := w.agreed(names)
+	w.atRest(func() {
+		leader := w.agreedLeader(names)
 		if leader == "" {
 			return
 		}
@@ -104,9 +104,9 @@ func (w *world) loseMajority(r *rand.Rand, names []string) (lost, survivors, dea
 	return lost, survivors, dead
 }
 
-// agreed is the leader, "" if not all nodes are up, within reach of each other, and
-// of one mind.
-func (w *world) agreed(names []string) string {
+// agreedLeader returns the leader. It returns "" unless all nodes are up, can reach each other and
+// know the same leader.
+func (w *world) agreedLeader(names []string) string {
 	up := w.up()
 	w.mu.Lock()
 	cut := len(w.cuts)
@@ -135,6 +135,7 @@ func (w *world) occupyAll(names []string) bool {
 	return true
 }
 
+// writePeers writes the peers file with which the survivors recover the cluster.
 func (w *world) writePeers(survivors []string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -153,9 +154,9 @@ func (w *world) isUp(name string) bool {
 	return slices.ContainsFunc(w.up(), func(p *proc) bool { return p.name == name })
 }
 
-// voting tells if all members are back, and have their votes.
-func (w *world) voting(names []string) bool {
-	leader := w.agreed(names)
+// allVote reports whether all members are back and have their votes.
+func (w *world) allVote(names []string) bool {
+	leader := w.agreedLeader(names)
 	for _, p := range w.up() {
 		if p.name != leader {
 			continue

@@ -9,18 +9,19 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// live runs the simulation: it works until its time is over, and then mends
-// everything and waits until nothing is left to do.
-func (w *world) live() *dumps {
+// runSimulation starts the nodes, and lets them work under faults until the simulation's time has
+// passed. Then it ends all faults, waits until nothing is left to do, and returns what the nodes
+// say.
+func (w *world) runSimulation() *dumps {
 	w.born = now()
 	for _, n := range w.names {
 		w.start(n)
 	}
-	w.work()
+	w.startCallers()
 	w.working.Go(w.nemesis)
 	w.working.Go(w.far)
 	if w.lies > 0 {
-		w.working.Go(w.remember)
+		w.working.Go(w.keepOldStates)
 	}
 	time.Sleep(w.pro.Length)
 	close(w.ended)
@@ -41,11 +42,10 @@ func (w *world) far() {
 	}
 }
 
-// remember keeps earlier states of the directories, for the control in which a
-// disk lies.
-func (w *world) remember() {
+// keepOldStates keeps copies of the directories, for disks that lose acknowledged writes.
+func (w *world) keepOldStates() {
 	for w.sleep(w.lies) {
-		w.rest(func() {
+		w.atRest(func() {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			for n, p := range w.procs {
@@ -69,14 +69,14 @@ func (w *world) settle() *dumps {
 		return nil
 	}
 	time.Sleep(2*w.pro.Lease + 5*time.Second)
-	if !w.pauseAll() || !w.finished() {
+	if !w.pauseAll() || !w.awaitFinished() {
 		return nil
 	}
 	time.Sleep(2*w.pro.Commit + w.pro.Heartbeat)
 	return w.dumpAll()
 }
 
-// allUp starts again who is not there, or has stopped itself.
+// allUp starts the nodes that are down or have stopped themselves, and waits until all are up.
 func (w *world) allUp() bool {
 	for _, n := range w.members() {
 		w.mu.Lock()
@@ -106,6 +106,7 @@ func (w *world) allUp() bool {
 // settler is the actor of the pause that ends everything.
 const settler = "settler"
 
+// pauseAll pauses all jobs, so that nothing new starts.
 func (w *world) pauseAll() bool {
 	ctx := chronos.WithActor(context.Background(), settler)
 	var err error
@@ -125,8 +126,8 @@ func (w *world) pauseAll() bool {
 	return false
 }
 
-// finished waits until nothing is unfinished any more.
-func (w *world) finished() bool {
+// awaitFinished waits until no execution is unfinished.
+func (w *world) awaitFinished() bool {
 	limit := 20*w.pro.Lease + 10*w.pro.Stuck + 500*w.pro.Unit
 	for begun := time.Now(); ; time.Sleep(w.pro.Lease / 4) {
 		n, example, err := w.unfinished()
@@ -153,6 +154,7 @@ func (w *world) waiting(job string) (out string) {
 	return out
 }
 
+// unfinished counts the unfinished executions, and returns a job that has some.
 func (w *world) unfinished() (n int, example string, err error) {
 	s := w.up()[0].s
 	if err := s.Sync(context.Background()); err != nil {
@@ -170,6 +172,7 @@ func (w *world) unfinished() (n int, example string, err error) {
 	return n, example, nil
 }
 
+// closeAll stops all nodes at the same time.
 func (w *world) closeAll() {
 	var wg sync.WaitGroup
 	for _, n := range w.members() {

@@ -71,7 +71,7 @@ func simulate(t *testing.T, seed uint64, change func(*world)) *world {
 	pro, nodes := draw(seed)
 	var w *world
 	var d *dumps
-	var v *revival
+	var v *restoredRun
 	dir := place(t)
 	at, watched := &atomic.Int64{}, make(chan struct{})
 	defer close(watched)
@@ -79,7 +79,7 @@ func simulate(t *testing.T, seed uint64, change func(*world)) *world {
 	synctest.Test(t, func(*testing.T) {
 		w = newWorld(seed, pro, dir)
 		w.only = *faultsFlag
-		w.shape(nodes)
+		w.addFirstMembers(nodes)
 		if *traceFlag != "" {
 			f, err := os.Create(*traceFlag)
 			if err != nil {
@@ -89,10 +89,10 @@ func simulate(t *testing.T, seed uint64, change func(*world)) *world {
 			w.verbose, w.log.out = f, f
 		}
 		change(w)
-		time.Sleep(w.begins())
+		time.Sleep(w.startOffset())
 		w.progress = at
-		if d = w.live(); d != nil && len(w.log.found) == 0 {
-			v = w.revive()
+		if d = w.runSimulation(); d != nil && len(w.log.found) == 0 {
+			v = w.restoreBackup()
 		}
 	})
 	w.log.closed = true

@@ -8,7 +8,7 @@ import (
 	"time"
 )
 
-// report is what was found wrong, with what happened around it.
+// report describes the mistakes that were found, with what happened around them.
 func (w *world) report() string {
 	var b strings.Builder
 	shown := map[string]bool{}
@@ -36,7 +36,7 @@ func (w *world) briefly() string {
 	return b.String()
 }
 
-// timeline is what happened to a job, and to all nodes, around an instant.
+// timeline lists what happened to a job, and to all nodes, around a mistake.
 func (w *world) timeline(v violation) string {
 	around := int64(max(4*w.pro.Unit, w.pro.Lease))
 	at := v.at

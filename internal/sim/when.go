@@ -27,6 +27,7 @@ type when struct {
 	NotDays  []int `json:",omitempty"` // ExceptDays("SAT")
 }
 
+// cron returns the schedule as a cron expression.
 func (w *when) cron() string {
 	minute, hour, day := "*", "*", "*"
 	if w.MinuteStep > 1 {
@@ -69,7 +70,7 @@ func (w *when) location() *time.Location {
 
 var dayNames = []string{"SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"}
 
-// schedule is what is put.
+// schedule returns the schedule that is put.
 func (w *when) schedule() chronos.Schedule {
 	if w.Every > 0 {
 		s := chronos.Every(w.Every)
@@ -91,8 +92,8 @@ func (w *when) schedule() chronos.Schedule {
 	return s
 }
 
-// instants counts the due instants in (from, to].
-func (w *when) instants(from, to int64) (out []int64) {
+// dueTimes lists the due times in (from, to], by counting.
+func (w *when) dueTimes(from, to int64) (out []int64) {
 	if w.Every > 0 {
 		step := int64(w.Every)
 		first := w.Anchor + (from-w.Anchor)/step*step - step
@@ -116,7 +117,8 @@ func (w *when) instants(from, to int64) (out []int64) {
 	return out
 }
 
-// due tells if an instant is one, after Debian's cron(8).
+// due reports whether the schedule is due at a time. When clocks are put forward or back, it
+// follows the rules of Debian's cron(8).
 func (w *when) due(t time.Time, step time.Duration) bool {
 	fixed := len(w.Minutes) > 0 && len(w.Hours) > 0
 	before := t.Add(-step)
@@ -148,6 +150,7 @@ func second(t time.Time) bool {
 
 func wall(t time.Time) string { return t.Format("2006-01-02 15:04:05") }
 
+// matches reports whether a time on the clock matches all fields of the schedule.
 func (w *when) matches(t time.Time) bool {
 	switch {
 	case w.SecondStep > 0 && t.Second()%w.SecondStep != 0, w.SecondStep == 0 && t.Second() != 0:

@@ -14,10 +14,12 @@ import (
 
 // What callers do all the time.
 
-func (w *world) work() {
+// startCallers starts goroutines that call the schedulers in different ways, until the simulation
+// ends.
+func (w *world) startCallers() {
 	fixed := append(w.fixedPlans(), w.placedPlans()...)
 	ready := make(chan struct{})
-	w.hire(func(c *caller) { c.declare(fixed); close(ready); c.runAgain(fixed) }, "declare")
+	w.hire(func(c *caller) { c.declare(append(w.followPlans(), fixed...)); close(ready); c.runAgain(fixed) }, "declare")
 	for i := range 3 {
 		w.hire(func(c *caller) { c.edit(i) }, "edit", i)
 	}
@@ -25,15 +27,15 @@ func (w *world) work() {
 		w.hire(func(c *caller) { c.registers(i) }, "register", i)
 		w.hire(func(c *caller) { <-ready; c.requests(fixed) }, "request", i)
 	}
-	w.hire((*caller).shots, "shots")
+	w.hire((*caller).putOneShots, "shots")
 	for i := range 3 {
 		w.hire(func(c *caller) { c.locks() }, "lock", i)
 	}
-	w.hire((*caller).look, "look")
+	w.hire((*caller).readThings, "look")
 	w.hire((*caller).backups, "backup")
 }
 
-// declare puts the fixed jobs, as a host does when it starts.
+// declare puts the fixed jobs, as a program does when it starts.
 func (c *caller) declare(fixed []*plan) {
 	for left := fixed; len(left) > 0 && !c.w.over(); {
 		k := c.put(left[0], 0)
@@ -60,8 +62,8 @@ func (c *caller) runAgain(fixed []*plan) {
 	}
 }
 
-// edit changes one job in every way there is, and takes another one when it is not
-// sure of what a pause or a resume has done.
+// edit changes one job in every possible way. If the outcome of a pause or a resume is uncertain,
+// it continues with another job.
 func (c *caller) edit(i int) {
 	for n := 0; !c.w.over(); n++ {
 		job := fmt.Sprintf("edit/%d/%d", i, n)
@@ -76,6 +78,8 @@ func (c *caller) edit(i int) {
 	}
 }
 
+// editOnce changes a job in a random way. It returns false if it is uncertain whether the job is
+// paused now.
 func (c *caller) editOnce(job string) bool {
 	var k *call
 	switch n := c.r.IntN(20); {
@@ -85,14 +89,16 @@ func (c *caller) editOnce(job string) bool {
 		c.put(c.randomPlan(job), chronos.MustNotExist)
 	case n < 11:
 		c.delete(job)
-	case n < 13:
+	case n < 12:
 		k = c.pauseJob(job)
+	case n < 13:
+		k = c.pauseForAWhile(job)
 	case n < 16:
 		k = c.resume(job)
 	case n < 17:
 		c.rollback(job, 1+c.r.Uint64N(3))
 	default:
-		c.trigger(job, "", "")
+		c.trigger(job, "", "", time.Time{})
 	}
 	return k == nil || !k.unsure
 }
@@ -111,6 +117,7 @@ func (c *caller) registers(i int) {
 	}
 }
 
+// register makes random calls about one job, whose order is checked later (checkLinear).
 func (c *caller) register(job string) {
 	seen := uint64(0)
 	for range 14 {
@@ -144,7 +151,7 @@ func (c *caller) register(job string) {
 	}
 }
 
-// requests triggers, backfills, cancels, terminates, redrives and waits.
+// requests triggers jobs, and cancels, repeats or waits for executions.
 func (c *caller) requests(fixed []*plan) {
 	var execs []string
 	for n := 0; c.pause(); n++ {
@@ -156,6 +163,8 @@ func (c *caller) requests(fixed []*plan) {
 		switch kind := c.r.IntN(20); {
 		case kind < 9 || some == "":
 			execs = c.triggerOnce(p, n, execs)
+		case kind < 10:
+			c.skipRun(p.Job)
 		case kind < 11:
 			c.backfill(p)
 		case kind < 13:
@@ -171,6 +180,8 @@ func (c *caller) requests(fixed []*plan) {
 	}
 }
 
+// triggerOnce triggers a job, sometimes twice at the same time with the same idempotency key. It
+// returns the newest executions.
 func (c *caller) triggerOnce(p *plan, n int, execs []string) []string {
 	key := ""
 	if c.r.IntN(2) == 0 {
@@ -180,13 +191,17 @@ func (c *caller) triggerOnce(p *plan, n int, execs []string) []string {
 	if !p.exclusive() && c.r.IntN(4) == 0 {
 		overlap = chronos.OverlapAllowAll
 	}
+	var at time.Time
+	if !p.EveryNode && c.r.IntN(3) == 0 {
+		at = time.Now().Add(between(c.r, -c.w.pro.Unit, 10*c.w.pro.Unit))
+	}
 	var twin *call
 	var wg sync.WaitGroup
 	if key != "" && c.r.IntN(2) == 0 { // the same key from two sides
 		other := c.w.caller(c.name, "twin", n)
-		wg.Go(func() { twin = other.trigger(p.Job, key, overlap) })
+		wg.Go(func() { twin = other.trigger(p.Job, key, overlap, at) })
 	}
-	k := c.trigger(p.Job, key, overlap)
+	k := c.trigger(p.Job, key, overlap, at)
 	wg.Wait()
 	if k != nil && twin != nil && k.acked() && twin.acked() && k.exec != twin.exec {
 		c.w.log.fault("twice", p.Job, now(), "key %s made %s and %s", key, k.exec, twin.exec)
@@ -198,6 +213,7 @@ func (c *caller) triggerOnce(p *plan, n int, execs []string) []string {
 	return execs
 }
 
+// backfill runs a job for due times of the past, and checks how many there are.
 func (c *caller) backfill(p *plan) {
 	if len(p.When) == 0 || p.EveryNode {
 		return
@@ -205,7 +221,7 @@ func (c *caller) backfill(p *plan) {
 	to := time.Now().Add(-c.w.pro.Unit * time.Duration(1+c.r.IntN(20)))
 	from := to.Add(-c.w.pro.Unit * time.Duration(1+c.r.IntN(4)))
 	key := c.w.tell("key " + c.name)
-	want := len(p.instants(from.UnixNano()-1, to.UnixNano()))
+	want := len(p.dueTimes(from.UnixNano()-1, to.UnixNano()))
 	k := c.call("backfill", p.Job, fmt.Sprintf("%s to %s", clock(from.UnixNano()), clock(to.UnixNano())), func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
 		n, err := s.Backfill(ctx, p.Job, chronos.BackfillRequest{From: from, To: to, Key: key})
 		return func() { k.count = n }, err
@@ -226,8 +242,8 @@ func (c *caller) wait(exec string) {
 	})
 }
 
-// shots puts jobs that run once, or a few times, and then delete themselves.
-func (c *caller) shots() {
+// putOneShots puts jobs that run once, or a few times, and then remove themselves.
+func (c *caller) putOneShots() {
 	u := c.w.pro.Unit
 	for n := 0; c.pause(); n++ {
 		p := &plan{Job: fmt.Sprintf("shot/%d", n), Work: work{Max: u / 4, Fail: c.r.IntN(2) * 40}, Remove: c.r.IntN(3) > 0, Attempts: c.r.IntN(3)}
@@ -243,8 +259,8 @@ func (c *caller) shots() {
 	}
 }
 
-// look reads whatever there is to read, as people do.
-func (c *caller) look() {
+// readThings reads whatever there is to read, as people do.
+func (c *caller) readThings() {
 	for c.pause() {
 		p := c.on()
 		if p == nil {

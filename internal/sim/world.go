@@ -72,8 +72,8 @@ func newWorld(seed uint64, pro profile, dir string) *world {
 	return w
 }
 
-// shape makes the first members: 1, 3 or 5.
-func (w *world) shape(nodes int) {
+// addFirstMembers creates the first members of the cluster.
+func (w *world) addFirstMembers(nodes int) {
 	w.clustered = nodes > 1 || random(w.seed, "solo").IntN(3) == 0
 	for i := range nodes {
 		w.founded = append(w.founded, string(rune('a'+i)))
@@ -83,11 +83,12 @@ func (w *world) shape(nodes int) {
 	for _, n := range w.names {
 		w.homes[n] = w.newDir(n)
 	}
-	testhook.Raft = w.adjust
+	testhook.Raft = w.configureRaft
 }
 
-// adjust makes a node's insides fit for a simulation.
-func (w *world) adjust(c *raftfsm.Config) {
+// configureRaft sets the options of a node that only tests can set, for example for its simulated
+// disk.
+func (w *world) configureRaft(c *raftfsm.Config) {
 	c.NoCompaction, c.NoSync, c.CommitTimeout = true, true, w.pro.Commit
 	c.SnapshotThreshold, c.SnapshotInterval = w.pro.Snapshot, max(w.pro.Fault, 10*time.Second)
 	w.mu.Lock()
@@ -119,6 +120,7 @@ func (w *world) logger(p *proc) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w.verbose, &slog.HandlerOptions{Level: slog.LevelInfo})).With("on", p.String())
 }
 
+// membership returns the cluster options of a process.
 func (w *world) membership(p *proc) *chronos.Cluster {
 	w.mu.Lock()
 	defer w.mu.Unlock()
@@ -152,13 +154,14 @@ func (w *world) membership(p *proc) *chronos.Cluster {
 func (w *world) start(name string) {
 	w.mu.Lock()
 	w.opens[name]++
-	p := &proc{w: w, name: name, n: w.opens[name], dir: w.homes[name], labels: w.labels(name), dead: make(chan struct{}), disk: &disk{free: plenty}}
+	p := &proc{w: w, name: name, n: w.opens[name], dir: w.homes[name], labels: w.labelsOf(name), dead: make(chan struct{}), disk: &disk{free: plenty}}
 	w.procs[name], w.all = p, append(w.all, p)
 	w.mu.Unlock()
-	w.running.Go(func() { w.bring(p) })
+	w.running.Go(func() { w.openUntilUp(p) })
 }
 
-func (w *world) bring(p *proc) {
+// openUntilUp starts a process, and tries again until that succeeds or the process is killed.
+func (w *world) openUntilUp(p *proc) {
 	for {
 		w.log.say(p.String(), "", "opens")
 		err := p.open()
@@ -183,18 +186,16 @@ func (w *world) bring(p *proc) {
 	w.log.say(p.String(), "", "is up")
 }
 
-// rest waits until nothing moves, and does something then.
-func (w *world) rest(what func()) {
+// atRest waits until nothing moves, and does something then.
+func (w *world) atRest(what func()) {
 	w.still <- struct{}{}
 	synctest.Wait()
 	what()
 	<-w.still
 }
 
-// kill is the end of a process at this moment: what it has written stays, and
-// nothing else. The goroutines of the process cannot be killed; they lose their
-// network and their directory, nobody listens to them any more, and they are
-// closed beside everything else.
+// kill ends a process at this moment: only what it has written stays. Its goroutines cannot be
+// killed. They lose their network and their directory, and end in the background.
 func (w *world) kill(name string) {
 	w.mu.Lock()
 	p := w.procs[name]
@@ -202,7 +203,7 @@ func (w *world) kill(name string) {
 	if p == nil {
 		return
 	}
-	w.rest(func() {
+	w.atRest(func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.endNow(name)
@@ -210,8 +211,8 @@ func (w *world) kill(name string) {
 	w.log.say(p.String(), "", "KILLED")
 }
 
-// endNow kills a process at a moment of rest, and answers where what is left of it
-// is. The lock is held.
+// endNow kills a process while nothing moves, and returns the directory with what is left of it.
+// The lock is held.
 func (w *world) endNow(name string) (home string) {
 	p := w.procs[name]
 	if p == nil {
@@ -243,8 +244,9 @@ func (w *world) survives(p *proc) string {
 	return p.dir
 }
 
-// stop ends a process in order. It reports whether its directory can be used.
-func (w *world) shut(name string) {
+// stop stops a process as a program does that ends normally. If its directory is not usable
+// afterwards, the next start gets a copy.
+func (w *world) stop(name string) {
 	w.mu.Lock()
 	p, addr := w.procs[name], w.addrs[name]
 	up := p != nil && p.up
@@ -369,9 +371,9 @@ func (w *world) after(d time.Duration) <-chan time.Time {
 	return out
 }
 
-// begins is how long after the bubble's beginning the simulation starts: just
-// before clocks are put forward or back, some nights, and anywhere in a year else.
-func (w *world) begins() time.Duration {
+// startOffset returns at what time the simulation starts: in half of all cases just before clocks
+// are put forward or back, and at any time of a year otherwise.
+func (w *world) startOffset() time.Duration {
 	r := random(w.seed, "begins")
 	start := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 	night := []time.Time{

@@ -32,9 +32,9 @@ const (
 	shown    = 10              // places at which something was left
 )
 
-// Run runs the tests in a temporary directory of their own, and answers with the
-// code to exit with. What fails anyway is not looked at: a test that was given up
-// leaves what it had.
+// Run runs the tests of a package in a temporary directory of their own, and returns the exit code.
+// If they succeed, but leave goroutines or files behind, they fail. Failed tests are not checked: a
+// test that was aborted leaves what it had.
 func Run(m *testing.M, allowed ...string) int {
 	if os.Getenv(within) != "" {
 		return m.Run() // a test runs this program, and may kill it; what it leaves, the parent sees
@@ -55,7 +55,7 @@ func Run(m *testing.M, allowed ...string) int {
 	if code != 0 || fuzzing() {
 		return code
 	}
-	if left := left(home, allowed); len(left) > 0 {
+	if left := leftBehind(home, allowed); len(left) > 0 {
 		report(os.Stderr, left)
 		return 1
 	}
@@ -72,24 +72,25 @@ func fuzzing() bool {
 	return false
 }
 
-// left is what is left behind: goroutines, what lies in a directory, and what is
+// leftBehind is what is left behind: goroutines, what lies in a directory, and what is
 // open or mapped there.
-func left(dir string, allowed []string) (all []string) {
+func leftBehind(dir string, allowed []string) (all []string) {
 	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
 		if all = goroutines(allowed); len(all) == 0 || time.Now().After(end) {
 			break
 		}
 	}
 	all = append(all, files(dir)...)
-	return append(all, held(dir)...)
+	return append(all, openBelow(dir)...)
 }
 
-// report writes it down: goroutines that stand at the same place together.
+// report writes what the tests have left behind. Goroutines at the same place in the code are one
+// entry.
 func report(w io.Writer, left []string) {
 	fmt.Fprintf(w, "FAIL: the tests left %d goroutines or files behind:\n", len(left))
 	count := map[string]int{}
 	for _, what := range left {
-		count[place(what)]++
+		count[commonStack(what)]++
 	}
 	for i, what := range slices.Sorted(maps.Keys(count)) {
 		if i == shown {
@@ -100,8 +101,8 @@ func report(w io.Writer, left []string) {
 	}
 }
 
-// place is a stack without what differs from one goroutine to the next.
-func place(stack string) string {
+// commonStack returns the stack of a goroutine without what differs from one goroutine to the next.
+func commonStack(stack string) string {
 	var calls []string
 	for line := range strings.Lines(stack) {
 		if strings.HasPrefix(line, "goroutine ") || strings.HasPrefix(line, "\t") {
@@ -116,7 +117,8 @@ func place(stack string) string {
 	return strings.Join(calls, "\n\t")
 }
 
-// goroutines are the stacks of those that run beside the caller's and the runtime's.
+// goroutines returns the stacks of all running goroutines, except the caller's, those of the
+// runtime, and allowed ones.
 func goroutines(allowed []string) (left []string) {
 	buf := make([]byte, 1<<20)
 	for {
@@ -161,9 +163,9 @@ func errText(err error) string {
 	return ""
 }
 
-// held is what this process has open or mapped below a directory, removed or not,
-// where the system tells.
-func held(dir string) (left []string) {
+// openBelow lists the files below a directory that this process has open or mapped, also removed
+// ones. It knows them only on Linux.
+func openBelow(dir string) (left []string) {
 	entries, _ := os.ReadDir("/proc/self/fd")
 	for _, e := range entries {
 		if to, err := os.Readlink("/proc/self/fd/" + e.Name()); err == nil && strings.HasPrefix(to, dir+"/") {

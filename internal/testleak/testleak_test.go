@@ -36,8 +36,8 @@ func TestLeft(t *testing.T) {
 		t.Errorf("files: %q", left)
 	}
 	if err := os.RemoveAll(filepath.Join(dir, "sub")); err == nil { // not on Windows
-		if _, err := os.Stat("/proc/self/fd"); err == nil && len(held(dir)) != 1 {
-			t.Errorf("descriptors: %q", held(dir))
+		if _, err := os.Stat("/proc/self/fd"); err == nil && len(openBelow(dir)) != 1 {
+			t.Errorf("descriptors: %q", openBelow(dir))
 		}
 	}
 	f.Close()
@@ -46,7 +46,7 @@ func TestLeft(t *testing.T) {
 	}
 	close(end)
 	<-ended
-	if left := append(files(dir), held(dir)...); len(left) > 0 {
+	if left := append(files(dir), openBelow(dir)...); len(left) > 0 {
 		t.Errorf("in the end: %q", left)
 	}
 	var b bytes.Buffer

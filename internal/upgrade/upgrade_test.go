@@ -1,5 +1,5 @@
-// Package upgrade restarts a cluster, node by node, from an older program to this
-// one while it works: three processes, built from two commits.
+// Package upgrade restarts processes from an older program to this one while they work, and
+// back: three that are a cluster, node by node, and one that is alone.
 package upgrade
 
 import (
@@ -13,6 +13,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 	"sync"
 	"syscall"
@@ -84,9 +85,10 @@ type order struct {
 	Job chronos.Job `json:"job"`
 }
 
-// cluster is three processes, with what their handlers did.
+// cluster is some processes, with what their handlers did.
 type cluster struct {
 	t     *testing.T
+	names []string
 	dir   string
 	peers []string
 	nodes map[string]*process
@@ -111,10 +113,13 @@ type process struct {
 	held    map[string]int // starts of a job without an end
 }
 
-func newCluster(t *testing.T) *cluster {
-	c := &cluster{t: t, dir: t.TempDir(), nodes: map[string]*process{}, starts: map[string]int{}, live: map[string]int{},
+func newCluster(t *testing.T, names ...string) *cluster {
+	c := &cluster{t: t, names: names, dir: t.TempDir(), nodes: map[string]*process{}, starts: map[string]int{}, live: map[string]int{},
 		most: map[string]int{}, tokens: map[string]uint64{}}
-	for _, name := range []string{"a", "b", "c"} {
+	for _, name := range names {
+		if len(names) == 1 {
+			break
+		}
 		l, err := net.Listen("tcp", "127.0.0.1:0")
 		if err != nil {
 			t.Fatal(err)
@@ -271,16 +276,6 @@ func (c *cluster) ask(node string, o order) (line, error) {
 	return line{}, nil
 }
 
-// settled waits until a condition holds.
-func (c *cluster) settled(what string, cond func() bool) {
-	c.t.Helper()
-	for begun := time.Now(); !cond(); time.Sleep(50 * time.Millisecond) {
-		if time.Since(begun) > patience {
-			c.t.Fatalf("%s: not within %v\n%s", what, patience, c.logOf("a"))
-		}
-	}
-}
-
 func (c *cluster) level(node string) int {
 	l, err := c.ask(node, order{Op: "status"})
 	if err != nil {
@@ -289,62 +284,163 @@ func (c *cluster) level(node string) int {
 	return l.Status.Level
 }
 
-// TestFromThePreviousProgram upgrades a cluster at work, one node after the other,
-// one of them after a kill. No instant is lost, none runs twice at once, and what
-// is new works in the end. Then one goes back, and is refused.
-func TestFromThePreviousProgram(t *testing.T) {
+// restart ends a process, and goes on with another program.
+func (c *cluster) restart(node, binary string, signal syscall.Signal) {
+	c.t.Helper()
+	c.stop(node, signal)
+	c.start(node, binary)
+	c.awaitReady(node)
+}
+
+// work puts jobs that are due every second, of which none may be left out.
+func (c *cluster) work() (begin time.Time) {
+	c.t.Helper()
+	for i := range jobs {
+		c.put("a", chronos.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: chronos.Every(time.Second), Misfire: chronos.MisfireAll, Overlap: chronos.OverlapBufferAll})
+	}
+	return time.Now().Truncate(time.Second).Add(2 * time.Second)
+}
+
+const jobs = 10
+
+// needsMore is a job that needs the newest feature level, and the field that the older program
+// would have to know.
+func needsMore() (job chronos.Job, field string) {
+	return chronos.Job{
+		ID: "newer", Handler: "work", Schedule: chronos.Every(time.Second), PauseAfterFailures: 3,
+		Concurrency: chronos.Concurrency{Key: "k", Rate: 1, Per: ratePeriod},
+	}, "Job.Concurrency.Rate"
+}
+
+const ratePeriod = 2 * time.Second
+
+// checkNewer checks that the job of needsMore runs as often as its rate allows.
+func (c *cluster) checkNewer(node, id string) {
+	c.t.Helper()
+	if level := c.level(node); level != newest {
+		c.t.Errorf("level %d with a job that needs %d", level, newest)
+	}
+	l, err := c.ask(node, order{Op: "ledger", Job: chronos.Job{ID: id}})
+	if err != nil {
+		c.t.Fatal(err)
+	}
+	var ends []time.Time // each attempt takes the same time
+	for _, x := range l.Rows {
+		if x.Status == chronos.StatusSucceeded {
+			ends = append(ends, x.EndedAt)
+		}
+	}
+	slices.SortFunc(ends, time.Time.Compare)
+	if len(ends) < 2 {
+		c.t.Errorf("%d successes in %d rows of a job that needs more", len(ends), len(l.Rows))
+	}
+	for i := 1; i < len(ends); i++ {
+		if between := ends[i].Sub(ends[i-1]); between < ratePeriod-time.Second { // a process may be late
+			c.t.Errorf("attempts %v apart, and one may start in %v", between, ratePeriod)
+		}
+	}
+}
+
+// newest is the feature level that needsMore asks for.
+const newest = 4
+
+// refuses reports whether the older program refuses a directory, and says what to do.
+func (c *cluster) refuses(node, older string) {
+	c.t.Helper()
+	c.stop(node, syscall.SIGTERM)
+	c.start(node, older)
+	select {
+	case <-c.nodes[node].gone:
+		if said := c.logOf(node); !strings.Contains(said, "upgrade") {
+			c.t.Errorf("the older program does not say what to do: %s", said)
+		}
+	case <-c.nodes[node].ready:
+		c.t.Error("the older program goes on where the newer one was")
+	case <-time.After(patience):
+		c.t.Error("the older program hangs on the newer one's directory")
+	}
+}
+
+// programs builds the older and this one.
+func programs(t *testing.T) (older, newer string) {
+	t.Helper()
 	if *previous == "" {
 		t.Skip("-previous names the commit to upgrade from: make upgrade")
 	}
-	older, newer := program(t, *previous), program(t, "")
-	c := newCluster(t)
-	for _, n := range []string{"a", "b", "c"} {
+	return program(t, *previous), program(t, "")
+}
+
+// A cluster at work is upgraded node by node, and goes back node by node; one node is killed each
+// time. No due time is lost, none runs twice. When a call has needed what is new, the older
+// program refuses.
+func TestClusterThereAndBack(t *testing.T) {
+	older, newer := programs(t)
+	c := newCluster(t, "a", "b", "c")
+	for _, n := range c.names {
 		c.start(n, older)
 	}
-	for _, n := range []string{"a", "b", "c"} {
+	for _, n := range c.names {
 		c.awaitReady(n)
 	}
-	for i := range 10 {
-		c.put("a", chronos.Job{ID: fmt.Sprint("job-", i), Handler: "work", Schedule: chronos.Every(time.Second), Misfire: chronos.MisfireAll, Overlap: chronos.OverlapBufferAll})
-	}
-	begin := time.Now().Truncate(time.Second).Add(2 * time.Second)
-	time.Sleep(3 * time.Second)
-	for i, n := range []string{"a", "b", "c"} {
-		signal := syscall.SIGTERM
-		if i == 1 {
-			signal = syscall.SIGKILL
-		}
-		c.stop(n, signal)
-		c.start(n, newer)
-		c.awaitReady(n)
-		if i < 2 {
-			keyed := chronos.Job{ID: "keyed", Handler: "work", Schedule: chronos.Every(time.Second), Concurrency: chronos.Concurrency{Key: "k"}}
-			if _, err := c.ask(n, order{Op: "put", Job: keyed}); err == nil || !strings.Contains(err.Error(), "Job.Concurrency") {
-				t.Errorf("a concurrency key while %d of 3 are upgraded: %v", i+1, err)
+	begin := c.work()
+	time.Sleep(2 * time.Second)
+	level := max(c.level("a"), 1)
+	job, field := needsMore()
+	roll := func(binary string) {
+		for i, n := range c.names {
+			c.restart(n, binary, []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM}[i])
+			if i == 0 && binary == newer {
+				if _, err := c.ask(n, order{Op: "put", Job: job}); err == nil || !strings.Contains(err.Error(), field) {
+					t.Errorf("a job that needs more while 1 of 3 is upgraded: %v", err)
+				}
 			}
+			time.Sleep(time.Second)
 		}
-		time.Sleep(2 * time.Second)
 	}
-	c.settled("the level rises", func() bool { return c.level("a") >= 2 && c.level("b") >= 2 && c.level("c") >= 2 })
-	c.put("b", chronos.Job{ID: "keyed", Handler: "work", Schedule: chronos.Every(time.Second), Concurrency: chronos.Concurrency{Key: "k"}})
-	time.Sleep(3 * time.Second)
-	end := time.Now().Add(-2 * time.Second)
-	for i := range 10 {
-		c.check(fmt.Sprint("job-", i), begin, end)
+	roll(newer)
+	if at := c.level("a"); at != level {
+		t.Errorf("level %d after the upgrade, %d before: there is no way back", at, level)
 	}
-	l, err := c.ask("c", order{Op: "ledger", Job: chronos.Job{ID: "keyed"}})
-	if err != nil || len(l.Rows) < 2 {
-		t.Errorf("%d rows of a job with a concurrency key: %v", len(l.Rows), err)
-	}
+	roll(older)
+	roll(newer)
+	c.put("b", job)
+	time.Sleep(4 * ratePeriod)
+	c.checkAll(begin)
+	c.checkNewer("c", job.ID)
+	c.refuses("c", older)
+}
 
-	c.stop("c", syscall.SIGTERM)
-	c.start("c", older)
-	select {
-	case <-c.nodes["c"].gone:
-	case <-c.nodes["c"].ready:
-		t.Error("the older program goes on where the newer one was")
-	case <-time.After(patience):
-		t.Error("the older program hangs on the newer one's directory")
+// The same with one process.
+func TestOneProcessThereAndBack(t *testing.T) {
+	older, newer := programs(t)
+	c := newCluster(t, "a")
+	c.start("a", older)
+	c.awaitReady("a")
+	begin := c.work()
+	time.Sleep(2 * time.Second)
+	job, _ := needsMore()
+	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
+		for _, binary := range []string{newer, older} {
+			c.restart("a", binary, signal)
+			time.Sleep(2 * time.Second)
+		}
+	}
+	c.restart("a", newer, syscall.SIGTERM)
+	if at := c.level("a"); at >= newest {
+		t.Errorf("level %d before anything has needed it", at)
+	}
+	c.put("a", job)
+	time.Sleep(4 * ratePeriod)
+	c.checkAll(begin)
+	c.checkNewer("a", job.ID)
+	c.refuses("a", older)
+}
+
+func (c *cluster) checkAll(begin time.Time) {
+	c.t.Helper()
+	end := time.Now().Add(-2 * time.Second)
+	for i := range jobs {
+		c.check(fmt.Sprint("job-", i), begin, end)
 	}
 }
 
@@ -359,7 +455,7 @@ func (c *cluster) put(node string, job chronos.Job) {
 // and against what ran.
 func (c *cluster) check(job string, begin, end time.Time) {
 	c.t.Helper()
-	for _, n := range []string{"a", "b", "c"} {
+	for _, n := range c.names {
 		l, err := c.ask(n, order{Op: "ledger", Job: chronos.Job{ID: job}})
 		if err != nil {
 			c.t.Fatal(err)
@@ -379,6 +475,9 @@ func (c *cluster) check(job string, begin, end time.Time) {
 		for _, x := range l.Rows {
 			if x.Status == chronos.StatusSucceeded && c.starts[job+x.Due.String()] == 0 {
 				c.t.Errorf("%s due %v succeeded and never started", job, x.Due)
+			}
+			if n := c.starts[job+x.Due.String()]; n > x.Attempt {
+				c.t.Errorf("%s due %v started %d times in %d attempts", job, x.Due, n, x.Attempt)
 			}
 		}
 		c.mu.Unlock()

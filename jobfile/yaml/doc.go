@@ -1,5 +1,5 @@
-// Package yaml reads job files in YAML. What a file says, and what is refused, is that of
-// package jobfile; line numbers are those of the YAML file.
+// Package yaml reads job files in YAML. They have the same fields as the JSON files of package
+// jobfile.
 //
 //	jobs:
 //	  - id: nightly
@@ -13,10 +13,11 @@
 //	      url: https://example.com/ping
 //	      bearer: {env: PING_TOKEN}
 //
-// Anchors, aliases and << work. Names at the top that begin with x- are passed over, so
-// that there is a place for what is shared. Booleans are true and false (yes and on are
-// texts), and dates are texts. One file is one document.
+// Anchors, aliases and << work. Names at the top that begin with x- are ignored, so that you can
+// keep shared parts there. Booleans are true and false; yes and on are texts, and so are dates.
+// Quote numbers that begin with 0, such as postal codes. A file is one document of up to 64 MiB and
+// 4,000,000 values, nested up to 100 levels deep.
 //
-// It is a module of its own (tags jobfile/yaml/v...), so that who writes JSON has no YAML
-// parser in the program. JSON is YAML: Parse reads what jobfile.Write writes.
+// JSON is valid YAML, so Parse also reads what jobfile.Write writes. This is a module of its own,
+// so that programs with JSON files do not contain a YAML parser.
 package yaml

@@ -1,6 +1,8 @@
 package yaml
 
 import (
+	"bytes"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -16,27 +18,28 @@ import (
 )
 
 const (
-	maxFile  = 64 << 20
 	maxDepth = 100
-	// maxValues bounds what aliases may come to: a short file can name a list of lists
-	// of lists a thousand times each.
-	maxValues = 1_000_000
+	// maxAliased bounds the values that aliases may come to: a short file can name a list
+	// of lists of lists a thousand times each.
+	maxAliased = 1_000_000
+	// maxValues bounds the values that are written out: half a million jobs have so many.
+	maxValues = 4_000_000
 	// maxRepeated bounds how many bytes of text aliases may repeat: a payload_json that
 	// names one long text over and over is all written out.
-	maxRepeated = maxFile
+	maxRepeated = 64 << 20
 )
 
-// Parse reads jobs from YAML: what jobfile.Parse reads from JSON, with the same fields
-// and the same errors. All that is wrong comes in one *jobfile.Error.
+// Parse reads jobs from YAML. The fields and the checks are those of jobfile.Parse. All problems
+// are in one *jobfile.Error.
 func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
-	b, err := io.ReadAll(io.LimitReader(r, maxFile+1))
+	b, err := jobfile.ReadText(r)
 	if err != nil {
-		return nil, fmt.Errorf("chronos: job file: %w", err)
-	}
-	if len(b) > maxFile {
-		return nil, problem(nil, "has more than %d MiB; split it, and give each part an owner of its own", maxFile>>20)
+		return nil, err
 	}
 	top, err := document(string(b))
+	if err != nil && json.Valid(b) { // with escapes that YAML lacks: "\ud83d\ude80" or "\/"
+		return jobfile.ParseWith(bytes.NewReader(b), o)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -48,7 +51,7 @@ func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
 	return jobfile.Decode(withoutExtras(v), o)
 }
 
-// document reads the only document of a file.
+// document parses a text that has exactly one YAML document.
 func document(text string) (*yaml.Node, error) {
 	dec := yaml.NewDecoder(strings.NewReader(text))
 	var doc, more yaml.Node
@@ -102,6 +105,7 @@ func withoutExtras(v jobfile.Value) jobfile.Value {
 // converter makes values of nodes.
 type converter struct {
 	values   int
+	aliased  int // of those, what stands there by an alias
 	bytes    int // of texts and names
 	repeated int // of those, what stands there by an alias
 	named    map[*yaml.Node]*anchored
@@ -125,9 +129,11 @@ func (c *converter) value(n *yaml.Node, depth int) (jobfile.Value, error) {
 	return v, err
 }
 
+// plain converts a YAML node to a value, with all that is in it. It limits how many values there
+// may be and how deep they are nested, because a small file could stand for millions.
 func (c *converter) plain(n *yaml.Node, depth int) (jobfile.Value, error) {
-	if c.values++; c.values > maxValues {
-		return jobfile.Value{}, problem(n, "comes to more than %d values, by aliases of aliases perhaps", maxValues)
+	if c.values++; c.values-c.aliased > maxValues {
+		return jobfile.Value{}, problem(n, "is behind %d values, which is the most that a file may have; split it", maxValues)
 	}
 	if depth > maxDepth {
 		return jobfile.Value{}, problem(n, "is nested more than %d deep", maxDepth)
@@ -156,14 +162,16 @@ func (c *converter) plain(n *yaml.Node, depth int) (jobfile.Value, error) {
 	return v, err
 }
 
-// alias is what stands at the anchor, which comes before; the place is that of the use.
+// alias returns the value that an alias (*name) stands for, with the position of the alias. It
+// limits how much a file may repeat in this way.
 func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
 	a := c.named[n.Alias]
 	if a == nil || !a.known {
 		return jobfile.Value{}, problem(n, "*%.40s is within what it stands for", n.Value)
 	}
-	if c.values += a.values; c.values > maxValues {
-		return jobfile.Value{}, problem(n, "comes to more than %d values, by aliases of aliases perhaps", maxValues)
+	c.values, c.aliased = c.values+a.values, c.aliased+a.values
+	if c.aliased > maxAliased {
+		return jobfile.Value{}, problem(n, "comes to more than %d values by aliases", maxAliased)
 	}
 	c.bytes, c.repeated = c.bytes+a.bytes, c.repeated+a.bytes
 	if c.repeated > maxRepeated {
@@ -174,6 +182,8 @@ func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
 	return v, nil
 }
 
+// fields converts the fields of a YAML mapping. With the key <<, it adds the fields of another
+// mapping. Those that are written out count.
 func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 	var own, merged []jobfile.Field
 	for i := 0; i+1 < len(n.Content); i += 2 {
@@ -212,7 +222,7 @@ func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 	return own, nil
 }
 
-// merge gives the fields of what stands behind <<.
+// merge returns the fields that << adds: those of a mapping, or of a list of mappings.
 func merge(key *yaml.Node, v jobfile.Value) (out []jobfile.Field, err error) {
 	switch v.Kind {
 	case jobfile.Object:
@@ -229,7 +239,7 @@ func merge(key *yaml.Node, v jobfile.Value) (out []jobfile.Field, err error) {
 	return nil, problem(key, "<< takes an object, or a list of some")
 }
 
-// scalar reads a single value. What YAML takes for a date is the text that it was.
+// scalar converts a single value. A date stays the text that it was.
 func scalar(n *yaml.Node, v *jobfile.Value) error {
 	switch n.ShortTag() {
 	case "!!null":
@@ -241,6 +251,9 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 		}
 		v.Kind, v.Text = jobfile.Bool, strconv.FormatBool(b)
 	case "!!int", "!!float":
+		if leadingZero.MatchString(n.Value) {
+			return problem(n, "is %.40s, a number that begins with 0, which YAML reads as another one; put a postal code or a phone number in quotes, and write a number without the 0", n.Value)
+		}
 		text, ok := number(n)
 		if !ok {
 			return problem(n, "is no number that JSON has")
@@ -254,9 +267,12 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 	return nil
 }
 
+var leadingZero = regexp.MustCompile(`^[-+]?0[0-9_]`)
+
 var plainNumber = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 
-// number writes a number as JSON does.
+// number returns a YAML number in the form that JSON has. It returns false if JSON has none, as for
+// infinity.
 func number(n *yaml.Node) (string, bool) {
 	if plainNumber.MatchString(n.Value) {
 		return n.Value, true

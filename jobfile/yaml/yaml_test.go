@@ -3,9 +3,10 @@ package yaml_test
 import (
 	"bytes"
 	"errors"
+	"fmt"
+	"io"
 	"os"
 	"reflect"
-	"regexp"
 	"strings"
 	"testing"
 	"time"
@@ -153,22 +154,20 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-// The page shows the same file in JSON and in YAML.
-func TestPage(t *testing.T) {
-	page, err := os.ReadFile("../../docs/moving.md")
-	if err != nil {
-		t.Fatal(err)
-	}
+// The package comments of jobfile and of this package show the same file.
+func TestComments(t *testing.T) {
 	o := jobfile.Options{LookupEnv: func(string) (string, bool) { return "s3cret", true }}
 	var written []string
-	for _, m := range regexp.MustCompile("(?s)```(json|yaml)\n(.*?)```").FindAllStringSubmatch(string(page), -1) {
-		parse := yaml.Parse
-		if m[1] == "json" {
-			parse = jobfile.ParseWith
-		}
-		jobs, err := parse(strings.NewReader(m[2]), o)
+	for _, c := range []struct {
+		file, begins string
+		parse        func(io.Reader, jobfile.Options) ([]chronos.Job, error)
+	}{
+		{"../doc.go", "{\n", jobfile.ParseWith},
+		{"doc.go", "jobs:\n", yaml.Parse},
+	} {
+		jobs, err := c.parse(strings.NewReader(shown(t, c.file, c.begins)), o)
 		if err != nil {
-			t.Fatalf("%v\n%s", err, m[2])
+			t.Fatalf("%s: %v", c.file, err)
 		}
 		var b bytes.Buffer
 		w := jobfile.WriteOptions{Secret: func(_, _ string) jobfile.Reference { return jobfile.Reference{Env: "PING_TOKEN"} }}
@@ -177,7 +176,52 @@ func TestPage(t *testing.T) {
 		}
 		written = append(written, b.String())
 	}
-	if len(written) != 2 || written[0] != written[1] {
+	if written[0] != written[1] {
 		t.Errorf("they are not the same: %s", written)
+	}
+}
+
+// shown returns the block of a package comment that begins with the given text.
+func shown(t *testing.T, file, begins string) string {
+	t.Helper()
+	text, err := os.ReadFile(file)
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, block, found := strings.Cut(string(text), "//\n//\t"+begins)
+	block, _, ends := strings.Cut(block, "\n//\n")
+	if !found || !ends {
+		t.Fatalf("%s shows no file", file)
+	}
+	return begins + strings.ReplaceAll("\n"+block, "\n//\t", "\n")[1:]
+}
+
+// TestFilesAsSaved reads files that programs and people write.
+func TestFilesAsSaved(t *testing.T) {
+	for _, c := range []struct{ name, text, want string }{
+		{"JSON of Python", `{"jobs": [{"id": "a", "handler": "h", "description": "\ud83d\ude80 a\/b"}]}`, "🚀 a/b"},
+		{"old Macs", "jobs:\r  - id: a\r    handler: h\r    description: x\r", "x"},
+		{"a byte-order mark and Windows", "\ufeffjobs:\r\n  - id: a\r\n    handler: h\r\n    description: x\r\n", "x"},
+		{"a postal code", "jobs:\n  - id: a\n    handler: h\n    payload_json: {dresden: 01067}\n", "line 4: is 01067, a number that begins with 0"},
+		{"a phone number", "jobs:\n  - id: a\n    handler: h\n    payload_json: {phone: 0891234567}\n", "line 4: is 0891234567, a number that begins with 0"},
+		{"a fraction", "jobs:\n  - id: a\n    handler: h\n    description: x\n    payload_json: [0.5, 0, -0.25, 0x1F]\n", "x"},
+	} {
+		jobs, err := yaml.Parse(strings.NewReader(c.text), jobfile.Options{})
+		switch {
+		case err != nil && !strings.Contains(err.Error(), c.want), err == nil && jobs[0].Description != c.want:
+			t.Errorf("%s: got %+v, %v, want %s", c.name, jobs, err, c.want)
+		}
+	}
+}
+
+// Many jobs are no aliases.
+func TestManyJobs(t *testing.T) {
+	var b strings.Builder
+	b.WriteString("jobs:\n")
+	for i := range 180_000 {
+		fmt.Fprintf(&b, "- {id: job-%d, handler: h, schedule: \"0 9 * * *\"}\n", i)
+	}
+	if jobs, err := yaml.Parse(strings.NewReader(b.String()), jobfile.Options{}); err != nil || len(jobs) != 180_000 {
+		t.Errorf("%d jobs, %v", len(jobs), err)
 	}
 }

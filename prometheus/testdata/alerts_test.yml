@@ -18,6 +18,7 @@ tests:
       - {series: 'chronos_disk_free_bytes{instance="a"}', values: '50x30'}
       - {series: 'chronos_disk_size_bytes{instance="a"}', values: '100x30'}
     alert_rule_test:
+      - {eval_time: 20m, alertname: ChronosDown}
       - {eval_time: 20m, alertname: ChronosJobOverdue}
       - {eval_time: 20m, alertname: ChronosNoLeader}
       - {eval_time: 20m, alertname: ChronosElections}
@@ -69,3 +70,31 @@ tests:
         exp_alerts:
           - exp_labels: {severity: page, instance: a}
             exp_annotations: {summary: "the disk of a is full, or nearly"}
+  - interval: 1m # Prometheus 3 writes whole numbers of le with a fraction
+    input_series:
+      - {series: 'chronos_attempt_lateness_seconds_bucket{instance="a", handler="h", le="10.0"}', values: '0+57x30'}
+      - {series: 'chronos_attempt_lateness_seconds_count{instance="a", handler="h"}', values: '0+60x30'}
+    alert_rule_test:
+      - eval_time: 25m
+        alertname: ChronosLate
+        exp_alerts:
+          - exp_labels: {severity: ticket}
+            exp_annotations: {summary: "5% of first attempts begin more than 10 s late"}
+  - interval: 1m # the scrape job has another name than the rule expects
+    input_series:
+      - {series: 'up{job="billing", instance="a"}', values: '1x30'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ChronosDown
+        exp_alerts:
+          - exp_labels: {severity: page, job: chronos}
+            exp_annotations: {summary: "no scrape job is named chronos"}
+  - interval: 1m
+    input_series:
+      - {series: 'up{job="chronos", instance="a"}', values: '0x30'}
+    alert_rule_test:
+      - eval_time: 6m
+        alertname: ChronosDown
+        exp_alerts:
+          - exp_labels: {severity: page, job: chronos, instance: a}
+            exp_annotations: {summary: "a is not scraped"}

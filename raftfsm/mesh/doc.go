@@ -1,19 +1,16 @@
 // Package mesh connects the nodes of a cluster over one port each.
 //
-// Every connection begins with a hello: which cluster, which node, what for.
-// The listening side answers with its own name or with a refusal, so that two
-// clusters never mix, and a node that is reached under another one's address is
-// found out. Identity is the name of the node; addresses are where it was last
-// heard of, and may change with every start.
+// Every connection begins with a hello, which names the cluster, the node and the purpose. The
+// listening side answers with its own name or with a refusal. So two clusters never mix, and a node
+// notices if another one answers at an address. A node is identified by its name. Its address is
+// only where it was last known to be, and may change with every start.
 //
-// The hello tells the epoch, too: how often the cluster was recovered from the
-// loss of its majority. Who was left behind by a recovery is refused, whichever
-// side calls.
+// The hello also has the epoch: how often the cluster was recovered from the loss of its majority.
+// A node that a recovery has left behind is refused, whichever side connects.
 //
-// The hello is no authentication. Who must not take part has to be kept out by
-// Listener and Dial: mutual TLS, a private network.
+// The hello does not authenticate anyone. Config.Listener and Config.Dial must keep out everyone
+// who may not take part, for example with mutual TLS or a private network.
 //
-// A stranger can hold one of a bounded number of places for a bounded time, and
-// is read a bounded number of bytes; then the connection is closed. Who has said
-// its hello can have a bounded number of connections, and all together, too.
+// The number of connections without a hello is bounded, and so are the time and the bytes that each
+// may take. After the hello, the number of connections is bounded for each node and in total.
 package mesh

@@ -5,37 +5,36 @@ import (
 	"strings"
 )
 
-// Epoch says how often a cluster was recovered from the loss of its majority, and
-// by which list of members: "2-5f0c93a1b2c4". A cluster that never was is at
-// Unrecovered; "" is the epoch of a node that has no state yet, or does not know
-// it yet, and goes with any.
+// Epoch says how often a cluster was recovered from the loss of its majority, and by which list of
+// members: "2-5f0c93a1b2c4". A cluster that was never recovered is at Unrecovered. The epoch "" is
+// that of a node which has no state yet, or does not know its epoch yet. It matches every other.
 //
-// Members that were lost are at an earlier one for good. Their log and the
-// cluster's have parted, so nothing may be taken from them nor given to them.
+// Members that a recovery has left behind stay at an earlier epoch permanently. Their log has
+// diverged from that of the cluster, so the two must not exchange anything.
 type Epoch string
 
 // Unrecovered is the epoch in which a cluster begins.
 const Unrecovered Epoch = "0"
 
-// Relation is how another node's epoch stands to one's own.
+// Relation says how another node's epoch compares to this node's.
 type Relation int
 
 // The relations.
 const (
 	Same  Relation = iota // or one of the two is ""
-	Older                 // the other one was left behind
-	Newer                 // one was left behind oneself
-	Apart                 // both were recovered, each by another list
+	Older                 // the other node was left behind
+	Newer                 // this node was left behind
+	Apart                 // both were recovered, with different lists of members
 )
 
-// Number is how often the cluster was recovered.
+// Number returns how often the cluster was recovered.
 func (e Epoch) Number() uint64 {
 	digits, _, _ := strings.Cut(string(e), "-")
-	n, _ := strconv.ParseUint(digits, 10, 64) // what is no number is no recovery
+	n, _ := strconv.ParseUint(digits, 10, 64) // anything else than a number counts as 0
 	return n
 }
 
-// Compare tells how other stands to e.
+// Compare returns how other compares to e.
 func (e Epoch) Compare(other Epoch) Relation {
 	switch {
 	case e == "" || other == "" || e == other:

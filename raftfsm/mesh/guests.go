@@ -7,24 +7,23 @@ import (
 	"time"
 )
 
-// A node with a certificate is heard, but need not be honest, or whole: so many
-// connections one has at most, and so many all of them together. An honest node
-// has fewer than ten.
+// Even a node with a valid certificate may be faulty or hostile. So the connections that others
+// make are bounded, for each node and in total. A node that works has fewer than ten.
 const (
 	guestsPerNode = 32
 	guestsMax     = 1024
-	// guestsQuiet is how long nothing more is said of connections that were too many.
+	// guestsQuiet is the least time between two log messages about too many connections.
 	guestsQuiet = time.Minute
 )
 
 var errCrowd = errors.New("mesh: too many connections are open already")
 
-// guests are the connections that others made and that are served.
+// guests are the open connections that other nodes have made, after their hello.
 type guests struct {
 	byNode map[string][]net.Conn // oldest first
 	of     map[net.Conn]string
-	said   time.Time // when that there were too many
-	unsaid int       // how many were too many since
+	said   time.Time // when too many connections were last logged
+	unsaid int       // how many were too many since then
 }
 
 func newGuests() guests {
@@ -36,21 +35,25 @@ func (g *guests) add(node string, conn net.Conn) {
 	g.of[conn] = node
 }
 
-func (g *guests) remove(conn net.Conn) {
+// remove forgets a connection, if another node has made it. If that node has no other one, remove
+// returns its name.
+func (g *guests) remove(conn net.Conn) (left string) {
 	node, ok := g.of[conn]
 	if !ok {
-		return
+		return ""
 	}
 	delete(g.of, conn)
-	left := slices.DeleteFunc(g.byNode[node], func(c net.Conn) bool { return c == conn })
-	g.byNode[node] = left
-	if len(left) == 0 {
-		delete(g.byNode, node)
+	others := slices.DeleteFunc(g.byNode[node], func(c net.Conn) bool { return c == conn })
+	g.byNode[node] = others
+	if len(others) > 0 {
+		return ""
 	}
+	delete(g.byNode, node)
+	return node
 }
 
-// full tells whether a node's next connection is one too many, and which of its own
-// has to go for it; nil if it has none.
+// full reports whether a node's next connection is one too many. oldest is the node's own
+// connection to close for it, nil if it has none.
 func (g *guests) full(node string) (yes bool, oldest net.Conn) {
 	have := g.byNode[node]
 	if len(have) < guestsPerNode && len(g.of) < guestsMax {
@@ -62,14 +65,14 @@ func (g *guests) full(node string) (yes bool, oldest net.Conn) {
 	return true, have[0]
 }
 
-// admit takes in a connection whose hello was heard. A node that has too many
-// loses its oldest: after a cut of the network that is one whose other end is gone.
-// When all have too many together, who has none gets none, and the others go on.
+// admit accepts a connection after its hello. If the node has too many, its oldest one is closed:
+// after a network partition, the other end of that is probably gone. If all nodes together have too
+// many, a node without a connection is refused, so that the others keep theirs.
 func (m *Mesh) admit(node string, conn net.Conn) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if _, ok := m.conns[conn]; !ok {
-		return ErrClosed // it had to go while it was heard
+		return ErrClosed // it was closed during its hello
 	}
 	full, oldest := m.guests.full(node)
 	switch {
@@ -84,8 +87,15 @@ func (m *Mesh) admit(node string, conn net.Conn) error {
 	return nil
 }
 
-// complain says, now and then, that there were too many connections.
-func (m *Mesh) complain(node string, from net.Addr) {
+// HasConnectionFrom reports whether a connection is open that a node has made.
+func (m *Mesh) HasConnectionFrom(node string) bool {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return len(m.guests.byNode[node]) > 0
+}
+
+// logCrowd logs that there were too many connections, at most once in guestsQuiet.
+func (m *Mesh) logCrowd(node string, from net.Addr) {
 	m.mu.Lock()
 	n, now := m.guests.unsaid, time.Now()
 	if n == 0 || !m.guests.said.IsZero() && now.Sub(m.guests.said) < guestsQuiet {

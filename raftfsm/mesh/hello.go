@@ -16,16 +16,16 @@ const (
 	Commands Kind = 'C'
 )
 
-// hello is the first thing on a connection, and all that a stranger is read:
+// hello is the first message on a connection, and all that is read from an unauthenticated peer:
 //
 //	CHRM  version  kind  length (2 bytes)  cluster  node  address  epoch
 //
-// with a length byte in front of each text. The answer is
+// with a length byte before each text. The answer is
 //
 //	CHRM  version  verdict  length (2 bytes)  node  epoch
 //
-// The epoch of a cluster that was never recovered is left out: so nodes from before
-// there were epochs understand it.
+// The epoch of a cluster that was never recovered is left out, because older releases do not know
+// epochs.
 type hello struct {
 	kind                Kind
 	cluster, node, addr string
@@ -53,25 +53,27 @@ const (
 	notYet
 )
 
-// Errors of Dial that callers tell apart.
+// Errors of Dial that callers can distinguish.
 var (
-	// ErrCluster: the other side belongs to another cluster.
+	// ErrCluster means that the other node belongs to another cluster.
 	ErrCluster = errors.New("mesh: it belongs to another cluster")
-	// ErrNode: under the address there is another node.
+	// ErrNode means that another node answers at the address.
 	ErrNode = errors.New("mesh: another node answers there")
-	// ErrEpoch: one of the two was left behind when the cluster was recovered.
+	// ErrEpoch means that one of the two nodes was left behind when the cluster was recovered.
 	ErrEpoch = errors.New("mesh: it is of another epoch of the cluster")
-	// ErrNotYet: the other node is still opening, and takes no entries yet.
+	// ErrNotYet means that the other node is still opening, and accepts no log entries yet.
 	ErrNotYet = errors.New("mesh: it is still opening")
-	// ErrUnknown: nobody has said where that node is.
+	// ErrUnknown means that no address of the node is known.
 	ErrUnknown = errors.New("mesh: no address is known")
-	// ErrClosed: the mesh was closed.
+	// ErrClosed means that the mesh was closed.
 	ErrClosed = errors.New("mesh: closed")
 
 	errStranger = errors.New("mesh: not a node of this kind")
 )
 
-func frame(code byte, texts ...string) ([]byte, error) {
+// encodeFrame encodes the first message on a connection, a hello, or the answer to it. code is the
+// kind of connection, or the verdict.
+func encodeFrame(code byte, texts ...string) ([]byte, error) {
 	var body []byte
 	for _, text := range texts {
 		if len(text) > maxText {
@@ -84,8 +86,8 @@ func frame(code byte, texts ...string) ([]byte, error) {
 	return append(b, body...), nil
 }
 
-// readFrame reads a frame of so many texts and an epoch, and no byte more than its
-// size.
+// readFrame reads a hello or an answer. It stores the texts of the message and the epoch, and
+// returns the code. It reads no byte after the message.
 func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byte, err error) {
 	var head [headSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -123,7 +125,7 @@ func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byt
 	return head[len(magic)+1], nil
 }
 
-// countTexts is how many texts there are in a body, if it is made of texts.
+// countTexts returns how many texts a body has, if it consists of texts.
 func countTexts(body []byte) (n int) {
 	for ; len(body) > 0; n++ {
 		body = body[min(len(body), 1+int(body[0])):]
@@ -131,7 +133,7 @@ func countTexts(body []byte) (n int) {
 	return n
 }
 
-// withEpoch are the texts of a frame of an epoch.
+// withEpoch returns the texts of a frame, with the epoch unless that is Unrecovered.
 func withEpoch(epoch Epoch, texts ...string) []string {
 	if epoch == Unrecovered {
 		return texts
@@ -140,7 +142,7 @@ func withEpoch(epoch Epoch, texts ...string) []string {
 }
 
 func (h hello) encode() ([]byte, error) {
-	return frame(byte(h.kind), withEpoch(h.epoch, h.cluster, h.node, h.addr)...)
+	return encodeFrame(byte(h.kind), withEpoch(h.epoch, h.cluster, h.node, h.addr)...)
 }
 
 func readHello(r io.Reader) (h hello, err error) {
@@ -149,7 +151,8 @@ func readHello(r io.Reader) (h hello, err error) {
 	return h, err
 }
 
-// readAnswer reads the listening side's verdict, name and epoch.
+// readAnswer reads the answer to a hello: the name and epoch of the node at the other end. It
+// returns an error if that refuses the connection.
 func readAnswer(r io.Reader) (node string, epoch Epoch, err error) {
 	code, err := readFrame(r, answerLimit, &epoch, &node)
 	if err != nil {

@@ -10,9 +10,11 @@ import (
 	"slices"
 	"sync"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/lasting"
 )
 
-// Config says who a node is and how it reaches the others.
+// Config describes a node, and how it reaches the others.
 type Config struct {
 	Cluster  string // shared by all nodes
 	Node     string // name of this one, unique in the cluster
@@ -20,24 +22,28 @@ type Config struct {
 	Dial     func(ctx context.Context, addr string) (net.Conn, error)
 	Peers    map[string]string // addresses of nodes, this one's included
 	Logger   *slog.Logger
-	// Epoch tells the node's own, false while it is not known: then Raft's
-	// connections have to wait. nil: Unrecovered.
+	// Epoch returns the node's epoch, and false while that is not known: until then, connections
+	// for Raft are refused. If it is nil, the epoch is Unrecovered.
 	Epoch func() (Epoch, bool)
-	// OnEpoch hears of nodes that were refused because of theirs. It may be nil.
+	// OnEpoch is called when a connection was refused because the other node has another epoch. It
+	// may be nil.
 	OnEpoch func(node string, theirs Epoch)
+	// OnLeave is called in a goroutine of its own when the last connection that a node had made has
+	// ended, except by Suspend and Close. Close waits for it. It may be nil.
+	OnLeave func(node string)
 }
 
 const (
 	helloTimeout = 5 * time.Second
-	// strangersMax is how many connections may be at their hello at once. Who has
-	// been at it for longest gives way: a node says it at once.
+	// strangersMax is how many connections may be without a complete hello at once. One more closes
+	// the oldest, because a node sends its hello immediately.
 	strangersMax = 128
-	// heardMax is how many nodes are known from nothing but their own hello.
+	// heardMax is how many nodes are remembered whose address is known only from their own hello.
 	heardMax    = 1024
 	partTimeout = 500 * time.Millisecond
 )
 
-// Mesh is one node's end of all connections.
+// Mesh holds all connections between this node and the others.
 type Mesh struct {
 	cfg     Config
 	serve   map[Kind]func(node string, conn net.Conn)
@@ -46,17 +52,19 @@ type Mesh struct {
 
 	mu        sync.Mutex
 	book      map[string]string
-	heard     []string // nodes in the book of which only their hello told, oldest first
+	heard     []string // nodes in book whose address is known only from their hello, oldest first
 	conns     map[net.Conn]struct{}
-	strangers []net.Conn // those that are at their hello, oldest first
+	strangers []net.Conn // connections without a complete hello, oldest first
 	guests    guests
-	off       bool // suspended
+	twinAt    time.Time         // when another process with this node's name was logged
+	deaf      lasting.Condition // the listener cannot accept connections
+	off       bool              // suspended
 	down      bool
 }
 
-// New makes a mesh. serve says who takes incoming connections of a kind; each
-// runs in a goroutine of its own, which Close waits for, and ends when its
-// connection does. Nothing is accepted before Start.
+// New creates a mesh, which accepts connections after Start. serve has a function for each kind of
+// incoming connection. Each call has its own goroutine, and must return when its connection ends,
+// because Close waits for it.
 func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 	return &Mesh{
 		cfg: cfg, serve: serve, closing: make(chan struct{}),
@@ -67,18 +75,20 @@ func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 // Start accepts connections until Close.
 func (m *Mesh) Start() { m.owned.Go(m.accept) }
 
+// accept accepts connections until the mesh closes. After an error it waits and tries again.
 func (m *Mesh) accept() {
 	for wait := 5 * time.Millisecond; ; {
 		conn, err := m.cfg.Listener.Accept()
 		if err == nil {
 			wait = 5 * time.Millisecond
-			m.greet(conn)
+			m.deaf.End(m.cfg.Logger, "chronos: cluster port accepts connections again")
+			m.serveNew(conn)
 			continue
 		}
 		if m.closed() || errors.Is(err, net.ErrClosed) {
 			return
 		}
-		m.cfg.Logger.Warn("chronos: the cluster port accepts nothing for a moment", "error", err)
+		m.deaf.Warn(m.cfg.Logger, "chronos: cluster port cannot accept connections; retrying", "error", err)
 		select { // out of file descriptors, for example
 		case <-time.After(wait):
 			wait = min(2*wait, time.Second)
@@ -88,17 +98,17 @@ func (m *Mesh) accept() {
 	}
 }
 
-// greet hears a new connection's hello. If too many are at theirs, the one that
-// takes longest has had its time.
-func (m *Mesh) greet(conn net.Conn) {
+// serveNew reads the hello of a new connection in the background. If that is right, it serves the
+// connection, and closes it otherwise.
+func (m *Mesh) serveNew(conn net.Conn) {
 	if !m.track(conn) {
 		return
 	}
-	m.line(conn)
+	m.joinLine(conn)
 	m.owned.Go(func() {
-		serve, node, err := m.hear(conn)
+		serve, node, err := m.answerHello(conn)
 		m.leaveLine(conn)
-		m.complain(node, conn.RemoteAddr())
+		m.logCrowd(node, conn.RemoteAddr())
 		if err != nil {
 			m.cfg.Logger.Debug("chronos: connection to the cluster port refused", "from", conn.RemoteAddr(), "error", err)
 			m.drop(conn)
@@ -108,8 +118,26 @@ func (m *Mesh) greet(conn net.Conn) {
 	})
 }
 
-// line puts a connection with the others that are at their hello.
-func (m *Mesh) line(conn net.Conn) {
+// twinQuiet is the least time between two log messages about another process with this node's name,
+// which keeps trying to connect.
+const twinQuiet = 10 * time.Minute
+
+// accuse logs that another process has this node's name, at most once in twinQuiet.
+func (m *Mesh) accuse(node string, from net.Addr) {
+	m.mu.Lock()
+	news := m.twinAt.IsZero() || time.Since(m.twinAt) >= twinQuiet
+	if news {
+		m.twinAt = time.Now()
+	}
+	m.mu.Unlock()
+	if news {
+		m.cfg.Logger.Error("chronos: two processes have the same node name", "node", node, "addr", from)
+	}
+}
+
+// joinLine adds a connection to those without a complete hello. If there are too many, it closes the
+// oldest.
+func (m *Mesh) joinLine(conn net.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if len(m.strangers) >= strangersMax {
@@ -125,8 +153,10 @@ func (m *Mesh) leaveLine(conn net.Conn) {
 	m.strangers = slices.DeleteFunc(m.strangers, func(c net.Conn) bool { return c == conn })
 }
 
-// hear reads the hello and answers it.
-func (m *Mesh) hear(conn net.Conn) (serve func(string, net.Conn), node string, err error) {
+// answerHello reads the hello of a connection and answers it. It refuses nodes of another cluster
+// or epoch, and those with this node's own name. Otherwise it returns the function that serves this
+// kind of connection.
+func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node string, err error) {
 	if err := conn.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return nil, "", err
 	}
@@ -145,7 +175,7 @@ func (m *Mesh) hear(conn net.Conn) (serve func(string, net.Conn), node string, e
 		answer, err = wrongCluster, fmt.Errorf("%w: %q", ErrCluster, h.cluster)
 	case h.node == m.cfg.Node:
 		answer, err = itself, fmt.Errorf("mesh: another process says that it is %q, too", h.node)
-		m.cfg.Logger.Error("chronos: two processes have the same node name", "node", h.node, "from", conn.RemoteAddr())
+		m.accuse(h.node, conn.RemoteAddr())
 	case serve == nil:
 		answer, err = unknownKind, fmt.Errorf("mesh: unknown kind %q", byte(h.kind))
 	case ours.Compare(h.epoch) != Same:
@@ -159,18 +189,19 @@ func (m *Mesh) hear(conn net.Conn) (serve func(string, net.Conn), node string, e
 			return nil, h.node, err
 		}
 	}
-	b, frameErr := frame(byte(answer), withEpoch(ours, m.cfg.Node)...)
+	b, frameErr := encodeFrame(byte(answer), withEpoch(ours, m.cfg.Node)...)
 	if frameErr != nil {
 		return nil, "", frameErr
 	}
 	if _, writeErr := conn.Write(b); err != nil || writeErr != nil {
 		return nil, "", errors.Join(err, writeErr)
 	}
-	m.hearOf(h.node, h.addr)
+	m.noteAddress(h.node, h.addr)
 	return serve, h.node, conn.SetDeadline(time.Time{})
 }
 
-// Dial connects to a node, wherever it was last heard of.
+// Dial connects to a node at its last known address. Both nodes check that they belong to the same
+// cluster.
 func (m *Mesh) Dial(ctx context.Context, kind Kind, node string) (net.Conn, error) {
 	addr := m.Addr(node)
 	if addr == "" {
@@ -183,14 +214,16 @@ func (m *Mesh) Dial(ctx context.Context, kind Kind, node string) (net.Conn, erro
 	if !m.track(conn) {
 		return nil, ErrClosed
 	}
-	if err := m.introduce(ctx, conn, kind, node); err != nil {
+	if err := m.sendHello(ctx, conn, kind, node); err != nil {
 		m.drop(conn)
 		return nil, fmt.Errorf("node %q at %s: %w", node, addr, err)
 	}
 	return &tracked{conn, m}, nil
 }
 
-func (m *Mesh) introduce(ctx context.Context, conn net.Conn, kind Kind, node string) error {
+// sendHello says on a new connection who this node is and what it wants, and checks that the right
+// node answers.
+func (m *Mesh) sendHello(ctx context.Context, conn net.Conn, kind Kind, node string) error {
 	deadline := time.Now().Add(helloTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(deadline) {
 		deadline = d
@@ -219,7 +252,7 @@ func (m *Mesh) introduce(ctx context.Context, conn net.Conn, kind Kind, node str
 	return conn.SetDeadline(time.Time{})
 }
 
-// epoch is the node's own, and whether it is known yet.
+// epoch returns the node's own epoch, and whether it is known yet.
 func (m *Mesh) epoch() (Epoch, bool) {
 	if m.cfg.Epoch == nil {
 		return Unrecovered, true
@@ -233,14 +266,14 @@ func (m *Mesh) differs(node string, theirs Epoch) {
 	}
 }
 
-// Addr is where a node was last heard of, "" if nowhere.
+// Addr returns the last known address of a node, "" if none is known.
 func (m *Mesh) Addr(node string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.book[node]
 }
 
-// Learn notes where a node is.
+// Learn records the address of a node. It ignores an empty one.
 func (m *Mesh) Learn(node, addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -250,9 +283,9 @@ func (m *Mesh) Learn(node, addr string) {
 	}
 }
 
-// hearOf notes where a node says that it is. Of those whom nobody else knows the
-// newest are remembered.
-func (m *Mesh) hearOf(node, addr string) {
+// noteAddress notes the address that a node has given in its hello. Of the nodes that are known
+// only from that, it keeps the newest heardMax.
+func (m *Mesh) noteAddress(node, addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if addr == "" {
@@ -267,8 +300,9 @@ func (m *Mesh) hearOf(node, addr string) {
 	m.book[node] = addr
 }
 
-// Suspend takes the node off the network, or brings it back: every connection is
-// closed, and none is accepted or made. It returns what was before.
+// Suspend disconnects the node from the others, or lets it connect again. While the mesh is
+// suspended, all connections are closed, and none is accepted or made. Suspend returns whether it
+// was suspended before.
 func (m *Mesh) Suspend(off bool) (before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -285,18 +319,20 @@ func (m *Mesh) disconnectLocked() {
 	}
 }
 
-// dropLocked lets go of a connection, and has it closed. Nobody waits for it but
-// Close of the mesh.
+// dropLocked removes a connection and closes it in the background. Only Close of the mesh waits for
+// that.
 func (m *Mesh) dropLocked(conn net.Conn) {
 	if _, ok := m.conns[conn]; ok {
 		delete(m.conns, conn)
-		m.guests.remove(conn)
+		if node := m.guests.remove(conn); node != "" && m.cfg.OnLeave != nil && !m.down && !m.off {
+			m.owned.Go(func() { m.cfg.OnLeave(node) })
+		}
 		m.owned.Go(func() { part(conn) })
 	}
 }
 
-// part closes a connection. TLS takes leave, and gives the other side, which may
-// not read, five seconds to hear it; here it has fewer.
+// part closes a connection. TLS sends a last message, and waits up to five seconds for a peer that
+// does not read. part waits only for partTimeout.
 func part(conn net.Conn) {
 	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
 		t := time.AfterFunc(partTimeout, func() { secure.NetConn().Close() })
@@ -305,8 +341,8 @@ func part(conn net.Conn) {
 	conn.Close()
 }
 
-// Close ends it: nothing is accepted any more, every connection is closed, and
-// who serves one has returned.
+// Close closes the listener and all connections, and waits until the functions that serve them have
+// returned.
 func (m *Mesh) Close() error {
 	m.mu.Lock()
 	if m.down {
@@ -328,8 +364,8 @@ func (m *Mesh) closed() bool {
 	return m.down
 }
 
-// track takes a connection into care; it is closed at once, and false, while the
-// mesh is suspended and after Close.
+// track registers a connection, so that Suspend and Close can close it. While the mesh is suspended
+// or closed, it closes the connection at once and returns false.
 func (m *Mesh) track(conn net.Conn) bool {
 	m.mu.Lock()
 	taken := !m.down && !m.off
@@ -349,7 +385,7 @@ func (m *Mesh) drop(conn net.Conn) {
 	m.dropLocked(conn)
 }
 
-// tracked is a connection that Close of the mesh closes, too.
+// tracked is a connection that the mesh can close as well.
 type tracked struct {
 	net.Conn
 	mesh *Mesh

@@ -355,7 +355,7 @@ func TestHelloWithoutEpoch(t *testing.T) {
 	if got, err := readHello(strings.NewReader(string(b))); err != nil || got != h {
 		t.Errorf("%+v, %v", got, err)
 	}
-	answer, err := frame(byte(welcome), withEpoch(Unrecovered, "n")...)
+	answer, err := encodeFrame(byte(welcome), withEpoch(Unrecovered, "n")...)
 	if err != nil {
 		t.Fatal(err)
 	}

@@ -31,7 +31,7 @@ func commands(t *testing.T) (setting string, out []command) {
 	for _, m := range said {
 		out = append(out, command{m[2], m[1]})
 	}
-	if n := strings.Count(block, "curl "); n < 6 || n != len(out) {
+	if n := strings.Count(block, "curl "); n < 5 || n != len(out) {
 		t.Fatalf("%d of %d commands say their status", len(out), n)
 	}
 	setting, _, _ = strings.Cut(block, "\n")
@@ -61,9 +61,6 @@ func request(t *testing.T, args []string) *http.Request {
 	header := http.Header{}
 	for i := 1; i < len(args); i++ {
 		switch args[i] {
-		case "-I":
-			method = http.MethodHead
-			continue
 		case "-u", "-X", "-H", "-d":
 		default:
 			if strings.HasPrefix(args[i], "-") || target != "" {
@@ -120,7 +117,7 @@ func TestCommandsOfTheDocs(t *testing.T) {
 	setting, all := commands(t)
 	env := map[string]string{"CHRONOS": strings.Replace(strings.TrimPrefix(setting, "CHRONOS="), "127.0.0.1:8080", dashboard(t), 1), "CHRONOS_PASSWORD": "secret"}
 	client := &http.Client{Transport: &http.Transport{DisableKeepAlives: true}}
-	has := []string{`"id":"rebuild-index"`, `"note":"after the import"`, `"key":"after-the-import"`, "", `"code":"precondition-failed"`, ""}
+	has := []string{`"schedule_in_words"`, `"id":"rebuild-index"`, `"note":"after the import"`, `"key":"after-the-import"`, `"code":"precondition-failed"`}
 	for i, c := range all {
 		resp, err := client.Do(request(t, words(c.line, env)))
 		if err != nil {

@@ -1,9 +1,9 @@
-// Dashboard serves the API and the dashboard of a scheduler behind basic
-// authentication: two people, one of whom may only look.
+// Dashboard serves the dashboard and the API of a scheduler with basic authentication. Of its two
+// users, one may only look.
 //
 //	CHRONOS_PASSWORD=secret go run ./examples/dashboard
 //
-// Then open http://127.0.0.1:8080/chronos/ and sign in as "operator" or "viewer".
+// Open http://127.0.0.1:8080/chronos/ and sign in as "operator" or "viewer".
 package main
 
 import (
@@ -19,6 +19,7 @@ import (
 	"net/http"
 	"os"
 	"os/signal"
+	"syscall"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -29,7 +30,8 @@ func main() {
 	addr := flag.String("addr", "127.0.0.1:8080", "where to listen")
 	dir := flag.String("dir", "", "the directory of the scheduler; empty: in memory")
 	flag.Parse()
-	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
+	context.AfterFunc(ctx, stop) // a second signal ends the process at once
 	var lc net.ListenConfig
 	l, err := lc.Listen(ctx, "tcp", *addr)
 	if err == nil {

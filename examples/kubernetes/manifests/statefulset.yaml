@@ -6,9 +6,9 @@ metadata:
 spec:
   serviceName: chronos
   replicas: 3 # odd, and CHRONOS_REPLICAS below
-  # A new cluster begins when all of its nodes are there. An update still takes one
-  # pod after the other, each when the one before is ready.
-  podManagementPolicy: Parallel
+  # An update deletes a pod only while all are ready. With Parallel it would also do so
+  # while another one is down, and two of three are the majority.
+  podManagementPolicy: OrderedReady
   updateStrategy: {type: RollingUpdate}
   minReadySeconds: 10
   selector:

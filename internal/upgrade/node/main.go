@@ -1,4 +1,4 @@
-// Command node is one process of a cluster, for the test of rolling upgrades. It
+// Command node is one process of a cluster, or one that is alone, for the tests of upgrades. It
 // is built with this tree and with an older one, so it uses only what both have.
 // It takes orders on its standard input, one JSON object a line, and writes what
 // happens to its standard output.
@@ -55,7 +55,7 @@ func say(l line) {
 func main() {
 	node := flag.String("node", "", "name of this node")
 	dir := flag.String("dir", "", "its directory")
-	peers := flag.String("peers", "", "name=address of all, with commas")
+	peers := flag.String("peers", "", "name=address of all, with commas; without it the node is alone")
 	flag.Parse()
 	out.Encoder = json.NewEncoder(os.Stdout)
 	if err := run(*node, *dir, *peers); err != nil {
@@ -64,9 +64,17 @@ func main() {
 	}
 }
 
+// run runs one node of a cluster, or a scheduler of its own if peers is empty. The test that
+// started this process sends it orders on standard input.
 func run(node, dir, peers string) error {
 	c := &chronos.Cluster{ID: "upgrade", Lease: 3 * time.Second}
-	for _, one := range strings.Split(peers, ",") {
+	if peers == "" { // it is alone
+		c = nil
+	}
+	for one := range strings.SplitSeq(peers, ",") {
+		if c == nil {
+			break
+		}
 		name, addr, _ := strings.Cut(one, "=")
 		c.Peers = append(c.Peers, chronos.Peer{Node: name, Addr: addr})
 		if name != node {
@@ -89,7 +97,7 @@ func run(node, dir, peers string) error {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	go obeyAll(ctx, s)
+	go carryOutOrders(ctx, s)
 	say(line{Kind: "ready"})
 	err = s.Run(ctx)
 	if closed := s.Close(); err == nil {
@@ -110,14 +118,15 @@ func work(ctx context.Context, x chronos.Execution) error {
 	}
 }
 
-func obeyAll(ctx context.Context, s *chronos.Scheduler) {
+// carryOutOrders reads orders from standard input, and writes an answer to each.
+func carryOutOrders(ctx context.Context, s *chronos.Scheduler) {
 	in := bufio.NewScanner(os.Stdin)
 	for in.Scan() {
 		var o order
 		err := json.Unmarshal(in.Bytes(), &o)
 		a := line{Kind: "answer", N: o.N}
 		if err == nil {
-			err = obey(ctx, s, o, &a)
+			err = carryOut(ctx, s, o, &a)
 		}
 		if err != nil {
 			a.Err = err.Error()
@@ -126,7 +135,8 @@ func obeyAll(ctx context.Context, s *chronos.Scheduler) {
 	}
 }
 
-func obey(ctx context.Context, s *chronos.Scheduler, o order, a *line) error {
+// carryOut does what one order of the test says, and adds the outcome to the answer.
+func carryOut(ctx context.Context, s *chronos.Scheduler, o order, a *line) error {
 	ctx, cancel := context.WithTimeout(ctx, 20*time.Second)
 	defer cancel()
 	switch o.Op {

@@ -1,0 +1,248 @@
+package chronoshttp
+
+import (
+	"bytes"
+	"encoding"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"mime"
+	"net/http"
+	"reflect"
+	"strings"
+	"time"
+	"unicode/utf8"
+
+	"github.com/chronos-go/chronos/jobfile"
+)
+
+// readBody decodes the JSON body of a request, and refuses fields that the call does not know. An
+// empty body is left as it is if the call allows that.
+func (c *call) readBody(into any) error {
+	body, err := io.ReadAll(c.r.Body)
+	var large *http.MaxBytesError
+	switch {
+	case errors.As(err, &large):
+		return problem{Status: http.StatusRequestEntityTooLarge, Code: codeTooLarge, Detail: fmt.Sprintf("the body may have %d bytes (Config.MaxBody)", large.Limit)}
+	case err != nil:
+		return problem{Status: http.StatusBadRequest, Code: codeInvalid, Detail: "the body cannot be read"}
+	case len(body) == 0 && c.route.empty:
+		return nil
+	}
+	media, params, err := mime.ParseMediaType(c.r.Header.Get("Content-Type"))
+	if err != nil || media != "application/json" {
+		return problem{Status: http.StatusUnsupportedMediaType, Code: codeMediaType, Detail: "send Content-Type: application/json"}
+	}
+	if body, err = utf8Body(body, params["charset"]); err != nil {
+		return err
+	}
+	if err := checkBody(body, reflect.TypeOf(into)); err != nil {
+		return err
+	}
+	if err := json.Unmarshal(body, into); err != nil {
+		return bodyProblem(err)
+	}
+	return nil
+}
+
+// utf8Body converts a body to UTF-8. It knows the most common encodings.
+func utf8Body(body []byte, charset string) ([]byte, error) {
+	switch strings.ToLower(charset) {
+	case "", "utf-8", "utf8", "us-ascii", "utf-16", "utf-16le", "utf-16be":
+		var err error
+		if body, err = jobfile.ReadText(bytes.NewReader(body)); err != nil {
+			return nil, invalid("body", "cannot be read")
+		}
+	case "iso-8859-1", "latin1":
+		out := make([]byte, 0, len(body))
+		for _, b := range body {
+			out = utf8.AppendRune(out, rune(b))
+		}
+		return out, nil
+	default:
+		return nil, problem{Status: http.StatusUnsupportedMediaType, Code: codeMediaType, Detail: fmt.Sprintf("the charset %.40q is unknown here; send UTF-8", charset)}
+	}
+	for i := 0; i < len(body); {
+		r, n := utf8.DecodeRune(body[i:])
+		if r == utf8.RuneError && n == 1 {
+			return nil, invalid("body", fmt.Sprintf("is not UTF-8 (at byte %d); encode it as UTF-8, or name its charset in Content-Type", i))
+		}
+		i += n
+	}
+	return body, nil
+}
+
+// bodyCheck walks over a body beside the type that it is decoded into. encoding/json alone
+// takes a name twice, and does not say in which field a time or a duration is wrong. What
+// it says quotes nothing of the body: secrets may be in there.
+type bodyCheck struct{ dec *json.Decoder }
+
+func checkBody(body []byte, t reflect.Type) error {
+	c := bodyCheck{json.NewDecoder(bytes.NewReader(body))}
+	c.dec.UseNumber()
+	if err := c.checkValue("", t); err != nil {
+		return bodyProblem(err)
+	}
+	if _, err := c.dec.Token(); !errors.Is(err, io.EOF) {
+		return invalid("body", "has something behind its JSON value")
+	}
+	return nil
+}
+
+var (
+	timeType = reflect.TypeFor[time.Time]()
+	spanType = reflect.TypeFor[duration]()
+	rawType  = reflect.TypeFor[json.RawMessage]()
+	textType = reflect.TypeFor[encoding.TextUnmarshaler]()
+)
+
+// checkValue checks that the next JSON value of a body is what the type t is decoded from. Its
+// errors name the field, and say what to write. A nil type accepts any value.
+func (c bodyCheck) checkValue(path string, t reflect.Type) error {
+	for t != nil && t.Kind() == reflect.Pointer {
+		t = t.Elem()
+	}
+	if t == rawType || t != nil && t.Kind() == reflect.Interface {
+		t = nil
+	}
+	token, err := c.dec.Token()
+	if err != nil {
+		return err
+	}
+	if token == nil || t == nil {
+		if delim, ok := token.(json.Delim); ok {
+			return c.checkItems(path, nil, delim)
+		}
+		return nil
+	}
+	name := path
+	if name == "" {
+		name = "body"
+	}
+	delim, nested := token.(json.Delim)
+	if want := kindFor(t); kindOf(token) != want {
+		if t == spanType && kindOf(token) == "a number" {
+			return invalid(name, `has no unit; write it as text, such as "90s" or "5m"`)
+		}
+		return invalid(name, fmt.Sprintf("is %s where %s is wanted", kindOf(token), want))
+	}
+	if nested {
+		return c.checkItems(path, t, delim)
+	}
+	if text, _ := token.(string); t == timeType {
+		if _, err := time.Parse(time.RFC3339Nano, text); err != nil {
+			return invalid(name, "needs RFC 3339, as in 2026-01-02T15:04:05Z")
+		}
+	} else if t == spanType {
+		if _, err := jobfile.ParseDuration(text); err != nil {
+			return invalid(name, "is not a duration; write it like 90s, 5m or 1h30m")
+		}
+	}
+	return nil
+}
+
+// kindFor returns the kind of JSON value that a type is decoded from, for error texts.
+func kindFor(t reflect.Type) string {
+	if t == timeType || reflect.PointerTo(t).Implements(textType) || t.Kind() == reflect.Slice && t.Elem().Kind() == reflect.Uint8 {
+		return "a text"
+	}
+	switch t.Kind() {
+	case reflect.String:
+		return "a text"
+	case reflect.Bool:
+		return "true or false"
+	case reflect.Struct, reflect.Map:
+		return "an object"
+	case reflect.Slice, reflect.Array:
+		return "a list"
+	}
+	return "a number"
+}
+
+// kindOf returns what kind of JSON value a token begins, for error texts.
+func kindOf(token json.Token) string {
+	switch token := token.(type) {
+	case string:
+		return "a text"
+	case bool:
+		return "true or false"
+	case json.Delim:
+		if token == '{' {
+			return "an object"
+		}
+		return "a list"
+	}
+	return "a number"
+}
+
+// checkItems checks the fields of an object or the items of a list, up to its end. It refuses
+// unknown fields, and those that occur twice.
+func (c bodyCheck) checkItems(path string, t reflect.Type, open json.Delim) error {
+	seen := map[string]bool{}
+	for i := 0; c.dec.More(); i++ {
+		at, of := fmt.Sprintf("%s[%d]", path, i), t
+		if open == '{' {
+			token, err := c.dec.Token()
+			if err != nil {
+				return err
+			}
+			name, _ := token.(string)
+			if at = strings.TrimPrefix(path+"."+name, "."); seen[name] {
+				return invalid(at, "appears twice; leave one of them out")
+			}
+			seen[name] = true
+			if t != nil && t.Kind() == reflect.Struct {
+				var known bool
+				if of, known = fieldType(t, name); !known {
+					return invalid(at, "is no field of this call")
+				}
+			} else if t != nil {
+				of = t.Elem()
+			}
+		} else if t != nil {
+			of = t.Elem()
+		}
+		if err := c.checkValue(at, of); err != nil {
+			return err
+		}
+	}
+	_, err := c.dec.Token()
+	return err
+}
+
+// fieldType returns the type of the struct field that a JSON name is decoded into.
+func fieldType(t reflect.Type, name string) (reflect.Type, bool) {
+	for i := range t.NumField() {
+		f := t.Field(i)
+		tag, _, _ := strings.Cut(f.Tag.Get("json"), ",")
+		if f.Anonymous && tag == "" {
+			if inner, ok := fieldType(f.Type, name); ok {
+				return inner, true
+			}
+		}
+		if strings.EqualFold(tag, name) && tag != "-" {
+			return f.Type, true
+		}
+	}
+	return nil, false
+}
+
+// bodyProblem explains why a body cannot be decoded.
+func bodyProblem(err error) error {
+	var p problem
+	var syntax *json.SyntaxError
+	switch {
+	case errors.As(err, &p):
+		return p
+	case errors.As(err, &syntax):
+		return invalid("body", fmt.Sprintf("is not JSON (at byte %d)", syntax.Offset))
+	case errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF):
+		return invalid("body", "is cut off")
+	}
+	var kind *json.UnmarshalTypeError
+	if errors.As(err, &kind) && kind.Field != "" {
+		return invalid(kind.Field, "is out of range")
+	}
+	return invalid("body", "is not what this call takes")
+}

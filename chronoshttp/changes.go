@@ -1,0 +1,52 @@
+package chronoshttp
+
+import (
+	"errors"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// jobChangeJSON is one change of a job.
+type jobChangeJSON struct {
+	Kind    chronos.EventKind `json:"kind" doc:"job.put, job.deleted, job.paused or job.resumed"`
+	At      time.Time         `json:"at" doc:"when it was committed"`
+	Job     string            `json:"job" doc:"which job"`
+	Version uint64            `json:"version" doc:"of the job, after the change"`
+	Actor   string            `json:"actor,omitempty" doc:"who asked for it; chronos: a policy of the job"`
+	Note    string            `json:"note,omitempty" doc:"and why"`
+}
+
+// changesJSON is a page of them.
+type changesJSON struct {
+	Recorded   bool            `json:"recorded" doc:"false: changes are recorded from feature level 4 on, and the cluster does not use that yet"`
+	Items      []jobChangeJSON `json:"items" doc:"newest first"`
+	NextCursor string          `json:"next_cursor,omitempty" doc:"for the next page; absent: this is the last one"`
+}
+
+// listChanges lists who changed jobs.
+func listChanges(c *call) error {
+	limit, err := c.page()
+	if err != nil {
+		return err
+	}
+	out, last := changesJSON{Recorded: true, Items: []jobChangeJSON{}}, ""
+	for change, err := range c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: c.param("cursor"), Limit: limit + 1}) {
+		if errors.Is(err, chronos.ErrConflict) {
+			out.Recorded = false
+			break
+		}
+		if err != nil {
+			return err
+		}
+		if len(out.Items) == limit {
+			out.NextCursor = last
+			break
+		}
+		last = change.ID
+		out.Items = append(out.Items, jobChangeJSON{
+			Kind: change.Kind, At: change.At, Job: change.Job, Version: change.Version, Actor: change.Actor, Note: change.Note,
+		})
+	}
+	return c.send(out)
+}

@@ -1,0 +1,69 @@
+package chronoshttp
+
+import (
+	"encoding/json"
+	"maps"
+	"net/http"
+	"os"
+	"reflect"
+	"slices"
+	"strings"
+	"testing"
+	"time"
+)
+
+// putExamples are the bodies of a PUT that openapi.json shows.
+var putExamples = object{
+	"handler": object{
+		"summary": "Call a function of the program on weekdays at 9, and try three times",
+		"value": putJSON{
+			Definition: definitionJSON{
+				Schedule: "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI", Handler: "send-invoices", Labels: map[string]string{"team": "billing"},
+				Timeout: duration(5 * time.Minute), Retry: &retryJSON{MaxAttempts: 3},
+			},
+			Note: "after the outage of Monday",
+		},
+	},
+	"webhook": object{
+		"summary": "Send a request every hour",
+		"value":   json.RawMessage(`{"definition": {"schedule": "@every 1h", "webhook": {"url": "https://example.com/sync", "bearer": "token-of-the-receiver"}}}`),
+	},
+}
+
+// TestPutExamples puts the bodies that openapi.json and docs/http.md show.
+func TestPutExamples(t *testing.T) {
+	page, err := os.ReadFile("../docs/http.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	_, rest, _ := strings.Cut(string(page), "```json\n")
+	fromDocs, _, _ := strings.Cut(rest, "```")
+	request := spec.operation(&routes[slices.IndexFunc(routes, func(rt route) bool { return rt.name == "putJob" })])["requestBody"].(object)
+	shown := request["content"].(object)["application/json"].(object)["examples"].(object)
+	open(t, func(t *testing.T, r *rig) {
+		r.call("PUT", base+"/jobs/docs", fromDocs).want(http.StatusOK)
+		for _, name := range slices.Sorted(maps.Keys(shown)) {
+			body, err := json.Marshal(shown[name].(object)["value"])
+			if err != nil {
+				t.Fatal(err)
+			}
+			r.call("PUT", base+"/jobs/"+name, string(body)).want(http.StatusOK)
+		}
+	})
+}
+
+// TestDefinitionIsDocumented compares the table of docs/http.md with the fields that a
+// definition has.
+func TestDefinitionIsDocumented(t *testing.T) {
+	page, err := os.ReadFile("../docs/http.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	fields := reflect.TypeFor[definitionJSON]()
+	for i := range fields.NumField() {
+		name, _, _ := strings.Cut(fields.Field(i).Tag.Get("json"), ",")
+		if !strings.Contains(string(page), "`"+name+"`") {
+			t.Errorf("docs/http.md does not name the field %s of a definition", name)
+		}
+	}
+}

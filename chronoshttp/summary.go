@@ -1,0 +1,98 @@
+package chronoshttp
+
+import "github.com/chronos-go/chronos"
+
+// summaryJSON counts jobs by state. A job can be in several.
+type summaryJSON struct {
+	Total   int       `json:"total" doc:"how many jobs there are"`
+	Failing int       `json:"failing" doc:"whose newest executions failed"`
+	Overdue int       `json:"overdue" doc:"that have not succeeded in time"`
+	Active  int       `json:"active" doc:"that have unfinished executions"`
+	Paused  int       `json:"paused" doc:"whose schedule is paused"`
+	Items   []jobJSON `json:"items" doc:"the failing jobs, by ID; as many as limit allows"`
+}
+
+// summarizeJobs answers with how many jobs there are, fail, are overdue or paused, and with the
+// failing ones. So the dashboard can show these first, and read the list of all jobs page by page.
+func summarizeJobs(c *call) error {
+	limit, err := c.page()
+	if err != nil {
+		return err
+	}
+	filter, err := c.jobFilter()
+	if err != nil {
+		return err
+	}
+	out := summaryJSON{Items: []jobJSON{}}
+	for j, err := range c.sched().JobsAfter(c.ctx, filter.labels, "") {
+		if err != nil {
+			return err
+		}
+		if !filter.wants(j) {
+			continue
+		}
+		out.count(j.State)
+		if j.State.Failures == 0 || len(out.Items) == limit {
+			continue
+		}
+		shown, err := c.showJob(j)
+		if err != nil {
+			return err
+		}
+		out.Items = append(out.Items, shown)
+	}
+	return c.send(out)
+}
+
+// count adds a job to the numbers of the summary.
+func (s *summaryJSON) count(st chronos.JobState) {
+	s.Total++
+	if st.Failures > 0 {
+		s.Failing++
+	}
+	if st.Overdue {
+		s.Overdue++
+	}
+	if st.Unfinished+st.Buffered > 0 {
+		s.Active++
+	}
+	if st.Paused {
+		s.Paused++
+	}
+}
+
+// showJob shows a job with the error that it failed with last.
+func (c *call) showJob(j chronos.Job) (jobJSON, error) {
+	out := showJob(j)
+	if j.State.Failures == 0 {
+		return out, nil
+	}
+	var err error
+	out.State.LastError, err = c.lastError(j.ID)
+	return out, err
+}
+
+// lastError returns the error of a job's newest failed execution, "" if there is none among the
+// newest 100. It does not look further, because a list needs this for every failing job.
+func (c *call) lastError(job string) (string, error) {
+	for _, limit := range []int{5, 100} {
+		n := 0
+		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: job, Limit: limit}) {
+			if err != nil {
+				return "", err
+			}
+			if failed(x.Status) {
+				return x.Error, nil
+			}
+			n++
+		}
+		if n < limit {
+			break
+		}
+	}
+	return "", nil
+}
+
+func failed(s chronos.Status) bool {
+	return s == chronos.StatusFailed || s == chronos.StatusTimedOut || s == chronos.StatusLost
+}

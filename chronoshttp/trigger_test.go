@@ -1,0 +1,38 @@
+package chronoshttp
+
+import (
+	"fmt"
+	"net/http"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// A trigger for later can be moved and canceled while it waits, and its job is not deleted by mistake.
+func TestTriggerLater(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "job"})
+		at := func(d time.Duration) string { return fmt.Sprintf(`{"at": %q}`, time.Now().Add(d).Format(time.RFC3339)) }
+		later := func() string {
+			x := decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", at(time.Hour)).want(http.StatusAccepted))
+			if x.Final || time.Until(x.At) < 59*time.Minute {
+				t.Errorf("%+v", x)
+			}
+			return base + "/executions/" + x.ID
+		}
+		moved, canceled := later(), later()
+		later()
+		if s := decode[jobJSON](r.get(base + "/jobs/job").want(http.StatusOK)).State; s.Triggers != 3 || s.NextTrigger.IsZero() {
+			t.Errorf("%+v", s)
+		}
+		r.call("POST", canceled+":cancel?unless_started=true", nil).want(http.StatusOK)
+		r.call("POST", moved+":move", at(time.Minute)).want(http.StatusOK)
+		r.pass(2 * time.Minute)
+		equal(t, "moved", decode[executionJSON](r.get(moved).want(http.StatusOK)).Status, chronos.StatusSucceeded)
+		r.call("POST", moved+":move", at(time.Minute)).problem(http.StatusConflict, codeConflict, "")
+		r.call("DELETE", base+"/jobs/job", nil).problem(http.StatusConflict, codeConflict, "")
+		r.call("DELETE", base+"/jobs/job", nil, "If-Match", "*").problem(http.StatusConflict, codeConflict, "")
+		r.call("DELETE", base+"/jobs/job?drop_triggers=true", nil, "If-Match", "*").want(http.StatusNoContent)
+	})
+}

@@ -1,0 +1,108 @@
+// Package cronschedule gives the due times of Chronos to other schedulers. A program that stays with
+// robfig/cron, River or gocron gets correct changes of the clock and the whole notation of
+// docs/schedules.md: business days, exceptions, "every other Tuesday". The package links neither
+// those schedulers nor the storage of Chronos.
+//
+// A [Schedule] is a cron.Schedule of robfig/cron and a river.PeriodicSchedule. [Gocron] is a
+// gocron.Cron. To replace the parser of robfig/cron, and leave all calls of AddFunc as they are:
+//
+//	type parser struct{}
+//
+//	func (parser) Parse(text string) (cron.Schedule, error) { return cronschedule.Parse(text, time.Local) }
+//
+//	c := cron.New(cron.WithParser(parser{}))
+//
+// A schedule that was combined in Go has a text, too: that of chronos.Schedule.MarshalText.
+//
+// Some texts mean something else than in robfig/cron. docs/moving.md lists them.
+package cronschedule
+
+import (
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/localzone"
+	"github.com/chronos-go/chronos/internal/schedule"
+)
+
+// Schedule has the due times of a text. Parse makes one. The zero Schedule is never due.
+type Schedule struct{ times *schedule.Schedule }
+
+// Parse reads a schedule: a cron expression, or the complete text form of a chronos.Schedule. The
+// zone is for texts that name none; nil is UTC. For time.Local, Parse looks up the machine's zone,
+// as chronos.LocalZone does.
+//
+// It refuses what only Chronos can do: @after, which needs the end of the last run, and jitter=. An
+// H needs a seed=, because a text has no job ID.
+func Parse(text string, zone *time.Location) (Schedule, error) {
+	times, err := parse(text, zone)
+	if bad := (*schedule.Error)(nil); errors.As(err, &bad) {
+		return Schedule{}, errors.New("cronschedule: " + bad.Message())
+	}
+	if err != nil {
+		return Schedule{}, fmt.Errorf("cronschedule: %w", err)
+	}
+	return Schedule{times}, nil
+}
+
+func parse(text string, zone *time.Location) (*schedule.Schedule, error) {
+	specs, err := schedule.Parse(text)
+	if err != nil {
+		return nil, err
+	}
+	if _, err := schedule.Review(specs); err != nil {
+		return nil, err
+	}
+	name, err := zoneName(zone)
+	if err != nil {
+		return nil, err
+	}
+	zoned := schedule.Zoned(text, specs)
+	for i := range specs {
+		if zoned>>i&1 == 0 {
+			specs[i].Zone = name
+		}
+		switch {
+		case specs[i].Kind == schedule.KindAfter:
+			return nil, &schedule.Error{Field: "@after", Reason: "counts from the end of a run, which only Chronos knows", Hint: "write @every", Pos: -1}
+		case specs[i].Jitter != 0:
+			return nil, &schedule.Error{Field: "jitter", Reason: "is added by Chronos, and has no effect here", Hint: "leave it out", Pos: -1}
+		}
+	}
+	if schedule.Hashed(specs) {
+		return nil, &schedule.Error{Field: "H", Reason: "stands for a value that depends on the job", Hint: `add "; seed=" and the job's name`, Pos: -1}
+	}
+	return schedule.Compile(specs...)
+}
+
+// zoneName returns the name by which every machine finds the zone.
+func zoneName(zone *time.Location) (string, error) {
+	switch zone {
+	case nil:
+		return "UTC", nil
+	case time.Local:
+		local, err := localzone.Find()
+		if err != nil {
+			return "", err
+		}
+		return local.String(), nil
+	}
+	if schedule.Fixed(zone) {
+		return "", &schedule.Error{Field: "zone", Reason: fmt.Sprintf("%q has a fixed offset and is not known by that name", zone), Hint: `load an IANA zone: "Etc/GMT-2" is UTC+2`, Pos: -1}
+	}
+	return zone.String(), nil
+}
+
+// Next returns the first due time after t, in the location of t. It returns the zero Time if there
+// is none.
+func (s Schedule) Next(t time.Time) time.Time {
+	if s.times == nil {
+		return time.Time{}
+	}
+	next, ok := s.times.Next(t)
+	if !ok {
+		return time.Time{}
+	}
+	return next.In(t.Location())
+}

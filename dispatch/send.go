@@ -1,0 +1,130 @@
+package dispatch
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/http/httptrace"
+	"net/url"
+	"strings"
+	"sync/atomic"
+	"time"
+)
+
+// How much of a response is read after the part that is kept as output, and for how long.
+// After that, its status code decides.
+const (
+	maxDiscard  = 1 << 20
+	discardTime = 10 * time.Second
+)
+
+// sendWebhook sends the request of a webhook and reads the response. The body of the response
+// becomes the attempt's output, without secrets.
+func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
+	w := a.Webhook
+	ctx, cancel := context.WithCancel(ctx)
+	defer cancel()
+	if a.LoadPayload != nil {
+		payload, err := a.LoadPayload(ctx)
+		if err != nil {
+			return returned{err: err}
+		}
+		a.Payload = payload
+	}
+	req, err := w.request(ctx, a, time.Now())
+	if err != nil {
+		return returned{err: Permanent(err)}
+	}
+	client := *d.client
+	if a.AtMostOnce {
+		client = *d.once()
+	}
+	client.CheckRedirect = w.redirect
+	if transport := transportOf(&client); transport != nil && len(w.Secrets) > 0 {
+		client.Transport = &signer{transport, w, a}
+	}
+	resp, err := client.Do(req)
+	if err != nil {
+		return returned{err: sendError(req, err)}
+	}
+	defer resp.Body.Close()
+	limit := d.cfg.MaxOutput
+	if w.MaxResponse > 0 {
+		limit = min(limit, w.MaxResponse)
+	}
+	body, truncated, err := readBody(resp.Body, limit, cancel)
+	text := w.redactor().text(body, truncated)
+	a.output.set([]byte(text[:min(len(text), limit)]), truncated || len(text) > limit)
+	r := w.evaluate(resp, time.Now())
+	if r.err == nil && err != nil {
+		r.err = fmt.Errorf("webhook answered %s, but its response broke off: %w", statusText(resp.StatusCode), err)
+	}
+	return r
+}
+
+// readBody returns at most limit bytes of a response. It then reads up to maxDiscard more
+// bytes, for up to discardTime, because a response that breaks off shows that the receiver did
+// not finish. When that time has passed, it calls cancel, which must end the request.
+func readBody(body io.Reader, limit int, cancel context.CancelFunc) (text string, truncated bool, err error) {
+	b, err := io.ReadAll(io.LimitReader(body, int64(limit)+1))
+	if err != nil || len(b) <= limit {
+		return string(b[:min(len(b), limit)]), err != nil, err
+	}
+	var enough atomic.Bool
+	timer := time.AfterFunc(discardTime, func() {
+		enough.Store(true)
+		cancel()
+	})
+	defer timer.Stop()
+	if _, err = io.CopyN(io.Discard, body, maxDiscard); errors.Is(err, io.EOF) || enough.Load() {
+		err = nil
+	}
+	return string(b[:limit]), true, err
+}
+
+// signer is a transport that signs a request when it has a connection. The request may have
+// waited for one longer than a receiver accepts a signature.
+type signer struct {
+	transport *http.Transport
+	webhook   *Webhook
+	attempt   *Attempt
+}
+
+// RoundTrip signs a request again when its connection is ready, because a request may wait for one
+// for so long that receivers would refuse the first signature as too old. A request without a
+// signature is sent as it is: it follows a redirect to another origin.
+func (s *signer) RoundTrip(req *http.Request) (*http.Response, error) {
+	if req.Header.Get(headerSignature) == "" {
+		return s.transport.RoundTrip(req)
+	}
+	header := req.Header.Clone()
+	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
+		_ = s.webhook.sign(header, s.attempt, time.Now()) // cannot fail: the request was signed before
+	}}
+	req = req.WithContext(httptrace.WithClientTrace(req.Context(), trace))
+	req.Header = header
+	return s.transport.RoundTrip(req)
+}
+
+var errLocation = errors.New("the answer is a redirect to what is not a URL")
+
+// sendError describes a request that got no response. Most such failures may be temporary. A
+// refused address or redirect is permanent.
+func sendError(req *http.Request, err error) error {
+	target, cause := req.URL.String(), err
+	var wrapped *url.Error
+	if errors.As(err, &wrapped) {
+		target, cause = wrapped.URL, wrapped.Err
+	}
+	if strings.HasPrefix(cause.Error(), "failed to parse Location") {
+		cause = errLocation // the text of net/http would quote the URL
+	}
+	described := fmt.Errorf("%s %s: %w", req.Method, cleanURL(target), cause)
+	var blocked *BlockedError
+	if errors.As(err, &blocked) || errors.Is(err, errDowngrade) {
+		return Permanent(described)
+	}
+	return described
+}

@@ -1,0 +1,31 @@
+package chronos
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// TestTranslatedErrorSaysItOnce: an error from within has its public name, and the text does not
+// repeat the problem.
+func TestTranslatedErrorSaysItOnce(t *testing.T) {
+	for _, c := range []struct {
+		err, name error
+		text      string
+	}{
+		{fmt.Errorf("%w: 3 MiB free", store.ErrDiskFull), ErrDiskFull, "chronos: disk full: 3 MiB free"},
+		{fmt.Errorf("%w: bad block", store.ErrCorrupt), ErrCorrupt, "chronos: data is damaged: bad block"},
+		{fmt.Errorf("restore: %w", store.ErrDiskFull), ErrDiskFull, "chronos: disk full: restore: disk full"},
+		{store.ErrClosed, ErrClosed, "chronos: closed"},
+		{raftfsm.ErrNoLeader, ErrNoLeader, "chronos: no leader"},
+		{raftfsm.ErrWrongNode, ErrConflict, "chronos: conflict: " + raftfsm.ErrWrongNode.Error()},
+	} {
+		err := translate(c.err)
+		if err.Error() != c.text || !errors.Is(err, c.name) || !errors.Is(err, c.err) {
+			t.Errorf("%v is translated to %q, want %q", c.err, err, c.text)
+		}
+	}
+}

@@ -1,0 +1,93 @@
+package main
+
+import (
+	"bytes"
+	"database/sql"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testdb"
+	"github.com/chronos-go/chronos/internal/testleak"
+)
+
+func TestMain(m *testing.M) {
+	if os.Getenv(killAt) != "" {
+		os.Exit(orderUntilKilled())
+	}
+	os.Exit(testleak.Run(m))
+}
+
+// eachDatabase runs a test with SQLite and with PostgreSQL.
+func eachDatabase(t *testing.T, test func(t *testing.T, driver, source string)) {
+	t.Run("SQLite", func(t *testing.T) { test(t, "sqlite", sqlite(filepath.Join(t.TempDir(), "shop.db"))) })
+	t.Run("PostgreSQL", func(t *testing.T) { test(t, "pgx", testdb.Postgres(t)) })
+}
+
+func TestOutbox(t *testing.T) {
+	eachDatabase(t, func(t *testing.T, driver, source string) {
+		if driver == "sqlite" {
+			source = "" // the program makes its own
+		}
+		var out bytes.Buffer
+		if err := show(t.Context(), &out, source); err != nil {
+			t.Fatal(err)
+		}
+		text := out.String()
+		for _, want := range []string{
+			"order 2, a second order with that number, was rolled back: ",
+			"\nconfirmed order 1: a kettle\nconfirmed order 2: a lamp\nconfirmed order 3: a chair\n",
+		} {
+			if !strings.Contains(text, want) {
+				t.Errorf("%q is missing in\n%s", want, text)
+			}
+		}
+	})
+}
+
+// An item that no job takes stays, and holds up no other.
+func TestDrainKeepsWhatFails(t *testing.T) {
+	ctx := t.Context()
+	db, err := sql.Open("sqlite", sqlite(filepath.Join(t.TempDir(), "shop.db")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if _, err := newShop(ctx, db, s); err != nil {
+		t.Fatal(err)
+	}
+	const items = 250 // more than are read at a time
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	for i := range items {
+		job := "confirm"
+		if i%100 == 0 {
+			job = "unknown"
+		}
+		if err := enqueue(ctx, tx, job, order{Number: i}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	if err := tx.Commit(); err != nil {
+		t.Fatal(err)
+	}
+	if err := drain(ctx, db, s); err == nil || !strings.Contains(err.Error(), `3 items stay in the outbox; the first: job "unknown"`) {
+		t.Error(err)
+	}
+	var left int
+	if err := db.QueryRowContext(ctx, `SELECT count(*) FROM outbox`).Scan(&left); err != nil || left != 3 {
+		t.Errorf("%d items are left, %v", left, err)
+	}
+	if job, err := s.Get(ctx, "confirm"); err != nil || job.State.Unfinished != items-3 {
+		t.Errorf("%d executions wait, %v", job.State.Unfinished, err)
+	}
+}

@@ -1,0 +1,159 @@
+// Package agent is a node's part in running jobs. It keeps the node's session and lease,
+// hands assigned attempts to the dispatcher, commits their results, and lets attempts finish
+// when the node stops. In a cluster it also starts the leader's work.
+package agent
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/leader"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Config is what an Agent needs from its scheduler.
+type Config struct {
+	Name         string // of the node
+	Labels       []*store.Label
+	Concurrency  int
+	DrainTimeout time.Duration // negative: no limit
+	Logger       *slog.Logger
+	// Dispatch says how attempts run. The agent adds the functions by which the dispatcher
+	// reports to it.
+	Dispatch dispatch.Config
+
+	// Cluster is nil if the node is alone.
+	Cluster *Cluster
+
+	// Now is the wall clock.
+	Now func() time.Time
+	// Propose commits a command, and stamps it with the wall clock.
+	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
+	// EnableLevel enables a feature level for a call that works only then, if all members know it.
+	EnableLevel func(ctx context.Context, level uint32, call string)
+	// Verdict returns the error for a result that is not CODE_OK.
+	Verdict func(*raftfsm.Result) error
+	// SweepRestore removes what an aborted restore has left.
+	SweepRestore func(context.Context) error
+	// OriginName and LabelMap convert what handlers see of a record.
+	OriginName func(store.Origin) string
+	LabelMap   func([]*store.Label) map[string]string
+	// ParentsPayload returns the body of a webhook that has no payload and follows other
+	// executions, given its ID and how many it follows.
+	ParentsPayload func(ctx context.Context, execution string, parents int) ([]byte, error)
+}
+
+// Cluster is what an Agent needs to take part in a cluster.
+type Cluster struct {
+	Addr            string // where the others reach this node
+	Lease           time.Duration
+	RemoveDeadAfter time.Duration // 0: never
+	FastTakeover    bool          // end the lease of a node whose machine refuses connections to it
+	// Plan fires jobs until its context ends. It runs while this node leads.
+	Plan func(context.Context)
+	// Fenced is called when the node has lost its lease, before anybody else can have what it
+	// holds.
+	Fenced func()
+}
+
+// Agent runs what is assigned to its node.
+type Agent struct {
+	cfg        Config
+	log        *slog.Logger
+	dispatcher *dispatch.Dispatcher
+	results    *results
+	progress   *progressReports
+	lease      *lease // nil without a cluster
+
+	// incarnation distinguishes this opening of the node from earlier ones, whose attempts are
+	// recovered. The node gets a new one when it loses its lease.
+	incarnation atomic.Uint64
+
+	node   *raftfsm.Node
+	opened atomic.Bool // node is set
+
+	ctx  context.Context
+	end  context.CancelFunc
+	done sync.WaitGroup
+
+	announcing chan struct{} // one announcement at a time
+	capacity   int64         // as last announced, or to be when the node takes part again
+
+	mu              sync.Mutex
+	endAnnouncement func() // ends what announceStop has begun
+
+	unreadSessions lasting.Condition
+}
+
+// New returns an Agent with its dispatcher.
+func New(cfg Config) *Agent {
+	a := &Agent{cfg: cfg, log: cfg.Logger, announcing: make(chan struct{}, 1)}
+	a.ctx, a.end = context.WithCancel(context.Background())
+	a.incarnation.Store(newIncarnation())
+	a.results = newResults(a)
+	a.progress = &progressReports{a: a, wake: make(chan struct{}, 1)}
+	cfg.Dispatch.Report = a.results.report
+	if cfg.Cluster != nil {
+		a.lease = newLease(a)
+		cfg.Dispatch.MayStart, cfg.Dispatch.Wait = a.lease.mayStart, a.Behind
+	}
+	a.dispatcher = dispatch.New(cfg.Dispatch)
+	return a
+}
+
+// Dispatcher runs the node's attempts.
+func (a *Agent) Dispatcher() *dispatch.Dispatcher { return a.dispatcher }
+
+// Incarnation returns a number that distinguishes this opening of the node from earlier ones. It
+// changes when the node loses its lease.
+func (a *Agent) Incarnation() uint64 { return a.incarnation.Load() }
+
+// Open takes over the opened node, and begins to commit results.
+func (a *Agent) Open(node *raftfsm.Node) {
+	a.node = node
+	a.opened.Store(true)
+	a.done.Go(a.results.commitQueued)
+	a.done.Go(a.progress.run)
+}
+
+// Start begins to renew this node's lease, and to do the leader's duties whenever this node leads.
+// Without a cluster there are no leases: the node always leads, and only raises its feature level.
+func (a *Agent) Start() {
+	if a.lease == nil {
+		leader.RaiseLevel(a.ctx, a.node, a.log) // a new directory's, before anybody sees it
+		a.done.Go(func() { leader.RaiseLevels(a.ctx, a.node, a.log) })
+		return
+	}
+	a.lease.start()
+	c := a.cfg.Cluster
+	a.done.Go(func() {
+		leader.Run(a.ctx, leader.Config{
+			Node: a.node, Name: a.cfg.Name, Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover, Logger: a.log,
+			Opened: a.lease.opened, Sessions: a.Sessions, Propose: a.cfg.Propose, Plan: c.Plan, SweepRestore: a.cfg.SweepRestore,
+		})
+	})
+}
+
+// Stop ends all but the dispatcher, which the caller closes when the node is closed.
+func (a *Agent) Stop() {
+	a.end()
+	a.done.Wait()
+}
+
+// Observe does what a committed batch asks of this node. It runs in the state machine's goroutine,
+// so it only passes the work on.
+func (a *Agent) Observe(eff *raftfsm.Effects) {
+	if eff.Restored && a.opened.Load() {
+		a.followLog(a.effectsFromState())
+	}
+	if a.lease != nil {
+		a.lease.watchLog(eff)
+	}
+	a.followLog(eff)
+}

@@ -1,0 +1,155 @@
+package agent
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Causes that a handler sees (context.Cause) when its attempt is ended. The root package
+// explains them.
+var (
+	ErrCanceled = errors.New("chronos: execution was canceled")
+	ErrRevoked  = errors.New("chronos: attempt was revoked")
+)
+
+// startAheadMax is how far ahead of this node's clock an attempt may start: due attempts are
+// assigned a moment before.
+const startAheadMax = time.Minute
+
+// followLog does what a committed batch of the log asks of this node: it starts, withdraws, cancels
+// and revokes attempts.
+func (a *Agent) followLog(eff *raftfsm.Effects) {
+	a.assign(eff)
+	for _, h := range eff.Recalled {
+		if a.isMine(h) {
+			a.answerRecall(h)
+		}
+	}
+	for _, h := range eff.Canceled {
+		if a.isMine(h) {
+			a.dispatcher.Cancel(store.JoinID(h.Job, h.Exec), h.Token, ErrCanceled)
+		}
+	}
+	for _, h := range eff.Revoked {
+		if a.isMine(h) {
+			a.dispatcher.Revoke(store.JoinID(h.Job, h.Exec), h.Token, ErrRevoked)
+		}
+	}
+}
+
+func (a *Agent) isMine(h raftfsm.Holding) bool {
+	return h.Node == a.cfg.Name && h.Incarnation == a.Incarnation()
+}
+
+// assign gives the dispatcher the attempts that a batch has assigned to this node, except those
+// that the same batch has revoked already.
+func (a *Agent) assign(eff *raftfsm.Effects) {
+	revoked := map[uint64]bool{}
+	for _, h := range eff.Revoked {
+		revoked[h.Token] = true
+	}
+	var mine []*dispatch.Attempt
+	for _, as := range eff.Assigned {
+		x := as.Execution
+		if x.Node != a.cfg.Name || x.Incarnation != a.Incarnation() || revoked[x.Token] {
+			continue
+		}
+		mine = append(mine, a.attemptFrom(as))
+	}
+	if len(mine) > 0 {
+		a.dispatcher.Assign(mine)
+	}
+}
+
+// attemptFrom converts an assignment of the log to an attempt for the dispatcher.
+func (a *Agent) attemptFrom(as raftfsm.Assignment) *dispatch.Attempt {
+	x, def := as.Execution, as.Record.Definition
+	out := &dispatch.Attempt{
+		ID: store.JoinID(as.Job, as.Exec), Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
+		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,
+		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Origin: a.cfg.OriginName(x.Origin),
+		At: timeOf(x.At), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.Parents),
+		Payload: as.Payload, Handler: def.Handler, Timeout: time.Duration(def.Timeout),
+		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
+		HasCheckpoint: x.HasCheckpoint, Previous: x.Previous,
+		Tag: &attemptState{failures: int(x.Failures), retry: def.Retry},
+	}
+	if def.Webhook != nil {
+		out.Webhook = WebhookFrom(def.Webhook)
+		if x.Parents > 0 && len(out.Payload) == 0 {
+			out.LoadPayload = func(ctx context.Context) ([]byte, error) { return a.cfg.ParentsPayload(ctx, out.ID, out.Parents) }
+		}
+	}
+	return out
+}
+
+// startAt returns when the dispatcher starts an attempt. A start far ahead comes from a clock that
+// ran ahead: the leader's, or this node's before it was corrected. Such an attempt starts at once,
+// because its job would wait for it until then.
+func (a *Agent) startAt(readyAt int64) time.Time {
+	at := timeOf(readyAt)
+	if now := a.cfg.Now(); at.Sub(now) > startAheadMax {
+		at = now
+	}
+	return at.Add(-testhook.Ahead(a.log))
+}
+
+// timeOf is the time of stored nanoseconds; zero stays zero.
+func timeOf(ns int64) time.Time {
+	if ns == 0 {
+		return time.Time{}
+	}
+	return time.Unix(0, ns).UTC()
+}
+
+// WebhookFrom converts a stored webhook to one that the dispatcher can send, secrets included.
+func WebhookFrom(rec *store.Webhook) *dispatch.Webhook {
+	w := &dispatch.Webhook{
+		URL: rec.Url, Method: rec.Method, BasicUser: rec.BasicUser, BasicPassword: rec.BasicPassword,
+		Bearer: rec.Bearer, Secrets: rec.Secrets, MaxResponse: int(rec.MaxResponse),
+		FollowRedirects: int(rec.FollowRedirects), PauseOnGone: rec.PauseOnGone, ContentType: rec.ContentType,
+		Headers: map[string]string{}, SecretHeaders: map[string]string{},
+	}
+	for _, h := range rec.Headers {
+		w.Headers[h.Name] = h.Value
+	}
+	for _, h := range rec.SecretHeaders {
+		w.SecretHeaders[h.Name] = h.Value
+	}
+	for _, c := range rec.SuccessCodes {
+		w.SuccessCodes = append(w.SuccessCodes, int(c))
+	}
+	for _, c := range rec.RetryCodes {
+		w.RetryCodes = append(w.RetryCodes, int(c))
+	}
+	return w
+}
+
+// requeue returns an attempt that has not started. It is assigned again, under the job's
+// newest definition.
+func (a *Agent) requeue(at *dispatch.Attempt) {
+	job, exec, _ := store.SplitID(at.ID)
+	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: &raftfsm.HandBack{Job: job, Execution: exec, Token: at.Token}}})
+}
+
+// answerRecall answers the question whether an attempt can be withdrawn, because its job was
+// edited. If the attempt has not started, it is returned and does not start. If it is running, it
+// continues. If it has ended, its result is the answer.
+func (a *Agent) answerRecall(h raftfsm.Holding) {
+	id := store.JoinID(h.Job, h.Exec)
+	back := &raftfsm.HandBack{Job: h.Job, Execution: h.Exec, Token: h.Token}
+	switch {
+	case a.dispatcher.Recall(id, h.Token):
+	case !a.dispatcher.Started(id, h.Token):
+		return // it has ended, and its result is on its way
+	default:
+		back.Started, back.Kept = true, true
+	}
+	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
+}

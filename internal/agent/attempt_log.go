@@ -1,0 +1,73 @@
+package agent
+
+import (
+	"bytes"
+	"fmt"
+	"sync"
+
+	"github.com/chronos-go/chronos/dispatch"
+)
+
+// An attempt keeps its first and its newest lines, within these limits in bytes.
+const (
+	firstLines = 4 << 10
+	lastLines  = 12 << 10
+	lineMax    = 2 << 10
+)
+
+// attemptLog is what an attempt has logged.
+type attemptLog struct {
+	mu      sync.Mutex
+	first   []byte
+	last    [][]byte
+	size    int // of last
+	missing int // lines between first and last
+	taken   bool
+}
+
+// Log adds a line to what an attempt has logged. After the attempt has ended, it does nothing.
+func (a *Agent) Log(at *dispatch.Attempt, line []byte) {
+	if state, ok := at.Tag.(*attemptState); ok {
+		state.log.add(line)
+	}
+}
+
+// add keeps a copy of a line, and drops the oldest ones after the first if there are too many.
+func (l *attemptLog) add(line []byte) {
+	line = bytes.ToValidUTF8(line[:min(len(line), lineMax)], nil)
+	line = append(bytes.TrimSuffix(line, []byte("\n")), '\n')
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	switch {
+	case l.taken:
+		return
+	case len(l.last) == 0 && l.missing == 0 && len(l.first)+len(line) <= firstLines:
+		l.first = append(l.first, line...)
+		return
+	}
+	l.last = append(l.last, line)
+	for l.size += len(line); l.size > lastLines; l.missing++ {
+		l.size -= len(l.last[0])
+		l.last = l.last[1:]
+	}
+}
+
+// take returns the text and ignores later lines.
+func (l *attemptLog) take() []byte {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.taken = true
+	text := l.first
+	if l.missing > 0 {
+		text = fmt.Appendf(text, "(%d lines are missing here)\n", l.missing)
+	}
+	return append(text, bytes.Join(l.last, nil)...)
+}
+
+// takeLog returns what the attempt of a result has logged.
+func takeLog(res dispatch.Result) []byte {
+	if state, ok := res.Tag.(*attemptState); ok {
+		return state.log.take()
+	}
+	return nil
+}

@@ -1,0 +1,97 @@
+package agent
+
+import (
+	"errors"
+	"net"
+	"sync"
+	"time"
+)
+
+// HeldListener keeps a port open after its node has closed it. With fast takeover, the other nodes
+// take a refused connection as proof that nothing runs here any more. So the port must not be closed
+// while a handler runs. Once the node has closed the listener, each new connection ends at once.
+type HeldListener struct {
+	net.Listener
+	accepted  chan acceptance
+	closed    chan struct{}
+	closeOnce sync.Once
+	accepting sync.WaitGroup
+}
+
+// acceptance is what Accept returns.
+type acceptance struct {
+	conn net.Conn
+	err  error
+}
+
+// HoldListener begins to accept connections for a node. Call Release when the node's handlers have
+// ended.
+func HoldListener(l net.Listener) *HeldListener {
+	h := &HeldListener{Listener: l, accepted: make(chan acceptance), closed: make(chan struct{})}
+	h.accepting.Go(h.accept)
+	return h
+}
+
+// Accept implements net.Listener.
+func (h *HeldListener) Accept() (net.Conn, error) {
+	select {
+	case a := <-h.accepted:
+		return a.conn, a.err
+	case <-h.closed:
+		return nil, net.ErrClosed
+	}
+}
+
+// Close implements net.Listener. The port stays open until Release.
+func (h *HeldListener) Close() error {
+	h.closeOnce.Do(func() { close(h.closed) })
+	return nil
+}
+
+// Release closes the port.
+func (h *HeldListener) Release() error {
+	h.Close()
+	err := h.Listener.Close()
+	h.accepting.Wait()
+	return err
+}
+
+// ReleaseAfter closes the port when running returns 0, which may be after a while.
+func (h *HeldListener) ReleaseAfter(running func() int) {
+	if running() == 0 {
+		_ = h.Release()
+		return
+	}
+	go func() {
+		for running() > 0 {
+			time.Sleep(acceptPause)
+		}
+		_ = h.Release()
+	}()
+}
+
+// acceptPause is the time between two attempts to accept a connection if that fails.
+const acceptPause = 50 * time.Millisecond
+
+// accept passes connections on until the node has closed the listener, and ends later ones.
+func (h *HeldListener) accept() {
+	for {
+		conn, err := h.Listener.Accept()
+		select {
+		case h.accepted <- acceptance{conn, err}:
+			if errors.Is(err, net.ErrClosed) {
+				return
+			}
+			continue
+		case <-h.closed:
+		}
+		switch {
+		case err == nil:
+			conn.Close()
+		case errors.Is(err, net.ErrClosed):
+			return
+		default:
+			time.Sleep(acceptPause)
+		}
+	}
+}

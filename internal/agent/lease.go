@@ -1,0 +1,269 @@
+package agent
+
+import (
+	"context"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/leader"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// lease is a node's right to run what was assigned to it. The node renews it. If no leader has
+// answered for too long, it cancels its attempts before another node can receive them.
+type lease struct {
+	a *Agent
+
+	contact        atomic.Pointer[time.Time] // when the newest answered renewal was made
+	fenced         atomic.Bool               // the lease is lost, and the node has not joined again
+	mustFence      atomic.Bool               // the node has to be fenced
+	wake           chan struct{}
+	opened         chan struct{}             // a node has opened a session
+	relabel        chan struct{}             // this node's labels must be announced
+	fencedAt       atomic.Pointer[time.Time] // when it was fenced
+	rejoinFailures lasting.Condition         // it cannot join again
+}
+
+const (
+	// holderTenths is the part of the lease, in tenths, after which a node cancels its attempts.
+	// The leader counts from a later time, and assigns them to others only when the whole lease has
+	// ended.
+	holderTenths = 7
+	// sleptMin is the difference between wall clock and elapsed time which shows that the machine
+	// has slept.
+	sleptMin = time.Second
+)
+
+func newLease(a *Agent) *lease {
+	l := &lease{a: a, wake: make(chan struct{}, 1), opened: make(chan struct{}, 1), relabel: make(chan struct{}, 1)}
+	l.noteContact(time.Now())
+	return l
+}
+
+// start begins to renew the lease and to watch for its expiry. Call it when the node has joined: a
+// leader has just answered then, so the lease counts from now.
+func (l *lease) start() {
+	l.noteContact(time.Now())
+	l.a.done.Go(l.watchExpiry)
+	l.a.done.Go(l.renew)
+	if len(l.a.cfg.Labels) > 0 {
+		l.a.done.Go(l.announceLabels)
+	}
+}
+
+// noteContact notes when the newest answered renewal was made. From then on, the lease counts.
+func (l *lease) noteContact(at time.Time) { l.contact.Store(&at) }
+
+func (l *lease) length() time.Duration { return l.a.cfg.Cluster.Lease }
+
+// holderLimit returns how long after an answered renewal the node may run its attempts.
+func (l *lease) holderLimit() time.Duration { return l.length() * holderTenths / 10 }
+
+// LastContact returns when this node made the newest lease renewal that a leader has
+// answered.
+func (a *Agent) LastContact() time.Time { return *a.lease.contact.Load() }
+
+// Alive reports whether this node may run what was assigned to it. If the wall clock has
+// moved by more than the elapsed time, the machine has slept.
+func (a *Agent) Alive() bool {
+	l := a.lease
+	last := *l.contact.Load()
+	elapsed := time.Since(last)
+	slept := time.Now().Round(0).Sub(last.Round(0)) - elapsed
+	return !l.fenced.Load() && elapsed < l.holderLimit() && slept < sleptMin && slept > -sleptMin
+}
+
+// Behind reports whether this node has not yet applied what the leader had one renewal
+// before. With a full or slow disk it may not know that a job was edited or an attempt
+// withdrawn, so its due attempts wait.
+func (a *Agent) Behind() bool {
+	return a.node.Behind(a.lease.length() / leader.RenewalsPerLease)
+}
+
+// Removed reports whether this node knows that it is not a member of its cluster any more.
+func (a *Agent) Removed() bool {
+	members := a.node.Voters() // and those without a vote
+	_, member := members[a.cfg.Name]
+	return len(members) > 0 && !member
+}
+
+// mayStart reports whether an attempt may start. The dispatcher asks before each one, because the
+// process may have stood still since the attempt was assigned. There are three reasons against it:
+//
+//   - The node has lost its lease since. The attempt is recovered by others.
+//   - The lease is lost, which nobody has noticed yet. The node then cancels all that it runs.
+//   - The job was edited. The attempt is requeued.
+func (l *lease) mayStart(at *dispatch.Attempt) bool {
+	if at.Session != l.a.Incarnation() {
+		return false // it is recovered elsewhere
+	}
+	if !l.a.Alive() {
+		l.requestFence()
+		return false
+	}
+	if l.isOutdated(at) {
+		l.a.requeue(at)
+		return false
+	}
+	return true
+}
+
+// isOutdated reports whether the job of an attempt was edited after the attempt was assigned.
+// Normally the log withdraws such an attempt in time. Only if the attempt starts late, this node
+// may not have read that yet.
+func (l *lease) isOutdated(at *dispatch.Attempt) bool {
+	if time.Since(at.StartAt) < l.length()/leader.RenewalsPerLease {
+		return false
+	}
+	outdated := false
+	err := l.a.node.Store().View(func(r *store.Reader) error {
+		job, err := r.Job(at.Job)
+		outdated = job != nil && !job.Deleted && job.Generation == at.Generation && job.Version != at.Version
+		return err
+	})
+	return err == nil && outdated
+}
+
+// requestFence makes watchExpiry cancel all that this node runs. That is needed if the node may
+// have missed a part of its work, or if the log says that its session has ended.
+func (l *lease) requestFence() {
+	l.mustFence.Store(true)
+	select {
+	case l.wake <- struct{}{}:
+	default:
+	}
+}
+
+// watchExpiry cancels all that this node runs (fence) when no leader has answered a renewal for too
+// long. It has a goroutine of its own, because renew may hang in the network.
+func (l *lease) watchExpiry() {
+	tick := time.NewTicker(l.length() / leader.RenewalsPerLease / 4)
+	defer tick.Stop()
+	for {
+		if l.mustFence.Swap(false) || !l.fenced.Load() && !l.a.Alive() {
+			l.fence()
+		}
+		select {
+		case <-tick.C:
+		case <-l.wake:
+		case <-l.a.ctx.Done():
+			return
+		}
+	}
+}
+
+// renew renews the lease at regular intervals. If the node was fenced, the first answer of a leader
+// lets it rejoin.
+func (l *lease) renew() {
+	every := l.length() / leader.RenewalsPerLease
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	for {
+		began := time.Now()
+		ctx, cancel := context.WithTimeout(l.a.ctx, every)
+		err := l.a.node.Beat(ctx, l.a.Incarnation())
+		cancel()
+		// An answer that comes after the lease has run out renews nothing.
+		if fenced := l.fenced.Load(); err == nil && (fenced || l.a.Alive()) {
+			l.noteContact(began)
+			if fenced {
+				l.rejoin(began)
+			}
+		}
+		select {
+		case <-tick.C:
+		case <-l.a.ctx.Done():
+			return
+		}
+	}
+}
+
+// fence cancels everything that this node runs, because its lease is lost and other nodes may
+// receive it soon. From now on, the node is a new incarnation: what is still assigned to the old
+// one does not start. When a leader answers again, the node rejoins.
+func (l *lease) fence() {
+	again := l.fenced.Swap(true)
+	l.a.incarnation.Store(newIncarnation())
+	if again {
+		return
+	}
+	now := time.Now()
+	l.fencedAt.Store(&now)
+	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.length())
+	l.a.cfg.Cluster.Fenced()
+	l.a.dispatcher.RevokeAll(ErrRevoked)
+}
+
+// rejoin lets a fenced node take part again. It opens a session for the new incarnation, recovers
+// the attempts of the old ones, and accepts attempts if Run runs. All of that must happen before
+// the answered renewal expires (began is when it was made).
+func (l *lease) rejoin(began time.Time) {
+	ctx, cancel := context.WithDeadline(l.a.ctx, began.Add(l.holderLimit()))
+	defer cancel()
+	if err := l.a.recoverAttempts(ctx); err != nil {
+		l.rejoinFailures.Warn(l.a.log, "chronos: cannot rejoin the cluster; retrying", "error", err)
+		return
+	}
+	err := l.a.alone(ctx, func() error {
+		l.fenced.Store(false) // what is assigned from now on may start
+		return l.a.announce(ctx)
+	})
+	if err != nil {
+		l.rejoinFailures.Warn(l.a.log, "chronos: cannot rejoin the cluster; retrying", "error", err)
+		l.requestFence() // the log may have it all the same, and assign attempts to this incarnation
+		return
+	}
+	l.rejoinFailures.Forget()
+	l.a.log.Info("chronos: node takes part again", "duration", time.Since(*l.fencedAt.Load()).Round(time.Millisecond))
+}
+
+// watchLog reads in a committed batch what concerns sessions. If this node's session has ended, it
+// is fenced. If another node has opened one, the leader looks at it at once.
+func (l *lease) watchLog(eff *raftfsm.Effects) {
+	if eff.Raised || eff.Restored {
+		select {
+		case l.relabel <- struct{}{}:
+		default:
+		}
+	}
+	if len(eff.Opened) > 0 {
+		select {
+		case l.opened <- struct{}{}:
+		default:
+		}
+	}
+	for _, o := range eff.Expired {
+		if o.Node == l.a.cfg.Name && o.Incarnation == l.a.Incarnation() {
+			l.requestFence()
+		}
+	}
+}
+
+// announceLabels commits the labels of this node, which decide what jobs it receives. Older members
+// do not understand labels, so it waits until the cluster has reached a feature level at which all
+// do.
+func (l *lease) announceLabels() {
+	for {
+		select {
+		case <-l.relabel:
+		case <-l.a.ctx.Done():
+			return
+		}
+		for l.announceOnce() != nil {
+			select {
+			case <-time.After(l.length() / leader.RenewalsPerLease):
+			case <-l.a.ctx.Done():
+				return
+			}
+		}
+	}
+}
+
+func (l *lease) announceOnce() error {
+	ctx, cancel := context.WithTimeout(l.a.ctx, l.length())
+	defer cancel()
+	return l.a.alone(ctx, func() error { return l.a.announce(ctx) })
+}

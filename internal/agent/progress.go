@@ -1,0 +1,138 @@
+package agent
+
+import (
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// progressEvery is how often a node commits how far its attempts have come.
+const progressEvery = 3 * time.Second
+
+// progress is how far an attempt has come.
+type progress struct {
+	mu     sync.Mutex
+	newest store.Progress
+	isSet  bool // the handler has reported something
+	isNew  bool // it has to be committed
+}
+
+// set notes the newest values, and reports whether the earlier ones were committed.
+func (p *progress) set(done, total int64) (first bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	first = !p.isNew
+	p.newest.Done, p.newest.Total, p.isSet, p.isNew = done, total, true, true
+	return first
+}
+
+// addReports adds to the result of an attempt how far it had come, and what it has logged.
+func (a *Agent) addReports(finish *raftfsm.Finish, res dispatch.Result) {
+	state, ok := res.Tag.(*attemptState)
+	if !ok || a.node.Level() < raftfsm.Level4 {
+		return
+	}
+	finish.Log = takeLog(res)
+	finish.Progress = state.progress.takeLast(a.cfg.Now().UnixNano())
+}
+
+// takeLast returns the newest values for the result of the attempt, nil if there are none. It does not
+// matter whether they were taken before, because that command may have failed.
+func (p *progress) takeLast(now int64) *store.Progress {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.isSet {
+		return nil
+	}
+	return p.takeLocked(now)
+}
+
+// takeNew returns the newest values for a command, nil if they were taken before.
+func (p *progress) takeNew(now int64) *store.Progress {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if !p.isNew {
+		return nil
+	}
+	return p.takeLocked(now)
+}
+
+func (p *progress) takeLocked(now int64) *store.Progress {
+	if p.isNew {
+		p.newest.At, p.isNew = now, false
+	}
+	return &store.Progress{Done: p.newest.Done, Total: p.newest.Total, At: p.newest.At}
+}
+
+// progressReports commits how far the attempts of this node have come. Handlers can report that in a
+// loop: the newest values of all attempts are committed together, at most once every progressEvery.
+type progressReports struct {
+	a    *Agent
+	wake chan struct{}
+
+	mu       sync.Mutex
+	attempts []*dispatch.Attempt // with new values
+}
+
+// ReportProgress notes how far an attempt has come.
+func (a *Agent) ReportProgress(at *dispatch.Attempt, done, total int64) {
+	state, ok := at.Tag.(*attemptState)
+	if !ok || !state.progress.set(done, total) {
+		return
+	}
+	r := a.progress
+	r.mu.Lock()
+	r.attempts = append(r.attempts, at)
+	r.mu.Unlock()
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// run commits new values until the scheduler closes.
+func (r *progressReports) run() {
+	for {
+		select {
+		case <-r.wake:
+		case <-r.a.ctx.Done():
+			return
+		}
+		select {
+		case <-time.After(progressEvery):
+		case <-r.a.ctx.Done():
+			return
+		}
+		r.commit()
+	}
+}
+
+// commit commits the new values once. If that fails, the next ones or the result of the attempt replace
+// them.
+func (r *progressReports) commit() {
+	r.mu.Lock()
+	attempts := r.attempts
+	r.attempts = nil
+	r.mu.Unlock()
+	now := r.a.cfg.Now().UnixNano()
+	var batch []*raftfsm.Command
+	for _, at := range attempts {
+		p := at.Tag.(*attemptState).progress.takeNew(now)
+		if p == nil {
+			continue // the attempt has ended
+		}
+		job, exec, _ := store.SplitID(at.ID)
+		body := &raftfsm.ReportProgress{Job: job, Execution: exec, Token: at.Token, Progress: p}
+		batch = append(batch, &raftfsm.Command{Now: now, Body: &raftfsm.Command_ReportProgress{ReportProgress: body}})
+	}
+	r.a.cfg.EnableLevel(r.a.ctx, raftfsm.Level4, "Progress")
+	if len(batch) == 0 || r.a.node.Level() < raftfsm.Level4 { // an older member would not know the command
+		return
+	}
+	if _, err := r.a.node.Propose(r.a.ctx, batch); err != nil {
+		r.a.log.Debug("chronos: cannot commit the progress of attempts", "count", len(batch), "error", err)
+	}
+}

@@ -1,0 +1,275 @@
+package agent
+
+import (
+	"context"
+	"runtime"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// results commits what the dispatcher reports, in batches. It retries until the log accepts or
+// refuses a result. A result that cannot be committed yet stays queued. If the process ends before
+// it is committed, the next start finds the attempt unfinished.
+type results struct {
+	a    *Agent
+	wake chan struct{}
+
+	mu      sync.Mutex
+	queue   []*raftfsm.Command
+	pending int // taken from the queue, not committed yet
+	idle    []chan struct{}
+
+	commitFailures lasting.Condition // results cannot be committed
+}
+
+// attemptState is what the agent knows of an attempt that the dispatcher runs.
+type attemptState struct {
+	failures int // with retry, it decides when a failed attempt is repeated
+	retry    *store.Retry
+	progress progress
+	log      attemptLog
+}
+
+const (
+	// yieldMax limits how often results let due handlers start first.
+	yieldMax = 1_000
+	// batchMax limits how many results are proposed in one call.
+	batchMax = 4_000
+	// stalledAfter is how long results may wait to be committed before the log says so. An
+	// election takes less.
+	stalledAfter = 5 * time.Second
+)
+
+func newResults(a *Agent) *results {
+	return &results{a: a, wake: make(chan struct{}, 1), commitFailures: lasting.Condition{Patience: stalledAfter}}
+}
+
+// report receives the result of an attempt from the dispatcher, and queues the command that commits
+// it. An attempt that the node could not finish before it stopped is requeued. If its handler still
+// runs, no other node may have it yet, so nothing is committed.
+func (r *results) report(res dispatch.Result) {
+	job, exec, _ := store.SplitID(res.ID)
+	res.Started, res.Ended = r.wallTime(res.Started), r.wallTime(res.Ended)
+	if res.Outcome == dispatch.HandedBack && res.Stuck {
+		// Its handler still runs, so no other node may have the attempt until the handler
+		// returns, or until the next start recovers it.
+		r.a.log.Error("chronos: handler did not return while the node stopped; the next start recovers its attempt", r.attemptAttrs(res)...)
+		return
+	}
+	if res.Outcome == dispatch.HandedBack {
+		back := &raftfsm.HandBack{
+			Job: job, Execution: exec, Token: res.Token, Started: !res.NotStarted, Reason: res.Error, StartedAt: nanos(res.Started),
+		}
+		if back.Started && r.a.node.Level() >= raftfsm.Level4 {
+			back.Output, back.Truncated, back.Log = res.Output, res.Truncated, takeLog(res)
+		}
+		r.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
+		return
+	}
+	if res.Stuck {
+		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned", r.attemptAttrs(res)...)
+	}
+	finish := finishCommand(job, exec, res, r.a.cfg.Now())
+	r.a.addReports(finish, res)
+	r.add(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
+}
+
+// wallTime converts a time from time.Now to what the wall clock showed then.
+func (r *results) wallTime(t time.Time) time.Time {
+	if t.IsZero() {
+		return t
+	}
+	return t.Add(testhook.Ahead(r.a.log))
+}
+
+// attemptAttrs returns the log fields of an attempt. The number of the attempt is among them only
+// if it is the newest one of its execution.
+func (r *results) attemptAttrs(res dispatch.Result) []any {
+	attrs := []any{"job", res.Job, "execution", res.ID, "token", res.Token}
+	job, exec, _ := store.SplitID(res.ID)
+	err := r.a.node.Store().View(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		if x.GetToken() == res.Token {
+			attrs = append(attrs, "attempt", int(x.Attempts))
+		}
+		return err
+	})
+	if err != nil {
+		return append(attrs, "error", err)
+	}
+	return attrs
+}
+
+// finishCommand returns the command that commits the result of an attempt. If a retry follows,
+// RetryAt says when.
+func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfsm.Finish {
+	state, _ := res.Tag.(*attemptState)
+	if state == nil {
+		state = &attemptState{}
+	}
+	ended := res.Ended
+	if ended.IsZero() {
+		ended = now
+	}
+	out := &raftfsm.Finish{
+		Job: job, Execution: exec, Token: res.Token, Status: StatusOf(res.Outcome),
+		Permanent: res.Permanent, Snooze: res.Snooze, PauseJob: res.PauseJob,
+		Error: res.Error, Stack: res.Stack, HttpStatus: int32(res.HTTPStatus),
+		Output: res.Output, Truncated: res.Truncated, Stuck: res.Stuck,
+		Started: nanos(res.Started), Ended: nanos(ended),
+	}
+	delay := retryDelay(state.retry, state.failures+1)
+	if res.HasRetryAfter {
+		delay = min(res.RetryAfter, retryAfterMax)
+	}
+	out.RetryAt = nanos(ended.Add(delay))
+	return out
+}
+
+// StatusOf returns the status of an execution whose last attempt had this outcome.
+func StatusOf(o dispatch.Outcome) store.Status {
+	switch o {
+	case dispatch.Succeeded:
+		return store.Status_STATUS_SUCCEEDED
+	case dispatch.Failed:
+		return store.Status_STATUS_FAILED
+	case dispatch.TimedOut:
+		return store.Status_STATUS_TIMED_OUT
+	case dispatch.Canceled:
+		return store.Status_STATUS_CANCELED
+	}
+	return 0
+}
+
+func nanos(t time.Time) int64 {
+	if t.IsZero() {
+		return 0
+	}
+	return t.UnixNano()
+}
+
+// Commit commits a command in the background. It retries until the command is accepted or refused.
+func (a *Agent) Commit(c *raftfsm.Command) { a.results.add(c) }
+
+func (r *results) add(c *raftfsm.Command) {
+	r.mu.Lock()
+	r.queue = append(r.queue, c)
+	r.mu.Unlock()
+	select {
+	case r.wake <- struct{}{}:
+	default:
+	}
+}
+
+// commitQueued commits the queued results in batches, until the scheduler closes.
+func (r *results) commitQueued() {
+	for {
+		select {
+		case <-r.a.ctx.Done():
+			return
+		case <-r.wake:
+		}
+		for {
+			r.letHandlersStart()
+			batch := r.nextBatch()
+			if len(batch) == 0 {
+				break
+			}
+			if !r.commit(batch) {
+				return
+			}
+		}
+	}
+}
+
+// letHandlersStart waits while due handlers start: what has ended can wait for them, and is
+// committed with theirs.
+func (r *results) letHandlersStart() {
+	for n := 0; n < yieldMax && r.a.dispatcher.Beginning() > 0; n++ {
+		runtime.Gosched()
+	}
+}
+
+// nextBatch takes up to batchMax results from the queue. If there are none, it wakes the callers of
+// flush.
+func (r *results) nextBatch() []*raftfsm.Command {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	n := min(len(r.queue), batchMax)
+	batch := r.queue[:n:n]
+	r.queue = r.queue[n:]
+	r.pending = n
+	if n == 0 {
+		r.queue = nil
+		for _, ch := range r.idle {
+			close(ch)
+		}
+		r.idle = nil
+	}
+	return batch
+}
+
+// commit proposes a batch of results until it is committed. It waits longer after each failure, up
+// to a second. It returns false when the scheduler closes.
+func (r *results) commit(batch []*raftfsm.Command) bool {
+	for wait := 10 * time.Millisecond; ; wait = min(2*wait, time.Second) {
+		now := r.a.cfg.Now().UnixNano()
+		for _, c := range batch {
+			c.Now = now
+		}
+		results, err := r.a.node.Propose(r.a.ctx, batch)
+		if err == nil {
+			r.commitFailures.End(r.a.log, "chronos: results are committed again")
+			r.logRefused(batch, results)
+			return true
+		}
+		if r.a.ctx.Err() != nil {
+			return false
+		}
+		r.commitFailures.Warn(r.a.log, "chronos: cannot commit results; retrying", "results", len(batch), "error", err)
+		select {
+		case <-r.a.ctx.Done():
+			return false
+		case <-time.After(wait):
+		}
+	}
+}
+
+// logRefused logs results that were refused because their attempt was abandoned.
+func (r *results) logRefused(batch []*raftfsm.Command, results []*raftfsm.Result) {
+	for i, res := range results {
+		if res.Code != raftfsm.Code_CODE_FENCED {
+			continue
+		}
+		if f := batch[i].GetFinish(); f != nil {
+			r.a.log.Warn("chronos: refused the result of an attempt that was abandoned",
+				"job", f.Job, "execution", store.JoinID(f.Job, f.Execution), "token", f.Token)
+		}
+	}
+}
+
+// flush waits until all results are committed. It returns an error if ctx or the node ends before.
+func (r *results) flush(ctx context.Context) error {
+	r.mu.Lock()
+	if len(r.queue) == 0 && r.pending == 0 {
+		r.mu.Unlock()
+		return nil
+	}
+	done := make(chan struct{})
+	r.idle = append(r.idle, done)
+	r.mu.Unlock()
+	select {
+	case <-done:
+		return nil
+	case <-r.a.node.Stopped():
+		return r.a.node.Err()
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+}

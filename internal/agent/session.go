@@ -1,0 +1,148 @@
+package agent
+
+import (
+	"context"
+	"crypto/rand"
+	"encoding/binary"
+	"errors"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// announceTimeout limits how long the registration of a handler waits for the log.
+const announceTimeout = 10 * time.Second
+
+func newIncarnation() uint64 {
+	var b [8]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return binary.BigEndian.Uint64(b[:])>>1 | 1
+}
+
+// Join opens a session for this incarnation of the node, and recovers the attempts of earlier ones.
+// Under load the leader may be lost at that moment: Join waits for the next one until ctx ends.
+func (a *Agent) Join(ctx context.Context) error {
+	for {
+		err := a.recoverAttempts(ctx)
+		if err == nil || ctx.Err() != nil || !errors.Is(err, raftfsm.ErrNoLeader) {
+			return err
+		}
+	}
+}
+
+// recoverAttempts ends or repeats the attempts that earlier processes of this node, or earlier
+// incarnations, have left. It first opens a session that takes no attempts yet, so that the log
+// refuses what those still report.
+func (a *Agent) recoverAttempts(ctx context.Context) error {
+	if err := a.alone(ctx, func() error { return a.openSession(ctx, a.Incarnation(), 0) }); err != nil {
+		return err
+	}
+	for after := ""; ; {
+		body := &raftfsm.Resolve{Node: a.cfg.Name, Incarnation: a.Incarnation(), After: after}
+		res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Resolve{Resolve: body}})
+		if err != nil {
+			return err
+		}
+		if res.Count > 0 {
+			a.log.Info("chronos: recovered attempts of an earlier process", "count", res.Count)
+		}
+		if after = res.Cursor; after == "" {
+			return a.cfg.SweepRestore(ctx)
+		}
+	}
+}
+
+// Accept makes the dispatcher start attempts until ctx ends. It commits how many attempts this node
+// takes, and which handlers it has.
+func (a *Agent) Accept(ctx context.Context) error {
+	a.EndAnnouncement()
+	a.dispatcher.ResumeUntil(ctx)
+	return a.setCapacity(ctx, int64(a.cfg.Concurrency))
+}
+
+func (a *Agent) setCapacity(ctx context.Context, n int64) error {
+	return a.alone(ctx, func() error {
+		a.capacity = n
+		return a.announce(ctx)
+	})
+}
+
+// AnnounceHandlers commits which handlers this node has, after one was added while Run runs.
+func (a *Agent) AnnounceHandlers() error {
+	ctx, cancel := context.WithTimeout(context.Background(), announceTimeout)
+	defer cancel()
+	return a.alone(ctx, func() error {
+		if a.capacity == 0 {
+			return nil
+		}
+		return a.announce(ctx)
+	})
+}
+
+// alone runs announce after the previous announcement was committed, so that an older one never
+// comes last in the log.
+func (a *Agent) alone(ctx context.Context, announce func() error) error {
+	select {
+	case a.announcing <- struct{}{}:
+	case <-ctx.Done():
+		return ctx.Err()
+	}
+	defer func() { <-a.announcing }()
+	return announce()
+}
+
+// announce commits how many attempts this node takes, and its handlers. A fenced node announces
+// nothing until it joins again.
+func (a *Agent) announce(ctx context.Context) error {
+	incarnation := a.Incarnation() // before the look at the fence, which changes it
+	if a.lease != nil && a.lease.fenced.Load() {
+		return nil
+	}
+	return a.openSession(ctx, incarnation, a.capacity)
+}
+
+// openSession commits what other nodes must know about this one: its incarnation, address,
+// handlers, labels and how many attempts it takes. If the log has ended this incarnation already,
+// the node is fenced.
+func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity int64) error {
+	body := &raftfsm.Open{Node: a.cfg.Name, Incarnation: incarnation, Capacity: capacity, Handlers: a.dispatcher.Handlers()}
+	if a.cfg.Cluster != nil {
+		body.Addr = a.cfg.Cluster.Addr
+	}
+	body.Features = a.node.Knows()
+	if a.node.Level() >= raftfsm.Level2 {
+		body.Labels = a.cfg.Labels
+	}
+	res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: body}})
+	switch {
+	case err != nil:
+		return err
+	case res.Code == raftfsm.Code_CODE_FENCED && a.lease != nil:
+		a.lease.requestFence() // the next renewal takes the node in again
+	case res.Code == raftfsm.Code_CODE_INVALID:
+		return a.cfg.Verdict(res)
+	}
+	return nil
+}
+
+// Sessions returns what the nodes last reported about themselves. It logs if that cannot be read.
+func (a *Agent) Sessions() map[string]*store.Session {
+	out, err := a.ReadSessions()
+	if a.ctx.Err() == nil {
+		a.unreadSessions.Retried(a.log, raftfsm.RetryLevel(err), err, "chronos: cannot read the sessions of the nodes")
+	}
+	return out
+}
+
+// ReadSessions returns what the nodes last reported about themselves.
+func (a *Agent) ReadSessions() (map[string]*store.Session, error) {
+	out := map[string]*store.Session{}
+	err := a.node.Store().View(func(r *store.Reader) error {
+		return r.Sessions(func(node string, sess *store.Session) (bool, error) {
+			out[node] = sess
+			return true, nil
+		})
+	})
+	return out, err
+}

@@ -1,0 +1,152 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/go-co-op/gocron/v2"
+	"github.com/robfig/cron/v3"
+)
+
+// counted returns a count as the measurement reports it. With -lose it is too small, which has to
+// make every measurement fail.
+func (c *child) counted(n int64) int64 {
+	if c.Settings.Lose > 0 {
+		n -= n / int64(c.Settings.Lose)
+	}
+	return n
+}
+
+// waitingJobs returns jobs that are not due during the measurement.
+func waitingJobs(from, n int) []chronos.Job {
+	jobs := make([]chronos.Job, n)
+	for i := range jobs {
+		jobs[i] = waitingJob(from + i)
+	}
+	return jobs
+}
+
+func waitingJob(i int) chronos.Job {
+	return chronos.Job{ID: jobName(i), Schedule: chronos.Cron("30 2 1 1 *"), Handler: "noop"}
+}
+
+// countStored opens a directory again, and counts its jobs.
+func (c *child) countStored(dir string) (n int64, err error) {
+	s, err := c.open(chronos.Options{Dir: dir})
+	if err != nil {
+		return 0, err
+	}
+	defer s.Close()
+	for _, err := range s.Jobs(c.ctx, nil) {
+		if err != nil {
+			return n, err
+		}
+		n++
+	}
+	return n, nil
+}
+
+// bulkChronos measures how fast Chronos takes many jobs in one call, and checks that all are
+// stored.
+func bulkChronos(c *child) error {
+	dir, jobs := c.path("data"), waitingJobs(0, c.Settings.Sizes.Bulk)
+	s, err := c.open(chronos.Options{Dir: dir})
+	if err != nil {
+		return err
+	}
+	began := time.Now()
+	_, err = s.PutAll(c.ctx, jobs)
+	took := time.Since(began)
+	if err := errors.Join(err, s.Close()); err != nil {
+		return err
+	}
+	c.figure("rate", float64(len(jobs))/took.Seconds(), "/s")
+	n, err := c.countStored(dir)
+	c.control("jobs after the next start", c.counted(n), int64(len(jobs)))
+	return err
+}
+
+// bulkRobfig measures how fast robfig/cron takes many jobs, which it keeps only in memory.
+func bulkRobfig(c *child) error {
+	r, n := cron.New(), c.Settings.Sizes.Bulk
+	began := time.Now()
+	for range n {
+		if _, err := r.AddFunc("30 2 1 1 *", func() {}); err != nil {
+			return err
+		}
+	}
+	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
+	c.control("entries", c.counted(int64(len(r.Entries()))), int64(n))
+	return nil
+}
+
+// bulkGocron measures how fast gocron takes many jobs, which it keeps only in memory.
+func bulkGocron(c *child) error {
+	s, err := gocron.NewScheduler()
+	if err != nil {
+		return err
+	}
+	n := c.Settings.Sizes.Bulk
+	began := time.Now()
+	for range n {
+		if _, err := s.NewJob(gocron.CronJob("30 2 1 1 *", false), gocron.NewTask(func() {})); err != nil {
+			return err
+		}
+	}
+	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
+	c.control("jobs", c.counted(int64(len(s.Jobs()))), int64(n))
+	return s.Shutdown()
+}
+
+// calls measures single calls: each caller makes one after the other, for the time that is set for
+// this case. It returns how many succeeded.
+func (c *child) calls(callers int, call func(ctx context.Context, i int) error) (int64, error) {
+	var next atomic.Int64
+	errs, took := make([]error, callers), make([][]time.Duration, callers)
+	var working sync.WaitGroup
+	began := time.Now()
+	end := began.Add(c.Settings.Sizes.Put)
+	for k := range callers {
+		working.Go(func() {
+			for time.Now().Before(end) {
+				start := time.Now()
+				if err := call(c.ctx, int(next.Add(1))); err != nil {
+					errs[k] = err
+					return
+				}
+				took[k] = append(took[k], time.Since(start))
+			}
+		})
+	}
+	working.Wait()
+	all, elapsed := []time.Duration{}, time.Since(began)
+	for _, t := range took {
+		all = append(all, t...)
+	}
+	c.figure("rate", float64(len(all))/elapsed.Seconds(), "/s")
+	c.addPercentiles("", all, 0.5, 0.99)
+	return c.counted(int64(len(all))), errors.Join(errs...)
+}
+
+// putChronos measures single calls of Put, and checks that all jobs are stored.
+func putChronos(c *child, callers int) error {
+	dir := c.path("data")
+	s, err := c.open(chronos.Options{Dir: dir})
+	if err != nil {
+		return err
+	}
+	n, err := c.calls(callers, func(ctx context.Context, i int) error {
+		_, err := s.Put(ctx, waitingJob(i))
+		return err
+	})
+	if err := errors.Join(err, s.Close()); err != nil {
+		return err
+	}
+	found, err := c.countStored(dir)
+	c.control("jobs after the next start", found, n)
+	return err
+}

@@ -1,0 +1,219 @@
+// Package commit changes many jobs. It reads them, gets a command for each from the caller, and
+// proposes the commands in batches. If somebody else has changed a job meanwhile, it starts again
+// with that job.
+package commit
+
+import (
+	"context"
+	"errors"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// batch is how many commands are proposed in one call.
+	batch = 1_000
+	// underWay is how many of these calls wait for their answers at once.
+	underWay = 2
+)
+
+// Committer commits changes.
+type Committer struct {
+	View    func(func(*store.Reader) error) error
+	Propose func(context.Context, []*raftfsm.Command) ([]*raftfsm.Result, error)
+	Now     func() time.Time
+	NewID   func() (uuid.UUID, error) // of a command
+}
+
+// Changes are changes of jobs, at most one each.
+type Changes struct {
+	Jobs int
+	ID   func(i int) string
+	// Command returns the command for a job in its current state, nil if there is nothing to do. It
+	// is called again if the job changes before the command is applied.
+	Command func(i int, old planner.Standing) (*raftfsm.Command, error)
+	// Done is called once for each job, unless Each fails. It receives the error of Command, or the
+	// command and its result. Both are nil if there was nothing to do. After an error of Done, no
+	// further commands are proposed.
+	Done func(i int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error
+}
+
+// Each makes a change to each of many jobs. It reads the jobs in batches, proposes a command for
+// each, and calls Done with the result. Some batches are under way at the same time.
+//
+// It returns the first error of Done, or the error that prevents further commits. Some changes may
+// be committed then.
+func (c *Committer) Each(ctx context.Context, all Changes) (err error) {
+	var begun []*proposal
+	for from := 0; from < all.Jobs && err == nil; from += batch {
+		var next *proposal
+		if next, err = c.prepareBatch(ctx, &all, from, min(from+batch, all.Jobs)); err != nil {
+			break
+		}
+		if len(begun) == underWay {
+			err = begun[0].finish()
+			begun = begun[1:]
+		}
+		if err == nil {
+			next.begin()
+			begun = append(begun, next)
+		}
+	}
+	for _, p := range begun {
+		failed := p.finish()
+		switch {
+		case err == nil:
+			err = failed
+		case errors.Is(failed, raftfsm.ErrUncertain) && !errors.Is(err, raftfsm.ErrUncertain):
+			err = errors.Join(err, failed)
+		}
+	}
+	return err
+}
+
+// proposal is a batch of commands while it is committed.
+type proposal struct {
+	*Committer
+	ctx     context.Context
+	of      *Changes
+	jobs    []int // which job each command is for
+	cmds    []*raftfsm.Command
+	ended   chan struct{}
+	results []*raftfsm.Result
+	err     error // with an error, results are what was applied before it
+}
+
+// prepareBatch reads the jobs from..to from one view of the state, and makes the commands that
+// change them. A job without a command is done at once.
+func (c *Committer) prepareBatch(ctx context.Context, all *Changes, from, to int) (*proposal, error) {
+	p := &proposal{Committer: c, ctx: ctx, of: all, ended: make(chan struct{})}
+	old := make([]planner.Standing, to-from)
+	err := c.View(func(r *store.Reader) (err error) {
+		for i := range old {
+			if old[i], err = planner.ReadStanding(r, all.ID(from+i)); err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for i := range old {
+		cmd, err := all.Command(from+i, old[i])
+		if cmd == nil || err != nil {
+			if err := all.Done(from+i, nil, nil, err); err != nil {
+				return nil, err
+			}
+			continue
+		}
+		if err := p.identify(cmd); err != nil {
+			return nil, err
+		}
+		p.jobs, p.cmds = append(p.jobs, from+i), append(p.cmds, cmd)
+	}
+	return p, nil
+}
+
+// begin proposes the commands. It does not wait for the results; see finish.
+func (p *proposal) begin() {
+	if len(p.cmds) == 0 {
+		close(p.ended)
+		return
+	}
+	go func() {
+		defer close(p.ended)
+		p.results, p.err = p.Propose(p.ctx, p.cmds)
+	}()
+}
+
+// identify gives a command an ID if it must not be applied twice: if it depends on a version, or if
+// the caller wants to know its result. In a call for many jobs, the other commands may be applied
+// twice.
+func (p *proposal) identify(cmd *raftfsm.Command) error {
+	if cmd.Id != nil || p.of.Jobs > 1 && !cmd.GetPut().GetHasExpect() {
+		return nil
+	}
+	id, err := p.NewID()
+	cmd.Id = id[:]
+	return err
+}
+
+// finish waits for the results of a batch and passes them to Done. If a job had changed after it
+// was read, its change is made again from the new state.
+func (p *proposal) finish() (err error) {
+	<-p.ended
+	for i, res := range p.results {
+		var failed error
+		switch {
+		case res == nil, res.Code == raftfsm.Code_CODE_STALE && p.err != nil: // the error says more
+		case res.Code == raftfsm.Code_CODE_STALE && err != nil:
+		case res.Code == raftfsm.Code_CODE_STALE:
+			failed = p.retryStale(p.jobs[i], res)
+		default:
+			failed = p.of.Done(p.jobs[i], p.cmds[i], res, nil)
+		}
+		if err == nil {
+			err = failed
+		}
+	}
+	if err == nil {
+		err = p.err
+	}
+	return err
+}
+
+// retryStale makes the change of a job again that had changed after it was read. It repeats that
+// until the job stays as it was read.
+func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
+	for {
+		if err := p.finishDeletion(p.of.ID(i), res); err != nil {
+			return err
+		}
+		var old planner.Standing
+		err := p.View(func(r *store.Reader) (err error) {
+			old, err = planner.ReadStanding(r, p.of.ID(i))
+			return err
+		})
+		if err != nil {
+			return err
+		}
+		cmd, err := p.of.Command(i, old)
+		if cmd == nil || err != nil {
+			return p.of.Done(i, nil, nil, err)
+		}
+		if err := p.identify(cmd); err != nil {
+			return err
+		}
+		if res, err = p.propose(cmd); err != nil {
+			return err
+		}
+		if res.Code != raftfsm.Code_CODE_STALE {
+			return p.of.Done(i, cmd, res, nil)
+		}
+	}
+}
+
+// finishDeletion continues the deletion of a job, if a new job with its ID waits for that.
+func (p *proposal) finishDeletion(job string, res *raftfsm.Result) error {
+	if res.Count == 0 {
+		return p.ctx.Err()
+	}
+	// Version 0: should somebody have put the job again meanwhile, it stays.
+	help := &raftfsm.Delete{Job: job, HasExpect: true}
+	_, err := p.propose(&raftfsm.Command{Now: p.Now().UnixNano(), Body: &raftfsm.Command_Delete{Delete: help}})
+	return err
+}
+
+func (p *proposal) propose(cmd *raftfsm.Command) (*raftfsm.Result, error) {
+	results, err := p.Propose(p.ctx, []*raftfsm.Command{cmd})
+	if err != nil {
+		return nil, err
+	}
+	return results[0], nil
+}

@@ -1,0 +1,34 @@
+package disk
+
+import (
+	"errors"
+	"runtime"
+	"strings"
+	"syscall"
+)
+
+var (
+	// ErrLocked means that another process, or another part of this one, has locked the directory.
+	ErrLocked = errors.New("directory in use")
+	// ErrFull means that there is too little free space to write. Nothing was changed, and the same call
+	// works once there is more.
+	ErrFull = errors.New("disk full")
+)
+
+// IsFull reports whether an error means that a disk or quota is full. Bolt and Badger turn some
+// errors of the operating system into text, so the text counts, too.
+func IsFull(err error) bool {
+	if err == nil {
+		return false
+	}
+	full := []error{ErrFull, syscall.ENOSPC, syscall.EDQUOT}
+	if runtime.GOOS == "windows" {
+		full = append(full, syscall.Errno(39), syscall.Errno(112)) // ERROR_HANDLE_DISK_FULL, ERROR_DISK_FULL
+	}
+	for _, f := range full {
+		if errors.Is(err, f) || strings.Contains(err.Error(), f.Error()) {
+			return true
+		}
+	}
+	return false
+}

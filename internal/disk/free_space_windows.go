@@ -1,0 +1,14 @@
+package disk
+
+import "golang.org/x/sys/windows"
+
+// freeSpace returns how many bytes this user may still write within its quota, and the size of
+// the volume.
+func freeSpace(dir string) (free, total uint64, err error) {
+	path, err := windows.UTF16PtrFromString(dir)
+	if err != nil {
+		return 0, 0, err
+	}
+	err = windows.GetDiskFreeSpaceEx(path, &free, &total, nil)
+	return free, total, err
+}

@@ -1,0 +1,239 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"math/rand/v2"
+	"os"
+	"path/filepath"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/lasting"
+)
+
+// Default sizes of the guard.
+const (
+	defaultReserve = 16 << 20
+	defaultFloor   = 128 << 20
+	largeFloor     = 384 << 20 // default on a large volume
+	largeVolume    = 8 << 30
+	floorShare     = 2  // the floor is at most half of a small volume
+	reserveShare   = 32 // the reserve is at most a 32nd of it
+)
+
+// ReserveName is the name of the file that occupies the reserve.
+const ReserveName = "reserve"
+
+// How often the free space needs a look, see Guard.NextCheck.
+const (
+	othersWrite  = 1 << 30 // bytes per second that other processes may write
+	nextCheckMin = 50 * time.Millisecond
+	nextCheckMax = time.Second
+)
+
+// GuardOptions sets the sizes of a Guard. The zero value suits most programs.
+type GuardOptions struct {
+	// Reserve is the size of a file that the guard deletes when the disk is full. 0 means 16 MiB or
+	// a 32nd of the volume, whichever is less; negative means none.
+	Reserve int64
+	// Floor is how many bytes must be free for a write. 0 means 384 MiB on a volume of 8 GiB or
+	// more, else 128 MiB or half of the volume, whichever is less. At full speed Badger was
+	// measured to write up to 72 MiB after its last commit, as much as one compaction takes. From
+	// a floor of 384 MiB on, compactions may take up to 224 MiB.
+	Floor int64
+	// Logger receives when the disk becomes full and when it has free space again.
+	Logger *slog.Logger
+	// Free replaces the call to the file system in tests.
+	Free func(dir string) (free, total uint64, err error)
+}
+
+// Guard keeps a full disk from ending the process. Badger writes through memory maps, and a page
+// without a free block raises a signal that ends your program. So below the floor the guard refuses
+// writes, and the store stops Badger's background work. The guard also deletes the reserve, to make
+// space for what that work still writes. Once the floor and the reserve are free again, the guard
+// creates the reserve and accepts writes.
+type Guard struct {
+	dir     string
+	path    string
+	reserve int64
+	floor   int64
+	log     *slog.Logger
+	free    func(string) (uint64, uint64, error)
+
+	mu   sync.Mutex
+	held bool // the reserve exists
+	full bool // the free space fell below the floor, and has not returned to floor and reserve since
+
+	fullness  lasting.Condition // logs that the disk is full
+	reserving lasting.Condition // logs that the reserve cannot be created
+}
+
+// NewGuard returns a Guard, which refuses writes before the disk of dir is full. dir must exist.
+// The guard keeps a part of the disk in reserve, as a file. It is created now if there is enough
+// free space.
+func NewGuard(dir string, o GuardOptions) (*Guard, error) {
+	g := &Guard{dir: dir, path: filepath.Join(dir, ReserveName), free: o.Free, log: o.Logger}
+	if g.free == nil {
+		g.free = freeSpace
+	}
+	if g.log == nil {
+		g.log = slog.New(slog.DiscardHandler)
+	}
+	free, total, err := g.free(dir)
+	if err != nil {
+		return nil, fmt.Errorf("cannot read the free space of %q: %w", dir, err)
+	}
+	floor := min(defaultFloor, int64(total/floorShare))
+	if total >= largeVolume {
+		floor = largeFloor
+	}
+	g.floor = sizeOr(o.Floor, floor)
+	g.reserve = sizeOr(o.Reserve, min(defaultReserve, int64(total/reserveShare)))
+	if info, err := os.Stat(g.path); err == nil {
+		g.held = info.Size() > 0
+	}
+	g.refill(int64(free))
+	return g, nil
+}
+
+// HasLargeFloor reports whether the floor leaves enough space for large compactions.
+func (g *Guard) HasLargeFloor() bool { return g.floor >= largeFloor }
+
+// sizeOr returns the size that an option asks for: 0 means the standard, less means none.
+func sizeOr(asked, standard int64) int64 {
+	switch {
+	case asked < 0:
+		return 0
+	case asked == 0:
+		return standard
+	default:
+		return asked
+	}
+}
+
+// Check returns an ErrFull if there is too little free space to write. Call it before each write.
+// When that begins, the reserve is released, so that what has begun can end. Writes are allowed
+// again when there is space for the reserve, too.
+func (g *Guard) Check() error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	size, _, err := g.free(g.dir)
+	if err != nil {
+		return nil // without an answer from the volume, writes are allowed
+	}
+	free := int64(size)
+	switch {
+	case free < g.floor && !g.full:
+		g.full = true
+		g.release()
+	case g.full && free >= g.floor+g.reserve:
+		g.full = false
+	}
+	if g.full {
+		g.fullness.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", g.floor+g.reserve)
+		return g.refusal(free, g.floor+g.reserve)
+	}
+	g.fullness.End(g.log, "chronos: disk has free space again; accepting writes", "path", g.dir, "free", free)
+	g.refill(free)
+	return nil
+}
+
+// refusal returns an ErrFull that says how much space is free, and how much must be.
+func (g *Guard) refusal(free, need int64) error {
+	return fmt.Errorf("%w: %q has %d MiB free and needs %d MiB; nothing was written, "+
+		"and writes continue once there is enough free space", ErrFull, g.dir, free>>20, (need+1<<20-1)>>20)
+}
+
+// CheckLast is Check for the last need bytes, which are written when a store is closed. They may
+// use up all free space and the reserve.
+func (g *Guard) CheckLast(need int64) error {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	size, _, err := g.free(g.dir)
+	if err == nil && int64(size) < need && g.held {
+		g.release()
+		size, _, err = g.free(g.dir)
+	}
+	if err != nil || int64(size) >= need {
+		return nil
+	}
+	return g.refusal(int64(size), need)
+}
+
+// NextCheck returns how long to wait before the next Check. That is how long another process takes,
+// at full speed, to fill the space above the floor.
+func (g *Guard) NextCheck() time.Duration {
+	size, _, err := g.free(g.dir)
+	above := int64(size) - g.floor
+	if err != nil || above > int64(nextCheckMax/time.Second)*othersWrite {
+		return nextCheckMax
+	}
+	return max(nextCheckMin, time.Duration(above)*time.Second/othersWrite)
+}
+
+// Reserve returns the size of the reserve.
+func (g *Guard) Reserve() int64 { return g.reserve }
+
+// Full reports whether the last Check refused writes.
+func (g *Guard) Full() bool {
+	g.mu.Lock()
+	defer g.mu.Unlock()
+	return g.full
+}
+
+// Space returns how many bytes may still be written to the volume, and its size. Both are zero if
+// they are not known.
+func (g *Guard) Space() (free, total uint64) {
+	free, total, err := g.free(g.dir)
+	if err != nil {
+		return 0, 0
+	}
+	return free, total
+}
+
+// release deletes the reserve.
+func (g *Guard) release() {
+	if err := os.Remove(g.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		g.log.Warn("chronos: cannot delete the disk reserve", "path", g.path, "error", err)
+		return
+	}
+	g.held = false
+}
+
+// refill creates the reserve, if the floor stays free next to it.
+func (g *Guard) refill(free int64) {
+	if g.held || g.reserve == 0 || free < g.floor+g.reserve {
+		return
+	}
+	err := createReserve(g.path, g.reserve)
+	if err != nil {
+		_ = os.Remove(g.path)
+	}
+	g.held = err == nil
+	g.reserving.Retried(g.log, slog.LevelWarn, err, "chronos: cannot create the disk reserve; retrying", "path", g.path)
+}
+
+// createReserve creates a file that occupies size bytes. Its content cannot be compressed, so it
+// occupies them on every file system.
+func createReserve(path string, size int64) (err error) {
+	f, err := os.OpenFile(path, os.O_CREATE|os.O_TRUNC|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	defer func() { err = errors.Join(err, f.Close()) }()
+	if extend(f, size) {
+		return nil
+	}
+	random := rand.NewChaCha8([32]byte{})
+	chunk := make([]byte, 1<<16)
+	for left := size; left > 0; left -= int64(len(chunk)) {
+		_, _ = random.Read(chunk)
+		if _, err := f.Write(chunk[:min(left, int64(len(chunk)))]); err != nil {
+			return err
+		}
+	}
+	return f.Sync()
+}

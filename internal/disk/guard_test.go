@@ -1,0 +1,156 @@
+package disk
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// volume is a disk whose free space a test sets.
+type volume struct{ free atomic.Int64 }
+
+func newVolume(free int64) *volume {
+	d := &volume{}
+	d.free.Store(free)
+	return d
+}
+
+func (d *volume) space(string) (free, total uint64, err error) {
+	return uint64(d.free.Load()), 10 << 30, nil
+}
+
+func guardOn(t *testing.T, dir string, d *volume) *Guard {
+	t.Helper()
+	g, err := NewGuard(dir, GuardOptions{Free: d.space, Reserve: 1 << 20})
+	if err != nil {
+		t.Fatal(err)
+	}
+	return g
+}
+
+func TestGuard(t *testing.T) {
+	dir := t.TempDir()
+	d := newVolume(1 << 30)
+	g := guardOn(t, dir, d)
+	reserve := func() int64 {
+		info, err := os.Stat(filepath.Join(dir, ReserveName))
+		if err != nil {
+			return 0
+		}
+		return info.Size()
+	}
+	const floor, back = largeFloor, largeFloor + 1<<20
+	steps := []struct {
+		free    int64
+		full    bool
+		reserve int64
+	}{
+		{1 << 30, false, 1 << 20},
+		{floor, false, 1 << 20},
+		{floor - 1, true, 0},
+		{floor, true, 0}, // the bytes of the reserve do not count as free space
+		{back - 1, true, 0},
+		{back, false, 1 << 20},
+		{0, true, 0},
+		{1 << 30, false, 1 << 20},
+	}
+	for i, step := range steps {
+		d.free.Store(step.free)
+		err := g.Check()
+		if errors.Is(err, ErrFull) != step.full || (err != nil) != step.full || g.Full() != step.full || reserve() != step.reserve {
+			t.Errorf("step %d: %v, reserve %d", i, err, reserve())
+		}
+		if step.full && (!strings.Contains(err.Error(), dir) || !strings.Contains(err.Error(), "needs 385 MiB")) {
+			t.Errorf("step %d: %v", i, err)
+		}
+	}
+	if again := guardOn(t, dir, d); !again.held {
+		t.Error("the reserve of an earlier run is not recognized")
+	}
+}
+
+func TestGuardScales(t *testing.T) {
+	small := func(string) (uint64, uint64, error) { return 64 << 20, 128 << 20, nil }
+	g, err := NewGuard(t.TempDir(), GuardOptions{Free: small})
+	if err != nil || g.floor != 64<<20 || g.reserve != 4<<20 {
+		t.Fatal(g.floor, g.reserve, err)
+	}
+	if g.HasLargeFloor() {
+		t.Error("large compactions on a small volume")
+	}
+	medium := func(string) (uint64, uint64, error) { return 4 << 30, largeVolume - 1, nil }
+	if g, err = NewGuard(t.TempDir(), GuardOptions{Free: medium}); err != nil || g.floor != defaultFloor || g.HasLargeFloor() {
+		t.Fatal(g.floor, err)
+	}
+	large := func(string) (uint64, uint64, error) { return 4 << 30, largeVolume, nil }
+	if g, err = NewGuard(t.TempDir(), GuardOptions{Free: large}); err != nil || g.floor != largeFloor || !g.HasLargeFloor() {
+		t.Fatal(g.floor, err)
+	}
+	if g, err = NewGuard(t.TempDir(), GuardOptions{}); err != nil || g.floor > largeFloor {
+		t.Fatal(g.floor, err)
+	}
+}
+
+// TestFill writes the reserve the slow way.
+func TestFill(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "r")
+	if err := createReserve(path, 100_001); err != nil {
+		t.Fatal(err)
+	}
+	if info, err := os.Stat(path); err != nil || info.Size() != 100_001 {
+		t.Fatal(info, err)
+	}
+}
+
+// TestFullDiskIsLoggedOnceWhenItBeginsAndEnds, whoever asks how often, and also while
+// others write and delete around the limit.
+func TestFullDiskIsLoggedOnceWhenItBeginsAndEnds(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var lines bytes.Buffer
+		d := newVolume(1 << 30)
+		dir := t.TempDir()
+		g, err := NewGuard(dir, GuardOptions{Free: d.space, Reserve: 1 << 20, Logger: slog.New(slog.NewTextHandler(&lines, nil))})
+		if err != nil {
+			t.Fatal(err)
+		}
+		look := func(free int64) {
+			d.free.Store(free)
+			for range 50 {
+				_ = g.Check()
+				time.Sleep(100 * time.Millisecond)
+			}
+		}
+		said := func(want ...string) {
+			t.Helper()
+			got := strings.Split(strings.TrimSpace(lines.String()), "\n")
+			if len(got) != len(want) {
+				t.Fatalf("%d lines, want %d:\n%s", len(got), len(want), lines.String())
+			}
+			for i, w := range want {
+				if !strings.Contains(got[i], w) || !strings.Contains(got[i], "path="+dir) {
+					t.Errorf("line %d has no %q: %s", i, w, got[i])
+				}
+			}
+			lines.Reset()
+		}
+		look(5 << 20)
+		look(3 << 20)
+		look(1 << 30)
+		said(fmt.Sprintf("free=%d needed=%d", 5<<20, largeFloor+1<<20), "duration=10s")
+		for range 60 { // ten minutes
+			look(1 << 20)
+			look(1 << 30)
+		}
+		if n := strings.Count(lines.String(), "\n"); n > 20 {
+			t.Errorf("%d lines in ten minutes:\n%s", n, lines.String())
+		}
+	})
+}

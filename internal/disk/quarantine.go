@@ -1,0 +1,85 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"time"
+)
+
+const (
+	quarantineName = "quarantine"
+	reasonName     = "WHY" // file that says why the others are there
+	quarantineKeep = 2
+)
+
+// Quarantine moves files of dir to quarantine/<time>/, next to a text that says why. It skips
+// files that do not exist. Chronos never reads them again; they are there for people. Only the two
+// newest quarantines stay. It returns the new directory of the files.
+func Quarantine(dir string, names []string, reason string) (string, error) {
+	root := filepath.Join(dir, quarantineName)
+	if err := os.MkdirAll(root, 0o700); err != nil {
+		return "", err
+	}
+	if err := keepNewest(root, quarantineKeep-1); err != nil {
+		return "", err
+	}
+	to, err := newQuarantine(root)
+	if err != nil {
+		return "", err
+	}
+	if err := WriteDurably(filepath.Join(to, reasonName), []byte(reason+"\nDelete it when you do not need it any more.\n")); err != nil {
+		return "", err
+	}
+	moved := false
+	for _, name := range names {
+		err := os.Rename(filepath.Join(dir, name), filepath.Join(to, name))
+		if err == nil {
+			moved = true
+		} else if !errors.Is(err, fs.ErrNotExist) {
+			if !moved {
+				err = errors.Join(err, os.RemoveAll(to))
+			}
+			return "", err
+		}
+	}
+	return to, errors.Join(SyncDir(to), SyncDir(root), SyncDir(dir))
+}
+
+// newQuarantine creates a directory for files that are moved away. Its name begins with the time,
+// so that the names sort by age, also within one second.
+func newQuarantine(root string) (string, error) {
+	entries, err := os.ReadDir(root)
+	if err != nil {
+		return "", err
+	}
+	stamp := time.Now().UTC().Format("20060102T150405Z")
+	n := 0
+	for _, e := range entries {
+		if digits, ok := strings.CutPrefix(e.Name(), stamp+"-"); ok {
+			if have, err := strconv.Atoi(digits); err == nil {
+				n = max(n, have+1)
+			}
+		}
+	}
+	dir := filepath.Join(root, fmt.Sprintf("%s-%03d", stamp, n))
+	return dir, os.Mkdir(dir, 0o700)
+}
+
+// keepNewest removes the oldest quarantines, so that keep of them stay.
+func keepNewest(root string, keep int) error {
+	entries, err := os.ReadDir(root) // sorted by name, so by time
+	if err != nil {
+		return err
+	}
+	for i := range max(0, len(entries)-keep) {
+		if err := os.RemoveAll(filepath.Join(root, entries[i].Name())); err != nil {
+			return err
+		}
+	}
+	return nil
+}

@@ -1,0 +1,57 @@
+package leader
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// removeDeadMembers removes nodes from the cluster that have been silent for RemoveDeadAfter. It
+// does so one at a time, and only while this node leads.
+func (l *leader) removeDeadMembers() {
+	var removals retryLog
+	tick := time.NewTicker(l.Lease)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-l.ctx.Done():
+			return
+		}
+		node, err := l.Node.RemoveDead(l.RemoveDeadAfter)
+		if node == "" {
+			continue
+		}
+		removals.note(l.ctx, l.Logger, err, "chronos: cannot remove a dead member; retrying", node)
+		if err == nil {
+			l.Logger.Warn("chronos: removed dead member", "node", node, "duration", l.RemoveDeadAfter)
+		}
+	}
+}
+
+// forgetRemovedNodes deletes the sessions of nodes that are no longer members, once their attempts
+// are recovered. Where each process has a new random name, sessions would accumulate.
+func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session, removed *retryLog) {
+	voters := l.Node.Voters()
+	if _, known := voters[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
+		return
+	}
+	for node, sess := range sessions {
+		if _, member := voters[node]; member || !sess.Expired {
+			continue
+		}
+		err := l.forgetNode(node, sess.Incarnation)
+		removed.note(l.ctx, l.Logger, err, "chronos: cannot delete the session of a removed node; retrying", node)
+		if err != nil {
+			return
+		}
+	}
+}
+
+func (l *leader) forgetNode(node string, incarnation uint64) error {
+	return l.inSteps(func(after string) *raftfsm.Command {
+		body := &raftfsm.Forget{Node: node, Incarnation: incarnation, After: after}
+		return &raftfsm.Command{Body: &raftfsm.Command_Forget{Forget: body}}
+	})
+}

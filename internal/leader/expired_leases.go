@@ -1,0 +1,110 @@
+package leader
+
+import (
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// expiredLeases are the nodes whose lease has expired and whose attempts are still to be
+// recovered, by incarnation. Many attempts take several log entries, and the leader that
+// began may have failed: a new leader looks for what is left.
+type expiredLeases struct {
+	term        uint64
+	unrecovered map[string]uint64
+
+	reads, ends retryLog
+}
+
+// expireLeases ends the sessions of nodes that have not renewed their lease, and lets other nodes
+// have their attempts. It also continues where an earlier leader did not complete that.
+func (l *leader) expireLeases(x *expiredLeases, sessions map[string]*store.Session) {
+	_, term, err := l.Node.LastBeat(l.Name, 0)
+	if err != nil {
+		return
+	}
+	if x.unrecovered == nil || x.term != term {
+		x.unrecovered, err = l.nodesWithAttempts(sessions)
+		x.reads.note(l.ctx, l.Logger, err, "chronos: cannot read the attempts of dead nodes; retrying", "")
+		if err != nil {
+			x.unrecovered = nil
+			return
+		}
+		x.term = term
+	}
+	for node, sess := range sessions {
+		if node == l.Name {
+			continue
+		}
+		if x.unrecovered[node] != sess.Incarnation {
+			delete(x.unrecovered, node)
+			if sess.Expired || !l.hasExpired(node, sess, term) {
+				continue
+			}
+			x.unrecovered[node] = sess.Incarnation
+		}
+		err := l.expireLease(node, sess.Incarnation, term)
+		if err == nil {
+			delete(x.unrecovered, node)
+		}
+		x.ends.note(l.ctx, l.Logger, err, "chronos: cannot end the lease of a dead node; retrying", node)
+	}
+}
+
+// hasExpired reports whether a node has lost its lease: it is known to be dead, or has not renewed the
+// lease for as long as that lasts. Only silence counts that this node has observed as the leader, in
+// this term.
+func (l *leader) hasExpired(node string, sess *store.Session, term uint64) bool {
+	heard, now, err := l.Node.LastBeat(node, sess.Incarnation)
+	if err != nil || now != term {
+		return false
+	}
+	if l.dead.has(node, sess.Incarnation, l.Node.Sign(node, sess.Incarnation)) {
+		return true
+	}
+	if time.Since(heard) < l.Lease {
+		return false
+	}
+	level := slog.LevelWarn
+	if sess.Capacity == 0 {
+		level = slog.LevelInfo // it had stopped in order
+	}
+	l.Logger.Log(l.ctx, level, "chronos: node lease expired; recovering its attempts", "node", node)
+	return true
+}
+
+// nodesWithAttempts finds nodes whose session has ended, and whose attempts are not recovered yet:
+// an earlier leader has left them. It returns their incarnations.
+func (l *leader) nodesWithAttempts(sessions map[string]*store.Session) (map[string]uint64, error) {
+	out, ended := map[string]uint64{}, 0
+	for _, sess := range sessions {
+		if sess.Expired {
+			ended++
+		}
+	}
+	if ended == 0 {
+		return out, nil
+	}
+	err := l.Node.Store().View(func(r *store.Reader) error {
+		return r.Active("", "", "", func(_, _ string, a *store.Active) (bool, error) {
+			if sess := sessions[a.Node]; sess != nil && sess.Expired {
+				out[a.Node] = sess.Incarnation
+			}
+			return len(out) < ended, nil
+		})
+	})
+	if err != nil {
+		return nil, fmt.Errorf("active executions: %w", err)
+	}
+	return out, nil
+}
+
+func (l *leader) expireLease(node string, incarnation, term uint64) error {
+	return l.inSteps(func(after string) *raftfsm.Command {
+		body := &raftfsm.Expire{Node: node, Incarnation: incarnation, Term: term, After: after}
+		return &raftfsm.Command{Body: &raftfsm.Command_Expire{Expire: body}}
+	})
+}

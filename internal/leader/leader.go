@@ -1,0 +1,152 @@
+// Package leader does what the leader of a cluster has to do besides planning. It ends the leases
+// of dead nodes and recovers their attempts. It assigns nothing to nodes that miss renewals,
+// removes dead members, and raises the feature level.
+package leader
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Config is what the duties need from their node.
+type Config struct {
+	Node            *raftfsm.Node
+	Name            string // of the node
+	Lease           time.Duration
+	RemoveDeadAfter time.Duration // 0: never
+	// FastTakeover ends the lease of a node as soon as its machine refuses connections to it.
+	FastTakeover bool
+	Logger       *slog.Logger
+	// Opened receives a value after a node has opened a session: it may run jobs now.
+	Opened <-chan struct{}
+	// Sessions returns what the nodes last reported about themselves.
+	Sessions func() map[string]*store.Session
+	// Propose commits a command, and stamps it with the wall clock.
+	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
+	// Plan fires jobs until its context ends.
+	Plan func(context.Context)
+	// SweepRestore removes what an aborted restore has left.
+	SweepRestore func(context.Context) error
+}
+
+// RenewalsPerLease is how many times a node renews its lease within the length of one lease.
+const RenewalsPerLease = 10
+
+// looksPerLease is how many times the leader looks at the nodes within the length of one lease.
+const looksPerLease = 2 * RenewalsPerLease
+
+// leader does the duties of one node.
+type leader struct {
+	Config
+	ctx  context.Context
+	dead deadNodes
+}
+
+// Run does the duties whenever the node leads, until ctx ends.
+func Run(ctx context.Context, cfg Config) {
+	l := &leader{Config: cfg, ctx: ctx, dead: deadNodes{found: make(chan struct{}, 1), nodes: map[string]deadNode{}}}
+	var others sync.WaitGroup
+	defer others.Wait()
+	if cfg.RemoveDeadAfter > 0 {
+		others.Go(l.removeDeadMembers)
+	}
+	if cfg.FastTakeover {
+		others.Go(l.findDeadNodes)
+	}
+	l.lead()
+}
+
+func (l *leader) lookEvery() time.Duration { return l.Lease / looksPerLease }
+
+// lead does the leader's duties while this node leads: it looks after silent, dead and removed
+// nodes, raises the feature level, and tidies up after aborted restores. It plans only while some
+// node runs jobs.
+func (l *leader) lead() {
+	plan := planning{run: l.Plan}
+	defer plan.stop()
+	var renewals renewalMonitor
+	var expired expiredLeases
+	var restores, removed retryLog
+	tick := time.NewTicker(l.lookEvery())
+	defer tick.Stop()
+	for {
+		leads := l.Node.IsLeader()
+		var sessions map[string]*store.Session
+		if leads {
+			sessions = l.Sessions()
+			l.holdSilentNodes(&renewals, sessions) // before anything is planned
+		}
+		if anyNodeRuns(sessions) {
+			plan.start(l.ctx)
+		} else {
+			plan.stop()
+		}
+		if leads {
+			l.expireLeases(&expired, sessions)
+			RaiseLevel(l.ctx, l.Node, l.Logger)
+			l.forgetRemovedNodes(sessions, &removed)
+			restores.note(l.ctx, l.Logger, l.SweepRestore(l.ctx), "chronos: cannot remove what an aborted restore has left; retrying", "")
+		}
+		select {
+		case <-tick.C:
+		case <-l.Node.LeaderCh():
+		case <-l.Opened:
+		case <-l.dead.found:
+		case <-l.ctx.Done():
+			return
+		}
+	}
+}
+
+// anyNodeRuns reports whether any node runs jobs.
+func anyNodeRuns(sessions map[string]*store.Session) bool {
+	for _, sess := range sessions {
+		if sess.Capacity > 0 {
+			return true
+		}
+	}
+	return false
+}
+
+// inSteps commits a command that does a limited part of its work. It repeats the command from where
+// the last one stopped, until all is done or it is refused.
+func (l *leader) inSteps(step func(after string) *raftfsm.Command) error {
+	for after := ""; ; {
+		res, err := l.Propose(l.ctx, step(after))
+		if err != nil {
+			return err
+		}
+		if after = res.Cursor; after == "" || res.Code != raftfsm.Code_CODE_OK {
+			return nil
+		}
+	}
+}
+
+// planning is the planner while it runs in a goroutine of its own.
+type planning struct {
+	run  func(context.Context)
+	end  context.CancelFunc // nil while it does not run
+	done sync.WaitGroup
+}
+
+func (p *planning) start(ctx context.Context) {
+	if p.end != nil {
+		return
+	}
+	ctx, p.end = context.WithCancel(ctx)
+	p.done.Go(func() { p.run(ctx) })
+}
+
+func (p *planning) stop() {
+	if p.end == nil {
+		return
+	}
+	p.end()
+	p.done.Wait()
+	p.end = nil
+}

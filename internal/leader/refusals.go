@@ -1,0 +1,172 @@
+package leader
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// When a process has died, its machine refuses connections to the process's port. With
+// Config.FastTakeover, the leader need not wait for the lease then. It does not trust one refusal:
+// for refusalPeriod, a majority of the voters, the leader among them, have to be refused at each
+// attempt, and nobody may get another answer.
+const refusalPeriod = time.Second
+
+// deadNodes are incarnations that are known to be dead before their lease expires.
+type deadNodes struct {
+	found chan struct{} // receives a value after a node was added
+
+	mu    sync.Mutex
+	nodes map[string]deadNode
+}
+
+type deadNode struct {
+	incarnation uint64
+	since       time.Time // when that was found
+}
+
+func (d *deadNodes) add(node string, incarnation uint64) {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	d.nodes[node] = deadNode{incarnation, time.Now()}
+	select {
+	case d.found <- struct{}{}:
+	default:
+	}
+}
+
+// has reports whether an incarnation is dead. It is not if it has renewed its lease since it was found
+// dead: then somebody else has refused the connections.
+func (d *deadNodes) has(node string, incarnation uint64, renewed time.Time) bool {
+	d.mu.Lock()
+	defer d.mu.Unlock()
+	dead, ok := d.nodes[node]
+	return ok && dead.incarnation == incarnation && !renewed.After(dead.since)
+}
+
+// findDeadNodes looks for dead nodes while this node leads. It connects to a node only if that may
+// have died.
+func (l *leader) findDeadNodes() {
+	suspects := map[string]*suspect{}
+	tick := time.NewTicker(raftfsm.ContactEvery)
+	defer tick.Stop()
+	for {
+		select {
+		case <-tick.C:
+		case <-l.ctx.Done():
+			return
+		}
+		if !l.Node.IsLeader() {
+			clear(suspects)
+			continue
+		}
+		var trying sync.WaitGroup
+		for node, sess := range l.Sessions() {
+			if !l.mayBeDead(node, sess) {
+				delete(suspects, node)
+				continue
+			}
+			s := suspects[node]
+			if s == nil || s.incarnation != sess.Incarnation {
+				s = &suspect{incarnation: sess.Incarnation, refused: map[string]refusal{}}
+				suspects[node] = s
+			}
+			trying.Go(func() { l.contact(node, s) })
+		}
+		trying.Wait()
+		for node, s := range suspects {
+			if s.isDead(l.Name, l.Node.Voters(), time.Now()) && !l.dead.has(node, s.incarnation, l.Node.Sign(node, s.incarnation)) {
+				l.Logger.Warn("chronos: machine of a node refuses connections to its port, so the node is dead", "node", node)
+				l.dead.add(node, s.incarnation)
+			}
+		}
+	}
+}
+
+// mayBeDead reports whether it is worth a try to connect to a node: it runs jobs and has not
+// announced that it stops, and its connections have ended or a renewal of its lease is missing.
+func (l *leader) mayBeDead(node string, sess *store.Session) bool {
+	if node == l.Name || sess.Expired || sess.Capacity == 0 {
+		return false
+	}
+	heard, _, err := l.Node.LastSign(node, sess.Incarnation)
+	if err != nil {
+		return false
+	}
+	return l.Node.HungUp(node, sess.Incarnation) || time.Since(heard) > l.Lease/RenewalsPerLease+raftfsm.ContactEvery
+}
+
+// contact has all voters connect to a suspect, and notes what came of it.
+func (l *leader) contact(node string, s *suspect) {
+	ctx, cancel := context.WithTimeout(l.ctx, raftfsm.ContactGap/2)
+	defer cancel()
+	var asked sync.WaitGroup
+	for voter, votes := range l.Node.Voters() {
+		if !votes || voter == node {
+			continue
+		}
+		asked.Go(func() {
+			c, refused := l.Node.AskContact(ctx, voter, node, s.incarnation)
+			s.note(voter, c, refused, time.Now())
+		})
+	}
+	asked.Wait()
+}
+
+// suspect is a node that may be dead.
+type suspect struct {
+	incarnation uint64
+
+	mu      sync.Mutex
+	refused map[string]refusal // the newest answer of each voter that was refused
+	met     time.Time          // when a voter last got another answer than a refusal
+}
+
+// refusal is what a voter said at a time: for how long all its attempts had been refused.
+type refusal struct {
+	at     time.Time
+	length time.Duration
+}
+
+// note adds what a voter said at a time.
+func (s *suspect) note(voter string, c raftfsm.Contact, refused time.Duration, now time.Time) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	delete(s.refused, voter)
+	switch c {
+	case raftfsm.ContactMade:
+		s.met = now
+	case raftfsm.ContactRefused:
+		s.refused[voter] = refusal{now, refused}
+	}
+}
+
+// isDead reports whether this leader and a majority of the voters were refused for refusalPeriod.
+// Nobody may have got another answer in that time, because that proves that a process or a device
+// answers for the node. So a voter that was refused for less than that counts against it.
+func (s *suspect) isDead(leader string, voters map[string]bool, now time.Time) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if !s.met.IsZero() && now.Sub(s.met) < refusalPeriod {
+		return false
+	}
+	votes, agree := 0, map[string]bool{}
+	for voter, hasVote := range voters {
+		if !hasVote {
+			continue
+		}
+		votes++
+		said, ok := s.refused[voter]
+		if !ok || now.Sub(said.at) > raftfsm.ContactGap {
+			continue
+		}
+		if said.length < refusalPeriod {
+			return false
+		}
+		agree[voter] = true
+	}
+	return agree[leader] && len(agree) > votes/2
+}

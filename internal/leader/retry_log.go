@@ -1,0 +1,37 @@
+package leader
+
+import (
+	"context"
+	"log/slog"
+
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// retryLog logs work that the leader repeats until it succeeds. However often the work fails, the log
+// has two messages: one that it fails, and one that it works again. If the work is about a node, such
+// as removing a dead one, each node has its own two. One goroutine uses it.
+type retryLog struct {
+	conditions map[string]*lasting.Condition // by node; "" for work that is about none
+}
+
+// note logs the outcome err of one try, if that is news. It ignores what happens after the context
+// has ended, because the work fails then in any case.
+func (l *retryLog) note(ctx context.Context, log *slog.Logger, err error, message, node string) {
+	c := l.conditions[node]
+	switch {
+	case err == nil && c == nil || ctx.Err() != nil:
+		return
+	case c == nil:
+		if l.conditions == nil {
+			l.conditions = map[string]*lasting.Condition{}
+		}
+		c = &lasting.Condition{}
+		l.conditions[node] = c
+	}
+	var args []any
+	if node != "" {
+		args = []any{"node", node}
+	}
+	c.Retried(log, raftfsm.RetryLevel(err), err, message, args...)
+}

@@ -1,0 +1,54 @@
+// Package ledger lists executions, newest due time first: those of one job, of all jobs, or those that
+// ended without success.
+package ledger
+
+import (
+	"context"
+	"iter"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A list reads at most so much at a time. Between two pages it holds no resources, so a slow reader does
+// not burden the scheduler.
+const (
+	PageSize  = 256     // items
+	pageBytes = 1 << 20 // of output
+)
+
+// Source is the state from which lists read.
+type Source struct {
+	// Begin refuses to read a page if the scheduler is closed or the context has ended.
+	Begin func(context.Context) error
+	View  func(func(*store.Reader) error) error
+	Now   func() time.Time
+}
+
+// Pages returns the items of all pages as one sequence. Each call of page reads the next page, and
+// reports whether there are more.
+func Pages[T any](ctx context.Context, s Source, page func(r *store.Reader) (items []T, more bool, err error)) iter.Seq2[T, error] {
+	return func(yield func(T, error) bool) {
+		var none T
+		for more := true; more; {
+			if err := s.Begin(ctx); err != nil {
+				yield(none, err)
+				return
+			}
+			var items []T
+			err := s.View(func(r *store.Reader) (err error) {
+				items, more, err = page(r)
+				return err
+			})
+			if err != nil {
+				yield(none, err)
+				return
+			}
+			for _, it := range items {
+				if !yield(it, nil) {
+					return
+				}
+			}
+		}
+	}
+}

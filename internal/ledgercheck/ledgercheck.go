@@ -1,0 +1,175 @@
+// Package ledgercheck holds the ledger of a job against the times at which the job was due:
+// each of these has exactly one record, and no other time has one. It shares no code with the
+// library. The fault campaigns and the simulations use it, each with what it knows of the
+// calls that changed the job.
+package ledgercheck
+
+import (
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+)
+
+// Record is one of the ledger's, for one due time or for a range of them. Times are Unix
+// nanoseconds.
+type Record struct {
+	ID                  string
+	Generation, Version uint64
+	Due, To             int64 // To is 0 if the record is for one due time
+	Count               int
+	CountIsFloor        bool
+	Target              string       // the node, if each node has a record for the due time
+	Text                fmt.Stringer // describes the record in faults
+}
+
+// Generation is the life of a job from a Put to its deletion.
+type Generation struct {
+	First, Last uint64 // versions
+	slots       map[int64]*slot
+	number      uint64 // what the records call it
+}
+
+// slot is a time at which a job was, or may have been, due.
+type slot struct {
+	required bool
+	records  []string
+	targets  map[string]bool // of records that are for one node
+}
+
+// NewGeneration begins a generation with its first version.
+func NewGeneration(version uint64) *Generation {
+	return &Generation{First: version, Last: version, slots: map[int64]*slot{}}
+}
+
+// Add adds due times. Without required they may have a record, and need none.
+func (g *Generation) Add(due []int64, required bool) {
+	for _, t := range due {
+		s := g.slots[t]
+		if s == nil {
+			s = &slot{}
+			g.slots[t] = s
+		}
+		s.required = s.required || required
+	}
+}
+
+// Interval is a time in which it is not known if a job was due.
+type Interval struct{ From, To int64 }
+
+// Covered reports whether t is in one of the intervals.
+func Covered(list []Interval, t int64) bool {
+	return slices.ContainsFunc(list, func(v Interval) bool { return t >= v.From && t <= v.To })
+}
+
+// checker assigns records to due times.
+type checker struct {
+	generations []*Generation
+	fault       func(at int64, format string, args ...any)
+}
+
+// Check reports what is wrong with the ledger of a job: each due time must have exactly one record.
+// fault is called for each mistake. Check returns how many due times it has looked at.
+func Check(generations []*Generation, records []Record, fault func(at int64, format string, args ...any)) (checked int) {
+	c := &checker{generations, fault}
+	var ranges []Record
+	for _, r := range records {
+		if r.Count > 1 || r.To > r.Due {
+			ranges = append(ranges, r)
+		} else {
+			c.assignRecord(r)
+		}
+	}
+	for _, r := range ranges {
+		c.assignRange(r)
+	}
+	for _, g := range generations {
+		checked += len(g.slots)
+		c.checkSlots(g)
+	}
+	return checked
+}
+
+// checkSlots looks for due times with no record, or with several.
+func (c *checker) checkSlots(g *Generation) {
+	var missing []int64
+	for t, s := range g.slots {
+		switch {
+		case len(s.records) == 0 && s.required:
+			missing = append(missing, t)
+		case len(s.records) > 1 && len(s.targets) < len(s.records):
+			c.fault(t, "due time %s is in %d records: %v", clock(t), len(s.records), s.records)
+		}
+	}
+	if len(missing) > 0 {
+		slices.Sort(missing)
+		c.fault(missing[0], "%d due times of versions %d to %d have no record, the first at %s, the last at %s",
+			len(missing), g.First, g.Last, clock(missing[0]), clock(missing[len(missing)-1]))
+	}
+}
+
+// generationOf returns the generation of the job that a record belongs to. A job begins another
+// generation when it is deleted and put again.
+func (c *checker) generationOf(r Record) *Generation {
+	for _, g := range c.generations {
+		if r.Version < g.First || r.Version > g.Last {
+			continue
+		}
+		if g.number == 0 {
+			g.number = r.Generation
+		}
+		if g.number != r.Generation {
+			c.fault(r.Due, "record of generation %d among those of %d: %s", r.Generation, g.number, r.Text)
+		}
+		return g
+	}
+	c.fault(r.Due, "record of no generation: %s", r.Text)
+	return nil
+}
+
+// assignRecord notes that a due time has a record. It is a fault if nothing was due at that time.
+func (c *checker) assignRecord(r Record) {
+	g := c.generationOf(r)
+	if g == nil {
+		return
+	}
+	s := g.slots[r.Due]
+	if s == nil {
+		c.fault(r.Due, "record for a time at which nothing was due: %s", r.Text)
+		return
+	}
+	s.records = append(s.records, r.ID)
+	if r.Target != "" {
+		if s.targets == nil {
+			s.targets = map[string]bool{}
+		}
+		s.targets[r.Target] = true
+	}
+}
+
+// rangeMark goes before the IDs of records for a range.
+const rangeMark = "range "
+
+// assignRange notes that the due times of a range have a record. Some of them may have a record of
+// their own, because an edit came after they were fired: the range must not count them.
+func (c *checker) assignRange(r Record) {
+	g := c.generationOf(r)
+	if g == nil {
+		return
+	}
+	surely, maybe := 0, 0
+	for t, s := range g.slots {
+		if t < r.Due || t > r.To || len(s.records) > 0 && !strings.HasPrefix(s.records[0], rangeMark) {
+			continue
+		}
+		s.records = append(s.records, rangeMark+r.ID)
+		if maybe++; s.required {
+			surely++
+		}
+	}
+	if !r.CountIsFloor && (r.Count < surely || r.Count > maybe) {
+		c.fault(r.Due, "record counts %d due times, there are %d to %d: %s", r.Count, surely, maybe, r.Text)
+	}
+}
+
+func clock(ns int64) string { return time.Unix(0, ns).UTC().Format("02 15:04:05.000") }

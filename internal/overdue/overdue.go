@@ -1,0 +1,255 @@
+// Package overdue finds jobs that have not succeeded in time (Job.SucceedWithin).
+//
+// Each node does so for itself, by what it has applied and by its own clock. Nothing has
+// to be committed, so it also works while nothing can be.
+package overdue
+
+import (
+	"context"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/eventlog"
+	"github.com/chronos-go/chronos/internal/heap"
+	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Config is what a Monitor needs from its scheduler.
+type Config struct {
+	View     func(func(*store.Reader) error) error
+	Leads    func() bool
+	Now      func() time.Time // the wall clock
+	Logger   *slog.Logger
+	EventLog *eventlog.Log
+	// Dir is where the node saves which jobs it has reported. If it is empty, the node saves
+	// nothing.
+	Dir string
+	// Contact returns how well this node knows what the others have done. Lease is how long it
+	// waits if it may have missed something. Without a cluster they are nil and 0.
+	Contact func() Contact
+	Lease   time.Duration
+	// Listeners receive overdue jobs.
+	Listeners Listeners
+}
+
+// Listeners are the functions that reach those who listen for overdue jobs. A new listener first
+// receives the jobs that were reported before.
+type Listeners struct {
+	Any    func() bool // reports whether there is a listener that has received those
+	New    func() bool // reports whether there is a new listener
+	Greet  func([]Job) // reports the earlier jobs to the new listeners
+	Report func(Job)   // reports a job to the other listeners
+}
+
+// Job is a job that is overdue.
+type Job struct {
+	ID      string
+	Version uint64
+	Since   time.Time
+}
+
+const (
+	// retryDelay is the pause after the state could not be read.
+	retryDelay = 10 * time.Second
+	// sleepMax limits a sleep, so that a change of the wall clock is noticed.
+	sleepMax = time.Minute
+)
+
+// Monitor keeps the jobs in memory that have to succeed in time. It reads a job again when its
+// deadline has passed, not when it succeeds.
+type Monitor struct {
+	cfg  Config
+	ctx  context.Context
+	end  context.CancelFunc
+	done sync.WaitGroup
+	wake chan struct{}
+
+	mu         sync.Mutex
+	jobs       map[string]*watchedJob
+	queue      heap.Heap[*watchedJob] // jobs that have a deadline and are not overdue, by deadline
+	overdue    map[string]bool        // by job
+	unreported []*watchedJob          // overdue jobs that no listener knows of yet
+	changed    map[string]bool        // jobs to be read again
+	all        bool                   // all jobs are to be read
+	complete   bool                   // all jobs have been read once
+	reading    string                 // the job that is being read
+	outdated   bool                   // and it has changed since
+
+	reportedBefore map[string]int64  // by an earlier process, until complete
+	loggedBefore   map[string]int64  // the same of the log
+	unsaved        bool              // what is in the log has changed
+	unreadable     lasting.Condition // the state cannot be read
+
+	stale       staleness
+	clock       wallClock
+	firstFuture int64 // see futureSuccess
+}
+
+// New returns a Monitor. It does nothing until Start.
+func New(cfg Config) *Monitor {
+	m := &Monitor{
+		cfg: cfg, wake: make(chan struct{}, 1), all: true,
+		jobs: map[string]*watchedJob{}, overdue: map[string]bool{}, changed: map[string]bool{},
+		clock: wallClock{now: cfg.Now},
+		queue: heap.Heap[*watchedJob]{
+			Less:  func(a, b *watchedJob) bool { return byDeadline(a, b) < 0 },
+			Moved: func(w *watchedJob, index int) { w.index = index },
+		},
+	}
+	m.ctx, m.end = context.WithCancel(context.Background())
+	return m
+}
+
+// Start starts the Monitor. The node must have applied what was committed before: otherwise jobs
+// are reported whose success it has not seen yet.
+func (m *Monitor) Start() {
+	m.reportedBefore, m.loggedBefore = m.loadReportedOverdue(reportedFile), m.loadReportedOverdue(loggedFile)
+	m.clock.settled()
+	m.done.Go(m.run)
+}
+
+// Stop ends the Monitor, and saves what it has reported for the next start.
+func (m *Monitor) Stop() {
+	m.end()
+	m.done.Wait()
+	if reported, ok := m.reportedOverdue(); ok {
+		m.saveReportedOverdue(reportedFile, reported)
+	}
+}
+
+// Wake makes the Monitor look for new listeners.
+func (m *Monitor) Wake() {
+	select {
+	case m.wake <- struct{}{}:
+	default:
+	}
+}
+
+// Observe notes which jobs a committed batch concerns. It runs in the state machine's
+// goroutine, so the jobs are read elsewhere.
+func (m *Monitor) Observe(eff *raftfsm.Effects) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	wake := false
+	if eff.Restored || eff.Loaded {
+		m.all, m.outdated, wake = true, true, true
+	}
+	for i := range eff.Changes {
+		if m.mustReadAgain(&eff.Changes[i]) {
+			m.changed[eff.Changes[i].Job] = true
+			wake = true
+		}
+	}
+	if wake {
+		m.Wake()
+	}
+}
+
+// mustReadAgain reports whether a job has to be read again after a change. The success of a job
+// that is not overdue does not count: it is seen when the job's time has passed.
+func (m *Monitor) mustReadAgain(c *raftfsm.Change) bool {
+	switch c.Kind {
+	case raftfsm.ExecutionEnded:
+		if c.Execution.GetStatus() != store.Status_STATUS_SUCCEEDED {
+			return false
+		}
+		m.outdated = m.outdated || c.Job == m.reading
+		return m.overdue[c.Job]
+	case raftfsm.JobPut, raftfsm.JobPaused, raftfsm.JobResumed, raftfsm.JobDeleted:
+		m.outdated = m.outdated || c.Job == m.reading
+		return c.Limited || m.jobs[c.Job] != nil
+	}
+	return false
+}
+
+// run keeps the list of overdue jobs up to date until Stop. It sleeps until the next job may be
+// overdue, or until something changes.
+func (m *Monitor) run() {
+	for m.ctx.Err() == nil {
+		wait, ok := m.readAndReport()
+		if !ok {
+			select {
+			case <-m.wake:
+			case <-m.ctx.Done():
+			}
+			continue
+		}
+		timer := time.NewTimer(wait)
+		select {
+		case <-m.wake:
+		case <-timer.C:
+		case <-m.ctx.Done():
+		}
+		timer.Stop()
+	}
+}
+
+// readAndReport reads the jobs that have changed or whose time has passed, and reports those that
+// are overdue. It returns how long to sleep after that, or false to sleep until something changes.
+func (m *Monitor) readAndReport() (wait time.Duration, ok bool) {
+	if err := m.readAll(); err != nil {
+		return m.retry(err)
+	}
+	for job, more := m.nextToRead(); more; job, more = m.nextToRead() {
+		if err := m.check(job); err != nil {
+			m.readAgain(job)
+			return m.retry(err)
+		}
+	}
+	m.unreadable.End(m.cfg.Logger, "chronos: overdue jobs can be read again")
+	m.report()
+	m.saveLogged()
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.queue.Len() == 0 {
+		return 0, false
+	}
+	first := time.Unix(0, m.queue.First().deadline+1).Sub(m.cfg.Now())
+	if first <= 0 && !m.clock.settled() {
+		return m.clock.unsettled(), true
+	}
+	if first <= 0 && m.cfg.Contact != nil { // it may have missed a success, see isCurrent
+		return m.untilCurrent(), true
+	}
+	return min(max(first, 0), sleepMax), true
+}
+
+func (m *Monitor) retry(err error) (time.Duration, bool) {
+	if m.ctx.Err() == nil {
+		m.unreadable.Warn(m.cfg.Logger, "chronos: cannot read whether jobs are overdue; retrying", "error", err)
+	}
+	return retryDelay, true
+}
+
+// nextToRead returns the next job to read: one that has changed, or whose time has passed. It
+// returns false if there is none, or if all jobs have to be read first.
+func (m *Monitor) nextToRead() (job string, ok bool) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	if m.ctx.Err() != nil || m.all {
+		return "", false
+	}
+	for job := range m.changed {
+		delete(m.changed, job)
+		return job, true
+	}
+	settled := m.clock.settled() // asked each time, so that a step is seen when it comes
+	if m.clock.wentBack() {      // successes that were in the past may lie ahead now
+		m.all = true
+		m.Wake()
+		return "", false
+	}
+	if m.queue.Len() == 0 || m.queue.First().deadline >= m.cfg.Now().UnixNano() || !settled || !m.stale.since.IsZero() && !m.isCurrent() {
+		return "", false
+	}
+	return m.queue.First().id, true
+}
+
+func (m *Monitor) readAgain(job string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.changed[job] = true
+}

@@ -1,0 +1,146 @@
+package planner
+
+import (
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// stepMax limits how many missed due times of a job one Fire accounts for.
+	stepMax = 10_000
+	// spansMax is how many spans the first step of a catch-up has before their ranges overlap.
+	spansMax = 100
+)
+
+// missedRecorder adds consecutive missed due times to a Fire. Some run late. The others are
+// recorded as missed, with one span for many of them.
+type missedRecorder struct {
+	fire *raftfsm.Fire
+	open *raftfsm.Span
+	most int // spans, before their ranges overlap
+}
+
+func (m *missedRecorder) addRun(due int64) {
+	m.closeSpan()
+	m.fire.Runs = append(m.fire.Runs, &raftfsm.Run{Due: due, StartAt: due})
+}
+
+// addSkipped records a due time that does not run. It extends the open span, if that has the same
+// reason, or else begins another one.
+func (m *missedRecorder) addSkipped(due int64, why store.Reason) {
+	if m.open != nil && m.open.Reason != why {
+		m.closeSpan()
+	}
+	if m.open == nil {
+		m.open = m.reuseSpan(why)
+	}
+	if m.open == nil {
+		m.open = &raftfsm.Span{From: due, Status: store.Status_STATUS_MISSED, Reason: why}
+	}
+	m.open.To = due
+	m.open.Count++
+}
+
+// reuseSpan limits how many spans a Fire has. From most on, it returns an earlier span with the
+// same reason, to be extended. Without such a span, or with fewer spans, it returns nil. After an
+// edit, due times that count alternate with others, and each change would need another span.
+func (m *missedRecorder) reuseSpan(why store.Reason) *raftfsm.Span {
+	if len(m.fire.Spans) < m.most {
+		return nil
+	}
+	i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why })
+	if i < 0 {
+		return nil
+	}
+	open := m.fire.Spans[i]
+	m.fire.Spans = slices.Delete(m.fire.Spans, i, i+1)
+	return open
+}
+
+func (m *missedRecorder) closeSpan() {
+	if m.open != nil {
+		m.fire.Spans = append(m.fire.Spans, m.open)
+		m.open = nil
+	}
+}
+
+// catchUp adds the missed due times of a job to a Fire, from the next one up to now. The misfire
+// policy decides which of them run late. The others are recorded as missed. If there are more than
+// one Fire may have, CatchingUp is set, and the next Fire continues.
+//
+// has holds the due times that already have a record. They get no second one, but those with the
+// value false may still run.
+func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, has Instants, now int64) {
+	m := &missedRecorder{fire: fire, most: spansMax}
+	if st.CatchingUp {
+		m.most = 0
+	}
+	made := int64(st.CaughtUp)
+	due := st.NextDue
+	var next, lastRecorded int64
+	var more bool
+	latest := lastCounting(sched, def, due, now)
+	for n := 0; ; n++ {
+		next, more = 0, false
+		if t, ok := sched.Next(time.Unix(0, due)); ok {
+			next = t.UnixNano()
+			more = next <= now
+		}
+		why, run := runsLate(def, due, now, made, !more && latest == 0 || due == latest)
+		if sched.Replaces() {
+			why, run = runsLateAfterEdit(sched, st, due, now, why, run)
+		}
+		final, recorded := has[due]
+		switch {
+		case final: // it has a record that stays
+			lastRecorded = due
+		case run:
+			m.addRun(due)
+			made++
+		case recorded: // it does not run, and has a record already
+			lastRecorded = due
+		default:
+			m.addSkipped(due, why)
+		}
+		if !more || n+1 == stepMax || len(fire.Runs) >= 500 {
+			break
+		}
+		due = next
+	}
+	m.closeSpan()
+	if lastRecorded != 0 && len(fire.Spans) == 0 {
+		fire.Spans = []*raftfsm.Span{emptySpan(lastRecorded)}
+	}
+	fire.NextDue = next
+	fire.CatchingUp = more
+}
+
+// emptySpan returns a span that adds no record. After a Fire with spans, no execution that has come
+// due can be withdrawn. That is needed where the schedule moves past an existing record: if a
+// node's late answer withdrew its execution, the due time would be lost.
+func emptySpan(due int64) *raftfsm.Span {
+	return &raftfsm.Span{From: due, To: due, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}
+}
+
+// runsLate applies the misfire policy of a job to a missed due time. It reports whether the due
+// time runs late, and returns the reason if it does not. made is how many due times of this
+// catch-up run already. last means that no later one has passed.
+func runsLate(def *store.Definition, due, now, made int64, last bool) (store.Reason, bool) {
+	if def.CatchUpWindow > 0 && now-due > def.CatchUpWindow {
+		return store.Reason_REASON_WINDOW, false
+	}
+	switch def.Misfire {
+	case store.Misfire_MISFIRE_SKIP:
+		return store.Reason_REASON_CATCH_UP, false
+	case store.Misfire_MISFIRE_EARLIEST:
+		return store.Reason_REASON_CATCH_UP, made == 0
+	case store.Misfire_MISFIRE_ALL:
+		return store.Reason_REASON_CATCH_UP_MAX, made < def.CatchUpMax
+	default:
+		return store.Reason_REASON_CATCH_UP, last
+	}
+}

@@ -1,0 +1,307 @@
+package planner
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// clockSlack is how much clocks may differ without consequences: those of two nodes, or one
+	// before and after it was set back. Schedules wait for the clock to catch up.
+	clockSlack = int64(time.Minute)
+	// zoneSlack is the largest error of a clock that is set to local time and taken for UTC.
+	zoneSlack = int64(14 * time.Hour)
+	// longLife is how old a job must be to prove the clock wrong, if the clock shows a time before
+	// its creation.
+	longLife = int64(7 * 24 * time.Hour)
+)
+
+// released is a time before the release of this version: a clock that shows less is wrong.
+var released = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()
+
+// isClockUnset reports whether the clock is not set yet. Then it shows its date of manufacture, or
+// 1970 on a machine without a battery, while the log has newer times.
+func isClockUnset(now, logTime int64) bool { return now < released && logTime >= released }
+
+// clock notices that the planner's wall clock was set back, and that other nodes write times that
+// are ahead of it.
+type clock struct {
+	mu         sync.Mutex
+	began      time.Time // elapsed time counts from here
+	maxAhead   int64     // the most that the wall clock was ahead of the elapsed time
+	last       int64     // what the wall clock showed at the last look
+	looked     time.Time // when that was
+	back       *stepBack // not processed yet
+	ahead      map[string]bool
+	changed    chan struct{}
+	commands   chan *raftfsm.Command    // to be committed soon
+	deadlines  map[store.DueEntry]int64 // start deadlines that pass sooner than the state says; see shortenWaits
+	more       bool                     // the state may have more such deadlines
+	lastLogged map[string]time.Time     // when the log last had a message about a lasting condition
+}
+
+// logEvery is how often the log repeats a lasting condition.
+const logEvery = time.Hour
+
+// mayLog reports whether the log has had no message about a lasting condition for logEvery. If so,
+// it notes that there is one now.
+func (c *clock) mayLog(what string) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last, logged := c.lastLogged[what]
+	if logged && time.Since(last) < logEvery {
+		return false
+	}
+	c.lastLogged[what] = time.Now()
+	return true
+}
+
+// time returns the time of the wall clock.
+func (c *Config) time() time.Time {
+	if clock := testhook.ClockOf(c.Logger); clock != nil {
+		return clock.Now()
+	}
+	return time.Now()
+}
+
+func (p *Planner) now() int64 { return p.cfg.time().UnixNano() }
+
+// stepBack describes by how much the clock was set back.
+type stepBack struct {
+	since int64 // a time by the corrected clock, not later than the correction
+	by    int64 // how far
+	seen  bool  // this process has seen it; otherwise the log has later times than the clock
+}
+
+func newClock() *clock {
+	return &clock{began: time.Now(), ahead: map[string]bool{}, changed: make(chan struct{}, 1), commands: make(chan *raftfsm.Command, 1_000), lastLogged: map[string]time.Time{}}
+}
+
+// wasSetBack compares the wall clock with the elapsed time. It reports whether the clock was set
+// back by more than clockSlack since the last report, and notes by how much.
+func (c *clock) wasSetBack(now int64) bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	unseen := int64(time.Since(c.looked))
+	ahead := now - int64(time.Since(c.began))
+	back := c.last != 0 && c.maxAhead-ahead > clockSlack
+	if back {
+		c.back = &stepBack{since: now - unseen, by: c.maxAhead - ahead, seen: true}
+		c.wake()
+	}
+	if c.last == 0 || back || ahead > c.maxAhead {
+		c.maxAhead = ahead
+	}
+	c.last, c.looked = now, time.Now()
+	return back
+}
+
+// noteUsed notes a time by which the planner decides. The clock may be set back before wasSetBack
+// looks again, which would then not notice that this time was wrong.
+func (c *clock) noteUsed(now int64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.last != 0 {
+		c.maxAhead = max(c.maxAhead, now-int64(time.Since(c.began)))
+	}
+}
+
+// noteFutureChanges notes the jobs that another node has changed by a clock that is ahead of this
+// one. Their next due times may lie too late.
+func (c *clock) noteFutureChanges(eff *raftfsm.Effects, now int64) {
+	if eff.LogTime <= now+clockSlack {
+		return
+	}
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for i := range eff.Changes {
+		if eff.Changes[i].At > now+clockSlack {
+			c.ahead[eff.Changes[i].Job] = true
+			c.wake()
+		}
+	}
+}
+
+// keep puts back what take has returned about the clock, because it could not be processed.
+func (c *clock) keep(back *stepBack) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.back == nil {
+		c.back = back
+	}
+}
+
+// waitForChange waits until the clock was set back or a job was changed by a clock that is ahead,
+// but not longer than most. It returns false when ctx ends. Changes within one second count as one.
+func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
+	timer := time.NewTimer(most)
+	defer timer.Stop()
+	select {
+	case <-ctx.Done():
+		return false
+	case <-timer.C:
+		return true
+	case <-c.changed:
+		return pause(ctx, time.Second)
+	}
+}
+
+// queueCommand queues a command to be committed soon. If the queue is full, the planner makes the
+// command again later.
+func (c *clock) queueCommand(cmd *raftfsm.Command) {
+	select {
+	case c.commands <- cmd:
+	default:
+	}
+}
+
+// setDeadlines replaces the start deadlines that pass sooner than the state says. A deadline that
+// was known before never becomes later. more says that the state may have others.
+func (c *clock) setDeadlines(starts []deadline, more bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	known := c.deadlines
+	c.deadlines, c.more = map[store.DueEntry]int64{}, more
+	for _, d := range starts {
+		if at, ok := known[d.entry]; ok {
+			d.at = min(d.at, at)
+		}
+		c.deadlines[d.entry] = d.at
+	}
+}
+
+// takePassedDeadlines removes the deadlines that have passed, and returns the commands that end
+// their executions. more reports whether the state may have other deadlines to find.
+func (c *clock) takePassedDeadlines(now int64, level3 bool) (out []*raftfsm.Command, more bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	for entry, at := range c.deadlines {
+		if at < now {
+			cmd := deadline{entry, at}.command()
+			if level3 {
+				cmd.Now = now
+			}
+			out = append(out, cmd)
+			delete(c.deadlines, entry)
+		}
+	}
+	return out, c.more
+}
+
+// usesLevel3 reports whether the cluster uses feature level 3. Below it, the command that ends an
+// execution at its start deadline has to carry the time of the deadline.
+func (p *Planner) usesLevel3() (yes bool) {
+	err := p.cfg.View(func(r *store.Reader) error {
+		yes = r.Applied().GetLevel() >= raftfsm.Level3
+		return nil
+	})
+	return yes && err == nil
+}
+
+// watchClock notices when the wall clock is set back, and then lets the planner look at everything
+// that waits. It also commits commands that became necessary because the clock had run ahead: for
+// start deadlines that have passed, and for due times that were recorded as missed.
+func (p *Planner) watchClock(ctx context.Context) {
+	every := clockEvery
+	if p.cfg.Steady {
+		every = surveyEverySteady
+	}
+	tick := time.NewTicker(every)
+	defer tick.Stop()
+	for len(p.janitor.clock.commands) > 0 { // of an earlier term
+		<-p.janitor.clock.commands
+	}
+	for {
+		if p.janitor.clock.wasSetBack(p.now()) {
+			p.agenda.reset() // what it holds waits for times by the old clock
+			p.poke()
+		}
+		var work []*raftfsm.Command
+		select {
+		case <-ctx.Done():
+			return
+		case <-tick.C:
+			var more bool
+			if work, more = p.janitor.clock.takePassedDeadlines(p.now(), p.usesLevel3()); more {
+				p.shortenMoreWaits()
+			}
+		case cmd := <-p.janitor.clock.commands:
+			work = append(work, cmd)
+		}
+		if len(work) == 0 {
+			continue
+		}
+		if _, err := p.cfg.Propose(ctx, work); err != nil && ctx.Err() == nil {
+			p.logRetry(err)
+		}
+	}
+}
+
+// shortenMoreWaits looks again for attempts and deadlines that wait for a time which a wrong clock
+// has set.
+func (p *Planner) shortenMoreWaits() {
+	now := p.now()
+	back, _, err := p.compareWithLog(now)
+	if err == nil && back != nil {
+		err = p.shortenWaits(back, now)
+	}
+	if err != nil {
+		p.logRetry(err)
+	}
+}
+
+// clockEvery is how often the clock is compared with the elapsed time.
+const clockEvery = 2 * time.Second
+
+func (c *clock) wake() {
+	select {
+	case c.changed <- struct{}{}:
+	default:
+	}
+}
+
+// take returns by how much the clock was set back and which jobs were changed by a clock that is
+// ahead, and clears both.
+func (c *clock) take() (back *stepBack, jobs map[string]bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	back, jobs = c.back, c.ahead
+	c.back, c.ahead = nil, map[string]bool{}
+	return back, jobs
+}
+
+// mayMoveBack reports whether the next due time of a job may move back to a time before the newest
+// one in the log. Either the clock was wrong when the log got that time, and the job has to move;
+// or the clock is wrong now, and the job has to stay.
+//
+// If this process has seen the clock go back, that was a correction. Otherwise the job shows it. A
+// job that was created before now may move. One that was created later than now may move only if a
+// wrong clock explains that: the difference is larger than one between time zones, and the job has
+// not existed for long.
+func (b *stepBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
+	early := job.CreatedAt - now
+	if b.seen || early <= clockSlack {
+		return true
+	}
+	return early > zoneSlack && max(st.LastDue, st.LastEnd, job.UpdatedAt)-job.CreatedAt < longLife
+}
+
+// logIfUnset reports whether the clock is not set yet, and logs that from time to time.
+func (p *Planner) logIfUnset(r *store.Reader, now int64) bool {
+	if now >= released {
+		return false
+	}
+	logTime := r.Applied().GetLogTime()
+	if !isClockUnset(now, logTime) {
+		return false
+	}
+	if p.janitor.clock.mayLog("unset") {
+		p.cfg.Logger.Warn("chronos: the clock is not set; no job comes due until it is", "now", time.Unix(0, now).UTC(), "newest", time.Unix(0, logTime).UTC())
+	}
+	return true
+}

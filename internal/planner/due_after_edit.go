@@ -1,0 +1,80 @@
+package planner
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/store"
+)
+
+// countingSchedule returns the schedule that says which due times of a job count, from its next due
+// time on. Normally that is the job's schedule.
+//
+// If the job was edited after that due time, some missed due times are of the former schedule. They
+// count only if the new schedule has them, too. So an edit runs nothing late that was never due.
+func countingSchedule(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, due, now int64) (*schedule.Schedule, error) {
+	sched, err := schedules.Get(job.Definition.Schedule, id)
+	if err != nil || due > job.UpdatedAt || job.UpdatedAt > now || job.Definition.FixedDelay > 0 {
+		return sched, err
+	}
+	type edit struct {
+		at     int64
+		former *schedule.Schedule
+	}
+	var edits []edit // newest first
+	text, at := job.Definition.Schedule, job.UpdatedAt
+	for n := job.Version - 1; n > 0 && due <= at; n-- {
+		v, err := r.Version(id, n)
+		if err != nil {
+			return nil, err
+		}
+		if v == nil || v.Deleted || v.Generation != job.Generation || v.Definition.FixedDelay > 0 || v.Definition.Schedule == "" {
+			break
+		}
+		if v.Definition.Schedule != text {
+			text = v.Definition.Schedule
+			former, err := schedules.Get(text, id)
+			if err != nil {
+				break // its earlier due times are not known any more
+			}
+			edits = append(edits, edit{at, former})
+		}
+		at = v.At
+	}
+	if len(edits) == 0 {
+		return sched, nil
+	}
+	out := edits[len(edits)-1].former
+	for i := len(edits) - 1; i >= 0; i-- {
+		next := sched
+		if i > 0 {
+			next = edits[i-1].former
+		}
+		out = next.Replacing(out, time.Unix(0, edits[i].at))
+	}
+	return out, nil
+}
+
+// lastCounting returns the last missed due time that counts, for a misfire policy that runs it. It
+// returns 0 if there is no need to look, because all count.
+func lastCounting(sched *schedule.Schedule, def *store.Definition, due, now int64) int64 {
+	if !sched.Replaces() || def.Misfire != store.Misfire_MISFIRE_LATEST {
+		return 0
+	}
+	last, ok := sched.Last(time.Unix(0, due), time.Unix(0, now))
+	if !ok {
+		return due - 1 // none does
+	}
+	return last.UnixNano()
+}
+
+// runsLateAfterEdit corrects the answer of runsLate if the schedule was edited after the missed due
+// time. If the new schedule does not have that time, it does not run. If it has passed just now, or
+// At names it, it runs whatever the policy is.
+func runsLateAfterEdit(sched *schedule.Schedule, st *store.Schedule, due, now int64, why store.Reason, run bool) (store.Reason, bool) {
+	if !sched.Counts(time.Unix(0, due)) {
+		return store.Reason_REASON_EDIT, false
+	}
+	onTime := now-due <= misfireAfter && due == st.NextDue && !st.CatchingUp
+	return why, run || onTime || sched.Is(schedule.KindAt)
+}

@@ -1,0 +1,55 @@
+package planner
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Resume returns the command that resumes a paused job. It accounts for the due times of the pause,
+// and sets the next one. The error is about a schedule that cannot be read.
+func (d *DueTimes) Resume(job string, old Standing, now time.Time) (*raftfsm.Resume, error) {
+	st, def := old.Schedule, old.Job.Definition
+	out := &raftfsm.Resume{Job: job, BaseVersion: old.Job.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
+	if st.Paused {
+		out.Paused = d.Passed(job, old, now, store.Reason_REASON_PAUSED)
+	}
+	if def.Schedule == "" || st.PausedDue == 0 {
+		return out, nil
+	}
+	sched, err := d.Schedules.Get(def.Schedule, job)
+	if err != nil {
+		return nil, err
+	}
+	if next, ok := sched.Next(now); ok {
+		out.NextDue = next.UnixNano()
+	}
+	return out, nil
+}
+
+// endPause returns the command that resumes a job whose pause has come to its end. It returns nil
+// if the pause has another end by now. If the job cannot be read now, or its schedule is invalid,
+// it also returns nil, and tries again later.
+func (p *Planner) endPause(r *store.Reader, e store.DueEntry, now int64) *raftfsm.Command {
+	old, err := ReadStanding(r, e.Job)
+	if err != nil {
+		p.agenda.hold(e, now+int64(retryDelay)) // the store cannot read it now
+		p.logRetry(err)
+		return nil
+	}
+	if old.Job == nil || !old.Schedule.Paused || old.Schedule.PauseUntil != e.At {
+		return nil
+	}
+	due := DueTimes{View: func(fn func(*store.Reader) error) error { return fn(r) }, Schedules: p.cfg.Schedules}
+	body, err := due.Resume(e.Job, old, time.Unix(0, now))
+	if err != nil {
+		p.holdTrouble(e, now, &scheduleError{old.Job.Definition.Schedule, err})
+		return nil
+	}
+	body.ExpectUntil = e.At
+	return &raftfsm.Command{Now: now, Actor: restartActor, Note: endNote, Body: &raftfsm.Command_Resume{Resume: body}}
+}
+
+// endNote is the note with which the planner resumes a job.
+const endNote = "the pause was to end now"

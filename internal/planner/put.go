@@ -1,0 +1,269 @@
+package planner
+
+import (
+	"crypto/sha256"
+	"errors"
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// lateMax is how old the last due time of a new job may be to run still, because a deployment may
+// be a little late.
+const lateMax = 15 * time.Minute
+
+// ErrPassed means that all due times of a schedule have passed.
+var ErrPassed = errors.New("all due times have passed")
+
+// AfterPut describes the due times of a job after a Put.
+type AfterPut struct {
+	// Next is when the job is due next, 0 if never. If it has passed, it was missed: the planner
+	// applies the misfire policy to it and to later due times.
+	Next int64
+	// Passed are missed due times that do not count any more.
+	Passed *raftfsm.Span
+	// Ended means that the job does not exist, and has nothing left to do.
+	Ended bool
+	// CommandID is the ID for the command of the Put. All nodes of a cluster may put the same new
+	// job at the same time, although its due time has passed. They use the same ID, so that the job
+	// is created, and runs, once. Nil: any ID will do.
+	CommandID []byte
+}
+
+// AfterPut decides when a job is due after a Put, and which missed due times still count. An edit
+// that keeps the schedule also keeps the next due time and the missed ones. With another schedule, a
+// missed due time counts only if the old and the new schedule have it. If none counts, the job is
+// next due by the new schedule, from now on. ErrPassed means that this has no due time left.
+//
+// If again is set, a job starts over that was removed because it had finished.
+func (d *DueTimes) AfterPut(job string, def *store.Definition, old Standing, again bool, now time.Time) (AfterPut, error) {
+	if old.Job == nil {
+		return d.afterFirstPut(job, def, again, now)
+	}
+	if def.Schedule == "" {
+		return AfterPut{Passed: d.Passed(job, old, now, store.Reason_REASON_EDIT)}, nil
+	}
+	sched, err := d.Schedules.Get(def.Schedule, job)
+	if err != nil {
+		return AfterPut{}, err
+	}
+	same := d.sameDueTimes(job, old.Job.Definition, def)
+	why := d.whyNotLate(def, old, now)
+	if why == store.Reason_REASON_NONE {
+		if out, ok := d.keepDueTimes(job, def, sched, old, same, now); ok {
+			return out, nil
+		}
+		why = store.Reason_REASON_EDIT
+	}
+	out := AfterPut{Passed: d.Passed(job, old, now, why)}
+	if next, ok := sched.Next(now); ok {
+		out.Next = next.UnixNano()
+	} else if !same {
+		if !def.RemoveAfter {
+			return AfterPut{}, ErrPassed
+		}
+		if sched.Is(schedule.KindAt) {
+			out.Next, _, err = d.missedBeforePut(job, sched, now)
+		}
+	}
+	return out, err
+}
+
+// sameDueTimes reports whether two definitions of a job are due at the same times.
+func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
+	if a.Schedule == b.Schedule {
+		return true
+	}
+	before, err := d.Schedules.Specs(a.Schedule)
+	if err != nil || len(before) == 0 {
+		return false
+	}
+	after, err := d.Schedules.Specs(b.Schedule)
+	return err == nil && schedule.SameDue(job, before, after)
+}
+
+// whyNotLate returns why the missed due times of a job cannot run late under a new definition,
+// whatever its schedule is: the job has had all its runs. It returns REASON_NONE if they can.
+//
+// Below feature level 3, an edit restarts a running catch-up. So a catch-up that has had its runs
+// must end.
+func (d *DueTimes) whyNotLate(def *store.Definition, old Standing, now time.Time) store.Reason {
+	st := old.Schedule
+	switch {
+	case old.Due() == 0 || old.Due() > now.UnixNano():
+	case def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns):
+		return store.Reason_REASON_EDIT
+	case !st.CatchingUp || st.CaughtUp == 0 || d.Level() >= raftfsm.Level3:
+	case def.Misfire == store.Misfire_MISFIRE_EARLIEST:
+		return store.Reason_REASON_CATCH_UP
+	case def.Misfire == store.Misfire_MISFIRE_ALL && int64(st.CaughtUp) >= def.CatchUpMax:
+		return store.Reason_REASON_CATCH_UP_MAX
+	}
+	return store.Reason_REASON_NONE
+}
+
+// keepDueTimes keeps the next due time of an edited job, and the missed ones: all if the schedule
+// is the same, else those that both schedules have. It reports false if there is nothing to keep.
+// The job is then due by its new schedule, from now on.
+func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedule.Schedule, old Standing, same bool, now time.Time) (AfterPut, bool) {
+	due := old.Due()
+	if _, soon := old.StartsSoon(def, now); soon { // and is withdrawn
+		due = old.Schedule.LastDue
+	}
+	switch {
+	case due == 0:
+		return AfterPut{}, false
+	case def.FixedDelay > 0:
+		if def.FixedDelay != old.Job.Definition.FixedDelay {
+			return AfterPut{}, false
+		}
+		next, ok := sched.Next(time.Unix(0, due-def.FixedDelay)) // its bounds may be others
+		return AfterPut{Next: next.UnixNano()}, ok
+	case due > now.UnixNano():
+		return AfterPut{}, false // what was fired ahead of its time is due again
+	case same:
+		if sched.Due(time.Unix(0, due)) {
+			return AfterPut{Next: due}, true
+		}
+		next, ok := sched.Next(time.Unix(0, due)) // by new time-zone data
+		return AfterPut{Next: next.UnixNano()}, ok
+	case old.Schedule.Paused:
+		return AfterPut{}, false
+	}
+	return d.keepSharedDueTimes(job, sched, old, now)
+}
+
+// StartsSoon reports whether an execution was committed ahead of its due time, and how soon it
+// starts. It is for jobs with a fixed delay (After). Such an execution keeps its due time under the
+// new definition.
+func (old Standing) StartsSoon(def *store.Definition, now time.Time) (in time.Duration, soon bool) {
+	soon = def.FixedDelay > 0 && old.Job.GetDefinition().GetFixedDelay() == def.FixedDelay &&
+		old.Due() == 0 && old.Schedule.Active > 0 && old.Schedule.LastDue > now.UnixNano()
+	return time.Duration(old.Schedule.LastDue - now.UnixNano()), soon
+}
+
+// keepSharedDueTimes keeps the missed due times of an edited job, from the first one on that the
+// new schedule has, too. The planner skips later ones that the new schedule does not have.
+func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old Standing, now time.Time) (out AfterPut, ok bool) {
+	if old.Job.Definition.FixedDelay > 0 || old.Job.Definition.Schedule == "" {
+		return out, false
+	}
+	was, err := d.countingScheduleOf(job, old, now)
+	if err != nil {
+		return out, false
+	}
+	old.counting = was
+	next, ok := sched.Replacing(was, now).NextCounting(time.Unix(0, old.Due()-1))
+	if !ok || next.After(now) {
+		return out, false
+	}
+	return AfterPut{Next: next.UnixNano(), Passed: d.Passed(job, old, next.Add(-1), store.Reason_REASON_EDIT)}, true
+}
+
+// afterFirstPut decides when a job is due that does not exist yet. A due time that has passed
+// counts only if all of these hold:
+//
+//   - It is the last due time of the schedule, or a date that the schedule names.
+//   - It is not older than lateMax.
+//   - No earlier version of the job was there to run then.
+func (d *DueTimes) afterFirstPut(job string, def *store.Definition, again bool, now time.Time) (out AfterPut, err error) {
+	if def.Schedule == "" {
+		return out, nil
+	}
+	sched, err := d.Schedules.Get(def.Schedule, job)
+	if err != nil {
+		return out, err
+	}
+	next, ahead := sched.Next(now)
+	_, dated := sched.LastDate(now.Add(-lateMax), now)
+	if !ahead || dated {
+		if out.Next, out.CommandID, err = d.missedBeforePut(job, sched, now); err != nil || out.Next != 0 {
+			return out, err
+		}
+	}
+	switch {
+	case ahead:
+		out.Next = next.UnixNano()
+		if !again {
+			out.Ended, err = d.hadItsRuns(job, def)
+		}
+	case def.RemoveAfter:
+		out.Ended = true
+	default:
+		err = ErrPassed
+	}
+	return out, err
+}
+
+// missedBeforePut returns the due time that a new job has just missed because it was put a little
+// late. It returns 0 if there is none in the last lateMax, or if an earlier version of the job was
+// due then, too: that version has run, or has recorded why not.
+//
+// id becomes AfterPut.CommandID. It is nil while executions of a deleted job with this name still
+// end. The state machine refuses such a Put, and would give a second one with the same ID the same
+// answer.
+func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now time.Time) (due int64, id []byte, err error) {
+	last, ok := sched.Last(now.Add(-lateMax), now)
+	if !ok || sched.Is(schedule.KindAfter) {
+		return 0, nil, nil
+	}
+	err = d.View(func(r *store.Reader) error {
+		newest, had, err := d.wasDueAt(r, job, last)
+		if err != nil || had {
+			return err
+		}
+		due = last.UnixNano()
+		st, err := r.Schedule(job)
+		if err != nil || store.Unfinished(st) > 0 {
+			return err
+		}
+		sum := sha256.Sum256(fmt.Appendf(nil, "late\x00%s\x00%d\x00%d", job, due, newest))
+		id = sum[:16]
+		return nil
+	})
+	return due, id, err
+}
+
+// wasDueAt reports whether a version of a job was due at a time, and was not replaced before. It also
+// returns the newest version that it has read.
+func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newest uint64, due bool, err error) {
+	err = r.Versions(job, 0, func(n uint64, v *store.Version) (bool, error) {
+		newest = n
+		if due && v.At >= at.UnixNano()-int64(time.Minute) { // clocks differ
+			return false, nil
+		}
+		due = false
+		if def := v.Definition; !v.Deleted && def.Schedule != "" && def.FixedDelay == 0 {
+			was, err := d.Schedules.Get(def.Schedule, job)
+			due = err == nil && was.Due(at)
+		}
+		return true, nil
+	})
+	return newest, due, err
+}
+
+// hadItsRuns reports whether a removed job had all its runs (MaxRuns), and was removed after them
+// (RemoveAfter). Adding such a job would run it again.
+func (d *DueTimes) hadItsRuns(job string, def *store.Definition) (had bool, err error) {
+	if !def.RemoveAfter || def.MaxRuns == 0 {
+		return false, nil
+	}
+	err = d.View(func(r *store.Reader) error {
+		rec, err := r.Job(job)
+		if err != nil || rec == nil || !rec.Deleted {
+			return err
+		}
+		st, err := r.Schedule(job)
+		if err != nil || st.GetRuns() < uint64(def.MaxRuns) {
+			return err
+		}
+		last, err := r.Version(job, rec.Version-1)
+		was := last.GetDefinition()
+		had = was.GetRemoveAfter() && was.GetMaxRuns() == def.MaxRuns && was.GetSchedule() == def.Schedule
+		return err
+	})
+	return had, err
+}

@@ -1,0 +1,79 @@
+package planner
+
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// busyDelay is how long a fire waits if its due time has come while its job is still busy. A node
+// was asked to requeue an attempt, and has not answered yet. It may be far away, or dead.
+const busyDelay = 10 * time.Millisecond
+
+// holdRefused goes through the answers of the state machine to the commands of a pass. If a command
+// was refused, its due entry is held, and planned again later: after busyDelay if the job was busy,
+// after troubleDelay if the command was rejected.
+func (p *Planner) holdRefused(work []item, results []*raftfsm.Result) {
+	now := p.now()
+	for i, res := range results {
+		entry := work[i].entry
+		switch {
+		case entry.Kind == 0: // a Barrier
+		case res.Code == raftfsm.Code_CODE_STALE && entry.Kind == store.DueResume: // the job was edited at the same time
+			p.agenda.hold(entry, now+int64(busyDelay))
+		case res.Code == raftfsm.Code_CODE_BUSY:
+			p.agenda.hold(entry, max(entry.At, now+int64(busyDelay)))
+		case res.Code == raftfsm.Code_CODE_REJECTED:
+			p.agenda.hold(entry, now+troubleDelay)
+			if p.agenda.reject(entry, res.Text) {
+				p.cfg.Logger.Error("chronos: execution cannot be started; trying again every minute",
+					"job", entry.Job, "execution", publicID(entry), "reason", res.Text)
+			}
+		default:
+			p.agenda.accept(entry)
+		}
+	}
+}
+
+// publicID returns the ID of the execution that an entry is about, "" if it is about the job.
+func publicID(e store.DueEntry) string {
+	if e.Exec == "" {
+		return ""
+	}
+	return store.JoinID(e.Job, e.Exec)
+}
+
+// reject notes that a command for an entry was rejected. It reports whether that is new.
+func (a *agenda) reject(e store.DueEntry, why string) bool {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	_, known := a.rejected[holdKey(e)]
+	a.rejected[holdKey(e)] = e.Job
+	a.trouble[e.Job] = why
+	return !known
+}
+
+// accept notes that a command for an entry was not rejected.
+func (a *agenda) accept(e store.DueEntry) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if _, known := a.rejected[holdKey(e)]; !known {
+		return
+	}
+	delete(a.rejected, holdKey(e))
+	if !a.rejects(e.Job) {
+		delete(a.trouble, e.Job)
+	}
+}
+
+// rejects reports whether a command for the job was rejected and has not been accepted
+// since.
+func (a *agenda) rejects(job string) bool {
+	for _, of := range a.rejected {
+		if of == job {
+			return true
+		}
+	}
+	return false
+}

@@ -1,0 +1,325 @@
+package planner
+
+import (
+	"context"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Retention says how much of a job's ledger is kept, and how many versions of its definition; 0 sets
+// no limit.
+type Retention struct {
+	Age      time.Duration
+	Count    uint64
+	Versions uint64
+}
+
+const (
+	sweepEvery       = time.Minute
+	sweepEverySteady = time.Hour
+	// changesLookedAt is how many changes of a job are looked at for an old one. The first is the oldest,
+	// unless a clock ran ahead.
+	changesLookedAt = 100
+	// slackShare lets a ledger grow a little beyond its limit, so that records are removed in
+	// batches: a tenth, and at least slackMin.
+	slackShare = 10
+	slackMin   = 16
+	// strollMax is how many jobs a sweep looks at besides those in which something ended, because
+	// records also age in idle and deleted jobs.
+	strollMax = 2_000
+)
+
+// rememberFor is how long at least a deleted job is remembered, whatever its retention. A Put of
+// the same job must not run a due time again that has just passed. So rememberFor must be longer
+// than lateMax, with a margin because clocks may differ.
+const rememberFor = int64(time.Hour)
+
+// janitor proposes what retention demands. It only finds the jobs and reads the clock; the state
+// machine decides which records to remove.
+type janitor struct {
+	cfg  Config
+	mu   sync.Mutex
+	seen map[string]bool // jobs in which something ended since the last sweep
+	from string          // where the scan of all jobs continues
+	runs bool            // run is active; otherwise seen stays empty
+
+	clock *clock // it observes changes, too
+}
+
+func newJanitor(cfg Config) *janitor {
+	return &janitor{cfg: cfg, seen: map[string]bool{}, clock: newClock()}
+}
+
+func (j *janitor) observe(eff *raftfsm.Effects) {
+	if j.note(eff) { // a node that does not plan looks at all jobs when it begins to
+		j.clock.noteFutureChanges(eff, j.cfg.time().UnixNano())
+	}
+}
+
+// note remembers the jobs in which something ended, and reports whether this node plans.
+func (j *janitor) note(eff *raftfsm.Effects) bool {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	for _, c := range eff.Changes {
+		if j.runs && c.Kind == raftfsm.ExecutionEnded {
+			j.seen[c.Job] = true
+		}
+	}
+	return j.runs
+}
+
+// run removes old records until ctx ends, and completes the index of failures: once a minute, or once an
+// hour if the clock is steady. It has its own goroutine, so that this delays no fire.
+func (j *janitor) run(ctx context.Context) {
+	j.collect(true)
+	defer j.collect(false)
+	every := sweepEvery
+	if j.cfg.Steady {
+		every = sweepEverySteady
+	}
+	for pause(ctx, every) {
+		if err := j.sweep(ctx, j.cfg.time()); err != nil && ctx.Err() == nil {
+			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
+		}
+		if err := j.removeOldEvents(ctx); err != nil && ctx.Err() == nil {
+			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
+		}
+		if err := j.completeFailureIndex(ctx); err != nil && ctx.Err() == nil {
+			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: cannot complete the index of failures yet; retrying", "error", err)
+		}
+	}
+}
+
+func (j *janitor) collect(on bool) {
+	j.mu.Lock()
+	defer j.mu.Unlock()
+	j.runs, j.seen = on, map[string]bool{}
+}
+
+// sweep removes old records of the jobs in which something ended since the last sweep, and of some
+// others. Over time, it comes to all jobs.
+func (j *janitor) sweep(ctx context.Context, now time.Time) error {
+	j.mu.Lock()
+	seen := j.seen
+	j.seen = map[string]bool{}
+	j.mu.Unlock()
+
+	work, err := j.findJobsToPrune(seen, now.UnixNano())
+	if err != nil {
+		return err
+	}
+	for len(work) > 0 {
+		n := min(len(work), 100)
+		if work, err = j.propose(ctx, work, n); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// propose commits the first n commands of work, and returns what is left to do. One command removes
+// a limited number of records. If it has reached that limit, it is to be committed again. The answer to a
+// Delete counts the executions that are left.
+func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) ([]*raftfsm.Command, error) {
+	results, err := j.cfg.Propose(ctx, work[:n])
+	if err != nil {
+		return nil, err
+	}
+	rest := work[n:]
+	for i, res := range results {
+		if res.Count >= max(uint64(work[i].GetPrune().GetLimit()), 1) {
+			rest = append(rest, work[i])
+		}
+	}
+	return rest, nil
+}
+
+// findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
+// jobs in seen, and at the next strollMax jobs in the order of IDs.
+func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.Command, error) {
+	var work []*raftfsm.Command
+	look := func(r *store.Reader, id string, job *store.Job) error {
+		c, err := j.pruneCommand(r, id, job, now)
+		if c != nil {
+			work = append(work, c)
+		}
+		return err
+	}
+	err := j.cfg.View(func(r *store.Reader) error {
+		for id := range seen {
+			job, err := r.Job(id)
+			if err != nil {
+				return err
+			}
+			if err := look(r, id, job); err != nil {
+				return err
+			}
+		}
+		n, last := 0, ""
+		err := r.Jobs(j.from, func(id string, decode func() (*store.Job, error)) (bool, error) {
+			if n == strollMax {
+				last = id
+				return false, nil
+			}
+			n++
+			job, err := decode()
+			if err != nil {
+				return false, err
+			}
+			return true, look(r, id, job)
+		})
+		j.from = last
+		return err
+	})
+	return work, err
+}
+
+// pruneCommand returns the command that removes old records of a job. It returns nil if the job
+// keeps to its limits for the number and the age of records, with some slack. For a deleted job with
+// unfinished executions, it returns the command that ends them: whoever deleted it may be gone.
+func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now int64) (*raftfsm.Command, error) {
+	if job == nil {
+		return nil, nil
+	}
+	st, err := r.Schedule(id)
+	if err != nil || st == nil {
+		return nil, err
+	}
+	if job.Deleted && store.Unfinished(st) > 0 { // a new job with this ID stays: it has another version than 0
+		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
+	}
+	age, count := int64(j.cfg.Retention.Age), j.cfg.Retention.Count
+	if keep := job.Definition.KeepAge; keep != 0 { // negative: no limit
+		age = max(keep, 0)
+	}
+	if keep := job.Definition.KeepCount; keep != 0 {
+		count = uint64(max(keep, 0))
+	}
+	before := int64(0)
+	if age > 0 {
+		before = now - age
+	}
+	if count > 0 {
+		ahead, err := countAhead(r, id, st, now)
+		if err != nil {
+			return nil, err
+		}
+		count += ahead
+	}
+	if job.Deleted && now-job.UpdatedAt < rememberFor {
+		before = min(before, job.UpdatedAt)
+	}
+	ended := st.Rows - min(st.Rows, store.Unfinished(st))
+	if age > 0 {
+		ended -= min(ended, st.Keyed) // they stay until they are old enough
+	}
+	over := count > 0 && ended > count+max(count/slackShare, slackMin)
+	kept := st.NewestSuccesses
+	if job.Deleted {
+		kept = nil
+	}
+	aged, err := j.hasOlderThan(r, id, st, kept, before)
+	if err == nil && !aged {
+		read := 0
+		err = r.Changes(id, func(_ store.ChangeID, c *store.JobChange) (bool, error) {
+			read++
+			aged = c.At < before
+			return !aged && read < changesLookedAt, nil
+		})
+	}
+	if err != nil {
+		return nil, err
+	}
+	bare := job.Deleted && st.Rows == 0 && before > job.UpdatedAt
+	prune := &raftfsm.Prune{Job: id, Before: before, Keep: count, Limit: 500}
+	outdated, err := j.limitVersions(r, job, st, prune, now)
+	if err != nil || !over && !aged && !bare && !outdated {
+		return nil, err
+	}
+	return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Prune{Prune: prune}}, nil
+}
+
+// limitVersions has a command remove old versions of a job's definition, and reports whether there are
+// any. It leaves those that were in force within the last hour or since the next due time, because they
+// decide whether a due time that has passed counts.
+func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Schedule, prune *raftfsm.Prune, now int64) (found bool, err error) {
+	keep := j.cfg.Retention.Versions
+	if own := job.Definition.KeepVersions; own != 0 { // negative: no limit
+		keep = uint64(max(own, 0))
+	}
+	if keep == 0 || job.Deleted || job.Version <= keep || r.Applied().GetLevel() < raftfsm.Level4 || raftfsm.TooBusyForVersions(st) {
+		return false, nil
+	}
+	before := now - rememberFor
+	for _, due := range []int64{st.NextDue, st.PausedDue} {
+		if due != 0 {
+			before = min(before, due)
+		}
+	}
+	oldest := uint64(0)
+	err = r.Versions(prune.Job, st.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
+		if oldest != 0 {
+			found = v.At < before
+			return false, nil
+		}
+		oldest = n
+		return n <= job.Version-keep, nil
+	})
+	if found {
+		prune.KeepVersions, prune.ReplacedBefore = keep, before
+	}
+	return found, err
+}
+
+// countAhead counts the records of due times that are still to come, because a clock ran ahead.
+// Without these records the due times would run again. They are kept in addition to the configured
+// number.
+func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n uint64, err error) {
+	if st.LastDue <= now+clockSlack {
+		return 0, nil
+	}
+	err = r.ExecutionKeys(id, store.KeyFloor(now+1), func(string) bool {
+		n++
+		return true
+	})
+	return n, err
+}
+
+// skippedMax is how many unfinished executions and triggers that are found by their end a look at a
+// ledger passes. If there are more, a Prune remembers where the others begin.
+const skippedMax = 1_000
+
+// hasOlderThan reports whether a job has a record that ended before a time. It looks only at the
+// oldest ones, and leaves out those that are kept in any case.
+func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, kept []string, before int64) (found bool, err error) {
+	if before == 0 {
+		return false, nil
+	}
+	passed := 0
+	err = r.Executions(id, st.LedgerFrom, func(exec string, x *store.Execution) (bool, error) {
+		if slices.Contains(kept, exec) {
+			return true, nil
+		}
+		if x.Status == store.Status_STATUS_PENDING || x.Kept {
+			passed++
+			found = passed == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
+			return !found, nil
+		}
+		found = x.EndedAt < before
+		return false, nil
+	})
+	for kind, n := range map[store.KeptKind]uint64{store.KeptForKey: st.Keyed, store.KeptByEnd: st.Timed} {
+		if n == 0 || found || err != nil {
+			continue
+		}
+		err = r.Kept(id, kind, func(t store.TriggerEntry) (bool, error) {
+			found = t.At < before && !slices.Contains(kept, t.Exec)
+			return !found && t.At < before, nil
+		})
+	}
+	return found, err
+}

@@ -1,0 +1,166 @@
+package planner
+
+import (
+	"math"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Standing is a job and the state of its schedule, as read by a call that is about to change the
+// job.
+type Standing struct {
+	Job      *store.Job      // nil if there is none now
+	Schedule *store.Schedule // never nil
+
+	recorded Instants           // due times from Due on that already have a record
+	counting *schedule.Schedule // what countingSchedule returns; nil: it was not called yet
+}
+
+// ReadStanding reads a job and the state of its schedule. A job that does not exist, or was
+// deleted, has an empty Standing.
+func ReadStanding(r *store.Reader, job string) (out Standing, err error) {
+	out.Schedule = &store.Schedule{}
+	rec, err := r.Job(job)
+	if err != nil || rec == nil || rec.Deleted {
+		return out, err
+	}
+	out.Job = rec
+	st, err := r.Schedule(job)
+	if err != nil || st == nil {
+		return out, err
+	}
+	out.Schedule = st
+	if due := out.Due(); due != 0 {
+		out.recorded, err = dueTimesWithRecordAhead(r, job, st, due)
+	}
+	return out, err
+}
+
+// Due returns the next due time of the schedule, or the one at which a pause has stopped it; 0 if
+// there is none.
+func (old Standing) Due() int64 {
+	switch {
+	case old.Job == nil:
+		return 0
+	case old.Schedule.Paused:
+		return old.Schedule.PausedDue
+	}
+	return old.Schedule.NextDue
+}
+
+// DueTimes decides which due times of a job count when it is put, paused, resumed, deleted or
+// restored: those ahead, and those that have passed without a fire.
+type DueTimes struct {
+	View      func(func(*store.Reader) error) error
+	Schedules *schedule.Cache
+	Level     func() uint32 // feature level in use
+}
+
+// passedMax is how many passed due times a change of a job counts one by one. More are
+// recorded as "at least so many".
+const passedMax = 1_000_000
+
+// Passed returns a span for the due times that have passed by now without a fire, nil if there are
+// none. They are skipped if the job is paused, else missed for the reason why.
+func (d *DueTimes) Passed(job string, old Standing, now time.Time, why store.Reason) *raftfsm.Span {
+	return d.passedUpTo(passedMax, job, old, now, why)
+}
+
+// passedUpTo is Passed with a limit for how many due times are counted one by one.
+func (d *DueTimes) passedUpTo(limit uint64, job string, old Standing, now time.Time, why store.Reason) *raftfsm.Span {
+	first := old.Due()
+	if first == 0 || first > now.UnixNano() {
+		return nil
+	}
+	span := &raftfsm.Span{From: first, To: first, Count: 1, Status: store.Status_STATUS_MISSED, Reason: why}
+	if old.Schedule.Paused {
+		span.Status, span.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED
+	}
+	def := old.Job.Definition
+	if def.FixedDelay > 0 || def.Schedule == "" {
+		return span
+	}
+	sched, err := d.countingScheduleOf(job, old, now)
+	if err != nil {
+		return span
+	}
+	if !sched.Due(time.Unix(0, first)) { // it was due by older time-zone data
+		next, ok := sched.Next(time.Unix(0, first))
+		if span.From = next.UnixNano(); !ok || next.After(now) {
+			return nil
+		}
+	}
+	span.Count, span.To, span.More = countDue(sched, span.From, now.UnixNano(), limit)
+	return old.withoutRecorded(span, sched)
+}
+
+// withoutRecorded removes from a span the due times that already have a record. It returns nil if
+// none is left.
+func (old Standing) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule) *raftfsm.Span {
+	if len(old.recorded) == 0 {
+		return span
+	}
+	first, last := int64(0), int64(0)
+	for at, more := time.Unix(0, span.From), true; more && at.UnixNano() <= span.To; at, more = sched.Next(at) {
+		due := at.UnixNano()
+		if old.recorded[due] {
+			span.Count--
+			continue
+		}
+		if last = due; first == 0 {
+			first = due
+		}
+	}
+	if first == 0 {
+		return nil
+	}
+	span.From, span.To = first, last
+	return span
+}
+
+// countingScheduleOf is countingSchedule for a Standing. It reads earlier versions only if an edit
+// makes that necessary.
+func (d *DueTimes) countingScheduleOf(job string, old Standing, now time.Time) (*schedule.Schedule, error) {
+	if old.counting != nil {
+		return old.counting, nil
+	}
+	if old.Due() > old.Job.UpdatedAt {
+		return d.Schedules.Get(old.Job.Definition.Schedule, job)
+	}
+	var sched *schedule.Schedule
+	err := d.View(func(r *store.Reader) (err error) {
+		sched, err = countingSchedule(r, d.Schedules, job, old.Job, old.Due(), now.UnixNano())
+		return err
+	})
+	return sched, err
+}
+
+// AfterRestore returns what a restore has to write for a job: a span for the due times that have
+// passed since the backup was made, and the next due time. That is 0 if there is none, and for a
+// job with a fixed delay, which counts from now. r reads the backup.
+func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st *store.Schedule, now time.Time) (*raftfsm.Span, int64, error) {
+	old := Standing{Job: rec, Schedule: st}
+	var err error
+	if old.recorded, err = dueTimesWithRecordAhead(r, job, st, old.Due()); err != nil {
+		return nil, 0, err
+	}
+	def := rec.Definition
+	if def.FixedDelay > 0 || def.Schedule == "" {
+		return d.Passed(job, old, now, store.Reason_REASON_RESTORE), 0, nil
+	}
+	sched, err := d.Schedules.Get(def.Schedule, job)
+	if err != nil {
+		return nil, 0, err
+	}
+	if old.counting, err = countingSchedule(r, d.Schedules, job, rec, old.Due(), now.UnixNano()); err != nil {
+		return nil, 0, err
+	}
+	span := d.passedUpTo(math.MaxUint64, job, old, now, store.Reason_REASON_RESTORE)
+	if next, ok := sched.Next(now); ok {
+		return span, next.UnixNano(), nil
+	}
+	return span, 0, nil
+}

@@ -1,0 +1,255 @@
+package planner
+
+import (
+	"context"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// How often the planner checks the machine's time-zone data.
+const (
+	surveyEvery       = time.Minute
+	surveyEverySteady = 24 * time.Hour
+	// surveyAgain is how soon the planner looks again if a job could not be moved.
+	surveyAgain = 10 * time.Second
+)
+
+// adjustDueTimes keeps the jobs' next due times in step with the clock and with the time-zone data,
+// which another program may update at any time. It looks at all jobs when it starts and when the
+// clock was set back.
+//
+// After the data of a zone in use has changed, it looks twice: a fire that was made from the old
+// data may be committed during the first look.
+func (p *Planner) adjustDueTimes(ctx context.Context) {
+	var beside sync.WaitGroup
+	defer beside.Wait()
+	beside.Go(func() { p.watchClock(ctx) })
+	every := surveyEvery
+	if p.cfg.Steady {
+		every = surveyEverySteady
+	}
+	for looks := 1; ; {
+		wait := every
+		if p.cfg.Schedules.Refresh(p.cfg.time()) {
+			p.cfg.Logger.Info("chronos: time-zone data has changed; computing next due times again")
+			looks = 2
+		}
+		back, ahead := p.janitor.clock.take()
+		if back != nil {
+			looks = max(looks, 1)
+		}
+		if looks > 0 {
+			again, err := p.adjustAllJobs(ctx, back)
+			switch {
+			case err != nil && ctx.Err() == nil:
+				p.logRetry(err)
+				p.janitor.clock.keep(back)
+				wait = min(wait, surveyAgain)
+			case again:
+				wait = min(wait, surveyAgain)
+			default:
+				looks--
+			}
+		}
+		if again, err := p.adjustJobs(ctx, ahead); err != nil && ctx.Err() == nil {
+			p.logRetry(err)
+			looks = max(looks, 1)
+		} else if again {
+			looks, wait = max(looks, 1), min(wait, surveyAgain)
+		}
+		if !p.janitor.clock.waitForChange(ctx, wait) {
+			return
+		}
+	}
+}
+
+// adjustAllJobs moves each job whose next due time is wrong, because the clock was set back (back)
+// or time-zone data has changed. again means that another look is needed, because the clock is not
+// set yet or a job was changed meanwhile.
+func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool, err error) {
+	if back == nil {
+		if back, again, err = p.compareWithLog(p.now()); err != nil || again {
+			return again, err
+		}
+	}
+	if back != nil {
+		if err := p.shortenWaits(back, p.now()); err != nil {
+			return false, err
+		}
+		if err := p.recheckRates(ctx, p.now()); err != nil {
+			return false, err
+		}
+	}
+	moved := 0
+	for from := ""; ; {
+		work, next, err := p.findMisplaced(from, p.now(), back)
+		if err != nil {
+			return false, err
+		}
+		n, stale, err := p.proposeMoves(ctx, work)
+		if err != nil {
+			return false, err
+		}
+		moved, again = moved+n, again || stale
+		if from = next; from == "" {
+			break
+		}
+		if !pause(ctx, time.Millisecond) { // fires come first
+			return false, ctx.Err()
+		}
+	}
+	if back != nil && (back.seen || moved > 0) {
+		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
+			"duration", time.Duration(back.by).Round(time.Second), "count", moved)
+	}
+	return again, nil
+}
+
+// proposeMoves commits commands that move jobs, and returns how many jobs have moved. stale reports
+// whether one of them was changed by another caller at the same time.
+func (p *Planner) proposeMoves(ctx context.Context, work []*raftfsm.Command) (moved int, stale bool, err error) {
+	if len(work) == 0 {
+		return 0, false, nil
+	}
+	results, err := p.cfg.Propose(ctx, work)
+	if err != nil {
+		return 0, false, err
+	}
+	for i, res := range results {
+		fire := work[i].GetFire()
+		switch {
+		case res.Code != raftfsm.Code_CODE_OK:
+			stale = true
+		case work[i].GetResume() != nil, fire != nil && fire.NextDue != fire.ExpectDue:
+			moved++
+		}
+	}
+	return moved, stale, nil
+}
+
+// adjustJobs moves jobs back whose next due time was set by a clock that is ahead of this one.
+func (p *Planner) adjustJobs(ctx context.Context, jobs map[string]bool) (again bool, err error) {
+	if len(jobs) == 0 {
+		return false, nil
+	}
+	now := p.now()
+	back, isUnset, err := p.compareWithLog(now)
+	if err != nil || back == nil || isUnset {
+		return false, err
+	}
+	back.seen = true // both clocks run, and jobs go by this one
+	var work []*raftfsm.Command
+	err = p.cfg.View(func(r *store.Reader) error {
+		for id := range jobs {
+			decode := func() (*store.Job, error) { return r.Job(id) }
+			work = append(work, p.commandsToMove(r, id, decode, now, back)...)
+		}
+		return nil
+	})
+	if err != nil {
+		return false, err
+	}
+	moved, again, err := p.proposeMoves(ctx, work)
+	if moved > 0 && p.janitor.clock.mayLog("another clock") {
+		p.cfg.Logger.Warn("chronos: the clock of another node runs ahead; jobs that it has changed go by the leader's clock",
+			"duration", time.Duration(back.by).Round(time.Second), "count", moved)
+	}
+	return again, err
+}
+
+// findMisplaced looks at some jobs, starting at the ID from. It returns the commands for each whose
+// next due time does not match its schedule, and the ID at which to continue.
+func (p *Planner) findMisplaced(from string, now int64, back *stepBack) (work []*raftfsm.Command, next string, err error) {
+	n := 0
+	err = p.cfg.View(func(r *store.Reader) error {
+		return r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
+			if n == strollMax {
+				next = id
+				return false, nil
+			}
+			n++
+			work = append(work, p.commandsToMove(r, id, decode, now, back)...)
+			return true, nil
+		})
+	})
+	return work, next, err
+}
+
+// commandsToMove returns the commands that move one job to its right next due time, none if it is
+// there. It leaves jobs that cannot be read, or that are due at once, to tick.
+func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*store.Job, error), now int64, back *stepBack) []*raftfsm.Command {
+	job, err := decode()
+	if err != nil || job == nil || job.Deleted || job.Definition.Schedule == "" {
+		return nil
+	}
+	st, err := r.Schedule(id)
+	if err != nil || st == nil {
+		return nil
+	}
+	sched, err := p.cfg.Schedules.Get(job.Definition.Schedule, id)
+	if err != nil {
+		return nil
+	}
+	if halfRestarted(st) {
+		return finishRestart(id, job, st, sched, now)
+	}
+	if st.Paused || st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead) {
+		return nil
+	}
+	newest := accountedUntil(r, job, st)
+	if back != nil && back.mayMoveBack(job, st, now) {
+		if cmds := p.moveBack(r, id, job, st, sched, back, now); len(cmds) > 0 {
+			return cmds
+		}
+		newest = min(newest, now)
+	}
+	if job.Definition.FixedDelay > 0 || st.NextDue == 0 {
+		return nil
+	}
+	if fire := fireToMove(sched, id, job, st, newest, now); fire != nil {
+		return []*raftfsm.Command{{Now: now, Body: &raftfsm.Command_Fire{Fire: fire}}}
+	}
+	return nil
+}
+
+// accountedUntil returns the time up to which a job's due times are accounted for. Due times before
+// it that new time-zone data adds do not run late. A clock behind the newest time in the log, for
+// example at a start, moves no job back by itself; see moveBack.
+func accountedUntil(r *store.Reader, job *store.Job, st *store.Schedule) int64 {
+	return max(st.LastDue, job.UpdatedAt, r.Applied().GetLogTime())
+}
+
+// fireToMove returns a Fire that moves a job's schedule to its right next due time and runs nothing.
+// It returns nil if that is where the schedule is. Due times that only the new time-zone data has,
+// and that have passed by now, are recorded as missed.
+func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, known, now int64) *raftfsm.Fire {
+	next := nextAfter(sched, max(known, now))
+	if sched.Due(time.Unix(0, st.NextDue)) && (next == 0 || st.NextDue <= next) {
+		return nil
+	}
+	fire := &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, NextDue: next, BaseWithdrawn: st.Withdrawn}
+	first := nextAfter(sched, max(st.LastDue, min(job.UpdatedAt, st.NextDue-1))) // an edit keeps what was missed
+	if first == 0 || first > now {
+		return fire
+	}
+	span := &raftfsm.Span{From: first, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_ZONE}
+	span.Count, span.To, span.More = countDue(sched, first, now, zoneMax)
+	fire.Spans = []*raftfsm.Span{span}
+	return fire
+}
+
+// zoneMax limits how many due times of new time-zone data are counted.
+const zoneMax = 10_000
+
+// nextAfter returns the first due time after a time, 0 if there is none.
+func nextAfter(sched *schedule.Schedule, after int64) int64 {
+	t, ok := sched.Next(time.Unix(0, after))
+	if !ok {
+		return 0
+	}
+	return t.UnixNano()
+}

@@ -1,0 +1,96 @@
+package schedule
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// usesZone reports whether the zone makes a difference to the due times.
+func (s Spec) usesZone() bool {
+	return s.Kind == KindCron || s.Except != "" || s.Window != "" || s.FirstDay != "" || s.LastDay != ""
+}
+
+func (r *rule) describeEvery() []string {
+	s := r.spec
+	text := "Every " + everyText(s.Period)
+	if opens, closes, ok := strings.Cut(s.Window, ".."); ok {
+		return []string{text + " from " + opens + " to " + closes}
+	}
+	if s.Anchor.IsZero() {
+		return []string{text}
+	}
+	return []string{text, "counted from " + instantText(s.Anchor)}
+}
+
+func businessDayText(n int) string {
+	switch {
+	case n == -1:
+		return "on the last business day of the month"
+	case n < 0:
+		return "on the " + ordinal(-n) + " to last business day of the month"
+	}
+	return "on the " + ordinal(n) + " business day of the month"
+}
+
+// boundTexts says when the schedule begins and ends, and when it is due first if that
+// is not when it begins.
+func (r *rule) boundTexts() (clauses []string) {
+	s := r.spec
+	switch {
+	case s.FirstDay != "":
+		clauses = append(clauses, "from "+s.FirstDay)
+	case !s.From.IsZero():
+		clauses = append(clauses, "from "+instantText(s.From))
+	}
+	begins := len(clauses) > 0 || s.Cycle != Cycle{}
+	if first := r.next(-1); begins && s.Kind != KindAfter && first != r.from {
+		clauses = append(clauses, "first due at "+time.Unix(0, first).In(r.zone).Format("2006-01-02 15:04:05.999999999 MST"))
+	}
+	switch {
+	case s.LastDay != "":
+		clauses = append(clauses, "until the end of "+s.LastDay)
+	case !s.Until.IsZero():
+		clauses = append(clauses, "until "+instantText(s.Until))
+	}
+	return clauses
+}
+
+// usualYear is a year in which zones follow only the rule that holds from now on.
+const usualYear = 2037
+
+// changeTexts says what happens when the clock is put forward or back, where that may
+// surprise: an hourly schedule that runs once in two hours, and times that are left out,
+// or come twice, although nothing else runs near them.
+func (r *rule) changeTexts() (clauses []string) {
+	s := r.spec
+	if r.zone == time.UTC || s.Gap != GapShift || s.Repeat != RepeatAuto {
+		return nil
+	}
+	from := time.Date(usualYear, 1, 1, 0, 0, 0, 0, time.UTC)
+	free := *r
+	free.from, free.until = 0, lastNano
+	free.eachShift(from, from.AddDate(1, 0, 0), func(shift Shift) bool {
+		if text := free.changeText(shift); text != "" {
+			clauses = append(clauses, text)
+		}
+		return true
+	})
+	return clauses
+}
+
+// changeText returns the clause for one shift, "" if the shift holds no surprise.
+func (r *rule) changeText(shift Shift) string {
+	first := shift.First.Unix()
+	dense := r.cron.wall.next(first+1)-first <= int64(max(shift.By, -shift.By)/time.Second)
+	clock := shift.First.Format("15:04")
+	switch {
+	case shift.By < 0 && shift.Repeat == RepeatFirst && dense:
+		return fmt.Sprintf("only in the first of the two hours that begin at %s when the clock is put back", clock)
+	case shift.By < 0 && shift.Repeat == RepeatBoth && !dense:
+		return fmt.Sprintf("twice at %s when the clock is put back", clock)
+	case shift.By > 0 && !shift.Fill && !dense:
+		return fmt.Sprintf("not at %s when the clock is put forward over it", clock)
+	}
+	return ""
+}

@@ -1,0 +1,184 @@
+package schedule
+
+import (
+	"strconv"
+	"strings"
+)
+
+// A calendar event of systemd.time(7), as OnCalendar= has it: days of the week, a date and
+// a time of day, each of which may be missing, and a time zone behind them. All of
+// them have to match.
+
+// calendarWords are the events that systemd has names for.
+func calendarWords() map[string]string {
+	return map[string]string{
+		"minutely": "* * * * *", "hourly": "0 * * * *", "daily": "0 0 * * *", "weekly": "0 0 * * MON", "monthly": "0 0 1 * *",
+		"quarterly": "0 0 1 1,4,7,10 *", "semiannually": "0 0 1 1,7 *", "yearly": "0 0 1 1 *", "annually": "0 0 1 1 *",
+	}
+}
+
+// readCalendarEvent reads a schedule in the form of systemd's OnCalendar, such as "Mon..Fri 09:00".
+// ok is false if the text is not one.
+func readCalendarEvent(s *Spec, text string) (ok bool) {
+	words := strings.Fields(text)
+	if n := len(words) - 1; n > 0 && s.Zone == "" && (words[n] == "UTC" || strings.Contains(words[n], "/")) && !strings.ContainsAny(words[n], ":*") {
+		if zone, err := loadZone(words[n]); err == nil {
+			if ok := readCalendarEvent(s, strings.Join(words[:n], " ")); ok {
+				s.Zone = zone.String()
+				return true
+			}
+		}
+	}
+	if expr, known := calendarWords()[strings.ToLower(text)]; known {
+		s.Expr = expr
+		return true
+	}
+	event := calendarEvent{weekdays: "*", year: "*", month: "*", day: "*", hour: "0", minute: "0", second: "0"}
+	if !event.read(words) {
+		return false
+	}
+	s.Expr, s.AndDays = event.expr(), event.day != "*" && event.weekdays != "*"
+	return true
+}
+
+// calendarEvent holds the fields as a cron expression has them.
+type calendarEvent struct{ weekdays, year, month, day, hour, minute, second string }
+
+// read takes the words in their order; each may be left out, but not all.
+func (c *calendarEvent) read(words []string) bool {
+	some := len(words) > 0
+	for _, read := range []func(string) bool{c.readWeekdays, c.readDate, c.readTime} {
+		if len(words) > 0 && read(words[0]) {
+			words = words[1:]
+		}
+	}
+	return some && len(words) == 0
+}
+
+// readWeekdays reads a list of days of the week, such as Mon..Fri,Sun.
+func (c *calendarEvent) readWeekdays(word string) bool {
+	var items []string
+	for item := range strings.SplitSeq(strings.TrimSuffix(word, ","), ",") {
+		low, high, ranged := strings.Cut(item, "..")
+		from, to := shortName(weekday, low), shortName(weekday, high)
+		if from == "" || ranged && to == "" {
+			return false
+		}
+		if ranged {
+			from += "-" + to
+		}
+		items = append(items, from)
+	}
+	c.weekdays = strings.Join(items, ",")
+	return true
+}
+
+// shortName returns the three letters of a name that is written out or not, "" if the
+// field has no such name.
+func shortName(f field, text string) string {
+	for i, name := range f.spec().names {
+		long := weekdayName(i)
+		if f == month {
+			long = monthName(i + 1)
+		}
+		if strings.EqualFold(text, name) || strings.EqualFold(text, long) {
+			return name
+		}
+	}
+	return ""
+}
+
+// readDate reads a date such as 2026-*-01, or *-*~02 with a day counted from the end of the month.
+func (c *calendarEvent) readDate(word string) bool {
+	fromEnd := strings.Contains(word, "~") // *-*~02: the day before the last one
+	parts := strings.Split(strings.Replace(word, "~", "-", 1), "-")
+	if len(parts) == 2 {
+		parts = append([]string{"*"}, parts...)
+	}
+	if len(parts) != 3 || strings.Contains(word, ":") {
+		return false
+	}
+	year, month, day := calendarField(parts[0]), calendarField(parts[1]), calendarField(parts[2])
+	if year == "" || month == "" || day == "" || year != "*" && !fourDigits(year) {
+		return false
+	}
+	if fromEnd {
+		n, isNumber := number(day)
+		switch {
+		case !isNumber || n < 1:
+			return false
+		case n == 1:
+			day = "L"
+		default:
+			day = "L-" + strconv.Itoa(n-1)
+		}
+	}
+	c.year, c.month, c.day = year, month, day
+	return true
+}
+
+// readTime reads a time of day, with or without seconds.
+func (c *calendarEvent) readTime(word string) bool {
+	parts := strings.Split(word, ":")
+	if len(parts) == 2 {
+		parts = append(parts, "0")
+	}
+	if len(parts) != 3 {
+		return false
+	}
+	hour, minute, second := calendarField(parts[0]), calendarField(parts[1]), calendarField(parts[2])
+	if hour == "" || minute == "" || second == "" {
+		return false
+	}
+	c.hour, c.minute, c.second = hour, minute, second
+	return true
+}
+
+// calendarField translates a list of values, ranges and steps. It returns "" if the text is not
+// one.
+func calendarField(text string) string {
+	var items []string
+	for item := range strings.SplitSeq(text, ",") {
+		base, step, stepped := strings.Cut(item, "/")
+		low, high, ranged := strings.Cut(base, "..")
+		out := plainNumber(low)
+		if low == "*" && !ranged {
+			out = "*"
+		}
+		if ranged {
+			out += "-" + plainNumber(high)
+		}
+		if stepped {
+			out += "/" + plainNumber(step)
+		}
+		if out == "" || strings.HasPrefix(out, "-") || strings.HasSuffix(out, "-") || strings.Contains(out, "-/") || strings.HasPrefix(out, "/") || strings.HasSuffix(out, "/") {
+			return ""
+		}
+		items = append(items, out)
+	}
+	return strings.Join(items, ",")
+}
+
+// plainNumber writes a number without leading zeros. It returns "" if the text is not a number.
+func plainNumber(text string) string {
+	n, ok := number(text)
+	if !ok {
+		return ""
+	}
+	return strconv.Itoa(n)
+}
+
+// expr returns the event as a cron expression.
+func (c *calendarEvent) expr() string {
+	fields := []string{c.minute, c.hour, c.day, c.month, c.weekdays}
+	if c.second != "0" {
+		fields = append([]string{c.second}, fields...)
+	}
+	if c.year != "*" {
+		if c.second == "0" {
+			fields = append([]string{"0"}, fields...)
+		}
+		fields = append(fields, c.year)
+	}
+	return strings.Join(fields, " ")
+}

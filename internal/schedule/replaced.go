@@ -1,0 +1,107 @@
+package schedule
+
+import (
+	"slices"
+	"time"
+)
+
+// sharedSteps limits the search for a due time that two schedules share. Beyond it, they count as
+// sharing none.
+const sharedSteps = 100_000
+
+// Replacing returns s as the schedule of a job that had a former one up to and including until. Up
+// to then, the result is due when the former one is. Of these due times, only those count that s
+// has, too.
+func (s *Schedule) Replacing(former *Schedule, until time.Time) *Schedule {
+	return &Schedule{rules: s.rules, former: former, until: until.UnixNano()}
+}
+
+// Replaces reports whether the schedule has replaced another one; see Replacing.
+func (s *Schedule) Replaces() bool { return s.former != nil }
+
+// Counts reports whether a due time of the schedule counts. All of them do, unless the schedule has
+// replaced another one.
+func (s *Schedule) Counts(at time.Time) bool {
+	return s.former == nil || at.UnixNano() > s.until || s.nextOwn(at.UnixNano()-1) == at.UnixNano() && s.former.Counts(at)
+}
+
+func (s *Schedule) nextReplacing(low int64) int64 {
+	if at := s.former.next(low); at != never && at <= s.until {
+		return at
+	}
+	return s.nextOwn(s.until)
+}
+
+// NextCounting is like Next, but skips due times that do not count.
+func (s *Schedule) NextCounting(after time.Time) (time.Time, bool) {
+	next := s.nextCounting(unixNano(after))
+	return time.Unix(0, next).UTC(), next != never
+}
+
+// nextCounting returns the first due time after low that counts, or never. After an edit, due times
+// before it count only if the former schedule has them, too (Replacing).
+func (s *Schedule) nextCounting(low int64) int64 {
+	if s.former == nil || low >= s.until {
+		return s.nextOwn(low)
+	}
+	for range sharedSteps {
+		mine := s.nextOwn(low)
+		if mine == never || mine > s.until {
+			return mine
+		}
+		theirs := s.former.nextCounting(mine - 1)
+		if theirs == mine {
+			return mine
+		}
+		if theirs == never || theirs > s.until {
+			break
+		}
+		low = theirs - 1
+	}
+	return s.nextOwn(s.until)
+}
+
+// Last returns the last due time that counts between two times, both included.
+func (s *Schedule) Last(from, until time.Time) (time.Time, bool) {
+	last, high := s.nextCounting(unixNano(from)-1), unixNano(until)
+	if last == never || last > high {
+		return time.Time{}, false
+	}
+	for last < high {
+		middle := last + (high-last)/2
+		if later := s.nextCounting(middle); later != never && later <= high {
+			last = later
+		} else {
+			high = middle
+		}
+	}
+	return time.Unix(0, last).UTC(), true
+}
+
+// LastDate returns the last time that a Spec of KindAt names between two times, both included. It
+// returns false if there is none, or if the schedule is due again after it and up to until.
+func (s *Schedule) LastDate(from, until time.Time) (time.Time, bool) {
+	last, high := never, unixNano(until)
+	for i := range s.rules {
+		if r := &s.rules[i]; r.spec.Kind == KindAt {
+			if at := r.next(unixNano(from) - 1); at <= high {
+				last = max(last, at)
+			}
+		}
+	}
+	if last == never {
+		return time.Time{}, false
+	}
+	next := s.next(last)
+	return time.Unix(0, last).UTC(), next == never || next > high
+}
+
+// SameDue reports whether two schedules of a job are due at the same times, as far as their Specs
+// show it: they differ in nothing but jitter.
+func SameDue(job string, a, b []Spec) bool {
+	return slices.EqualFunc(For(job, a), For(job, b), func(x, y Spec) bool {
+		x, y = x.normalized(), y.normalized()
+		x.Jitter, y.Jitter = 0, 0
+		return x == y
+	})
+}

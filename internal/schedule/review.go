@@ -1,0 +1,108 @@
+package schedule
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// Review finds expressions that are valid, but mean something else in other schedulers, if that was
+// probably meant. It returns an error for what nobody writes who knows the meaning here. It returns
+// a warning for what some people do write on purpose. Schedules that are stored already keep their
+// meaning and need no review.
+func Review(specs []Spec) (warnings []string, err error) {
+	for _, s := range specs {
+		if s.Kind == KindEvery && s.Zone != "" && !s.usesZone() {
+			warnings = append(warnings, fmt.Sprintf("the time zone %s has no effect on @every, which counts elapsed time; %s", s.Zone, localInterval(s)))
+		}
+		if s.Kind != KindCron || !strings.Contains(s.Expr, "?") {
+			continue
+		}
+		fields := strings.Fields(s.Expr)
+		if eventBridgeFields(fields) {
+			return warnings, eventBridgeError(s.Expr)
+		}
+		if text := weekdayWarning(fields); text != "" {
+			warnings = append(warnings, text)
+		}
+	}
+	return warnings, nil
+}
+
+// eventBridgeFields reports whether six fields that would begin with the second have a ? where
+// the hour or the month is.
+func eventBridgeFields(fields []string) bool {
+	return len(fields) == 6 && (fields[2] == "?" || fields[4] == "?") && !fourDigits(fields[5])
+}
+
+// eventBridgeError returns the error for six fields with a ? where the hour or the month would be,
+// if the first field was the second. Such fields begin with the minute, and end with the year.
+func eventBridgeError(expr string) error {
+	hint := "minute hour day-of-month month day-of-week is the order of five fields"
+	if better, wrong := fromEventBridge(expr); wrong == "" && isDue(better) {
+		hint = fmt.Sprintf("write %q", better)
+	}
+	return &Error{"expression", "? belongs to the day fields, so this is an expression of Amazon EventBridge, which begins with the minute; here six fields begin with the second", hint, strings.Index(expr, "?"), expr}
+}
+
+// weekdayWarning returns a warning about numbers for days of the week next to a ?. Quartz requires
+// a ? in one of the two day fields, and its number 1 is Sunday.
+func weekdayWarning(fields []string) string {
+	i := len(fields) - 1
+	if len(fields) == 7 || len(fields) == 6 && fourDigits(fields[5]) {
+		i--
+	}
+	if i < 4 || fields[i-2] != "?" {
+		return ""
+	}
+	here := weekdaysFromZero(fields[i])
+	if there := weekdaysFromOne(fields[i]); here != there {
+		return fmt.Sprintf("day of the week %s is %s here, and %s in Quartz; write the name", fields[i], here, there)
+	}
+	return ""
+}
+
+// weekdaysFromZero replaces numbers by the names of the days of the week, as numbers count here.
+func weekdaysFromZero(list string) string {
+	items := strings.Split(list, ",")
+	for i, item := range items {
+		end := strings.IndexAny(item, "/#")
+		if end < 0 {
+			end = len(item)
+		}
+		items[i] = strings.Map(func(r rune) rune {
+			if '0' <= r && r <= '6' {
+				return r + 1
+			}
+			if r == '7' {
+				return '1'
+			}
+			return r
+		}, item[:end]) + item[end:]
+	}
+	return weekdaysFromOne(strings.Join(items, ","))
+}
+
+// localInterval says what to write for an interval that follows the clock of a zone.
+func localInterval(s Spec) string {
+	const day = 24 * time.Hour
+	switch hours := int(s.Period / time.Hour); {
+	case s.Period == day:
+		return fmt.Sprintf("for midnight there write %q", "CRON_TZ="+s.Zone+" 0 0 * * *")
+	case s.Period%day == 0:
+		return fmt.Sprintf("for local midnight write %q with a first date", fmt.Sprintf("CRON_TZ=%s 0 0 * * *; every=%d days from 2027-01-05", s.Zone, s.Period/day))
+	case s.Period%time.Hour == 0 && 24%hours == 0:
+		return fmt.Sprintf("for full hours there write %q", fmt.Sprintf("CRON_TZ=%s 0 */%d * * *", s.Zone, hours))
+	}
+	return "leave it out"
+}
+
+// NeedsLevel3 reports whether a schedule uses what programs before feature level 3 cannot read.
+func NeedsLevel3(specs []Spec) bool {
+	for _, s := range specs {
+		if s.Cycle != (Cycle{}) || s.BusinessDay != 0 || s.Window != "" || s.Short != ShortSkip || s.FirstDay != "" || s.LastDay != "" {
+			return true
+		}
+	}
+	return false
+}

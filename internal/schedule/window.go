@@ -1,0 +1,103 @@
+package schedule
+
+import (
+	"fmt"
+	"strings"
+	"time"
+)
+
+// dayWindow is the part of each day in which an interval is due: first when it opens, and then
+// after every period of elapsed time until it closes. A window that closes at an earlier time of
+// day than it opens continues into the next day. Both ends are times of day in a zone, and follow
+// its daylight saving as fixed times do.
+type dayWindow struct {
+	opens, closes cron
+	period        int64
+}
+
+// longestWindow is how long a window lasts at most: a day, and a shift of the clock.
+const longestWindow = daySeconds + maxShift
+
+// compileWindow returns the window of a Spec, nil if it has none.
+func compileWindow(s Spec, zone *time.Location, m meter) (*dayWindow, error) {
+	if s.Window == "" {
+		return nil, nil
+	}
+	from, to, err := parseWindow(s.Window)
+	if err != nil {
+		return nil, err
+	}
+	if !s.Anchor.IsZero() {
+		return nil, &Error{"anchor", "and window both say from when the interval counts", "leave anchor out: it counts from when the window opens", -1, ""}
+	}
+	length := time.Duration((to-from+daySeconds)%daySeconds) * time.Second
+	if s.Period > length {
+		return nil, &Error{"window", fmt.Sprintf("%s is shorter than the interval of %s", s.Window, writeDuration(s.Period)), fmt.Sprintf("for once a day write %q", clockExpr(from)), -1, ""}
+	}
+	var except *days
+	if s.Except != "" {
+		if except, err = parseDays("except", s.Except); err != nil {
+			return nil, err
+		}
+	}
+	out := &dayWindow{period: int64(s.Period)}
+	if out.opens, err = dailyAt(from, except, zone, m); err != nil {
+		return nil, err
+	}
+	out.closes, err = dailyAt(to, nil, zone, m)
+	return out, err
+}
+
+func clockExpr(second int64) string { return fmt.Sprintf("%d %d * * *", second/60%60, second/3600) }
+
+// dailyAt returns a cron that is due at one time of each day that is not left out.
+func dailyAt(second int64, except *days, zone *time.Location, m meter) (cron, error) {
+	x, err := parseExpression(clockExpr(second), "")
+	if err != nil {
+		return cron{}, err
+	}
+	p, err := compilePlan(&x, Spec{})
+	w := newWall(p, nil, except, nil)
+	w.meter = m
+	return cron{wall: w, zone: zone, fill: true, repeat: RepeatFirst}, err
+}
+
+// parseWindow reads 11:00..02:00 as seconds of the day.
+func parseWindow(text string) (from, to int64, err error) {
+	low, high, ranged := strings.Cut(text, "..")
+	opens, errFrom := time.Parse("15:04", low)
+	closes, errTo := time.Parse("15:04", high)
+	if !ranged || errFrom != nil || errTo != nil {
+		return 0, 0, &Error{"window", fmt.Sprintf("%.40q is not a window", text), "write two times of day: 11:00..02:00", -1, ""}
+	}
+	if opens.Equal(closes) {
+		return 0, 0, &Error{"window", fmt.Sprintf("%q opens when it closes", text), "leave it out for the whole day", -1, ""}
+	}
+	seconds := func(t time.Time) int64 { return int64(t.Hour()*3600 + t.Minute()*60) }
+	return seconds(opens), seconds(closes), nil
+}
+
+// plainWindow writes the times of day with two digits.
+func plainWindow(text string) string {
+	text = strings.Join(strings.Fields(text), "")
+	from, to, err := parseWindow(text)
+	if err != nil {
+		return text
+	}
+	return fmt.Sprintf("%02d:%02d..%02d:%02d", from/3600, from/60%60, to/3600, to/60%60)
+}
+
+// next returns the first due time after low, or never.
+func (w *dayWindow) next(low int64) int64 {
+	second := int64(time.Second)
+	for open := w.opens.next(max(0, floorDiv(low, second)-longestWindow)); open <= lastSecond; open = w.opens.next(open + 1) {
+		at := open * second
+		if at <= low {
+			at += ((low-at)/w.period + 1) * w.period
+		}
+		if closes := w.closes.next(open); at <= min(closes, lastSecond)*second {
+			return at
+		}
+	}
+	return never
+}

@@ -1,0 +1,107 @@
+package schedule
+
+import (
+	"fmt"
+	"slices"
+	"testing"
+	"time"
+)
+
+// TestWindowOracle compares windows with a walk over the days: the times at which they open
+// and close are those of the oracle for fixed times, and in between the interval is added
+// up. It looks at days around changes of the clock.
+func TestWindowOracle(t *testing.T) {
+	r := random(t, 8)
+	all := zones(t)
+	names, checks := sortedKeys(all), 0
+	names = slices.DeleteFunc(names, func(name string) bool { return len(all[name]) == 0 })
+	for range 1500 + 1500**oracleSize {
+		name := names[r.IntN(len(names))]
+		zone, _ := time.LoadLocation(name)
+		center := all[name][r.IntN(len(all[name]))]
+		if center < 5*daySeconds {
+			continue
+		}
+		opens, closes := r.IntN(24*60), r.IntN(24*60)
+		length := time.Duration((closes-opens+24*60)%(24*60)) * time.Minute
+		if length < 2*time.Minute {
+			continue
+		}
+		spec := Spec{Kind: KindEvery, Zone: name, Period: time.Minute + time.Duration(r.Int64N(int64(length-time.Minute))).Truncate(time.Second),
+			Window: fmt.Sprintf("%02d:%02d..%02d:%02d", opens/60, opens%60, closes/60, closes%60)}
+		var except dayList
+		if r.IntN(2) == 0 {
+			except = randomDays(r)
+			spec.Except = except.text
+		}
+		s, err := Compile(spec)
+		if err != nil {
+			if !neverDue(err) {
+				t.Fatalf("%v: %v", spec, err)
+			}
+			continue
+		}
+		from, to := time.Unix(center-2*daySeconds, 0), time.Unix(center+2*daySeconds, 0)
+		var got []int64
+		for at, ok := s.Next(from); ok && at.Before(to); at, ok = s.Next(at) {
+			got = append(got, at.Unix())
+		}
+		want := naiveWindow(zone, from.Unix(), to.Unix(), opens, closes, int64(spec.Period/time.Second), except)
+		if !slices.Equal(got, want) {
+			t.Fatalf("%v around %v:\n got %v\nwant %v", spec, time.Unix(center, 0).In(zone), clock(got, name), clock(want, name))
+		}
+		checks += len(got)
+	}
+	t.Logf("%d checks", checks)
+}
+
+// naiveWindow lists what is due after from and before to.
+func naiveWindow(zone *time.Location, from, to int64, opens, closes int, period int64, except dayList) (due []int64) {
+	fixed := naive{min: term{text: "1"}, hour: term{text: "1"}} // at fixed times
+	at := func(day int64, minute int) (int64, bool) {
+		found := fixed.instants(zone, day+int64(minute)*60, GapShift, RepeatAuto)
+		if len(found) == 0 {
+			return 0, false
+		}
+		return found[0], true
+	}
+	for day := from/daySeconds*daySeconds - 3*daySeconds; day < to+2*daySeconds; day += daySeconds {
+		open, ok := at(day, opens)
+		if !ok || except.has(time.Unix(day, 0).UTC()) {
+			continue
+		}
+		end, ok := at(day, closes)
+		for next := day; !ok || end < open; { // on a later day
+			next += daySeconds
+			end, ok = at(next, closes)
+		}
+		for ; open <= end; open += period {
+			if from < open && open < to {
+				due = append(due, open)
+			}
+		}
+	}
+	slices.Sort(due)
+	return slices.Compact(due)
+}
+
+func TestWindowRefuses(t *testing.T) {
+	for text, field := range map[string]string{
+		"@every 45m; window=11:00":                                     "window",
+		"@every 45m; window=11:00..25:00":                              "window",
+		"@every 45m; window=11:00..11:00":                              "window",
+		"@every 45m; window=11:00..11:30":                              "window",
+		"@every 45m; window=11:00..12:00; anchor=2026-11-23T06:00:00Z": "anchor",
+		"@after 45m; window=11:00..12:00":                              "window",
+		"0 9 * * *; window=11:00..12:00":                               "window",
+	} {
+		specs, err := Parse(text)
+		if err == nil {
+			_, err = Compile(specs...)
+		}
+		checkError(t, err, len(text))
+		if e := err.(*Error); e.Field != field {
+			t.Errorf("%q: got %v, want an error of %s", text, err, field)
+		}
+	}
+}

@@ -1,0 +1,47 @@
+package sim
+
+import (
+	"context"
+	"fmt"
+	"time"
+
+	"github.com/chronos-go/chronos"
+)
+
+// pauseForAWhile pauses a job until a time that is not far away.
+func (c *caller) pauseForAWhile(job string) *call {
+	until := time.Now().Add(between(c.r, c.w.pro.Unit, 20*c.w.pro.Unit))
+	return c.call("pause", job, "until "+clock(until.UnixNano()), func(ctx context.Context, s *chronos.Scheduler, _ *call) (func(), error) {
+		return nil, s.PauseUntil(ctx, job, until, "simulated")
+	})
+}
+
+// skipRun skips the next run of a job, as a node shows it.
+func (c *caller) skipRun(job string) *call {
+	return c.call("skip", job, "", func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
+		got, err := s.Get(ctx, job)
+		if err != nil {
+			return nil, err
+		}
+		due := got.State.NextDue
+		if due.IsZero() {
+			return nil, fmt.Errorf("%w: it has no next run", chronos.ErrConflict)
+		}
+		return func() { k.expect = uint64(nanos(due)) }, s.SkipRun(ctx, job, due)
+	})
+}
+
+// checkSkipped checks that a run which was to be skipped did not take place.
+func (k *checker) checkSkipped(id string, j *jobDump) {
+	for _, c := range k.byJob[id] {
+		if c.op != "skip" || !c.acked() {
+			continue
+		}
+		k.log.count("skipped runs checked", 1)
+		for _, r := range j.rows {
+			if r.Origin == chronos.OriginSchedule && uint64(nanos(r.Due)) == c.expect && r.Attempt > 0 {
+				k.fault("skip", id, nanos(r.Due), "%s skipped this run, and it took place: %s", c.seq, row(r))
+			}
+		}
+	}
+}

@@ -1,0 +1,178 @@
+package chronos
+
+import (
+	"fmt"
+	"os"
+	"reflect"
+	"regexp"
+	"strings"
+	"testing"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// jobField is a field of a definition: an example, what must be set beside it, and who has to
+// know of it.
+type jobField struct {
+	set       func(*Job)
+	with      func(*Job)
+	level     uint32 // feature level that it needs; 0: every release knows it
+	simulated bool   // Simulate respects it
+}
+
+// jobFields has every field of Job. CONTRIBUTING.md lists what a new one needs.
+var jobFields = map[string]jobField{
+	"Schedule":              {set: func(j *Job) { j.Schedule = Every(time.Hour) }, simulated: true},
+	"Handler":               {set: func(j *Job) { j.Handler = "another" }},
+	"Payload":               {set: func(j *Job) { j.Payload = []byte("x") }},
+	"Labels":                {set: func(j *Job) { j.Labels = map[string]string{"a": "b"} }},
+	"Description":           {set: func(j *Job) { j.Description = "x" }},
+	"Overlap":               {set: func(j *Job) { j.Overlap = OverlapAllowAll }, simulated: true},
+	"TriggerOverlap":        {set: func(j *Job) { j.TriggerOverlap = OverlapAllowAll }, level: raftfsm.Level4},
+	"BufferMax":             {set: func(j *Job) { j.BufferMax = 7 }, with: func(j *Job) { j.Overlap = OverlapBufferAll }, simulated: true},
+	"Misfire":               {set: func(j *Job) { j.Misfire = MisfireSkip }},
+	"CatchUpMax":            {set: func(j *Job) { j.CatchUpMax = 7 }, with: func(j *Job) { j.Misfire = MisfireAll }},
+	"CatchUpWindow":         {set: func(j *Job) { j.CatchUpWindow = time.Hour }},
+	"StartDeadline":         {set: func(j *Job) { j.StartDeadline = time.Hour }},
+	"Retry.MaxAttempts":     {set: func(j *Job) { j.Retry.MaxAttempts = 7 }},
+	"Retry.Initial":         {set: func(j *Job) { j.Retry.Initial = time.Minute }},
+	"Retry.Multiplier":      {set: func(j *Job) { j.Retry.Multiplier = 3 }},
+	"Retry.Max":             {set: func(j *Job) { j.Retry.Max = time.Minute }},
+	"Retry.MaxElapsed":      {set: func(j *Job) { j.Retry.MaxElapsed = time.Hour }},
+	"Retry.NoJitter":        {set: func(j *Job) { j.Retry.NoJitter = true }},
+	"Retry.MaxLost":         {set: func(j *Job) { j.Retry.MaxLost = 7 }, level: raftfsm.Level3},
+	"Delivery":              {set: func(j *Job) { j.Delivery = AtMostOnce }},
+	"Timeout":               {set: func(j *Job) { j.Timeout = time.Hour }},
+	"Placement.Labels":      {set: func(j *Job) { j.Placement.Labels = map[string]string{"a": "b"} }, level: raftfsm.Level2},
+	"Placement.EveryNode":   {set: func(j *Job) { j.Placement.EveryNode = true }, level: raftfsm.Level2, simulated: true},
+	"Placement.Sticky":      {set: func(j *Job) { j.Placement.Sticky = true }, level: raftfsm.Level2},
+	"Concurrency.Key":       {set: func(j *Job) { j.Concurrency.Key = "x" }, level: raftfsm.Level2},
+	"Concurrency.Limit":     {set: func(j *Job) { j.Concurrency.Limit = 7 }, with: func(j *Job) { j.Concurrency.Key = "x" }, level: raftfsm.Level2},
+	"Follow.Job":            {set: func(j *Job) { j.Follow.Job = "x" }, level: raftfsm.Level4, simulated: true},
+	"Follow.Labels":         {set: func(j *Job) { j.Follow.Labels = map[string]string{"a": "b"} }, level: raftfsm.Level4, simulated: true},
+	"Follow.On":             {set: func(j *Job) { j.Follow.On = FollowAny }, with: func(j *Job) { j.Follow.Job = "x" }, level: raftfsm.Level4, simulated: true},
+	"Follow.Each":           {set: func(j *Job) { j.Follow.Each = true }, with: func(j *Job) { j.Follow.Job = "x" }, level: raftfsm.Level4, simulated: true},
+	"Concurrency.Rate":      {set: func(j *Job) { j.Concurrency.Rate = 7 }, with: func(j *Job) { j.Concurrency.Key = "x" }, level: raftfsm.Level4, simulated: true},
+	"Concurrency.Per":       {set: func(j *Job) { j.Concurrency.Per = time.Hour }, with: func(j *Job) { j.Concurrency = Concurrency{Key: "x", Rate: 7} }, level: raftfsm.Level4, simulated: true},
+	"Priority":              {set: func(j *Job) { j.Priority = 7 }},
+	"MaxRuns":               {set: func(j *Job) { j.MaxRuns = 7 }, simulated: true},
+	"RemoveAfter":           {set: func(j *Job) { j.RemoveAfter = true }},
+	"PauseOnFailure":        {set: func(j *Job) { j.PauseOnFailure = true }},
+	"PauseAfterFailures":    {set: func(j *Job) { j.PauseAfterFailures = 7 }, level: raftfsm.Level4},
+	"RunOnFullDisk":         {set: func(j *Job) { j.RunOnFullDisk = true }, level: raftfsm.Level3},
+	"SucceedWithin":         {set: func(j *Job) { j.SucceedWithin = time.Hour }, level: raftfsm.Level2},
+	"Retention.Age":         {set: func(j *Job) { j.Retention.Age = time.Hour }},
+	"Retention.Count":       {set: func(j *Job) { j.Retention.Count = 7 }},
+	"Retention.Versions":    {set: func(j *Job) { j.Retention.Versions = 7 }, level: raftfsm.Level4},
+	"Webhook.URL":           {set: func(j *Job) { j.Webhook.URL = "https://example.com" }, with: webhook},
+	"Webhook.Method":        {set: func(j *Job) { j.Webhook.Method = "PUT" }, with: webhook},
+	"Webhook.Headers":       {set: func(j *Job) { j.Webhook.Headers = map[string]string{"X-A": "b"} }, with: webhook},
+	"Webhook.SecretHeaders": {set: func(j *Job) { j.Webhook.SecretHeaders = map[string]Secret{"X-A": "b"} }, with: webhook},
+	"Webhook.BasicUser":     {set: func(j *Job) { j.Webhook.BasicUser = "x" }, with: webhook},
+	"Webhook.BasicPassword": {set: func(j *Job) { j.Webhook.BasicPassword = "x" }, with: webhook},
+	"Webhook.Bearer":        {set: func(j *Job) { j.Webhook.Bearer = "x" }, with: webhook},
+	"Webhook.Secrets":       {set: func(j *Job) { j.Webhook.Secrets = []Secret{"x"} }, with: webhook},
+	"Webhook.SuccessCodes":  {set: func(j *Job) { j.Webhook.SuccessCodes = []int{200} }, with: webhook},
+	"Webhook.RetryCodes":    {set: func(j *Job) { j.Webhook.RetryCodes = []int{404} }, with: webhook, level: raftfsm.Level3},
+	"Webhook.MaxResponse":   {set: func(j *Job) { j.Webhook.MaxResponse = 7 }, with: webhook},
+	"Webhook.FollowRedirects": {
+		set: func(j *Job) { j.Webhook.FollowRedirects = 7 }, with: webhook,
+	},
+	"Webhook.PauseOnGone": {set: func(j *Job) { j.Webhook.PauseOnGone = true }, with: webhook},
+	"Webhook.ContentType": {set: func(j *Job) { j.Webhook.ContentType = "text/plain" }, with: webhook},
+}
+
+func webhook(j *Job) { j.Handler, j.Webhook = "", &Webhook{URL: "http://localhost"} }
+
+// TestJobFields fails if a field of Job is not stored, is not read back, is put into a log that
+// an older member of the cluster does not understand, or is unknown to Simulate.
+func TestJobFields(t *testing.T) {
+	for _, name := range fieldNames(reflect.TypeFor[Job](), "") {
+		if _, known := jobFields[name]; !known {
+			t.Errorf("Job.%s is new: add it to jobFields, and see \"A new job field\" in CONTRIBUTING.md", name)
+		}
+	}
+	s := new(Scheduler)
+	for name, field := range jobFields {
+		base := Job{ID: "job", Handler: "h"}
+		if field.with != nil {
+			field.with(&base)
+		}
+		job := base
+		if base.Webhook != nil {
+			hook := *base.Webhook
+			job.Webhook = &hook
+		}
+		field.set(&job)
+		def := job.definition(nil)
+		if proto.Equal(def, base.definition(nil)) {
+			t.Errorf("Job.%s is not stored: see Job.definition", name)
+		}
+		if read := s.jobFrom(job.ID, def); !proto.Equal(def, read.definition(def)) {
+			t.Errorf("Job.%s is stored, but not read back: see Scheduler.jobFrom", name)
+		}
+		changes := base.Diff(job)
+		if len(changes) != 1 || !sameField(changes[0].Field, name) {
+			t.Errorf("Job.%s is not what Job.Diff finds: %v", name, changes)
+		}
+		if level, _ := job.level(); level != max(field.level, raftfsm.LevelFirst) {
+			t.Errorf("Job.%s asks for feature level %d, want %d: see Job.level", name, level, field.level)
+		}
+		var schedules compiledSchedules
+		before, err := base.simulated(nil, &schedules)
+		if err != nil {
+			t.Fatal(err)
+		}
+		after, err := job.simulated(nil, &schedules)
+		if err != nil || (before != after) != field.simulated {
+			t.Errorf("Job.%s: Simulate respects it: %v, want %v (%v): see Job.simulated", name, before != after, field.simulated, err)
+		}
+	}
+}
+
+// sameField reports whether a name such as retry.max_attempts or labels[a] stands for a field such as
+// Retry.MaxAttempts or Labels.
+func sameField(written, field string) bool {
+	written, _, _ = strings.Cut(written, "[")
+	return strings.EqualFold(strings.ReplaceAll(written, "_", ""), field)
+}
+
+// fieldNames are the paths of all fields of a definition.
+func fieldNames(of reflect.Type, path string) (out []string) {
+	for i := range of.NumField() {
+		f := of.Field(i)
+		inner := f.Type
+		if inner.Kind() == reflect.Pointer {
+			inner = inner.Elem()
+		}
+		switch {
+		case path == "" && notDefined[f.Name]:
+		case inner.Kind() == reflect.Struct && inner != reflect.TypeFor[Schedule]():
+			out = append(out, fieldNames(inner, path+f.Name+".")...)
+		default:
+			out = append(out, path+f.Name)
+		}
+	}
+	return out
+}
+
+// TestLevelsInDocs: docs/compatibility.md names each field at the feature level that it needs.
+func TestLevelsInDocs(t *testing.T) {
+	page, err := os.ReadFile("docs/compatibility.md")
+	if err != nil {
+		t.Fatal(err)
+	}
+	for name, f := range jobFields {
+		if f.level <= raftfsm.LevelFirst {
+			continue
+		}
+		group, _, _ := strings.Cut(name, ".")
+		row := regexp.MustCompile(fmt.Sprintf("(?m)^\\| %d \\|.*`(%s|%s)`", f.level, regexp.QuoteMeta(name), group))
+		if !row.Match(page) {
+			t.Errorf("docs/compatibility.md does not say that Job.%s needs feature level %d", name, f.level)
+		}
+	}
+}

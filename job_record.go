@@ -1,0 +1,208 @@
+package chronos
+
+import (
+	"cmp"
+	"fmt"
+	"maps"
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/fields"
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+var (
+	overlapNames = map[store.Overlap]Overlap{
+		store.Overlap_OVERLAP_SKIP: OverlapSkip, store.Overlap_OVERLAP_BUFFER_ONE: OverlapBufferOne,
+		store.Overlap_OVERLAP_BUFFER_ALL: OverlapBufferAll, store.Overlap_OVERLAP_CANCEL_OTHER: OverlapCancelOther,
+		store.Overlap_OVERLAP_TERMINATE_OTHER: OverlapTerminateOther, store.Overlap_OVERLAP_ALLOW_ALL: OverlapAllowAll,
+		store.Overlap_OVERLAP_QUEUE: OverlapQueue,
+	}
+	misfireNames = map[store.Misfire]Misfire{
+		store.Misfire_MISFIRE_LATEST: MisfireLatest, store.Misfire_MISFIRE_EARLIEST: MisfireEarliest,
+		store.Misfire_MISFIRE_ALL: MisfireAll, store.Misfire_MISFIRE_SKIP: MisfireSkip,
+	}
+	deliveryNames = map[store.Delivery]Delivery{
+		store.Delivery_DELIVERY_AT_LEAST_ONCE: AtLeastOnce, store.Delivery_DELIVERY_AT_MOST_ONCE: AtMostOnce,
+	}
+)
+
+// code returns the stored value of a policy's name. The empty name selects the default.
+func code[C ~int32, N ~string](names map[C]N, name N) (C, bool) {
+	if name == "" {
+		return 0, true
+	}
+	for c, n := range names {
+		if n == name {
+			return c, true
+		}
+	}
+	return 0, false
+}
+
+// definition converts a valid job to the form in which it is stored. It fills in every default, so
+// that two ways to write the same job give equal definitions. Where the job has SecretKept, the
+// secret comes from old, the stored definition.
+func (j *Job) definition(old *store.Definition) *store.Definition {
+	overlap, _ := code(overlapNames, j.Overlap)
+	misfire, _ := code(misfireNames, j.Misfire)
+	delivery, _ := code(deliveryNames, j.Delivery)
+	def := &store.Definition{
+		Schedule: j.Schedule.String(), Handler: j.Handler, Payload: j.Payload, Description: j.Description,
+		Labels: labelRecords(j.Labels), Overlap: overlap, Misfire: misfire, Delivery: delivery,
+		CatchUpWindow: int64(j.CatchUpWindow), StartDeadline: int64(j.StartDeadline), Timeout: int64(j.Timeout),
+		Priority: int32(j.Priority), MaxRuns: int64(j.MaxRuns), RemoveAfter: j.RemoveAfter,
+		PauseOnFailure: j.PauseOnFailure, SucceedWithin: int64(j.SucceedWithin), KeepAge: int64(j.Retention.Age), KeepCount: int64(j.Retention.Count), KeepVersions: int64(j.Retention.Versions),
+		Retry:      j.Retry.record(),
+		NodeLabels: labelRecords(j.Placement.Labels), EveryNode: j.Placement.EveryNode, Sticky: j.Placement.Sticky,
+		RunOnFullDisk: j.RunOnFullDisk, Follow: j.Follow.record(),
+		PauseAfterFailures: int32(j.PauseAfterFailures),
+	}
+	if j.Concurrency.Key != "" {
+		def.ConcurrencyKey, def.ConcurrencyLimit = j.Concurrency.Key, int64(cmp.Or(j.Concurrency.Limit, 1))
+	}
+	if j.Concurrency.Rate != 0 {
+		def.ConcurrencyLimit = int64(j.Concurrency.Limit) // with a rate, the default is no limit
+		def.RateLimit, def.RatePeriod = int64(j.Concurrency.Rate), int64(cmp.Or(j.Concurrency.Per, time.Minute))
+	}
+	if j.TriggerOverlap != "" {
+		def.HasTriggerOverlap = true
+		def.TriggerOverlap, _ = code(overlapNames, j.TriggerOverlap)
+	}
+	if overlap == store.Overlap_OVERLAP_BUFFER_ALL || j.TriggerOverlap == OverlapBufferAll {
+		def.BufferMax = int64(cmp.Or(j.BufferMax, bufferMax))
+	}
+	if misfire == store.Misfire_MISFIRE_ALL {
+		def.CatchUpMax = int64(cmp.Or(j.CatchUpMax, catchUpDefault))
+		def.CatchUpWindow = int64(cmp.Or(j.CatchUpWindow, 24*time.Hour))
+	}
+	if specs := j.Schedule.specs; len(specs) == 1 && specs[0].Kind == schedule.KindAfter {
+		spec := specs[0]
+		def.FixedDelay = int64(spec.Period)
+		if !spec.Until.IsZero() {
+			def.Until = spec.Until.UnixNano()
+		}
+	}
+	if j.Webhook != nil {
+		def.Webhook = j.Webhook.record(old.GetWebhook())
+	}
+	if len(def.Payload) == 0 {
+		def.Payload = nil
+	}
+	return def
+}
+
+// replacing returns the definition of a valid job that replaces a stored one. It fails if the job
+// has SecretKept for a secret that is not stored.
+func (j *Job) replacing(old *store.Definition) (*store.Definition, error) {
+	def := j.definition(old)
+	if j.Webhook == nil {
+		return def, nil
+	}
+	return def, j.Webhook.checkKept(def.Webhook, old.GetWebhook())
+}
+
+func (r Retry) record() *store.Retry {
+	return &store.Retry{
+		MaxAttempts: int32(cmp.Or(r.MaxAttempts, 1)), Initial: int64(cmp.Or(r.Initial, time.Second)),
+		Multiplier: cmp.Or(r.Multiplier, 2), Max: int64(cmp.Or(r.Max, max(r.Initial, time.Hour))),
+		MaxElapsed: int64(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: int32(r.MaxLost),
+	}
+}
+
+// labelRecords converts labels to their stored form, sorted by key so that equal labels are
+// equal records.
+func labelRecords(labels map[string]string) []*store.Label {
+	if len(labels) == 0 { // as with most jobs
+		return nil
+	}
+	out := make([]*store.Label, 0, len(labels))
+	for _, k := range slices.Sorted(maps.Keys(labels)) {
+		out = append(out, &store.Label{Key: k, Value: labels[k]})
+	}
+	return out
+}
+
+func labelsFrom(labels []*store.Label) map[string]string {
+	if len(labels) == 0 {
+		return nil
+	}
+	out := make(map[string]string, len(labels))
+	for _, l := range labels {
+		out[l.Key] = l.Value
+	}
+	return out
+}
+
+// jobFrom converts a stored definition to a Job, without its secrets.
+func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
+	var sched Schedule
+	if specs, err := s.schedules.Specs(def.Schedule); err == nil && def.Schedule != "" && !raftfsm.Retired(def) {
+		sched = newSchedule(nil, specs...)
+	} // the planner reports schedules that it cannot parse (NodeStatus.Trouble)
+	sched.owner = id
+	j := Job{
+		ID: id, Schedule: sched, Handler: def.Handler, Payload: def.Payload, Description: def.Description,
+		Labels: labelsFrom(def.Labels), Overlap: overlapNames[def.Overlap], BufferMax: int(def.BufferMax),
+		Misfire: misfireNames[def.Misfire], CatchUpMax: int(def.CatchUpMax), CatchUpWindow: time.Duration(def.CatchUpWindow),
+		StartDeadline: time.Duration(def.StartDeadline), Delivery: deliveryNames[def.Delivery],
+		Timeout: time.Duration(def.Timeout), Priority: int(def.Priority), MaxRuns: int(def.MaxRuns),
+		RemoveAfter: def.RemoveAfter, PauseOnFailure: def.PauseOnFailure, SucceedWithin: time.Duration(def.SucceedWithin),
+		Retention:          Retention{Age: time.Duration(def.KeepAge), Count: int(def.KeepCount), Versions: int(def.KeepVersions)},
+		Placement:          Placement{Labels: labelsFrom(def.NodeLabels), EveryNode: def.EveryNode, Sticky: def.Sticky},
+		Concurrency:        Concurrency{Key: def.ConcurrencyKey, Limit: int(def.ConcurrencyLimit), Rate: int(def.RateLimit), Per: time.Duration(def.RatePeriod)},
+		RunOnFullDisk:      def.RunOnFullDisk,
+		Follow:             followFrom(def.Follow),
+		PauseAfterFailures: int(def.PauseAfterFailures),
+	}
+	if r := def.Retry; r != nil {
+		j.Retry = Retry{
+			MaxAttempts: int(r.MaxAttempts), Initial: time.Duration(r.Initial), Multiplier: r.Multiplier,
+			Max: time.Duration(r.Max), MaxElapsed: time.Duration(r.MaxElapsed), NoJitter: r.NoJitter, MaxLost: int(r.MaxLost),
+		}
+	}
+	if def.HasTriggerOverlap {
+		j.TriggerOverlap = overlapNames[def.TriggerOverlap]
+	}
+	if def.Webhook != nil {
+		j.Webhook = webhookFrom(def.Webhook)
+	}
+	return j
+}
+
+// FieldChange is a field in which two definitions of a job differ.
+type FieldChange struct {
+	// Field is its name in job files and in the HTTP API, for example retry.max_attempts or
+	// labels[team].
+	Field string
+	// Before and After are texts, numbers, booleans or lists of these, and nil if the field is not
+	// set. Durations and schedules are texts. A secret is always SecretKept, as a text.
+	Before, After any
+}
+
+// String returns the field with both values.
+func (c FieldChange) String() string {
+	text := func(v any) string {
+		if v == nil {
+			return "not set"
+		}
+		return fmt.Sprintf("%v", v)
+	}
+	return c.Field + ": " + text(c.Before) + " -> " + text(c.After)
+}
+
+// notDefined are the fields of Job that are not part of its definition.
+var notDefined = map[string]bool{"ID": true, "Note": true, "Version": true, "State": true}
+
+// Diff returns what changes from this definition to another one, sorted by field. Both jobs have to
+// come from reads, for example Versions, or from Check: these fill in defaults. A secret counts as a
+// change only if it is set in one of them.
+func (j Job) Diff(other Job) []FieldChange {
+	var out []FieldChange
+	for _, c := range fields.Diff(j, other, notDefined) {
+		out = append(out, FieldChange{Field: c.Path, Before: c.Before, After: c.After})
+	}
+	return out
+}

@@ -1,0 +1,217 @@
+package jobfile
+
+import (
+	"bytes"
+	"encoding/base64"
+	"errors"
+	"fmt"
+
+	"github.com/chronos-go/chronos"
+)
+
+// readTopLevel reads the object that a file consists of. Its list "jobs" may be empty here: the
+// JSON reader passes each job to addJob as soon as it has read it.
+func (d *decoder) readTopLevel(v Value) {
+	found := false
+	top := spot{d, "", v}
+	if v.Kind != Object {
+		top.problem(`the file is %s; it has to be an object with a list of jobs: {"jobs": [...]}`, v.Kind)
+		return
+	}
+	top.readFields(fields{"jobs": func(p spot) {
+		if found = true; p.is(List) {
+			for _, item := range p.v.Items {
+				d.addJob(item)
+			}
+		}
+	}})
+	if !found && len(d.problems) == 0 {
+		top.problem(`the file has no list "jobs"; no jobs at all are written as {"jobs": []}`)
+	}
+}
+
+// addJob reads one job. It records a problem if an earlier job has the same ID.
+func (d *decoder) addJob(v Value) {
+	if len(d.problems) >= MaxProblems {
+		return
+	}
+	at := spot{d, fmt.Sprintf("jobs[%d]", len(d.jobs)), v}
+	job := d.decodeJob(at)
+	if line, taken := d.lines[job.ID]; taken && job.ID != "" {
+		at.problem("has the same ID as the job on line %d; IDs are unique", line)
+	}
+	d.lines[job.ID] = v.Line
+	d.jobs = append(d.jobs, job)
+	d.job = ""
+}
+
+// decodeJob reads the fields of one job.
+func (d *decoder) decodeJob(p spot) chronos.Job {
+	var j chronos.Job
+	if id, ok := p.v.field("id"); ok && id.Kind == String {
+		d.job = id.Text
+	} else if !ok && p.v.Kind == Object {
+		p.problem("has no id; every job has one of its own")
+	}
+	var load payload
+	p.readFields(fields{
+		"id": text(&j.ID), "schedule": timetable(&j.Schedule), "handler": text(&j.Handler), "webhook": webhook(&j.Webhook),
+		"payload": load.text, "payload_json": load.json, "payload_base64": load.base64,
+		"labels": named(&j.Labels, text[string]), "description": text(&j.Description), "note": text(&j.Note),
+		"overlap": oneOf(&j.Overlap, chronos.OverlapSkip, chronos.OverlapBufferOne, chronos.OverlapBufferAll,
+			chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapQueue),
+		"trigger_overlap": oneOf(&j.TriggerOverlap, chronos.OverlapSkip, chronos.OverlapBufferOne, chronos.OverlapBufferAll,
+			chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapQueue),
+		"buffer_max":   integer(&j.BufferMax),
+		"misfire":      oneOf(&j.Misfire, chronos.MisfireLatest, chronos.MisfireEarliest, chronos.MisfireAll, chronos.MisfireSkip),
+		"catch_up_max": integer(&j.CatchUpMax), "catch_up_window": duration(&j.CatchUpWindow), "start_deadline": duration(&j.StartDeadline),
+		"retry": retry(&j.Retry), "delivery": oneOf(&j.Delivery, chronos.AtLeastOnce, chronos.AtMostOnce), "timeout": duration(&j.Timeout),
+		"placement": placement(&j.Placement), "follow": follow(&j.Follow), "concurrency": concurrency(&j.Concurrency), "priority": integer(&j.Priority),
+		"max_runs": integer(&j.MaxRuns), "remove_after": truth(&j.RemoveAfter), "pause_on_failure": truth(&j.PauseOnFailure),
+		"pause_after_failures": integer(&j.PauseAfterFailures),
+		"run_on_full_disk":     truth(&j.RunOnFullDisk),
+		"succeed_within":       duration(&j.SucceedWithin), "retention": retention(&j.Retention),
+	})
+	if load.set > 1 {
+		p.problem("has more than one of payload, payload_json and payload_base64; choose one")
+	}
+	j.Payload = load.bytes
+	return j
+}
+
+// timetable returns a function that reads a schedule into to. It parses the same text only once,
+// because many jobs share one.
+func timetable(to *chronos.Schedule) func(spot) {
+	return func(p spot) {
+		if !p.is(String) {
+			return
+		}
+		if p.v.Text == "" {
+			p.problem("is empty; leave it out of a job that only runs when it is triggered")
+			return
+		}
+		s, known := p.d.schedules[p.v.Text]
+		if !known {
+			var err error
+			s, err = chronos.ParseSchedule(p.v.Text)
+			var bad *chronos.FieldError
+			switch {
+			case errors.As(err, &bad):
+				p.problem("%s", bad.Reason)
+			case err != nil:
+				p.problem("%v", err)
+			default:
+				p.d.schedules[p.v.Text] = s
+			}
+		}
+		*to = s
+	}
+}
+
+// payload collects the payload of a job, which can be written in three ways. set counts how
+// many of them were used.
+type payload struct {
+	bytes []byte
+	set   int
+}
+
+func (l *payload) text(p spot) {
+	if l.set++; p.is(String) {
+		l.bytes = []byte(p.v.Text)
+	}
+}
+
+func (l *payload) json(p spot) {
+	l.set++
+	if path, ok := duplicateName(p.path, p.v); ok {
+		p.problem("has %s twice; leave one of them out", path)
+		return
+	}
+	var b bytes.Buffer
+	p.v.appendJSON(&b)
+	l.bytes = b.Bytes()
+}
+
+// duplicateName returns the path of a name that occurs twice in an object, at any depth.
+func duplicateName(path string, v Value) (string, bool) {
+	seen := map[string]bool{}
+	for _, f := range v.Fields {
+		at := join(path, f.Name)
+		if seen[f.Name] {
+			return at, true
+		}
+		seen[f.Name] = true
+		if found, ok := duplicateName(at, f.Value); ok {
+			return found, true
+		}
+	}
+	for i, item := range v.Items {
+		if found, ok := duplicateName(fmt.Sprintf("%s[%d]", path, i), item); ok {
+			return found, true
+		}
+	}
+	return "", false
+}
+
+func (l *payload) base64(p spot) {
+	if l.set++; !p.is(String) {
+		return
+	}
+	b, err := base64.StdEncoding.DecodeString(p.v.Text)
+	if err != nil {
+		p.problem("is not base64 (the standard alphabet, with padding)")
+	}
+	l.bytes = b
+}
+
+func retry(to *chronos.Retry) func(spot) {
+	return func(p spot) {
+		p.readFields(fields{
+			"max_attempts": integer(&to.MaxAttempts), "initial": duration(&to.Initial), "multiplier": number(&to.Multiplier),
+			"max": duration(&to.Max), "max_elapsed": duration(&to.MaxElapsed), "no_jitter": truth(&to.NoJitter),
+			"max_lost": integer(&to.MaxLost),
+		})
+	}
+}
+
+func placement(to *chronos.Placement) func(spot) {
+	return func(p spot) {
+		p.readFields(fields{"labels": named(&to.Labels, text[string]), "every_node": truth(&to.EveryNode), "sticky": truth(&to.Sticky)})
+	}
+}
+
+func follow(to *chronos.Follow) func(spot) {
+	return func(p spot) {
+		p.readFields(fields{
+			"job": text(&to.Job), "labels": named(&to.Labels, text[string]), "each": truth(&to.Each),
+			"on": oneOf(&to.On, chronos.FollowSuccess, chronos.FollowFailure, chronos.FollowAny),
+		})
+	}
+}
+
+func concurrency(to *chronos.Concurrency) func(spot) {
+	return func(p spot) {
+		p.readFields(fields{"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per)})
+	}
+}
+
+func retention(to *chronos.Retention) func(spot) {
+	return func(p spot) {
+		p.readFields(fields{"age": duration(&to.Age), "count": integer(&to.Count), "versions": integer(&to.Versions)})
+	}
+}
+
+// webhook returns a function that reads the fields of a webhook into to.
+func webhook(to **chronos.Webhook) func(spot) {
+	return func(p spot) {
+		w := &chronos.Webhook{}
+		*to = w
+		p.readFields(fields{
+			"url": text(&w.URL), "method": text(&w.Method), "headers": named(&w.Headers, text[string]),
+			"secret_headers": named(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": secret(&w.BasicPassword),
+			"bearer": secret(&w.Bearer), "secrets": list(&w.Secrets, secret), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
+			"max_response": integer(&w.MaxResponse), "follow_redirects": integer(&w.FollowRedirects),
+			"pause_on_gone": truth(&w.PauseOnGone), "content_type": text(&w.ContentType),
+		})
+	}
+}

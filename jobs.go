@@ -1,0 +1,344 @@
+package chronos
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// commandID returns an ID for a call. If the same command is sent again, it gets the answer of
+// the first one.
+func commandID() (uuid.UUID, error) {
+	id, err := uuid.NewV7()
+	if err != nil {
+		return id, fmt.Errorf("chronos: no randomness: %w", err)
+	}
+	return id, nil
+}
+
+// ask commits a command on behalf of a caller and converts a refusal to an error. With
+// CODE_STALE there is no error: the job has changed meanwhile, and the caller must build the
+// command again.
+func (s *Scheduler) ask(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	actor, err := actorOf(ctx)
+	if err != nil {
+		return nil, err
+	}
+	id, err := commandID()
+	if err != nil {
+		return nil, err
+	}
+	c.Id, c.Actor = id[:], actor
+	res, err := s.propose(ctx, c)
+	if err != nil {
+		return nil, err
+	}
+	if res.Code == raftfsm.Code_CODE_STALE {
+		return res, nil // the caller looks again
+	}
+	return res, verdict(res)
+}
+
+// Delete removes the job. Its unfinished executions end as canceled: the contexts of running
+// handlers end, and their results are refused. Its history and versions stay readable as long
+// as Retention says. A job that is later put under the same ID is a new generation, which
+// nothing old affects.
+//
+// While triggers wait for their time (TriggerRequest.At), Delete changes nothing and returns
+// ErrTriggersWaiting with their number. DeleteWith can drop them.
+func (s *Scheduler) Delete(ctx context.Context, id string) error {
+	return s.delete(ctx, id, DeleteOptions{})
+}
+
+// DeleteOptions has the options of DeleteWith.
+type DeleteOptions struct {
+	// Version is the Job.Version that the caller last saw. If the job has another one by now,
+	// it is not deleted (ErrConflict). Default: any.
+	Version uint64
+	// DropTriggers cancels triggers that wait for their time.
+	DropTriggers bool
+}
+
+// DeleteWith is Delete with options.
+func (s *Scheduler) DeleteWith(ctx context.Context, id string, o DeleteOptions) error {
+	if o.Version == MustNotExist {
+		return invalid("DeleteOptions.Version", "must be the Job.Version that a read gave")
+	}
+	return s.delete(ctx, id, o)
+}
+
+// DeleteIf is Delete on the condition that the job still has the version that the caller last
+// saw. Otherwise it returns ErrConflict.
+func (s *Scheduler) DeleteIf(ctx context.Context, id string, version uint64) error {
+	if version == 0 || version == MustNotExist {
+		return invalid("version", "is required: the Job.Version that a read gave")
+	}
+	return s.delete(ctx, id, DeleteOptions{Version: version})
+}
+
+// delete removes a job. One with many executions takes several commands.
+func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) error {
+	if err := checkID("id", id); err != nil {
+		return err
+	}
+	for begun := false; ; {
+		cmd, err := s.deleteCommand(ctx, id)
+		if err != nil {
+			return err
+		}
+		body := cmd.GetDelete()
+		body.DropTriggers = o.DropTriggers && s.node.Level() >= raftfsm.Level4 // below it, none can wait
+		if begun {
+			body.HasExpect = true // expects that there is no job: one that was put again meanwhile stays
+		} else if o.Version != 0 {
+			body.HasExpect, body.ExpectVersion = true, o.Version
+		}
+		res, err := s.ask(ctx, cmd)
+		if begun && (errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict)) {
+			return nil // another call has removed the rest, or the job was put again
+		}
+		if errors.Is(err, ErrConflict) && res.GetCount() > 0 {
+			return fmt.Errorf("%w: %s", ErrTriggersWaiting, res.Text)
+		}
+		if err != nil {
+			return err
+		}
+		if res.Code == raftfsm.Code_CODE_STALE {
+			continue // nothing was done
+		}
+		if begun = true; res.Count == 0 {
+			return nil
+		}
+	}
+}
+
+// deleteCommand makes the command that deletes a job. It records due times that passed while no
+// node was running, because nothing would record them after the deletion.
+func (s *Scheduler) deleteCommand(ctx context.Context, id string) (*raftfsm.Command, error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	old, err := s.look(id)
+	if err != nil {
+		return nil, err
+	}
+	now := s.now()
+	body := &raftfsm.Delete{
+		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.Schedule.Withdrawn, Overdue: s.dueTimes.Passed(id, old, now, store.Reason_REASON_DELETED),
+	}
+	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}, nil
+}
+
+// Pause stops the job's schedule. Its current executions continue, and Trigger works. The note,
+// at most 1 KiB, says why.
+//
+// Pausing a paused job changes nothing, with two exceptions. After PauseUntil, the pause has no
+// end any more. A job that paused itself (Job.PauseOnFailure) can still become overdue
+// (Job.SucceedWithin). Pausing it stores the note, and ends the alarm.
+func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
+	if err := checkID("id", id); err != nil {
+		return err
+	}
+	if err := checkText("note", note, maxNote); err != nil {
+		return err
+	}
+	_, err := s.ask(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id}}})
+	return err
+}
+
+// PauseUntil is Pause with an end: at that time the job resumes, as if somebody had called
+// Resume.
+//
+// The newest call counts. PauseUntil gives a paused job another end, and Pause takes the end
+// away. If the job pauses itself meanwhile (Job.PauseOnFailure), it stays paused until Resume.
+func (s *Scheduler) PauseUntil(ctx context.Context, id string, until time.Time, note string) error {
+	if err := checkID("id", id); err != nil {
+		return err
+	}
+	if err := checkText("note", note, maxNote); err != nil {
+		return err
+	}
+	switch {
+	case until.Year() >= 2262:
+		return invalid("until", "%s is too far ahead; use Pause", until.UTC().Format(time.RFC3339))
+	case !until.After(s.now()):
+		return invalid("until", "%s is not after now", until.UTC().Format(time.RFC3339))
+	}
+	if err := s.awaitLevel(ctx, raftfsm.Level4, "PauseUntil"); err != nil {
+		return err
+	}
+	_, err := s.ask(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id, Until: until.UnixNano()}}})
+	return err
+}
+
+// SkipRun skips the job's next run. due is when that is, as the caller has seen it in
+// JobState.NextDue. The ledger records it as skipped, with ReasonRequest. Resume takes the
+// request back.
+//
+// If that run is not the next one any more, SkipRun returns ErrConflict. Chronos commits a run
+// up to a second before it is due.
+func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error {
+	if err := checkID("id", id); err != nil {
+		return err
+	}
+	if due.IsZero() {
+		return invalid("due", "is required: the JobState.NextDue that a read gave")
+	}
+	if err := s.awaitLevel(ctx, raftfsm.Level4, "SkipRun"); err != nil {
+		return err
+	}
+	_, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_SkipRun{SkipRun: &raftfsm.SkipRun{Job: id, Due: due.UnixNano()}}})
+	return err
+}
+
+// Resume continues the job's schedule from now. Due times during the pause are recorded as
+// skipped. Use Backfill to run them late. Resume also takes back a SkipRun, and counts failures
+// from now (Job.PauseAfterFailures).
+func (s *Scheduler) Resume(ctx context.Context, id string) error {
+	if err := checkID("id", id); err != nil {
+		return err
+	}
+	if err := s.catchUp(ctx); err != nil {
+		return err
+	}
+	return s.resume(ctx, id)
+}
+
+// resume is Resume without Sync. It builds the command again if the job has changed meanwhile.
+func (s *Scheduler) resume(ctx context.Context, id string) error {
+	for {
+		if err := s.begin(ctx); err != nil {
+			return err
+		}
+		cmd, err := s.resumeCommand(id)
+		if err != nil {
+			return err
+		}
+		res, err := s.ask(ctx, cmd)
+		if err != nil || res.Code == raftfsm.Code_CODE_OK {
+			return err
+		}
+	}
+}
+
+// resumeCommand makes the command that resumes a job. It accounts for the due times of the
+// pause and sets the next one.
+func (s *Scheduler) resumeCommand(id string) (*raftfsm.Command, error) {
+	old, err := s.look(id)
+	if err != nil {
+		return nil, err
+	}
+	if old.Job == nil {
+		return nil, noJob(id)
+	}
+	now := s.now()
+	body, err := s.dueTimes.Resume(id, old, now)
+	if err != nil {
+		return nil, scheduleError(err)
+	}
+	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Resume{Resume: body}}, nil
+}
+
+// PauseAll pauses every job that the selector picks, and returns how many it paused.
+func (s *Scheduler) PauseAll(ctx context.Context, sel Selector, note string) (int, error) {
+	if err := checkText("note", note, maxNote); err != nil {
+		return 0, err
+	}
+	return s.each(ctx, sel, func(j Job) (bool, error) { return !j.State.Paused, s.Pause(ctx, j.ID, note) })
+}
+
+// ResumeAll resumes every paused job that the selector picks, and returns how many it resumed.
+func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
+	if err := s.catchUp(ctx); err != nil {
+		return 0, err
+	}
+	return s.each(ctx, sel, func(j Job) (bool, error) { return j.State.Paused, s.resume(ctx, j.ID) })
+}
+
+// eachMax is how many jobs are changed concurrently, so that they share commits.
+const eachMax = 64
+
+// each calls fn concurrently for the jobs that a selector picks, until one call fails. It
+// returns for how many jobs fn returned true.
+func (s *Scheduler) each(ctx context.Context, sel Selector, fn func(Job) (bool, error)) (n int, err error) {
+	var mu sync.Mutex
+	var first error
+	var wg sync.WaitGroup
+	failed := func() error {
+		mu.Lock()
+		defer mu.Unlock()
+		return first
+	}
+	places := make(chan struct{}, eachMax)
+	for job, err := range s.Jobs(ctx, sel) {
+		if err != nil {
+			wg.Wait()
+			return n, err
+		}
+		if failed() != nil {
+			break
+		}
+		places <- struct{}{}
+		wg.Go(func() {
+			defer func() { <-places }()
+			counts, err := fn(job)
+			mu.Lock()
+			defer mu.Unlock()
+			switch {
+			case errors.Is(err, ErrNotFound): // deleted meanwhile
+			case err != nil && first == nil:
+				first = fmt.Errorf("job %s: %w", job.ID, err)
+			case err == nil && counts:
+				n++
+			}
+		})
+	}
+	wg.Wait()
+	return n, first
+}
+
+// Sync waits until this node has applied every change that any node acknowledged before the
+// call. Reads after it are linearizable.
+func (s *Scheduler) Sync(ctx context.Context) error {
+	_, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}})
+	return err
+}
+
+// catchUp is Sync for calls that depend on the current state of a job, which another node may
+// have just changed. Without a cluster it does not wait.
+func (s *Scheduler) catchUp(ctx context.Context) error {
+	if s.options.Cluster == nil || s.closed() {
+		return s.begin(ctx)
+	}
+	return s.Sync(ctx)
+}
+
+// proposeAll commits commands and returns their results. With an error, it returns the results
+// of the commands that were applied before it.
+func (s *Scheduler) proposeAll(ctx context.Context, all []*raftfsm.Command) ([]*raftfsm.Result, error) {
+	results, err := s.node.Propose(ctx, all)
+	return results, translate(err)
+}
+
+// propose commits one command and returns its result. It sets the command's time if that is
+// missing.
+func (s *Scheduler) propose(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
+	if c.Now == 0 {
+		c.Now = s.now().UnixNano()
+	}
+	results, err := s.proposeAll(ctx, []*raftfsm.Command{c})
+	if err != nil {
+		return nil, err
+	}
+	return results[0], nil
+}

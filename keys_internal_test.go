@@ -1,0 +1,85 @@
+package chronos
+
+import (
+	"errors"
+	"math"
+	"reflect"
+	"strings"
+	"testing"
+
+	"github.com/google/uuid"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// longestKeys writes a record of each kind under the longest key that the limits of errors.go and job.go allow.
+// Names of nodes and locks have the limit of a job's ID.
+var longestKeys = func() map[string]func(*store.Tx) error {
+	id, node, lock := strings.Repeat("j", maxID), strings.Repeat("n", maxID), strings.Repeat("l", maxID)
+	exec := store.TargetKey(store.ExecutionKey(math.MaxInt64, store.Origin_ORIGIN_TRIGGER, compact(uuid.Max)), node)
+	class := "handler:" + strings.Repeat("h", maxHandler) + strings.Repeat("l", maxLabels*(maxLabelKey+maxLabelValue+3))
+	waiting := store.WaitingEntry{Class: store.QueueName(class, id, exec), Rank: math.MaxInt64, Job: id, Exec: exec}
+	return map[string]func(*store.Tx) error{
+		"PutActive":     func(tx *store.Tx) error { return tx.PutActive(id, exec, &store.Active{}) },
+		"PutChange":     func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
+		"PutCheckpoint": func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
+		"PutEnd": func(tx *store.Tx) error {
+			return tx.PutEnd(&store.End{Parent: &store.Parent{Sequence: math.MaxUint64}})
+		},
+		"PutFollower":      func(tx *store.Tx) error { return tx.PutFollower(id, math.MaxUint64, &store.Follower{}) },
+		"PutLogs":          func(tx *store.Tx) error { return tx.PutLogs(id, exec, &store.Logs{}) },
+		"PutParent":        func(tx *store.Tx) error { return tx.PutParent(id, exec, math.MaxUint64, &store.Parent{}) },
+		"PutDue":           func(tx *store.Tx) error { return tx.PutDue(store.DueEntry{At: 1, Kind: 1, Job: id, Exec: exec}) },
+		"PutEvents":        func(tx *store.Tx) error { return tx.PutEvents(math.MaxUint64, &store.Events{}) },
+		"PutRemovedEvents": func(tx *store.Tx) error { return tx.PutRemovedEvents(&store.RemovedEvents{}) },
+		"PutExecution":     func(tx *store.Tx) error { return tx.PutExecution(id, exec, &store.Execution{}) },
+		"PutFailure": func(tx *store.Tx) error {
+			return tx.PutFailure(store.Failure{Status: store.Status_STATUS_LOST, Due: math.MaxInt64, Job: id, Exec: exec})
+		},
+		"PutFailureIndex": func(tx *store.Tx) error { return tx.PutFailureIndex(&store.FailureIndex{}) },
+		"PutHeld":         func(tx *store.Tx) error { return tx.PutHeld(lock, &store.Held{}) },
+		"PutJob":          func(tx *store.Tx) error { return tx.PutJob(id, &store.Job{}) },
+		"PutLater":        func(tx *store.Tx) error { return tx.PutLater(id, store.TriggerEntry{At: math.MaxInt64, Exec: exec}) },
+		"PutKept": func(tx *store.Tx) error {
+			return tx.PutKept(id, store.KeptForKey, store.TriggerEntry{At: math.MaxInt64, Exec: exec})
+		},
+		"PutLoading":    func(tx *store.Tx) error { return tx.PutLoading(&store.Loading{}) },
+		"PutLock":       func(tx *store.Tx) error { return tx.PutLock(store.TargetKey(id, node), &store.Lock{}) },
+		"PutPayload":    func(tx *store.Tx) error { return tx.PutPayload(id, exec, nil) },
+		"PutPlaces":     func(tx *store.Tx) error { return tx.PutPlaces(strings.Repeat("k", maxKeyName), &store.Places{}) },
+		"PutResults":    func(tx *store.Tx) error { return tx.PutResults(math.MaxUint64, &store.Answers{}) },
+		"PutSchedule":   func(tx *store.Tx) error { return tx.PutSchedule(id, &store.Schedule{}) },
+		"PutSession":    func(tx *store.Tx) error { return tx.PutSession(node, &store.Session{}) },
+		"PutTriggerKey": func(tx *store.Tx) error { return tx.PutTriggerKey(id, strings.Repeat("k", maxKey), exec) },
+		"PutVersion":    func(tx *store.Tx) error { return tx.PutVersion(id, math.MaxUint64, &store.Version{}) },
+		"PutWaiting":    func(tx *store.Tx) error { return tx.PutWaiting(waiting) },
+	}
+}()
+
+// TestKeysFit: no text that a call accepts makes a key that the store refuses.
+func TestKeysFit(t *testing.T) {
+	st, err := store.Open(store.Options{InMemory: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer func() { _ = st.Close() }()
+	tx := st.Begin()
+	defer tx.Discard()
+	for of, i := reflect.TypeFor[*store.Tx](), 0; i < of.NumMethod(); i++ {
+		name := of.Method(i).Name
+		if !strings.HasPrefix(name, "Put") || name == "Put" {
+			continue
+		}
+		put := longestKeys[name]
+		if put == nil {
+			t.Errorf("store.Tx.%s: say in longestKeys what its longest key is", name)
+			continue
+		}
+		if err := put(tx); err != nil {
+			t.Errorf("%s: %v", name, err)
+		}
+	}
+	if err := tx.PutJob(strings.Repeat("j", 5_000), &store.Job{}); !errors.Is(err, store.ErrTooBig) {
+		t.Errorf("a key of 5,000 bytes: %v", err) // else the test is blind
+	}
+}

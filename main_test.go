@@ -1,0 +1,10 @@
+package chronos_test
+
+import (
+	"os"
+	"testing"
+
+	"github.com/chronos-go/chronos/internal/integration/rig"
+)
+
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }

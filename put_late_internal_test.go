@@ -1,0 +1,60 @@
+package chronos
+
+import (
+	"context"
+	"log/slog"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// Two nodes put the same late job as they start, and neither has heard of the other. The
+// second command arrives when the job has run and is gone: it must not run again.
+func TestLateJobOfTwoNodes(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(Options{InMemory: true, Logger: slog.New(slog.DiscardHandler)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		runs := 0
+		if err := s.Handle("h", func(context.Context, Execution) error { runs++; return nil }); err != nil {
+			t.Fatal(err)
+		}
+		ctx, cancel := context.WithCancel(t.Context())
+		ended := make(chan error)
+		go func() { ended <- s.Run(ctx) }()
+		time.Sleep(time.Second)
+
+		var commands []*raftfsm.Command
+		for _, payload := range []string{"a", "b"} { // of two releases, even
+			job := Job{ID: "job", Handler: "h", Schedule: At(time.Now().Add(-time.Minute)), RemoveAfter: true, Payload: []byte(payload)}
+			old, err := s.look(job.ID)
+			if err != nil {
+				t.Fatal(err)
+			}
+			cmd, err := s.putJob(ctx, &job, old)
+			if err != nil {
+				t.Fatal(err)
+			}
+			commands = append(commands, cmd)
+		}
+		for _, cmd := range commands {
+			if res, err := s.propose(ctx, cmd); err != nil || res.Code != raftfsm.Code_CODE_OK {
+				t.Errorf("%v, %v", res, err)
+			}
+			time.Sleep(time.Second)
+		}
+		if runs != 1 {
+			t.Errorf("%d runs", runs)
+		}
+		cancel()
+		if err := <-ended; err != nil {
+			t.Error(err)
+		}
+		if err := s.Close(); err != nil {
+			t.Error(err)
+		}
+	})
+}

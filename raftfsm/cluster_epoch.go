@@ -1,0 +1,160 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// clusterEpoch holds the epoch of a node. The epoch names the newest recovery from a lost majority
+// that the node took part in. It comes from the files while the node opens, then from Raft's
+// configuration.
+type clusterEpoch struct {
+	first atomic.Pointer[mesh.Epoch]
+	raft  atomic.Pointer[raft.Raft]
+
+	mu         sync.Mutex
+	warned     map[string]mesh.Epoch // nodes of other epochs that were logged
+	superseded error                 // set when a node of a later epoch was met
+}
+
+func (e *clusterEpoch) set(at mesh.Epoch) { e.first.Store(&at) }
+
+func (e *clusterEpoch) follow(r *raft.Raft) { e.raft.Store(r) }
+
+// current returns the epoch, and whether it is known yet.
+func (e *clusterEpoch) current() (mesh.Epoch, bool) {
+	if r := e.raft.Load(); r != nil {
+		if f := r.GetConfiguration(); f.Error() == nil {
+			return storage.EpochOf(f.Configuration()), true
+		}
+	}
+	if at := e.first.Load(); at != nil {
+		return *at, true
+	}
+	return "", false
+}
+
+// foundOtherEpoch is called when another node was refused because it belongs to another epoch. A
+// cluster begins a new epoch when it is recovered after the loss of its majority. foundOtherEpoch
+// logs once which of the two nodes has to be stopped.
+func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
+	e := &n.epoch
+	ours, _ := e.current()
+	relation := ours.Compare(theirs)
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	if relation != mesh.Older && relation != mesh.Same && e.superseded == nil {
+		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, relation)
+	}
+	if e.warned[node] == theirs {
+		return
+	}
+	if e.warned == nil {
+		e.warned = map[string]mesh.Epoch{}
+	}
+	e.warned[node] = theirs
+	message := "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
+	if relation != mesh.Older {
+		message = "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
+	}
+	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours)
+}
+
+func supersededError(self string, ours mesh.Epoch, node string, theirs mesh.Epoch, relation mesh.Relation) error {
+	if relation == mesh.Apart {
+		return fmt.Errorf("%w: node %q is at epoch %s and this one at %s: the cluster was recovered twice, by different lists; "+
+			"stop the nodes of one of them, and start these with empty directories", ErrLeftBehind, node, theirs, ours)
+	}
+	return fmt.Errorf("%w: node %q is at epoch %s and this one at %s; start node %q with an empty directory to join again, "+
+		"or, if it is one of the survivors, with the same %s as the others", ErrLeftBehind, node, theirs, ours, self, storage.PeersFile)
+}
+
+// supersededBy returns an error if a node of a later epoch was met. A node without state has
+// no epoch, so it gets none.
+func (e *clusterEpoch) supersededBy() error {
+	if ours, _ := e.current(); ours == "" {
+		return nil
+	}
+	e.mu.Lock()
+	defer e.mu.Unlock()
+	return e.superseded
+}
+
+// callOthers connects to the other nodes before this one takes part. That shows whether its
+// directory is of an earlier epoch. It waits for one heartbeat timeout.
+func (n *Node) callOthers() {
+	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.heartbeat())
+	defer cancel()
+	var calls sync.WaitGroup
+	for _, node := range n.otherNodes() {
+		calls.Go(func() { _ = n.tryConnect(ctx, node) })
+	}
+	calls.Wait()
+}
+
+// tryConnect connects to a node, which compares cluster and epoch, and closes the connection.
+func (n *Node) tryConnect(ctx context.Context, node string) error {
+	conn, err := n.mesh.Dial(ctx, mesh.Commands, node)
+	if err != nil {
+		return err
+	}
+	return conn.Close()
+}
+
+// isRunning reports whether a process with that node name runs and has state, of any epoch. A
+// process that waits to join with an empty directory does not count.
+func (n *Node) isRunning(node string) bool {
+	if n.mesh == nil {
+		return false
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	if err := n.tryConnect(ctx, node); err != nil {
+		return errors.Is(err, mesh.ErrEpoch)
+	}
+	said, _, err := n.controlClient.ask(ctx, node, askStage, nil)
+	empty := err == nil && said.code == replyStage && len(said.body) == 1 && stage(said.body[0]) == stageNew
+	return !empty // it waits to join
+}
+
+func (n *Node) learnAddress(node, addr string) {
+	if n.mesh != nil && n.mesh.Addr(node) == "" {
+		n.mesh.Learn(node, addr)
+	}
+}
+
+// otherNodes lists the nodes that this one can ask: the configured peers, and the voters of the
+// newest configuration.
+func (n *Node) otherNodes() (names []string) {
+	seen := map[string]bool{n.cfg.ID: true}
+	for _, p := range n.cfg.Cluster.Peers {
+		if !seen[p.ID] {
+			seen[p.ID] = true
+			names = append(names, p.ID)
+		}
+	}
+	r := n.epoch.raft.Load()
+	if r == nil {
+		return names
+	}
+	f := r.GetConfiguration()
+	if f.Error() != nil {
+		return names
+	}
+	for _, s := range f.Configuration().Servers {
+		if name := string(s.ID); s.Suffrage == raft.Voter && !seen[name] {
+			seen[name] = true
+			names = append(names, name)
+		}
+	}
+	return names
+}

@@ -1,0 +1,129 @@
+package raftfsm
+
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The commands of the log and their results are declared in internal/command. These aliases export
+// them.
+
+type (
+	// Span accounts for due times that do not run.
+	Span = command.Span
+	// Put creates or edits a job.
+	Put = command.Put
+	// Delete removes a job and ends its executions, in bounded steps: Result.count is how many
+	// are left.
+	Delete = command.Delete
+	// Pause stops a schedule until it is resumed.
+	Pause = command.Pause
+	// Resume resumes a paused schedule.
+	Resume = command.Resume
+	// Fire records that due times of a job have come.
+	Fire = command.Fire
+	// Run is a due time that gets an execution.
+	Run = command.Run
+	// Trigger creates an execution outside the schedule.
+	Trigger = command.Trigger
+	// Backfill creates executions for due times of the past.
+	Backfill = command.Backfill
+	// Cancel ends an execution.
+	Cancel = command.Cancel
+	// Finish reports how an attempt ended.
+	Finish = command.Finish
+	// HandBack requeues an attempt that its node will not finish. It is also a node's answer when
+	// an edit recalls an attempt.
+	HandBack = command.HandBack
+	// Open announces a node: its incarnation, handlers and capacity.
+	Open = command.Open
+	// Resolve recovers the attempts of earlier incarnations of a node, in bounded steps.
+	Resolve = command.Resolve
+	// Expire ends a session whose node has not renewed its lease. It counts only in the
+	// term of the leader that measured this.
+	Expire = command.Expire
+	// Raise raises the feature level of the cluster, once every member knows it.
+	Raise = command.Raise
+	// Hold makes a node unschedulable, because it missed lease renewals, or schedulable again. Its
+	// running attempts and its lease continue. It counts only in the term of the leader that
+	// measured this.
+	Hold = command.Hold
+	// Acquire gives a lock of your program to a node, unless a live node has it.
+	Acquire = command.Acquire
+	// Release releases such a lock.
+	Release = command.Release
+	// Forget removes the ended session of a node that left the cluster, and all that
+	// refers to the node.
+	Forget = command.Forget
+	// Load adds a part of a backup to an empty state. Parts come in order, from 0 on. In the
+	// meantime, no job can be changed or fired.
+	Load = command.Load
+	// Loaded is one record of a backup.
+	Loaded = command.Loaded
+	// Unload aborts a restore and removes what it loaded, in bounded steps. Result.count is
+	// how many records this step removed; 0: none is left.
+	Unload = command.Unload
+	// Ready says that an execution may have its next attempt, or that its start deadline passed.
+	Ready = command.Ready
+	// Prune removes old records of a job's ledger.
+	Prune = command.Prune
+	// Checkpoint saves how far an attempt has come, for the next attempt of its execution.
+	Checkpoint = command.Checkpoint
+	// ReportProgress says how far an attempt has come, for people.
+	ReportProgress = command.ReportProgress
+	// Redrive runs an execution again that ended without success.
+	Redrive = command.Redrive
+	// Barrier changes nothing. An entry with it starts executions that an earlier one left waiting.
+	Barrier = command.Barrier
+	// StartTriggers starts triggers of a job whose time has come, in bounded steps.
+	StartTriggers = command.StartTriggers
+	// MoveTrigger changes the time of a trigger that has not started.
+	MoveTrigger = command.MoveTrigger
+	// SkipRun skips the next due time of a job.
+	SkipRun = command.SkipRun
+	// CheckRate looks again at the queue of a concurrency key, because its rate may allow another
+	// attempt by now.
+	CheckRate = command.CheckRate
+	// IndexFailures adds the next executions of an older state to the index of failures.
+	IndexFailures = command.IndexFailures
+	// PruneEvents removes old events, in bounded steps.
+	PruneEvents = command.PruneEvents
+	// CancelBackfill ends executions of a backfill.
+	CancelBackfill = command.CancelBackfill
+	// Result is the answer to one command.
+	Result = command.Result
+	// Mark is the checksum of a node's state after it has applied an entry.
+	Mark = command.Mark
+	// Beat renews a node's lease. It follows the node's incarnation.
+	Beat = command.Beat
+	// Report is the leader's answer to a Beat: the status of the members.
+	Report = command.Report
+	// Heard is the status of one member.
+	Heard = command.Heard
+)
+
+// Code says whether a command was carried out, and if not, why.
+type Code = command.Code
+
+// The codes of a Result.
+const (
+	Code_CODE_OK        = command.Code_CODE_OK
+	Code_CODE_NOT_FOUND = command.Code_CODE_NOT_FOUND
+	Code_CODE_CONFLICT  = command.Code_CODE_CONFLICT
+	Code_CODE_FENCED    = command.Code_CODE_FENCED
+	Code_CODE_STALE     = command.Code_CODE_STALE
+	Code_CODE_BUSY      = command.Code_CODE_BUSY
+	Code_CODE_INVALID   = command.Code_CODE_INVALID
+	Code_CODE_REJECTED  = command.Code_CODE_REJECTED
+)
+
+// The names of the codes, and the description of the messages, for protobuf.
+var (
+	Code_name                  = command.Code_name
+	Code_value                 = command.Code_value
+	File_raftfsm_command_proto = command.File_raftfsm_command_proto
+)
+
+// TooBusyForVersions reports whether a job has too many unfinished executions for the removal of old
+// versions.
+func TooBusyForVersions(st *store.Schedule) bool { return command.TooBusyForVersions(st) }

@@ -1,0 +1,175 @@
+package raftfsm
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// Dead members are removed here and not by raft-autopilot. That needs the health of all members from
+// the application, which is the hard part. It also removes several members in one round, without
+// checking that the others can be reached.
+
+// votersKept is how many voters remain at least when dead members are removed. With fewer, the
+// loss of one more would be the loss of the majority.
+const votersKept = 3
+
+// contacts remembers since when heartbeats to other nodes fail. A node that answers heartbeats is
+// not dead, even if it cannot reach the leader itself.
+type contacts struct {
+	mu           sync.Mutex
+	term         uint64
+	failingSince map[raft.ServerID]time.Time
+}
+
+func (c *contacts) setFailing(term uint64, node raft.ServerID, since time.Time) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.failingSince == nil || c.term != term {
+		c.term, c.failingSince = term, map[raft.ServerID]time.Time{}
+	}
+	c.failingSince[node] = since
+}
+
+func (c *contacts) setWorking(node raft.ServerID) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.failingSince, node)
+}
+
+// last returns when a node last answered a heartbeat in a term. That is now if no heartbeat has
+// failed.
+func (c *contacts) last(term uint64, node string, now time.Time) time.Time {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if at, ok := c.failingSince[raft.ServerID(node)]; ok && c.term == term {
+		return at
+	}
+	return now
+}
+
+// watchHeartbeats notes which followers do not answer this leader's heartbeats, until the node
+// closes.
+func (n *Node) watchHeartbeats() {
+	seen := make(chan raft.Observation, 64)
+	o := raft.NewObserver(seen, false, func(o *raft.Observation) bool {
+		switch o.Data.(type) {
+		case raft.FailedHeartbeatObservation, raft.ResumedHeartbeatObservation:
+			return true
+		}
+		return false
+	})
+	n.raft.RegisterObserver(o)
+	defer n.raft.DeregisterObserver(o)
+	for {
+		select {
+		case one := <-seen:
+			switch heartbeat := one.Data.(type) {
+			case raft.FailedHeartbeatObservation:
+				n.contacts.setFailing(n.raft.CurrentTerm(), heartbeat.PeerID, heartbeat.LastContact)
+			case raft.ResumedHeartbeatObservation:
+				n.contacts.setWorking(heartbeat.PeerID)
+			}
+		case <-n.closing:
+			return
+		}
+	}
+}
+
+// memberContact is when the leader last heard from a member.
+type memberContact struct {
+	node  string
+	voter bool
+	heard time.Time // from it, in any way
+}
+
+// RemoveDead removes one member that this node, as the leader, has not heard from for that long. It
+// returns the name of the member, or "" if it removed none. It prefers workers. It removes none
+// unless a majority of the voters was heard from within a lease, and no voter if fewer than three
+// would remain.
+func (n *Node) RemoveDead(after time.Duration) (string, error) {
+	n.removing.Lock()
+	defer n.removing.Unlock()
+	members, now := n.memberContacts()
+	dead := pickDead(members, now, after, n.cfg.Cluster.lease())
+	if dead == "" {
+		return "", nil
+	}
+	return dead, n.removeLocked(dead)
+}
+
+// removeLocked removes a member from the configuration. The caller holds n.removing.
+func (n *Node) removeLocked(node string) error {
+	if err := n.raft.RemoveServer(raft.ServerID(node), 0, n.cfg.EntryTimeout).Error(); err != nil {
+		return fmt.Errorf("%w: %w", ErrNoLeader, err)
+	}
+	return nil
+}
+
+// memberContacts lists for all members when this leader last heard of them. It returns none if this
+// node does not lead. The silence of a member counts only from when this node began to lead,
+// because before that the member reported to another leader.
+func (n *Node) memberContacts() (members []memberContact, now time.Time) {
+	term := n.raft.CurrentTerm()
+	since := n.leadership.since.Load()
+	f := n.raft.GetConfiguration()
+	if !n.IsLeader() || since == nil || f.Error() != nil {
+		return nil, time.Time{}
+	}
+	now = time.Now()
+	for _, s := range f.Configuration().Servers {
+		m := memberContact{node: string(s.ID), voter: s.Suffrage == raft.Voter, heard: now}
+		if m.node != n.id {
+			m.heard = slices.MaxFunc([]time.Time{*since, n.renewals.lastOfAny(m.node), n.renewals.lastCall(m.node), n.contacts.last(term, m.node, now)}, time.Time.Compare)
+		}
+		members = append(members, m)
+	}
+	return members, now
+}
+
+// pickDead chooses a member to remove because it has been silent for at least after: workers first,
+// then the one that has been silent for longest. It returns "" if there is none.
+//
+// It chooses none unless a majority of the voters was heard from within a lease, because then this
+// node may be the one that is cut off. It chooses a voter only if at least votersKept others
+// remain.
+func pickDead(members []memberContact, now time.Time, after, lease time.Duration) string {
+	voters, live := 0, 0
+	for _, m := range members {
+		if m.voter {
+			voters++
+			if now.Sub(m.heard) < lease {
+				live++
+			}
+		}
+	}
+	dead := slices.DeleteFunc(slices.Clone(members), func(m memberContact) bool { return now.Sub(m.heard) < after })
+	slices.SortFunc(dead, func(a, b memberContact) int {
+		return cmp.Or(falseFirst(a.voter, b.voter), a.heard.Compare(b.heard), cmp.Compare(a.node, b.node))
+	})
+	for _, m := range dead {
+		left := voters
+		if m.voter {
+			left--
+		}
+		if 2*live > voters && (!m.voter || left >= votersKept) {
+			return m.node
+		}
+	}
+	return ""
+}
+
+// falseFirst puts false before true.
+func falseFirst(a, b bool) int {
+	switch {
+	case a == b:
+		return 0
+	case b:
+		return -1
+	}
+	return 1
+}

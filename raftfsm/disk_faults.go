@@ -1,0 +1,151 @@
+package raftfsm
+
+import (
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// If the disk of a leader hangs without an error, Raft stops in the middle of an append, but
+// continues to send heartbeats. The other nodes would wait indefinitely (raft #503). So a node
+// leaves the network when a write to its log has taken too long. The others elect a leader, and the
+// node comes back when its disk answers.
+const (
+	diskCheckInterval     = 500 * time.Millisecond
+	diskTimeoutHeartbeats = 10              // heartbeats
+	diskTimeoutMin        = 2 * time.Second // a busy disk may take a second
+)
+
+func (n *Node) diskTimeout() time.Duration {
+	return max(diskTimeoutHeartbeats*n.cfg.Cluster.heartbeat(), diskTimeoutMin)
+}
+
+// watchDisk calls checkDisk at intervals until the node closes. It must not wait for anything that
+// can hang with the disk.
+func (n *Node) watchDisk() {
+	look := time.NewTicker(diskCheckInterval)
+	defer look.Stop()
+	stopped := n.fsm.stopCh
+	for {
+		select {
+		case <-look.C:
+		case <-stopped:
+			stopped = nil // once is enough: the channel stays closed
+		case <-n.closing:
+			return
+		}
+		n.checkDisk()
+	}
+}
+
+// checkDisk takes the node off the network while its log disk does not respond, and brings it back
+// afterwards. Otherwise such a node would continue to lead, and nothing could be committed. A node
+// whose state machine has stopped leaves for the same reason.
+func (n *Node) checkDisk() {
+	if n.mesh == nil {
+		return
+	}
+	hangs := n.logs.LongestWrite()
+	stopped := n.fsm.stopped() != nil // otherwise its Raft would continue to lead
+	sick := stopped || hangs > n.diskTimeout()
+	n.mesh.Suspend(n.mustStepAside() || sick)
+	if sick == n.diskHangs || stopped {
+		return
+	}
+	n.diskHangs = sick
+	if sick {
+		n.log.Error("chronos: log disk not responding; leaving cluster until it recovers", "duration", hangs)
+	} else {
+		n.log.Warn("chronos: log disk responds again; rejoining the cluster")
+	}
+}
+
+// On a full disk most commands are refused. Those of jobs with RunOnFullDisk are not,
+// because these jobs report the condition or end it. Their entries go into the reserve of
+// raft.db (logReserve); the state keeps what they change in memory, because Badger must not
+// write. When the reserve is used up, they are refused as well, until there is free space.
+
+// need says what a command is for, as far as a full disk is concerned.
+type need uint8
+
+const (
+	needsSpace   need      = iota // it waits for free space
+	endsAttempt                   // it reports how an attempt ended that had begun before
+	runsOnFull                    // it is of a job with RunOnFullDisk, or of a node that starts or stops
+	reserveEntry = 2 << 20        // bytes of the reserve that one more log entry needs
+)
+
+// mayUseReserve reports whether encoded commands may be committed although the disk is full. They
+// then use the reserve of the log file. That is for jobs with RunOnFullDisk, and for nodes that
+// start or stop. As long as half of the reserve is left, it is also for the ends of running
+// attempts.
+func (n *Node) mayUseReserve(body []byte) bool {
+	if n.guard == nil {
+		return false
+	}
+	free, _ := n.guard.Space()
+	left, size := n.logs.Reserve(free)
+	if left < reserveEntry {
+		return false
+	}
+	batch := &command.Batch{}
+	if err := proto.Unmarshal(body, batch); err != nil {
+		return false
+	}
+	least, most := runsOnFull, needsSpace
+	err := n.st.View(func(r *store.Reader) error {
+		for _, c := range batch.Commands {
+			need, err := spaceNeed(r, c)
+			if err != nil {
+				return err
+			}
+			least, most = min(least, need), max(most, need)
+		}
+		return nil
+	})
+	if err != nil || least == endsAttempt && most < runsOnFull && left < size/2 {
+		return false
+	}
+	return least > needsSpace
+}
+
+// spaceNeed says whether a command may use the reserve on a full disk. For some commands that
+// depends on their job.
+func spaceNeed(r *store.Reader, c *command.Command) (need, error) {
+	var job string
+	otherwise := needsSpace
+	switch b := c.Body.(type) {
+	case *command.Command_Fire:
+		job = b.Fire.Job
+	case *command.Command_Ready:
+		job = b.Ready.Job
+	case *command.Command_Trigger:
+		job = b.Trigger.Job
+	case *command.Command_Cancel:
+		job = b.Cancel.Job
+	case *command.Command_Finish:
+		job, otherwise = b.Finish.Job, endsAttempt
+	case *command.Command_HandBack:
+		job, otherwise = b.HandBack.Job, endsAttempt
+	case *command.Command_Checkpoint:
+		job = b.Checkpoint.Job
+	case *command.Command_Open, *command.Command_Resolve, *command.Command_Hold, *command.Command_Expire:
+		return runsOnFull, nil
+	default:
+		return needsSpace, nil
+	}
+	record, err := r.Job(job)
+	if err != nil {
+		return needsSpace, err
+	}
+	if record != nil && !record.Deleted && record.GetDefinition().GetRunOnFullDisk() {
+		return runsOnFull, nil
+	}
+	return otherwise, nil
+}
+
+// DiskFull reports whether the disk is full, as far as the last write has seen.
+func (n *Node) DiskFull() bool { return n.guard != nil && n.guard.Full() }

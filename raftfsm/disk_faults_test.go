@@ -1,0 +1,58 @@
+package raftfsm
+
+import (
+	"crypto/rand"
+	"errors"
+	"sync/atomic"
+	"testing"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// TestFullDiskReserve: on a full disk only jobs that are for that case go on, until the
+// reserve of the log is used up. It is there again when there was free space.
+func TestFullDiskReserve(t *testing.T) {
+	var free atomic.Uint64
+	free.Store(1 << 40)
+	cfg := testConfig(t, t.TempDir())
+	cfg.Guard = store.GuardOptions{Reserve: 4 << 20, Free: func(string) (uint64, uint64, error) { return free.Load(), 1 << 40, nil }}
+	n := mustOpen(t, cfg)
+	for _, job := range []string{"cleanup", "other"} {
+		def := &store.Definition{Handler: "h", RunOnFullDisk: job == "cleanup"}
+		if _, err := n.Propose(t.Context(), []*Command{{Body: &Command_Put{Put: &Put{Job: job, Definition: def}}}}); err != nil {
+			t.Fatal(err)
+		}
+	}
+	trigger := func(job string) error {
+		_, err := n.Propose(t.Context(), []*Command{{Body: &Command_Trigger{Trigger: &Trigger{
+			Job: job, Execution: rand.Text(), HasPayload: true, Payload: make([]byte, 100<<10)}}}})
+		return err
+	}
+	for round := range 2 {
+		free.Store(1 << 20)
+		if err := trigger("other"); !errors.Is(err, store.ErrDiskFull) {
+			t.Fatalf("a trigger of a job that needs space: %v", err)
+		}
+		taken := 0
+		for ; taken < 100; taken++ {
+			if err := trigger("cleanup"); err != nil {
+				if !errors.Is(err, store.ErrDiskFull) || errors.Is(err, ErrUncertain) {
+					t.Fatal(err)
+				}
+				break
+			}
+		}
+		if taken < 5 || taken == 100 || reserved(n) < reserveEntry/2 {
+			t.Errorf("round %d: %d triggers of 100 KiB were taken, %d bytes are left", round, taken, reserved(n))
+		}
+		free.Store(1 << 40)
+		if err := trigger("other"); err != nil {
+			t.Fatal(err)
+		}
+	}
+}
+
+func reserved(n *Node) int64 {
+	left, _ := n.logs.Reserve(0)
+	return left
+}

@@ -1,0 +1,290 @@
+package raftfsm
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"hash/fnv"
+	"maps"
+	"slices"
+	"sort"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/store"
+)
+
+// After the same entry, all nodes must have the same state. If one differs, something other than
+// the log has changed it, such as faulty memory, and its own checks may not notice. So each node
+// sends checksums of its state with its lease renewals, and the leader compares them. If they
+// differ, it asks all members for their checksums after that entry, and a majority decides. The
+// nodes with another one stop. Their next start moves the files to quarantine and joins like a
+// node that has lost its disk.
+//
+// The checksum follows from the commits, not from the files. So it does not show flipped bits on
+// disk, which the checks of the records find. It also misses a difference that a later commit
+// overwrites before the leader compares.
+
+// compareChecksums compares the checksums that another node has sent (marks) with those of this
+// node after the same entries. If they differ, one of the two has diverged, and the other members
+// are asked which one.
+func (d *rpcServer) compareChecksums(from string, marks []*Mark) {
+	n := d.node
+	if len(marks) == 0 {
+		return // an older node
+	}
+	n.members.setApplied(from, marks[0].Index)
+	var odd []uint64
+	for _, m := range marks {
+		ours, known := n.fsm.checksums.sum(m.Index)
+		if known && ours == m.Sum && len(odd) == 0 {
+			n.members.setSame(from)
+			return
+		}
+		if known && ours != m.Sum {
+			odd = append(odd, m.Index)
+		}
+	}
+	if len(odd) == 0 || n.cfg.noCompare || d.comparing.Swap(true) {
+		return
+	}
+	d.tasks.Go(func() {
+		defer d.comparing.Store(false)
+		if !slices.ContainsFunc(odd, d.findDiverged) {
+			n.members.setDiverged(n.log, from, nil)
+		}
+	})
+}
+
+// findDiverged asks all members for the checksum of their state after an entry, and stops those
+// that differ from a majority. It returns false if there is no majority.
+func (d *rpcServer) findDiverged(index uint64) (decided bool) {
+	n := d.node
+	members := n.Voters()
+	sums := d.askChecksums(index, members)
+	right, ok := majorityChecksum(sums, members)
+	if !ok {
+		return false
+	}
+	mark := &Mark{Index: index, Sum: right}
+	for _, node := range slices.Sorted(maps.Keys(sums)) {
+		switch {
+		case sums[node] == right:
+		case node == n.id:
+			n.stopIfDiverged(mark)
+		default:
+			n.members.setDiverged(n.log, node, mark)
+		}
+	}
+	return true
+}
+
+// askChecksums asks all members for the checksum of their state after an entry. It returns the
+// answers of those that still know it.
+func (d *rpcServer) askChecksums(index uint64, members map[string]bool) map[string]uint64 {
+	type voice struct {
+		node string
+		sum  uint64
+		ok   bool
+	}
+	n, out := d.node, map[string]uint64{}
+	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
+	defer cancel()
+	got := make(chan voice, len(members))
+	for node := range members {
+		d.tasks.Go(func() {
+			if node == n.id {
+				sum, ok := n.fsm.checksums.sum(index)
+				got <- voice{node, sum, ok}
+				return
+			}
+			f, _, err := n.controlClient.ask(ctx, node, askChecksum, binary.BigEndian.AppendUint64(nil, index))
+			v := voice{node: node, ok: err == nil && f.code == replyDone && len(f.body) == 8}
+			if v.ok {
+				v.sum = binary.BigEndian.Uint64(f.body)
+			}
+			got <- v
+		})
+	}
+	for range members {
+		if v := <-got; v.ok {
+			out[v.node] = v.sum
+		}
+	}
+	return out
+}
+
+// majorityChecksum returns the right checksum, if a majority agrees on it. At least three members
+// must have answered, and more than half of these must have it. They must also be a majority of the
+// voters, so that the cluster works without the others.
+func majorityChecksum(sums map[string]uint64, members map[string]bool) (right uint64, ok bool) {
+	byVoters, byAll, voters := map[uint64]int{}, map[uint64]int{}, 0
+	for node, isVoter := range members {
+		if isVoter {
+			voters++
+		}
+		if sum, answered := sums[node]; answered {
+			byAll[sum]++
+			if isVoter {
+				byVoters[sum]++
+			}
+		}
+	}
+	for sum, n := range byAll {
+		if len(sums) >= 3 && 2*n > len(sums) && 2*byVoters[sum] > voters {
+			return sum, true
+		}
+	}
+	return 0, false
+}
+
+// checksum answers another node that asks for the checksum of this node's state after an entry.
+func (d *rpcServer) checksum(body []byte) (code byte, answer []byte) {
+	if len(body) != 8 {
+		return replyRefused, nil
+	}
+	select {
+	case <-d.open:
+	default:
+		return replyNotLeader, nil
+	}
+	sum, known := d.node.fsm.checksums.sum(binary.BigEndian.Uint64(body))
+	if !known || d.node.fsm.stopped() != nil {
+		return replyNotLeader, nil
+	}
+	return replyDone, binary.BigEndian.AppendUint64(nil, sum)
+}
+
+// stopIfDiverged stops this node if its state has another checksum after an entry than that of a
+// majority. The next start moves the files to quarantine, and receives the state from the others.
+func (n *Node) stopIfDiverged(right *Mark) {
+	ours, known := n.fsm.checksums.sum(right.Index)
+	if !known || ours == right.Sum || n.cfg.noCompare || n.fsm.stopped() != nil {
+		return
+	}
+	why := fmt.Errorf("%w: after entry %d it sums up to %016x, that of a majority to %016x. "+
+		"Open the node again: what is in its directory is moved to quarantine, and the others send it theirs",
+		ErrDiverged, right.Index, ours, right.Sum)
+	if !n.cfg.InMemory {
+		if err := storage.MarkDiverged(n.cfg.Dir, why.Error()); err != nil {
+			n.log.Error("chronos: cannot mark the directory as diverged; do not use it again", "path", n.cfg.Dir, "error", err)
+		}
+	}
+	n.fsm.stop(why)
+}
+
+// recentChecksums remembers the checksum of this node's state after each of its newest commits,
+// with the time of each. Nodes compare these checksums to find one that has diverged. The state
+// machine does not depend on them.
+//
+// Each node decides by itself how many entries one commit has. So two nodes may have no commit
+// that ends at the same entry. Only after every checkpointEvery-th entry do all of them end one.
+type recentChecksums struct {
+	began time.Time
+
+	mu         sync.Mutex
+	steps      []step // ring buffer in log order; the oldest is at from
+	from       int
+	checkpoint *Mark // the newest
+}
+
+// step is the checksum of the state after one commit.
+type step struct {
+	index, sum uint64
+	at         time.Duration // since began
+}
+
+const (
+	checksumsKept   = 4_096
+	checkpointEvery = 256
+)
+
+func newRecentChecksums(a *store.Applied) *recentChecksums {
+	t := &recentChecksums{began: time.Now()}
+	t.add(a)
+	return t
+}
+
+// sumOf returns one checksum of all that two nodes must agree on after the same entry.
+func sumOf(a *store.Applied) uint64 {
+	h := fnv.New64a()
+	var b []byte
+	for _, n := range []uint64{a.GetDigest(), a.GetRecords(), a.GetSequence(), uint64(a.GetLogTime()), uint64(a.GetLevel())} {
+		b = binary.BigEndian.AppendUint64(b, n)
+	}
+	_, _ = h.Write(b)
+	return h.Sum64()
+}
+
+// add remembers the state after a commit.
+func (t *recentChecksums) add(a *store.Applied) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.addLocked(a)
+}
+
+// addLocked adds the checksum of the state after its newest commit. The caller holds mu.
+func (t *recentChecksums) addLocked(a *store.Applied) {
+	s := step{a.GetIndex(), sumOf(a), time.Since(t.began)}
+	if len(t.steps) < checksumsKept {
+		t.steps = append(t.steps, s)
+	} else {
+		t.steps[t.from] = s
+		t.from = (t.from + 1) % checksumsKept
+	}
+	if s.index%checkpointEvery == 0 {
+		t.checkpoint = &Mark{Index: s.index, Sum: s.sum}
+	}
+}
+
+// restart forgets all earlier commits, because the state was replaced as a whole.
+func (t *recentChecksums) restart(a *store.Applied) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.steps, t.from, t.checkpoint = nil, 0, nil
+	t.addLocked(a)
+}
+
+func (t *recentChecksums) step(i int) step { return t.steps[(t.from+i)%len(t.steps)] }
+
+// find returns the position of the first step at or after an entry.
+func (t *recentChecksums) find(index uint64) int {
+	return sort.Search(len(t.steps), func(i int) bool { return t.step(i).index >= index })
+}
+
+// sum returns the checksum of the state after an entry. It is known only if a commit ended there
+// and is still remembered.
+func (t *recentChecksums) sum(index uint64) (sum uint64, known bool) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if i := t.find(index); i < len(t.steps) && t.step(i).index == index {
+		return t.step(i).sum, true
+	}
+	return 0, false
+}
+
+// newest returns the marks that a node reports to the leader: of its newest commit, and of its
+// newest checkpoint, which every node has.
+func (t *recentChecksums) newest() []*Mark {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	last := t.step(len(t.steps) - 1)
+	out := []*Mark{{Index: last.index, Sum: last.sum}}
+	if t.checkpoint != nil && t.checkpoint.Index != last.index {
+		out = append(out, t.checkpoint)
+	}
+	return out
+}
+
+// behind compares this node with one that has applied the log up to index. entries is how many
+// more entries this node has applied, and since is how long ago it applied the first of them.
+func (t *recentChecksums) behind(index uint64) (entries uint64, since time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	last := t.step(len(t.steps) - 1)
+	if index >= last.index {
+		return 0, 0
+	}
+	return last.index - index, time.Since(t.began) - t.step(t.find(index+1)).at
+}

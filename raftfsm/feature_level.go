@@ -1,0 +1,251 @@
+package raftfsm
+
+import (
+	"context"
+	"fmt"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Level returns the feature level that the cluster uses, as far as this node has applied the log. A
+// feature level is a set of commands and records that a program knows.
+func (n *Node) Level() uint32 { return max(n.st.Level(), LevelFirst) }
+
+// checkLevel returns an error if a state uses a higher feature level than this node knows. The node
+// would not apply the log as the others do.
+func (c *Config) checkLevel(a *store.Applied) error {
+	return command.CheckLevel(command.LevelOf(a), c.level())
+}
+
+// level returns the highest feature level that this node announces: MaxLevel, or that of the
+// program.
+func (c *Config) level() uint32 {
+	if c.MaxLevel != 0 {
+		return c.MaxLevel
+	}
+	return Level
+}
+
+// Knows returns the highest feature level that this node's program knows.
+func (n *Node) Knows() uint32 { return n.cfg.level() }
+
+// Below returns the members whose newest announced feature level is lower than level. The value for
+// each name is the announced level, 0 if the member has announced none.
+func (n *Node) Below(level uint32) (map[string]uint32, error) {
+	below := map[string]uint32{}
+	if n.cfg.level() < level {
+		below[n.id] = n.cfg.level()
+	}
+	if n.cfg.Cluster == nil {
+		return below, nil
+	}
+	members := n.Voters()
+	err := n.st.View(func(r *store.Reader) error {
+		for node := range members {
+			if node == n.id {
+				continue
+			}
+			sess, err := r.Session(node)
+			if err != nil {
+				return err
+			}
+			if sess == nil {
+				below[node] = 0
+			} else if knows := max(sess.Features, LevelFirst); knows < level {
+				below[node] = knows
+			}
+		}
+		return nil
+	})
+	return below, err
+}
+
+// CommonLevel returns the highest feature level that all members know, as they last announced. If a
+// member has announced none yet, that is LevelFirst.
+func (n *Node) CommonLevel() (uint32, error) {
+	known, silent, err := n.levelKnownToAll()
+	if silent {
+		known = LevelFirst
+	}
+	return known, err
+}
+
+// levelKnownToAll returns the highest feature level that all members know. It ignores members that
+// have not announced one, because they have just joined, and reports whether there are any
+// (silent).
+func (n *Node) levelKnownToAll() (known uint32, silent bool, err error) {
+	known = n.cfg.level()
+	below, err := n.Below(known)
+	for _, level := range below {
+		if level == 0 { // it has just joined
+			silent = true
+		} else {
+			known = min(known, level)
+		}
+	}
+	return known, silent, err
+}
+
+// RaiseDue raises the feature level of the cluster if a higher one is due. A new directory starts
+// with Level2, because every release that you may go back to knows it. A higher level is due when
+// all members have known it for Config.RollbackPeriod. Call RaiseDue on the leader, or on a node
+// that is alone.
+func (n *Node) RaiseDue(ctx context.Context) error {
+	at := n.Level()
+	if at >= n.cfg.level() {
+		return nil
+	}
+	known, silent, err := n.levelKnownToAll()
+	if err != nil {
+		return err
+	}
+	begun := n.rollbackClock.observe(known, at)
+	switch {
+	case silent || known <= at:
+		return nil
+	case begun.Founded && at < Level2:
+		return n.raiseTo(ctx, min(known, Level2), slog.LevelDebug, "the directory is new") // and no release to go back to
+	case begun.Age >= n.cfg.RollbackPeriod:
+		return n.RaiseTo(ctx, known, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
+	}
+	return nil
+}
+
+// Raise raises the feature level at once to the highest that all members know, without waiting like
+// RaiseDue. The second argument is not used.
+func (n *Node) Raise(ctx context.Context, _ int64) error {
+	known, err := n.CommonLevel()
+	if err != nil || known <= n.Level() {
+		return err
+	}
+	return n.RaiseTo(ctx, known, "it was asked for")
+}
+
+// RaiseTo raises the feature level to one that all members know. This cannot be undone, so the
+// reason is logged.
+func (n *Node) RaiseTo(ctx context.Context, level uint32, reason string) error {
+	return n.raiseTo(ctx, level, slog.LevelInfo, reason)
+}
+
+func (n *Node) raiseTo(ctx context.Context, level uint32, importance slog.Level, reason string) error {
+	results, err := n.Propose(ctx, []*Command{{Body: &Command_Raise{Raise: &Raise{Level: level}}}})
+	if err != nil || !results[0].Changed {
+		return err
+	}
+	n.log.Log(ctx, importance, "chronos: raised the feature level; releases that do not know it cannot open this directory any more", "level", level, "reason", reason)
+	return nil
+}
+
+// rollbackDrift is how far the age in the file may differ from the measured one before the file is
+// written again.
+const rollbackDrift = time.Minute
+
+// rollbackClock measures the age of the newest feature level: how long all members have known it.
+// The cluster uses the level when its age reaches Config.RollbackPeriod. Until then you can go back
+// to the previous release. The leader sends the age with each answer to a lease renewal, and the next
+// leader continues with it.
+//
+// The clock keeps the age in memory, and only signals that it has to be written to level.json. A
+// disk that hangs must not delay lease renewals.
+type rollbackClock struct {
+	dir    string // "" in memory
+	log    *slog.Logger
+	period time.Duration
+
+	mu      sync.Mutex
+	level   uint32
+	since   time.Time        // since when all members know it, by elapsed time
+	founded bool             // no older program can have seen the directory
+	inFile  storage.LevelAge // what level.json says
+
+	unsaved chan struct{} // signals that save has something to write
+}
+
+// newRollbackClock returns a clock that continues from the age in level.json. In memory, it begins
+// now.
+func newRollbackClock(cfg *Config) *rollbackClock {
+	c := &rollbackClock{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
+	if cfg.InMemory {
+		c.level, c.since, c.founded = cfg.level(), time.Now(), true
+		return c
+	}
+	c.dir = cfg.Dir
+	c.inFile = storage.ReadLevelAge(c.dir)
+	now := time.Now()
+	c.level, c.since, c.founded = c.inFile.Level, now.Add(-c.inFile.Until(now)), c.inFile.Founded
+	return c
+}
+
+// observe updates the clock with the level that all members know and the one that the cluster
+// uses. If the former has changed, its age begins again.
+func (c *rollbackClock) observe(known, used uint32) storage.LevelAge {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if known != c.level {
+		c.level, c.since = known, time.Now()
+		if known > used {
+			c.log.Info("chronos: newer feature level available; you can go back to the previous release until it is in use",
+				"level", known, "duration", c.period)
+		}
+	}
+	c.founded = c.founded && known >= Level2
+	return c.ageLocked()
+}
+
+// follow takes over the level and the age that the leader has sent; both are 0 from an older
+// program.
+func (c *rollbackClock) follow(level uint32, age time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.level, c.since, c.founded = level, time.Now().Add(-age), c.founded && level >= Level2
+	c.ageLocked()
+}
+
+func (c *rollbackClock) age() storage.LevelAge {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return c.ageLocked()
+}
+
+// ageLocked returns the current age. If level.json is outdated, it signals that save has to write
+// it.
+func (c *rollbackClock) ageLocked() storage.LevelAge {
+	a, saved := c.compareLocked()
+	if !saved {
+		select {
+		case c.unsaved <- struct{}{}:
+		default:
+		}
+	}
+	return a
+}
+
+// compareLocked returns the current age, and whether level.json says the same.
+func (c *rollbackClock) compareLocked() (a storage.LevelAge, saved bool) {
+	now := time.Now()
+	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), Founded: c.founded}
+	off := c.inFile.Until(now) - a.Age
+	return a, c.dir == "" || a.Level == c.inFile.Level && a.Founded == c.inFile.Founded && off.Abs() < rollbackDrift
+}
+
+// save writes the current age to level.json, if that is outdated. Only one goroutine may call it.
+func (c *rollbackClock) save() {
+	c.mu.Lock()
+	a, saved := c.compareLocked()
+	c.mu.Unlock()
+	if saved {
+		return
+	}
+	if err := storage.WriteLevelAge(c.dir, a); err != nil {
+		c.log.Debug("chronos: cannot write how long all members have known a feature level", "path", c.dir, "error", err)
+		return
+	}
+	c.mu.Lock()
+	c.inFile = a
+	c.mu.Unlock()
+}

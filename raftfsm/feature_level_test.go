@@ -1,0 +1,29 @@
+package raftfsm
+
+import (
+	"log/slog"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/storage"
+)
+
+// What a leader reports does not write the file, because a disk that hangs must not hold up
+// lease renewals. It signals that save must do that.
+func TestRollbackClockWritesLater(t *testing.T) {
+	dir := t.TempDir()
+	c := newRollbackClock(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
+	c.follow(Level3, time.Hour)
+	if a := storage.ReadLevelAge(dir); a.Level != 0 {
+		t.Errorf("written at once: %+v", a)
+	}
+	<-c.unsaved
+	c.save()
+	if a := storage.ReadLevelAge(dir); a.Level != Level3 || a.Age < time.Hour {
+		t.Errorf("after save: %+v", a)
+	}
+	c.follow(Level3, time.Hour)
+	if len(c.unsaved) > 0 {
+		t.Error("signals although the file says the same")
+	}
+}

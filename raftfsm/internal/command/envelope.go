@@ -1,0 +1,183 @@
+package command
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"sync"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+	"google.golang.org/protobuf/reflect/protoreflect"
+)
+
+// A log entry is a version byte, the CRC32C of the payload, and the payload:
+// a Batch in protobuf. Bolt and Badger do not notice flipped bits. This checksum
+// travels with the entry from the proposer to the state machine of every node.
+const (
+	envelopeVersion = 1
+	envelopeHeader  = 5
+)
+
+var (
+	// errUnknownVersion and errUnknownCommand come from a newer Chronos. The
+	// node stops, because it would diverge if it skipped what others apply.
+	errUnknownVersion = errors.New("log entry of an unknown version: this node runs an older Chronos than the one that wrote it; upgrade it")
+	errUnknownCommand = errors.New("command unknown to this node: it runs an older Chronos than the one that wrote it; upgrade it")
+	errEnvelope       = errors.New("log entry is damaged")
+)
+
+var (
+	castagnoli    = crc32.MakeTable(crc32.Castagnoli)
+	deterministic = proto.MarshalOptions{Deterministic: true}
+	measured      = proto.MarshalOptions{Deterministic: true, UseCachedSize: true} // right after Size
+)
+
+// Append appends a command in the encoding of a Batch. The bodies that different callers
+// encode are a Batch when they are put one after the other.
+func Append(b []byte, c *Command) ([]byte, error) {
+	b = protowire.AppendTag(b, 1, protowire.BytesType)
+	b = protowire.AppendVarint(b, uint64(deterministic.Size(c)))
+	return measured.MarshalAppend(b, c)
+}
+
+// Seal makes a log entry from commands that Append has encoded. It adds a version and a checksum.
+func Seal(bodies ...[]byte) []byte {
+	size := envelopeHeader
+	for _, b := range bodies {
+		size += len(b)
+	}
+	data := make([]byte, envelopeHeader, size)
+	for _, b := range bodies {
+		data = append(data, b...)
+	}
+	data[0] = envelopeVersion
+	binary.BigEndian.PutUint32(data[1:], crc32.Checksum(data[envelopeHeader:], castagnoli))
+	return data
+}
+
+// Encode makes a log entry of a batch.
+func Encode(b *Batch) ([]byte, error) {
+	payload, err := deterministic.Marshal(b)
+	if err != nil {
+		return nil, err
+	}
+	return Seal(payload), nil
+}
+
+// Decode checks a log entry, and returns its commands.
+func Decode(data []byte) (*Batch, error) {
+	if len(data) < envelopeHeader {
+		return nil, fmt.Errorf("%w: %d bytes are too few", errEnvelope, len(data))
+	}
+	if data[0] != envelopeVersion {
+		return nil, fmt.Errorf("%w (version %d)", errUnknownVersion, data[0])
+	}
+	payload := data[envelopeHeader:]
+	if binary.BigEndian.Uint32(data[1:]) != crc32.Checksum(payload, castagnoli) {
+		return nil, fmt.Errorf("%w: checksum mismatch", errEnvelope)
+	}
+	b := &Batch{}
+	if err := b.UnmarshalVT(payload); err != nil {
+		return nil, fmt.Errorf("%w: %v", errEnvelope, err)
+	}
+	return b, nil
+}
+
+// Checksum returns the checksum of a log entry that Decode has accepted.
+func Checksum(data []byte) uint32 { return binary.BigEndian.Uint32(data[1:]) }
+
+// Validate refuses a batch that this program does not know completely. Records may carry
+// unknown fields, commands may not: nodes diverge if only some of them obey a field.
+func Validate(b *Batch) error {
+	if len(b.ProtoReflect().GetUnknown()) > 0 {
+		return errUnknownCommand
+	}
+	for i, c := range b.Commands {
+		if err := validateCommand(c); err != nil {
+			return fmt.Errorf("command %d: %w", i, err)
+		}
+	}
+	return nil
+}
+
+// validateCommand refuses a command with a body or a field that this program does not know.
+func validateCommand(c *Command) error {
+	m := c.ProtoReflect()
+	if len(m.GetUnknown()) > 0 {
+		return errUnknownCommand
+	}
+	body := m.WhichOneof(commandBody())
+	if body == nil {
+		return errUnknownCommand
+	}
+	if unknownWithin(m.Get(body).Message()) {
+		return fmt.Errorf("%w (field of %s)", errUnknownCommand, body.Name())
+	}
+	return nil
+}
+
+// AboutJob reports whether a command names a job.
+func AboutJob(c *Command) bool {
+	m := c.ProtoReflect()
+	body := m.WhichOneof(commandBody())
+	return body != nil && body.Message().Fields().ByName("job") != nil
+}
+
+// EncodeResult encodes the answer to a command, the same on every node.
+func EncodeResult(res *Result) ([]byte, error) { return deterministic.Marshal(res) }
+
+// DecodeResult reads an answer that EncodeResult has written.
+func DecodeResult(raw []byte) (*Result, error) {
+	res := &Result{}
+	return res, proto.Unmarshal(raw, res)
+}
+
+var commandBody = sync.OnceValue(func() protoreflect.OneofDescriptor {
+	return (&Command{}).ProtoReflect().Descriptor().Oneofs().ByName("body")
+})
+
+// unknownWithin reports whether a message or one within it has unknown fields: a Put
+// contains the definition of its job, for example.
+func unknownWithin(m protoreflect.Message) bool {
+	if len(m.GetUnknown()) > 0 {
+		return true
+	}
+	for _, f := range messageFields()[m.Descriptor()] {
+		switch {
+		case !m.Has(f):
+		case f.IsList():
+			for list, i := m.Get(f).List(), 0; i < list.Len(); i++ {
+				if unknownWithin(list.Get(i).Message()) {
+					return true
+				}
+			}
+		case unknownWithin(m.Get(f).Message()):
+			return true
+		}
+	}
+	return false
+}
+
+// messageFields lists, for each message within a command, the fields that hold messages.
+// There are few of them. To look at all fields would cost as much as to decode the command.
+var messageFields = sync.OnceValue(func() map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor {
+	out := map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor{}
+	todo := []protoreflect.MessageDescriptor{(&Command{}).ProtoReflect().Descriptor()}
+	for len(todo) > 0 {
+		m := todo[0]
+		todo = todo[1:]
+		if _, done := out[m]; done {
+			continue
+		}
+		out[m] = nil
+		for i := range m.Fields().Len() {
+			if f := m.Fields().Get(i); f.Message() != nil {
+				out[m] = append(out[m], f)
+				todo = append(todo, f.Message())
+			}
+		}
+	}
+	return out
+})

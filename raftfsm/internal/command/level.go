@@ -1,0 +1,44 @@
+package command
+
+import (
+	"errors"
+	"fmt"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A feature level is the set of commands and records that a program knows. A cluster uses the level
+// of its oldest member. Each node announces its own level, and the leader raises the cluster's when
+// all members have a higher one. It never falls, so a program that does not know it is refused.
+const (
+	// LevelFirst is the level of programs that do not know feature levels.
+	LevelFirst uint32 = 1
+	// Level2 added node labels, jobs for every node, sticky jobs, concurrency keys and the restore
+	// of a backup. It also added the commands Forget and Hold, and checksums of the state in lease
+	// renewals. An execution's history has terminated attempts since then, and a job can have a
+	// time in which it must succeed.
+	Level2 uint32 = 2
+	// Level3 added jobs that an owner declares and retires, a limit for lost attempts, and jobs
+	// that may run on a full disk.
+	Level3 uint32 = 3
+	// Level4 added jobs that follow others, triggers that start later, queues of a job, pauses with
+	// an end, skipped runs, and rates of concurrency keys. Since then, most first versions of jobs have
+	// no record of their own until the job is edited.
+	Level4 uint32 = 4
+	// Level is the highest level that this program knows.
+	Level = Level4
+)
+
+// ErrLevel means that only a newer program knows a state or a command.
+var ErrLevel = errors.New("this node runs an older Chronos than the cluster has come to use; upgrade it")
+
+// LevelOf returns the feature level that a state uses.
+func LevelOf(a *store.Applied) uint32 { return max(a.GetLevel(), LevelFirst) }
+
+// CheckLevel returns an error if a level is higher than the highest one that a program knows.
+func CheckLevel(level, known uint32) error {
+	if level > known {
+		return fmt.Errorf("%w (level %d; this program knows %d)", ErrLevel, level, known)
+	}
+	return nil
+}

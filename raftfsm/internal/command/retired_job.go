@@ -1,0 +1,41 @@
+package command
+
+import (
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// retiredSchedule is the schedule of a job that is no longer declared. Its only due time
+// never comes, whatever the clock says. So also a program that does not know retired jobs
+// starts nothing new, and removes the job with its last execution.
+const retiredSchedule = "@at 1970-01-01T00:00:00Z"
+
+// Retired reports whether a job was retired: its program does not declare it any more, so it starts
+// nothing new, and is removed when its last execution has ended.
+func Retired(def *store.Definition) bool {
+	return def.GetRemoveAfter() && def.GetSchedule() == retiredSchedule
+}
+
+// Retire returns the definition with which a job starts nothing new and is removed when
+// its last execution has ended. It keeps all that these executions need.
+func Retire(def *store.Definition) *store.Definition {
+	out := proto.CloneOf(def)
+	out.Schedule, out.FixedDelay, out.Until, out.MaxRuns = retiredSchedule, 0, 0, 0
+	out.RemoveAfter, out.SucceedWithin, out.Follow = true, 0, nil
+	out.PauseOnFailure, out.PauseAfterFailures = false, 0 // a paused job is not removed
+	if out.Webhook != nil {
+		out.Webhook.PauseOnGone = false
+	}
+	return out
+}
+
+// Unpause returns the command that resumes a retired job, because a paused job is not
+// removed. It is nil if the job is not retired or not paused.
+func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
+	if rec == nil || rec.Deleted || !Retired(rec.Definition) || !st.GetPaused() {
+		return nil
+	}
+	body := &Resume{Job: job, BaseVersion: rec.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
+	return &Command{Now: now, Actor: "chronos", Body: &Command_Resume{Resume: body}}
+}

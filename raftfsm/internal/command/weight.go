@@ -1,0 +1,95 @@
+package command
+
+import "github.com/chronos-go/chronos/store"
+
+// The store applies an entry in one transaction, so what it may write is bounded before it is
+// proposed. The unit is a cell: one key with a small record. The weights are upper bounds. They
+// include the queued executions that an entry starts.
+const (
+	MaxCells = 6_000     // cells that one entry may write
+	MaxBytes = 500 << 10 // size of its commands, below the 512 KiB that Raft suggests
+
+	// SweepMax bounds the executions or records that one command ends or deletes, so that
+	// other entries get their turn in between.
+	SweepMax = 500
+
+	// FirstVersionMax is the size of the largest definition whose first version has no record until
+	// the first edit. That edit writes it, too, and no command says how large it is.
+	FirstVersionMax = 512
+
+	cellBytes   = 192
+	cellsBase   = 5 // schedule, due index (off and on), job, answer
+	cellsPerRun = 5 // execution, active, due or waiting, lock, deadline
+	cellsChange = 2 // the record of a job's change, and its entry in the index
+	cellsSwept  = 6 // of an execution that a command ends or deletes
+
+	earlierLogs = 52 << 10 // what the attempts before have logged; it is written again with each new log
+)
+
+// The store must accept an entry on top of what its transaction holds already.
+var _ = [store.MaxBytes - MaxCells*cellBytes - (1 << 20)]struct{}{}
+
+// Cells returns how many records of the store a command may write, at most. encoded is its size.
+// Entries are packed by this number, so that each fits into one transaction.
+func Cells(c *Command, encoded int) int {
+	n := cellsBase
+	switch b := c.Body.(type) {
+	case *Command_Barrier:
+		return 1
+	case *Command_Put:
+		n += 2*cellsFor(encoded) + cellsChange // the job and its version
+		if b.Put.GetBaseVersion() == 1 {
+			n += 1 + cellsFor(FirstVersionMax)
+		}
+	case *Command_Fire:
+		n += cellsPerRun*len(b.Fire.GetRuns()) + 2*len(b.Fire.GetSpans())
+	case *Command_Backfill:
+		n += cellsPerRun * len(b.Backfill.GetDue())
+	case *Command_Load:
+		for _, rec := range b.Load.GetRecords() {
+			n += 1 + cellsFor(len(rec.Key)+len(rec.Payload)) // some have an entry in an index
+		}
+	case *Command_Unload, *Command_PruneEvents:
+		n += SweepMax
+	case *Command_IndexFailures:
+		n += cellsSwept * SweepMax // with the longest keys
+	case *Command_Delete:
+		n += cellsSwept*SweepMax + cellsChange
+	case *Command_CancelBackfill:
+		n += cellsSwept * SweepMax
+	case *Command_Expire:
+		n += cellsSwept * SweepMax
+	case *Command_Forget:
+		n += cellsSwept * SweepMax
+	case *Command_Resolve:
+		n += cellsSwept * sweptAtMost(b.Resolve.GetLimit())
+	case *Command_Prune:
+		n += cellsSwept * sweptAtMost(b.Prune.GetLimit())
+		if b.Prune.GetKeepVersions() > 0 {
+			n += SweepMax
+		}
+	default:
+		n += cellsPerRun + cellsFor(encoded)
+		if len(c.GetFinish().GetLog())+len(c.GetHandBack().GetLog()) > 0 {
+			n += cellsFor(earlierLogs)
+		}
+	}
+	return n
+}
+
+// busyMax is how many unfinished executions of a job one entry looks at, to keep the versions they have used.
+const busyMax = 5_000
+
+// TooBusyForVersions reports whether a job has too many unfinished executions for the removal of old versions.
+func TooBusyForVersions(st *store.Schedule) bool {
+	return st.GetActive()+uint64(len(st.GetBuffer())) > busyMax
+}
+
+func sweptAtMost(limit uint32) int {
+	if limit == 0 || limit > SweepMax {
+		return SweepMax
+	}
+	return int(limit)
+}
+
+func cellsFor(bytes int) int { return (bytes + cellBytes - 1) / cellBytes }

@@ -1,0 +1,321 @@
+package machine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+	"sort"
+	"strings"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// ageing is how long an execution waits before it ranks like one of the next higher
+// priority. The rank is fixed when it is queued, so no execution starves.
+const ageing = int64(60_000_000_000)
+
+// assignOrQueue gives a ready execution to a node, or queues it. It first needs a slot of its job's
+// concurrency key, then a node with free capacity.
+func (e *entry) assignOrQueue(s *jobState, exec string, x *store.Execution) error {
+	if in, err := e.takeSlotOrQueue(s, exec, x); err != nil || !in {
+		return err
+	}
+	return e.findNodeOrQueue(s, exec, x)
+}
+
+// findNodeOrQueue gives an execution to a node with free capacity. If there is none, or if others
+// are queued already, the execution is queued, too. Each queue is for executions that ask the same
+// of a node, such as a handler or labels (their class).
+func (e *entry) findNodeOrQueue(s *jobState, exec string, x *store.Execution) error {
+	class := classOf(s.job.Definition, x)
+	queue := store.QueueName(class, s.id, exec)
+	if e.m.waiting[queue] == 0 {
+		if node := e.chooseNode(parseClass(class), s.preferredNode()); node != "" {
+			return e.assign(s, exec, x, node)
+		}
+	}
+	if err := e.admit(s, x); err != nil {
+		return err
+	}
+	if e.m.waiting[queue]++; queue != class {
+		e.m.longQueues[queue] = class
+	}
+	e.m.queued++
+	return e.enqueue(s, exec, x, class, store.Wait_WAIT_ROOM)
+}
+
+// preferredNode returns the node where a sticky job ran last, and "" for other jobs.
+func (s *jobState) preferredNode() string {
+	if s.job.Definition.Sticky {
+		return s.st.LastNode
+	}
+	return ""
+}
+
+// enqueue adds an execution to a queue, in which it waits for free capacity or for a slot of a
+// concurrency key. Its rank there is the time at which it could have started, corrected by its
+// priority. If the job has a start deadline, that is watched.
+func (e *entry) enqueue(s *jobState, exec string, x *store.Execution, class string, wait store.Wait) error {
+	x.Wait, x.Class = wait, class
+	x.Rank = max(x.ReadyAt, e.now) - int64(x.Priority)*ageing
+	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
+	if x.Attempts == 0 && s.job.Definition.StartDeadline > 0 {
+		x.DeadlineAt = x.ReadyAt + s.job.Definition.StartDeadline
+		if err := e.watchDeadline(s, exec, x); err != nil {
+			return err
+		}
+	}
+	w := waitingEntry(s.id, exec, x)
+	e.m.fronts.join(w)
+	if err := e.tx.NoWaiting(w); err != nil { // an execution is in one queue only
+		return err
+	}
+	if err := e.tx.PutWaiting(w); err != nil {
+		return err
+	}
+	if err := e.putActive(s, exec, x); err != nil {
+		return err
+	}
+	return e.tx.PutExecution(s.id, exec, x)
+}
+
+// waitingEntry is an execution's entry in the queue that it waits in.
+func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
+	return store.WaitingEntry{Class: store.QueueName(x.Class, job, exec), Rank: x.Rank, Job: job, Exec: exec}
+}
+
+// assign gives the next attempt of an execution to a node, with a new fencing token. If the job's
+// executions must not overlap, the execution also takes the job's lock. If another one still has
+// that, which happens only after an edit, the execution is buffered instead.
+func (e *entry) assign(s *jobState, exec string, x *store.Execution, node string) error {
+	exclusive := overlapOf(s.job.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL
+	if exclusive {
+		if held, err := e.tx.Lock(lockOf(s.id, x)); err != nil {
+			return err
+		} else if held != nil && held.Execution != exec {
+			// This happens only after an edit from AllowAll. The older one goes first.
+			s.st.Active--
+			if err := e.releaseSlot(x); err != nil {
+				return err
+			}
+			return e.buffer(s, exec, x)
+		}
+	}
+	sess := e.m.sessions[node]
+	sess.load++
+	if err := e.unwatchDeadline(s, exec, x); err != nil {
+		return err
+	}
+	x.DeadlineAt = 0
+	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextToken()
+	x.Class, x.Rank = "", 0
+	x.Version = s.job.Version
+	if err := e.fixPrevious(s, exec, x); err != nil {
+		return err
+	}
+	x.Attempts++
+	if s.job.Definition.Sticky {
+		s.st.LastNode = node
+	}
+	if exclusive {
+		lock := &store.Lock{Execution: exec, Node: node, Incarnation: sess.Incarnation, Token: x.Token}
+		if err := e.tx.PutLock(lockOf(s.id, x), lock); err != nil {
+			return err
+		}
+	}
+	if err := e.countStart(s, x); err != nil {
+		return err
+	}
+	payload, err := e.payloadOf(s, exec, x)
+	if err != nil {
+		return err
+	}
+	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: s.id, Exec: exec, Execution: x, Record: s.job, Payload: payload})
+	e.report(command.ExecutionAssigned, s.id, exec, x)
+	if err := e.putActive(s, exec, x); err != nil {
+		return err
+	}
+	return e.tx.PutExecution(s.id, exec, x)
+}
+
+// payloadOf returns the payload of an execution: its own, or else that of its job.
+func (e *entry) payloadOf(s *jobState, exec string, x *store.Execution) ([]byte, error) {
+	if !x.HasPayload {
+		return s.job.Definition.Payload, nil
+	}
+	p, err := e.tx.Payload(s.id, exec)
+	if err != nil {
+		return nil, err
+	}
+	if p == nil {
+		return nil, fmt.Errorf("execution %s:%s has lost its payload", s.id, exec)
+	}
+	return p.Data, nil
+}
+
+// releaseAttempt notes that a node does not hold an attempt any more. The node's capacity is free
+// again, and so is the lock of the job.
+func (e *entry) releaseAttempt(s *jobState, exec string, x *store.Execution) error {
+	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation {
+		sess.load--
+	}
+	x.Wait = store.Wait_WAIT_NONE
+	lock, err := e.tx.Lock(lockOf(s.id, x))
+	if err != nil {
+		return err
+	}
+	if lock != nil && lock.Execution == exec {
+		return e.tx.DeleteLock(lockOf(s.id, x))
+	}
+	return nil
+}
+
+// dequeue takes an execution out of its queue, and stops watching its start deadline.
+func (e *entry) dequeue(s *jobState, exec string, x *store.Execution) error {
+	if err := e.unwatchDeadline(s, exec, x); err != nil {
+		return err
+	}
+	if err := e.leaveKey(x); err != nil {
+		return err
+	}
+	w := waitingEntry(s.id, exec, x)
+	e.countDequeued(x.Wait, w.Class)
+	if w.Class != x.Class {
+		x.Class = "" // it is long, and the record is kept until retention removes it
+	}
+	return e.tx.DeleteWaiting(w)
+}
+
+// requeue moves a queued execution to the queue that its edited job calls for.
+func (e *entry) requeue(s *jobState, exec string, x *store.Execution) error {
+	if err := e.stopWaiting(s, exec, x); err != nil {
+		return err
+	}
+	return e.assignOrQueue(s, exec, x)
+}
+
+// countDequeued updates the counts in memory after an execution has left a queue.
+func (e *entry) countDequeued(wait store.Wait, queue string) {
+	if wait == store.Wait_WAIT_KEY {
+		counts, key := e.m.waitingForKey, strings.TrimPrefix(queue, keyQueuePrefix)
+		if strings.HasPrefix(queue, rateQueuePrefix) {
+			counts, key = e.m.waitingForRate, strings.TrimPrefix(queue, rateQueuePrefix)
+		}
+		e.m.recheck[key] = true // another one may be the first now
+		if counts[key]--; counts[key] == 0 {
+			delete(counts, key)
+			delete(e.m.fronts, queue)
+		}
+		return
+	}
+	e.m.queued--
+	if e.m.waiting[queue]--; e.m.waiting[queue] == 0 {
+		delete(e.m.waiting, queue)
+		delete(e.m.fronts, queue)
+		delete(e.m.longQueues, queue)
+	}
+}
+
+// startQueued is the last step of an entry. It starts executions whose turn has come, and gives slots
+// and capacity that have become free to queued ones, until no step frees anything for the others.
+func (e *entry) startQueued() error {
+	for {
+		if err := e.startTurns(); err != nil {
+			return err
+		}
+		if err := e.fillSlots(); err != nil {
+			return err
+		}
+		if err := e.fillCapacity(); err != nil {
+			return err
+		}
+		if len(e.m.recheck) == 0 && len(e.m.nextTurns) == 0 || e.eff.More {
+			return nil
+		}
+	}
+}
+
+// fillCapacity gives free capacity on nodes to queued executions, in the order of their ranks. If
+// the entry reaches its limit, the next entry does the rest.
+func (e *entry) fillCapacity() error {
+	if e.m.queued == 0 {
+		return nil
+	}
+	heads, err := e.firstInQueues()
+	if err != nil {
+		return err
+	}
+	for _, w := range heads {
+		if e.atLimit() {
+			e.eff.More = true
+			return nil
+		}
+		if e.chooseNode(e.m.classOfQueue(w.Class), "") == "" {
+			continue
+		}
+		postponed, err := e.tryOrPostpone(w, func() error { return e.assignQueued(w) })
+		if err != nil {
+			return err
+		}
+		if postponed { // the capacity is for the next one in the queue
+			e.eff.More = true
+		}
+	}
+	return nil
+}
+
+// firstInQueues lists the executions that may start now: of each queue, as many as there is
+// free capacity for.
+func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
+	var out []store.WaitingEntry
+	for _, queue := range slices.Sorted(maps.Keys(e.m.waiting)) {
+		free := e.freeCapacity(e.m.classOfQueue(queue))
+		if free == 0 {
+			continue
+		}
+		line, err := e.queueHead(queue, min(free, touchedMax+1))
+		if err != nil {
+			return nil, err
+		}
+		out = append(out, line...)
+	}
+	sort.SliceStable(out, func(i, j int) bool { return out[i].Rank < out[j].Rank })
+	return out, nil
+}
+
+// assignQueued removes an execution from the queue in which it waited for free capacity, and gives
+// it to a node. There are three exceptions:
+//
+//   - Its job was deleted, or its start deadline has passed: the execution ends.
+//   - An edit of the job changed which nodes can run it: it moves to the queue for those.
+//   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
+func (e *entry) assignQueued(w store.WaitingEntry) error {
+	s, err := e.loadJob(w.Job)
+	if err != nil {
+		return err
+	}
+	x, err := e.tx.Execution(w.Job, w.Exec)
+	if err != nil {
+		return err
+	}
+	if x == nil || x.Wait != store.Wait_WAIT_ROOM {
+		return fmt.Errorf("queued execution %s:%s does not wait", w.Job, w.Exec)
+	}
+	class := x.Class
+	switch {
+	case s.job == nil || s.job.Generation != x.Generation:
+		err = e.endExecution(s, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	case x.DeadlineAt > 0 && e.now > x.DeadlineAt:
+		err = e.endExecution(s, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	case classOf(s.job.Definition, x) != class:
+		err = e.requeue(s, w.Exec, x)
+	default:
+		err = e.assignFirst(s, w.Exec, x, parseClass(class))
+	}
+	if err != nil {
+		return err
+	}
+	e.touch(x)
+	return e.saveJob(s)
+}

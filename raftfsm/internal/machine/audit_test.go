@@ -1,0 +1,481 @@
+package machine
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"maps"
+	"math"
+	"slices"
+	"strings"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// audit holds the whole state against the invariants that tie its parts
+// together: indexes and counters say exactly what the rows say.
+func (s *scenario) audit() error {
+	return s.f.st.View(func(r *store.Reader) error {
+		a := &auditor{r: r, known: s.f.references, references: map[ledgerKey]int{}, turns: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
+		if err := a.jobs(); err != nil {
+			return err
+		}
+		if err := a.orphans(); err != nil {
+			return err
+		}
+		if err := a.changes(); err != nil {
+			return err
+		}
+		if err := a.events(); err != nil {
+			return err
+		}
+		if err := a.gates(s.f); err != nil {
+			return err
+		}
+		if err := a.indexes(); err != nil {
+			return err
+		}
+		if err := a.memory(s.f); err != nil {
+			return err
+		}
+		return a.followers(s.f)
+	})
+}
+
+type auditor struct {
+	r     *store.Reader
+	want  map[string]int // index entries that the rows call for
+	load  map[string]int64
+	wait  int
+	turns map[string]int // executions in the queues of jobs
+
+	slots         map[string]uint64 // places of concurrency keys that rows hold
+	waitingForKey map[string]int    // and those that wait for one
+	admitted      map[string]uint64 // rows that count as started, by key
+	rateJobs      map[string]uint64 // jobs with a rate, by key and period
+
+	known, references map[ledgerKey]int // unfinished executions that refer to a success: in memory, and by the rows
+}
+
+func (a *auditor) jobs() error {
+	var ids []string
+	err := a.r.Jobs("", func(id string, _ func() (*store.Job, error)) (bool, error) {
+		ids = append(ids, id)
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	for _, id := range ids {
+		if err := a.job(id); err != nil {
+			return fmt.Errorf("job %s: %w", id, err)
+		}
+	}
+	return nil
+}
+
+// changes compares the records of changes with their index.
+func (a *auditor) changes() error {
+	indexed, last := map[string]int{}, store.ChangeID(math.MaxUint64)
+	err := a.r.ChangesReverse("", nil, "", func(job string, id store.ChangeID, c *store.JobChange) (bool, error) {
+		indexed[job]++
+		if id >= last {
+			return false, fmt.Errorf("change %v comes after %v", last, id)
+		}
+		last = id
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	return a.r.Loadable(func(key, _ []byte) error {
+		rest, ok := strings.CutPrefix(string(key), "changes/")
+		if !ok {
+			return nil
+		}
+		job, _, _ := strings.Cut(rest, "\x00")
+		if indexed[job]--; indexed[job] < 0 {
+			return fmt.Errorf("record %q is not in the index", key)
+		}
+		rec, err := a.r.Job(job)
+		if err == nil && rec == nil {
+			err = fmt.Errorf("record %q is left of a job", key)
+		}
+		return err
+	})
+}
+
+// orphans finds what no job has: a new one does not look for it (load, writeVersion).
+func (a *auditor) orphans() error {
+	return a.r.Loadable(func(key, _ []byte) error {
+		prefix, id, _ := strings.Cut(string(key), "/")
+		version := uint64(0)
+		switch prefix {
+		case "schedule":
+		case "payloads", "checkpoints", "logs":
+			return a.companion(prefix, id)
+		case "versions":
+			var n string
+			id, n, _ = strings.Cut(id, "\x00")
+			version = binary.BigEndian.Uint64([]byte(n))
+		default:
+			return nil
+		}
+		rec, err := a.r.Job(id)
+		if err == nil && (rec == nil || version > rec.Version) {
+			err = fmt.Errorf("record %q is left of job %s, at version %d", key, id, rec.GetVersion())
+		}
+		return err
+	})
+}
+
+func (a *auditor) job(id string) error {
+	rec, err := a.r.Job(id)
+	if err != nil {
+		return err
+	}
+	st, err := a.r.Schedule(id)
+	if err != nil {
+		return err
+	}
+	if st == nil {
+		return fmt.Errorf("has no schedule record")
+	}
+	if rec.Generation != st.Generation || rec.Generation > a.r.Applied().Sequence {
+		return fmt.Errorf("is of generation %d, its schedule of %d, and the newest is %d", rec.Generation, st.Generation, a.r.Applied().Sequence)
+	}
+	if v, err := a.r.Version(id, rec.Version); err != nil || v == nil {
+		return fmt.Errorf("its newest version %d is gone (%v)", rec.Version, err)
+	}
+	if st.NextTrigger != 0 {
+		a.want[fmt.Sprintf("due %d %d %s %s", st.NextTrigger, store.DueTrigger, id, "")]++
+	}
+	if st.NextDue != 0 {
+		a.want[fmt.Sprintf("due %d %d %s %s", st.NextDue, store.DueTick, id, "")]++
+		if rec.Deleted || st.Paused {
+			return fmt.Errorf("is due though deleted or paused")
+		}
+	}
+	if def := rec.Definition; hasRate(def) {
+		a.rateJobs[fmt.Sprint(def.ConcurrencyKey, def.RatePeriod)]++
+	}
+	if st.PauseUntil != 0 {
+		a.want[fmt.Sprintf("due %d %d %s %s", st.PauseUntil, store.DueResume, id, "")]++
+		if !st.Paused {
+			return fmt.Errorf("has the end of a pause, and is not paused")
+		}
+	}
+	if next := (&jobState{st: st}).nextDue(); st.SkipDue != 0 && (next == 0 || next > st.SkipDue) {
+		return fmt.Errorf("skips %d, and is due at %d", st.SkipDue, next)
+	}
+	c := &counts{on: map[string]bool{}, backfilled: map[uint64]uint64{}, queuedOn: map[string]bool{}, st: st}
+	err = a.r.Executions(id, "", func(exec string, x *store.Execution) (bool, error) {
+		return true, a.row(c, id, exec, rec, x)
+	})
+	if err != nil {
+		return err
+	}
+	for _, target := range []string{"", "a", "b"} {
+		lock, err := a.r.Lock(store.TargetKey(id, target))
+		if err != nil {
+			return err
+		}
+		if lock != nil && c.byExec[lock.Execution] != lock.Token {
+			return fmt.Errorf("its lock is held by %s with token %d, which does not run", lock.Execution, lock.Token)
+		}
+	}
+	switch {
+	case st.Active != c.active:
+		return fmt.Errorf("counts %d unfinished executions, has %d", st.Active, c.active)
+	case len(st.Buffer) != c.buffered:
+		return fmt.Errorf("has %d in its buffer, %d rows say so", len(st.Buffer), c.buffered)
+	case st.Triggers != c.triggers || st.Keyed != c.keyed || st.Timed != c.timed:
+		return fmt.Errorf("counts %d, %d and %d triggers, has %d, %d and %d", st.Triggers, st.Keyed, st.Timed, c.triggers, c.keyed, c.timed)
+	case rec.Deleted || st.Paused || st.Triggers == 0:
+		if st.NextTrigger != 0 {
+			return fmt.Errorf("has a next trigger though deleted, paused or without one")
+		}
+	case st.NextTrigger != c.firstTrigger:
+		return fmt.Errorf("has its next trigger at %d, the first is at %d", st.NextTrigger, c.firstTrigger)
+	}
+	switch {
+	case st.Queued != c.queued:
+		return fmt.Errorf("counts %d in its queue, has %d", st.Queued, c.queued)
+	case st.Rows != c.rows:
+		return fmt.Errorf("counts %d rows, has %d", st.Rows, c.rows)
+	case c.buffered > 0 && c.active == 0:
+		return fmt.Errorf("is idle, and %d are buffered", c.buffered)
+	}
+	for target := range c.queuedOn {
+		if !c.on[target] && !c.on[""] && (target != "" || len(c.on) == 0) {
+			return fmt.Errorf("is idle on %q, and others wait for their turn", target)
+		}
+	}
+	for _, b := range st.Backfills {
+		if n := store.UnfinishedOf(b); n != c.backfilled[b.Number] {
+			return fmt.Errorf("counts %d unfinished executions of backfill %s, has %d", n, b.Id, c.backfilled[b.Number])
+		}
+	}
+	if err := a.successes(id, rec, st); err != nil {
+		return err
+	}
+	if err := a.triggers(id); err != nil {
+		return err
+	}
+	if err := checkLastDue(a.r, id, st); err != nil {
+		return err
+	}
+	for _, exec := range st.Buffer {
+		if target := store.KeyTarget(exec); target != "" && !c.on[target] && !c.on[""] {
+			return fmt.Errorf("is idle on %s, and %s is buffered", target, exec)
+		}
+	}
+	return nil
+}
+
+// triggers takes away what the indexes of a job's triggers hold.
+func (a *auditor) triggers(id string) error {
+	err := a.r.Later(id, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
+		a.want[fmt.Sprintf("later %s %d %s", id, t.At, t.Exec)]--
+		return true, nil
+	})
+	for _, kind := range []store.KeptKind{store.KeptForKey, store.KeptByEnd} {
+		if err == nil {
+			err = a.r.Kept(id, kind, func(t store.TriggerEntry) (bool, error) {
+				a.want[fmt.Sprintf("kept %s %d %d %s", id, kind, t.At, t.Exec)]--
+				return true, nil
+			})
+		}
+	}
+	return err
+}
+
+type counts struct {
+	st                     *store.Schedule
+	active, rows           uint64
+	buffered               int
+	byExec                 map[string]uint64
+	on                     map[string]bool // nodes that unfinished executions are for; "" = any
+	queued                 uint64
+	triggers, keyed, timed uint64
+	firstTrigger           int64
+	queuedOn               map[string]bool   // nodes for which executions wait for their turn
+	backfilled             map[uint64]uint64 // unfinished executions, by the number of their backfill
+}
+
+func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execution) error {
+	c.rows++
+	if x.Target != store.KeyTarget(exec) {
+		return fmt.Errorf("%s is for %q", exec, x.Target)
+	}
+	if x.Slot != "" {
+		a.slots[x.Slot]++
+	}
+	if x.Admitted {
+		a.admitted[x.Slot]++
+	}
+	if err := a.parents(id, exec, x); err != nil {
+		return err
+	}
+	if err := a.companions(id, exec, x); err != nil {
+		return err
+	}
+	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Generation == c.st.Generation && max(x.Due, x.RangeTo) > c.st.LastDue {
+		return fmt.Errorf("%s is beyond the newest instant %d", exec, c.st.LastDue)
+	}
+	if x.Kept {
+		a.want[fmt.Sprintf("kept %s %d %d %s", id, store.KeptKindOf(x), x.EndedAt, exec)]++
+		if store.KeptKindOf(x) == store.KeptForKey {
+			c.keyed++
+		} else {
+			c.timed++
+		}
+	} else if exec < c.st.LedgerFrom && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
+		return fmt.Errorf("%s is before %s, and retention does not find it", exec, c.st.LedgerFrom)
+	}
+	if err := a.failure(id, exec, x); err != nil {
+		return err
+	}
+	if x.Status != store.Status_STATUS_PENDING {
+		if x.Slot != "" {
+			return fmt.Errorf("%s is final and holds a place of %q", exec, x.Slot)
+		}
+		if x.Wait != store.Wait_WAIT_NONE {
+			return fmt.Errorf("%s is final and waits", exec)
+		}
+		return nil
+	}
+	c.backfilled[x.Backfill]++
+	if v, err := a.r.Version(id, x.Version); err != nil || v == nil && x.Attempts > x.Redriven { // a redriven one starts with the newest
+		return fmt.Errorf("%s has used version %d, which is gone (%v)", exec, x.Version, err)
+	}
+	if rec.Deleted {
+		return fmt.Errorf("%s is unfinished though the job is deleted", exec)
+	}
+	if x.Wait == store.Wait_WAIT_TRIGGER {
+		a.want[fmt.Sprintf("later %s %d %s", id, x.ReadyAt, exec)]++
+		if c.triggers++; c.firstTrigger == 0 || x.ReadyAt < c.firstTrigger {
+			c.firstTrigger = x.ReadyAt
+		}
+		return nil
+	}
+	if x.Wait == store.Wait_WAIT_TURN {
+		w := turnEntry(id, exec, x)
+		a.turns[w.Class]++
+		a.want[fmt.Sprintf("waiting %s %d %s %s", w.Class, w.Rank, id, exec)]++
+		a.deadline(id, exec, x)
+		c.queued++
+		c.queuedOn[x.Target] = true
+		return nil
+	}
+	previous := ""
+	if refersBack(x) {
+		previous = x.Previous
+		a.references[ledgerKey{id, previous}]++
+	}
+	a.want[fmt.Sprintf("active %s %s %s %d %s", id, exec, x.Node, x.Incarnation, previous)]++
+	switch x.Wait {
+	case store.Wait_WAIT_OVERLAP:
+		c.buffered++
+		a.deadline(id, exec, x)
+		if x.Slot != "" {
+			return fmt.Errorf("%s is buffered and holds a place of %q", exec, x.Slot)
+		}
+		return nil
+	case store.Wait_WAIT_KEY:
+		key := rec.Definition.ConcurrencyKey
+		a.waitingForKey[key]++
+		if x.Class != keyQueue(key) && x.Class != rateQueue(key) || x.Slot != "" && x.Slot != key || (x.Slot == "") != (x.Class == keyQueue(key)) {
+			return fmt.Errorf("%s waits at %s with a place of %q", exec, x.Class, x.Slot)
+		}
+		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
+		a.deadline(id, exec, x)
+	case store.Wait_WAIT_ROOM:
+		if x.Slot != rec.Definition.ConcurrencyKey {
+			return fmt.Errorf("%s waits for room with a place of %q", exec, x.Slot)
+		}
+		a.wait++
+		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
+		a.deadline(id, exec, x)
+	case store.Wait_WAIT_INSTANT:
+		a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
+	case store.Wait_WAIT_ASSIGNED:
+		a.load[fmt.Sprint(x.Node, x.Incarnation)]++
+		if c.byExec == nil {
+			c.byExec = map[string]uint64{}
+		}
+		c.byExec[exec] = x.Token
+	default:
+		return fmt.Errorf("%s is unfinished and waits for nothing", exec)
+	}
+	c.active++
+	c.on[x.Target] = true
+	return nil
+}
+
+// gates holds the places taken against the rows, and finds who could pass.
+func (a *auditor) gates(f *applier) error {
+	for _, key := range []string{"p", "q"} {
+		p, err := a.r.Places(key)
+		if err != nil {
+			return err
+		}
+		waits := f.waitingForKey[key] + f.waitingForRate[key]
+		if p.GetTaken() != a.slots[key] || waits != a.waitingForKey[key] {
+			return fmt.Errorf("key %s: %d places are taken, the record says %d; %d wait, memory says %d", key, a.slots[key], p.GetTaken(), a.waitingForKey[key], waits)
+		}
+		if err := a.rates(key, p); err != nil {
+			return fmt.Errorf("key %s: %w", key, err)
+		}
+		err = a.r.Waiting(keyQueue(key), func(w store.WaitingEntry) (bool, error) {
+			rec, err := a.r.Job(w.Job)
+			if err == nil && p.GetTaken() < uint64(rec.Definition.ConcurrencyLimit) && !f.recheck[key] && !mayAwaitRate(p, f.waitingForRate[key], rec.Definition) {
+				err = fmt.Errorf("key %s: %d of %d places are taken, and %s:%s waits", key, p.GetTaken(), rec.Definition.ConcurrencyLimit, w.Job, w.Exec)
+			}
+			return false, err
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (a *auditor) deadline(id, exec string, x *store.Execution) {
+	if x.DeadlineAt != 0 {
+		a.want[fmt.Sprintf("due %d %d %s %s", x.DeadlineAt, store.DueDeadline, id, exec)]++
+	}
+}
+
+// indexes takes away what the indexes hold from what the rows call for.
+func (a *auditor) indexes() error {
+	err := a.r.Due(-1<<63, func(e store.DueEntry) (bool, error) {
+		a.want[fmt.Sprintf("due %d %d %s %s", e.At, e.Kind, e.Job, e.Exec)]--
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	err = a.r.Active("", "", "", func(job, exec string, x *store.Active) (bool, error) {
+		a.want[fmt.Sprintf("active %s %s %s %d %s", job, exec, x.Node, x.Incarnation, x.Previous)]--
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	err = a.r.Waiting("", func(w store.WaitingEntry) (bool, error) {
+		a.want[fmt.Sprintf("waiting %s %d %s %s", w.Class, w.Rank, w.Job, w.Exec)]--
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	if err := a.failures(); err != nil {
+		return err
+	}
+	for _, k := range sortedKeys(a.want) {
+		if a.want[k] != 0 {
+			return fmt.Errorf("index entry %q: %d too few", k, a.want[k])
+		}
+	}
+	return nil
+}
+
+// lines holds the fronts of the queues against the queues: a queue has a front, and
+// nothing waits before it.
+func (a *auditor) lines(f *applier) error {
+	queues := map[string]bool{}
+	err := a.r.Waiting("", func(w store.WaitingEntry) (bool, error) {
+		queues[w.Class] = true
+		if front, ok := f.fronts[w.Class]; !ok || w.Before(front) {
+			return false, fmt.Errorf("%+v waits before the front of its queue, %+v", w, front)
+		}
+		return true, nil
+	})
+	if err == nil && len(queues) != len(f.fronts) {
+		err = fmt.Errorf("%d queues have entries, %d have a front", len(queues), len(f.fronts))
+	}
+	return err
+}
+
+// memory holds what the state machine keeps in memory against the rows.
+func (a *auditor) memory(f *applier) error {
+	if f.queued != a.wait {
+		return fmt.Errorf("%d wait for room, memory says %d", a.wait, f.queued)
+	}
+	if !maps.Equal(f.waitingForTurn, a.turns) {
+		return fmt.Errorf("%v wait for their turn, memory says %v", a.turns, f.waitingForTurn)
+	}
+	if !maps.Equal(f.references, a.references) {
+		return fmt.Errorf("%v are referred to, memory says %v", a.references, f.references)
+	}
+	if err := errors.Join(a.lines(f), a.laterFronts(f)); err != nil {
+		return err
+	}
+	for node, sess := range f.sessions {
+		if got := a.load[fmt.Sprint(node, sess.Incarnation)]; got != sess.load {
+			return fmt.Errorf("node %s holds %d attempts, memory says %d", node, got, sess.load)
+		}
+	}
+	return nil
+}

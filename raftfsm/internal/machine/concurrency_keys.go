@@ -1,0 +1,243 @@
+package machine
+
+import (
+	"fmt"
+	"maps"
+	"slices"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A concurrency key stands for a number of slots that jobs share in the cluster. An
+// execution takes a slot before it gets a node, and keeps it until it ends, also while it
+// waits for a retry. Without a free slot it waits in the queue of the key, which is ordered
+// by rank. Each job has its own limit for the slots that may be taken.
+//
+// A key can have a rate, too (rate_limits.go). An execution that has a slot, and only waits until
+// its next attempt may start, is in a second queue of the key. So it never waits behind one that
+// waits for its slot.
+
+// gate says whether an execution can pass its concurrency key: an attempt can start if a slot of
+// the key is free, or the execution has one, and if the key's rate allows another start. Otherwise
+// it says what is missing.
+type gate int
+
+const (
+	gateOpen gate = iota
+	gateNoSlot
+	gateNoRate
+)
+
+// takeSlotOrQueue has an execution pass its job's concurrency key, or queues it there. in reports
+// whether the execution can get a node now. Without a key it always can.
+func (e *entry) takeSlotOrQueue(s *jobState, exec string, x *store.Execution) (in bool, err error) {
+	def := s.job.Definition
+	key := def.ConcurrencyKey
+	if x.Slot != key {
+		if err := e.releaseSlot(x); err != nil {
+			return false, err
+		}
+	}
+	if key == "" || x.Slot == key && !hasRate(def) {
+		return true, nil
+	}
+	if !e.m.isAwaited(key) {
+		if g, err := e.passKey(s, x); g == gateOpen || err != nil {
+			return err == nil, err
+		}
+	}
+	return false, e.waitForKey(s, exec, x)
+}
+
+// waitForKey queues an execution at its job's concurrency key. One that has a slot already waits
+// only for the key's rate, in a queue of its own.
+func (e *entry) waitForKey(s *jobState, exec string, x *store.Execution) error {
+	key := s.job.Definition.ConcurrencyKey
+	queue, counts := keyQueue(key), e.m.waitingForKey
+	if x.Slot == key {
+		queue, counts = rateQueue(key), e.m.waitingForRate
+	}
+	counts[key]++
+	if err := e.recheckKey(key); err != nil { // it may be the first in the queue, and have a higher limit
+		return err
+	}
+	return e.enqueue(s, exec, x, queue, store.Wait_WAIT_KEY)
+}
+
+// isAwaited reports whether executions wait at a concurrency key.
+func (d *derived) isAwaited(key string) bool { return d.waitingForKey[key]+d.waitingForRate[key] > 0 }
+
+// passKey has an execution pass its job's concurrency key, if it can (see gate). It takes a slot
+// for an execution that has none.
+func (e *entry) passKey(s *jobState, x *store.Execution) (gate, error) {
+	def := s.job.Definition
+	p, err := e.placesOf(def.ConcurrencyKey)
+	if err != nil {
+		return gateNoSlot, err
+	}
+	limited := def.ConcurrencyLimit > 0 || !hasRate(def)
+	if x.Slot == "" && limited && p.Taken >= uint64(def.ConcurrencyLimit) {
+		return gateNoSlot, nil
+	}
+	if !e.allowsStart(def, x, p) {
+		return gateNoRate, nil
+	}
+	if x.Slot != "" {
+		return gateOpen, nil
+	}
+	x.Slot = def.ConcurrencyKey
+	p.Taken++
+	return gateOpen, e.tx.PutPlaces(x.Slot, p)
+}
+
+// releaseSlot returns the slot of a concurrency key that an execution has taken, if it has one. The
+// next execution in the key's queue can then take it.
+func (e *entry) releaseSlot(x *store.Execution) error {
+	key := x.Slot
+	if key == "" {
+		return nil
+	}
+	x.Slot = ""
+	p, err := e.tx.Places(key)
+	if err != nil {
+		return err
+	}
+	if p.GetTaken() == 0 {
+		return fmt.Errorf("concurrency key %q has a holder and no slot taken", key)
+	}
+	p.Taken--
+	e.recheckPlaces(key, p)
+	return e.savePlaces(key, p)
+}
+
+// recheckPlaces lets startQueued, the last step of the entry, check a key's queues, unless they are
+// empty. The caller saves the record.
+func (e *entry) recheckPlaces(key string, p *store.Places) {
+	p.Blocked = false
+	if e.m.isAwaited(key) {
+		e.m.recheck[key] = true
+	}
+}
+
+// recheckKey does the same as recheckPlaces, for a caller that has not read the key's record.
+func (e *entry) recheckKey(key string) error {
+	if !e.m.isAwaited(key) {
+		return nil
+	}
+	p, err := e.placesOf(key)
+	if err != nil {
+		return err
+	}
+	was := p.Blocked
+	if e.recheckPlaces(key, p); !was {
+		return nil
+	}
+	return e.tx.PutPlaces(key, p)
+}
+
+// fillSlots lets queued executions pass their concurrency keys, in the order of their ranks. It
+// looks only at keys for which something has changed (recheck). If the entry reaches its limit, the
+// next entry does the rest.
+//
+// In the queues of all other keys, the first execution has to wait, whatever the time is: no slot
+// is free, or the record of the key says that it is too early for another start (Places.blocked).
+// So a restarted node may look at all keys, and comes to the same result as the other nodes.
+func (e *entry) fillSlots() error {
+	for _, key := range slices.Sorted(maps.Keys(e.m.recheck)) {
+		for moved := true; moved; {
+			if e.atLimit() {
+				e.eff.More = true
+				return nil
+			}
+			var err error
+			if moved, err = e.admitFirst(key); err != nil {
+				return err
+			}
+		}
+		delete(e.m.recheck, key)
+	}
+	return nil
+}
+
+// admitFirst takes the first execution off a key's queues, if it can pass the key.
+func (e *entry) admitFirst(key string) (moved bool, err error) {
+	p, err := e.tx.Places(key)
+	if err != nil || p.GetBlocked() {
+		return false, err
+	}
+	heads, err := e.firstAtKey(key)
+	if err != nil {
+		return false, err
+	}
+	for _, head := range heads {
+		var g gate
+		postponed, err := e.tryOrPostpone(head, func() (err error) {
+			g, err = e.admitQueued(key, head)
+			return err
+		})
+		if err != nil || postponed || g == gateOpen {
+			return err == nil, err
+		}
+		if g == gateNoRate { // the other one may not go first, or it would use up the rate each time
+			return false, nil
+		}
+	}
+	return false, nil
+}
+
+// firstAtKey returns the first execution in each of a key's queues, in the order of their ranks.
+func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
+	heads, err := e.queueHead(keyQueue(key), 1)
+	if err != nil {
+		return nil, err
+	}
+	other, err := e.queueHead(rateQueue(key), 1)
+	if len(other) > 0 && len(heads) > 0 && other[0].Before(heads[0]) {
+		return append(other, heads...), err
+	}
+	return append(heads, other...), err
+}
+
+// admitQueued has the first execution of a queue pass its concurrency key, if it can. The execution
+// then gets a node, or waits for one.
+func (e *entry) admitQueued(key string, head store.WaitingEntry) (gate, error) {
+	s, err := e.loadJob(head.Job)
+	if err != nil {
+		return gateNoSlot, err
+	}
+	x, err := e.tx.Execution(head.Job, head.Exec)
+	if err != nil {
+		return gateNoSlot, err
+	}
+	if x == nil || x.Wait != store.Wait_WAIT_KEY {
+		return gateNoSlot, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
+	}
+	if g, err := e.giveSlot(s, head.Exec, x); err != nil || g != gateOpen {
+		return g, err
+	}
+	e.touch(x)
+	return gateOpen, e.saveJob(s)
+}
+
+// giveSlot has the first execution of a queue pass its key, and then gives it a node. If it cannot
+// pass, giveSlot does nothing, even if the start deadline has passed. A Ready command ends such an
+// execution, because no key is rechecked only because time passes.
+func (e *entry) giveSlot(s *jobState, exec string, x *store.Execution) (gate, error) {
+	if s.job == nil || s.job.Generation != x.Generation {
+		return gateOpen, e.endExecution(s, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	}
+	g, err := e.passKey(s, x)
+	if g == gateNoRate && err == nil {
+		err = e.blockUntilAllowed(s.job.Definition, x)
+	}
+	if err != nil || g != gateOpen {
+		return g, err
+	}
+	if x.DeadlineAt > 0 && e.now > x.DeadlineAt {
+		return gateOpen, e.endExecution(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	}
+	if err := e.dequeue(s, exec, x); err != nil {
+		return gateOpen, err
+	}
+	return gateOpen, e.findNodeOrQueue(s, exec, x)
+}

@@ -1,0 +1,103 @@
+package machine
+
+import (
+	"cmp"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The index of failures has an entry for each execution that ended without success. A state from an older
+// release or a backup has none, and gets it in steps, in the order of jobs and keys. Until it is complete,
+// the index covers the executions up to the last one that a step has seen. It is exact for these at any
+// time, because ends, redrives and retention change it only there.
+
+// These bound how much of the ledger one step reads, so that other entries need not wait long.
+const (
+	indexReadMax  = 2_000
+	indexReadSize = 4 << 20
+)
+
+// failureOf returns the entry that the index of failures has for an execution.
+func failureOf(job, exec string, x *store.Execution) store.Failure {
+	return store.Failure{Status: x.Status, Due: x.Due, Job: job, Exec: exec}
+}
+
+// isIndexed reports whether the index of failures is to have an execution.
+func (e *entry) isIndexed(job, exec string, x *store.Execution) (bool, error) {
+	if !store.InFailureIndex(x.Status) {
+		return false, nil
+	}
+	i, err := e.tx.FailureIndex()
+	return i != nil && (i.Complete || cmp.Or(cmp.Compare(job, i.Job), cmp.Compare(exec, i.Execution)) <= 0), err
+}
+
+// indexFailure adds an execution that has ended to the index of failures, if it belongs there.
+func (e *entry) indexFailure(job, exec string, x *store.Execution) error {
+	if indexed, err := e.isIndexed(job, exec, x); err != nil || !indexed {
+		return err
+	}
+	return e.tx.PutFailure(failureOf(job, exec, x))
+}
+
+// unindexFailure removes an execution from the index of failures, because it runs again or its record
+// goes.
+func (e *entry) unindexFailure(job, exec string, x *store.Execution) error {
+	if indexed, err := e.isIndexed(job, exec, x); err != nil || !indexed {
+		return err
+	}
+	return e.tx.DeleteFailure(failureOf(job, exec, x))
+}
+
+// indexFailures makes the next step towards a complete index of failures.
+func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error) {
+	if e.m.loading != nil {
+		return &command.Result{Code: command.Code_CODE_BUSY}, nil
+	}
+	i, err := e.tx.FailureIndex()
+	if err != nil || i.GetComplete() {
+		return &command.Result{}, err
+	}
+	if i == nil {
+		i = &store.FailureIndex{}
+	}
+	limit := indexReadMax
+	if c.Limit > 0 {
+		limit = min(limit, int(c.Limit))
+	}
+	var found []store.Failure
+	read, size := 0, 0
+	next := &store.FailureIndex{Complete: true}
+	err = e.tx.AllExecutions(i.Job, i.Execution, func(job, exec string, x *store.Execution) (bool, error) {
+		read++
+		size += proto.Size(x)
+		if store.InFailureIndex(x.Status) {
+			found = append(found, failureOf(job, exec, x))
+		}
+		if read < limit && size < indexReadSize && len(found) < command.SweepMax {
+			return true, nil
+		}
+		next = &store.FailureIndex{Job: job, Execution: exec}
+		return false, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, f := range found {
+		if err := e.tx.PutFailure(f); err != nil {
+			return nil, err
+		}
+	}
+	return &command.Result{Changed: true}, e.tx.PutFailureIndex(next)
+}
+
+// restartFailureIndex has the index of failures begin again. The ledger is empty, and a backup that
+// follows brings executions of which the index does not know.
+func (e *entry) restartFailureIndex() error {
+	if i, err := e.tx.FailureIndex(); err != nil || i == nil {
+		return err
+	}
+	return e.tx.DeleteFailureIndex()
+}

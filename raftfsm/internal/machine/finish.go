@@ -1,0 +1,220 @@
+package machine
+
+import (
+	"fmt"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The record of an execution keeps its first attempt and the newest ones.
+const (
+	historyKept = 10
+	errorKept   = 1 << 10
+)
+
+// finish records how an attempt ended. It refuses a token that is not the newest.
+func (e *entry) finish(c *command.Finish) (*command.Result, error) {
+	s, err := e.loadJob(c.Job)
+	if err != nil {
+		return nil, err
+	}
+	x, err := e.tx.Execution(c.Job, c.Execution)
+	if err != nil {
+		return nil, err
+	}
+	if res := checkToken(x, c.Token); res != nil {
+		return res, nil
+	}
+	if err := e.releaseAttempt(s, c.Execution, x); err != nil {
+		return nil, err
+	}
+	if x.FirstStart == 0 {
+		x.FirstStart = c.Started
+	}
+	if c.Started == 0 {
+		x.Attempts-- // it was canceled before its start, so the handler was not called
+		if err := e.uncountStart(x); err != nil {
+			return nil, err
+		}
+	} else {
+		addAttempt(x, &store.Attempt{
+			Number: x.Attempts, Node: x.Node, Token: c.Token, Version: x.Version,
+			Started: c.Started, Ended: c.Ended, Status: c.Status, Error: c.Error,
+			HttpStatus: c.HttpStatus, Stuck: c.Stuck, Stack: c.Stack,
+		})
+	}
+	x.Error, x.Output, x.Truncated = c.Error, c.Output, c.Truncated
+	if err := e.addLog(s, c.Execution, x, c.Log); err != nil {
+		return nil, err
+	}
+	if c.Progress != nil {
+		x.Progress = c.Progress
+	}
+	if err := e.afterAttempt(s, c, x); err != nil {
+		return nil, err
+	}
+	if c.PauseJob && s.job != nil {
+		if err := e.pauseSchedule(s, "chronos", fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
+			return nil, err
+		}
+	}
+	return &command.Result{Status: x.Status, Changed: true}, e.saveJob(s)
+}
+
+// checkToken returns the answer to a report that does not come from the current holder of an
+// execution, and nil if it does. A repeated report gets the same answer as the first.
+func checkToken(x *store.Execution, token uint64) *command.Result {
+	if isNewest(x, token) {
+		return nil
+	}
+	if x != nil {
+		for _, a := range x.History {
+			if a.Token == token && a.Status != store.Status_STATUS_LOST && a.Status != store.Status_STATUS_TERMINATED {
+				return &command.Result{Status: x.Status}
+			}
+		}
+	}
+	return fenced(token)
+}
+
+// isNewest reports whether the attempt with a token is the newest of its execution, and has not ended.
+func isNewest(x *store.Execution, token uint64) bool {
+	return x != nil && x.Status == store.Status_STATUS_PENDING && x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token
+}
+
+// fenced is the answer to an attempt that is not the newest any more.
+func fenced(token uint64) *command.Result {
+	return &command.Result{Code: command.Code_CODE_FENCED, Text: fmt.Sprintf("fencing token %d is not the newest", token)}
+}
+
+// afterAttempt decides what follows after an attempt: the execution ends, or waits for a retry.
+func (e *entry) afterAttempt(s *jobState, c *command.Finish, x *store.Execution) error {
+	switch c.Status {
+	case store.Status_STATUS_SUCCEEDED:
+		return e.endExecution(s, c.Execution, x, c.Status, store.Reason_REASON_NONE)
+	case store.Status_STATUS_CANCELED:
+		return e.endExecution(s, c.Execution, x, c.Status, cancelReason(x, c.Stuck))
+	}
+	if x.Cancel {
+		return e.endExecution(s, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, c.Stuck))
+	}
+	if !c.Snooze {
+		x.Failures++
+	}
+	if s.job == nil || s.job.Generation != x.Generation || c.Permanent || retriesExhausted(s.job.Definition.Retry, x, c) {
+		return e.endExecution(s, c.Execution, x, c.Status, stuckReason(c.Stuck))
+	}
+	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
+	e.report(command.ExecutionRetrying, s.id, c.Execution, x)
+	return e.waitUntil(s, c.Execution, x, c.RetryAt)
+}
+
+func cancelReason(x *store.Execution, stuck bool) store.Reason {
+	if stuck {
+		return store.Reason_REASON_STUCK
+	}
+	if x.Reason != store.Reason_REASON_NONE {
+		return x.Reason
+	}
+	return store.Reason_REASON_REQUEST
+}
+
+func stuckReason(stuck bool) store.Reason {
+	if stuck {
+		return store.Reason_REASON_STUCK
+	}
+	return store.Reason_REASON_NONE
+}
+
+func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) bool {
+	if !c.Snooze && x.Failures >= max(r.GetMaxAttempts(), 1) {
+		return true
+	}
+	return r.GetMaxElapsed() > 0 && c.RetryAt-x.FirstStart > r.GetMaxElapsed()
+}
+
+// waitUntil has an execution wait for the time of its next attempt. It still counts as active
+// for the overlap policy.
+func (e *entry) waitUntil(s *jobState, exec string, x *store.Execution, at int64) error {
+	x.Wait, x.ReadyAt, x.Node, x.Incarnation = store.Wait_WAIT_INSTANT, at, "", 0
+	x.RecallAt = 0
+	e.reportDue(at)
+	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: s.id, Exec: exec}); err != nil {
+		return err
+	}
+	if err := e.putActive(s, exec, x); err != nil {
+		return err
+	}
+	return e.tx.PutExecution(s.id, exec, x)
+}
+
+// addAttempt adds an attempt to an execution's history, within its bounds.
+func addAttempt(x *store.Execution, a *store.Attempt) {
+	if n := len(x.History); n > 0 {
+		last := x.History[n-1]
+		last.Stack = ""
+		last.Error = clip(last.Error, errorKept)
+	}
+	if len(x.History) >= historyKept {
+		x.History = append(x.History[:1], x.History[2:]...)
+		x.Elided++
+	}
+	x.History = append(x.History, a)
+}
+
+// clip shortens a text to at most n bytes.
+func clip(s string, n int) string {
+	if len(s) <= n {
+		return s
+	}
+	for n > 0 && s[n]&0xC0 == 0x80 { // not inside a rune
+		n--
+	}
+	return s[:n]
+}
+
+// ready starts the next attempt of an execution, or ends one whose start deadline has passed.
+func (e *entry) ready(c *command.Ready) (*command.Result, error) {
+	s, err := e.loadJob(c.Job)
+	if err != nil {
+		return nil, err
+	}
+	x, err := e.tx.Execution(c.Job, c.Execution)
+	if err != nil {
+		return nil, err
+	}
+	if x == nil || x.Status != store.Status_STATUS_PENDING {
+		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	}
+	if c.Deadline {
+		return e.missDeadline(s, c, x)
+	}
+	if x.Wait != store.Wait_WAIT_INSTANT || x.ReadyAt != c.ReadyAt {
+		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	}
+	if err := e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: c.Job, Exec: c.Execution}); err != nil {
+		return nil, err
+	}
+	if s.job == nil || s.job.Generation != x.Generation {
+		err = e.endExecution(s, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	} else {
+		err = e.assignOrQueue(s, c.Execution, x)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.saveJob(s)
+}
+
+// missDeadline ends an execution that has waited until its start deadline.
+func (e *entry) missDeadline(s *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
+	waits := x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
+	if !waits || x.DeadlineAt != c.ReadyAt || e.now < x.DeadlineAt && command.LevelOf(e.applied) < command.Level3 {
+		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	}
+	if err := e.endExecution(s, c.Execution, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE); err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.saveJob(s)
+}

@@ -1,0 +1,193 @@
+package machine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// follower says whom a job follows. It counts for ends with a sequence number after since, up to
+// Until (0: no limit). When an edit changes whom the job follows, another follower begins.
+type follower struct {
+	job   string
+	since uint64
+	*store.Follower
+
+	list followed // the list of followerIndex that has it
+}
+
+// followed is the key of a list in the index: a job by its ID, or all jobs with a label.
+type followed struct{ job, label, value string }
+
+// followerIndex finds the followers of an execution that has ended. It is empty if no job follows
+// another one. Its lists are sorted, so that an entry can continue where an earlier one has
+// reached its limit.
+type followerIndex struct {
+	lists   map[followed][]*follower
+	current map[string]*follower // by job
+	closed  []*follower          // those for which no further end counts; sorted
+}
+
+func newFollowerIndex() followerIndex {
+	return followerIndex{lists: map[followed][]*follower{}, current: map[string]*follower{}}
+}
+
+// compareFollowers orders followers as their keys are ordered.
+func compareFollowers(a, b *follower) int {
+	return cmp.Or(cmp.Compare(a.job, b.job), cmp.Compare(a.since, b.since))
+}
+
+func (x *followerIndex) add(f *follower) {
+	f.list = x.listFor(f.Follow)
+	x.lists[f.list] = insertFollower(x.lists[f.list], f)
+	if f.Until == 0 {
+		x.current[f.job] = f
+	} else {
+		x.closed = insertFollower(x.closed, f)
+	}
+}
+
+// listFor returns the list for a follower. Of several labels, it takes the one with the fewest
+// followers, because each end looks through the lists of all its labels.
+func (x *followerIndex) listFor(f *store.Follow) followed {
+	if f.GetJob() != "" || len(f.GetLabels()) == 0 {
+		return followed{job: f.GetJob()}
+	}
+	best := followed{}
+	for i, l := range f.Labels {
+		one := followed{label: l.Key, value: l.Value}
+		if i == 0 || len(x.lists[one]) < len(x.lists[best]) {
+			best = one
+		}
+	}
+	return best
+}
+
+// close notes that ends after until do not count for a follower any more.
+func (x *followerIndex) close(f *follower, until uint64) {
+	f.Until = until
+	delete(x.current, f.job)
+	x.closed = insertFollower(x.closed, f)
+}
+
+func (x *followerIndex) remove(f *follower) {
+	if x.lists[f.list] = removeFollower(x.lists[f.list], f); len(x.lists[f.list]) == 0 {
+		delete(x.lists, f.list)
+	}
+	if x.current[f.job] == f {
+		delete(x.current, f.job)
+	}
+	x.closed = removeFollower(x.closed, f)
+}
+
+func insertFollower(list []*follower, f *follower) []*follower {
+	if n := len(list); n == 0 || compareFollowers(list[n-1], f) < 0 { // as when all are read
+		return append(list, f)
+	}
+	at, _ := slices.BinarySearchFunc(list, f, compareFollowers)
+	return slices.Insert(list, at, f)
+}
+
+func removeFollower(list []*follower, f *follower) []*follower {
+	if at, found := slices.BinarySearchFunc(list, f, compareFollowers); found {
+		return slices.Delete(list, at, at+1)
+	}
+	return list
+}
+
+// each calls fn with the followers of an end, in order, until fn returns false. It begins after
+// end.After, the last one that was notified. It reports whether fn has seen all of them.
+func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool) {
+	lists := x.listsOf(end)
+	var last *follower
+	for {
+		first := -1
+		for i, list := range lists {
+			if len(list) > 0 && (first < 0 || compareFollowers(list[0], lists[first][0]) < 0) {
+				first = i
+			}
+		}
+		if first < 0 {
+			return true
+		}
+		f := lists[first][0]
+		lists[first] = lists[first][1:]
+		// A forged job can have a label twice, and then the same list comes twice.
+		if f != last && f.follows(end) && !fn(f) {
+			return false
+		}
+		last = f
+	}
+}
+
+// listsOf returns the lists in which the followers of an end can be, from after the last one that
+// was notified.
+func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
+	names := []followed{{job: end.Parent.Job}}
+	for _, l := range end.Labels {
+		names = append(names, followed{label: l.Key, value: l.Value})
+	}
+	for _, name := range names {
+		list := x.lists[name]
+		if end.After != "" {
+			next, _ := slices.BinarySearchFunc(list, end.After+"\x00", func(f *follower, after string) int { return cmp.Compare(f.job, after) })
+			list = list[next:]
+		}
+		if len(list) > 0 {
+			out = append(out, list)
+		}
+	}
+	return out
+}
+
+// follows reports whether an end counts for a follower.
+func (f *follower) follows(end *store.End) bool {
+	p := end.Parent
+	if p.Sequence <= f.since || f.Until != 0 && p.Sequence > f.Until || p.Job == f.job || !endsAs(p.Status, f.Follow.GetEnding()) {
+		return false
+	}
+	if f.Follow.GetJob() != "" {
+		return f.Follow.Job == p.Job
+	}
+	for _, want := range f.Follow.GetLabels() {
+		if !slices.ContainsFunc(end.Labels, func(l *store.Label) bool { return l.Key == want.Key && l.Value == want.Value }) {
+			return false
+		}
+	}
+	return len(f.Follow.GetLabels()) > 0
+}
+
+// endsAs reports whether a status is one that a follower waits for.
+func endsAs(status store.Status, want store.Ending) bool {
+	switch want {
+	case store.Ending_ENDING_SUCCESS:
+		return status == store.Status_STATUS_SUCCEEDED
+	case store.Ending_ENDING_FAILURE:
+		return failed(status)
+	default:
+		return true
+	}
+}
+
+// readFollowers reads who follows whom, and the first end that not all followers know.
+func (d *derived) readFollowers(r records) error {
+	d.followers, d.firstEnd = newFollowerIndex(), 0
+	err := r.Followers(func(job string, since uint64, f *store.Follower) (bool, error) {
+		d.followers.add(&follower{job: job, since: since, Follower: f})
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	return r.Ends(0, func(end *store.End) (bool, error) {
+		d.firstEnd = end.Parent.GetSequence()
+		return false, nil
+	})
+}
+
+// sortedFollowers returns the keys of a map in order.
+func sortedFollowers[V any](m map[*follower]V) []*follower {
+	return slices.SortedFunc(maps.Keys(m), compareFollowers)
+}

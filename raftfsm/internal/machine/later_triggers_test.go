@@ -1,0 +1,131 @@
+package machine
+
+import (
+	"bytes"
+	"cmp"
+	"fmt"
+	"testing"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A trigger that has started cannot be moved, nor canceled as one that has not. That also holds if it
+// failed, is to run again, and waits for its turn.
+func TestMoveTriggerAfterStart(t *testing.T) {
+	s := newScenario(t, 1)
+	s.entry(announced("a", 10, "h"), &command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
+	s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_QUEUE})
+	s.triggerNow("j", "one")
+	exec := store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, "one")
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: exec, Terminate: true}}})
+	s.now++
+	s.triggerNow("j", "two")
+	res := s.entry(
+		&command.Command{Now: s.now, Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: "j", Execution: exec}}},
+		&command.Command{Now: s.now, Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: "j", Execution: exec, At: s.now + second}}},
+		&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: exec, UnlessStarted: true}}},
+	)
+	if _, st := s.state("j"); !res[0].Changed || res[1].Code != command.Code_CODE_CONFLICT || res[2].Code != command.Code_CODE_CONFLICT || st.Queued != 1 {
+		t.Errorf("run again: %v; moved: %v; canceled: %v; %d wait for their turn", res[0], res[1], res[2], st.Queued)
+	}
+}
+
+// triggerLater has triggers with a payload wait for the same time.
+func (s *scenario) triggerLater(job string, n, size int, at int64) {
+	for i := range n {
+		s.now++
+		exec := store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, fmt.Sprint(i))
+		s.entry(&command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{
+			Job: job, At: at, Execution: exec, HasPayload: true, Payload: bytes.Repeat([]byte("p"), size),
+		}}})
+	}
+}
+
+// When triggers start on each node, each gets a copy of the payload. One entry makes only as many as it may.
+func TestStartOnEachNodeInSteps(t *testing.T) {
+	const many, size, nodes = 40, 64 << 10, 3
+	s := newScenario(t, 1)
+	s.entry(announced("a", 1e6, "h"), announced("b", 1e6, "h"), announced("c", 1e6, "h"),
+		&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
+	s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL, EveryNode: true})
+	at := s.now + second
+	s.triggerLater("j", many, size, at)
+	s.now = at
+	started := 0
+	for started < many*nodes {
+		s.entry(&command.Command{Now: at, Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "j", ExpectAt: at}}})
+		n := len(s.last.Assigned)
+		if written := n * size; n == 0 || written >= touchedBytesMax+nodes*size {
+			t.Fatalf("one entry starts %d executions, and writes %d KiB", n, written>>10)
+		}
+		started += n
+	}
+	if err := s.audit(); err != nil {
+		t.Error(err)
+	}
+}
+
+// A deletion reads the payloads that go with the triggers. One entry reads only as many as it may.
+func TestDeletePayloadsInSteps(t *testing.T) {
+	const many, size = 50, 250 << 10
+	s := newScenario(t, 1)
+	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
+	s.putNow("j", &store.Definition{Handler: "h"})
+	s.triggerLater("j", many, size, s.now+1e6*second)
+	for left := uint64(many); left > 0; {
+		res := s.entry(&command.Command{Now: s.now, Body: &command.Command_Delete{Delete: &command.Delete{Job: "j", DropTriggers: true}}})[0]
+		if read := (left - res.Count) * size; read == 0 || read >= removedBytesMax+size {
+			t.Fatalf("one entry ends %d triggers, and reads %d KiB", left-res.Count, read>>10)
+		}
+		left = res.Count
+	}
+}
+
+// laterFronts checks that no trigger waits before the position from which it is searched for.
+func (a *auditor) laterFronts(f *applier) error {
+	for job, front := range f.laterFronts {
+		found := 0
+		err := a.r.Later(job, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
+			if found++; cmp.Or(cmp.Compare(t.At, front.At), cmp.Compare(t.Exec, front.Exec)) < 0 {
+				return false, fmt.Errorf("%v waits before %v, where the triggers of %s begin", t, front, job)
+			}
+			return true, nil
+		})
+		if err == nil && found == 0 {
+			err = fmt.Errorf("the triggers of %s begin at %v, and none waits", job, front)
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// A search for waiting triggers begins at the first one, and so does not pass all that have started or were
+// canceled.
+func TestSearchBeginsAtFirstTrigger(t *testing.T) {
+	s := newTriggering(t)
+	from := s.now + 1e3*second
+	var waiting []store.TriggerEntry
+	for i := range 90 {
+		s.now++
+		one := store.TriggerEntry{At: from + int64(i)*second, Exec: store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, "x")}
+		s.entry(&command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "job-0", Execution: one.Exec, At: one.At}}})
+		waiting = append(waiting, one)
+	}
+	for i, first := range waiting {
+		if front, ok := s.f.laterFronts["job-0"]; i > 0 && front != first {
+			t.Fatalf("after %d have gone, the search begins at %v (%v), the first is %v", i, front, ok, first)
+		}
+		if i%2 == 0 {
+			s.entry(&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "job-0", Execution: first.Exec}}})
+			continue
+		}
+		s.now = first.At
+		s.entry(&command.Command{Now: s.now, Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "job-0", ExpectAt: s.now}}})
+	}
+	if n := len(s.f.laterFronts); n != 0 {
+		t.Errorf("%d jobs have waiting triggers", n)
+	}
+}

@@ -1,0 +1,43 @@
+package machine
+
+import "github.com/chronos-go/chronos/store"
+
+// A job may have to succeed within some time (Definition.SucceedWithin). The state has the
+// time from which that counts. Each node compares it with its own clock (SucceedBy), so that
+// overdue jobs are also noticed while nothing can be committed.
+
+// mustSucceed reports whether the job has to succeed within some time.
+func (s *jobState) mustSucceed() bool { return s.job != nil && s.job.Definition.SucceedWithin > 0 }
+
+// restartSuccessTimer has that time count from now.
+func (e *entry) restartSuccessTimer(s *jobState) {
+	s.st.SucceedFrom = 0
+	if s.mustSucceed() {
+		s.st.SucceedFrom = e.now
+	}
+}
+
+// editSuccessTimer restarts the timer if an edit changes the time or the schedule. Other edits
+// do not, because a job that each deployment edits would never be overdue. If the job was
+// paused by a request, the resume restarts it.
+func (e *entry) editSuccessTimer(s *jobState, old *store.Definition) {
+	def := s.job.Definition
+	switch {
+	case def.SucceedWithin == 0:
+		s.st.SucceedFrom = 0
+	case s.st.Paused && s.st.SucceedFrom == 0:
+	case def.SucceedWithin != old.SucceedWithin || def.Schedule != old.Schedule:
+		s.st.SucceedFrom = e.now
+	}
+}
+
+// SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0
+// if the job has no such limit or was paused by a request. It also returns 0 if the schedule has
+// ended and the job has succeeded after its last due time.
+func SucceedBy(def *store.Definition, st *store.Schedule) int64 {
+	if def.GetSucceedWithin() == 0 || st.GetSucceedFrom() == 0 ||
+		st.Exhausted && st.LastSuccess != 0 && st.LastSuccess >= st.LastDue {
+		return 0
+	}
+	return max(st.LastSuccess, st.SucceedFrom) + def.SucceedWithin
+}

@@ -1,0 +1,373 @@
+package machine
+
+import (
+	"slices"
+	"strings"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A concurrency key can have a rate: at most so many attempts with the key start within any
+// period. The record of the key counts attempts in windows when they are assigned to a node. There
+// is a window for each period that a job has. An execution that may not start yet waits in a queue
+// of the key. When the next attempt may start, a CheckRate command looks at that queue.
+//
+// Until then, Places.blocked says that the first execution has to wait. The answer does not depend
+// on when a node looks at the queue. So a restarted node may look at all queues, and comes to the
+// same result as the other nodes.
+
+const (
+	// rateParts is into how many parts a window divides its period. All attempts in a part count
+	// until the newest of them has left the window.
+	rateParts = 60
+	// rateSlack is how far the log may have been ahead of the clock without consequences. If it was
+	// further ahead, the clock was set back.
+	rateSlack = int64(60_000_000_000)
+)
+
+func hasRate(def *store.Definition) bool {
+	return def.GetConcurrencyKey() != "" && def.GetRateLimit() > 0
+}
+
+// rateWindow returns the window of a period, nil if no job has that period.
+func rateWindow(p *store.Places, period int64) *store.RateWindow {
+	for _, w := range p.GetWindows() {
+		if w.Period == period {
+			return w
+		}
+	}
+	return nil
+}
+
+// startTime returns when an attempt starts that is assigned now. If it is ready far in the future,
+// a clock that ran ahead has set that time, and the node does not wait for it.
+func (e *entry) startTime(x *store.Execution) int64 {
+	if x.ReadyAt > e.now+rateSlack {
+		return e.now
+	}
+	return max(e.now, x.ReadyAt)
+}
+
+// startLater is the earliest start of another attempt under a rate.
+type startLater struct {
+	at    int64 // 0 = now
+	after bool  // the time is not known: first, an execution that counts as started has to leave its queue
+}
+
+// nextStart finds when another attempt of a job may start under the job's rate, if it is ready at a
+// time. admitted is how many executions count as started already, because they wait only for a
+// node.
+func nextStart(p *store.Places, def *store.Definition, admitted uint64, at int64) startLater {
+	limit, count := uint64(def.RateLimit), admitted
+	if count >= limit {
+		return startLater{after: true}
+	}
+	started := rateWindow(p, def.RatePeriod).GetStarted()
+	for i := len(started) - 1; i >= 0 && started[i].Last > at-def.RatePeriod; i-- {
+		if count += started[i].Count; count >= limit {
+			return startLater{at: started[i].Last + def.RatePeriod}
+		}
+	}
+	return startLater{}
+}
+
+// allowsStart reports whether the rate of an execution's job allows another attempt now.
+func (e *entry) allowsStart(def *store.Definition, x *store.Execution, p *store.Places) bool {
+	return !hasRate(def) || e.nextStart(def, x, p) == startLater{}
+}
+
+// nextStart finds when the next attempt of an execution may start.
+func (e *entry) nextStart(def *store.Definition, x *store.Execution, p *store.Places) startLater {
+	e.correctStarts(p)
+	others := p.Admitted
+	if x.Admitted {
+		others--
+	}
+	return nextStart(p, def, others, e.startTime(x))
+}
+
+// allowsQueued is allowsStart for an execution that has waited for a node with free capacity. It
+// counts as started already. But jobs with the same key and a higher rate may have started so many
+// attempts meanwhile that its own rate is used up.
+func (e *entry) allowsQueued(def *store.Definition, x *store.Execution) (bool, error) {
+	if !hasRate(def) {
+		return true, nil
+	}
+	p, err := e.placesOf(def.ConcurrencyKey)
+	return err == nil && e.allowsStart(def, x, p), err
+}
+
+// assignFirst gives the first execution in a queue to a node. If attempts of other jobs have used up
+// its rate meanwhile, it goes back to its concurrency key.
+func (e *entry) assignFirst(s *jobState, exec string, x *store.Execution, c class) error {
+	allowed, err := e.allowsQueued(s.job.Definition, x)
+	if err != nil {
+		return err
+	}
+	if err := e.dequeue(s, exec, x); err != nil {
+		return err
+	}
+	if !allowed {
+		return e.waitForKey(s, exec, x)
+	}
+	return e.assign(s, exec, x, e.chooseNode(c, s.preferredNode()))
+}
+
+// blockUntilAllowed has all executions at a key wait until the first one may start under its rate.
+// A CheckRate command looks at them again then.
+func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) error {
+	key := def.ConcurrencyKey
+	p, err := e.placesOf(key)
+	if err != nil {
+		return err
+	}
+	next := e.nextStart(def, x, p)
+	if next.after {
+		return nil
+	}
+	p.Blocked = true
+	if err := e.setKeyCheck(key, p, next.at); err != nil {
+		return err
+	}
+	return e.tx.PutPlaces(key, p)
+}
+
+// correctStarts corrects starts that were counted for a time far ahead, before a wrong clock was
+// set back. They count as if they were now.
+func (e *entry) correctStarts(p *store.Places) {
+	for _, w := range p.Windows {
+		n := len(w.Started)
+		if n == 0 || w.Started[n-1].Last <= e.now+rateSlack {
+			continue
+		}
+		ahead := &store.Started{Last: e.now}
+		for n > 0 && w.Started[n-1].Last >= e.now {
+			n--
+			ahead.Count += w.Started[n].Count
+		}
+		w.Started = append(w.Started[:n], ahead)
+	}
+}
+
+// setKeyCheck sets when a CheckRate command looks at a key again, in the key's record and in the
+// due index. 0 means never.
+func (e *entry) setKeyCheck(key string, p *store.Places, at int64) error {
+	if at == p.CheckAt {
+		return nil
+	}
+	if p.CheckAt != 0 {
+		if err := e.tx.DeleteDue(store.DueEntry{At: p.CheckAt, Kind: store.DueRate, Exec: key}); err != nil {
+			return err
+		}
+	}
+	if p.CheckAt = at; at == 0 {
+		return nil
+	}
+	e.reportDue(at)
+	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueRate, Exec: key})
+}
+
+// checkRate has the executions that wait at a key checked again, because the time that setKeyCheck
+// has set has come.
+func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
+	p, err := e.tx.Places(c.Key)
+	if err != nil {
+		return nil, err
+	}
+	if p == nil || p.CheckAt != c.At || c.At == 0 {
+		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	}
+	if err := e.setKeyCheck(c.Key, p, 0); err != nil {
+		return nil, err
+	}
+	e.recheckPlaces(c.Key, p)
+	return &command.Result{Changed: true}, e.savePlaces(c.Key, p)
+}
+
+// countStart counts an attempt that is assigned now, for the rates of its job's concurrency key. It
+// also forgets starts that are too old to count.
+func (e *entry) countStart(s *jobState, x *store.Execution) error {
+	x.CountedAt = 0
+	key := s.job.Definition.ConcurrencyKey
+	if key == "" {
+		return nil
+	}
+	p, err := e.tx.Places(key)
+	if err != nil || len(p.GetWindows()) == 0 {
+		return err
+	}
+	e.correctStarts(p)
+	x.CountedAt = e.startTime(x)
+	for _, w := range p.Windows {
+		w.Started = slices.DeleteFunc(w.Started, func(s *store.Started) bool { return s.Last <= e.now-w.Period })
+		addStart(w, x.CountedAt)
+	}
+	return e.savePlaces(key, p)
+}
+
+// addStart counts a start in a window. To keep the window short, all starts within the same part of
+// it share one record, with the time of the last.
+func addStart(w *store.RateWindow, at int64) {
+	part := max(w.Period/rateParts, 1)
+	i := len(w.Started)
+	for i > 0 && w.Started[i-1].Last > at {
+		i--
+	}
+	switch {
+	case i > 0 && w.Started[i-1].Last/part == at/part:
+		w.Started[i-1].Last = at
+		w.Started[i-1].Count++
+	case i < len(w.Started) && w.Started[i].Last/part == at/part:
+		w.Started[i].Count++
+	default:
+		w.Started = slices.Insert(w.Started, i, &store.Started{Last: at, Count: 1})
+	}
+}
+
+// uncountStart takes back what countStart has counted, for an attempt that was assigned and never
+// started.
+func (e *entry) uncountStart(x *store.Execution) error {
+	at, key := x.CountedAt, x.Slot
+	x.CountedAt = 0
+	if at == 0 || key == "" {
+		return nil
+	}
+	p, err := e.tx.Places(key)
+	if err != nil || p == nil {
+		return err
+	}
+	for _, w := range p.Windows {
+		i := slices.IndexFunc(w.Started, func(s *store.Started) bool { return s.Last >= at })
+		if i < 0 {
+			continue // it does not count any more
+		}
+		if w.Started[i].Count--; w.Started[i].Count == 0 {
+			w.Started = slices.Delete(w.Started, i, i+1)
+		}
+	}
+	e.recheckPlaces(key, p)
+	return e.savePlaces(key, p)
+}
+
+// admit counts an execution against its rate while it waits for a node with free capacity. So no
+// more executions wait for a node than may start when there is one.
+func (e *entry) admit(s *jobState, x *store.Execution) error {
+	if !hasRate(s.job.Definition) {
+		return nil
+	}
+	p, err := e.tx.Places(x.Slot)
+	if err != nil {
+		return err
+	}
+	x.Admitted = true
+	p.Admitted++
+	return e.tx.PutPlaces(x.Slot, p)
+}
+
+// leaveKey notes that an execution leaves a queue: one of its concurrency key, or the one in which
+// it counts as started.
+func (e *entry) leaveKey(x *store.Execution) error {
+	if x.Wait == store.Wait_WAIT_KEY {
+		return e.recheckKey(strings.TrimPrefix(strings.TrimPrefix(x.Class, keyQueuePrefix), rateQueuePrefix))
+	}
+	if !x.Admitted {
+		return nil
+	}
+	x.Admitted = false
+	p, err := e.tx.Places(x.Slot)
+	if err != nil {
+		return err
+	}
+	p.Admitted--
+	e.recheckPlaces(x.Slot, p)
+	return e.savePlaces(x.Slot, p)
+}
+
+// changeRate notes that a job gets or loses a rate, because its definition has changed from old to
+// def. The record of a concurrency key counts starts only for rates that some job has. old or def
+// is nil if the job is created or deleted.
+func (e *entry) changeRate(old, def *store.Definition) error {
+	if hasRate(old) == hasRate(def) && old.GetConcurrencyKey() == def.GetConcurrencyKey() && old.GetRatePeriod() == def.GetRatePeriod() {
+		return nil
+	}
+	if hasRate(def) { // first, so that it can take over what the old one has counted
+		p, err := e.placesOf(def.ConcurrencyKey)
+		if err != nil {
+			return err
+		}
+		openWindow(p, def.RatePeriod).Jobs++
+		if err := e.savePlaces(def.ConcurrencyKey, p); err != nil {
+			return err
+		}
+	}
+	if !hasRate(old) {
+		return nil
+	}
+	p, err := e.placesOf(old.ConcurrencyKey)
+	if err != nil {
+		return err
+	}
+	if w := rateWindow(p, old.RatePeriod); w != nil && w.Jobs > 0 {
+		w.Jobs--
+	}
+	return e.savePlaces(old.ConcurrencyKey, p)
+}
+
+// placesOf returns the record of a concurrency key, an empty one if there is none.
+func (e *entry) placesOf(key string) (*store.Places, error) {
+	p, err := e.tx.Places(key)
+	if p == nil {
+		p = &store.Places{}
+	}
+	return p, err
+}
+
+// openWindow returns the window that counts the starts of a period. If it is new, it begins with a
+// copy of what the next longer window has counted, or else the longest.
+func openWindow(p *store.Places, period int64) *store.RateWindow {
+	i, found := slices.BinarySearchFunc(p.Windows, period, func(w *store.RateWindow, period int64) int { return int(min(max(w.Period-period, -1), 1)) })
+	if found {
+		return p.Windows[i]
+	}
+	w := &store.RateWindow{Period: period}
+	if n := len(p.Windows); n > 0 {
+		for _, s := range p.Windows[min(i, n-1)].Started {
+			w.Started = append(w.Started, &store.Started{Last: s.Last, Count: s.Count})
+		}
+	}
+	p.Windows = slices.Insert(p.Windows, i, w)
+	return w
+}
+
+// savePlaces writes the record of a concurrency key, or removes it if nothing needs it any more. A
+// rate that no job has any more keeps its window until all starts in it are too old to count,
+// because another job may get that rate.
+func (e *entry) savePlaces(key string, p *store.Places) error {
+	until, needed := int64(0), p.Taken > 0
+	p.Windows = slices.DeleteFunc(p.Windows, func(w *store.RateWindow) bool {
+		n := len(w.Started)
+		if w.Jobs > 0 {
+			needed = true
+			return false
+		}
+		if n == 0 || w.Started[n-1].Last <= e.now-w.Period {
+			return true
+		}
+		until = max(until, w.Started[n-1].Last+w.Period)
+		return false
+	})
+	switch {
+	case needed:
+	case until == 0:
+		if err := e.setKeyCheck(key, p, 0); err != nil {
+			return err
+		}
+		return e.tx.DeletePlaces(key)
+	case p.CheckAt == 0:
+		if err := e.setKeyCheck(key, p, until); err != nil {
+			return err
+		}
+	}
+	return e.tx.PutPlaces(key, p)
+}

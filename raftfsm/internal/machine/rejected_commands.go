@@ -1,0 +1,144 @@
+package machine
+
+import (
+	"errors"
+	"fmt"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The state machine rejects a command if a record or its key would exceed the limits of the store.
+// Every node comes to the same result, the command changes nothing, and the next one is applied.
+// Any other error stops the node. It can mean damage, a disk that fails, or a newer release, so
+// other nodes may apply what this one cannot.
+
+// tooBig reports whether an error follows from the command and the state alone.
+func tooBig(err error) bool { return errors.Is(err, store.ErrTooBig) }
+
+// savepoint holds an entry as it was before one of its steps.
+type savepoint struct {
+	entry entry
+	eff   command.Effects
+	mark  store.Mark
+}
+
+func (e *entry) savepoint() savepoint { return savepoint{*e, *e.eff, e.tx.Mark()} }
+
+// undo reverts all changes since a savepoint. It derives what is kept in memory from the state
+// again. That is slow, but happens only when a command is rejected.
+func (e *entry) undo(to savepoint) error {
+	e.tx.Undo(to.mark)
+	*e, *e.eff = to.entry, to.eff
+	return e.rederive()
+}
+
+// rederive replaces what is kept in memory with what the transaction has.
+func (e *entry) rederive() error {
+	d, err := derive(e.tx)
+	if err != nil {
+		return err
+	}
+	d.answers = e.m.answers // no command changes them
+	e.m.derived = d
+	return nil
+}
+
+// carryOutOrReject carries out a command. If a record would become too large by it, the command
+// changes nothing, and its answer is that it was rejected.
+func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
+	defer e.tx.Keep()
+	before := e.savepoint()
+	res, err := e.carryOut(c)
+	if !tooBig(err) {
+		return res, err
+	}
+	if failed := e.undo(before); failed != nil {
+		return nil, failed
+	}
+	if e.now == 0 {
+		e.now = c.Now // startQueued needs a clock
+	}
+	return &command.Result{Code: command.Code_CODE_REJECTED, Text: clip(err.Error(), errorKept)}, nil
+}
+
+// postponement is how long an execution waits after it could not be assigned, in
+// nanoseconds.
+const postponement = int64(60_000_000_000)
+
+// tryOrPostpone carries out a step that takes an execution off its queue. If the records would
+// become too large, it moves the execution to the due index instead. So the next ones in the queue
+// can start, and a Ready command tries again later.
+func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postponed bool, err error) {
+	defer e.tx.Keep()
+	before := e.savepoint()
+	if err = step(); !tooBig(err) {
+		return false, err
+	}
+	if failed := e.undo(before); failed != nil {
+		return false, failed
+	}
+	if again := e.postpone(w); again != nil {
+		return false, fmt.Errorf("execution %s:%s can be neither started (%w) nor postponed: %w", w.Job, w.Exec, err, again)
+	}
+	return true, nil
+}
+
+// assignOrPostpone is like assignOrQueue, for an execution that lost its node or left the buffer.
+// If a record would become too large, only this step is undone, and the execution tries again
+// later. What caused the call, such as the end of a node, takes effect in any case.
+func (e *entry) assignOrPostpone(s *jobState, exec string, x *store.Execution) error {
+	before, was := e.savepoint(), proto.CloneOf(x)
+	active, last, buffer := s.st.Active, s.st.LastNode, s.st.Buffer
+	err := e.assignOrQueue(s, exec, x)
+	if !tooBig(err) {
+		return err
+	}
+	e.tx.Undo(before.mark)
+	*e, *e.eff = before.entry, before.eff
+	s.st.Active, s.st.LastNode, s.st.Buffer = active, last, buffer
+	proto.Reset(x)
+	proto.Merge(x, was)
+	if err := e.putActive(s, exec, x); err != nil { // it occupies no capacity
+		return err
+	}
+	if err := e.rederive(); err != nil {
+		return err
+	}
+	return e.waitUntil(s, exec, x, e.retryTime(x))
+}
+
+// retryTime returns when to try again to assign an execution, at the latest at its start deadline.
+func (e *entry) retryTime(x *store.Execution) int64 {
+	if x.DeadlineAt > e.now {
+		return min(x.DeadlineAt, e.now+postponement)
+	}
+	return e.now + postponement
+}
+
+// postpone moves an execution from its queue to the due index, or ends it if its start deadline has
+// passed. It only shortens records, so they cannot be too large again.
+func (e *entry) postpone(w store.WaitingEntry) error {
+	s, err := e.loadJob(w.Job)
+	if err != nil {
+		return err
+	}
+	x, err := e.tx.Execution(w.Job, w.Exec)
+	if err != nil {
+		return err
+	}
+	late := x.DeadlineAt > 0 && e.now > x.DeadlineAt
+	if late {
+		err = e.endQuietly(s, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	} else if err = e.dequeue(s, w.Exec, x); err == nil {
+		at := e.retryTime(x)
+		x.Class, x.Rank, x.DeadlineAt = "", 0, 0
+		err = e.waitUntil(s, w.Exec, x, at)
+	}
+	if err != nil {
+		return err
+	}
+	return e.saveJob(s)
+}

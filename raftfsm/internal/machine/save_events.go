@@ -1,0 +1,88 @@
+package machine
+
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// eventListMax is how long a list of events gets before the rest goes into another record.
+const eventListMax = 128 << 10
+
+// saveEvents numbers the changes of an entry, and keeps them for readers that come later or were away.
+// One record has all of them, unless there are very many.
+func (e *entry) saveEvents(changes []command.Change, check uint32) error {
+	if command.LevelOf(e.applied) < command.Level4 {
+		return nil
+	}
+	rec, list, last := &store.Events{Check: check}, e.m.eventList[:0], store.Event{}
+	for i := range changes {
+		c := &changes[i]
+		if c.Kind == command.AttemptLost {
+			continue // the change that follows from it is an event
+		}
+		e.applied.Events++
+		e.applied.EventsCheck = check
+		c.Number, c.Check = e.applied.Events, check
+		ev := store.Event{Kind: uint8(c.Kind), At: c.At, Job: c.Job, Exec: c.Exec, Version: c.Version, Instants: c.Instants}
+		if x := c.Execution; x != nil {
+			ev.Status, ev.Attempts = x.Status, x.Attempts
+		}
+		list = store.AppendEvent(list, &last, &ev)
+		last = ev
+		if rec.Count++; len(list) < eventListMax {
+			continue
+		}
+		if err := e.putEvents(rec, list); err != nil {
+			return err
+		}
+		rec.Count, list, last = 0, list[:0], store.Event{}
+	}
+	e.m.eventList = list
+	if rec.Count == 0 {
+		return nil
+	}
+	return e.putEvents(rec, list)
+}
+
+// putEvents writes a record with the newest events.
+func (e *entry) putEvents(rec *store.Events, list []byte) error {
+	rec.List = list
+	e.applied.EventRecords++
+	return e.tx.PutEvents(e.applied.Events-uint64(rec.Count)+1, rec)
+}
+
+// pruneReadMax bounds the size of the records that one command reads to remove them.
+const pruneReadMax = 8 << 20
+
+// pruneEvents removes old events, oldest first.
+func (e *entry) pruneEvents(c *command.PruneEvents) (*command.Result, error) {
+	removed, err := e.tx.RemovedEvents()
+	if err != nil {
+		return nil, err
+	}
+	if removed == nil {
+		removed = &store.RemovedEvents{}
+	}
+	var old []uint64
+	size := 0
+	err = e.tx.Events(removed.Number+1, func(first uint64, rec *store.Events) (bool, error) {
+		last := first + uint64(rec.Count) - 1
+		if last > c.Through {
+			return false, nil
+		}
+		old = append(old, first)
+		removed = &store.RemovedEvents{Number: last, Check: rec.Check}
+		size += len(rec.List)
+		return len(old) < command.SweepMax && size < pruneReadMax, nil
+	})
+	if err != nil || len(old) == 0 {
+		return &command.Result{}, err
+	}
+	for _, first := range old {
+		if err := e.tx.DeleteEvents(first); err != nil {
+			return nil, err
+		}
+	}
+	e.applied.EventRecords -= uint64(len(old))
+	return &command.Result{Changed: true}, e.tx.PutRemovedEvents(removed)
+}

@@ -1,0 +1,358 @@
+package machine
+
+import (
+	"bufio"
+	"cmp"
+	"flag"
+	"fmt"
+	"os"
+	"path/filepath"
+	"strconv"
+	"strings"
+	"testing"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+var update = flag.Bool("update", false, "write the transcripts anew")
+
+// TestTranscripts plays scripts in testdata/transcripts: a line that begins
+// with "> " is one log entry, what follows it is what the entry did. They are
+// there to be read; -update writes the answers anew. What a state machine that is
+// opened anew for each entry makes of it must be the same.
+func TestTranscripts(t *testing.T) {
+	files, err := filepath.Glob("testdata/transcripts/*.txt")
+	if err != nil || len(files) == 0 {
+		t.Fatalf("no transcripts: %v", err)
+	}
+	for _, file := range files {
+		t.Run(strings.TrimSuffix(filepath.Base(file), ".txt"), func(t *testing.T) {
+			want, err := os.ReadFile(file)
+			if err != nil {
+				t.Fatal(err)
+			}
+			got := play(t, string(want))
+			if *update {
+				if err := os.WriteFile(file, []byte(got), 0o600); err != nil {
+					t.Fatal(err)
+				}
+			} else if got != string(want) {
+				t.Errorf("%s: the state machine answers differently now:\n%s", file, got)
+			}
+		})
+	}
+}
+
+// player plays one script. Instants in scripts are seconds.
+type player struct {
+	t    *testing.T
+	f    *applier
+	eff  *command.Effects
+	logs []logEntry
+	now  float64
+	out  strings.Builder
+}
+
+func play(t *testing.T, script string) string {
+	p := &player{t: t}
+	p.f = newApplier(t, memoryStore(t), func(e *command.Effects) { p.eff = e })
+	lines := bufio.NewScanner(strings.NewReader(script))
+	for lines.Scan() {
+		switch line := lines.Text(); {
+		case strings.HasPrefix(line, "> "):
+			fmt.Fprintln(&p.out, line)
+			p.line(strings.Fields(line[2:]))
+		case line == "" || strings.HasPrefix(line, "#"):
+			fmt.Fprintln(&p.out, line)
+		}
+	}
+	sameState(t, "restarts", dump(t, p.f.st), dump(t, replayRestarting(t, memoryStore(t), p.logs)))
+	return p.out.String()
+}
+
+func (p *player) line(words []string) {
+	args := map[string]string{}
+	for _, w := range words[1:] {
+		k, v, _ := strings.Cut(w, "=")
+		args[k] = v
+	}
+	if v, ok := args["t"]; ok {
+		p.now = p.number(v)
+	}
+	cmd := p.command(words[0], args)
+	if cmd == nil {
+		p.show(args["job"])
+		return
+	}
+	cmd.Now = seconds(p.now)
+	data, err := command.Encode(&command.Batch{Commands: []*command.Command{cmd}})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	log := logEntry{uint64(len(p.logs)) + 1, data}
+	p.logs = append(p.logs, log)
+	res, err := p.f.apply(log)
+	if err != nil {
+		p.t.Fatal(err)
+	}
+	p.result(res[0][0])
+}
+
+func (p *player) number(s string) float64 {
+	f, err := strconv.ParseFloat(s, 64)
+	if err != nil {
+		p.t.Fatalf("number %q: %v", s, err)
+	}
+	return f
+}
+
+func seconds(f float64) int64 { return int64(f * 1e9) }
+
+func (p *player) at(args map[string]string, key string) int64 {
+	if args[key] == "" {
+		return 0
+	}
+	return seconds(p.number(args[key]))
+}
+
+func (p *player) int(args map[string]string, key string) int64 {
+	if args[key] == "" {
+		return 0
+	}
+	return int64(p.number(args[key]))
+}
+
+// labels reads key:value,key:value.
+func labels(text string) (out []*store.Label) {
+	for _, one := range strings.FieldsFunc(text, func(r rune) bool { return r == ',' }) {
+		k, v, _ := strings.Cut(one, ":")
+		out = append(out, &store.Label{Key: k, Value: v})
+	}
+	return out
+}
+
+// running is the execution of a job that a node has.
+func (p *player) running(job string) (exec string, token uint64) {
+	_ = p.f.st.View(func(r *store.Reader) error {
+		return r.Active(job, "", "", func(_, one string, a *store.Active) (bool, error) {
+			exec, token = one, a.Token
+			return token == 0, nil
+		})
+	})
+	return exec, token
+}
+
+// follow reads follow=job or follow=key:value, and ending=.
+func (p *player) follow(a map[string]string) *store.Follow {
+	if a["follow"] == "" {
+		return nil
+	}
+	f := &store.Follow{Ending: store.Ending(named(map[string]int32{"ENDING_FAILURE": 1, "ENDING_ANY": 2}, "ENDING_", a["ending"]))}
+	if f.Labels = labels(a["follow"]); !strings.Contains(a["follow"], ":") {
+		f.Job, f.Labels = a["follow"], nil
+	}
+	return f
+}
+
+func named(values map[string]int32, prefix, name string) int32 {
+	return values[prefix+strings.ToUpper(name)]
+}
+
+func (p *player) state(job string) (rec *store.Job, st *store.Schedule) {
+	_ = p.f.st.View(func(r *store.Reader) error {
+		rec, _ = r.Job(job)
+		st, _ = r.Schedule(job)
+		return nil
+	})
+	if st == nil {
+		st = &store.Schedule{}
+	}
+	return rec, st
+}
+
+func (p *player) command(verb string, a map[string]string) *command.Command {
+	job := a["job"]
+	rec, st := p.state(job)
+	exec := store.TargetKey(store.ScheduledKey(p.at(a, "due"), rec.GetGeneration()), a["target"])
+	if a["exec"] != "" {
+		exec = a["exec"]
+	}
+	token := uint64(p.int(a, "token"))
+	if verb == "finish" && a["due"] == "" {
+		exec, token = p.running(job)
+	}
+	switch verb {
+	case "node":
+		return &command.Command{Body: &command.Command_Open{Open: &command.Open{
+			Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Capacity: p.int(a, "room"), Handlers: []string{"h"}, Labels: labels(a["has"]),
+		}}}
+	case "put":
+		put := &command.Put{Job: job, NextDue: p.at(a, "next"), BaseVersion: rec.GetVersion(), BaseDue: (&jobState{st: st}).nextDue(), BaseWithdrawn: st.Withdrawn, Definition: &store.Definition{
+			Schedule: cmp.Or(a["schedule"], "@every 10s"), FixedDelay: p.at(a, "delay"), Handler: "h", PauseOnFailure: a["pausing"] == "yes", PauseAfterFailures: int32(p.int(a, "failures")), Description: a["text"], BufferMax: 2, StartDeadline: p.at(a, "deadline"),
+			Overlap:    store.Overlap(named(store.Overlap_value, "OVERLAP_", a["overlap"])),
+			Delivery:   store.Delivery(named(store.Delivery_value, "DELIVERY_", a["delivery"])),
+			NodeLabels: labels(a["on"]), EveryNode: a["every"] == "yes", Sticky: a["sticky"] == "yes",
+			SucceedWithin: p.at(a, "within"),
+			Labels:        labels(a["labels"]), Follow: p.follow(a),
+			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"),
+			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), Initial: 1e9, Multiplier: 2, Max: 60e9},
+		}}
+		return &command.Command{Body: &command.Command_Put{Put: put}}
+	case "fire":
+		return &command.Command{Body: &command.Command_Fire{Fire: &command.Fire{
+			Job: job, Generation: rec.GetGeneration(), Version: rec.GetVersion(), ExpectDue: p.at(a, "due"),
+			Runs: []*command.Run{{Due: p.at(a, "due"), StartAt: p.at(a, "due")}}, NextDue: p.at(a, "next"), BaseWithdrawn: st.Withdrawn, CatchingUp: a["more"] == "yes",
+		}}}
+	case "miss":
+		return &command.Command{Body: &command.Command_Fire{Fire: &command.Fire{
+			Job: job, Generation: rec.GetGeneration(), Version: rec.GetVersion(), ExpectDue: p.at(a, "due"), NextDue: p.at(a, "next"), BaseWithdrawn: st.Withdrawn,
+			Spans: []*command.Span{{From: p.at(a, "due"), To: p.at(a, "to"), Count: uint64(p.int(a, "count")),
+				Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}},
+		}}}
+	case "finish":
+		return &command.Command{Body: &command.Command_Finish{Finish: &command.Finish{
+			Job: job, Execution: exec, Token: token, Started: seconds(p.now - 1), Ended: seconds(p.now), RetryAt: p.at(a, "retry"),
+			Status: store.Status(named(store.Status_value, "STATUS_", a["as"])),
+		}}}
+	case "back":
+		return &command.Command{Body: &command.Command_HandBack{HandBack: &command.HandBack{Job: job, Execution: exec, Token: token, Started: a["started"] == "yes", Kept: a["kept"] == "yes"}}}
+	default:
+		return p.rest(verb, a, exec)
+	}
+}
+
+func (p *player) rest(verb string, a map[string]string, exec string) *command.Command {
+	job := a["job"]
+	rec, st := p.state(job)
+	switch verb {
+	case "ready":
+		return &command.Command{Body: &command.Command_Ready{Ready: &command.Ready{Job: job, Execution: exec, ReadyAt: p.at(a, "at"), Deadline: a["deadline"] == "yes"}}}
+	case "forget":
+		return &command.Command{Body: &command.Command_Forget{Forget: &command.Forget{Node: a["id"], Incarnation: uint64(p.int(a, "inc"))}}}
+	case "resolve":
+		return &command.Command{Body: &command.Command_Resolve{Resolve: &command.Resolve{Node: a["id"], Incarnation: uint64(p.int(a, "inc"))}}}
+	case "hold", "release":
+		return &command.Command{Body: &command.Command_Hold{Hold: &command.Hold{Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Term: p.term(a), Held: verb == "hold"}}}
+	case "expire":
+		return &command.Command{Body: &command.Command_Expire{Expire: &command.Expire{Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Term: p.term(a)}}}
+	case "cancel":
+		return &command.Command{Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: job, Execution: exec, Terminate: a["terminate"] == "yes", UnlessStarted: a["waiting"] == "yes"}}}
+	case "redrive":
+		return &command.Command{Body: &command.Command_Redrive{Redrive: &command.Redrive{Job: job, Execution: exec}}}
+	case "delete":
+		return &command.Command{Body: &command.Command_Delete{Delete: &command.Delete{Job: job, DropTriggers: a["drop"] == "yes"}}}
+	case "pause":
+		return &command.Command{Body: &command.Command_Pause{Pause: &command.Pause{Job: job, Until: p.at(a, "until")}}}
+	case "resume":
+		return &command.Command{Body: &command.Command_Resume{Resume: &command.Resume{Job: job, BaseVersion: rec.GetVersion(), BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn, NextDue: p.at(a, "next"), ExpectUntil: p.at(a, "until")}}}
+	case "move":
+		return &command.Command{Body: &command.Command_Fire{Fire: &command.Fire{
+			Job: job, Generation: rec.GetGeneration(), Version: rec.GetVersion(), ExpectDue: p.at(a, "due"), NextDue: p.at(a, "next"), BaseWithdrawn: st.Withdrawn,
+		}}}
+	case "skip":
+		return &command.Command{Body: &command.Command_SkipRun{SkipRun: &command.SkipRun{Job: job, Due: p.at(a, "due")}}}
+	case "trigger":
+		return &command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: job, Execution: a["id"], Key: a["key"], At: p.at(a, "at")}}}
+	case "start":
+		return &command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: job, ExpectAt: st.NextTrigger}}}
+	case "postpone":
+		return &command.Command{Body: &command.Command_MoveTrigger{MoveTrigger: &command.MoveTrigger{Job: job, Execution: exec, At: p.at(a, "at")}}}
+	case "level":
+		return &command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: uint32(p.int(a, "to"))}}}
+	case "show":
+		return nil
+	}
+	p.t.Fatalf("unknown verb %q", verb)
+	return nil
+}
+
+// term is the one that the log is in, unless a line names another.
+func (p *player) term(a map[string]string) uint64 {
+	if a["term"] == "" {
+		return 1
+	}
+	return uint64(p.int(a, "term"))
+}
+
+func (p *player) result(res *command.Result) {
+	if res.Code != command.Code_CODE_OK {
+		fmt.Fprintf(&p.out, "  = %s\n", strings.TrimPrefix(res.Code.String(), "CODE_"))
+	}
+	for _, a := range p.eff.Assigned {
+		fmt.Fprintf(&p.out, "  assigned: due %s to %s/%d, attempt %d, token %d, version %d\n",
+			short(a.Execution.Due), a.Execution.Node, a.Execution.Incarnation, a.Execution.Attempts, a.Execution.Token, a.Record.Version)
+	}
+	for _, list := range []struct {
+		what string
+		h    []command.Holding
+	}{{"recalled", p.eff.Recalled}, {"canceled", p.eff.Canceled}, {"revoked", p.eff.Revoked}} {
+		for _, h := range list.h {
+			due, _ := store.KeyDue(h.Exec)
+			fmt.Fprintf(&p.out, "  %s: due %s, token %d at %s/%d\n", list.what, short(due), h.Token, h.Node, h.Incarnation)
+		}
+	}
+	for _, c := range p.eff.Changes {
+		if c.Kind == command.ExecutionEnded {
+			fmt.Fprintf(&p.out, "  ended: due %s, %s\n", short(c.Execution.Due), outcomeText(c.Execution))
+		}
+	}
+}
+
+func short(ns int64) string { return strconv.FormatFloat(float64(ns)/1e9, 'f', -1, 64) }
+
+func outcomeText(x *store.Execution) string {
+	text := strings.ToLower(strings.TrimPrefix(x.Status.String(), "STATUS_"))
+	if x.Status == store.Status_STATUS_PENDING {
+		text += " " + strings.ToLower(strings.TrimPrefix(x.Wait.String(), "WAIT_"))
+	}
+	if x.Reason != store.Reason_REASON_NONE {
+		text += " (" + strings.ToLower(strings.TrimPrefix(x.Reason.String(), "REASON_")) + ")"
+	}
+	if x.RangeCount > 0 {
+		text += fmt.Sprintf(", %d instants to %s", x.RangeCount, short(x.RangeTo))
+	}
+	return text
+}
+
+func (p *player) show(job string) {
+	err := p.f.st.View(func(r *store.Reader) error {
+		st, err := r.Schedule(job)
+		if err != nil || st == nil {
+			return err
+		}
+		fmt.Fprintf(&p.out, "  next due %s, unfinished %d, buffered %d, runs %d\n", short(st.NextDue), st.Active, len(st.Buffer), st.Runs)
+		if st.Paused {
+			fmt.Fprintf(&p.out, "  paused until %s by %q: %s\n", short(st.PauseUntil), st.PauseActor, st.PauseNote)
+		}
+		if st.SkipDue != 0 {
+			fmt.Fprintf(&p.out, "  skips %s\n", short(st.SkipDue))
+		}
+		if st.Triggers > 0 {
+			fmt.Fprintf(&p.out, "  %d triggers wait, the next one is looked at %s\n", st.Triggers, short(st.NextTrigger))
+		}
+		if st.CatchingUp {
+			fmt.Fprintf(&p.out, "  catching up, %d so far\n", st.CaughtUp)
+		}
+		rec, err := r.Job(job)
+		if by := SucceedBy(rec.GetDefinition(), st); by != 0 {
+			fmt.Fprintf(&p.out, "  to succeed by %s\n", short(by))
+		}
+		if err != nil {
+			return err
+		}
+		return r.Executions(job, "", func(exec string, x *store.Execution) (bool, error) {
+			fmt.Fprintf(&p.out, "  due %s: %s, attempts %d\n", short(x.Due), outcomeText(x), x.Attempts)
+			if x.Parents > 0 {
+				fmt.Fprintf(&p.out, "    follows %d ends, depth %d\n", x.Parents, x.Depth)
+			}
+			return true, r.Parents(job, exec, 0, func(_ uint64, one *store.Parent) (bool, error) {
+				fmt.Fprintf(&p.out, "    %s %s at %s, end %d\n", one.Job, outcomeText(&store.Execution{Status: one.Status, Reason: one.Reason}), short(one.EndedAt), one.Sequence)
+				return true, nil
+			})
+		})
+	})
+	if err != nil {
+		p.t.Fatal(err)
+	}
+}

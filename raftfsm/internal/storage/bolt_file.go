@@ -1,0 +1,311 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/fnv"
+	"io"
+	"os"
+	"slices"
+)
+
+// boltFile checks the pages of a Bolt file before Bolt opens it. Bolt trusts its pages. A flipped
+// bit makes it panic, partly in its own goroutines, or fault on its memory map. Either ends your
+// program. boltFile reads the file without a memory map, and verifies that the pages below the
+// newest meta page are a well-formed tree. The values have their own checksums.
+type boltFile struct {
+	f         io.ReaderAt
+	size      int64
+	pageSize  int
+	pages     uint64 // number of pages in use; all references are below
+	usedPages map[uint64]struct{}
+	buckets   map[string][]string     // keys of the small buckets; "" is the root
+	onEntry   func(key, value []byte) // receives the entries of the log, in order; may be nil
+}
+
+// All names that raft-boltdb, Raft and this package use in the file. Others are an error, because
+// a value with a damaged name would count as absent.
+var (
+	boltBuckets = []string{"conf", "logs"}
+	boltKeys    = []string{keyLogID, keyNodeID, "CurrentTerm", "LastVoteCand", "LastVoteTerm"}
+)
+
+const (
+	boltMagic      = 0xED0CDAED
+	boltVersion    = 2
+	boltPageHeader = 16
+	boltElement    = 16
+	boltMetaSize   = 64
+	boltBranch     = 0x01
+	boltLeaf       = 0x02
+	boltMeta       = 0x04
+	boltNoFreelist = ^uint64(0)
+)
+
+var errBoltMeta = errors.New("no valid meta page")
+
+type boltHeader struct {
+	pageSize int
+	root     uint64
+	freelist uint64
+	pages    uint64
+	txid     uint64
+}
+
+// checkBoltFile returns nil if Bolt can open the file safely.
+func checkBoltFile(path string) error { return readBoltFile(path, nil) }
+
+// readBoltFile checks the structure of a Bolt file, which is what raft.db is, and passes the
+// entries of the log to a function. Bolt itself may end the process if a file is damaged.
+func readBoltFile(path string, entry func(key, value []byte)) error {
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	defer f.Close()
+	info, err := f.Stat()
+	if err != nil {
+		return err
+	}
+	b := &boltFile{f: f, size: info.Size(), usedPages: map[uint64]struct{}{}, buckets: map[string][]string{}, onEntry: entry}
+	h, err := b.newestMeta()
+	if err != nil {
+		return err
+	}
+	b.pageSize, b.pages = h.pageSize, h.pages
+	if int64(h.pages)*int64(h.pageSize) > b.size || int64(h.pages) < 0 {
+		return fmt.Errorf("truncated: %d pages of %d bytes do not fit into %d bytes", h.pages, h.pageSize, b.size)
+	}
+	if h.freelist != boltNoFreelist {
+		return fmt.Errorf("unexpected free list at page %d", h.freelist)
+	}
+	if _, err := b.checkTree(h.root, nil, nil, "", 0); err != nil {
+		return err
+	}
+	return b.checkNames()
+}
+
+// checkNames checks the names of buckets and settings.
+func (b *boltFile) checkNames() error {
+	if !slices.Equal(b.buckets[""], boltBuckets) {
+		return fmt.Errorf("holds the buckets %q instead of %q", b.buckets[""], boltBuckets)
+	}
+	for _, key := range b.buckets["conf"] {
+		if !slices.Contains(boltKeys, key) {
+			return fmt.Errorf("holds the unknown setting %q", key)
+		}
+	}
+	return nil
+}
+
+// newestMeta returns the meta page that Bolt uses. A file has two, which are written in turns, and
+// the newest valid one counts.
+func (b *boltFile) newestMeta() (boltHeader, error) {
+	first, err := b.readMeta(0)
+	if err == nil {
+		if second, err := b.readMeta(int64(first.pageSize)); err == nil && second.txid > first.txid {
+			return second, nil
+		}
+		return first, nil
+	}
+	for size := int64(1 << 10); size <= 16<<20; size <<= 1 {
+		if second, err := b.readMeta(size); err == nil && int64(second.pageSize) == size {
+			return second, nil
+		}
+	}
+	return boltHeader{}, err
+}
+
+// readMeta reads the meta page at an offset. It returns an error unless the page is valid.
+func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
+	var p [boltPageHeader + boltMetaSize]byte
+	if _, err := b.f.ReadAt(p[:], offset); err != nil {
+		return boltHeader{}, fmt.Errorf("%w: %v", errBoltMeta, err)
+	}
+	m := p[boltPageHeader:]
+	u32, u64 := binary.NativeEndian.Uint32, binary.NativeEndian.Uint64
+	if u32(m) != boltMagic || u32(m[4:]) != boltVersion {
+		return boltHeader{}, fmt.Errorf("%w: not a Bolt file of version %d", errBoltMeta, boltVersion)
+	}
+	sum := fnv.New64a()
+	_, _ = sum.Write(m[:56])
+	if u64(m[56:]) != sum.Sum64() {
+		return boltHeader{}, fmt.Errorf("%w: %w", errBoltMeta, errChecksum)
+	}
+	h := boltHeader{
+		pageSize: int(u32(m[8:])),
+		root:     u64(m[16:]),
+		freelist: u64(m[32:]),
+		pages:    u64(m[40:]),
+		txid:     u64(m[48:]),
+	}
+	if h.pageSize < 1<<10 || h.pageSize > 16<<20 || h.pageSize&(h.pageSize-1) != 0 {
+		return boltHeader{}, fmt.Errorf("%w: page size %d", errBoltMeta, h.pageSize)
+	}
+	return h, nil
+}
+
+// checkTree checks a page and all pages below it. Their keys must lie in [from, to). It returns the
+// last key.
+func (b *boltFile) checkTree(id uint64, from, to []byte, bucket string, depth int) ([]byte, error) {
+	if depth > 32 {
+		return nil, fmt.Errorf("page %d: tree too deep", id)
+	}
+	p, err := b.readPage(id)
+	if err != nil {
+		return nil, err
+	}
+	last, err := b.checkElements(p, from, to, bucket, depth)
+	if err != nil {
+		return nil, fmt.Errorf("page %d: %w", id, err)
+	}
+	return last, nil
+}
+
+// readPage reads a page, with those that continue it, and marks them as used. A page that is used
+// twice is an error.
+func (b *boltFile) readPage(id uint64) ([]byte, error) {
+	if id < 2 || id >= b.pages {
+		return nil, fmt.Errorf("page %d: reference out of bounds", id)
+	}
+	offset := int64(id) * int64(b.pageSize)
+	p := make([]byte, b.pageSize)
+	if _, err := b.f.ReadAt(p, offset); err != nil {
+		return nil, fmt.Errorf("page %d: %w", id, err)
+	}
+	overflow := uint64(binary.NativeEndian.Uint32(p[12:]))
+	if got := binary.NativeEndian.Uint64(p); got != id {
+		return nil, fmt.Errorf("page %d: calls itself %d", id, got)
+	}
+	if id+overflow >= b.pages {
+		return nil, fmt.Errorf("page %d: overflow out of bounds", id)
+	}
+	for i := id; i <= id+overflow; i++ {
+		if _, ok := b.usedPages[i]; ok {
+			return nil, fmt.Errorf("page %d: used twice", i)
+		}
+		b.usedPages[i] = struct{}{}
+	}
+	if overflow == 0 {
+		return p, nil
+	}
+	p = make([]byte, (1+int(overflow))*b.pageSize)
+	if _, err := b.f.ReadAt(p, offset); err != nil {
+		return nil, fmt.Errorf("page %d: %w", id, err)
+	}
+	return p, nil
+}
+
+// checkElements checks the elements of a page: the order of the keys, the values, and the pages
+// below. It returns the last key. A small bucket has its only page within the page of its parent.
+func (b *boltFile) checkElements(p []byte, from, to []byte, bucket string, depth int) ([]byte, error) {
+	if len(p) < boltPageHeader {
+		return nil, errors.New("too short for a page")
+	}
+	flags, count := binary.NativeEndian.Uint16(p[8:]), int(binary.NativeEndian.Uint16(p[10:]))
+	if flags != boltBranch && flags != boltLeaf {
+		return nil, fmt.Errorf("unexpected type %#x", flags)
+	}
+	if boltPageHeader+count*boltElement > len(p) {
+		return nil, fmt.Errorf("%d elements do not fit", count)
+	}
+	if flags == boltBranch && count == 0 {
+		return nil, errors.New("branch without children")
+	}
+	last := from
+	for i := range count {
+		key, rest, err := boltItem(p, i, flags == boltLeaf)
+		if err != nil {
+			return nil, err
+		}
+		if order := bytes.Compare(last, key); order > 0 || i > 0 && order == 0 || to != nil && bytes.Compare(key, to) >= 0 {
+			return nil, fmt.Errorf("element %d: key out of order", i)
+		}
+		last = key
+		if flags == boltLeaf {
+			err = b.checkValue(key, rest, bucket, depth)
+		} else {
+			last, err = b.checkChild(p, i, key, to, bucket, depth)
+		}
+		if err != nil {
+			return nil, fmt.Errorf("element %d: %w", i, err)
+		}
+	}
+	return last, nil
+}
+
+// boltValue is a leaf element's value and whether it is a bucket.
+type boltValue struct {
+	bucket bool
+	data   []byte
+}
+
+// boltItem returns the key of the i-th element of a page. On a leaf it also returns the value.
+func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
+	at := boltPageHeader + i*boltElement
+	e := p[at:]
+	u32 := func(off int) int64 { return int64(binary.NativeEndian.Uint32(e[off:])) }
+	var flags, pos, ksize, vsize int64
+	if leaf {
+		flags, pos, ksize, vsize = u32(0), u32(4), u32(8), u32(12)
+	} else {
+		pos, ksize = u32(0), u32(4)
+	}
+	start := int64(at) + pos
+	if start+ksize+vsize > int64(len(p)) || start < boltPageHeader || ksize == 0 {
+		return nil, boltValue{}, fmt.Errorf("element %d: out of bounds", i)
+	}
+	if flags > 1 {
+		return nil, boltValue{}, fmt.Errorf("element %d: unexpected flags %#x", i, flags)
+	}
+	key := p[start : start+ksize]
+	return key, boltValue{bucket: flags == 1, data: p[start+ksize : start+ksize+vsize]}, nil
+}
+
+// checkChild descends from the i-th element of a branch page.
+func (b *boltFile) checkChild(p []byte, i int, key, to []byte, bucket string, depth int) ([]byte, error) {
+	id := binary.NativeEndian.Uint64(p[boltPageHeader+i*boltElement+8:])
+	if i+1 < int(binary.NativeEndian.Uint16(p[10:])) {
+		next, _, err := boltItem(p, i+1, false)
+		if err != nil {
+			return nil, err
+		}
+		to = next
+	}
+	return b.checkTree(id, key, to, bucket, depth+1)
+}
+
+// checkValue checks a value on a leaf. If that is a bucket, it checks all that is in it.
+func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int) error {
+	if v.bucket != (bucket == "") {
+		return errors.New("bucket and value mixed up")
+	}
+	if bucket == "logs" {
+		if len(key) != 8 {
+			return errors.New("malformed log index")
+		}
+		if b.onEntry != nil {
+			b.onEntry(key, v.data)
+		}
+		return nil
+	}
+	b.buckets[bucket] = append(b.buckets[bucket], string(key))
+	if !v.bucket {
+		return nil
+	}
+	if len(v.data) < boltPageHeader {
+		return errors.New("bucket out of bounds")
+	}
+	if root := binary.NativeEndian.Uint64(v.data); root != 0 {
+		_, err := b.checkTree(root, nil, nil, string(key), depth+1)
+		return err
+	}
+	inline := v.data[boltPageHeader:]
+	if len(inline) < boltPageHeader || binary.NativeEndian.Uint64(inline) != 0 || binary.NativeEndian.Uint16(inline[8:]) != boltLeaf {
+		return errors.New("malformed inline bucket")
+	}
+	_, err := b.checkElements(inline, nil, nil, string(key), depth+1)
+	return err
+}

@@ -1,0 +1,45 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/hashicorp/raft"
+)
+
+// Detach makes a node the only member of its cluster, in a copy of its directory. It returns the
+// name of the node. A node that is alone already stays as it is. The error is fs.ErrNotExist if the
+// directory has no log.
+func Detach(cfg Config) (node string, err error) {
+	if _, err := os.Stat(filepath.Join(cfg.Dir, logName)); err != nil {
+		return "", err
+	}
+	r := &recovery{cfg: &cfg, log: cfg.Logger}
+	defer func() { err = errors.Join(err, r.release()) }()
+	for _, step := range []func() error{r.lockDir, r.readLog, r.readSnapshots, r.walkLog, r.leaveCluster} {
+		if err := step(); err != nil {
+			return "", err
+		}
+	}
+	if r.evidence.logAbsent {
+		return "", fs.ErrNotExist
+	}
+	return r.nodeID, nil
+}
+
+// leaveCluster replaces the members of the cluster by this node, as a recovery from the loss of
+// their majority does.
+func (r *recovery) leaveCluster() error {
+	alone := len(r.conf.Servers) == 1 && r.conf.Servers[0].ID == raft.ServerID(r.nodeID)
+	if alone || r.evidence.logAbsent {
+		return nil
+	}
+	conf := memberList{{Node: r.nodeID}}.configuration(EpochOf(r.conf).Number() + 1)
+	if err := r.replaceConfiguration(conf); err != nil {
+		return err
+	}
+	r.conf, r.confKnown = conf, true
+	return r.removeEarlierEpochs()
+}

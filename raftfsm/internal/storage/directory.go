@@ -1,0 +1,220 @@
+package storage
+
+import (
+	"crypto/rand"
+	"encoding/hex"
+	"errors"
+	"fmt"
+	"log/slog"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Config says which directory to open, and how.
+type Config struct {
+	Dir string
+	// Node is the name that the directory must have. If it is empty, the node takes the name in the
+	// directory, or a random one for a new directory.
+	Node string
+	// Cluster is nil for a node that is alone.
+	Cluster *Cluster
+	// TrustView lets Open start a new log from the state if raft.db is missing or damaged.
+	TrustView bool
+	// LockTimeout is how long to wait for another process to release Dir.
+	LockTimeout time.Duration
+	// Level is the highest feature level that this program knows.
+	Level uint32
+	// SnapshotBytes is how many bytes of log entries make a new snapshot due.
+	SnapshotBytes int64
+	Guard         store.GuardOptions
+
+	Logger     *slog.Logger
+	RaftLogger hclog.Logger
+	// OnCorrupt is called when the state is damaged, and OnFailed when it cannot be written any
+	// more. Both may be called while Open runs.
+	OnCorrupt, OnFailed func(error)
+
+	// Busy, NoCompaction and NoSync are options of the store; NoSync applies to the log, too.
+	Busy         func(within time.Duration) bool
+	NoCompaction bool
+	NoSync       bool
+
+	// BeforeWrite is called before entries are written to the log, once the directory is open. If
+	// it returns an error, the write fails with it. For tests.
+	BeforeWrite func() error
+	// AtStep is called between the steps of a quorum recovery. For tests, which end the
+	// process there.
+	AtStep func(step string) error
+}
+
+// Cluster has what the files of a cluster member depend on.
+type Cluster struct {
+	ID     string
+	LogID  string // the same on every node
+	Worker bool
+	// Configuration lists the members of a new cluster.
+	Configuration raft.Configuration
+	// MayForm is called for a new directory, and returns when the node may begin. join reports
+	// whether it joins an existing cluster instead of forming one with the other nodes. waited is
+	// how long Open has waited already.
+	MayForm func(waited time.Duration) (join bool, err error)
+	// Answers reports whether a process of that node runs and has state.
+	Answers func(node string) bool
+	// Learn records the address of a node.
+	Learn func(node, addr string)
+}
+
+// Directory holds what Raft needs: open files, or their replacement in memory.
+type Directory struct {
+	Node      string // the name of the node
+	Epoch     mesh.Epoch
+	State     *store.Store
+	Log       *LogStore
+	Snapshots raft.SnapshotStore
+	Guard     *store.Guard // nil in memory
+
+	// RestoreSnapshot tells Raft to restore its newest snapshot when it starts.
+	RestoreSnapshot bool
+	// Recovered says what was repaired, "" if nothing was.
+	Recovered string
+	// Waited is how long another process kept the directory locked.
+	Waited time.Duration
+
+	path string
+	lock *store.DirLock // nil in memory
+	last uint64         // entry that the files hold
+}
+
+// Open opens the directory of a node, and repairs it where that loses no acknowledged write.
+// Otherwise it returns a DamageError.
+func Open(cfg Config) (*Directory, error) {
+	r := &recovery{cfg: &cfg, log: cfg.Logger}
+	err := r.run()
+	if err == nil {
+		err = r.prepareLog()
+	}
+	if err != nil {
+		return nil, errors.Join(err, r.release())
+	}
+	d := &Directory{
+		Node: r.nodeID, State: r.state, Log: r.logs, Snapshots: r.snaps, Guard: r.guard, lock: r.lock,
+		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waited, path: cfg.Dir, last: r.plan.reach,
+	}
+	if r.confKnown {
+		d.Epoch = EpochOf(r.conf)
+	}
+	return d, nil
+}
+
+// prepareLog prepares the log for Raft: it must keep the entries that snapshots need, and it has a
+// reserve of disk space for the time when the disk is full.
+func (r *recovery) prepareLog() error {
+	logs, snaps := r.logs, r.snaps
+	snaps.completed = logs.snapshotTaken
+	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
+	logs.beforeWrite = r.cfg.BeforeWrite
+	size := r.guard.Reserve()
+	if size <= 0 {
+		return nil
+	}
+	reserve, err := openLogReserve(logs.path, size)
+	if err != nil {
+		return err
+	}
+	reserve.fill()
+	logs.reserve, logs.diskFull = reserve, r.guard.Full
+	return nil
+}
+
+// OpenMemory is like Open, for a node that keeps nothing on disk. Log and state begin empty.
+func OpenMemory(cfg Config) (*Directory, error) {
+	state, err := store.Open(store.Options{
+		InMemory: true, Logger: cfg.Logger, OnCorrupt: cfg.OnCorrupt, OnFailed: cfg.OnFailed,
+		Busy: cfg.Busy, NoCompaction: cfg.NoCompaction,
+	})
+	if err != nil {
+		return nil, err
+	}
+	d := &Directory{Node: cfg.Node, State: state, Epoch: mesh.Unrecovered}
+	if d.Node == "" {
+		d.Node = randomID()
+	}
+	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
+	d.Snapshots = &memorySnapshots{completed: d.Log.snapshotTaken}
+	join, err := cfg.mayForm(0)
+	if err != nil {
+		return nil, errors.Join(err, state.Close())
+	}
+	conf := cfg.firstConfiguration(d.Node)
+	first := &conf
+	if join {
+		first, d.Epoch = nil, ""
+	}
+	c := &createLog{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
+	if err := errors.Join(c.writeTo(d.Log, first), state.SetLogID(c.logID)); err != nil {
+		return nil, errors.Join(err, state.Close())
+	}
+	d.Log.beforeWrite = cfg.BeforeWrite
+	return d, nil
+}
+
+// CheckStart returns an error if Raft has started with less than the files hold.
+func (d *Directory) CheckStart(last uint64) error {
+	if last >= d.last {
+		return nil
+	}
+	return &DamageError{Path: d.path, Remedy: remedyBackup,
+		Reason: fmt.Sprintf("Raft starts at entry %d, the log and the snapshots go to %d", last, d.last)}
+}
+
+// Close closes the files of a directory on which no Raft runs, and unlocks it.
+func (d *Directory) Close() error {
+	err := errors.Join(d.State.Close(), d.Log.Close())
+	d.Unlock()
+	return err
+}
+
+// Unlock releases the directory to other processes.
+func (d *Directory) Unlock() {
+	if d.lock != nil {
+		d.lock.Unlock()
+	}
+}
+
+// mayForm calls Cluster.MayForm. A node that is alone may begin at once.
+func (c *Config) mayForm(waited time.Duration) (join bool, err error) {
+	if c.Cluster == nil {
+		return false, nil
+	}
+	return c.Cluster.MayForm(waited)
+}
+
+// firstConfiguration lists the members that a new directory begins with.
+func (c *Config) firstConfiguration(node string) raft.Configuration {
+	if c.Cluster != nil {
+		return c.Cluster.Configuration
+	}
+	return raft.Configuration{Servers: []raft.Server{{
+		Suffrage: raft.Voter, ID: raft.ServerID(node), Address: raft.ServerAddress(node),
+	}}}
+}
+
+// newLogID returns the ID for the log of a new directory. All members of a cluster use the same.
+func (c *Config) newLogID() string {
+	if c.Cluster != nil {
+		return c.Cluster.LogID
+	}
+	return randomID()
+}
+
+// randomID returns 16 random bytes in hexadecimal.
+func randomID() string {
+	var b [16]byte
+	_, _ = rand.Read(b[:]) // never fails
+	return hex.EncodeToString(b[:])
+}

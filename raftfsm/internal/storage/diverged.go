@@ -1,0 +1,47 @@
+package storage
+
+import (
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store"
+)
+
+// divergedName is the file that marks a directory whose content must not be used again, because it
+// has diverged from that of the other members. It says why.
+const divergedName = "diverged"
+
+// MarkDiverged makes the next start move the content of a directory to quarantine and join
+// the cluster with an empty one.
+func MarkDiverged(dir, reason string) error {
+	return store.WriteDurably(filepath.Join(dir, divergedName), []byte(reason+"\n"))
+}
+
+// quarantineDiverged is for a node whose state had diverged from that of the others, so that the
+// last process stopped. It moves the node's files to quarantine, and the node joins again with an
+// empty directory.
+//
+// Log and snapshots go with the state, because a snapshot may have the same fault. If the process
+// ends meanwhile, the next start completes it.
+func (r *recovery) quarantineDiverged() error {
+	name := filepath.Join(r.cfg.Dir, divergedName)
+	why, err := os.ReadFile(name)
+	if errors.Is(err, fs.ErrNotExist) || r.cfg.Cluster == nil {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	to, err := store.QuarantineFiles(r.cfg.Dir, []string{logName, snapshotDir, "state"}, string(why), nil)
+	if err != nil {
+		return err
+	}
+	r.log.Warn("chronos: this node had diverged; moved its files to quarantine, joining with an empty directory", "moved_to", to, "reason", string(why))
+	if err := os.Remove(name); err != nil {
+		return err
+	}
+	return disk.SyncDir(r.cfg.Dir)
+}

@@ -1,0 +1,94 @@
+package storage
+
+import (
+	"cmp"
+	"crypto/sha256"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// Each recovery of a cluster from the loss of its majority begins an epoch. Raft's
+// configuration has it in the addresses of the servers: "a" before the first recovery, then
+// "a@2-5f0c93a1b2c4". So members and epoch change in one step, and a node that joins receives
+// both. Nobody dials these addresses: the mesh knows where a node is.
+const epochMark = "@"
+
+// Address returns the address of a node in a configuration of an epoch.
+func Address(node string, e mesh.Epoch) raft.ServerAddress {
+	if e == mesh.Unrecovered || e == "" {
+		return raft.ServerAddress(node)
+	}
+	return raft.ServerAddress(node + epochMark + string(e))
+}
+
+// EpochOf returns the epoch of a configuration, "" if the configuration is empty. A cluster begins
+// a new epoch when it is recovered after the loss of its majority. The addresses in the
+// configuration name it; if they differ, the newest epoch counts.
+func EpochOf(conf raft.Configuration) (e mesh.Epoch) {
+	for _, s := range conf.Servers {
+		of := mesh.Unrecovered
+		if _, text, ok := strings.Cut(string(s.Address), epochMark); ok {
+			of = mesh.Epoch(text)
+		}
+		if e == "" || of.Number() > e.Number() {
+			e = of
+		}
+	}
+	return e
+}
+
+// memberList is the content of a peers file.
+type memberList []listedMember
+
+type listedMember struct {
+	Node   string `json:"node"`
+	Addr   string `json:"addr"`
+	Worker bool   `json:"worker"`
+}
+
+// epoch returns the epoch that the recovery with this number begins. Survivors with the same list
+// get the same epoch, whatever addresses they list.
+func (s memberList) epoch(number uint64) mesh.Epoch {
+	h := sha256.New()
+	for _, m := range s.sorted() {
+		fmt.Fprintf(h, "%s %t\n", m.Node, m.Worker)
+	}
+	return mesh.Epoch(fmt.Sprintf("%d-%x", number, h.Sum(nil)[:6]))
+}
+
+// configuration lists the members after the recovery with this number.
+func (s memberList) configuration(number uint64) (conf raft.Configuration) {
+	e := s.epoch(number)
+	for _, m := range s.sorted() {
+		suffrage := raft.Voter
+		if m.Worker {
+			suffrage = raft.Nonvoter
+		}
+		conf.Servers = append(conf.Servers, raft.Server{Suffrage: suffrage, ID: raft.ServerID(m.Node), Address: Address(m.Node, e)})
+	}
+	return conf
+}
+
+func (s memberList) sorted() memberList {
+	return slices.SortedFunc(slices.Values(s), func(a, b listedMember) int { return cmp.Compare(a.Node, b.Node) })
+}
+
+// contains reports whether a node is listed.
+func (s memberList) contains(node string) bool {
+	return slices.ContainsFunc(s, func(m listedMember) bool { return m.Node == node })
+}
+
+// isEpochOf reports whether a configuration is the result of a recovery with this list.
+func (s memberList) isEpochOf(conf raft.Configuration) bool {
+	number := EpochOf(conf).Number()
+	if number == 0 {
+		return false
+	}
+	byName := slices.SortedFunc(slices.Values(conf.Servers), func(a, b raft.Server) int { return cmp.Compare(a.ID, b.ID) })
+	return slices.Equal(byName, s.configuration(number).Servers)
+}

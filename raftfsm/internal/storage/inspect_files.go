@@ -1,0 +1,255 @@
+package storage
+
+import (
+	"fmt"
+)
+
+// evidence is what the files of a directory say before anything is changed. Log and snapshots
+// are the truth, and the state results from them. But if the state is intact and the log is
+// not, the state may have what the log has lost.
+type evidence struct {
+	dir         string
+	logAbsent   bool       // there is no raft.db, or none that can be used
+	log         logExtent  // what raft.db holds
+	snapshots   []snapshot // newest first
+	state       stateFound
+	knownIndex  uint64 // highest entry that any file mentions
+	storedIndex uint64 // last entry that raft.db once had and has lost; 0 if it has lost none
+	trustState  bool   // see Config.TrustView
+	clustered   bool   // the node is a cluster member, so its log may be empty until the leader sends entries
+}
+
+// logExtent is the range of entries in raft.db.
+type logExtent struct {
+	id          string
+	first, last uint64 // 0: no entries
+	intactFrom  uint64 // entries from here to last are intact and without a gap; last+1 if last is damaged
+	reason      string // why entries before intactFrom cannot be used
+	term        uint64 // of the last entry
+	// hasCommand reports whether entries from..to contain a command, or cannot be read.
+	hasCommand func(from, to uint64) bool
+}
+
+type snapshot struct {
+	id          string
+	logID       string
+	index, term uint64
+	verify      func() error // reads the whole snapshot
+}
+
+// stateFound is the state in state/.
+type stateFound struct {
+	err         error // it is damaged
+	logID       string
+	index       uint64 // applied
+	term        uint64
+	otherTerm   bool   // the log has another term at index
+	suspicion   string // why it must be rebuilt, if that is possible
+	verifyFirst bool   // it stays only if all of it is verified
+	missing     bool   // there was no state/ at all
+}
+
+// plan says how to make the directory usable.
+type plan struct {
+	fresh            bool     // a new directory
+	newLog           bool     // put a new log in place
+	quarantine       string   // why the state is moved to quarantine; "" if it stays
+	restore          bool     // Raft restores its newest snapshot
+	verify           bool     // verify the state before it is used
+	snapshotState    bool     // write a snapshot of the state and let Raft start there
+	damagedSnapshots []string // to be moved to quarantine
+	logID            string   // of the new log; "" for a new one
+	reach            uint64   // entry that Raft must have after its start
+	reason           string   // what needs repair, for the log; "" if nothing does
+}
+
+// coversAfter reports whether the log has every entry after base.
+func (l logExtent) coversAfter(base uint64) bool {
+	if l.last <= base && base > 0 {
+		return true
+	}
+	return l.first > 0 && l.first <= base+1 && l.intactFrom <= base+1
+}
+
+// choosePlan decides how to make the directory usable: keep the state, rebuild it from snapshot and
+// log, or begin with an empty one. It only decides, and changes nothing.
+func (e *evidence) choosePlan() (plan, error) {
+	if e.logAbsent {
+		return e.planWithoutLog()
+	}
+	if e.clustered && e.knownIndex == 0 && e.state.err == nil {
+		return plan{}, nil
+	}
+	if v := e.state; v.err == nil && v.index > 0 && v.logID != "" && v.logID != e.log.id {
+		return plan{}, &DamageError{Path: e.dir, Remedy: remedyMixedFiles,
+			Reason: fmt.Sprintf("state/ belongs to log %s, raft.db is log %s: the directory is a mixture of two", v.logID, e.log.id)}
+	}
+	if why := e.whyReplaceState(); why != "" || e.state.index == 0 {
+		return e.planToRebuildState(why)
+	}
+	if e.state.suspicion != "" {
+		if p, err := e.planToRebuildState(e.state.suspicion); err == nil {
+			return p, nil
+		}
+	}
+	p, err := e.planToKeepState()
+	p.verify = p.verify || e.state.suspicion != "" || e.state.verifyFirst
+	return p, err
+}
+
+// whyReplaceState returns why the state must be replaced, "" if it need not be.
+func (e *evidence) whyReplaceState() string {
+	v := e.state
+	switch {
+	case v.err != nil:
+		return v.err.Error()
+	case v.index == 0:
+		return "" // it is empty
+	case v.logID == "":
+		return "it does not say which log it belongs to"
+	case v.otherTerm:
+		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", v.index, v.term)
+	case v.index < e.newestSnapshot() && e.log.hasCommand(v.index+1, e.newestSnapshot()):
+		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", v.index, e.newestSnapshot())
+	}
+	return ""
+}
+
+func (e *evidence) newestSnapshot() uint64 {
+	if len(e.snapshots) == 0 {
+		return 0
+	}
+	return e.snapshots[0].index
+}
+
+// planToKeepState plans to keep the state. Raft starts from the newest snapshot and replays entries that
+// the state has already, and the state machine skips them.
+//
+// The log may lack some of these entries, because it has lost its end or an old entry is damaged.
+// Then Raft gets a snapshot of the state to start from. That loses no acknowledged write, because
+// each is in the state before its caller gets an answer. But after a power failure the state may be
+// older, so it must have every entry that any file mentions.
+func (e *evidence) planToKeepState() (plan, error) {
+	v, l := e.state, e.log
+	newest := e.newestSnapshot()
+	if l.coversAfter(newest) && max(v.index, e.knownIndex) <= max(l.last, newest) {
+		return plan{reach: max(l.last, newest)}, nil
+	}
+	if l.coversAfter(v.index) && v.index >= newest && e.knownIndex <= max(l.last, v.index) {
+		why := fmt.Sprintf("raft.db ends at entry %d, the state at %d", l.last, v.index)
+		if v.index <= l.last {
+			why = "raft.db: " + l.reason
+		}
+		return plan{snapshotState: true, verify: true, reach: max(l.last, v.index), reason: why}, nil
+	}
+	return plan{}, e.errUnrecoverable(l.reason)
+}
+
+// planToRebuildState returns the plan to rebuild the state from the newest intact snapshot and the
+// log. It returns an error if these do not have everything that was acknowledged.
+func (e *evidence) planToRebuildState(why string) (plan, error) {
+	p := plan{quarantine: why, reason: why}
+	if why == "" && e.state.missing && (len(e.snapshots) > 0 || e.log.first > 0 && e.log.hasCommand(e.log.first, e.log.last)) {
+		p.reason = "the state is gone"
+	}
+	for _, s := range e.snapshots {
+		if err := s.verify(); err != nil {
+			p.damagedSnapshots = append(p.damagedSnapshots, s.id)
+			continue
+		}
+		if !e.log.coversAfter(s.index) || e.knownIndex > max(e.log.last, s.index) {
+			return plan{}, e.errUnrecoverable(why)
+		}
+		p.restore, p.reach = true, max(e.log.last, s.index)
+		return p, nil
+	}
+	if e.log.first != 1 || !e.log.coversAfter(0) || e.knownIndex > e.log.last {
+		return plan{}, e.errUnrecoverable(why)
+	}
+	p.reach = e.log.last
+	return p, nil
+}
+
+// planWithoutLog returns the plan for a directory without a usable raft.db. A new directory gets
+// one. In any other, acknowledged writes may be missing: it is repaired only with TrustView, from
+// the state or else the newest intact snapshot.
+func (e *evidence) planWithoutLog() (plan, error) {
+	if e.knownIndex == 0 && e.state.err == nil {
+		return plan{fresh: true, newLog: true}, nil
+	}
+	if !e.trustState {
+		return plan{}, &DamageError{Path: e.dir + "/raft.db", Reason: "missing or unusable, but the directory is not a new one", Remedy: remedyNoLog}
+	}
+	if e.stateFaultAlone() == "" && e.state.index >= e.newestSnapshot() {
+		p := plan{newLog: true, snapshotState: true, verify: true, reach: e.state.index, reason: reasonNewLog}
+		for _, s := range e.snapshots {
+			p.damagedSnapshots = append(p.damagedSnapshots, s.id)
+		}
+		return p, nil
+	}
+	p := plan{newLog: true}
+	for _, s := range e.snapshots {
+		if s.verify() == nil {
+			p.logID, p.quarantine, p.restore = s.logID, "behind its snapshot, or damaged", true
+			p.reach, p.reason = s.index, reasonNewLog
+			return p, nil
+		}
+		p.damagedSnapshots = append(p.damagedSnapshots, s.id)
+	}
+	return plan{}, e.errUnrecoverable("neither the state nor a snapshot is intact")
+}
+
+// stateFaultAlone returns why the state cannot be used without a log, "" if it can.
+func (e *evidence) stateFaultAlone() string {
+	if e.state.err != nil {
+		return e.state.err.Error()
+	}
+	if e.state.index == 0 {
+		return "it is empty"
+	}
+	return ""
+}
+
+const (
+	reasonNewLog     = "a new raft.db was asked for"
+	remedyMixedFiles = "Put the files of one node back together; or move state/ away, to have it rebuilt from raft.db and snapshots/; " +
+		"or open once with TrustView, to keep state/ and begin a new log"
+	remedyNoLog = "Put raft.db back from a copy of the whole directory; or, when the state in state/ is the newest there is, " +
+		"open once with TrustView: what is in the state is kept, and a new log begins there"
+	remedyOlderLog = "Nothing was changed. Put the whole directory back from a backup; or open once with TrustView, to go on without what is lost"
+	remedyRejoin   = "Nothing was changed. Move the directory away and start the node with an empty one: it joins the others again"
+	remedyBackup   = "Nothing was changed. Put the whole directory back from a backup, or move it away to begin with an empty one"
+)
+
+// errUnrecoverable returns the error for a directory whose log, snapshots and state together do not
+// have everything that was acknowledged. It says what is there, what is missing, and what to do.
+func (e *evidence) errUnrecoverable(why string) error {
+	reason := fmt.Sprintf("the state cannot be put together: snapshots %v, log entries %d to %d", e.snapshotIndexes(), e.log.first, e.log.last)
+	if e.log.reason != "" {
+		reason += fmt.Sprintf(" (%s)", e.log.reason)
+	}
+	if e.state.err == nil {
+		reason += fmt.Sprintf(", state at %d", e.state.index)
+	}
+	remedy := remedyBackup
+	if e.storedIndex > max(e.log.last, e.newestSnapshot()) && (e.state.err != nil || e.storedIndex > e.state.index) {
+		reason += fmt.Sprintf(", entry %d was stored in raft.db and is not there any more", e.storedIndex)
+		if remedy = remedyOlderLog; e.clustered {
+			remedy = remedyRejoin
+		}
+	} else if e.knownIndex > 0 {
+		reason += fmt.Sprintf(", entry %d existed", e.knownIndex)
+	}
+	if why != "" && why != e.log.reason {
+		reason += "; " + why
+	}
+	return &DamageError{Path: e.dir, Reason: reason, Remedy: remedy}
+}
+
+func (e *evidence) snapshotIndexes() []uint64 {
+	var out []uint64
+	for _, s := range e.snapshots {
+		out = append(out, s.index)
+	}
+	return out
+}

@@ -1,0 +1,79 @@
+package storage
+
+import (
+	"encoding/json"
+	"errors"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// levelAgeName is the file that keeps the age of a feature level. It is not a record of
+	// the state, because an older release would not know it.
+	levelAgeName = "level.json"
+	// longestStop is the longest time between two processes that counts. A longer one is
+	// more likely a wrong clock, such as that of a machine that boots in 1970.
+	longestStop = 30 * 24 * time.Hour
+	// oldestAge is the highest age that is accepted from the file, far above any rollback period.
+	oldestAge = 10 * 365 * 24 * time.Hour
+)
+
+// LevelAge is how long all members of a cluster have known a feature level.
+type LevelAge struct {
+	Level uint32        `json:"level"`
+	Age   time.Duration `json:"age"` // in nanoseconds
+	At    time.Time     `json:"at"`  // when that was so
+	// Founded reports whether no older program can have seen the directory.
+	Founded bool `json:"founded,omitempty"`
+}
+
+// Until returns the age at a later time. It uses the wall clock, because no process may have run in
+// between.
+func (a LevelAge) Until(at time.Time) time.Duration {
+	stop := at.Round(0).Sub(a.At)
+	if stop < 0 || stop > longestStop {
+		stop = 0
+	}
+	return a.Age + stop
+}
+
+// ReadLevelAge reads the age from a directory. It is zero if the file is missing or damaged.
+func ReadLevelAge(dir string) (a LevelAge) {
+	text, err := os.ReadFile(filepath.Join(dir, levelAgeName))
+	if err != nil || json.Unmarshal(text, &a) != nil {
+		return LevelAge{}
+	}
+	a.Age = min(max(a.Age, 0), oldestAge)
+	return a
+}
+
+// WriteLevelAge replaces the file with the age in a directory.
+func WriteLevelAge(dir string, a LevelAge) error {
+	text, err := json.Marshal(a)
+	if err != nil {
+		return err
+	}
+	return store.WriteDurably(filepath.Join(dir, levelAgeName), append(text, '\n'))
+}
+
+// distrustLevelAge removes level.json if an older program has used the directory since that was
+// written. The file says how long all members have known a feature level. This time starts again,
+// because somebody has gone back to the previous release.
+func (r *recovery) distrustLevelAge() error {
+	var last *store.Session
+	err := r.state.View(func(v *store.Reader) (err error) {
+		last, err = v.Session(r.nodeID)
+		return err
+	})
+	if err == nil && (last == nil || last.Features >= r.cfg.Level) {
+		return nil
+	}
+	if err := os.Remove(filepath.Join(r.cfg.Dir, levelAgeName)); !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	return nil
+}

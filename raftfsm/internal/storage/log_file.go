@@ -1,0 +1,252 @@
+package storage
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"runtime"
+	"runtime/debug"
+	"time"
+
+	"github.com/hashicorp/go-msgpack/v2/codec"
+	"github.com/hashicorp/raft"
+	raftboltdb "github.com/hashicorp/raft-boltdb/v2"
+	"go.etcd.io/bbolt"
+
+	"github.com/chronos-go/chronos/internal/disk"
+)
+
+// raft.db, and the settings in it besides Raft's own.
+const (
+	logName   = "raft.db"
+	keyLogID  = "ChronosLogID"
+	keyNodeID = "ChronosNodeID"
+	keyTerm   = "CurrentTerm" // Raft's
+)
+
+// openBolt opens or creates a Bolt file. An existing one must have passed checkBoltFile.
+func openBolt(path string, noSync bool) (*raftboltdb.BoltStore, error) {
+	o := &bbolt.Options{
+		Timeout:        2 * time.Second, // without it, Bolt waits for a locked file indefinitely
+		NoFreelistSync: true,
+		FreelistType:   bbolt.FreelistMapType,
+		NoSync:         noSync,
+		NoStatistics:   true,
+	}
+	if runtime.GOOS != "windows" { // there it would also be the size of the file
+		o.InitialMmapSize = 16 << 20
+	}
+	var b *raftboltdb.BoltStore
+	err := PanicsAsErrors(func() (err error) {
+		b, err = raftboltdb.New(raftboltdb.Options{Path: path, BoltOptions: o, NoSync: noSync})
+		return err
+	})
+	return b, err
+}
+
+// createLog makes a complete raft.db under another name. rename puts it in place when all
+// other files are ready, so that a directory with a raft.db is complete.
+type createLog struct {
+	dir    string
+	logID  string
+	nodeID string
+	term   uint64
+	noSync bool
+}
+
+func (c *createLog) path() string { return filepath.Join(c.dir, logName+".new") }
+
+// write makes the file of a new log. For a new cluster, its configuration is entry 1. Otherwise the
+// log is empty, and Raft starts from a snapshot, or waits for the leader.
+func (c *createLog) write(first *raft.Configuration) (err error) {
+	if err := os.Remove(c.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
+		return err
+	}
+	b, err := openBolt(c.path(), true) // one sync at the end is enough
+	if err != nil {
+		return err
+	}
+	l := newLogStore(b, c.path(), 0)
+	defer func() { err = errors.Join(err, l.Close()) }()
+	if err := c.writeTo(l, first); err != nil || c.noSync {
+		return err
+	}
+	return b.Sync()
+}
+
+// writeTo writes the settings of a new log, and its first entry if there is one.
+func (c *createLog) writeTo(l *LogStore, first *raft.Configuration) error {
+	if err := l.Set([]byte(keyLogID), []byte(c.logID)); err != nil {
+		return err
+	}
+	if err := l.Set([]byte(keyNodeID), []byte(c.nodeID)); err != nil {
+		return err
+	}
+	if err := l.SetUint64([]byte(keyTerm), c.term); err != nil {
+		return err
+	}
+	if first == nil {
+		return nil
+	}
+	return l.StoreLog(&raft.Log{
+		Index: 1, Term: c.term, Type: raft.LogConfiguration,
+		Data: raft.EncodeConfiguration(*first),
+	})
+}
+
+// rename puts the file in place.
+func (c *createLog) rename() error {
+	if err := removeWatermark(c.dir); err != nil {
+		return err
+	}
+	if err := os.Rename(c.path(), filepath.Join(c.dir, logName)); err != nil {
+		return err
+	}
+	return disk.SyncDir(c.dir)
+}
+
+// openLog checks and opens raft.db. The error is fs.ErrNotExist if there is none, and a
+// DamageError if it cannot be used.
+func openLog(dir string, noSync bool, limit int64) (*LogStore, error) {
+	path := filepath.Join(dir, logName)
+	if err := checkBoltFile(path); err != nil {
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+			return nil, err
+		}
+		return nil, &DamageError{Path: path, Reason: err.Error(), Remedy: remedyNoLog}
+	}
+	found, err := newestTransactionIn(path)
+	if err != nil {
+		return nil, err
+	}
+	b, err := openBolt(path, noSync)
+	if err != nil {
+		return nil, fmt.Errorf("open %s: %w", path, err)
+	}
+	l := newLogStore(b, path, limit)
+	l.lastTransaction = found
+	return l, nil
+}
+
+// newestTransactionIn returns the number of the newest transaction in a Bolt file that is not open.
+func newestTransactionIn(path string) (uint64, error) {
+	f, err := os.Open(path)
+	if err != nil {
+		return 0, err
+	}
+	defer f.Close()
+	return newestTransaction(f)
+}
+
+// identity reads to which log and to which node the file belongs.
+func (s *LogStore) identity() (logID, nodeID string, err error) {
+	for _, k := range []struct {
+		key string
+		to  *string
+	}{{keyLogID, &logID}, {keyNodeID, &nodeID}} {
+		val, err := s.Get([]byte(k.key))
+		if err != nil {
+			return "", "", &DamageError{Path: s.path, Reason: k.key + ": " + err.Error(), Remedy: remedyNoLog}
+		}
+		*k.to = string(val)
+	}
+	if _, err := s.GetUint64([]byte(keyTerm)); err != nil {
+		return "", "", &DamageError{Path: s.path, Reason: keyTerm + ": " + err.Error(), Remedy: remedyNoLog}
+	}
+	return logID, nodeID, nil
+}
+
+// readAll reads and verifies every entry of the log at a start, and passes it to visit. It returns
+// which entries are there, and from where on they are intact. It does not use Bolt and the decoder
+// of raft-boltdb, which are slow.
+//
+// It keeps the entries after base in memory until EndStart, because Raft reads them again when it
+// starts.
+func (s *LogStore) readAll(base uint64, visit func(*raft.Log)) (logExtent, error) {
+	var e logExtent
+	kept := map[uint64]*raft.Log{}
+	size := 0
+	open := newEntryDecoder()
+	err := readBoltFile(s.path, func(key, value []byte) {
+		i := binary.BigEndian.Uint64(key)
+		if e.first == 0 {
+			e.first, e.intactFrom = i, i
+		} else if i != e.last+1 {
+			e.intactFrom, e.reason = i, fmt.Sprintf("entries %d to %d are missing", e.last+1, i-1)
+		}
+		e.last = i
+		l, err := open(value)
+		if err == nil && l.Index != i {
+			err = fmt.Errorf("holds index %d", l.Index)
+		}
+		if err == nil && l.Term < e.term {
+			err = fmt.Errorf("term %d after term %d", l.Term, e.term)
+		}
+		if err != nil {
+			e.intactFrom, e.reason = i+1, fmt.Sprintf("entry %d: %v", i, err)
+			return
+		}
+		e.term = l.Term
+		visit(l)
+		if size += len(l.Data); i > base && size < keptBytes {
+			kept[i] = l
+		}
+	})
+	e.hasCommand = s.hasCommand
+	s.startEntries.Store(&kept)
+	return e, err
+}
+
+// keptBytes bounds the entries that are kept in memory while the node opens.
+const keptBytes = 64 << 20
+
+// newEntryDecoder returns a function that reads entries as raft-boltdb writes them.
+func newEntryDecoder() func([]byte) (*raft.Log, error) {
+	var handle codec.MsgpackHandle
+	dec := codec.NewDecoderBytes(nil, &handle)
+	return func(value []byte) (l *raft.Log, err error) {
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("unreadable: %v", p)
+			}
+		}()
+		l = &raft.Log{}
+		dec.ResetBytes(value)
+		if err := dec.Decode(l); err != nil {
+			return nil, err
+		}
+		return l, verifyAndRemoveChecksum(l)
+	}
+}
+
+// hasCommand reports whether entries from..to contain a command, or cannot be read.
+func (s *LogStore) hasCommand(from, to uint64) bool {
+	for i := from; i <= to; i++ {
+		var l raft.Log
+		if err := s.GetLog(i, &l); err != nil || l.Type == raft.LogCommand {
+			return true
+		}
+	}
+	return false
+}
+
+// PanicsAsErrors runs a function that reads files that may be damaged. Panics and faults on a
+// memory map become errors, if they happen in the function's own goroutine.
+func PanicsAsErrors(fn func() error) error {
+	done := make(chan error, 1)
+	go func() {
+		err := errors.New("ended without a result")
+		defer func() {
+			if p := recover(); p != nil {
+				err = fmt.Errorf("panicked: %v", p)
+			}
+			done <- err
+		}()
+		debug.SetPanicOnFault(true)
+		err = fn()
+	}()
+	return <-done
+}

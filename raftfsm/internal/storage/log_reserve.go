@@ -1,0 +1,77 @@
+package storage
+
+import (
+	"os"
+	"sync"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// logReserve keeps disk blocks allocated after the used part of raft.db, where no other program
+// can take them. On a full disk they take the log entries of jobs with RunOnFullDisk.
+type logReserve struct {
+	size int64 // bytes to keep
+
+	mu      sync.Mutex
+	file    *os.File // raft.db
+	end     int64    // blocks are allocated up to here
+	written int64    // bytes appended since fill
+}
+
+func openLogReserve(path string, size int64) (*logReserve, error) {
+	f, err := os.OpenFile(path, os.O_RDWR, 0)
+	if err != nil {
+		return nil, err
+	}
+	return &logReserve{size: size, file: f}, nil
+}
+
+func (r *logReserve) close() { _ = r.file.Close() }
+
+// fill allocates disk space at the end of the log file, until the reserve has its size again. It
+// does nothing if the file system cannot do that.
+func (r *logReserve) fill() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.written = 0
+	used, err := r.bytesUsed()
+	if err != nil {
+		return
+	}
+	if want := used + r.size; want > r.end && store.Preallocate(r.file, want) {
+		r.end = want
+	}
+}
+
+// appended counts appended bytes, and reports whether it is time to call fill.
+func (r *logReserve) appended(bytes int64) bool {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.written += bytes
+	return r.written >= r.size/16
+}
+
+// bytesLeft returns how much the log can still grow on a full disk: what is allocated and not used.
+// If the file system cannot allocate, it returns half of the free space, because other programs may
+// take some of it.
+func (r *logReserve) bytesLeft(free uint64) int64 {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.end == 0 {
+		return min(int64(free/2), r.size)
+	}
+	used, err := r.bytesUsed()
+	if err != nil {
+		return 0
+	}
+	return max(r.end-used, 0)
+}
+
+// bytesUsed returns how many bytes of the file Bolt uses.
+func (r *logReserve) bytesUsed() (int64, error) {
+	h, err := (&boltFile{f: r.file}).newestMeta()
+	if err != nil {
+		return 0, err
+	}
+	return int64(h.pages) * int64(h.pageSize), nil
+}

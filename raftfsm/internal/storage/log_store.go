@@ -1,0 +1,416 @@
+package storage
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"runtime"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// raftStore is the backend of a LogStore: raft-boltdb, or memory.
+type raftStore interface {
+	raft.LogStore
+	raft.StableStore
+}
+
+// LogStore is Raft's log and stable store. It adds what raft-boltdb lacks:
+//
+//   - Entries and settings have checksums. Bolt has none for its values.
+//   - A full disk is store.ErrDiskFull. After any other write error nothing is written any
+//     more, because nobody knows what a failed fsync has left on the disk.
+//   - A compaction spares the entries that the older snapshot needs.
+//
+// Raft panics in its own goroutines if the stable store fails or a committed entry cannot be
+// read. That would end your program. So once Raft runs, such an error stops the node and ends
+// the goroutine instead of returning.
+type LogStore struct {
+	backend raftStore
+	file    io.Closer // the backend, if it must be closed
+	path    string
+	limit   int64 // bytes after the newest snapshot that make another one due
+
+	// keepFrom returns the first entry, at least 1, that a compaction must spare; nil: Raft
+	// decides alone.
+	keepFrom func() uint64
+
+	running   atomic.Bool // Raft has started: errors stop the node
+	closing   chan struct{}
+	once      sync.Once
+	onFailure func(error) // stops the node
+
+	mu     sync.Mutex
+	failed error
+
+	writeLock chan struct{} // held during a write; a channel, because simulated time must go on meanwhile
+	watermark *watermark    // nil in memory and with NoSync
+
+	beforeWrite func() error // see Config.BeforeWrite
+
+	reserve  *logReserve // nil: there is none
+	diskFull func() bool // set with reserve
+
+	lastTransaction uint64 // newest transaction in the file, before it was opened
+
+	startEntries atomic.Pointer[map[uint64]*raft.Log] // read already, while the node opens
+
+	cutFrom atomic.Uint64 // Raft has cut off the end of the log from here, and has not stored another end yet; 0: it has
+
+	writing stopwatch // operations that Raft's main loop waits for
+
+	sinceSnapshot atomic.Int64  // bytes appended since the newest snapshot
+	snapshotDue   chan struct{} // signals that sinceSnapshot has exceeded limit
+}
+
+const checksumSize = 4
+
+// newLogStore returns a LogStore on a backend. path is for errors, and limit is how many new bytes
+// make a snapshot due.
+func newLogStore(backend raftStore, path string, limit int64) *LogStore {
+	file, _ := backend.(io.Closer)
+	return &LogStore{
+		backend:     backend,
+		file:        file,
+		path:        path,
+		limit:       limit,
+		closing:     make(chan struct{}),
+		writeLock:   make(chan struct{}, 1),
+		onFailure:   func(error) {},
+		snapshotDue: make(chan struct{}, 1),
+	}
+}
+
+// StopWaiting ends every wait for free space, so that Raft can shut down.
+func (s *LogStore) StopWaiting() { s.once.Do(func() { close(s.closing) }) }
+
+// Close closes the file of the log, and the files next to it. Raft must be down.
+func (s *LogStore) Close() error {
+	s.StopWaiting()
+	if s.watermark != nil {
+		s.watermark.close()
+	}
+	if s.reserve != nil {
+		s.reserve.close()
+	}
+	if s.file == nil {
+		return nil
+	}
+	return s.file.Close()
+}
+
+// FirstIndex implements raft.LogStore.
+func (s *LogStore) FirstIndex() (uint64, error) { return s.backend.FirstIndex() }
+
+// LastIndex implements raft.LogStore.
+func (s *LogStore) LastIndex() (uint64, error) { return s.backend.LastIndex() }
+
+// GetLog reads an entry for Raft (raft.LogStore). If it is damaged, the node stops: Raft would
+// apply a wrong entry, or panic.
+func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
+	if kept := s.startEntries.Load(); kept != nil && (*kept)[index] != nil {
+		*l = *(*kept)[index]
+		return nil
+	}
+	var got raft.Log
+	err := s.backend.GetLog(index, &got)
+	if errors.Is(err, raft.ErrLogNotFound) {
+		return err
+	}
+	if err == nil && got.Index != index {
+		err = fmt.Errorf("holds index %d", got.Index)
+	}
+	if err == nil {
+		err = verifyAndRemoveChecksum(&got)
+	}
+	if err != nil {
+		return s.stopNode(fmt.Errorf("%s: log entry %d: %w", s.path, index, err))
+	}
+	*l = got
+	return nil
+}
+
+// StoreLog implements raft.LogStore.
+func (s *LogStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
+
+// StoreLogs appends entries for Raft (raft.LogStore). On a full disk it returns an error: Raft
+// steps down, and the node can lead again when there is free space.
+//
+// There is one exception. After Raft has cut off the end of the log, it relies on the old end until
+// other entries are stored, and would panic. Then StoreLogs waits for free space.
+func (s *LogStore) StoreLogs(logs []*raft.Log) error {
+	defer s.writing.begin()()
+	if err := s.failure(); err != nil {
+		return err
+	}
+	if kept := s.startEntries.Load(); kept != nil && len(logs) > 0 && (*kept)[logs[0].Index] != nil {
+		s.EndStart() // they are outdated: Raft replaces them
+	}
+	sealed := make([]*raft.Log, len(logs))
+	var size int64
+	for i, l := range logs {
+		sealed[i] = withChecksum(l)
+		size += int64(len(sealed[i].Data) + len(sealed[i].Extensions))
+	}
+	for {
+		err := s.append(sealed)
+		if err == nil {
+			break
+		}
+		err = s.writeError("append to the log", err)
+		if s.cutFrom.Load() == 0 {
+			return err
+		}
+		if err := s.awaitSpace(err); err != nil {
+			return s.stopNode(err)
+		}
+	}
+	s.cutFrom.Store(0)
+	if s.reserve != nil && s.reserve.appended(size) && !s.diskFull() {
+		s.reserve.fill()
+	}
+	if s.sinceSnapshot.Add(size) > s.limit && s.limit > 0 {
+		select {
+		case s.snapshotDue <- struct{}{}:
+		default:
+		}
+	}
+	return nil
+}
+
+// append writes entries to the file. Then it notes the last one in the watermark, which shows at
+// the next start if the file has lost entries.
+func (s *LogStore) append(logs []*raft.Log) error {
+	return s.write(func() error {
+		if s.beforeWrite != nil {
+			if err := s.beforeWrite(); err != nil {
+				return err
+			}
+		}
+		err := s.backend.StoreLogs(logs)
+		if err == nil && s.watermark != nil && len(logs) > 0 {
+			s.watermark.set(logs[len(logs)-1].Index)
+		}
+		return err
+	})
+}
+
+// write runs functions that write to the backend one after the other, as Bolt does anyway. So
+// the watermark is about the transaction that was just synced.
+func (s *LogStore) write(fn func() error) error {
+	s.writeLock <- struct{}{}
+	defer func() { <-s.writeLock }()
+	return fn()
+}
+
+// DeleteRange deletes entries for Raft (raft.LogStore). From the front, it keeps what the older of
+// the two snapshots needs. So if the newer one is damaged, the older one and the log still lead to
+// the whole state.
+func (s *LogStore) DeleteRange(from, to uint64) error {
+	s.EndStart()
+	last, err := s.backend.LastIndex()
+	if err != nil {
+		return err
+	}
+	if s.keepFrom != nil && to < last {
+		to = min(to, s.keepFrom()-1)
+	}
+	if to < from {
+		return nil
+	}
+	if err := s.write(func() error { return s.backend.DeleteRange(from, to) }); err != nil {
+		return s.writeError("shorten the log", err)
+	}
+	if to >= last {
+		s.cutFrom.Store(from)
+	}
+	return nil
+}
+
+// awaitSpace waits for 100 ms after a write that failed because the disk is full. It returns any
+// other error, and every error while the node opens or closes.
+func (s *LogStore) awaitSpace(failed error) error {
+	if !errors.Is(failed, store.ErrDiskFull) || !s.running.Load() {
+		return failed
+	}
+	select {
+	case <-s.closing:
+		return failed
+	case <-time.After(100 * time.Millisecond):
+		return nil
+	}
+}
+
+// Set stores a value for Raft (raft.StableStore), such as its term. Raft cannot continue without
+// that, so on a full disk Set waits for free space. It does not write a value that is there
+// already: that saves four syncs at each start.
+func (s *LogStore) Set(key, val []byte) error {
+	defer s.writing.begin()()
+	if have, err := s.Get(key); err == nil && bytes.Equal(have, val) {
+		return nil
+	}
+	sealed := binary.BigEndian.AppendUint32(nil, stableChecksum(key, val))
+	sealed = append(sealed, val...)
+	for {
+		if err := s.failure(); err != nil {
+			return s.stopNode(err)
+		}
+		err := s.write(func() error { return s.backend.Set(key, sealed) })
+		if err == nil {
+			return nil
+		}
+		if err := s.awaitSpace(s.writeError("write "+string(key), err)); err != nil {
+			return s.stopNode(err)
+		}
+	}
+}
+
+// Get implements raft.StableStore. Raft recognizes an absent key by the text of the error, "not
+// found", which both backends return.
+func (s *LogStore) Get(key []byte) ([]byte, error) {
+	sealed, err := s.backend.Get(key)
+	if err != nil {
+		return nil, err
+	}
+	if len(sealed) < checksumSize ||
+		binary.BigEndian.Uint32(sealed) != stableChecksum(key, sealed[checksumSize:]) {
+		return nil, fmt.Errorf("%s: %s: %w", s.path, key, errChecksum)
+	}
+	return bytes.Clone(sealed[checksumSize:]), nil
+}
+
+// SetUint64 implements raft.StableStore.
+func (s *LogStore) SetUint64(key []byte, val uint64) error {
+	return s.Set(key, binary.BigEndian.AppendUint64(nil, val))
+}
+
+// GetUint64 implements raft.StableStore.
+func (s *LogStore) GetUint64(key []byte) (uint64, error) {
+	val, err := s.Get(key)
+	if err != nil {
+		return 0, err
+	}
+	if len(val) != 8 {
+		return 0, fmt.Errorf("%s: %s: %d bytes instead of 8", s.path, key, len(val))
+	}
+	return binary.BigEndian.Uint64(val), nil
+}
+
+func (s *LogStore) failure() error {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.failed
+}
+
+// writeError returns the error for a failed write. Any but a full disk ends all writing, because
+// after a failed fsync neither the file nor the page cache can be trusted.
+func (s *LogStore) writeError(what string, err error) error {
+	if store.DiskFull(err) {
+		return fmt.Errorf("%w: cannot %s %s: %w", store.ErrDiskFull, what, s.path, err)
+	}
+	err = fmt.Errorf("cannot %s %s: %w", what, s.path, err)
+	s.mu.Lock()
+	if s.failed == nil {
+		s.failed = err
+	}
+	s.mu.Unlock()
+	if s.running.Load() {
+		s.onFailure(err)
+	}
+	return err
+}
+
+// stopNode returns err while the node opens. Once Raft runs, it would panic with it. So stopNode
+// stops the node and ends the calling goroutine, which is Raft's, and its deferred functions
+// answer the callers that wait.
+func (s *LogStore) stopNode(err error) error {
+	if !s.running.Load() {
+		return err
+	}
+	s.onFailure(err)
+	runtime.Goexit()
+	return err
+}
+
+// EndStart releases the entries that are kept in memory until Raft has read them.
+func (s *LogStore) EndStart() { s.startEntries.Store(nil) }
+
+// BytesSinceSnapshot returns how many bytes were appended since the newest snapshot.
+func (s *LogStore) BytesSinceSnapshot() int64 { return s.sinceSnapshot.Load() }
+
+// SnapshotDue returns a channel that signals when the log has grown so much that it needs a
+// snapshot.
+func (s *LogStore) SnapshotDue() <-chan struct{} { return s.snapshotDue }
+
+// LongestWrite returns how long the oldest write that has not ended has taken so far.
+func (s *LogStore) LongestWrite() time.Duration { return s.writing.longest() }
+
+// RaftRuns is called when Raft has started. From then on, errors at which Raft would panic stop the
+// node instead.
+func (s *LogStore) RaftRuns(stop func(error)) {
+	s.onFailure = stop
+	s.running.Store(true)
+}
+
+// Reserve returns how many bytes can still be written on a full disk, and how many were reserved at
+// first. free is the free space of the disk. Both are 0 if nothing is reserved.
+func (s *LogStore) Reserve(free uint64) (left, size int64) {
+	if s.reserve == nil {
+		return 0, 0
+	}
+	return s.reserve.bytesLeft(free), s.reserve.size
+}
+
+// snapshotTaken resets the count of bytes.
+func (s *LogStore) snapshotTaken() { s.sinceSnapshot.Store(0) }
+
+// withChecksum returns a copy of l with its checksum after the extensions. The caller's entry
+// does not change, because it goes to the state machine.
+func withChecksum(l *raft.Log) *raft.Log {
+	c := *l
+	c.Extensions = make([]byte, 0, len(l.Extensions)+checksumSize)
+	c.Extensions = append(c.Extensions, l.Extensions...)
+	c.Extensions = binary.BigEndian.AppendUint32(c.Extensions, logChecksum(l))
+	return &c
+}
+
+// verifyAndRemoveChecksum verifies the checksum that an entry has in the file, and removes it, so
+// that Raft gets the entry as it was stored.
+func verifyAndRemoveChecksum(l *raft.Log) error {
+	n := len(l.Extensions) - checksumSize
+	if n < 0 {
+		return fmt.Errorf("%w: there is none", errChecksum)
+	}
+	want := binary.BigEndian.Uint32(l.Extensions[n:])
+	l.Extensions = l.Extensions[:n:n]
+	if n == 0 {
+		l.Extensions = nil
+	}
+	if logChecksum(l) != want {
+		return errChecksum
+	}
+	return nil
+}
+
+func logChecksum(l *raft.Log) uint32 {
+	var head [25]byte
+	binary.BigEndian.PutUint64(head[0:], l.Index)
+	binary.BigEndian.PutUint64(head[8:], l.Term)
+	head[16] = byte(l.Type)
+	binary.BigEndian.PutUint64(head[17:], uint64(len(l.Data)))
+	sum := crc32.Checksum(head[:], castagnoli)
+	sum = crc32.Update(sum, castagnoli, l.Data)
+	return crc32.Update(sum, castagnoli, l.Extensions)
+}
+
+func stableChecksum(key, val []byte) uint32 {
+	return crc32.Update(crc32.Checksum(append(bytes.Clone(key), 0), castagnoli), castagnoli, val)
+}

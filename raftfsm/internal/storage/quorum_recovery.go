@@ -1,0 +1,244 @@
+package storage
+
+import (
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+)
+
+// A cluster that has lost its majority cannot commit new members. So each survivor replaces
+// the configuration in its own files, with the list in peers.json:
+//
+//   - With a snapshot, it writes the newest one again with the new configuration. One rename
+//     puts it in place: at that moment the node changes to the recovered cluster.
+//   - Without a snapshot, the log is complete, and all configurations in it are replaced in
+//     one transaction.
+//
+// Entries after the snapshot stay in the log, and Raft decides about them as always: the
+// survivor with the longest log leads. Commands do not change, and the configurations become
+// the same on each survivor. So two logs that have an entry of the same index and term still
+// have the same entry.
+//
+// Each recovery begins an epoch. The leaders before and after it have no quorum in common, so
+// they could use the same terms. The terms of an epoch begin above all earlier ones: see
+// firstTermOf.
+//
+// raft.RecoverCluster does not fit. It puts the whole log into the new snapshot, also entries that
+// no majority had, so a survivor that comes later could have a newer snapshot than its leader. It
+// also lets the lost nodes return, and their entries would be accepted.
+//
+// If a start ends between two steps, the next one completes them, with or without the peers
+// file: see removeEarlierEpochs.
+
+// followPeersFile makes the nodes in the peers file the members of the cluster, which has lost its
+// majority. It refuses to do so while a node that the file leaves out still answers: there would be
+// two clusters.
+func (r *recovery) followPeersFile() error {
+	if r.newMembers == nil {
+		return nil
+	}
+	path := filepath.Join(r.cfg.Dir, PeersFile)
+	if !r.confKnown {
+		return &PeersError{Path: path, Reason: "this node has not become a member yet: it joins with an empty directory, without the file"}
+	}
+	for _, m := range r.newMembers {
+		r.cfg.Cluster.Learn(m.Node, m.Addr)
+	}
+	if r.newMembers.isEpochOf(r.conf) {
+		return nil // an earlier start did this
+	}
+	for _, s := range r.conf.Servers {
+		if !r.newMembers.contains(string(s.ID)) && r.cfg.Cluster.Answers(string(s.ID)) {
+			return &PeersError{Path: path, Reason: fmt.Sprintf("node %q, which it leaves out, is there and answers: stop it, and keep it from starting again", s.ID)}
+		}
+	}
+	before := EpochOf(r.conf)
+	conf := r.newMembers.configuration(before.Number() + 1)
+	r.log.Warn("chronos: recovering the cluster from the loss of its majority; replacing its members",
+		"members", fmt.Sprintf("%v", r.newMembers), "replaces", fmt.Sprintf("%v", r.conf.Servers), "epoch", EpochOf(conf))
+	if err := r.replaceConfiguration(conf); err != nil {
+		return err
+	}
+	r.conf = conf
+	return r.stepDone("committed")
+}
+
+// replaceConfiguration writes a new list of members to the files of this node, from which Raft
+// reads it at the start: to the newest intact snapshot or, without one, to the log.
+func (r *recovery) replaceConfiguration(conf raft.Configuration) error {
+	list, err := r.snaps.List()
+	if err != nil {
+		return err
+	}
+	for _, m := range list {
+		if err := r.snaps.verify(m.ID); err != nil {
+			if err := r.quarantineFile(filepath.Join(snapshotDir, m.ID), "snapshot "+m.ID+" is damaged: "+err.Error()); err != nil {
+				return err
+			}
+			continue
+		}
+		if !r.evidence.log.coversAfter(m.Index) {
+			return r.evidence.errUnrecoverable("the newest snapshot that is intact does not reach the log")
+		}
+		return r.rewriteSnapshot(m, conf)
+	}
+	if r.evidence.log.first != 1 || !r.evidence.log.coversAfter(0) {
+		return r.evidence.errUnrecoverable("no snapshot is intact, and the log does not begin at entry 1")
+	}
+	return r.logs.replaceConfigurations(1, conf)
+}
+
+// rewriteSnapshot writes a snapshot once more, with another list of members.
+func (r *recovery) rewriteSnapshot(m *raft.SnapshotMeta, conf raft.Configuration) error {
+	_, content, err := r.snaps.Open(m.ID)
+	if err != nil {
+		return err
+	}
+	defer content.Close()
+	time.Sleep(2 * time.Millisecond) // the name of a snapshot has its time in milliseconds
+	sink, err := r.snaps.create(m.Index, m.Term, conf)
+	if err != nil {
+		return diskError(err)
+	}
+	if _, err := io.Copy(sink, content); err != nil {
+		return diskError(errors.Join(err, sink.Cancel()))
+	}
+	if err := r.stepDone("written"); err != nil {
+		return err
+	}
+	if err := sink.Close(); err != nil {
+		return diskError(err)
+	}
+	list, err := r.snaps.List()
+	if err == nil && (len(list) == 0 || EpochOf(list[0].Configuration) != EpochOf(conf)) {
+		err = fmt.Errorf("the snapshot with the new members is not the newest one in %s", r.snaps.dir)
+	}
+	return err
+}
+
+// removeEarlierEpochs completes the recovery of a cluster that has lost its majority. It removes
+// the old lists of members from log and snapshots. Otherwise a damaged snapshot, or a follower that
+// catches up, could bring the old members back.
+func (r *recovery) removeEarlierEpochs() error {
+	if r.logs == nil || !r.confKnown {
+		return nil
+	}
+	if err := r.raiseTerm(firstTermOf(EpochOf(r.conf))); err != nil {
+		return diskError(err)
+	}
+	list, err := r.snaps.List()
+	if err != nil || len(list) == 0 {
+		return err
+	}
+	now := list[0]
+	epoch := EpochOf(now.Configuration)
+	if err := r.removeEarlierFromLog(now, epoch); err != nil {
+		return diskError(err)
+	}
+	for _, m := range list[1:] {
+		if epoch.Compare(EpochOf(m.Configuration)) != mesh.Older {
+			continue
+		}
+		dir := filepath.Join(r.snaps.dir, m.ID)
+		if err := os.Rename(dir, dir+snapshotTemp); err != nil {
+			return err
+		}
+		if err := errors.Join(r.stepDone("tidying snapshots"), disk.SyncDir(r.snaps.dir), os.RemoveAll(dir+snapshotTemp)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// firstTermOf returns the first term of an epoch. Each epoch has four billion terms.
+func firstTermOf(e mesh.Epoch) uint64 { return e.Number() << 32 }
+
+// raiseTerm raises Raft's current term to at least the given one.
+func (r *recovery) raiseTerm(least uint64) error {
+	term, err := r.logs.GetUint64([]byte(keyTerm))
+	if err != nil || term >= least {
+		return err
+	}
+	if err := r.logs.SetUint64([]byte(keyTerm), least); err != nil {
+		return err
+	}
+	return r.stepDone("term lifted")
+}
+
+// removeEarlierFromLog removes the old lists of members from the log. Those after the newest
+// snapshot are replaced by the new one. The entries before it are not needed, and are deleted.
+func (r *recovery) removeEarlierFromLog(now *raft.SnapshotMeta, epoch mesh.Epoch) error {
+	var before, behind bool
+	for index, of := range r.configurations {
+		if epoch.Compare(of) == mesh.Older {
+			before, behind = before || index <= now.Index, behind || index > now.Index
+		}
+	}
+	if behind {
+		if err := r.logs.replaceConfigurations(now.Index+1, now.Configuration); err != nil {
+			return err
+		}
+		if err := r.stepDone("log rewritten"); err != nil {
+			return err
+		}
+	}
+	if before {
+		if err := r.logs.DeleteRange(r.evidence.log.first, min(r.evidence.log.last, now.Index)); err != nil {
+			return err
+		}
+	}
+	return r.stepDone("log tidied")
+}
+
+// noteConfiguration records a configuration from the log. One after the newest snapshot is in
+// force, unless it is of an earlier epoch.
+func (r *recovery) noteConfiguration(l *raft.Log, newest uint64) {
+	conf := raft.DecodeConfiguration(l.Data)
+	r.configurations[l.Index] = EpochOf(conf)
+	if l.Index > newest && EpochOf(r.conf).Compare(EpochOf(conf)) != mesh.Older {
+		r.conf, r.confKnown = conf, true
+	}
+}
+
+// stepDone lets tests end the process after a step.
+func (r *recovery) stepDone(step string) error {
+	if r.cfg.AtStep == nil {
+		return nil
+	}
+	return r.cfg.AtStep(step)
+}
+
+// replaceConfigurations replaces the old lists of members in the log, from an entry on, by a new
+// one. It does so in one transaction.
+func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) error {
+	last, err := s.LastIndex()
+	if err != nil {
+		return err
+	}
+	epoch := EpochOf(conf)
+	var changed []*raft.Log
+	for i := from; i <= last; i++ {
+		l := &raft.Log{}
+		if err := s.GetLog(i, l); err != nil {
+			return err
+		}
+		if l.Type != raft.LogConfiguration || epoch.Compare(EpochOf(raft.DecodeConfiguration(l.Data))) != mesh.Older {
+			continue
+		}
+		l.Data = raft.EncodeConfiguration(conf)
+		changed = append(changed, l)
+	}
+	if len(changed) == 0 {
+		return nil
+	}
+	s.EndStart()
+	return s.StoreLogs(changed)
+}

@@ -1,0 +1,307 @@
+package storage
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"io/fs"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/raftfsm/mesh"
+	"github.com/chronos-go/chronos/store"
+)
+
+// recovery opens a directory. It reads the files without changing anything, chooses a plan, and
+// carries that out. Its fields become those of the Directory.
+type recovery struct {
+	cfg *Config
+	log *slog.Logger
+
+	lock   *store.DirLock
+	guard  *store.Guard
+	starts failedStarts
+	waited time.Duration // for another process to release the directory
+	snaps  *snapshotStore
+	logs   *LogStore
+	state  *store.Store
+
+	evidence evidence
+	conf     raft.Configuration // the newest that a file has
+	// confKnown reports whether a file has one. If not, conf is that of a new directory.
+	confKnown      bool
+	configurations map[uint64]mesh.Epoch // epochs of those in the log, by entry
+	newMembers     memberList            // from the peers file; nil without one
+	logID          string
+	nodeID         string
+	failedStarts   int
+	startCounted   bool  // this start is counted in starts
+	logDamage      error // why raft.db is unusable, if TrustView allows a new one
+	plan           plan
+}
+
+// run does all that is necessary before Raft can start from the directory: it reads the files,
+// decides what to repair, and repairs it.
+func (r *recovery) run() error {
+	if err := r.lockDir(); err != nil {
+		return err
+	}
+	steps := []func() error{
+		r.quarantineDiverged, r.readLog, r.readPeers, r.readSnapshots, r.walkLog, r.readState, r.choosePlan, r.carryOutPlan, r.bindStateToLog,
+		r.distrustLevelAge, r.followPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
+	}
+	for _, step := range steps {
+		if err := step(); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// lockDir locks the directory, checks the free space of its disk, and counts this start. The count
+// shows when start after start fails.
+func (r *recovery) lockDir() (err error) {
+	dir := r.cfg.Dir
+	if dir == "" {
+		return errors.New("Config.Dir is empty")
+	}
+	begun := time.Now()
+	if r.lock, err = store.AwaitDir(dir, r.cfg.LockTimeout, r.log); err != nil {
+		return err
+	}
+	r.waited = time.Since(begun)
+	r.cfg.Guard.Logger = cmp.Or(r.cfg.Guard.Logger, r.log)
+	if r.guard, err = store.NewGuard(dir, r.cfg.Guard); err != nil {
+		return err
+	}
+	if err := r.guard.Check(); err != nil {
+		return err
+	}
+	r.starts = startsIn(dir)
+	r.failedStarts, r.evidence.state.suspicion = r.starts.read()
+	r.evidence.state.verifyFirst = r.failedStarts >= startsTolerated && r.evidence.state.suspicion == ""
+	r.evidence.dir, r.evidence.trustState, r.evidence.clustered = dir, r.cfg.TrustView, r.cfg.Cluster != nil
+	r.startCounted = true
+	return r.starts.countStart(r.failedStarts, r.evidence.state.suspicion != "")
+}
+
+// readSnapshots lists the snapshots. It notes the newest list of members in them, and up to which
+// entry they prove that the log once reached.
+func (r *recovery) readSnapshots() (err error) {
+	if r.snaps, err = openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil {
+		return err
+	}
+	if !r.evidence.logAbsent {
+		r.snaps.logID = r.logID
+	}
+	list, err := r.snaps.List()
+	if err != nil {
+		return err
+	}
+	for _, m := range list {
+		id := m.ID
+		owner, _ := r.snaps.logIDOf(m)
+		r.evidence.snapshots = append(r.evidence.snapshots, snapshot{
+			id: id, index: m.Index, term: m.Term, logID: owner,
+			verify: func() error { return r.snaps.verify(id) },
+		})
+	}
+	if len(list) > 0 {
+		r.conf, r.confKnown = list[0].Configuration, true
+	}
+	names, err := r.snaps.allNames()
+	for _, name := range names {
+		if r.snaps.isOfOtherLog(name) {
+			continue
+		}
+		var term, index uint64 // the name has them also if the content is damaged
+		_, _ = fmt.Sscanf(name, "%d-%d-", &term, &index)
+		r.evidence.knownIndex = max(r.evidence.knownIndex, index, 1)
+	}
+	return err
+}
+
+// readLog opens raft.db, and checks that it belongs to this node and cluster and has lost no entry.
+func (r *recovery) readLog() (err error) {
+	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes)
+	if err == nil {
+		r.logID, r.nodeID, err = r.logs.identity()
+	}
+	switch {
+	case errors.Is(err, fs.ErrNotExist):
+		r.evidence.logAbsent = true
+		return nil
+	case err != nil && r.cfg.TrustView && errors.Is(err, store.ErrCorrupt):
+		r.logDamage = err
+		r.evidence.logAbsent = true
+		return r.closeLog()
+	case err != nil:
+		return err
+	}
+	if r.cfg.Node != "" && r.cfg.Node != r.nodeID {
+		return r.errWrongNode()
+	}
+	if c := r.cfg.Cluster; c != nil && r.logID != c.LogID {
+		return fmt.Errorf("%w: %q is not a directory of cluster %q", ErrWrongCluster, r.cfg.Dir, c.ID)
+	}
+	if err := r.openWatermark(); err != nil || r.cfg.TrustView {
+		return err
+	}
+	if r.logs.watermark != nil {
+		r.evidence.storedIndex, err = r.logs.watermark.lostEntry(r.logs.lastTransaction)
+	}
+	r.evidence.knownIndex = max(r.evidence.knownIndex, r.evidence.storedIndex)
+	return diskError(err)
+}
+
+// errWrongNode returns the error for a node that has another name than its directory. Most often the
+// name is the host name, which changes with each container.
+func (r *recovery) errWrongNode() error {
+	advice := ""
+	if r.cfg.Cluster != nil {
+		advice = fmt.Sprintf(". To replace %q by %q in the cluster instead, start with an empty directory, and remove %q", r.nodeID, r.cfg.Node, r.nodeID)
+	}
+	return fmt.Errorf("%w: %q belongs to node %q, and this one is %q; set Options.Node to %q, and do not take it from the host name if that changes%s",
+		ErrWrongNode, r.cfg.Dir, r.nodeID, r.cfg.Node, r.nodeID, advice)
+}
+
+// openWatermark lets the log record from now on which entries it has acknowledged.
+func (r *recovery) openWatermark() (err error) {
+	if !r.cfg.NoSync {
+		r.logs.watermark, err = openWatermark(r.cfg.Dir, r.logID, r.nodeID)
+	}
+	return err
+}
+
+// walkLog reads and verifies all entries of the log, and notes which of them have lists of members.
+func (r *recovery) walkLog() error {
+	if r.evidence.logAbsent {
+		return nil
+	}
+	newest := r.evidence.newestSnapshot()
+	r.configurations = map[uint64]mesh.Epoch{}
+	extent, err := r.logs.readAll(newest, func(l *raft.Log) {
+		if l.Type == raft.LogConfiguration {
+			r.noteConfiguration(l, newest)
+		}
+		if l.Index > newest {
+			r.logs.sinceSnapshot.Add(int64(len(l.Data)))
+		}
+	})
+	if err != nil {
+		return &DamageError{Path: r.logs.path, Reason: err.Error(), Remedy: remedyNoLog}
+	}
+	if len(r.conf.Servers) == 0 {
+		r.conf = r.cfg.firstConfiguration(r.nodeID)
+	}
+	extent.id = r.logID
+	r.evidence.log = extent
+	r.evidence.knownIndex = max(r.evidence.knownIndex, extent.last)
+	return nil
+}
+
+func (r *recovery) closeLog() error {
+	if r.logs == nil {
+		return nil
+	}
+	l := r.logs
+	r.logs = nil
+	return l.Close()
+}
+
+// readState opens state/. If it is damaged, that becomes part of the evidence. Any other error,
+// such as a full disk, a lock or a newer format, ends the start and changes nothing.
+func (r *recovery) readState() error {
+	v := &r.evidence.state
+	_, err := os.Stat(filepath.Join(r.cfg.Dir, "state"))
+	v.missing = errors.Is(err, fs.ErrNotExist)
+	if err := r.openState(); err != nil {
+		if !errors.Is(err, store.ErrCorrupt) {
+			return err
+		}
+		v.err = err
+		return nil
+	}
+	applied := r.state.Applied()
+	v.index, v.term, v.logID = applied.GetIndex(), applied.GetTerm(), r.state.LogID()
+	if r.evidence.logAbsent || v.logID == r.logID {
+		r.evidence.knownIndex = max(r.evidence.knownIndex, v.index)
+	}
+	if r.logs == nil {
+		return nil
+	}
+	var l raft.Log
+	if err := r.logs.GetLog(v.index, &l); err == nil && l.Term != v.term {
+		v.otherTerm = true
+	}
+	return nil
+}
+
+func (r *recovery) openState() (err error) {
+	r.state, err = store.Open(store.Options{
+		Dir: r.cfg.Dir, Logger: r.log, Guard: r.guard, OnCorrupt: r.cfg.OnCorrupt, OnFailed: r.cfg.OnFailed, Busy: r.cfg.Busy,
+		NoSync: r.cfg.NoSync, NoCompaction: r.cfg.NoCompaction,
+	})
+	return err
+}
+
+// choosePlan decides how to make the directory usable, and verifies the state first where needed.
+// With TrustView, a log with which that is impossible is replaced by a new one.
+func (r *recovery) choosePlan() (err error) {
+	r.plan, err = r.evidence.choosePlan()
+	if err != nil && r.cfg.TrustView && !r.evidence.logAbsent {
+		r.logDamage, r.evidence.logAbsent = err, true
+		if err := r.closeLog(); err != nil {
+			return err
+		}
+		r.plan, err = r.evidence.choosePlan()
+	}
+	if err != nil {
+		return err
+	}
+	if r.plan.reason != "" {
+		r.log.Warn("chronos: repairing the directory", "path", r.cfg.Dir, "reason", r.plan.reason,
+			"rebuild", !r.plan.snapshotState, "snapshot", r.evidence.newestSnapshot(), "log", r.evidence.log.last)
+	}
+	if r.plan.verify {
+		return r.verifyState()
+	}
+	if r.evidence.state.verifyFirst { // it is empty or rebuilt, so there is nothing to verify
+		r.failedStarts = 0
+		return r.starts.countStart(0, false)
+	}
+	return nil
+}
+
+// verifyState reads all records of the state and checks them. There are three reasons to do so:
+//
+//   - Several processes ended soon after they had opened this directory (verifyFirst), and damage may
+//     be the cause. If the state is intact, the count of these starts begins again at 0. If it is
+//     damaged, verifyState chooses another plan, which rebuilds it.
+//   - An earlier process suspected damage, and the state cannot be rebuilt.
+//   - The log lacks entries that the state has.
+//
+// In the last two cases nothing can replace a damaged state, so verifyState returns an error.
+func (r *recovery) verifyState() error {
+	v := &r.evidence.state
+	if v.verifyFirst {
+		r.log.Info("chronos: earlier processes ended soon after their start; verifying the state", "path", r.cfg.Dir, "count", r.failedStarts)
+	}
+	err := r.state.Verify(context.Background())
+	switch {
+	case err == nil && v.verifyFirst:
+		r.failedStarts = 0
+		return r.starts.countStart(0, false)
+	case errors.Is(err, store.ErrCorrupt) && v.verifyFirst && !r.plan.snapshotState:
+		v.err, v.verifyFirst = err, false
+		return r.choosePlan()
+	case errors.Is(err, store.ErrCorrupt):
+		return r.evidence.errUnrecoverable(err.Error())
+	}
+	return err
+}

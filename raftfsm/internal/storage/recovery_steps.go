@@ -1,0 +1,175 @@
+package storage
+
+import (
+	"cmp"
+	"errors"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store"
+)
+
+// carryOutPlan repairs the directory as planned: it replaces the state, damaged snapshots or the
+// log. If the process ends between two steps, the next start arrives at the same result. A new
+// raft.db comes last, because it completes the directory.
+func (r *recovery) carryOutPlan() error {
+	p := r.plan
+	if p.quarantine != "" {
+		if err := r.replaceState(p.quarantine); err != nil {
+			return err
+		}
+	}
+	for _, id := range p.damagedSnapshots {
+		if err := r.quarantineFile(filepath.Join(snapshotDir, id), "snapshot "+id+" is damaged"); err != nil {
+			return err
+		}
+	}
+	if p.newLog {
+		return r.replaceLog()
+	}
+	if p.snapshotState {
+		return r.writeSnapshotOfState(r.evidence.state.term)
+	}
+	return nil
+}
+
+// replaceState moves state/ aside and opens an empty one.
+func (r *recovery) replaceState(why string) error {
+	if err := r.closeState(); err != nil {
+		return err
+	}
+	to, err := store.Quarantine(r.cfg.Dir, why, nil)
+	if err != nil {
+		return err
+	}
+	r.log.Warn("chronos: moved state to quarantine; rebuilding it from snapshot and log", "moved_to", to, "reason", why)
+	return r.openState()
+}
+
+func (r *recovery) closeState() error {
+	if r.state == nil {
+		return nil
+	}
+	v := r.state
+	r.state = nil
+	return v.Close()
+}
+
+// quarantineFile moves one file or folder of the directory to quarantine.
+func (r *recovery) quarantineFile(name, why string) error {
+	to := filepath.Join(r.cfg.Dir, "quarantine", time.Now().UTC().Format("20060102T150405.000000000Z")+"-"+filepath.Base(name))
+	if err := os.MkdirAll(filepath.Dir(to), 0o700); err != nil {
+		return err
+	}
+	r.log.Warn("chronos: moved damaged file to quarantine", "path", name, "reason", why, "moved_to", to)
+	if err := os.Rename(filepath.Join(r.cfg.Dir, name), to); err != nil {
+		return err
+	}
+	return errors.Join(disk.SyncDir(filepath.Dir(to)), disk.SyncDir(filepath.Dir(filepath.Join(r.cfg.Dir, name))))
+}
+
+// replaceLog makes a new raft.db. That is for a new directory, which forms or joins a cluster, or
+// because TrustView asks for it.
+func (r *recovery) replaceLog() error {
+	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
+	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
+	r.snaps.logID = r.logID
+	r.conf = r.cfg.firstConfiguration(r.nodeID)
+	join, err := r.cfg.mayForm(r.waited)
+	if err != nil {
+		return err
+	}
+	c := &createLog{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
+	first := &r.conf
+	if !r.plan.fresh || join {
+		first = nil // a node that joins receives its configuration from the leader
+	}
+	r.confKnown = first != nil
+	c.term = max(1, r.evidence.state.term)
+	for _, s := range r.evidence.snapshots {
+		c.term = max(c.term, s.term)
+	}
+	if err := c.write(first); err != nil {
+		return err
+	}
+	if r.plan.snapshotState {
+		if err := r.writeSnapshotOfState(r.evidence.state.term); err != nil {
+			return err
+		}
+	}
+	if err := r.bindStateToLog(); err != nil {
+		return err
+	}
+	if r.logDamage != nil {
+		if err := r.quarantineFile(logName, r.logDamage.Error()); err != nil {
+			return err
+		}
+	}
+	if r.plan.fresh && !join {
+		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), Founded: true} // no older program has seen it
+		if err := WriteLevelAge(r.cfg.Dir, founded); err != nil {
+			return err
+		}
+	}
+	if err := c.rename(); err != nil {
+		return err
+	}
+	_ = disk.SyncDir(filepath.Dir(r.cfg.Dir)) // Dir may be new; an error means that its parent cannot be opened
+	if r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes); err != nil {
+		return err
+	}
+	return r.openWatermark()
+}
+
+// writeSnapshotOfState writes a snapshot of the state for Raft to start from, and removes the
+// entries up to there from the log.
+func (r *recovery) writeSnapshotOfState(term uint64) error {
+	index := r.evidence.state.index
+	if r.cfg.Cluster != nil && !r.confKnown {
+		return &DamageError{Path: r.cfg.Dir, Reason: "no file lists the members of the cluster", Remedy: remedyRejoin}
+	}
+	sink, err := r.snaps.create(index, max(term, 1), r.conf)
+	if err != nil {
+		return err
+	}
+	content := r.state.Snapshot()
+	defer content.Release()
+	if _, err := content.WriteTo(sink); err != nil {
+		return errors.Join(err, sink.Cancel())
+	}
+	if err := sink.Close(); err != nil {
+		return err
+	}
+	if r.logs == nil {
+		return nil
+	}
+	if have, err := r.logs.GetUint64([]byte(keyTerm)); err != nil || have < term {
+		if err := r.logs.SetUint64([]byte(keyTerm), term); err != nil {
+			return err
+		}
+	}
+	l := r.evidence.log
+	return r.logs.DeleteRange(l.first, min(l.last, index))
+}
+
+// bindStateToLog records in the state which log it belongs to.
+func (r *recovery) bindStateToLog() error {
+	if r.state.LogID() == r.logID {
+		return nil
+	}
+	return r.state.SetLogID(r.logID)
+}
+
+// release closes everything after a failed start.
+func (r *recovery) release() error {
+	err := errors.Join(r.closeState(), r.closeLog())
+	if r.startCounted {
+		r.starts.uncountStart(r.failedStarts, r.evidence.state.suspicion)
+	}
+	if r.lock != nil {
+		r.lock.Unlock()
+	}
+	return err
+}

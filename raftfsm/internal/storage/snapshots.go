@@ -1,0 +1,317 @@
+package storage
+
+import (
+	"bytes"
+	"cmp"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"hash/crc32"
+	"io"
+	"log/slog"
+	"os"
+	"path/filepath"
+	"slices"
+	"strings"
+	"sync"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+
+	"github.com/chronos-go/chronos/internal/disk"
+)
+
+// snapshotsKept is 2, so that a damaged snapshot loses nothing: the log reaches back to the
+// older one.
+const snapshotsKept = 2
+
+const (
+	snapshotMagic   = "CHRSNAP1"
+	snapshotDir     = "snapshots"
+	snapshotTemp    = ".tmp"
+	snapshotContent = "state.bin"
+)
+
+// snapshotStore is Raft's file snapshot store, with a header before the content of each snapshot.
+// Raft keeps index and term in a JSON file without a checksum, where a flipped digit would make
+// it skip entries silently. The header repeats them with a checksum, and a snapshot whose header
+// and JSON file differ is not listed. The header also says which log the snapshot belongs to.
+type snapshotStore struct {
+	files     *raft.FileSnapshotStore
+	dir       string
+	log       *slog.Logger
+	logID     string // of the log in raft.db; "" while that is unknown
+	completed func() // called when a snapshot is complete
+}
+
+// openSnapshots opens the snapshots of a directory, and removes those that are not complete.
+func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapshotStore, error) {
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, raftLog)
+	if err != nil {
+		return nil, err
+	}
+	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, completed: func() {}}
+	// Snapshots contain secrets of webhooks, and Raft makes them readable for everybody.
+	if err := os.Chmod(s.dir, 0o700); err != nil {
+		return nil, err
+	}
+	return s, errors.Join(s.removeUnfinished(), disk.SyncDir(dir))
+}
+
+// removeUnfinished removes snapshots that an earlier process did not complete. Raft does not.
+func (s *snapshotStore) removeUnfinished() error {
+	entries, err := os.ReadDir(s.dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		if strings.HasSuffix(e.Name(), snapshotTemp) {
+			if err := os.RemoveAll(filepath.Join(s.dir, e.Name())); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// Create begins a snapshot for Raft (raft.SnapshotStore). It writes a header first, with a checksum
+// and the ID of the log that the snapshot belongs to.
+func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration,
+	ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	sink, err := s.files.Create(v, index, term, c, ci, t)
+	if err != nil {
+		return nil, errors.Join(err, s.removeUnfinished())
+	}
+	h := newHeader(s.logID, &raft.SnapshotMeta{Version: v, Index: index, Term: term, Configuration: c, ConfigurationIndex: ci})
+	if _, err := sink.Write(h.encode()); err != nil {
+		return nil, errors.Join(err, sink.Cancel())
+	}
+	return &snapshotSink{SnapshotSink: sink, dir: filepath.Join(s.dir, sink.ID()), completed: s.completed}, nil
+}
+
+// create begins a snapshot that a recovery writes itself.
+func (s *snapshotStore) create(index, term uint64, c raft.Configuration) (raft.SnapshotSink, error) {
+	_, encoder := raft.NewInmemTransport("") // for addresses
+	return s.Create(1, index, term, c, 1, encoder)
+}
+
+type snapshotSink struct {
+	raft.SnapshotSink
+	dir       string // of the complete snapshot; "" in memory
+	completed func()
+}
+
+// Close implements raft.SnapshotSink. Raft syncs the files and the directory above, but not the
+// one between. That must be durable as well before the log is shortened.
+func (s *snapshotSink) Close() error {
+	err := s.SnapshotSink.Close()
+	if err == nil && s.dir != "" {
+		err = disk.SyncDir(s.dir)
+	}
+	if err != nil {
+		return err
+	}
+	s.completed()
+	return nil
+}
+
+// List returns the usable snapshots, newest first (raft.SnapshotStore). It leaves out those with a
+// damaged header, and those that belong to another log.
+func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
+	all, err := s.files.List()
+	if err != nil {
+		return nil, err
+	}
+	var good []*raft.SnapshotMeta
+	for _, m := range all {
+		of, err := s.logIDOf(m)
+		if err == nil && s.logID != "" && of != s.logID {
+			err = fmt.Errorf("belongs to log %q, not %q", of, s.logID)
+		}
+		if err != nil {
+			s.log.Warn("chronos: ignoring a snapshot that cannot be used", "path", m.ID, "error", err)
+			continue
+		}
+		good = append(good, m)
+	}
+	// A quorum recovery writes a snapshot again with other members: only the epoch shows which
+	// one is newer, because the name depends on the clock.
+	slices.SortStableFunc(good, func(a, b *raft.SnapshotMeta) int {
+		return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index),
+			cmp.Compare(EpochOf(b.Configuration).Number(), EpochOf(a.Configuration).Number()))
+	})
+	return good, nil
+}
+
+// isOfOtherLog reports whether a snapshot has an intact header that names another log.
+func (s *snapshotStore) isOfOtherLog(id string) bool {
+	all, err := s.files.List()
+	if err != nil || s.logID == "" {
+		return false
+	}
+	for _, m := range all {
+		if m.ID == id {
+			of, err := s.logIDOf(m)
+			return err == nil && of != s.logID
+		}
+	}
+	return false
+}
+
+// logIDOf returns the ID of the log that a snapshot belongs to.
+func (s *snapshotStore) logIDOf(m *raft.SnapshotMeta) (string, error) {
+	f, err := os.Open(filepath.Join(s.dir, m.ID, snapshotContent))
+	if err != nil {
+		return "", err
+	}
+	defer f.Close()
+	h, _, err := readHeader(f, m)
+	return h.logID, err
+}
+
+// Open opens a snapshot for reading (raft.SnapshotStore), after its header. It verifies the whole
+// content before it returns.
+func (s *snapshotStore) Open(id string) (*raft.SnapshotMeta, io.ReadCloser, error) {
+	meta, r, err := s.files.Open(id)
+	if err != nil {
+		return nil, nil, err
+	}
+	_, n, err := readHeader(r, meta)
+	if err != nil {
+		return nil, nil, errors.Join(err, r.Close())
+	}
+	rest := *meta
+	rest.Size -= int64(n)
+	return &rest, content{r, meta.Index}, nil
+}
+
+// content is the state in a snapshot, up to an entry.
+type content struct {
+	io.ReadCloser
+	index uint64
+}
+
+// SnapshotIndex returns the last entry of a snapshot that Raft passes to the state machine. ok is
+// false if r does not come from a snapshot store of this package.
+func SnapshotIndex(r io.ReadCloser) (index uint64, ok bool) {
+	if w, wraps := r.(raft.ReadCloserWrapper); wraps {
+		r = w.WrappedReadCloser()
+	}
+	c, ok := r.(content)
+	return c.index, ok
+}
+
+// verify reads a whole snapshot and returns an error if it is damaged.
+func (s *snapshotStore) verify(id string) error {
+	_, r, err := s.Open(id)
+	if err != nil {
+		return err
+	}
+	return r.Close()
+}
+
+// oldest returns the last entry of the oldest snapshot. It returns 0 if there are fewer than two,
+// because the log must not be shortened then.
+func (s *snapshotStore) oldest() uint64 {
+	all, err := s.List()
+	if err != nil || len(all) < snapshotsKept {
+		return 0
+	}
+	return all[len(all)-1].Index
+}
+
+// allNames lists all snapshots, also damaged ones.
+func (s *snapshotStore) allNames() ([]string, error) {
+	entries, err := os.ReadDir(s.dir)
+	if err != nil {
+		return nil, err
+	}
+	var names []string
+	for _, e := range entries {
+		if e.IsDir() {
+			names = append(names, e.Name())
+		}
+	}
+	return names, nil
+}
+
+// snapshotHeader precedes the content of a snapshot. It names the log that the snapshot belongs
+// to and repeats meta.json, with a checksum.
+type snapshotHeader struct {
+	logID string
+	body  []byte // everything but magic, length and checksum
+}
+
+const headerLimit = 1 << 20
+
+func newHeader(logID string, m *raft.SnapshotMeta) snapshotHeader {
+	b := []byte{byte(m.Version)}
+	b = binary.BigEndian.AppendUint64(b, m.Index)
+	b = binary.BigEndian.AppendUint64(b, m.Term)
+	b = binary.BigEndian.AppendUint64(b, m.ConfigurationIndex)
+	b = append(b, byte(len(logID)))
+	b = append(b, logID...)
+	return snapshotHeader{logID: logID, body: append(b, raft.EncodeConfiguration(m.Configuration)...)}
+}
+
+func (h snapshotHeader) encode() []byte {
+	b := []byte(snapshotMagic)
+	b = binary.BigEndian.AppendUint32(b, uint32(len(h.body)))
+	b = append(b, h.body...)
+	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
+}
+
+// readHeader reads the header that a snapshot begins with, and compares it with the snapshot's
+// meta.json.
+func readHeader(r io.Reader, meta *raft.SnapshotMeta) (h snapshotHeader, size int, err error) {
+	head := make([]byte, len(snapshotMagic)+4)
+	if _, err := io.ReadFull(r, head); err != nil {
+		return h, 0, fmt.Errorf("snapshot header: %w", err)
+	}
+	n := binary.BigEndian.Uint32(head[len(snapshotMagic):])
+	if string(head[:len(snapshotMagic)]) != snapshotMagic || n > headerLimit {
+		return h, 0, errors.New("no snapshot header")
+	}
+	rest := make([]byte, n+4)
+	if _, err := io.ReadFull(r, rest); err != nil {
+		return h, 0, fmt.Errorf("snapshot header: %w", err)
+	}
+	h.body = rest[:n]
+	const fixed = 26
+	if n < fixed || int(n) < fixed+int(h.body[fixed-1]) || !bytes.Equal(h.encode(), append(head, rest...)) {
+		return h, 0, errors.New("snapshot header is damaged")
+	}
+	h.logID = string(h.body[fixed : fixed+int(h.body[fixed-1])])
+	if !bytes.Equal(newHeader(h.logID, meta).body, h.body) {
+		return h, 0, errors.New("snapshot header and meta.json differ")
+	}
+	return h, len(head) + len(rest), nil
+}
+
+// memorySnapshots discards the content of snapshots, for a node in memory: they only let Raft
+// shorten the log.
+type memorySnapshots struct {
+	raft.DiscardSnapshotStore
+	completed func()
+	mu        sync.Mutex
+	last      []*raft.SnapshotMeta
+}
+
+// Create implements raft.SnapshotStore.
+func (m *memorySnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration,
+	ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
+	sink, err := m.DiscardSnapshotStore.Create(v, index, term, c, ci, t)
+	return &snapshotSink{SnapshotSink: sink, completed: func() {
+		m.mu.Lock()
+		m.last = []*raft.SnapshotMeta{{Version: v, Index: index, Term: term, Configuration: c, ConfigurationIndex: ci}}
+		m.mu.Unlock()
+		m.completed()
+	}}, err
+}
+
+// List implements raft.SnapshotStore.
+func (m *memorySnapshots) List() ([]*raft.SnapshotMeta, error) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.last, nil
+}

@@ -1,0 +1,123 @@
+package storage
+
+import (
+	"encoding/binary"
+	"hash/crc32"
+	"io"
+	"math"
+	"os"
+	"path/filepath"
+
+	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store"
+)
+
+// watermark records which entries raft.db has acknowledged: the number of Bolt's newest transaction
+// that stored entries, and the last of these entries. It is a small file next to raft.db,
+// overwritten in place and never synced.
+//
+// Bolt has two meta pages. If the newer one is damaged, Bolt silently uses the older one, and the
+// entries that were acknowledged last are lost. The state cannot show that, because Badger receives
+// commits later. The watermark does.
+//
+// It never stops a node that has lost nothing:
+//
+//   - Bolt counts its transactions, and every write is one. That includes writes with which Raft
+//     shortens the log: for a new leader, after a snapshot, or in a quorum recovery. So if
+//     raft.db has a lower count than the watermark, it has lost something that was synced.
+//   - It is written after Bolt has synced, one write at a time (LogStore.write), so it is about
+//     a transaction that is on disk. If it is older, torn or missing, it shows fewer losses, or
+//     none.
+//   - It belongs to one log of one node, and is removed before a new raft.db is made.
+//   - If the state or a snapshot has the lost entries, the node continues with these.
+//   - TrustView ignores it.
+type watermark struct {
+	path  string
+	owner []byte // log and node; part of the checksum
+	log   *os.File
+	file  *os.File // nil until the first write
+}
+
+const (
+	watermarkName = "raft.last"
+	watermarkSize = 20 // transaction, entry, checksum
+)
+
+func openWatermark(dir, logID, nodeID string) (*watermark, error) {
+	log, err := os.Open(filepath.Join(dir, logName))
+	if err != nil {
+		return nil, err
+	}
+	return &watermark{path: filepath.Join(dir, watermarkName), owner: []byte(logID + "\x00" + nodeID), log: log}, nil
+}
+
+func (w *watermark) close() {
+	_ = w.log.Close()
+	if w.file != nil {
+		_ = w.file.Close()
+	}
+}
+
+// newestTransaction returns the number of the newest transaction in a Bolt file.
+func newestTransaction(log io.ReaderAt) (uint64, error) {
+	h, err := (&boltFile{f: log}).newestMeta()
+	return h.txid, err
+}
+
+// lostEntry returns the last entry that raft.db once had and has lost, 0 if it has lost none.
+// newest is the number of its newest transaction before Bolt opened it, because opening adds one.
+//
+// For the same reason, lostEntry raises the number in the watermark. So the next start finds the
+// same loss, until entries are stored again.
+func (w *watermark) lostEntry(newest uint64) (uint64, error) {
+	b, err := os.ReadFile(w.path)
+	if err != nil || len(b) != watermarkSize || binary.BigEndian.Uint32(b[16:]) != w.sum(b) {
+		return 0, nil //nolint:nilerr // it says nothing then
+	}
+	if newest >= binary.BigEndian.Uint64(b) {
+		return 0, nil
+	}
+	last := binary.BigEndian.Uint64(b[8:])
+	return last, store.WriteDurably(w.path, w.encode(math.MaxUint64, last))
+}
+
+// set notes that the newest transaction of the log has stored entries up to last. It ignores
+// errors: without the watermark, the loss of entries may not be noticed, but nothing else is wrong.
+func (w *watermark) set(last uint64) {
+	newest, err := newestTransaction(w.log)
+	if err != nil {
+		return
+	}
+	if w.file == nil {
+		if w.file, err = os.OpenFile(w.path, os.O_CREATE|os.O_WRONLY, 0o600); err != nil {
+			w.file = nil
+			return
+		}
+	}
+	_, _ = w.file.WriteAt(w.encode(newest, last), 0)
+}
+
+func (w *watermark) encode(transaction, last uint64) []byte {
+	b := make([]byte, watermarkSize)
+	binary.BigEndian.PutUint64(b, transaction)
+	binary.BigEndian.PutUint64(b[8:], last)
+	binary.BigEndian.PutUint32(b[16:], w.sum(b))
+	return b
+}
+
+func (w *watermark) sum(b []byte) uint32 {
+	return crc32.Update(crc32.Checksum(b[:16], castagnoli), castagnoli, w.owner)
+}
+
+// removeWatermark is called before a new raft.db is made, which counts its transactions from the
+// beginning.
+func removeWatermark(dir string) error {
+	err := os.Remove(filepath.Join(dir, watermarkName))
+	if os.IsNotExist(err) {
+		return nil
+	}
+	if err != nil {
+		return err
+	}
+	return disk.SyncDir(dir)
+}

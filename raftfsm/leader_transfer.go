@@ -1,0 +1,175 @@
+package raftfsm
+
+import (
+	"errors"
+	"fmt"
+	"reflect"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/raft"
+)
+
+// A leadership transfer can leave a leader that rejects every command (raft#696, in v1.8.0). Raft
+// marks the transfer as in progress and asks the follower's replication goroutine to catch up. If
+// that goroutine is stalled, a second transfer waits for it indefinitely, even after the leader has
+// stepped down. The mark stays, and counts again when the node is elected again. Only a restart of
+// Raft removes it.
+//
+// So a second transfer waits until the first one has certainly ended. A leader that rejects
+// commands for too long leaves the network until another node leads.
+
+// transferPause is how long a leader waits after a transfer, in the same term, before it asks for
+// another. By then, an append to a stalled follower has failed.
+const transferPause = transportTimeout + 5*time.Second
+
+// transfers remembers the newest transfer that this node asked for.
+type transfers struct {
+	mu   sync.Mutex
+	term uint64
+	at   time.Time
+}
+
+// begin records a transfer, or returns an error if it is too early for another one.
+func (t *transfers) begin(term uint64) error {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if left := transferPause - time.Since(t.at); t.term == term && left > 0 {
+		return fmt.Errorf("the last leadership transfer failed; the next one can begin in %v", left.Round(time.Second))
+	}
+	t.term, t.at = term, time.Now()
+	return nil
+}
+
+// rejections measures for how long Raft has rejected every command because of a transfer.
+type rejections struct {
+	mu          sync.Mutex
+	first, last time.Time
+}
+
+// noteAnswer notes Raft's answer to a command. It measures for how long Raft has rejected every
+// command because of a leadership transfer. Any other answer ends that.
+func (r *rejections) noteAnswer(err error) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
+		r.first = time.Time{}
+		return
+	}
+	r.last = time.Now()
+	if r.first.IsZero() {
+		r.first = r.last
+	}
+}
+
+// lasted returns the time between the first and the newest rejection, 0 if there is none.
+func (r *rejections) lasted() time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.first.IsZero() {
+		return 0
+	}
+	return r.last.Sub(r.first)
+}
+
+// mustStepAside reports whether this node must leave the network so that another one is elected:
+// Raft has rejected every command since a leadership transfer. After a while the node comes back.
+// Only checkDisk calls it.
+func (n *Node) mustStepAside() bool {
+	if n.rejections.lasted() > n.diskTimeout() {
+		n.rejections.noteAnswer(nil)
+		n.asideUntil = time.Now().Add(n.diskTimeout())
+		n.log.Warn("chronos: Raft rejects every command after a leadership transfer; leaving the cluster until another node leads",
+			"duration", n.diskTimeout())
+	}
+	if n.asideUntil.IsZero() || time.Now().Before(n.asideUntil) {
+		return !n.asideUntil.IsZero()
+	}
+	n.asideUntil = time.Time{}
+	n.log.Info("chronos: rejoined the cluster")
+	return false
+}
+
+// transferMax bounds a transfer, because a disk that hangs would hold it up indefinitely.
+const transferMax = 2 * time.Second
+
+// TransferLeadership transfers leadership to another voter, if this node leads.
+func (n *Node) TransferLeadership() error {
+	if n.cfg.Cluster == nil || !n.IsLeader() {
+		return nil
+	}
+	if err := n.transferLeadership(); err != nil {
+		return errors.Join(ErrNoLeader, err)
+	}
+	return nil
+}
+
+// transferLeadership asks Raft to let another node lead, and waits for the answer, up to
+// transferMax.
+func (n *Node) transferLeadership() error {
+	if err := n.transfers.begin(n.raft.CurrentTerm()); err != nil {
+		return err
+	}
+	t := time.NewTimer(transferMax)
+	defer t.Stop()
+	select {
+	case err := <-n.askRaft(n.raft.LeadershipTransfer):
+		return err
+	case <-t.C:
+		return fmt.Errorf("the leadership transfer took longer than %v", transferMax)
+	}
+}
+
+// askRaft asks Raft a question in the background. The answer comes on the channel, at the latest
+// when the node closes.
+func (n *Node) askRaft(ask func() raft.Future) <-chan error {
+	out := make(chan error, 1)
+	n.tasks.Go(func() {
+		f := ask()
+		if !endWaitWith(f, n.closing) { // answered already, or one that Close might wait for in vain
+			go func() { out <- f.Error() }()
+			return
+		}
+		out <- f.Error()
+	})
+	return out
+}
+
+// endWaitWith ends the wait for Raft's answer when a channel is closed. It returns false if that
+// is not possible. When Raft shuts down, its main loop ends without answering queued questions,
+// and VerifyLeader and LeadershipTransfer would wait indefinitely. For other questions Raft
+// prevents that with the field deferError.ShutdownCh, but not for these (v1.8.0). So endWaitWith
+// sets the field, which only the waiting goroutine reads.
+func endWaitWith(f raft.Future, end chan struct{}) bool {
+	v := reflect.Indirect(reflect.ValueOf(f))
+	if v.Kind() != reflect.Struct {
+		return false
+	}
+	field := v.FieldByName("ShutdownCh")
+	if !field.IsValid() || !field.CanSet() || field.Type() != reflect.TypeOf(end) {
+		return false
+	}
+	field.Set(reflect.ValueOf(end))
+	return true
+}
+
+const (
+	// catchUpMin is the least time that a new leader has to bring its state up to date. If it has
+	// not by then, and at least behindMin entries are missing, it transfers leadership.
+	catchUpMin = time.Second
+	behindMin  = 64
+)
+
+// transferIfBehind transfers leadership if this node was elected while its state is far behind its
+// log, for example because it is being rebuilt. Raft elects by the log only, and until the state
+// has caught up, no job could start.
+func (n *Node) transferIfBehind() {
+	behind := int64(n.raft.CommitIndex()) - int64(n.st.Index())
+	if behind < behindMin {
+		return
+	}
+	n.log.Info("chronos: elected while the state is behind; transferring leadership", "count", behind)
+	if err := n.transferLeadership(); err != nil {
+		n.log.Debug("chronos: cannot transfer leadership", "error", err)
+	}
+}

@@ -1,0 +1,241 @@
+package raftfsm
+
+import (
+	"context"
+	"encoding/binary"
+	"fmt"
+	"sync"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A node has a lease, which it renews at the leader. Both measure elapsed time on their own clocks.
+// The node counts from before it sent the newest renewal that was answered, and the leader from
+// when that arrived. So the lease always ends at the node first.
+
+// renewals remembers when this leader last heard from each incarnation of the other nodes. Opening
+// a session counts as a renewal.
+type renewals struct {
+	mu      sync.Mutex
+	renewed map[string]map[uint64]time.Time
+	calls   map[string]time.Time // when a node last asked anything
+	hangUps map[string]time.Time // when a connection from a node last ended
+	arrived map[string]arrival
+}
+
+// noteHangUp notes that a connection from a node has ended.
+func (b *renewals) noteHangUp(node string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.hangUps == nil {
+		b.hangUps = map[string]time.Time{}
+	}
+	b.hangUps[node] = time.Now()
+}
+
+// lastHangUp returns when a connection from a node last ended, zero if none did.
+func (b *renewals) lastHangUp(node string) time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.hangUps[node]
+}
+
+// noteCall notes that a node has asked a question. It may not have a session yet.
+func (b *renewals) noteCall(node string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.calls == nil {
+		b.calls = map[string]time.Time{}
+	}
+	b.calls[node] = time.Now()
+}
+
+// lastCall returns when a node last asked a question, zero if never.
+func (b *renewals) lastCall(node string) time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.calls[node]
+}
+
+// arrival is a renewal that has arrived and may not count yet, because checking it can take as long
+// as a large write.
+type arrival struct {
+	incarnation uint64
+	at          time.Time
+}
+
+// incarnationsKept bounds how many incarnations of one node are remembered.
+const incarnationsKept = 8
+
+// renew notes that an incarnation of a node has renewed its lease now.
+func (b *renewals) renew(node string, incarnation uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.renewed == nil {
+		b.renewed = map[string]map[uint64]time.Time{}
+	}
+	of := b.renewed[node]
+	if of == nil || len(of) >= incarnationsKept && of[incarnation].IsZero() {
+		of = map[uint64]time.Time{} // if there are too many, it forgets the earlier ones
+		b.renewed[node] = of
+	}
+	of[incarnation] = time.Now()
+}
+
+// forgetNode deletes what is known about a removed node.
+func (b *renewals) forgetNode(node string) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	delete(b.renewed, node)
+	delete(b.calls, node)
+	delete(b.hangUps, node)
+	delete(b.arrived, node)
+}
+
+func (b *renewals) noteArrival(node string, incarnation uint64) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if b.arrived == nil {
+		b.arrived = map[string]arrival{}
+	}
+	b.arrived[node] = arrival{incarnation, time.Now()}
+}
+
+// lastArrival returns when an incarnation's newest renewal arrived, zero if none did.
+func (b *renewals) lastArrival(node string, incarnation uint64) time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	if a := b.arrived[node]; a.incarnation == incarnation {
+		return a.at
+	}
+	return time.Time{}
+}
+
+// last returns when an incarnation last renewed its lease, zero if never.
+func (b *renewals) last(node string, incarnation uint64) time.Time {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	return b.renewed[node][incarnation]
+}
+
+// lastOfAny returns when any incarnation of a node last renewed its lease, zero if none did.
+func (b *renewals) lastOfAny(node string) (at time.Time) {
+	b.mu.Lock()
+	defer b.mu.Unlock()
+	for _, t := range b.renewed[node] {
+		if t.After(at) {
+			at = t
+		}
+	}
+	return at
+}
+
+// Beat renews the lease of this node's incarnation. It returns nil only if a leader has answered
+// that still leads a majority.
+func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
+	if err := n.Err(); err != nil {
+		return err
+	}
+	if n.IsLeader() {
+		select {
+		case err := <-n.askRaft(n.raft.VerifyLeader):
+			return err
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+	}
+	_, leader := n.raft.LeaderWithID()
+	if leader == "" || string(leader) == n.id || n.controlClient == nil {
+		return ErrNoLeader
+	}
+	followed := string(leader)
+	n.leadership.followed.Store(&followed)
+	body := binary.BigEndian.AppendUint64(nil, incarnation)
+	if n.Level() >= Level2 { // below, a leader may refuse a longer request
+		var err error
+		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, &Beat{Marks: n.fsm.checksums.newest()}); err != nil {
+			return err
+		}
+	}
+	f, _, err := n.controlClient.ask(ctx, string(leader), askRenewLease, body)
+	if err == nil && f.code != replyDone {
+		err = fmt.Errorf("%w: %q leads no more", ErrNoLeader, leader)
+	}
+	if err == nil {
+		n.readReport(f.body)
+	}
+	return err
+}
+
+// LastBeat returns when a node's incarnation last renewed its lease at this leader, and the
+// leader's term. The time is never before this node began to lead. For this node itself, it is the
+// current time. If this node does not lead, LastBeat returns ErrNoLeader.
+func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uint64, err error) {
+	term = n.raft.CurrentTerm()
+	since := n.leadership.since.Load()
+	if !n.IsLeader() || since == nil {
+		return time.Time{}, 0, ErrNoLeader
+	}
+	at = *since
+	if node == n.id {
+		return time.Now(), term, nil
+	}
+	if heard := n.renewals.last(node, incarnation); heard.After(at) {
+		at = heard
+	}
+	return at, term, nil
+}
+
+// LastSign is like LastBeat, but also counts renewals that have arrived and are not checked yet. It
+// shows whether a node is silent, not whether its lease is valid.
+func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uint64, err error) {
+	at, term, err = n.LastBeat(node, incarnation)
+	if sign := n.Sign(node, incarnation); err == nil && sign.After(at) {
+		at = sign
+	}
+	return at, term, err
+}
+
+// Sign returns when the newest lease renewal of an incarnation arrived at this node, zero if none
+// did. For this node itself, it returns the current time.
+func (n *Node) Sign(node string, incarnation uint64) time.Time {
+	if node == n.id {
+		return time.Now()
+	}
+	at := n.renewals.last(node, incarnation)
+	if arrived := n.renewals.lastArrival(node, incarnation); arrived.After(at) {
+		at = arrived
+	}
+	return at
+}
+
+// Deposed reports whether this node leads because the given one, the leader before it, fell silent.
+// It is false once that incarnation has renewed its lease here.
+func (n *Node) Deposed(node string, incarnation uint64) bool {
+	d := n.leadership.deposed.Load()
+	return d != nil && d.node == node && n.IsLeader() && !n.Sign(node, incarnation).After(d.elected)
+}
+
+// mayLive reports whether a process with a node's name may still have a valid lease, as far as this
+// leader can know.
+func (n *Node) mayLive(node string) bool {
+	at := n.renewals.lastOfAny(node)
+	if since := n.leadership.since.Load(); since != nil && since.After(at) {
+		at = *since // the node renewed at another leader before that
+	}
+	return time.Since(at) < n.cfg.Cluster.lease()
+}
+
+// sessionExpired reports whether a session has expired, as far as this node has applied the log. It
+// is also true if the state cannot be read.
+func (n *Node) sessionExpired(node string, incarnation uint64) (ended bool) {
+	err := n.st.View(func(r *store.Reader) error {
+		sess, err := r.Session(node)
+		ended = sess.GetExpired() && sess.GetIncarnation() == incarnation
+		return err
+	})
+	return ended || err != nil
+}

@@ -1,0 +1,106 @@
+package raftfsm
+
+import (
+	"context"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/raftfsm/internal/machine"
+	"github.com/chronos-go/chronos/store"
+)
+
+// The state machine and its effects are declared in internal/machine and internal/command. These
+// aliases export them.
+
+// The feature levels.
+const (
+	LevelFirst = command.LevelFirst
+	Level2     = command.Level2
+	Level3     = command.Level3
+	Level4     = command.Level4
+	Level      = command.Level // the highest that this program knows
+)
+
+// ErrLevel means that only a newer program knows a state or a command.
+var ErrLevel = command.ErrLevel
+
+type (
+	// Effects is what follows from one committed batch. A node starts an attempt when it
+	// finds the assignment here, so the log itself dispatches.
+	Effects = command.Effects
+	// Assignment gives an execution's next attempt to a node.
+	Assignment = command.Assignment
+	// Opened is a session of a node, and the node's address.
+	Opened = command.Opened
+	// Holding is an attempt that a node holds.
+	Holding = command.Holding
+	// ChangeKind says what happened to a job or an execution.
+	ChangeKind = command.ChangeKind
+	// Change is one step of a job or an execution, in log order. Its records are shared and
+	// must not be changed.
+	Change = command.Change
+)
+
+// The kinds of changes.
+const (
+	JobPut             = command.JobPut
+	JobDeleted         = command.JobDeleted
+	JobPaused          = command.JobPaused
+	JobResumed         = command.JobResumed
+	ExecutionCreated   = command.ExecutionCreated
+	ExecutionAssigned  = command.ExecutionAssigned
+	ExecutionRetrying  = command.ExecutionRetrying
+	ExecutionEnded     = command.ExecutionEnded
+	ExecutionWithdrawn = command.ExecutionWithdrawn
+	AttemptLost        = command.AttemptLost
+	StateLoaded        = command.StateLoaded
+)
+
+// ReadAssignment reads the assignment of an execution from the state, for a node that has
+// not seen its effects. It is nil if no node holds an attempt.
+func ReadAssignment(r *store.Reader, job, exec string) (*Assignment, error) {
+	return command.ReadAssignment(r, job, exec)
+}
+
+// Retired reports whether a job was retired: its program does not declare it any more, so it starts
+// nothing new, and is removed when its last execution has ended.
+func Retired(def *store.Definition) bool { return command.Retired(def) }
+
+// Retire returns the definition with which a job starts nothing new and is removed when
+// its last execution has ended.
+func Retire(def *store.Definition) *store.Definition { return command.Retire(def) }
+
+// Unpause returns the command that resumes a retired job, because a paused job is not
+// removed. It is nil if the job is not retired or not paused.
+func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
+	c := command.Unpause(job, rec, st, now)
+	if c == nil {
+		return nil
+	}
+	return &Command{Now: c.Now, Actor: c.Actor, Body: &Command_Resume{Resume: c.GetResume()}}
+}
+
+// SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0
+// if the job has no such limit or was paused by a request. It also returns 0 if the schedule has
+// ended and the job has succeeded after its last due time.
+func SucceedBy(def *store.Definition, st *store.Schedule) int64 { return machine.SucceedBy(def, st) }
+
+// IsSuccessOf reports whether an execution is a success of a generation of its job, on a node if target
+// is not empty.
+func IsSuccessOf(x *store.Execution, generation uint64, target string) bool {
+	return machine.IsSuccessOf(x, generation, target)
+}
+
+type (
+	// Settled is the result of Settle.
+	Settled = machine.Settled
+	// Passed is called for a job whose next due time is not after now. It returns the due times up
+	// to now that have no record yet, and the next one after now.
+	Passed = machine.Passed
+)
+
+// Settle brings the state of a backup, which nothing else uses, up to a time without running
+// anything. Unfinished executions end as lost, and passed due times are recorded as missed.
+// It refuses a state that contradicts itself with store.ErrCorrupt.
+func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (Settled, error) {
+	return machine.Settle(ctx, st, now, passed)
+}

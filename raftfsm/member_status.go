@@ -1,0 +1,199 @@
+package raftfsm
+
+import (
+	"log/slog"
+	"maps"
+	"slices"
+	"sync"
+	"sync/atomic"
+	"time"
+
+	"google.golang.org/protobuf/proto"
+)
+
+// memberStatus holds what a node knows about the members besides the state. The leader learns it
+// from lease renewals, and the others from the leader's answers.
+type memberStatus struct {
+	ledTerm atomic.Uint64 // newest term in which this process was seen to lead, see Led
+
+	mu         sync.Mutex
+	nodes      map[string]*nodeStatus
+	report     *Report         // a leader's newest answer
+	reportedAt time.Time       // when it came
+	answers    [2]leaderAnswer // of the newest answers, the newest last
+}
+
+// leaderAnswer notes what a leader had applied when it answered.
+type leaderAnswer struct {
+	at      time.Time
+	applied uint64
+}
+
+// nodeStatus is what the leader knows about a node.
+type nodeStatus struct {
+	applied  uint64
+	diverged bool
+	majority *Mark // the checksum of a majority, if the node has another one
+}
+
+// nodeLocked returns the status of a node, and creates it if needed. The caller holds mu.
+func (r *memberStatus) nodeLocked(node string) *nodeStatus {
+	s := r.nodes[node]
+	if s == nil {
+		s = &nodeStatus{}
+		if r.nodes == nil {
+			r.nodes = map[string]*nodeStatus{}
+		}
+		r.nodes[node] = s
+	}
+	return s
+}
+
+func (r *memberStatus) setApplied(node string, index uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	r.nodeLocked(node).applied = index
+}
+
+// forgetNode deletes the status of a removed node.
+func (r *memberStatus) forgetNode(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.nodes, node)
+}
+
+// setSame notes that a node has the same state as the leader.
+func (r *memberStatus) setSame(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.nodeLocked(node)
+	s.diverged, s.majority = false, nil
+}
+
+// setDiverged notes that the state of a node differs from the leader's. odd is the checksum of a
+// majority, nil if there is no majority. Each of the two cases is logged once.
+func (r *memberStatus) setDiverged(log *slog.Logger, node string, odd *Mark) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	s := r.nodeLocked(node)
+	news := !s.diverged || s.majority == nil && odd != nil
+	s.diverged, s.majority = true, odd
+	switch {
+	case news && odd != nil:
+		log.Error("chronos: node has diverged from the majority; stopping it", "node", node, "index", odd.Index)
+	case news:
+		log.Error("chronos: node and leader have diverged, and no majority shows which one is right", "node", node)
+	}
+}
+
+// majorityMark returns the checksum of a majority if the node has another one.
+func (r *memberStatus) majorityMark(node string) *Mark {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.nodeLocked(node).majority
+}
+
+// membersReport returns what this node, as the leader, knows about the members. Followers get it
+// with each renewal of their lease.
+func (n *Node) membersReport() *Report {
+	applied := n.st.Index()
+	age := n.rollbackClock.age()
+	out := &Report{Applied: applied, Level: age.Level, LevelKnown: int64(age.Age)}
+	for _, node := range slices.Sorted(maps.Keys(n.Voters())) {
+		h := &Heard{Node: node, Applied: applied}
+		if node != n.id {
+			n.members.mu.Lock()
+			s := *n.members.nodeLocked(node)
+			n.members.mu.Unlock()
+			h.Applied, h.Differs, h.Silent = s.applied, s.diverged, -1
+			if at := n.renewals.lastOfAny(node); !at.IsZero() {
+				behind, delay := n.fsm.checksums.behind(s.applied)
+				h.Silent, h.Behind, h.Delay = int64(time.Since(at)), behind, int64(delay)
+			}
+		}
+		out.Nodes = append(out.Nodes, h)
+	}
+	return out
+}
+
+// readReport reads the report about the members that the leader has sent with its answer to a lease
+// renewal. If it says that this node's state has diverged from a majority, the node stops.
+func (n *Node) readReport(body []byte) {
+	r := &Report{}
+	if err := proto.Unmarshal(body, r); err != nil {
+		n.log.Warn("chronos: cannot read the leader's answer to a lease renewal", "error", err)
+		return
+	}
+	n.members.mu.Lock()
+	n.members.report, n.members.reportedAt = r, time.Now()
+	n.members.answers = [2]leaderAnswer{n.members.answers[1], {n.members.reportedAt, r.Applied}}
+	n.members.mu.Unlock()
+	if r.Odd != nil {
+		n.stopIfDiverged(r.Odd)
+	}
+	if n.Level() < n.cfg.level() {
+		n.rollbackClock.follow(r.Level, time.Duration(r.LevelKnown))
+	}
+}
+
+// Behind reports whether this node lacks entries that a leader had applied more than patience ago.
+// Then it does not know what was decided since. It is false on the leader.
+func (n *Node) Behind(patience time.Duration) bool {
+	if n.IsLeader() {
+		return false
+	}
+	n.members.mu.Lock()
+	last := n.members.answers
+	n.members.mu.Unlock()
+	for _, h := range last {
+		if time.Since(h.at) > patience && !n.fsm.applied.reached(h.applied) {
+			return true
+		}
+	}
+	return false
+}
+
+// Member is the status of a cluster member, as the leader sees it. A node that does not lead has it
+// from the leader's answer to its newest lease renewal.
+type Member struct {
+	Voter   bool
+	Applied uint64        // last entry that it had applied at its newest lease renewal
+	Behind  uint64        // how many entries it lacks that the leader has applied
+	Delay   time.Duration // how long ago the leader applied the first of these
+	Heard   time.Time     // when its newest lease renewal arrived, zero if none is known
+	Differs bool          // its state has diverged from the leader's
+}
+
+// Members returns the status of all members by name.
+func (n *Node) Members() map[string]Member {
+	out := map[string]Member{}
+	for node, voter := range n.Voters() {
+		out[node] = Member{Voter: voter}
+	}
+	n.members.mu.Lock()
+	report, at := n.members.report, n.members.reportedAt
+	n.members.mu.Unlock()
+	if n.IsLeader() {
+		report, at = n.membersReport(), time.Now()
+	}
+	for _, h := range report.GetNodes() {
+		m, ok := out[h.Node]
+		if !ok {
+			continue
+		}
+		m.Applied, m.Behind, m.Delay, m.Differs = h.Applied, h.Behind, time.Duration(h.Delay), h.Differs
+		if h.Silent >= 0 {
+			m.Heard = at.Add(-time.Duration(h.Silent))
+		}
+		out[h.Node] = m
+	}
+	return out
+}
+
+// Addr returns the address of another node, "" if this one does not know it.
+func (n *Node) Addr(node string) string {
+	if n.mesh == nil {
+		return ""
+	}
+	return n.mesh.Addr(node)
+}

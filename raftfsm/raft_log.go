@@ -1,0 +1,128 @@
+package raftfsm
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"log/slog"
+	"sync"
+	"time"
+
+	"github.com/hashicorp/go-hclog"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// raftLogger passes Raft's messages to Config.Logger: Info as Debug, and Debug not at all, because
+// Raft logs a lot.
+func raftLogger(log *slog.Logger) hclog.Logger {
+	l := hclog.NewInterceptLogger(&hclog.LoggerOptions{Name: "raft", Level: hclog.Off, Output: io.Discard})
+	l.RegisterSink(&raftLogSink{log: log, last: map[string]time.Time{}})
+	return l
+}
+
+// raftLogSink logs the same warning or error at most every 30 s, and in between at level Debug.
+// While a follower is down, a leader logs one several times a second.
+type raftLogSink struct {
+	log *slog.Logger
+
+	mu   sync.Mutex
+	last map[string]time.Time // when it was passed on, by message
+}
+
+const (
+	repeatAfter = 30 * time.Second
+	messagesMax = 200 // Raft has fewer
+)
+
+// isNew reports whether a message was not passed on in the last 30 s.
+func (s *raftLogSink) isNew(msg string) bool {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if at, ok := s.last[msg]; ok && time.Since(at) < repeatAfter {
+		return false
+	}
+	if len(s.last) >= messagesMax {
+		clear(s.last)
+	}
+	s.last[msg] = time.Now()
+	return true
+}
+
+// Accept passes a message of Raft on to the node's log. Raft repeats many messages, and some are
+// about a full disk, which the log has already: these are logged at Debug.
+func (s *raftLogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
+	to := slog.LevelDebug
+	switch {
+	case level < hclog.Info:
+		return
+	case level == hclog.Warn:
+		to = slog.LevelWarn
+	case level == hclog.Error:
+		to = slog.LevelError
+	}
+	if to > slog.LevelDebug && (aboutFullDisk(args) || !s.isNew(msg)) {
+		to = slog.LevelDebug
+	}
+	if !s.log.Enabled(context.Background(), to) {
+		return
+	}
+	for i, a := range args {
+		if f, ok := a.(hclog.Format); ok && len(f) > 0 {
+			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
+		}
+	}
+	s.log.Log(context.Background(), to, "chronos: "+name+": "+msg, args...)
+}
+
+// aboutFullDisk reports whether a message is about a write that found no free space. The disk guard
+// of the node with that disk logs it already. Raft passes errors on as text.
+func aboutFullDisk(args []any) bool {
+	for _, a := range args {
+		if err, ok := a.(error); ok && store.DiskFull(err) {
+			return true
+		}
+	}
+	return false
+}
+
+// peerHandler lowers Raft's errors about connections to other nodes to warnings. Raft tries again
+// by itself, and even a planned restart of a node causes some of them.
+type peerHandler struct {
+	slog.Handler
+	all bool // all messages are about connections
+}
+
+func newPeerLog(log *slog.Logger, all bool) *slog.Logger {
+	return slog.New(peerHandler{log.Handler(), all})
+}
+
+// Handle implements slog.Handler.
+func (p peerHandler) Handle(ctx context.Context, r slog.Record) error {
+	if r.Level > slog.LevelWarn && (p.all || aboutPeer(r)) {
+		r.Level = slog.LevelWarn
+	}
+	if !p.Enabled(ctx, r.Level) {
+		return nil
+	}
+	return p.Handler.Handle(ctx, r)
+}
+
+// WithAttrs implements slog.Handler.
+func (p peerHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return peerHandler{p.Handler.WithAttrs(attrs), p.all}
+}
+
+// WithGroup implements slog.Handler.
+func (p peerHandler) WithGroup(name string) slog.Handler {
+	return peerHandler{p.Handler.WithGroup(name), p.all}
+}
+
+// aboutPeer reports whether a message names another node.
+func aboutPeer(r slog.Record) (found bool) {
+	r.Attrs(func(a slog.Attr) bool {
+		found = found || a.Key == "peer" || a.Key == "target"
+		return !found
+	})
+	return found
+}

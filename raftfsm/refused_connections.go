@@ -1,0 +1,176 @@
+package raftfsm
+
+import (
+	"context"
+	"encoding/binary"
+	"errors"
+	"net"
+	"sync"
+	"syscall"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// Contact is what came of an attempt to connect to another node.
+type Contact byte
+
+// The kinds of contact.
+const (
+	ContactUnclear Contact = iota // nothing answered in time, or nobody could be asked
+	ContactRefused                // the machine answered that nothing listens at the node's port
+	ContactMade                   // something else answered, or the node is connected to this one
+)
+
+// ContactEvery is the time between two attempts to connect to a node that may be dead. Refusals count
+// as uninterrupted if they are at most ContactGap apart.
+const (
+	ContactEvery = 100 * time.Millisecond
+	ContactGap   = 4 * ContactEvery
+)
+
+// refusalStreaks has the nodes whose machines refuse this node's connections.
+type refusalStreaks struct {
+	mu    sync.Mutex
+	nodes map[string]refusalStreak
+}
+
+// refusalStreak is a time in which each attempt to connect to an incarnation was refused.
+type refusalStreak struct {
+	incarnation uint64
+	from, to    time.Time
+}
+
+// note adds an attempt that began at a time. It returns for how long all attempts have been refused.
+func (r *refusalStreaks) note(node string, incarnation uint64, c Contact, began time.Time) time.Duration {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if c != ContactRefused {
+		delete(r.nodes, node)
+		return 0
+	}
+	s := r.nodes[node]
+	if s.incarnation != incarnation || began.Sub(s.to) > ContactGap {
+		s = refusalStreak{incarnation, began, began}
+	}
+	if began.After(s.to) {
+		s.to = began
+	}
+	if r.nodes == nil {
+		r.nodes = map[string]refusalStreak{}
+	}
+	r.nodes[node] = s
+	return s.to.Sub(s.from)
+}
+
+// probePeriod is how long a node tries to connect to another one that has hung up. It is longer than
+// an election, so that a new leader need not wait for refusals of the old one from the beginning.
+const probePeriod = 3 * time.Second
+
+// probe tries to connect to a node whose last connection to this one has ended.
+func (n *Node) probe(node string) {
+	if !n.cfg.Cluster.FastTakeover || !n.server.isOpen() {
+		return
+	}
+	var sess *store.Session
+	err := n.st.View(func(r *store.Reader) (err error) {
+		sess, err = r.Session(node)
+		return err
+	})
+	if err != nil || sess == nil {
+		return
+	}
+	tick := time.NewTicker(ContactEvery)
+	defer tick.Stop()
+	for end := time.Now().Add(probePeriod); time.Now().Before(end) && !n.mesh.HasConnectionFrom(node); {
+		ctx, cancel := context.WithTimeout(context.Background(), contactTimeout)
+		n.TryContact(ctx, node, sess.Incarnation)
+		cancel()
+		select {
+		case <-tick.C:
+		case <-n.closing:
+			return
+		}
+	}
+}
+
+// TryContact connects to the address that an incarnation of a node has announced, and says what came
+// of it, and for how long all attempts have been refused. It works only with Cluster.FastTakeover.
+func (n *Node) TryContact(ctx context.Context, node string, incarnation uint64) (c Contact, refused time.Duration) {
+	began := time.Now()
+	c = n.connect(ctx, node, incarnation)
+	return c, n.refusals.note(node, incarnation, c, began)
+}
+
+// connect connects to an incarnation of a node, and hangs up at once.
+func (n *Node) connect(ctx context.Context, node string, incarnation uint64) Contact {
+	if n.cfg.Cluster == nil || !n.cfg.Cluster.FastTakeover {
+		return ContactUnclear
+	}
+	addr := ""
+	err := n.st.View(func(r *store.Reader) error {
+		sess, err := r.Session(node)
+		if err == nil && sess.GetIncarnation() == incarnation {
+			addr = sess.GetAddr()
+		}
+		return err
+	})
+	if err != nil || addr == "" {
+		return ContactUnclear
+	}
+	if n.mesh.HasConnectionFrom(node) {
+		return ContactMade // the death of a process ends its connections, so it lives: something else refuses
+	}
+	conn, err := n.cfg.Cluster.Dial(ctx, addr)
+	if err == nil {
+		conn.Close()
+		return ContactMade
+	}
+	timeout := net.Error(nil)
+	switch {
+	case errors.Is(err, syscall.ECONNREFUSED):
+		return ContactRefused
+	case ctx.Err() != nil, errors.As(err, &timeout) && timeout.Timeout():
+		return ContactUnclear
+	}
+	return ContactMade // for example a connection that was reset, or that TLS refused
+}
+
+// AskContact has another node do what TryContact does. For this node's own name, it does so itself.
+func (n *Node) AskContact(ctx context.Context, voter, node string, incarnation uint64) (c Contact, refused time.Duration) {
+	if voter == n.id {
+		return n.TryContact(ctx, node, incarnation)
+	}
+	body := append(binary.BigEndian.AppendUint64(nil, incarnation), node...)
+	f, _, err := n.controlClient.ask(ctx, voter, askContact, body)
+	if err != nil || f.code != replyDone || len(f.body) != contactBytes || Contact(f.body[0]) > ContactMade {
+		return ContactUnclear, 0
+	}
+	return Contact(f.body[0]), time.Duration(binary.BigEndian.Uint64(f.body[1:]))
+}
+
+// contactTimeout bounds how long a node tries to connect to another one on behalf of the leader. A
+// refusal comes within one round trip.
+const contactTimeout = 300 * time.Millisecond
+
+// contactBytes is the length of the answer: the kind of contact, and for how long all attempts have
+// been refused.
+const contactBytes = 1 + 8
+
+// tryContact answers the leader that asks for AskContact. Only the name of a node is taken from the
+// question, so nobody can have this node connect to other addresses.
+func (d *rpcServer) tryContact(ctx context.Context, body []byte) (code byte, answer []byte) {
+	if len(body) < incarnationBytes || !d.isOpen() {
+		return replyRefused, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
+	defer cancel()
+	c, refused := d.node.TryContact(ctx, string(body[incarnationBytes:]), binary.BigEndian.Uint64(body))
+	return replyDone, binary.BigEndian.AppendUint64([]byte{byte(c)}, uint64(refused))
+}
+
+// HungUp reports whether a node's connections to this one have ended since it last renewed its
+// lease. It may have died, or just lost them.
+func (n *Node) HungUp(node string, incarnation uint64) bool {
+	return n.renewals.lastHangUp(node).After(n.Sign(node, incarnation)) || n.Deposed(node, incarnation)
+}

@@ -1,0 +1,148 @@
+package raftfsm
+
+import (
+	"bytes"
+	"encoding/binary"
+	"errors"
+	"fmt"
+	"io"
+
+	"google.golang.org/protobuf/encoding/protowire"
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+)
+
+// On a connection for commands, questions go one way and answers the other. An answer has the
+// number of its question, so several can be open at once.
+//
+//	length (4 bytes)  number (8)  kind or verdict (1)  body
+//
+// The body of a question is a Batch, of an answer the results of its commands
+// or the text of an error. The body of a lease renewal is an incarnation and a
+// Beat, that of its answer a Report.
+const (
+	incarnationBytes = 8
+	frameHeader      = 13
+	// frameMax bounds the body of a frame. The largest that an intact node sends is a log entry, or
+	// the results of its commands.
+	frameMax = 2 << 20
+)
+
+// Kinds of questions.
+const (
+	askCommands   byte = 1 + iota // commit these commands
+	askStage                      // is there a cluster already?
+	askRenewLease                 // renew the lease of this incarnation
+	askJoin                       // add the node that asks; body 1: with a vote
+	askLeave                      // remove the node that asks, because it has lost its disk
+	askRemove                     // remove the named node
+	askChecksum                   // what is the checksum of your state after this entry?
+	askContact                    // what happens if you connect to that node?
+)
+
+// Kinds of answers.
+const (
+	replyDone      byte = 1 + iota // committed; the results follow
+	replyNotLeader                 // not committed: ask the leader, once more
+	replyUncertain                 // perhaps committed, or later
+	replyDiskFull                  // not committed: the leader's disk is full
+	replyRefused                   // not committed, and never will be: the text says why
+	replyStage                     // a stage follows
+)
+
+var errFrame = errors.New("malformed frame")
+
+type frame struct {
+	number uint64
+	code   byte
+	body   []byte
+}
+
+func (f frame) encode() []byte {
+	b := make([]byte, frameHeader, frameHeader+len(f.body))
+	binary.BigEndian.PutUint32(b, uint32(frameHeader-4+len(f.body)))
+	binary.BigEndian.PutUint64(b[4:], f.number)
+	b[12] = f.code
+	return append(b, f.body...)
+}
+
+// readFrame reads one question or answer. It refuses a body longer than frameMax.
+func readFrame(r io.Reader) (f frame, err error) {
+	var head [frameHeader]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return f, err
+	}
+	size := int64(binary.BigEndian.Uint32(head[:])) - (frameHeader - 4)
+	if size < 0 || size > frameMax {
+		return f, fmt.Errorf("%w: %d bytes", errFrame, size)
+	}
+	f.number, f.code = binary.BigEndian.Uint64(head[4:]), head[12]
+	var body bytes.Buffer // it grows with what really comes
+	if _, err := io.CopyN(&body, r, size); err != nil {
+		return f, io.ErrUnexpectedEOF
+	}
+	f.body = body.Bytes()
+	return f, nil
+}
+
+// encodeResults encodes the results of commands for decodeResults.
+func encodeResults(results []*Result) ([]byte, error) {
+	var b []byte
+	for _, res := range results {
+		one, err := command.EncodeResult(res)
+		if err != nil {
+			return nil, err
+		}
+		b = protowire.AppendBytes(b, one)
+	}
+	return b, nil
+}
+
+// decodeResults reads the results of commands, and returns them with the index of the last entry
+// that they are from.
+func decodeResults(b []byte) (results []*Result, index uint64, err error) {
+	for len(b) > 0 {
+		one, n := protowire.ConsumeBytes(b)
+		if n < 0 {
+			return nil, 0, errFrame
+		}
+		res, err := command.DecodeResult(one)
+		if err != nil {
+			return nil, 0, fmt.Errorf("%w: %v", errFrame, err)
+		}
+		results, b = append(results, res), b[n:]
+		index = max(index, res.Index)
+	}
+	return results, index, nil
+}
+
+// memberCells bounds the commands of a request from another node. That packs as many as weigh
+// command.MaxCells by its own release, where a command may weigh less than here. The store takes an entry
+// of this size, too.
+const memberCells = 2 * command.MaxCells
+
+// decodeCommands reads and checks the commands that another node wants to commit. It refuses a
+// feature level above the given one, which is the highest that this node knows. Such a command
+// would stop this node, and all like it, at every start.
+func decodeCommands(body []byte, level uint32) (*request, error) {
+	batch := &command.Batch{}
+	if err := proto.Unmarshal(body, batch); err != nil {
+		return nil, fmt.Errorf("%w: %v", errFrame, err)
+	}
+	if err := command.Validate(batch); err != nil {
+		return nil, err
+	}
+	r := &request{body: body, n: len(batch.Commands), done: make(chan answer, 1)}
+	for _, c := range batch.Commands {
+		if err := command.CheckLevel(c.GetRaise().GetLevel(), level); err != nil {
+			return nil, err
+		}
+		r.weight += command.Cells(c, proto.Size(c))
+	}
+	if r.n == 0 || len(body) > command.MaxBytes || r.weight > memberCells && r.n > 1 {
+		return nil, fmt.Errorf("%w: %d commands of %d bytes", ErrTooLarge, r.n, len(body))
+	}
+	r.weight = min(r.weight, command.MaxCells) // then it gets an entry of its own
+	return r, nil
+}

@@ -1,0 +1,180 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/dgraph-io/badger/v4"
+)
+
+// Badger writes memtables and compacts tables in its own goroutines, through memory maps. On a full
+// disk such a write raises a signal that ends the process. So the store pauses this work while the
+// disk is full. It also pauses it while there is nothing to write: Badger's compactors look for
+// work twenty times a second each. That takes most of the processor time of an idle program.
+
+// writeToBadger runs fn, which commits to Badger. It first resumes Badger's background work, which
+// is paused while the store is idle. If that work is being stopped because the disk is full,
+// writeToBadger returns ErrDiskFull at once, because the stop can last until there is free space.
+func (g *generation) writeToBadger(fn func() error) error {
+	if g.pausing.Load() {
+		return fmt.Errorf("%w: Badger is being stopped", ErrDiskFull)
+	}
+	g.lock()
+	defer g.writing.Unlock()
+	if g.closed {
+		return ErrClosed
+	}
+	g.resumeLocked()
+	defer func() { g.lastWrite = time.Now() }()
+	return fn()
+}
+
+// lock locks g.writing. While it waits, g.waiting counts it, so that a flush does not give way to
+// other work.
+func (g *generation) lock() {
+	g.waiting.Add(1)
+	defer g.waiting.Add(-1)
+	g.writing.Lock()
+}
+
+// pauseForFullDisk stops Badger's background work until there is free space. It waits for the work
+// that is running. Reads continue.
+func (g *generation) pauseForFullDisk(format func() *Format) error {
+	g.pausing.Store(true)
+	defer g.pausing.Store(false)
+	g.lock()
+	defer g.writing.Unlock()
+	err := g.pauseLocked(format)
+	g.diskFull.Store(g.paused != nil)
+	return err
+}
+
+// pauseLocked stops Badger's flushes and compactions until the next write; writing is locked.
+// Badger has no call for that. Preparing a stream writer has that effect, although it then fails
+// because there is data. Badger would compact first if the memtable were empty, so pauseLocked
+// writes a record before.
+func (g *generation) pauseLocked(format func() *Format) error {
+	if g.paused != nil || g.closed || g.files == nil {
+		return nil
+	}
+	if err := writeMeta(g.db, format(), nil); err != nil {
+		return err
+	}
+	w := g.db.NewStreamWriter()
+	if err := w.PrepareIncremental(); errors.Is(err, badger.ErrBlockedWrites) {
+		return err // writes are stopped already, so this has stopped nothing
+	}
+	g.paused = w
+	return nil
+}
+
+// idleAfter is how long the store writes nothing before the background work pauses. It is longer
+// than flushDelay, so that the work does not pause between two flushes.
+const idleAfter = 5 * time.Second
+
+// formatSize is an upper limit for the size of a format's record in Badger.
+const formatSize = 256
+
+// pauseWhenIdle stops Badger's background work until the next write, if there was none for a while
+// and no compaction is due. An idle store then uses no processor time.
+func (g *generation) pauseWhenIdle(format func() *Format) error {
+	if !g.writing.TryLock() {
+		return nil
+	}
+	defer g.writing.Unlock()
+	if g.paused != nil || g.closed || time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
+		return nil
+	}
+	if g.files == nil || g.files.retry() != nil {
+		return nil
+	}
+	if err := g.pauseLocked(format); err != nil {
+		return err
+	}
+	return g.afterWrite(formatSize)
+}
+
+// hasCompactions reports whether a compaction is due. Badger compacts level 0 whatever its adjusted
+// score is.
+func hasCompactions(levels []badger.LevelInfo) bool {
+	return slices.ContainsFunc(levels, func(l badger.LevelInfo) bool {
+		return l.Adjusted >= 1 || l.Level == 0 && l.Score >= 1
+	})
+}
+
+// resumeAfterFullDisk resumes the background work if a full disk has paused it.
+func (g *generation) resumeAfterFullDisk() {
+	if !g.diskFull.Load() && !g.pausing.Load() {
+		return
+	}
+	g.lock()
+	defer g.writing.Unlock()
+	g.resumeLocked()
+}
+
+// resumeLocked resumes the background work, with writing locked.
+func (g *generation) resumeLocked() {
+	if g.paused != nil {
+		g.paused.Cancel()
+		g.paused, g.lastWrite = nil, time.Now()
+		g.diskFull.Store(false)
+	}
+}
+
+// watchDisk looks at the free space of the disk at intervals, because other processes may fill it.
+// The less there is, the more often it looks.
+func (s *Store) watchDisk() {
+	if s.guard == nil || s.opts.NoCompaction {
+		return
+	}
+	s.wg.Go(func() {
+		t := time.NewTimer(0)
+		defer t.Stop()
+		for {
+			select {
+			case <-s.ctx.Done():
+				return
+			case <-t.C:
+			case <-s.diskFull:
+			}
+			t.Reset(s.checkDisk())
+		}
+	})
+}
+
+// wakeWatch has watchDisk check the disk now, because a write was refused. It returns err.
+func (s *Store) wakeWatch(err error) error {
+	select {
+	case s.diskFull <- struct{}{}:
+	default:
+	}
+	return err
+}
+
+// checkDisk pauses or resumes the background work, and returns when to check again.
+func (s *Store) checkDisk() time.Duration {
+	full := s.guard.Check() != nil
+	for _, g := range s.openGenerations() {
+		if err := s.adjustBackground(g, full); err != nil {
+			_ = s.fail(err)
+		}
+	}
+	return s.guard.NextCheck()
+}
+
+// adjustBackground stops Badger's background work if the disk is full or the store is idle, and
+// else lets it continue.
+func (s *Store) adjustBackground(g *generation, full bool) error {
+	if full {
+		return g.pauseForFullDisk(s.format)
+	}
+	g.resumeAfterFullDisk()
+	if !s.isLive(g) {
+		return nil
+	}
+	err := g.pauseWhenIdle(s.format)
+	g.releaseTables()
+	return err
+}

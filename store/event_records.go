@@ -1,0 +1,215 @@
+package store
+
+import (
+	"encoding/binary"
+	"errors"
+	"fmt"
+
+	"github.com/chronos-go/chronos/store/internal/damage"
+)
+
+var keyRemovedEvents = []byte(prefixIndexes + "events")
+
+// Event says what happened to a job or an execution. The ledger has the execution itself.
+type Event struct {
+	Kind      uint8 // at most 15
+	At        int64
+	Job, Exec string // Exec is empty for a change of a job
+	Version   uint64 // of the job, if Exec is empty
+	Status    Status // of the execution, then
+	Attempts  int32  // and how many it had
+	Instants  uint64 // due times that an end accounts for; 0 is one
+}
+
+// An event is a byte with its kind and these flags, and then its fields. IDs leave out what they have in
+// common with those of the event before: executions of one entry often have the same job or due time.
+const (
+	eventKind     = 0x0f
+	eventInstants = 0x10
+	eventOfJob    = 0x20
+)
+
+// AppendEvent appends an event to the list of Events. last is the event before, or a zero Event.
+func AppendEvent(b []byte, last, ev *Event) []byte {
+	flags := ev.Kind
+	if ev.Instants > 1 {
+		flags |= eventInstants
+	}
+	if ev.Exec == "" {
+		flags |= eventOfJob
+	}
+	b = append(b, flags)
+	b = binary.AppendVarint(b, ev.At-last.At)
+	b = appendShared(b, last.Job, ev.Job)
+	if ev.Exec == "" {
+		return binary.AppendUvarint(b, ev.Version)
+	}
+	b = appendShared(b, last.Exec, ev.Exec)
+	b = append(b, byte(ev.Status))
+	b = binary.AppendUvarint(b, uint64(ev.Attempts))
+	if ev.Instants > 1 {
+		b = binary.AppendUvarint(b, ev.Instants)
+	}
+	return b
+}
+
+// appendShared appends a text: how much of it last begins with, and the rest.
+func appendShared(b []byte, last, text string) []byte {
+	n := 0
+	for n < len(last) && n < len(text) && last[n] == text[n] {
+		n++
+	}
+	b = binary.AppendUvarint(b, uint64(n))
+	b = binary.AppendUvarint(b, uint64(len(text)-n))
+	return append(b, text[n:]...)
+}
+
+var errEvents = errors.New("malformed list of events")
+
+// EventList reads the list of Events.
+func EventList(e *Events) ([]Event, error) {
+	r := eventReader{rest: e.List}
+	out := make([]Event, 0, min(int(e.Count), len(e.List)))
+	var last Event
+	for len(r.rest) > 0 && r.err == nil {
+		last = r.event(&last)
+		out = append(out, last)
+	}
+	if r.err == nil && len(out) != int(e.Count) {
+		r.err = errEvents
+	}
+	return out, r.err
+}
+
+type eventReader struct {
+	rest []byte
+	err  error
+}
+
+func (r *eventReader) event(last *Event) (ev Event) {
+	flags := r.bytes(1)[0]
+	ev = Event{Kind: flags & eventKind, At: last.At}
+	delta, n := binary.Varint(r.rest)
+	if n <= 0 {
+		r.fail()
+		return ev
+	}
+	r.rest = r.rest[n:]
+	ev.At += delta
+	ev.Job = r.shared(last.Job)
+	if flags&eventOfJob != 0 {
+		ev.Version = r.uvarint()
+		return ev
+	}
+	ev.Exec = r.shared(last.Exec)
+	ev.Status = Status(r.bytes(1)[0])
+	ev.Attempts = int32(r.uvarint())
+	if flags&eventInstants != 0 {
+		if ev.Instants = r.uvarint(); ev.Instants < 2 {
+			r.fail()
+		}
+	}
+	if ev.Exec == "" {
+		r.fail()
+	}
+	return ev
+}
+
+func (r *eventReader) fail() { r.rest, r.err = nil, errEvents }
+
+// bytes returns the next n bytes, or zeros if there are not so many.
+func (r *eventReader) bytes(n int) []byte {
+	if n > len(r.rest) {
+		r.fail()
+		return make([]byte, min(n, 1))
+	}
+	b := r.rest[:n]
+	r.rest = r.rest[n:]
+	return b
+}
+
+func (r *eventReader) uvarint() uint64 {
+	v, n := binary.Uvarint(r.rest)
+	if n <= 0 {
+		r.fail()
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
+}
+
+// eventTextMax is more than the length of any ID. So a damaged list cannot grow in memory, where each ID
+// has a copy of its own.
+const eventTextMax = 4 << 10
+
+func (r *eventReader) shared(last string) string {
+	common, own := r.uvarint(), r.uvarint()
+	if common > uint64(len(last)) || own > uint64(len(r.rest)) || common+own > eventTextMax {
+		r.fail()
+		return ""
+	}
+	if own == 0 && common == uint64(len(last)) {
+		return last
+	}
+	return last[:common] + string(r.bytes(int(own)))
+}
+
+func eventsKey(first uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte(prefixEvents), first)
+}
+
+// PutEvents writes events/{number of the first}, which does not exist yet.
+func (t *Tx) PutEvents(first uint64, e *Events) error {
+	key := eventsKey(first)
+	if err := t.absent(key); err != nil {
+		return err
+	}
+	err := t.Put(key, e)
+	if err == nil {
+		t.notNeeded(key)
+	}
+	return err
+}
+
+// DeleteEvents removes events/{number of the first}.
+func (t *Tx) DeleteEvents(first uint64) error { return t.Delete(eventsKey(first)) }
+
+// Events calls fn with the records of events, oldest first, starting with the event number from.
+func (r records) Events(from uint64, fn func(first uint64, e *Events) (bool, error)) error {
+	return r.src.Scan([]byte(prefixEvents), eventsKey(from), func(key []byte, decode func(Message) error) (bool, error) {
+		first, e, err := decodeEvents(key, decode)
+		if err != nil {
+			return false, err
+		}
+		return fn(first, e)
+	})
+}
+
+func decodeEvents(key []byte, decode func(Message) error) (first uint64, e *Events, err error) {
+	if first, err = versionOf(key); err != nil {
+		return 0, nil, fmt.Errorf("record %q: %w", key, err)
+	}
+	e = &Events{}
+	if err = decode(e); err == nil && e.Count == 0 {
+		err = damage.Errorf("record %q: it has no events", key)
+	}
+	return first, e, err
+}
+
+// EventsWith returns the record that has an event, or the last one before it. It returns nil if there is
+// none.
+func (r *Reader) EventsWith(number uint64) (first uint64, e *Events, err error) {
+	err = r.ScanReverse([]byte(prefixEvents), eventsKey(number), func(key []byte, decode func(Message) error) (bool, error) {
+		first, e, err = decodeEvents(key, decode)
+		return false, err
+	})
+	return first, e, err
+}
+
+// RemovedEvents reads indexes/events.
+func (r records) RemovedEvents() (*RemovedEvents, error) {
+	return read(r.src, keyRemovedEvents, &RemovedEvents{})
+}
+
+// PutRemovedEvents writes indexes/events.
+func (t *Tx) PutRemovedEvents(e *RemovedEvents) error { return t.Put(keyRemovedEvents, e) }

@@ -1,0 +1,109 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"fmt"
+)
+
+// The index failures/ has an entry for each execution that ended without success, so that nobody has to
+// read the whole ledger to find the newest ones.
+
+var keyFailureIndex = []byte(prefixIndexes + "failures")
+
+// Failure is an entry of the index of failures.
+type Failure struct {
+	Status    Status
+	Due       int64
+	Job, Exec string
+}
+
+// InFailureIndex reports whether the index of failures has the executions that ended with a status.
+func InFailureIndex(s Status) bool {
+	switch s {
+	case Status_STATUS_FAILED, Status_STATUS_TIMED_OUT, Status_STATUS_LOST, Status_STATUS_CANCELED, Status_STATUS_TERMINATED:
+		return true
+	}
+	return false
+}
+
+// failuresAt returns the part of a key that all failures with a status and a due time share.
+func failuresAt(s Status, due int64) []byte {
+	return binary.BigEndian.AppendUint64(append([]byte(prefixFailures), byte(s)), orderedTime(due))
+}
+
+// failureKey returns the key failures/{status}{due}{execution ID}. The ID comes whole, so that entries
+// with the same due time sort as IDs do.
+func failureKey(f Failure) []byte {
+	return append(failuresAt(f.Status, f.Due), JoinID(f.Job, f.Exec)...)
+}
+
+func parseFailureKey(key []byte) (f Failure, err error) {
+	rest := key[len(prefixFailures):]
+	if len(rest) < 9 {
+		return f, errKey
+	}
+	job, exec, ok := SplitID(string(rest[9:]))
+	if !ok {
+		return f, errKey
+	}
+	return Failure{Status(rest[0]), timeOfKey(binary.BigEndian.Uint64(rest[1:])), job, exec}, nil
+}
+
+// PutFailure adds an entry to the index of failures.
+func (t *Tx) PutFailure(f Failure) error {
+	key := failureKey(f)
+	err := t.Put(key, empty)
+	if err == nil {
+		t.notNeeded(key)
+	}
+	return err
+}
+
+// DeleteFailure removes an entry from the index of failures.
+func (t *Tx) DeleteFailure(f Failure) error { return t.Delete(failureKey(f)) }
+
+// FailuresReverse calls fn with the failures that have a status, latest due first. It starts with the
+// last one that is due before a time, or that is due then and has an ID lower than id.
+func (r *Reader) FailuresReverse(s Status, due int64, id string, fn func(Failure) bool) error {
+	from := append(failuresAt(s, due), id...)
+	prefix := append([]byte(prefixFailures), byte(s))
+	return r.ScanReverse(prefix, from, func(key []byte, _ func(Message) error) (bool, error) {
+		if bytes.Equal(key, from) {
+			return true, nil
+		}
+		f, err := parseFailureKey(key)
+		if err != nil {
+			return false, fmt.Errorf("record %q: %w", key, err)
+		}
+		return fn(f), nil
+	})
+}
+
+// FailureIndex reads indexes/failures.
+func (r records) FailureIndex() (*FailureIndex, error) {
+	return read(r.src, keyFailureIndex, &FailureIndex{})
+}
+
+// PutFailureIndex writes indexes/failures.
+func (t *Tx) PutFailureIndex(i *FailureIndex) error { return t.Put(keyFailureIndex, i) }
+
+// DeleteFailureIndex removes indexes/failures.
+func (t *Tx) DeleteFailureIndex() error { return t.Delete(keyFailureIndex) }
+
+// AllExecutions calls fn with the executions of all jobs, in the order of jobs and keys. It begins after
+// the execution afterExec of the job afterJob.
+func (r records) AllExecutions(afterJob, afterExec string, fn func(job, exec string, x *Execution) (bool, error)) error {
+	from := append(executionKey(afterJob, afterExec), 0)
+	return r.src.Scan([]byte(prefixExecutions), from, func(key []byte, decode func(Message) error) (bool, error) {
+		job, exec, err := parseJobKey(prefixExecutions, key)
+		if err != nil {
+			return false, fmt.Errorf("record %q: %w", key, err)
+		}
+		x := &Execution{}
+		if err := decode(x); err != nil {
+			return false, err
+		}
+		return fn(job, exec, x)
+	})
+}

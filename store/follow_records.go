@@ -1,0 +1,129 @@
+package store
+
+import (
+	"encoding/binary"
+	"fmt"
+	"strings"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
+
+// The records of jobs that follow others: followers/ says who follows whom, ends/ has the ends
+// that not all followers know yet, and parents/ has the ends that an execution follows.
+
+// DepthMax is how long a chain of executions that follow each other can be (Execution.depth). The
+// limit stops jobs that follow one another in a circle.
+const DepthMax = 16
+
+func followerKey(job string, since uint64) []byte {
+	return binary.BigEndian.AppendUint64(jobPrefix(prefixFollowers, job), since)
+}
+
+func endKey(sequence uint64) []byte {
+	return binary.BigEndian.AppendUint64([]byte(prefixEnds), sequence)
+}
+
+func parentsPrefix(job, exec string) []byte {
+	return append(append(jobPrefix(prefixParents, job), exec...), 0)
+}
+
+func parentKey(job, exec string, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(parentsPrefix(job, exec), number)
+}
+
+// parentKeyRest is how much longer than a job's ID the key of a parent can be.
+const parentKeyRest = 128
+
+// PutFollower writes followers/{job}/{since}. It returns ErrTooBig if the job's ID is so long that
+// the parents of its executions could not be stored.
+func (t *Tx) PutFollower(job string, since uint64, f *Follower) error {
+	if len(job) > codec.MaxKey-parentKeyRest {
+		return fmt.Errorf("%w: job %.64q has an ID of %d bytes, and follows others", ErrTooBig, job, len(job))
+	}
+	return t.Put(followerKey(job, since), f)
+}
+
+// DeleteFollower removes followers/{job}/{since}.
+func (t *Tx) DeleteFollower(job string, since uint64) error {
+	return t.Delete(followerKey(job, since))
+}
+
+// Followers calls fn with the followers of all jobs, in the order of their IDs.
+func (r records) Followers(fn func(job string, since uint64, f *Follower) (bool, error)) error {
+	return r.src.Scan([]byte(prefixFollowers), nil, func(key []byte, decode func(Message) error) (bool, error) {
+		job, _, err := parseJobKey(prefixFollowers, key)
+		if err != nil {
+			return false, err
+		}
+		since, err := versionOf(key)
+		if err != nil {
+			return false, err
+		}
+		f := &Follower{}
+		if err := decode(f); err != nil {
+			return false, err
+		}
+		return fn(job, since, f)
+	})
+}
+
+// PutEnd writes ends/{sequence}.
+func (t *Tx) PutEnd(e *End) error { return t.Put(endKey(e.Parent.GetSequence()), e) }
+
+// DeleteEnd removes ends/{sequence}.
+func (t *Tx) DeleteEnd(sequence uint64) error { return t.Delete(endKey(sequence)) }
+
+// Ends calls fn with the ends that not all followers know yet, oldest first, starting at a sequence
+// number.
+func (r records) Ends(from uint64, fn func(e *End) (bool, error)) error {
+	return r.src.Scan([]byte(prefixEnds), endKey(from), func(_ []byte, decode func(Message) error) (bool, error) {
+		e := &End{}
+		if err := decode(e); err != nil {
+			return false, err
+		}
+		return fn(e)
+	})
+}
+
+// PutParent writes parents/{job}/{exec}/{number}.
+func (t *Tx) PutParent(job, exec string, number uint64, p *Parent) error {
+	key := parentKey(job, exec, number)
+	err := t.Put(key, p)
+	if err == nil {
+		t.notNeeded(key)
+	}
+	return err
+}
+
+// DeleteParent removes parents/{job}/{exec}/{number}.
+func (t *Tx) DeleteParent(job, exec string, number uint64) error {
+	return t.Delete(parentKey(job, exec, number))
+}
+
+// Parents calls fn with the ends that an execution follows, oldest first, starting at a number.
+func (r records) Parents(job, exec string, from uint64, fn func(number uint64, p *Parent) (bool, error)) error {
+	return r.src.Scan(parentsPrefix(job, exec), parentKey(job, exec, from), func(key []byte, decode func(Message) error) (bool, error) {
+		number, err := versionOf(key)
+		if err != nil {
+			return false, err
+		}
+		p := &Parent{}
+		if err := decode(p); err != nil {
+			return false, err
+		}
+		return fn(number, p)
+	})
+}
+
+// parseParentKey returns the execution in the key of a parent.
+func parseParentKey(key []byte) (job, exec string, err error) {
+	job, rest, err := parseJobKey(prefixParents, key)
+	if err != nil {
+		return "", "", err
+	}
+	exec, number, ok := strings.Cut(rest, "\x00")
+	if !ok || len(number) != 8 {
+		return "", "", errKey
+	}
+	return job, exec, nil
+}

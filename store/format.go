@@ -1,0 +1,67 @@
+package store
+
+import (
+	"fmt"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/memory"
+)
+
+const (
+	// firstFormat is the format of a new store.
+	firstFormat = 1
+	// newestFormat is the newest format that this build reads.
+	newestFormat = 4
+)
+
+// formatOf returns the format of a state. It follows the feature level of the log, so that builds
+// which do not know that level refuse the directory and its snapshots.
+func formatOf(a *Applied) uint32 { return max(a.GetLevel(), firstFormat) }
+
+var (
+	keyApplied = []byte(prefixMeta + "applied")
+	keyFormat  = []byte(prefixMeta + "format")
+)
+
+// readMeta reads one of the store's own records, which every state has.
+func readMeta(txn *badger.Txn, key []byte, into Message) error {
+	value, err := memory.Read(txn, key)
+	if err != nil {
+		return err
+	}
+	if value == nil {
+		return damage.Errorf("record %q is missing", key)
+	}
+	return codec.Decode(key, value[codec.EnvelopeSize:], into)
+}
+
+func readApplied(txn *badger.Txn) (*Applied, error) {
+	a := &Applied{}
+	return a, readMeta(txn, keyApplied, a)
+}
+
+// writeMeta writes the store's own records in one transaction.
+func writeMeta(db *badger.DB, format *Format, applied *Applied) error {
+	w := db.NewTransaction(true)
+	defer w.Discard()
+	if err := addOwnRecords(w, format, applied); err != nil {
+		return err
+	}
+	return w.Commit()
+}
+
+// checkFormat returns ErrFormat if a newer build wrote the data, because its records may have
+// another meaning.
+func checkFormat(version uint32, dir string) error {
+	switch {
+	case version == 0:
+		return damage.Errorf("%q has no format version", dir)
+	case version > newestFormat:
+		return fmt.Errorf("%w: %q is of format version %d, this build reads up to %d: "+
+			"upgrade the module github.com/chronos-go/chronos", ErrFormat, dir, version, newestFormat)
+	}
+	return nil
+}

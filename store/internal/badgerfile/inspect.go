@@ -1,0 +1,80 @@
+// Package badgerfile reads Badger's own files without Badger. On damaged files, Badger may panic,
+// ask for gigabytes of memory, or ignore the damage.
+package badgerfile
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"strings"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/damage"
+)
+
+// Inspect checks the files in a directory after an unclean stop. It repairs what a crash can cause;
+// any other damage is an ErrCorrupt. Call it before Badger opens the directory.
+func Inspect(dir string) (err error) {
+	defer damage.Recover(&err)
+	if err := inspectLogs(dir); err != nil {
+		return damage.Classify(err)
+	}
+	tables, err := listedTables(dir)
+	if err != nil {
+		return damage.Classify(err)
+	}
+	for _, path := range tables {
+		if err := verifyTable(path); err != nil {
+			return damage.Classify(fmt.Errorf("%q: %w", path, err))
+		}
+	}
+	return nil
+}
+
+// inspectLogs prepares Badger's logs for opening after a crash. It removes those that were created
+// and never written, which Badger refuses to open (its issue 2207), and cuts the others after their
+// last complete entry. It also removes the statistics of the value log, which nothing depends on.
+func inspectLogs(dir string) error {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return err
+	}
+	for _, e := range entries {
+		path := filepath.Join(dir, e.Name())
+		switch {
+		case e.Name() == "DISCARD":
+			if err := os.Remove(path); err != nil {
+				return err
+			}
+		case strings.HasSuffix(e.Name(), ".mem"), strings.HasSuffix(e.Name(), ".vlog"):
+			if err := truncateLog(path); err != nil {
+				return err
+			}
+		}
+	}
+	return nil
+}
+
+// listedTables returns the tables that Badger's manifest lists. Badger removes other tables, which
+// are left from a compaction that was killed.
+func listedTables(dir string) ([]string, error) {
+	f, err := os.Open(filepath.Join(dir, badger.ManifestFilename))
+	if errors.Is(err, fs.ErrNotExist) {
+		return nil, damage.Errorf("Badger's manifest is missing in %q", dir) // Badger would start empty
+	}
+	if err != nil {
+		return nil, err
+	}
+	m, _, err := badger.ReplayManifestFile(f, 0, badger.Options{})
+	if err := errors.Join(err, f.Close()); err != nil {
+		return nil, err
+	}
+	var paths []string
+	for id := range m.Tables {
+		paths = append(paths, filepath.Join(dir, fmt.Sprintf("%06d.sst", id)))
+	}
+	return paths, nil
+}

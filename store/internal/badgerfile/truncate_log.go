@@ -1,0 +1,115 @@
+package badgerfile
+
+import (
+	"bufio"
+	"encoding/binary"
+	"errors"
+	"hash"
+	"hash/crc32"
+	"io"
+	"os"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
+
+// logHeader is the size of the header of .mem and .vlog files.
+const logHeader = 20
+
+var errLogEnd = errors.New("end of log")
+
+// truncateLog cuts one of Badger's logs after its last complete entry, because a crash may have
+// left a part of another one. Badger does the same, but it trusts the lengths in the file, and
+// allocates twice what a flipped bit asks for. If the cut removes an entry that was acknowledged,
+// the watermark or the digest shows it.
+func truncateLog(path string) error {
+	info, err := os.Stat(path)
+	if err != nil {
+		return err
+	}
+	if info.Size() == 0 {
+		return os.Remove(path)
+	}
+	f, err := os.Open(path)
+	if err != nil {
+		return err
+	}
+	end, err := logEnd(f, info.Size())
+	if err := errors.Join(err, f.Close()); err != nil {
+		return err
+	}
+	if end >= info.Size() {
+		return nil
+	}
+	return os.Truncate(path, end)
+}
+
+// logEnd returns where the last complete entry ends.
+func logEnd(r io.Reader, size int64) (int64, error) {
+	in := &logReader{r: bufio.NewReaderSize(r, 1<<16), sum: crc32.New(codec.Castagnoli)}
+	if _, err := io.CopyN(io.Discard, in.r, logHeader); err != nil {
+		return size, nil //nolint:nilerr // shorter than a header: Badger takes it for empty
+	}
+	end := int64(logHeader)
+	for {
+		n, err := in.readEntry(size - end)
+		if errors.Is(err, errLogEnd) || errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
+			return end, nil
+		}
+		if err != nil {
+			return 0, err
+		}
+		end += n
+	}
+}
+
+// logReader reads an entry and computes its checksum.
+type logReader struct {
+	r   *bufio.Reader
+	sum hash.Hash32
+	n   int64
+}
+
+func (l *logReader) ReadByte() (byte, error) {
+	b, err := l.r.ReadByte()
+	if err == nil {
+		l.n++
+		_, _ = l.sum.Write([]byte{b})
+	}
+	return b, err
+}
+
+// readEntry reads one entry of a log and checks it. It returns the size of the entry, which may be
+// at most limit. An entry is two bytes of flags, three varints (key length, value length, expiry),
+// key, value, and CRC32C.
+func (l *logReader) readEntry(limit int64) (int64, error) {
+	l.sum.Reset()
+	l.n = 0
+	var fields [3]uint64
+	for range 2 {
+		if _, err := l.ReadByte(); err != nil {
+			return 0, err
+		}
+	}
+	for i := range fields {
+		v, err := binary.ReadUvarint(l)
+		if err != nil {
+			return 0, errLogEnd
+		}
+		fields[i] = v
+	}
+	klen, vlen := fields[0], fields[1]
+	if klen == 0 || klen > 1<<16 || vlen > uint64(limit) || int64(klen+vlen)+l.n+4 > limit {
+		return 0, errLogEnd
+	}
+	if _, err := io.CopyN(l.sum, l.r, int64(klen+vlen)); err != nil {
+		return 0, err
+	}
+	var crc [4]byte
+	if _, err := io.ReadFull(l.r, crc[:]); err != nil {
+		return 0, err
+	}
+	if binary.BigEndian.Uint32(crc[:]) != l.sum.Sum32() {
+		return 0, errLogEnd
+	}
+	return l.n + int64(klen+vlen) + 4, nil
+}

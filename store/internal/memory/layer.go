@@ -1,0 +1,137 @@
+package memory
+
+import (
+	"bytes"
+	"sort"
+
+	"github.com/chronos-go/chronos/store/internal/record"
+)
+
+// ChangeCost is how many bytes Badger counts for a change besides its key and value, rounded up.
+const ChangeCost = 16
+
+// Change is what a commit did to one record.
+type Change struct {
+	Key     []byte
+	Value   []byte // nil: the record was deleted
+	Existed bool   // the record existed before
+}
+
+// Layer is what some consecutive commits did: the newest change of each record, in key order. It
+// never changes.
+type Layer struct {
+	Changes []Change
+	Size    int             // of keys and values, with what Badger adds
+	Applied *record.Applied // of the newest commit
+}
+
+// NewLayer returns a layer of changes in key order.
+func NewLayer(changes []Change, applied *record.Applied) *Layer {
+	l := &Layer{Changes: changes, Applied: applied}
+	for _, c := range changes {
+		l.Size += len(c.Key) + len(c.Value) + ChangeCost
+	}
+	return l
+}
+
+// floor returns the index of the first change whose key is not below key.
+func (l *Layer) floor(key []byte) int {
+	return sort.Search(len(l.Changes), func(i int) bool { return bytes.Compare(l.Changes[i].Key, key) >= 0 })
+}
+
+// find returns the change of a key, nil if there is none.
+func (l *Layer) find(key []byte) *Change {
+	if i := l.floor(key); i < len(l.Changes) && bytes.Equal(l.Changes[i].Key, key) {
+		return &l.Changes[i]
+	}
+	return nil
+}
+
+// Merge merges layers, which come oldest first, into one. Where several change a record, the newest
+// change counts. It copies each change once, however many layers there are.
+func Merge(layers []*Layer) *Layer {
+	if len(layers) == 1 {
+		return layers[0]
+	}
+	total := 0
+	m := make(merge, 0, len(layers))
+	for age, l := range layers {
+		total += len(l.Changes)
+		if len(l.Changes) > 0 {
+			m = append(m, mergedRun{l.Changes, age})
+		}
+	}
+	for i := len(m)/2 - 1; i >= 0; i-- {
+		m.siftDown(i)
+	}
+	out := make([]Change, 0, total)
+	for len(m) > 1 {
+		out = addNewer(out, &m[0].changes[0])
+		m.dropFirst()
+	}
+	if len(m) == 1 {
+		out = addNewer(out, &m[0].changes[0])
+		out = append(withoutVanished(out), m[0].changes[1:]...)
+	}
+	return NewLayer(withoutVanished(out), layers[len(layers)-1].Applied)
+}
+
+// addNewer adds a change that is newer than those of the same record before it, or of a later record.
+func addNewer(out []Change, c *Change) []Change {
+	if n := len(out); n > 0 && bytes.Equal(out[n-1].Key, c.Key) {
+		out[n-1].Value = c.Value
+		return out
+	}
+	return append(withoutVanished(out), *c)
+}
+
+// withoutVanished removes the last change if it created and deleted a record.
+func withoutVanished(out []Change) []Change {
+	if n := len(out); n > 0 && out[n-1].Value == nil && !out[n-1].Existed {
+		return out[:n-1]
+	}
+	return out
+}
+
+// merge is a heap of what is left of the layers that are merged. First comes the lowest key, and
+// of several changes of one record the oldest.
+type merge []mergedRun
+
+type mergedRun struct {
+	changes []Change
+	age     int // 0 is the oldest layer
+}
+
+func (m merge) before(i, j int) bool {
+	order := bytes.Compare(m[i].changes[0].Key, m[j].changes[0].Key)
+	return order < 0 || order == 0 && m[i].age < m[j].age
+}
+
+// dropFirst removes the first change of all.
+func (m *merge) dropFirst() {
+	h := *m
+	if h[0].changes = h[0].changes[1:]; len(h[0].changes) == 0 {
+		last := len(h) - 1
+		h[0], h[last] = h[last], mergedRun{}
+		h = h[:last]
+		*m = h
+	}
+	h.siftDown(0)
+}
+
+func (m merge) siftDown(i int) {
+	for {
+		first := 2*i + 1
+		if first >= len(m) {
+			return
+		}
+		if other := first + 1; other < len(m) && m.before(other, first) {
+			first = other
+		}
+		if !m.before(first, i) {
+			return
+		}
+		m[i], m[first] = m[first], m[i]
+		i = first
+	}
+}

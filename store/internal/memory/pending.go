@@ -1,0 +1,255 @@
+// Package memory keeps the newest commits in memory, in layers above the tables of Badger, and
+// reads both as one.
+package memory
+
+import (
+	"slices"
+	"sync"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/record"
+)
+
+// FlushChanges and FlushBytes are how much may wait in memory until a flush is due. 10,000
+// executions a second change that much in about three seconds. Another flush of that size may be
+// running.
+const (
+	FlushChanges = 1 << 17
+	FlushBytes   = 16 << 20
+)
+
+// base is Badger's state after the newest flush, which all views share.
+type base struct {
+	txn     *badger.Txn
+	applied *record.Applied
+	users   int // guarded by pending.mu
+	jobs    lastJob
+}
+
+// Pending holds the commits that are not in Badger yet. The Raft log makes a commit durable, so a
+// commit does not wait for Badger: it becomes a layer above Badger's tables, and all reads see it.
+// A flush writes many layers at once, with the applied index. A record that was created and deleted
+// in between is never written. After a crash the state lacks the pending commits, and the log has
+// them.
+type Pending struct {
+	db          *badger.DB
+	readApplied func(*badger.Txn) (*record.Applied, error)
+
+	mu      sync.Mutex
+	base    *base    // nil until the first view
+	frozen  []*Layer // being written to Badger, oldest first
+	fresh   []*Layer // newer ones, oldest first
+	changes int      // changes in fresh
+	bytes   int
+}
+
+// NewPending returns an empty Pending. readApplied reads the position in the log that Badger's
+// state has reached.
+func NewPending(db *badger.DB, readApplied func(*badger.Txn) (*record.Applied, error)) *Pending {
+	return &Pending{db: db, readApplied: readApplied}
+}
+
+// View is the state after one commit, whatever is committed or flushed meanwhile.
+type View struct {
+	from    *Pending
+	base    *base
+	layers  []*Layer // newest first
+	Applied *record.Applied
+}
+
+// View returns the newest state for reading: Badger's tables, and above them the commits that are
+// not in Badger yet. Release it after use.
+func (p *Pending) View() (*View, error) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.base == nil {
+		b, err := p.openBase()
+		if err != nil {
+			return nil, err
+		}
+		p.base = b
+	}
+	p.base.users++
+	v := &View{from: p, base: p.base, Applied: p.base.applied, layers: make([]*Layer, 0, len(p.fresh)+len(p.frozen))}
+	for _, list := range [2][]*Layer{p.fresh, p.frozen} {
+		for i := len(list) - 1; i >= 0; i-- {
+			v.layers = append(v.layers, list[i])
+		}
+	}
+	if len(v.layers) > 0 {
+		v.Applied = v.layers[0].Applied
+	}
+	return v, nil
+}
+
+func (p *Pending) openBase() (*base, error) {
+	b := &base{txn: p.db.NewTransaction(false), users: 1}
+	var err error
+	if b.applied, err = p.readApplied(b.txn); err != nil {
+		b.txn.Discard()
+		return nil, err
+	}
+	return b, nil
+}
+
+// Release ends the use of a view.
+func (v *View) Release() {
+	v.from.mu.Lock()
+	defer v.from.mu.Unlock()
+	v.base.leave()
+}
+
+// leave ends one use of a base. Call it with pending.mu locked.
+func (b *base) leave() {
+	if b.users--; b.users == 0 {
+		b.txn.Discard()
+	}
+}
+
+// Get returns the value of a key, nil if there is none.
+func (v *View) Get(key []byte) ([]byte, error) {
+	for _, l := range v.layers {
+		if c := l.find(key); c != nil {
+			return c.Value, nil
+		}
+	}
+	if v.base.jobs.isBefore(v.base.txn, key) { // a new job: a lookup in the tables would find nothing
+		return nil, nil
+	}
+	return Read(v.base.txn, key)
+}
+
+// Add adds a commit. It reports whether a flush is due.
+func (p *Pending) Add(l *Layer) (enough bool) {
+	p.addLayer(l)
+	for p.mergeNewest() {
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.enough()
+}
+
+// addLayer adds a commit above the others. A commit without changes only updates the applied index
+// of the newest one.
+func (p *Pending) addLayer(l *Layer) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n := len(p.fresh); n > 0 && len(l.Changes) == 0 { // only the applied index changes
+		top := *p.fresh[n-1]
+		top.Applied = l.Applied
+		p.fresh[n-1] = &top
+		return
+	}
+	p.fresh = append(p.fresh, l)
+	p.changes += len(l.Changes)
+	p.bytes += l.Size
+}
+
+// mergeWidth is how many layers of similar size become one. With a larger width, changes are copied
+// less often, and reads look through more layers.
+const mergeWidth = 4
+
+// mergeNewest merges the newest mergeWidth layers if they are of similar size: if the oldest of them is
+// less than mergeWidth times as large as the newest. So there are few layers, and each change is
+// copied few times. Reads do not wait for it. It reports whether there may be more to merge.
+func (p *Pending) mergeNewest() bool {
+	newest := p.newest()
+	if newest == nil {
+		return false
+	}
+	if len(newest[0].Changes) >= mergeWidth*max(len(newest[mergeWidth-1].Changes), 1) {
+		return false
+	}
+	changes, bytes := 0, 0
+	for _, l := range newest {
+		changes, bytes = changes+len(l.Changes), bytes+l.Size
+	}
+	merged := Merge(newest)
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	from := len(p.fresh) - mergeWidth
+	if from < 0 || !slices.Equal(p.fresh[from:], newest) { // a flush has taken them
+		return false
+	}
+	p.changes += len(merged.Changes) - changes
+	p.bytes += merged.Size - bytes
+	clear(p.fresh[from+1:])
+	p.fresh = append(p.fresh[:from], merged)
+	return true
+}
+
+// newest returns the newest mergeWidth layers, nil if there are fewer.
+func (p *Pending) newest() []*Layer {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if n := len(p.fresh); n >= mergeWidth {
+		return slices.Clone(p.fresh[n-mergeWidth:])
+	}
+	return nil
+}
+
+func (p *Pending) enough() bool { return p.changes >= FlushChanges || p.bytes >= FlushBytes }
+
+// NeedsFlush reports whether the next commit has to wait for a flush: twice as much is pending as
+// makes one due.
+func (p *Pending) NeedsFlush() bool { return p.exceeds(2) }
+
+// IsFull reports whether the next commit has to wait for free space on a full disk: four times as
+// much is pending as makes a flush due.
+func (p *Pending) IsFull() bool { return p.exceeds(4) }
+
+func (p *Pending) exceeds(times int) bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.changes >= times*FlushChanges || p.bytes >= times*FlushBytes
+}
+
+// Size returns how much a flush would write.
+func (p *Pending) Size() (changes, bytes int) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	changes, bytes = p.changes, p.bytes
+	for _, l := range p.frozen {
+		changes, bytes = changes+len(l.Changes), bytes+l.Size
+	}
+	return changes, bytes
+}
+
+// Freeze returns the layers that a flush has to write, and keeps them from being merged. If an
+// earlier flush has not written its layers, it returns those again. all reports whether these are
+// all that is pending.
+func (p *Pending) Freeze() (layers []*Layer, all bool) {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if len(p.frozen) > 0 {
+		return p.frozen, len(p.fresh) == 0
+	}
+	p.frozen, p.fresh, p.changes, p.bytes = p.fresh, nil, 0, 0
+	return p.frozen, true
+}
+
+// Flushed removes the commits that were written to Badger. Reads that begin now find them there.
+func (p *Pending) Flushed() error {
+	b, err := p.openBase()
+	if err != nil {
+		return err
+	}
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.base != nil {
+		p.base.leave()
+	}
+	p.base, p.frozen = b, nil
+	return nil
+}
+
+// Close drops everything. There must be no open views.
+func (p *Pending) Close() {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	if p.base != nil {
+		p.base.leave()
+	}
+	p.base, p.frozen, p.fresh, p.changes, p.bytes = nil, nil, nil, 0, 0
+}

@@ -1,0 +1,162 @@
+package memory
+
+import (
+	"bytes"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
+
+// Run is a sequence of changes in key order that a scan reads from one end.
+type Run struct {
+	Changes []Change
+	reverse bool
+}
+
+// head returns the next change, nil at the end.
+func (r *Run) head() *Change {
+	switch {
+	case len(r.Changes) == 0:
+		return nil
+	case r.reverse:
+		return &r.Changes[len(r.Changes)-1]
+	default:
+		return &r.Changes[0]
+	}
+}
+
+// drop removes the next change.
+func (r *Run) drop() {
+	if r.reverse {
+		r.Changes = r.Changes[:len(r.Changes)-1]
+	} else {
+		r.Changes = r.Changes[1:]
+	}
+}
+
+// changesWithin returns the changes to records with a prefix, from start on in the direction of the
+// scan.
+func (l *Layer) changesWithin(prefix, start []byte, reverse bool) Run {
+	low, high := l.floor(prefix), len(l.Changes)
+	if end := PrefixEnd(prefix); end != nil {
+		high = l.floor(end)
+	}
+	switch {
+	case start == nil:
+	case !reverse:
+		low = max(low, l.floor(start))
+	default:
+		at := l.floor(start)
+		if at < len(l.Changes) && bytes.Equal(l.Changes[at].Key, start) {
+			at++
+		}
+		high = min(high, at)
+	}
+	return Run{l.Changes[low:max(low, high)], reverse}
+}
+
+// Scan reads changes in memory and records in Badger as one sequence. For each key the newest value
+// counts.
+type Scan struct {
+	runs    []Run // newest first
+	tables  *cursor
+	reverse bool
+	used    bool // Key and Value are those of tables, which has to move before the next record
+
+	Key, Value []byte // valid until the next move
+}
+
+// Scan starts to read the records with a prefix, beginning at start. Changes in newer replace those
+// of the view.
+func (v *View) Scan(prefix, start []byte, reverse bool, newer ...Run) (*Scan, error) {
+	c, err := newCursor(v.base.txn, prefix, reverse)
+	if err != nil {
+		return nil, err
+	}
+	s := &Scan{runs: newer, tables: c, reverse: reverse}
+	for i := range newer {
+		newer[i].reverse = reverse
+	}
+	for _, l := range v.layers {
+		if r := l.changesWithin(prefix, start, reverse); len(r.Changes) > 0 {
+			s.runs = append(s.runs, r)
+		}
+	}
+	if err := c.begin(start); err != nil {
+		c.close()
+		return nil, err
+	}
+	return s, nil
+}
+
+// Close releases the tables.
+func (s *Scan) Close() { s.tables.close() }
+
+// Next moves to the next record, which is then in Key and Value. It returns false at the end. It
+// skips records that a newer commit has deleted.
+func (s *Scan) Next() (bool, error) {
+	for {
+		if s.used {
+			if err := s.tables.next(); err != nil {
+				return false, err
+			}
+			s.used = false
+		}
+		if !s.findNext() {
+			return false, nil
+		}
+		if err := s.passKey(); err != nil {
+			return false, err
+		}
+		if s.Value != nil {
+			return true, nil
+		}
+	}
+}
+
+// findNext finds the next key among the commits and Badger's tables, and its newest value.
+func (s *Scan) findNext() (ok bool) {
+	for i := range s.runs {
+		if c := s.runs[i].head(); c != nil && (!ok || s.before(c.Key, s.Key)) {
+			s.Key, s.Value, ok = c.Key, c.Value, true
+		}
+	}
+	if s.tables.ok && (!ok || s.before(s.tables.key, s.Key)) {
+		s.Key, s.Value, ok = s.tables.key, s.tables.value, true
+		s.used = true // not moved yet, because that would invalidate key and value
+	}
+	return ok
+}
+
+func (s *Scan) before(a, b []byte) bool {
+	order := bytes.Compare(a, b)
+	return order < 0 && !s.reverse || order > 0 && s.reverse
+}
+
+// passKey moves all changes past the current key, because findNext has found its newest value. The
+// tables move as well, unless Key and Value point into them: then Next moves them later (used).
+func (s *Scan) passKey() error {
+	for i := range s.runs {
+		if c := s.runs[i].head(); c != nil && bytes.Equal(c.Key, s.Key) {
+			s.runs[i].drop()
+		}
+	}
+	if !s.used && s.tables.ok && bytes.Equal(s.tables.key, s.Key) {
+		return s.tables.next()
+	}
+	return nil
+}
+
+// Each calls fn with each remaining record, until it returns false.
+func (s *Scan) Each(fn func(key []byte, decode func(codec.Message) error) (bool, error)) error {
+	dec := func(m codec.Message) error { return codec.Decode(s.Key, s.Value[codec.EnvelopeSize:], m) }
+	for {
+		ok, err := s.Next()
+		if err != nil || !ok {
+			return err
+		}
+		more, err := fn(s.Key, dec)
+		if err != nil || !more {
+			return err
+		}
+	}
+}

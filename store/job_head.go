@@ -1,0 +1,106 @@
+package store
+
+import "google.golang.org/protobuf/encoding/protowire"
+
+// JobHead has the fields of a job that a scan of many jobs needs. The rest of the record is not
+// decoded. It is valid only until JobHeads calls fn with the next job.
+type JobHead struct {
+	ID      []byte
+	Version uint64
+	Deleted bool
+	def     []byte // the encoded Definition
+}
+
+// Numbers of fields in record.proto.
+const (
+	jobVersion       = 2
+	jobDefinition    = 7
+	jobDeleted       = 8
+	definitionLabels = 5
+	labelKey         = 1
+	labelValue       = 2
+)
+
+// Label returns the value of a label of the job, nil if the job does not have it. It decodes
+// nothing else of the definition.
+func (h *JobHead) Label(key string) (value []byte) {
+	_ = eachField(h.def, func(num protowire.Number, _ uint64, label []byte) {
+		if num != definitionLabels || value != nil {
+			return
+		}
+		found, has := false, []byte{}
+		_ = eachField(label, func(num protowire.Number, _ uint64, text []byte) {
+			switch num {
+			case labelKey:
+				found = string(text) == key
+			case labelValue:
+				has = text
+			}
+		})
+		if found {
+			value = has
+		}
+	})
+	return value
+}
+
+// JobHeads calls fn with each job, in the order of IDs.
+func (r records) JobHeads(fn func(h *JobHead) error) error {
+	head := &jobHead{Job: &Job{}}
+	return r.src.Scan([]byte(prefixJobs), nil, func(key []byte, decode func(Message) error) (bool, error) {
+		if err := decode(head); err != nil {
+			return false, err
+		}
+		head.ID = key[len(prefixJobs):]
+		return true, fn(&head.JobHead)
+	})
+}
+
+// jobHead decodes only the head of a Job.
+type jobHead struct {
+	*Job // makes it a Message
+	JobHead
+}
+
+func (h *jobHead) Reset() { h.JobHead = JobHead{} }
+
+// UnmarshalVT reads from a Job only the fields that a JobHead has.
+func (h *jobHead) UnmarshalVT(record []byte) error {
+	return eachField(record, func(num protowire.Number, n uint64, data []byte) {
+		switch num {
+		case jobVersion:
+			h.JobHead.Version = n
+		case jobDefinition:
+			h.def = data
+		case jobDeleted:
+			h.JobHead.Deleted = n != 0
+		}
+	})
+}
+
+// eachField calls fn with each field of an encoded message, which is a number or bytes.
+func eachField(b []byte, fn func(num protowire.Number, n uint64, data []byte)) error {
+	for len(b) > 0 {
+		num, kind, size := protowire.ConsumeTag(b)
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		b = b[size:]
+		var n uint64
+		var data []byte
+		switch kind {
+		case protowire.VarintType:
+			n, size = protowire.ConsumeVarint(b)
+		case protowire.BytesType:
+			data, size = protowire.ConsumeBytes(b)
+		default:
+			size = protowire.ConsumeFieldValue(num, kind, b)
+		}
+		if size < 0 {
+			return protowire.ParseError(size)
+		}
+		fn(num, n, data)
+		b = b[size:]
+	}
+	return nil
+}

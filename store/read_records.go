@@ -1,0 +1,285 @@
+package store
+
+import "strings"
+
+// source reads records: a Tx or a Reader.
+type source interface {
+	Get(key []byte, into Message) (bool, error)
+	Scan(prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error
+}
+
+// records reads typed records. It returns nil for records that do not exist.
+type records struct{ src source }
+
+func read[M Message](src source, key []byte, m M) (M, error) {
+	ok, err := src.Get(key, m)
+	if err != nil || !ok {
+		var none M
+		return none, err
+	}
+	return m, nil
+}
+
+// Job reads jobs/{id}.
+func (r records) Job(id string) (*Job, error) { return read(r.src, jobKey(id), &Job{}) }
+
+// Version reads versions/{job}/{version}. Version 1 may have no record yet; see StoreFirstVersion.
+func (r records) Version(job string, n uint64) (*Version, error) {
+	v, err := read(r.src, versionKey(job, n), &Version{})
+	if err != nil || v != nil || n != 1 {
+		return v, err
+	}
+	return r.onlyVersion(job)
+}
+
+// onlyVersion returns version 1 of a job that was never edited. The job's record has all of it. It
+// returns nil for other jobs.
+func (r records) onlyVersion(job string) (*Version, error) {
+	j, err := r.Job(job)
+	if err != nil || j == nil || j.Version != 1 || j.Deleted {
+		return nil, err
+	}
+	return &Version{Generation: j.Generation, At: j.UpdatedAt, Actor: j.Actor, Note: j.Note, Definition: j.Definition}, nil
+}
+
+// Schedule reads schedule/{job}.
+func (r records) Schedule(job string) (*Schedule, error) {
+	return read(r.src, scheduleKey(job), &Schedule{})
+}
+
+// Execution reads executions/{job}/{exec}.
+func (r records) Execution(job, exec string) (*Execution, error) {
+	return read(r.src, executionKey(job, exec), &Execution{})
+}
+
+// ActiveRecord reads active/{job}/{exec}.
+func (r records) ActiveRecord(job, exec string) (*Active, error) {
+	return read(r.src, activeKey(job, exec), &Active{})
+}
+
+// Lock reads locks/{job}.
+func (r records) Lock(job string) (*Lock, error) { return read(r.src, lockKey(job), &Lock{}) }
+
+// Held reads held/{name}, a lock that the program has acquired.
+func (r records) Held(name string) (*Held, error) { return read(r.src, heldKey(name), &Held{}) }
+
+// Places reads places/{concurrency key}.
+func (r records) Places(key string) (*Places, error) {
+	return read(r.src, placesKey(key), &Places{})
+}
+
+// AllPlaces calls fn with the records of all concurrency keys from a key on.
+func (r records) AllPlaces(from string, fn func(key string, p *Places) (bool, error)) error {
+	return r.src.Scan([]byte(prefixPlaces), placesKey(from), func(key []byte, decode func(Message) error) (bool, error) {
+		p := &Places{}
+		if err := decode(p); err != nil {
+			return false, err
+		}
+		return fn(string(key[len(prefixPlaces):]), p)
+	})
+}
+
+// Session reads nodes/{id}.
+func (r records) Session(node string) (*Session, error) {
+	return read(r.src, nodeKey(node), &Session{})
+}
+
+// TriggerKey reads keys/{job}/{key}.
+func (r records) TriggerKey(job, key string) (*Reference, error) {
+	return read(r.src, triggerKey(job, key), &Reference{})
+}
+
+// Payload reads payloads/{job}/{exec}.
+func (r records) Payload(job, exec string) (*Payload, error) {
+	return read(r.src, payloadKey(job, exec), &Payload{})
+}
+
+// Jobs calls fn with each job in the order of IDs, starting at from.
+func (r records) Jobs(from string, fn func(id string, decode func() (*Job, error)) (bool, error)) error {
+	return r.src.Scan([]byte(prefixJobs), jobKey(from), func(key []byte, decode func(Message) error) (bool, error) {
+		return fn(string(key[len(prefixJobs):]), func() (*Job, error) {
+			j := &Job{}
+			return j, decode(j)
+		})
+	})
+}
+
+// Versions calls fn with the versions of a job, oldest first, starting at from.
+func (r records) Versions(job string, from uint64, fn func(version uint64, v *Version) (bool, error)) error {
+	prefix, found := jobPrefix(prefixVersions, job), false
+	err := r.src.Scan(prefix, versionKey(job, from), func(key []byte, decode func(Message) error) (bool, error) {
+		found = true
+		n, err := versionOf(key)
+		if err != nil {
+			return false, err
+		}
+		v := &Version{}
+		if err := decode(v); err != nil {
+			return false, err
+		}
+		return fn(n, v)
+	})
+	if err != nil || found || from > 1 {
+		return err
+	}
+	v, err := r.onlyVersion(job)
+	if err == nil && v != nil {
+		_, err = fn(1, v)
+	}
+	return err
+}
+
+// Executions calls fn with the executions of a job, earliest due first, starting at the key from.
+func (r records) Executions(job, from string, fn func(exec string, x *Execution) (bool, error)) error {
+	prefix := jobPrefix(prefixExecutions, job)
+	return r.src.Scan(prefix, executionKey(job, from), func(key []byte, decode func(Message) error) (bool, error) {
+		x := &Execution{}
+		if err := decode(x); err != nil {
+			return false, err
+		}
+		return fn(string(key[len(prefix):]), x)
+	})
+}
+
+// ExecutionKeys calls fn with the keys of a job's executions, earliest due first, starting at from.
+func (r records) ExecutionKeys(job, from string, fn func(exec string) bool) error {
+	prefix := jobPrefix(prefixExecutions, job)
+	return r.src.Scan(prefix, executionKey(job, from), func(key []byte, _ func(Message) error) (bool, error) {
+		return fn(string(key[len(prefix):])), nil
+	})
+}
+
+// Due calls fn with the entries of the due index whose time is from or later. Entries of one time
+// come in the order ticks, retries, deadlines.
+func (r records) Due(from int64, fn func(DueEntry) (bool, error)) error {
+	start := dueKey(from, 0, "", "")
+	return r.src.Scan([]byte(prefixDue), start, func(key []byte, _ func(Message) error) (bool, error) {
+		e, err := parseDueKey(key)
+		if err != nil {
+			return false, err
+		}
+		return fn(e)
+	})
+}
+
+// Active calls fn with the unfinished executions of a job, or of all jobs if job is empty. It
+// begins after the execution afterExec of the job afterJob, so that a caller can continue later.
+func (r records) Active(job, afterJob, afterExec string, fn func(job, exec string, a *Active) (bool, error)) error {
+	prefix := []byte(prefixActive)
+	if job != "" {
+		prefix = jobPrefix(prefixActive, job)
+	}
+	from := prefix
+	if afterJob != "" {
+		from = append(activeKey(afterJob, afterExec), 0)
+	}
+	return r.src.Scan(prefix, from, func(key []byte, decode func(Message) error) (bool, error) {
+		j, exec, err := parseJobKey(prefixActive, key)
+		if err != nil {
+			return false, err
+		}
+		a := &Active{}
+		if err := decode(a); err != nil {
+			return false, err
+		}
+		return fn(j, exec, a)
+	})
+}
+
+// Waiting calls fn with the executions that wait in the queue of a class, or in all queues if class
+// is empty. In each queue the best rank comes first.
+func (r records) Waiting(class string, fn func(WaitingEntry) (bool, error)) error {
+	prefix := []byte(prefixWaiting)
+	if class != "" {
+		prefix = jobPrefix(prefixWaiting, class)
+	}
+	return r.waiting(prefix, nil, fn)
+}
+
+// WaitingFrom is like Waiting for the queue of from. It starts at that entry, or at the next one if
+// it does not exist.
+func (r records) WaitingFrom(from WaitingEntry, fn func(WaitingEntry) (bool, error)) error {
+	return r.waiting(jobPrefix(prefixWaiting, from.Class), waitingKey(from), fn)
+}
+
+func (r records) waiting(prefix, start []byte, fn func(WaitingEntry) (bool, error)) error {
+	return r.src.Scan(prefix, start, func(key []byte, _ func(Message) error) (bool, error) {
+		w, err := parseWaitingKey(key)
+		if err != nil {
+			return false, err
+		}
+		return fn(w)
+	})
+}
+
+// Sessions calls fn with the session of each node, in the order of IDs.
+func (r records) Sessions(fn func(node string, s *Session) (bool, error)) error {
+	return r.src.Scan([]byte(prefixNodes), nil, func(key []byte, decode func(Message) error) (bool, error) {
+		s := &Session{}
+		if err := decode(s); err != nil {
+			return false, err
+		}
+		return fn(string(key[len(prefixNodes):]), s)
+	})
+}
+
+// Results calls fn with the saved results, oldest log entry first.
+func (r records) Results(fn func(index uint64, a *Answers) (bool, error)) error {
+	return r.src.Scan([]byte(prefixResults), nil, func(key []byte, decode func(Message) error) (bool, error) {
+		index, err := versionOf(key)
+		if err != nil {
+			return false, err
+		}
+		a := &Answers{}
+		if err := decode(a); err != nil {
+			return false, err
+		}
+		return fn(index, a)
+	})
+}
+
+// JoinID returns the public ID of an execution.
+func JoinID(job, exec string) string { return job + ":" + exec }
+
+// SplitID is the reverse of JoinID.
+func SplitID(id string) (job, exec string, ok bool) {
+	i := strings.LastIndexByte(id, ':')
+	if i <= 0 || i == len(id)-1 {
+		return "", "", false
+	}
+	return id[:i], id[i+1:], true
+}
+
+// ExecutionsReverse calls fn with the executions of a job, latest due first. It starts with the
+// last key below before, or with the last of all if before is empty.
+func (r *Reader) ExecutionsReverse(job, before string, fn func(exec string, x *Execution) (bool, error)) error {
+	prefix := jobPrefix(prefixExecutions, job)
+	var from []byte
+	if before != "" {
+		from = executionKey(job, before)
+	}
+	return r.ScanReverse(prefix, from, func(key []byte, decode func(Message) error) (bool, error) {
+		exec := string(key[len(prefix):])
+		if exec == before {
+			return true, nil
+		}
+		x := &Execution{}
+		if err := decode(x); err != nil {
+			return false, err
+		}
+		return fn(exec, x)
+	})
+}
+
+// HeldUnder calls fn with each lock that the program has acquired and whose name begins with
+// prefix.
+func (r records) HeldUnder(prefix string, fn func(name string, h *Held)) error {
+	return r.src.Scan(heldKey(prefix), nil, func(key []byte, decode func(Message) error) (bool, error) {
+		h := &Held{}
+		if err := decode(h); err != nil {
+			return false, err
+		}
+		fn(string(key[len(prefixHeld):]), h)
+		return true, nil
+	})
+}

@@ -1,0 +1,244 @@
+package store
+
+import (
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/record"
+)
+
+// Message is a record with generated code for its encoding.
+type Message = codec.Message
+
+// The types of records. Their fields and methods are in store/internal/record, which is generated
+// from record.proto.
+type (
+	// Definition is a job as the program put it: everything that a version keeps.
+	// Durations are nanoseconds, times are nanoseconds since the Unix epoch.
+	Definition = record.Definition
+	// Label is a label of a job or node.
+	Label = record.Label
+	// Webhook is the request that a job sends instead of calling a handler.
+	Webhook = record.Webhook
+	// Header is an HTTP header of a webhook.
+	Header = record.Header
+	// Retry says when a failed attempt is repeated.
+	Retry = record.Retry
+	// Job is the record jobs/{id}.
+	Job = record.Job
+	// Version is the record versions/{job}/{version}.
+	Version = record.Version
+	// Schedule is the record schedule/{job}: what changes while a job runs, such as its next due
+	// time.
+	Schedule = record.Schedule
+	// BackfillCount counts what became of the executions that a backfill created.
+	BackfillCount = record.BackfillCount
+	// Execution is the record executions/{job}/{exec}: one record of the ledger.
+	Execution = record.Execution
+	// Attempt is one attempt in the history of an execution.
+	Attempt = record.Attempt
+	// Payload is the record payloads/{job}/{exec}. It is not part of the execution, so that the
+	// ledger's records stay small.
+	Payload = record.Payload
+	// Progress is how far the newest attempt that has said so has come.
+	Progress = record.Progress
+	// Logs is the record logs/{job}/{exec}: what the newest attempts of an execution have logged.
+	Logs = record.Logs
+	// AttemptLog is what one attempt has logged.
+	AttemptLog = record.AttemptLog
+	// Checkpoint is the record checkpoints/{job}/{exec}: how far an execution has come, for its next
+	// attempt.
+	Checkpoint = record.Checkpoint
+	// JobChange is the record changes/{job}/{number}: who changed a job, and how.
+	JobChange = record.JobChange
+	// Events is the record events/{number of the first}: what a log entry has changed.
+	Events = record.Events
+	// RemovedEvents is the record indexes/events: the newest event that retention has removed.
+	RemovedEvents = record.RemovedEvents
+	// FailureIndex is the record indexes/failures: how far the index of failures has come.
+	FailureIndex = record.FailureIndex
+	// Places is the record places/{concurrency key}. It exists while slots are taken, while a job
+	// with a rate has the key, or while attempts count against a rate.
+	Places = record.Places
+	// RateWindow counts the attempts with a concurrency key that started within the last period
+	// of a rate.
+	RateWindow = record.RateWindow
+	// Started counts the attempts that started within the same sixtieth of a period.
+	Started = record.Started
+	// Follow says after which executions of other jobs a job runs.
+	Follow = record.Follow
+	// Follower is the record followers/{job}/{since}: whom a job follows.
+	Follower = record.Follower
+	// End is the record ends/{sequence number}: an execution that has ended, and that some of its
+	// followers do not know yet.
+	End = record.End
+	// Parent is the record parents/{job}/{exec}/{number}: the end of an execution that another one
+	// follows.
+	Parent = record.Parent
+	// Lock is the record locks/{job}, or locks/{job}@{node} for an execution that is for one node.
+	// It exists while an attempt of an exclusive job runs.
+	Lock = record.Lock
+	// Held is the record held/{name}: a lock that the program has acquired. It is void once the
+	// session that acquired it has ended.
+	Held = record.Held
+	// Active is the record active/{job}/{exec}. Every unfinished execution has one, except those in
+	// the queue of a job and triggers that wait for their time.
+	Active = record.Active
+	// Session is the record nodes/{id}: what a node last reported about itself.
+	Session = record.Session
+	// Applied is the record meta/applied: the position in the log that the state has reached. Every
+	// commit writes it. It is not part of the digest.
+	Applied = record.Applied
+	// Format is the record meta/format.
+	Format = record.Format
+	// Answers is the record results/{index}: the results of a log entry's commands, so that a
+	// repeated command gets the same one.
+	Answers = record.Answers
+	// Answer is the result of one command.
+	Answer = record.Answer
+	// Reference is the record keys/{job}/{idempotency key} of a trigger.
+	Reference = record.Reference
+	// Backup is the head of a backup file; the state follows it.
+	Backup = record.Backup
+	// Loading is the record loading/restore, which exists while a backup is restored into this
+	// state.
+	Loading = record.Loading
+)
+
+// The types of fields with a fixed set of values.
+type (
+	// Overlap is the policy for a due time at which an earlier execution has not ended.
+	Overlap = record.Overlap
+	// Misfire is the policy for due times that were missed.
+	Misfire = record.Misfire
+	// Delivery says whether an attempt is repeated when its process died.
+	Delivery = record.Delivery
+	// Status is the state of an execution or attempt.
+	Status = record.Status
+	// Reason says why an execution has its status.
+	Reason = record.Reason
+	// Changed says what happened to a job.
+	Changed = record.Changed
+	// Origin says what created an execution.
+	Origin = record.Origin
+	// Wait says why an unfinished execution does not run.
+	Wait = record.Wait
+	// Ending is how an execution has to end so that other jobs follow it.
+	Ending = record.Ending
+)
+
+// The values of Overlap.
+const (
+	Overlap_OVERLAP_SKIP            = record.Overlap_OVERLAP_SKIP
+	Overlap_OVERLAP_BUFFER_ONE      = record.Overlap_OVERLAP_BUFFER_ONE
+	Overlap_OVERLAP_BUFFER_ALL      = record.Overlap_OVERLAP_BUFFER_ALL
+	Overlap_OVERLAP_CANCEL_OTHER    = record.Overlap_OVERLAP_CANCEL_OTHER
+	Overlap_OVERLAP_TERMINATE_OTHER = record.Overlap_OVERLAP_TERMINATE_OTHER
+	Overlap_OVERLAP_ALLOW_ALL       = record.Overlap_OVERLAP_ALLOW_ALL
+	Overlap_OVERLAP_QUEUE           = record.Overlap_OVERLAP_QUEUE
+)
+
+// The values of Misfire.
+const (
+	Misfire_MISFIRE_LATEST   = record.Misfire_MISFIRE_LATEST
+	Misfire_MISFIRE_EARLIEST = record.Misfire_MISFIRE_EARLIEST
+	Misfire_MISFIRE_ALL      = record.Misfire_MISFIRE_ALL
+	Misfire_MISFIRE_SKIP     = record.Misfire_MISFIRE_SKIP
+)
+
+// The values of Delivery.
+const (
+	Delivery_DELIVERY_AT_LEAST_ONCE = record.Delivery_DELIVERY_AT_LEAST_ONCE
+	Delivery_DELIVERY_AT_MOST_ONCE  = record.Delivery_DELIVERY_AT_MOST_ONCE
+)
+
+// The values of Status.
+const (
+	Status_STATUS_UNSPECIFIED = record.Status_STATUS_UNSPECIFIED
+	Status_STATUS_PENDING     = record.Status_STATUS_PENDING
+	Status_STATUS_SUCCEEDED   = record.Status_STATUS_SUCCEEDED
+	Status_STATUS_FAILED      = record.Status_STATUS_FAILED
+	Status_STATUS_CANCELED    = record.Status_STATUS_CANCELED
+	Status_STATUS_TERMINATED  = record.Status_STATUS_TERMINATED
+	Status_STATUS_TIMED_OUT   = record.Status_STATUS_TIMED_OUT
+	Status_STATUS_LOST        = record.Status_STATUS_LOST
+	Status_STATUS_SKIPPED     = record.Status_STATUS_SKIPPED
+	Status_STATUS_MISSED      = record.Status_STATUS_MISSED
+	Status_STATUS_DROPPED     = record.Status_STATUS_DROPPED
+)
+
+// The values of Reason.
+const (
+	Reason_REASON_NONE         = record.Reason_REASON_NONE
+	Reason_REASON_OVERLAP      = record.Reason_REASON_OVERLAP
+	Reason_REASON_DEADLINE     = record.Reason_REASON_DEADLINE
+	Reason_REASON_PAUSED       = record.Reason_REASON_PAUSED
+	Reason_REASON_WINDOW       = record.Reason_REASON_WINDOW
+	Reason_REASON_CATCH_UP     = record.Reason_REASON_CATCH_UP
+	Reason_REASON_BUFFER       = record.Reason_REASON_BUFFER
+	Reason_REASON_EDIT         = record.Reason_REASON_EDIT
+	Reason_REASON_DELETED      = record.Reason_REASON_DELETED
+	Reason_REASON_SHUTDOWN     = record.Reason_REASON_SHUTDOWN
+	Reason_REASON_REQUEST      = record.Reason_REASON_REQUEST
+	Reason_REASON_STUCK        = record.Reason_REASON_STUCK
+	Reason_REASON_CATCH_UP_MAX = record.Reason_REASON_CATCH_UP_MAX
+	Reason_REASON_ZONE         = record.Reason_REASON_ZONE
+	Reason_REASON_NODE         = record.Reason_REASON_NODE
+	Reason_REASON_RESTORE      = record.Reason_REASON_RESTORE
+	Reason_REASON_MAX_LOST     = record.Reason_REASON_MAX_LOST
+	Reason_REASON_DEPTH        = record.Reason_REASON_DEPTH
+)
+
+// The values of Origin.
+const (
+	Origin_ORIGIN_SCHEDULE = record.Origin_ORIGIN_SCHEDULE
+	Origin_ORIGIN_TRIGGER  = record.Origin_ORIGIN_TRIGGER
+	Origin_ORIGIN_BACKFILL = record.Origin_ORIGIN_BACKFILL
+	Origin_ORIGIN_FOLLOW   = record.Origin_ORIGIN_FOLLOW
+)
+
+// The values of Changed.
+const (
+	Changed_CHANGED_PUT     = record.Changed_CHANGED_PUT
+	Changed_CHANGED_DELETED = record.Changed_CHANGED_DELETED
+	Changed_CHANGED_PAUSED  = record.Changed_CHANGED_PAUSED
+	Changed_CHANGED_RESUMED = record.Changed_CHANGED_RESUMED
+)
+
+// The values of Ending.
+const (
+	Ending_ENDING_SUCCESS = record.Ending_ENDING_SUCCESS
+	Ending_ENDING_FAILURE = record.Ending_ENDING_FAILURE
+	Ending_ENDING_ANY     = record.Ending_ENDING_ANY
+)
+
+// The values of Wait.
+const (
+	Wait_WAIT_NONE     = record.Wait_WAIT_NONE
+	Wait_WAIT_ROOM     = record.Wait_WAIT_ROOM
+	Wait_WAIT_INSTANT  = record.Wait_WAIT_INSTANT
+	Wait_WAIT_OVERLAP  = record.Wait_WAIT_OVERLAP
+	Wait_WAIT_KEY      = record.Wait_WAIT_KEY
+	Wait_WAIT_ASSIGNED = record.Wait_WAIT_ASSIGNED
+	Wait_WAIT_TRIGGER  = record.Wait_WAIT_TRIGGER
+	Wait_WAIT_TURN     = record.Wait_WAIT_TURN
+)
+
+// The names of values, and the values by name.
+var (
+	Overlap_name   = record.Overlap_name
+	Overlap_value  = record.Overlap_value
+	Misfire_name   = record.Misfire_name
+	Misfire_value  = record.Misfire_value
+	Delivery_name  = record.Delivery_name
+	Delivery_value = record.Delivery_value
+	Status_name    = record.Status_name
+	Status_value   = record.Status_value
+	Reason_name    = record.Reason_name
+	Reason_value   = record.Reason_value
+	Origin_name    = record.Origin_name
+	Origin_value   = record.Origin_value
+	Wait_name      = record.Wait_name
+	Wait_value     = record.Wait_value
+)
+
+// File_store_record_proto describes record.proto.
+var File_store_record_proto = record.File_store_record_proto

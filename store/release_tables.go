@@ -1,0 +1,74 @@
+package store
+
+import (
+	"path/filepath"
+	"time"
+
+	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/badgerfile"
+)
+
+// The pages of Badger's tables count as memory of the process once they are read, and each start
+// reads all of them to verify them. While the background work is paused, the store releases these
+// pages. The system still has them in its cache.
+
+// releaseEvery is how often the pages are released at most. Retention reads the jobs in turn, also
+// while the background work is paused.
+const releaseEvery = time.Minute
+
+// releaseTables releases the pages of the tables, if the background work is paused. It does so
+// table by table, so that a write waits for one table at most. While paused, Badger opens and
+// closes no tables, so their addresses stay valid.
+func (g *generation) releaseTables() {
+	pause := g.releaseDue()
+	if pause == nil {
+		return
+	}
+	for _, m := range badgerfile.MappedTables(g.realDir) {
+		if !g.whilePaused(pause, m.Release) {
+			return
+		}
+	}
+}
+
+// releaseDue reports whether the pages are to be released now. If so, it returns the current pause
+// of the background work, by which whilePaused notices that it has ended. Otherwise it returns
+// nil.
+func (g *generation) releaseDue() (pause *badger.StreamWriter) {
+	if !g.writing.TryLock() {
+		return nil
+	}
+	defer g.writing.Unlock()
+	if g.paused == nil || g.closed || time.Since(g.tablesReleased) < releaseEvery {
+		return nil
+	}
+	g.tablesReleased = time.Now()
+	return g.paused
+}
+
+// whilePaused runs fn, unless the given pause of the background work has ended or a write is about
+// to end it. It reports whether fn ran.
+func (g *generation) whilePaused(pause *badger.StreamWriter, fn func()) bool {
+	if !g.writing.TryLock() {
+		return false
+	}
+	defer g.writing.Unlock()
+	if g.paused != pause || g.closed {
+		return false
+	}
+	fn()
+	return true
+}
+
+// realPath returns the absolute path of a directory without links, "" if it cannot find out.
+func realPath(dir string) string {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return ""
+	}
+	if dir, err = filepath.EvalSymlinks(dir); err != nil {
+		return ""
+	}
+	return dir
+}

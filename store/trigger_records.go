@@ -1,0 +1,152 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+
+	"github.com/chronos-go/chronos/store/internal/damage"
+)
+
+// The indexes of triggers: later/ has those that wait for their time, and kept/ those that have ended
+// and that retention finds by their end. Their due time is that of the call, which can be long before.
+
+// KeptKind says how long retention keeps an ended trigger.
+type KeptKind byte
+
+// The kinds of ended triggers.
+const (
+	KeptForKey KeptKind = 1 // it has an idempotency key, which lasts as long as Retention.Age
+	KeptByEnd  KeptKind = 2 // it had a time of its own
+)
+
+// KeptKindOf returns the kind of an ended trigger.
+func KeptKindOf(x *Execution) KeptKind {
+	if x.Key != "" {
+		return KeptForKey
+	}
+	return KeptByEnd
+}
+
+// TriggerEntry is an entry of one of these indexes.
+type TriggerEntry struct {
+	At   int64 // when the trigger starts, or when it has ended
+	Exec string
+}
+
+func timedKey(prefix []byte, t TriggerEntry) []byte {
+	return append(binary.BigEndian.AppendUint64(prefix, orderedTime(t.At)), t.Exec...)
+}
+
+func laterKey(job string, t TriggerEntry) []byte { return timedKey(jobPrefix(prefixLater, job), t) }
+
+func keptPrefix(job string, kind KeptKind) []byte {
+	return append(jobPrefix(prefixKept, job), byte(kind))
+}
+
+func keptKey(job string, kind KeptKind, t TriggerEntry) []byte {
+	return timedKey(keptPrefix(job, kind), t)
+}
+
+// PutLater writes later/{job}/{time}{exec}.
+func (t *Tx) PutLater(job string, e TriggerEntry) error { return t.Put(laterKey(job, e), empty) }
+
+// DeleteLater removes later/{job}/{time}{exec}.
+func (t *Tx) DeleteLater(job string, e TriggerEntry) error { return t.Delete(laterKey(job, e)) }
+
+// NoLater is like NoExecution.
+func (t *Tx) NoLater(job string, e TriggerEntry) error { return t.absent(laterKey(job, e)) }
+
+// PutKept writes kept/{job}/{kind}{end}{exec}.
+func (t *Tx) PutKept(job string, kind KeptKind, e TriggerEntry) error {
+	key := keptKey(job, kind, e)
+	err := t.Put(key, empty)
+	if err == nil {
+		t.notNeeded(key)
+	}
+	return err
+}
+
+// DeleteKept removes kept/{job}/{kind}{end}{exec}.
+func (t *Tx) DeleteKept(job string, kind KeptKind, e TriggerEntry) error {
+	return t.Delete(keptKey(job, kind, e))
+}
+
+// Later calls fn with the triggers of a job that wait for their time, first the one that starts first.
+// It begins at from, or at the next one if that does not exist.
+func (r records) Later(job string, from TriggerEntry, fn func(TriggerEntry) (bool, error)) error {
+	return r.timed(jobPrefix(prefixLater, job), laterKey(job, from), fn)
+}
+
+// Kept calls fn with the ended triggers of a kind, first the one that ended first.
+func (r records) Kept(job string, kind KeptKind, fn func(TriggerEntry) (bool, error)) error {
+	return r.timed(keptPrefix(job, kind), nil, fn)
+}
+
+func (r records) timed(prefix, from []byte, fn func(TriggerEntry) (bool, error)) error {
+	return r.src.Scan(prefix, from, func(key []byte, _ func(Message) error) (bool, error) {
+		rest := key[len(prefix):]
+		if len(rest) < 9 {
+			return false, errKey
+		}
+		return fn(TriggerEntry{At: timeOfKey(binary.BigEndian.Uint64(rest)), Exec: string(rest[8:])})
+	})
+}
+
+// triggerCheck checks that the indexes of triggers and the payloads in a settled state match its
+// executions.
+type triggerCheck struct {
+	r              *Reader
+	waiting, ended int // executions without the entries that were found
+}
+
+// add looks at one record of the state.
+func (c *triggerCheck) add(key []byte, m Message) error {
+	if x, ok := m.(*Execution); ok {
+		if x.Wait == Wait_WAIT_TRIGGER {
+			c.waiting++
+		}
+		if x.Kept {
+			c.ended++
+		}
+		return nil
+	}
+	segment := string(segmentOf(key))
+	if segment != prefixLater && segment != prefixKept && segment != prefixPayloads {
+		return nil
+	}
+	job, rest, err := parseJobKey(segment, key)
+	if err != nil {
+		return err
+	}
+	size := map[string]int{prefixLater: 8, prefixKept: 9}[segment]
+	if len(rest) <= size {
+		return errKey
+	}
+	x, err := c.r.Execution(job, rest[size:])
+	if err != nil {
+		return err
+	}
+	var matches bool
+	switch segment {
+	case prefixLater:
+		c.waiting--
+		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, laterKey(job, TriggerEntry{x.ReadyAt, rest[size:]}))
+	case prefixKept:
+		c.ended--
+		matches = x.GetKept() && bytes.Equal(key, keptKey(job, KeptKindOf(x), TriggerEntry{x.EndedAt, rest[size:]}))
+	default:
+		matches = x.GetHasPayload()
+	}
+	if !matches {
+		return damage.Errorf("record %q: no execution %s has it", key, JoinID(job, rest[size:]))
+	}
+	return nil
+}
+
+// unmatched returns an error if an execution lacks its entry in an index.
+func (c *triggerCheck) unmatched() error {
+	if c.waiting != 0 || c.ended != 0 {
+		return damage.Errorf("%d waiting and %d ended triggers are in no index", c.waiting, c.ended)
+	}
+	return nil
+}

@@ -1,0 +1,74 @@
+package store
+
+// undoEntry is the value of a cell before a write. The transactions of a store reuse one list of
+// them.
+type undoEntry struct {
+	cell  *cell
+	value []byte
+	job   *Job
+	done  bool
+}
+
+// Mark is a point in a transaction that Undo goes back to.
+type Mark struct {
+	writes  int
+	applied appliedFields
+}
+
+// Mark returns the current point. It is valid until Keep.
+func (t *Tx) Mark() Mark {
+	m := Mark{applied: fieldsOf(t.applied)}
+	if t.cache != nil {
+		m.writes = len(t.cache.undo)
+	}
+	return m
+}
+
+// Undo reverts all writes since a mark, and all changes of Applied.
+func (t *Tx) Undo(m Mark) {
+	m.applied.restore(t.applied)
+	if t.cache == nil {
+		return
+	}
+	journal := t.cache.undo
+	for i := len(journal) - 1; i >= m.writes; i-- {
+		w := journal[i]
+		t.bytes += len(w.value) - len(w.cell.value)
+		t.cache.change(w.cell, w.value, w.job)
+		w.cell.notNeeded = w.done
+	}
+	clear(journal[m.writes:])
+	t.cache.undo = journal[:m.writes]
+}
+
+// Keep makes all writes up to now final within the transaction. Earlier marks become invalid.
+func (t *Tx) Keep() {
+	if t.cache != nil {
+		t.cache.forgetWrites()
+	}
+}
+
+func (o *txCache) forgetWrites() {
+	clear(o.undo)
+	o.undo = o.undo[:0]
+}
+
+// appliedFields has the fields of an Applied, which cannot be copied itself.
+type appliedFields struct {
+	index, term, digest, sequence, records uint64
+	events, eventRecords                   uint64
+	logTime                                int64
+	level, eventsCheck                     uint32
+}
+
+func fieldsOf(a *Applied) appliedFields {
+	return appliedFields{
+		index: a.Index, term: a.Term, digest: a.Digest, sequence: a.Sequence, records: a.Records, logTime: a.LogTime, level: a.Level,
+		events: a.Events, eventRecords: a.EventRecords, eventsCheck: a.EventsCheck,
+	}
+}
+
+func (f appliedFields) restore(a *Applied) {
+	a.Index, a.Term, a.Digest, a.Sequence, a.Records, a.LogTime, a.Level = f.index, f.term, f.digest, f.sequence, f.records, f.logTime, f.level
+	a.Events, a.EventRecords, a.EventsCheck = f.events, f.eventRecords, f.eventsCheck
+}

@@ -1,0 +1,271 @@
+package chronos
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"io"
+	"maps"
+	"slices"
+	"strings"
+	"unicode/utf8"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Secret is a value that can be written but not read. Reads, logs, errors and the history show
+// only that it is set. A Put that contains SecretKept keeps the stored value.
+//
+// Do not keep a Secret in an unexported field of your own struct: fmt prints such a field
+// without calling its methods, and so shows the secret.
+type Secret string
+
+// SecretKept is what reads show in place of a secret that is set.
+const SecretKept Secret = "[secret]"
+
+// String returns SecretKept in place of the secret.
+func (s Secret) String() string {
+	if s == "" {
+		return ""
+	}
+	return string(SecretKept)
+}
+
+// GoString returns SecretKept, quoted, in place of the secret.
+func (s Secret) GoString() string { return `"` + s.String() + `"` }
+
+// Format prints SecretKept in place of the secret, whatever the verb. Without it, fmt would not
+// call String for verbs that do not suit a text.
+func (s Secret) Format(f fmt.State, verb rune) {
+	text := s.String()
+	if verb == 'q' || verb == 'v' && f.Flag('#') {
+		text = s.GoString()
+	}
+	_, _ = io.WriteString(f, text)
+}
+
+// MarshalText returns SecretKept in place of the secret.
+func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
+
+// Webhook is an HTTP request in place of a handler. The job's payload is its body.
+//
+// Each request has these headers of the Standard Webhooks specification: webhook-id (the
+// execution's ID, the same in every attempt), webhook-timestamp and, if Secrets is set,
+// webhook-signature. It also has Chronos-Job, Chronos-Attempt, Chronos-Due and
+// Chronos-Fencing-Token.
+//
+// A response of 2xx is success. After 408, 425, 429, 5xx and network errors, Chronos retries as
+// Job.Retry says, and respects Retry-After. Other responses fail without a retry. Link-local
+// and cloud metadata addresses are never called. Options.BlockPrivate also blocks private ones.
+type Webhook struct {
+	URL    string // absolute, http or https
+	Method string // default POST
+	// Headers are visible in reads. Put Authorization, Cookie and similar headers into
+	// SecretHeaders.
+	Headers       map[string]string
+	SecretHeaders map[string]Secret
+	BasicUser     string
+	BasicPassword Secret
+	Bearer        Secret
+	// Secrets sign the request. Each is "whsec_" followed by the base64 of 24 to 64 bytes, or
+	// "whsk_" followed by the base64 of an Ed25519 private key. With several, the request has
+	// several signatures, so that you can rotate keys.
+	//
+	// A Put either keeps all stored secrets or contains all of them in full. To keep them, give
+	// SecretKept for each in order; new ones may stand next to them.
+	Secrets         []Secret
+	SuccessCodes    []int  // default: 2xx
+	RetryCodes      []int  // status codes to retry in addition to 408, 425, 429 and 5xx
+	MaxResponse     int    // bytes of the response kept as output; default and maximum Options.MaxOutput
+	FollowRedirects int    // default 0: a redirect is a failure. At most 10
+	PauseOnGone     bool   // a response of 410 (Gone) pauses the job
+	ContentType     string // default application/json
+}
+
+// Format prints a webhook without its secrets, whatever the verb.
+func (w Webhook) Format(f fmt.State, verb rune) {
+	type plain Webhook // without this method, so that fmt formats each field, and Secret hides itself
+	_, _ = fmt.Fprintf(f, fmt.FormatString(f, verb), plain(w))
+}
+
+// checkWebhook validates a webhook together with the stored secrets that it keeps.
+func (s *Scheduler) checkWebhook(j *Job) error {
+	if j.Webhook == nil {
+		return nil
+	}
+	if len(j.Webhook.Secrets) > 0 && strings.Contains(j.ID, ".") {
+		return invalid("Job.ID", "%q has a '.', which the Standard Webhooks specification bars from a signed message's ID; use '-' or '_'", j.ID)
+	}
+	now, err := s.look(j.ID)
+	if err != nil {
+		return err
+	}
+	old := now.Job.GetDefinition()
+	rec := j.Webhook.record(old.GetWebhook())
+	if err := j.Webhook.checkKept(rec, old.GetWebhook()); err != nil {
+		return err
+	}
+	if err := j.Webhook.checkUTF8(); err != nil {
+		return err
+	}
+	err = agent.WebhookFrom(rec).Validate()
+	var bad *dispatch.FieldError
+	if errors.As(err, &bad) {
+		return &FieldError{Field: "Job.Webhook." + bad.Field, Reason: bad.Reason}
+	}
+	return err
+}
+
+// checkKept refuses SecretKept where no secret is stored.
+func (w *Webhook) checkKept(rec, old *store.Webhook) error {
+	const reason = "asks to keep the stored secret, but none is stored; set it"
+	if w.BasicPassword == SecretKept && rec.BasicPassword == "" {
+		return invalid("Job.Webhook.BasicPassword", reason)
+	}
+	if w.Bearer == SecretKept && rec.Bearer == "" {
+		return invalid("Job.Webhook.Bearer", reason)
+	}
+	for _, h := range rec.SecretHeaders {
+		if h.Value == "" {
+			return invalid("Job.Webhook.SecretHeaders["+h.Name+"]", reason)
+		}
+	}
+	kept := 0
+	for _, s := range w.Secrets {
+		if s == SecretKept {
+			kept++
+		}
+	}
+	if kept != 0 && kept != len(old.GetSecrets()) {
+		return invalid("Job.Webhook.Secrets", "keeps %d secrets where %d are stored; keep all of them, beside new ones, or write all of them out", kept, len(old.GetSecrets()))
+	}
+	return nil
+}
+
+// checkUTF8 refuses text that is not UTF-8, which a record cannot hold. The error does not
+// quote it, because it may be a secret.
+func (w *Webhook) checkUTF8() error {
+	texts := map[string]string{
+		"URL": w.URL, "Method": w.Method, "BasicUser": w.BasicUser, "BasicPassword": string(w.BasicPassword),
+		"Bearer": string(w.Bearer), "ContentType": w.ContentType,
+	}
+	for name, value := range w.Headers {
+		texts["Headers"] += name + value
+	}
+	for name, value := range w.SecretHeaders {
+		texts["SecretHeaders"] += name + string(value)
+	}
+	for _, field := range slices.Sorted(maps.Keys(texts)) {
+		if !utf8.ValidString(texts[field]) {
+			return invalid("Job.Webhook."+field, "is not valid UTF-8")
+		}
+	}
+	return nil
+}
+
+// record converts a webhook to its stored form. Where it has SecretKept, it takes the secret
+// from old.
+func (w *Webhook) record(old *store.Webhook) *store.Webhook {
+	rec := &store.Webhook{
+		Url: w.URL, Method: cmp.Or(w.Method, "POST"), BasicUser: w.BasicUser,
+		BasicPassword: w.BasicPassword.or(old.GetBasicPassword()), Bearer: w.Bearer.or(old.GetBearer()),
+		MaxResponse: int64(w.MaxResponse), FollowRedirects: int32(w.FollowRedirects),
+		PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
+	}
+	for _, k := range slices.Sorted(maps.Keys(w.Headers)) {
+		rec.Headers = append(rec.Headers, &store.Header{Name: k, Value: w.Headers[k]})
+	}
+	for _, k := range slices.Sorted(maps.Keys(w.SecretHeaders)) {
+		rec.SecretHeaders = append(rec.SecretHeaders, &store.Header{Name: k, Value: w.SecretHeaders[k].or(headerValue(old.GetSecretHeaders(), k))})
+	}
+	kept := old.GetSecrets() // in order: checkKept has counted them
+	for _, s := range w.Secrets {
+		if s == SecretKept && len(kept) > 0 {
+			s, kept = Secret(kept[0]), kept[1:]
+		}
+		rec.Secrets = append(rec.Secrets, s.or(""))
+	}
+	for _, c := range w.SuccessCodes {
+		rec.SuccessCodes = append(rec.SuccessCodes, int32(c))
+	}
+	for _, c := range w.RetryCodes {
+		rec.RetryCodes = append(rec.RetryCodes, int32(c))
+	}
+	return rec
+}
+
+func headerValue(headers []*store.Header, name string) string {
+	for _, h := range headers {
+		if h.Name == name {
+			return h.Value
+		}
+	}
+	return ""
+}
+
+// or returns the secret, or the stored one if it is to be kept.
+func (s Secret) or(kept string) string {
+	if s == SecretKept {
+		return kept
+	}
+	return string(s)
+}
+
+// hidden returns SecretKept for a secret that is set.
+func hidden(s string) Secret {
+	if s == "" {
+		return ""
+	}
+	return SecretKept
+}
+
+// webhookFrom converts a stored webhook, without its secrets.
+func webhookFrom(rec *store.Webhook) *Webhook {
+	w := &Webhook{
+		URL: rec.Url, Method: rec.Method, BasicUser: rec.BasicUser, BasicPassword: hidden(rec.BasicPassword),
+		Bearer: hidden(rec.Bearer), MaxResponse: int(rec.MaxResponse), FollowRedirects: int(rec.FollowRedirects),
+		PauseOnGone: rec.PauseOnGone, ContentType: rec.ContentType,
+	}
+	if len(rec.Headers) > 0 {
+		w.Headers = make(map[string]string, len(rec.Headers))
+	}
+	for _, h := range rec.Headers {
+		w.Headers[h.Name] = h.Value
+	}
+	if len(rec.SecretHeaders) > 0 {
+		w.SecretHeaders = make(map[string]Secret, len(rec.SecretHeaders))
+	}
+	for _, h := range rec.SecretHeaders {
+		w.SecretHeaders[h.Name] = hidden(h.Value)
+	}
+	for _, s := range rec.Secrets {
+		w.Secrets = append(w.Secrets, hidden(s))
+	}
+	for _, c := range rec.SuccessCodes {
+		w.SuccessCodes = append(w.SuccessCodes, int(c))
+	}
+	for _, c := range rec.RetryCodes {
+		w.RetryCodes = append(w.RetryCodes, int(c))
+	}
+	return w
+}
+
+// keepsSecrets reports whether the webhook refers to a stored secret.
+func (w *Webhook) keepsSecrets() bool {
+	if w.Bearer == SecretKept || w.BasicPassword == SecretKept {
+		return true
+	}
+	for _, s := range w.SecretHeaders {
+		if s == SecretKept {
+			return true
+		}
+	}
+	for _, s := range w.Secrets {
+		if s == SecretKept {
+			return true
+		}
+	}
+	return false
+}
