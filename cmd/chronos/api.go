@@ -1,0 +1,307 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"iter"
+	"net/http"
+	"net/url"
+	"os"
+	"strconv"
+	"strings"
+	"time"
+)
+
+// api calls the HTTP API of a scheduler.
+type api struct {
+	client  *http.Client
+	base    string // up to /api/v1
+	user    string // for basic authentication; "" for a bearer token
+	token   string
+	from    string // where the token comes from
+	stopped bool   // it is the API of a copy of a directory: no program is running there
+	close   func()
+}
+
+// apiError is a problem that the API reports.
+type apiError struct {
+	Status int    `json:"status"`
+	Code   string `json:"code"`
+	Title  string `json:"title"`
+	Detail string `json:"detail"`
+}
+
+func (e *apiError) Error() string {
+	text := strings.TrimPrefix(e.Detail, "chronos: ")
+	if text == "" {
+		text = e.Title
+	}
+	return text
+}
+
+// connect returns the API of the scheduler that the flags and the environment name. Close it after
+// use. If changes is true, a directory does not do, because it is only read.
+func (c *command) connect(ctx context.Context, changes bool) (*api, error) {
+	if c.dir != "" && changes {
+		return nil, usageError("this needs a running program: --dir only reads. Start the program, and give its --server")
+	}
+	if c.dir != "" {
+		return c.openCopy(ctx)
+	}
+	server := c.server
+	if server == "" {
+		server = c.env("CHRONOS_SERVER")
+	}
+	if server == "" {
+		return nil, usageError("where is the scheduler? Give --server URL, or --dir DIRECTORY if its program is not running")
+	}
+	at, err := url.Parse(server)
+	if err != nil || at.Host == "" || at.Scheme != "http" && at.Scheme != "https" {
+		return nil, usageError("the server has to be a URL, such as http://127.0.0.1:8080/chronos/")
+	}
+	if _, has := at.User.Password(); has {
+		return nil, usageError("the URL of the server has a password, which other users can see; put it into CHRONOS_TOKEN or --token-file")
+	}
+	token, err := c.token()
+	if err != nil {
+		return nil, err
+	}
+	out := &api{user: at.User.Username(), token: token, from: "CHRONOS_TOKEN", close: func() {}}
+	if c.tokenFile != "" {
+		out.from = "--token-file"
+	}
+	at.User, at.RawQuery, at.Fragment = nil, "", ""
+	out.base = strings.TrimSuffix(strings.TrimSuffix(at.String(), "/"), "/api/v1") + "/api/v1"
+	out.client = &http.Client{Transport: c.transport, CheckRedirect: func(r *http.Request, _ []*http.Request) error {
+		return fmt.Errorf("the server is at another address: %s", r.URL.Redacted())
+	}}
+	return out, nil
+}
+
+// token returns the token for the server, "" if there is none. It never comes from the command line,
+// which other users can see.
+func (c *command) token() (string, error) {
+	if c.tokenFile == "" {
+		return c.env("CHRONOS_TOKEN"), nil
+	}
+	b, err := os.ReadFile(c.tokenFile)
+	if err != nil {
+		return "", fmt.Errorf("cannot read the token: %w", err)
+	}
+	return strings.TrimSpace(string(b)), nil
+}
+
+// send makes a request, and returns the answer if that is not an error.
+func (a *api) send(ctx context.Context, method, path string, body any, header http.Header) (*http.Response, error) {
+	var content io.Reader
+	if body != nil {
+		b, err := json.Marshal(body)
+		if err != nil {
+			return nil, err
+		}
+		content = bytes.NewReader(b)
+	}
+	r, err := http.NewRequestWithContext(ctx, method, a.base+path, content)
+	if err != nil {
+		return nil, err
+	}
+	if body != nil {
+		r.Header.Set("Content-Type", "application/json")
+	}
+	for name, values := range header {
+		r.Header[name] = values
+	}
+	switch {
+	case a.user != "":
+		r.SetBasicAuth(a.user, a.token)
+	case a.token != "":
+		r.Header.Set("Authorization", "Bearer "+a.token)
+	}
+	resp, err := a.client.Do(r)
+	var failed *url.Error
+	if errors.As(err, &failed) {
+		return nil, fmt.Errorf("cannot reach the server: %w", failed.Err)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if resp.StatusCode < 300 {
+		return resp, nil
+	}
+	defer resp.Body.Close()
+	if resp.StatusCode == http.StatusUnauthorized {
+		return nil, a.refused(resp.Header.Get("WWW-Authenticate"))
+	}
+	return nil, problemOf(resp)
+}
+
+// refused says what a server misses that does not know the caller. challenge is what it asks for.
+func (a *api) refused(challenge string) error {
+	scheme, _, _ := strings.Cut(challenge, " ")
+	basic := strings.EqualFold(scheme, "Basic")
+	switch {
+	case basic && a.user == "":
+		return errors.New("the server wants a user and a password: name the user in the URL, as in http://USER@host/chronos/, and set CHRONOS_TOKEN or --token-file to the password")
+	case a.token == "":
+		return errors.New("the server wants to know who you are: set CHRONOS_TOKEN or --token-file")
+	case a.user != "":
+		return fmt.Errorf("the server refuses the user %s with the password in %s", a.user, a.from)
+	}
+	return fmt.Errorf("the server refuses the token in %s", a.from)
+}
+
+// problemOf reads the error that a server has answered with. A server that is not a scheduler, or a
+// proxy in front of one, answers with something else.
+func problemOf(resp *http.Response) error {
+	b, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // what is missing is not JSON
+	var p apiError
+	if json.Unmarshal(b, &p) != nil || p.Code == "" {
+		return fmt.Errorf("the server answered %q; is --server the address of the dashboard?", resp.Status)
+	}
+	return &p
+}
+
+// call makes a request, and decodes its answer into out.
+func (a *api) call(ctx context.Context, method, path string, body, out any, header http.Header) error {
+	resp, err := a.send(ctx, method, path, body, header)
+	if err != nil {
+		return err
+	}
+	defer resp.Body.Close()
+	if out == nil {
+		return nil
+	}
+	if err := json.NewDecoder(resp.Body).Decode(out); err != nil {
+		return fmt.Errorf("the server's answer is not that of a scheduler: %w", err)
+	}
+	return nil
+}
+
+func (a *api) get(ctx context.Context, path string, out any) error {
+	return a.call(ctx, http.MethodGet, path, nil, out, nil)
+}
+
+const pageMax = 1_000 // items that the API gives at once
+
+// list returns the items of a list, up to a limit; 0 means all. more is set if there are others.
+func (a *api) list(ctx context.Context, path string, query url.Values, limit int, more *bool) iter.Seq2[json.RawMessage, error] {
+	return func(yield func(json.RawMessage, error) bool) {
+		for n := 0; ; {
+			size := pageMax
+			if limit > 0 {
+				size = min(size, limit-n)
+			}
+			query.Set("limit", strconv.Itoa(size))
+			var page struct {
+				Items []json.RawMessage `json:"items"`
+				Next  string            `json:"next_cursor"`
+			}
+			if err := a.get(ctx, path+"?"+query.Encode(), &page); err != nil {
+				yield(nil, err)
+				return
+			}
+			for _, item := range page.Items {
+				if n++; !yield(item, nil) {
+					return
+				}
+			}
+			if page.Next == "" {
+				return
+			}
+			if limit > 0 && n >= limit {
+				*more = true
+				return
+			}
+			query.Set("cursor", page.Next)
+		}
+	}
+}
+
+// jobPath returns the path of a job, or of what is done with it.
+func jobPath(id, action string) string { return "/jobs/" + escaped(id) + action }
+
+// escaped writes an ID for a path. Its slashes stay.
+func escaped(id string) string { return (&url.URL{Path: id}).EscapedPath() }
+
+// job is what the commands need of a job.
+type job struct {
+	ID         string `json:"id"`
+	InWords    string `json:"schedule_in_words"`
+	Definition struct {
+		Schedule    string `json:"schedule"`
+		Handler     string `json:"handler"`
+		Concurrency struct {
+			Key string `json:"key"`
+		} `json:"concurrency"`
+		Follow *struct {
+			Job string `json:"job"`
+		} `json:"follow"`
+	} `json:"definition"`
+	State struct {
+		Paused      bool      `json:"paused"`
+		PausedBy    string    `json:"paused_by"`
+		PauseNote   string    `json:"pause_note"`
+		PausedAt    time.Time `json:"paused_at"`
+		PausedUntil time.Time `json:"paused_until"`
+		SkipDue     time.Time `json:"skip_due"`
+		NextDue     time.Time `json:"next_due"`
+		Exhausted   bool      `json:"exhausted"`
+		Retiring    bool      `json:"retiring"`
+		Unfinished  int       `json:"unfinished"`
+		Buffered    int       `json:"buffered"`
+		Failures    int       `json:"failures"`
+		LastStatus  string    `json:"last_status"`
+		LastEnd     time.Time `json:"last_end"`
+		LastSuccess time.Time `json:"last_success"`
+		Overdue     bool      `json:"overdue"`
+	} `json:"state"`
+}
+
+// run is what the commands need of an execution.
+type run struct {
+	ID      string    `json:"id"`
+	Job     string    `json:"job"`
+	Due     time.Time `json:"due"`
+	Origin  string    `json:"origin"`
+	Status  string    `json:"status"`
+	Final   bool      `json:"final"`
+	Reason  string    `json:"reason"`
+	Waiting string    `json:"waiting"`
+	Missing string    `json:"missing"`
+	Attempt int       `json:"attempt"`
+	Node    string    `json:"node"`
+	Error   string    `json:"error"`
+	Output  string    `json:"output"` // not in lists
+	// HasPayload is set for a failed trigger whose payload only a redrive can use again.
+	HasPayload bool      `json:"has_payload"`
+	ReadyAt    time.Time `json:"ready_at"`
+	EndedAt    time.Time `json:"ended_at"`
+	Count      int       `json:"count"`
+	Attempts   []struct {
+		Started time.Time `json:"started"`
+		Ended   time.Time `json:"ended"`
+		Log     string    `json:"log"` // not in lists
+	} `json:"attempts"`
+}
+
+// status is what the commands need of the scheduler's status.
+type status struct {
+	Running   bool              `json:"running"`
+	Error     string            `json:"error"`
+	Handlers  []string          `json:"handlers"`
+	Level     int               `json:"level"`
+	Clustered bool              `json:"clustered"`
+	Leader    string            `json:"leader"`
+	DiskFull  bool              `json:"disk_full"`
+	Trouble   map[string]string `json:"trouble"`
+	Members   []struct {
+		Capacity int      `json:"capacity"`
+		Handlers []string `json:"handlers"`
+		Expired  bool     `json:"expired"`
+		Removed  bool     `json:"removed"`
+	} `json:"members"`
+}

@@ -1,0 +1,162 @@
+package main
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"path/filepath"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/jobfile"
+	"github.com/chronos-go/chronos/jobfile/yaml"
+)
+
+// mistake is one thing that is wrong with a file, as --json writes it.
+type mistake struct {
+	File   string `json:"file"`
+	Line   int    `json:"line,omitempty"`
+	Column int    `json:"column,omitempty"`
+	Path   string `json:"path,omitempty"`
+	Job    string `json:"job,omitempty"`
+	Reason string `json:"reason"`
+}
+
+func (m mistake) String() string {
+	text := m.File
+	if m.Line > 0 {
+		text += fmt.Sprintf(":%d", m.Line)
+		if m.Column > 0 {
+			text += fmt.Sprintf(":%d", m.Column)
+		}
+	}
+	text += ":"
+	if m.Path != "" {
+		text += " " + m.Path
+	}
+	if m.Job != "" {
+		text += fmt.Sprintf(" (job %q)", m.Job)
+	}
+	return text + " " + m.Reason
+}
+
+// checkCommand checks job files and crontabs, without a scheduler.
+func (c *command) checkCommand() *cobra.Command {
+	var secrets, system bool
+	cmd := &cobra.Command{
+		Use: "check FILE...", Short: "Check job files and crontabs",
+		Long: `Check job files, in YAML or JSON, and crontabs. It needs no scheduler.
+
+Each mistake has its file, line and column. With mistakes, the exit code is 3.
+Notes say what is valid, but left out or probably meant otherwise.`,
+		Example: `  chronos check jobs.yaml
+  chronos check /etc/cron.d/backup --system
+  chronos check jobs.yaml --secrets   # where the program runs`,
+		Args: needsSome("a file"),
+		RunE: func(_ *cobra.Command, args []string) error {
+			found, doubtful := []mistake{}, []mistake{}
+			for _, name := range args {
+				jobs, notes, err := c.parseFile(name, secrets, system)
+				var wrong *jobfile.Error
+				if err != nil && !errors.As(err, &wrong) {
+					return err
+				}
+				doubtful = append(doubtful, notes...)
+				if wrong == nil {
+					if c.json {
+						continue
+					}
+					if err := c.say("%s: %s, no mistakes%s", name, plural(len(jobs), "job"), andNotes(len(notes))); err != nil {
+						return err
+					}
+					if err := c.sayEach(notes, "note: "); err != nil {
+						return err
+					}
+					continue
+				}
+				for _, p := range wrong.Problems {
+					found = append(found, mistake{name, p.Line, p.Column, p.Path, p.Job, p.Reason})
+				}
+			}
+			if c.json {
+				if err := c.printJSON(map[string]any{"mistakes": found, "notes": doubtful}); err != nil {
+					return err
+				}
+			} else if err := c.sayEach(found, ""); err != nil {
+				return err
+			}
+			if len(found) > 0 {
+				return badResult("")
+			}
+			return nil
+		},
+	}
+	cmd.Flags().BoolVar(&secrets, "secrets", false, "also check that the secrets are there, in the environment and in files")
+	cmd.Flags().BoolVar(&system, "system", false, "crontabs have a user in each line, as in /etc/crontab")
+	return cmd
+}
+
+func andNotes(n int) string {
+	if n == 0 {
+		return ""
+	}
+	return ", " + plural(n, "note")
+}
+
+// sayEach writes mistakes or notes, each in a line.
+func (c *command) sayEach(found []mistake, kind string) error {
+	for _, m := range found {
+		m.Reason = kind + m.Reason
+		if err := c.say("%s", m); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// parseFile reads a job file or a crontab, by its name and content. The notes say what is valid, but
+// needs a look.
+func (c *command) parseFile(name string, secrets, system bool) (jobs []chronos.Job, notes []mistake, err error) {
+	text, err := c.readFile(name)
+	if err != nil {
+		return nil, nil, err
+	}
+	o := jobfile.Options{}
+	if !secrets {
+		const any = "a secret that only the program can read"
+		o.LookupEnv = func(string) (string, bool) { return any, true }
+		o.ReadFile = func(string) ([]byte, error) { return []byte(any), nil }
+	}
+	switch kindOf(name, text) {
+	case "json":
+		jobs, err = jobfile.ParseWith(bytes.NewReader(text), o)
+	case "yaml":
+		jobs, err = yaml.Parse(bytes.NewReader(text), o)
+	default:
+		var left []jobfile.Note
+		jobs, left, err = jobfile.ParseCrontab(bytes.NewReader(text), jobfile.CrontabOptions{Zone: time.UTC, System: system})
+		for _, n := range left {
+			notes = append(notes, mistake{File: name, Line: n.Line, Reason: n.Text})
+		}
+	}
+	for _, j := range jobs {
+		for _, text := range doubts(j.Schedule) {
+			notes = append(notes, mistake{File: name, Job: j.ID, Reason: text})
+		}
+	}
+	return jobs, notes, err
+}
+
+// kindOf returns the format of a file. The name decides, and without an extension the content.
+func kindOf(name string, text []byte) string {
+	switch ext := strings.ToLower(filepath.Ext(name)); {
+	case ext == ".json" || bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):
+		return "json"
+	case ext == ".yaml" || ext == ".yml" || bytes.HasPrefix(text, []byte("jobs:")) || bytes.Contains(text, []byte("\njobs:")):
+		return "yaml"
+	}
+	return "crontab"
+}

@@ -1,0 +1,144 @@
+package main
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"strings"
+	"syscall"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+)
+
+// The exit codes. Every --help states them.
+const (
+	exitDone   = 0
+	exitFailed = 1
+	exitUsage  = 2
+	exitBad    = 3
+)
+
+const exitCodes = `Exit codes:
+  0  done
+  1  it failed; standard error says why
+  2  wrong use, such as an unknown flag
+  3  check found mistakes, or the triggered run did not succeed`
+
+// badResult is the error for exitBad. Its text has been written already if it is empty.
+type badResult string
+
+func (e badResult) Error() string { return string(e) }
+
+// usageError is the error for exitUsage, where a command finds it itself.
+type usageError string
+
+func (e usageError) Error() string { return string(e) }
+
+// command is one call of the program: where it reads and writes, and its global flags.
+type command struct {
+	in          io.Reader
+	out, errOut io.Writer
+	env         func(string) string
+	zone        *time.Location // of the times that it shows
+	terminal    bool           // out is one
+	width       int            // columns of the terminal; 0: texts are not shortened
+	color       bool
+
+	json      bool
+	server    string
+	dir       string
+	tokenFile string
+
+	started   bool              // the arguments are right
+	transport http.RoundTripper // replaced by tests
+}
+
+// run carries out the command in args, and returns the exit code.
+func (c *command) run(ctx context.Context, args []string) int {
+	root := c.root()
+	root.SetArgs(args)
+	root.SetIn(c.in)
+	root.SetOut(c.out)
+	root.SetErr(c.errOut)
+	err := root.ExecuteContext(ctx)
+	var usage usageError
+	var bad badResult
+	switch {
+	case err == nil, errors.Is(err, syscall.EPIPE): // who reads has read enough
+		return exitDone
+	case errors.As(err, &bad):
+		if bad != "" {
+			fmt.Fprintln(c.errOut, cleanLines(bad.Error()))
+		}
+		return exitBad
+	case ctx.Err() != nil && errors.Is(err, context.Canceled):
+		fmt.Fprintln(c.errOut, "interrupted")
+		return exitFailed
+	}
+	fmt.Fprintln(c.errOut, "chronos: "+cleanLines(strings.TrimPrefix(err.Error(), "chronos: ")))
+	if !c.started || errors.As(err, &usage) {
+		return exitUsage
+	}
+	return exitFailed
+}
+
+const about = `See what a Chronos scheduler does, and tell it what to do.
+
+Say where the scheduler is:
+  --server URL   the address of its dashboard, for a program that is running
+  --dir DIR      its directory, for a program that is not running; only reads
+
+CHRONOS_SERVER sets --server. A token for the server comes from CHRONOS_TOKEN or
+--token-file. With a user in the URL, http://operator@host/chronos/, it is that
+user's password; otherwise it is a bearer token.`
+
+const aboutExample = `  export CHRONOS_SERVER=http://127.0.0.1:8080/chronos/
+  chronos jobs --failing
+  chronos why nightly-report
+  chronos jobs --dir /var/lib/billing/chronos`
+
+// root returns the command tree.
+func (c *command) root() *cobra.Command {
+	root := &cobra.Command{
+		Use: "chronos", Long: about, Example: aboutExample, SilenceUsage: true, SilenceErrors: true,
+		PersistentPreRunE: func(cmd *cobra.Command, _ []string) error {
+			if err := notBoth(cmd, "server", "dir"); err != nil {
+				return err
+			}
+			c.started = true
+			return nil
+		},
+	}
+	flags := root.PersistentFlags()
+	flags.StringVar(&c.server, "server", "", "`URL` of the dashboard or the HTTP API")
+	flags.StringVar(&c.dir, "dir", "", "read the `DIRECTORY` of a program that is not running")
+	flags.StringVar(&c.tokenFile, "token-file", "", "`FILE` with the token for the server")
+	flags.BoolVar(&c.json, "json", false, "write JSON, for programs")
+	_ = root.MarkPersistentFlagDirname("dir") // fails only for a flag that does not exist
+	root.AddCommand(
+		c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.pauseCommand(), c.resumeCommand(),
+		c.tailCommand(), c.backupCommand(), c.checkCommand(), c.crontabCommand(),
+	)
+	cobra.AddTemplateFunc("wrappedFlags", func(f *pflag.FlagSet) string { return strings.TrimRight(f.FlagUsagesWrapped(80), "\n") })
+	template := strings.NewReplacer(
+		".LocalFlags.FlagUsages | trimTrailingWhitespaces", "wrappedFlags .LocalFlags",
+		".InheritedFlags.FlagUsages | trimTrailingWhitespaces", "wrappedFlags .InheritedFlags",
+	).Replace(root.UsageTemplate())
+	root.SetUsageTemplate(template + "\n" + exitCodes + "\n")
+	return root
+}
+
+// say writes a line. Arguments that are texts or errors cannot control the terminal.
+func (c *command) say(format string, args ...any) error {
+	_, err := fmt.Fprintf(c.out, format+"\n", cleanAll(args)...)
+	return err
+}
+
+// warn writes a line to standard error.
+func (c *command) warn(format string, args ...any) {
+	fmt.Fprintf(c.errOut, format+"\n", cleanAll(args)...)
+}

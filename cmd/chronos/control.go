@@ -1,0 +1,262 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"io"
+	"net/http"
+	"os"
+	"time"
+	"unicode/utf8"
+
+	"github.com/spf13/cobra"
+)
+
+// completionMax limits how long the shell waits for the IDs of jobs.
+const completionMax = 2 * time.Second
+
+func contextWithin(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
+	if ctx == nil { // cobra has none when it completes
+		ctx = context.Background()
+	}
+	return context.WithTimeout(ctx, d)
+}
+
+// triggerCommand runs a job outside its schedule.
+func (c *command) triggerCommand() *cobra.Command {
+	var at, note, key, payload string
+	var wait bool
+	cmd := &cobra.Command{
+		Use: "trigger JOB", Short: "Run a job now",
+		Long: "Run a job now, outside its schedule.\n\nWith --wait, the exit code is 3 if the run does not succeed.",
+		Example: `  chronos trigger nightly-report --wait
+  chronos trigger nightly-report --at 22:30 --note "after the import"
+  chronos trigger import --payload-file customers.json --key customers-2027-01`,
+		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			body := map[string]any{}
+			if note != "" {
+				body["note"] = note
+			}
+			when, err := c.timeFlag("--at", at)
+			if err != nil {
+				return err
+			}
+			if !when.IsZero() {
+				body["at"] = when
+			}
+			if payload != "" {
+				b, err := c.readFile(payload)
+				if err != nil {
+					return err
+				}
+				if body["payload_base64"] = b; utf8.Valid(b) {
+					delete(body, "payload_base64")
+					body["payload"] = string(b)
+				}
+			}
+			a, err := c.connect(cmd.Context(), true)
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			header := http.Header{}
+			if key != "" {
+				header.Set("Idempotency-Key", key)
+			}
+			var x run
+			if err := a.call(cmd.Context(), http.MethodPost, jobPath(args[0], ":trigger"), body, &x, header); err != nil {
+				return err
+			}
+			return c.followRun(cmd.Context(), a, x, wait, x.Job+" was triggered")
+		},
+	}
+	cmd.Flags().BoolVarP(&wait, "wait", "w", false, "wait until the run has ended")
+	cmd.Flags().StringVar(&at, "at", "", "run it at this `TIME`, or in a duration such as 2h")
+	cmd.Flags().StringVar(&note, "note", "", "why; kept with the run")
+	cmd.Flags().StringVar(&key, "key", "", "a second call with the same `KEY` does not run it again")
+	cmd.Flags().StringVar(&payload, "payload-file", "", "`FILE` with a payload for this run; - is standard input")
+	return cmd
+}
+
+// readFile reads a file that an argument names. "-" is standard input.
+func (c *command) readFile(name string) ([]byte, error) {
+	if name == "-" {
+		return io.ReadAll(c.in)
+	}
+	return os.ReadFile(name)
+}
+
+// silentWait is how long a command waits for a run before it says what the run waits for.
+const silentWait = 3 * time.Second
+
+// followRun reports a run that was asked for, and waits for its end if it should. begun is the report
+// if the run has not ended.
+func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, begun string) error {
+	start, told := time.Now(), ""
+	for pause := 50 * time.Millisecond; wait && !x.Final; pause = min(2*pause, time.Second) {
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return ctx.Err()
+		}
+		var now run // a new one, because the answer leaves out what is empty
+		if err := a.get(ctx, "/executions/"+escaped(x.ID), &now); err != nil {
+			return err
+		}
+		x = now
+		if state := fmt.Sprint(x.Status, x.Waiting, x.Missing, x.Attempt); time.Since(start) >= silentWait && state != told {
+			told = state
+			c.sayWaiting(ctx, a, x)
+		}
+	}
+	if c.json {
+		var whole map[string]any
+		if err := a.get(ctx, "/executions/"+escaped(x.ID), &whole); err != nil {
+			return err
+		}
+		if err := c.printJSON(whole); err != nil {
+			return err
+		}
+	} else if err := c.reportRun(x, begun); err != nil {
+		return err
+	}
+	if x.Final && x.Status != "succeeded" {
+		return badResult("")
+	}
+	return nil
+}
+
+// sayWaiting says on standard error what keeps a run from starting.
+func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
+	var s status
+	var j job
+	if x.Final || x.Status == "running" || a.get(ctx, "/cluster", &s) != nil || a.get(ctx, jobPath(x.Job, ""), &j) != nil {
+		return // it is only a hint, and the next question reports a lost connection
+	}
+	e := &explanation{c: c, job: j}
+	e.aboutScheduler(s)
+	e.aboutUnfinished(x)
+	for _, f := range e.found {
+		if f.Do != "" {
+			f.Text += " To do: " + f.Do + "."
+		}
+		c.warn("%s", f.Text)
+	}
+}
+
+// reportRun says how a run stands, and shows the end of its output if it failed.
+func (c *command) reportRun(x run, begun string) error {
+	text := ended(x)
+	switch {
+	case !x.Final && x.ReadyAt.After(time.Now().Add(time.Second)):
+		text = x.Job + " runs " + fromNow(x.ReadyAt)
+	case !x.Final:
+		text = begun
+	}
+	if err := c.say("%s", text); err != nil || !x.Final || x.Status == "succeeded" {
+		return err
+	}
+	return c.printBelow(x.lastLines())
+}
+
+// ended says how a run has ended.
+func ended(x run) string {
+	text := x.Job + " " + x.Status
+	if took(x) != "" {
+		text += " after " + took(x)
+	}
+	if why := reasonOf(x); x.Final && x.Status != "succeeded" && why != "" {
+		text += ": " + why
+	}
+	return text
+}
+
+// pauseCommand stops the schedules of jobs.
+func (c *command) pauseCommand() *cobra.Command {
+	var until, note string
+	cmd := &cobra.Command{
+		Use: "pause JOB...", Short: "Stop the schedule of a job",
+		Long: "Stop the schedule of a job until somebody resumes it. What is running continues.",
+		Example: `  chronos pause nightly-report --note "the database moves"
+  chronos pause nightly-report --until "2027-01-04 09:00"`,
+		Args: needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			body := map[string]any{}
+			if note != "" {
+				body["note"] = note
+			}
+			end, err := c.timeFlag("--until", until)
+			if err != nil {
+				return err
+			}
+			if !end.IsZero() {
+				body["until"] = end
+			}
+			return c.changeJobs(cmd.Context(), args, ":pause", body)
+		},
+	}
+	cmd.Flags().StringVar(&until, "until", "", "resume at this `TIME`, or after a duration such as 2h")
+	cmd.Flags().StringVar(&note, "note", "", "why; others see it")
+	return cmd
+}
+
+// resumeCommand lets the schedules of jobs go on.
+func (c *command) resumeCommand() *cobra.Command {
+	return &cobra.Command{
+		Use: "resume JOB...", Short: "Let the schedule of a paused job go on",
+		Long:    "Let the schedule of a paused job go on, from now. What was due meanwhile does\nnot run.",
+		Example: "  chronos resume nightly-report",
+		Args:    needsSome("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			return c.changeJobs(cmd.Context(), args, ":resume", nil)
+		},
+	}
+}
+
+// changeJobs does the same with several jobs, and reports how each is then.
+func (c *command) changeJobs(ctx context.Context, ids []string, action string, body map[string]any) error {
+	a, err := c.connect(ctx, true)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	for _, id := range ids {
+		var content any
+		if body != nil {
+			content = body
+		}
+		var now map[string]any
+		if err := a.call(ctx, http.MethodPost, jobPath(id, action), content, &now, nil); err != nil {
+			return err
+		}
+		if c.json {
+			if err := c.printJSON(now); err != nil {
+				return err
+			}
+			continue
+		}
+		var j job
+		if err := a.get(ctx, jobPath(id, ""), &j); err != nil {
+			return err
+		}
+		if err := c.say("%s", standing(c, j)); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// standing says whether a job is paused, and when it runs next.
+func standing(c *command, j job) string {
+	switch s := j.State; {
+	case s.Paused && !s.PausedUntil.IsZero():
+		return fmt.Sprintf("%s is paused until %s", j.ID, c.clock(s.PausedUntil))
+	case s.Paused:
+		return j.ID + " is paused"
+	case s.NextDue.IsZero():
+		return j.ID + " is not paused"
+	default:
+		return fmt.Sprintf("%s is due next at %s", j.ID, c.clock(s.NextDue))
+	}
+}

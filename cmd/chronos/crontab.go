@@ -1,0 +1,192 @@
+package main
+
+import (
+	"bytes"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"net/http"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/jobfile"
+)
+
+// crontabCommand groups what is done with crontabs.
+func (c *command) crontabCommand() *cobra.Command {
+	cmd := &cobra.Command{Use: "crontab", Short: "Import a crontab"}
+	cmd.AddCommand(c.importCommand())
+	return cmd
+}
+
+// crontabImport has the flags of "crontab import".
+type crontabImport struct {
+	options  jobfile.CrontabOptions
+	zone     string
+	likeCron bool
+	yes      bool
+	output   string
+}
+
+// importCommand converts the lines of a crontab to jobs.
+func (c *command) importCommand() *cobra.Command {
+	o := &crontabImport{}
+	cmd := &cobra.Command{
+		Use: "import FILE", Short: "Make jobs of the lines of a crontab",
+		Long: `Make jobs of the lines of a crontab. Without --yes or --output, it only shows
+them. FILE can be -, for standard input.
+
+Your program needs a handler that runs the commands; docs/moving.md has one.
+Jobs that exist already stay as they are.`,
+		Example: `  crontab -l | chronos crontab import -
+  crontab -l | chronos crontab import - --output jobs.json
+  chronos crontab import /etc/cron.d/backup --system --yes`,
+		Args: needs("a crontab file, or - for standard input"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			if err := notBoth(cmd, "yes", "output"); err != nil {
+				return err
+			}
+			return c.importCrontab(cmd.Context(), args[0], o)
+		},
+	}
+	flags := cmd.Flags()
+	flags.BoolVarP(&o.yes, "yes", "y", false, "add the jobs to the scheduler")
+	flags.StringVarP(&o.output, "output", "o", "", "write the jobs to this job `FILE`, which must not exist")
+	flags.BoolVar(&o.options.System, "system", false, "each line has a user, as in /etc/crontab")
+	flags.StringVar(&o.zone, "zone", "", "the time zone of cron, such as Europe/Berlin; default: this machine's")
+	flags.StringVar(&o.options.Prefix, "prefix", "", "begin each ID with this `TEXT`")
+	flags.StringVar(&o.options.Handler, "handler", "shell", "the handler that runs the commands")
+	flags.BoolVar(&o.likeCron, "like-cron", false, "start a job also while it runs, and forget missed runs")
+	return cmd
+}
+
+// importCrontab shows or adds the jobs of a crontab.
+func (c *command) importCrontab(ctx context.Context, name string, o *crontabImport) (err error) {
+	if o.options.Zone, err = chronos.LocalZone(); o.zone != "" {
+		if o.options.Zone, err = time.LoadLocation(o.zone); err != nil {
+			return usageError(fmt.Sprintf("--zone is %q; use a name such as Europe/Berlin", o.zone))
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("%w; give --zone", err)
+	}
+	if o.likeCron {
+		o.options.Job.Overlap, o.options.Job.Misfire = chronos.OverlapAllowAll, chronos.MisfireSkip
+	}
+	text, err := c.readFile(name)
+	if err != nil {
+		return err
+	}
+	jobs, notes, err := jobfile.ParseCrontab(bytes.NewReader(text), o.options)
+	var wrong *jobfile.Error
+	if errors.As(err, &wrong) {
+		for _, p := range wrong.Problems {
+			c.warn("%s", mistake{name, p.Line, p.Column, p.Path, p.Job, p.Reason})
+		}
+		return badResult("nothing was imported; correct these lines first")
+	}
+	if err != nil {
+		return err
+	}
+	for _, n := range notes {
+		c.warn("%s:%d: %s", name, n.Line, n.Text)
+	}
+	if o.output != "" {
+		return c.writeJobs(o.output, jobs)
+	}
+	if o.yes {
+		return c.addJobs(ctx, jobs)
+	}
+	if c.json {
+		return jobfile.Write(c.out, jobs, jobfile.WriteOptions{})
+	}
+	t := c.table([]int{2, 1, 0}, "JOB", "SCHEDULE", "COMMAND")
+	for _, j := range jobs {
+		t.add(cell{text: j.ID}, cell{text: j.Schedule.Describe()}, cell{text: commandOf(j)})
+	}
+	if err := t.print(); err != nil {
+		return err
+	}
+	c.warn("Nothing was changed. --yes adds %s to the scheduler, --output FILE writes a job file.", plural(len(jobs), "job"))
+	return nil
+}
+
+func commandOf(j chronos.Job) string {
+	var c jobfile.Command
+	_ = json.Unmarshal(j.Payload, &c) // ParseCrontab has written it
+	return c.Command
+}
+
+// writeJobs writes a new job file.
+func (c *command) writeJobs(name string, jobs []chronos.Job) error {
+	f, err := os.OpenFile(name, os.O_CREATE|os.O_EXCL|os.O_WRONLY, 0o600)
+	if err != nil {
+		return err
+	}
+	if err := errors.Join(jobfile.Write(f, jobs, jobfile.WriteOptions{}), f.Close()); err != nil {
+		return err
+	}
+	return c.say("%s has %s", name, plural(len(jobs), "job"))
+}
+
+// addJobs adds jobs to the scheduler, except those whose IDs exist.
+func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
+	a, err := c.connect(ctx, true)
+	if err != nil {
+		return err
+	}
+	defer a.close()
+	added := 0
+	for _, j := range jobs {
+		definition, err := definitionOf(j)
+		if err != nil {
+			return err
+		}
+		body := map[string]any{"definition": definition, "note": "imported from a crontab"}
+		err = a.call(ctx, http.MethodPut, jobPath(j.ID, ""), body, nil, http.Header{"If-None-Match": {"*"}})
+		var refused *apiError
+		sign := "+"
+		switch {
+		case errors.As(err, &refused) && refused.Status == http.StatusPreconditionFailed:
+			sign = "="
+		case err != nil:
+			return fmt.Errorf("%d of %s were added, then %s was refused: %w", added, plural(len(jobs), "job"), j.ID, err)
+		default:
+			added++
+		}
+		if err := c.say("%s %s", sign, j.ID); err != nil {
+			return err
+		}
+	}
+	var s status
+	if len(jobs) > 0 && a.get(ctx, "/cluster", &s) == nil && !s.has(jobs[0].Handler) { // all have the same
+		c.warn("No running node has handler %q, so these jobs wait: start a program that has it.", jobs[0].Handler)
+	}
+	return c.say("%s added, %d existed already", plural(added, "job"), len(jobs)-added)
+}
+
+// definitionOf returns a job as the API takes it. That is the form of a job file, except for the ID
+// and the payload.
+func definitionOf(j chronos.Job) (map[string]any, error) {
+	payload := j.Payload
+	j.Payload = nil
+	var b bytes.Buffer
+	if err := jobfile.Write(&b, []chronos.Job{j}, jobfile.WriteOptions{}); err != nil {
+		return nil, err
+	}
+	var file struct {
+		Jobs []map[string]any `json:"jobs"`
+	}
+	if err := json.Unmarshal(b.Bytes(), &file); err != nil {
+		return nil, err
+	}
+	out := file.Jobs[0]
+	delete(out, "id")
+	out["payload"] = strings.ToValidUTF8(string(payload), "\ufffd") // a crontab is UTF-8
+	return out, nil
+}

@@ -1,0 +1,259 @@
+package main
+
+import (
+	"encoding/json"
+	"errors"
+	"fmt"
+	"iter"
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+	"github.com/spf13/pflag"
+
+	"github.com/chronos-go/chronos"
+)
+
+// jobsCommand lists jobs.
+func (c *command) jobsCommand() *cobra.Command {
+	var labels []string
+	var text, handler string
+	var failing, paused, overdue, unfinished bool
+	var limit int
+	cmd := &cobra.Command{
+		Use: "jobs [TEXT]", Short: "List jobs",
+		Long: "List jobs, with when they run next and how they ran last.\n\nTEXT selects those that have it in their ID or description.",
+		Example: `  chronos jobs
+  chronos jobs --failing
+  chronos jobs report --label 'team in (billing,crm),env!=test'
+  chronos jobs --json | jq -r '.items[].id'`,
+		Args: mayHave("one text"),
+		RunE: func(cmd *cobra.Command, args []string) error {
+			query := url.Values{}
+			if text = strings.Join(args, ""); text != "" {
+				query.Set("q", text)
+			}
+			if handler != "" {
+				query.Set("handler", handler)
+			}
+			if err := labelQuery(query, labels); err != nil {
+				return err
+			}
+			for name, set := range map[string]bool{"failing": failing, "paused": paused, "overdue": overdue, "unfinished": unfinished} {
+				if set {
+					query.Set(name, "true")
+				}
+			}
+			a, err := c.connect(cmd.Context(), false)
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			more := false
+			items := a.list(cmd.Context(), "/jobs", query, limit, &more)
+			if c.json {
+				return c.printItems(items, &more)
+			}
+			t := c.table([]int{1, 3, 2, 0}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
+			if a.stopped {
+				c.warn("No program is running, so nothing runs until it starts.")
+			}
+			err = eachItem(items, func(j job) error {
+				t.add(cell{text: j.ID}, cell{text: scheduleOf(j)}, nextOf(j), lastOf(j))
+				return nil
+			})
+			return c.printTable(t, err, noneOf("no job", cmd, args), more)
+		},
+	}
+	flags := cmd.Flags()
+	flags.BoolVar(&failing, "failing", false, "only jobs whose newest runs failed")
+	flags.BoolVar(&paused, "paused", false, "only paused jobs")
+	flags.BoolVar(&overdue, "overdue", false, "only jobs that have not succeeded in time")
+	flags.BoolVar(&unfinished, "unfinished", false, "only jobs that run or wait to run")
+	flags.StringVar(&handler, "handler", "", "only jobs of this handler")
+	flags.StringArrayVar(&labels, "label", nil, "only jobs with these labels: KEY=VALUE or another `SELECTOR`, such as env!=prod; can be repeated")
+	limitFlag(cmd, &limit, 100)
+	return cmd
+}
+
+// labelQuery adds label selectors to a query. A plain KEY=VALUE can have any value, also one that a
+// selector would need quotes for.
+func labelQuery(query url.Values, labels []string) error {
+	var selectors []string
+	for _, l := range labels {
+		key, value, found := strings.Cut(l, "=")
+		if found && key != "" && !strings.ContainsAny(key, " !,()\"") && !strings.ContainsAny(value, "=!()\"") {
+			query.Add("label", l)
+			continue
+		}
+		if _, err := chronos.ParseLabels(l); err != nil {
+			reason := err.Error()
+			if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
+				reason = bad.Reason
+			}
+			return usageError(fmt.Sprintf("--label is %q: %s; write it like env=prod, env!=prod, team in (a,b) or !old", l, reason))
+		}
+		selectors = append(selectors, l)
+	}
+	if len(selectors) > 0 {
+		query.Set("labels", strings.Join(selectors, ","))
+	}
+	return nil
+}
+
+// noneOf says that a list is empty, and what has selected it.
+func noneOf(none string, cmd *cobra.Command, args []string) string {
+	filters := slices.Clone(args)
+	cmd.Flags().Visit(func(f *pflag.Flag) {
+		switch f.Name {
+		case "server", "dir", "token-file", "limit", "json", "verbose":
+		default:
+			value := " " + strings.Trim(f.Value.String(), "[]")
+			if f.Value.Type() == "bool" {
+				value = ""
+			}
+			filters = append(filters, "--"+f.Name+value)
+		}
+	})
+	if len(filters) == 0 {
+		return none
+	}
+	return none + " matches " + strings.Join(filters, " ")
+}
+
+func limitFlag(cmd *cobra.Command, limit *int, standard int) {
+	cmd.Flags().IntVarP(limit, "limit", "n", standard, "how many to list; 0 lists all")
+}
+
+// eachItem decodes the items of a list, and passes them to do.
+func eachItem[T any](items iter.Seq2[json.RawMessage, error], do func(T) error) error {
+	for item, err := range items {
+		if err != nil {
+			return err
+		}
+		var v T
+		if err := json.Unmarshal(item, &v); err != nil {
+			return err
+		}
+		if err := do(v); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// printTable writes a table, or none if it has no rows.
+func (c *command) printTable(t *table, err error, none string, more bool) error {
+	if err != nil {
+		return err
+	}
+	if len(t.rows) == 1 {
+		c.warn("%s", none)
+		return nil
+	}
+	if err := t.print(); err != nil {
+		return err
+	}
+	if more {
+		c.warn("There are more: --limit 0 lists all.")
+	}
+	return nil
+}
+
+// printItems writes a list as the API gives it, with all pages in one, and each item in a line.
+func (c *command) printItems(items iter.Seq2[json.RawMessage, error], more *bool) error {
+	before := `{"items":[` + "\n"
+	for item, err := range items {
+		if err != nil {
+			return err
+		}
+		if _, err := c.out.Write(append([]byte(before), cleanJSON(item)...)); err != nil {
+			return err
+		}
+		before = ",\n"
+	}
+	if before == ",\n" {
+		before = "\n"
+	}
+	_, err := fmt.Fprintf(c.out, "%s],\"more\":%t}\n", before, *more)
+	return err
+}
+
+// scheduleOf says when a job runs.
+func scheduleOf(j job) string {
+	switch f := j.Definition.Follow; {
+	case j.InWords != "":
+		return j.InWords
+	case f != nil && f.Job != "":
+		return "after " + f.Job
+	case f != nil:
+		return "after other jobs"
+	}
+	return "when triggered"
+}
+
+func nextOf(j job) cell {
+	switch s := j.State; {
+	case s.Paused:
+		return cell{"paused", warns}
+	case s.Unfinished > 0:
+		return cell{"busy", plain} // it runs, or waits for something
+	case s.NextDue.IsZero():
+		return cell{"-", faint}
+	case s.NextDue.Before(time.Now().Add(-time.Second)): // no program is running, or it is late
+		return cell{"due " + fromNow(s.NextDue), warns}
+	default:
+		return cell{fromNow(s.NextDue), plain}
+	}
+}
+
+func lastOf(j job) cell {
+	s := j.State
+	if s.LastStatus == "" {
+		return cell{"-", faint}
+	}
+	text := s.LastStatus + " " + fromNow(s.LastEnd)
+	switch {
+	case s.Failures > 1:
+		text += fmt.Sprintf(", %d in a row", s.Failures)
+	case s.Overdue:
+		text += ", overdue"
+	}
+	return cell{text, toneOf(s.LastStatus)}
+}
+
+// toneOf returns the color of a status.
+func toneOf(status string) tone {
+	switch status {
+	case "succeeded":
+		return good
+	case "failed", "timed_out", "lost", "dropped":
+		return bad
+	case "missed", "skipped", "canceled", "terminated":
+		return warns
+	}
+	return plain
+}
+
+// completeJobs completes the ID of a job, if the scheduler answers fast.
+func (c *command) completeJobs(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
+	const none = cobra.ShellCompDirectiveNoFileComp
+	ctx, cancel := contextWithin(cmd.Context(), completionMax)
+	defer cancel()
+	a, err := c.connect(ctx, false)
+	if err != nil {
+		return nil, none
+	}
+	defer a.close()
+	more := false
+	var out []string
+	_ = eachItem(a.list(ctx, "/jobs", url.Values{"q": {begun}}, pageMax, &more), func(j job) error {
+		if strings.HasPrefix(j.ID, begun) {
+			out = append(out, j.ID)
+		}
+		return nil
+	})
+	return out, none
+}

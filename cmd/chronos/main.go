@@ -1,0 +1,36 @@
+// Chronos asks a scheduler what it does, tells it what to do, and helps to write its jobs. It uses
+// the HTTP API of a running program, or reads the directory of a program that is not running.
+//
+//	go install github.com/chronos-go/chronos/cmd/chronos@latest
+//	chronos --help
+//
+// docs/command.md has an example.
+package main
+
+import (
+	"context"
+	"os"
+	"os/signal"
+	"syscall"
+	"time"
+
+	"golang.org/x/term"
+)
+
+func main() {
+	// Without these signals, a copy of a directory would stay when the terminal is closed, or when
+	// "head" has read enough.
+	signal.Ignore(syscall.SIGPIPE)
+	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
+	c := &command{out: os.Stdout, errOut: os.Stderr, in: os.Stdin, env: os.Getenv, zone: time.Local}
+	if fd := int(os.Stdout.Fd()); term.IsTerminal(fd) {
+		c.terminal = true
+		c.color = os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
+		if width, _, err := term.GetSize(fd); err == nil {
+			c.width = width
+		}
+	}
+	code := c.run(ctx, os.Args[1:])
+	stop()
+	os.Exit(code)
+}

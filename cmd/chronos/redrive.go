@@ -1,0 +1,108 @@
+package main
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// redriveCommand runs a failed execution again.
+func (c *command) redriveCommand() *cobra.Command {
+	var wait, startOver bool
+	cmd := &cobra.Command{
+		Use: "redrive JOB|EXECUTION", Short: "Run a failed execution again, with its payload",
+		Long: `Run a failed execution again, with the payload and the due time that it had.
+
+For a job, that is the failed run which "chronos why" shows. The IDs of others
+are in "chronos runs JOB --failed --verbose".
+
+With --wait, the exit code is 3 if the run does not succeed.`,
+		Example: `  chronos redrive nightly-report --wait
+  chronos redrive orders:0d5c2e6f0b1f8000-7k2m`,
+		Args: needs("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, err := c.connect(cmd.Context(), true)
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			id := args[0]
+			if !strings.Contains(id, ":") { // which no job's ID has
+				if id, err = a.newestFailure(cmd.Context(), id); err != nil {
+					return err
+				}
+			}
+			body := map[string]any{}
+			if startOver {
+				body["start_over"] = true
+			}
+			var x run
+			if err := a.call(cmd.Context(), http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x, nil); err != nil {
+				return err
+			}
+			return c.followRun(cmd.Context(), a, x, wait, fmt.Sprintf("%s runs again for %s", x.Job, c.clock(x.Due)))
+		},
+	}
+	cmd.Flags().BoolVarP(&wait, "wait", "w", false, "wait until the run has ended")
+	cmd.Flags().BoolVar(&startOver, "start-over", false, "begin anew, not at the checkpoint that it has")
+	return cmd
+}
+
+// newestFailure returns the ID of the execution that a redrive of a job is about.
+func (a *api) newestFailure(ctx context.Context, id string) (string, error) {
+	var s status
+	if err := a.get(ctx, "/cluster", &s); err != nil {
+		return "", err
+	}
+	if err := a.get(ctx, jobPath(id, ""), nil); err != nil { // there may be no such job
+		return "", err
+	}
+	failed, err := a.openFailures(ctx, id, s.keepsPayloads())
+	if err != nil {
+		return "", err
+	}
+	if len(failed) == 0 {
+		return "", fmt.Errorf("%s has no failed run that a later one has not made up for; to repeat another, give its ID, from: chronos runs %s --verbose", id, id)
+	}
+	return failed[0].ID, nil
+}
+
+// failuresMax is how many failed runs of a job are looked at.
+const failuresMax = 100
+
+// keepsPayloads reports whether a failed trigger keeps its payload for a redrive. That needs feature
+// level 4.
+func (s status) keepsPayloads() bool { return s.Level >= 4 }
+
+// openFailures returns the failed runs of a job that still need somebody, newest first. A later
+// success of the same origin makes up for a failure, unless that has kept a payload of its own.
+func (a *api) openFailures(ctx context.Context, id string, kept bool) (out []run, err error) {
+	failed, err := a.runs(ctx, url.Values{"job": {id}, "status": unsuccessful}, failuresMax)
+	if err != nil {
+		return nil, err
+	}
+	successes := map[string]time.Time{}
+	for _, x := range failed {
+		success, known := successes[x.Origin]
+		own := kept && x.HasPayload
+		if !known && !own {
+			newest, err := a.runs(ctx, url.Values{"job": {id}, "status": {"succeeded"}, "origin": {x.Origin}}, 1)
+			if err != nil {
+				return nil, err
+			}
+			if len(newest) > 0 {
+				success = newest[0].EndedAt
+			}
+			successes[x.Origin] = success
+		}
+		if own || x.EndedAt.After(success) {
+			out = append(out, x)
+		}
+	}
+	return out, nil
+}

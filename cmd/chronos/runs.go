@@ -1,0 +1,133 @@
+package main
+
+import (
+	"net/url"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// unsuccessful are the statuses of runs that were started and did not succeed.
+var unsuccessful = []string{"failed", "timed_out", "lost"}
+
+// runsCommand lists runs: the records of the history.
+func (c *command) runsCommand() *cobra.Command {
+	var statuses []string
+	var failed, verbose bool
+	var node string
+	var limit int
+	cmd := &cobra.Command{
+		Use: "runs [JOB]", Short: "List runs, newest first",
+		Long: `List the runs of one job, or of all, with the newest due time first.
+
+There is a line for every due time, also if nothing ran: skipped, missed or
+dropped. Times are in this machine's zone; TZ=UTC changes that.`,
+		Example: `  chronos runs
+  chronos runs nightly-report --failed --verbose
+  chronos runs --status missed --status skipped -n 50`,
+		Args: mayHave("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			query := url.Values{"status": statuses}
+			if failed {
+				query["status"] = append(statuses, unsuccessful...)
+			}
+			if node != "" {
+				query.Set("node", node)
+			}
+			one := len(args) == 1
+			if one {
+				query.Set("job", args[0])
+			}
+			a, err := c.connect(cmd.Context(), false)
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			more := false
+			items := a.list(cmd.Context(), "/executions", query, limit, &more)
+			if verbose {
+				items = a.whole(cmd.Context(), items)
+			}
+			if c.json {
+				return c.printItems(items, &more)
+			}
+			head, hidden, cut := []string{"DUE", "JOB", "STATUS", "TOOK", "WHY"}, 0, []int{4, 1}
+			if one {
+				hidden, cut = 1, []int{3} // each row would have the same job
+			}
+			t := c.table(cut, slices.Delete(head, 1, 1+hidden)...)
+			err = eachItem(items, func(x run) error {
+				if a.stopped && wasInterrupted(x) {
+					x.Status, x.Waiting, x.Missing = "interrupted", "", ""
+				}
+				row := []cell{{text: c.clock(x.Due)}, {text: x.Job}, {x.Status, toneOf(x.Status)}, {text: took(x)}, {text: reasonOf(x)}}
+				t.add(slices.Delete(row, 1, 1+hidden)...)
+				if verbose {
+					t.addBelow(append([]string{x.ID}, x.lastLines()...))
+				}
+				return nil
+			})
+			return c.printTable(t, err, noneOf("no run", cmd, args), more)
+		},
+	}
+	cmd.Flags().StringArrayVar(&statuses, "status", nil, "only runs with this `STATUS`, such as running; can be repeated")
+	cmd.Flags().BoolVar(&failed, "failed", false, "only runs that failed, timed out or were lost")
+	cmd.Flags().BoolVarP(&verbose, "verbose", "v", false, "also show the ID of each run, and the end of its log and output")
+	cmd.Flags().StringVar(&node, "node", "", "only runs on this node")
+	limitFlag(cmd, &limit, 20)
+	_ = cmd.RegisterFlagCompletionFunc("status", cobra.FixedCompletions(
+		[]string{"pending", "running", "succeeded", "failed", "canceled", "terminated", "timed_out", "lost", "skipped", "missed", "dropped"},
+		cobra.ShellCompDirectiveNoFileComp))
+	return cmd
+}
+
+// wasInterrupted reports whether a run was running when its program stopped, if no program runs now.
+func wasInterrupted(x run) bool { return !x.Final && x.Attempt > 0 && x.Error == "" }
+
+// took says how long the newest attempt of a run has taken. A redrive can be days after the first.
+func took(x run) string {
+	if x.Status == "running" {
+		return lasts(time.Since(x.ReadyAt))
+	}
+	n := len(x.Attempts) - 1
+	if n < 0 || x.Attempts[n].Started.IsZero() || x.Attempts[n].Ended.IsZero() {
+		return ""
+	}
+	return lasts(x.Attempts[n].Ended.Sub(x.Attempts[n].Started))
+}
+
+// reasonOf says in a few words why a run has its status.
+func reasonOf(x run) string {
+	switch {
+	case x.Error != "" && x.Status != "succeeded":
+		return firstLine(x.Error)
+	case x.Missing != "":
+		return "no node has " + x.Missing
+	case x.Waiting != "":
+		return "waits for " + waitsFor[x.Waiting]
+	case shortReasons[x.Reason] != "":
+		return shortReasons[x.Reason]
+	case x.Reason != "":
+		return strings.ReplaceAll(x.Reason, "_", " ")
+	case x.Origin != "schedule":
+		return x.Origin
+	}
+	return ""
+}
+
+// shortReasons has a few words for the reasons of the API. "chronos why" has a sentence.
+var shortReasons = map[string]string{
+	"overlap": "still running", "paused": "job was paused", "deadline": "could not start in time", "window": "missed too long ago",
+	"catch_up": "another missed run ran", "catch_up_max": "too many were missed", "buffer": "too many were waiting", "edit": "job was changed",
+	"node": "no node for it", "restore": "backup was restored", "request": "somebody asked", "zone": "time zone has changed",
+	"deleted": "job was deleted", "max_lost": "too many attempts lost", "depth": "too many jobs in a row",
+}
+
+var waitsFor = map[string]string{"room": "capacity", "instant": "its time", "overlap": "an earlier run", "key": "a slot of its concurrency key"}
+
+func firstLine(s string) string {
+	line, _, _ := strings.Cut(strings.TrimSpace(s), "\n")
+	return strings.TrimSpace(line)
+}

@@ -1,0 +1,157 @@
+package main
+
+import (
+	"bufio"
+	"context"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"io"
+	"net/http"
+	"net/url"
+	"strings"
+	"time"
+
+	"github.com/spf13/cobra"
+)
+
+// event is what the commands need of an event of the stream.
+type event struct {
+	Kind      string    `json:"kind"`
+	At        time.Time `json:"at"`
+	Job       string    `json:"job"`
+	Execution *run      `json:"execution"`
+}
+
+// tailCommand shows what happens, as it happens.
+func (c *command) tailCommand() *cobra.Command {
+	var all bool
+	cmd := &cobra.Command{
+		Use: "tail [JOB]", Short: "Show runs as they start and end",
+		Long: "Show runs of one job, or of all, as they start and end. Ctrl-C ends it.\n\nIf the connection is lost, it connects again, and says that events may be\nmissing.",
+		Example: `  chronos tail
+  chronos tail nightly-report --all
+  chronos tail --json | jq -r 'select(.kind == "execution.ended") | .job'`,
+		Args: mayHave("the ID of a job"), ValidArgsFunction: c.completeJobs,
+		RunE: func(cmd *cobra.Command, args []string) error {
+			a, err := c.connect(cmd.Context(), true)
+			if err != nil {
+				return err
+			}
+			defer a.close()
+			path := "/events"
+			if len(args) == 1 {
+				path += "?" + url.Values{"job": args}.Encode()
+			}
+			return c.tail(cmd.Context(), a, path, all)
+		},
+	}
+	cmd.Flags().BoolVarP(&all, "all", "a", false, "also show when runs are planned, and changes of jobs")
+	return cmd
+}
+
+// tail reads streams of events until ctx ends. The first one must be there.
+func (c *command) tail(ctx context.Context, a *api, path string, all bool) error {
+	connected := false
+	for pause := time.Second; ; pause = min(2*pause, 30*time.Second) {
+		resp, err := a.send(ctx, http.MethodGet, path, nil, nil)
+		if err == nil {
+			if connected {
+				c.warn("connected again; events may be missing")
+			}
+			connected, pause = true, time.Second
+			err = c.readEvents(resp.Body, all)
+			resp.Body.Close()
+		}
+		var refused *apiError
+		switch {
+		case ctx.Err() != nil:
+			return nil //nolint:nilerr // Ctrl-C is how it ends
+		case !connected, errors.As(err, &refused) && refused.Status < 500:
+			return err
+		case errors.As(err, new(writeError)):
+			return err
+		}
+		c.warn("the connection was lost; trying again in %s", lasts(pause))
+		select {
+		case <-time.After(pause):
+		case <-ctx.Done():
+			return nil
+		}
+	}
+}
+
+// writeError is an error of the output, after which no further event can be shown.
+type writeError struct{ error }
+
+func (e writeError) Unwrap() error { return e.error }
+
+// readEvents shows the events of a stream until it ends.
+func (c *command) readEvents(stream io.Reader, all bool) error {
+	lines := bufio.NewReader(stream)
+	name := ""
+	for {
+		line, err := lines.ReadString('\n')
+		if err != nil {
+			return err
+		}
+		field, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ": ")
+		switch field {
+		case "event":
+			name = value
+		case "data":
+			if err := c.showEvent(name, []byte(value), all); err != nil {
+				return writeError{err}
+			}
+		}
+	}
+}
+
+// showEvent writes an event, unless it only says that the stream is alive.
+func (c *command) showEvent(name string, data []byte, all bool) error {
+	switch name {
+	case "beat", "status":
+		return nil
+	case "reset":
+		c.warn("events are missing here")
+		return nil
+	}
+	if c.json {
+		_, err := c.out.Write(append(cleanJSON(data), '\n'))
+		return err
+	}
+	var e event
+	if err := json.Unmarshal(data, &e); err != nil {
+		return err
+	}
+	text, t, minor := e.describe()
+	if minor && !all {
+		return nil
+	}
+	if x := e.Execution; e.Kind == "execution.assigned" && x != nil && x.ReadyAt.After(e.At) {
+		e.At = x.ReadyAt // a node gets its runs a moment before they are due
+	}
+	_, err := fmt.Fprintf(c.out, "%s  %s  %s\n", c.paint(faint, e.At.In(c.zone).Format("15:04:05")), clean(e.Job), c.paint(t, clean(text)))
+	return err
+}
+
+// describe says what an event means. minor is set for what only --all shows.
+func (e event) describe() (text string, t tone, minor bool) {
+	x := e.Execution
+	if x == nil {
+		return strings.TrimPrefix(e.Kind, "job."), warns, e.Kind == "job.put"
+	}
+	switch e.Kind {
+	case "execution.assigned":
+		text = "starts on " + x.Node
+		if x.Attempt > 1 {
+			text += fmt.Sprintf(", attempt %d", x.Attempt)
+		}
+		return text, plain, false
+	case "execution.retrying":
+		return fmt.Sprintf("attempt %d failed, repeated %s: %s", x.Attempt, fromNow(x.ReadyAt), firstLine(x.Error)), warns, false
+	case "execution.ended":
+		return strings.TrimPrefix(ended(*x), x.Job+" "), toneOf(x.Status), false
+	}
+	return strings.TrimPrefix(e.Kind, "execution.") + ", due " + fromNow(x.Due), faint, true
+}

@@ -1,0 +1,191 @@
+package main
+
+import (
+	"encoding/json"
+	"fmt"
+	"strconv"
+	"strings"
+	"time"
+	"unicode"
+	"unicode/utf16"
+	"unicode/utf8"
+
+	"github.com/mattn/go-runewidth"
+)
+
+// clean returns a text that a terminal shows as it is. Errors, notes and outputs of jobs can have
+// line ends and escape sequences, which become visible: "\x1b[2J".
+func clean(s string) string {
+	if strings.IndexFunc(s, hidden) < 0 && utf8.ValidString(s) {
+		return s
+	}
+	var b strings.Builder
+	for len(s) > 0 {
+		r, n := utf8.DecodeRuneInString(s)
+		switch {
+		case r == utf8.RuneError && n == 1:
+			fmt.Fprintf(&b, `\x%02x`, s[0])
+		case hidden(r):
+			quoted := strconv.QuoteRuneToASCII(r)
+			b.WriteString(quoted[1 : len(quoted)-1])
+		default:
+			b.WriteRune(r)
+		}
+		s = s[n:]
+	}
+	return b.String()
+}
+
+// hidden reports whether a character controls the terminal or the direction of the text, or cannot
+// be seen.
+func hidden(r rune) bool { return !unicode.IsPrint(r) }
+
+// cleanLines is clean for a text of several lines.
+func cleanLines(s string) string {
+	lines := strings.Split(strings.ReplaceAll(s, "\t", "  "), "\n")
+	for i := range lines {
+		lines[i] = clean(lines[i])
+	}
+	return strings.Join(lines, "\n")
+}
+
+// cleanAll is clean for the arguments of a format.
+func cleanAll(args []any) []any {
+	out := make([]any, len(args))
+	for i, a := range args {
+		switch v := a.(type) {
+		case string:
+			out[i] = clean(v)
+		case error:
+			out[i] = clean(v.Error())
+		case fmt.Stringer:
+			out[i] = clean(v.String())
+		default:
+			out[i] = a
+		}
+	}
+	return out
+}
+
+// cleanJSON writes the characters that clean makes visible as JSON escapes, so that the value stays
+// the same.
+func cleanJSON(b []byte) []byte {
+	if strings.IndexFunc(string(b), func(r rune) bool { return r != '\n' && hidden(r) }) < 0 {
+		return b
+	}
+	out := make([]byte, 0, len(b)+16)
+	for _, r := range string(b) {
+		switch {
+		case r == '\n' || !hidden(r):
+			out = utf8.AppendRune(out, r)
+		case r > 0xffff:
+			high, low := utf16.EncodeRune(r)
+			out = fmt.Appendf(out, `\u%04x\u%04x`, high, low)
+		default:
+			out = fmt.Appendf(out, `\u%04x`, r)
+		}
+	}
+	return out
+}
+
+// printJSON writes a value in one line.
+func (c *command) printJSON(v any) error {
+	b, err := json.Marshal(v)
+	if err != nil {
+		return err
+	}
+	_, err = c.out.Write(append(cleanJSON(b), '\n'))
+	return err
+}
+
+// shorten cuts a text to a number of columns. It ends in … if something is missing.
+func shorten(s string, columns int) string {
+	if columns <= 0 || runewidth.StringWidth(s) <= columns {
+		return s
+	}
+	return runewidth.Truncate(s, columns, "…")
+}
+
+// paragraph writes a text, in lines that fit the terminal, with an indent.
+func (c *command) paragraph(text, indent string) error {
+	var b strings.Builder
+	b.WriteString(indent)
+	at := len(indent)
+	for i, word := range strings.Fields(clean(text)) {
+		n := runewidth.StringWidth(word)
+		switch {
+		case i == 0:
+		case c.width > 0 && at+1+n > c.width:
+			b.WriteString("\n" + indent)
+			at = len(indent)
+		default:
+			b.WriteByte(' ')
+			at++
+		}
+		b.WriteString(word)
+		at += n
+	}
+	_, err := fmt.Fprintln(c.out, b.String())
+	return err
+}
+
+// printAdvice writes what helps. A command at its end stays in one line, so that it can be copied.
+func (c *command) printAdvice(text string) error {
+	const indent = "  "
+	start := strings.Index(text, "chronos ")
+	if text == "" || start < 0 {
+		if text == "" {
+			return nil
+		}
+		return c.paragraph(text, indent)
+	}
+	if start > 0 && c.width > 0 && runewidth.StringWidth(indent+text) > c.width {
+		if err := c.paragraph(text[:start], indent); err != nil {
+			return err
+		}
+		text = text[start:]
+	}
+	return c.say("%s", indent+text)
+}
+
+// lasts writes a duration with the precision that people need: 1.2s, 45s, 12m, 5h, 12d.
+func lasts(d time.Duration) string {
+	switch d = max(d, 0); {
+	case d < time.Second:
+		return strconv.Itoa(int(d.Milliseconds())) + "ms"
+	case d < 10*time.Second:
+		return strconv.FormatFloat(d.Truncate(100*time.Millisecond).Seconds(), 'f', -1, 64) + "s"
+	case d < 2*time.Minute:
+		return strconv.Itoa(int(d.Seconds())) + "s"
+	case d < 2*time.Hour:
+		return strconv.Itoa(int(d.Minutes())) + "m"
+	case d < 48*time.Hour:
+		return strconv.Itoa(int(d.Hours())) + "h"
+	}
+	return strconv.Itoa(int(d.Hours()/24)) + "d"
+}
+
+// fromNow says when a time is or was, seen from now.
+func fromNow(t time.Time) string {
+	switch d := time.Until(t).Round(time.Second); {
+	case t.IsZero():
+		return "never"
+	case d > 0:
+		return "in " + lasts(d)
+	case d > -time.Second:
+		return "now"
+	default:
+		return lasts(-d) + " ago"
+	}
+}
+
+// clock writes a time in the zone of the user.
+func (c *command) clock(t time.Time) string { return t.In(c.zone).Format("2006-01-02 15:04:05") }
+
+// plural writes a number with its noun.
+func plural(n int, one string) string {
+	if n == 1 {
+		return "1 " + one
+	}
+	return strconv.Itoa(n) + " " + one + "s"
+}
