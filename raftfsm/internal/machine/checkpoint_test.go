@@ -108,7 +108,9 @@ func TestCheckpointsSurvive(t *testing.T) {
 		s.saves = true
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
 		known, most := &acknowledged{data: map[string]string{}, numbers: map[string]uint64{}}, 0
-		for range *replayEntries / 2 {
+		exercised := func() bool { return most >= 3 && known.fenced > 0 }
+		// A short run continues until its log has what the test is about.
+		for step := 0; step < *replayEntries/2 || !exercised() && step < 1_000; step++ {
 			results := s.step()
 			if results == nil {
 				continue
@@ -119,7 +121,7 @@ func TestCheckpointsSurvive(t *testing.T) {
 			}
 			most = max(most, len(known.data))
 		}
-		if most < 3 || known.fenced == 0 {
+		if !exercised() {
 			t.Errorf("seed %d: at most %d executions had a checkpoint, and %d were refused: it shows nothing", seed, most, known.fenced)
 		}
 		want := dump(t, s.f.st)
