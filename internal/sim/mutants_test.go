@@ -34,8 +34,8 @@ var mutants = []mutant{
 	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range runs {\n\t\tif def.MaxRuns", "for _, run := range runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif def.MaxRuns", nil, 1},
 	{"an attempt is run twice", "handler.go", "return call.run(h, executionOf(a, s.options.Node))",
 		"if a.Token%7 == 0 {\n\t\t\t_ = call.run(h, executionOf(a, s.options.Node))\n\t\t}\n\t\treturn call.run(h, executionOf(a, s.options.Node))", nil, 1},
-	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish.go", "\te.report(command.ExecutionRetrying, s.id, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.report(command.ExecutionRetrying, s.id, c.Execution, x)", nil, 1},
-	{"a stale token is accepted", "raftfsm/internal/machine/finish.go", "x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token", "x.Wait == store.Wait_WAIT_ASSIGNED", []string{"-nodes", "3", "-faults", "cut off"}, 0},
+	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.report(command.ExecutionRetrying, s.id, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.report(command.ExecutionRetrying, s.id, c.Execution, x)", nil, 1},
+	{"a stale token is accepted", "raftfsm/internal/machine/finish_attempt.go", "x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token", "x.Wait == store.Wait_WAIT_ASSIGNED", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"acknowledged writes are lost with the process", "", "", "", []string{"-lies", "10s"}, 0},
 	{"Sync does not wait", "jobs.go", "_, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}})\n\treturn err", "return s.begin(ctx)", []string{"-nodes", "3"}, 0},
 	{"a follower does not wait for its own writes", "raftfsm/node.go", "return results, index, n.fsm.applied.wait(ctx, index)", "return results, index, nil", []string{"-nodes", "3"}, 1},
@@ -51,8 +51,8 @@ var mutants = []mutant{
 	{"a success does not count for the alarm", "raftfsm/internal/machine/overdue.go", "return max(st.LastSuccess, st.SucceedFrom) + def.SucceedWithin", "return st.SucceedFrom + def.SucceedWithin", []string{"-nodes", "1"}, 1},
 	{"an alarm is not given", "internal/overdue/reported.go", "if len(m.unreported) == 0 ||", "if len(m.unreported) < 5 ||", []string{"-nodes", "1"}, 1},
 	{"tokens come again after a restore", "backup.go", "scratch.Applied().GetSequence() + tokenGap", "scratch.Applied().GetSequence() + 0*tokenGap", nil, 1},
-	{"a trigger is lost when its time comes", "raftfsm/internal/machine/later_triggers.go", "\t\tif err := e.startTrigger(s, t.Exec, x); err != nil {", "\t\tif t.At%2 == 0 {\n\t\t\tcontinue\n\t\t}\n\t\tif err := e.startTrigger(s, t.Exec, x); err != nil {", nil, 1},
-	{"an end is forgotten", "raftfsm/internal/machine/follow_ends.go", "\te.ends = append(e.ends, end)\n", "\tif end.Parent.Sequence%5 != 0 {\n\t\te.ends = append(e.ends, end)\n\t}\n", nil, 1},
+	{"a trigger is lost when its time comes", "raftfsm/internal/machine/trigger.go", "\t\tif err := e.startTrigger(s, t.Exec, x); err != nil {", "\t\tif t.At%2 == 0 {\n\t\t\tcontinue\n\t\t}\n\t\tif err := e.startTrigger(s, t.Exec, x); err != nil {", nil, 1},
+	{"an end is forgotten", "raftfsm/internal/machine/follow.go", "\te.ends = append(e.ends, end)\n", "\tif end.Parent.Sequence%5 != 0 {\n\t\te.ends = append(e.ends, end)\n\t}\n", nil, 1},
 	{"what passed before a restore is not recorded", "internal/planner/standing.go", "return span, next.UnixNano(), nil", "return nil, next.UnixNano(), nil", nil, 1},
 }
 

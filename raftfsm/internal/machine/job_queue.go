@@ -25,14 +25,6 @@ func turnEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 	return store.WaitingEntry{Class: turnQueue(job, x.Target), Rank: x.ReadyAt, Job: job, Exec: exec}
 }
 
-// isActive reports whether an unfinished execution counts as active: others may have to wait for it.
-func isActive(x *store.Execution) bool { return isListed(x) && x.Wait != store.Wait_WAIT_OVERLAP }
-
-// isListed reports whether an unfinished execution is in the index of active and buffered ones.
-func isListed(x *store.Execution) bool {
-	return x.Wait != store.Wait_WAIT_TURN && x.Wait != store.Wait_WAIT_TRIGGER
-}
-
 // queues reports whether an execution waits in the queue of its job while others are active.
 func queues(def *store.Definition, x *store.Execution) bool {
 	return overlapOf(def, x) == store.Overlap_OVERLAP_QUEUE

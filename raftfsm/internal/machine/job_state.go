@@ -170,3 +170,51 @@ func (e *entry) eachUnfinished(s *jobState, most int, fn func(exec string, x *st
 	}
 	return nil
 }
+
+// putActive writes the record that an active or buffered execution has in their index. The record also
+// names the previous success. So retention knows what it has to keep without reading executions.
+func (e *entry) putActive(s *jobState, exec string, x *store.Execution) error {
+	a := &store.Active{}
+	if x.Wait == store.Wait_WAIT_ASSIGNED {
+		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
+	}
+	if refersBack(x) {
+		old, err := e.tx.ActiveRecord(s.id, exec)
+		if err != nil {
+			return err
+		}
+		if a.Previous = x.Previous; old.GetPrevious() == "" {
+			e.m.references[ledgerKey{s.id, x.Previous}]++
+		}
+	}
+	return e.tx.PutActive(s.id, exec, a)
+}
+
+// removeActive removes that record. Retention may then remove the previous success.
+func (e *entry) removeActive(s *jobState, exec string, x *store.Execution) error {
+	if !refersBack(x) {
+		return e.tx.DeleteActive(s.id, exec)
+	}
+	old, err := e.tx.ActiveRecord(s.id, exec)
+	if err != nil {
+		return err
+	}
+	if old.GetPrevious() != "" {
+		previous := ledgerKey{s.id, x.Previous}
+		if e.m.references[previous]--; e.m.references[previous] == 0 {
+			delete(e.m.references, previous)
+		}
+		if !e.isNeeded(s, x.Previous) {
+			s.lookFrom(x.Previous)
+		}
+	}
+	return e.tx.DeleteActive(s.id, exec)
+}
+
+// isActive reports whether an unfinished execution counts as active: others may have to wait for it.
+func isActive(x *store.Execution) bool { return isListed(x) && x.Wait != store.Wait_WAIT_OVERLAP }
+
+// isListed reports whether an unfinished execution is in the index of active and buffered ones.
+func isListed(x *store.Execution) bool {
+	return x.Wait != store.Wait_WAIT_TURN && x.Wait != store.Wait_WAIT_TRIGGER
+}

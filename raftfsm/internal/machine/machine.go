@@ -4,7 +4,12 @@
 package machine
 
 import (
+	"errors"
+	"fmt"
+	"strings"
 	"sync"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -97,4 +102,218 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 		return nil, err
 	}
 	return results, e.saveAnswers()
+}
+
+// entry is one log entry while it is applied.
+type entry struct {
+	m        *Machine
+	tx       *store.Tx
+	eff      *command.Effects
+	index    uint64
+	applied  *store.Applied
+	answered []*store.Answer
+	now      int64 // the proposer's clock
+	cmd      *command.Command
+
+	// touched counts the executions that the entry changes although no command names them. It
+	// starts queued ones, and recovers, recalls or ends others.
+	touched      int
+	touchedBytes int
+	removedBytes int // payloads and checkpoints that went with an end
+
+	lookedBack int // records that fixPrevious has read
+
+	ends          []*store.End // ends of this entry that their followers do not know yet
+	notified      int          // notifications of followers, and other small steps for them
+	notifiedBytes int
+}
+
+// These bound what an entry touches. With what its commands name, it fits into one
+// transaction of the store.
+const (
+	touchedMax      = 1_000
+	touchedBytesMax = 512 << 10
+	removedBytesMax = 8 << 20 // they are only read
+)
+
+// atLimit reports whether the entry leaves further executions to the next one.
+func (e *entry) atLimit() bool {
+	return e.touched >= touchedMax || e.touchedBytes >= touchedBytesMax || e.removedBytes >= removedBytesMax
+}
+
+// touch counts an execution that the entry changes.
+func (e *entry) touch(x *store.Execution) {
+	e.touched++
+	e.touchedBytes += proto.Size(x)
+}
+
+// withinBounds touches an execution, unless the entry would exceed its bounds.
+func (e *entry) withinBounds(x *store.Execution) bool {
+	if e.touched > 0 && (e.touched >= touchedMax || e.touchedBytes+proto.Size(x) > touchedBytesMax) {
+		return false
+	}
+	e.touch(x)
+	return true
+}
+
+// execute carries out a command or rejects it, unless it was answered before. An error stops
+// the node: it means that the state cannot be trusted, never that the request was wrong.
+func (e *entry) execute(c *command.Command) (*command.Result, error) {
+	if first, err := e.firstAnswer(c); first != nil || err != nil {
+		return first, err
+	}
+	return e.carryOutOrReject(c)
+}
+
+// carryOut carries out a command and keeps the answer for a retry.
+func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
+	// A wall clock may be set back. Nothing happens twice then, because decisions are
+	// recorded and do not follow from comparing times. Deadlines and delays use the
+	// clock as it is now.
+	e.now = c.Now
+	e.applied.LogTime = max(e.applied.LogTime, c.Now)
+	e.cmd = c
+	res := e.whileLoading(c)
+	if res == nil {
+		var err error
+		if res, err = e.apply(c); err != nil {
+			return nil, err
+		}
+	}
+	return res, e.keepAnswer(c, res)
+}
+
+// apply carries out what the body of a command says.
+func (e *entry) apply(c *command.Command) (*command.Result, error) {
+	switch b := c.Body.(type) {
+	case *command.Command_Put:
+		return e.put(b.Put)
+	case *command.Command_Delete:
+		return e.delete(b.Delete)
+	case *command.Command_Pause:
+		return e.pause(b.Pause)
+	case *command.Command_Resume:
+		return e.resume(b.Resume)
+	case *command.Command_CheckRate:
+		return e.checkRate(b.CheckRate)
+	case *command.Command_SkipRun:
+		return e.skipRun(b.SkipRun)
+	case *command.Command_Fire:
+		return e.fire(b.Fire)
+	case *command.Command_Trigger:
+		return e.trigger(b.Trigger)
+	case *command.Command_Backfill:
+		return e.backfill(b.Backfill)
+	case *command.Command_CancelBackfill:
+		return e.cancelBackfill(b.CancelBackfill)
+	case *command.Command_Cancel:
+		return e.cancel(b.Cancel)
+	case *command.Command_Finish:
+		return e.finish(b.Finish)
+	case *command.Command_HandBack:
+		return e.handBack(b.HandBack)
+	case *command.Command_Open:
+		return e.openSession(b.Open)
+	case *command.Command_Resolve:
+		return e.recoverNode(b.Resolve)
+	case *command.Command_Ready:
+		return e.ready(b.Ready)
+	case *command.Command_Prune:
+		return e.prune(b.Prune)
+	case *command.Command_ReportProgress:
+		return e.reportProgress(b.ReportProgress)
+	case *command.Command_Checkpoint:
+		return e.saveCheckpoint(b.Checkpoint)
+	case *command.Command_PruneEvents:
+		return e.pruneEvents(b.PruneEvents)
+	case *command.Command_IndexFailures:
+		return e.indexFailures(b.IndexFailures)
+	case *command.Command_Redrive:
+		return e.redrive(b.Redrive)
+	case *command.Command_Expire:
+		return e.expireSession(b.Expire)
+	case *command.Command_Forget:
+		return e.removeNode(b.Forget)
+	case *command.Command_Hold:
+		return e.setUnschedulable(b.Hold)
+	case *command.Command_Acquire:
+		return e.acquireLock(b.Acquire)
+	case *command.Command_Release:
+		return e.releaseLock(b.Release)
+	case *command.Command_Raise:
+		return e.raiseLevel(b.Raise)
+	case *command.Command_Load:
+		return e.loadPart(b.Load)
+	case *command.Command_Unload:
+		return e.unload(b.Unload)
+	case *command.Command_StartTriggers:
+		return e.startTriggers(b.StartTriggers)
+	case *command.Command_MoveTrigger:
+		return e.moveTrigger(b.MoveTrigger)
+	case *command.Command_Barrier:
+		return &command.Result{}, nil
+	default:
+		return nil, fmt.Errorf("unknown command %T", c.Body)
+	}
+}
+
+// nextToken returns a new fencing token or generation. Each is higher than all before it,
+// and not below the index of its entry.
+func (e *entry) nextToken() uint64 {
+	e.applied.Sequence = max(e.applied.Sequence+1, e.index)
+	return e.applied.Sequence
+}
+
+// report reports a change of an execution.
+func (e *entry) report(kind command.ChangeKind, job, exec string, x *store.Execution) {
+	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: kind, At: e.now, Job: job, Exec: exec, Execution: x})
+}
+
+// reportWithJob reports a change of an execution with its job's definition.
+func (e *entry) reportWithJob(s *jobState, kind command.ChangeKind, exec string, x *store.Execution) {
+	e.report(kind, s.id, exec, x)
+	e.eff.Changes[len(e.eff.Changes)-1].Definition = s.job.Definition
+}
+
+// reportRange reports that a record accounts for so many more due times that do not run.
+func (e *entry) reportRange(job, exec string, x *store.Execution, count uint64) {
+	e.report(command.ExecutionEnded, job, exec, x)
+	e.eff.Changes[len(e.eff.Changes)-1].Instants = count
+}
+
+// errNoRecord says that an index names an execution which the ledger does not have.
+var errNoRecord = errors.New("has no record")
+
+// reportDue reports a time that entered the due index.
+func (e *entry) reportDue(at int64) {
+	if e.eff.Due == 0 || at < e.eff.Due {
+		e.eff.Due = at
+	}
+}
+
+func notFound(what, id string) *command.Result {
+	return &command.Result{Code: command.Code_CODE_NOT_FOUND, Text: fmt.Sprintf("%s %q does not exist", what, id)}
+}
+
+func conflict(format, job, exec string, status store.Status) *command.Result {
+	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, store.JoinID(job, exec), strings.ToLower(strings.TrimPrefix(status.String(), "STATUS_")))}
+}
+
+// endEntry carries out the last steps of an entry. Executions that start can end others, because
+// their start deadline has passed.
+func (e *entry) endEntry() error {
+	if e.now == 0 && command.LevelOf(e.applied) >= command.Level4 { // all commands had their answers before
+		e.now = e.applied.LogTime
+	}
+	for {
+		if err := e.notifyFollowers(); err != nil {
+			return err
+		}
+		if err := e.startQueued(); err != nil {
+			return err
+		}
+		if len(e.ends) == 0 {
+			return nil
+		}
+	}
 }

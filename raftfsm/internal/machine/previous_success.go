@@ -97,45 +97,5 @@ func (e *entry) isNeeded(s *jobState, exec string) bool {
 	return s.job != nil && (e.m.references[ledgerKey{s.id, exec}] > 0 || slices.Contains(s.st.NewestSuccesses, exec))
 }
 
-// putActive writes the record that an active or buffered execution has in their index. The record also
-// names the previous success. So retention knows what it has to keep without reading executions.
-func (e *entry) putActive(s *jobState, exec string, x *store.Execution) error {
-	a := &store.Active{}
-	if x.Wait == store.Wait_WAIT_ASSIGNED {
-		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
-	}
-	if refersBack(x) {
-		old, err := e.tx.ActiveRecord(s.id, exec)
-		if err != nil {
-			return err
-		}
-		if a.Previous = x.Previous; old.GetPrevious() == "" {
-			e.m.references[ledgerKey{s.id, x.Previous}]++
-		}
-	}
-	return e.tx.PutActive(s.id, exec, a)
-}
-
-// removeActive removes that record. Retention may then remove the previous success.
-func (e *entry) removeActive(s *jobState, exec string, x *store.Execution) error {
-	if !refersBack(x) {
-		return e.tx.DeleteActive(s.id, exec)
-	}
-	old, err := e.tx.ActiveRecord(s.id, exec)
-	if err != nil {
-		return err
-	}
-	if old.GetPrevious() != "" {
-		previous := ledgerKey{s.id, x.Previous}
-		if e.m.references[previous]--; e.m.references[previous] == 0 {
-			delete(e.m.references, previous)
-		}
-		if !e.isNeeded(s, x.Previous) {
-			s.lookFrom(x.Previous)
-		}
-	}
-	return e.tx.DeleteActive(s.id, exec)
-}
-
 // refersBack reports whether the previous success of an execution is fixed, and there may be one.
 func refersBack(x *store.Execution) bool { return x.Previous != "" && x.Previous != noPrevious }

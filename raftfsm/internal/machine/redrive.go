@@ -1,9 +1,6 @@
 package machine
 
 import (
-	"fmt"
-	"strings"
-
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
@@ -69,8 +66,4 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(s)
-}
-
-func conflict(format, job, exec string, status store.Status) *command.Result {
-	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, store.JoinID(job, exec), strings.ToLower(strings.TrimPrefix(status.String(), "STATUS_")))}
 }

@@ -3,6 +3,8 @@ package machine
 import (
 	"cmp"
 	"fmt"
+	"math"
+	"strings"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -111,4 +113,266 @@ func (e *entry) findTriggered(s *jobState, c *command.Trigger) (*command.Result,
 		return nil, err
 	}
 	return &command.Result{Execution: exec, Status: x.Status}, nil
+}
+
+// A trigger can name the time at which it starts. Until then it is not active, and is only in an
+// index of its job (later/). The due index has one entry for all triggers of a job: the time of
+// the first. So the planner sees one entry for 100,000 triggers, and a pause removes one.
+
+func laterEntry(exec string, x *store.Execution) store.TriggerEntry {
+	return store.TriggerEntry{At: x.ReadyAt, Exec: exec}
+}
+
+// awaitTime has a trigger wait for its time.
+func (e *entry) awaitTime(s *jobState, exec string, x *store.Execution) error {
+	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = store.Wait_WAIT_TRIGGER, "", 0, 0
+	t := laterEntry(exec, x)
+	s.st.Triggers++
+	front, ok := e.m.laterFronts[s.id]
+	if s.st.Triggers == 1 || ok && cmp.Or(cmp.Compare(t.At, front.At), strings.Compare(t.Exec, front.Exec)) < 0 {
+		e.m.laterFronts[s.id] = t
+	}
+	if err := e.tx.NoLater(s.id, t); err != nil { // an execution waits for one time only
+		return err
+	}
+	if err := e.tx.PutLater(s.id, t); err != nil {
+		return err
+	}
+	if err := e.tx.PutExecution(s.id, exec, x); err != nil {
+		return err
+	}
+	if s.st.Paused || s.st.NextTrigger != 0 && s.st.NextTrigger <= t.At {
+		return nil
+	}
+	return e.setNextTrigger(s, t.At)
+}
+
+// removeLater takes a trigger out of the index of those that wait for their time. The caller sets
+// the time of the next one.
+func (e *entry) removeLater(s *jobState, exec string, x *store.Execution) error {
+	if s.st.Triggers--; s.st.Triggers == 0 {
+		delete(e.m.laterFronts, s.id)
+	}
+	return e.tx.DeleteLater(s.id, laterEntry(exec, x))
+}
+
+// stopAwaitingTime takes a trigger out of that index before its time has come, and sets the time
+// of the next one.
+func (e *entry) stopAwaitingTime(s *jobState, exec string, x *store.Execution) error {
+	if err := e.removeLater(s, exec, x); err != nil || x.ReadyAt != s.st.NextTrigger {
+		return err
+	}
+	return e.watchFirstTrigger(s)
+}
+
+// watchFirstTrigger has the planner start the first waiting trigger of a job when its time has come,
+// unless the job is paused.
+func (e *entry) watchFirstTrigger(s *jobState) error {
+	if s.job == nil || s.st.Paused || s.st.Triggers == 0 {
+		return e.setNextTrigger(s, 0)
+	}
+	first, err := e.firstTriggers(s, 1, math.MaxInt64)
+	if err != nil {
+		return err
+	}
+	if len(first) == 0 {
+		return fmt.Errorf("the first of %d waiting triggers of job %s %w", s.st.Triggers, s.id, errNoRecord)
+	}
+	return e.setNextTrigger(s, first[0].At)
+}
+
+// setNextTrigger sets the time at which the first waiting trigger of a job starts, also in the due
+// index; 0 removes it.
+func (e *entry) setNextTrigger(s *jobState, at int64) error {
+	if old := s.st.NextTrigger; old != 0 && old != at {
+		if err := e.tx.DeleteDue(store.DueEntry{At: old, Kind: store.DueTrigger, Job: s.id}); err != nil {
+			return err
+		}
+	}
+	s.st.NextTrigger = at
+	if at == 0 {
+		return nil
+	}
+	e.reportDue(at)
+	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueTrigger, Job: s.id})
+}
+
+// firstTriggers lists the first waiting triggers of a job up to a time, at most as many as most
+// says. It remembers where they begin (laterFronts). A search from the beginning of the index
+// would pass the tombstones of all triggers that have started.
+func (e *entry) firstTriggers(s *jobState, most int, until int64) (out []store.TriggerEntry, err error) {
+	from, ok := e.m.laterFronts[s.id]
+	if !ok {
+		from.At = math.MinInt64
+	}
+	first := true
+	err = e.tx.Later(s.id, from, func(t store.TriggerEntry) (bool, error) {
+		if first {
+			e.m.laterFronts[s.id], first = t, false
+		}
+		if t.At > until {
+			return false, nil
+		}
+		out = append(out, t)
+		return len(out) < most, nil
+	})
+	return out, err
+}
+
+// startTriggers starts the triggers of a job whose time has come, as many as one entry may. If there
+// are more, the planner proposes the command again.
+func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error) {
+	s, err := e.loadJob(c.Job)
+	if err != nil {
+		return nil, err
+	}
+	if s.job == nil || c.ExpectAt == 0 || s.st.NextTrigger != c.ExpectAt || c.ExpectAt > e.now {
+		return &command.Result{Code: command.Code_CODE_STALE}, nil
+	}
+	due, err := e.firstTriggers(s, command.SweepMax, e.now)
+	if err != nil {
+		return nil, err
+	}
+	s.keep = true
+	for _, t := range due {
+		if e.atLimit() {
+			break
+		}
+		x, err := e.waitingTrigger(s.id, t.Exec)
+		if err != nil {
+			return nil, err
+		}
+		if err := e.removeLater(s, t.Exec, x); err != nil {
+			return nil, err
+		}
+		if err := e.startTrigger(s, t.Exec, x); err != nil {
+			return nil, err
+		}
+		e.touch(x)
+	}
+	if err := e.watchFirstTrigger(s); err != nil {
+		return nil, err
+	}
+	s.keep = false
+	return &command.Result{Changed: true}, e.afterTriggers(s)
+}
+
+// afterTriggers saves a job whose triggers have started, or missed their start deadline. It may be
+// removed with the last one.
+func (e *entry) afterTriggers(s *jobState) error {
+	if err := e.removeIfDone(s); err != nil {
+		return err
+	}
+	return e.saveJob(s)
+}
+
+// waitingTrigger reads an execution that the index of waiting triggers names.
+func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
+	x, err := e.tx.Execution(job, exec)
+	if err == nil && x.GetWait() != store.Wait_WAIT_TRIGGER {
+		err = fmt.Errorf("trigger %s:%s does not wait for its time or %w", job, exec, errNoRecord)
+	}
+	return x, err
+}
+
+// startTrigger starts a trigger whose time has come, under the definition that the job has now.
+func (e *entry) startTrigger(s *jobState, exec string, x *store.Execution) error {
+	x.Wait, x.Priority = store.Wait_WAIT_NONE, s.job.Definition.Priority
+	if x.Target != "" && e.m.sessions[x.Target] == nil {
+		return e.writeEnd(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+	}
+	if s.job.Definition.EveryNode && x.Target == "" {
+		return e.startOnEachNode(s, exec, x)
+	}
+	return e.applyOverlap(s, exec, x)
+}
+
+// startOnEachNode replaces a trigger by one execution for each node that can run it now.
+func (e *entry) startOnEachNode(s *jobState, exec string, x *store.Execution) error {
+	payload, err := e.payloadOf(s, exec, x)
+	if err != nil {
+		return err
+	}
+	keys, _, err := e.createPerNode(s, exec, func() *store.Execution {
+		e.touch(x)
+		return &store.Execution{
+			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, At: x.At, Origin: x.Origin, HasPayload: x.HasPayload,
+			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, Actor: x.Actor, Note: x.Note,
+		}
+	}, func(exec string) error {
+		if !x.HasPayload {
+			return nil
+		}
+		e.touchedBytes += len(payload)
+		return e.tx.PutPayload(s.id, exec, payload)
+	})
+	if err != nil {
+		return err
+	}
+	if len(keys) == 0 {
+		return e.writeEnd(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+	}
+	if x.Key != "" {
+		if err := e.tx.PutTriggerKey(s.id, x.Key, keys[0]); err != nil {
+			return err
+		}
+	}
+	if x.HasPayload {
+		if err := e.tx.DeletePayload(s.id, exec); err != nil {
+			return err
+		}
+	}
+	s.st.Rows--
+	e.report(command.ExecutionWithdrawn, s.id, exec, x)
+	return e.tx.DeleteExecution(s.id, exec)
+}
+
+// moveTrigger changes the time of a trigger that has not started.
+func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
+	s, err := e.loadJob(c.Job)
+	if err != nil {
+		return nil, err
+	}
+	x, err := e.tx.Execution(c.Job, c.Execution)
+	if err != nil {
+		return nil, err
+	}
+	switch {
+	case x == nil:
+		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
+	case s.job == nil || s.job.Generation != x.Generation:
+		return notFound("job", c.Job), nil
+	case x.Attempts > 0:
+		return conflict("execution %s has started or ended (%s)", c.Job, c.Execution, x.Status), nil
+	case x.Origin != store.Origin_ORIGIN_TRIGGER || x.Wait != store.Wait_WAIT_TRIGGER && x.Wait != store.Wait_WAIT_TURN:
+		return conflict("execution %s cannot be moved: it is not a trigger that waits (%s)", c.Job, c.Execution, x.Status), nil
+	}
+	if err := e.stopWaiting(s, c.Execution, x); err != nil {
+		return nil, err
+	}
+	x.At, x.ReadyAt = c.At, c.At
+	if err := e.awaitTime(s, c.Execution, x); err != nil {
+		return nil, err
+	}
+	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(s)
+}
+
+// listTriggers lists the first waiting triggers of a job, up to the one for which more returns
+// false.
+func (e *entry) listTriggers(s *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	if s.st.Triggers == 0 {
+		return nil, nil
+	}
+	first, err := e.firstTriggers(s, touchedMax, math.MaxInt64)
+	if err != nil {
+		return nil, err
+	}
+	for _, t := range first {
+		x, err := e.waitingTrigger(s.id, t.Exec)
+		if err != nil || !more(x) {
+			return out, err
+		}
+		out = append(out, ledgerRecord{t.Exec, x})
+	}
+	return out, nil
 }

@@ -4,7 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"math"
+	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -314,4 +316,133 @@ func (s *settler) checkDueIndex(r *store.Reader) error {
 		err = fmt.Errorf("%w: the schedules have %d due times, and the index has %d", store.ErrCorrupt, s.due, found)
 	}
 	return err
+}
+
+// settleTriggers ends the waiting triggers of a job whose time has passed, and keeps the others. It
+// counts the job's triggers anew.
+func (s *settler) settleTriggers(id string) error {
+	for more := true; more; {
+		var err error
+		if more, err = s.missTriggers(id); err != nil {
+			return err
+		}
+	}
+	sub, err := s.e.loadJob(id)
+	if err != nil {
+		return err
+	}
+	before := sub.st.Triggers
+	sub.st.Triggers, sub.st.Keyed, sub.st.Timed = 0, 0, 0
+	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
+		return func(store.TriggerEntry) (bool, error) {
+			*n++
+			return true, nil
+		}
+	}
+	if err := s.tx.Later(id, store.TriggerEntry{At: s.now + 1}, count(&sub.st.Triggers)); err != nil {
+		return err
+	}
+	if sub.st.Triggers != before {
+		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, before, sub.st.Triggers)
+	}
+	if err := s.tx.Kept(id, store.KeptForKey, count(&sub.st.Keyed)); err != nil {
+		return err
+	}
+	if err := s.tx.Kept(id, store.KeptByEnd, count(&sub.st.Timed)); err != nil {
+		return err
+	}
+	if err := s.e.watchFirstTrigger(sub); err != nil {
+		return err
+	}
+	return s.e.saveJob(sub)
+}
+
+// missTriggers ends the triggers of a job that should have started by now, or all if the job was
+// deleted, as many as one transaction may. It reports whether there may be more.
+func (s *settler) missTriggers(id string) (more bool, err error) {
+	sub, err := s.e.loadJob(id)
+	if err != nil || sub.st.Triggers == 0 {
+		return false, err
+	}
+	passed, err := s.e.listTriggers(sub, func(x *store.Execution) bool {
+		return (x.ReadyAt <= s.now || sub.job == nil) && s.e.withinBounds(x)
+	})
+	if err != nil || len(passed) == 0 {
+		return false, err
+	}
+	for _, one := range passed {
+		if err := s.e.endQuietly(sub, one.exec, one.x, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE); err != nil {
+			return false, err
+		}
+	}
+	s.out.Missed += uint64(len(passed))
+	if err := s.e.saveJob(sub); err != nil {
+		return false, err
+	}
+	return true, s.commitTx()
+}
+
+// forgetFollowers removes the records of who follows whom from a backup. settleJob writes them anew
+// from the definitions. In the meantime no job follows another one, so no execution has an end.
+func (s *settler) forgetFollowers() error {
+	s.m.followers, s.m.firstEnd = newFollowerIndex(), 0
+	for {
+		type key struct {
+			job   string
+			since uint64
+		}
+		var some []key
+		err := s.tx.Followers(func(job string, since uint64, _ *store.Follower) (bool, error) {
+			some = append(some, key{job, since})
+			return len(some) < touchedMax, nil
+		})
+		if err != nil || len(some) == 0 {
+			return err
+		}
+		for _, f := range some {
+			if err := s.tx.DeleteFollower(f.job, f.since); err != nil {
+				return err
+			}
+		}
+		if err := s.commitTx(); err != nil {
+			return err
+		}
+	}
+}
+
+// restoreFollower has a settled job follow others again.
+func (s *settler) restoreFollower(sub *jobState) error {
+	follow := sub.job.GetDefinition().GetFollow()
+	if follow == nil {
+		return nil
+	}
+	return s.tx.PutFollower(sub.id, sub.job.Generation, &store.Follower{Generation: sub.job.Generation, Follow: follow})
+}
+
+// forgetRates removes from a backup what concurrency keys have counted for rates, because those
+// attempts started long ago. settleJob creates the windows again from the definitions.
+func (s *settler) forgetRates() error {
+	for from := ""; ; {
+		some := map[string]*store.Places{}
+		err := s.tx.AllPlaces(from, func(key string, p *store.Places) (bool, error) {
+			some[key], from = p, key+"\x00"
+			return len(some) < touchedMax, nil
+		})
+		if err != nil || len(some) == 0 {
+			return err
+		}
+		for _, key := range slices.Sorted(maps.Keys(some)) {
+			p := some[key]
+			if err := s.e.setKeyCheck(key, p, 0); err != nil {
+				return err
+			}
+			p.Windows, p.Blocked = nil, false
+			if err := s.e.savePlaces(key, p); err != nil {
+				return err
+			}
+		}
+		if err := s.commitTx(); err != nil {
+			return err
+		}
+	}
 }

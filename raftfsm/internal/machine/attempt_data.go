@@ -1,0 +1,162 @@
+package machine
+
+import (
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// An execution can have companions: records with data that would make its own record large. These are
+// the payload of a trigger, a checkpoint, and what attempts have logged. They go when nobody needs them any more, at the latest
+// with the execution's record.
+
+// companionsMax is how many companions one Prune removes. Each of them can have 256 KiB.
+const companionsMax = 32
+
+// countCompanions counts the companions of an execution that has ended.
+func (e *entry) countCompanions(x *store.Execution) (n int) {
+	if command.LevelOf(e.applied) < command.Level4 { // they went with the end
+		return 0
+	}
+	for _, has := range []bool{x.HasPayload, x.HasCheckpoint, x.HasLogs} {
+		if has {
+			n++
+		}
+	}
+	return n
+}
+
+// removeCompanions removes the companions of an execution whose record is about to be removed.
+func (e *entry) removeCompanions(s *jobState, exec string, x *store.Execution) error {
+	if x.HasLogs {
+		if err := e.tx.DeleteLogs(s.id, exec); err != nil {
+			return err
+		}
+	}
+	if err := e.removeCheckpoint(s, exec, x); err != nil || !x.HasPayload {
+		return err
+	}
+	return e.tx.DeletePayload(s.id, exec)
+}
+
+// removeUnneeded removes the companions that an execution does not need after its end. One that can be
+// run again keeps them. The caller writes the execution.
+func (e *entry) removeUnneeded(s *jobState, exec string, x *store.Execution) error {
+	again := canRunAgain(x.Status) && s.job != nil && s.job.Generation == x.Generation
+	if !again {
+		if err := e.removeCheckpoint(s, exec, x); err != nil {
+			return err
+		}
+	}
+	if !x.HasPayload {
+		return nil
+	}
+	if command.LevelOf(e.applied) >= command.Level4 {
+		if again {
+			return nil
+		}
+		x.HasPayload = false
+		p, err := e.tx.Payload(s.id, exec)
+		if err != nil {
+			return err
+		}
+		e.removedBytes += len(p.GetData())
+	}
+	return e.tx.DeletePayload(s.id, exec)
+}
+
+// canRunAgain reports whether an execution that has ended with a status can be run again.
+func canRunAgain(status store.Status) bool {
+	return failed(status) || status == store.Status_STATUS_CANCELED || status == store.Status_STATUS_TERMINATED
+}
+
+// lostPayload reports whether an execution had a payload of its own that is not there any more: it ended
+// below feature level 4.
+func (e *entry) lostPayload(c *command.Redrive, x *store.Execution) (bool, error) {
+	if !x.HasPayload {
+		return false, nil
+	}
+	p, err := e.tx.Payload(c.Job, c.Execution)
+	return p == nil, err
+}
+
+// An attempt can save how far it has come, so that the next attempt of its execution continues from
+// there. The checkpoint goes when the execution has succeeded. Otherwise it goes with the execution's
+// record, because a redrive continues from it, too.
+
+// saveCheckpoint saves a checkpoint of the newest attempt. It refuses one of any other attempt.
+func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
+	x, err := e.tx.Execution(c.Job, c.Execution)
+	if err != nil {
+		return nil, err
+	}
+	if !isNewest(x, c.Token) {
+		return fenced(c.Token), nil
+	}
+	if x.HasCheckpoint {
+		old, err := e.tx.Checkpoint(c.Job, c.Execution)
+		if err != nil {
+			return nil, err
+		}
+		if old.GetToken() == c.Token && old.GetNumber() >= c.Number { // a newer call has overtaken this one
+			return &command.Result{}, nil
+		}
+	} else {
+		x.HasCheckpoint = true
+		if err := e.tx.PutExecution(c.Job, c.Execution, x); err != nil {
+			return nil, err
+		}
+	}
+	return &command.Result{Changed: true}, e.tx.PutCheckpoint(c.Job, c.Execution, &store.Checkpoint{
+		Data: c.Data, At: e.now, Version: x.Version, Attempt: x.Attempts, Token: c.Token, Number: c.Number,
+	})
+}
+
+// removeCheckpoint removes the checkpoint of an execution, if it has one. The caller writes or removes
+// the execution.
+func (e *entry) removeCheckpoint(s *jobState, exec string, x *store.Execution) error {
+	if !x.HasCheckpoint {
+		return nil
+	}
+	x.HasCheckpoint = false
+	c, err := e.tx.Checkpoint(s.id, exec)
+	if err != nil {
+		return err
+	}
+	e.removedBytes += len(c.GetData())
+	return e.tx.DeleteCheckpoint(s.id, exec)
+}
+
+// logsKept is of how many attempts an execution keeps what they have logged.
+const logsKept = 4
+
+// addLog keeps what the newest attempt of an execution has logged. The caller writes the execution.
+func (e *entry) addLog(s *jobState, exec string, x *store.Execution, text []byte) error {
+	if len(text) == 0 {
+		return nil
+	}
+	logs := &store.Logs{}
+	if x.HasLogs {
+		old, err := e.tx.Logs(s.id, exec)
+		if err != nil {
+			return err
+		}
+		logs.Attempts = old.GetAttempts()
+	}
+	logs.Attempts = append(logs.Attempts, &store.AttemptLog{Number: x.Attempts, Text: text})
+	logs.Attempts = logs.Attempts[max(0, len(logs.Attempts)-logsKept):]
+	x.HasLogs = true
+	return e.tx.PutLogs(s.id, exec, logs)
+}
+
+// reportProgress records how far an attempt has come. It refuses a report of any but the newest attempt.
+func (e *entry) reportProgress(c *command.ReportProgress) (*command.Result, error) {
+	x, err := e.tx.Execution(c.Job, c.Execution)
+	if err != nil {
+		return nil, err
+	}
+	if !isNewest(x, c.Token) {
+		return fenced(c.Token), nil
+	}
+	x.Progress = c.Progress
+	return &command.Result{Changed: true}, e.tx.PutExecution(c.Job, c.Execution, x)
+}
