@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"io"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -13,9 +14,11 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/backup"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/declare"
 	"github.com/chronos-go/chronos/internal/eventlog"
+	"github.com/chronos-go/chronos/internal/locks"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -177,16 +180,16 @@ type Scheduler struct {
 	hub         *hub
 	outcomes    outcomeCounts
 	schedules   schedule.Cache // of stored jobs
-	held        heldLocks
+	locks       locks.Manager
+	backups     backup.Manager
 	port        *agent.HeldListener // nil without Cluster.FastTakeover
 
 	mu      sync.Mutex
 	runEnd  context.CancelFunc // not nil while Run is running
 	runDone chan struct{}
-	stop    stopping // of the current Run
 	done    atomic.Bool
 
-	restoring sync.Mutex // one Restore at a time
+	stop agent.StopTimer
 
 	closing  sync.Mutex
 	shut     bool
@@ -211,9 +214,10 @@ func New(options Options) (*Scheduler, error) {
 		s.releasePort()
 		return nil, translate(store.ExplainAccess(options.Dir, err))
 	}
+	s.locks.Config, s.backups.Config = s.locksConfig(), s.backupConfig()
 	s.agent.Open(s.node)
 	s.eventLog.Start()
-	if err := errors.Join(s.sweepScratch(), s.join()); err != nil {
+	if err := errors.Join(s.backups.RemoveScratch(), s.join()); err != nil {
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()
@@ -265,7 +269,7 @@ func (s *Scheduler) makeParts() {
 func (s *Scheduler) applied(eff *raftfsm.Effects) {
 	s.agent.Observe(eff)
 	if eff.Unlocked || eff.Restored {
-		s.held.freed()
+		s.locks.WakeWaiters()
 	}
 	s.planner.Observe(eff)
 	s.overdueJobs.Observe(eff)
@@ -283,11 +287,6 @@ func (s *Scheduler) now() time.Time {
 	return time.Now()
 }
 
-// view calls fn with the current state.
-func (s *Scheduler) view(fn func(*store.Reader) error) error {
-	return translate(s.node.Store().View(fn))
-}
-
 // Close ends Run, if it is running, and waits for its drain. Then it releases this node's locks
 // and closes the directory. Later calls of other methods return ErrClosed.
 //
@@ -295,7 +294,9 @@ func (s *Scheduler) view(fn func(*store.Reader) error) error {
 // space, to release the directory. If the disk did not answer in time, another call waits for
 // it again.
 func (s *Scheduler) Close() error {
-	s.hurry()
+	if s.options.DrainTimeout < 0 {
+		s.stop.NoteClose()
+	}
 	s.closing.Lock()
 	defer s.closing.Unlock()
 	if !s.shut {
@@ -319,7 +320,7 @@ func (s *Scheduler) close() error {
 		<-done
 	}
 	s.agent.EndAnnouncement()
-	s.releaseLocks(s.held.lose(ErrClosed))
+	s.locks.ReleaseAll(ErrClosed)
 	s.declarer.Close()
 	s.overdueJobs.Stop()
 	s.agent.Stop()
@@ -329,8 +330,8 @@ func (s *Scheduler) close() error {
 			s.log.Info("chronos: cannot transfer leadership; the others elect a leader", "error", err)
 		}
 	}
-	err := s.node.CloseWithin(s.closeWithin())
-	s.held.asking.Wait()
+	err := s.node.CloseWithin(s.stop.CloseTimeout())
+	s.locks.Background.Wait()
 	s.dispatcher.Close()
 	s.releasePort()
 	s.hub.close()
@@ -367,7 +368,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		if ctx.Err() != nil {
 			err = nil
 		}
-		return errors.Join(err, s.drain())
+		return errors.Join(err, s.agent.Drain(s.stop.BeginDrain()))
 	}
 	var planning sync.WaitGroup
 	if s.options.Cluster == nil { // in a cluster, the leader plans for all nodes
@@ -381,7 +382,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		s.endRunContext()
 	}
 	planning.Wait()
-	return errors.Join(stopped, s.drain())
+	return errors.Join(stopped, s.agent.Drain(s.stop.BeginDrain()))
 }
 
 // beginRun registers a new Run, and refuses a second one at the same time.
@@ -399,7 +400,7 @@ func (s *Scheduler) beginRun(ctx context.Context) (context.Context, error) {
 	}
 	runCtx, cancel := context.WithCancel(ctx)
 	s.runEnd, s.runDone = cancel, make(chan struct{})
-	s.stop = newStopping()
+	s.stop.BeginRun()
 	return runCtx, nil
 }
 
@@ -414,70 +415,58 @@ func (s *Scheduler) endRun() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.runEnd()
-	s.stop.force()
+	s.stop.EndRun()
 	close(s.runDone)
 	s.runEnd = nil
 }
 
-// A process that is asked to stop has ten seconds before docker kills it. By default 7 s of
-// them are for the handlers (Options.DrainTimeout), and one is for committing their results.
-// Close takes what is left.
-const (
-	// stopMax limits a whole stop: the drain and Close.
-	stopMax = 9800 * time.Millisecond
-	// closeMax limits a Close that is not part of a stop, or whose stop has used up its time.
-	// closeMin is how much of stopMax must be left for Close to respect it.
-	closeMax = 10 * time.Second
-	closeMin = time.Second
-	// sameStop is how long after the beginning of a stop a call of Close still belongs to it.
-	// Many programs run Run in a goroutine and call Close on the same signal, or when their
-	// servers are down. Such a call must not interrupt a drain without limit. A later call
-	// does.
-	sameStop = 10 * time.Second
-)
-
-// stopping is the progress of a Run towards its end.
-type stopping struct {
-	began  time.Time       // zero until ctx of Run has ended
-	closed bool            // Close was called before Run returned
-	forced context.Context // ends when handlers get no more time, whatever DrainTimeout says
-	force  context.CancelFunc
-}
-
-func newStopping() stopping {
-	forced, force := context.WithCancel(context.Background())
-	return stopping{forced: forced, force: force}
-}
-
-// drain lets running attempts finish and commits their results.
-func (s *Scheduler) drain() error {
-	s.mu.Lock()
-	s.stop.began = time.Now()
-	forced, began := s.stop.forced, s.stop.began
-	s.mu.Unlock()
-	return s.agent.Drain(forced, began)
-}
-
-// hurry ends a drain that has no limit, if Close was called before. It also ends it if the stop
-// began so long ago that this call is not part of it.
-func (s *Scheduler) hurry() {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if s.runEnd == nil || s.options.DrainTimeout >= 0 {
-		return
+// Backup writes the complete state to w: jobs with their versions, the ledger, pauses and
+// idempotency keys. You may call it on any node, while Run is running or not; it does not delay
+// other work. Restore reads the backup, and refuses an incomplete one.
+//
+// The backup is the state at one moment. It includes everything that any node acknowledged
+// before the call. For that, Backup needs a leader, as Sync does.
+//
+// Webhook secrets, payloads and outputs are not encrypted in it. Treat the file as a secret,
+// and encrypt it where others can reach it.
+//
+// If ctx ends or w fails, what was written so far is not a usable backup. An error of w is
+// wrapped.
+func (s *Scheduler) Backup(ctx context.Context, w io.Writer) error {
+	if err := s.begin(ctx); err != nil {
+		return err
 	}
-	if s.stop.closed || !s.stop.began.IsZero() && time.Since(s.stop.began) > sameStop {
-		s.stop.force()
-	}
-	s.stop.closed = true
+	return s.backups.Write(ctx, w)
 }
 
-// closeWithin is how long Close may take to close the files.
-func (s *Scheduler) closeWithin() time.Duration {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	if left := stopMax - time.Since(s.stop.began); left >= closeMin {
-		return min(left, closeMax)
+// Restore loads a backup into a new scheduler, one without jobs and history. Call it once, after
+// New and before Declare. When it returns, a majority of the voters has everything on disk.
+//
+// In a cluster, you may call it on any node that is up, but no other node may call Declare or Put
+// before it has returned. docs/operations.md#restore shows a way that ensures this.
+//
+// Nothing from the past runs. Due times between the backup and now are recorded as missed, with
+// ReasonRestore. Executions that were unfinished in the backup end as lost, with ReasonRestore,
+// whatever the job's Delivery: most of them probably continued after the backup was taken.
+//
+// Triggers whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
+// time has passed are recorded as missed, with ReasonRestore.
+//
+// From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from
+// now, and paused jobs stay paused. A Trigger with a key from before the backup returns its first
+// execution.
+//
+// Restore reads and checks the whole backup before it changes anything. If the backup is
+// incomplete, damaged or inconsistent, it returns ErrCorrupt. If the scheduler is not new, it
+// returns ErrConflict.
+//
+// After any other error, or if the process dies, the partly restored data is removed and you
+// may repeat Restore. The exception is an error that matches ErrUncertain: then look with Jobs
+// first. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists
+// are incomplete.
+func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
+	if err := s.begin(ctx); err != nil {
+		return err
 	}
-	return closeMax
+	return s.backups.Restore(ctx, r)
 }

@@ -3,6 +3,7 @@ package chronos
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -11,7 +12,8 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/backup"
+	"github.com/chronos-go/chronos/internal/locks"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -168,40 +170,6 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 // so shortly after a cluster starts or is upgraded.
 const levelPatience = 5 * time.Second
 
-// level returns the feature level that a job needs, and the field that needs it.
-func (j *Job) level() (level uint32, field string) {
-	p := j.Placement
-	switch {
-	case j.Overlap == OverlapQueue:
-		return raftfsm.Level4, "Job.Overlap"
-	case j.TriggerOverlap != "":
-		return raftfsm.Level4, "Job.TriggerOverlap"
-	case !j.Follow.isZero():
-		return raftfsm.Level4, "Job.Follow"
-	case j.Concurrency.Rate != 0:
-		return raftfsm.Level4, "Job.Concurrency.Rate"
-	case j.PauseAfterFailures != 0:
-		return raftfsm.Level4, "Job.PauseAfterFailures"
-	case j.Retention.Versions != 0:
-		return raftfsm.Level4, "Job.Retention.Versions"
-	case j.Retry.MaxLost != 0:
-		return raftfsm.Level3, "Job.Retry.MaxLost"
-	case schedule.NeedsLevel3(j.Schedule.specs):
-		return raftfsm.Level3, "Job.Schedule"
-	case j.Webhook != nil && len(j.Webhook.RetryCodes) > 0:
-		return raftfsm.Level3, "Job.Webhook.RetryCodes"
-	case j.RunOnFullDisk:
-		return raftfsm.Level3, "Job.RunOnFullDisk"
-	case len(p.Labels) > 0 || p.EveryNode || p.Sticky:
-		return raftfsm.Level2, "Job.Placement"
-	case j.Concurrency.Key != "":
-		return raftfsm.Level2, "Job.Concurrency"
-	case j.SucceedWithin != 0:
-		return raftfsm.Level2, "Job.SucceedWithin"
-	}
-	return raftfsm.LevelFirst, ""
-}
-
 // awaitJob enables the feature level that a job needs. It refuses a job that a member of the
 // cluster would not understand.
 func (s *Scheduler) awaitJob(ctx context.Context, j *Job) error {
@@ -337,14 +305,14 @@ func (s *Scheduler) agentConfig() agent.Config {
 		Dispatch: dispatch.Config{
 			Grace: o.StuckAfter, MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.around(),
 		},
-		Now: s.now, Propose: s.propose, EnableLevel: s.enableLevel, Verdict: verdict, SweepRestore: s.sweepRestore,
+		Now: s.now, Propose: s.propose, EnableLevel: s.enableLevel, Verdict: verdict, SweepRestore: s.backups.RemoveAborted,
 		OriginName: func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
 			Addr: c.addr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
-			Plan: s.planner.Run, Fenced: func() { s.held.lose(ErrFenced) },
+			Plan: s.planner.Run, Fenced: func() { s.locks.LoseAll(ErrFenced) },
 		}
 	}
 	return cfg
@@ -381,5 +349,92 @@ func (s *Scheduler) enableLevel(ctx context.Context, level uint32, call string) 
 	defer cancel()
 	if below, err := s.node.Below(level); err == nil && len(below) == 0 {
 		_ = s.node.RaiseTo(ctx, level, call+" needs it") // the next call tries again
+	}
+}
+
+// backupConfig connects backups and restores with the scheduler, whose log must be open.
+func (s *Scheduler) backupConfig() backup.Config {
+	o := &s.options
+	cfg := backup.Config{
+		Node: s.node, Name: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, DueTimes: &s.dueTimes,
+		Now: s.now, Incarnation: s.agent.Incarnation, NewID: commandID, Propose: s.propose, Sync: s.Sync, RequireLevel: s.awaitLevel,
+		Translate: translate, Verdict: verdict, ErrConflict: ErrConflict, ErrNoLeader: ErrNoLeader,
+	}
+	if o.Cluster != nil {
+		cfg.ClusterID = o.Cluster.ID
+	}
+	return cfg
+}
+
+// Lock is a named lock that holds in the whole cluster. Without a cluster, it holds in this
+// process. Use it for your program's own work, such as that of a leader; jobs do not need it
+// (see Overlap).
+//
+// The lock is lost when this node's lease expires. Its Context then ends before another node
+// can get the lock.
+type Lock struct {
+	name  string
+	token uint64
+	ctx   context.Context
+	held  *locks.Lock
+}
+
+// Name returns the name of the lock.
+func (l *Lock) Name() string { return l.name }
+
+// FencingToken returns a number that grows with every holder of any lock. A resource that
+// remembers the highest token can refuse a former holder that does not yet know that it lost
+// the lock.
+func (l *Lock) FencingToken() uint64 { return l.token }
+
+// Context returns a context that ends when the lock is released or lost. context.Cause is
+// ErrFenced if it was lost, and ErrClosed if the scheduler was closed.
+func (l *Lock) Context() context.Context { return l.ctx }
+
+// Unlock releases the lock. It returns ErrFenced if the lock was already lost. After another
+// error, the scheduler keeps trying to release it.
+func (l *Lock) Unlock(ctx context.Context) error { return l.held.Unlock(ctx) }
+
+// Lock waits for a lock until ctx ends. Waiting callers get it in no particular order. The name
+// has at most 128 characters: letters, digits, '.', '_', '-' and '/'.
+func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
+	for {
+		freed := s.locks.MayBeFree()
+		l, err := s.TryLock(ctx, name)
+		if err == nil || !errors.Is(err, ErrConflict) && !errors.Is(err, ErrFenced) {
+			return l, err
+		}
+		select {
+		case <-freed:
+		case <-time.After(time.Second): // this node may not learn when the lock is free
+		case <-ctx.Done():
+			return nil, errors.Join(err, ctx.Err())
+		}
+	}
+}
+
+// TryLock takes a lock without waiting for its holder. If the lock is taken, it returns
+// ErrConflict with the name of the node that holds it. A lock is not reentrant: its holder
+// cannot take it again.
+func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	if err := checkID("name", name); err != nil {
+		return nil, err
+	}
+	held, err := s.locks.TryLock(ctx, name)
+	if err != nil {
+		return nil, err
+	}
+	return &Lock{name: name, token: held.Token, ctx: held.Context, held: held}, nil
+}
+
+// locksConfig connects the locks with the scheduler, whose log must be open.
+func (s *Scheduler) locksConfig() locks.Config {
+	return locks.Config{
+		Node: s.node, Name: s.options.Node, InCluster: s.options.Cluster != nil, Logger: s.log,
+		Now: s.now, Incarnation: s.agent.Incarnation, Closed: s.closed, Propose: s.propose, Commit: s.agent.Commit,
+		Verdict: verdict, ErrConflict: ErrConflict, ErrFenced: ErrFenced, ErrUncertain: ErrUncertain,
 	}
 }

@@ -356,7 +356,7 @@ func (s *Scheduler) declarerConfig() declare.Config {
 			}
 			return err == nil, err
 		},
-		Go: s.held.asking.Go, Stopped: func() <-chan struct{} { return s.node.Stopped() },
+		Go: s.locks.Background.Go, Stopped: func() <-chan struct{} { return s.node.Stopped() },
 	}
 }
 

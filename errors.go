@@ -12,6 +12,7 @@ import (
 	"unicode/utf8"
 
 	"github.com/chronos-go/chronos/internal/labels"
+	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -247,3 +248,27 @@ func checkLabels(field string, labels map[string]string) error {
 	}
 	return nil
 }
+
+// scheduleError converts an error of the internal package to a *FieldError for Job.Schedule.
+func scheduleError(err error) error {
+	if err == nil {
+		return nil
+	}
+	out := &FieldError{Field: "Job.Schedule", Reason: err.Error()}
+	if bad := (*schedule.Error)(nil); errors.As(err, &bad) {
+		out.Reason = bad.Message()
+	}
+	if errors.Is(err, schedule.ErrNeverDue) {
+		return neverDueError{out}
+	}
+	return out
+}
+
+// neverDueError is a *FieldError that also matches ErrNeverDue.
+type neverDueError struct{ reason *FieldError }
+
+func (e neverDueError) Error() string { return e.reason.Error() }
+
+func (e neverDueError) Unwrap() error { return e.reason }
+
+func (e neverDueError) Is(target error) bool { return target == ErrNeverDue }

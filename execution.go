@@ -2,10 +2,14 @@ package chronos
 
 import (
 	"context"
+	"iter"
 	"time"
+
+	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -249,20 +253,6 @@ func instant(ns int64) time.Time {
 	return time.Unix(0, ns).UTC()
 }
 
-type actorKey struct{}
-
-// WithActor returns a context that names the person or program on whose behalf calls are made.
-// Versions, pauses, triggers and backfills store the actor, and a handler sees it in
-// Execution.Actor. At most 256 bytes.
-func WithActor(ctx context.Context, actor string) context.Context {
-	return context.WithValue(ctx, actorKey{}, actor)
-}
-
-func actorOf(ctx context.Context) (string, error) {
-	actor, _ := ctx.Value(actorKey{}).(string)
-	return actor, checkText("actor", actor, maxActor)
-}
-
 // Cancel asks an execution to end. A waiting one ends at once. For a running one, the context
 // ends, and the execution is canceled when its handler returns an error. An execution that has
 // ended stays as it is.
@@ -350,4 +340,86 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 		return Execution{}, err
 	}
 	return s.Execution(ctx, id)
+}
+
+// AttemptLog is what an attempt has logged.
+type AttemptLog struct {
+	Attempt int // its number
+	Text    string
+}
+
+// Logs returns what the newest four attempts of an execution have logged through LogHandler, oldest first.
+func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	job, exec, err := splitExecution(id)
+	if err != nil {
+		return nil, err
+	}
+	err = s.view(func(r *store.Reader) error {
+		x, err := r.Execution(job, exec)
+		if err != nil {
+			return err
+		}
+		if x == nil {
+			return noExecution(id)
+		}
+		logs, err := r.Logs(job, exec)
+		for _, a := range logs.GetAttempts() {
+			out = append(out, AttemptLog{Attempt: int(a.Number), Text: string(a.Text)})
+		}
+		return err
+	})
+	return out, err
+}
+
+// Parent is the end of an execution that another one follows.
+type Parent struct {
+	ID              string // of the execution
+	Job             string
+	Status          Status
+	Reason          Reason
+	Error           string // of its last attempt
+	Output          []byte
+	OutputTruncated bool
+	EndedAt         time.Time
+}
+
+// Parents lists the executions that another one follows, oldest first, until retention removes the
+// one that follows. An execution that was skipped with ReasonPaused only counts its parents.
+func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, error] {
+	job, exec, err := splitExecution(id)
+	if err != nil {
+		return func(yield func(Parent, error) bool) { yield(Parent{}, err) }
+	}
+	return func(yield func(Parent, error) bool) {
+		from := uint64(0)
+		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Parent, more bool, err error) {
+			if from == 0 {
+				if x, err := r.Execution(job, exec); err != nil {
+					return nil, false, err
+				} else if x == nil {
+					return nil, false, noExecution(id)
+				}
+			}
+			size := 0
+			err = r.Parents(job, exec, from, func(number uint64, p *store.Parent) (bool, error) {
+				if more = len(items) == ledger.PageSize || size > maxPayload; more {
+					return false, nil
+				}
+				from, size = number+1, size+proto.Size(p)
+				items = append(items, parentFrom(p))
+				return true, nil
+			})
+			return items, more, err
+		})(yield)
+	}
+}
+
+func parentFrom(p *store.Parent) Parent {
+	return Parent{
+		ID: store.JoinID(p.Job, p.Execution), Job: p.Job, Status: statusNames[p.Status], Reason: reasonNames[p.Reason],
+		Error: p.Error, Output: p.Output, OutputTruncated: p.Truncated, EndedAt: instant(p.EndedAt),
+	}
 }

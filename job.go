@@ -2,7 +2,6 @@ package chronos
 
 import (
 	"cmp"
-	"maps"
 	"math"
 	"time"
 
@@ -261,6 +260,43 @@ type Retention struct {
 	Versions int
 }
 
+// Follow makes a job run after other jobs: when their executions succeed, fail or end. Set
+// either Job or Labels. The job may have a Schedule, too.
+//
+// Only executions that ran count. Each of them counts once, and once more each time that it is
+// run again (Redrive). If the job is still busy, or waits for capacity, it runs once for all
+// executions that end meanwhile. Parents lists them. With OverlapAllowAll, it waits for nothing
+// but capacity.
+//
+// While the job is paused it does not run for them, also not later: one record, with
+// ReasonPaused, counts the executions that have ended. In a chain of more than 16 jobs, the
+// next one is skipped with ReasonDepth, so jobs that follow each other in a circle stop.
+type Follow struct {
+	// Job is the ID of the job to follow. It need not exist yet.
+	Job string
+	// Labels selects the jobs to follow: all that have all of these labels when their execution
+	// ends. A job never follows itself.
+	Labels map[string]string
+	// On says how an execution must end. Default FollowSuccess.
+	On Ending
+	// Each makes the job run once for each execution that has ended, one after the other,
+	// oldest first. Default: once for all that ended while the job was busy.
+	Each bool
+}
+
+// Ending is how an execution must end so that another job follows it.
+type Ending string
+
+// The endings.
+const (
+	FollowSuccess Ending = "success" // it succeeded (default)
+	FollowFailure Ending = "failure" // it failed after all retries, timed out or was lost
+	FollowAny     Ending = "any"     // in any way, also canceled
+)
+
+// isZero reports whether the job follows no other one.
+func (f Follow) isZero() bool { return f.Job == "" && len(f.Labels) == 0 }
+
 // checkTarget requires exactly one of Handler and Webhook.
 func (j *Job) checkTarget() error {
 	switch {
@@ -286,7 +322,7 @@ func (j *Job) checkTexts() error {
 func (j *Job) checkPlacement() error {
 	if j.Placement.EveryNode {
 		const each = "excludes %s: each node has executions of its own"
-		switch specs := j.Schedule.specs; {
+		switch specs := j.Schedule.b.Specs(); {
 		case j.Placement.Sticky:
 			return invalid("Job.Placement.EveryNode", "excludes Sticky: there is nothing to choose")
 		case j.MaxRuns != 0:
@@ -393,12 +429,28 @@ func (r Retry) check() error {
 	return nil
 }
 
-// ownLabels returns the labels without OwnerLabel, which does not count against the limits.
-func (j *Job) ownLabels() map[string]string {
-	if _, owned := j.Labels[OwnerLabel]; !owned {
-		return j.Labels
+// checkFollow refuses a Follow that selects no job, or in two ways.
+func (j *Job) checkFollow() error {
+	f := j.Follow
+	if _, ok := code(endingNames, f.On); !ok {
+		return invalid("Job.Follow.On", "%q is not an ending; use FollowSuccess, FollowFailure or FollowAny", f.On)
 	}
-	out := maps.Clone(j.Labels)
-	delete(out, OwnerLabel)
-	return out
+	switch {
+	case f.isZero() && (f.On != "" || f.Each):
+		return invalid("Job.Follow.Job", "or Labels is required with On and Each")
+	case f.isZero():
+		return nil
+	case f.Job != "" && len(f.Labels) > 0:
+		return invalid("Job.Follow.Job", "and Labels exclude each other; set one")
+	case f.Job == j.ID:
+		return invalid("Job.Follow.Job", "is the job itself")
+	case j.Placement.EveryNode:
+		return invalid("Job.Follow", "excludes Placement.EveryNode; call Trigger in the handler of a job that follows")
+	case f.Job != "":
+		return checkID("Job.Follow.Job", f.Job)
+	}
+	if f.Each && Selector(f.Labels).matches(j.Labels) {
+		return invalid("Job.Follow.Each", "excludes Labels that the job has itself: jobs that follow each other would run more and more often")
+	}
+	return checkLabels("Job.Follow.Labels", f.Labels)
 }

@@ -11,6 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/schedulebuilder"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -121,7 +122,7 @@ func TestJobFields(t *testing.T) {
 		if level, _ := job.level(); level != max(field.level, raftfsm.LevelFirst) {
 			t.Errorf("Job.%s asks for feature level %d, want %d: see Job.level", name, level, field.level)
 		}
-		var schedules compiledSchedules
+		var schedules schedulebuilder.Cache
 		before, err := base.simulated(nil, &schedules)
 		if err != nil {
 			t.Fatal(err)

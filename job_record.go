@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/fields"
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/schedulebuilder"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -78,7 +79,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.CatchUpMax = int64(cmp.Or(j.CatchUpMax, catchUpDefault))
 		def.CatchUpWindow = int64(cmp.Or(j.CatchUpWindow, 24*time.Hour))
 	}
-	if specs := j.Schedule.specs; len(specs) == 1 && specs[0].Kind == schedule.KindAfter {
+	if specs := j.Schedule.b.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter {
 		spec := specs[0]
 		def.FixedDelay = int64(spec.Period)
 		if !spec.Until.IsZero() {
@@ -138,13 +139,12 @@ func labelsFrom(labels []*store.Label) map[string]string {
 
 // jobFrom converts a stored definition to a Job, without its secrets.
 func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
-	var sched Schedule
+	var sched schedulebuilder.Builder
 	if specs, err := s.schedules.Specs(def.Schedule); err == nil && def.Schedule != "" && !raftfsm.Retired(def) {
-		sched = newSchedule(nil, specs...)
+		sched = schedulebuilder.New(nil, specs...)
 	} // the planner reports schedules that it cannot parse (NodeStatus.Trouble)
-	sched.owner = id
 	j := Job{
-		ID: id, Schedule: sched, Handler: def.Handler, Payload: def.Payload, Description: def.Description,
+		ID: id, Schedule: Schedule{sched.OfJob(id)}, Handler: def.Handler, Payload: def.Payload, Description: def.Description,
 		Labels: labelsFrom(def.Labels), Overlap: overlapNames[def.Overlap], BufferMax: int(def.BufferMax),
 		Misfire: misfireNames[def.Misfire], CatchUpMax: int(def.CatchUpMax), CatchUpWindow: time.Duration(def.CatchUpWindow),
 		StartDeadline: time.Duration(def.StartDeadline), Delivery: deliveryNames[def.Delivery],
@@ -204,5 +204,68 @@ func (j Job) Diff(other Job) []FieldChange {
 	for _, c := range fields.Diff(j, other, notDefined) {
 		out = append(out, FieldChange{Field: c.Path, Before: c.Before, After: c.After})
 	}
+	return out
+}
+
+// level returns the feature level that a job needs, and the field that needs it.
+func (j *Job) level() (level uint32, field string) {
+	p := j.Placement
+	switch {
+	case j.Overlap == OverlapQueue:
+		return raftfsm.Level4, "Job.Overlap"
+	case j.TriggerOverlap != "":
+		return raftfsm.Level4, "Job.TriggerOverlap"
+	case !j.Follow.isZero():
+		return raftfsm.Level4, "Job.Follow"
+	case j.Concurrency.Rate != 0:
+		return raftfsm.Level4, "Job.Concurrency.Rate"
+	case j.PauseAfterFailures != 0:
+		return raftfsm.Level4, "Job.PauseAfterFailures"
+	case j.Retention.Versions != 0:
+		return raftfsm.Level4, "Job.Retention.Versions"
+	case j.Retry.MaxLost != 0:
+		return raftfsm.Level3, "Job.Retry.MaxLost"
+	case schedule.NeedsLevel3(j.Schedule.b.Specs()):
+		return raftfsm.Level3, "Job.Schedule"
+	case j.Webhook != nil && len(j.Webhook.RetryCodes) > 0:
+		return raftfsm.Level3, "Job.Webhook.RetryCodes"
+	case j.RunOnFullDisk:
+		return raftfsm.Level3, "Job.RunOnFullDisk"
+	case len(p.Labels) > 0 || p.EveryNode || p.Sticky:
+		return raftfsm.Level2, "Job.Placement"
+	case j.Concurrency.Key != "":
+		return raftfsm.Level2, "Job.Concurrency"
+	case j.SucceedWithin != 0:
+		return raftfsm.Level2, "Job.SucceedWithin"
+	}
+	return raftfsm.LevelFirst, ""
+}
+
+var endingNames = map[store.Ending]Ending{
+	store.Ending_ENDING_SUCCESS: FollowSuccess, store.Ending_ENDING_FAILURE: FollowFailure, store.Ending_ENDING_ANY: FollowAny,
+}
+
+func (f Follow) record() *store.Follow {
+	if f.isZero() {
+		return nil
+	}
+	ending, _ := code(endingNames, f.On)
+	return &store.Follow{Job: f.Job, Labels: labelRecords(f.Labels), Ending: ending, Each: f.Each}
+}
+
+func followFrom(f *store.Follow) Follow {
+	if f == nil {
+		return Follow{}
+	}
+	return Follow{Job: f.Job, Labels: labelsFrom(f.Labels), On: endingNames[f.Ending], Each: f.Each}
+}
+
+// ownLabels returns the labels without OwnerLabel, which does not count against the limits.
+func (j *Job) ownLabels() map[string]string {
+	if _, owned := j.Labels[OwnerLabel]; !owned {
+		return j.Labels
+	}
+	out := maps.Clone(j.Labels)
+	delete(out, OwnerLabel)
 	return out
 }

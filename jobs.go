@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -9,6 +10,8 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -341,4 +344,50 @@ func (s *Scheduler) propose(ctx context.Context, c *raftfsm.Command) (*raftfsm.R
 		return nil, err
 	}
 	return results[0], nil
+}
+
+// look reads the current definition and schedule state of a job.
+func (s *Scheduler) look(job string) (out planner.Standing, err error) {
+	err = s.view(func(r *store.Reader) (err error) {
+		out, err = planner.ReadStanding(r, job)
+		return err
+	})
+	return out, err
+}
+
+type actorKey struct{}
+
+// WithActor returns a context that names the person or program on whose behalf calls are made.
+// Versions, pauses, triggers and backfills store the actor, and a handler sees it in
+// Execution.Actor. At most 256 bytes.
+func WithActor(ctx context.Context, actor string) context.Context {
+	return context.WithValue(ctx, actorKey{}, actor)
+}
+
+func actorOf(ctx context.Context) (string, error) {
+	actor, _ := ctx.Value(actorKey{}).(string)
+	return actor, checkText("actor", actor, maxActor)
+}
+
+// view calls fn with the current state.
+func (s *Scheduler) view(fn func(*store.Reader) error) error {
+	return translate(s.node.Store().View(fn))
+}
+
+// commitOne changes one job and returns it as stored. command makes the change from the job's
+// current state, and is called again if the job changes meanwhile. If there is nothing to do,
+// commitOne returns the zero Job.
+func (s *Scheduler) commitOne(ctx context.Context, id string, command func(planner.Standing) (*raftfsm.Command, error)) (stored Job, err error) {
+	err = s.commits.Each(ctx, commit.Changes{
+		Jobs:    1,
+		ID:      func(int) string { return id },
+		Command: func(_ int, old planner.Standing) (*raftfsm.Command, error) { return command(old) },
+		Done: func(_ int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error {
+			if err = cmp.Or(err, verdict(res)); err == nil && cmd != nil {
+				stored = s.stored(cmd, res)
+			}
+			return err
+		},
+	})
+	return stored, err
 }

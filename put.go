@@ -6,6 +6,8 @@ import (
 	"errors"
 	"fmt"
 	"runtime"
+	"slices"
+	"strings"
 	"sync"
 	"time"
 
@@ -224,24 +226,6 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint
 	return cmd, err
 }
 
-// commitOne changes one job and returns it as stored. command makes the change from the job's
-// current state, and is called again if the job changes meanwhile. If there is nothing to do,
-// commitOne returns the zero Job.
-func (s *Scheduler) commitOne(ctx context.Context, id string, command func(planner.Standing) (*raftfsm.Command, error)) (stored Job, err error) {
-	err = s.commits.Each(ctx, commit.Changes{
-		Jobs:    1,
-		ID:      func(int) string { return id },
-		Command: func(_ int, old planner.Standing) (*raftfsm.Command, error) { return command(old) },
-		Done: func(_ int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error {
-			if err = cmp.Or(err, verdict(res)); err == nil && cmd != nil {
-				stored = s.stored(cmd, res)
-			}
-			return err
-		},
-	})
-	return stored, err
-}
-
 // putJob makes the command that puts a valid job in place of what is stored.
 func (s *Scheduler) putJob(ctx context.Context, job *Job, old planner.Standing) (*raftfsm.Command, error) {
 	def, err := job.replacing(old.Job.GetDefinition())
@@ -338,19 +322,10 @@ func (s *Scheduler) jobOver(job Job) Job {
 	return out
 }
 
-// look reads the current definition and schedule state of a job.
-func (s *Scheduler) look(job string) (out planner.Standing, err error) {
-	err = s.view(func(r *store.Reader) (err error) {
-		out, err = planner.ReadStanding(r, job)
-		return err
-	})
-	return out, err
-}
-
 // checkSchedule refuses a schedule that is not valid. It compiles a schedule that many jobs
 // share only once.
 func (s *Scheduler) checkSchedule(job *Job) error {
-	if job.Schedule.err == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.ID, job.Schedule.specs) {
+	if job.Schedule.b.Err() == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.ID, job.Schedule.b.Specs()) {
 		return nil
 	}
 	return job.Schedule.HashKey(job.ID).Err() // has the errors of its constructor and methods
@@ -386,9 +361,9 @@ func (s *Scheduler) checkDue(job *Job) error {
 // notation it uses. It logs a warning if that is only possible. If the same schedule is already
 // stored for the job, it is accepted.
 func (s *Scheduler) reviewSchedule(j *Job) error {
-	warnings, wrong := schedule.Review(j.Schedule.specs)
-	if j.Schedule.zoneWarning != "" {
-		warnings = append(warnings, j.Schedule.zoneWarning)
+	warnings, wrong := schedule.Review(j.Schedule.b.Specs())
+	if j.Schedule.b.ZoneWarning() != "" {
+		warnings = append(warnings, j.Schedule.b.ZoneWarning())
 	}
 	if wrong == nil && len(warnings) == 0 {
 		return nil
@@ -432,4 +407,40 @@ func (s *Scheduler) validate(j *Job) error {
 		}
 	}
 	return nil
+}
+
+// checkCircle refuses a job that would follow itself, through others that name each other by ID.
+// Other circles, and those longer than store.DepthMax, end by themselves when they run. list has
+// the jobs that are put together with this one, because they are not stored yet.
+func (s *Scheduler) checkCircle(j *Job, list map[string]*Job) error {
+	chain := []string{j.ID}
+	for next := j.Follow.Job; next != "" && len(chain) <= store.DepthMax; {
+		chain = append(chain, next)
+		if next == j.ID {
+			return invalid("Job.Follow.Job", "makes the jobs follow each other in a circle: %s", strings.Join(chain, " follows "))
+		}
+		if other := list[next]; other != nil {
+			next = other.Follow.Job
+			continue
+		}
+		old, err := s.look(next)
+		if err != nil {
+			return err
+		}
+		next = old.Job.GetDefinition().GetFollow().GetJob()
+	}
+	return nil
+}
+
+// byID maps the IDs of jobs that are put together to these jobs, for checkCircle. It returns nil
+// if none of them follows another job by ID, because then there is no circle to find.
+func byID(jobs []Job) map[string]*Job {
+	if !slices.ContainsFunc(jobs, func(j Job) bool { return j.Follow.Job != "" }) {
+		return nil
+	}
+	out := make(map[string]*Job, len(jobs))
+	for i := range jobs {
+		out[jobs[i].ID] = &jobs[i]
+	}
+	return out
 }

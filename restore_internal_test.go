@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"bytes"
 	"errors"
 	"strings"
 	"testing"
@@ -14,17 +15,21 @@ func TestRestoreAfterAnotherNodesJobs(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer s.Close()
-	if _, err := s.Put(t.Context(), Job{ID: "a", Handler: "a"}); err != nil {
+	var saved bytes.Buffer
+	if err := s.Backup(t.Context(), &saved); err != nil {
 		t.Fatal(err)
 	}
-	scratch, err := s.openScratch()
-	if err != nil {
-		t.Fatal(err)
-	}
-	defer scratch.Close()
-	if err := s.load(t.Context(), scratch, 1); !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "new directories") {
+	putFirst := readerFunc(func(p []byte) (int, error) {
+		if _, err := s.Put(t.Context(), Job{ID: "a", Handler: "a"}); err != nil {
+			return 0, err
+		}
+		return saved.Read(p)
+	})
+	if err := s.Restore(t.Context(), putFirst); !errors.Is(err, ErrConflict) || !strings.Contains(err.Error(), "start again, with new directories") {
 		t.Errorf("loading a backup next to a job: %v", err)
-	} else {
-		t.Log(err)
 	}
 }
+
+type readerFunc func([]byte) (int, error)
+
+func (f readerFunc) Read(p []byte) (int, error) { return f(p) }

@@ -1,15 +1,14 @@
 package chronos
 
 import (
-	"cmp"
-	"errors"
 	"fmt"
 	"iter"
-	"sync"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/localzone"
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/schedulebuilder"
 )
 
 // Schedule is the set of times at which a job is due. It is a value: its methods return changed
@@ -19,28 +18,7 @@ import (
 // Schedules can be combined. [Union] joins them, Except and ExceptDays exclude times, From and
 // Until limit them, and OnBusinessDays moves them. A method of a union applies to each of its
 // schedules. docs/schedules.md has the rules and the grammar of expressions.
-type Schedule struct {
-	specs       []schedule.Spec // their union is the schedule; the zero Schedule has none
-	err         error           // the first error of a constructor or method
-	owner       string          // ID of the stored job that it was read from; H hashes it
-	zoned       uint64          // one bit for each of specs whose zone was set by its text or by In
-	zoneWarning string          // why Put warns that In has replaced the zone of the text; "": it has not
-	memo        *compiled       // the compiled specs
-}
-
-// compiled caches the compiled form and the text of a Schedule. All copies of a value share it.
-type compiled struct {
-	once  sync.Once
-	sched *schedule.Schedule
-	err   error
-
-	written sync.Once
-	text    string
-}
-
-func newSchedule(err error, specs ...schedule.Spec) Schedule {
-	return Schedule{specs: specs, err: err, memo: new(compiled)}
-}
+type Schedule struct{ b schedulebuilder.Builder }
 
 // Cron is due when a cron expression matches, in UTC unless In sets another time zone. An
 // expression has 5 fields (minute hour day-of-month month day-of-week), 6 (seconds first) or 7
@@ -58,97 +36,63 @@ func newSchedule(err error, specs ...schedule.Spec) Schedule {
 //
 // Cron also accepts the complete text form, so that schedules from a configuration file need no
 // other function: "@every 90s", "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; except=12-25".
-func Cron(expr string) Schedule {
-	specs, err := schedule.Parse(expr)
-	if err != nil {
-		specs = []schedule.Spec{{Expr: expr}}
-	}
-	s := newSchedule(err, specs...)
-	s.zoned = schedule.Zoned(expr, specs)
-	return s
-}
+func Cron(expr string) Schedule { return Schedule{schedulebuilder.Cron(expr)} }
 
 // Every is due every d, at least 1 ms. Its due times are aligned to an anchor,
 // 1970-01-01T00:00:00Z unless Anchor sets another one. So they are the same on every node and
 // after every restart. Every counts elapsed time and ignores daylight saving.
 func Every(d time.Duration) Schedule {
-	return newSchedule(nil, schedule.Spec{Kind: schedule.KindEvery, Period: d})
+	return Schedule{schedulebuilder.New(nil, schedule.Spec{Kind: schedule.KindEvery, Period: d})}
 }
 
 // After is due d after the committed end of the job's last execution. It is first due d after
 // the job was put.
 func After(d time.Duration) Schedule {
-	return newSchedule(nil, schedule.Spec{Kind: schedule.KindAfter, Period: d})
+	return Schedule{schedulebuilder.New(nil, schedule.Spec{Kind: schedule.KindAfter, Period: d})}
 }
 
 // At is due once. Put describes what happens if that time has passed.
 func At(t time.Time) Schedule {
-	return newSchedule(nil, schedule.Spec{Kind: schedule.KindAt, Anchor: t})
+	return Schedule{schedulebuilder.New(nil, schedule.Spec{Kind: schedule.KindAt, Anchor: t})}
 }
 
 // Union is due whenever one of the schedules is, and only once if several are due at the same
 // time. It takes at most 64 schedules, none of them After. The jitter is that of the first due
 // schedule that has some.
 func Union(schedules ...Schedule) Schedule {
-	var specs []schedule.Spec
-	var err error
-	var zoned uint64
-	zoneWarning := ""
-	for _, s := range schedules {
-		zoned |= s.zoned << len(specs)
-		specs = append(specs, s.specs...)
-		if err == nil {
-			err = s.err
-		}
-		zoneWarning = cmp.Or(zoneWarning, s.zoneWarning)
+	parts := make([]schedulebuilder.Builder, len(schedules))
+	for i, s := range schedules {
+		parts[i] = s.b
 	}
-	if err == nil && len(specs) == 0 {
-		err = &schedule.Error{Field: "union", Reason: "has no schedules", Hint: "join 1 to 64", Pos: -1}
-	}
-	out := newSchedule(err, specs...)
-	out.zoned, out.zoneWarning = zoned, zoneWarning
-	return out
+	return Schedule{schedulebuilder.Union(parts...)}
 }
 
 // ParseSchedule reads the text form that String writes.
 func ParseSchedule(text string) (Schedule, error) {
-	s, err := parseSchedule(text)
-	if err != nil {
-		return Schedule{}, err
-	}
-	return s, s.Err()
-}
-
-// parseSchedule is ParseSchedule without the check whether the schedule can be due.
-func parseSchedule(text string) (Schedule, error) {
-	if text == "" {
-		return Schedule{}, nil
-	}
-	specs, err := schedule.Parse(text)
+	b, err := schedulebuilder.Parse(text)
 	if err != nil {
 		return Schedule{}, scheduleError(err)
 	}
-	s := newSchedule(nil, specs...)
-	s.zoned = schedule.Zoned(text, specs)
-	return s, nil
+	s := Schedule{b}
+	return s, s.Err()
 }
 
 // IsZero reports whether the schedule is the zero Schedule, which has no due times.
-func (s Schedule) IsZero() bool { return s.memo == nil }
+func (s Schedule) IsZero() bool { return s.b.IsZero() }
 
 // Err returns what is wrong with the schedule, nil if it is valid. A schedule that can never be
 // due is an error. For a new job, Put and Check also refuse expressions that mean something
 // else to the scheduler whose notation they use.
 func (s Schedule) Err() error {
-	_, err := s.compile()
-	return err
+	_, err := s.b.Compile()
+	return scheduleError(err)
 }
 
 // Next returns the first due time after t, in UTC. It returns false if there is none, or if the
 // schedule is not valid. For After, it returns t plus the delay. The first call compiles the
 // schedule; later calls do not allocate.
 func (s Schedule) Next(t time.Time) (time.Time, bool) {
-	c, err := s.compile()
+	c, err := s.b.Compile()
 	if err != nil || c == nil {
 		return time.Time{}, false
 	}
@@ -159,7 +103,7 @@ func (s Schedule) Next(t time.Time) (time.Time, bool) {
 // schedule is not valid. It also does so for After, whose due times depend on when executions
 // end.
 func (s Schedule) Prev(t time.Time) (time.Time, bool) {
-	c, err := s.compile()
+	c, err := s.b.Compile()
 	if err != nil || c == nil {
 		return time.Time{}, false
 	}
@@ -190,7 +134,7 @@ func (s Schedule) Between(from, to time.Time) iter.Seq[time.Time] {
 // Describe says in words when the schedule is due: "At 09:00, Monday to Friday, Europe/Berlin".
 // It returns "" for a schedule that is not valid.
 func (s Schedule) Describe() string {
-	c, err := s.compile()
+	c, err := s.b.Compile()
 	if err != nil || c == nil {
 		return ""
 	}
@@ -199,19 +143,13 @@ func (s Schedule) Describe() string {
 
 // String returns the text form, which ParseSchedule reads: for example "CRON_TZ=Europe/Berlin 0
 // 9 * * MON-FRI" or "@every 1m30s; jitter=10s".
-func (s Schedule) String() string {
-	if s.memo == nil {
-		return schedule.Format(s.specs)
-	}
-	s.memo.written.Do(func() { s.memo.text = schedule.Format(s.specs) })
-	return s.memo.text
-}
+func (s Schedule) String() string { return s.b.String() }
 
 // MarshalText implements encoding.TextMarshaler. It fails if a constructor or method had an
 // error, because the text would then not express the intended schedule.
 func (s Schedule) MarshalText() ([]byte, error) {
-	if s.err != nil {
-		return nil, scheduleError(s.err)
+	if err := s.b.Err(); err != nil {
+		return nil, scheduleError(err)
 	}
 	return []byte(s.String()), nil
 }
@@ -226,49 +164,6 @@ func (s *Schedule) UnmarshalText(text []byte) error {
 	return nil
 }
 
-// compile returns the compiled schedule. For the zero Schedule it returns nil without an error.
-func (s Schedule) compile() (*schedule.Schedule, error) {
-	if s.memo == nil {
-		return nil, nil
-	}
-	s.memo.once.Do(func() {
-		if s.memo.err = scheduleError(s.err); s.err != nil {
-			return
-		}
-		specs := s.specs
-		if s.owner != "" {
-			specs = schedule.For(s.owner, specs)
-		}
-		c, err := schedule.Compile(specs...)
-		s.memo.sched, s.memo.err = c, scheduleError(err)
-	})
-	return s.memo.sched, s.memo.err
-}
-
-// scheduleError converts an error of the internal package to a *FieldError for Job.Schedule.
-func scheduleError(err error) error {
-	if err == nil {
-		return nil
-	}
-	out := &FieldError{Field: "Job.Schedule", Reason: err.Error()}
-	if bad := (*schedule.Error)(nil); errors.As(err, &bad) {
-		out.Reason = bad.Message()
-	}
-	if errors.Is(err, schedule.ErrNeverDue) {
-		return neverDueError{out}
-	}
-	return out
-}
-
-// neverDueError is a *FieldError that also matches ErrNeverDue.
-type neverDueError struct{ reason *FieldError }
-
-func (e neverDueError) Error() string { return e.reason.Error() }
-
-func (e neverDueError) Unwrap() error { return e.reason }
-
-func (e neverDueError) Is(target error) bool { return target == ErrNeverDue }
-
 // LocalZone returns the time zone of this machine by its IANA name, such as "Europe/Berlin". A
 // Schedule needs the name, because time.Local differs between machines. Use LocalZone for
 // schedules that come from cron or from another scheduler that runs on local time.
@@ -282,4 +177,198 @@ func LocalZone() (*time.Location, error) {
 		return nil, fmt.Errorf("chronos: %w", err)
 	}
 	return zone, nil
+}
+
+// In sets the time zone of a cron schedule, and of the days that ExceptDays excludes. Pass the
+// result of time.LoadLocation for an IANA name such as "Europe/Berlin". In replaces a time zone
+// that the text names; for texts that others write, use DefaultZone.
+//
+// In refuses time.Local, because it differs between machines (LocalZone finds its name). It
+// also refuses nil and the results of time.FixedZone. For a fixed offset, use a name such as
+// "Etc/GMT-2", which is UTC+2.
+func (s Schedule) In(loc *time.Location) Schedule { return Schedule{s.b.In(loc)} }
+
+// DefaultZone is In for schedules whose text names no time zone. A zone in the text (CRON_TZ=)
+// stays. Use it for texts that users write.
+func (s Schedule) DefaultZone(loc *time.Location) Schedule { return Schedule{s.b.DefaultZone(loc)} }
+
+// From keeps only due times that are not before t. It does not move them: for an interval that
+// begins at t, use StartingAt.
+func (s Schedule) From(t time.Time) Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.From, spec.FirstDay = t, "" })
+}
+
+// FromDay keeps only due times on or after a day ("2026-12-01", in the schedule's time zone).
+func (s Schedule) FromDay(day string) Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.From, spec.FirstDay = time.Time{}, day })
+}
+
+// Until keeps only due times that are not after t. For the whole of a last day, use UntilDay:
+// Until with midnight of 31 December excludes the rest of that day.
+func (s Schedule) Until(t time.Time) Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Until, spec.LastDay = t, "" })
+}
+
+// UntilDay keeps only due times on or before a day ("2026-12-31", in the schedule's time zone).
+func (s Schedule) UntilDay(day string) Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Until, spec.LastDay = time.Time{}, day })
+}
+
+// StartingAt makes Every due first at t, and then after every period.
+func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.b.StartingAt(t)} }
+
+// Anchor sets the time to which the due times of Every are aligned.
+func (s Schedule) Anchor(t time.Time) Schedule { return Schedule{s.b.Anchor(t)} }
+
+// Jitter delays each start by a part of d, at most 24 hours. The delay is different for each
+// job and due time, but does not change. It never reaches the next due time. The ledger keeps
+// the original due time.
+func (s Schedule) Jitter(d time.Duration) Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Jitter = d })
+}
+
+// SkipGap excludes fixed times that fall into a daylight-saving gap. By default, they run once
+// after the gap.
+func (s Schedule) SkipGap() Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Gap = schedule.GapSkip })
+}
+
+// RepeatFirst runs only in the first pass of an hour that daylight saving repeats. It is the
+// default for fixed times.
+func (s Schedule) RepeatFirst() Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Repeat = schedule.RepeatFirst })
+}
+
+// RepeatBoth runs in both passes of an hour that daylight saving repeats. It is the default for
+// an expression whose minute or hour field starts with "*", "?" or "H/".
+func (s Schedule) RepeatBoth() Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Repeat = schedule.RepeatBoth })
+}
+
+// RepeatLast runs only in the second pass of an hour that daylight saving repeats.
+func (s Schedule) RepeatLast() Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Repeat = schedule.RepeatLast })
+}
+
+// MatchBothDays makes a day match only if both day-of-month and day-of-week do. By default, one
+// of them is enough when both are restricted.
+func (s Schedule) MatchBothDays() Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.AndDays = true })
+}
+
+// Unit is what EveryNth counts.
+type Unit string
+
+// The units. A week begins on Monday.
+const (
+	Days   Unit = "days"
+	Weeks  Unit = "weeks"
+	Months Unit = "months"
+)
+
+// EveryNth makes a cron schedule due only in every n-th day, week or month of the calendar, in
+// its time zone. It counts from the day, week or month that contains the date first, and is
+// never due before that date. Every other Tuesday at 06:00 in Berlin is
+//
+//	Cron("0 6 * * TUE").In(berlin).EveryNth(2, Weeks, "2027-01-05")
+func (s Schedule) EveryNth(n int, unit Unit, first string) Schedule {
+	code, ok := schedule.UnitNamed(string(unit))
+	if !ok {
+		return s.withError("every", fmt.Sprintf("%.40q cannot be counted", string(unit)), "use the constants Days, Weeks and Months")
+	}
+	return s.with(func(spec *schedule.Spec) { spec.Cycle = schedule.Cycle{N: n, Unit: code, First: first} })
+}
+
+// OrLastDay makes a cron schedule due on the last day of months that are too short for the day
+// in the expression. For example, Cron("0 9 30 * *").OrLastDay() is due on 28 or 29 February.
+func (s Schedule) OrLastDay() Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Short = schedule.ShortLast })
+}
+
+// Window makes Every due only during a part of each day. It is due when the window opens
+// ("11:00", in the schedule's time zone), and then after every period until the window closes.
+// If it closes at an earlier time of day than it opens, it ends on the next day. ExceptDays
+// excludes the days on which it would open:
+//
+//	Every(45*time.Minute).In(berlin).Window("11:00", "02:00").ExceptDays("SAT..SUN")
+func (s Schedule) Window(opens, closes string) Schedule {
+	return s.with(func(spec *schedule.Spec) { spec.Window = opens + ".." + closes })
+}
+
+// BusinessDay makes a cron schedule due on the n-th business day of each month. A negative n
+// counts from the end: -1 is the last one. The expression sets the time and the months, and
+// must have * for the days. Holidays are written as for OnBusinessDays.
+func (s Schedule) BusinessDay(n int, holidays ...string) Schedule {
+	if n == 0 {
+		s = s.withError("business-day", "0 is none", "use 1 for the first business day of the month, and -1 for the last")
+	}
+	return s.with(func(spec *schedule.Spec) { spec.BusinessDay, spec.Holidays = n, strings.Join(holidays, ",") })
+}
+
+// ExceptDays excludes the due times of a cron schedule, or of Every, on the given days, in the
+// schedule's time zone. It adds to the days that are already excluded. A day can be
+//
+//   - a date: "2026-12-24"
+//   - a date in every year, month first: "12-25"
+//   - a day of the week: "SAT"
+//   - a range of one of these: "2026-12-24..2027-01-02", "12-24..01-02", "FRI..SUN"
+func (s Schedule) ExceptDays(days ...string) Schedule { return Schedule{s.b.ExceptDays(days...)} }
+
+// Except excludes the times of a cron schedule that another one matches on the wall clock.
+// Every ten minutes, but not from 2 to 4, is
+//
+//	Cron("*/10 * * * *").Except(Cron("* 2-3 * * *"))
+//
+// The other schedule is a cron expression, or a union of several, in the same time zone and
+// without options except MatchBothDays. Up to six expressions can be excluded. One without a
+// seconds field excludes whole minutes.
+//
+// Daylight saving is applied afterwards: an excluded time is due in neither pass of a repeated
+// hour. In a union, every member must be a cron schedule and must keep at least one due time.
+func (s Schedule) Except(other Schedule) Schedule { return Schedule{s.b.Except(other.b)} }
+
+// Roll is what OnBusinessDays does with a due time that is not on a business day. Following,
+// preceding and modified following are business day conventions of ISDA. Modified preceding and
+// nearest are those of QuantLib.
+type Roll string
+
+// The conventions. They keep the time of day.
+const (
+	RollFollowing         Roll = "following"          // to the next business day
+	RollPreceding         Roll = "preceding"          // to the one before
+	RollModifiedFollowing Roll = "modified-following" // to the next one in the same month, else to the one before
+	RollModifiedPreceding Roll = "modified-preceding" // to the one before in the same month, else to the next one
+	RollNearest           Roll = "nearest"            // to the nearer one, to the next one if both are as near
+)
+
+// OnBusinessDays moves the due times of a cron schedule from holidays and weekends to a
+// business day. Due times that then coincide become one. Holidays are written like the days of
+// ExceptDays.
+//
+// The weekend is Saturday and Sunday, unless holidays contains days of the week ("FRI..SAT").
+// In that case only the listed days are not business days. A second call replaces the first.
+// Days that ExceptDays excludes are excluded after the move.
+func (s Schedule) OnBusinessDays(roll Roll, holidays ...string) Schedule {
+	code, ok := schedule.RollNamed(string(roll))
+	if !ok {
+		s = s.withError("roll", fmt.Sprintf("%.40q is not a business day convention", string(roll)), "use following, preceding, modified-following, modified-preceding or nearest: the constants of type Roll")
+	}
+	return s.with(func(spec *schedule.Spec) { spec.Roll, spec.Holidays = code, strings.Join(holidays, ",") })
+}
+
+// HashKey sets the text from which H in a cron expression gets its value (seed= in the text
+// form). By default, Put uses the ID of the job, and so does a schedule that was read from the
+// scheduler. To preview any other schedule with H, call HashKey first: otherwise H is derived
+// from an empty ID.
+func (s Schedule) HashKey(id string) Schedule { return Schedule{s.b.HashKey(id)} }
+
+// For is the older name of HashKey.
+func (s Schedule) For(id string) Schedule { return s.HashKey(id) }
+
+// with returns a copy in which change was applied to each schedule of the union.
+func (s Schedule) with(change func(*schedule.Spec)) Schedule { return Schedule{s.b.With(change)} }
+
+// withError returns a copy that has an error, unless it already has one.
+func (s Schedule) withError(field, reason, hint string) Schedule {
+	return Schedule{s.b.WithError(field, reason, hint)}
 }

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/schedulebuilder"
 	"github.com/chronos-go/chronos/internal/simulate"
 )
 
@@ -128,7 +128,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 	var errs []error
 	valid := make([]simulate.Job, 0, len(jobs))
 	checked := make([]*Job, 0, len(jobs)) // the same ones
-	var schedules compiledSchedules
+	var schedules schedulebuilder.Cache
 	known := durations(past)
 	seen := map[string]bool{}
 	for i := range jobs {
@@ -150,13 +150,13 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 
 // simulated returns what a simulation needs to know about a job. It does not check the rest: a
 // stored job does not show its secrets, and a planned one may not have a handler yet.
-func (j *Job) simulated(known []time.Duration, schedules *compiledSchedules) (simulate.Job, error) {
+func (j *Job) simulated(known []time.Duration, schedules *schedulebuilder.Cache) (simulate.Job, error) {
 	if err := checkID("Job.ID", j.ID); err != nil {
 		return simulate.Job{}, err
 	}
-	sched, err := schedules.get(j.Schedule.HashKey(j.ID))
+	sched, err := schedules.Get(j.Schedule.b.HashKey(j.ID))
 	if err != nil {
-		return simulate.Job{}, err
+		return simulate.Job{}, scheduleError(err)
 	}
 	for _, check := range []func() error{j.checkPlacement, j.checkFollow, j.checkConcurrency, j.checkPolicies, j.checkNumbers, j.Retry.check} {
 		if err := check(); err != nil {
@@ -174,38 +174,6 @@ func (j *Job) simulated(known []time.Duration, schedules *compiledSchedules) (si
 		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
 		Typical: percentile(known, 50), Slow: percentile(known, 95), Samples: len(known),
 	}, nil
-}
-
-// compiledSchedules compiles each schedule once, because many jobs have the same, and loads each time
-// zone once.
-type compiledSchedules struct {
-	compiler schedule.Compiler
-	known    map[schedule.Spec]*schedule.Schedule
-}
-
-func (c *compiledSchedules) get(s Schedule) (*schedule.Schedule, error) {
-	if len(s.specs) == 0 || s.err != nil {
-		return s.compile()
-	}
-	specs := s.specs
-	if s.owner != "" {
-		specs = schedule.For(s.owner, specs)
-	}
-	shared := len(specs) == 1 && specs[0].Seed == ""
-	if known := c.known[specs[0]]; shared && known != nil {
-		return known, nil
-	}
-	out, err := c.compiler.Compile(specs...)
-	if err != nil {
-		return nil, scheduleError(err)
-	}
-	if shared {
-		if c.known == nil {
-			c.known = map[schedule.Spec]*schedule.Schedule{}
-		}
-		c.known[specs[0]] = out
-	}
-	return out, nil
 }
 
 // links returns which jobs follow each other, by their positions. Those that wait for failures do
@@ -304,4 +272,21 @@ func percentile(sorted []time.Duration, p int) time.Duration {
 		return 0
 	}
 	return sorted[(len(sorted)*p+99)/100-1]
+}
+
+// text describes what the job follows, "" if it follows nothing.
+func (f Follow) text() string {
+	var out string
+	switch {
+	case f.isZero():
+		return ""
+	case f.Job != "":
+		out = fmt.Sprintf("job %q", f.Job)
+	default:
+		out = fmt.Sprintf("jobs with the labels %v", f.Labels)
+	}
+	if out += fmt.Sprintf(" (%s)", cmp.Or(f.On, FollowSuccess)); f.Each {
+		out += ", one by one"
+	}
+	return out
 }

@@ -2,12 +2,15 @@ package chronos
 
 import (
 	"cmp"
+	"context"
+	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
 	"maps"
 	"slices"
 	"strings"
+	"time"
 	"unicode/utf8"
 
 	"github.com/chronos-go/chronos/dispatch"
@@ -268,4 +271,69 @@ func (w *Webhook) keepsSecrets() bool {
 		}
 	}
 	return false
+}
+
+// parentsBody is what a webhook without a payload sends when its job follows others.
+type parentsBody struct {
+	Total   int               `json:"total"`
+	Parents []json.RawMessage `json:"parents"`
+}
+
+type parentBody struct {
+	ID              string    `json:"id"`
+	Job             string    `json:"job"`
+	Status          Status    `json:"status"`
+	Reason          Reason    `json:"reason,omitempty"`
+	Error           string    `json:"error,omitempty"`
+	Output          string    `json:"output,omitempty"`
+	OutputTruncated bool      `json:"output_truncated,omitempty"`
+	EndedAt         time.Time `json:"ended_at"`
+}
+
+// parentOutputMax limits the output of each parent in a webhook's body, so that one does not take
+// the place of many others.
+const parentOutputMax = 4 << 10
+
+// parentsPayload returns the body of a webhook that follows others: as many parents as fit into a
+// payload, oldest first, and how many there are.
+func (s *Scheduler) parentsPayload(ctx context.Context, id string, total int) ([]byte, error) {
+	body, size := parentsBody{Total: total, Parents: []json.RawMessage{}}, 0
+	for p, err := range s.Parents(ctx, id) {
+		if err != nil {
+			return nil, fmt.Errorf("cannot read the executions that %s follows: %w", id, err)
+		}
+		one := parentBody{ID: p.ID, Job: p.Job, Status: p.Status, Reason: p.Reason, Error: p.Error, OutputTruncated: p.OutputTruncated, EndedAt: p.EndedAt}
+		if one.Output = outputText(p.Output); len(one.Output) < len(p.Output) {
+			one.OutputTruncated = true
+		}
+		text, err := json.Marshal(one)
+		if err != nil {
+			return nil, err
+		}
+		if size += len(text) + 1; size > maxPayload-100 { // the rest is for total and brackets
+			break
+		}
+		body.Parents = append(body.Parents, text)
+	}
+	return json.Marshal(body)
+}
+
+// outputText returns the output of a parent as text, at most parentOutputMax bytes. An output that
+// is not text is left out.
+func outputText(output []byte) string {
+	if len(output) > parentOutputMax {
+		output = output[:parentOutputMax]
+		for i := 1; i < utf8.UTFMax; i++ { // the last character may be incomplete
+			if last := output[len(output)-i:]; utf8.RuneStart(last[0]) {
+				if !utf8.FullRune(last) {
+					output = output[:len(output)-i]
+				}
+				break
+			}
+		}
+	}
+	if !utf8.Valid(output) {
+		return ""
+	}
+	return string(output)
 }

@@ -1,0 +1,83 @@
+package agent
+
+import (
+	"context"
+	"sync"
+	"time"
+)
+
+// A process that is asked to stop has ten seconds before docker kills it. By default 7 s of
+// them are for the handlers (Options.DrainTimeout), and one is for committing their results.
+// Close takes what is left.
+const (
+	// stopMax limits a whole stop: the drain and Close.
+	stopMax = 9800 * time.Millisecond
+	// closeMax limits a Close that is not part of a stop, or whose stop has used up its time.
+	// closeMin is how much of stopMax must be left for Close to respect it.
+	closeMax = 10 * time.Second
+	closeMin = time.Second
+	// sameStop is how long after the beginning of a stop a call of Close still belongs to it.
+	// Many programs run Run in a goroutine and call Close on the same signal, or when their
+	// servers are down. Such a call must not interrupt a drain without limit. A later call
+	// does.
+	sameStop = 10 * time.Second
+)
+
+// StopTimer shares the time of a stop between the drain of a Run and Close. The zero StopTimer is
+// that of a scheduler that has not run.
+type StopTimer struct {
+	mu          sync.Mutex
+	began       time.Time          // zero until the drain begins
+	closeCalled bool               // during the current Run
+	forced      context.Context    // ends when handlers get no more time, whatever DrainTimeout says
+	force       context.CancelFunc // nil unless Run is running
+}
+
+// BeginRun forgets the stop of the previous Run.
+func (t *StopTimer) BeginRun() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.began, t.closeCalled = time.Time{}, false
+	t.forced, t.force = context.WithCancel(context.Background())
+}
+
+// BeginDrain notes that the stop begins now, and returns the arguments for Agent.Drain.
+func (t *StopTimer) BeginDrain() (forced context.Context, began time.Time) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.began = time.Now()
+	return t.forced, t.began
+}
+
+// EndRun notes that Run returns. The time of its stop still counts for Close.
+func (t *StopTimer) EndRun() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.force()
+	t.force = nil
+}
+
+// NoteClose notes a call of Close, for a drain that has no limit. A second call interrupts the
+// drain. So does a first call that comes too late to be part of the stop.
+func (t *StopTimer) NoteClose() {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if t.force == nil {
+		return
+	}
+	late := !t.began.IsZero() && time.Since(t.began) > sameStop
+	if t.closeCalled || late {
+		t.force()
+	}
+	t.closeCalled = true
+}
+
+// CloseTimeout returns how long Close may take to close the files.
+func (t *StopTimer) CloseTimeout() time.Duration {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if left := stopMax - time.Since(t.began); left >= closeMin {
+		return min(left, closeMax)
+	}
+	return closeMax
+}

@@ -1,0 +1,296 @@
+// Package schedulebuilder is the inside of chronos.Schedule. It collects what constructors and
+// methods say, keeps the first error, and compiles the result once.
+package schedulebuilder
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+)
+
+// Builder is a schedule while it is put together. It is a value: its methods return changed copies.
+type Builder struct {
+	specs       []schedule.Spec // their union is the schedule; the zero Builder has none
+	err         error           // the first error of a constructor or method
+	owner       string          // ID of the stored job that it was read from; H hashes it
+	zoned       uint64          // one bit for each of specs whose zone was set by its text or by In
+	zoneWarning string          // why Put warns that In has replaced the zone of the text; "": it has not
+	memo        *compiled       // the compiled specs
+}
+
+// compiled caches the compiled form and the text of a Builder. All copies of a value share it.
+type compiled struct {
+	once  sync.Once
+	sched *schedule.Schedule
+	err   error
+
+	written sync.Once
+	text    string
+}
+
+// New returns the union of specs. err is what went wrong in making them, or nil.
+func New(err error, specs ...schedule.Spec) Builder {
+	return Builder{specs: specs, err: err, memo: new(compiled)}
+}
+
+// Parse reads the text form. It does not check whether the schedule can be due.
+func Parse(text string) (Builder, error) {
+	if text == "" {
+		return Builder{}, nil
+	}
+	specs, err := schedule.Parse(text)
+	if err != nil {
+		return Builder{}, err
+	}
+	b := New(nil, specs...)
+	b.zoned = schedule.Zoned(text, specs)
+	return b, nil
+}
+
+// With returns a copy in which change was applied to each schedule of the union.
+func (b Builder) With(change func(*schedule.Spec)) Builder {
+	if b.IsZero() {
+		return b
+	}
+	specs := slices.Clone(b.specs)
+	for i := range specs {
+		change(&specs[i])
+	}
+	return b.withSpecs(specs)
+}
+
+// withSpecs returns a copy with other specs, to be compiled again.
+func (b Builder) withSpecs(specs []schedule.Spec) Builder {
+	b.specs, b.memo = specs, new(compiled)
+	return b
+}
+
+// WithError returns a copy that has an error, unless it already has one.
+func (b Builder) WithError(field, reason, hint string) Builder {
+	if b.err != nil || b.IsZero() {
+		return b
+	}
+	b.err = &schedule.Error{Field: field, Reason: reason, Hint: hint, Pos: -1}
+	return b.withSpecs(b.specs)
+}
+
+// checkZone refuses locations that other machines could not load by name.
+func (b Builder) checkZone(loc *time.Location) Builder {
+	switch {
+	case loc == nil:
+		return b.WithError("zone", "is nil", "look at the error of time.LoadLocation")
+	case schedule.Fixed(loc):
+		return b.WithError("zone", fmt.Sprintf("%q has a fixed offset and is not known by that name", loc), `load an IANA zone: "Etc/GMT-2" is UTC+2`)
+	}
+	return b
+}
+
+// Compile returns the compiled schedule. For the zero Builder it returns nil without an error.
+func (b Builder) Compile() (*schedule.Schedule, error) {
+	if b.memo == nil {
+		return nil, nil
+	}
+	b.memo.once.Do(func() {
+		if b.memo.err = b.err; b.err != nil {
+			return
+		}
+		specs := b.specs
+		if b.owner != "" {
+			specs = schedule.For(b.owner, specs)
+		}
+		b.memo.sched, b.memo.err = schedule.Compile(specs...)
+	})
+	return b.memo.sched, b.memo.err
+}
+
+func joined(list, more, sep string) string {
+	if list == "" {
+		return more
+	}
+	return list + sep + more
+}
+
+// Cron parses a text. If it is not valid, the result has the error.
+func Cron(expr string) Builder {
+	specs, err := schedule.Parse(expr)
+	if err != nil {
+		specs = []schedule.Spec{{Expr: expr}}
+	}
+	b := New(err, specs...)
+	b.zoned = schedule.Zoned(expr, specs)
+	return b
+}
+
+// Union joins schedules, and keeps the first error among them.
+func Union(schedules ...Builder) Builder {
+	var specs []schedule.Spec
+	var err error
+	var zoned uint64
+	zoneWarning := ""
+	for _, b := range schedules {
+		zoned |= b.zoned << len(specs)
+		specs = append(specs, b.specs...)
+		if err == nil {
+			err = b.err
+		}
+		zoneWarning = cmp.Or(zoneWarning, b.zoneWarning)
+	}
+	if err == nil && len(specs) == 0 {
+		err = &schedule.Error{Field: "union", Reason: "has no schedules", Hint: "join 1 to 64", Pos: -1}
+	}
+	out := New(err, specs...)
+	out.zoned, out.zoneWarning = zoned, zoneWarning
+	return out
+}
+
+// String returns the text form.
+func (b Builder) String() string {
+	if b.memo == nil {
+		return schedule.Format(b.specs)
+	}
+	b.memo.written.Do(func() { b.memo.text = schedule.Format(b.specs) })
+	return b.memo.text
+}
+
+// In sets the time zone. It notes a warning if that replaces another zone.
+func (b Builder) In(loc *time.Location) Builder {
+	if b = b.checkZone(loc); b.err != nil || b.IsZero() {
+		return b
+	}
+	for i, spec := range b.specs {
+		if was := cmp.Or(spec.Zone, "UTC"); b.zoned>>i&1 != 0 && was != loc.String() && b.zoneWarning == "" {
+			b.zoneWarning = fmt.Sprintf("its text says CRON_TZ=%s, and In sets %s; DefaultZone keeps the zone of the text", was, loc)
+		}
+	}
+	b.zoned = 1<<len(b.specs) - 1
+	return b.With(func(spec *schedule.Spec) { spec.Zone = loc.String() })
+}
+
+// DefaultZone sets the time zone where none is set.
+func (b Builder) DefaultZone(loc *time.Location) Builder {
+	if b = b.checkZone(loc); b.err != nil || b.IsZero() {
+		return b
+	}
+	specs := slices.Clone(b.specs)
+	for i := range specs {
+		if b.zoned>>i&1 == 0 {
+			specs[i].Zone = loc.String()
+		}
+	}
+	b.zoned = 1<<len(b.specs) - 1
+	return b.withSpecs(specs)
+}
+
+// Except excludes the times of other, which must be plain cron expressions in the same zone.
+func (b Builder) Except(other Builder) Builder {
+	if b.err == nil && other.err != nil && !b.IsZero() {
+		b.err = other.err
+		b = b.withSpecs(b.specs)
+	}
+	for _, out := range other.specs {
+		plain := schedule.Spec{Expr: out.Expr, Zone: out.Zone, AndDays: out.AndDays}
+		if out != plain || strings.ContainsAny(out.Expr, "+&") {
+			b = b.WithError("except", out.String()+" is not a plain cron expression", "leave out a cron expression without options, or days with ExceptDays")
+		}
+		for _, spec := range b.specs {
+			if out.Zone != "" && out.Zone != cmp.Or(spec.Zone, "UTC") {
+				b = b.WithError("except", out.String()+" is in another zone", "set the zone of both, or only of the whole, after Except")
+			}
+		}
+		b = b.With(func(spec *schedule.Spec) { spec.Not = joined(spec.Not, out.AsNot(), "+") })
+	}
+	return b
+}
+
+// ExceptDays adds to the days that are excluded.
+func (b Builder) ExceptDays(days ...string) Builder {
+	if len(days) == 0 {
+		return b
+	}
+	if slices.Contains(days, "") {
+		b = b.WithError("except", "a day is empty", "name it, or leave it out")
+	}
+	return b.With(func(spec *schedule.Spec) { spec.Except = joined(spec.Except, strings.Join(days, ","), ",") })
+}
+
+// HashKey sets the text from which H gets its value.
+func (b Builder) HashKey(id string) Builder {
+	if !schedule.Hashed(b.specs) {
+		return b
+	}
+	return b.withSpecs(schedule.For(id, b.specs))
+}
+
+// StartingAt aligns an interval to t, and begins it there.
+func (b Builder) StartingAt(t time.Time) Builder {
+	if slices.ContainsFunc(b.specs, func(spec schedule.Spec) bool { return spec.Kind != schedule.KindEvery }) {
+		return b.WithError("anchor", "only Every starts at a time", "use From for the others")
+	}
+	return b.Anchor(t).With(func(spec *schedule.Spec) { spec.From, spec.FirstDay = t, "" })
+}
+
+// Anchor aligns an interval to t.
+func (b Builder) Anchor(t time.Time) Builder {
+	if slices.ContainsFunc(b.specs, func(spec schedule.Spec) bool { return spec.Kind == schedule.KindAt }) {
+		b = b.WithError("anchor", "At has none", "set it on Every, before Union")
+		return b
+	}
+	return b.With(func(spec *schedule.Spec) { spec.Anchor = t })
+}
+
+// IsZero reports whether the schedule is the zero Builder, which has no due times.
+func (b Builder) IsZero() bool { return b.memo == nil }
+
+// Specs returns the parts whose union is the schedule. The caller must not change them.
+func (b Builder) Specs() []schedule.Spec { return b.specs }
+
+// Err returns the first error of a constructor or method. Compile may find others.
+func (b Builder) Err() error { return b.err }
+
+// ZoneWarning says how In has replaced a time zone. It is empty if In has not.
+func (b Builder) ZoneWarning() string { return b.zoneWarning }
+
+// OfJob returns the schedule as that of a stored job, from whose ID H gets its value. Call it
+// before Compile.
+func (b Builder) OfJob(id string) Builder {
+	b.owner = id
+	return b
+}
+
+// Cache compiles each schedule once, because many jobs have the same, and loads each time
+// zone once.
+type Cache struct {
+	compiler schedule.Compiler
+	known    map[schedule.Spec]*schedule.Schedule
+}
+
+// Get returns the compiled form of a schedule. Equal ones share it, except unions and those with H.
+func (c *Cache) Get(b Builder) (*schedule.Schedule, error) {
+	if len(b.specs) == 0 || b.err != nil {
+		return b.Compile()
+	}
+	specs := b.specs
+	if b.owner != "" {
+		specs = schedule.For(b.owner, specs)
+	}
+	shared := len(specs) == 1 && specs[0].Seed == ""
+	if known := c.known[specs[0]]; shared && known != nil {
+		return known, nil
+	}
+	out, err := c.compiler.Compile(specs...)
+	if err != nil {
+		return nil, err
+	}
+	if shared {
+		if c.known == nil {
+			c.known = map[schedule.Spec]*schedule.Schedule{}
+		}
+		c.known[specs[0]] = out
+	}
+	return out, nil
+}
