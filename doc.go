@@ -61,7 +61,7 @@
 // A [Schedule] is a value: [Cron], [Every], [After], [At], or a [Union] of them. Methods set the
 // time zone, exceptions, bounds and jitter. The time zone is UTC by default. Constructors do not
 // fail: [Schedule.Err] and Put report what is wrong. [Schedule.NextN] and [Schedule.Describe]
-// show what a schedule means. There are [recipes] for common ones, and [exact rules], also for
+// show what a schedule means. There are [recipes] for common ones, and [exact rules], including
 // daylight saving.
 //
 // # Handlers
@@ -90,47 +90,47 @@
 //   - [Retry]: the job failed. By default, it is not repeated.
 //   - [Concurrency]: jobs share a number of slots.
 //   - [Placement]: on which nodes of a cluster a job runs.
-//   - [Job].SucceedWithin: how long a job may go without a success before you are told.
+//   - [Job].SucceedWithin: how long a job may go without a success before it is overdue.
 //
-// The page about [policies] helps to choose.
+// The [policies] page helps you choose.
 //
 // # Guarantees
 //
-//   - What a call has acknowledged survives a kill of the process and a power cut, if the disk
+//   - An acknowledged write survives a killed process and a power cut, if the disk
 //     keeps what it reports as synced. After an error that matches [ErrUncertain], the call may
 //     still take effect.
 //   - An attempt begins only after its assignment is on disk. With AtLeastOnce, an attempt that
 //     a crash interrupted is repeated. With AtMostOnce, it is not; Retry and
 //     [Scheduler.Redrive] still repeat what has failed.
-//   - Unless the job allows overlaps, a second execution starts only when the first has ended,
-//     was abandoned or terminated. Late results are refused.
-//   - Setting the clock back runs nothing twice.
+//   - Unless the job allows overlaps, a second execution starts only when the first has ended
+//     or been abandoned or terminated. Late results are refused.
+//   - Setting the clock back runs nothing twice, as long as its record is kept.
 //   - Damaged files are detected, and rebuilt or refused. A full disk refuses writes until there
 //     is free space.
 //   - A handler that panics, hangs or floods its output harms no other job.
 //
-// The page about [guarantees] lists the tests that prove them.
+// The [guarantees] page lists the tests that prove them.
 //
 // # Shutdown
 //
 // When the context of Run ends, no new attempt begins. Running handlers have 7 s to finish
-// (Options.DrainTimeout). Then their contexts end, and what has not finished is repeated by the
+// (Options.DrainTimeout). Then their contexts end, and unfinished attempts are repeated at the
 // next start. Run and [Scheduler.Close] together take less than the 10 s that docker stop waits.
 // Chronos installs no signal handlers and never ends the process.
 //
 // # Cluster
 //
-// A directory belongs to one process. With Options.Cluster, several processes with a directory
-// each share their jobs, and each due time runs once. Three continue when one is lost. Any of
-// them accepts calls. [Scheduler.Lock] is for work that is not a job. The page about the
-// [cluster] describes how to start and secure one.
+// A directory belongs to one process. With Options.Cluster, several processes share their jobs,
+// each with its own directory, and each due time runs once. Three nodes survive the loss of one.
+// Any node accepts calls. [Scheduler.Lock] is for work that is not a job. The [cluster] page
+// describes how to start and secure one.
 //
 // # Files
 //
-// Payloads, outputs and webhook secrets are stored unencrypted, in files that only their user
+// Payloads, outputs and webhook secrets are stored unencrypted, in files that only their owner
 // can read. [Scheduler.Backup] writes the complete state while work continues, and
 // [Scheduler.Restore] loads it into a new scheduler. Do not copy or change the files of an open
-// directory. The page about [operations] explains them, and [troubleshooting] each message.
+// directory. See [operations] for the files, and [troubleshooting] for messages.
 //
 // [chronostest]: https://pkg.go.dev/github.com/chronos-go/chronos/chronostest
 // [jobfile]: https://pkg.go.dev/github.com/chronos-go/chronos/jobfile
