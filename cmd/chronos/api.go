@@ -134,7 +134,7 @@ func (a *api) send(ctx context.Context, method, path string, body any, header ht
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusUnauthorized {
-		return nil, a.refused(resp.Header.Get("WWW-Authenticate"))
+		return nil, &apiError{Status: resp.StatusCode, Detail: a.refused(resp.Header.Get("WWW-Authenticate")).Error()}
 	}
 	return nil, problemOf(resp)
 }

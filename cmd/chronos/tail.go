@@ -28,7 +28,7 @@ func (c *command) tailCommand() *cobra.Command {
 	var all bool
 	cmd := &cobra.Command{
 		Use: "tail [JOB]", Short: "Show runs as they start and end",
-		Long: "Show runs of one job, or of all, as they start and end. Ctrl-C ends it.\n\nIf the connection is lost, it connects again, and says that events may be\nmissing.",
+		Long: "Show runs of one job, or of all, as they start and end. Ctrl-C ends it.\n\nIf the connection is lost, it connects again, and shows what has happened\nmeanwhile. If the scheduler has not kept those events, it says so.",
 		Example: `  chronos tail
   chronos tail nightly-report --all
   chronos tail --json | jq -r 'select(.kind == "execution.ended") | .job'`,
@@ -50,17 +50,24 @@ func (c *command) tailCommand() *cobra.Command {
 	return cmd
 }
 
-// tail reads streams of events until ctx ends. The first one must be there.
+// tail reads streams of events until ctx ends. The first one must be there. Each further one
+// continues after the last event that was read.
 func (c *command) tail(ctx context.Context, a *api, path string, all bool) error {
-	connected := false
+	connected, last := false, ""
 	for pause := time.Second; ; pause = min(2*pause, 30*time.Second) {
-		resp, err := a.send(ctx, http.MethodGet, path, nil, nil)
+		header := http.Header{}
+		if last != "" {
+			header.Set("Last-Event-ID", last)
+		}
+		resp, err := a.send(ctx, http.MethodGet, path, nil, header)
 		if err == nil {
-			if connected {
+			if last != "" {
+				c.warn("connected again")
+			} else if connected {
 				c.warn("connected again; events may be missing")
 			}
 			connected, pause = true, time.Second
-			err = c.readEvents(resp.Body, all)
+			last, err = c.readEvents(resp.Body, last, all)
 			resp.Body.Close()
 		}
 		var refused *apiError
@@ -86,23 +93,27 @@ type writeError struct{ error }
 
 func (e writeError) Unwrap() error { return e.error }
 
-// readEvents shows the events of a stream until it ends.
-func (c *command) readEvents(stream io.Reader, all bool) error {
+// readEvents shows the events of a stream until it ends. It returns the ID of the last complete
+// event, or last if none had an ID.
+func (c *command) readEvents(stream io.Reader, last string, all bool) (string, error) {
 	lines := bufio.NewReader(stream)
-	name := ""
+	name, id := "", last
 	for {
 		line, err := lines.ReadString('\n')
 		if err != nil {
-			return err
+			return last, err
 		}
 		field, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ": ")
 		switch field {
+		case "id":
+			id = value
 		case "event":
 			name = value
 		case "data":
 			if err := c.showEvent(name, []byte(value), all); err != nil {
-				return writeError{err}
+				return last, writeError{err}
 			}
+			last = id
 		}
 	}
 }
