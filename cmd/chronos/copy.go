@@ -39,11 +39,11 @@ func (c *command) openCopy(ctx context.Context) (_ *api, err error) {
 	if _, err := os.Stat(filepath.Join(dir, "raft.db")); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%q is not the directory of a scheduler (Options.Dir): it has no raft.db", c.dir)
 	}
-	temporary, err := os.MkdirTemp("", "chronos-copy-") // only this user can read it
+	removeAbandoned(dir)
+	temporary, remove, err := newTemporary()
 	if err != nil {
 		return nil, err
 	}
-	remove := func() { _ = os.RemoveAll(temporary) }
 	defer func() {
 		if err != nil {
 			remove()
@@ -98,7 +98,7 @@ func (c *command) copyDirectory(ctx context.Context, from, to string) error {
 	}
 	if free, total := guard.Space(); total > 0 && free < uint64(size+copySpare) {
 		return fmt.Errorf("--dir reads a copy, which needs %d MiB, and %q has %d MiB free; name another place in the environment variable TMPDIR",
-			(size+copySpare)>>20, filepath.Dir(to), free>>20)
+			(size+copySpare)>>20, os.TempDir(), free>>20)
 	}
 	if size > copyNotice {
 		c.warn("copying %d MiB to %s", size>>20, to)

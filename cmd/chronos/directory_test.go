@@ -19,10 +19,14 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// TestMain is also the program that TestDirectory kills.
+// TestMain is also the programs that tests kill.
 func TestMain(m *testing.M) {
 	if dir := os.Getenv("CHRONOS_TEST_DIR"); dir != "" {
 		fmt.Println(serveJobs(dir, os.Getenv("CHRONOS_TEST_URL")))
+		return
+	}
+	if dir := os.Getenv("CHRONOS_TEST_COPY"); dir != "" {
+		fmt.Println(holdCopy(dir))
 		return
 	}
 	os.Exit(m.Run())
