@@ -91,7 +91,7 @@ func inIncident(t *testing.T, test func(t *testing.T, i *incident)) {
 		handlers := map[string]chronos.Handler{
 			"report": func(context.Context, chronos.Execution) error {
 				if down {
-					return errors.New("dial tcp 10.0.0.7:5432: connection refused")
+					return errors.New("dial tcp 127.0.0.1:5493: connect: connection refused")
 				}
 				time.Sleep(42 * time.Second)
 				return nil

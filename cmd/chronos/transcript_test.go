@@ -4,10 +4,16 @@ import (
 	"os"
 	"strings"
 	"testing"
+	"time"
+)
+
+// asRecorded replaces the times of the simulated clock by those of the recording.
+var asRecorded = strings.NewReplacer(
+	"2000-01-01 01:30", "2026-12-25 00:31", "2000-01-02 01:30", "2026-12-26 00:31",
+	"At 02:30", "At 01:31", "30m ago", "26s ago", "02:00:42", "00:32:20",
 )
 
 // The incident in docs/command.md goes as the page says. A comment in it brings the database back.
-// The page has another year than the simulated clock.
 func TestTranscript(t *testing.T) {
 	const page = "../../docs/command.md"
 	text, err := os.ReadFile(page)
@@ -25,15 +31,20 @@ func TestTranscript(t *testing.T) {
 			args, typed := strings.CutPrefix(strings.TrimSpace(line), "$ chronos ")
 			words := strings.Fields(args)
 			switch {
-			case strings.HasPrefix(line, "#"):
+			case strings.HasPrefix(line, "$ #"):
 				i.mend()
 				got.WriteString(line)
 			case strings.HasPrefix(line, "$ export "):
 				name, value, _ := strings.Cut(strings.TrimSpace(strings.TrimPrefix(line, "$ export ")), "=")
 				i.env[name] = value
 				got.WriteString(line)
+			case typed && words[0] == "tail":
+				time.Sleep(3 * time.Second) // the run starts while a person types
+				stop := i.watch(words...)
+				time.Sleep(time.Minute)
+				got.WriteString(line + asRecorded.Replace(stop()) + "^C\n")
 			case typed:
-				got.WriteString(line + strings.ReplaceAll(i.want(exitDone, words...), "2000-", "2027-"))
+				got.WriteString(line + asRecorded.Replace(i.want(exitDone, words...)))
 			}
 		}
 		if *update {
