@@ -22,14 +22,15 @@ func (p *proc) checkpoint(ctx context.Context, a *attempt) {
 	if found {
 		step, _ = strconv.Atoi(string(last.Data))
 	}
-	if known.token < a.token && step < known.step {
+	if known.token < a.token && step < known.step && !p.killed() {
 		p.w.log.fault("checkpoint", a.job, now(), "step %d was acknowledged to token %d, and %s finds step %d", known.step, known.token, a, step)
 	}
 	if found {
 		p.w.log.count("checkpoints found", 1)
 	}
 	step++
-	if err := chronos.Checkpoint(ctx, []byte(strconv.Itoa(step))); err == nil {
+	// The goroutines of a killed process go on writing, to a directory that no later start reads.
+	if err := chronos.Checkpoint(ctx, []byte(strconv.Itoa(step))); err == nil && !p.killed() {
 		p.w.log.acknowledge(a.exec, checkpoint{a.token, step})
 	}
 }
