@@ -31,11 +31,8 @@ func (t *Tx) Commit() error {
 	}
 	next := proto.CloneOf(t.applied)
 	l := memory.NewLayer(t.collectChanges(next), next)
-	if t.gen.pending.Add(l) {
-		signal(t.s.flushDue)
-	} else {
-		signal(t.s.changed)
-	}
+	t.gen.pending.Add(l)
+	t.s.noteCommit()
 	t.s.applied.Store(next)
 	t.end(ErrClosed, true)
 	return nil
@@ -55,14 +52,6 @@ func (s *Store) flushIfTooMuch(g *generation) error {
 		return nil
 	}
 	return s.flush(g, flushAwaited)
-}
-
-// signal wakes the flusher without waiting for it.
-func signal(ch chan<- struct{}) {
-	select {
-	case ch <- struct{}{}:
-	default:
-	}
 }
 
 // collectChanges returns the records that the transaction changes, by key. In next, it updates the

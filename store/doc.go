@@ -23,9 +23,13 @@
 //
 // One Badger transaction takes [MaxCells] changed keys and [MaxBytes] bytes; [Tx.Size] returns how
 // much is in a Tx. Larger flushes, which are most under load, are written in several transactions.
-// First the flush goes to the file REDO, and a mark is set in Badger until the last transaction. A
-// start that finds the mark writes the flush again; a mark without its file is ErrCorrupt. A record
-// has at most [MaxRecord] bytes; larger ones are refused with ErrTooBig.
+// First the flush goes to a redo file, and a marker in Badger names that file while Badger is
+// incomplete. A start that finds the marker writes the file to Badger; a marker without its file is
+// ErrCorrupt. A record has at most [MaxRecord] bytes; larger ones are refused with ErrTooBig.
+//
+// A large flush holds back up to 16 MiB of new records of unfinished executions: they stay in the
+// redo file and in memory, because most of them are deleted or rewritten before the next flush. That
+// flush writes the rest of them. So does Close, and the store after three seconds without a commit.
 //
 // # Reading
 //
@@ -37,7 +41,7 @@
 //	state/CURRENT        format and name of the live generation; replaced by rename
 //	state/CLEAN          written by a clean stop: every file with size and hash
 //	state/LOCK           locked while open
-//	state/gen-NNNNNN/    Badger; APPLIED, the watermark; REDO, a flush in several transactions
+//	state/gen-NNNNNN/    Badger; APPLIED, the watermark; REDO and REDO2, the redo files
 //	reserve              deleted when the disk is full
 //	quarantine/<time>/   state that was moved away, and WHY
 //

@@ -10,7 +10,7 @@ import (
 	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// Flush writes the pending commits to Badger. After it the log is not needed to recover them. On
+// Flush writes the pending commits to disk. After it the log is not needed to recover them. On
 // ErrDiskFull nothing has changed.
 func (s *Store) Flush() error { return s.flushNow(flushAwaited) }
 
@@ -78,17 +78,25 @@ func (s *Store) flush(g *generation, u urgency) error {
 			if len(layers) == 0 {
 				return nil
 			}
-			if err := s.flushLayers(g, memory.Merge(layers)); err != nil || all {
+			if err := s.flushLayers(g, layers); err != nil {
 				return err
+			}
+			// Close may have continued an interrupted flush that holds records back.
+			if all && u != flushLast {
+				return nil
 			}
 		}
 	})
 }
 
-// flushLayers writes commits, merged into one layer, to Badger. Then they are no longer pending.
+// flushLayers writes commits to disk. Then they are no longer pending.
 // After an error other than a full disk, the store accepts no more writes.
-func (s *Store) flushLayers(g *generation, l *memory.Layer) error {
-	if err := s.writeLayer(g, l); err != nil {
+func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
+	if g.plan == nil {
+		g.plan = s.planFlush(g, layers)
+	}
+	p := g.plan
+	if err := s.writePlan(g, p); err != nil {
 		if errors.Is(err, ErrDiskFull) {
 			return s.wakeWatch(err)
 		}
@@ -96,51 +104,64 @@ func (s *Store) flushLayers(g *generation, l *memory.Layer) error {
 		// what a restart will find.
 		return s.fail(err)
 	}
+	g.plan = nil
 	if g.watermark != nil {
-		g.watermark.set(l.Applied.Index)
+		g.watermark.set(p.all.Applied.Index)
 	}
-	if err := g.pending.Flushed(); err != nil {
+	if err := g.pending.Flushed(p.heldBack); err != nil {
 		return s.fail(err)
 	}
 	return nil
 }
 
-// writeLayer writes a layer in one Badger transaction, or in several if it is large.
-func (s *Store) writeLayer(g *generation, l *memory.Layer) error {
-	format := &Format{Version: formatOf(l.Applied), LogId: s.LogID()}
-	if g.partial != nil || isLarge(l) {
-		return s.writeLarge(g, l, format)
+// writePlan carries out a flush in one Badger transaction, or in several.
+func (s *Store) writePlan(g *generation, p *flushPlan) error {
+	format := &Format{Version: formatOf(p.all.Applied), LogId: s.LogID()}
+	if p.inParts {
+		return s.writeLarge(g, p, format)
 	}
-	if err := g.writeTransaction(l, format); err != nil {
-		return err
-	}
-	return g.afterWrite(l.Size)
+	return g.writeLast(p, p.write, p.all.Size, format)
 }
 
-// writeTransaction writes a layer in one Badger transaction. It adds the records of the store
-// itself: format, and the applied index of the layer.
-func (g *generation) writeTransaction(l *memory.Layer, format *Format) error {
+// writeLast writes the last or only Badger transaction of a flush, with the format and the applied
+// index. Unless records are held back, Badger is then complete, so it also removes the marker.
+func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, format *Format) error {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
-	for i := range l.Changes {
-		if err := addChange(w, &l.Changes[i]); err != nil {
+	if err := addChanges(w, changes); err != nil {
+		return err
+	}
+	if err := addOwnRecords(w, format, p.all.Applied); err != nil {
+		return err
+	}
+	removeMarker := p.heldBack == nil && g.hasMarker()
+	if removeMarker {
+		if err := w.Delete([]byte(keyMarker)); err != nil {
 			return err
 		}
 	}
-	if err := addOwnRecords(w, format, l.Applied); err != nil {
+	if err := w.Commit(); err != nil {
 		return err
 	}
-	return w.Commit()
+	if removeMarker {
+		g.noteMarker(nil)
+	}
+	return g.afterWrite(size)
 }
 
-// addChange adds a change to a Badger transaction. A record that was created and deleted since the last
-// flush is not in Badger, and needs nothing.
-func addChange(w *badger.Txn, c *memory.Change) error {
-	switch {
-	case c.Value != nil:
-		return w.Set(c.Key, c.Value)
-	case c.Existed:
-		return w.Delete(c.Key)
+// addChanges adds changes to a Badger transaction. A record that was created and deleted without
+// reaching Badger needs nothing.
+func addChanges(w *badger.Txn, changes []memory.Change) (err error) {
+	for _, c := range changes {
+		switch {
+		case c.Value != nil:
+			err = w.Set(c.Key, c.Value)
+		case c.Existed:
+			err = w.Delete(c.Key)
+		}
+		if err != nil {
+			return err
+		}
 	}
 	return nil
 }
@@ -165,42 +186,4 @@ func addOwnRecords(w *badger.Txn, format *Format, applied *Applied) error {
 		}
 	}
 	return nil
-}
-
-// flushDelay is how long a commit is pending at most, unless the disk is full. It limits what a
-// start after a crash applies again, and what is lost together with the log.
-const flushDelay = 3 * time.Second
-
-// startFlusher flushes in the background: when a commit makes a flush due, and flushDelay after the
-// first pending commit.
-func (s *Store) startFlusher() {
-	s.wg.Go(func() {
-		t := time.NewTimer(flushDelay)
-		defer t.Stop()
-		armed := true
-		for {
-			select {
-			case <-s.ctx.Done():
-				return
-			case <-s.changed:
-				if !armed {
-					t.Reset(flushDelay)
-					armed = true
-				}
-				continue
-			case <-t.C:
-				armed = false
-			case <-s.flushDue:
-			}
-			err := s.flushNow(flushPatient)
-			switch {
-			case err == nil, errors.Is(err, ErrClosed):
-			case errors.Is(err, ErrDiskFull): // retry, because there may be no further commit
-				t.Reset(flushDelay)
-				armed = true
-			default:
-				s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.state, "error", err)
-			}
-		}
-	})
 }

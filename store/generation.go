@@ -3,7 +3,6 @@ package store
 import (
 	"errors"
 	"log/slog"
-	"os"
 	"sync"
 	"sync/atomic"
 	"time"
@@ -22,9 +21,9 @@ type generation struct {
 	realDir string // absolute and without links, as the system lists mapped files
 	db      *badger.DB
 
-	files     *logSpace  // nil in memory
-	watermark *watermark // nil in memory
-	redo      *os.File   // nil in memory
+	files     *logSpace   // nil in memory
+	watermark *watermark  // nil in memory
+	redo      []*redoFile // two; nil in memory
 
 	txCache *txCache        // for the one open transaction
 	pending *memory.Pending // committed, and not yet in Badger
@@ -35,7 +34,7 @@ type generation struct {
 	urgency        urgency              // of the current flush
 	giveWayUntil   time.Time            // until when the current flush waits for more urgent work
 	waiting        atomic.Int32         // how many callers wait for writing
-	partial        *Applied             // set while a flush in parts is not complete
+	plan           *flushPlan           // of the flush that runs, or that a full disk has interrupted
 	pausing        atomic.Bool          // pauseForFullDisk is at work
 	diskFull       atomic.Bool          // paused is set until there is free space
 	paused         *badger.StreamWriter // set while Badger's background work is paused
@@ -57,7 +56,7 @@ func newGeneration(name, dir string, db *badger.DB) *generation {
 }
 
 // openGeneration opens a generation: a directory with one copy of the state. It holds Badger's
-// files, and two of the store, WATERMARK and REDO.
+// files, the watermark and the redo files.
 func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation, error) {
 	db, err := openBadger(dir, o, log)
 	if err != nil {
@@ -74,13 +73,9 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if g.watermark, err = openWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	var full bool
-	if g.redo, full, err = openRedo(dir); err != nil {
+	if g.redo, err = openRedoFiles(dir); err != nil {
 		g.watermark.close()
 		return nil, errors.Join(err, db.Close())
-	}
-	if full {
-		g.partial = &Applied{} // until completePartial has checked
 	}
 	return g, nil
 }
@@ -95,7 +90,7 @@ func (g *generation) close() (err error) {
 	g.pending.Close()
 	if g.watermark != nil {
 		g.watermark.close()
-		g.closeRedo()
+		closeRedoFiles(g.redo)
 	}
 	return g.db.Close()
 }

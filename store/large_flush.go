@@ -1,52 +1,46 @@
 package store
 
-import (
-	"bytes"
-	"errors"
+import "github.com/chronos-go/chronos/store/internal/memory"
 
-	"github.com/dgraph-io/badger/v4"
-
-	"github.com/chronos-go/chronos/store/internal/codec"
-	"github.com/chronos-go/chronos/store/internal/damage"
-	"github.com/chronos-go/chronos/store/internal/memory"
-)
-
-// isLarge reports whether a layer exceeds what one Badger transaction takes.
-func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
-
-// writeLarge writes a layer that is too large for one Badger transaction. It first writes the whole
-// layer to the file REDO, so that a start after a crash can complete it; see redo_file.go. Reads
-// use the layer until all parts are written.
+// writeLarge carries out a flush that one Badger transaction does not complete. It first writes a
+// redo file, so that a start after a crash can complete it; see redo_marker.go. Reads use the layers
+// in memory until all parts are written.
 //
-// After ErrDiskFull, call it again with the same layer before anything else is written.
-func (s *Store) writeLarge(g *generation, l *memory.Layer, format *Format) error {
-	if g.redo != nil && g.partial == nil {
-		if err := s.checkSpaceToFlush(g); err != nil {
+// After ErrDiskFull, call it again with the same plan before anything else is written.
+func (s *Store) writeLarge(g *generation, p *flushPlan, format *Format) error {
+	if g.redo != nil && !p.marked {
+		f := g.spareRedo()
+		if err := s.writeRedo(g, f, p.all, format); err != nil {
+			f.empty()
 			return err
 		}
-		if err := g.writeRedo(!s.opts.NoSync, l, format); err != nil {
+		if err := g.moveMarker(f, p.all.Applied); err != nil {
 			return err
 		}
-		if err := s.checkSpaceToFlush(g); err != nil {
-			return err
-		}
-		g.partial = l.Applied // also if the next step fails, because a start may find the mark
-		if err := g.markPartial(l.Applied); err != nil {
-			return err
-		}
+		p.marked = true
 	}
-	if err := s.writeParts(g, l, format); err != nil {
-		return err
-	}
-	g.partial = nil
-	return nil
+	return s.writeParts(g, p, format)
 }
 
-// writeParts writes a layer in as many Badger transactions as it needs. The last one also removes
-// the mark that says "written only in part", and sets the applied index. Between two parts, a
-// patient flush lets due handlers start.
-func (s *Store) writeParts(g *generation, l *memory.Layer, format *Format) error {
-	for rest := l.Changes; ; {
+// writeRedo writes a layer to a redo file. It returns ErrDiskFull if there is too little free space
+// before or after that.
+func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *Format) error {
+	if err := s.checkSpaceToFlush(g); err != nil {
+		return err
+	}
+	if err := f.write(!s.opts.NoSync, l, format); err != nil {
+		return err
+	}
+	if err := s.failpoint("redo"); err != nil {
+		return err
+	}
+	return s.checkSpaceToFlush(g)
+}
+
+// writeParts writes the changes of a flush in as many Badger transactions as they need. Between two
+// parts, a patient flush lets due handlers start.
+func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
+	for rest := p.write; ; {
 		part, size := cutPart(rest)
 		rest = rest[len(part):]
 		if g.urgency == flushPatient && s.opts.Busy != nil {
@@ -58,10 +52,10 @@ func (s *Store) writeParts(g *generation, l *memory.Layer, format *Format) error
 		if err := s.checkSpaceToFlush(g); err != nil {
 			return err
 		}
-		if err := g.writePart(part, len(rest) == 0, l.Applied, format); err != nil {
-			return err
+		if len(rest) == 0 {
+			return g.writeLast(p, part, size, format)
 		}
-		if err := g.afterWrite(size); err != nil || len(rest) == 0 {
+		if err := g.writePart(part, size); err != nil {
 			return err
 		}
 	}
@@ -76,25 +70,17 @@ func (s *Store) checkSpaceToFlush(g *generation) error {
 	return s.checkSpace(g)
 }
 
-// writePart writes changes in one Badger transaction. If whole is true, they complete the layer:
-// then it also writes the store's own records and removes the mark.
-func (g *generation) writePart(changes []memory.Change, whole bool, applied *Applied, format *Format) error {
+// writePart writes changes of the given size in one Badger transaction.
+func (g *generation) writePart(changes []memory.Change, size int) error {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
-	for i := range changes {
-		if err := addChange(w, &changes[i]); err != nil {
-			return err
-		}
+	if err := addChanges(w, changes); err != nil {
+		return err
 	}
-	if whole {
-		if err := addOwnRecords(w, format, applied); err != nil {
-			return err
-		}
-		if err := w.Delete([]byte(keyPartial)); err != nil {
-			return err
-		}
+	if err := w.Commit(); err != nil {
+		return err
 	}
-	return w.Commit()
+	return g.afterWrite(size)
 }
 
 // cutPart returns the changes that the next Badger transaction writes. They are well below Badger's
@@ -102,85 +88,11 @@ func (g *generation) writePart(changes []memory.Change, whole bool, applied *App
 func cutPart(changes []memory.Change) (part []memory.Change, size int) {
 	n := 0
 	for ; n < len(changes) && n < MaxCells/4; n++ {
-		more := len(changes[n].Key) + len(changes[n].Value) + memory.ChangeCost
+		more := changes[n].Size()
 		if n > 0 && size+more > MaxBytes/4 {
 			break
 		}
 		size += more
 	}
 	return changes[:n], size
-}
-
-// markPartial writes the mark that a layer is written only in part. A start that finds it completes
-// the layer from the file REDO.
-func (g *generation) markPartial(applied *Applied) error {
-	value, err := codec.Seal([]byte(keyPartial), applied)
-	if err != nil {
-		return err
-	}
-	w := g.db.NewTransaction(true)
-	defer w.Discard()
-	if err := w.Set([]byte(keyPartial), value); err != nil {
-		return err
-	}
-	return w.Commit()
-}
-
-// completePartial completes a write that a crash has interrupted: if Badger has the mark of
-// markPartial, it writes the layer in REDO again.
-func (s *Store) completePartial(g *generation) error {
-	mark, err := readPartial(g.db)
-	if err != nil {
-		return err
-	}
-	if mark == nil {
-		g.partial = nil
-		return nil
-	}
-	if g.redo == nil {
-		return damage.Errorf("a large layer was written only in part")
-	}
-	l, format, err := g.readRedo()
-	if errors.Is(err, ErrCorrupt) {
-		return damage.Errorf("a large layer was written only in part: %w", err)
-	}
-	if err != nil {
-		return err
-	}
-	if err := checkFormat(format.Version, s.layout.state); err != nil {
-		return err
-	}
-	want, err := codec.Seal([]byte(keyPartial), l.Applied)
-	if err != nil {
-		return err
-	}
-	if !bytes.Equal(mark, want) {
-		return damage.Errorf("a large layer was written only in part, and %s is about another one", nameRedo)
-	}
-	if id, err := storedLogID(g.db); err != nil {
-		return err
-	} else if id != "" {
-		format.LogId = id // it may have been set since
-	}
-	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", l.Applied.Index, "count", len(l.Changes))
-	g.partial = l.Applied
-	if err := s.writeParts(g, l, format); err != nil {
-		return err
-	}
-	g.partial = nil
-	return nil
-}
-
-func storedLogID(db *badger.DB) (string, error) {
-	txn := db.NewTransaction(false)
-	defer txn.Discard()
-	format := &Format{}
-	err := readMeta(txn, keyFormat, format)
-	return format.LogId, err
-}
-
-func readPartial(db *badger.DB) ([]byte, error) {
-	txn := db.NewTransaction(false)
-	defer txn.Discard()
-	return memory.Read(txn, []byte(keyPartial))
 }

@@ -16,11 +16,8 @@ import (
 	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-// REDO is a write-ahead file. A layer that exceeds the limits of one Badger transaction is written
-// in several, and a crash must not leave it half written. So the store first writes the layer to
-// REDO. Then it sets a mark in Badger, which stays until the last transaction. A start that finds
-// the mark reads the layer from REDO, and writes it again (completePartial). If the file does not
-// belong to the mark, the state is ErrCorrupt, and is rebuilt from snapshot and log.
+// A redo file holds all changes of one flush, so that a start after a crash can write what Badger
+// lacks. redo_marker.go says when that is necessary.
 //
 // The file begins with a line that names its version. Frames like those of a snapshot follow: one
 // head, data frames, one end with the count. A change is the length of its key, the key, the
@@ -28,62 +25,69 @@ import (
 // deleted.
 
 const (
-	nameRedo   = "REDO"
-	redoMagic  = "chronos redo 1\n"
-	keyPartial = prefixMeta + "torn"
+	nameRedo  = "REDO"
+	nameRedo2 = "REDO2"
+	redoMagic = "chronos redo 1\n"
 )
 
-func redoPath(dir string) string { return filepath.Join(dir, nameRedo) }
-
-// openRedo opens the file REDO, and reports whether it has content. The file stays open, so that a
-// flush needs no new file descriptor.
-func openRedo(dir string) (f *os.File, full bool, err error) {
-	if f, err = os.OpenFile(redoPath(dir), os.O_CREATE|os.O_RDWR, 0o600); err != nil {
-		return nil, false, err
-	}
-	info, err := f.Stat()
-	if err == nil {
-		err = disk.SyncDir(dir)
-	}
-	if err != nil {
-		return nil, false, errors.Join(err, f.Close())
-	}
-	return f, info.Size() > 0, nil
+// redoFile is one of the two redo files. It stays open, so that a flush needs no new file descriptor.
+type redoFile struct {
+	name   string
+	file   *os.File
+	needed bool // the marker may name it, so it must not change
 }
 
-// closeRedo closes the file. It also empties it, unless the next start needs the content, because a
+// openRedoFiles opens or creates both files. One with content counts as needed until the marker has
+// been read.
+func openRedoFiles(dir string) (files []*redoFile, err error) {
+	for _, name := range []string{nameRedo, nameRedo2} {
+		f, err := os.OpenFile(filepath.Join(dir, name), os.O_CREATE|os.O_RDWR, 0o600)
+		if err != nil {
+			closeRedoFiles(files)
+			return nil, err
+		}
+		info, err := f.Stat()
+		files = append(files, &redoFile{name: name, file: f, needed: err != nil || info.Size() > 0})
+	}
+	if err := disk.SyncDir(dir); err != nil {
+		closeRedoFiles(files)
+		return nil, err
+	}
+	return files, nil
+}
+
+// closeRedoFiles closes the files. It empties those that the next start does not need, because a
 // start after a clean stop hashes every file.
-func (g *generation) closeRedo() {
-	if g.partial == nil {
-		_ = g.redo.Truncate(0)
+func closeRedoFiles(files []*redoFile) {
+	for _, f := range files {
+		if !f.needed {
+			f.empty()
+		}
+		_ = f.file.Close()
 	}
-	_ = g.redo.Close()
 }
 
-// writeRedo writes a layer to the file, durably if sync is true. After ErrDiskFull the file is
-// empty.
-func (g *generation) writeRedo(sync bool, l *memory.Layer, format *Format) error {
-	err := g.replaceRedo(sync, l, format)
-	if disk.IsFull(err) {
-		_ = g.redo.Truncate(0)
-		return fmt.Errorf("%w: %w", ErrDiskFull, err)
-	}
-	return err
-}
+// empty frees the disk space of the file. It ignores errors, because nothing depends on that.
+func (f *redoFile) empty() { _ = f.file.Truncate(0) }
 
-// replaceRedo replaces the content of the file REDO by a layer.
-func (g *generation) replaceRedo(sync bool, l *memory.Layer, format *Format) error {
-	if err := g.redo.Truncate(0); err != nil {
+// write replaces the content of the file by a layer, durably if sync is true.
+func (f *redoFile) write(sync bool, l *memory.Layer, format *Format) (err error) {
+	defer func() {
+		if disk.IsFull(err) {
+			err = fmt.Errorf("%w: %w", ErrDiskFull, err)
+		}
+	}()
+	if err := f.file.Truncate(0); err != nil {
 		return err
 	}
-	w := bufio.NewWriterSize(io.NewOffsetWriter(g.redo, 0), codec.FrameSize)
+	w := bufio.NewWriterSize(io.NewOffsetWriter(f.file, 0), codec.FrameSize)
 	if err := encodeRedo(w, l, format); err != nil {
 		return err
 	}
 	if err := w.Flush(); err != nil || !sync {
 		return err
 	}
-	return g.redo.Sync()
+	return f.file.Sync()
 }
 
 // encodeRedo writes a layer in the format that the top of this file describes.
@@ -143,13 +147,13 @@ func cutChange(from []byte) (c memory.Change, rest []byte, ok bool) {
 	return c, rest, true
 }
 
-// readRedo reads the file. It returns ErrCorrupt if writeRedo did not write it to its end.
-func (g *generation) readRedo() (*memory.Layer, *Format, error) {
-	info, err := g.redo.Stat()
+// read reads the file. It returns ErrCorrupt if the file was not written to its end.
+func (f *redoFile) read() (*memory.Layer, *Format, error) {
+	info, err := f.file.Stat()
 	if err != nil {
 		return nil, nil, err
 	}
-	return decodeRedo(bufio.NewReaderSize(io.NewSectionReader(g.redo, 0, info.Size()), codec.FrameSize))
+	return decodeRedo(bufio.NewReaderSize(io.NewSectionReader(f.file, 0, info.Size()), codec.FrameSize))
 }
 
 // decodeRedo reads the layer that encodeRedo has written.
@@ -160,17 +164,17 @@ func decodeRedo(r io.Reader) (*memory.Layer, *Format, error) {
 		return nil, nil, err
 	}
 	if string(magic) != redoMagic {
-		return nil, nil, damage.Errorf("%s does not begin with %q", nameRedo, redoMagic)
+		return nil, nil, damage.Errorf("the redo file does not begin with %q", redoMagic)
 	}
 	kind, head, err := f.Next()
 	if err != nil || kind != codec.FrameHead {
-		return nil, nil, errors.Join(damage.Errorf("%s has no header", nameRedo), err)
+		return nil, nil, errors.Join(damage.Errorf("the redo file has no header"), err)
 	}
 	format, applied := &Format{}, &Applied{}
 	for _, m := range [2]Message{format, applied} {
 		b, rest, ok := codec.CutBytes(head)
 		if !ok || m.UnmarshalVT(b) != nil {
-			return nil, nil, damage.Errorf("the header of %s is unreadable", nameRedo)
+			return nil, nil, damage.Errorf("the header of the redo file is unreadable")
 		}
 		head = rest
 	}
@@ -188,17 +192,17 @@ func decodeChanges(f *codec.FrameReader) (changes []memory.Change, err error) {
 		}
 		if kind == codec.FrameEnd {
 			if n, w := binary.Uvarint(content); w != len(content) || n != uint64(len(changes)) {
-				return nil, damage.Errorf("%s holds %d changes, and says otherwise", nameRedo, len(changes))
+				return nil, damage.Errorf("the redo file holds %d changes, and says otherwise", len(changes))
 			}
 			return changes, f.ExpectEnd()
 		}
 		if kind != codec.FrameData {
-			return nil, damage.Errorf("%s has a frame of kind %q among its changes", nameRedo, kind)
+			return nil, damage.Errorf("the redo file has a frame of kind %q among its changes", kind)
 		}
 		for len(content) > 0 {
 			c, rest, ok := cutChange(content)
 			if !ok || bytes.Compare(c.Key, last) <= 0 {
-				return nil, damage.Errorf("%s is unreadable behind %q", nameRedo, last)
+				return nil, damage.Errorf("the redo file is unreadable behind %q", last)
 			}
 			changes, last, content = append(changes, c), c.Key, rest
 		}

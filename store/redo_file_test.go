@@ -127,7 +127,10 @@ func fullAtPart(t *testing.T, dir string) (*Store, *volume) {
 	d := newVolume(1 << 30)
 	n := 0
 	o := Options{Dir: dir, Guard: guardOn(t, dir, d), NoCompaction: true}
-	o.failpoint = func(string) error {
+	o.failpoint = func(step string) error {
+		if step != "part" {
+			return nil
+		}
 		if n++; n == 3 {
 			d.free.Store(1 << 20)
 		}
@@ -154,7 +157,7 @@ func TestRedoFullDisk(t *testing.T) {
 	largeLayer(t, s, 2) // above what has been written in part
 	more := dump(t, s)
 	flush(t, s)
-	if dump(t, s) != more || s.gen.partial != nil {
+	if dump(t, s) != more || s.gen.hasMarker() {
 		t.Error("another state after the flush")
 	}
 	closeStore(t, s)
@@ -281,6 +284,8 @@ func TestRedoDamaged(t *testing.T) {
 		})
 	}
 }
+
+func redoPath(dir string) string { return filepath.Join(dir, nameRedo) }
 
 func mustRead(t *testing.T, path string) []byte {
 	t.Helper()

@@ -14,6 +14,7 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/internal/testhook/storehook"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
@@ -51,6 +52,8 @@ type Options struct {
 	largeCompactions bool
 	// memTable is the size of the memtable during a restore to disk.
 	memTable int64
+	// holdBackAlways lets small flushes hold records back, too, in tests.
+	holdBackAlways bool
 	// failpoint is called before each step of a restore or large flush, in tests.
 	failpoint func(step string) error
 }
@@ -69,24 +72,27 @@ type Store struct {
 	failed  atomic.Pointer[error]
 	txOpen  atomic.Bool
 
+	opened     time.Time
+	lastCommit atomic.Int64 // as a duration since opened, which no change of the clock affects
+
 	exclusive   sync.Mutex // one Restore or Close at a time
 	mu          sync.Mutex // guards the fields up to closed
 	gen         *generation
 	generations []*generation // every one whose Badger is open
 	closed      bool
 
-	stop     context.CancelFunc
-	ctx      context.Context
-	diskFull chan struct{}  // wakes the watch
-	changed  chan struct{}  // wakes the flusher: a commit is pending
-	flushDue chan struct{}  // wakes the flusher: so much is pending that it must flush now
-	wg       sync.WaitGroup // collector, verification, removal of old generations
+	stop      context.CancelFunc
+	ctx       context.Context
+	diskFull  chan struct{}  // wakes the watch
+	committed chan struct{}  // wakes the flusher
+	wg        sync.WaitGroup // collector, verification, removal of old generations
 }
 
 // Open opens the state below Dir, or creates an empty one if there is none. If a check fails it
 // returns ErrCorrupt: then call Quarantine and rebuild the state.
 func Open(o Options) (s *Store, err error) {
-	s = &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), diskFull: make(chan struct{}, 1), changed: make(chan struct{}, 1), flushDue: make(chan struct{}, 1)}
+	s = &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), opened: time.Now()}
+	s.opts.holdBackAlways = o.holdBackAlways || storehook.HoldBackAlways.Load()
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
@@ -111,7 +117,7 @@ func Open(o Options) (s *Store, err error) {
 	if err != nil {
 		return s, err
 	}
-	s.startFlusher()
+	s.wg.Go(s.runFlusher)
 	s.startMaintenance()
 	s.watchDisk()
 	return s, s.verifyStart()
@@ -248,7 +254,7 @@ func (s *Store) loadOwnRecords() error {
 	if err := s.checkWritten(); err != nil {
 		return err
 	}
-	if err := s.completePartial(s.gen); err != nil {
+	if err := s.completeFromRedo(s.gen); err != nil {
 		return err
 	}
 	txn := s.gen.db.NewTransaction(false)

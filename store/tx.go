@@ -66,7 +66,7 @@ func (t *Tx) Applied() *Applied { return t.applied }
 func (t *Tx) Size() (cells, bytes int) { return t.cells, t.bytes }
 
 // MaxCells and MaxBytes are the limits of one Badger transaction. Commit accepts more, and the
-// store writes that in parts; see redo_file.go.
+// store writes that in parts; see large_flush.go.
 const (
 	MaxCells = batchCells - 16
 	MaxBytes = batchBytes - 4096

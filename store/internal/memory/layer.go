@@ -17,6 +17,9 @@ type Change struct {
 	Existed bool   // the record existed before
 }
 
+// Size returns how many bytes Badger counts for the change.
+func (c *Change) Size() int { return len(c.Key) + len(c.Value) + ChangeCost }
+
 // Layer is what some consecutive commits did: the newest change of each record, in key order. It
 // never changes.
 type Layer struct {
@@ -29,7 +32,7 @@ type Layer struct {
 func NewLayer(changes []Change, applied *record.Applied) *Layer {
 	l := &Layer{Changes: changes, Applied: applied}
 	for _, c := range changes {
-		l.Size += len(c.Key) + len(c.Value) + ChangeCost
+		l.Size += c.Size()
 	}
 	return l
 }
@@ -45,6 +48,15 @@ func (l *Layer) find(key []byte) *Change {
 		return &l.Changes[i]
 	}
 	return nil
+}
+
+// Sets reports whether the layer gives a key a value. A nil layer sets none.
+func (l *Layer) Sets(key []byte) bool {
+	if l == nil {
+		return false
+	}
+	c := l.find(key)
+	return c != nil && c.Value != nil
 }
 
 // Merge merges layers, which come oldest first, into one. Where several change a record, the newest

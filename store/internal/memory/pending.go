@@ -36,12 +36,14 @@ type Pending struct {
 	db          *badger.DB
 	readApplied func(*badger.Txn) (*record.Applied, error)
 
-	mu      sync.Mutex
-	base    *base    // nil until the first view
-	frozen  []*Layer // being written to Badger, oldest first
-	fresh   []*Layer // newer ones, oldest first
-	changes int      // changes in fresh
-	bytes   int
+	mu       sync.Mutex
+	base     *base    // nil until the first view
+	held     *Layer   // new records that the last flush kept out of Badger, nil if none
+	frozen   []*Layer // being written to Badger, oldest first
+	fresh    []*Layer // newer ones, oldest first
+	flushing bool     // between Freeze and Flushed
+	changes  int      // changes in fresh
+	bytes    int
 }
 
 // NewPending returns an empty Pending. readApplied reads the position in the log that Badger's
@@ -71,11 +73,14 @@ func (p *Pending) View() (*View, error) {
 		p.base = b
 	}
 	p.base.users++
-	v := &View{from: p, base: p.base, Applied: p.base.applied, layers: make([]*Layer, 0, len(p.fresh)+len(p.frozen))}
+	v := &View{from: p, base: p.base, Applied: p.base.applied, layers: make([]*Layer, 0, len(p.fresh)+len(p.frozen)+1)}
 	for _, list := range [2][]*Layer{p.fresh, p.frozen} {
 		for i := len(list) - 1; i >= 0; i-- {
 			v.layers = append(v.layers, list[i])
 		}
+	}
+	if p.held != nil {
+		v.layers = append(v.layers, p.held)
 	}
 	if len(v.layers) > 0 {
 		v.Applied = v.layers[0].Applied
@@ -120,14 +125,11 @@ func (v *View) Get(key []byte) ([]byte, error) {
 	return Read(v.base.txn, key)
 }
 
-// Add adds a commit. It reports whether a flush is due.
-func (p *Pending) Add(l *Layer) (enough bool) {
+// Add adds a commit.
+func (p *Pending) Add(l *Layer) {
 	p.addLayer(l)
 	for p.mergeNewest() {
 	}
-	p.mu.Lock()
-	defer p.mu.Unlock()
-	return p.enough()
 }
 
 // addLayer adds a commit above the others. A commit without changes only updates the applied index
@@ -189,7 +191,12 @@ func (p *Pending) newest() []*Layer {
 	return nil
 }
 
-func (p *Pending) enough() bool { return p.changes >= FlushChanges || p.bytes >= FlushBytes }
+// IsDue reports whether there are enough new commits for a flush.
+func (p *Pending) IsDue() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.changes >= FlushChanges || p.bytes >= FlushBytes
+}
 
 // NeedsFlush reports whether the next commit has to wait for a flush: twice as much is pending as
 // makes one due.
@@ -202,14 +209,30 @@ func (p *Pending) IsFull() bool { return p.exceeds(4) }
 func (p *Pending) exceeds(times int) bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.changes >= times*FlushChanges || p.bytes >= times*FlushBytes
+	changes, bytes := p.freshAndHeld()
+	return changes >= times*FlushChanges || bytes >= times*FlushBytes
+}
+
+// freshAndHeld returns the size of the fresh layers and the held one. Call it with p.mu locked.
+func (p *Pending) freshAndHeld() (changes, bytes int) {
+	if p.held == nil {
+		return p.changes, p.bytes
+	}
+	return p.changes + len(p.held.Changes), p.bytes + p.held.Size
+}
+
+// HeldBack returns the records that the last flush kept out of Badger, nil if there are none.
+func (p *Pending) HeldBack() *Layer {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	return p.held
 }
 
 // Size returns how much a flush would write.
 func (p *Pending) Size() (changes, bytes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	changes, bytes = p.changes, p.bytes
+	changes, bytes = p.freshAndHeld()
 	for _, l := range p.frozen {
 		changes, bytes = changes+len(l.Changes), bytes+l.Size
 	}
@@ -222,15 +245,20 @@ func (p *Pending) Size() (changes, bytes int) {
 func (p *Pending) Freeze() (layers []*Layer, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if len(p.frozen) > 0 {
-		return p.frozen, len(p.fresh) == 0
+	if !p.flushing {
+		p.frozen, p.fresh, p.changes, p.bytes = p.fresh, nil, 0, 0
 	}
-	p.frozen, p.fresh, p.changes, p.bytes = p.fresh, nil, 0, 0
-	return p.frozen, true
+	if p.held != nil {
+		layers = append(layers, p.held)
+	}
+	layers = append(layers, p.frozen...)
+	p.flushing = len(layers) > 0
+	return layers, len(p.fresh) == 0
 }
 
-// Flushed removes the commits that were written to Badger. Reads that begin now find them there.
-func (p *Pending) Flushed() error {
+// Flushed removes the layers that Freeze returned. Reads that begin now find their records in Badger
+// or in held, which may be nil. Both change in one step, so that each view is a complete state.
+func (p *Pending) Flushed(held *Layer) error {
 	b, err := p.openBase()
 	if err != nil {
 		return err
@@ -240,7 +268,7 @@ func (p *Pending) Flushed() error {
 	if p.base != nil {
 		p.base.leave()
 	}
-	p.base, p.frozen = b, nil
+	p.base, p.held, p.frozen, p.flushing = b, held, nil, false
 	return nil
 }
 
@@ -251,5 +279,6 @@ func (p *Pending) Close() {
 	if p.base != nil {
 		p.base.leave()
 	}
-	p.base, p.frozen, p.fresh, p.changes, p.bytes = nil, nil, nil, 0, 0
+	p.base, p.held, p.frozen, p.fresh = nil, nil, nil, nil
+	p.flushing, p.changes, p.bytes = false, 0, 0
 }

@@ -89,7 +89,7 @@ func TestLastJob(t *testing.T) {
 			}
 			return err
 		})
-		if err = errors.Join(err, p.Flushed()); err != nil {
+		if err = errors.Join(err, p.Flushed(nil)); err != nil {
 			t.Fatal(err)
 		}
 	}

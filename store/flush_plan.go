@@ -1,0 +1,74 @@
+package store
+
+import (
+	"github.com/chronos-go/chronos/store/internal/memory"
+)
+
+// Under load, tens of thousands of executions are unfinished at each flush, and the next flush would
+// delete or rewrite all their records. So a large flush holds these records back: it writes them to
+// the redo file only, and they stay in memory as the lowest layer. Most never reach Badger.
+
+// A flush holds back at most this much, and writes the rest.
+const (
+	maxHeldBackBytes   = 16 << 20
+	maxHeldBackChanges = memory.FlushChanges
+)
+
+// flushPlan says what one flush writes. A flush that a full disk interrupts continues with the same
+// plan. Otherwise it could hold back a record that Badger already has, and later drop its deletion.
+type flushPlan struct {
+	all      *memory.Layer   // what the last flush held back, and all commits since
+	write    []memory.Change // the part of all that goes to Badger
+	heldBack *memory.Layer   // the rest, nil if there is none
+	inParts  bool            // it needs a redo file, because one Badger transaction does not write all
+	marked   bool            // the marker names its redo file
+}
+
+// planFlush decides what a flush of some layers writes.
+func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
+	all := memory.Merge(layers)
+	p := &flushPlan{all: all, write: all.Changes, inParts: isLarge(all)}
+	if g.urgency == flushLast || s.sinceLastCommit() >= flushDelay {
+		return p
+	}
+	if p.inParts || s.opts.holdBackAlways {
+		p.holdBack(g.pending.HeldBack())
+	}
+	return p
+}
+
+// isLarge reports whether a layer exceeds what one Badger transaction takes.
+func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
+
+// holdBack moves the new, short-lived records from p.write to p.heldBack. Those that the flush
+// before has held back are written, because they have turned out to last.
+func (p *flushPlan) holdBack(before *memory.Layer) {
+	write := make([]memory.Change, 0, len(p.all.Changes))
+	var held []memory.Change
+	size := 0
+	for _, c := range p.all.Changes {
+		fits := size+c.Size() <= maxHeldBackBytes && len(held) < maxHeldBackChanges
+		if fits && !c.Existed && isShortLived(c.Key, p.all) && !before.Sets(c.Key) {
+			held, size = append(held, c), size+c.Size()
+		} else {
+			write = append(write, c)
+		}
+	}
+	if len(held) > 0 {
+		p.write, p.heldBack, p.inParts = write, memory.NewLayer(held, p.all.Applied), true
+	}
+}
+
+// isShortLived reports whether a record that a layer creates changes again when an execution ends.
+// A wrong answer costs only time.
+func isShortLived(key []byte, l *memory.Layer) bool {
+	kind := segmentOf(key)
+	switch string(kind) {
+	case prefixActive, prefixWaiting:
+		return true
+	case prefixExecutions, prefixPayloads:
+		active := append(make([]byte, 0, 256), prefixActive...)
+		return l.Sets(append(active, key[len(kind):]...))
+	}
+	return false
+}

@@ -1,0 +1,342 @@
+package store
+
+import (
+	"bytes"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"path/filepath"
+	"sync"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/store/internal/memory"
+)
+
+// holding is a store whose flushes hold records back. Use it in virtual time, so that it flushes
+// only when the test says so.
+type holding struct {
+	*Store
+	t      *testing.T
+	disk   *volume
+	onStep func(step string) // called after the redo file is written, and before each part
+}
+
+func withHolding(t *testing.T, test func(t *testing.T, h *holding)) {
+	t.Helper()
+	synctest.Test(t, func(t *testing.T) {
+		dir := fastDir(t)
+		h := &holding{t: t, disk: newVolume(1 << 30)}
+		o := Options{Dir: dir, Guard: guardOn(t, dir, h.disk), NoCompaction: true, holdBackAlways: true}
+		o.failpoint = func(step string) error {
+			if h.onStep != nil {
+				h.onStep(step)
+			}
+			return nil
+		}
+		h.Store = open(t, o)
+		test(t, h)
+	})
+}
+
+// begin commits an unfinished execution with a payload of the given size.
+func (h *holding) begin(exec string, size int) {
+	h.t.Helper()
+	change(h.t, h.Store, func(tx *Tx) error {
+		return errors.Join(
+			tx.PutExecution("j", exec, &Execution{Status: Status_STATUS_PENDING}),
+			tx.PutActive("j", exec, &Active{}),
+			tx.PutPayload("j", exec, bytes.Repeat([]byte("p"), size)))
+	})
+}
+
+// end commits the end of an execution with an output of the given size.
+func (h *holding) end(exec string, size int) {
+	h.t.Helper()
+	change(h.t, h.Store, func(tx *Tx) error {
+		return errors.Join(
+			tx.PutExecution("j", exec, &Execution{Status: Status_STATUS_SUCCEEDED, Output: bytes.Repeat([]byte("o"), size)}),
+			tx.DeleteActive("j", exec),
+			tx.DeletePayload("j", exec))
+	})
+}
+
+// round begins three executions. It ends one of the round before, which is held back, and one of the
+// round before that, which Badger has. Their outputs fill two parts of a flush.
+func (h *holding) round(n int) {
+	h.t.Helper()
+	for _, kind := range []string{"short", "long", "endless"} {
+		h.begin(fmt.Sprint(kind, n), 10)
+	}
+	h.end(fmt.Sprint("short", n-1), MaxBytes/7)
+	h.end(fmt.Sprint("long", n-2), MaxBytes/7)
+}
+
+func (h *holding) inBadger(key []byte) bool {
+	h.t.Helper()
+	txn := h.gen.db.NewTransaction(false)
+	defer txn.Discard()
+	value, err := memory.Read(txn, key)
+	if err != nil {
+		h.t.Fatal(err)
+	}
+	return value != nil
+}
+
+// checkKill checks the state that a start finds after a kill at this moment.
+func (h *holding) checkKill(when, want string) {
+	h.t.Helper()
+	dir := fastDir(h.t)
+	takeImage(h.t, h.opts.Dir).write(h.t, dir)
+	s, err := Open(Options{Dir: dir, Guard: noReserve(h.t, dir), NoCompaction: true})
+	if err != nil {
+		h.t.Errorf("killed %s: %v", when, err)
+		return
+	}
+	defer closeStore(h.t, s)
+	if dump(h.t, s) != want || s.gen.hasMarker() {
+		h.t.Errorf("killed %s: wrong state at index %d; marker: %v", when, s.Index(), s.gen.hasMarker())
+	}
+}
+
+// checkClose closes the store, and checks that Badger alone has the whole state.
+func (h *holding) checkClose() {
+	h.t.Helper()
+	h.onStep = nil
+	want, dir := dump(h.t, h.Store), h.gen.dir
+	closeStore(h.t, h.Store)
+	for _, name := range []string{nameRedo, nameRedo2} {
+		if n := len(mustRead(h.t, filepath.Join(dir, name))); n > 0 {
+			h.t.Errorf("%s has %d bytes after Close", name, n)
+		}
+	}
+	if s := open(h.t, h.opts); dump(h.t, s) != want || s.Unclean() {
+		h.t.Errorf("wrong state after Close; unclean: %v", s.Unclean())
+	}
+}
+
+func TestHoldBackForOneFlush(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		h.round(1)
+		flush(t, h.Store)
+		for _, key := range [][]byte{activeKey("j", "long1"), executionKey("j", "long1"), payloadKey("j", "long1")} {
+			if h.inBadger(key) {
+				t.Errorf("%q is not held back", key)
+			}
+		}
+		if !h.inBadger(executionKey("j", "short0")) {
+			t.Error("an execution that has ended is held back")
+		}
+		h.round(2)
+		h.begin("long1", 20)
+		flush(t, h.Store)
+		if !h.inBadger(payloadKey("j", "long1")) || !h.inBadger(activeKey("j", "endless1")) {
+			t.Error("a record is held back twice")
+		}
+		h.checkClose()
+	})
+}
+
+func TestOnlyLargeFlushesHoldBack(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		h.opts.holdBackAlways = false
+		h.begin("first", 10)
+		large(t, h.Store)
+		flush(t, h.Store)
+		if h.inBadger(activeKey("j", "first")) || !h.inBadger([]byte(keyMarker)) {
+			t.Error("a large flush holds nothing back")
+		}
+		h.begin("second", 10)
+		flush(t, h.Store)
+		if pendingSize(h.gen) > 0 || h.inBadger([]byte(keyMarker)) {
+			t.Error("Badger is not complete after a small flush")
+		}
+	})
+}
+
+func TestHoldBackLimit(t *testing.T) {
+	value := make([]byte, 1<<20)
+	var changes []memory.Change
+	for n := range 20 {
+		changes = append(changes, memory.Change{Key: activeKey("j", fmt.Sprintf("%02d", n)), Value: value})
+	}
+	p := &flushPlan{all: memory.NewLayer(changes, &Applied{})}
+	p.holdBack(nil)
+	if len(p.heldBack.Changes) != 15 || len(p.write) != 5 {
+		t.Errorf("of 20 records above 1 MiB, %d are held back and %d written", len(p.heldBack.Changes), len(p.write))
+	}
+}
+
+func TestHeldBackWrittenWhenIdle(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		time.Sleep(time.Second)
+		h.begin("a", 10)
+		time.Sleep(flushDelay - time.Millisecond)
+		if !h.inBadger([]byte(keyMarker)) {
+			t.Fatal("the flush in the background holds nothing back")
+		}
+		time.Sleep(2 * time.Millisecond)
+		if !h.inBadger(activeKey("j", "a")) || h.inBadger([]byte(keyMarker)) {
+			t.Error("Badger is not complete three seconds after the last commit")
+		}
+	})
+}
+
+// A kill before the marker moves leaves the state of the flush before, and any later kill that of
+// this flush. Three flushes use both redo files, and the first one again.
+func TestHeldBackKilledAtEveryStep(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		for n := range 3 {
+			before := dump(t, h.Store)
+			h.round(n)
+			after, steps := dump(t, h.Store), 0
+			h.onStep = func(step string) {
+				steps++
+				when := fmt.Sprintf("in flush %d at step %d", n, steps)
+				h.checkKill(when, map[string]string{"redo": before, "part": after}[step])
+			}
+			flush(t, h.Store)
+			if steps != 3 {
+				t.Errorf("flush %d has %d steps, want the redo file and two parts", n, steps)
+			}
+			if _, err := h.gen.spareRedo().file.WriteAt([]byte("half written"), 30); err != nil {
+				t.Fatal(err)
+			}
+			h.checkKill(fmt.Sprintf("while the redo file of flush %d is written", n+1), after)
+		}
+		h.checkClose()
+	})
+}
+
+// flushUntilFull runs a flush during which the disk fills at a step.
+func (h *holding) flushUntilFull(step int) {
+	h.t.Helper()
+	h.onStep = func(string) {
+		if step--; step == 0 {
+			h.disk.free.Store(1 << 20)
+		}
+	}
+	if err := h.Flush(); !errors.Is(err, ErrDiskFull) {
+		h.t.Fatalf("flush to a full disk: %v", err)
+	}
+}
+
+func TestHeldBackFullDisk(t *testing.T) {
+	for step := 1; step <= 3; step++ {
+		withHolding(t, func(t *testing.T, h *holding) {
+			h.round(1)
+			flush(t, h.Store)
+			want := dump(t, h.Store)
+			h.round(2)
+			h.flushUntilFull(step)
+			if step > 1 {
+				want = dump(t, h.Store)
+			} else if n := len(mustRead(t, filepath.Join(h.gen.dir, nameRedo2))); n > 0 {
+				t.Errorf("the redo file that did not fit keeps %d bytes", n)
+			}
+			h.checkKill(fmt.Sprint("on a full disk at step ", step), want)
+			h.disk.free.Store(1 << 30)
+			if step < 3 { // otherwise Close continues the flush
+				h.round(3)
+				flush(t, h.Store)
+			}
+			h.checkClose()
+		})
+	}
+}
+
+// An interrupted flush that held nothing back must not hold back later what it has already written.
+func TestInterruptedFlushKeepsItsPlan(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		h.begin("a", 10)
+		large(t, h.Store)
+		h.lastCommit.Add(-int64(flushDelay)) // idle, so nothing is held back
+		h.flushUntilFull(3)
+		if !h.inBadger(activeKey("j", "a")) {
+			t.Fatal("the first part was not written")
+		}
+		h.disk.free.Store(1 << 30)
+		h.end("a", 10)
+		flush(t, h.Store)
+		if h.inBadger(activeKey("j", "a")) {
+			t.Error("an execution that has ended is active again")
+		}
+	})
+}
+
+// A commit during an interrupted flush of nothing but held records is not taken for written.
+func TestCommitDuringFlushOfHeldBack(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		for n := range 3 {
+			h.begin(fmt.Sprint(n), MaxBytes/3)
+		}
+		flush(t, h.Store)
+		h.flushUntilFull(3)
+		h.disk.free.Store(1 << 30)
+		jobs(t, h.Store, 0, 1)
+		flush(t, h.Store)
+		if !job(t, h.Store, "job-000000") {
+			t.Error("the commit is lost")
+		}
+	})
+}
+
+func TestCloseNeedsSpaceForHeldBack(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		h.begin("a", 500_000)
+		flush(t, h.Store)
+		h.disk.free.Store(h.gen.files.unwritten() + 250_000)
+		defer h.disk.free.Store(1 << 30)
+		if err := h.Close(); !errors.Is(err, ErrDiskFull) || h.inBadger(activeKey("j", "a")) {
+			t.Errorf("Close writes without the space for it: %v", err)
+		}
+	})
+}
+
+func TestRestoreDropsHeldBack(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		h.round(1)
+		flush(t, h.Store)
+		want, snapshot := dump(t, h.Store), h.Snapshot()
+		var saved bytes.Buffer
+		_, err := snapshot.WriteTo(&saved)
+		snapshot.Release()
+		h.round(2)
+		if err := errors.Join(err, h.Flush(), h.Restore(&saved)); err != nil {
+			t.Fatal(err)
+		}
+		if dump(t, h.Store) != want || h.gen.hasMarker() || pendingSize(h.gen) > 0 {
+			t.Error("the restored state is not that of the snapshot alone")
+		}
+		h.checkClose()
+	})
+}
+
+// The same random commits lead to the same state with and without holding back, and a reader finds
+// the right digest during each flush.
+func TestHeldBackReplay(t *testing.T) {
+	for seed := range uint64(3) {
+		withHolding(t, func(t *testing.T, h *holding) {
+			plain := &holding{t: t, Store: open(t, Options{InMemory: true, NoCompaction: true})}
+			rng := rand.New(rand.NewPCG(seed, 22))
+			for n := range 300 {
+				commit := []func(*holding, string, int){(*holding).begin, (*holding).end}[rng.IntN(2)]
+				exec := fmt.Sprint(n/10 + rng.IntN(6))
+				commit(h, exec, n)
+				commit(plain, exec, n)
+				if rng.IntN(4) > 0 {
+					continue
+				}
+				var reader sync.WaitGroup
+				var read error
+				reader.Go(func() { read = errors.Join(h.Verify(t.Context()), h.Verify(t.Context())) })
+				flush(t, h.Store)
+				if reader.Wait(); read != nil || dump(t, h.Store) != dump(t, plain.Store) {
+					t.Fatalf("seed %d: the states differ after commit %d: %v", seed, n, read)
+				}
+			}
+			h.checkClose()
+		})
+	}
+}
