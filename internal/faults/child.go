@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testhook/storehook"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -33,6 +34,7 @@ type childConfig struct {
 
 	NoSync   bool // control: nothing is fsynced
 	AckEarly bool // control: answers are given before the write
+	HoldBack bool // every flush holds records back, as under load
 	Fill     int  // size of the descriptions of edited jobs, to grow the log
 
 	Cluster *nodeConfig // not nil: be a node of a cluster, and do what the parent orders
@@ -74,6 +76,7 @@ func childMain(text string) int {
 			c.SnapshotThreshold, c.SnapshotInterval = cfg.Cluster.Snapshot, time.Second
 		}
 	}
+	storehook.HoldBackAlways.Store(cfg.HoldBack)
 	rec, err := openRecorder(cfg.Journal)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)

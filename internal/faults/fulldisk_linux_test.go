@@ -161,7 +161,7 @@ func TestFullDisk(t *testing.T) {
 	t.Cleanup(func() { _ = vol.unmount() })
 	cfg := configIn(scratch(t), rng)
 	cfg.Dir = filepath.Join(vol.dir, "data")
-	cfg.Fill = 8_000
+	cfg.Fill, cfg.HoldBack = 8_000, true
 	p := start(t, cfg)
 	if err := p.ready(30 * time.Second); err != nil {
 		t.Fatal(err)

@@ -3,6 +3,8 @@ package faults
 import (
 	"io"
 	"math/rand/v2"
+	"os"
+	"path/filepath"
 	"strings"
 	"testing"
 	"time"
@@ -12,7 +14,7 @@ import (
 // sometimes while it still opens. What it found is checked if it came so far.
 func killOnce(t *testing.T, cfg childConfig, rng *rand.Rand) {
 	t.Helper()
-	cfg.Seed = rng.Uint64()
+	cfg.Seed, cfg.HoldBack = rng.Uint64(), rng.IntN(4) > 0
 	p := start(t, cfg)
 	if rng.IntN(6) == 0 {
 		time.Sleep(time.Duration(rng.IntN(150)) * time.Millisecond)
@@ -51,6 +53,18 @@ func TestKill(t *testing.T) {
 		killOnce(t, cfg, rng)
 	}
 	finish(t, cfg)
+	checkNotRebuilt(t, cfg)
+}
+
+// checkNotRebuilt fails if a start has found the state damaged. The ledger does not show that, because
+// the state is then rebuilt from the log.
+func checkNotRebuilt(t *testing.T, cfg childConfig) {
+	t.Helper()
+	reasons, _ := filepath.Glob(filepath.Join(cfg.Dir, "quarantine", "*", "WHY*"))
+	for _, path := range reasons {
+		why, _ := os.ReadFile(path)
+		t.Errorf("the state was rebuilt: %s", why)
+	}
 }
 
 // finish opens the directory once more, lets everything come to its end, and

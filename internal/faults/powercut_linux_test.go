@@ -30,7 +30,7 @@ func cutOnce(t *testing.T, cfg *childConfig, image []byte, mode cutMode, rng *ra
 	t.Helper()
 	m := boot(t, image)
 	cfg.Dir = filepath.Join(m.vol.dir, "data")
-	cfg.Seed = rng.Uint64()
+	cfg.Seed, cfg.HoldBack = rng.Uint64(), rng.IntN(4) > 0
 	p := start(t, *cfg)
 	opened := rng.IntN(8) > 0
 	if opened {
@@ -94,6 +94,7 @@ func TestPowerCut(t *testing.T) {
 	m := boot(t, image)
 	cfg.Dir = filepath.Join(m.vol.dir, "data")
 	finish(t, cfg)
+	checkNotRebuilt(t, cfg)
 }
 
 // TestPowerCutControl: a child that does not fsync must be caught with

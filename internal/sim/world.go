@@ -9,6 +9,7 @@ import (
 	"math/rand/v2"
 	"net"
 	"os"
+	"path/filepath"
 	"slices"
 	"sync"
 	"sync/atomic"
@@ -18,6 +19,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/pipenet"
 	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testhook/storehook"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -84,6 +86,7 @@ func (w *world) addFirstMembers(nodes int) {
 		w.homes[n] = w.newDir(n)
 	}
 	testhook.Raft = w.configureRaft
+	storehook.HoldBackAlways.Store(random(w.seed, "holds back").IntN(4) > 0)
 }
 
 // configureRaft sets the options of a node that only tests can set, for example for its simulated
@@ -217,6 +220,9 @@ func (w *world) endNow(name string) (home string) {
 	p := w.procs[name]
 	if p == nil {
 		return w.homes[name]
+	}
+	if _, err := os.Stat(filepath.Join(p.dir, "quarantine")); err == nil {
+		w.log.count("kills of a node that had rebuilt its state", 1)
 	}
 	home = w.newDir(name)
 	if err := copyTree(w.survives(p), home); err != nil {

@@ -27,7 +27,7 @@ var previous = flag.String("previous", "", "the commit to upgrade from; without 
 
 // program builds the node. For the older one the tree of that commit is taken out
 // of the repository, and the node's source put into it.
-func program(t *testing.T, commit string) string {
+func program(t *testing.T, commit string, tags ...string) string {
 	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
@@ -45,7 +45,7 @@ func program(t *testing.T, commit string) string {
 		must(t, command(t, tree, "mkdir", "-p", "internal/upgrade"))
 		must(t, command(t, tree, "cp", "-r", filepath.Join(root, "internal/upgrade/node"), "internal/upgrade/"))
 	}
-	must(t, command(t, tree, "go", "build", "-buildvcs=false", "-o", binary, "./internal/upgrade/node"))
+	must(t, command(t, tree, "go", "build", "-buildvcs=false", "-tags="+strings.Join(tags, ","), "-o", binary, "./internal/upgrade/node"))
 	return binary
 }
 
