@@ -68,7 +68,8 @@ func (w *world) settle() *dumps {
 	if !w.allUp() {
 		return nil
 	}
-	time.Sleep(2*w.pro.Lease + 5*time.Second)
+	// A pause holds triggers that wait for their time, so the last of them has to be due first.
+	time.Sleep(w.latestTrigger() + 2*w.pro.Lease + 5*time.Second)
 	if !w.pauseAll() || !w.awaitFinished() {
 		return nil
 	}
