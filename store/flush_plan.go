@@ -44,11 +44,11 @@ func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size
 // before has held back are written, because they have turned out to last.
 func (p *flushPlan) holdBack(before *memory.Layer) {
 	write := make([]memory.Change, 0, len(p.all.Changes))
-	var held []memory.Change
-	size := 0
+	held := make([]memory.Change, 0, len(p.all.Changes)/2)
+	isShortLived, heldBefore, size := shortLivedIn(p.all), before.Finder(""), 0
 	for _, c := range p.all.Changes {
 		fits := size+c.Size() <= maxHeldBackBytes && len(held) < maxHeldBackChanges
-		if fits && !c.Existed && isShortLived(c.Key, p.all) && !before.Sets(c.Key) {
+		if fits && !c.Existed && isShortLived(c.Key) && !heldBefore.HasValue(c.Key) {
 			held, size = append(held, c), size+c.Size()
 		} else {
 			write = append(write, c)
@@ -59,16 +59,19 @@ func (p *flushPlan) holdBack(before *memory.Layer) {
 	}
 }
 
-// isShortLived reports whether a record that a layer creates changes again when an execution ends.
-// A wrong answer costs only time.
-func isShortLived(key []byte, l *memory.Layer) bool {
-	kind := segmentOf(key)
-	switch string(kind) {
-	case prefixActive, prefixWaiting:
-		return true
-	case prefixExecutions, prefixPayloads:
-		active := append(make([]byte, 0, 256), prefixActive...)
-		return l.Sets(append(active, key[len(kind):]...))
+// shortLivedIn returns a function that reports whether a record of a layer belongs to an unfinished
+// execution. Call it with keys in ascending order. A wrong answer costs only time.
+func shortLivedIn(l *memory.Layer) func(key []byte) bool {
+	executions, payloads := l.Finder(prefixActive), l.Finder(prefixActive)
+	return func(key []byte) bool {
+		switch kind := segmentOf(key); string(kind) {
+		case prefixActive, prefixWaiting:
+			return true
+		case prefixExecutions:
+			return executions.HasValue(key[len(kind):])
+		case prefixPayloads:
+			return payloads.HasValue(key[len(kind):])
+		}
+		return false
 	}
-	return false
 }

@@ -50,13 +50,29 @@ func (l *Layer) find(key []byte) *Change {
 	return nil
 }
 
-// Sets reports whether the layer gives a key a value. A nil layer sets none.
-func (l *Layer) Sets(key []byte) bool {
+// Finder looks up keys of a layer in ascending order, which takes one pass for all of them.
+type Finder struct {
+	rest   []Change
+	prefix int // length of what all keys begin with
+}
+
+// Finder returns a finder for the keys with a prefix. A nil layer has none.
+func (l *Layer) Finder(prefix string) *Finder {
 	if l == nil {
-		return false
+		return &Finder{}
 	}
-	c := l.find(key)
-	return c != nil && c.Value != nil
+	return &Finder{l.changesWithin([]byte(prefix), nil, false).Changes, len(prefix)}
+}
+
+// HasValue reports whether the layer gives a value to a key, which is passed without the prefix. The
+// key must not be lower than that of the call before.
+func (f *Finder) HasValue(key []byte) bool {
+	for ; len(f.rest) > 0; f.rest = f.rest[1:] {
+		if order := bytes.Compare(f.rest[0].Key[f.prefix:], key); order >= 0 {
+			return order == 0 && f.rest[0].Value != nil
+		}
+	}
+	return false
 }
 
 // Merge merges layers, which come oldest first, into one. Where several change a record, the newest
