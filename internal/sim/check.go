@@ -198,6 +198,13 @@ func (k *checker) checkRequests(id string, j *jobDump) {
 	}
 }
 
+// heldByOwnPause reports whether a record is a trigger with a time whose job has paused itself after
+// a failure, before the pause that ends the simulation.
+func heldByOwnPause(j *jobDump, p *plan, r chronos.Execution) bool {
+	waits := !r.At.IsZero() && r.Attempt == 0 && r.Waiting == chronos.WaitingInstant
+	return waits && p.PauseFail && j.job.State.Paused && j.job.State.PausedBy != settler
+}
+
 // checkRows checks each record of the ledger alone: nothing may be left unfinished, and no
 // execution may be lost that is to run at least once.
 func (k *checker) checkRows(id string, j *jobDump) {
@@ -209,7 +216,7 @@ func (k *checker) checkRows(id string, j *jobDump) {
 			k.fault("ledger", id, nanos(r.Due), "row of an unknown version: %s", row(r))
 			continue
 		}
-		if !r.Final() {
+		if !r.Final() && !heldByOwnPause(j, p, r) {
 			k.fault("stuck", id, nanos(r.Due), "unfinished at the end: %s", row(r))
 		}
 		if r.Reason == chronos.ReasonNode && r.Target != "" && !k.w.gone[r.Target] {

@@ -338,3 +338,15 @@ func TestWhen(t *testing.T) {
 		}
 	}
 }
+
+func TestOnlyOwnPauseExcusesWaitingTrigger(t *testing.T) {
+	_, j := ran()
+	p, trigger := &plan{PauseFail: true}, chronos.Execution{At: j.rows[0].Due, Waiting: chronos.WaitingInstant}
+	if heldByOwnPause(j, p, trigger) {
+		t.Error("the pause that ends the simulation excuses a trigger")
+	}
+	j.job.State.PausedBy = ""
+	if !heldByOwnPause(j, p, trigger) || heldByOwnPause(j, p, chronos.Execution{Waiting: chronos.WaitingInstant}) {
+		t.Error("a job's own pause must excuse its triggers with a time, and nothing else")
+	}
+}

@@ -69,7 +69,7 @@ func (w *world) settle() *dumps {
 		return nil
 	}
 	// A pause holds triggers that wait for their time, so the last of them has to be due first.
-	time.Sleep(w.latestTrigger() + 2*w.pro.Lease + 5*time.Second)
+	time.Sleep(w.maxTriggerDelay() + 2*w.pro.Lease + 5*time.Second)
 	if !w.pauseAll() || !w.awaitFinished() {
 		return nil
 	}

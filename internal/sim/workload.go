@@ -180,8 +180,8 @@ func (c *caller) requests(fixed []*plan) {
 	}
 }
 
-// latestTrigger returns how far ahead the time of a trigger is at most.
-func (w *world) latestTrigger() time.Duration { return 10 * w.pro.Unit }
+// maxTriggerDelay returns how far ahead the time of a trigger is at most.
+func (w *world) maxTriggerDelay() time.Duration { return 10 * w.pro.Unit }
 
 // triggerOnce triggers a job, sometimes twice at the same time with the same idempotency key. It
 // returns the newest executions.
@@ -196,7 +196,7 @@ func (c *caller) triggerOnce(p *plan, n int, execs []string) []string {
 	}
 	var at time.Time
 	if !p.EveryNode && c.r.IntN(3) == 0 {
-		at = time.Now().Add(between(c.r, -c.w.pro.Unit, c.w.latestTrigger()))
+		at = time.Now().Add(between(c.r, -c.w.pro.Unit, c.w.maxTriggerDelay()))
 	}
 	var twin *call
 	var wg sync.WaitGroup
