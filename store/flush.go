@@ -11,7 +11,7 @@ import (
 )
 
 // Flush writes the pending commits to disk. After it the log is not needed to recover them. On
-// ErrDiskFull nothing has changed.
+// ErrDiskFull they are still pending.
 func (s *Store) Flush() error { return s.flushNow(flushAwaited) }
 
 // urgency says who waits for a flush, and so how soon it has to run.
@@ -65,7 +65,7 @@ func (g *generation) giveWay(s *Store, ahead time.Duration, until time.Time) {
 	}
 }
 
-// flush writes the pending commits to Badger, until none is left. If an earlier flush has failed,
+// flush writes the pending commits to disk. If an earlier flush has failed,
 // it writes nothing, because the state in Badger may be incomplete.
 func (s *Store) flush(g *generation, u urgency) error {
 	return g.writeToBadger(func() error {
@@ -81,7 +81,7 @@ func (s *Store) flush(g *generation, u urgency) error {
 			if err := s.flushLayers(g, layers); err != nil {
 				return err
 			}
-			// Close may have continued an interrupted flush that holds records back.
+			// Close flushes again, because it may have continued a flush that holds records back.
 			if all && u != flushLast {
 				return nil
 			}
@@ -117,8 +117,8 @@ func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
 // writePlan carries out a flush in one Badger transaction, or in several.
 func (s *Store) writePlan(g *generation, p *flushPlan) error {
 	format := &Format{Version: formatOf(p.all.Applied), LogId: s.LogID()}
-	if p.inParts {
-		return s.writeLarge(g, p, format)
+	if p.needsRedo {
+		return s.writeWithRedo(g, p, format)
 	}
 	return g.writeLast(p, p.write, p.all.Size, format)
 }
@@ -134,7 +134,7 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 	if err := addOwnRecords(w, format, p.all.Applied); err != nil {
 		return err
 	}
-	removeMarker := p.heldBack == nil && g.hasMarker()
+	removeMarker := p.heldBack == nil && g.mayHaveMarker()
 	if removeMarker {
 		if err := w.Delete([]byte(keyMarker)); err != nil {
 			return err

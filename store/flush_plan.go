@@ -17,21 +17,21 @@ const (
 // flushPlan says what one flush writes. A flush that a full disk interrupts continues with the same
 // plan. Otherwise it could hold back a record that Badger already has, and later drop its deletion.
 type flushPlan struct {
-	all      *memory.Layer   // what the last flush held back, and all commits since
-	write    []memory.Change // the part of all that goes to Badger
-	heldBack *memory.Layer   // the rest, nil if there is none
-	inParts  bool            // it needs a redo file, because one Badger transaction does not write all
-	marked   bool            // the marker names its redo file
+	all       *memory.Layer   // what the last flush held back, and all commits since
+	write     []memory.Change // the part of all that goes to Badger
+	heldBack  *memory.Layer   // the rest, nil if there is none
+	needsRedo bool            // one Badger transaction does not write all
+	marked    bool            // the marker names its redo file
 }
 
 // planFlush decides what a flush of some layers writes.
 func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 	all := memory.Merge(layers)
-	p := &flushPlan{all: all, write: all.Changes, inParts: isLarge(all)}
+	p := &flushPlan{all: all, write: all.Changes, needsRedo: isLarge(all)}
 	if g.urgency == flushLast || s.sinceLastCommit() >= flushDelay {
 		return p
 	}
-	if p.inParts || s.opts.holdBackAlways {
+	if p.needsRedo || s.opts.holdBackAlways {
 		p.holdBack(g.pending.HeldBack())
 	}
 	return p
@@ -55,7 +55,7 @@ func (p *flushPlan) holdBack(before *memory.Layer) {
 		}
 	}
 	if len(held) > 0 {
-		p.write, p.heldBack, p.inParts = write, memory.NewLayer(held, p.all.Applied), true
+		p.write, p.heldBack, p.needsRedo = write, memory.NewLayer(held, p.all.Applied), true
 	}
 }
 

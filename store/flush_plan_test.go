@@ -95,8 +95,8 @@ func (h *holding) checkKill(when, want string) {
 		return
 	}
 	defer closeStore(h.t, s)
-	if dump(h.t, s) != want || s.gen.hasMarker() {
-		h.t.Errorf("killed %s: wrong state at index %d; marker: %v", when, s.Index(), s.gen.hasMarker())
+	if dump(h.t, s) != want || s.gen.mayHaveMarker() {
+		h.t.Errorf("killed %s: wrong state at index %d; marker: %v", when, s.Index(), s.gen.mayHaveMarker())
 	}
 }
 
@@ -232,18 +232,62 @@ func TestHeldBackFullDisk(t *testing.T) {
 			h.flushUntilFull(step)
 			if step > 1 {
 				want = dump(t, h.Store)
-			} else if n := len(mustRead(t, filepath.Join(h.gen.dir, nameRedo2))); n > 0 {
-				t.Errorf("the redo file that did not fit keeps %d bytes", n)
 			}
 			h.checkKill(fmt.Sprint("on a full disk at step ", step), want)
 			h.disk.free.Store(1 << 30)
-			if step < 3 { // otherwise Close continues the flush
+			if step == 2 { // otherwise Close continues the flush
 				h.round(3)
 				flush(t, h.Store)
 			}
 			h.checkClose()
 		})
 	}
+}
+
+func TestRedoFileDoesNotFit(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		h.round(1)
+		flush(t, h.Store)
+		want := dump(t, h.Store)
+		h.round(2)
+		h.opts.failpoint = func(string) error { return ErrDiskFull }
+		err := h.Flush()
+		h.opts.failpoint = nil
+		if n := len(mustRead(t, filepath.Join(h.gen.dir, nameRedo2))); n > 0 || !errors.Is(err, ErrDiskFull) {
+			t.Errorf("the file keeps %d bytes: %v", n, err)
+		}
+		h.checkKill("after the file did not fit", want)
+		h.round(3)
+		flush(t, h.Store)
+		h.checkClose()
+	})
+}
+
+func TestKilledWhileHeldBackIsWritten(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		for n := range 3 {
+			h.begin(fmt.Sprint(n), MaxBytes/3)
+		}
+		flush(t, h.Store)
+		want, steps := dump(t, h.Store), 0
+		h.onStep = func(step string) { steps++; h.checkKill("at "+step, want) }
+		flush(t, h.Store)
+		if steps < 3 || h.inBadger([]byte(keyMarker)) {
+			t.Errorf("the flush has only %d steps, or leaves the marker", steps)
+		}
+	})
+}
+
+func TestHeldBackCountsAsPending(t *testing.T) {
+	withHolding(t, func(t *testing.T, h *holding) {
+		h.begin("a", 1_000)
+		flush(t, h.Store)
+		synctest.Wait() // the flusher does not see the next layer
+		h.gen.pending.Add(&memory.Layer{Size: 2*memory.FlushBytes - 1_000, Applied: h.Applied()})
+		if !h.gen.pending.NeedsFlush() {
+			t.Error("the limit for pending commits ignores held records")
+		}
+	})
 }
 
 // An interrupted flush that held nothing back must not hold back later what it has already written.
@@ -306,7 +350,7 @@ func TestRestoreDropsHeldBack(t *testing.T) {
 		if err := errors.Join(err, h.Flush(), h.Restore(&saved)); err != nil {
 			t.Fatal(err)
 		}
-		if dump(t, h.Store) != want || h.gen.hasMarker() || pendingSize(h.gen) > 0 {
+		if dump(t, h.Store) != want || h.gen.mayHaveMarker() || pendingSize(h.gen) > 0 {
 			t.Error("the restored state is not that of the snapshot alone")
 		}
 		h.checkClose()

@@ -5,8 +5,8 @@ import (
 	"time"
 )
 
-// flushDelay is how long a commit is pending at most, unless the disk is full. It limits what a
-// start after a crash applies again, and what is lost together with the log.
+// flushDelay is how long a commit waits for a flush, or for the next one if one is running. It limits
+// what a start after a crash applies again, and what is lost together with the log.
 const flushDelay = 3 * time.Second
 
 // runFlusher flushes in the background until the store closes: when enough is pending, and

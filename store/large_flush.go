@@ -1,17 +1,20 @@
 package store
 
-import "github.com/chronos-go/chronos/store/internal/memory"
+import (
+	"errors"
 
-// writeLarge carries out a flush that one Badger transaction does not complete. It first writes a
+	"github.com/chronos-go/chronos/store/internal/memory"
+)
+
+// writeWithRedo carries out a flush that one Badger transaction does not complete. It first writes a
 // redo file, so that a start after a crash can complete it; see redo_marker.go. Reads use the layers
 // in memory until all parts are written.
 //
 // After ErrDiskFull, call it again with the same plan before anything else is written.
-func (s *Store) writeLarge(g *generation, p *flushPlan, format *Format) error {
+func (s *Store) writeWithRedo(g *generation, p *flushPlan, format *Format) error {
 	if g.redo != nil && !p.marked {
 		f := g.spareRedo()
 		if err := s.writeRedo(g, f, p.all, format); err != nil {
-			f.empty()
 			return err
 		}
 		if err := g.moveMarker(f, p.all.Applied); err != nil {
@@ -28,12 +31,12 @@ func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *F
 	if err := s.checkSpaceToFlush(g); err != nil {
 		return err
 	}
-	if err := f.write(!s.opts.NoSync, l, format); err != nil {
+	if err := errors.Join(f.write(!s.opts.NoSync, l, format), s.failpoint("redo")); err != nil {
+		f.empty()
 		return err
 	}
-	if err := s.failpoint("redo"); err != nil {
-		return err
-	}
+	// A file that fits but leaves too little space stays. So the guard refuses writes, instead of
+	// letting each commit try this flush again.
 	return s.checkSpaceToFlush(g)
 }
 

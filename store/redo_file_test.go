@@ -157,7 +157,7 @@ func TestRedoFullDisk(t *testing.T) {
 	largeLayer(t, s, 2) // above what has been written in part
 	more := dump(t, s)
 	flush(t, s)
-	if dump(t, s) != more || s.gen.hasMarker() {
+	if dump(t, s) != more || s.gen.mayHaveMarker() {
 		t.Error("another state after the flush")
 	}
 	closeStore(t, s)
@@ -331,20 +331,17 @@ func TestRedoOfNewerFormat(t *testing.T) {
 	}
 }
 
-// TestRedoGone: a clean stop leaves nothing to be hashed at every start.
+// TestRedoGone: a complete flush frees the space of its redo file.
 func TestRedoGone(t *testing.T) {
-	dir := fastDir(t)
-	s := open(t, Options{Dir: dir, Guard: noReserve(t, dir)})
-	largeLayer(t, s, 1)
-	flush(t, s)
-	if len(mustRead(t, redoPath(s.gen.dir))) == 0 {
-		t.Fatal("there was nothing: this shows nothing")
-	}
-	gen := s.gen.dir
-	closeStore(t, s)
-	if n := len(mustRead(t, redoPath(gen))); n > 0 {
-		t.Errorf("%d bytes are there", n)
-	}
+	withHolding(t, func(t *testing.T, h *holding) {
+		during := 0
+		h.onStep = func(string) { during = len(mustRead(t, redoPath(h.gen.dir))) }
+		large(t, h.Store)
+		flush(t, h.Store)
+		if after := len(mustRead(t, redoPath(h.gen.dir))); during == 0 || after > 0 {
+			t.Errorf("the file has %d bytes during the flush, and %d after it", during, after)
+		}
+	})
 }
 
 func goldenLayer() (*memory.Layer, *Format) {

@@ -58,15 +58,18 @@ func (g *generation) moveMarker(to *redoFile, applied *Applied) error {
 	return nil
 }
 
-// noteMarker notes which file the marker names now, nil if there is no marker.
+// noteMarker notes which file the marker names now, nil if there is no marker. It empties the
+// other files, whose space a nearly full disk needs.
 func (g *generation) noteMarker(named *redoFile) {
 	for _, f := range g.redo {
-		f.needed = f == named
+		if f.needed = f == named; !f.needed {
+			f.empty()
+		}
 	}
 }
 
-// hasMarker reports whether Badger may have a marker.
-func (g *generation) hasMarker() bool {
+// mayHaveMarker reports whether Badger has a marker, or that is not known.
+func (g *generation) mayHaveMarker() bool {
 	return g.redo != nil && (g.redo[0].needed || g.redo[1].needed)
 }
 

@@ -171,6 +171,7 @@ func TestFullDisk(t *testing.T) {
 	}
 	p.kill()
 	finish(t, cfg)
+	checkNotRebuilt(t, cfg)
 	if err := vol.unmount(); err != nil {
 		t.Error(fmt.Errorf("something still holds the volume: %w", err))
 	}

@@ -6,6 +6,8 @@ import (
 	"syscall"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos"
 )
 
 // After a kill under load, a part of the state is in one of two redo files. The older program
@@ -13,18 +15,21 @@ import (
 func TestRollbackWithHeldBackRecords(t *testing.T) {
 	older, _ := programs(t)
 	newer := program(t, "", "holdback")
-	for _, redo := range []string{"REDO", "REDO2"} {
+	for redo, rebuilt := range map[string]bool{"REDO": false, "REDO2": true} {
 		c := newCluster(t, "a")
 		c.start("a", older)
 		c.awaitReady("a")
 		begin := c.work()
+		// No node has this handler, so each flush finds new unfinished executions.
+		c.put("a", chronos.Job{ID: "waits", Handler: "missing", Schedule: chronos.Every(time.Second), Overlap: chronos.OverlapAllowAll})
 		c.restart("a", newer, syscall.SIGTERM)
-		c.awaitContent("a", redo)
-		time.Sleep(time.Second) // the marker moves right after the file is written
+		c.awaitMarker("a", redo)
 		c.restart("a", older, syscall.SIGKILL)
 		time.Sleep(3 * time.Second)
 		c.checkAll(begin)
-		t.Logf("killed with %s in use:\n%s", redo, c.logOf("a"))
+		if _, err := os.Stat(filepath.Join(c.dir, "a", "quarantine")); (err == nil) != rebuilt {
+			t.Errorf("killed with %s in use: rebuilt %v, want %v\n%s", redo, err == nil, rebuilt, c.logOf("a"))
+		}
 		c.restart("a", newer, syscall.SIGTERM)
 		time.Sleep(3 * time.Second)
 		c.checkAll(begin)
@@ -32,16 +37,21 @@ func TestRollbackWithHeldBackRecords(t *testing.T) {
 	}
 }
 
-// awaitContent waits until a file of a node's state is not empty.
-func (c *cluster) awaitContent(node, name string) {
+// awaitMarker waits until the marker of a node's state moves to a redo file. The other file shows
+// that, because it is emptied right afterwards.
+func (c *cluster) awaitMarker(node, redo string) {
 	c.t.Helper()
-	for began := time.Now(); time.Since(began) < patience; time.Sleep(50 * time.Millisecond) {
-		paths, _ := filepath.Glob(filepath.Join(c.dir, node, "state", "gen-*", name))
-		for _, path := range paths {
-			if info, err := os.Stat(path); err == nil && info.Size() > 0 {
-				return
-			}
-		}
+	hasContent := func(name string) bool {
+		info, err := os.Stat(filepath.Join(c.dir, node, "state", "gen-000001", name))
+		return err == nil && info.Size() > 0
 	}
-	c.t.Fatalf("node %s does not write %s:\n%s", node, name, c.logOf(node))
+	other, had := map[string]string{"REDO": "REDO2", "REDO2": "REDO"}[redo], false
+	for began := time.Now(); time.Since(began) < patience; time.Sleep(20 * time.Millisecond) {
+		has := hasContent(other)
+		if had && !has && hasContent(redo) {
+			return
+		}
+		had = has
+	}
+	c.t.Fatalf("node %s does not use %s:\n%s", node, redo, c.logOf(node))
 }
