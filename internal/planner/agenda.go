@@ -17,7 +17,7 @@ type agenda struct {
 	// watermark is where the next scan starts: everything below is processed or held. Seeking from
 	// it skips the tombstones of earlier entries.
 	watermark  int64
-	next       int64            // earliest due time known beyond the last scan, maxInstant if none
+	next       int64            // earliest due time known beyond the last scan, maxTime if none
 	held       map[string]*held // by job, or by job, kind, execution and due time
 	freed      map[string]bool  // keys of held entries that may be looked at now
 	trouble    map[string]string
@@ -25,26 +25,27 @@ type agenda struct {
 	needsEntry bool              // the state machine needs another log entry to finish its work
 }
 
+// held is a due entry that the planner has put aside until the time at.
 type held struct {
 	entry store.DueEntry
 	at    int64
 }
 
 const (
-	minInstant = math.MinInt64
-	maxInstant = math.MaxInt64
+	minTime = math.MinInt64
+	maxTime = math.MaxInt64
 )
 
+// reset forgets everything, so that the next pass reads the whole due index.
 func (a *agenda) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.watermark, a.next = minInstant, minInstant
+	a.watermark, a.next = minTime, minTime
 	a.held, a.freed, a.trouble, a.rejected = map[string]*held{}, map[string]bool{}, map[string]string{}, map[string]string{}
 }
 
-// holdKey returns the key of a held entry. It distinguishes the start deadline of an execution from
-// its next attempt, and from a deadline that an edit has replaced. That one is no longer in the
-// index, but stays held until it has passed.
+// holdKey returns the key under which the agenda holds a due entry. For a schedule that is the
+// job's ID. Other entries also need kind, execution and time, because a job can have many of them.
 func holdKey(e store.DueEntry) string {
 	if e.Kind == store.DueTick {
 		return e.Job
@@ -88,7 +89,7 @@ func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 // startScan begins a pass over the due index. It returns where to start, the held entries whose
 // time has come, and whether the state machine needs another log entry. Changes that are observed
 // during the scan lower the watermark again.
-func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, settle bool) {
+func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, needsEntry bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for key, h := range a.held {
@@ -98,9 +99,9 @@ func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, settl
 		}
 	}
 	clear(a.freed)
-	from, settle = a.watermark, a.needsEntry
-	a.watermark, a.next, a.needsEntry = maxInstant, maxInstant, false
-	return from, ready, settle
+	from, needsEntry = a.watermark, a.needsEntry
+	a.watermark, a.next, a.needsEntry = maxTime, maxTime, false
+	return from, ready, needsEntry
 }
 
 // entryStillNeeded notes that the log entry which the state machine needs was not written.
@@ -135,16 +136,16 @@ func (a *agenda) isHeld(e store.DueEntry) bool {
 func (a *agenda) setTrouble(job, why string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	news := a.trouble[job] != why
+	isNew := a.trouble[job] != why
 	a.trouble[job] = why
-	return news
+	return isNew
 }
 
 // clearTrouble notes that a job can be planned.
 func (a *agenda) clearTrouble(job string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.rejects(job) {
+	if !a.hasRejected(job) {
 		delete(a.trouble, job)
 	}
 }
@@ -154,9 +155,9 @@ func (a *agenda) clearTrouble(job string) {
 func (a *agenda) nextTimes(lookAhead int64) (next, act int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	next, act = a.next, maxInstant
-	if a.next != maxInstant {
-		act = max(a.next, minInstant+lookAhead) - lookAhead
+	next, act = a.next, maxTime
+	if a.next != maxTime {
+		act = max(a.next, minTime+lookAhead) - lookAhead // max prevents an overflow
 	}
 	for _, h := range a.held {
 		next, act = min(next, h.entry.At), min(act, h.at)

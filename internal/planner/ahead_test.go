@@ -14,7 +14,7 @@ func TestCatchUpAhead(t *testing.T) {
 	fire := &raftfsm.Fire{}
 	st := &store.Schedule{NextDue: 10 * sec}
 	def := &store.Definition{Misfire: store.Misfire_MISFIRE_SKIP}
-	catchUp(fire, compile(t, "@every 10s"), def, st, Instants{20 * sec: true, 50 * sec: true}, 55*sec)
+	catchUp(fire, compile(t, "@every 10s"), def, st, recordedDueTimes{20 * sec: true, 50 * sec: true}, 55*sec)
 	if len(fire.Runs) != 0 || len(fire.Spans) != 1 || fire.NextDue != 60*sec {
 		t.Fatalf("fire is %v", fire)
 	}
@@ -29,14 +29,14 @@ func TestCatchUpBeyondRows(t *testing.T) {
 	st := &store.Schedule{NextDue: 10 * sec}
 	for _, c := range []struct {
 		misfire store.Misfire
-		has     Instants
+		has     recordedDueTimes
 		runs    int
 		spans   int
 	}{
-		{store.Misfire_MISFIRE_LATEST, Instants{10 * sec: true, 20 * sec: true}, 0, 1},
-		{store.Misfire_MISFIRE_SKIP, Instants{10 * sec: true, 20 * sec: true}, 0, 1},
-		{store.Misfire_MISFIRE_LATEST, Instants{10 * sec: true}, 1, 1},
-		{store.Misfire_MISFIRE_ALL, Instants{20 * sec: true}, 1, 1},
+		{store.Misfire_MISFIRE_LATEST, recordedDueTimes{10 * sec: true, 20 * sec: true}, 0, 1},
+		{store.Misfire_MISFIRE_SKIP, recordedDueTimes{10 * sec: true, 20 * sec: true}, 0, 1},
+		{store.Misfire_MISFIRE_LATEST, recordedDueTimes{10 * sec: true}, 1, 1},
+		{store.Misfire_MISFIRE_ALL, recordedDueTimes{20 * sec: true}, 1, 1},
 		{store.Misfire_MISFIRE_ALL, nil, 2, 0},
 	} {
 		fire := &raftfsm.Fire{}
@@ -77,11 +77,11 @@ func TestAhead(t *testing.T) {
 	}
 	for _, c := range []struct {
 		first int64
-		want  Instants
+		want  recordedDueTimes
 	}{
-		{10 * sec, Instants{10 * sec: true, 12 * sec: true}},
-		{11 * sec, Instants{12 * sec: true}},
-		{12 * sec, Instants{12 * sec: true}}, // the newest
+		{10 * sec, recordedDueTimes{10 * sec: true, 12 * sec: true}},
+		{11 * sec, recordedDueTimes{12 * sec: true}},
+		{12 * sec, recordedDueTimes{12 * sec: true}}, // the newest
 		{13 * sec, nil},
 	} {
 		err := st.View(func(r *store.Reader) error {

@@ -80,7 +80,7 @@ func BenchmarkCollectNothing(b *testing.B) {
 	st := indexed(b, 10_000)
 	var entries []store.DueEntry
 	if err := st.View(func(r *store.Reader) error {
-		return r.Due(minInstant, func(e store.DueEntry) (bool, error) {
+		return r.Due(minTime, func(e store.DueEntry) (bool, error) {
 			entries = append(entries, e)
 			return len(entries) < benchmarkDue, nil
 		})

@@ -12,6 +12,8 @@ import (
 const (
 	// stepMax limits how many missed due times of a job one Fire accounts for.
 	stepMax = 10_000
+	// runsMax limits how many of them one Fire runs.
+	runsMax = 500
 	// spansMax is how many spans the first step of a catch-up has before their ranges overlap.
 	spansMax = 100
 )
@@ -45,9 +47,9 @@ func (m *missedRecorder) addSkipped(due int64, why store.Reason) {
 	m.open.Count++
 }
 
-// reuseSpan limits how many spans a Fire has. From most on, it returns an earlier span with the
-// same reason, to be extended. Without such a span, or with fewer spans, it returns nil. After an
-// edit, due times that count alternate with others, and each change would need another span.
+// reuseSpan keeps a Fire small. If it has too many spans, reuseSpan takes out an earlier one with
+// the same reason, for the caller to extend. Otherwise it returns nil, and the caller begins a new
+// span.
 func (m *missedRecorder) reuseSpan(why store.Reason) *raftfsm.Span {
 	if len(m.fire.Spans) < m.most {
 		return nil
@@ -72,41 +74,42 @@ func (m *missedRecorder) closeSpan() {
 // policy decides which of them run late. The others are recorded as missed. If there are more than
 // one Fire may have, CatchingUp is set, and the next Fire continues.
 //
-// has holds the due times that already have a record. They get no second one, but those with the
+// records holds the due times that already have a record. They get no second one, but those with the
 // value false may still run.
-func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, has Instants, now int64) {
+func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, most: spansMax}
 	if st.CatchingUp {
-		m.most = 0
+		m.most = 0 // later steps have one span for each reason
 	}
-	made := int64(st.CaughtUp)
+	lateRuns := int64(st.CaughtUp)
 	due := st.NextDue
 	var next, lastRecorded int64
 	var more bool
-	latest := lastCounting(sched, def, due, now)
+	latest := latestSharedDue(sched, def, due, now)
 	for n := 0; ; n++ {
 		next, more = 0, false
 		if t, ok := sched.Next(time.Unix(0, due)); ok {
 			next = t.UnixNano()
 			more = next <= now
 		}
-		why, run := runsLate(def, due, now, made, !more && latest == 0 || due == latest)
-		if sched.Replaces() {
+		isLatest := due == latest || latest == 0 && !more
+		why, run := runsLate(def, due, now, lateRuns, isLatest)
+		if sched.Replaces() { // the schedule was edited while due times were missed
 			why, run = runsLateAfterEdit(sched, st, due, now, why, run)
 		}
-		final, recorded := has[due]
+		final, recorded := records[due]
 		switch {
 		case final: // it has a record that stays
 			lastRecorded = due
 		case run:
 			m.addRun(due)
-			made++
+			lateRuns++
 		case recorded: // it does not run, and has a record already
 			lastRecorded = due
 		default:
 			m.addSkipped(due, why)
 		}
-		if !more || n+1 == stepMax || len(fire.Runs) >= 500 {
+		if !more || n+1 == stepMax || len(fire.Runs) >= runsMax {
 			break
 		}
 		due = next
@@ -119,17 +122,18 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 	fire.CatchingUp = more
 }
 
-// emptySpan returns a span that adds no record. After a Fire with spans, no execution that has come
-// due can be withdrawn. That is needed where the schedule moves past an existing record: if a
-// node's late answer withdrew its execution, the due time would be lost.
+// emptySpan returns a span that adds no record, for a Fire that moves the schedule past an existing
+// execution. A Fire with any span makes the state machine give up withdrawing executions that have
+// come due. Otherwise that execution could still be withdrawn, and its due time would have no
+// record.
 func emptySpan(due int64) *raftfsm.Span {
 	return &raftfsm.Span{From: due, To: due, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}
 }
 
 // runsLate applies the misfire policy of a job to a missed due time. It reports whether the due
-// time runs late, and returns the reason if it does not. made is how many due times of this
+// time runs late, and returns the reason if it does not. lateRuns is how many due times of this
 // catch-up run already. last means that no later one has passed.
-func runsLate(def *store.Definition, due, now, made int64, last bool) (store.Reason, bool) {
+func runsLate(def *store.Definition, due, now, lateRuns int64, last bool) (store.Reason, bool) {
 	if def.CatchUpWindow > 0 && now-due > def.CatchUpWindow {
 		return store.Reason_REASON_WINDOW, false
 	}
@@ -137,9 +141,9 @@ func runsLate(def *store.Definition, due, now, made int64, last bool) (store.Rea
 	case store.Misfire_MISFIRE_SKIP:
 		return store.Reason_REASON_CATCH_UP, false
 	case store.Misfire_MISFIRE_EARLIEST:
-		return store.Reason_REASON_CATCH_UP, made == 0
+		return store.Reason_REASON_CATCH_UP, lateRuns == 0
 	case store.Misfire_MISFIRE_ALL:
-		return store.Reason_REASON_CATCH_UP_MAX, made < def.CatchUpMax
+		return store.Reason_REASON_CATCH_UP_MAX, lateRuns < def.CatchUpMax
 	default:
 		return store.Reason_REASON_CATCH_UP, last
 	}

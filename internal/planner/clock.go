@@ -21,19 +21,21 @@ const (
 	longLife = int64(7 * 24 * time.Hour)
 )
 
-// released is a time before the release of this version: a clock that shows less is wrong.
-var released = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()
+// earliestValidTime is a time before the release of this version: a clock that shows less is wrong.
+var earliestValidTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()
 
 // isClockUnset reports whether the clock is not set yet. Then it shows its date of manufacture, or
 // 1970 on a machine without a battery, while the log has newer times.
-func isClockUnset(now, logTime int64) bool { return now < released && logTime >= released }
+func isClockUnset(now, logTime int64) bool {
+	return now < earliestValidTime && logTime >= earliestValidTime
+}
 
 // clock notices that the planner's wall clock was set back, and that other nodes write times that
 // are ahead of it.
 type clock struct {
 	mu         sync.Mutex
 	began      time.Time // elapsed time counts from here
-	maxAhead   int64     // the most that the wall clock was ahead of the elapsed time
+	maxOffset  int64     // the most that the wall clock was ahead of the elapsed time
 	last       int64     // what the wall clock showed at the last look
 	looked     time.Time // when that was
 	back       *stepBack // not processed yet
@@ -87,27 +89,27 @@ func newClock() *clock {
 func (c *clock) wasSetBack(now int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	unseen := int64(time.Since(c.looked))
-	ahead := now - int64(time.Since(c.began))
-	back := c.last != 0 && c.maxAhead-ahead > clockSlack
-	if back {
-		c.back = &stepBack{since: now - unseen, by: c.maxAhead - ahead, seen: true}
+	sinceLastLook := int64(time.Since(c.looked))
+	offset := now - int64(time.Since(c.began)) // stays the same unless somebody sets the clock
+	setBack := c.last != 0 && c.maxOffset-offset > clockSlack
+	if setBack {
+		c.back = &stepBack{since: now - sinceLastLook, by: c.maxOffset - offset, seen: true}
 		c.wake()
 	}
-	if c.last == 0 || back || ahead > c.maxAhead {
-		c.maxAhead = ahead
+	if c.last == 0 || setBack || offset > c.maxOffset {
+		c.maxOffset = offset
 	}
 	c.last, c.looked = now, time.Now()
-	return back
+	return setBack
 }
 
-// noteUsed notes a time by which the planner decides. The clock may be set back before wasSetBack
-// looks again, which would then not notice that this time was wrong.
+// noteUsed notes a reading of the wall clock with which the planner fires a job. So wasSetBack also
+// notices a clock that jumps ahead and back between two of its calls.
 func (c *clock) noteUsed(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.last != 0 {
-		c.maxAhead = max(c.maxAhead, now-int64(time.Since(c.began)))
+		c.maxOffset = max(c.maxOffset, now-int64(time.Since(c.began)))
 	}
 }
 
@@ -127,8 +129,8 @@ func (c *clock) noteFutureChanges(eff *raftfsm.Effects, now int64) {
 	}
 }
 
-// keep puts back what take has returned about the clock, because it could not be processed.
-func (c *clock) keep(back *stepBack) {
+// putBack puts back a step of the clock that could not be processed, unless there is a newer one.
+func (c *clock) putBack(back *stepBack) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.back == nil {
@@ -147,7 +149,7 @@ func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
 	case <-timer.C:
 		return true
 	case <-c.changed:
-		return pause(ctx, time.Second)
+		return sleep(ctx, time.Second)
 	}
 }
 
@@ -209,17 +211,17 @@ func (p *Planner) usesLevel3() (yes bool) {
 func (p *Planner) watchClock(ctx context.Context) {
 	every := clockEvery
 	if p.cfg.Steady {
-		every = surveyEverySteady
+		every = zoneCheckEverySteady
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	for len(p.janitor.clock.commands) > 0 { // of an earlier term
-		<-p.janitor.clock.commands
+	for len(p.clock.commands) > 0 { // of an earlier term
+		<-p.clock.commands
 	}
 	for {
-		if p.janitor.clock.wasSetBack(p.now()) {
+		if p.clock.wasSetBack(p.now()) {
 			p.agenda.reset() // what it holds waits for times by the old clock
-			p.poke()
+			p.wakeUp()
 		}
 		var work []*raftfsm.Command
 		select {
@@ -227,10 +229,10 @@ func (p *Planner) watchClock(ctx context.Context) {
 			return
 		case <-tick.C:
 			var more bool
-			if work, more = p.janitor.clock.takePassedDeadlines(p.now(), p.usesLevel3()); more {
+			if work, more = p.clock.takePassedDeadlines(p.now(), p.usesLevel3()); more {
 				p.shortenMoreWaits()
 			}
-		case cmd := <-p.janitor.clock.commands:
+		case cmd := <-p.clock.commands:
 			work = append(work, cmd)
 		}
 		if len(work) == 0 {
@@ -265,9 +267,9 @@ func (c *clock) wake() {
 	}
 }
 
-// take returns by how much the clock was set back and which jobs were changed by a clock that is
+// takeChanges returns by how much the clock was set back and which jobs were changed by a clock that is
 // ahead, and clears both.
-func (c *clock) take() (back *stepBack, jobs map[string]bool) {
+func (c *clock) takeChanges() (back *stepBack, jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	back, jobs = c.back, c.ahead
@@ -284,23 +286,23 @@ func (c *clock) take() (back *stepBack, jobs map[string]bool) {
 // wrong clock explains that: the difference is larger than one between time zones, and the job has
 // not existed for long.
 func (b *stepBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
-	early := job.CreatedAt - now
-	if b.seen || early <= clockSlack {
+	createdAhead := job.CreatedAt - now
+	if b.seen || createdAhead <= clockSlack {
 		return true
 	}
-	return early > zoneSlack && max(st.LastDue, st.LastEnd, job.UpdatedAt)-job.CreatedAt < longLife
+	return createdAhead > zoneSlack && max(st.LastDue, st.LastEnd, job.UpdatedAt)-job.CreatedAt < longLife
 }
 
 // logIfUnset reports whether the clock is not set yet, and logs that from time to time.
 func (p *Planner) logIfUnset(r *store.Reader, now int64) bool {
-	if now >= released {
+	if now >= earliestValidTime {
 		return false
 	}
 	logTime := r.Applied().GetLogTime()
 	if !isClockUnset(now, logTime) {
 		return false
 	}
-	if p.janitor.clock.mayLog("unset") {
+	if p.clock.mayLog("unset") {
 		p.cfg.Logger.Warn("chronos: the clock is not set; no job comes due until it is", "now", time.Unix(0, now).UTC(), "newest", time.Unix(0, logTime).UTC())
 	}
 	return true

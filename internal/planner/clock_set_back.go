@@ -1,6 +1,9 @@
 package planner
 
 import (
+	"context"
+	"slices"
+
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -34,7 +37,7 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 		return nil
 	}
 	if def.FixedDelay > 0 {
-		if next := back.afterEnd(def, st, now); next != 0 {
+		if next := back.correctFixedDelay(def, st, now); next != 0 {
 			return moveTo(r, id, job, st, next, now)
 		}
 		return nil
@@ -52,84 +55,85 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 	return append(out, p.correctMissedRecords(r, id, job, st, sched, back.since, next, now)...)
 }
 
-// afterEnd returns the corrected due time of a job with a fixed delay whose last execution ended while
-// the clock ran ahead; else 0. The delay counts from that end, so the job would wait too long. What had
-// passed of the delay before the clock was set back counts, except for a job without a due time: then
-// the whole delay begins again.
-func (b *stepBack) afterEnd(def *store.Definition, st *store.Schedule, now int64) int64 {
+// correctFixedDelay corrects the next due time of a job with a fixed delay, if its last execution ended
+// while the clock ran ahead. The new time lies between now and one delay from now. It returns 0 if
+// there is nothing to correct.
+func (b *stepBack) correctFixedDelay(def *store.Definition, st *store.Schedule, now int64) int64 {
 	switch {
 	case store.Unfinished(st) > st.Triggers:
-		return 0 // it counts from an end to come
-	case st.NextDue > now+def.FixedDelay+clockSlack:
+		return 0 // an execution is unfinished, and its end sets the due time
+	case st.NextDue > now+def.FixedDelay+clockSlack: // more than a whole delay away
 		return min(max(st.NextDue-b.by, now), now+def.FixedDelay)
 	case st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack && (def.Until == 0 || now+def.FixedDelay <= def.Until):
-		return now + def.FixedDelay
+		return now + def.FixedDelay // only the wrong clock had passed the end of the schedule
 	}
 	return 0
 }
 
-// moveTo returns the commands that give a job another next due time. That is one Fire, which does
-// nothing if somebody pauses the job at the same time. Members below level 4 do not carry it out if
-// the job has no next due time, or if that counts from an end.
+// moveTo returns the commands that give a job another next due time: normally one Fire that runs
+// nothing. Below feature level 4, a Fire cannot move a job with a fixed delay or without a due
+// time. Such a job is paused and resumed instead.
 func moveTo(r *store.Reader, id string, job *store.Job, st *store.Schedule, next, now int64) []*raftfsm.Command {
 	if r.Applied().GetLevel() < raftfsm.Level4 && (st.NextDue == 0 || job.Definition.FixedDelay > 0) {
-		return restart(id, job, st, next, now)
+		return moveByPause(id, job, st, next, now)
 	}
 	return []*raftfsm.Command{{Now: now, Body: &raftfsm.Command_Fire{Fire: &raftfsm.Fire{
 		Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, NextDue: next, BaseWithdrawn: st.Withdrawn,
 	}}}}
 }
 
-// restartNote is the note of the pause during which a job is moved to another due time.
-const restartNote = "the clock was set back: the schedule goes on by the time that it shows now"
+// moveNote is the note of the pause during which a job is moved to another due time.
+const moveNote = "the clock was set back: the schedule goes on by the time that it shows now"
 
-// restart moves a job below level 4. If the planner stops between the two commands, the next planner
-// completes the move; see finishRestart. A pause that somebody asks for between them is lost.
-func restart(id string, job *store.Job, st *store.Schedule, next, now int64) []*raftfsm.Command {
+// moveByPause moves a job to another due time by pausing and resuming it. If the planner stops between
+// the two commands, the next planner completes the move (finishMove). A pause that somebody asks
+// for between them is lost.
+func moveByPause(id string, job *store.Job, st *store.Schedule, next, now int64) []*raftfsm.Command {
 	return []*raftfsm.Command{
-		{Now: now, Actor: restartActor, Note: restartNote, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id}}},
-		resume(id, job, st.NextDue, st.Withdrawn, next, now),
+		{Now: now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id}}},
+		resumeAfterMove(id, job, st.NextDue, st.Withdrawn, next, now),
 	}
 }
 
-// restartActor is the actor of the pause during which a job is moved.
-const restartActor = "chronos"
+// plannerActor is the actor of the pause during which a job is moved.
+const plannerActor = "chronos"
 
-func resume(id string, job *store.Job, stood int64, withdrawn uint64, next, now int64) *raftfsm.Command {
-	return &raftfsm.Command{Now: now, Actor: restartActor, Note: restartNote, Body: &raftfsm.Command_Resume{Resume: &raftfsm.Resume{
-		Job: id, BaseVersion: job.Version, BaseDue: stood, BaseWithdrawn: withdrawn, NextDue: next,
+// resumeAfterMove returns the second command of moveByPause.
+func resumeAfterMove(id string, job *store.Job, pausedDue int64, withdrawn uint64, next, now int64) *raftfsm.Command {
+	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Resume{Resume: &raftfsm.Resume{
+		Job: id, BaseVersion: job.Version, BaseDue: pausedDue, BaseWithdrawn: withdrawn, NextDue: next,
 	}}}
 }
 
-// halfRestarted reports whether a planner was stopped while it moved a job.
-func halfRestarted(st *store.Schedule) bool {
-	return st.Paused && st.PauseActor == restartActor && st.PauseNote == restartNote
+// isPausedForMove reports whether a planner was stopped while it moved a job.
+func isPausedForMove(st *store.Schedule) bool {
+	return st.Paused && st.PauseActor == plannerActor && st.PauseNote == moveNote
 }
 
-// finishRestart returns the command that resumes a job for which halfRestarted is true.
-func finishRestart(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
+// finishMove returns the command that resumes a job for which isPausedForMove is true.
+func finishMove(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
 	next := nextAfter(sched, now)
 	if delay := job.Definition.FixedDelay; delay > 0 {
 		next = now + delay
 	}
-	return []*raftfsm.Command{resume(id, job, st.PausedDue, st.Withdrawn, next, now)}
+	return []*raftfsm.Command{resumeAfterMove(id, job, st.PausedDue, st.Withdrawn, next, now)}
 }
 
-// shortenWaits corrects waits that a fast clock has made too long: for the next attempt after a
-// failure, or for a start deadline. Each ends after the time that it was meant to last.
+// shortenWaits corrects retries and start deadlines that were set while the clock ran ahead, so
+// that each wait lasts only as long as it was meant to. The corrected times are kept in memory.
 //
-// While there are unfinished executions that were created ahead of the clock, such waits may
-// follow. For example, an execution that waits for another one gets its start deadline later.
+// Only unfinished executions that were created ahead of the clock are affected. While there are
+// any, watchClock calls this again, because they may begin further waits.
 func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 	var deadlines []deadline
-	unfinished := false
+	createdAhead := false
 	err := p.cfg.View(func(r *store.Reader) error {
 		err := r.Active("", "", "", func(job, exec string, _ *store.Active) (bool, error) {
 			x, err := r.Execution(job, exec)
-			unfinished = x.GetCreatedAt() > now+clockSlack
-			return !unfinished, err
+			createdAhead = x.GetCreatedAt() > now+clockSlack
+			return !createdAhead, err
 		})
-		if err != nil || !unfinished {
+		if err != nil || !createdAhead {
 			return err
 		}
 		return r.Due(now+clockSlack, func(e store.DueEntry) (bool, error) {
@@ -140,17 +144,12 @@ func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 			if err != nil || x == nil {
 				return true, err
 			}
-			from := x.CreatedAt
-			if n := len(x.History); n > 0 {
-				from = x.History[n-1].Ended
-			}
-			if e.Kind == store.DueDeadline {
-				from = x.ReadyAt
-			}
-			if from <= now+clockSlack {
+			from := waitingSince(x, e.Kind)
+			if from <= now+clockSlack { // the clock was right then
 				return true, nil
 			}
-			at := min(max(e.At-back.by, now), now+max(e.At-from, 0))
+			corrected, wholeWait := max(e.At-back.by, now), max(e.At-from, 0)
+			at := min(corrected, now+wholeWait)
 			if e.Kind == store.DueDeadline {
 				deadlines = append(deadlines, deadline{e, at})
 			} else if !p.agenda.isHeld(e) {
@@ -159,9 +158,20 @@ func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 			return true, nil
 		})
 	})
-	p.janitor.clock.setDeadlines(deadlines, unfinished || err != nil)
-	p.poke()
+	p.clock.setDeadlines(deadlines, createdAhead || err != nil)
+	p.wakeUp()
 	return err
+}
+
+// waitingSince returns when an execution began to wait for its start deadline or its next attempt.
+func waitingSince(x *store.Execution, kind store.DueKind) int64 {
+	if kind == store.DueDeadline {
+		return x.ReadyAt
+	}
+	if n := len(x.History); n > 0 {
+		return x.History[n-1].Ended
+	}
+	return x.CreatedAt
 }
 
 // deadline is a start deadline that passes earlier than the state says.
@@ -209,7 +219,103 @@ func runRecordedAsMissed(r *store.Reader, def *store.Definition, st *store.Sched
 	if len(body.Due) == 0 {
 		return nil, nil
 	}
-	return &raftfsm.Command{Now: now, Actor: restartActor, Note: missedNote, Body: &raftfsm.Command_Backfill{Backfill: body}}, nil
+	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: missedNote, Body: &raftfsm.Command_Backfill{Backfill: body}}, nil
 }
 
 const missedNote = "recorded as missed while the clock ran ahead"
+
+// correctedMax limits how many records one Fire corrects.
+const correctedMax = 500
+
+// correctMissedRecords returns the commands that remove wrong records of a job after the clock was
+// set back. While the clock ran ahead, due times that are still to come were recorded as missed. They
+// now run when they come. since is the time by the corrected clock, and next the job's next due time
+// after the correction.
+//
+// Members below level 3 do not know such a command: there, both the wrong record and that of the
+// execution stay.
+func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, since, next, now int64) []*raftfsm.Command {
+	if r.Applied().GetLevel() < raftfsm.Level3 || st.LastDue <= since || job.Definition.FixedDelay > 0 {
+		return nil
+	}
+	var spans []*raftfsm.Span
+	hasOwnRecord := map[int64]bool{} // due times up to since that have a record of their own
+	err := scheduledRecords(r, id, st.Generation, "", func(key string, x *store.Execution) bool {
+		switch last := max(x.Due, x.RangeTo); {
+		case last <= since || hasRun(x): // the record is right
+			hasOwnRecord[x.Due] = x.RangeTo == 0
+		case x.Due > since: // all of it is still to come: a span without due times removes it
+			spans = append(spans, &raftfsm.Span{From: x.Due})
+		default: // a part is still to come: shorten it
+			spans = append(spans, &raftfsm.Span{From: x.Due, To: since})
+		}
+		return true
+	})
+	if err != nil {
+		return nil // tick reports the error
+	}
+	var out []*raftfsm.Command
+	for part := range slices.Chunk(spans, correctedMax) {
+		for _, span := range part {
+			if span.To != 0 {
+				p.recount(r, id, st, sched, span, hasOwnRecord)
+			}
+		}
+		out = append(out, &raftfsm.Command{Now: now, Body: &raftfsm.Command_Fire{Fire: &raftfsm.Fire{
+			Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: next, NextDue: next, BaseWithdrawn: st.Withdrawn, Spans: part,
+		}}})
+	}
+	return out
+}
+
+// recount counts the due times that remain in a record after its end was moved back. It leaves out
+// those with a record of their own. It counts by the schedule that the job had when the record was
+// made.
+func (p *Planner) recount(r *store.Reader, id string, st *store.Schedule, sched *schedule.Schedule, span *raftfsm.Span, hasOwnRecord map[int64]bool) {
+	if x, err := r.Execution(id, store.ScheduledKey(span.From, st.Generation)); err == nil && x != nil {
+		version := x.Version
+		if x.Reason == store.Reason_REASON_EDIT {
+			version-- // it is about those of the schedule before the edit
+		}
+		if v, err := r.Version(id, version); err == nil && v.GetDefinition().GetSchedule() != "" {
+			if old, err := p.cfg.Schedules.Get(v.Definition.Schedule, id); err == nil {
+				sched = old
+			}
+		}
+	}
+	until := span.To
+	span.To = span.From
+	for due := span.From; due != 0 && due <= until; due = nextAfter(sched, due) {
+		if span.Count == zoneMax {
+			span.More, span.To = true, until
+			return
+		}
+		if due == span.From || !hasOwnRecord[due] {
+			span.Count, span.To = span.Count+1, due
+		}
+	}
+}
+
+// recheckRates looks at concurrency keys whose next check is far ahead. That happens after a wrong
+// clock was set back, and their executions would wait for all that time.
+func (p *Planner) recheckRates(ctx context.Context, now int64) error {
+	var work []*raftfsm.Command
+	for from := ""; ; {
+		work = work[:0]
+		err := p.cfg.View(func(r *store.Reader) error {
+			return r.AllPlaces(from, func(key string, k *store.Places) (bool, error) {
+				from = key + "\x00"
+				if k.CheckAt > now+clockSlack {
+					work = append(work, &raftfsm.Command{Now: now, Body: &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: key, At: k.CheckAt}}})
+				}
+				return len(work) < batchMax, nil
+			})
+		})
+		if err != nil || len(work) == 0 {
+			return err
+		}
+		if _, err := p.cfg.Propose(ctx, work); err != nil {
+			return err
+		}
+	}
+}

@@ -44,6 +44,7 @@ func countingSchedule(r *store.Reader, schedules *schedule.Cache, id string, job
 	if len(edits) == 0 {
 		return sched, nil
 	}
+	// Begin with the oldest schedule, and let each newer one replace it at the time of its edit.
 	out := edits[len(edits)-1].former
 	for i := len(edits) - 1; i >= 0; i-- {
 		next := sched
@@ -55,9 +56,10 @@ func countingSchedule(r *store.Reader, schedules *schedule.Cache, id string, job
 	return out, nil
 }
 
-// lastCounting returns the last missed due time that counts, for a misfire policy that runs it. It
-// returns 0 if there is no need to look, because all count.
-func lastCounting(sched *schedule.Schedule, def *store.Definition, due, now int64) int64 {
+// latestSharedDue returns the due time that MisfireLatest runs after the schedule was edited: the last
+// missed one that both the old and the new schedule have. If there is none, it returns a time
+// before due, which matches nothing. Without an edit, or with another policy, it returns 0.
+func latestSharedDue(sched *schedule.Schedule, def *store.Definition, due, now int64) int64 {
 	if !sched.Replaces() || def.Misfire != store.Misfire_MISFIRE_LATEST {
 		return 0
 	}

@@ -13,10 +13,10 @@ const fullDelay = int64(10 * time.Second)
 // lookAtDisk notes whether the disk is full. Once it is not, the planner looks at everything again.
 func (p *Planner) lookAtDisk() {
 	full := p.cfg.DiskFull != nil && p.cfg.DiskFull()
-	if p.full && !full {
+	if p.diskFull && !full {
 		p.agenda.reset()
 	}
-	p.full = full
+	p.diskFull = full
 }
 
 // runsOnFullDisk reports whether the job of a due entry starts on a full disk. If not, it holds the

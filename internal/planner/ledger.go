@@ -52,19 +52,20 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 // schedule has not reached them: the schedule was moved back after an edit, or after the clock was
 // set back. The value is false for those that may still run, because a clock that ran ahead has
 // recorded them as missed.
-func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (Instants, error) {
-	if st.LastDue-first <= aheadMax {
+func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
+	if st.LastDue-first <= aheadMax { // at most an edit has moved the schedule back
 		return dueTimesWithRecordAhead(r, job, st, first)
 	}
-	out := Instants{}
+	out := recordedDueTimes{}
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
-		stands := hasRun(x) || x.EndedAt <= now+clockSlack
+		final := hasRun(x) || x.EndedAt <= now+clockSlack
+		// One record can stand for a range of due times. Note each of them between first and now.
 		due := max(x.Due, first)
 		if !sched.Due(time.Unix(0, due)) {
 			due = nextAfter(sched, due)
 		}
 		for ; due != 0 && due <= min(max(x.Due, x.RangeTo), now) && len(out) < 2*stepMax; due = nextAfter(sched, due) {
-			out[due] = out[due] || stands
+			out[due] = out[due] || final
 		}
 		return x.Due <= now
 	})
@@ -80,8 +81,8 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 //   - The clock was not set when the job was created. Then the schedule continues from now.
 func resumeAt(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
 	if st.LastDue-st.NextDue <= clockSlack {
-		if st.NextDue < released && st.LastDue < released && now >= released {
-			return now, nil
+		if st.NextDue < earliestValidTime && st.LastDue < earliestValidTime && now >= earliestValidTime {
+			return now, nil // the clock was not set
 		}
 		return st.NextDue, nil
 	}

@@ -10,8 +10,9 @@ import (
 // eventsMin is how many events are kept in any case, as long as they are not too old.
 const eventsMin = 100_000
 
-// eventsPerRecord bounds the number of events by that of the other records in the state. An execution has about
-// three. So they go back as far as the ledger does, but do not outgrow it when jobs keep few records.
+// eventsPerRecord bounds the number of events by that of the other records in the state. An
+// execution has about three. So they go back as far as the ledger does, but do not outgrow it when
+// jobs keep few records.
 const eventsPerRecord = 3
 
 // removeOldEvents removes events that are older than Retention.Age, and those beyond the number that the
@@ -48,10 +49,11 @@ func (j *janitor) lastOldEvent(before int64) (through uint64, err error) {
 			return err
 		}
 		applied, read := r.Applied(), 0
-		kept := max(eventsMin, eventsPerRecord*(applied.Records-min(applied.Records, applied.EventRecords)))
+		otherRecords := applied.Records - min(applied.Records, applied.EventRecords)
+		kept := max(eventsMin, eventsPerRecord*otherRecords)
 		return r.Events(removed.GetNumber()+1, func(first uint64, rec *store.Events) (bool, error) {
 			last := first + uint64(rec.Count) - 1
-			if applied.Events-last < kept {
+			if applied.Events-last < kept { // not too many, so the age decides
 				events, err := store.EventList(rec)
 				if err != nil || events[len(events)-1].At >= before {
 					return false, err

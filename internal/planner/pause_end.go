@@ -48,7 +48,7 @@ func (p *Planner) endPause(r *store.Reader, e store.DueEntry, now int64) *raftfs
 		return nil
 	}
 	body.ExpectUntil = e.At
-	return &raftfsm.Command{Now: now, Actor: restartActor, Note: endNote, Body: &raftfsm.Command_Resume{Resume: body}}
+	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: endNote, Body: &raftfsm.Command_Resume{Resume: body}}
 }
 
 // endNote is the note with which the planner resumes a job.

@@ -17,8 +17,8 @@ import (
 const (
 	// batchMax limits how many commands one pass collects.
 	batchMax = 4_000
-	// lookMax limits a sleep, so that the planner notices a change of the wall clock.
-	lookMax = int64(time.Second)
+	// sleepMax limits a sleep, so that the planner notices a change of the wall clock.
+	sleepMax = int64(time.Second)
 	// steadyMax is the same limit for a clock that nobody changes.
 	steadyMax = int64(24 * time.Hour)
 	// troubleDelay is how long the planner holds a job that cannot be planned.
@@ -45,35 +45,39 @@ type Config struct {
 
 // Planner turns the due index into Fire commands.
 type Planner struct {
-	cfg     Config
-	agenda  agenda
-	horizon horizon
-	janitor *janitor
-	wake    chan struct{}
-	full    bool // the disk was full in the newest pass
+	cfg            Config
+	agenda         agenda
+	firstDueFinder firstDueFinder
+	janitor        *janitor
+	clock          *clock
+	wake           chan struct{}
+	diskFull       bool // the disk was full in the newest pass
 }
 
 // New returns a planner. It does nothing until Run.
 func New(cfg Config) *Planner {
-	p := &Planner{cfg: cfg, janitor: newJanitor(cfg), wake: make(chan struct{}, 1)}
+	p := &Planner{cfg: cfg, janitor: newJanitor(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
 	p.agenda.reset()
-	p.horizon.reset()
+	p.firstDueFinder.reset()
 	return p
 }
 
 // Observe updates the plan after a batch was applied. It never blocks.
 func (p *Planner) Observe(eff *raftfsm.Effects) {
-	p.janitor.observe(eff)
-	p.horizon.observe(eff)
+	if planning := p.janitor.noteEnded(eff); planning { // other nodes look at all jobs when they begin to plan
+		p.clock.noteFutureChanges(eff, p.now())
+	}
+	p.firstDueFinder.observe(eff)
 	if eff.Restored || eff.Loaded {
 		p.agenda.reset()
-		p.poke()
+		p.wakeUp()
 	} else if p.agenda.observe(eff) {
-		p.poke()
+		p.wakeUp()
 	}
 }
 
-func (p *Planner) poke() {
+// wakeUp makes the planner begin a pass now.
+func (p *Planner) wakeUp() {
 	select {
 	case p.wake <- struct{}{}:
 	default:
@@ -95,10 +99,10 @@ func (p *Planner) Trouble() map[string]string {
 // goroutines that it started have ended.
 func (p *Planner) Run(ctx context.Context) {
 	p.agenda.reset()
-	var beside sync.WaitGroup
-	defer beside.Wait()
-	beside.Go(func() { p.janitor.run(ctx) })
-	beside.Go(func() { p.adjustDueTimes(ctx) })
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() { p.janitor.run(ctx) })
+	tasks.Go(func() { p.adjustDueTimes(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()
 	for {
@@ -110,11 +114,11 @@ func (p *Planner) Run(ctx context.Context) {
 		}
 		if err := p.pass(ctx); err != nil && ctx.Err() == nil {
 			p.logRetry(err)
-			if !pause(ctx, retryDelay) {
+			if !sleep(ctx, retryDelay) {
 				return
 			}
 		}
-		timer.Reset(p.sleep())
+		timer.Reset(p.idleTime())
 	}
 }
 
@@ -123,8 +127,8 @@ func (p *Planner) logRetry(err error) {
 	p.cfg.Logger.Log(context.Background(), raftfsm.RetryLevel(err), "chronos: planning is held up and will be tried again", "error", err)
 }
 
-// pause waits for d. It returns false if ctx ends first.
-func pause(ctx context.Context, d time.Duration) bool {
+// sleep waits for d. It returns false if ctx ends first.
+func sleep(ctx context.Context, d time.Duration) bool {
 	t := time.NewTimer(d)
 	defer t.Stop()
 	select {
@@ -135,10 +139,10 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// sleep returns how long the planner can wait until it has to act.
-func (p *Planner) sleep() time.Duration {
+// idleTime returns how long the planner can wait until it has to act.
+func (p *Planner) idleTime() time.Duration {
 	_, act := p.agenda.nextTimes(int64(p.cfg.LookAhead))
-	now, most := p.now(), lookMax
+	now, most := p.now(), sleepMax
 	if p.cfg.Steady {
 		most = steadyMax
 	}
@@ -179,17 +183,17 @@ func byPriority(a, b item) int {
 func (p *Planner) collect() ([]item, error) {
 	p.lookAtDisk()
 	now := p.now()
-	horizon := now + int64(p.cfg.LookAhead)
-	from, ready, settle := p.agenda.startScan(now)
-	scanned, next := horizon+1, int64(maxInstant)
+	until := now + int64(p.cfg.LookAhead)
+	from, ready, needsEntry := p.agenda.startScan(now)
+	scanned, next := until+1, int64(maxTime)
 	var work []item
 	err := p.cfg.View(func(r *store.Reader) error {
 		for _, e := range ready {
 			p.plan(r, e, now, &work)
 		}
 		return r.Due(from, func(e store.DueEntry) (bool, error) {
-			if e.At > horizon || len(work) >= batchMax {
-				scanned, next = min(e.At, horizon+1), e.At
+			if e.At > until || len(work) >= batchMax {
+				scanned, next = min(e.At, until+1), e.At
 				return false, nil
 			}
 			if !p.agenda.isHeld(e) {
@@ -206,9 +210,9 @@ func (p *Planner) collect() ([]item, error) {
 	}
 	p.agenda.endScan(scanned, next)
 	slices.SortStableFunc(work, byPriority)
-	if settle && p.full {
+	if needsEntry && p.diskFull {
 		p.agenda.entryStillNeeded()
-	} else if settle {
+	} else if needsEntry {
 		work = append(work, item{cmd: &raftfsm.Command{Now: now, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}})
 	}
 	return work, err
@@ -219,7 +223,7 @@ func (p *Planner) collect() ([]item, error) {
 // nothing can be done now, it holds the entry, or ignores one that is outdated.
 func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]item) {
 	cmd, priority := &raftfsm.Command{Now: now}, int32(0)
-	if p.full && !p.runsOnFullDisk(r, e, now) {
+	if p.diskFull && !p.runsOnFullDisk(r, e, now) {
 		return
 	}
 	if (e.Kind == store.DueResume || e.Kind == store.DueRate) && e.At > now {

@@ -93,10 +93,10 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 func (d *DueTimes) whyNotLate(def *store.Definition, old Standing, now time.Time) store.Reason {
 	st := old.Schedule
 	switch {
-	case old.Due() == 0 || old.Due() > now.UnixNano():
+	case old.Due() == 0 || old.Due() > now.UnixNano(): // nothing was missed
 	case def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns):
 		return store.Reason_REASON_EDIT
-	case !st.CatchingUp || st.CaughtUp == 0 || d.Level() >= raftfsm.Level3:
+	case !st.CatchingUp || st.CaughtUp == 0 || d.Level() >= raftfsm.Level3: // no catch-up would restart
 	case def.Misfire == store.Misfire_MISFIRE_EARLIEST:
 		return store.Reason_REASON_CATCH_UP
 	case def.Misfire == store.Misfire_MISFIRE_ALL && int64(st.CaughtUp) >= def.CatchUpMax:
@@ -110,7 +110,7 @@ func (d *DueTimes) whyNotLate(def *store.Definition, old Standing, now time.Time
 // The job is then due by its new schedule, from now on.
 func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedule.Schedule, old Standing, same bool, now time.Time) (AfterPut, bool) {
 	due := old.Due()
-	if _, soon := old.StartsSoon(def, now); soon { // and is withdrawn
+	if _, soon := old.StartsSoon(def, now); soon { // the edit withdraws that execution, so its due time is the next one
 		due = old.Schedule.LastDue
 	}
 	switch {
@@ -120,15 +120,15 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 		if def.FixedDelay != old.Job.Definition.FixedDelay {
 			return AfterPut{}, false
 		}
-		next, ok := sched.Next(time.Unix(0, due-def.FixedDelay)) // its bounds may be others
+		next, ok := sched.Next(time.Unix(0, due-def.FixedDelay)) // the same time, unless the new From or Until excludes it
 		return AfterPut{Next: next.UnixNano()}, ok
 	case due > now.UnixNano():
-		return AfterPut{}, false // what was fired ahead of its time is due again
+		return AfterPut{}, false // nothing was missed
 	case same:
 		if sched.Due(time.Unix(0, due)) {
 			return AfterPut{Next: due}, true
 		}
-		next, ok := sched.Next(time.Unix(0, due)) // by new time-zone data
+		next, ok := sched.Next(time.Unix(0, due)) // new time-zone data has moved the due time
 		return AfterPut{Next: next.UnixNano()}, ok
 	case old.Schedule.Paused:
 		return AfterPut{}, false
@@ -140,8 +140,8 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 // starts. It is for jobs with a fixed delay (After). Such an execution keeps its due time under the
 // new definition.
 func (old Standing) StartsSoon(def *store.Definition, now time.Time) (in time.Duration, soon bool) {
-	soon = def.FixedDelay > 0 && old.Job.GetDefinition().GetFixedDelay() == def.FixedDelay &&
-		old.Due() == 0 && old.Schedule.Active > 0 && old.Schedule.LastDue > now.UnixNano()
+	sameDelay := def.FixedDelay > 0 && old.Job.GetDefinition().GetFixedDelay() == def.FixedDelay
+	soon = sameDelay && old.Due() == 0 && old.Schedule.Active > 0 && old.Schedule.LastDue > now.UnixNano()
 	return time.Duration(old.Schedule.LastDue - now.UnixNano()), soon
 }
 
@@ -177,15 +177,15 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, again bool, 
 	if err != nil {
 		return out, err
 	}
-	next, ahead := sched.Next(now)
-	_, dated := sched.LastDate(now.Add(-lateMax), now)
-	if !ahead || dated {
+	next, hasNext := sched.Next(now)
+	_, namesRecentDate := sched.LastDate(now.Add(-lateMax), now)
+	if !hasNext || namesRecentDate {
 		if out.Next, out.CommandID, err = d.missedBeforePut(job, sched, now); err != nil || out.Next != 0 {
 			return out, err
 		}
 	}
 	switch {
-	case ahead:
+	case hasNext:
 		out.Next = next.UnixNano()
 		if !again {
 			out.Ended, err = d.hadItsRuns(job, def)
@@ -232,7 +232,7 @@ func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now tim
 func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newest uint64, due bool, err error) {
 	err = r.Versions(job, 0, func(n uint64, v *store.Version) (bool, error) {
 		newest = n
-		if due && v.At >= at.UnixNano()-int64(time.Minute) { // clocks differ
+		if due && v.At >= at.UnixNano()-int64(time.Minute) { // the previous version was due, and still in force; clocks may differ
 			return false, nil
 		}
 		due = false

@@ -62,14 +62,14 @@ func (a *agenda) accept(e store.DueEntry) {
 		return
 	}
 	delete(a.rejected, holdKey(e))
-	if !a.rejects(e.Job) {
+	if !a.hasRejected(e.Job) {
 		delete(a.trouble, e.Job)
 	}
 }
 
-// rejects reports whether a command for the job was rejected and has not been accepted
+// hasRejected reports whether a command for the job was rejected and has not been accepted
 // since.
-func (a *agenda) rejects(job string) bool {
+func (a *agenda) hasRejected(job string) bool {
 	for _, of := range a.rejected {
 		if of == job {
 			return true

@@ -28,9 +28,9 @@ const (
 	// batches: a tenth, and at least slackMin.
 	slackShare = 10
 	slackMin   = 16
-	// strollMax is how many jobs a sweep looks at besides those in which something ended, because
+	// jobsPerScan is how many jobs a sweep looks at besides those in which something ended, because
 	// records also age in idle and deleted jobs.
-	strollMax = 2_000
+	jobsPerScan = 2_000
 )
 
 // rememberFor is how long at least a deleted job is remembered, whatever its retention. A Put of
@@ -46,22 +46,14 @@ type janitor struct {
 	seen map[string]bool // jobs in which something ended since the last sweep
 	from string          // where the scan of all jobs continues
 	runs bool            // run is active; otherwise seen stays empty
-
-	clock *clock // it observes changes, too
 }
 
 func newJanitor(cfg Config) *janitor {
-	return &janitor{cfg: cfg, seen: map[string]bool{}, clock: newClock()}
+	return &janitor{cfg: cfg, seen: map[string]bool{}}
 }
 
-func (j *janitor) observe(eff *raftfsm.Effects) {
-	if j.note(eff) { // a node that does not plan looks at all jobs when it begins to
-		j.clock.noteFutureChanges(eff, j.cfg.time().UnixNano())
-	}
-}
-
-// note remembers the jobs in which something ended, and reports whether this node plans.
-func (j *janitor) note(eff *raftfsm.Effects) bool {
+// noteEnded remembers the jobs in which something ended, and reports whether this node plans.
+func (j *janitor) noteEnded(eff *raftfsm.Effects) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, c := range eff.Changes {
@@ -75,13 +67,13 @@ func (j *janitor) note(eff *raftfsm.Effects) bool {
 // run removes old records until ctx ends, and completes the index of failures: once a minute, or once an
 // hour if the clock is steady. It has its own goroutine, so that this delays no fire.
 func (j *janitor) run(ctx context.Context) {
-	j.collect(true)
-	defer j.collect(false)
+	j.setRunning(true)
+	defer j.setRunning(false)
 	every := sweepEvery
 	if j.cfg.Steady {
 		every = sweepEverySteady
 	}
-	for pause(ctx, every) {
+	for sleep(ctx, every) {
 		if err := j.sweep(ctx, j.cfg.time()); err != nil && ctx.Err() == nil {
 			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
 		}
@@ -94,7 +86,8 @@ func (j *janitor) run(ctx context.Context) {
 	}
 }
 
-func (j *janitor) collect(on bool) {
+// setRunning notes whether retention runs on this node, and forgets the jobs seen so far.
+func (j *janitor) setRunning(on bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	j.runs, j.seen = on, map[string]bool{}
@@ -121,9 +114,8 @@ func (j *janitor) sweep(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// propose commits the first n commands of work, and returns what is left to do. One command removes
-// a limited number of records. If it has reached that limit, it is to be committed again. The answer to a
-// Delete counts the executions that are left.
+// propose commits the first n commands of work, and returns the others. It appends those that have
+// to be repeated: a Prune that has reached its limit, and a Delete that has left executions.
 func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) ([]*raftfsm.Command, error) {
 	results, err := j.cfg.Propose(ctx, work[:n])
 	if err != nil {
@@ -139,10 +131,10 @@ func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) (
 }
 
 // findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
-// jobs in seen, and at the next strollMax jobs in the order of IDs.
+// jobs in seen, and at the next jobsPerScan jobs in the order of IDs.
 func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.Command, error) {
 	var work []*raftfsm.Command
-	look := func(r *store.Reader, id string, job *store.Job) error {
+	check := func(r *store.Reader, id string, job *store.Job) error {
 		c, err := j.pruneCommand(r, id, job, now)
 		if c != nil {
 			work = append(work, c)
@@ -155,14 +147,14 @@ func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.C
 			if err != nil {
 				return err
 			}
-			if err := look(r, id, job); err != nil {
+			if err := check(r, id, job); err != nil {
 				return err
 			}
 		}
-		n, last := 0, ""
+		n, next := 0, ""
 		err := r.Jobs(j.from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-			if n == strollMax {
-				last = id
+			if n == jobsPerScan {
+				next = id
 				return false, nil
 			}
 			n++
@@ -170,9 +162,9 @@ func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.C
 			if err != nil {
 				return false, err
 			}
-			return true, look(r, id, job)
+			return true, check(r, id, job)
 		})
-		j.from = last
+		j.from = next
 		return err
 	})
 	return work, err
@@ -192,13 +184,7 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 	if job.Deleted && store.Unfinished(st) > 0 { // a new job with this ID stays: it has another version than 0
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}
-	age, count := int64(j.cfg.Retention.Age), j.cfg.Retention.Count
-	if keep := job.Definition.KeepAge; keep != 0 { // negative: no limit
-		age = max(keep, 0)
-	}
-	if keep := job.Definition.KeepCount; keep != 0 {
-		count = uint64(max(keep, 0))
-	}
+	age, count := j.limitsOf(job)
 	before := int64(0)
 	if age > 0 {
 		before = now - age
@@ -215,37 +201,55 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 	}
 	ended := st.Rows - min(st.Rows, store.Unfinished(st))
 	if age > 0 {
-		ended -= min(ended, st.Keyed) // they stay until they are old enough
+		ended -= min(ended, st.Keyed) // triggers with an idempotency key go by age only
 	}
-	over := count > 0 && ended > count+max(count/slackShare, slackMin)
+	tooMany := count > 0 && ended > count+max(count/slackShare, slackMin)
 	kept := st.NewestSuccesses
 	if job.Deleted {
 		kept = nil
 	}
-	aged, err := j.hasOlderThan(r, id, st, kept, before)
-	if err == nil && !aged {
-		read := 0
-		err = r.Changes(id, func(_ store.ChangeID, c *store.JobChange) (bool, error) {
-			read++
-			aged = c.At < before
-			return !aged && read < changesLookedAt, nil
-		})
+	tooOld, err := j.hasOlderThan(r, id, st, kept, before)
+	if err == nil && !tooOld {
+		tooOld, err = hasOldChange(r, id, before)
 	}
 	if err != nil {
 		return nil, err
 	}
-	bare := job.Deleted && st.Rows == 0 && before > job.UpdatedAt
+	onlyTombstone := job.Deleted && st.Rows == 0 && before > job.UpdatedAt
 	prune := &raftfsm.Prune{Job: id, Before: before, Keep: count, Limit: 500}
-	outdated, err := j.limitVersions(r, job, st, prune, now)
-	if err != nil || !over && !aged && !bare && !outdated {
+	oldVersions, err := j.limitVersions(r, job, st, prune, now)
+	if err != nil || !tooMany && !tooOld && !onlyTombstone && !oldVersions {
 		return nil, err
 	}
 	return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Prune{Prune: prune}}, nil
 }
 
-// limitVersions has a command remove old versions of a job's definition, and reports whether there are
-// any. It leaves those that were in force within the last hour or since the next due time, because they
-// decide whether a due time that has passed counts.
+// limitsOf returns how long and how many records a job keeps; 0 sets no limit.
+func (j *janitor) limitsOf(job *store.Job) (age int64, count uint64) {
+	age, count = int64(j.cfg.Retention.Age), j.cfg.Retention.Count
+	if keep := job.Definition.KeepAge; keep != 0 { // negative: no limit
+		age = max(keep, 0)
+	}
+	if keep := job.Definition.KeepCount; keep != 0 {
+		count = uint64(max(keep, 0))
+	}
+	return age, count
+}
+
+// hasOldChange reports whether a record of who changed a job is from before a time.
+func hasOldChange(r *store.Reader, id string, before int64) (found bool, err error) {
+	read := 0
+	err = r.Changes(id, func(_ store.ChangeID, c *store.JobChange) (bool, error) {
+		read++
+		found = c.At < before
+		return !found && read < changesLookedAt, nil
+	})
+	return found, err
+}
+
+// limitVersions reports whether a job has too many versions, and if so sets the limits for them in
+// prune. Versions stay that were in force within the last hour or since the next due time, because
+// they decide whether a missed due time still runs.
 func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Schedule, prune *raftfsm.Prune, now int64) (found bool, err error) {
 	keep := j.cfg.Retention.Versions
 	if own := job.Definition.KeepVersions; own != 0 { // negative: no limit
@@ -263,7 +267,7 @@ func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Sched
 	oldest := uint64(0)
 	err = r.Versions(prune.Job, st.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
 		if oldest != 0 {
-			found = v.At < before
+			found = v.At < before // the second version says when the oldest was replaced
 			return false, nil
 		}
 		oldest = n
@@ -293,8 +297,11 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 // ledger passes. If there are more, a Prune remembers where the others begin.
 const skippedMax = 1_000
 
-// hasOlderThan reports whether a job has a record that ended before a time. It looks only at the
-// oldest ones, and leaves out those that are kept in any case.
+// hasOlderThan reports whether a job has a record that ended before a time, apart from the keys in
+// kept. It looks at the oldest record in the ledger and at the oldest ended triggers.
+//
+// It also reports true after it has passed skippedMax records that it cannot judge. The Prune that
+// follows lets the next look begin behind them.
 func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, kept []string, before int64) (found bool, err error) {
 	if before == 0 {
 		return false, nil

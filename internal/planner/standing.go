@@ -15,7 +15,7 @@ type Standing struct {
 	Job      *store.Job      // nil if there is none now
 	Schedule *store.Schedule // never nil
 
-	recorded Instants           // due times from Due on that already have a record
+	recorded recordedDueTimes   // due times from Due on that already have a record
 	counting *schedule.Schedule // what countingSchedule returns; nil: it was not called yet
 }
 
@@ -89,9 +89,10 @@ func (d *DueTimes) passedUpTo(limit uint64, job string, old Standing, now time.T
 	}
 	if !sched.Due(time.Unix(0, first)) { // it was due by older time-zone data
 		next, ok := sched.Next(time.Unix(0, first))
-		if span.From = next.UnixNano(); !ok || next.After(now) {
+		if !ok || next.After(now) {
 			return nil
 		}
+		span.From = next.UnixNano()
 	}
 	span.Count, span.To, span.More = countDue(sched, span.From, now.UnixNano(), limit)
 	return old.withoutRecorded(span, sched)
@@ -110,7 +111,8 @@ func (old Standing) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule
 			span.Count--
 			continue
 		}
-		if last = due; first == 0 {
+		last = due
+		if first == 0 {
 			first = due
 		}
 	}

@@ -13,14 +13,14 @@ import (
 func TestPassedWithoutRecorded(t *testing.T) {
 	sec := int64(time.Second)
 	for _, c := range []struct {
-		ahead           Instants
+		ahead           recordedDueTimes
 		from, to, count int64
 	}{
 		{nil, 10, 40, 4},
-		{Instants{20 * sec: true}, 10, 40, 3},
-		{Instants{10 * sec: true, 15 * sec: true}, 20, 40, 3},
-		{Instants{40 * sec: true, 30 * sec: true}, 10, 20, 2},
-		{Instants{10 * sec: true, 20 * sec: true, 30 * sec: true, 40 * sec: true}, 0, 0, 0},
+		{recordedDueTimes{20 * sec: true}, 10, 40, 3},
+		{recordedDueTimes{10 * sec: true, 15 * sec: true}, 20, 40, 3},
+		{recordedDueTimes{40 * sec: true, 30 * sec: true}, 10, 20, 2},
+		{recordedDueTimes{10 * sec: true, 20 * sec: true, 30 * sec: true, 40 * sec: true}, 0, 0, 0},
 	} {
 		old := Standing{
 			Job: &store.Job{Definition: &store.Definition{Schedule: "@every 10s"}}, Schedule: &store.Schedule{NextDue: 10 * sec}, recorded: c.ahead,

@@ -36,13 +36,14 @@ func (p *Planner) tick(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.F
 	if due > now+int64(p.cfg.LookAhead) {
 		return nil, 0, nil // a held job was edited: its new entry is in the index
 	}
-	p.janitor.clock.noteUsed(now)
+	p.clock.noteUsed(now)
 	if p.logIfUnset(r, now) {
-		p.agenda.hold(e, now+lookMax)
+		p.agenda.hold(e, now+sleepMax)
 		return nil, 0, nil
 	}
 	def := job.Definition
-	if due > now && (due == st.SkipDue || st.Active > 0 && def.Overlap != store.Overlap_OVERLAP_ALLOW_ALL) {
+	busy := st.Active > 0 && def.Overlap != store.Overlap_OVERLAP_ALLOW_ALL
+	if due > now && (busy || due == st.SkipDue) { // either may change before the due time
 		p.agenda.hold(store.DueEntry{At: due, Kind: store.DueTick, Job: e.Job}, due)
 		return nil, 0, nil
 	}
@@ -54,42 +55,53 @@ func (p *Planner) tick(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.F
 		// The time-zone data has changed. As the job is due, the clock is where its schedule is.
 		return fireToMove(sched, e.Job, job, st, min(accountedUntil(r, job, st), max(now, due)), now), def.Priority, nil
 	}
-	fire := &raftfsm.Fire{Job: e.Job, Generation: job.Generation, Version: job.Version, ExpectDue: due, BaseWithdrawn: st.Withdrawn}
-	from, late := due, now-due > misfireAfter || st.CatchingUp
-	if late && !sched.Is(schedule.KindAfter) && !sched.Is(schedule.KindAt) {
-		if from, err = resumeAt(r, e.Job, st, now); err != nil {
-			return nil, 0, err
-		}
-	}
-	switch {
-	case from > due: // the schedule stood far in the past
-		fire.NextDue = nextAfter(sched, from-1)
-		fire.Spans = []*raftfsm.Span{emptySpan(due)}
-	case sched.Is(schedule.KindAfter):
-		at, err := firstWithoutRecord(r, e.Job, st, due)
-		if err != nil {
-			return nil, 0, err
-		}
-		fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
-	case !sched.Replaces() && (!late || sched.Is(schedule.KindAt)):
-		fireOnTime(fire, e.Job, sched, due)
-	default:
-		has, err := dueTimesWithRecord(r, sched, e.Job, st, due, now)
-		if err != nil {
-			return nil, 0, err
-		}
-		catchUp(fire, sched, def, st, has, now)
+	fire, err := newFire(r, e.Job, job, st, sched, now)
+	if err != nil {
+		return nil, 0, err
 	}
 	missed, err := runRecordedAsMissed(r, def, st, fire, now)
 	if err != nil {
 		return nil, 0, err
 	}
 	if missed != nil { // commit this first, because the Fire would not run it
-		p.janitor.clock.queueCommand(missed)
+		p.clock.queueCommand(missed)
 		p.agenda.hold(e, now+int64(busyDelay))
 		return nil, 0, nil
 	}
 	return fire, def.Priority, nil
+}
+
+// newFire returns the Fire for a job's next due time. If that was missed, the Fire also covers the
+// later ones up to now, as the misfire policy says. At and After run however late they are.
+func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) (fire *raftfsm.Fire, err error) {
+	due := st.NextDue
+	fire = &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: due, BaseWithdrawn: st.Withdrawn}
+	from, late := due, now-due > misfireAfter || st.CatchingUp
+	if late && !sched.Is(schedule.KindAfter) && !sched.Is(schedule.KindAt) {
+		if from, err = resumeAt(r, id, st, now); err != nil {
+			return nil, err
+		}
+	}
+	switch {
+	case from > due: // a wrong clock has set the due time: move on and run nothing
+		fire.NextDue = nextAfter(sched, from-1)
+		fire.Spans = []*raftfsm.Span{emptySpan(due)}
+	case sched.Is(schedule.KindAfter):
+		at, err := firstWithoutRecord(r, id, st, due)
+		if err != nil {
+			return nil, err
+		}
+		fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
+	case !sched.Replaces() && (!late || sched.Is(schedule.KindAt)):
+		fireOnTime(fire, id, sched, due)
+	default:
+		has, err := dueTimesWithRecord(r, sched, id, st, due, now)
+		if err != nil {
+			return nil, err
+		}
+		catchUp(fire, sched, job.Definition, st, has, now)
+	}
+	return fire, nil
 }
 
 // fireOnTime adds one due time to a Fire. The start is later than that by the job's jitter.
@@ -103,9 +115,9 @@ func fireOnTime(fire *raftfsm.Fire, job string, sched *schedule.Schedule, due in
 	fire.Runs = []*raftfsm.Run{{Due: due, StartAt: start}}
 }
 
-// Instants are due times of a job that have a record although its schedule has not reached them.
-// The value is false for those that may still run; see recorded.
-type Instants map[int64]bool
+// recordedDueTimes are due times of a job that have a record although its schedule has not reached them.
+// The value is true if the record is final, and false if the due time may still run.
+type recordedDueTimes map[int64]bool
 
 // aheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
 // back to the time of the edit. Executions that were fired ahead of that, and have begun, stay.
@@ -117,18 +129,18 @@ const aheadMax = int64(5 * time.Second)
 //
 // If the schedule has never been further there are none, so a long outage of many jobs needs no
 // look at their ledgers.
-func dueTimesWithRecordAhead(r *store.Reader, job string, st *store.Schedule, first int64) (Instants, error) {
+func dueTimesWithRecordAhead(r *store.Reader, job string, st *store.Schedule, first int64) (recordedDueTimes, error) {
 	if st.LastDue < first {
 		return nil, nil
 	}
-	var out Instants
+	var out recordedDueTimes
 	err := r.Executions(job, store.KeyFloor(first), func(key string, x *store.Execution) (bool, error) {
 		if x.Due > first+aheadMax {
 			return false, nil
 		}
 		if store.KeyOccurrence(key) == store.ScheduledKey(x.Due, st.Generation) {
 			if out == nil {
-				out = Instants{}
+				out = recordedDueTimes{}
 			}
 			out[x.Due] = true
 		}

@@ -161,7 +161,7 @@ func TestTroubleEnds(t *testing.T) {
 func TestAgenda(t *testing.T) {
 	var a agenda
 	a.reset()
-	if from, _, _ := a.startScan(0); from != minInstant {
+	if from, _, _ := a.startScan(0); from != minTime {
 		t.Fatalf("the first scan starts at %d, not at the beginning", from)
 	}
 	// While the scan runs, something earlier is put: the next scan starts there.

@@ -12,10 +12,10 @@ import (
 
 // How often the planner checks the machine's time-zone data.
 const (
-	surveyEvery       = time.Minute
-	surveyEverySteady = 24 * time.Hour
-	// surveyAgain is how soon the planner looks again if a job could not be moved.
-	surveyAgain = 10 * time.Second
+	zoneCheckEvery       = time.Minute
+	zoneCheckEverySteady = 24 * time.Hour
+	// adjustRetry is how soon the planner looks again if a job could not be moved.
+	adjustRetry = 10 * time.Second
 )
 
 // adjustDueTimes keeps the jobs' next due times in step with the clock and with the time-zone data,
@@ -25,43 +25,43 @@ const (
 // After the data of a zone in use has changed, it looks twice: a fire that was made from the old
 // data may be committed during the first look.
 func (p *Planner) adjustDueTimes(ctx context.Context) {
-	var beside sync.WaitGroup
-	defer beside.Wait()
-	beside.Go(func() { p.watchClock(ctx) })
-	every := surveyEvery
+	var tasks sync.WaitGroup
+	defer tasks.Wait()
+	tasks.Go(func() { p.watchClock(ctx) })
+	every := zoneCheckEvery
 	if p.cfg.Steady {
-		every = surveyEverySteady
+		every = zoneCheckEverySteady
 	}
-	for looks := 1; ; {
+	for scansLeft := 1; ; {
 		wait := every
 		if p.cfg.Schedules.Refresh(p.cfg.time()) {
 			p.cfg.Logger.Info("chronos: time-zone data has changed; computing next due times again")
-			looks = 2
+			scansLeft = 2
 		}
-		back, ahead := p.janitor.clock.take()
+		back, changedAhead := p.clock.takeChanges()
 		if back != nil {
-			looks = max(looks, 1)
+			scansLeft = max(scansLeft, 1)
 		}
-		if looks > 0 {
+		if scansLeft > 0 {
 			again, err := p.adjustAllJobs(ctx, back)
 			switch {
 			case err != nil && ctx.Err() == nil:
 				p.logRetry(err)
-				p.janitor.clock.keep(back)
-				wait = min(wait, surveyAgain)
+				p.clock.putBack(back)
+				wait = min(wait, adjustRetry)
 			case again:
-				wait = min(wait, surveyAgain)
+				wait = min(wait, adjustRetry)
 			default:
-				looks--
+				scansLeft--
 			}
 		}
-		if again, err := p.adjustJobs(ctx, ahead); err != nil && ctx.Err() == nil {
+		if again, err := p.adjustJobs(ctx, changedAhead); err != nil && ctx.Err() == nil {
 			p.logRetry(err)
-			looks = max(looks, 1)
+			scansLeft = max(scansLeft, 1)
 		} else if again {
-			looks, wait = max(looks, 1), min(wait, surveyAgain)
+			scansLeft, wait = max(scansLeft, 1), min(wait, adjustRetry)
 		}
-		if !p.janitor.clock.waitForChange(ctx, wait) {
+		if !p.clock.waitForChange(ctx, wait) {
 			return
 		}
 	}
@@ -98,7 +98,7 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool
 		if from = next; from == "" {
 			break
 		}
-		if !pause(ctx, time.Millisecond) { // fires come first
+		if !sleep(ctx, time.Millisecond) { // fires come first
 			return false, ctx.Err()
 		}
 	}
@@ -154,7 +154,7 @@ func (p *Planner) adjustJobs(ctx context.Context, jobs map[string]bool) (again b
 		return false, err
 	}
 	moved, again, err := p.proposeMoves(ctx, work)
-	if moved > 0 && p.janitor.clock.mayLog("another clock") {
+	if moved > 0 && p.clock.mayLog("another clock") {
 		p.cfg.Logger.Warn("chronos: the clock of another node runs ahead; jobs that it has changed go by the leader's clock",
 			"duration", time.Duration(back.by).Round(time.Second), "count", moved)
 	}
@@ -167,7 +167,7 @@ func (p *Planner) findMisplaced(from string, now int64, back *stepBack) (work []
 	n := 0
 	err = p.cfg.View(func(r *store.Reader) error {
 		return r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-			if n == strollMax {
+			if n == jobsPerScan {
 				next = id
 				return false, nil
 			}
@@ -194,8 +194,8 @@ func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*sto
 	if err != nil {
 		return nil
 	}
-	if halfRestarted(st) {
-		return finishRestart(id, job, st, sched, now)
+	if isPausedForMove(st) {
+		return finishMove(id, job, st, sched, now)
 	}
 	if st.Paused || st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead) {
 		return nil
@@ -216,9 +216,9 @@ func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*sto
 	return nil
 }
 
-// accountedUntil returns the time up to which a job's due times are accounted for. Due times before
-// it that new time-zone data adds do not run late. A clock behind the newest time in the log, for
-// example at a start, moves no job back by itself; see moveBack.
+// accountedUntil returns the latest time that a job is known to have reached: its last due time,
+// its last edit, or the newest time in the log. New time-zone data must not make it due before
+// that.
 func accountedUntil(r *store.Reader, job *store.Job, st *store.Schedule) int64 {
 	return max(st.LastDue, job.UpdatedAt, r.Applied().GetLogTime())
 }
@@ -226,8 +226,8 @@ func accountedUntil(r *store.Reader, job *store.Job, st *store.Schedule) int64 {
 // fireToMove returns a Fire that moves a job's schedule to its right next due time and runs nothing.
 // It returns nil if that is where the schedule is. Due times that only the new time-zone data has,
 // and that have passed by now, are recorded as missed.
-func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, known, now int64) *raftfsm.Fire {
-	next := nextAfter(sched, max(known, now))
+func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, accounted, now int64) *raftfsm.Fire {
+	next := nextAfter(sched, max(accounted, now))
 	if sched.Due(time.Unix(0, st.NextDue)) && (next == 0 || st.NextDue <= next) {
 		return nil
 	}
