@@ -95,7 +95,7 @@ const (
 	defaultStuck       = 30 * time.Second
 	defaultLock        = time.Minute
 	defaultMaxOutput   = 64 << 10
-	mostOutput         = 256 << 10
+	maxOutputLimit     = 256 << 10
 	defaultKeepAge     = 30 * 24 * time.Hour
 	defaultKeepCount   = 1_000
 
@@ -147,8 +147,8 @@ func (o Options) withDefaults() (Options, error) {
 	if o.LockTimeout > maxDuration {
 		return o, invalid("Options.LockTimeout", "is above %v", maxDuration)
 	}
-	if o.MaxOutput > mostOutput {
-		return o, invalid("Options.MaxOutput", "%d is above %d", o.MaxOutput, mostOutput)
+	if o.MaxOutput > maxOutputLimit {
+		return o, invalid("Options.MaxOutput", "%d is above %d", o.MaxOutput, maxOutputLimit)
 	}
 	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)
 	o.DrainTimeout = cmp.Or(o.DrainTimeout, agent.DefaultDrainTimeout)

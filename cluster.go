@@ -89,10 +89,10 @@ type Cluster struct {
 type Peer struct{ Node, Addr string }
 
 const (
-	defaultHeartbeat = 300 * time.Millisecond
-	defaultLease     = 5 * time.Second
-	defaultJoin      = time.Minute
-	leastDead        = time.Minute
+	defaultHeartbeat   = 300 * time.Millisecond
+	defaultLease       = 5 * time.Second
+	defaultJoin        = time.Minute
+	minRemoveDeadAfter = time.Minute
 )
 
 // withDefaults checks the cluster options of a node and fills in the defaults.
@@ -116,8 +116,8 @@ func (c Cluster) withDefaults(o *Options) (Cluster, error) {
 		return c, invalid("Options.Cluster.Heartbeat", "%v is not between 100ms and 10s", c.Heartbeat)
 	case c.Lease < 10*c.Heartbeat || c.Lease > 10*time.Minute:
 		return c, invalid("Options.Cluster.Lease", "%v is not between ten times Heartbeat (%v) and 10m", c.Lease, 10*c.Heartbeat)
-	case c.RemoveDeadAfter != 0 && c.RemoveDeadAfter < max(leastDead, 2*c.Lease):
-		return c, invalid("Options.Cluster.RemoveDeadAfter", "%v is below %v: a member that is only restarted must not be taken out", c.RemoveDeadAfter, max(leastDead, 2*c.Lease))
+	case c.RemoveDeadAfter != 0 && c.RemoveDeadAfter < max(minRemoveDeadAfter, 2*c.Lease):
+		return c, invalid("Options.Cluster.RemoveDeadAfter", "%v is below %v: a member that is only restarted must not be taken out", c.RemoveDeadAfter, max(minRemoveDeadAfter, 2*c.Lease))
 	case c.JoinTimeout < 0:
 		return c, invalid("Options.Cluster.JoinTimeout", "is negative")
 	}
@@ -170,14 +170,14 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 // so shortly after a cluster starts or is upgraded.
 const levelPatience = 5 * time.Second
 
-// awaitJob enables the feature level that a job needs. It refuses a job that a member of the
+// requireJobLevel enables the feature level that a job needs. It refuses a job that a member of the
 // cluster would not understand.
-func (s *Scheduler) awaitJob(ctx context.Context, j *Job) error {
+func (s *Scheduler) requireJobLevel(ctx context.Context, j *Job) error {
 	level, field := j.level()
-	return s.awaitLevel(ctx, level, field)
+	return s.requireLevel(ctx, level, field)
 }
 
-// checkLevel refuses a job that a member of the cluster would not understand. Unlike awaitJob,
+// checkLevel refuses a job that a member of the cluster would not understand. Unlike requireJobLevel,
 // it changes nothing.
 func (s *Scheduler) checkLevel(j *Job) error {
 	level, field := j.level()
@@ -188,12 +188,12 @@ func (s *Scheduler) checkLevel(j *Job) error {
 	if err != nil || len(below) == 0 {
 		return translate(err)
 	}
-	return tooOld(field, level, below)
+	return memberTooOld(field, level, below)
 }
 
-// awaitLevel enables the feature level that a field or call needs. It refuses the field if a
+// requireLevel enables the feature level that a field or call needs. It refuses the field if a
 // member of the cluster would not understand it.
-func (s *Scheduler) awaitLevel(ctx context.Context, level uint32, field string) error {
+func (s *Scheduler) requireLevel(ctx context.Context, level uint32, field string) error {
 	if s.node.Level() >= level {
 		return nil
 	}
@@ -215,7 +215,7 @@ func (s *Scheduler) awaitLevel(ctx context.Context, level uint32, field string) 
 			return translate(s.node.RaiseTo(ctx, level, field+" needs it"))
 		}
 		if time.Now().After(deadline) {
-			return tooOld(field, level, below)
+			return memberTooOld(field, level, below)
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
@@ -226,8 +226,8 @@ func (s *Scheduler) awaitLevel(ctx context.Context, level uint32, field string) 
 	return nil
 }
 
-// tooOld is the error that names a member whose version prevents the use of a field.
-func tooOld(field string, level uint32, below map[string]uint32) error {
+// memberTooOld is the error that names a member whose version prevents the use of a field.
+func memberTooOld(field string, level uint32, below map[string]uint32) error {
 	node := slices.Min(slices.Collect(maps.Keys(below)))
 	if below[node] == 0 {
 		return invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
@@ -305,7 +305,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 		Dispatch: dispatch.Config{
 			Grace: o.StuckAfter, MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.around(),
 		},
-		Now: s.now, Propose: s.propose, EnableLevel: s.enableLevel, Verdict: verdict, SweepRestore: s.backups.RemoveAborted,
+		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, Verdict: resultError, SweepRestore: s.backups.RemoveAborted,
 		OriginName: func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
@@ -340,8 +340,9 @@ func (s *Scheduler) join() error {
 // enableMax limits how long a call waits for a feature level that it can do without.
 const enableMax = time.Second
 
-// enableLevel enables a feature level for a call that can do without it, if all members know the level.
-func (s *Scheduler) enableLevel(ctx context.Context, level uint32, call string) {
+// tryEnableLevel enables a feature level for a call that can do without it, if all members know the
+// level.
+func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, call string) {
 	if s.node.Level() >= level {
 		return
 	}
@@ -357,8 +358,8 @@ func (s *Scheduler) backupConfig() backup.Config {
 	o := &s.options
 	cfg := backup.Config{
 		Node: s.node, Name: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, DueTimes: &s.dueTimes,
-		Now: s.now, Incarnation: s.agent.Incarnation, NewID: commandID, Propose: s.propose, Sync: s.Sync, RequireLevel: s.awaitLevel,
-		Translate: translate, Verdict: verdict, ErrConflict: ErrConflict, ErrNoLeader: ErrNoLeader,
+		Now: s.now, Incarnation: s.agent.Incarnation, NewID: commandID, Propose: s.propose, Sync: s.Sync, RequireLevel: s.requireLevel,
+		Translate: translate, Verdict: resultError, ErrConflict: ErrConflict, ErrNoLeader: ErrNoLeader,
 	}
 	if o.Cluster != nil {
 		cfg.ClusterID = o.Cluster.ID
@@ -435,6 +436,6 @@ func (s *Scheduler) locksConfig() locks.Config {
 	return locks.Config{
 		Node: s.node, Name: s.options.Node, InCluster: s.options.Cluster != nil, Logger: s.log,
 		Now: s.now, Incarnation: s.agent.Incarnation, Closed: s.closed, Propose: s.propose, Commit: s.agent.Commit,
-		Verdict: verdict, ErrConflict: ErrConflict, ErrFenced: ErrFenced, ErrUncertain: ErrUncertain,
+		Verdict: resultError, ErrConflict: ErrConflict, ErrFenced: ErrFenced, ErrUncertain: ErrUncertain,
 	}
 }

@@ -108,10 +108,10 @@ type JobError struct {
 
 func (e *DeclareError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "chronos: %s cannot be declared, so nothing was changed:", numberOf(e.Jobs))
+	fmt.Fprintf(&b, "chronos: %s cannot be declared, so nothing was changed:", countJobs(e.Jobs))
 	if e.Changed {
 		b.Reset()
-		fmt.Fprintf(&b, "chronos: %s could not be declared, so none was removed:", numberOf(e.Jobs))
+		fmt.Fprintf(&b, "chronos: %s could not be declared, so none was removed:", countJobs(e.Jobs))
 	}
 	for i, job := range e.Jobs {
 		if i == problemsShown {
@@ -123,7 +123,7 @@ func (e *DeclareError) Error() string {
 	return b.String()
 }
 
-func numberOf[T any](jobs []T) string {
+func countJobs[T any](jobs []T) string {
 	if len(jobs) == 1 {
 		return "1 job"
 	}
@@ -159,7 +159,7 @@ func (j OwnedJob) String() string {
 
 func (e *OwnerError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "chronos: conflict: %s of the list of %q cannot be taken over, so nothing was changed; choose other IDs, or set DeclareOptions.Adopt:", numberOf(e.Jobs), e.Owner)
+	fmt.Fprintf(&b, "chronos: conflict: %s of the list of %q cannot be taken over, so nothing was changed; choose other IDs, or set DeclareOptions.Adopt:", countJobs(e.Jobs), e.Owner)
 	for i, job := range e.Jobs {
 		if i == problemsShown {
 			fmt.Fprintf(&b, "\n\tand %d more", len(e.Jobs)-i)
@@ -230,7 +230,7 @@ func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Jo
 	}
 	if slices.ContainsFunc(jobs, func(j Job) bool { return j.Webhook != nil && j.Webhook.keepsSecrets() }) {
 		// another node may have stored them a moment ago
-		if err := s.whileLeaderless(ctx, func() error { return s.catchUp(ctx) }); err != nil {
+		if err := s.whileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
 			return err
 		}
 	}
@@ -240,7 +240,7 @@ func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Jo
 		list.Jobs[i] = jobs[i].ID
 		err := s.checkListed(list, i, &jobs[i])
 		if err == nil {
-			err = s.checkCircle(&jobs[i], others)
+			err = s.checkFollowCycle(&jobs[i], others)
 		}
 		if err != nil {
 			bad = append(bad, JobError{i, jobs[i].ID, err})
@@ -250,7 +250,7 @@ func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Jo
 		return &DeclareError{Jobs: bad}
 	}
 	for i := range jobs {
-		if err := s.awaitJob(ctx, &jobs[i]); err != nil {
+		if err := s.requireJobLevel(ctx, &jobs[i]); err != nil {
 			return fmt.Errorf("job %s: %w", jobs[i].ID, err)
 		}
 	}
@@ -275,7 +275,7 @@ func (s *Scheduler) checkListed(list *declare.List, i int, job *Job) error {
 // putOwned returns the command that puts a job with its owner's label. It returns nil if the
 // stored job is the same.
 func (s *Scheduler) putOwned(ctx context.Context, job *Job, owner string, old planner.Standing) (*raftfsm.Command, error) {
-	def, err := job.replacing(old.Job.GetDefinition())
+	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
 	}
@@ -295,6 +295,7 @@ func withOwner(labels []*store.Label, owner string) []*store.Label {
 	return slices.Insert(labels, at, &store.Label{Key: OwnerLabel, Value: owner})
 }
 
+// foreignJobs returns the function that makes the error for jobs of other owners.
 func foreignJobs(owner string) func([]declare.Owned) error {
 	return func(jobs []declare.Owned) error {
 		out := &OwnerError{Owner: owner}
@@ -340,8 +341,8 @@ func (s *Scheduler) whileLeaderless(ctx context.Context, do func() error) error 
 func (s *Scheduler) declarerConfig() declare.Config {
 	return declare.Config{
 		Node: s.options.Node, Incarnation: func() uint64 { return s.agent.Incarnation() }, Logger: s.log, Now: s.now,
-		View: s.view, Propose: s.proposeAll, Verdict: verdict, Commits: &s.commits, DueTimes: &s.dueTimes,
-		Sync: s.catchUp, Retry: s.whileLeaderless,
+		View: s.view, Propose: s.proposeAll, Verdict: resultError, Commits: &s.commits, DueTimes: &s.dueTimes,
+		Sync: s.syncInCluster, Retry: s.whileLeaderless,
 		Lock: func(ctx context.Context, name string) (*declare.Lock, error) {
 			l, err := s.Lock(ctx, name)
 			if err != nil {

@@ -151,9 +151,9 @@ func toPublic(err error) error {
 	return fmt.Errorf("chronos: %w", err)
 }
 
-// verdict converts a command's result to an error. It returns nil if the command was accepted,
+// resultError converts a command's result to an error. It returns nil if the command was accepted,
 // or if there was no command.
-func verdict(res *raftfsm.Result) error {
+func resultError(res *raftfsm.Result) error {
 	switch res.GetCode() {
 	case raftfsm.Code_CODE_OK:
 		return nil

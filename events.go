@@ -131,7 +131,7 @@ func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event
 	}
 	stop := context.AfterFunc(ctx, func() { s.hub.remove(sub) })
 	s.overdueJobs.Wake()
-	f := &follower{s: s, sub: sub, out: out, from: replay.FromStart()}
+	f := &eventStream{s: s, sub: sub, out: out, from: replay.FromStart()}
 	if cursor != "" {
 		f.from = replay.After(replay.Parse(cursor))
 	}
@@ -144,15 +144,16 @@ func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event
 	return out
 }
 
-// follower sends events to a reader: those that the state has, and then those that happen.
-type follower struct {
+// eventStream sends events to a reader: those that the state has, and then those that happen.
+type eventStream struct {
 	s    *Scheduler
 	sub  *subscriber
 	out  chan<- Event
 	from *replay.Reader
 }
 
-func (f *follower) run(ctx context.Context) {
+// run sends the stored events after the cursor, and then new ones, until nobody reads any more.
+func (f *eventStream) run(ctx context.Context) {
 	// Another node may have sent the cursor before this one has applied the change.
 	for replay.Newest(f.s.node.Store().Applied()).Number < f.from.At.Number {
 		if err := f.s.Sync(ctx); err == nil {
@@ -164,26 +165,34 @@ func (f *follower) run(ctx context.Context) {
 			return
 		}
 	}
-	for f.catchUp() {
-		for next := true; next; {
-			select {
-			case ev, ok := <-f.sub.ch:
-				if !ok {
-					return
-				}
-				if next, ok = f.pass(ev); !ok {
-					return
-				}
-			case <-f.sub.missed:
-				next = false
-			}
+	for f.sendStored() {
+		if !f.sendLive() {
+			return
 		}
 	}
 }
 
-// catchUp sends the events that the state has and the reader has not. It returns false if nobody reads
+// sendLive sends events as they happen. It returns true when it has missed some, which then have to
+// be read from the state, and false when nobody reads any more.
+func (f *eventStream) sendLive() bool {
+	for {
+		select {
+		case ev, open := <-f.sub.ch:
+			if !open {
+				return false
+			}
+			if inOrder, reading := f.sendIfNext(ev); !inOrder || !reading {
+				return reading
+			}
+		case <-f.sub.missed:
+			return true
+		}
+	}
+}
+
+// sendStored sends the events that the state has and the reader has not. It returns false if nobody reads
 // any more, or if they cannot be read.
-func (f *follower) catchUp() bool {
+func (f *eventStream) sendStored() bool {
 	for more := true; more; {
 		var page []replay.Event
 		err := f.s.node.Store().View(func(r *store.Reader) (err error) {
@@ -206,9 +215,9 @@ func (f *follower) catchUp() bool {
 	return true
 }
 
-// pass sends an event that has just happened. next is false if others come before it, which the state
-// has.
-func (f *follower) pass(ev Event) (next, ok bool) {
+// sendIfNext sends an event that has just happened. If earlier events are missing, it sends nothing, and
+// inOrder is false. reading is false if nobody reads any more.
+func (f *eventStream) sendIfNext(ev Event) (inOrder, reading bool) {
 	at := replay.Parse(ev.Cursor)
 	switch {
 	case at.Number == 0: // an overdue job, or a change below feature level 4
@@ -216,7 +225,7 @@ func (f *follower) pass(ev Event) (next, ok bool) {
 		if ev.Dropped > 0 && !f.send(Event{Kind: EventGap, At: ev.At, Cursor: ev.Cursor}) {
 			return false, false
 		}
-	case at.Number <= f.from.At.Number:
+	case at.Number <= f.from.At.Number: // sendStored has sent it
 		return true, true
 	case at.Number > f.from.At.Number+1:
 		return false, true
@@ -227,7 +236,7 @@ func (f *follower) pass(ev Event) (next, ok bool) {
 	return true, f.send(ev)
 }
 
-func (f *follower) send(ev Event) bool {
+func (f *eventStream) send(ev Event) bool {
 	select {
 	case f.out <- ev:
 		return true
@@ -236,6 +245,8 @@ func (f *follower) send(ev Event) bool {
 	}
 }
 
+// add registers a listener. It returns false if the scheduler is closed; the caller then removes
+// the listener, which closes its channel.
 func (h *hub) add(sub *subscriber) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -251,6 +262,7 @@ func (h *hub) remove(sub *subscriber) {
 	}
 }
 
+// end removes a listener and closes its channels. The caller holds mu.
 func (h *hub) end(sub *subscriber) {
 	delete(h.subs, sub)
 	close(sub.ch)
@@ -282,7 +294,7 @@ func (h *hub) publish(eff *raftfsm.Effects) {
 		for sub := range h.subs {
 			if sub.missed != nil {
 				sub.dropped++
-				sub.miss()
+				sub.signalMissed()
 			}
 		}
 	}
@@ -302,9 +314,9 @@ func (h *hub) publish(eff *raftfsm.Effects) {
 
 // eventFrom converts a committed change to an Event.
 func eventFrom(c raftfsm.Change) Event {
-	ev := Event{Kind: eventNames[c.Kind], At: instant(c.At), Job: c.Job, Version: c.Version, Cursor: replay.PositionOf(c).String()}
+	ev := Event{Kind: eventNames[c.Kind], At: timeFrom(c.At), Job: c.Job, Version: c.Version, Cursor: replay.PositionOf(c).String()}
 	if c.Execution != nil {
-		x := executionFrom(c.Job, c.Exec, c.Execution, instant(c.At))
+		x := executionFrom(c.Job, c.Exec, c.Execution, timeFrom(c.At))
 		x.Output = nil // it can be large, and many events may wait for a slow reader
 		ev.Execution = &x
 	}
@@ -381,12 +393,12 @@ func (sub *subscriber) send(ev Event) {
 		if sub.missed == nil || replay.Parse(ev.Cursor).Number == 0 { // it cannot be read again
 			sub.dropped++
 		}
-		sub.miss()
+		sub.signalMissed()
 	}
 }
 
-// miss wakes a listener that can read again what it has missed.
-func (sub *subscriber) miss() {
+// signalMissed wakes a listener that can read again what it has missed.
+func (sub *subscriber) signalMissed() {
 	select {
 	case sub.missed <- struct{}{}:
 	default:

@@ -213,16 +213,16 @@ var (
 func executionFrom(job, exec string, x *store.Execution, now time.Time) Execution {
 	out := Execution{
 		ID: store.JoinID(job, exec), Job: job, Generation: x.Generation, Version: x.Version,
-		Due: instant(x.Due), Origin: originNames[x.Origin],
+		Due: timeFrom(x.Due), Origin: originNames[x.Origin],
 		Status: statusAt(x, now), Reason: reasonNames[x.Reason], Waiting: waitNames[x.Wait],
 		Attempt: int(x.Attempts), FencingToken: x.Token, Node: x.Node, Target: x.Target,
 		Output: x.Output, OutputTruncated: x.Truncated, Error: x.Error,
-		CreatedAt: instant(x.CreatedAt), ReadyAt: instant(x.ReadyAt), EndedAt: instant(x.EndedAt),
-		Elided: int(x.Elided), RangeTo: instant(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
-		At: instant(x.At), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.Parents), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
+		CreatedAt: timeFrom(x.CreatedAt), ReadyAt: timeFrom(x.ReadyAt), EndedAt: timeFrom(x.EndedAt),
+		Elided: int(x.Elided), RangeTo: timeFrom(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
+		At: timeFrom(x.At), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.Parents), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
 	}
 	if p := x.Progress; p != nil {
-		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: instant(p.At)}
+		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: timeFrom(p.At)}
 	}
 	if out.Status == StatusRunning {
 		out.Waiting = WaitingNone
@@ -230,7 +230,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	for _, a := range x.History {
 		out.Attempts = append(out.Attempts, Attempt{
 			Number: int(a.Number), Node: a.Node, FencingToken: a.Token, Version: a.Version,
-			Started: instant(a.Started), Ended: instant(a.Ended), Status: statusNames[a.Status],
+			Started: timeFrom(a.Started), Ended: timeFrom(a.Ended), Status: statusNames[a.Status],
 			Reason: reasonNames[a.Reason], Error: a.Error, HTTPStatus: int(a.HttpStatus), Stuck: a.Stuck, Stack: a.Stack,
 		})
 	}
@@ -245,8 +245,8 @@ func statusAt(x *store.Execution, now time.Time) Status {
 	return statusNames[x.Status]
 }
 
-// instant converts stored nanoseconds to a time. Zero becomes the zero time.
-func instant(ns int64) time.Time {
+// timeFrom converts stored nanoseconds to a time. Zero becomes the zero time.
+func timeFrom(ns int64) time.Time {
 	if ns == 0 {
 		return time.Time{}
 	}
@@ -272,7 +272,7 @@ func (s *Scheduler) cancel(ctx context.Context, id string, terminate bool) error
 		return err
 	}
 	body := &raftfsm.Cancel{Job: job, Execution: exec, Terminate: terminate}
-	_, err = s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}})
+	_, err = s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}})
 	return err
 }
 
@@ -331,12 +331,12 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 		return Execution{}, err
 	}
 	if o.StartOver {
-		if err := s.awaitLevel(ctx, raftfsm.Level4, "RedriveOptions.StartOver"); err != nil {
+		if err := s.requireLevel(ctx, raftfsm.Level4, "RedriveOptions.StartOver"); err != nil {
 			return Execution{}, err
 		}
 	}
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
-	if _, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}); err != nil {
+	if _, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}); err != nil {
 		return Execution{}, err
 	}
 	return s.Execution(ctx, id)
@@ -348,7 +348,8 @@ type AttemptLog struct {
 	Text    string
 }
 
-// Logs returns what the newest four attempts of an execution have logged through LogHandler, oldest first.
+// Logs returns what the newest four attempts of an execution have logged through LogHandler, oldest
+// first.
 func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
@@ -420,6 +421,6 @@ func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, er
 func parentFrom(p *store.Parent) Parent {
 	return Parent{
 		ID: store.JoinID(p.Job, p.Execution), Job: p.Job, Status: statusNames[p.Status], Reason: reasonNames[p.Reason],
-		Error: p.Error, Output: p.Output, OutputTruncated: p.Truncated, EndedAt: instant(p.EndedAt),
+		Error: p.Error, Output: p.Output, OutputTruncated: p.Truncated, EndedAt: timeFrom(p.EndedAt),
 	}
 }

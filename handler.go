@@ -187,8 +187,8 @@ type handlerCall struct {
 	logged  atomic.Bool
 }
 
-// fail makes the attempt fail, whatever the handler returns. It is for functions without an error that
-// could not tell the handler what it asked for.
+// fail makes the attempt fail, whatever the handler returns. It is for functions such as
+// PreviousSuccess, which cannot return an error.
 func (c *handlerCall) fail(err error) { c.failed.CompareAndSwap(nil, &err) }
 
 // run calls the handler.
@@ -278,23 +278,23 @@ func LastCheckpoint(ctx context.Context) (Saved, bool) {
 	if !ok || c.last == nil {
 		return Saved{}, false
 	}
-	return Saved{Data: bytes.Clone(c.last.Data), At: instant(c.last.At), Version: c.last.Version, Attempt: int(c.last.Attempt)}, true
+	return Saved{Data: bytes.Clone(c.last.Data), At: timeFrom(c.last.At), Version: c.last.Version, Attempt: int(c.last.Attempt)}, true
 }
 
 // checkpoint commits a checkpoint. Their numbers keep a command that is delayed in the network from
 // replacing a newer one.
 func (c *handlerCall) checkpoint(ctx context.Context, data []byte) error {
 	number := c.saved.Add(1)
-	ctx, cancel := c.outlive(ctx)
+	ctx, cancel := c.withSaveGrace(ctx)
 	defer cancel()
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	body := &raftfsm.Checkpoint{Job: job, Execution: exec, Token: c.attempt.Token, Number: number, Data: data}
 	for {
-		err := c.s.awaitLevel(ctx, raftfsm.Level4, "Checkpoint")
+		err := c.s.requireLevel(ctx, raftfsm.Level4, "Checkpoint")
 		if err == nil {
 			var res *raftfsm.Result
 			if res, err = c.s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}); err == nil {
-				return verdict(res)
+				return resultError(res)
 			}
 		}
 		if !errors.Is(err, ErrNoLeader) {
@@ -308,13 +308,13 @@ func (c *handlerCall) checkpoint(ctx context.Context, data []byte) error {
 	}
 }
 
-// outlive returns a context for a command of the handler. When the attempt's context ends, the command
-// has saveGrace left, unless the attempt was revoked. A context that the handler has derived ends the
-// command at once.
-func (c *handlerCall) outlive(ctx context.Context) (context.Context, context.CancelFunc) {
+// withSaveGrace returns a context that ends saveGrace after the attempt's, so that a handler can save a
+// checkpoint when it is stopped. There is no grace if the attempt was revoked, or if only ctx has
+// ended, for example by a timeout of the handler's own.
+func (c *handlerCall) withSaveGrace(ctx context.Context) (context.Context, context.CancelFunc) {
 	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		if c.ctx.Err() != nil && !c.revoked() {
+		if attemptEnded := c.ctx.Err() != nil; attemptEnded && !c.revoked() {
 			select {
 			case <-time.After(saveGrace):
 			case <-out.Done():
@@ -371,13 +371,13 @@ func PreviousSuccess(ctx context.Context) (Success, bool) {
 	return out, out.ID != ""
 }
 
-// previousSuccess reads the previous success. The assignment has fixed it, or says from where on to look
-// for it.
+// previousSuccess searches the ledger backwards for the previous success, one page for each read.
+// The attempt says where to begin: usually at that success itself.
 func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err error) {
 	s, a := c.s, c.attempt
-	before := a.Previous + "\x00" // including that one
-	if a.Previous == "" {
-		s.enableLevel(ctx, raftfsm.Level4, "PreviousSuccess")
+	before := a.Previous + "\x00" // the next possible key, so that the search includes a.Previous
+	if a.Previous == "" {         // below feature level 4, assignments do not have it
+		s.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess")
 		before = store.KeyFloor(a.Due.UnixNano())
 	}
 	job, exec, _ := store.SplitID(a.ID)
@@ -385,18 +385,18 @@ func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err err
 		err = s.view(func(r *store.Reader) error {
 			read := 0
 			more = false
-			return r.ExecutionsReverse(job, before, func(one string, x *store.Execution) (bool, error) {
+			return r.ExecutionsReverse(job, before, func(key string, x *store.Execution) (bool, error) {
 				if more = read == ledger.PageSize; more {
 					return false, nil
 				}
 				read++
-				before = one
+				before = key
 				if !raftfsm.IsSuccessOf(x, a.Generation, store.KeyTarget(exec)) {
 					return true, nil
 				}
-				out = Success{ID: store.JoinID(job, one), Due: instant(x.Due), Output: x.Output}
+				out = Success{ID: store.JoinID(job, key), Due: timeFrom(x.Due), Output: x.Output}
 				if len(x.History) > 0 {
-					out.Start = instant(x.History[0].Started)
+					out.Start = timeFrom(x.History[0].Started)
 				}
 				return false, nil
 			})
@@ -405,8 +405,9 @@ func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err err
 	return out, err
 }
 
-// LogHandler returns a handler for slog that passes all records on to next. What a job's handler logs with
-// its context is also kept with the attempt, as text, for Scheduler.Logs and the dashboard:
+// LogHandler returns a handler for slog that passes all records on to next. What a job's handler
+// logs with its context is also kept with the attempt, as text, for Scheduler.Logs and the
+// dashboard:
 //
 //	log := slog.New(chronos.LogHandler(slog.Default().Handler()))
 //	...
@@ -427,7 +428,7 @@ func LogHandler(next slog.Handler) slog.Handler {
 // log keeps a line with the attempt.
 func (c *handlerCall) log(ctx context.Context, line []byte) {
 	if !c.logged.Swap(true) {
-		c.s.enableLevel(ctx, raftfsm.Level4, "LogHandler")
+		c.s.tryEnableLevel(ctx, raftfsm.Level4, "LogHandler")
 	}
 	c.s.agent.Log(c.attempt, line)
 }

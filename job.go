@@ -357,16 +357,16 @@ func (j *Job) checkConcurrency() error {
 
 // checkPolicies refuses policies that do not exist.
 func (j *Job) checkPolicies() error {
-	if _, ok := code(overlapNames, j.Overlap); !ok {
+	if _, ok := storedValue(overlapNames, j.Overlap); !ok {
 		return invalid("Job.Overlap", "%q is not an overlap policy; use one of the Overlap constants", j.Overlap)
 	}
-	if _, ok := code(overlapNames, j.TriggerOverlap); !ok {
+	if _, ok := storedValue(overlapNames, j.TriggerOverlap); !ok {
 		return invalid("Job.TriggerOverlap", "%q is not an overlap policy; use one of the Overlap constants", j.TriggerOverlap)
 	}
-	if _, ok := code(misfireNames, j.Misfire); !ok {
+	if _, ok := storedValue(misfireNames, j.Misfire); !ok {
 		return invalid("Job.Misfire", "%q is not a misfire policy; use one of the Misfire constants", j.Misfire)
 	}
-	if _, ok := code(deliveryNames, j.Delivery); !ok {
+	if _, ok := storedValue(deliveryNames, j.Delivery); !ok {
 		return invalid("Job.Delivery", "%q is not a delivery; use AtLeastOnce or AtMostOnce", j.Delivery)
 	}
 	if j.PauseOnFailure && j.PauseAfterFailures != 0 {
@@ -432,7 +432,7 @@ func (r Retry) check() error {
 // checkFollow refuses a Follow that selects no job, or in two ways.
 func (j *Job) checkFollow() error {
 	f := j.Follow
-	if _, ok := code(endingNames, f.On); !ok {
+	if _, ok := storedValue(endingNames, f.On); !ok {
 		return invalid("Job.Follow.On", "%q is not an ending; use FollowSuccess, FollowFailure or FollowAny", f.On)
 	}
 	switch {

@@ -30,8 +30,8 @@ var (
 	}
 )
 
-// code returns the stored value of a policy's name. The empty name selects the default.
-func code[C ~int32, N ~string](names map[C]N, name N) (C, bool) {
+// storedValue returns the stored value of a policy's name. The empty name selects the default.
+func storedValue[C ~int32, N ~string](names map[C]N, name N) (C, bool) {
 	if name == "" {
 		return 0, true
 	}
@@ -47,9 +47,9 @@ func code[C ~int32, N ~string](names map[C]N, name N) (C, bool) {
 // that two ways to write the same job give equal definitions. Where the job has SecretKept, the
 // secret comes from old, the stored definition.
 func (j *Job) definition(old *store.Definition) *store.Definition {
-	overlap, _ := code(overlapNames, j.Overlap)
-	misfire, _ := code(misfireNames, j.Misfire)
-	delivery, _ := code(deliveryNames, j.Delivery)
+	overlap, _ := storedValue(overlapNames, j.Overlap)
+	misfire, _ := storedValue(misfireNames, j.Misfire)
+	delivery, _ := storedValue(deliveryNames, j.Delivery)
 	def := &store.Definition{
 		Schedule: j.Schedule.String(), Handler: j.Handler, Payload: j.Payload, Description: j.Description,
 		Labels: labelRecords(j.Labels), Overlap: overlap, Misfire: misfire, Delivery: delivery,
@@ -70,7 +70,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 	}
 	if j.TriggerOverlap != "" {
 		def.HasTriggerOverlap = true
-		def.TriggerOverlap, _ = code(overlapNames, j.TriggerOverlap)
+		def.TriggerOverlap, _ = storedValue(overlapNames, j.TriggerOverlap)
 	}
 	if overlap == store.Overlap_OVERLAP_BUFFER_ALL || j.TriggerOverlap == OverlapBufferAll {
 		def.BufferMax = int64(cmp.Or(j.BufferMax, bufferMax))
@@ -95,9 +95,9 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 	return def
 }
 
-// replacing returns the definition of a valid job that replaces a stored one. It fails if the job
-// has SecretKept for a secret that is not stored.
-func (j *Job) replacing(old *store.Definition) (*store.Definition, error) {
+// definitionReplacing returns the definition of a valid job that replaces a stored one. It fails if
+// the job has SecretKept for a secret that is not stored.
+func (j *Job) definitionReplacing(old *store.Definition) (*store.Definition, error) {
 	def := j.definition(old)
 	if j.Webhook == nil {
 		return def, nil
@@ -249,7 +249,7 @@ func (f Follow) record() *store.Follow {
 	if f.isZero() {
 		return nil
 	}
-	ending, _ := code(endingNames, f.On)
+	ending, _ := storedValue(endingNames, f.On)
 	return &store.Follow{Job: f.Job, Labels: labelRecords(f.Labels), Ending: ending, Each: f.Each}
 }
 

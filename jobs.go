@@ -26,10 +26,10 @@ func commandID() (uuid.UUID, error) {
 	return id, nil
 }
 
-// ask commits a command on behalf of a caller and converts a refusal to an error. With
+// commitCall commits a command on behalf of a caller and converts a refusal to an error. With
 // CODE_STALE there is no error: the job has changed meanwhile, and the caller must build the
 // command again.
-func (s *Scheduler) ask(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
+func (s *Scheduler) commitCall(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
@@ -49,7 +49,7 @@ func (s *Scheduler) ask(ctx context.Context, c *raftfsm.Command) (*raftfsm.Resul
 	if res.Code == raftfsm.Code_CODE_STALE {
 		return res, nil // the caller looks again
 	}
-	return res, verdict(res)
+	return res, resultError(res)
 }
 
 // Delete removes the job. Its unfinished executions end as canceled: the contexts of running
@@ -106,7 +106,7 @@ func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) erro
 		} else if o.Version != 0 {
 			body.HasExpect, body.ExpectVersion = true, o.Version
 		}
-		res, err := s.ask(ctx, cmd)
+		res, err := s.commitCall(ctx, cmd)
 		if begun && (errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict)) {
 			return nil // another call has removed the rest, or the job was put again
 		}
@@ -119,7 +119,8 @@ func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) erro
 		if res.Code == raftfsm.Code_CODE_STALE {
 			continue // nothing was done
 		}
-		if begun = true; res.Count == 0 {
+		begun = true
+		if res.Count == 0 { // no execution is left
 			return nil
 		}
 	}
@@ -131,7 +132,7 @@ func (s *Scheduler) deleteCommand(ctx context.Context, id string) (*raftfsm.Comm
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
-	old, err := s.look(id)
+	old, err := s.readJob(id)
 	if err != nil {
 		return nil, err
 	}
@@ -155,7 +156,7 @@ func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
 	if err := checkText("note", note, maxNote); err != nil {
 		return err
 	}
-	_, err := s.ask(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id}}})
+	_, err := s.commitCall(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id}}})
 	return err
 }
 
@@ -177,10 +178,10 @@ func (s *Scheduler) PauseUntil(ctx context.Context, id string, until time.Time, 
 	case !until.After(s.now()):
 		return invalid("until", "%s is not after now", until.UTC().Format(time.RFC3339))
 	}
-	if err := s.awaitLevel(ctx, raftfsm.Level4, "PauseUntil"); err != nil {
+	if err := s.requireLevel(ctx, raftfsm.Level4, "PauseUntil"); err != nil {
 		return err
 	}
-	_, err := s.ask(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id, Until: until.UnixNano()}}})
+	_, err := s.commitCall(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id, Until: until.UnixNano()}}})
 	return err
 }
 
@@ -197,10 +198,10 @@ func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error
 	if due.IsZero() {
 		return invalid("due", "is required: the JobState.NextDue that a read gave")
 	}
-	if err := s.awaitLevel(ctx, raftfsm.Level4, "SkipRun"); err != nil {
+	if err := s.requireLevel(ctx, raftfsm.Level4, "SkipRun"); err != nil {
 		return err
 	}
-	_, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_SkipRun{SkipRun: &raftfsm.SkipRun{Job: id, Due: due.UnixNano()}}})
+	_, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_SkipRun{SkipRun: &raftfsm.SkipRun{Job: id, Due: due.UnixNano()}}})
 	return err
 }
 
@@ -211,7 +212,7 @@ func (s *Scheduler) Resume(ctx context.Context, id string) error {
 	if err := checkID("id", id); err != nil {
 		return err
 	}
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.syncInCluster(ctx); err != nil {
 		return err
 	}
 	return s.resume(ctx, id)
@@ -227,7 +228,7 @@ func (s *Scheduler) resume(ctx context.Context, id string) error {
 		if err != nil {
 			return err
 		}
-		res, err := s.ask(ctx, cmd)
+		res, err := s.commitCall(ctx, cmd)
 		if err != nil || res.Code == raftfsm.Code_CODE_OK {
 			return err
 		}
@@ -237,7 +238,7 @@ func (s *Scheduler) resume(ctx context.Context, id string) error {
 // resumeCommand makes the command that resumes a job. It accounts for the due times of the
 // pause and sets the next one.
 func (s *Scheduler) resumeCommand(id string) (*raftfsm.Command, error) {
-	old, err := s.look(id)
+	old, err := s.readJob(id)
 	if err != nil {
 		return nil, err
 	}
@@ -257,32 +258,32 @@ func (s *Scheduler) PauseAll(ctx context.Context, sel Selector, note string) (in
 	if err := checkText("note", note, maxNote); err != nil {
 		return 0, err
 	}
-	return s.each(ctx, sel, func(j Job) (bool, error) { return !j.State.Paused, s.Pause(ctx, j.ID, note) })
+	return s.forEachJob(ctx, sel, func(j Job) (bool, error) { return !j.State.Paused, s.Pause(ctx, j.ID, note) })
 }
 
 // ResumeAll resumes every paused job that the selector picks, and returns how many it resumed.
 func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.syncInCluster(ctx); err != nil {
 		return 0, err
 	}
-	return s.each(ctx, sel, func(j Job) (bool, error) { return j.State.Paused, s.resume(ctx, j.ID) })
+	return s.forEachJob(ctx, sel, func(j Job) (bool, error) { return j.State.Paused, s.resume(ctx, j.ID) })
 }
 
-// eachMax is how many jobs are changed concurrently, so that they share commits.
-const eachMax = 64
+// concurrentJobs is how many jobs are changed concurrently, so that they share commits.
+const concurrentJobs = 64
 
-// each calls fn concurrently for the jobs that a selector picks, until one call fails. It
+// forEachJob calls fn concurrently for the jobs that a selector picks, until one call fails. It
 // returns for how many jobs fn returned true.
-func (s *Scheduler) each(ctx context.Context, sel Selector, fn func(Job) (bool, error)) (n int, err error) {
+func (s *Scheduler) forEachJob(ctx context.Context, sel Selector, fn func(Job) (bool, error)) (n int, err error) {
 	var mu sync.Mutex
-	var first error
+	var firstErr error
 	var wg sync.WaitGroup
 	failed := func() error {
 		mu.Lock()
 		defer mu.Unlock()
-		return first
+		return firstErr
 	}
-	places := make(chan struct{}, eachMax)
+	slots := make(chan struct{}, concurrentJobs)
 	for job, err := range s.Jobs(ctx, sel) {
 		if err != nil {
 			wg.Wait()
@@ -291,35 +292,35 @@ func (s *Scheduler) each(ctx context.Context, sel Selector, fn func(Job) (bool, 
 		if failed() != nil {
 			break
 		}
-		places <- struct{}{}
+		slots <- struct{}{}
 		wg.Go(func() {
-			defer func() { <-places }()
+			defer func() { <-slots }()
 			counts, err := fn(job)
 			mu.Lock()
 			defer mu.Unlock()
 			switch {
 			case errors.Is(err, ErrNotFound): // deleted meanwhile
-			case err != nil && first == nil:
-				first = fmt.Errorf("job %s: %w", job.ID, err)
+			case err != nil && firstErr == nil:
+				firstErr = fmt.Errorf("job %s: %w", job.ID, err)
 			case err == nil && counts:
 				n++
 			}
 		})
 	}
 	wg.Wait()
-	return n, first
+	return n, firstErr
 }
 
 // Sync waits until this node has applied every change that any node acknowledged before the
 // call. Reads after it are linearizable.
 func (s *Scheduler) Sync(ctx context.Context) error {
-	_, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}})
+	_, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}})
 	return err
 }
 
-// catchUp is Sync for calls that depend on the current state of a job, which another node may
+// syncInCluster is Sync for calls that depend on the current state of a job, which another node may
 // have just changed. Without a cluster it does not wait.
-func (s *Scheduler) catchUp(ctx context.Context) error {
+func (s *Scheduler) syncInCluster(ctx context.Context) error {
 	if s.options.Cluster == nil || s.closed() {
 		return s.begin(ctx)
 	}
@@ -346,8 +347,8 @@ func (s *Scheduler) propose(ctx context.Context, c *raftfsm.Command) (*raftfsm.R
 	return results[0], nil
 }
 
-// look reads the current definition and schedule state of a job.
-func (s *Scheduler) look(job string) (out planner.Standing, err error) {
+// readJob reads the current definition and schedule state of a job.
+func (s *Scheduler) readJob(job string) (out planner.Standing, err error) {
 	err = s.view(func(r *store.Reader) (err error) {
 		out, err = planner.ReadStanding(r, job)
 		return err
@@ -383,8 +384,8 @@ func (s *Scheduler) commitOne(ctx context.Context, id string, command func(plann
 		ID:      func(int) string { return id },
 		Command: func(_ int, old planner.Standing) (*raftfsm.Command, error) { return command(old) },
 		Done: func(_ int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error {
-			if err = cmp.Or(err, verdict(res)); err == nil && cmd != nil {
-				stored = s.stored(cmd, res)
+			if err = cmp.Or(err, resultError(res)); err == nil && cmd != nil {
+				stored = s.jobAfterPut(cmd, res)
 			}
 			return err
 		},

@@ -16,7 +16,7 @@ import (
 // Names of nodes and locks have the limit of a job's ID.
 var longestKeys = func() map[string]func(*store.Tx) error {
 	id, node, lock := strings.Repeat("j", maxID), strings.Repeat("n", maxID), strings.Repeat("l", maxID)
-	exec := store.TargetKey(store.ExecutionKey(math.MaxInt64, store.Origin_ORIGIN_TRIGGER, compact(uuid.Max)), node)
+	exec := store.TargetKey(store.ExecutionKey(math.MaxInt64, store.Origin_ORIGIN_TRIGGER, hexID(uuid.Max)), node)
 	class := "handler:" + strings.Repeat("h", maxHandler) + strings.Repeat("l", maxLabels*(maxLabelKey+maxLabelValue+3))
 	waiting := store.WaitingEntry{Class: store.QueueName(class, id, exec), Rank: math.MaxInt64, Job: id, Exec: exec}
 	return map[string]func(*store.Tx) error{

@@ -23,7 +23,7 @@ func (s *Scheduler) Get(ctx context.Context, id string) (Job, error) {
 	if err := checkID("id", id); err != nil {
 		return Job{}, err
 	}
-	old, err := s.look(id)
+	old, err := s.readJob(id)
 	if err != nil {
 		return Job{}, err
 	}
@@ -83,7 +83,7 @@ func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]str
 				}
 				read++
 				from = id + "\x00"
-				job, ok, err := s.pick(r, id, decode, matches)
+				job, ok, err := s.readIfMatches(r, id, decode, matches)
 				if ok {
 					items = append(items, job)
 				}
@@ -94,8 +94,8 @@ func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]str
 	}
 }
 
-// pick reads a job and reports whether it exists and its labels match.
-func (s *Scheduler) pick(r *store.Reader, id string, decode func() (*store.Job, error), matches func(labels map[string]string) bool) (Job, bool, error) {
+// readIfMatches reads a job and reports whether it exists and its labels match.
+func (s *Scheduler) readIfMatches(r *store.Reader, id string, decode func() (*store.Job, error), matches func(labels map[string]string) bool) (Job, bool, error) {
 	rec, err := decode()
 	if err != nil || rec.Deleted || !matches(labelsFrom(rec.Definition.Labels)) {
 		return Job{}, false, err
@@ -138,7 +138,7 @@ func (s *Scheduler) versionFrom(id string, n uint64, v *store.Version) Version {
 	job := s.jobFrom(id, v.Definition)
 	job.Version = n
 	return Version{
-		Number: n, At: instant(v.At), Actor: v.Actor, Note: v.Note,
+		Number: n, At: timeFrom(v.At), Actor: v.Actor, Note: v.Note,
 		Deleted: v.Deleted, RolledBackTo: v.RolledBackTo, Job: job,
 	}
 }
@@ -255,8 +255,8 @@ func (q Query) ledger() (out ledger.Query, err error) {
 	return out, nil
 }
 
-// failed returns the stored statuses that a query selects. It returns nil unless the index of failures
-// has all executions with these statuses.
+// failed returns the stored statuses to look up in the index of failures. It returns nil if the
+// query asks for a status that the index does not cover.
 func (q Query) failed() (out []store.Status) {
 	if slices.Contains(q.Status, StatusRunning) {
 		return nil
@@ -342,13 +342,13 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 			if level := r.Applied().GetLevel(); level < raftfsm.Level4 {
 				return nil, false, fmt.Errorf("%w: changes of jobs are recorded from feature level 4 on, and level %d is in use", ErrConflict, level)
 			}
-			err = r.ChangesReverse(q.Job, before, job, func(of string, id store.ChangeID, c *store.JobChange) (bool, error) {
+			err = r.ChangesReverse(q.Job, before, job, func(jobID string, id store.ChangeID, c *store.JobChange) (bool, error) {
 				if more = len(items) == ledger.PageSize; more {
 					return false, nil
 				}
-				job, before = of, &id
+				job, before = jobID, &id
 				items = append(items, JobChange{
-					ID: store.JoinID(of, id.String()), At: instant(c.At), Job: of, Kind: changeKinds[c.Changed],
+					ID: store.JoinID(jobID, id.String()), At: timeFrom(c.At), Job: jobID, Kind: changeKinds[c.Changed],
 					Version: c.Version, Actor: c.Actor, Note: c.Note,
 				})
 				left--
@@ -359,7 +359,8 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 	}
 }
 
-// start checks a query. It returns the change that its list begins after, nil if it begins with the newest.
+// start checks a query. It returns the change that its list begins after, nil if it begins with the
+// newest.
 func (q ChangeQuery) start() (job string, id *store.ChangeID, err error) {
 	if q.Job != "" {
 		if err := checkID("ChangeQuery.Job", q.Job); err != nil {
@@ -428,19 +429,19 @@ func (q LabelQuery) String() string { return q.query.String() }
 // definition.
 func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 	out := JobState{
-		CreatedAt: instant(rec.CreatedAt), UpdatedAt: instant(rec.UpdatedAt), Actor: rec.Actor, Generation: rec.Generation,
+		CreatedAt: timeFrom(rec.CreatedAt), UpdatedAt: timeFrom(rec.UpdatedAt), Actor: rec.Actor, Generation: rec.Generation,
 	}
 	if st == nil {
 		return out
 	}
-	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, instant(st.PausedAt)
-	out.PausedUntil, out.SkipDue = instant(st.PauseUntil), instant(st.SkipDue)
-	out.NextDue, out.LastDue, out.Exhausted = instant(st.NextDue), instant(st.LastDue), st.Exhausted
+	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, timeFrom(st.PausedAt)
+	out.PausedUntil, out.SkipDue = timeFrom(st.PauseUntil), timeFrom(st.SkipDue)
+	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
 	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active), len(st.Buffer)+int(st.Queued)
-	out.Triggers, out.NextTrigger = int(st.Triggers), instant(st.NextTrigger)
+	out.Triggers, out.NextTrigger = int(st.Triggers), timeFrom(st.NextTrigger)
 	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
-	out.LastEnd, out.LastSuccess = instant(st.LastEnd), instant(st.LastSuccess)
-	out.SucceedBy = instant(raftfsm.SucceedBy(rec.Definition, st))
+	out.LastEnd, out.LastSuccess = timeFrom(st.LastEnd), timeFrom(st.LastSuccess)
+	out.SucceedBy = timeFrom(raftfsm.SucceedBy(rec.Definition, st))
 	out.Overdue = !out.SucceedBy.IsZero() && now.After(out.SucceedBy)
 	out.Retiring = raftfsm.Retired(rec.Definition)
 	return out

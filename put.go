@@ -42,18 +42,18 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.validate(&job); err != nil {
 		return Job{}, err
 	}
-	if err := s.checkCircle(&job, nil); err != nil {
+	if err := s.checkFollowCycle(&job, nil); err != nil {
 		return Job{}, err
 	}
 	if _, err := actorOf(ctx); err != nil { // before a feature level is raised for the job
 		return Job{}, err
 	}
-	if err := s.awaitJob(ctx, &job); err != nil {
+	if err := s.requireJobLevel(ctx, &job); err != nil {
 		return Job{}, err
 	}
 	stored, err := s.commitOne(ctx, job.ID, func(old planner.Standing) (*raftfsm.Command, error) { return s.putJob(ctx, &job, old) })
 	if err == nil && stored.ID == "" {
-		stored = s.jobOver(job)
+		stored = s.exhaustedJob(job)
 	}
 	return stored, err
 }
@@ -74,10 +74,10 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 	if err := s.validate(&job); err != nil {
 		return Job{}, false, err
 	}
-	if err := s.checkCircle(&job, nil); err != nil {
+	if err := s.checkFollowCycle(&job, nil); err != nil {
 		return Job{}, false, err
 	}
-	old, err := s.look(job.ID)
+	old, err := s.readJob(job.ID)
 	if err != nil {
 		return Job{}, false, err
 	}
@@ -86,7 +86,7 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 		return Job{}, false, err
 	}
 	if cmd == nil {
-		return s.jobOver(job), false, nil
+		return s.exhaustedJob(job), false, nil
 	}
 	put := cmd.GetPut()
 	if put.HasExpect && put.ExpectVersion != put.BaseVersion {
@@ -112,7 +112,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		return 0, err
 	}
 	for i := range jobs {
-		if err := s.awaitJob(ctx, &jobs[i]); err != nil {
+		if err := s.requireJobLevel(ctx, &jobs[i]); err != nil {
 			return 0, fmt.Errorf("job %s: %w", jobs[i].ID, err)
 		}
 	}
@@ -123,7 +123,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 			return s.putJob(ctx, &jobs[i], old)
 		},
 		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
-			if err = cmp.Or(err, verdict(res)); err != nil {
+			if err = cmp.Or(err, resultError(res)); err != nil {
 				return fmt.Errorf("job %s: %w", jobs[i].ID, err)
 			}
 			if res.GetChanged() {
@@ -137,15 +137,16 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 
 // validateAll validates a list of jobs and refuses IDs that occur twice.
 func (s *Scheduler) validateAll(jobs []Job) error {
-	valid, wrong := checkIDs(jobs)
-	if err := s.validateInParallel(jobs[:valid]); err != nil {
+	valid, idErr := checkIDs(jobs)
+	if err := s.validateInParallel(jobs[:valid]); err != nil { // the error of the earliest job wins
 		return err
 	}
-	if wrong != nil {
-		return wrong
+	if idErr != nil {
+		return idErr
 	}
-	for i, list := 0, byID(jobs); i < len(jobs); i++ {
-		if err := s.checkCircle(&jobs[i], list); err != nil {
+	list := byID(jobs)
+	for i := range jobs {
+		if err := s.checkFollowCycle(&jobs[i], list); err != nil {
 			return fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
 		}
 	}
@@ -196,7 +197,7 @@ func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Jo
 	if err := checkID("id", id); err != nil {
 		return Job{}, err
 	}
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.syncInCluster(ctx); err != nil {
 		return Job{}, err
 	}
 	return s.commitOne(ctx, id, func(old planner.Standing) (*raftfsm.Command, error) { return s.rollbackCommand(ctx, id, version, old) })
@@ -228,7 +229,7 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint
 
 // putJob makes the command that puts a valid job in place of what is stored.
 func (s *Scheduler) putJob(ctx context.Context, job *Job, old planner.Standing) (*raftfsm.Command, error) {
-	def, err := job.replacing(old.Job.GetDefinition())
+	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
 	}
@@ -287,8 +288,9 @@ func (s *Scheduler) afterPut(job *Job, def *store.Definition, old planner.Standi
 	return due, err
 }
 
-// awaitStart lets an execution that is about to start do so before an edit would withdraw it.
-// This is only needed below feature level 3, where its delay (After) would start again.
+// awaitStart delays the edit of a job with a fixed delay (After) by up to a second, if an execution
+// is about to start. Below feature level 3, the edit would withdraw that execution, and the whole
+// delay would begin again.
 func (s *Scheduler) awaitStart(ctx context.Context, def *store.Definition, old planner.Standing) error {
 	in, soon := old.StartsSoon(def, s.now())
 	if s.node.Level() >= raftfsm.Level3 || !soon {
@@ -302,21 +304,21 @@ func (s *Scheduler) awaitStart(ctx context.Context, def *store.Definition, old p
 	}
 }
 
-// stored returns the job as this Put left it. The Put is committed, so later changes to the
+// jobAfterPut returns the job as this Put left it. The Put is committed, so later changes to the
 // job, or the end of the caller's context, must not turn it into an error.
-func (s *Scheduler) stored(cmd *raftfsm.Command, res *raftfsm.Result) Job {
+func (s *Scheduler) jobAfterPut(cmd *raftfsm.Command, res *raftfsm.Result) Job {
 	put := cmd.GetPut()
-	if now, err := s.look(put.Job); err == nil && now.Job.GetVersion() == res.Version {
-		return s.jobWithState(put.Job, now.Job, now.Schedule)
+	if current, err := s.readJob(put.Job); err == nil && current.Job.GetVersion() == res.Version {
+		return s.jobWithState(put.Job, current.Job, current.Schedule)
 	}
 	job := s.jobFrom(put.Job, put.Definition)
 	job.Version, job.Note = res.Version, cmd.Note
 	return job
 }
 
-// jobOver returns the result of a Put that had nothing to do, because the job's last due time
+// exhaustedJob returns the result of a Put that had nothing to do, because the job's last due time
 // has passed.
-func (s *Scheduler) jobOver(job Job) Job {
+func (s *Scheduler) exhaustedJob(job Job) Job {
 	out := s.jobFrom(job.ID, job.definition(nil))
 	out.Note, out.State.Exhausted = job.Note, true
 	return out
@@ -345,7 +347,7 @@ func (s *Scheduler) checkDue(job *Job) error {
 	if _, ahead := sched.Next(now); ahead {
 		return nil
 	}
-	old, err := s.look(job.ID)
+	old, err := s.readJob(job.ID)
 	if err != nil {
 		return err
 	}
@@ -357,9 +359,9 @@ func (s *Scheduler) checkDue(job *Job) error {
 	return err
 }
 
-// reviewSchedule refuses a valid schedule that means something else to the scheduler whose
-// notation it uses. It logs a warning if that is only possible. If the same schedule is already
-// stored for the job, it is accepted.
+// reviewSchedule looks for schedules that were copied from another scheduler and mean something
+// else here. It refuses one if that is certain, and warns once if it is possible. It accepts a
+// schedule that is already stored for the job.
 func (s *Scheduler) reviewSchedule(j *Job) error {
 	warnings, wrong := schedule.Review(j.Schedule.b.Specs())
 	if j.Schedule.b.ZoneWarning() != "" {
@@ -369,7 +371,7 @@ func (s *Scheduler) reviewSchedule(j *Job) error {
 		return nil
 	}
 	text := j.Schedule.String()
-	old, err := s.look(j.ID)
+	old, err := s.readJob(j.ID)
 	if err != nil || old.Job.GetDefinition().GetSchedule() == text {
 		return err
 	}
@@ -409,10 +411,10 @@ func (s *Scheduler) validate(j *Job) error {
 	return nil
 }
 
-// checkCircle refuses a job that would follow itself, through others that name each other by ID.
+// checkFollowCycle refuses a job that would follow itself, through others that name each other by ID.
 // Other circles, and those longer than store.DepthMax, end by themselves when they run. list has
 // the jobs that are put together with this one, because they are not stored yet.
-func (s *Scheduler) checkCircle(j *Job, list map[string]*Job) error {
+func (s *Scheduler) checkFollowCycle(j *Job, list map[string]*Job) error {
 	chain := []string{j.ID}
 	for next := j.Follow.Job; next != "" && len(chain) <= store.DepthMax; {
 		chain = append(chain, next)
@@ -423,7 +425,7 @@ func (s *Scheduler) checkCircle(j *Job, list map[string]*Job) error {
 			next = other.Follow.Job
 			continue
 		}
-		old, err := s.look(next)
+		old, err := s.readJob(next)
 		if err != nil {
 			return err
 		}
@@ -432,7 +434,7 @@ func (s *Scheduler) checkCircle(j *Job, list map[string]*Job) error {
 	return nil
 }
 
-// byID maps the IDs of jobs that are put together to these jobs, for checkCircle. It returns nil
+// byID maps the IDs of jobs that are put together to these jobs, for checkFollowCycle. It returns nil
 // if none of them follows another job by ID, because then there is no circle to find.
 func byID(jobs []Job) map[string]*Job {
 	if !slices.ContainsFunc(jobs, func(j Job) bool { return j.Follow.Job != "" }) {

@@ -30,7 +30,7 @@ func TestLateJobOfTwoNodes(t *testing.T) {
 		var commands []*raftfsm.Command
 		for _, payload := range []string{"a", "b"} { // of two releases, even
 			job := Job{ID: "job", Handler: "h", Schedule: At(time.Now().Add(-time.Minute)), RemoveAfter: true, Payload: []byte(payload)}
-			old, err := s.look(job.ID)
+			old, err := s.readJob(job.ID)
 			if err != nil {
 				t.Fatal(err)
 			}

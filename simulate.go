@@ -145,7 +145,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 		}
 		valid, checked = append(valid, one), append(checked, j)
 	}
-	return simulationFrom(simulate.Run(valid, links(checked), from, to), from, to), errors.Join(errs...)
+	return simulationFrom(simulate.Run(valid, followLinks(checked), from, to), from, to), errors.Join(errs...)
 }
 
 // simulated returns what a simulation needs to know about a job. It does not check the rest: a
@@ -163,7 +163,7 @@ func (j *Job) simulated(known []time.Duration, schedules *schedulebuilder.Cache)
 			return simulate.Job{}, err
 		}
 	}
-	overlap, _ := code(overlapNames, j.Overlap)
+	overlap, _ := storedValue(overlapNames, j.Overlap)
 	limit := j.Concurrency
 	if limit.Rate == 0 {
 		limit = Concurrency{}
@@ -176,9 +176,9 @@ func (j *Job) simulated(known []time.Duration, schedules *schedulebuilder.Cache)
 	}, nil
 }
 
-// links returns which jobs follow each other, by their positions. Those that wait for failures do
+// followLinks returns which jobs follow each other, by their positions. Those that wait for failures do
 // not, because every execution is expected to succeed.
-func links(jobs []*Job) (out []simulate.Link) {
+func followLinks(jobs []*Job) (out []simulate.Link) {
 	at := make(map[string]int, len(jobs))
 	for i, j := range jobs {
 		at[j.ID] = i
@@ -285,7 +285,8 @@ func (f Follow) text() string {
 	default:
 		out = fmt.Sprintf("jobs with the labels %v", f.Labels)
 	}
-	if out += fmt.Sprintf(" (%s)", cmp.Or(f.On, FollowSuccess)); f.Each {
+	out += fmt.Sprintf(" (%s)", cmp.Or(f.On, FollowSuccess))
+	if f.Each {
 		out += ", one by one"
 	}
 	return out

@@ -197,7 +197,7 @@ func (s *Scheduler) members(sessions map[string]*store.Session, known map[string
 func (s *Scheduler) backlog(sessions map[string]*store.Session) (out []Backlog) {
 	for _, b := range s.node.Backlog(sessions) {
 		out = append(out, Backlog{
-			Key: b.Key, Handler: b.Handler, Node: b.Node, Labels: labelsFrom(b.Labels), Count: b.Count, Nobody: b.Nobody, Since: instant(b.Since),
+			Key: b.Key, Handler: b.Handler, Node: b.Node, Labels: labelsFrom(b.Labels), Count: b.Count, Nobody: b.Nobody, Since: timeFrom(b.Since),
 		})
 	}
 	return out

@@ -50,11 +50,11 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err := s.refuseRetired(id); err != nil {
 		return Execution{}, err
 	}
-	if err := s.awaitOverlap(ctx, req.Overlap, "TriggerRequest.Overlap"); err != nil {
+	if err := s.requireOverlapLevel(ctx, req.Overlap, "TriggerRequest.Overlap"); err != nil {
 		return Execution{}, err
 	}
 	if !req.At.IsZero() {
-		if err := s.awaitLevel(ctx, raftfsm.Level4, "TriggerRequest.At"); err != nil {
+		if err := s.requireLevel(ctx, raftfsm.Level4, "TriggerRequest.At"); err != nil {
 			return Execution{}, err
 		}
 	}
@@ -63,13 +63,13 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 		return Execution{}, err
 	}
 	now := s.now().UnixNano()
-	overlap, _ := code(overlapNames, req.Overlap)
+	overlap, _ := storedValue(overlapNames, req.Overlap)
 	body := &raftfsm.Trigger{
-		Job: id, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, compact(unique)),
+		Job: id, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, hexID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
 		At: triggerTime(req.At),
 	}
-	res, err := s.ask(ctx, &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}})
+	res, err := s.commitCall(ctx, &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}})
 	if err != nil {
 		return Execution{}, err
 	}
@@ -81,7 +81,7 @@ func (req TriggerRequest) check() error {
 	if len(req.Payload) > maxPayload {
 		return invalid("TriggerRequest.Payload", "has %d bytes; at most %d are allowed", len(req.Payload), maxPayload)
 	}
-	if _, ok := code(overlapNames, req.Overlap); !ok {
+	if _, ok := storedValue(overlapNames, req.Overlap); !ok {
 		return invalid("TriggerRequest.Overlap", "%q is not an overlap policy", req.Overlap)
 	}
 	if err := checkText("TriggerRequest.Key", req.Key, maxKey); err != nil {
@@ -122,11 +122,11 @@ func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time
 	if err := checkTriggerTime("at", at); err != nil {
 		return Execution{}, err
 	}
-	if err := s.awaitLevel(ctx, raftfsm.Level4, "MoveTrigger"); err != nil {
+	if err := s.requireLevel(ctx, raftfsm.Level4, "MoveTrigger"); err != nil {
 		return Execution{}, err
 	}
 	body := &raftfsm.MoveTrigger{Job: job, Execution: exec, At: triggerTime(at)}
-	if _, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}); err != nil {
+	if _, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}); err != nil {
 		return Execution{}, err
 	}
 	return s.Execution(ctx, executionID)
@@ -139,20 +139,20 @@ func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error
 	if err != nil {
 		return err
 	}
-	if err := s.awaitLevel(ctx, raftfsm.Level4, "CancelTrigger"); err != nil {
+	if err := s.requireLevel(ctx, raftfsm.Level4, "CancelTrigger"); err != nil {
 		return err
 	}
 	body := &raftfsm.Cancel{Job: job, Execution: exec, UnlessStarted: true}
-	_, err = s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}})
+	_, err = s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}})
 	return err
 }
 
-// awaitOverlap enables the feature level that the overlap policy of a request needs.
-func (s *Scheduler) awaitOverlap(ctx context.Context, overlap Overlap, field string) error {
+// requireOverlapLevel enables the feature level that the overlap policy of a request needs.
+func (s *Scheduler) requireOverlapLevel(ctx context.Context, overlap Overlap, field string) error {
 	if overlap != OverlapQueue {
 		return nil
 	}
-	return s.awaitLevel(ctx, raftfsm.Level4, field)
+	return s.requireLevel(ctx, raftfsm.Level4, field)
 }
 
 // BackfillRequest has the range and the options of a Backfill.
@@ -173,13 +173,13 @@ type BackfillRequest struct {
 // id returns the part of the execution IDs that distinguishes this backfill from others.
 func (req BackfillRequest) id(unique uuid.UUID) string {
 	if req.Key == "" {
-		return compact(unique)
+		return hexID(unique)
 	}
 	return backfillID(req.Key)
 }
 
 // backfillID returns the ID of a backfill with a key.
-func backfillID(key string) string { return compact(uuid.NewSHA1(uuid.Nil, []byte(key))) }
+func backfillID(key string) string { return hexID(uuid.NewSHA1(uuid.Nil, []byte(key))) }
 
 // These bound how many due times one Backfill may have. backfillMax equals the size of the overlap
 // buffer. With OverlapQueue, none wait there.
@@ -213,7 +213,8 @@ func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRe
 	return s.backfill(ctx, id, req, !req.DryRun)
 }
 
-// backfill carries out a Backfill. If it must be counted, the cluster needs a feature level for it.
+// backfill carries out Backfill and StartBackfill. counted demands that its progress is recorded,
+// which needs feature level 4.
 func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, counted bool) (out StartedBackfill, err error) {
 	if err := s.begin(ctx); err != nil {
 		return out, err
@@ -221,7 +222,7 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if err := checkID("id", id); err != nil {
 		return out, err
 	}
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.syncInCluster(ctx); err != nil {
 		return out, err
 	}
 	if err := s.refuseRetired(id); err != nil {
@@ -238,19 +239,19 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if req.DryRun {
 		return s.planBackfill(id, req.id(unique), dues)
 	}
-	if err := s.awaitOverlap(ctx, req.Overlap, "BackfillRequest.Overlap"); err != nil {
+	if err := s.requireOverlapLevel(ctx, req.Overlap, "BackfillRequest.Overlap"); err != nil {
 		return out, err
 	}
 	if counted {
-		if err := s.awaitLevel(ctx, raftfsm.Level4, "StartBackfill"); err != nil {
+		if err := s.requireLevel(ctx, raftfsm.Level4, "StartBackfill"); err != nil {
 			return out, err
 		}
 	}
 	out.ID = req.id(unique)
-	overlap, _ := code(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
-	for some := range slices.Chunk(dues, max(1, backfillChunk/s.nodesOf(id))) {
+	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
+	for some := range slices.Chunk(dues, max(1, backfillChunk/s.executionsPerDueTime(id))) {
 		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: s.node.Level() >= raftfsm.Level4}
-		res, err := s.ask(ctx, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}})
+		res, err := s.commitCall(ctx, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}})
 		if err != nil {
 			return out, err
 		}
@@ -259,9 +260,9 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	return out, nil
 }
 
-// nodesOf returns how many executions a job can have for one due time.
-func (s *Scheduler) nodesOf(id string) int {
-	old, err := s.look(id)
+// executionsPerDueTime returns how many executions a job can have for one due time.
+func (s *Scheduler) executionsPerDueTime(id string) int {
+	old, err := s.readJob(id)
 	if err != nil || !old.Job.GetDefinition().GetEveryNode() {
 		return 1
 	}
@@ -281,7 +282,7 @@ func (s *Scheduler) planBackfill(id, backfill string, dues []int64) (out Started
 		return err
 	})
 	for _, due := range dues {
-		out.Due = append(out.Due, instant(due))
+		out.Due = append(out.Due, timeFrom(due))
 	}
 	out.Created = len(dues)
 	return out, err
@@ -289,7 +290,7 @@ func (s *Scheduler) planBackfill(id, backfill string, dues []int64) (out Started
 
 // backfillDues checks the request and returns the due times in its range.
 func (s *Scheduler) backfillDues(id string, req BackfillRequest) ([]int64, error) {
-	if _, ok := code(overlapNames, req.Overlap); !ok {
+	if _, ok := storedValue(overlapNames, req.Overlap); !ok {
 		return nil, invalid("BackfillRequest.Overlap", "%q is not an overlap policy", req.Overlap)
 	}
 	if err := checkText("BackfillRequest.Note", req.Note, maxNote); err != nil {
@@ -305,7 +306,7 @@ func (s *Scheduler) backfillDues(id string, req BackfillRequest) ([]int64, error
 	case req.To.After(s.now()):
 		return nil, invalid("BackfillRequest.To", "is in the future")
 	}
-	old, err := s.look(id)
+	old, err := s.readJob(id)
 	if err != nil {
 		return nil, err
 	}
@@ -362,7 +363,7 @@ func (s *Scheduler) Backfills(ctx context.Context, job string) (out []BackfillPr
 		for _, b := range all {
 			n := b.Count
 			out = append(out, BackfillProgress{
-				ID: n.Id, At: instant(n.At), Actor: n.Actor, First: instant(n.First), Last: instant(n.Last), Waiting: b.Waiting, Running: b.Running,
+				ID: n.Id, At: timeFrom(n.At), Actor: n.Actor, First: timeFrom(n.First), Last: timeFrom(n.Last), Waiting: b.Waiting, Running: b.Running,
 				Succeeded: int(n.Succeeded), Failed: int(n.Failed), Canceled: int(n.Canceled), Skipped: int(n.Skipped),
 			})
 		}
@@ -391,21 +392,26 @@ type CancelBackfillOptions struct {
 	Started bool // also cancel executions that have started
 }
 
-// CancelBackfill cancels the executions of a backfill that have not started, by its Key or ID, and returns
-// how many these were. The backfill cannot be continued: with the same Key, Backfill returns ErrConflict.
-// After an error, call it again.
+// CancelBackfill cancels the executions of a backfill that have not started, by its Key or ID, and
+// returns how many these were. The backfill cannot be continued: with the same Key, Backfill
+// returns ErrConflict. After an error, call it again.
 func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o CancelBackfillOptions) (n int, err error) {
-	if err := s.catchUp(ctx); err != nil {
+	if err := s.syncInCluster(ctx); err != nil {
 		return 0, err
 	}
 	b, err := s.BackfillStatus(ctx, job, keyOrID)
 	if err != nil {
 		return 0, err
 	}
-	for _, started := range slices.Compact([]bool{false, o.Started}) { // the end of one that runs would start one that waits
+	// Cancel the waiting executions first, because the end of a running one would start the next.
+	rounds := []bool{false}
+	if o.Started {
+		rounds = append(rounds, true)
+	}
+	for _, started := range rounds {
 		for from, more := "", true; more; more = from != "" {
 			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: started}
-			res, err := s.ask(ctx, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}})
+			res, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}})
 			if err != nil {
 				return n, err
 			}
@@ -415,5 +421,5 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 	return n, nil
 }
 
-// compact formats a UUID for use in an execution's ID.
-func compact(id uuid.UUID) string { return fmt.Sprintf("%x", id[:]) }
+// hexID formats a UUID for use in an execution's ID.
+func hexID(id uuid.UUID) string { return fmt.Sprintf("%x", id[:]) }

@@ -101,11 +101,11 @@ func (s *Scheduler) checkWebhook(j *Job) error {
 	if len(j.Webhook.Secrets) > 0 && strings.Contains(j.ID, ".") {
 		return invalid("Job.ID", "%q has a '.', which the Standard Webhooks specification bars from a signed message's ID; use '-' or '_'", j.ID)
 	}
-	now, err := s.look(j.ID)
+	stored, err := s.readJob(j.ID)
 	if err != nil {
 		return err
 	}
-	old := now.Job.GetDefinition()
+	old := stored.Job.GetDefinition()
 	rec := j.Webhook.record(old.GetWebhook())
 	if err := j.Webhook.checkKept(rec, old.GetWebhook()); err != nil {
 		return err
@@ -173,7 +173,7 @@ func (w *Webhook) checkUTF8() error {
 func (w *Webhook) record(old *store.Webhook) *store.Webhook {
 	rec := &store.Webhook{
 		Url: w.URL, Method: cmp.Or(w.Method, "POST"), BasicUser: w.BasicUser,
-		BasicPassword: w.BasicPassword.or(old.GetBasicPassword()), Bearer: w.Bearer.or(old.GetBearer()),
+		BasicPassword: w.BasicPassword.orStored(old.GetBasicPassword()), Bearer: w.Bearer.orStored(old.GetBearer()),
 		MaxResponse: int64(w.MaxResponse), FollowRedirects: int32(w.FollowRedirects),
 		PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
 	}
@@ -181,14 +181,14 @@ func (w *Webhook) record(old *store.Webhook) *store.Webhook {
 		rec.Headers = append(rec.Headers, &store.Header{Name: k, Value: w.Headers[k]})
 	}
 	for _, k := range slices.Sorted(maps.Keys(w.SecretHeaders)) {
-		rec.SecretHeaders = append(rec.SecretHeaders, &store.Header{Name: k, Value: w.SecretHeaders[k].or(headerValue(old.GetSecretHeaders(), k))})
+		rec.SecretHeaders = append(rec.SecretHeaders, &store.Header{Name: k, Value: w.SecretHeaders[k].orStored(headerValue(old.GetSecretHeaders(), k))})
 	}
 	kept := old.GetSecrets() // in order: checkKept has counted them
 	for _, s := range w.Secrets {
 		if s == SecretKept && len(kept) > 0 {
 			s, kept = Secret(kept[0]), kept[1:]
 		}
-		rec.Secrets = append(rec.Secrets, s.or(""))
+		rec.Secrets = append(rec.Secrets, s.orStored(""))
 	}
 	for _, c := range w.SuccessCodes {
 		rec.SuccessCodes = append(rec.SuccessCodes, int32(c))
@@ -208,8 +208,8 @@ func headerValue(headers []*store.Header, name string) string {
 	return ""
 }
 
-// or returns the secret, or the stored one if it is to be kept.
-func (s Secret) or(kept string) string {
+// orStored returns the secret, or the stored one if it is to be kept.
+func (s Secret) orStored(kept string) string {
 	if s == SecretKept {
 		return kept
 	}

@@ -59,7 +59,7 @@ func (n *Node) closeAll(limit time.Duration) error {
 
 // startSucceeded ends the count of failed starts, unless the state is damaged.
 func (n *Node) startSucceeded() {
-	if !n.cfg.InMemory && !n.stateCondemned.Load() {
+	if !n.cfg.InMemory && !n.rebuildMarked.Load() {
 		storage.StartSucceeded(n.cfg.Dir)
 	}
 }
@@ -74,7 +74,7 @@ func (n *Node) closeRaft(wait time.Duration) {
 	}
 	if n.fsm != nil {
 		if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {
-			n.condemnState(err)
+			n.markStateForRebuild(err)
 		}
 		n.fsm.close()
 	}

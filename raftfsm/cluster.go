@@ -90,14 +90,14 @@ func (n *Node) openMesh() error {
 	if err := c.check(n.cfg.ID, n.cfg.TrustView); err != nil {
 		return err
 	}
-	book := map[string]string{}
+	addrs := map[string]string{}
 	for _, p := range c.Peers {
-		book[p.ID] = p.Addr
+		addrs[p.ID] = p.Addr
 	}
 	n.layer = newStreamLayer(n.cfg.ID)
 	n.server = newRPCServer(n)
 	n.mesh = mesh.New(mesh.Config{
-		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: book, Logger: n.log,
+		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log,
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch, OnLeave: n.probe,
 	}, map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.layer.take, mesh.Commands: n.server.serve})
 	n.layer.mesh = n.mesh
@@ -141,40 +141,40 @@ func (n *Node) closeConnections() {
 // awaitCluster waits until this node is a member of the cluster and its state is up to date. It
 // ends with an error if the node was removed, or if the state makes no progress for StartTimeout.
 func (n *Node) awaitCluster() error {
-	greeted := make(chan struct{})
+	calledOthers := make(chan struct{})
 	n.tasks.Go(func() {
-		defer close(greeted)
-		n.callOthers()
+		defer close(calledOthers)
+		n.compareEpochs()
 	})
-	last, since := n.st.Index(), time.Now().Add(-n.waited)
-	for asked := time.Now(); ; {
+	applied, lastProgress := n.st.Index(), time.Now().Add(-n.waited)
+	for askedIfRemoved := time.Now(); ; {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		err := n.nextJoinStep(ctx)
 		cancel()
 		if err == nil {
-			<-greeted
+			<-calledOthers // one of the others may know a later epoch
 		}
-		if behind := n.epoch.supersededBy(); behind != nil {
-			return behind
+		if superseded := n.epoch.supersededBy(); superseded != nil {
+			return superseded
 		}
 		if stopped := n.Err(); err == nil || stopped != nil {
 			return stopped
 		}
-		if time.Since(asked) > time.Second && !errors.Is(err, ErrRemoved) {
+		if time.Since(askedIfRemoved) > time.Second && !errors.Is(err, ErrRemoved) {
 			if n.wasRemoved() {
 				err = ErrRemoved
 			}
-			asked = time.Now()
+			askedIfRemoved = time.Now()
 		}
 		if errors.Is(err, ErrRemoved) {
 			return n.removedError()
 		}
-		if at := n.st.Index(); at != last {
-			last, since = at, time.Now()
+		if at := n.st.Index(); at != applied {
+			applied, lastProgress = at, time.Now()
 		}
-		if time.Since(since) > n.cfg.StartTimeout {
+		if time.Since(lastProgress) > n.cfg.StartTimeout {
 			return fmt.Errorf("%w after %v: waited for a leader that brings this node up to date; %s (Raft is %s at entry %d, the state at %d: %w)",
-				ErrNoLeader, n.cfg.StartTimeout, n.Reach(), n.raft.State(), n.raft.LastIndex(), last, err)
+				ErrNoLeader, n.cfg.StartTimeout, n.Reach(), n.raft.State(), n.raft.LastIndex(), applied, err)
 		}
 		select { // a proposal may fail at once
 		case <-time.After(10 * time.Millisecond):

@@ -69,6 +69,8 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours)
 }
 
+// supersededError explains why this node cannot take part: another one belongs to a later quorum
+// recovery, or to an unrelated one.
 func supersededError(self string, ours mesh.Epoch, node string, theirs mesh.Epoch, relation mesh.Relation) error {
 	if relation == mesh.Apart {
 		return fmt.Errorf("%w: node %q is at epoch %s and this one at %s: the cluster was recovered twice, by different lists; "+
@@ -89,9 +91,9 @@ func (e *clusterEpoch) supersededBy() error {
 	return e.superseded
 }
 
-// callOthers connects to the other nodes before this one takes part. That shows whether its
+// compareEpochs connects to the other nodes before this one takes part. That shows whether its
 // directory is of an earlier epoch. It waits for one heartbeat timeout.
-func (n *Node) callOthers() {
+func (n *Node) compareEpochs() {
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.heartbeat())
 	defer cancel()
 	var calls sync.WaitGroup
@@ -121,11 +123,12 @@ func (n *Node) isRunning(node string) bool {
 	if err := n.tryConnect(ctx, node); err != nil {
 		return errors.Is(err, mesh.ErrEpoch)
 	}
-	said, _, err := n.controlClient.ask(ctx, node, askStage, nil)
-	empty := err == nil && said.code == replyStage && len(said.body) == 1 && stage(said.body[0]) == stageNew
-	return !empty // it waits to join
+	reply, _, err := n.controlClient.ask(ctx, node, askStage, nil)
+	waitsToJoin := err == nil && reply.code == replyStage && len(reply.body) == 1 && stage(reply.body[0]) == stageNew
+	return !waitsToJoin
 }
 
+// learnAddress notes the address of a node, unless it has one already.
 func (n *Node) learnAddress(node, addr string) {
 	if n.mesh != nil && n.mesh.Addr(node) == "" {
 		n.mesh.Learn(node, addr)

@@ -26,12 +26,12 @@ func (n *Node) diskTimeout() time.Duration {
 // watchDisk calls checkDisk at intervals until the node closes. It must not wait for anything that
 // can hang with the disk.
 func (n *Node) watchDisk() {
-	look := time.NewTicker(diskCheckInterval)
-	defer look.Stop()
+	ticker := time.NewTicker(diskCheckInterval)
+	defer ticker.Stop()
 	stopped := n.fsm.stopCh
 	for {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-stopped:
 			stopped = nil // once is enough: the channel stays closed
 		case <-n.closing:
@@ -48,16 +48,16 @@ func (n *Node) checkDisk() {
 	if n.mesh == nil {
 		return
 	}
-	hangs := n.logs.LongestWrite()
+	longestWrite := n.logs.LongestWrite()
 	stopped := n.fsm.stopped() != nil // otherwise its Raft would continue to lead
-	sick := stopped || hangs > n.diskTimeout()
-	n.mesh.Suspend(n.mustStepAside() || sick)
-	if sick == n.diskHangs || stopped {
+	unusable := stopped || longestWrite > n.diskTimeout()
+	n.mesh.Suspend(n.mustStepAside() || unusable)
+	if unusable == n.diskHangs || stopped {
 		return
 	}
-	n.diskHangs = sick
-	if sick {
-		n.log.Error("chronos: log disk not responding; leaving cluster until it recovers", "duration", hangs)
+	n.diskHangs = unusable
+	if unusable {
+		n.log.Error("chronos: log disk not responding; leaving cluster until it recovers", "duration", longestWrite)
 	} else {
 		n.log.Warn("chronos: log disk responds again; rejoining the cluster")
 	}
@@ -106,10 +106,11 @@ func (n *Node) mayUseReserve(body []byte) bool {
 		}
 		return nil
 	})
-	if err != nil || least == endsAttempt && most < runsOnFull && left < size/2 {
+	if err != nil || least == needsSpace { // one such command makes all wait
 		return false
 	}
-	return least > needsSpace
+	onlyEndsAttempts := least == endsAttempt && most == endsAttempt
+	return !onlyEndsAttempts || left >= size/2
 }
 
 // spaceNeed says whether a command may use the reserve on a full disk. For some commands that

@@ -29,40 +29,43 @@ import (
 // compareChecksums compares the checksums that another node has sent (marks) with those of this
 // node after the same entries. If they differ, one of the two has diverged, and the other members
 // are asked which one.
-func (d *rpcServer) compareChecksums(from string, marks []*Mark) {
-	n := d.node
+func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
+	n := srv.node
 	if len(marks) == 0 {
 		return // an older node
 	}
 	n.members.setApplied(from, marks[0].Index)
-	var odd []uint64
+	var differing []uint64
 	for _, m := range marks {
 		ours, known := n.fsm.checksums.sum(m.Index)
-		if known && ours == m.Sum && len(odd) == 0 {
-			n.members.setSame(from)
+		if known && ours == m.Sum && len(differing) == 0 {
+			n.members.setSame(from) // the newest checksum that both have is equal
 			return
 		}
 		if known && ours != m.Sum {
-			odd = append(odd, m.Index)
+			differing = append(differing, m.Index)
 		}
 	}
-	if len(odd) == 0 || n.cfg.noCompare || d.comparing.Swap(true) {
+	if len(differing) == 0 || n.cfg.noCompare || srv.comparing.Swap(true) {
 		return
 	}
-	d.tasks.Go(func() {
-		defer d.comparing.Store(false)
-		if !slices.ContainsFunc(odd, d.findDiverged) {
-			n.members.setDiverged(n.log, from, nil)
+	srv.tasks.Go(func() {
+		defer srv.comparing.Store(false)
+		for _, index := range differing {
+			if decided := srv.findDiverged(index); decided {
+				return
+			}
 		}
+		n.members.setDiverged(n.log, from, nil)
 	})
 }
 
 // findDiverged asks all members for the checksum of their state after an entry, and stops those
 // that differ from a majority. It returns false if there is no majority.
-func (d *rpcServer) findDiverged(index uint64) (decided bool) {
-	n := d.node
+func (srv *rpcServer) findDiverged(index uint64) (decided bool) {
+	n := srv.node
 	members := n.Voters()
-	sums := d.askChecksums(index, members)
+	sums := srv.askChecksums(index, members)
 	right, ok := majorityChecksum(sums, members)
 	if !ok {
 		return false
@@ -82,25 +85,25 @@ func (d *rpcServer) findDiverged(index uint64) (decided bool) {
 
 // askChecksums asks all members for the checksum of their state after an entry. It returns the
 // answers of those that still know it.
-func (d *rpcServer) askChecksums(index uint64, members map[string]bool) map[string]uint64 {
-	type voice struct {
+func (srv *rpcServer) askChecksums(index uint64, members map[string]bool) map[string]uint64 {
+	type reply struct {
 		node string
 		sum  uint64
 		ok   bool
 	}
-	n, out := d.node, map[string]uint64{}
+	n, out := srv.node, map[string]uint64{}
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
-	got := make(chan voice, len(members))
+	got := make(chan reply, len(members))
 	for node := range members {
-		d.tasks.Go(func() {
+		srv.tasks.Go(func() {
 			if node == n.id {
 				sum, ok := n.fsm.checksums.sum(index)
-				got <- voice{node, sum, ok}
+				got <- reply{node, sum, ok}
 				return
 			}
 			f, _, err := n.controlClient.ask(ctx, node, askChecksum, binary.BigEndian.AppendUint64(nil, index))
-			v := voice{node: node, ok: err == nil && f.code == replyDone && len(f.body) == 8}
+			v := reply{node: node, ok: err == nil && f.code == replyDone && len(f.body) == 8}
 			if v.ok {
 				v.sum = binary.BigEndian.Uint64(f.body)
 			}
@@ -140,17 +143,15 @@ func majorityChecksum(sums map[string]uint64, members map[string]bool) (right ui
 }
 
 // checksum answers another node that asks for the checksum of this node's state after an entry.
-func (d *rpcServer) checksum(body []byte) (code byte, answer []byte) {
+func (srv *rpcServer) checksum(body []byte) (code byte, answer []byte) {
 	if len(body) != 8 {
 		return replyRefused, nil
 	}
-	select {
-	case <-d.open:
-	default:
+	if !srv.isOpen() {
 		return replyNotLeader, nil
 	}
-	sum, known := d.node.fsm.checksums.sum(binary.BigEndian.Uint64(body))
-	if !known || d.node.fsm.stopped() != nil {
+	sum, known := srv.node.fsm.checksums.sum(binary.BigEndian.Uint64(body))
+	if !known || srv.node.fsm.stopped() != nil {
 		return replyNotLeader, nil
 	}
 	return replyDone, binary.BigEndian.AppendUint64(nil, sum)
@@ -218,73 +219,73 @@ func sumOf(a *store.Applied) uint64 {
 }
 
 // add remembers the state after a commit.
-func (t *recentChecksums) add(a *store.Applied) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.addLocked(a)
+func (c *recentChecksums) add(a *store.Applied) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.addLocked(a)
 }
 
 // addLocked adds the checksum of the state after its newest commit. The caller holds mu.
-func (t *recentChecksums) addLocked(a *store.Applied) {
-	s := step{a.GetIndex(), sumOf(a), time.Since(t.began)}
-	if len(t.steps) < checksumsKept {
-		t.steps = append(t.steps, s)
+func (c *recentChecksums) addLocked(a *store.Applied) {
+	s := step{a.GetIndex(), sumOf(a), time.Since(c.began)}
+	if len(c.steps) < checksumsKept {
+		c.steps = append(c.steps, s)
 	} else {
-		t.steps[t.from] = s
-		t.from = (t.from + 1) % checksumsKept
+		c.steps[c.from] = s
+		c.from = (c.from + 1) % checksumsKept
 	}
 	if s.index%checkpointEvery == 0 {
-		t.checkpoint = &Mark{Index: s.index, Sum: s.sum}
+		c.checkpoint = &Mark{Index: s.index, Sum: s.sum}
 	}
 }
 
 // restart forgets all earlier commits, because the state was replaced as a whole.
-func (t *recentChecksums) restart(a *store.Applied) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	t.steps, t.from, t.checkpoint = nil, 0, nil
-	t.addLocked(a)
+func (c *recentChecksums) restart(a *store.Applied) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.steps, c.from, c.checkpoint = nil, 0, nil
+	c.addLocked(a)
 }
 
-func (t *recentChecksums) step(i int) step { return t.steps[(t.from+i)%len(t.steps)] }
+func (c *recentChecksums) step(i int) step { return c.steps[(c.from+i)%len(c.steps)] }
 
 // find returns the position of the first step at or after an entry.
-func (t *recentChecksums) find(index uint64) int {
-	return sort.Search(len(t.steps), func(i int) bool { return t.step(i).index >= index })
+func (c *recentChecksums) find(index uint64) int {
+	return sort.Search(len(c.steps), func(i int) bool { return c.step(i).index >= index })
 }
 
 // sum returns the checksum of the state after an entry. It is known only if a commit ended there
 // and is still remembered.
-func (t *recentChecksums) sum(index uint64) (sum uint64, known bool) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	if i := t.find(index); i < len(t.steps) && t.step(i).index == index {
-		return t.step(i).sum, true
+func (c *recentChecksums) sum(index uint64) (sum uint64, known bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if i := c.find(index); i < len(c.steps) && c.step(i).index == index {
+		return c.step(i).sum, true
 	}
 	return 0, false
 }
 
 // newest returns the marks that a node reports to the leader: of its newest commit, and of its
 // newest checkpoint, which every node has.
-func (t *recentChecksums) newest() []*Mark {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	last := t.step(len(t.steps) - 1)
+func (c *recentChecksums) newest() []*Mark {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := c.step(len(c.steps) - 1)
 	out := []*Mark{{Index: last.index, Sum: last.sum}}
-	if t.checkpoint != nil && t.checkpoint.Index != last.index {
-		out = append(out, t.checkpoint)
+	if c.checkpoint != nil && c.checkpoint.Index != last.index {
+		out = append(out, c.checkpoint)
 	}
 	return out
 }
 
 // behind compares this node with one that has applied the log up to index. entries is how many
 // more entries this node has applied, and since is how long ago it applied the first of them.
-func (t *recentChecksums) behind(index uint64) (entries uint64, since time.Duration) {
-	t.mu.Lock()
-	defer t.mu.Unlock()
-	last := t.step(len(t.steps) - 1)
+func (c *recentChecksums) behind(index uint64) (entries uint64, since time.Duration) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	last := c.step(len(c.steps) - 1)
 	if index >= last.index {
 		return 0, 0
 	}
-	return last.index - index, time.Since(t.began) - t.step(t.find(index+1)).at
+	return last.index - index, time.Since(c.began) - c.step(c.find(index+1)).at
 }

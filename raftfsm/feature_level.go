@@ -96,21 +96,21 @@ func (n *Node) levelKnownToAll() (known uint32, silent bool, err error) {
 // all members have known it for Config.RollbackPeriod. Call RaiseDue on the leader, or on a node
 // that is alone.
 func (n *Node) RaiseDue(ctx context.Context) error {
-	at := n.Level()
-	if at >= n.cfg.level() {
+	inUse := n.Level()
+	if inUse >= n.cfg.level() {
 		return nil
 	}
 	known, silent, err := n.levelKnownToAll()
 	if err != nil {
 		return err
 	}
-	begun := n.rollbackClock.observe(known, at)
+	age := n.rollbackClock.observe(known, inUse)
 	switch {
-	case silent || known <= at:
+	case silent || known <= inUse:
 		return nil
-	case begun.Founded && at < Level2:
-		return n.raiseTo(ctx, min(known, Level2), slog.LevelDebug, "the directory is new") // and no release to go back to
-	case begun.Age >= n.cfg.RollbackPeriod:
+	case age.Founded && inUse < Level2:
+		return n.raiseTo(ctx, min(known, Level2), slog.LevelDebug, "the directory is new") // so there is no release to go back to
+	case age.Age >= n.cfg.RollbackPeriod:
 		return n.RaiseTo(ctx, known, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
 	}
 	return nil
@@ -132,6 +132,7 @@ func (n *Node) RaiseTo(ctx context.Context, level uint32, reason string) error {
 	return n.raiseTo(ctx, level, slog.LevelInfo, reason)
 }
 
+// raiseTo commits a higher feature level, and logs that with the given importance.
 func (n *Node) raiseTo(ctx context.Context, level uint32, importance slog.Level, reason string) error {
 	results, err := n.Propose(ctx, []*Command{{Body: &Command_Raise{Raise: &Raise{Level: level}}}})
 	if err != nil || !results[0].Changed {
@@ -203,7 +204,7 @@ func (c *rollbackClock) follow(level uint32, age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.level, c.since, c.founded = level, time.Now().Add(-age), c.founded && level >= Level2
-	c.ageLocked()
+	c.ageLocked() // only for its signal to save
 }
 
 func (c *rollbackClock) age() storage.LevelAge {

@@ -32,21 +32,21 @@ func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 	begun := time.Now().Add(-waited)
 	defer func() { n.waited = time.Since(begun) }()
 	for {
-		said := map[stage]int{}
+		answers := map[stage]int{}
 		for _, one := range n.askPeers(askStage, nil) {
 			if one.code == replyStage && len(one.body) == 1 {
-				said[stage(one.body[0])]++
+				answers[stage(one.body[0])]++
 			}
 		}
 		others := len(n.cfg.Cluster.Peers) - 1
 		switch {
-		case said[stageMember] > 0:
+		case answers[stageMember] > 0: // the cluster knows this node, so it has lost its disk
 			if err = n.removeSelf(); err == nil {
 				return true, nil
 			}
-		case said[stageNotMember] > 0:
+		case answers[stageNotMember] > 0:
 			return true, nil
-		case said[stageNew] == others && !n.cfg.Cluster.Worker:
+		case answers[stageNew] == others && !n.cfg.Cluster.Worker:
 			return false, nil
 		}
 		if time.Since(begun) > n.cfg.StartTimeout {
@@ -122,15 +122,15 @@ func (n *Node) Reach() string {
 		})
 	}
 	calls.Wait()
-	var reached, not []string
+	var reached, unreached []string
 	for i, node := range others {
 		if failed[i] == nil {
 			reached = append(reached, strconv.Quote(node))
 		} else {
-			not = append(not, fmt.Sprintf("%q at %s (%v)", node, cmp.Or(n.Addr(node), "an unknown address"), failed[i]))
+			unreached = append(unreached, fmt.Sprintf("%q at %s (%v)", node, cmp.Or(n.Addr(node), "an unknown address"), failed[i]))
 		}
 	}
-	return "reached " + cmp.Or(strings.Join(reached, ", "), "no other node") + "; could not reach " + cmp.Or(strings.Join(not, ", "), "none")
+	return "reached " + cmp.Or(strings.Join(reached, ", "), "no other node") + "; could not reach " + cmp.Or(strings.Join(unreached, ", "), "none")
 }
 
 // wasRemoved asks the other nodes whether the cluster has removed this one. Only nodes that reach
@@ -171,17 +171,17 @@ var errJoining = errors.New("on its way into the cluster")
 // watchRemoval stops the node if it was removed while it could not reach the others. It asks them
 // when there has been no leader for a while.
 func (n *Node) watchRemoval() {
-	look := time.NewTicker(n.cfg.Cluster.lease())
-	defer look.Stop()
-	for alone := 0; ; {
+	ticker := time.NewTicker(n.cfg.Cluster.lease())
+	defer ticker.Stop()
+	for leaderlessTicks := 0; ; {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 		case <-n.closing:
 			return
 		}
 		if _, leader := n.raft.LeaderWithID(); leader != "" || n.fsm.stopped() != nil {
-			alone = 0
-		} else if alone++; alone > 1 && n.wasRemoved() {
+			leaderlessTicks = 0
+		} else if leaderlessTicks++; leaderlessTicks > 1 && n.wasRemoved() {
 			n.fsm.stop(n.removedError())
 			return
 		}
@@ -239,8 +239,8 @@ func (n *Node) Voters() map[string]bool {
 // addMember adds a node to the cluster at its own request: first without a vote, and with a second
 // call (vote) with one.
 func (n *Node) addMember(node string, vote bool) error {
-	now, _ := n.epoch.current()
-	id, addr := raft.ServerID(node), storage.Address(node, now)
+	epoch, _ := n.epoch.current()
+	id, addr := raft.ServerID(node), storage.Address(node, epoch)
 	switch _, member := n.membership(node); {
 	case member && vote:
 		return n.raft.AddVoter(id, addr, 0, n.cfg.EntryTimeout).Error()

@@ -77,13 +77,16 @@ func (r *rejections) lasted() time.Duration {
 // Only checkDisk calls it.
 func (n *Node) mustStepAside() bool {
 	if n.rejections.lasted() > n.diskTimeout() {
-		n.rejections.noteAnswer(nil)
+		n.rejections.noteAnswer(nil) // starts the measurement again
 		n.asideUntil = time.Now().Add(n.diskTimeout())
 		n.log.Warn("chronos: Raft rejects every command after a leadership transfer; leaving the cluster until another node leads",
 			"duration", n.diskTimeout())
 	}
-	if n.asideUntil.IsZero() || time.Now().Before(n.asideUntil) {
-		return !n.asideUntil.IsZero()
+	if n.asideUntil.IsZero() {
+		return false
+	}
+	if time.Now().Before(n.asideUntil) {
+		return true
 	}
 	n.asideUntil = time.Time{}
 	n.log.Info("chronos: rejoined the cluster")
@@ -126,7 +129,7 @@ func (n *Node) askRaft(ask func() raft.Future) <-chan error {
 	out := make(chan error, 1)
 	n.tasks.Go(func() {
 		f := ask()
-		if !endWaitWith(f, n.closing) { // answered already, or one that Close might wait for in vain
+		if !setShutdownChannel(f, n.closing) { // the wait cannot be ended, so it must not be a task that Close waits for
 			go func() { out <- f.Error() }()
 			return
 		}
@@ -135,12 +138,12 @@ func (n *Node) askRaft(ask func() raft.Future) <-chan error {
 	return out
 }
 
-// endWaitWith ends the wait for Raft's answer when a channel is closed. It returns false if that
+// setShutdownChannel ends the wait for Raft's answer when a channel is closed. It returns false if that
 // is not possible. When Raft shuts down, its main loop ends without answering queued questions,
 // and VerifyLeader and LeadershipTransfer would wait indefinitely. For other questions Raft
-// prevents that with the field deferError.ShutdownCh, but not for these (v1.8.0). So endWaitWith
+// prevents that with the field deferError.ShutdownCh, but not for these (v1.8.0). So setShutdownChannel
 // sets the field, which only the waiting goroutine reads.
-func endWaitWith(f raft.Future, end chan struct{}) bool {
+func setShutdownChannel(f raft.Future, end chan struct{}) bool {
 	v := reflect.Indirect(reflect.ValueOf(f))
 	if v.Kind() != reflect.Struct {
 		return false

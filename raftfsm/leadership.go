@@ -45,9 +45,9 @@ type deposed struct {
 	elected time.Time
 }
 
-// noteDeposed notes, after an election, which leader fell silent before it. A leader that
-// transferred its leadership sent heartbeats until then, and does not count. first reports whether
-// this node has neither led nor followed a leader before.
+// noteDeposed is called when this node has won an election. It notes the previous leader if that
+// fell silent, but not if it transferred its leadership. first reports whether this node has
+// neither led nor followed a leader since it was opened.
 func (l *leadership) noteDeposed() (first bool) {
 	var d *deposed
 	node := l.followed.Swap(nil)
@@ -77,12 +77,12 @@ func (l *leadership) start(r *raft.Raft) {
 // a barrier, which is the newest entry, and leads when that has succeeded. If that takes too long,
 // it calls transferIfBehind, so that another node can lead. watchRaft runs until close.
 func (l *leadership) watchRaft() {
-	var caughtUp chan error    // answers of the barrier under way
-	var again <-chan time.Time // when to repeat a barrier that has failed
-	var late <-chan time.Time  // when the barrier has taken too long
+	var caughtUp chan error      // answers of the barrier under way
+	var retry <-chan time.Time   // when to repeat a barrier that has failed
+	var tooSlow <-chan time.Time // when the barrier has taken too long
 	elected, first := false, false
-	barrier := func() {
-		caughtUp, again = make(chan error, 1), nil
+	startBarrier := func() {
+		caughtUp, retry = make(chan error, 1), nil
 		done := caughtUp
 		first := first
 		l.done.Go(func() { done <- l.catchUp(first) })
@@ -90,17 +90,17 @@ func (l *leadership) watchRaft() {
 	for {
 		select {
 		case up := <-l.notify:
-			elected, late = up, nil
+			elected, tooSlow = up, nil
 			if !up {
 				l.setLeads(false)
 				continue
 			}
 			first = l.noteDeposed()
-			late = time.After(l.readyWithin)
+			tooSlow = time.After(l.readyWithin)
 			if caughtUp == nil {
-				barrier()
+				startBarrier()
 			}
-		case <-late:
+		case <-tooSlow:
 			if elected && !l.leads.Load() && l.transferIfBehind != nil {
 				l.done.Go(l.transferIfBehind)
 			}
@@ -113,11 +113,11 @@ func (l *leadership) watchRaft() {
 			case err == nil && elected:
 				l.setLeads(true)
 			case elected:
-				again = time.After(20 * time.Millisecond)
+				retry = time.After(20 * time.Millisecond)
 			}
-		case <-again:
+		case <-retry:
 			if elected {
-				barrier()
+				startBarrier()
 			}
 		case <-l.closing:
 			l.setLeads(false)

@@ -27,37 +27,37 @@ type renewals struct {
 }
 
 // noteHangUp notes that a connection from a node has ended.
-func (b *renewals) noteHangUp(node string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.hangUps == nil {
-		b.hangUps = map[string]time.Time{}
+func (r *renewals) noteHangUp(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.hangUps == nil {
+		r.hangUps = map[string]time.Time{}
 	}
-	b.hangUps[node] = time.Now()
+	r.hangUps[node] = time.Now()
 }
 
 // lastHangUp returns when a connection from a node last ended, zero if none did.
-func (b *renewals) lastHangUp(node string) time.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.hangUps[node]
+func (r *renewals) lastHangUp(node string) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.hangUps[node]
 }
 
 // noteCall notes that a node has asked a question. It may not have a session yet.
-func (b *renewals) noteCall(node string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.calls == nil {
-		b.calls = map[string]time.Time{}
+func (r *renewals) noteCall(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.calls == nil {
+		r.calls = map[string]time.Time{}
 	}
-	b.calls[node] = time.Now()
+	r.calls[node] = time.Now()
 }
 
 // lastCall returns when a node last asked a question, zero if never.
-func (b *renewals) lastCall(node string) time.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.calls[node]
+func (r *renewals) lastCall(node string) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.calls[node]
 }
 
 // arrival is a renewal that has arrived and may not count yet, because checking it can take as long
@@ -71,61 +71,61 @@ type arrival struct {
 const incarnationsKept = 8
 
 // renew notes that an incarnation of a node has renewed its lease now.
-func (b *renewals) renew(node string, incarnation uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.renewed == nil {
-		b.renewed = map[string]map[uint64]time.Time{}
+func (r *renewals) renew(node string, incarnation uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.renewed == nil {
+		r.renewed = map[string]map[uint64]time.Time{}
 	}
-	of := b.renewed[node]
-	if of == nil || len(of) >= incarnationsKept && of[incarnation].IsZero() {
-		of = map[uint64]time.Time{} // if there are too many, it forgets the earlier ones
-		b.renewed[node] = of
+	byIncarnation := r.renewed[node]
+	if byIncarnation == nil || len(byIncarnation) >= incarnationsKept && byIncarnation[incarnation].IsZero() {
+		byIncarnation = map[uint64]time.Time{} // if there are too many, it forgets the earlier ones
+		r.renewed[node] = byIncarnation
 	}
-	of[incarnation] = time.Now()
+	byIncarnation[incarnation] = time.Now()
 }
 
 // forgetNode deletes what is known about a removed node.
-func (b *renewals) forgetNode(node string) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	delete(b.renewed, node)
-	delete(b.calls, node)
-	delete(b.hangUps, node)
-	delete(b.arrived, node)
+func (r *renewals) forgetNode(node string) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	delete(r.renewed, node)
+	delete(r.calls, node)
+	delete(r.hangUps, node)
+	delete(r.arrived, node)
 }
 
-func (b *renewals) noteArrival(node string, incarnation uint64) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if b.arrived == nil {
-		b.arrived = map[string]arrival{}
+func (r *renewals) noteArrival(node string, incarnation uint64) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if r.arrived == nil {
+		r.arrived = map[string]arrival{}
 	}
-	b.arrived[node] = arrival{incarnation, time.Now()}
+	r.arrived[node] = arrival{incarnation, time.Now()}
 }
 
 // lastArrival returns when an incarnation's newest renewal arrived, zero if none did.
-func (b *renewals) lastArrival(node string, incarnation uint64) time.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	if a := b.arrived[node]; a.incarnation == incarnation {
+func (r *renewals) lastArrival(node string, incarnation uint64) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	if a := r.arrived[node]; a.incarnation == incarnation {
 		return a.at
 	}
 	return time.Time{}
 }
 
 // last returns when an incarnation last renewed its lease, zero if never.
-func (b *renewals) last(node string, incarnation uint64) time.Time {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	return b.renewed[node][incarnation]
+func (r *renewals) last(node string, incarnation uint64) time.Time {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	return r.renewed[node][incarnation]
 }
 
 // lastOfAny returns when any incarnation of a node last renewed its lease, zero if none did.
-func (b *renewals) lastOfAny(node string) (at time.Time) {
-	b.mu.Lock()
-	defer b.mu.Unlock()
-	for _, t := range b.renewed[node] {
+func (r *renewals) lastOfAny(node string) (at time.Time) {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, t := range r.renewed[node] {
 		if t.After(at) {
 			at = t
 		}
@@ -219,9 +219,9 @@ func (n *Node) Deposed(node string, incarnation uint64) bool {
 	return d != nil && d.node == node && n.IsLeader() && !n.Sign(node, incarnation).After(d.elected)
 }
 
-// mayLive reports whether a process with a node's name may still have a valid lease, as far as this
+// mayHoldLease reports whether a process with a node's name may still have a valid lease, as far as this
 // leader can know.
-func (n *Node) mayLive(node string) bool {
+func (n *Node) mayHoldLease(node string) bool {
 	at := n.renewals.lastOfAny(node)
 	if since := n.leadership.since.Load(); since != nil && since.After(at) {
 		at = *since // the node renewed at another leader before that

@@ -59,13 +59,13 @@ func TestTransferIsAnswered(t *testing.T) {
 		defer c.close()
 		old, never := c.leader(), make(chan struct{})
 		f := c.nodes[old].raft.LeadershipTransfer()
-		if !endWaitWith(f, never) {
+		if !setShutdownChannel(f, never) {
 			t.Errorf("a %T cannot be told when to end", f)
 		}
 		if err := f.Error(); err != nil {
 			t.Error(err)
 		}
-		if f = c.nodes[old].raft.LeadershipTransfer(); !endWaitWith(f, never) || !errors.Is(f.Error(), raft.ErrNotLeader) {
+		if f = c.nodes[old].raft.LeadershipTransfer(); !setShutdownChannel(f, never) || !errors.Is(f.Error(), raft.ErrNotLeader) {
 			t.Errorf("who leads no more is answered %v", f.Error())
 		}
 	})

@@ -37,60 +37,60 @@ type nodeStatus struct {
 }
 
 // nodeLocked returns the status of a node, and creates it if needed. The caller holds mu.
-func (r *memberStatus) nodeLocked(node string) *nodeStatus {
-	s := r.nodes[node]
+func (m *memberStatus) nodeLocked(node string) *nodeStatus {
+	s := m.nodes[node]
 	if s == nil {
 		s = &nodeStatus{}
-		if r.nodes == nil {
-			r.nodes = map[string]*nodeStatus{}
+		if m.nodes == nil {
+			m.nodes = map[string]*nodeStatus{}
 		}
-		r.nodes[node] = s
+		m.nodes[node] = s
 	}
 	return s
 }
 
-func (r *memberStatus) setApplied(node string, index uint64) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	r.nodeLocked(node).applied = index
+func (m *memberStatus) setApplied(node string, index uint64) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.nodeLocked(node).applied = index
 }
 
 // forgetNode deletes the status of a removed node.
-func (r *memberStatus) forgetNode(node string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	delete(r.nodes, node)
+func (m *memberStatus) forgetNode(node string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	delete(m.nodes, node)
 }
 
 // setSame notes that a node has the same state as the leader.
-func (r *memberStatus) setSame(node string) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s := r.nodeLocked(node)
+func (m *memberStatus) setSame(node string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.nodeLocked(node)
 	s.diverged, s.majority = false, nil
 }
 
-// setDiverged notes that the state of a node differs from the leader's. odd is the checksum of a
-// majority, nil if there is no majority. Each of the two cases is logged once.
-func (r *memberStatus) setDiverged(log *slog.Logger, node string, odd *Mark) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	s := r.nodeLocked(node)
-	news := !s.diverged || s.majority == nil && odd != nil
-	s.diverged, s.majority = true, odd
+// setDiverged notes that the state of a node differs from the leader's. majority is the checksum
+// that most members have, nil if there is none. Each of the two cases is logged once.
+func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *Mark) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.nodeLocked(node)
+	isNew := !s.diverged || s.majority == nil && majority != nil
+	s.diverged, s.majority = true, majority
 	switch {
-	case news && odd != nil:
-		log.Error("chronos: node has diverged from the majority; stopping it", "node", node, "index", odd.Index)
-	case news:
+	case isNew && majority != nil:
+		log.Error("chronos: node has diverged from the majority; stopping it", "node", node, "index", majority.Index)
+	case isNew:
 		log.Error("chronos: node and leader have diverged, and no majority shows which one is right", "node", node)
 	}
 }
 
 // majorityMark returns the checksum of a majority if the node has another one.
-func (r *memberStatus) majorityMark(node string) *Mark {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	return r.nodeLocked(node).majority
+func (m *memberStatus) majorityMark(node string) *Mark {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	return m.nodeLocked(node).majority
 }
 
 // membersReport returns what this node, as the leader, knows about the members. Followers get it
@@ -105,7 +105,7 @@ func (n *Node) membersReport() *Report {
 			n.members.mu.Lock()
 			s := *n.members.nodeLocked(node)
 			n.members.mu.Unlock()
-			h.Applied, h.Differs, h.Silent = s.applied, s.diverged, -1
+			h.Applied, h.Differs, h.Silent = s.applied, s.diverged, -1 // -1: never heard from
 			if at := n.renewals.lastOfAny(node); !at.IsZero() {
 				behind, delay := n.fsm.checksums.behind(s.applied)
 				h.Silent, h.Behind, h.Delay = int64(time.Since(at)), behind, int64(delay)

@@ -57,11 +57,11 @@ type Node struct {
 	asideUntil time.Time  // this node is off the network until then, if not zero; see mustStepAside
 	diskHangs  bool       // the log's disk does not answer, as was logged last
 
-	reporting      atomic.Bool // effects are reported
-	stateCondemned atomic.Bool // the next start rebuilds the state
-	stateError     atomic.Pointer[error]
-	closing        chan struct{}
-	tasks          sync.WaitGroup
+	reporting     atomic.Bool // effects are reported
+	rebuildMarked atomic.Bool // the next start rebuilds the state
+	stateError    atomic.Pointer[error]
+	closing       chan struct{}
+	tasks         sync.WaitGroup
 
 	closeMu     sync.Mutex
 	raftClosed  bool  // closeRaft was called
@@ -274,7 +274,7 @@ func (n *Node) whileLeading(ctx context.Context, leader raft.ServerID) (context.
 // log. It ends with an error if the state makes no progress for StartTimeout.
 func (n *Node) awaitLeader() error {
 	n.electSelf()
-	last, since := n.st.Index(), time.Now()
+	applied, lastProgress := n.st.Index(), time.Now()
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -285,19 +285,19 @@ func (n *Node) awaitLeader() error {
 			return stoppedBy(n.fsm.stopped())
 		case <-tick.C:
 		}
-		if at := n.st.Index(); at != last {
-			last, since = at, time.Now()
+		if at := n.st.Index(); at != applied {
+			applied, lastProgress = at, time.Now()
 		}
-		if time.Since(since) > n.cfg.StartTimeout {
+		if time.Since(lastProgress) > n.cfg.StartTimeout {
 			return fmt.Errorf("%w after %v: Raft is %s at entry %d, the state at %d",
-				ErrNoLeader, n.cfg.StartTimeout, n.raft.State(), n.raft.LastIndex(), last)
+				ErrNoLeader, n.cfg.StartTimeout, n.raft.State(), n.raft.LastIndex(), applied)
 		}
 	}
 }
 
 // stateDamaged is called by the store when the state is damaged, also while the node opens.
 func (n *Node) stateDamaged(err error) {
-	n.condemnState(err)
+	n.markStateForRebuild(err)
 	n.stateError.Store(&err)
 	if n.reporting.Load() {
 		n.fsm.stop(err)
@@ -313,9 +313,9 @@ func (n *Node) stateFailed(err error) {
 	}
 }
 
-// condemnState makes the next start rebuild the state.
-func (n *Node) condemnState(err error) {
-	if n.stateCondemned.Swap(true) || n.cfg.InMemory {
+// markStateForRebuild makes the next start rebuild the state.
+func (n *Node) markStateForRebuild(err error) {
+	if n.rebuildMarked.Swap(true) || n.cfg.InMemory {
 		return
 	}
 	storage.RebuildState(n.cfg.Dir, err)
@@ -339,7 +339,7 @@ func (n *Node) maintain() {
 		case <-stopped:
 			stopped = nil
 			if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {
-				n.condemnState(err)
+				n.markStateForRebuild(err)
 			}
 		case <-n.rollbackClock.unsaved:
 			n.rollbackClock.save()

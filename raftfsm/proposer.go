@@ -27,7 +27,7 @@ type proposer struct {
 	apply          func(data []byte, timeout time.Duration) raft.ApplyFuture
 	answered       func(error)  // called with Raft's answer to each entry; may be nil
 	checkFreeSpace func() error // returns an error while the disk is full; may be nil
-	// spares reports whether commands may be committed on a full disk. If it is nil, none may.
+	// mayUseReserve reports whether commands may be committed on a full disk. If it is nil, none may.
 	mayUseReserve func(body []byte) bool
 	fsm           stopper
 	timeout       time.Duration // per attempt
@@ -60,17 +60,17 @@ type stopper interface {
 const (
 	lanes      = 2
 	queueDepth = 1024
-	// owedLimit is how many entries Raft may owe an answer before a lane waits for its own, instead
+	// unansweredMax is how many entries Raft may owe an answer before a lane waits for its own, instead
 	// of proposing it again. Each retry adds to the log.
 	unansweredMax = 8
 	retryMin      = 5 * time.Millisecond
 	retryMax      = 250 * time.Millisecond
-	// fullPatience is how long an entry may take on a full disk before its callers get an error.
+	// fullDiskWait is how long an entry may take on a full disk before its callers get an error.
 	// The disk is checked at this interval.
-	fullPatience = 100 * time.Millisecond
+	fullDiskWait = 100 * time.Millisecond
 )
 
-var errOverdue = errors.New("no answer from Raft in time")
+var errNoAnswer = errors.New("no answer from Raft in time")
 
 // newProposer starts a proposer, whose functions and limits the caller has set. Several goroutines
 // (lanes) commit batches in turns.
@@ -247,7 +247,7 @@ func (p *proposer) pack() ([]*request, bool) {
 // commit proposes a batch, and passes the results to its callers. While there is no leader, or the
 // outcome is not known, it tries again. It ends when no caller waits any more.
 func (p *proposer) commit(batch []*request) {
-	var leaderless time.Time
+	var leaderlessSince time.Time
 	for delay := retryMin; ; delay = min(2*delay, retryMax) {
 		if batch = stillWanted(batch); len(batch) == 0 {
 			return
@@ -263,17 +263,18 @@ func (p *proposer) commit(batch []*request) {
 		}
 		switch {
 		case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
-		case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrAbortedByRestore), errors.Is(err, errOverdue):
-			markTried(batch)
+			// The entry is certainly not in the log.
+		case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrAbortedByRestore), errors.Is(err, errNoAnswer):
+			markUncertain(batch)
 		default:
 			refuse(batch, err)
 			return
 		}
-		if errors.Is(err, errOverdue) {
-			leaderless = time.Time{}
-		} else if leaderless.IsZero() {
-			leaderless = time.Now()
-		} else if time.Since(leaderless) >= p.patience {
+		if errors.Is(err, errNoAnswer) {
+			leaderlessSince = time.Time{} // there is a leader, only a slow one
+		} else if leaderlessSince.IsZero() {
+			leaderlessSince = time.Now()
+		} else if time.Since(leaderlessSince) >= p.patience {
 			refuse(batch, fmt.Errorf("%w for %v: %w", ErrNoLeader, p.patience, err))
 			return
 		}
@@ -312,7 +313,7 @@ func (p *proposer) proposeOnce(batch []*request, reserve bool) ([]*Result, error
 	case res.err == nil:
 		p.fsm.stop(fmt.Errorf("entry %d: %d results for %d commands", f.Index(), len(res.results), n))
 	}
-	markTried(batch)
+	markUncertain(batch)
 	if err := p.fsm.stopped(); err != nil {
 		return nil, stoppedBy(err)
 	}
@@ -338,11 +339,11 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, n int, rese
 	case errors.Is(err, store.ErrDiskFull):
 		return nil, err // the leader refused them
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return nil, errOverdue // committed, but not applied here in time
+		return nil, errNoAnswer // committed, but not applied here in time
 	case err != nil:
 		return nil, p.explainFailure(batch, err)
 	case len(results) != n:
-		markTried(batch)
+		markUncertain(batch)
 		return nil, fmt.Errorf("the leader answered %d commands with %d results, at entry %d", n, len(results), index)
 	}
 	return results, nil
@@ -352,11 +353,11 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, n int, rese
 // closes, or when the batch cannot be applied here because the disk is full.
 func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, reserve bool, full chan<- error) {
 	defer cancel()
-	look := time.NewTicker(fullPatience)
-	defer look.Stop()
+	ticker := time.NewTicker(fullDiskWait)
+	defer ticker.Stop()
 	for {
 		select {
-		case <-look.C:
+		case <-ticker.C:
 			if err := p.checkSpace(); err != nil && !reserve {
 				full <- err
 				return
@@ -373,15 +374,15 @@ func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, 
 // the log nevertheless, it notes that for the callers.
 func (p *proposer) explainFailure(batch []*request, err error) error {
 	if stop := p.fsm.stopped(); stop != nil {
-		markTried(batch)
+		markUncertain(batch)
 		return stoppedBy(stop)
 	}
 	switch {
 	case errors.Is(err, raft.ErrRaftShutdown), errors.Is(err, ErrClosed):
-		markTried(batch)
+		markUncertain(batch)
 		return ErrClosed
 	case errors.Is(err, store.ErrDiskFull):
-		markTried(batch) // the log may have it nevertheless
+		markUncertain(batch) // the log may have it nevertheless
 	}
 	return err
 }
@@ -398,9 +399,10 @@ func (p *proposer) applyAndWait(entry []byte, reserve bool) (raft.ApplyFuture, e
 		p.unanswered.Add(-1)
 		done <- f
 	})
-	begun, limited := time.Now(), p.unanswered.Load() <= unansweredMax
-	look := time.NewTimer(min(fullPatience, p.timeout))
-	defer look.Stop()
+	// A timeout leads to a retry, which adds to the log. With many unanswered entries, keep waiting.
+	begun, mayTimeOut := time.Now(), p.unanswered.Load() <= unansweredMax
+	timer := time.NewTimer(min(fullDiskWait, p.timeout))
+	defer timer.Stop()
 	for {
 		select {
 		case f := <-done:
@@ -409,18 +411,18 @@ func (p *proposer) applyAndWait(entry []byte, reserve bool) (raft.ApplyFuture, e
 				p.answered(err)
 			}
 			return f, err
-		case <-look.C:
+		case <-timer.C:
 			if err := p.checkSpace(); err != nil && !reserve {
 				return nil, err
 			}
 			left := p.timeout - time.Since(begun)
-			if limited && left <= 0 {
-				return nil, errOverdue
+			if mayTimeOut && left <= 0 {
+				return nil, errNoAnswer
 			}
-			if !limited {
-				left = fullPatience
+			if !mayTimeOut {
+				left = fullDiskWait
 			}
-			look.Reset(min(fullPatience, left))
+			timer.Reset(min(fullDiskWait, left))
 		case <-p.abort:
 			return nil, ErrClosed
 		}

@@ -424,7 +424,7 @@ func fullUnderLoad(t *testing.T, with func(*fakeRaft, *proposer)) {
 	call := func() {
 		begun := time.Now()
 		_, err := p.propose(t.Context(), []*Command{noted("", 200<<10)})
-		if !errors.Is(err, store.ErrDiskFull) || time.Since(begun) > time.Second+2*fullPatience {
+		if !errors.Is(err, store.ErrDiskFull) || time.Since(begun) > time.Second+2*fullDiskWait {
 			t.Errorf("%v after %v", err, time.Since(begun))
 		}
 		if errors.Is(err, ErrUncertain) {

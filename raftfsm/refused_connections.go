@@ -41,7 +41,8 @@ type refusalStreak struct {
 	from, to    time.Time
 }
 
-// note adds an attempt that began at a time. It returns for how long all attempts have been refused.
+// note records the result of an attempt to connect to a node. It returns for how long all attempts
+// have been refused. Another result, another incarnation or a long gap ends such a streak.
 func (r *refusalStreaks) note(node string, incarnation uint64, c Contact, began time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -67,7 +68,9 @@ func (r *refusalStreaks) note(node string, incarnation uint64, c Contact, began 
 // an election, so that a new leader need not wait for refusals of the old one from the beginning.
 const probePeriod = 3 * time.Second
 
-// probe tries to connect to a node whose last connection to this one has ended.
+// probe is called when a node's last connection to this one has ended. For a few seconds it keeps
+// trying to connect. TryContact notes the refusals, from which the leader learns that the node is
+// dead (FastTakeover).
 func (n *Node) probe(node string) {
 	if !n.cfg.Cluster.FastTakeover || !n.server.isOpen() {
 		return
@@ -159,13 +162,13 @@ const contactBytes = 1 + 8
 
 // tryContact answers the leader that asks for AskContact. Only the name of a node is taken from the
 // question, so nobody can have this node connect to other addresses.
-func (d *rpcServer) tryContact(ctx context.Context, body []byte) (code byte, answer []byte) {
-	if len(body) < incarnationBytes || !d.isOpen() {
+func (srv *rpcServer) tryContact(ctx context.Context, body []byte) (code byte, answer []byte) {
+	if len(body) < incarnationBytes || !srv.isOpen() {
 		return replyRefused, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	c, refused := d.node.TryContact(ctx, string(body[incarnationBytes:]), binary.BigEndian.Uint64(body))
+	c, refused := srv.node.TryContact(ctx, string(body[incarnationBytes:]), binary.BigEndian.Uint64(body))
 	return replyDone, binary.BigEndian.AppendUint64([]byte{byte(c)}, uint64(refused))
 }
 

@@ -94,7 +94,8 @@ func stillWanted(batch []*request) []*request {
 	return kept
 }
 
-func markTried(batch []*request) {
+// markUncertain notes that a batch may be in the log, so that a later error says ErrUncertain.
+func markUncertain(batch []*request) {
 	for _, r := range batch {
 		r.tried.Store(true)
 	}

@@ -41,17 +41,17 @@ var errConnLost = errors.New("the connection ended before the answer came")
 
 // ask sends a question to a node and waits for the answer. sent reports whether the question
 // may have arrived.
-func (l *rpcClient) ask(ctx context.Context, node string, code byte, body []byte) (answer frame, sent bool, err error) {
-	k, err := l.connTo(ctx, node)
+func (client *rpcClient) ask(ctx context.Context, node string, code byte, body []byte) (answer frame, sent bool, err error) {
+	c, err := client.connTo(ctx, node)
 	if err != nil {
 		return frame{}, false, err
 	}
-	number, ch := k.begin()
+	number, ch := c.begin()
 	if ch == nil {
 		return frame{}, false, errConnLost
 	}
-	if sent, err := k.send(ctx, frame{number, code, body}); err != nil {
-		k.abandon(number)
+	if sent, err := c.send(ctx, frame{number, code, body}); err != nil {
+		c.abandon(number)
 		return frame{}, sent, err
 	}
 	select {
@@ -61,130 +61,130 @@ func (l *rpcClient) ask(ctx context.Context, node string, code byte, body []byte
 		}
 		return answer, true, nil
 	case <-ctx.Done():
-		k.abandon(number)
+		c.abandon(number)
 		return frame{}, true, context.Cause(ctx)
 	}
 }
 
 // send writes a question to the connection. Several callers take turns. sent reports whether a part
 // of the question may have arrived.
-func (k *rpcConn) send(ctx context.Context, f frame) (sent bool, err error) {
+func (c *rpcConn) send(ctx context.Context, f frame) (sent bool, err error) {
 	select {
-	case k.sending <- struct{}{}:
+	case c.sending <- struct{}{}:
 	case <-ctx.Done():
 		return false, context.Cause(ctx)
 	}
-	defer func() { <-k.sending }()
+	defer func() { <-c.sending }()
 	until := time.Now().Add(writeTimeout)
 	if d, ok := ctx.Deadline(); ok && d.Before(until) {
 		until = d
 	}
-	_ = k.conn.SetWriteDeadline(until)
-	if _, err := k.conn.Write(f.encode()); err != nil {
-		k.closeAndFailAll() // half a frame may be sent
+	_ = c.conn.SetWriteDeadline(until)
+	if _, err := c.conn.Write(f.encode()); err != nil {
+		c.closeAndFailAll() // half a frame may be sent
 		return true, err
 	}
 	return true, nil
 }
 
 // connTo returns the open connection to a node, or makes one.
-func (l *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, error) {
-	l.mu.Lock()
-	k := l.conns[node]
-	l.mu.Unlock()
-	if k != nil && k.isOpen() {
-		return k, nil
+func (client *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, error) {
+	client.mu.Lock()
+	c := client.conns[node]
+	client.mu.Unlock()
+	if c != nil && c.isOpen() {
+		return c, nil
 	}
-	conn, err := l.mesh.Dial(ctx, mesh.Commands, node)
+	conn, err := client.mesh.Dial(ctx, mesh.Commands, node)
 	if err != nil {
 		return nil, err
 	}
 	made := &rpcConn{conn: conn, sending: make(chan struct{}, 1), waiting: map[uint64]chan frame{}}
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.closed {
+	client.mu.Lock()
+	defer client.mu.Unlock()
+	if client.closed {
 		conn.Close()
 		return nil, ErrClosed
 	}
-	if k := l.conns[node]; k != nil && k.isOpen() { // another caller was faster
+	if c := client.conns[node]; c != nil && c.isOpen() { // another caller was faster
 		conn.Close()
-		return k, nil
+		return c, nil
 	}
-	l.conns[node] = made
-	l.tasks.Go(made.readAnswers)
+	client.conns[node] = made
+	client.tasks.Go(made.readAnswers)
 	return made, nil
 }
 
-func (l *rpcClient) close() {
-	l.mu.Lock()
-	l.closed = true
-	for _, k := range l.conns {
-		k.closeAndFailAll()
+func (client *rpcClient) close() {
+	client.mu.Lock()
+	client.closed = true
+	for _, c := range client.conns {
+		c.closeAndFailAll()
 	}
-	l.mu.Unlock()
-	l.tasks.Wait()
+	client.mu.Unlock()
+	client.tasks.Wait()
 }
 
-func (k *rpcConn) isOpen() bool {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	return !k.broken
+func (c *rpcConn) isOpen() bool {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	return !c.broken
 }
 
 // begin returns the number of a new question and the channel for its answer, nil if the
 // connection has ended.
-func (k *rpcConn) begin() (uint64, chan frame) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	if k.broken {
+func (c *rpcConn) begin() (uint64, chan frame) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	if c.broken {
 		return 0, nil
 	}
-	k.next++
+	c.next++
 	ch := make(chan frame, 1)
-	k.waiting[k.next] = ch
-	return k.next, ch
+	c.waiting[c.next] = ch
+	return c.next, ch
 }
 
-func (k *rpcConn) abandon(number uint64) {
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	delete(k.waiting, number)
+func (c *rpcConn) abandon(number uint64) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	delete(c.waiting, number)
 }
 
 // readAnswers reads answers until the connection ends, and passes each to the caller that waits for
 // it.
-func (k *rpcConn) readAnswers() {
-	defer k.closeAndFailAll()
+func (c *rpcConn) readAnswers() {
+	defer c.closeAndFailAll()
 	for {
-		f, err := readFrame(k.conn)
+		f, err := readFrame(c.conn)
 		if err != nil {
 			return
 		}
-		k.mu.Lock()
-		if ch := k.waiting[f.number]; ch != nil {
+		c.mu.Lock()
+		if ch := c.waiting[f.number]; ch != nil {
 			ch <- f
-			delete(k.waiting, f.number)
+			delete(c.waiting, f.number)
 		}
-		k.mu.Unlock()
+		c.mu.Unlock()
 	}
 }
 
 // closeAndFailAll ends the connection and all questions that wait for an answer.
-func (k *rpcConn) closeAndFailAll() {
-	k.conn.Close()
-	k.mu.Lock()
-	defer k.mu.Unlock()
-	k.broken = true
-	for number, ch := range k.waiting {
+func (c *rpcConn) closeAndFailAll() {
+	c.conn.Close()
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	c.broken = true
+	for number, ch := range c.waiting {
 		close(ch)
-		delete(k.waiting, number)
+		delete(c.waiting, number)
 	}
 }
 
 // commit asks the leader to commit commands, and returns their results. Its errors are those that
 // the proposer knows from Raft, so that it treats both ways in the same way.
-func (l *rpcClient) commit(ctx context.Context, node string, body []byte) (results []*Result, index uint64, err error) {
-	f, sent, err := l.ask(ctx, node, askCommands, body)
+func (client *rpcClient) commit(ctx context.Context, node string, body []byte) (results []*Result, index uint64, err error) {
+	f, sent, err := client.ask(ctx, node, askCommands, body)
 	if err != nil && sent {
 		return nil, 0, fmt.Errorf("%w (%v)", raft.ErrLeadershipLost, err) // it may have committed them
 	}

@@ -117,9 +117,9 @@ func decodeResults(b []byte) (results []*Result, index uint64, err error) {
 	return results, index, nil
 }
 
-// memberCells bounds the commands of a request from another node. That packs as many as weigh
-// command.MaxCells by its own release, where a command may weigh less than here. The store takes an entry
-// of this size, too.
+// memberCells limits the weight of a request from another node. It is above command.MaxCells,
+// because another release may give the same commands a lower weight. The store accepts an entry of
+// this size.
 const memberCells = 2 * command.MaxCells
 
 // decodeCommands reads and checks the commands that another node wants to commit. It refuses a

@@ -45,38 +45,38 @@ const (
 
 func newRPCServer(n *Node) *rpcServer { return &rpcServer{node: n, open: make(chan struct{})} }
 
-func (d *rpcServer) setStage(s stage) { d.initialStage.Store(int32(s)) }
+func (srv *rpcServer) setStage(s stage) { srv.initialStage.Store(int32(s)) }
 
 // acceptCommands is called when the log is open.
-func (d *rpcServer) acceptCommands() { d.once.Do(func() { close(d.open) }) }
+func (srv *rpcServer) acceptCommands() { srv.once.Do(func() { close(srv.open) }) }
 
-func (d *rpcServer) wait() { d.tasks.Wait() }
+func (srv *rpcServer) wait() { srv.tasks.Wait() }
 
 // serve answers the questions of one node until the connection ends. It answers several at the same
 // time, up to questionsMax.
-func (d *rpcServer) serve(from string, conn net.Conn) {
+func (srv *rpcServer) serve(from string, conn net.Conn) {
 	defer conn.Close()
-	defer d.node.renewals.noteHangUp(from)
+	defer srv.node.renewals.noteHangUp(from)
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	stop := context.AfterFunc(ctx, func() { conn.Close() })
 	defer stop()
-	places := make(chan struct{}, questionsMax)
+	slots := make(chan struct{}, questionsMax)
 	var sending sync.Mutex
 	for {
 		f, err := readFrame(conn)
 		if err != nil {
 			return
 		}
-		d.noteContact(from)
+		srv.noteContact(from)
 		select {
-		case places <- struct{}{}:
-		case <-d.node.closing:
+		case slots <- struct{}{}:
+		case <-srv.node.closing:
 			return
 		}
-		d.tasks.Go(func() {
-			defer func() { <-places }()
-			code, body := d.answer(ctx, from, f)
+		srv.tasks.Go(func() {
+			defer func() { <-slots }()
+			code, body := srv.answer(ctx, from, f)
 			sending.Lock()
 			defer sending.Unlock()
 			_ = conn.SetWriteDeadline(time.Now().Add(writeTimeout))
@@ -88,28 +88,28 @@ func (d *rpcServer) serve(from string, conn net.Conn) {
 }
 
 // answer returns the answer to a question of another node.
-func (d *rpcServer) answer(ctx context.Context, from string, f frame) (code byte, body []byte) {
+func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code byte, body []byte) {
 	switch f.code {
 	case askStage:
-		return replyStage, []byte{byte(d.stageFor(ctx, from))}
+		return replyStage, []byte{byte(srv.stageFor(ctx, from))}
 	case askCommands:
-		return d.commit(ctx, f.body)
+		return srv.commit(ctx, f.body)
 	case askRenewLease:
-		return d.renewLease(from, f.body)
+		return srv.renewLease(from, f.body)
 	case askChecksum:
-		return d.checksum(f.body)
+		return srv.checksum(f.body)
 	case askContact:
-		return d.tryContact(ctx, f.body)
+		return srv.tryContact(ctx, f.body)
 	case askJoin, askLeave, askRemove:
-		return d.changeMembers(from, f)
+		return srv.changeMembers(from, f)
 	}
 	return replyRefused, []byte("unknown question")
 }
 
 // isOpen reports whether the node's log is open.
-func (d *rpcServer) isOpen() bool {
+func (srv *rpcServer) isOpen() bool {
 	select {
-	case <-d.open:
+	case <-srv.open:
 		return true
 	default:
 		return false
@@ -117,36 +117,34 @@ func (d *rpcServer) isOpen() bool {
 }
 
 // leads reports whether this node leads and its log is open.
-func (d *rpcServer) leads() bool { return d.isOpen() && d.node.IsLeader() }
+func (srv *rpcServer) leads() bool { return srv.isOpen() && srv.node.IsLeader() }
 
 // noteContact counts a question of a member as a sign of life.
-func (d *rpcServer) noteContact(from string) {
-	if !d.leads() {
+func (srv *rpcServer) noteContact(from string) {
+	if !srv.leads() {
 		return
 	}
-	if _, member := d.node.membership(from); member {
-		d.node.renewals.noteCall(from)
+	if _, member := srv.node.membership(from); member {
+		srv.node.renewals.noteCall(from)
 	}
 }
 
 // stageFor returns what this node knows about the cluster: whether one exists, and whether the node
 // that asks is a member. A new node asks this before it forms or joins a cluster.
-func (d *rpcServer) stageFor(ctx context.Context, from string) stage {
-	select {
-	case <-d.open:
-	default:
-		return stage(d.initialStage.Load())
+func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
+	if !srv.isOpen() {
+		return stage(srv.initialStage.Load())
 	}
-	if d.node.raft.LastIndex() <= 1 {
-		return stageNew // its configuration, and nothing else
+	if srv.node.raft.LastIndex() <= 1 {
+		return stageNew // the log has only the first configuration
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_, before := d.node.membership(from)
-	if _, err := d.node.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
+	_, before := srv.node.membership(from)
+	if _, err := srv.node.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
 		return stageUnknown // its configuration may be outdated
 	}
-	_, after := d.node.membership(from)
+	_, after := srv.node.membership(from)
 	switch {
 	case before && after:
 		return stageMember
@@ -157,21 +155,21 @@ func (d *rpcServer) stageFor(ctx context.Context, from string) stage {
 }
 
 // changeMembers adds or removes a member for a node that asks for it, if this node leads.
-func (d *rpcServer) changeMembers(from string, f frame) (code byte, answer []byte) {
-	if !d.leads() {
+func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []byte) {
+	if !srv.leads() {
 		return replyNotLeader, nil
 	}
 	var err error
 	switch f.code {
 	case askJoin:
-		err = d.node.addMember(from, len(f.body) == 1 && f.body[0] == 1)
+		err = srv.node.addMember(from, len(f.body) == 1 && f.body[0] == 1)
 	case askLeave:
-		if d.node.mayLive(from) {
+		if srv.node.mayHoldLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))
 		}
-		err = d.node.removeOnce(context.Background(), from)
+		err = srv.node.removeOnce(context.Background(), from)
 	case askRemove:
-		err = d.node.removeOnce(context.Background(), string(f.body))
+		err = srv.node.removeOnce(context.Background(), string(f.body))
 	}
 	if err != nil {
 		return replyNotLeader, []byte(err.Error())
@@ -181,26 +179,26 @@ func (d *rpcServer) changeMembers(from string, f frame) (code byte, answer []byt
 
 // renewLease renews the lease of the node that asks, if this one leads. The answer is a Report
 // about all members. Older nodes send only the incarnation.
-func (d *rpcServer) renewLease(from string, body []byte) (code byte, answer []byte) {
+func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []byte) {
 	beat := &Beat{}
 	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], beat) != nil {
 		return replyRefused, nil
 	}
-	if !d.leads() {
+	if !srv.leads() {
 		return replyNotLeader, nil
 	}
-	if _, member := d.node.membership(from); !member {
+	if _, member := srv.node.membership(from); !member {
 		return replyNotLeader, nil
 	}
 	incarnation := binary.BigEndian.Uint64(body)
-	d.node.renewals.noteArrival(from, incarnation)
-	if d.node.sessionExpired(from, incarnation) { // this may have to wait for a large write
+	srv.node.renewals.noteArrival(from, incarnation)
+	if srv.node.sessionExpired(from, incarnation) { // this may have to wait for a large write
 		return replyRefused, []byte("that session has ended")
 	}
-	d.node.renewals.renew(from, incarnation)
-	d.compareChecksums(from, beat.Marks)
-	report := d.node.membersReport()
-	report.Odd = d.node.members.majorityMark(from)
+	srv.node.renewals.renew(from, incarnation)
+	srv.compareChecksums(from, beat.Marks)
+	report := srv.node.membersReport()
+	report.Odd = srv.node.members.majorityMark(from)
 	answer, err := proto.Marshal(report)
 	if err != nil {
 		answer = nil // the lease is renewed even without a report
@@ -209,18 +207,18 @@ func (d *rpcServer) renewLease(from string, body []byte) (code byte, answer []by
 }
 
 // commit commits the commands of another node, if this one leads. The answer has their results.
-func (d *rpcServer) commit(ctx context.Context, body []byte) (code byte, answer []byte) {
-	if !d.leads() {
+func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answer []byte) {
+	if !srv.leads() {
 		return replyNotLeader, nil
 	}
-	r, err := decodeCommands(body, d.node.cfg.level())
+	r, err := decodeCommands(body, srv.node.cfg.level())
 	if err != nil {
 		return replyRefused, []byte(err.Error())
 	}
-	ctx, cancel := context.WithTimeout(ctx, d.node.cfg.EntryTimeout)
+	ctx, cancel := context.WithTimeout(ctx, srv.node.cfg.EntryTimeout)
 	defer cancel()
 	r.ctx = ctx
-	results, err := d.node.proposer.submit(r)
+	results, err := srv.node.proposer.submit(r)
 	switch {
 	case err == nil:
 		if answer, err = encodeResults(results); err == nil {

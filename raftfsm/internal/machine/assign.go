@@ -11,44 +11,45 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// ageing is how long an execution waits before it ranks like one of the next higher
+// agingStep is how long an execution waits before it ranks like one of the next higher
 // priority. The rank is fixed when it is queued, so no execution starves.
-const ageing = int64(60_000_000_000)
+const agingStep = minute
 
 // assignOrQueue gives a ready execution to a node, or queues it. It first needs a slot of its job's
 // concurrency key, then a node with free capacity.
-func (e *entry) assignOrQueue(s *jobState, exec string, x *store.Execution) error {
-	if in, err := e.takeSlotOrQueue(s, exec, x); err != nil || !in {
+func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) error {
+	if passed, err := e.takeSlotOrQueue(job, exec, x); err != nil || !passed {
 		return err
 	}
-	return e.findNodeOrQueue(s, exec, x)
+	return e.findNodeOrQueue(job, exec, x)
 }
 
 // findNodeOrQueue gives an execution to a node with free capacity. If there is none, or if others
 // are queued already, the execution is queued, too. Each queue is for executions that ask the same
 // of a node, such as a handler or labels (their class).
-func (e *entry) findNodeOrQueue(s *jobState, exec string, x *store.Execution) error {
-	class := classOf(s.job.Definition, x)
-	queue := store.QueueName(class, s.id, exec)
+func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) error {
+	class := classOf(job.live.Definition, x)
+	queue := store.QueueName(class, job.id, exec)
 	if e.m.waiting[queue] == 0 {
-		if node := e.chooseNode(parseClass(class), s.preferredNode()); node != "" {
-			return e.assign(s, exec, x, node)
+		if node := e.chooseNode(parseClass(class), job.preferredNode()); node != "" {
+			return e.assign(job, exec, x, node)
 		}
 	}
-	if err := e.admit(s, x); err != nil {
+	if err := e.reserveStart(job, x); err != nil {
 		return err
 	}
-	if e.m.waiting[queue]++; queue != class {
+	e.m.waiting[queue]++
+	if queue != class { // the class is too long for a name, so the name is its hash
 		e.m.longQueues[queue] = class
 	}
 	e.m.queued++
-	return e.enqueue(s, exec, x, class, store.Wait_WAIT_ROOM)
+	return e.enqueue(job, exec, x, class, store.Wait_WAIT_ROOM)
 }
 
 // preferredNode returns the node where a sticky job ran last, and "" for other jobs.
-func (s *jobState) preferredNode() string {
-	if s.job.Definition.Sticky {
-		return s.st.LastNode
+func (job *jobState) preferredNode() string {
+	if job.live.Definition.Sticky {
+		return job.state.LastNode
 	}
 	return ""
 }
@@ -56,28 +57,28 @@ func (s *jobState) preferredNode() string {
 // enqueue adds an execution to a queue, in which it waits for free capacity or for a slot of a
 // concurrency key. Its rank there is the time at which it could have started, corrected by its
 // priority. If the job has a start deadline, that is watched.
-func (e *entry) enqueue(s *jobState, exec string, x *store.Execution, class string, wait store.Wait) error {
+func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, class string, wait store.Wait) error {
 	x.Wait, x.Class = wait, class
-	x.Rank = max(x.ReadyAt, e.now) - int64(x.Priority)*ageing
+	x.Rank = max(x.ReadyAt, e.now) - int64(x.Priority)*agingStep
 	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
-	if x.Attempts == 0 && s.job.Definition.StartDeadline > 0 {
-		x.DeadlineAt = x.ReadyAt + s.job.Definition.StartDeadline
-		if err := e.watchDeadline(s, exec, x); err != nil {
+	if x.Attempts == 0 && job.live.Definition.StartDeadline > 0 {
+		x.DeadlineAt = x.ReadyAt + job.live.Definition.StartDeadline
+		if err := e.watchDeadline(job, exec, x); err != nil {
 			return err
 		}
 	}
-	w := waitingEntry(s.id, exec, x)
+	w := waitingEntry(job.id, exec, x)
 	e.m.fronts.join(w)
-	if err := e.tx.NoWaiting(w); err != nil { // an execution is in one queue only
+	if err := e.tx.NoWaiting(w); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
 	if err := e.tx.PutWaiting(w); err != nil {
 		return err
 	}
-	if err := e.putActive(s, exec, x); err != nil {
+	if err := e.putActive(job, exec, x); err != nil {
 		return err
 	}
-	return e.tx.PutExecution(s.id, exec, x)
+	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // waitingEntry is an execution's entry in the queue that it waits in.
@@ -88,98 +89,98 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 // assign gives the next attempt of an execution to a node, with a new fencing token. If the job's
 // executions must not overlap, the execution also takes the job's lock. If another one still has
 // that, which happens only after an edit, the execution is buffered instead.
-func (e *entry) assign(s *jobState, exec string, x *store.Execution, node string) error {
-	exclusive := overlapOf(s.job.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL
+func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
+	exclusive := overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL
 	if exclusive {
-		if held, err := e.tx.Lock(lockOf(s.id, x)); err != nil {
+		if held, err := e.tx.Lock(lockOf(job.id, x)); err != nil {
 			return err
 		} else if held != nil && held.Execution != exec {
 			// This happens only after an edit from AllowAll. The older one goes first.
-			s.st.Active--
+			job.state.Active--
 			if err := e.releaseSlot(x); err != nil {
 				return err
 			}
-			return e.buffer(s, exec, x)
+			return e.buffer(job, exec, x)
 		}
 	}
 	sess := e.m.sessions[node]
 	sess.load++
-	if err := e.unwatchDeadline(s, exec, x); err != nil {
+	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
 	x.DeadlineAt = 0
 	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextToken()
 	x.Class, x.Rank = "", 0
-	x.Version = s.job.Version
-	if err := e.fixPrevious(s, exec, x); err != nil {
+	x.Version = job.live.Version
+	if err := e.setPreviousSuccess(job, exec, x); err != nil {
 		return err
 	}
 	x.Attempts++
-	if s.job.Definition.Sticky {
-		s.st.LastNode = node
+	if job.live.Definition.Sticky {
+		job.state.LastNode = node
 	}
 	if exclusive {
 		lock := &store.Lock{Execution: exec, Node: node, Incarnation: sess.Incarnation, Token: x.Token}
-		if err := e.tx.PutLock(lockOf(s.id, x), lock); err != nil {
+		if err := e.tx.PutLock(lockOf(job.id, x), lock); err != nil {
 			return err
 		}
 	}
-	if err := e.countStart(s, x); err != nil {
+	if err := e.countStart(job, x); err != nil {
 		return err
 	}
-	payload, err := e.payloadOf(s, exec, x)
+	payload, err := e.payloadOf(job, exec, x)
 	if err != nil {
 		return err
 	}
-	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: s.id, Exec: exec, Execution: x, Record: s.job, Payload: payload})
-	e.report(command.ExecutionAssigned, s.id, exec, x)
-	if err := e.putActive(s, exec, x); err != nil {
+	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.live, Payload: payload})
+	e.report(command.ExecutionAssigned, job.id, exec, x)
+	if err := e.putActive(job, exec, x); err != nil {
 		return err
 	}
-	return e.tx.PutExecution(s.id, exec, x)
+	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // payloadOf returns the payload of an execution: its own, or else that of its job.
-func (e *entry) payloadOf(s *jobState, exec string, x *store.Execution) ([]byte, error) {
+func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byte, error) {
 	if !x.HasPayload {
-		return s.job.Definition.Payload, nil
+		return job.live.Definition.Payload, nil
 	}
-	p, err := e.tx.Payload(s.id, exec)
+	p, err := e.tx.Payload(job.id, exec)
 	if err != nil {
 		return nil, err
 	}
 	if p == nil {
-		return nil, fmt.Errorf("execution %s:%s has lost its payload", s.id, exec)
+		return nil, fmt.Errorf("execution %s:%s has lost its payload", job.id, exec)
 	}
 	return p.Data, nil
 }
 
 // releaseAttempt notes that a node does not hold an attempt any more. The node's capacity is free
 // again, and so is the lock of the job.
-func (e *entry) releaseAttempt(s *jobState, exec string, x *store.Execution) error {
+func (e *entry) releaseAttempt(job *jobState, exec string, x *store.Execution) error {
 	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation {
 		sess.load--
 	}
 	x.Wait = store.Wait_WAIT_NONE
-	lock, err := e.tx.Lock(lockOf(s.id, x))
+	lock, err := e.tx.Lock(lockOf(job.id, x))
 	if err != nil {
 		return err
 	}
 	if lock != nil && lock.Execution == exec {
-		return e.tx.DeleteLock(lockOf(s.id, x))
+		return e.tx.DeleteLock(lockOf(job.id, x))
 	}
 	return nil
 }
 
 // dequeue takes an execution out of its queue, and stops watching its start deadline.
-func (e *entry) dequeue(s *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(s, exec, x); err != nil {
+func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
+	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.leaveKey(x); err != nil {
 		return err
 	}
-	w := waitingEntry(s.id, exec, x)
+	w := waitingEntry(job.id, exec, x)
 	e.countDequeued(x.Wait, w.Class)
 	if w.Class != x.Class {
 		x.Class = "" // it is long, and the record is kept until retention removes it
@@ -188,11 +189,11 @@ func (e *entry) dequeue(s *jobState, exec string, x *store.Execution) error {
 }
 
 // requeue moves a queued execution to the queue that its edited job calls for.
-func (e *entry) requeue(s *jobState, exec string, x *store.Execution) error {
-	if err := e.stopWaiting(s, exec, x); err != nil {
+func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
+	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
-	return e.assignOrQueue(s, exec, x)
+	return e.assignOrQueue(job, exec, x)
 }
 
 // countDequeued updates the counts in memory after an execution has left a queue.
@@ -221,7 +222,7 @@ func (e *entry) countDequeued(wait store.Wait, queue string) {
 // and capacity that have become free to queued ones, until no step frees anything for the others.
 func (e *entry) startQueued() error {
 	for {
-		if err := e.startTurns(); err != nil {
+		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
 		if err := e.fillSlots(); err != nil {
@@ -230,7 +231,7 @@ func (e *entry) startQueued() error {
 		if err := e.fillCapacity(); err != nil {
 			return err
 		}
-		if len(e.m.recheck) == 0 && len(e.m.nextTurns) == 0 || e.eff.More {
+		if len(e.m.recheck) == 0 && len(e.m.recheckJobs) == 0 || e.eff.More {
 			return nil
 		}
 	}
@@ -291,7 +292,7 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
 func (e *entry) assignQueued(w store.WaitingEntry) error {
-	s, err := e.loadJob(w.Job)
+	job, err := e.loadJob(w.Job)
 	if err != nil {
 		return err
 	}
@@ -304,20 +305,20 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	}
 	class := x.Class
 	switch {
-	case s.job == nil || s.job.Generation != x.Generation:
-		err = e.endExecution(s, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	case x.DeadlineAt > 0 && e.now > x.DeadlineAt:
-		err = e.endExecution(s, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	case classOf(s.job.Definition, x) != class:
-		err = e.requeue(s, w.Exec, x)
+	case job.deletedSince(x):
+		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	case e.pastStartDeadline(x):
+		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	case classOf(job.live.Definition, x) != class:
+		err = e.requeue(job, w.Exec, x)
 	default:
-		err = e.assignFirst(s, w.Exec, x, parseClass(class))
+		err = e.assignFirst(job, w.Exec, x, parseClass(class))
 	}
 	if err != nil {
 		return err
 	}
 	e.touch(x)
-	return e.saveJob(s)
+	return e.saveJob(job)
 }
 
 // fronts has, for each queue, a position before which there is no execution. Searches start there.

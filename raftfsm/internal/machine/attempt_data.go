@@ -5,16 +5,16 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// An execution can have companions: records with data that would make its own record large. These are
-// the payload of a trigger, a checkpoint, and what attempts have logged. They go when nobody needs them any more, at the latest
-// with the execution's record.
+// An execution can have attachments: separate records for data that would make its own record large.
+// These are the payload of a trigger, a checkpoint, and what attempts have logged. They are removed
+// when nobody needs them any more, at the latest with the execution's record.
 
-// companionsMax is how many companions one Prune removes. Each of them can have 256 KiB.
-const companionsMax = 32
+// attachmentsMax is how many attachments one Prune removes. Each of them can have 256 KiB.
+const attachmentsMax = 32
 
-// countCompanions counts the companions of an execution that has ended.
-func (e *entry) countCompanions(x *store.Execution) (n int) {
-	if command.LevelOf(e.applied) < command.Level4 { // they went with the end
+// countAttachments counts the attachments of an execution that has ended.
+func (e *entry) countAttachments(x *store.Execution) (n int) {
+	if e.belowLevel(command.Level4) { // it was removed when the execution ended
 		return 0
 	}
 	for _, has := range []bool{x.HasPayload, x.HasCheckpoint, x.HasLogs} {
@@ -25,43 +25,44 @@ func (e *entry) countCompanions(x *store.Execution) (n int) {
 	return n
 }
 
-// removeCompanions removes the companions of an execution whose record is about to be removed.
-func (e *entry) removeCompanions(s *jobState, exec string, x *store.Execution) error {
+// removeAttachments removes the attachments of an execution whose record is about to be removed.
+func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution) error {
 	if x.HasLogs {
-		if err := e.tx.DeleteLogs(s.id, exec); err != nil {
+		if err := e.tx.DeleteLogs(job.id, exec); err != nil {
 			return err
 		}
 	}
-	if err := e.removeCheckpoint(s, exec, x); err != nil || !x.HasPayload {
+	if err := e.removeCheckpoint(job, exec, x); err != nil || !x.HasPayload {
 		return err
 	}
-	return e.tx.DeletePayload(s.id, exec)
+	return e.tx.DeletePayload(job.id, exec)
 }
 
-// removeUnneeded removes the companions that an execution does not need after its end. One that can be
-// run again keeps them. The caller writes the execution.
-func (e *entry) removeUnneeded(s *jobState, exec string, x *store.Execution) error {
-	again := canRunAgain(x.Status) && s.job != nil && s.job.Generation == x.Generation
-	if !again {
-		if err := e.removeCheckpoint(s, exec, x); err != nil {
+// removeUnneededAttachments removes the checkpoint and the payload of an execution that has ended,
+// unless a redrive can use them. Below feature level 4 the payload is always removed. The caller
+// writes the execution.
+func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
+	redrivable := canRunAgain(x.Status) && !job.deletedSince(x)
+	if !redrivable {
+		if err := e.removeCheckpoint(job, exec, x); err != nil {
 			return err
 		}
 	}
 	if !x.HasPayload {
 		return nil
 	}
-	if command.LevelOf(e.applied) >= command.Level4 {
-		if again {
+	if e.usesLevel(command.Level4) {
+		if redrivable {
 			return nil
 		}
 		x.HasPayload = false
-		p, err := e.tx.Payload(s.id, exec)
+		p, err := e.tx.Payload(job.id, exec)
 		if err != nil {
 			return err
 		}
 		e.removedBytes += len(p.GetData())
 	}
-	return e.tx.DeletePayload(s.id, exec)
+	return e.tx.DeletePayload(job.id, exec)
 }
 
 // canRunAgain reports whether an execution that has ended with a status can be run again.
@@ -89,7 +90,7 @@ func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !isNewest(x, c.Token) {
+	if !isCurrentAttempt(x, c.Token) {
 		return fenced(c.Token), nil
 	}
 	if x.HasCheckpoint {
@@ -113,30 +114,30 @@ func (e *entry) saveCheckpoint(c *command.Checkpoint) (*command.Result, error) {
 
 // removeCheckpoint removes the checkpoint of an execution, if it has one. The caller writes or removes
 // the execution.
-func (e *entry) removeCheckpoint(s *jobState, exec string, x *store.Execution) error {
+func (e *entry) removeCheckpoint(job *jobState, exec string, x *store.Execution) error {
 	if !x.HasCheckpoint {
 		return nil
 	}
 	x.HasCheckpoint = false
-	c, err := e.tx.Checkpoint(s.id, exec)
+	c, err := e.tx.Checkpoint(job.id, exec)
 	if err != nil {
 		return err
 	}
 	e.removedBytes += len(c.GetData())
-	return e.tx.DeleteCheckpoint(s.id, exec)
+	return e.tx.DeleteCheckpoint(job.id, exec)
 }
 
-// logsKept is of how many attempts an execution keeps what they have logged.
+// logsKept is how many attempts of an execution keep their logs.
 const logsKept = 4
 
 // addLog keeps what the newest attempt of an execution has logged. The caller writes the execution.
-func (e *entry) addLog(s *jobState, exec string, x *store.Execution, text []byte) error {
+func (e *entry) addLog(job *jobState, exec string, x *store.Execution, text []byte) error {
 	if len(text) == 0 {
 		return nil
 	}
 	logs := &store.Logs{}
 	if x.HasLogs {
-		old, err := e.tx.Logs(s.id, exec)
+		old, err := e.tx.Logs(job.id, exec)
 		if err != nil {
 			return err
 		}
@@ -145,7 +146,7 @@ func (e *entry) addLog(s *jobState, exec string, x *store.Execution, text []byte
 	logs.Attempts = append(logs.Attempts, &store.AttemptLog{Number: x.Attempts, Text: text})
 	logs.Attempts = logs.Attempts[max(0, len(logs.Attempts)-logsKept):]
 	x.HasLogs = true
-	return e.tx.PutLogs(s.id, exec, logs)
+	return e.tx.PutLogs(job.id, exec, logs)
 }
 
 // reportProgress records how far an attempt has come. It refuses a report of any but the newest attempt.
@@ -154,7 +155,7 @@ func (e *entry) reportProgress(c *command.ReportProgress) (*command.Result, erro
 	if err != nil {
 		return nil, err
 	}
-	if !isNewest(x, c.Token) {
+	if !isCurrentAttempt(x, c.Token) {
 		return fenced(c.Token), nil
 	}
 	x.Progress = c.Progress

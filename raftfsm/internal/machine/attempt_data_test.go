@@ -41,7 +41,7 @@ func (a *auditor) companions(job, exec string, x *store.Execution) error {
 
 // TestPruneManyPayloads: what one entry removes is bounded by what it has to read, too.
 func TestPruneManyPayloads(t *testing.T) {
-	const failed = 3 * companionsMax
+	const failed = 3 * attachmentsMax
 	s := newScenario(t, 1)
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{Job: "j", Definition: &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL}}}})
@@ -54,7 +54,7 @@ func TestPruneManyPayloads(t *testing.T) {
 	for left := uint64(failed); left > 0; {
 		res := s.entry(&command.Command{Now: s.now, Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Before: s.now}}})[0]
 		_, st := s.state("j")
-		if removed := left - st.Rows; removed != companionsMax || st.Rows > 0 && res.Count < command.SweepMax {
+		if removed := left - st.Rows; removed != attachmentsMax || st.Rows > 0 && res.Count < command.SweepMax {
 			t.Fatalf("an entry removed %d records and left %d, and answered with %v", removed, st.Rows, res)
 		}
 		left = st.Rows

@@ -165,7 +165,7 @@ func (a *auditor) job(id string) error {
 			return fmt.Errorf("has the end of a pause, and is not paused")
 		}
 	}
-	if next := (&jobState{st: st}).nextDue(); st.SkipDue != 0 && (next == 0 || next > st.SkipDue) {
+	if next := (&jobState{state: st}).nextDue(); st.SkipDue != 0 && (next == 0 || next > st.SkipDue) {
 		return fmt.Errorf("skips %d, and is due at %d", st.SkipDue, next)
 	}
 	c := &counts{on: map[string]bool{}, backfilled: map[uint64]uint64{}, queuedOn: map[string]bool{}, st: st}
@@ -320,7 +320,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		return nil
 	}
 	if x.Wait == store.Wait_WAIT_TURN {
-		w := turnEntry(id, exec, x)
+		w := jobQueueEntry(id, exec, x)
 		a.turns[w.Class]++
 		a.want[fmt.Sprintf("waiting %s %d %s %s", w.Class, w.Rank, id, exec)]++
 		a.deadline(id, exec, x)
@@ -329,7 +329,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		return nil
 	}
 	previous := ""
-	if refersBack(x) {
+	if mayHavePreviousSuccess(x) {
 		previous = x.Previous
 		a.references[ledgerKey{id, previous}]++
 	}
@@ -463,13 +463,13 @@ func (a *auditor) memory(f *applier) error {
 	if f.queued != a.wait {
 		return fmt.Errorf("%d wait for room, memory says %d", a.wait, f.queued)
 	}
-	if !maps.Equal(f.waitingForTurn, a.turns) {
-		return fmt.Errorf("%v wait for their turn, memory says %v", a.turns, f.waitingForTurn)
+	if !maps.Equal(f.waitingInJobQueue, a.turns) {
+		return fmt.Errorf("%v wait for their turn, memory says %v", a.turns, f.waitingInJobQueue)
 	}
 	if !maps.Equal(f.references, a.references) {
 		return fmt.Errorf("%v are referred to, memory says %v", a.references, f.references)
 	}
-	if err := errors.Join(a.lines(f), a.laterFronts(f)); err != nil {
+	if err := errors.Join(a.lines(f), a.triggerFronts(f)); err != nil {
 		return err
 	}
 	for node, sess := range f.sessions {

@@ -28,12 +28,13 @@ const (
 	gateNoRate
 )
 
-// takeSlotOrQueue has an execution pass its job's concurrency key, or queues it there. in reports
-// whether the execution can get a node now. Without a key it always can.
-func (e *entry) takeSlotOrQueue(s *jobState, exec string, x *store.Execution) (in bool, err error) {
-	def := s.job.Definition
+// takeSlotOrQueue takes a slot of the job's concurrency key for an execution, and checks the key's
+// rate. If either is not available, it queues the execution at the key. passed reports whether the
+// execution can get a node now. Without a key it always can.
+func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) (passed bool, err error) {
+	def := job.live.Definition
 	key := def.ConcurrencyKey
-	if x.Slot != key {
+	if x.Slot != key { // it may hold a slot of the key that the job had before an edit
 		if err := e.releaseSlot(x); err != nil {
 			return false, err
 		}
@@ -41,18 +42,18 @@ func (e *entry) takeSlotOrQueue(s *jobState, exec string, x *store.Execution) (i
 	if key == "" || x.Slot == key && !hasRate(def) {
 		return true, nil
 	}
-	if !e.m.isAwaited(key) {
-		if g, err := e.passKey(s, x); g == gateOpen || err != nil {
+	if !e.m.hasWaiters(key) { // it must not overtake others
+		if g, err := e.tryTakeSlot(job, x); g == gateOpen || err != nil {
 			return err == nil, err
 		}
 	}
-	return false, e.waitForKey(s, exec, x)
+	return false, e.waitForKey(job, exec, x)
 }
 
 // waitForKey queues an execution at its job's concurrency key. One that has a slot already waits
 // only for the key's rate, in a queue of its own.
-func (e *entry) waitForKey(s *jobState, exec string, x *store.Execution) error {
-	key := s.job.Definition.ConcurrencyKey
+func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error {
+	key := job.live.Definition.ConcurrencyKey
 	queue, counts := keyQueue(key), e.m.waitingForKey
 	if x.Slot == key {
 		queue, counts = rateQueue(key), e.m.waitingForRate
@@ -61,21 +62,22 @@ func (e *entry) waitForKey(s *jobState, exec string, x *store.Execution) error {
 	if err := e.recheckKey(key); err != nil { // it may be the first in the queue, and have a higher limit
 		return err
 	}
-	return e.enqueue(s, exec, x, queue, store.Wait_WAIT_KEY)
+	return e.enqueue(job, exec, x, queue, store.Wait_WAIT_KEY)
 }
 
-// isAwaited reports whether executions wait at a concurrency key.
-func (d *derived) isAwaited(key string) bool { return d.waitingForKey[key]+d.waitingForRate[key] > 0 }
+// hasWaiters reports whether executions wait at a concurrency key.
+func (d *derived) hasWaiters(key string) bool { return d.waitingForKey[key]+d.waitingForRate[key] > 0 }
 
-// passKey has an execution pass its job's concurrency key, if it can (see gate). It takes a slot
-// for an execution that has none.
-func (e *entry) passKey(s *jobState, x *store.Execution) (gate, error) {
-	def := s.job.Definition
-	p, err := e.placesOf(def.ConcurrencyKey)
+// tryTakeSlot checks whether the job's concurrency key lets an execution start: it needs a slot, and
+// the key's rate must allow another attempt. If so, tryTakeSlot takes the slot, unless the execution
+// has one. Otherwise it returns what is missing.
+func (e *entry) tryTakeSlot(job *jobState, x *store.Execution) (gate, error) {
+	def := job.live.Definition
+	p, err := e.loadKeyRecord(def.ConcurrencyKey)
 	if err != nil {
 		return gateNoSlot, err
 	}
-	limited := def.ConcurrencyLimit > 0 || !hasRate(def)
+	limited := def.ConcurrencyLimit > 0 || !hasRate(def) // with a rate, 0 means any number of slots
 	if x.Slot == "" && limited && p.Taken >= uint64(def.ConcurrencyLimit) {
 		return gateNoSlot, nil
 	}
@@ -106,31 +108,32 @@ func (e *entry) releaseSlot(x *store.Execution) error {
 		return fmt.Errorf("concurrency key %q has a holder and no slot taken", key)
 	}
 	p.Taken--
-	e.recheckPlaces(key, p)
-	return e.savePlaces(key, p)
+	e.markForRecheck(key, p)
+	return e.saveKeyRecord(key, p)
 }
 
-// recheckPlaces lets startQueued, the last step of the entry, check a key's queues, unless they are
-// empty. The caller saves the record.
-func (e *entry) recheckPlaces(key string, p *store.Places) {
+// markForRecheck notes that executions which wait at a concurrency key may be able to start now.
+// startQueued looks at them at the end of the log entry. The caller saves the key's record p.
+func (e *entry) markForRecheck(key string, p *store.Places) {
 	p.Blocked = false
-	if e.m.isAwaited(key) {
+	if e.m.hasWaiters(key) {
 		e.m.recheck[key] = true
 	}
 }
 
-// recheckKey does the same as recheckPlaces, for a caller that has not read the key's record.
+// recheckKey does the same as markForRecheck, for a caller that has not read the key's record.
 func (e *entry) recheckKey(key string) error {
-	if !e.m.isAwaited(key) {
+	if !e.m.hasWaiters(key) {
 		return nil
 	}
-	p, err := e.placesOf(key)
+	p, err := e.loadKeyRecord(key)
 	if err != nil {
 		return err
 	}
-	was := p.Blocked
-	if e.recheckPlaces(key, p); !was {
-		return nil
+	wasBlocked := p.Blocked
+	e.markForRecheck(key, p)
+	if !wasBlocked {
+		return nil // the record is unchanged
 	}
 	return e.tx.PutPlaces(key, p)
 }
@@ -150,7 +153,7 @@ func (e *entry) fillSlots() error {
 				return nil
 			}
 			var err error
-			if moved, err = e.admitFirst(key); err != nil {
+			if moved, err = e.startFirstAtKey(key); err != nil {
 				return err
 			}
 		}
@@ -159,8 +162,10 @@ func (e *entry) fillSlots() error {
 	return nil
 }
 
-// admitFirst takes the first execution off a key's queues, if it can pass the key.
-func (e *entry) admitFirst(key string) (moved bool, err error) {
+// startFirstAtKey lets one execution start that waits at a concurrency key, if slots and rate allow it.
+// A key has two queues, for slots and for the rate, and it tries the first of each. moved reports
+// whether an execution has left its queue.
+func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 	p, err := e.tx.Places(key)
 	if err != nil || p.GetBlocked() {
 		return false, err
@@ -172,7 +177,7 @@ func (e *entry) admitFirst(key string) (moved bool, err error) {
 	for _, head := range heads {
 		var g gate
 		postponed, err := e.tryOrPostpone(head, func() (err error) {
-			g, err = e.admitQueued(key, head)
+			g, err = e.startQueuedAtKey(key, head)
 			return err
 		})
 		if err != nil || postponed || g == gateOpen {
@@ -198,10 +203,10 @@ func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
 	return append(heads, other...), err
 }
 
-// admitQueued has the first execution of a queue pass its concurrency key, if it can. The execution
-// then gets a node, or waits for one.
-func (e *entry) admitQueued(key string, head store.WaitingEntry) (gate, error) {
-	s, err := e.loadJob(head.Job)
+// startQueuedAtKey reads the first execution in a queue of a concurrency key, and starts it if slots and
+// rate allow that. Otherwise it returns what is missing.
+func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (gate, error) {
+	job, err := e.loadJob(head.Job)
 	if err != nil {
 		return gateNoSlot, err
 	}
@@ -212,32 +217,34 @@ func (e *entry) admitQueued(key string, head store.WaitingEntry) (gate, error) {
 	if x == nil || x.Wait != store.Wait_WAIT_KEY {
 		return gateNoSlot, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
-	if g, err := e.giveSlot(s, head.Exec, x); err != nil || g != gateOpen {
+	if g, err := e.giveSlot(job, head.Exec, x); err != nil || g != gateOpen {
 		return g, err
 	}
 	e.touch(x)
-	return gateOpen, e.saveJob(s)
+	return gateOpen, e.saveJob(job)
 }
 
-// giveSlot has the first execution of a queue pass its key, and then gives it a node. If it cannot
-// pass, giveSlot does nothing, even if the start deadline has passed. A Ready command ends such an
-// execution, because no key is rechecked only because time passes.
-func (e *entry) giveSlot(s *jobState, exec string, x *store.Execution) (gate, error) {
-	if s.job == nil || s.job.Generation != x.Generation {
-		return gateOpen, e.endExecution(s, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+// giveSlot gives a slot and then a node to the first execution that waits at a concurrency key.
+// gateOpen means that the execution has left the queue, perhaps because it has ended.
+//
+// If slot or rate is missing, it stays queued, even after its start deadline. A Ready command ends
+// it then: the state must not depend on when a node looks at the queue.
+func (e *entry) giveSlot(job *jobState, exec string, x *store.Execution) (gate, error) {
+	if job.deletedSince(x) {
+		return gateOpen, e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	}
-	g, err := e.passKey(s, x)
+	g, err := e.tryTakeSlot(job, x)
 	if g == gateNoRate && err == nil {
-		err = e.blockUntilAllowed(s.job.Definition, x)
+		err = e.blockUntilAllowed(job.live.Definition, x)
 	}
 	if err != nil || g != gateOpen {
 		return g, err
 	}
-	if x.DeadlineAt > 0 && e.now > x.DeadlineAt {
-		return gateOpen, e.endExecution(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	if e.pastStartDeadline(x) {
+		return gateOpen, e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
-	if err := e.dequeue(s, exec, x); err != nil {
+	if err := e.dequeue(job, exec, x); err != nil {
 		return gateOpen, err
 	}
-	return gateOpen, e.findNodeOrQueue(s, exec, x)
+	return gateOpen, e.findNodeOrQueue(job, exec, x)
 }

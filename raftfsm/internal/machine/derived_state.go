@@ -12,22 +12,22 @@ import (
 // derived is the part of the state that is kept in memory, because Apply needs it often.
 // All of it can be read from the store.
 type derived struct {
-	sessions       map[string]*session
-	waiting        map[string]int                // executions that wait for capacity, by queue
-	queued         int                           // sum of waiting
-	waitingForKey  map[string]int                // executions that wait for a slot, by concurrency key
-	waitingForRate map[string]int                // executions that have one, and wait for the key's rate
-	waitingForTurn map[string]int                // executions in the queues of their jobs, by queue
-	laterFronts    map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
-	nextTurns      map[string]bool               // jobs whose queues startQueued has to look at
-	fronts         fronts                        // of the queues for capacity and for slots
-	longQueues     map[string]string             // classes of the queues that are named by a hash
-	recheck        map[string]bool               // concurrency keys whose queues startQueued has to look at
-	references     map[ledgerKey]int             // unfinished executions that refer to a previous success
-	answers        answers
-	loading        *store.Loading // nil unless a restore is under way
-	followers      followerIndex
-	firstEnd       uint64 // sequence number of the first end in the store, 0 if there is none
+	sessions          map[string]*session
+	waiting           map[string]int                // executions that wait for capacity, by queue
+	queued            int                           // sum of waiting
+	waitingForKey     map[string]int                // executions that wait for a slot, by concurrency key
+	waitingForRate    map[string]int                // executions that have one, and wait for the key's rate
+	waitingInJobQueue map[string]int                // executions in the queues of their jobs, by queue
+	triggerFronts     map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
+	recheckJobs       map[string]bool               // jobs whose queues startQueued has to look at
+	fronts            fronts                        // of the queues for capacity and for slots
+	longQueues        map[string]string             // classes of the queues that are named by a hash
+	recheck           map[string]bool               // concurrency keys whose queues startQueued has to look at
+	references        map[ledgerKey]int             // unfinished executions that refer to a previous success
+	answers           answers
+	loading           *store.Loading // nil unless a restore is under way
+	followers         followerIndex
+	firstPendingEnd   uint64 // sequence number of the first end in the store, 0 if there is none
 }
 
 // records reads a store, or a store as a transaction sees it.
@@ -66,18 +66,18 @@ func (m *Machine) Reload() error {
 // commands.
 func derive(r records) (d derived, err error) {
 	d = derived{
-		sessions:       map[string]*session{},
-		waiting:        map[string]int{},
-		waitingForKey:  map[string]int{},
-		waitingForRate: map[string]int{},
-		waitingForTurn: map[string]int{},
-		laterFronts:    map[string]store.TriggerEntry{},
-		nextTurns:      map[string]bool{},
-		fronts:         fronts{},
-		longQueues:     map[string]string{},
-		recheck:        map[string]bool{},
-		references:     map[ledgerKey]int{},
-		answers:        newAnswers(),
+		sessions:          map[string]*session{},
+		waiting:           map[string]int{},
+		waitingForKey:     map[string]int{},
+		waitingForRate:    map[string]int{},
+		waitingInJobQueue: map[string]int{},
+		triggerFronts:     map[string]store.TriggerEntry{},
+		recheckJobs:       map[string]bool{},
+		fronts:            fronts{},
+		longQueues:        map[string]string{},
+		recheck:           map[string]bool{},
+		references:        map[ledgerKey]int{},
+		answers:           newAnswers(),
 	}
 	if d.loading, err = r.Loading(); err != nil {
 		return d, err
@@ -111,9 +111,9 @@ func derive(r records) (d derived, err error) {
 func (d *derived) readQueues(r records) error {
 	err := r.Waiting("", func(w store.WaitingEntry) (bool, error) {
 		d.fronts.join(w)
-		if strings.HasPrefix(w.Class, turnQueuePrefix) {
-			d.waitingForTurn[w.Class]++
-			d.nextTurns[w.Job] = true
+		if strings.HasPrefix(w.Class, jobQueuePrefix) {
+			d.waitingInJobQueue[w.Class]++
+			d.recheckJobs[w.Job] = true
 			return true, nil
 		}
 		if key, ok := strings.CutPrefix(w.Class, rateQueuePrefix); ok {
@@ -204,19 +204,19 @@ type Backlog struct {
 // Backlog lists the queued executions, given the sessions of the nodes: first by concurrency
 // key, then by what a node needs to run them. After an error, only Since is missing.
 func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, err error) {
-	now := m.queues()
+	counts := m.queues()
 	var queues []string
-	for _, key := range now.awaitedKeys() {
-		out = append(out, Backlog{Key: key, Count: now.waitingForKey[key] + now.waitingForRate[key]})
-		if now.waitingForKey[key] > 0 {
+	for _, key := range counts.awaitedKeys() {
+		out = append(out, Backlog{Key: key, Count: counts.waitingForKey[key] + counts.waitingForRate[key]})
+		if counts.waitingForKey[key] > 0 {
 			queues = append(queues, keyQueue(key))
 		} else {
 			queues = append(queues, rateQueue(key))
 		}
 	}
-	for _, name := range slices.Sorted(maps.Keys(now.waiting)) {
-		c := now.classOfQueue(name)
-		b := Backlog{Node: c.node, Count: now.waiting[name], Nobody: true}
+	for _, name := range slices.Sorted(maps.Keys(counts.waiting)) {
+		c := counts.classOfQueue(name)
+		b := Backlog{Node: c.node, Count: counts.waiting[name], Nobody: true}
 		if !c.webhook {
 			b.Handler = c.handler
 		}
@@ -231,11 +231,11 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 		out = append(out, b)
 		queues = append(queues, name)
 	}
-	return out, m.st.View(func(r *store.Reader) error { return since(r, queues, out) })
+	return out, m.st.View(func(r *store.Reader) error { return setWaitingSince(r, queues, out) })
 }
 
-// since adds to each Backlog when its first execution could have started.
-func since(r *store.Reader, queues []string, out []Backlog) error {
+// setWaitingSince adds to each Backlog when its first execution could have started.
+func setWaitingSince(r *store.Reader, queues []string, out []Backlog) error {
 	for i, queue := range queues {
 		var head *store.WaitingEntry
 		err := r.Waiting(queue, func(w store.WaitingEntry) (bool, error) {

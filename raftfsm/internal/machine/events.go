@@ -11,7 +11,7 @@ const eventListMax = 128 << 10
 // saveEvents numbers the changes of an entry, and keeps them for readers that come later or were away.
 // One record has all of them, unless there are very many.
 func (e *entry) saveEvents(changes []command.Change, check uint32) error {
-	if command.LevelOf(e.applied) < command.Level4 {
+	if e.belowLevel(command.Level4) {
 		return nil
 	}
 	rec, list, last := &store.Events{Check: check}, e.m.eventList[:0], store.Event{}
@@ -96,7 +96,7 @@ var changedBy = map[command.ChangeKind]store.Changed{
 func (e *entry) reportJob(c command.Change) error {
 	c.At = e.now
 	e.eff.Changes = append(e.eff.Changes, c)
-	if command.LevelOf(e.applied) < command.Level4 {
+	if e.belowLevel(command.Level4) {
 		return nil
 	}
 	actor := c.Actor
@@ -108,11 +108,11 @@ func (e *entry) reportJob(c command.Change) error {
 	})
 }
 
-// pruneChanges removes up to limit records of old changes. It returns how many it has removed, and
-// whether the job may have others. If a clock once ran ahead, the oldest records are not the first, so it looks
-// at more than it removes.
+// pruneChanges removes up to limit old records of who changed a job. others reports whether records
+// may be left. It does not stop at the first recent record, because a clock that ran ahead can put
+// them out of order.
 func (e *entry) pruneChanges(job string, isOld func(*store.JobChange) bool, limit int) (removed int, others bool, err error) {
-	if command.LevelOf(e.applied) < command.Level4 {
+	if e.belowLevel(command.Level4) {
 		return 0, false, nil
 	}
 	var old []store.ChangeID

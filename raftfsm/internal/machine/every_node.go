@@ -25,17 +25,19 @@ func (e *entry) eligibleNodes(def *store.Definition) []string {
 	return out
 }
 
-// createPerNode creates the executions of one occurrence, whose key is base: one, or one for
-// each node. It returns the keys of all that exist now, and how many are new. It calls
-// prepare, if not nil, with the key of each new one first.
-func (e *entry) createPerNode(s *jobState, base string, made func() *store.Execution, prepare func(exec string) error) (keys []string, fresh uint64, err error) {
+// createPerNode creates the execution for one due time or trigger, under the key base. For a job
+// that runs on every node it creates one for each node, and adds the node's name to the key. It
+// calls prepare, if not nil, before it creates one.
+//
+// keys includes executions that existed already. created counts the new ones.
+func (e *entry) createPerNode(job *jobState, base string, newExecution func() *store.Execution, prepare func(exec string) error) (keys []string, created uint64, err error) {
 	targets := []string{""}
-	if s.job.Definition.EveryNode {
-		targets = e.eligibleNodes(s.job.Definition)
+	if job.live.Definition.EveryNode {
+		targets = e.eligibleNodes(job.live.Definition)
 	}
 	for _, target := range targets {
 		exec := store.TargetKey(base, target)
-		old, err := e.tx.Execution(s.id, exec)
+		old, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return nil, 0, err
 		}
@@ -43,7 +45,7 @@ func (e *entry) createPerNode(s *jobState, base string, made func() *store.Execu
 		if old != nil {
 			continue // it was created before
 		}
-		if err := e.tx.NoActive(s.id, exec); err != nil {
+		if err := e.tx.NoActive(job.id, exec); err != nil {
 			return nil, 0, err
 		}
 		if prepare != nil {
@@ -51,41 +53,41 @@ func (e *entry) createPerNode(s *jobState, base string, made func() *store.Execu
 				return nil, 0, err
 			}
 		}
-		x := made()
+		x := newExecution()
 		x.Target = target
-		if err := e.createExecution(s, exec, x); err != nil {
+		if err := e.createExecution(job, exec, x); err != nil {
 			return nil, 0, err
 		}
-		fresh++
+		created++
 	}
-	return keys, fresh, nil
+	return keys, created, nil
 }
 
 // recordNotRun records a due time at which nothing runs, unless it has a record.
-func (e *entry) recordNotRun(s *jobState, base string, x *store.Execution, status store.Status, reason store.Reason) error {
-	found, err := e.hasRecord(s, base, func(string, *store.Execution) bool { return true })
+func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, status store.Status, reason store.Reason) error {
+	found, err := e.hasRecord(job, base, func(string, *store.Execution) bool { return true })
 	if err != nil || found {
 		return err
 	}
-	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, s.job.Version, e.now
-	s.st.Rows++
-	e.report(command.ExecutionCreated, s.id, base, x)
-	return e.writeEnd(s, base, x, status, reason)
+	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
+	job.state.Rows++
+	e.report(command.ExecutionCreated, job.id, base, x)
+	return e.writeEnd(job, base, x, status, reason)
 }
 
-// countRivals counts the active executions to which the overlap policy compares a new one. These
+// countOverlapping counts the active executions to which the overlap policy compares a new one. These
 // are all of the job. If the new one is for one node, they are those that may be on the same node.
-func (e *entry) countRivals(s *jobState, target string) (uint64, error) {
-	if target == "" || s.st.Active == 0 {
-		return s.st.Active, nil
+func (e *entry) countOverlapping(job *jobState, target string) (uint64, error) {
+	if target == "" || job.state.Active == 0 {
+		return job.state.Active, nil
 	}
-	buffered := make(map[string]bool, len(s.st.Buffer))
-	for _, exec := range s.st.Buffer {
+	buffered := make(map[string]bool, len(job.state.Buffer))
+	for _, exec := range job.state.Buffer {
 		buffered[exec] = true
 	}
 	n := uint64(0)
-	err := e.tx.Active(s.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
-		if shares(target, store.KeyTarget(exec)) && !buffered[exec] && !s.unbuffering[exec] {
+	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+		if mayShareNode(target, store.KeyTarget(exec)) && !buffered[exec] && !job.unbuffering[exec] {
 			n++
 		}
 		return true, nil
@@ -94,40 +96,40 @@ func (e *entry) countRivals(s *jobState, target string) (uint64, error) {
 }
 
 // countBuffered counts the buffered executions that may be for the same node.
-func (s *jobState) countBuffered(target string) (n int) {
-	for _, exec := range s.st.Buffer {
-		if shares(target, store.KeyTarget(exec)) {
+func (job *jobState) countBuffered(target string) (n int) {
+	for _, exec := range job.state.Buffer {
+		if mayShareNode(target, store.KeyTarget(exec)) {
 			n++
 		}
 	}
 	return n
 }
 
-// shares reports whether executions for two nodes may be on the same one; "" is any node.
-func shares(target, other string) bool { return target == "" || other == "" || target == other }
+// mayShareNode reports whether executions for two nodes may be on the same one; "" is any node.
+func mayShareNode(target, other string) bool { return target == "" || other == "" || target == other }
 
 // buffersPerNode reports whether a buffered execution is for one node. It does not wait for
 // executions on other nodes.
-func (s *jobState) buffersPerNode() bool {
-	return slices.ContainsFunc(s.st.Buffer, func(exec string) bool { return store.KeyTarget(exec) != "" })
+func (job *jobState) buffersPerNode() bool {
+	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return store.KeyTarget(exec) != "" })
 }
 
 // lockOf names the lock that an execution needs under an exclusive overlap policy.
 func lockOf(job string, x *store.Execution) string { return store.TargetKey(job, x.Target) }
 
-// withTarget narrows a choice of executions to those that may be on the same node as x.
-func withTarget(x *store.Execution, want func(*store.Execution) bool) func(*store.Execution) bool {
-	return func(o *store.Execution) bool { return shares(x.Target, o.Target) && want(o) }
+// onSameNode narrows a choice of executions to those that may be on the same node as x.
+func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*store.Execution) bool {
+	return func(o *store.Execution) bool { return mayShareNode(x.Target, o.Target) && want(o) }
 }
 
 // splitBuffer separates the buffered executions that may be for the same node from the rest.
-func splitBuffer(buffer []string, target string) (its, rest []string) {
+func splitBuffer(buffer []string, target string) (sameNode, rest []string) {
 	for _, exec := range buffer {
-		if shares(target, store.KeyTarget(exec)) {
-			its = append(its, exec)
+		if mayShareNode(target, store.KeyTarget(exec)) {
+			sameNode = append(sameNode, exec)
 		} else {
 			rest = append(rest, exec)
 		}
 	}
-	return its, rest
+	return sameNode, rest
 }

@@ -9,10 +9,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// The index of failures has an entry for each execution that ended without success. A state from an older
-// release or a backup has none, and gets it in steps, in the order of jobs and keys. Until it is complete,
-// the index covers the executions up to the last one that a step has seen. It is exact for these at any
-// time, because ends, redrives and retention change it only there.
+// The index of failures has an entry for each execution that ended without success. A state from an
+// older release or a backup has none, and gets it in steps, in the order of jobs and keys. Until it
+// is complete, the index covers the executions up to the last one that a step has seen. It is exact
+// for these at any time, because ends, redrives and retention change it only there.
 
 // These bound how much of the ledger one step reads, so that other entries need not wait long.
 const (
@@ -31,7 +31,11 @@ func (e *entry) isIndexed(job, exec string, x *store.Execution) (bool, error) {
 		return false, nil
 	}
 	i, err := e.tx.FailureIndex()
-	return i != nil && (i.Complete || cmp.Or(cmp.Compare(job, i.Job), cmp.Compare(exec, i.Execution)) <= 0), err
+	if i == nil {
+		return false, err
+	}
+	reached := cmp.Or(cmp.Compare(job, i.Job), cmp.Compare(exec, i.Execution)) <= 0
+	return i.Complete || reached, err
 }
 
 // indexFailure adds an execution that has ended to the index of failures, if it belongs there.

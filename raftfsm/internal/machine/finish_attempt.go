@@ -15,7 +15,7 @@ const (
 
 // finish records how an attempt ended. It refuses a token that is not the newest.
 func (e *entry) finish(c *command.Finish) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
@@ -26,7 +26,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if res := checkToken(x, c.Token); res != nil {
 		return res, nil
 	}
-	if err := e.releaseAttempt(s, c.Execution, x); err != nil {
+	if err := e.releaseAttempt(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	if x.FirstStart == 0 {
@@ -45,41 +45,42 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		})
 	}
 	x.Error, x.Output, x.Truncated = c.Error, c.Output, c.Truncated
-	if err := e.addLog(s, c.Execution, x, c.Log); err != nil {
+	if err := e.addLog(job, c.Execution, x, c.Log); err != nil {
 		return nil, err
 	}
 	if c.Progress != nil {
 		x.Progress = c.Progress
 	}
-	if err := e.afterAttempt(s, c, x); err != nil {
+	if err := e.afterAttempt(job, c, x); err != nil {
 		return nil, err
 	}
-	if c.PauseJob && s.job != nil {
-		if err := e.pauseSchedule(s, "chronos", fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
+	if c.PauseJob && job.live != nil {
+		if err := e.pauseSchedule(job, "chronos", fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
 			return nil, err
 		}
 	}
-	return &command.Result{Status: x.Status, Changed: true}, e.saveJob(s)
+	return &command.Result{Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
 // checkToken returns the answer to a report that does not come from the current holder of an
 // execution, and nil if it does. A repeated report gets the same answer as the first.
 func checkToken(x *store.Execution, token uint64) *command.Result {
-	if isNewest(x, token) {
+	if isCurrentAttempt(x, token) {
 		return nil
 	}
 	if x != nil {
 		for _, a := range x.History {
 			if a.Token == token && a.Status != store.Status_STATUS_LOST && a.Status != store.Status_STATUS_TERMINATED {
-				return &command.Result{Status: x.Status}
+				return &command.Result{Status: x.Status} // this attempt has reported before
 			}
 		}
 	}
 	return fenced(token)
 }
 
-// isNewest reports whether the attempt with a token is the newest of its execution, and has not ended.
-func isNewest(x *store.Execution, token uint64) bool {
+// isCurrentAttempt reports whether the attempt with a token is the newest of its execution, and has
+// not ended.
+func isCurrentAttempt(x *store.Execution, token uint64) bool {
 	return x != nil && x.Status == store.Status_STATUS_PENDING && x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token
 }
 
@@ -89,27 +90,28 @@ func fenced(token uint64) *command.Result {
 }
 
 // afterAttempt decides what follows after an attempt: the execution ends, or waits for a retry.
-func (e *entry) afterAttempt(s *jobState, c *command.Finish, x *store.Execution) error {
+func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Execution) error {
 	switch c.Status {
 	case store.Status_STATUS_SUCCEEDED:
-		return e.endExecution(s, c.Execution, x, c.Status, store.Reason_REASON_NONE)
+		return e.endExecution(job, c.Execution, x, c.Status, store.Reason_REASON_NONE)
 	case store.Status_STATUS_CANCELED:
-		return e.endExecution(s, c.Execution, x, c.Status, cancelReason(x, c.Stuck))
+		return e.endExecution(job, c.Execution, x, c.Status, cancelReason(x, c.Stuck))
 	}
 	if x.Cancel {
-		return e.endExecution(s, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, c.Stuck))
+		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, c.Stuck))
 	}
 	if !c.Snooze {
 		x.Failures++
 	}
-	if s.job == nil || s.job.Generation != x.Generation || c.Permanent || retriesExhausted(s.job.Definition.Retry, x, c) {
-		return e.endExecution(s, c.Execution, x, c.Status, stuckReason(c.Stuck))
+	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.live.Definition.Retry, x, c) {
+		return e.endExecution(job, c.Execution, x, c.Status, stuckReason(c.Stuck))
 	}
 	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
-	e.report(command.ExecutionRetrying, s.id, c.Execution, x)
-	return e.waitUntil(s, c.Execution, x, c.RetryAt)
+	e.report(command.ExecutionRetrying, job.id, c.Execution, x)
+	return e.waitUntil(job, c.Execution, x, c.RetryAt)
 }
 
+// cancelReason returns the reason to record for a canceled execution.
 func cancelReason(x *store.Execution, stuck bool) store.Reason {
 	if stuck {
 		return store.Reason_REASON_STUCK
@@ -127,6 +129,8 @@ func stuckReason(stuck bool) store.Reason {
 	return store.Reason_REASON_NONE
 }
 
+// retriesExhausted reports whether a failed attempt was the last, by number or by elapsed time. An
+// attempt that only postpones the execution (Snooze) does not count.
 func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) bool {
 	if !c.Snooze && x.Failures >= max(r.GetMaxAttempts(), 1) {
 		return true
@@ -136,17 +140,17 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 
 // waitUntil has an execution wait for the time of its next attempt. It still counts as active
 // for the overlap policy.
-func (e *entry) waitUntil(s *jobState, exec string, x *store.Execution, at int64) error {
+func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
 	x.Wait, x.ReadyAt, x.Node, x.Incarnation = store.Wait_WAIT_INSTANT, at, "", 0
 	x.RecallAt = 0
 	e.reportDue(at)
-	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: s.id, Exec: exec}); err != nil {
+	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
 		return err
 	}
-	if err := e.putActive(s, exec, x); err != nil {
+	if err := e.putActive(job, exec, x); err != nil {
 		return err
 	}
-	return e.tx.PutExecution(s.id, exec, x)
+	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // addAttempt adds an attempt to an execution's history, within its bounds.
@@ -176,7 +180,7 @@ func clip(s string, n int) string {
 
 // ready starts the next attempt of an execution, or ends one whose start deadline has passed.
 func (e *entry) ready(c *command.Ready) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
@@ -188,7 +192,7 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	if c.Deadline {
-		return e.missDeadline(s, c, x)
+		return e.missDeadline(job, c, x)
 	}
 	if x.Wait != store.Wait_WAIT_INSTANT || x.ReadyAt != c.ReadyAt {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
@@ -196,25 +200,27 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	if err := e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: c.Job, Exec: c.Execution}); err != nil {
 		return nil, err
 	}
-	if s.job == nil || s.job.Generation != x.Generation {
-		err = e.endExecution(s, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	if job.deletedSince(x) {
+		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	} else {
-		err = e.assignOrQueue(s, c.Execution, x)
+		err = e.assignOrQueue(job, c.Execution, x)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &command.Result{Changed: true}, e.saveJob(s)
+	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
 // missDeadline ends an execution that has waited until its start deadline.
-func (e *entry) missDeadline(s *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
+func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
 	waits := x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
-	if !waits || x.DeadlineAt != c.ReadyAt || e.now < x.DeadlineAt && command.LevelOf(e.applied) < command.Level3 {
+	// From level 3 on, the planner may shorten a deadline that a wrong clock has set.
+	early := e.now < x.DeadlineAt && e.belowLevel(command.Level3)
+	if !waits || x.DeadlineAt != c.ReadyAt || early {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if err := e.endExecution(s, c.Execution, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE); err != nil {
+	if err := e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE); err != nil {
 		return nil, err
 	}
-	return &command.Result{Changed: true}, e.saveJob(s)
+	return &command.Result{Changed: true}, e.saveJob(job)
 }

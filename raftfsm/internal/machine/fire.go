@@ -11,65 +11,84 @@ import (
 // sets the next due time in the same step. It refuses a command that was made from an older state
 // of the job, and one that comes too early (tooEarly).
 func (e *entry) fire(c *command.Fire) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
-	if s.job == nil || s.job.Generation != c.Generation || s.job.Version != c.Version ||
-		s.st.Paused || s.st.NextDue != c.ExpectDue || c.ExpectDue == 0 && !e.setsFirstDue(s, c) || s.st.Withdrawn != c.BaseWithdrawn {
+	if e.isStaleFire(job, c) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	busy, err := e.tooEarly(s, c)
-	if err != nil || busy {
+	early, err := e.tooEarly(job, c)
+	if err != nil || early {
 		return &command.Result{Code: command.Code_CODE_BUSY}, err
 	}
-	s.keep = true
-	if err := e.clearNextDue(s); err != nil {
+	job.deferRemoval = true
+	if err := e.clearNextDue(job); err != nil {
 		return nil, err
 	}
+	if err := e.recordSpans(job, c); err != nil {
+		return nil, err
+	}
+	hadAllRuns, err := e.fireRuns(job, c.Runs)
+	if err != nil {
+		return nil, err
+	}
+	if err := e.advanceSchedule(job, c, hadAllRuns); err != nil {
+		return nil, err
+	}
+	job.deferRemoval = false
+	if err := e.removeIfDone(job); err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.saveJob(job)
+}
+
+// isStaleFire reports whether the job has changed since the planner read it to make a Fire.
+func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
+	if job.live == nil || job.live.Generation != c.Generation || job.live.Version != c.Version {
+		return true
+	}
+	if job.state.Paused || job.state.NextDue != c.ExpectDue || job.state.Withdrawn != c.BaseWithdrawn {
+		return true
+	}
+	return c.ExpectDue == 0 && !e.setsFirstDue(job, c)
+}
+
+// recordSpans records the ranges of due times that a Fire does not run. A span without a status
+// corrects an existing record instead.
+func (e *entry) recordSpans(job *jobState, c *command.Fire) error {
 	if len(c.Spans) > 0 {
-		if err := e.dropLateRecalls(s); err != nil {
-			return nil, err
+		if err := e.dropLateRecalls(job); err != nil {
+			return err
 		}
 	}
 	for _, span := range c.Spans {
-		if span.Status == store.Status_STATUS_UNSPECIFIED && command.LevelOf(e.applied) >= command.Level3 {
-			if err := e.correctMissed(s, span); err != nil {
-				return nil, err
+		if span.Status == store.Status_STATUS_UNSPECIFIED && e.usesLevel(command.Level3) {
+			if err := e.correctMissed(job, span); err != nil {
+				return err
 			}
 			continue
 		}
-		if interrupted(s.st.LastDue, span, c.Runs) {
-			s.st.LastRange = ""
+		if hasRunBeforeSpan(job.state.LastDue, span, c.Runs) {
+			job.state.LastRange = "" // the span must not extend the previous range
 		}
-		if err := e.recordRange(s, span); err != nil {
-			return nil, err
+		if err := e.recordRange(job, span); err != nil {
+			return err
 		}
 	}
-	used, err := e.fireRuns(s, c.Runs)
-	if err != nil {
-		return nil, err
-	}
-	if err := e.advanceSchedule(s, c, used); err != nil {
-		return nil, err
-	}
-	s.keep = false
-	if err := e.removeIfDone(s); err != nil {
-		return nil, err
-	}
-	return &command.Result{Changed: true}, e.saveJob(s)
+	return nil
 }
 
 // setsFirstDue reports whether a fire runs nothing, and gives a due time to a job that has none. That
 // is how the planner corrects a schedule after the clock was set back.
-func (e *entry) setsFirstDue(s *jobState, c *command.Fire) bool {
-	return command.LevelOf(e.applied) >= command.Level4 && c.NextDue != 0 && len(c.Runs) == 0 &&
-		(s.job.Definition.FixedDelay == 0 || s.st.Active == 0) // a delay counts from the end to come
+func (e *entry) setsFirstDue(job *jobState, c *command.Fire) bool {
+	return e.usesLevel(command.Level4) && c.NextDue != 0 && len(c.Runs) == 0 &&
+		(job.live.Definition.FixedDelay == 0 || job.state.Active == 0) // a delay counts from the end to come
 }
 
-// interrupted reports whether a fire runs a due time between the ledger's last one and a
+// hasRunBeforeSpan reports whether a fire runs a due time between the ledger's last one and a
 // span. The span then begins a record of its own.
-func interrupted(last int64, span *command.Span, runs []*command.Run) bool {
+func hasRunBeforeSpan(last int64, span *command.Span, runs []*command.Run) bool {
 	for _, run := range runs {
 		if run.Due > last && run.Due < span.From {
 			return true
@@ -78,46 +97,48 @@ func interrupted(last int64, span *command.Span, runs []*command.Run) bool {
 	return false
 }
 
-// advanceSchedule sets the next due time after a fire. With a fixed delay, it is known only
-// when the execution has ended.
-func (e *entry) advanceSchedule(s *jobState, c *command.Fire, used bool) error {
-	if s.job.Definition.FixedDelay > 0 {
+// advanceSchedule sets the next due time after a Fire, and notes how far a catch-up of missed due
+// times has come. A job with a fixed delay gets its next due time when the execution ends, unless
+// the Fire runs nothing and only moves the schedule.
+func (e *entry) advanceSchedule(job *jobState, c *command.Fire, hadAllRuns bool) error {
+	if job.live.Definition.FixedDelay > 0 {
 		switch {
-		case used:
-			s.st.Exhausted = true
-			return e.clearNextDue(s)
-		case len(c.Runs) == 0 && command.LevelOf(e.applied) >= command.Level4:
-			s.st.Exhausted = false
-			return e.setNextDue(s, c.NextDue)
+		case hadAllRuns:
+			job.state.Exhausted = true
+			return e.clearNextDue(job)
+		case len(c.Runs) == 0 && e.usesLevel(command.Level4):
+			job.state.Exhausted = false
+			return e.setNextDue(job, c.NextDue)
 		}
 		return nil
 	}
 	next := c.NextDue
-	if used {
+	if hadAllRuns {
 		next = 0
 	}
-	s.st.CatchingUp = c.CatchingUp && next != 0
-	if s.st.CatchingUp {
-		s.st.CaughtUp += uint64(len(c.Runs))
+	job.state.CatchingUp = c.CatchingUp && next != 0
+	if job.state.CatchingUp {
+		job.state.CaughtUp += uint64(len(c.Runs))
 	} else {
-		s.st.CaughtUp = 0
+		job.state.CaughtUp = 0
 	}
-	s.st.Exhausted = next == 0
-	return e.setNextDue(s, next)
+	job.state.Exhausted = next == 0
+	return e.setNextDue(job, next)
 }
 
-// tooEarly reports whether a fire must come again later. Before the due time, the job's
-// running execution may still end, and an attempt under recall may still be requeued.
-func (e *entry) tooEarly(s *jobState, c *command.Fire) (bool, error) {
-	overlap := s.job.Definition.Overlap
+// tooEarly reports whether the planner has to send a Fire again later, because its outcome is still
+// open. That happens in two cases. The job is busy, but the due time has not come yet. Or an
+// earlier execution of the same due time is being recalled from its node.
+func (e *entry) tooEarly(job *jobState, c *command.Fire) (bool, error) {
+	overlap := job.live.Definition.Overlap
 	for _, run := range c.Runs {
-		if run.Due > e.now && s.st.Active > 0 && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
-			return true, nil
+		if run.Due > e.now && job.state.Active > 0 && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
+			return true, nil // by the due time, the job may be free
 		}
-		if s.st.Active == 0 {
+		if job.state.Active == 0 {
 			continue
 		}
-		recalled, err := e.underRecall(s, run.Due)
+		recalled, err := e.isBeingRecalled(job, run.Due)
 		if err != nil || recalled {
 			return recalled, err
 		}
@@ -125,110 +146,119 @@ func (e *entry) tooEarly(s *jobState, c *command.Fire) (bool, error) {
 	return false, nil
 }
 
-// remade is how long after an edit a due time may be that was fired before the edit. A fire is at
+// editWindow is how long after an edit a due time may be that was fired before the edit. A fire is at
 // most a second ahead, but clocks may differ.
-const remade = int64(60_000_000_000)
+const editWindow = minute
 
 // justEdited reports whether a due time may have been fired under an earlier version.
-func justEdited(s *jobState, due int64) bool {
-	return s.job.Version > 1 && due-s.job.UpdatedAt <= remade
+func justEdited(job *jobState, due int64) bool {
+	return job.live.Version > 1 && due-job.live.UpdatedAt <= editWindow
 }
 
-// firedBefore reports whether a due time was fired before an edit that turns Placement.EveryNode
-// on or off. The executions from before the edit then stand for it.
-func (e *entry) firedBefore(s *jobState, base string, due int64) (found bool, err error) {
-	if !justEdited(s, due) {
+// firedUnderOtherPlacement reports whether a due time was fired before an edit that turns
+// Placement.EveryNode on or off. The executions from before the edit then stand for it.
+func (e *entry) firedUnderOtherPlacement(job *jobState, base string, due int64) (found bool, err error) {
+	if !justEdited(job, due) {
 		return false, nil
 	}
-	every := s.job.Definition.EveryNode
-	return e.hasRecord(s, base, func(exec string, _ *store.Execution) bool { return (exec == base) == every })
+	return e.hasRecord(job, base, func(exec string, _ *store.Execution) bool {
+		wasPerNode := exec != base
+		return wasPerNode != job.live.Definition.EveryNode
+	})
 }
 
-// hasRecord reports whether an occurrence has a record of a kind.
-func (e *entry) hasRecord(s *jobState, base string, kind func(exec string, x *store.Execution) bool) (found bool, err error) {
-	err = e.tx.Executions(s.id, base, func(exec string, x *store.Execution) (bool, error) {
-		found = store.KeyOccurrence(exec) == base && kind(exec, x)
+// hasRecord reports whether a due time has a record that matches. base is the key of the due time;
+// a job that runs on every node has one record under it for each node.
+func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, x *store.Execution) bool) (found bool, err error) {
+	err = e.tx.Executions(job.id, base, func(exec string, x *store.Execution) (bool, error) {
+		found = store.KeyOccurrence(exec) == base && matches(exec, x)
 		return !found && strings.HasPrefix(exec, base), nil
 	})
 	return found, err
 }
 
-// underRecall reports whether an attempt of an occurrence is under recall.
-func (e *entry) underRecall(s *jobState, due int64) (bool, error) {
-	base := store.ScheduledKey(due, s.job.Generation)
-	if s.job.Definition.EveryNode || justEdited(s, due) {
-		return e.hasRecord(s, base, func(_ string, x *store.Execution) bool {
+// isBeingRecalled reports whether an execution of a due time is being recalled: the job was edited or
+// paused, and the node has not yet answered whether the attempt had started.
+func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
+	base := store.ScheduledKey(due, job.live.Generation)
+	if job.live.Definition.EveryNode || justEdited(job, due) {
+		return e.hasRecord(job, base, func(_ string, x *store.Execution) bool {
 			return x.Status == store.Status_STATUS_PENDING && x.RecallAt != 0
 		})
 	}
-	x, err := e.tx.Execution(s.id, base)
+	x, err := e.tx.Execution(job.id, base)
 	return x.GetRecallAt() != 0, err
 }
 
 // fireRuns creates the executions of due times. A due time that has a record already, or that
-// somebody has asked to skip, gets none. used reports whether the job has had all its runs.
-func (e *entry) fireRuns(s *jobState, runs []*command.Run) (used bool, err error) {
-	def := s.job.Definition
+// somebody has asked to skip, gets none. hadAllRuns reports whether the job has reached MaxRuns.
+func (e *entry) fireRuns(job *jobState, runs []*command.Run) (hadAllRuns bool, err error) {
 	for _, run := range runs {
-		if def.MaxRuns > 0 && s.st.Runs >= uint64(def.MaxRuns) {
+		if job.reachedMaxRuns() {
 			return true, nil
 		}
-		base := store.ScheduledKey(run.Due, s.job.Generation)
-		if run.Due > s.st.LastDue { // no record of this generation is beyond it
-			if err := e.tx.NoExecution(s.id, base); err != nil {
+		key := store.ScheduledKey(run.Due, job.live.Generation)
+		if run.Due > job.state.LastDue { // it cannot have a record, so the store need not look for one
+			if err := e.tx.NoExecution(job.id, key); err != nil {
 				return false, err
 			}
 		}
-		s.st.LastDue = max(s.st.LastDue, run.Due)
-		if stands, err := e.firedBefore(s, base, run.Due); err != nil {
+		job.state.LastDue = max(job.state.LastDue, run.Due)
+		if fired, err := e.firedUnderOtherPlacement(job, key, run.Due); err != nil {
 			return false, err
-		} else if stands {
+		} else if fired {
 			continue
 		}
-		if run.Due == s.st.SkipDue {
-			if err := e.recordSkipped(s, base, run); err != nil {
+		if run.Due == job.state.SkipDue {
+			if err := e.recordSkipped(job, key, run); err != nil {
 				return false, err
 			}
 			continue
 		}
-		made := func() *store.Execution {
-			return &store.Execution{Generation: s.job.Generation, Due: run.Due, ReadyAt: max(run.StartAt, run.Due)}
+		newExecution := func() *store.Execution {
+			return &store.Execution{Generation: job.live.Generation, Due: run.Due, ReadyAt: max(run.StartAt, run.Due)}
 		}
-		keys, _, err := e.createPerNode(s, base, made, nil)
+		keys, _, err := e.createPerNode(job, key, newExecution, nil)
 		if err == nil && len(keys) == 0 {
-			err = e.recordNotRun(s, base, made(), store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+			err = e.recordNotRun(job, key, newExecution(), store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 		}
 		if err != nil {
 			return false, err
 		}
 	}
-	return def.MaxRuns > 0 && s.st.Runs >= uint64(def.MaxRuns), nil
+	return job.reachedMaxRuns(), nil
 }
 
 // recordRange records a range of due times that do not run. It extends the newest range if it
 // can, so that a long outage or pause does not fill the ledger.
-func (e *entry) recordRange(s *jobState, c *command.Span) error {
+func (e *entry) recordRange(job *jobState, c *command.Span) error {
 	if c.Count == 0 {
 		return nil
 	}
-	defer func() { s.st.LastDue = max(s.st.LastDue, c.To) }()
-	if s.st.LastRange != "" {
-		x, err := e.tx.Execution(s.id, s.st.LastRange)
+	defer func() { job.state.LastDue = max(job.state.LastDue, c.To) }()
+	if job.state.LastRange != "" {
+		x, err := e.tx.Execution(job.id, job.state.LastRange)
 		if err != nil {
 			return err
 		}
-		if x != nil && x.Status == c.Status && x.Reason == c.Reason && x.RangeTo == s.st.LastDue &&
-			x.Generation == s.st.Generation && c.From > x.RangeTo {
+		sameKind := x != nil && x.Status == c.Status && x.Reason == c.Reason && x.Generation == job.state.Generation
+		if sameKind && x.RangeTo == job.state.LastDue && c.From > x.RangeTo { // nothing was due in between
 			x.RangeTo, x.RangeCount, x.RangeMore = c.To, x.RangeCount+c.Count, x.RangeMore || c.More
 			x.EndedAt = e.now
-			e.reportRange(s.id, s.st.LastRange, x, c.Count)
-			return e.tx.PutExecution(s.id, s.st.LastRange, x)
+			e.reportRange(job.id, job.state.LastRange, x, c.Count)
+			return e.tx.PutExecution(job.id, job.state.LastRange, x)
 		}
 	}
+	return e.recordNewRange(job, c)
+}
+
+// recordNewRange writes a new record for a range of due times that do not run. The first due time
+// is its key. If that has a record already, the range leaves it out and begins a nanosecond later.
+func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	from, count := c.From, c.Count
-	exec := store.ScheduledKey(from, s.st.Generation)
+	exec := store.ScheduledKey(from, job.state.Generation)
 	for {
-		old, err := e.tx.Execution(s.id, exec)
+		old, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return err
 		}
@@ -236,21 +266,21 @@ func (e *entry) recordRange(s *jobState, c *command.Span) error {
 			break
 		}
 		if count == 1 {
-			return nil // the first record of an occurrence stands
+			return nil // no due time is left
 		}
 		from, count = from+1, count-1 // the range begins after it
-		exec = store.ScheduledKey(from, s.st.Generation)
+		exec = store.ScheduledKey(from, job.state.Generation)
 	}
 	x := &store.Execution{
-		Generation: s.st.Generation, Version: s.version(), Due: from,
+		Generation: job.state.Generation, Version: job.version(), Due: from,
 		Status: c.Status, Reason: c.Reason, CreatedAt: e.now, EndedAt: e.now,
 		RangeTo: c.To, RangeCount: count, RangeMore: c.More,
 	}
-	s.st.Rows++
-	s.st.LastRange = exec
-	s.lookFrom(exec)
-	e.reportRange(s.id, exec, x, count)
-	return e.tx.PutExecution(s.id, exec, x)
+	job.state.Rows++
+	job.state.LastRange = exec
+	job.rewindRetention(exec)
+	e.reportRange(job.id, exec, x, count)
+	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // While a clock runs ahead, due times that are still to come are recorded as missed. When it is
@@ -260,20 +290,20 @@ func (e *entry) recordRange(s *jobState, c *command.Span) error {
 // correctMissed corrects the record of missed due times that begins where a span does. The record
 // then ends where the span ends, or is removed if the span has no due times. An execution that ran
 // keeps its record.
-func (e *entry) correctMissed(s *jobState, c *command.Span) error {
-	exec := store.ScheduledKey(c.From, s.st.Generation)
-	x, err := e.tx.Execution(s.id, exec)
+func (e *entry) correctMissed(job *jobState, c *command.Span) error {
+	exec := store.ScheduledKey(c.From, job.state.Generation)
+	x, err := e.tx.Execution(job.id, exec)
 	if err != nil || x == nil || !neverRan(x.Status) {
 		return err
 	}
-	if s.st.LastRange == exec {
-		s.st.LastRange = "" // the next range begins a record of its own
+	if job.state.LastRange == exec {
+		job.state.LastRange = "" // the next range begins a record of its own
 	}
 	if c.Count == 0 {
-		return e.removeRecord(s, ledgerRecord{exec, x})
+		return e.removeRecord(job, ledgerRecord{exec, x})
 	}
 	x.RangeTo, x.RangeCount, x.RangeMore, x.EndedAt = c.To, c.Count, c.More, e.now
-	return e.tx.PutExecution(s.id, exec, x)
+	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // neverRan reports whether a status is one of due times that did not run.

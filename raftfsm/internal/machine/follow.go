@@ -22,21 +22,22 @@ const (
 // endBytesMax limits the record of an end. An output that does not fit is left out.
 const endBytesMax = store.MaxRecord / 2
 
-// noteEnd remembers that an execution has ended, if a job follows it. An execution that never ran
-// has no end. One that is run again has another end.
-func (e *entry) noteEnd(s *jobState, exec string, x *store.Execution) error {
-	if len(e.m.followers.current) == 0 || x.Attempts <= x.Redriven {
+// noteEnd queues the end of an execution for the jobs that follow it (Job.Follow), if there are
+// any. An execution that never ran does not count. After a redrive it counts again.
+func (e *entry) noteEnd(job *jobState, exec string, x *store.Execution) error {
+	hasRun := x.Attempts > x.Redriven // attempts before the last redrive do not count
+	if len(e.m.followers.current) == 0 || !hasRun {
 		return nil
 	}
-	labels, err := e.labelsOf(s)
+	labels, err := e.labelsOf(job)
 	if err != nil {
 		return err
 	}
 	end := &store.End{Labels: labels, Parent: &store.Parent{
-		Job: s.id, Execution: exec, Status: x.Status, Reason: x.Reason, Error: x.Error, Output: x.Output, Truncated: x.Truncated,
+		Job: job.id, Execution: exec, Status: x.Status, Reason: x.Reason, Error: x.Error, Output: x.Output, Truncated: x.Truncated,
 		EndedAt: x.EndedAt, Depth: x.Depth, Sequence: e.applied.Sequence + 1,
 	}}
-	if nobody := e.m.followers.each(end, func(*follower) bool { return false }); nobody {
+	if !e.m.followers.isFollowed(end) {
 		return nil
 	}
 	if p := end.Parent; proto.Size(end) > endBytesMax {
@@ -48,48 +49,50 @@ func (e *entry) noteEnd(s *jobState, exec string, x *store.Execution) error {
 }
 
 // labelsOf returns the labels of a job. A deleted job has those of its last definition.
-func (e *entry) labelsOf(s *jobState) ([]*store.Label, error) {
-	if s.job != nil || s.rec == nil {
-		return s.job.GetDefinition().GetLabels(), nil
+func (e *entry) labelsOf(job *jobState) ([]*store.Label, error) {
+	if job.live != nil || job.record == nil {
+		return job.live.GetDefinition().GetLabels(), nil
 	}
-	v, err := e.tx.Version(s.id, s.rec.Version-1)
+	v, err := e.tx.Version(job.id, job.record.Version-1)
 	return v.GetDefinition().GetLabels(), err
 }
 
 // notification collects the ends for each follower, so that an entry changes each of them once.
 type notification struct {
-	e    *entry
-	news map[*follower][]*store.Parent
+	e              *entry
+	endsByFollower map[*follower][]*store.Parent
 }
 
 // notifyFollowers has jobs run after the executions that they follow. Ends that earlier entries
 // have left come first. What exceeds the limits waits for the next entry.
 func (e *entry) notifyFollowers() error {
-	if e.m.firstEnd == 0 && len(e.ends) == 0 {
+	if e.m.firstPendingEnd == 0 && len(e.ends) == 0 {
 		return e.forgetFollowers()
 	}
-	t := &notification{e: e, news: map[*follower][]*store.Parent{}}
+	t := &notification{e: e, endsByFollower: map[*follower][]*store.Parent{}}
 	if err := t.collect(); err != nil {
 		return err
 	}
-	for _, f := range sortedFollowers(t.news) {
-		if err := e.recordEnds(f, t.news[f]); err != nil {
+	for _, f := range sortedFollowers(t.endsByFollower) {
+		if err := e.recordEnds(f, t.endsByFollower[f]); err != nil {
 			return err
 		}
 	}
-	if e.m.firstEnd != 0 {
+	if e.m.firstPendingEnd != 0 {
 		return nil
 	}
 	return e.forgetFollowers()
 }
 
-// collect goes through the ends, and keeps records of those that not all followers know yet.
+// collect finds the followers of each execution that has ended, oldest first, until the log entry
+// reaches its limit. It stores the remaining ends for the next entry, and deletes stored ones that
+// are done.
 func (t *notification) collect() error {
 	e := t.e
 	var done []uint64
 	var rest []*store.End
-	if e.m.firstEnd != 0 {
-		err := e.tx.Ends(e.m.firstEnd, func(end *store.End) (bool, error) {
+	if e.m.firstPendingEnd != 0 { // earlier entries have left ends
+		err := e.tx.Ends(e.m.firstPendingEnd, func(end *store.End) (bool, error) {
 			if !t.notifyAll(end) {
 				rest = append(rest, end)
 				return false, nil
@@ -102,11 +105,11 @@ func (t *notification) collect() error {
 		}
 	}
 	for _, end := range e.ends {
-		if len(rest) > 0 || !t.notifyAll(end) {
+		if len(rest) > 0 || !t.notifyAll(end) { // none may overtake an earlier one
 			rest = append(rest, end)
 		}
 	}
-	e.ends, e.m.firstEnd = nil, 0
+	e.ends, e.m.firstPendingEnd = nil, 0
 	for _, sequence := range done {
 		if err := e.tx.DeleteEnd(sequence); err != nil {
 			return err
@@ -118,14 +121,16 @@ func (t *notification) collect() error {
 		} else if err != nil {
 			return err
 		}
-		if e.eff.More = true; e.m.firstEnd == 0 {
-			e.m.firstEnd = end.Parent.Sequence
+		e.eff.More = true
+		if e.m.firstPendingEnd == 0 {
+			e.m.firstPendingEnd = end.Parent.Sequence
 		}
 	}
 	return nil
 }
 
-// notifyAll collects an end for its followers, and reports whether none is left.
+// notifyAll notes the end of an execution for each job that follows it. It returns false if the log
+// entry reached its limit first.
 func (t *notification) notifyAll(end *store.End) bool {
 	if t.atLimit() {
 		return false
@@ -136,13 +141,13 @@ func (t *notification) notifyAll(end *store.End) bool {
 		if t.atLimit() {
 			return false
 		}
-		if t.news[f] == nil || f.Follow.GetEach() {
-			t.e.touched++
+		if t.endsByFollower[f] == nil || f.Follow.GetEach() {
+			t.e.touched++ // the follower gets an execution
 		}
-		t.news[f] = append(t.news[f], end.Parent)
+		t.endsByFollower[f] = append(t.endsByFollower[f], end.Parent)
 		t.e.notified++
 		t.e.notifiedBytes += size
-		end.After = f.job
+		end.After = f.job // where the next entry continues
 		return true
 	})
 }
@@ -159,116 +164,118 @@ func (t *notification) atLimit() bool {
 func (e *entry) recordEnds(f *follower, ends []*store.Parent) error {
 	defer e.tx.Keep()
 	before := e.savepoint()
-	err := e.countEnds(f, ends)
+	err := e.runFollower(f, ends)
 	if tooBig(err) {
 		return e.undo(before)
 	}
 	return err
 }
 
-// countEnds counts each end in exactly one record of the follower.
-func (e *entry) countEnds(f *follower, ends []*store.Parent) error {
-	s, err := e.loadJob(f.job)
-	if err != nil || s.job == nil || s.job.Generation != f.Generation {
+// runFollower makes a job run after executions that it follows have ended: once for all, or once for
+// each. If the job is paused, or the chain of jobs is too long, it records that it does not run.
+func (e *entry) runFollower(f *follower, ends []*store.Parent) error {
+	job, err := e.loadJob(f.job)
+	if err != nil || job.live == nil || job.live.Generation != f.Generation {
 		return err
 	}
-	if s.st.Paused {
-		if err := e.countPaused(s, ends); err != nil {
+	if job.state.Paused {
+		if err := e.countEndsDuringPause(job, ends); err != nil {
 			return err
 		}
-		return e.saveJob(s)
+		return e.saveJob(job)
 	}
-	var shallow []*store.Parent
+	var withinDepth []*store.Parent
 	for _, p := range ends {
 		if p.Depth < store.DepthMax {
-			shallow = append(shallow, p)
-		} else if err := e.skipEnds(s, []*store.Parent{p}, store.Reason_REASON_DEPTH); err != nil {
+			withinDepth = append(withinDepth, p)
+		} else if err := e.skipEnds(job, []*store.Parent{p}, store.Reason_REASON_DEPTH); err != nil {
 			return err
 		}
 	}
 	if f.Follow.GetEach() {
-		err = e.followEach(s, shallow)
-	} else if len(shallow) > 0 {
-		err = e.collectEnds(s, shallow)
+		err = e.followEach(job, withinDepth)
+	} else if len(withinDepth) > 0 {
+		err = e.followOnce(job, withinDepth)
 	}
 	if err != nil {
 		return err
 	}
-	return e.saveJob(s)
+	return e.saveJob(job)
 }
 
-// countPaused counts ends in the record of the pause. That record has only their number.
-func (e *entry) countPaused(s *jobState, ends []*store.Parent) error {
+// countEndsDuringPause records that a paused job does not run after executions that it follows. One
+// skipped record for the whole pause counts them.
+func (e *entry) countEndsDuringPause(job *jobState, ends []*store.Parent) error {
 	var x *store.Execution
-	if s.st.PausedEnds != "" {
+	if job.state.PausedEnds != "" {
 		var err error
-		if x, err = e.tx.Execution(s.id, s.st.PausedEnds); err != nil {
+		if x, err = e.tx.Execution(job.id, job.state.PausedEnds); err != nil {
 			return err
 		}
 	}
 	if x == nil {
-		s.st.PausedEnds = followKey(ends[0])
-		return e.skipEnds(s, ends, store.Reason_REASON_PAUSED)
+		job.state.PausedEnds = followKey(ends[0])
+		return e.skipEnds(job, ends, store.Reason_REASON_PAUSED)
 	}
 	x.Parents, x.EndedAt = x.Parents+uint64(len(ends)), e.now
-	e.reportRange(s.id, s.st.PausedEnds, x, uint64(len(ends)))
-	return e.tx.PutExecution(s.id, s.st.PausedEnds, x)
+	e.reportRange(job.id, job.state.PausedEnds, x, uint64(len(ends)))
+	return e.tx.PutExecution(job.id, job.state.PausedEnds, x)
 }
 
 // skipEnds records that the job does not run after these ends.
-func (e *entry) skipEnds(s *jobState, ends []*store.Parent, reason store.Reason) error {
-	exec, x := followKey(ends[0]), e.newFollowing(s, ends[0])
-	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, s.job.Version, e.now
+func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reason) error {
+	exec, x := followKey(ends[0]), e.newFollowing(job, ends[0])
+	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
 	if reason == store.Reason_REASON_PAUSED {
 		x.Parents = uint64(len(ends))
-	} else if err := e.addParents(s, exec, x, ends); err != nil {
+	} else if err := e.addParents(job, exec, x, ends); err != nil {
 		return err
 	}
-	s.st.Rows++
-	e.report(command.ExecutionCreated, s.id, exec, x)
-	return e.writeEnd(s, exec, x, store.Status_STATUS_SKIPPED, reason)
+	job.state.Rows++
+	e.report(command.ExecutionCreated, job.id, exec, x)
+	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, reason)
 }
 
-// collectEnds has the job run once for these ends. They join the execution that already waits to
+// followOnce has the job run once for these ends. They join the execution that already waits to
 // start for earlier ones, if there is one.
-func (e *entry) collectEnds(s *jobState, ends []*store.Parent) error {
-	if exec := s.st.Collecting; exec != "" {
-		x, err := e.tx.Execution(s.id, exec)
+func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
+	if exec := job.state.Collecting; exec != "" {
+		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return err
 		}
 		if canJoin(x) {
-			if err := e.addParents(s, exec, x, ends); err != nil {
+			if err := e.addParents(job, exec, x, ends); err != nil {
 				return err
 			}
-			return e.tx.PutExecution(s.id, exec, x)
+			return e.tx.PutExecution(job.id, exec, x)
 		}
 	}
-	s.st.Collecting = followKey(ends[0])
-	return e.followEnds(s, ends, e.newFollowing(s, ends[0]))
+	job.state.Collecting = followKey(ends[0])
+	return e.createFollowing(job, ends, e.newFollowing(job, ends[0]))
 }
 
 // followEach has the job run once for each of these ends, one after the other.
-func (e *entry) followEach(s *jobState, ends []*store.Parent) error {
+func (e *entry) followEach(job *jobState, ends []*store.Parent) error {
 	for _, p := range ends {
-		x := e.newFollowing(s, p)
-		if s.job.Definition.Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
+		x := e.newFollowing(job, p)
+		if job.live.Definition.Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 			x.HasOverlap, x.Overlap = true, store.Overlap_OVERLAP_QUEUE
 		}
-		if err := e.followEnds(s, []*store.Parent{p}, x); err != nil {
+		if err := e.createFollowing(job, []*store.Parent{p}, x); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// followEnds creates the execution x, which follows these ends.
-func (e *entry) followEnds(s *jobState, ends []*store.Parent, x *store.Execution) error {
+// createFollowing creates the execution x, which follows these ends.
+func (e *entry) createFollowing(job *jobState, ends []*store.Parent, x *store.Execution) error {
 	exec := followKey(ends[0])
-	if err := e.addParents(s, exec, x, ends); err != nil {
+	if err := e.addParents(job, exec, x, ends); err != nil {
 		return err
 	}
-	return e.createExecution(s, exec, x)
+	return e.createExecution(job, exec, x)
 }
 
 // canJoin reports whether further ends can join an execution, because it has not started.
@@ -277,8 +284,8 @@ func canJoin(x *store.Execution) bool {
 }
 
 // newFollowing returns an execution that follows an end.
-func (e *entry) newFollowing(s *jobState, first *store.Parent) *store.Execution {
-	return &store.Execution{Generation: s.job.Generation, Due: first.EndedAt, ReadyAt: e.now, Origin: store.Origin_ORIGIN_FOLLOW}
+func (e *entry) newFollowing(job *jobState, first *store.Parent) *store.Execution {
+	return &store.Execution{Generation: job.live.Generation, Due: first.EndedAt, ReadyAt: e.now, Origin: store.Origin_ORIGIN_FOLLOW}
 }
 
 // followKey returns the key of the execution whose first parent this is.
@@ -287,11 +294,11 @@ func followKey(first *store.Parent) string {
 }
 
 // addParents adds ends to those that an execution follows. The caller saves the execution.
-func (e *entry) addParents(s *jobState, exec string, x *store.Execution, ends []*store.Parent) error {
+func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ends []*store.Parent) error {
 	for _, p := range ends {
 		x.Parents++
 		x.Depth = max(x.Depth, p.Depth+1)
-		if err := e.tx.PutParent(s.id, exec, x.Parents, p); err != nil {
+		if err := e.tx.PutParent(job.id, exec, x.Parents, p); err != nil {
 			return err
 		}
 	}
@@ -300,17 +307,17 @@ func (e *entry) addParents(s *jobState, exec string, x *store.Execution, ends []
 
 // removeParents removes the parents of an execution whose record is about to be removed. It begins
 // with the newest, and reports whether none is left. budget is how many may still be removed.
-func (e *entry) removeParents(s *jobState, one ledgerRecord, budget *int) (all bool, err error) {
+func (e *entry) removeParents(job *jobState, one ledgerRecord, budget *int) (all bool, err error) {
 	x := one.x
 	if x.Parents == 0 || x.Reason == store.Reason_REASON_PAUSED {
 		return true, nil
 	}
 	for ; x.Parents > 0; x.Parents-- {
 		if *budget == 0 {
-			return false, e.tx.PutExecution(s.id, one.exec, x)
+			return false, e.tx.PutExecution(job.id, one.exec, x)
 		}
 		*budget--
-		if err := e.tx.DeleteParent(s.id, one.exec, x.Parents); err != nil {
+		if err := e.tx.DeleteParent(job.id, one.exec, x.Parents); err != nil {
 			return false, err
 		}
 	}

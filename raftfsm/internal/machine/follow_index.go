@@ -51,8 +51,8 @@ func (x *followerIndex) add(f *follower) {
 	}
 }
 
-// listFor returns the list for a follower. Of several labels, it takes the one with the fewest
-// followers, because each end looks through the lists of all its labels.
+// listFor returns under which key a follower is indexed: the job that it follows, or one of the
+// labels that it asks for. It takes the label with the fewest followers, to keep the lists short.
 func (x *followerIndex) listFor(f *store.Follow) followed {
 	if f.GetJob() != "" || len(f.GetLabels()) == 0 {
 		return followed{job: f.GetJob()}
@@ -105,7 +105,7 @@ func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool)
 	lists := x.listsOf(end)
 	var last *follower
 	for {
-		first := -1
+		first := -1 // merges the sorted lists: this one has the next follower
 		for i, list := range lists {
 			if len(list) > 0 && (first < 0 || compareFollowers(list[0], lists[first][0]) < 0) {
 				first = i
@@ -124,8 +124,8 @@ func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool)
 	}
 }
 
-// listsOf returns the lists in which the followers of an end can be, from after the last one that
-// was notified.
+// listsOf returns the lists that can hold followers of an ended execution: that of its job, and one
+// for each of the job's labels. It leaves out followers that were notified already.
 func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 	names := []followed{{job: end.Parent.Job}}
 	for _, l := range end.Labels {
@@ -147,7 +147,8 @@ func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 // follows reports whether an end counts for a follower.
 func (f *follower) follows(end *store.End) bool {
 	p := end.Parent
-	if p.Sequence <= f.since || f.Until != 0 && p.Sequence > f.Until || p.Job == f.job || !endsAs(p.Status, f.Follow.GetEnding()) {
+	whileFollowing := p.Sequence > f.since && (f.Until == 0 || p.Sequence <= f.Until)
+	if !whileFollowing || p.Job == f.job || !endsAs(p.Status, f.Follow.GetEnding()) {
 		return false
 	}
 	if f.Follow.GetJob() != "" {
@@ -175,7 +176,7 @@ func endsAs(status store.Status, want store.Ending) bool {
 
 // readFollowers reads who follows whom, and the first end that not all followers know.
 func (d *derived) readFollowers(r records) error {
-	d.followers, d.firstEnd = newFollowerIndex(), 0
+	d.followers, d.firstPendingEnd = newFollowerIndex(), 0
 	err := r.Followers(func(job string, since uint64, f *store.Follower) (bool, error) {
 		d.followers.add(&follower{job: job, since: since, Follower: f})
 		return true, nil
@@ -184,7 +185,7 @@ func (d *derived) readFollowers(r records) error {
 		return err
 	}
 	return r.Ends(0, func(end *store.End) (bool, error) {
-		d.firstEnd = end.Parent.GetSequence()
+		d.firstPendingEnd = end.Parent.GetSequence()
 		return false, nil
 	})
 }
@@ -196,9 +197,9 @@ func sortedFollowers[V any](m map[*follower]V) []*follower {
 
 // setFollow records whom a job follows from now on, after its definition has changed or it was
 // deleted.
-func (e *entry) setFollow(s *jobState) error {
-	want, old := s.job.GetDefinition().GetFollow(), e.m.followers.current[s.id]
-	if old != nil && old.Generation == s.rec.Generation && proto.Equal(old.Follow, want) {
+func (e *entry) setFollow(job *jobState) error {
+	want, old := job.live.GetDefinition().GetFollow(), e.m.followers.current[job.id]
+	if old != nil && old.Generation == job.record.Generation && proto.Equal(old.Follow, want) {
 		return nil
 	}
 	if old != nil {
@@ -209,16 +210,17 @@ func (e *entry) setFollow(s *jobState) error {
 	if want == nil {
 		return nil
 	}
-	f := &follower{job: s.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: s.rec.Generation, Follow: want}}
+	f := &follower{job: job.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: job.record.Generation, Follow: want}}
 	e.m.followers.add(f)
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
-// closeFollower ends a follower. It keeps it as long as there can be earlier ends of which it was
-// not notified.
+// closeFollower is called when a job stops following what it has followed. If it may still have to
+// be notified of earlier ends, its record stays, marked with the last end that counts.
 func (e *entry) closeFollower(f *follower) error {
 	until := e.applied.Sequence
-	if e.m.firstEnd == 0 && len(e.ends) == 0 || until == f.since {
+	allNotified := e.m.firstPendingEnd == 0 && len(e.ends) == 0
+	if allNotified || until == f.since {
 		e.m.followers.remove(f)
 		return e.tx.DeleteFollower(f.job, f.since)
 	}
@@ -241,4 +243,13 @@ func (e *entry) forgetFollowers() error {
 		}
 	}
 	return nil
+}
+
+// isFollowed reports whether any job follows the end of an execution.
+func (x *followerIndex) isFollowed(end *store.End) (found bool) {
+	x.each(end, func(*follower) bool {
+		found = true
+		return false
+	})
+	return found
 }

@@ -11,14 +11,14 @@ import (
 
 // jobState is a job with its schedule state while a command works on it.
 type jobState struct {
-	id  string
-	rec *store.Job // nil when the ID was never used
-	job *store.Job // nil when there is no such job now
-	st  *store.Schedule
+	id     string
+	record *store.Job      // also of a deleted job; nil if the ID was never used
+	live   *store.Job      // the same record, but nil if the job is deleted
+	state  *store.Schedule // next due time, pause and counters
 
 	unbuffering map[string]bool // buffered executions that startBuffered has yet to look at
 
-	keep bool // a command still works on the job, so it must not be removed yet
+	deferRemoval bool // a command still works on the job, so it must not be removed yet
 }
 
 // loadJob reads a job and its schedule state.
@@ -28,7 +28,7 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 		return nil, err
 	}
 	if rec == nil { // then there is no schedule either: removeJob removes it first
-		return &jobState{id: id, st: &store.Schedule{}}, e.tx.NoSchedule(id)
+		return &jobState{id: id, state: &store.Schedule{}}, e.tx.NoSchedule(id)
 	}
 	st, err := e.tx.Schedule(id)
 	if err != nil {
@@ -37,78 +37,78 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 	if st == nil {
 		st = &store.Schedule{}
 	}
-	s := &jobState{id: id, rec: rec, st: st}
+	job := &jobState{id: id, record: rec, state: st}
 	if !rec.Deleted {
-		s.job = rec
+		job.live = rec
 	}
-	return s, nil
+	return job, nil
 }
 
 // copyRecord copies the job's record before a change, because others read the stored one.
-func (s *jobState) copyRecord() {
-	s.rec = proto.CloneOf(s.rec)
-	if s.job != nil {
-		s.job = s.rec
+func (job *jobState) copyRecord() {
+	job.record = proto.CloneOf(job.record)
+	if job.live != nil {
+		job.live = job.record
 	}
 }
 
 // saveJob writes the schedule state of a job.
-func (e *entry) saveJob(s *jobState) error {
-	if s.rec == nil {
+func (e *entry) saveJob(job *jobState) error {
+	if job.record == nil {
 		return nil
 	}
-	if s.st.Queued > 0 {
-		e.m.nextTurns[s.id] = true // the first in its queue may start now
+	if job.state.Queued > 0 {
+		e.m.recheckJobs[job.id] = true // the first in its queue may start now
 	}
-	s.dropPassedSkip()
-	return e.tx.PutSchedule(s.id, s.st)
+	job.dropPassedSkip()
+	return e.tx.PutSchedule(job.id, job.state)
 }
 
-func (s *jobState) version() uint64 {
-	if s.job == nil {
+func (job *jobState) version() uint64 {
+	if job.live == nil {
 		return 0
 	}
-	return s.job.Version
+	return job.live.Version
 }
 
 // setNextDue sets when the schedule is due next, also in the due index.
-func (e *entry) setNextDue(s *jobState, due int64) error {
-	if err := e.clearNextDue(s); err != nil {
+func (e *entry) setNextDue(job *jobState, due int64) error {
+	if err := e.clearNextDue(job); err != nil {
 		return err
 	}
-	s.st.NextDue = due
+	job.state.NextDue = due
 	if due == 0 {
 		return nil
 	}
 	e.reportDue(due)
-	tick := store.DueEntry{At: due, Kind: store.DueTick, Job: s.id}
-	if err := e.tx.NoDue(tick); err != nil { // a job has at most one tick
+	tick := store.DueEntry{At: due, Kind: store.DueTick, Job: job.id}
+	if err := e.tx.NoDue(tick); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
 	return e.tx.PutDue(tick)
 }
 
 // clearNextDue removes the schedule from the due index.
-func (e *entry) clearNextDue(s *jobState) error {
-	if s.st.NextDue == 0 {
+func (e *entry) clearNextDue(job *jobState) error {
+	if job.state.NextDue == 0 {
 		return nil
 	}
-	old := store.DueEntry{At: s.st.NextDue, Kind: store.DueTick, Job: s.id}
-	s.st.NextDue = 0
+	old := store.DueEntry{At: job.state.NextDue, Kind: store.DueTick, Job: job.id}
+	job.state.NextDue = 0
 	return e.tx.DeleteDue(old)
 }
 
 // nextDue returns the next due time of the schedule. For a paused job, it is the one from before
 // the pause.
-func (s *jobState) nextDue() int64 {
-	if s.st.Paused {
-		return s.st.PausedDue
+func (job *jobState) nextDue() int64 {
+	if job.state.Paused {
+		return job.state.PausedDue
 	}
-	return s.st.NextDue
+	return job.state.NextDue
 }
 
 // countUnfinished counts the job's executions that have not ended.
-func (s *jobState) countUnfinished() uint64 { return store.Unfinished(s.st) }
+func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
 
 // ledgerRecord is an execution with its key.
 type ledgerRecord struct {
@@ -119,8 +119,8 @@ type ledgerRecord struct {
 // listUnfinished lists the unfinished executions of a job for which want returns true, except those
 // in the queue of the job. It has no limit, because an overlap policy or an edit applies to all of
 // them.
-func (e *entry) listUnfinished(s *jobState, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	err = e.eachUnfinished(s, math.MaxInt, func(exec string, x *store.Execution) bool {
+func (e *entry) listUnfinished(job *jobState, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	err = e.eachUnfinished(job, math.MaxInt, func(exec string, x *store.Execution) bool {
 		if want(x) {
 			out = append(out, ledgerRecord{exec, x})
 		}
@@ -131,8 +131,8 @@ func (e *entry) listUnfinished(s *jobState, want func(*store.Execution) bool) (o
 
 // listSomeUnfinished lists the first unfinished executions of a job, up to the one for which more
 // returns false, but at most as many as one entry may touch.
-func (e *entry) listSomeUnfinished(s *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	err = e.eachUnfinished(s, touchedMax, func(exec string, x *store.Execution) bool {
+func (e *entry) listSomeUnfinished(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	err = e.eachUnfinished(job, touchedMax, func(exec string, x *store.Execution) bool {
 		if !more(x) {
 			return false
 		}
@@ -144,12 +144,12 @@ func (e *entry) listSomeUnfinished(s *jobState, more func(*store.Execution) bool
 
 // eachUnfinished calls fn with up to most unfinished executions of a job, except those in the
 // queue of the job, until fn returns false.
-func (e *entry) eachUnfinished(s *jobState, most int, fn func(exec string, x *store.Execution) bool) error {
-	if s.st.Active == 0 && len(s.st.Buffer) == 0 {
+func (e *entry) eachUnfinished(job *jobState, most int, fn func(exec string, x *store.Execution) bool) error {
+	if job.state.Active == 0 && len(job.state.Buffer) == 0 {
 		return nil
 	}
 	var keys []string
-	err := e.tx.Active(s.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		keys = append(keys, exec)
 		return len(keys) < most, nil
 	})
@@ -157,12 +157,12 @@ func (e *entry) eachUnfinished(s *jobState, most int, fn func(exec string, x *st
 		return err
 	}
 	for _, exec := range keys {
-		x, err := e.tx.Execution(s.id, exec)
+		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return err
 		}
 		if x == nil {
-			return fmt.Errorf("active execution %s:%s %w", s.id, exec, errNoRecord)
+			return fmt.Errorf("active execution %s:%s %w", job.id, exec, errNoRecord)
 		}
 		if !fn(exec, x) {
 			return nil
@@ -173,48 +173,62 @@ func (e *entry) eachUnfinished(s *jobState, most int, fn func(exec string, x *st
 
 // putActive writes the record that an active or buffered execution has in their index. The record also
 // names the previous success. So retention knows what it has to keep without reading executions.
-func (e *entry) putActive(s *jobState, exec string, x *store.Execution) error {
+func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error {
 	a := &store.Active{}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
 		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
 	}
-	if refersBack(x) {
-		old, err := e.tx.ActiveRecord(s.id, exec)
+	if mayHavePreviousSuccess(x) {
+		old, err := e.tx.ActiveRecord(job.id, exec)
 		if err != nil {
 			return err
 		}
-		if a.Previous = x.Previous; old.GetPrevious() == "" {
-			e.m.references[ledgerKey{s.id, x.Previous}]++
+		a.Previous = x.Previous
+		if old.GetPrevious() == "" { // each execution counts once
+			e.m.references[ledgerKey{job.id, x.Previous}]++
 		}
 	}
-	return e.tx.PutActive(s.id, exec, a)
+	return e.tx.PutActive(job.id, exec, a)
 }
 
-// removeActive removes that record. Retention may then remove the previous success.
-func (e *entry) removeActive(s *jobState, exec string, x *store.Execution) error {
-	if !refersBack(x) {
-		return e.tx.DeleteActive(s.id, exec)
+// removeActive removes an execution from the index of active and buffered ones. Retention may then
+// remove the previous success that it referred to.
+func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) error {
+	if !mayHavePreviousSuccess(x) {
+		return e.tx.DeleteActive(job.id, exec)
 	}
-	old, err := e.tx.ActiveRecord(s.id, exec)
+	old, err := e.tx.ActiveRecord(job.id, exec)
 	if err != nil {
 		return err
 	}
 	if old.GetPrevious() != "" {
-		previous := ledgerKey{s.id, x.Previous}
+		previous := ledgerKey{job.id, x.Previous}
 		if e.m.references[previous]--; e.m.references[previous] == 0 {
 			delete(e.m.references, previous)
 		}
-		if !e.isNeeded(s, x.Previous) {
-			s.lookFrom(x.Previous)
+		if !e.isNeededSuccess(job, x.Previous) {
+			job.rewindRetention(x.Previous)
 		}
 	}
-	return e.tx.DeleteActive(s.id, exec)
+	return e.tx.DeleteActive(job.id, exec)
 }
 
 // isActive reports whether an unfinished execution counts as active: others may have to wait for it.
-func isActive(x *store.Execution) bool { return isListed(x) && x.Wait != store.Wait_WAIT_OVERLAP }
+func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != store.Wait_WAIT_OVERLAP }
 
-// isListed reports whether an unfinished execution is in the index of active and buffered ones.
-func isListed(x *store.Execution) bool {
+// inActiveIndex reports whether an unfinished execution is in the index of active and buffered ones.
+func inActiveIndex(x *store.Execution) bool {
 	return x.Wait != store.Wait_WAIT_TURN && x.Wait != store.Wait_WAIT_TRIGGER
+}
+
+// deletedSince reports whether the job was deleted after an execution was created. A job that was
+// put again under the same ID is another generation.
+func (job *jobState) deletedSince(x *store.Execution) bool {
+	return job.live == nil || job.live.Generation != x.Generation
+}
+
+// reachedMaxRuns reports whether the schedule has created as many executions as MaxRuns allows.
+func (job *jobState) reachedMaxRuns() bool {
+	limit := job.live.Definition.MaxRuns
+	return limit > 0 && job.state.Runs >= uint64(limit)
 }

@@ -8,12 +8,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// loadPart loads a part of a backup. Settle has prepared it: its only unfinished executions are triggers that wait for their time
-// and no due time in the past.
+// loadPart writes one part of a backup to the state. Parts are numbered. The first begins the
+// restore, and the last ends it.
 func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 	l := e.m.loading
 	if l != nil && bytes.Equal(l.Id, c.Restore) && c.Part < l.Parts && !l.GivenUp {
-		return &command.Result{}, nil
+		return &command.Result{}, nil // this part was loaded before
 	}
 	if res, err := e.refuseLoad(l, c); res != nil || err != nil {
 		return res, err
@@ -91,9 +91,9 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 	return &command.Result{Count: uint64(n), Changed: true}, e.tx.PutLoading(l)
 }
 
-// whileLoading refuses commands about a job while a backup is loaded, and returns nil for all
+// refuseDuringRestore refuses commands about a job while a backup is loaded, and returns nil for all
 // others.
-func (e *entry) whileLoading(c *command.Command) *command.Result {
+func (e *entry) refuseDuringRestore(c *command.Command) *command.Result {
 	if e.m.loading == nil || !command.AboutJob(c) {
 		return nil
 	}

@@ -1,6 +1,17 @@
 // Package machine is the state machine: it applies log entries to the store. It knows no
 // clock, no randomness and no Raft, so the same entries lead to the same bytes on every
 // node, however they are batched.
+//
+// Start reading at entry.apply, which has one method for each command. The package uses these words:
+//
+//   - exec is the key of an execution in the ledger of its job, and x is its record.
+//   - The target of an execution is the only node that may run it, "" if any node may. Only jobs that
+//     run on every node have targets.
+//   - An active execution has passed the overlap policy: it runs, or waits for a slot, a node or a
+//     retry. Others wait in the buffer of their job, or in its queue (OverlapQueue).
+//   - The due index has all times at which the planner must send a command.
+//   - A recall asks a node to give back an attempt that was assigned ahead of its due time.
+//   - Methods of store.Tx such as NoExecution promise that a key does not exist, to save a lookup.
 package machine
 
 import (
@@ -104,7 +115,8 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	return results, e.saveAnswers()
 }
 
-// entry is one log entry while it is applied.
+// entry is one log entry while it is applied. Its size is limited, so long work stops at a limit
+// (atLimit) and asks for another entry (Effects.More).
 type entry struct {
 	m        *Machine
 	tx       *store.Tx
@@ -121,7 +133,7 @@ type entry struct {
 	touchedBytes int
 	removedBytes int // payloads and checkpoints that went with an end
 
-	lookedBack int // records that fixPrevious has read
+	lookedBack int // records that setPreviousSuccess has read
 
 	ends          []*store.End // ends of this entry that their followers do not know yet
 	notified      int          // notifications of followers, and other small steps for them
@@ -141,14 +153,15 @@ func (e *entry) atLimit() bool {
 	return e.touched >= touchedMax || e.touchedBytes >= touchedBytesMax || e.removedBytes >= removedBytesMax
 }
 
-// touch counts an execution that the entry changes.
+// touch counts a changed execution against the limits of this log entry.
 func (e *entry) touch(x *store.Execution) {
 	e.touched++
 	e.touchedBytes += proto.Size(x)
 }
 
-// withinBounds touches an execution, unless the entry would exceed its bounds.
-func (e *entry) withinBounds(x *store.Execution) bool {
+// touchIfFits reports whether this log entry may change one more execution, and if so counts it.
+// The first one always fits.
+func (e *entry) touchIfFits(x *store.Execution) bool {
 	if e.touched > 0 && (e.touched >= touchedMax || e.touchedBytes+proto.Size(x) > touchedBytesMax) {
 		return false
 	}
@@ -173,7 +186,7 @@ func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
 	e.now = c.Now
 	e.applied.LogTime = max(e.applied.LogTime, c.Now)
 	e.cmd = c
-	res := e.whileLoading(c)
+	res := e.refuseDuringRestore(c)
 	if res == nil {
 		var err error
 		if res, err = e.apply(c); err != nil {
@@ -270,9 +283,9 @@ func (e *entry) report(kind command.ChangeKind, job, exec string, x *store.Execu
 }
 
 // reportWithJob reports a change of an execution with its job's definition.
-func (e *entry) reportWithJob(s *jobState, kind command.ChangeKind, exec string, x *store.Execution) {
-	e.report(kind, s.id, exec, x)
-	e.eff.Changes[len(e.eff.Changes)-1].Definition = s.job.Definition
+func (e *entry) reportWithJob(job *jobState, kind command.ChangeKind, exec string, x *store.Execution) {
+	e.report(kind, job.id, exec, x)
+	e.eff.Changes[len(e.eff.Changes)-1].Definition = job.live.Definition
 }
 
 // reportRange reports that a record accounts for so many more due times that do not run.
@@ -295,6 +308,7 @@ func notFound(what, id string) *command.Result {
 	return &command.Result{Code: command.Code_CODE_NOT_FOUND, Text: fmt.Sprintf("%s %q does not exist", what, id)}
 }
 
+// conflict returns a refusal. format has one verb for the execution's ID and one for its status.
 func conflict(format, job, exec string, status store.Status) *command.Result {
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, store.JoinID(job, exec), strings.ToLower(strings.TrimPrefix(status.String(), "STATUS_")))}
 }
@@ -302,7 +316,7 @@ func conflict(format, job, exec string, status store.Status) *command.Result {
 // endEntry carries out the last steps of an entry. Executions that start can end others, because
 // their start deadline has passed.
 func (e *entry) endEntry() error {
-	if e.now == 0 && command.LevelOf(e.applied) >= command.Level4 { // all commands had their answers before
+	if e.now == 0 && e.usesLevel(command.Level4) { // all commands were repeated ones, so none has set the clock
 		e.now = e.applied.LogTime
 	}
 	for {
@@ -317,3 +331,16 @@ func (e *entry) endEntry() error {
 		}
 	}
 }
+
+// Times and durations are in nanoseconds. This package must not import time.
+const (
+	second = int64(1_000_000_000)
+	minute = 60 * second
+)
+
+// usesLevel reports whether the cluster uses a feature level, or a higher one.
+func (e *entry) usesLevel(level uint32) bool { return command.LevelOf(e.applied) >= level }
+
+// belowLevel reports whether the cluster does not use a feature level yet. Older releases may then
+// apply the same log, so this one has to write exactly what they write.
+func (e *entry) belowLevel(level uint32) bool { return !e.usesLevel(level) }

@@ -59,25 +59,27 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 // has to follow. Alone it means that the next sweep begins. Job IDs hold no control characters.
 const sweepAgain = "\x01"
 
-// removeNode removes the session of a node that was removed from the cluster, if it has
-// expired and the node has not come back. Before that it ends the executions that refer to
-// the node, in steps like expireSession. An end can start an execution for the node that the sweep has
-// passed, so the sweep is repeated until it changes nothing.
+// removeNode removes the expired session of a node that has left the cluster. First it sweeps all
+// unfinished executions, and ends or recovers those of that node. That can take several commands:
+// each returns a cursor for the next.
+//
+// Ending one execution can start another for the same node, behind the cursor. So a sweep that has
+// changed something marks its cursor with sweepAgain, and another sweep follows.
 func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	sess := e.m.sessions[c.Node]
 	if sess == nil || sess.Incarnation != c.Incarnation || !sess.Expired {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	after, again := strings.CutPrefix(c.After, sweepAgain)
-	again = again && after != ""
-	touched := e.touched
+	after, changedEarlier := strings.CutPrefix(c.After, sweepAgain)
+	changedEarlier = changedEarlier && after != ""
+	touchedBefore := e.touched
 	res, err := e.sweepUnfinished(after, func(exec string, a *store.Active) bool {
 		return a.Node == c.Node || store.KeyTarget(exec) == c.Node
 	}, e.endForNode)
 	if err == nil && res.Cursor == "" {
-		err = e.endTurnsFor(c.Node, res)
+		err = e.endJobQueuesFor(c.Node, res)
 	}
-	if err == nil && (again || e.touched > touched) && command.LevelOf(e.applied) >= command.Level4 {
+	if err == nil && (changedEarlier || e.touched > touchedBefore) && e.usesLevel(command.Level4) {
 		res.Cursor = sweepAgain + res.Cursor
 	}
 	if err != nil || res.Cursor != "" {
@@ -91,20 +93,20 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 
 // endForNode ends an execution that is only for a removed node, and recovers one that another
 // node may run.
-func (e *entry) endForNode(job, exec string) error {
-	x, err := e.tx.Execution(job, exec)
+func (e *entry) endForNode(id, exec string) error {
+	x, err := e.tx.Execution(id, exec)
 	if err != nil || x == nil || x.Status != store.Status_STATUS_PENDING {
 		return err
 	}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
-		if err := e.recoverAttempt(job, exec); err != nil || x.Target == "" {
+		if err := e.recoverAttempt(id, exec); err != nil || x.Target == "" {
 			return err
 		}
-		if x, err = e.tx.Execution(job, exec); err != nil || x.GetStatus() != store.Status_STATUS_PENDING {
+		if x, err = e.tx.Execution(id, exec); err != nil || x.GetStatus() != store.Status_STATUS_PENDING {
 			return err
 		}
 	}
-	s, err := e.loadJob(job)
+	job, err := e.loadJob(id)
 	if err != nil {
 		return err
 	}
@@ -112,11 +114,11 @@ func (e *entry) endForNode(job, exec string) error {
 	if x.Attempts > 0 {
 		status = store.Status_STATUS_LOST
 	}
-	if err := e.endExecution(s, exec, x, status, store.Reason_REASON_NODE); err != nil {
+	if err := e.endExecution(job, exec, x, status, store.Reason_REASON_NODE); err != nil {
 		return err
 	}
 	e.touch(x)
-	return e.saveJob(s)
+	return e.saveJob(job)
 }
 
 // setUnschedulable makes a node unschedulable, or schedulable again. Its attempts continue. It does
@@ -138,7 +140,9 @@ func (e *entry) recoverAttempts(after string, gone func(*store.Active) bool) (*c
 	return e.sweepUnfinished(after, func(_ string, a *store.Active) bool { return gone(a) }, e.recoverAttempt)
 }
 
-// sweepUnfinished calls do for the wanted unfinished executions, as many as one entry may.
+// sweepUnfinished calls do for the unfinished executions of all jobs that want selects, beginning
+// after an execution ID. If the log entry reaches its limit, Result.Cursor says where the next
+// command continues.
 func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Active) bool, do func(job, exec string) error) (*command.Result, error) {
 	afterJob, afterExec, _ := store.SplitID(after)
 	var found []sweptExecution
@@ -156,14 +160,14 @@ func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Ac
 	if err != nil {
 		return nil, err
 	}
-	return res, e.doSwept(found, res, do)
+	return res, e.processSwept(found, res, do)
 }
 
 // sweptExecution names an execution that a sweep has found.
 type sweptExecution struct{ job, exec string }
 
-// doSwept calls do for executions that a sweep has found, and counts them in its result.
-func (e *entry) doSwept(found []sweptExecution, res *command.Result, do func(job, exec string) error) error {
+// processSwept calls do for executions that a sweep has found, and counts them in its result.
+func (e *entry) processSwept(found []sweptExecution, res *command.Result, do func(job, exec string) error) error {
 	for _, h := range found {
 		before := e.savepoint()
 		err := do(h.job, h.exec)
@@ -183,42 +187,42 @@ func (e *entry) doSwept(found []sweptExecution, res *command.Result, do func(job
 }
 
 // recoverAttempt takes an execution from a node that has ended, and decides what becomes of it.
-func (e *entry) recoverAttempt(job, exec string) error {
-	s, err := e.loadJob(job)
+func (e *entry) recoverAttempt(id, exec string) error {
+	job, err := e.loadJob(id)
 	if err != nil {
 		return err
 	}
-	x, err := e.tx.Execution(job, exec)
+	x, err := e.tx.Execution(id, exec)
 	if err != nil || x == nil {
 		return err
 	}
-	if err := e.releaseAttempt(s, exec, x); err != nil {
+	if err := e.releaseAttempt(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.afterLoss(s, exec, x); err != nil {
+	if err := e.afterLoss(job, exec, x); err != nil {
 		return err
 	}
 	e.touch(x)
-	return e.saveJob(s)
+	return e.saveJob(job)
 }
 
 // afterLoss decides what becomes of an execution whose node has ended. After its due time it
 // may have started. An execution that may run at most once ends as lost even before that,
 // because a clock may have been set back.
-func (e *entry) afterLoss(s *jobState, exec string, x *store.Execution) error {
-	recalled := x.RecallAt
+func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
+	recalledAt := x.RecallAt
 	x.RecallAt = 0
-	gone := s.job == nil || s.job.Generation != x.Generation
-	atMostOnce := !gone && s.job.Definition.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
-	if x.ReadyAt > e.now && !gone && !atMostOnce && !x.Cancel {
-		x.Attempts--
+	deleted := job.deletedSince(x)
+	atMostOnce := !deleted && job.live.Definition.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
+	if x.ReadyAt > e.now && !deleted && !atMostOnce && !x.Cancel {
+		x.Attempts-- // it was not due yet, so it has not started
 		if err := e.uncountStart(x); err != nil {
 			return err
 		}
-		if recalled != 0 && withdrawable(x, recalled) {
-			return e.withdraw(s, exec, x, recalled) // the node ended before it answered the recall
+		if recalledAt != 0 && withdrawable(x, recalledAt) {
+			return e.withdraw(job, exec, x, recalledAt) // the node ended before it answered the recall
 		}
-		return e.assignOrPostpone(s, exec, x)
+		return e.assignOrPostpone(job, exec, x)
 	}
 	addAttempt(x, &store.Attempt{
 		Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version,
@@ -226,22 +230,22 @@ func (e *entry) afterLoss(s *jobState, exec string, x *store.Execution) error {
 		Error: "the node stopped or was restarted before it could report",
 	})
 	x.Losses++
-	if !gone {
-		e.reportWithJob(s, command.AttemptLost, exec, x)
+	if !deleted {
+		e.reportWithJob(job, command.AttemptLost, exec, x)
 	}
 	switch {
-	case gone:
-		return e.endExecution(s, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	case deleted:
+		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case x.Cancel:
-		return e.endExecution(s, exec, x, store.Status_STATUS_CANCELED, cancelReason(x, false))
+		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, cancelReason(x, false))
 	case atMostOnce:
-		return e.endExecution(s, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_NONE)
-	case tooManyLost(s.job.Definition.Retry, x):
-		return e.endExecution(s, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
+		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_NONE)
+	case tooManyLost(job.live.Definition.Retry, x):
+		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
 	case x.Losses == 1:
-		return e.assignOrPostpone(s, exec, x)
+		return e.assignOrPostpone(job, exec, x)
 	default:
-		return e.waitUntil(s, exec, x, e.now+lossDelay(s.job.Definition.Retry, x.Losses))
+		return e.waitUntil(job, exec, x, e.now+lossDelay(job.live.Definition.Retry, x.Losses))
 	}
 }
 

@@ -7,27 +7,29 @@ import "github.com/chronos-go/chronos/store"
 // overdue jobs are also noticed while nothing can be committed.
 
 // mustSucceed reports whether the job has to succeed within some time.
-func (s *jobState) mustSucceed() bool { return s.job != nil && s.job.Definition.SucceedWithin > 0 }
+func (job *jobState) mustSucceed() bool {
+	return job.live != nil && job.live.Definition.SucceedWithin > 0
+}
 
 // restartSuccessTimer has that time count from now.
-func (e *entry) restartSuccessTimer(s *jobState) {
-	s.st.SucceedFrom = 0
-	if s.mustSucceed() {
-		s.st.SucceedFrom = e.now
+func (e *entry) restartSuccessTimer(job *jobState) {
+	job.state.SucceedFrom = 0
+	if job.mustSucceed() {
+		job.state.SucceedFrom = e.now
 	}
 }
 
 // editSuccessTimer restarts the timer if an edit changes the time or the schedule. Other edits
 // do not, because a job that each deployment edits would never be overdue. If the job was
 // paused by a request, the resume restarts it.
-func (e *entry) editSuccessTimer(s *jobState, old *store.Definition) {
-	def := s.job.Definition
+func (e *entry) editSuccessTimer(job *jobState, old *store.Definition) {
+	def := job.live.Definition
 	switch {
 	case def.SucceedWithin == 0:
-		s.st.SucceedFrom = 0
-	case s.st.Paused && s.st.SucceedFrom == 0:
+		job.state.SucceedFrom = 0
+	case job.state.Paused && job.state.SucceedFrom == 0: // paused by a request
 	case def.SucceedWithin != old.SucceedWithin || def.Schedule != old.Schedule:
-		s.st.SucceedFrom = e.now
+		job.state.SucceedFrom = e.now
 	}
 }
 

@@ -9,19 +9,19 @@ import (
 
 // createExecution creates an execution. By the job's overlap policy it starts, is buffered, or
 // ends at once with the reason why it did not run.
-func (e *entry) createExecution(s *jobState, exec string, x *store.Execution) error {
-	def := s.job.Definition
+func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) error {
+	def := job.live.Definition
 	x.Status = store.Status_STATUS_PENDING
-	x.Version = s.job.Version
+	x.Version = job.live.Version
 	x.CreatedAt = e.now
 	x.Priority = def.Priority
-	s.st.Rows++
-	e.reportWithJob(s, command.ExecutionCreated, exec, x)
-	if err := e.applyOverlap(s, exec, x); err != nil {
+	job.state.Rows++
+	e.reportWithJob(job, command.ExecutionCreated, exec, x)
+	if err := e.applyOverlap(job, exec, x); err != nil {
 		return err
 	}
 	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Status == store.Status_STATUS_PENDING {
-		s.st.Runs++ // a buffered one counts, too
+		job.state.Runs++ // a buffered one counts, too
 	}
 	return nil
 }
@@ -32,45 +32,45 @@ const bufferDefault = 1_000
 
 // applyOverlap decides what becomes of a new execution while others of the job are unfinished. By
 // the overlap policy it starts, waits, ends as skipped, or ends the others.
-func (e *entry) applyOverlap(s *jobState, exec string, x *store.Execution) error {
-	def := s.job.Definition
+func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) error {
+	def := job.live.Definition
 	if def.StartDeadline > 0 {
 		x.DeadlineAt = x.ReadyAt + def.StartDeadline
 		if e.now > x.DeadlineAt {
-			return e.writeEnd(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+			return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 		}
 	}
 	overlap := overlapOf(def, x)
-	rivals, err := e.countRivals(s, x.Target)
+	overlapping, err := e.countOverlapping(job, x.Target)
 	if err != nil {
 		return err
 	}
-	if overlap == store.Overlap_OVERLAP_QUEUE && (rivals > 0 || e.m.waitingForTurn[turnQueue(s.id, x.Target)] > 0) {
-		return e.awaitTurn(s, exec, x)
+	if overlap == store.Overlap_OVERLAP_QUEUE && (overlapping > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0) {
+		return e.enterJobQueue(job, exec, x)
 	}
-	if rivals == 0 || overlap == store.Overlap_OVERLAP_ALLOW_ALL {
-		return e.start(s, exec, x)
+	if overlapping == 0 || overlap == store.Overlap_OVERLAP_ALLOW_ALL {
+		return e.start(job, exec, x)
 	}
 	if x.Origin == store.Origin_ORIGIN_FOLLOW { // further ends join it
-		return e.buffer(s, exec, x)
+		return e.buffer(job, exec, x)
 	}
 	switch overlap {
 	case store.Overlap_OVERLAP_BUFFER_ONE:
-		if s.countBuffered(x.Target) > 0 {
-			return e.writeEnd(s, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
+		if job.countBuffered(x.Target) > 0 {
+			return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 		}
-		return e.buffer(s, exec, x)
+		return e.buffer(job, exec, x)
 	case store.Overlap_OVERLAP_BUFFER_ALL:
-		if limit := def.BufferMax; len(s.st.Buffer) >= bufferDefault || limit > 0 && int64(s.countBuffered(x.Target)) >= limit {
-			return e.writeEnd(s, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
+		if limit := def.BufferMax; len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(x.Target)) >= limit {
+			return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
 		}
-		return e.buffer(s, exec, x)
+		return e.buffer(job, exec, x)
 	case store.Overlap_OVERLAP_CANCEL_OTHER:
-		return e.cancelOther(s, exec, x)
+		return e.cancelOther(job, exec, x)
 	case store.Overlap_OVERLAP_TERMINATE_OTHER:
-		return e.terminateOther(s, exec, x)
+		return e.terminateOther(job, exec, x)
 	default:
-		return e.writeEnd(s, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
+		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 	}
 }
 
@@ -95,65 +95,65 @@ func overlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 
 // aheadMax is how long before its start an execution may occupy capacity of a node. One that
 // starts later, because of jitter, waits in the due index until then.
-const aheadMax = int64(5_000_000_000)
+const aheadMax = 5 * second
 
 // start makes an execution an active one of its job, and gives it a node when it is ready.
-func (e *entry) start(s *jobState, exec string, x *store.Execution) error {
-	s.st.Active++
+func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
+	job.state.Active++
 	if x.ReadyAt > e.now+aheadMax {
-		return e.waitUntil(s, exec, x, x.ReadyAt)
+		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}
-	if x.At != 0 { // the command is about other triggers, too, and must take effect
-		return e.assignOrPostpone(s, exec, x)
+	if x.At != 0 { // one command starts many timed triggers, and this one must not make it fail
+		return e.assignOrPostpone(job, exec, x)
 	}
-	return e.assignOrQueue(s, exec, x)
+	return e.assignOrQueue(job, exec, x)
 }
 
 // buffer keeps an execution until the job's others have ended. It does not count as active,
 // so it does not block others.
-func (e *entry) buffer(s *jobState, exec string, x *store.Execution) error {
-	s.st.Buffer = append(s.st.Buffer, exec)
+func (e *entry) buffer(job *jobState, exec string, x *store.Execution) error {
+	job.state.Buffer = append(job.state.Buffer, exec)
 	x.Wait, x.Node, x.Incarnation = store.Wait_WAIT_OVERLAP, "", 0
-	if err := e.watchDeadline(s, exec, x); err != nil {
+	if err := e.watchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.putActive(s, exec, x); err != nil {
+	if err := e.putActive(job, exec, x); err != nil {
 		return err
 	}
-	return e.tx.PutExecution(s.id, exec, x)
+	return e.tx.PutExecution(job.id, exec, x)
 }
 
 // watchDeadline has the planner end a waiting execution when its start deadline has passed.
-func (e *entry) watchDeadline(s *jobState, exec string, x *store.Execution) error {
+func (e *entry) watchDeadline(job *jobState, exec string, x *store.Execution) error {
 	if x.DeadlineAt == 0 {
 		return nil
 	}
 	e.reportDue(x.DeadlineAt)
-	return e.tx.PutDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: s.id, Exec: exec})
+	return e.tx.PutDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
 }
 
-func (e *entry) unwatchDeadline(s *jobState, exec string, x *store.Execution) error {
+func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) error {
 	if x.DeadlineAt == 0 {
 		return nil
 	}
-	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: s.id, Exec: exec})
+	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
 }
 
 // cancelOther cancels the job's other executions. The new one starts when they have ended,
 // and replaces a buffered one.
-func (e *entry) cancelOther(s *jobState, exec string, x *store.Execution) error {
-	if err := e.skipBuffered(s, x.Target); err != nil {
+func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) error {
+	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
 	}
-	others, err := e.listUnfinished(s, withTarget(x, func(o *store.Execution) bool { return !o.Cancel }))
+	others, err := e.listUnfinished(job, onSameNode(x, func(o *store.Execution) bool { return !o.Cancel }))
 	if err != nil {
 		return err
 	}
-	if err := e.buffer(s, exec, x); err != nil {
+	if err := e.buffer(job, exec, x); err != nil {
 		return err
 	}
 	for _, o := range others {
-		if err := e.requestCancel(s, o.exec, o.x, store.Reason_REASON_OVERLAP); err != nil {
+		if err := e.requestCancel(job, o.exec, o.x, store.Reason_REASON_OVERLAP); err != nil {
 			return err
 		}
 	}
@@ -162,45 +162,45 @@ func (e *entry) cancelOther(s *jobState, exec string, x *store.Execution) error 
 
 // terminateOther ends the job's other executions at once, and starts the new one. Their late
 // results will be refused. If that has started a buffered execution, the new one waits for it.
-func (e *entry) terminateOther(s *jobState, exec string, x *store.Execution) error {
-	if err := e.skipBuffered(s, x.Target); err != nil {
+func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) error {
+	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
 	}
-	others, err := e.listUnfinished(s, withTarget(x, func(*store.Execution) bool { return true }))
+	others, err := e.listUnfinished(job, onSameNode(x, func(*store.Execution) bool { return true }))
 	if err != nil {
 		return err
 	}
 	for _, o := range others {
-		e.revokeToken(s.id, o.exec, o.x, store.Reason_REASON_OVERLAP)
-		if err := e.endExecution(s, o.exec, o.x, store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP); err != nil {
+		e.revokeToken(job.id, o.exec, o.x, store.Reason_REASON_OVERLAP)
+		if err := e.endExecution(job, o.exec, o.x, store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP); err != nil {
 			return err
 		}
 	}
-	if rivals, err := e.countRivals(s, x.Target); err != nil {
+	if overlapping, err := e.countOverlapping(job, x.Target); err != nil {
 		return err
-	} else if rivals > 0 {
-		return e.buffer(s, exec, x)
+	} else if overlapping > 0 {
+		return e.buffer(job, exec, x)
 	}
-	return e.start(s, exec, x)
+	return e.start(job, exec, x)
 }
 
 // skipBuffered ends buffered executions as skipped: those that may run on the node target, or all
 // of them if that is "".
-func (e *entry) skipBuffered(s *jobState, target string) error {
-	waiting, rest := splitBuffer(s.st.Buffer, target)
-	s.st.Buffer = rest
+func (e *entry) skipBuffered(job *jobState, target string) error {
+	waiting, rest := splitBuffer(job.state.Buffer, target)
+	job.state.Buffer = rest
 	for _, exec := range waiting {
-		x, err := e.tx.Execution(s.id, exec)
+		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return err
 		}
 		if x == nil {
 			continue
 		}
-		if err := e.removeFromBuffer(s, exec, x); err != nil {
+		if err := e.removeFromBuffer(job, exec, x); err != nil {
 			return err
 		}
-		if err := e.writeEnd(s, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP); err != nil {
+		if err := e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP); err != nil {
 			return err
 		}
 	}
@@ -209,45 +209,45 @@ func (e *entry) skipBuffered(s *jobState, target string) error {
 
 // removeFromBuffer removes the index entries of a buffered execution. The caller has taken
 // it out of the buffer.
-func (e *entry) removeFromBuffer(s *jobState, exec string, x *store.Execution) error {
-	if err := e.unwatchDeadline(s, exec, x); err != nil {
+func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution) error {
+	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	return e.removeActive(s, exec, x)
+	return e.removeActive(job, exec, x)
 }
 
 // startBuffered starts the buffered executions that may start now. It looks at each of them
 // once. One that still has to wait is buffered again.
-func (e *entry) startBuffered(s *jobState) error {
-	waiting := s.st.Buffer
-	s.st.Buffer, s.unbuffering = nil, map[string]bool{}
+func (e *entry) startBuffered(job *jobState) error {
+	waiting := job.state.Buffer
+	job.state.Buffer, job.unbuffering = nil, map[string]bool{}
 	for _, exec := range waiting {
-		s.unbuffering[exec] = true
+		job.unbuffering[exec] = true
 	}
-	defer func() { s.unbuffering = nil }()
-	full := map[string]bool{} // see mustWait
+	defer func() { job.unbuffering = nil }()
+	knownBusy := map[string]bool{} // see mustWait
 	for i, exec := range waiting {
 		target := store.KeyTarget(exec)
-		busy, err := e.mustWait(s, target, full)
+		busy, err := e.mustWait(job, target, knownBusy)
 		if err == nil && !busy {
-			busy, err = e.letQueuedGoFirst(s, exec, full)
+			busy, err = e.letQueuedGoFirst(job, exec, knownBusy)
 		}
 		if err != nil {
 			return err
 		}
 		if busy {
-			if target == "" { // all of it waits for the whole job
-				s.st.Buffer = append(s.st.Buffer, waiting[i:]...)
+			if target == "" { // it waits for the whole job, and later ones must not overtake it
+				job.state.Buffer = append(job.state.Buffer, waiting[i:]...)
 				return nil
 			}
-			s.st.Buffer = append(s.st.Buffer, exec)
+			job.state.Buffer = append(job.state.Buffer, exec)
 			continue
 		}
-		if target == "" { // it shares the job with all others
-			clear(full)
+		if target == "" { // its start concerns all nodes
+			clear(knownBusy)
 		}
-		delete(s.unbuffering, exec)
-		if err := e.startOneBuffered(s, exec); err != nil {
+		delete(job.unbuffering, exec)
+		if err := e.startOneBuffered(job, exec); err != nil {
 			return err
 		}
 	}
@@ -255,39 +255,44 @@ func (e *entry) startBuffered(s *jobState) error {
 }
 
 // mustWait reports whether an execution has to wait for others of its job. target is the node that
-// it is for, "" if any node may run it. full is true for the targets whose executions are known to
-// wait, because mustWait has to read all unfinished executions to find out.
-func (e *entry) mustWait(s *jobState, target string, full map[string]bool) (bool, error) {
-	if full[target] || s.job.Definition.Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
-		return full[target], nil
+// it is for, "" if any node may run it. knownBusy caches the answers by target, because each needs
+// a look at all unfinished executions.
+func (e *entry) mustWait(job *jobState, target string, knownBusy map[string]bool) (bool, error) {
+	if knownBusy[target] || job.live.Definition.Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
+		return knownBusy[target], nil
 	}
-	rivals, err := e.countRivals(s, target)
-	full[target] = rivals > 0
-	return full[target], err
+	overlapping, err := e.countOverlapping(job, target)
+	knownBusy[target] = overlapping > 0
+	return knownBusy[target], err
 }
 
 // startOneBuffered starts a buffered execution, unless its start deadline has passed.
-func (e *entry) startOneBuffered(s *jobState, exec string) error {
-	x, err := e.tx.Execution(s.id, exec)
+func (e *entry) startOneBuffered(job *jobState, exec string) error {
+	x, err := e.tx.Execution(job.id, exec)
 	if err != nil {
 		return err
 	}
 	if x == nil {
-		return fmt.Errorf("buffered execution %s:%s %w", s.id, exec, errNoRecord)
+		return fmt.Errorf("buffered execution %s:%s %w", job.id, exec, errNoRecord)
 	}
-	if err := e.unwatchDeadline(s, exec, x); err != nil {
+	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	if x.DeadlineAt > 0 && e.now > x.DeadlineAt {
-		if err := e.removeActive(s, exec, x); err != nil {
+	if e.pastStartDeadline(x) {
+		if err := e.removeActive(job, exec, x); err != nil {
 			return err
 		}
-		return e.writeEnd(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
 	x.Wait = store.Wait_WAIT_NONE
 	if x.ReadyAt > e.now+aheadMax {
-		return e.start(s, exec, x)
+		return e.start(job, exec, x)
 	}
-	s.st.Active++
-	return e.assignOrPostpone(s, exec, x)
+	job.state.Active++
+	return e.assignOrPostpone(job, exec, x)
+}
+
+// pastStartDeadline reports whether it is too late to start an execution (Job.StartDeadline).
+func (e *entry) pastStartDeadline(x *store.Execution) bool {
+	return x.DeadlineAt > 0 && e.now > x.DeadlineAt
 }

@@ -38,21 +38,21 @@ func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (out
 			err = fmt.Errorf("%w: it cannot be settled: %v", store.ErrCorrupt, p)
 		}
 	}()
-	return settle(ctx, st, now, passed)
+	return prepareRestore(ctx, st, now, passed)
 }
 
 // sequenceMax bounds the tokens of a backup, so that later ones do not overflow.
 const sequenceMax = 1 << 62
 
-// settle makes a state from a backup fit to go on from now. Executions that were unfinished in the
-// backup end as lost, and due times since then are recorded as missed. At the end it checks the
-// result.
-func settle(ctx context.Context, st *store.Store, now int64, passed Passed) (Settled, error) {
+// prepareRestore makes a state from a backup fit to go on from now. Executions that were unfinished
+// in the backup end as lost, and due times since then are recorded as missed. At the end it checks
+// the result.
+func prepareRestore(ctx context.Context, st *store.Store, now int64, passed Passed) (Settled, error) {
 	m, err := New(st, command.Level)
 	if err != nil {
 		return Settled{}, err
 	}
-	s := &settler{st: st, now: now, passed: passed, m: m}
+	s := &restorePreparer{st: st, now: now, passed: passed, m: m}
 	s.beginTx()
 	defer func() { s.tx.Discard() }()
 	if err := s.forgetFollowers(); err != nil {
@@ -70,7 +70,7 @@ func settle(ctx context.Context, st *store.Store, now int64, passed Passed) (Set
 			if ctx.Err() != nil {
 				return s.out, ctx.Err()
 			}
-			if err := s.settleJob(id); err != nil {
+			if err := s.prepareJob(id); err != nil {
 				return s.out, fmt.Errorf("job %s: %w", id, asCorrupt(err))
 			}
 		}
@@ -97,8 +97,8 @@ func asCorrupt(err error) error {
 	return err
 }
 
-// settler settles a state job by job, in transactions of bounded size.
-type settler struct {
+// restorePreparer brings the state of a backup up to now, job by job, in transactions of bounded size.
+type restorePreparer struct {
 	st     *store.Store
 	m      *Machine
 	now    int64
@@ -111,7 +111,7 @@ type settler struct {
 	due uint64 // entries of the due index that the schedules call for
 }
 
-func (s *settler) beginTx() {
+func (s *restorePreparer) beginTx() {
 	s.tx = s.st.Begin()
 	s.e = &entry{
 		m: s.m, tx: s.tx, eff: &command.Effects{}, applied: s.tx.Applied(), now: s.now,
@@ -119,7 +119,7 @@ func (s *settler) beginTx() {
 	}
 }
 
-func (s *settler) commitTx() error {
+func (s *restorePreparer) commitTx() error {
 	if err := s.tx.Commit(); err != nil {
 		return err
 	}
@@ -129,7 +129,7 @@ func (s *settler) commitTx() error {
 
 // jobsFrom lists up to touchedMax jobs, beginning with the ID from. next is the ID to go on with,
 // "" after the last job.
-func (s *settler) jobsFrom(from string) (ids []string, next string, err error) {
+func (s *restorePreparer) jobsFrom(from string) (ids []string, next string, err error) {
 	err = s.st.View(func(r *store.Reader) error {
 		return r.Jobs(from, func(id string, _ func() (*store.Job, error)) (bool, error) {
 			if len(ids) == touchedMax {
@@ -143,8 +143,8 @@ func (s *settler) jobsFrom(from string) (ids []string, next string, err error) {
 	return ids, next, err
 }
 
-// settleJob ends the unfinished executions of a job, and brings its schedule up to now.
-func (s *settler) settleJob(id string) error {
+// prepareJob ends the unfinished executions of a job, and brings its schedule up to now.
+func (s *restorePreparer) prepareJob(id string) error {
 	if err := s.checkJob(id); err != nil {
 		return err
 	}
@@ -154,42 +154,42 @@ func (s *settler) settleJob(id string) error {
 			return err
 		}
 	}
-	if err := s.settleTriggers(id); err != nil {
+	if err := s.prepareTriggers(id); err != nil {
 		return err
 	}
-	sub, err := s.e.loadJob(id)
+	job, err := s.e.loadJob(id)
 	if err != nil {
 		return err
 	}
-	if sub.job != nil {
+	if job.live != nil {
 		s.out.Jobs++
-		if sub.st.SucceedFrom != 0 { // it may have succeeded since the backup
-			s.e.restartSuccessTimer(sub)
+		if job.state.SucceedFrom != 0 { // it may have succeeded since the backup
+			s.e.restartSuccessTimer(job)
 		}
 	}
-	if sub.job != nil && sub.st.NextDue != 0 && sub.st.NextDue <= s.now {
-		if err := s.recordPassed(sub); err != nil {
+	if job.live != nil && job.state.NextDue != 0 && job.state.NextDue <= s.now {
+		if err := s.recordPassed(job); err != nil {
 			return err
 		}
 	}
-	if err := checkLastDue(s.tx, id, sub.st); err != nil {
+	if err := checkLastDue(s.tx, id, job.state); err != nil {
 		return err
 	}
-	if err := s.e.changeRate(nil, sub.job.GetDefinition()); err != nil { // first, because a removed job leaves its rate
+	if err := s.e.changeRate(nil, job.live.GetDefinition()); err != nil { // first, because a removed job leaves its rate
 		return err
 	}
-	if err := s.e.removeIfDone(sub); err != nil {
+	if err := s.e.removeIfDone(job); err != nil {
 		return err
 	}
-	if err := s.restoreFollower(sub); err != nil {
+	if err := s.restoreFollower(job); err != nil {
 		return err
 	}
-	for _, at := range []int64{sub.st.NextDue, sub.st.PauseUntil, sub.st.NextTrigger} {
+	for _, at := range []int64{job.state.NextDue, job.state.PauseUntil, job.state.NextTrigger} {
 		if at != 0 {
 			s.due++
 		}
 	}
-	if err := s.e.saveJob(sub); err != nil {
+	if err := s.e.saveJob(job); err != nil {
 		return err
 	}
 	if Full(s.tx) {
@@ -199,36 +199,36 @@ func (s *settler) settleJob(id string) error {
 }
 
 // checkJob refuses a job, deleted or not, whose records are incomplete.
-func (s *settler) checkJob(id string) error {
-	sub, err := s.e.loadJob(id)
+func (s *restorePreparer) checkJob(id string) error {
+	job, err := s.e.loadJob(id)
 	switch {
 	case err != nil:
 		return err
-	case sub.rec.GetDefinition() == nil:
+	case job.record.GetDefinition() == nil:
 		return fmt.Errorf("%w: it has no definition", store.ErrCorrupt)
-	case sub.rec.Generation == 0 || sub.rec.Generation != sub.st.Generation:
-		return fmt.Errorf("%w: it is of generation %d, and its schedule of %d", store.ErrCorrupt, sub.rec.Generation, sub.st.Generation)
+	case job.record.Generation == 0 || job.record.Generation != job.state.Generation:
+		return fmt.Errorf("%w: it is of generation %d, and its schedule of %d", store.ErrCorrupt, job.record.Generation, job.state.Generation)
 	}
 	return nil
 }
 
 // endUnfinished ends unfinished executions of a job as lost, as many as one transaction may hold.
 // more reports whether it has to be called again.
-func (s *settler) endUnfinished(id string) (more bool, err error) {
-	sub, err := s.e.loadJob(id)
-	if err != nil || sub.countUnfinished() == sub.st.Triggers {
+func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
+	job, err := s.e.loadJob(id)
+	if err != nil || job.countUnfinished() == job.state.Triggers {
 		return false, err
 	}
-	some, err := s.e.listSomeUnfinished(sub, s.e.withinBounds)
+	some, err := s.e.listSomeUnfinished(job, s.e.touchIfFits)
 	if err != nil {
 		return false, err
 	}
-	queued, err := s.e.listQueued(sub, s.e.withinBounds)
+	queued, err := s.e.listQueued(job, s.e.touchIfFits)
 	if err != nil {
 		return false, err
 	}
 	if some = append(some, queued...); len(some) == 0 {
-		return false, fmt.Errorf("%w: it counts %d unfinished executions and has none", store.ErrCorrupt, sub.countUnfinished())
+		return false, fmt.Errorf("%w: it counts %d unfinished executions and has none", store.ErrCorrupt, job.countUnfinished())
 	}
 	for _, one := range some {
 		x := one.x
@@ -241,12 +241,12 @@ func (s *settler) endUnfinished(id string) (more bool, err error) {
 			})
 		}
 		x.RecallAt = 0
-		if err := s.e.endQuietly(sub, one.exec, x, store.Status_STATUS_LOST, store.Reason_REASON_RESTORE); err != nil {
+		if err := s.e.endWithoutFollowUp(job, one.exec, x, store.Status_STATUS_LOST, store.Reason_REASON_RESTORE); err != nil {
 			return false, err
 		}
 	}
 	s.out.Lost += len(some)
-	if err := s.e.saveJob(sub); err != nil {
+	if err := s.e.saveJob(job); err != nil {
 		return false, err
 	}
 	return true, s.commitTx()
@@ -254,27 +254,27 @@ func (s *settler) endUnfinished(id string) (more bool, err error) {
 
 // recordPassed records the due times up to now as missed, and sets the next one. A job whose
 // schedule cannot be read is paused. Otherwise all of that time would be due once it can be read.
-func (s *settler) recordPassed(sub *jobState) error {
-	span, next, err := s.passed(sub.id, sub.job, sub.st)
+func (s *restorePreparer) recordPassed(job *jobState) error {
+	span, next, err := s.passed(job.id, job.live, job.state)
 	if err != nil {
 		s.out.Held++
-		return s.e.pauseSchedule(sub, "chronos", fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
+		return s.e.pauseSchedule(job, "chronos", fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
 	}
-	if err := s.e.clearNextDue(sub); err != nil {
+	if err := s.e.clearNextDue(job); err != nil {
 		return err
 	}
-	sub.st.CatchingUp, sub.st.CaughtUp = false, 0
+	job.state.CatchingUp, job.state.CaughtUp = false, 0
 	if span != nil {
 		s.out.Missed += span.Count
-		if err := s.e.recordRange(sub, span); err != nil {
+		if err := s.e.recordRange(job, span); err != nil {
 			return err
 		}
 	}
-	if sub.job.Definition.FixedDelay > 0 {
-		return s.e.scheduleAfterDelay(sub, &store.Execution{Generation: sub.job.Generation})
+	if job.live.Definition.FixedDelay > 0 {
+		return s.e.scheduleAfterDelay(job, &store.Execution{Generation: job.live.Generation})
 	}
-	sub.st.Exhausted = next == 0
-	return s.e.setNextDue(sub, next)
+	job.state.Exhausted = next == 0
+	return s.e.setNextDue(job, next)
 }
 
 // keyReader lists the keys of a ledger, of a store or as a transaction sees it.
@@ -286,22 +286,22 @@ type keyReader interface {
 // fireRuns takes all later ones for new.
 func checkLastDue(r keyReader, job string, st *store.Schedule) (err error) {
 	beyond := ""
-	walk := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
+	readErr := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
 		due, ok := store.KeyDue(exec)
 		if ok && due > st.LastDue && store.KeyOccurrence(exec) == store.ScheduledKey(due, st.Generation) {
 			beyond = exec
 		}
 		return beyond == ""
 	})
-	if walk == nil && beyond != "" {
+	if readErr == nil && beyond != "" {
 		return fmt.Errorf("%w: it has an execution %s, and none should be due after %d", store.ErrCorrupt, beyond, st.LastDue)
 	}
-	return walk
+	return readErr
 }
 
 // checkDueIndex refuses a due index that does not match the schedules, because setNextDue does
 // not look for other entries of a job.
-func (s *settler) checkDueIndex(r *store.Reader) error {
+func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	found := uint64(0)
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
 		st, err := r.Schedule(d.Job)
@@ -318,74 +318,74 @@ func (s *settler) checkDueIndex(r *store.Reader) error {
 	return err
 }
 
-// settleTriggers ends the waiting triggers of a job whose time has passed, and keeps the others. It
-// counts the job's triggers anew.
-func (s *settler) settleTriggers(id string) error {
+// prepareTriggers prepares the triggers of a job in a backup. It records those as missed whose time
+// has passed, and keeps the others. Then it recounts them, because the backup may be damaged.
+func (s *restorePreparer) prepareTriggers(id string) error {
 	for more := true; more; {
 		var err error
 		if more, err = s.missTriggers(id); err != nil {
 			return err
 		}
 	}
-	sub, err := s.e.loadJob(id)
+	job, err := s.e.loadJob(id)
 	if err != nil {
 		return err
 	}
-	before := sub.st.Triggers
-	sub.st.Triggers, sub.st.Keyed, sub.st.Timed = 0, 0, 0
+	before := job.state.Triggers
+	job.state.Triggers, job.state.Keyed, job.state.Timed = 0, 0, 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
 		return func(store.TriggerEntry) (bool, error) {
 			*n++
 			return true, nil
 		}
 	}
-	if err := s.tx.Later(id, store.TriggerEntry{At: s.now + 1}, count(&sub.st.Triggers)); err != nil {
+	if err := s.tx.Later(id, store.TriggerEntry{At: s.now + 1}, count(&job.state.Triggers)); err != nil {
 		return err
 	}
-	if sub.st.Triggers != before {
-		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, before, sub.st.Triggers)
+	if job.state.Triggers != before {
+		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, before, job.state.Triggers)
 	}
-	if err := s.tx.Kept(id, store.KeptForKey, count(&sub.st.Keyed)); err != nil {
+	if err := s.tx.Kept(id, store.KeptForKey, count(&job.state.Keyed)); err != nil {
 		return err
 	}
-	if err := s.tx.Kept(id, store.KeptByEnd, count(&sub.st.Timed)); err != nil {
+	if err := s.tx.Kept(id, store.KeptByEnd, count(&job.state.Timed)); err != nil {
 		return err
 	}
-	if err := s.e.watchFirstTrigger(sub); err != nil {
+	if err := s.e.watchFirstTrigger(job); err != nil {
 		return err
 	}
-	return s.e.saveJob(sub)
+	return s.e.saveJob(job)
 }
 
 // missTriggers ends the triggers of a job that should have started by now, or all if the job was
 // deleted, as many as one transaction may. It reports whether there may be more.
-func (s *settler) missTriggers(id string) (more bool, err error) {
-	sub, err := s.e.loadJob(id)
-	if err != nil || sub.st.Triggers == 0 {
+func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
+	job, err := s.e.loadJob(id)
+	if err != nil || job.state.Triggers == 0 {
 		return false, err
 	}
-	passed, err := s.e.listTriggers(sub, func(x *store.Execution) bool {
-		return (x.ReadyAt <= s.now || sub.job == nil) && s.e.withinBounds(x)
+	passed, err := s.e.listTriggers(job, func(x *store.Execution) bool {
+		return (x.ReadyAt <= s.now || job.live == nil) && s.e.touchIfFits(x)
 	})
 	if err != nil || len(passed) == 0 {
 		return false, err
 	}
 	for _, one := range passed {
-		if err := s.e.endQuietly(sub, one.exec, one.x, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE); err != nil {
+		if err := s.e.endWithoutFollowUp(job, one.exec, one.x, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE); err != nil {
 			return false, err
 		}
 	}
 	s.out.Missed += uint64(len(passed))
-	if err := s.e.saveJob(sub); err != nil {
+	if err := s.e.saveJob(job); err != nil {
 		return false, err
 	}
 	return true, s.commitTx()
 }
 
-// forgetFollowers removes the records of who follows whom from a backup. settleJob writes them anew
+// forgetFollowers removes the records of who follows whom from a backup. prepareJob writes them anew
 // from the definitions. In the meantime no job follows another one, so no execution has an end.
-func (s *settler) forgetFollowers() error {
-	s.m.followers, s.m.firstEnd = newFollowerIndex(), 0
+func (s *restorePreparer) forgetFollowers() error {
+	s.m.followers, s.m.firstPendingEnd = newFollowerIndex(), 0
 	for {
 		type key struct {
 			job   string
@@ -410,18 +410,18 @@ func (s *settler) forgetFollowers() error {
 	}
 }
 
-// restoreFollower has a settled job follow others again.
-func (s *settler) restoreFollower(sub *jobState) error {
-	follow := sub.job.GetDefinition().GetFollow()
+// restoreFollower writes the record of whom a job in a backup follows, from its definition.
+func (s *restorePreparer) restoreFollower(job *jobState) error {
+	follow := job.live.GetDefinition().GetFollow()
 	if follow == nil {
 		return nil
 	}
-	return s.tx.PutFollower(sub.id, sub.job.Generation, &store.Follower{Generation: sub.job.Generation, Follow: follow})
+	return s.tx.PutFollower(job.id, job.live.Generation, &store.Follower{Generation: job.live.Generation, Follow: follow})
 }
 
 // forgetRates removes from a backup what concurrency keys have counted for rates, because those
-// attempts started long ago. settleJob creates the windows again from the definitions.
-func (s *settler) forgetRates() error {
+// attempts started long ago. prepareJob creates the windows again from the definitions.
+func (s *restorePreparer) forgetRates() error {
 	for from := ""; ; {
 		some := map[string]*store.Places{}
 		err := s.tx.AllPlaces(from, func(key string, p *store.Places) (bool, error) {
@@ -437,7 +437,7 @@ func (s *settler) forgetRates() error {
 				return err
 			}
 			p.Windows, p.Blocked = nil, false
-			if err := s.e.savePlaces(key, p); err != nil {
+			if err := s.e.saveKeyRecord(key, p); err != nil {
 				return err
 			}
 		}

@@ -20,57 +20,59 @@ const noPrevious = "0"
 
 // noteSuccess remembers a success if it was due later than the one known so far. For a job that
 // runs on every node, it remembers one for each node, and forgets those of nodes that are gone.
-func (e *entry) noteSuccess(s *jobState, exec string) {
-	if command.LevelOf(e.applied) < command.Level4 || s.job == nil {
+func (e *entry) noteSuccess(job *jobState, exec string) {
+	if e.belowLevel(command.Level4) || job.live == nil {
 		return
 	}
 	target := store.KeyTarget(exec)
-	kept := make([]string, 0, len(s.st.NewestSuccesses)+1)
-	for _, old := range s.st.NewestSuccesses {
+	kept := make([]string, 0, len(job.state.NewestSuccesses)+1)
+	for _, old := range job.state.NewestSuccesses {
 		node := store.KeyTarget(old)
-		if node == target && old > exec {
+		if node == target && old > exec { // keys sort by due time
 			return
 		}
-		if node != target && (node == "" || e.m.sessions[node] != nil) {
+		nodeExists := node == "" || e.m.sessions[node] != nil
+		if node != target && nodeExists {
 			kept = append(kept, old)
 		} else {
-			s.lookFrom(old) // retention may remove it now
+			job.rewindRetention(old) // retention may remove it now
 		}
 	}
 	kept = append(kept, exec)
-	s.st.NewestSuccesses = kept
+	job.state.NewestSuccesses = kept
 }
 
-// fixPrevious finds the previous success of an execution at its first assignment, and writes it
+// setPreviousSuccess finds the previous success of an execution at its first assignment, and writes it
 // into the execution's record.
-func (e *entry) fixPrevious(s *jobState, exec string, x *store.Execution) error {
-	if command.LevelOf(e.applied) < command.Level4 || x.Attempts > 0 || x.Previous != "" {
+func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) error {
+	if e.belowLevel(command.Level4) || x.Attempts > 0 || x.Previous != "" {
 		return nil
 	}
-	if s.st.LastSuccess == 0 {
+	if job.state.LastSuccess == 0 {
 		x.Previous = noPrevious
 		return nil
 	}
 	floor := store.KeyFloor(x.Due)
-	for _, newest := range s.st.NewestSuccesses {
+	for _, newest := range job.state.NewestSuccesses {
 		if store.KeyTarget(newest) == x.Target && newest < floor {
 			x.Previous = newest
 			return nil
 		}
 	}
-	return e.lookBack(s, x, floor)
+	return e.searchPreviousSuccess(job, x, floor)
 }
 
-// lookBack searches the ledger for the previous success, which is needed if the newest success was
-// due later than this execution, for example a backfill. If the entry has read too many records
-// already, it notes only how far it came; the node then goes on.
-func (e *entry) lookBack(s *jobState, x *store.Execution, floor string) error {
+// searchPreviousSuccess searches the ledger backwards from the key floor for the previous success,
+// and sets x.Previous. This is needed if the newest success was due later, as for a backfill. If
+// the log entry has read too many records, x.Previous is where the search stopped, and the node
+// continues from there.
+func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, floor string) error {
 	x.Previous = floor
 	if e.lookedBack >= lookBackMax {
 		return nil
 	}
 	found := false
-	err := e.tx.ExecutionsBefore(s.id, floor, func(exec string, old *store.Execution) (bool, error) {
+	err := e.tx.ExecutionsBefore(job.id, floor, func(exec string, old *store.Execution) (bool, error) {
 		e.lookedBack++
 		x.Previous = exec
 		found = IsSuccessOf(old, x.Generation, x.Target)
@@ -82,8 +84,8 @@ func (e *entry) lookBack(s *jobState, x *store.Execution, floor string) error {
 	return err
 }
 
-// IsSuccessOf reports whether an execution is a success of a generation of its job, on a node if target is
-// not empty.
+// IsSuccessOf reports whether an execution is a success of a generation of its job, on a node if
+// target is not empty.
 func IsSuccessOf(x *store.Execution, generation uint64, target string) bool {
 	return x.Status == store.Status_STATUS_SUCCEEDED && x.Generation == generation && x.Target == target
 }
@@ -91,11 +93,14 @@ func IsSuccessOf(x *store.Execution, generation uint64, target string) bool {
 // ledgerKey names a record of a ledger.
 type ledgerKey struct{ job, exec string }
 
-// isNeeded reports whether retention has to keep a record, because a later execution can ask for it: it
-// is the newest success, or an unfinished execution refers to it.
-func (e *entry) isNeeded(s *jobState, exec string) bool {
-	return s.job != nil && (e.m.references[ledgerKey{s.id, exec}] > 0 || slices.Contains(s.st.NewestSuccesses, exec))
+// isNeededSuccess reports whether retention has to keep a record, because a later execution can ask
+// for it: it is the newest success, or an unfinished execution refers to it.
+func (e *entry) isNeededSuccess(job *jobState, exec string) bool {
+	return job.live != nil && (e.m.references[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
-// refersBack reports whether the previous success of an execution is fixed, and there may be one.
-func refersBack(x *store.Execution) bool { return x.Previous != "" && x.Previous != noPrevious }
+// mayHavePreviousSuccess reports whether the previous success of an execution is fixed, and there
+// may be one.
+func mayHavePreviousSuccess(x *store.Execution) bool {
+	return x.Previous != "" && x.Previous != noPrevious
+}

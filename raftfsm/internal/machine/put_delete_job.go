@@ -12,42 +12,42 @@ import (
 
 // put creates or edits a job.
 func (e *entry) put(c *command.Put) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
-	if res := e.refusePut(s, c); res != nil {
+	if res := e.refusePut(job, c); res != nil {
 		return res, nil
 	}
-	replaces, isNew := s.version(), s.rec == nil
-	if s.job == nil {
-		err = e.createJob(s, c)
+	replaces, isNew := job.version(), job.record == nil
+	if job.live == nil {
+		err = e.createJob(job, c)
 	} else {
-		err = e.editJob(s, c)
+		err = e.editJob(job, c)
 	}
 	if err != nil {
 		return nil, err
 	}
-	err = e.reportJob(command.Change{Kind: command.JobPut, Job: s.id, Version: s.rec.Version, Limited: s.mustSucceed(),
+	err = e.reportJob(command.Change{Kind: command.JobPut, Job: job.id, Version: job.record.Version, Limited: job.mustSucceed(),
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Replaces: replaces})
 	if err != nil {
 		return nil, err
 	}
-	res := &command.Result{Version: s.rec.Version, Changed: true}
-	s.keep = false
-	if err := e.removeIfDone(s); err != nil {
+	res := &command.Result{Version: job.record.Version, Changed: true}
+	job.deferRemoval = false
+	if err := e.removeIfDone(job); err != nil {
 		return nil, err
 	}
-	err = e.saveJob(s)
+	err = e.saveJob(job)
 	if isNew && err == nil {
-		e.tx.NotNeeded(s.id, s.st) // keeps many new jobs out of the cache
+		e.tx.NotNeeded(job.id, job.state) // keeps many new jobs out of the cache
 	}
 	return res, err
 }
 
 // refusePut returns the answer to a Put that changes nothing, and nil if it changes the job.
-func (e *entry) refusePut(s *jobState, c *command.Put) *command.Result {
-	cur := s.version()
+func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
+	cur := job.version()
 	if c.HasExpect && c.ExpectVersion != cur {
 		return &command.Result{
 			Code:    command.Code_CODE_CONFLICT,
@@ -55,18 +55,19 @@ func (e *entry) refusePut(s *jobState, c *command.Put) *command.Result {
 			Text:    versionText(c.Job, cur, c.ExpectVersion),
 		}
 	}
-	if s.job != nil && proto.Equal(s.job.Definition, c.Definition) {
+	if job.live != nil && proto.Equal(job.live.Definition, c.Definition) {
 		return &command.Result{Version: cur}
 	}
-	if s.job == nil && s.countUnfinished() > 0 {
-		return &command.Result{Code: command.Code_CODE_STALE, Count: s.countUnfinished()} // its executions are still being deleted
+	if job.live == nil && job.countUnfinished() > 0 {
+		return &command.Result{Code: command.Code_CODE_STALE, Count: job.countUnfinished()} // its executions are still being deleted
 	}
-	if c.BaseVersion != cur || s.job != nil && (c.BaseDue != s.nextDue() || c.BaseWithdrawn != s.st.Withdrawn) {
+	if c.BaseVersion != cur || job.live != nil && (c.BaseDue != job.nextDue() || c.BaseWithdrawn != job.state.Withdrawn) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: cur}
 	}
 	return nil
 }
 
+// versionText explains that a job has another version than the caller expects. 0 means no job.
 func versionText(job string, is, want uint64) string {
 	switch {
 	case want == 0:
@@ -78,135 +79,135 @@ func versionText(job string, is, want uint64) string {
 }
 
 // createJob writes the first version of a job, or the next one if a deleted job had the same ID.
-func (e *entry) createJob(s *jobState, c *command.Put) error {
+func (e *entry) createJob(job *jobState, c *command.Put) error {
 	last := uint64(0)
-	if s.rec != nil {
-		last = s.rec.Version
+	if job.record != nil {
+		last = job.record.Version
 	}
-	s.rec = &store.Job{
+	job.record = &store.Job{
 		Generation: e.nextToken(), Version: last + 1, CreatedAt: e.now, UpdatedAt: e.now,
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Definition: c.Definition,
 	}
-	s.job = s.rec
-	s.st = &store.Schedule{
-		Generation: s.rec.Generation, Rows: s.st.Rows, Keyed: s.st.Keyed, Timed: s.st.Timed, LedgerFrom: s.st.LedgerFrom,
+	job.live = job.record
+	job.state = &store.Schedule{
+		Generation: job.record.Generation, Rows: job.state.Rows, Keyed: job.state.Keyed, Timed: job.state.Timed, LedgerFrom: job.state.LedgerFrom,
 	}
-	e.restartSuccessTimer(s)
+	e.restartSuccessTimer(job)
 	if err := e.changeRate(nil, c.Definition); err != nil {
 		return err
 	}
-	if err := e.setNextDue(s, c.NextDue); err != nil {
+	if err := e.setNextDue(job, c.NextDue); err != nil {
 		return err
 	}
-	s.st.Exhausted = c.NextDue == 0 && c.Definition.Schedule != ""
-	if err := e.setFollow(s); err != nil {
+	job.state.Exhausted = c.NextDue == 0 && c.Definition.Schedule != ""
+	if err := e.setFollow(job); err != nil {
 		return err
 	}
-	return e.writeVersion(s, c.RollbackTo)
+	return e.writeVersion(job, c.RollbackTo)
 }
 
 // editJob writes a new version of a job. It recalls executions that were fired ahead of their due
 // time, and moves queued ones to the queue that the new definition calls for.
-func (e *entry) editJob(s *jobState, c *command.Put) error {
-	s.keep = true
-	s.copyRecord()
-	s.rec.Version++
-	s.rec.UpdatedAt, s.rec.Actor, s.rec.Note = e.now, e.cmd.Actor, e.cmd.Note
-	old := s.rec.Definition
-	s.rec.Definition = c.Definition
+func (e *entry) editJob(job *jobState, c *command.Put) error {
+	job.deferRemoval = true
+	job.copyRecord()
+	job.record.Version++
+	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
+	old := job.record.Definition
+	job.record.Definition = c.Definition
 	if err := e.changeRate(old, c.Definition); err != nil {
 		return err
 	}
-	e.editSuccessTimer(s, old)
-	if err := e.setFollow(s); err != nil {
+	e.editSuccessTimer(job, old)
+	if err := e.setFollow(job); err != nil {
 		return err
 	}
 	if c.Overdue != nil {
-		if err := e.recordRange(s, c.Overdue); err != nil {
+		if err := e.recordRange(job, c.Overdue); err != nil {
 			return err
 		}
 	}
-	if err := e.dropLateRecalls(s); err != nil {
+	if err := e.dropLateRecalls(job); err != nil {
 		return err
 	}
-	if err := e.recallAhead(s); err != nil {
+	if err := e.recallAhead(job); err != nil {
 		return err
 	}
-	if err := e.requeueEdited(s); err != nil {
+	if err := e.requeueEdited(job); err != nil {
 		return err
 	}
 	next := c.NextDue
-	waits := c.Definition.FixedDelay > 0 && s.st.Active > 0 && !e.staysDue(c)
-	if used, err := e.hadAllRuns(s); err != nil {
+	awaitsEnd := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.staysDue(c)
+	if exhausted, err := e.hadAllRuns(job); err != nil {
 		return err
-	} else if used || waits {
+	} else if exhausted || awaitsEnd {
 		next = 0
 	}
-	if next == 0 || next > e.now || command.LevelOf(e.applied) < command.Level3 { // otherwise a catch-up continues
-		s.st.CatchingUp, s.st.CaughtUp = false, 0
+	if next == 0 || next > e.now || e.belowLevel(command.Level3) { // otherwise a catch-up continues
+		job.state.CatchingUp, job.state.CaughtUp = false, 0
 	}
-	if s.st.Paused {
-		s.st.PausedDue = next
-	} else if err := e.setNextDue(s, next); err != nil {
+	if job.state.Paused {
+		job.state.PausedDue = next
+	} else if err := e.setNextDue(job, next); err != nil {
 		return err
 	}
-	s.st.Exhausted = next == 0 && !waits && c.Definition.Schedule != ""
-	return e.writeVersion(s, c.RollbackTo)
+	job.state.Exhausted = next == 0 && !awaitsEnd && c.Definition.Schedule != ""
+	return e.writeVersion(job, c.RollbackTo)
 }
 
 // staysDue reports whether an edit keeps the next due time. Then a fixed delay that has begun
 // continues, even while an execution is active.
 func (e *entry) staysDue(c *command.Put) bool {
-	return command.LevelOf(e.applied) >= command.Level3 && c.BaseDue != 0 && c.NextDue == c.BaseDue
+	return e.usesLevel(command.Level3) && c.BaseDue != 0 && c.NextDue == c.BaseDue
 }
 
 // hadAllRuns reports whether the job has had as many runs as MaxRuns allows. Executions that are
 // being recalled do not count, because they may be withdrawn.
-func (e *entry) hadAllRuns(s *jobState) (bool, error) {
-	limit := uint64(s.job.Definition.MaxRuns)
-	if limit == 0 || s.st.Runs < limit {
+func (e *entry) hadAllRuns(job *jobState) (bool, error) {
+	limit := uint64(job.live.Definition.MaxRuns)
+	if limit == 0 || job.state.Runs < limit {
 		return false, nil
 	}
-	back, err := e.listUnfinished(s, func(x *store.Execution) bool {
+	recalled, err := e.listUnfinished(job, func(x *store.Execution) bool {
 		return x.RecallAt != 0 && withdrawable(x, x.RecallAt)
 	})
-	return s.st.Runs-uint64(len(back)) >= limit, err
+	return job.state.Runs-uint64(len(recalled)) >= limit, err
 }
 
 // writeVersion writes the job's record, and the record of its newest version. It leaves out the
 // first version, which would only repeat the job's record, and writes that together with the
 // second.
-func (e *entry) writeVersion(s *jobState, rolledBackTo uint64) error {
-	s.st.LedgerFrom, s.st.VersionsFrom = "", 0 // new limits: retention begins again with the oldest records
-	omitFirst := command.LevelOf(e.applied) >= command.Level4
-	if omitFirst && s.rec.Version == 2 {
-		if err := e.tx.StoreFirstVersion(s.id); err != nil {
+func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
+	job.state.LedgerFrom, job.state.VersionsFrom = "", 0 // new limits: retention begins again with the oldest records
+	omitFirst := e.usesLevel(command.Level4)
+	if omitFirst && job.record.Version == 2 {
+		if err := e.tx.StoreFirstVersion(job.id); err != nil {
 			return err
 		}
 	}
-	if err := e.tx.PutJob(s.id, s.rec); err != nil {
+	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
-	if omitFirst && s.rec.Version == 1 && rolledBackTo == 0 && proto.Size(s.rec.Definition) <= command.FirstVersionMax {
+	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && proto.Size(job.record.Definition) <= command.FirstVersionMax {
 		return nil
 	}
-	if err := e.tx.NoVersion(s.id, s.rec.Version); err != nil { // versions only grow, and removeJob removes them before the record
+	if err := e.tx.NoVersion(job.id, job.record.Version); err != nil { // versions only grow, and removeJob removes them before the record
 		return err
 	}
-	return e.tx.PutVersion(s.id, s.rec.Version, &store.Version{
-		Generation: s.rec.Generation, At: e.now, Actor: e.cmd.Actor, Note: e.cmd.Note,
-		Deleted: s.rec.Deleted, RolledBackTo: rolledBackTo, Definition: s.rec.Definition,
+	return e.tx.PutVersion(job.id, job.record.Version, &store.Version{
+		Generation: job.record.Generation, At: e.now, Actor: e.cmd.Actor, Note: e.cmd.Note,
+		Deleted: job.record.Deleted, RolledBackTo: rolledBackTo, Definition: job.record.Definition,
 	})
 }
 
 // requeueEdited moves queued executions to the queue that the edited job calls for, because
 // there may be no node with the old handler.
-func (e *entry) requeueEdited(s *jobState) error {
-	def := s.job.Definition
+func (e *entry) requeueEdited(job *jobState) error {
+	def := job.live.Definition
 	if err := e.recheckKey(def.ConcurrencyKey); err != nil { // its limit may be higher now
 		return err
 	}
-	moved, err := e.listUnfinished(s, func(x *store.Execution) bool {
+	moved, err := e.listUnfinished(job, func(x *store.Execution) bool {
 		switch x.Wait {
 		case store.Wait_WAIT_ROOM:
 			return x.Class != classOf(def, x) || x.Slot != def.ConcurrencyKey
@@ -219,7 +220,7 @@ func (e *entry) requeueEdited(s *jobState) error {
 		return err
 	}
 	for _, one := range moved {
-		if err := e.requeue(s, one.exec, one.x); err != nil {
+		if err := e.requeue(job, one.exec, one.x); err != nil {
 			return err
 		}
 	}
@@ -229,46 +230,46 @@ func (e *entry) requeueEdited(s *jobState) error {
 // delete removes the job and ends its unfinished executions, as many as one entry may.
 // Result.Count is how many are left; the same command ends the next ones.
 func (e *entry) delete(c *command.Delete) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
-	if s.job == nil && s.countUnfinished() == 0 {
+	if job.live == nil && job.countUnfinished() == 0 {
 		return notFound("job", c.Job), nil
 	}
-	if c.HasExpect && c.ExpectVersion != s.version() {
+	if c.HasExpect && c.ExpectVersion != job.version() {
 		return &command.Result{
 			Code:    command.Code_CODE_CONFLICT,
-			Version: s.version(),
-			Text:    versionText(c.Job, s.version(), c.ExpectVersion),
+			Version: job.version(),
+			Text:    versionText(c.Job, job.version(), c.ExpectVersion),
 		}, nil
 	}
-	if s.job != nil && c.BaseVersion != 0 && (c.BaseVersion != s.version() || c.BaseDue != s.nextDue() || c.BaseWithdrawn != s.st.Withdrawn) {
-		return &command.Result{Code: command.Code_CODE_STALE, Version: s.version()}, nil
+	if job.live != nil && c.BaseVersion != 0 && (c.BaseVersion != job.version() || c.BaseDue != job.nextDue() || c.BaseWithdrawn != job.state.Withdrawn) {
+		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	if n := s.st.Triggers; s.job != nil && n > 0 && !c.DropTriggers {
+	if n := job.state.Triggers; job.live != nil && n > 0 && !c.DropTriggers {
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, n)
-		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: s.version(), Count: n, Text: text}, nil
+		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: job.version(), Count: n, Text: text}, nil
 	}
-	if s.job != nil {
+	if job.live != nil {
 		if c.Overdue != nil {
-			if err := e.recordRange(s, c.Overdue); err != nil {
+			if err := e.recordRange(job, c.Overdue); err != nil {
 				return nil, err
 			}
 		}
-		if err := e.markDeleted(s); err != nil {
+		if err := e.markDeleted(job); err != nil {
 			return nil, err
 		}
 	}
-	rest, err := e.listSomeUnfinished(s, e.withinBounds)
+	rest, err := e.listSomeUnfinished(job, e.touchIfFits)
 	if err != nil {
 		return nil, err
 	}
-	queued, err := e.listQueued(s, e.withinBounds)
+	queued, err := e.listQueued(job, e.touchIfFits)
 	if err != nil {
 		return nil, err
 	}
-	later, err := e.listTriggers(s, e.withinBounds)
+	later, err := e.listTriggers(job, e.touchIfFits)
 	if err != nil {
 		return nil, err
 	}
@@ -276,46 +277,46 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 		if e.removedBytes >= removedBytesMax {
 			break
 		}
-		e.revokeToken(s.id, one.exec, one.x, store.Reason_REASON_DELETED)
-		if err := e.endExecution(s, one.exec, one.x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED); err != nil {
+		e.revokeToken(job.id, one.exec, one.x, store.Reason_REASON_DELETED)
+		if err := e.endExecution(job, one.exec, one.x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED); err != nil {
 			return nil, err
 		}
 	}
-	return &command.Result{Version: s.rec.Version, Changed: true, Count: s.countUnfinished()}, e.saveJob(s)
+	return &command.Result{Version: job.record.Version, Changed: true, Count: job.countUnfinished()}, e.saveJob(job)
 }
 
 // markDeleted turns the job's record into a tombstone. Retention removes its history and
 // versions later.
-func (e *entry) markDeleted(s *jobState) error {
-	if err := e.clearNextDue(s); err != nil {
+func (e *entry) markDeleted(job *jobState) error {
+	if err := e.clearNextDue(job); err != nil {
 		return err
 	}
-	if err := e.setPauseEnd(s, 0); err != nil {
+	if err := e.setPauseEnd(job, 0); err != nil {
 		return err
 	}
-	if err := e.changeRate(s.rec.Definition, nil); err != nil {
+	if err := e.changeRate(job.record.Definition, nil); err != nil {
 		return err
 	}
-	if err := e.recheckKey(s.rec.Definition.ConcurrencyKey); err != nil { // its queued executions have to end
+	if err := e.recheckKey(job.record.Definition.ConcurrencyKey); err != nil { // its queued executions have to end
 		return err
 	}
-	s.copyRecord()
-	s.rec.Deleted = true
-	s.rec.Version++
+	job.copyRecord()
+	job.record.Deleted = true
+	job.record.Version++
 	// The version before has the definition. Retention still needs its limits.
-	s.rec.Definition = &store.Definition{KeepAge: s.rec.Definition.KeepAge, KeepCount: s.rec.Definition.KeepCount}
-	s.rec.UpdatedAt, s.rec.Actor, s.rec.Note = e.now, e.cmd.Actor, e.cmd.Note
-	s.job = nil
-	if err := e.setNextTrigger(s, 0); err != nil {
+	job.record.Definition = &store.Definition{KeepAge: job.record.Definition.KeepAge, KeepCount: job.record.Definition.KeepCount}
+	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
+	job.live = nil
+	if err := e.setNextTrigger(job, 0); err != nil {
 		return err
 	}
-	if err := e.setFollow(s); err != nil {
+	if err := e.setFollow(job); err != nil {
 		return err
 	}
-	s.st.Paused, s.st.PausedDue, s.st.Exhausted = false, 0, true
-	if err := e.reportJob(command.Change{Kind: command.JobDeleted, Job: s.id, Version: s.rec.Version,
+	job.state.Paused, job.state.PausedDue, job.state.Exhausted = false, 0, true
+	if err := e.reportJob(command.Change{Kind: command.JobDeleted, Job: job.id, Version: job.record.Version,
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: e.cmd.GetDelete() == nil}); err != nil {
 		return err
 	}
-	return e.writeVersion(s, 0)
+	return e.writeVersion(job, 0)
 }

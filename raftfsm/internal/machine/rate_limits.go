@@ -23,7 +23,7 @@ const (
 	rateParts = 60
 	// rateSlack is how far the log may have been ahead of the clock without consequences. If it was
 	// further ahead, the clock was set back.
-	rateSlack = int64(60_000_000_000)
+	rateSlack = minute
 )
 
 func hasRate(def *store.Definition) bool {
@@ -49,36 +49,36 @@ func (e *entry) startTime(x *store.Execution) int64 {
 	return max(e.now, x.ReadyAt)
 }
 
-// startLater is the earliest start of another attempt under a rate.
-type startLater struct {
-	at    int64 // 0 = now
-	after bool  // the time is not known: first, an execution that counts as started has to leave its queue
+// earliestStart is the earliest start of another attempt under a rate.
+type earliestStart struct {
+	at      int64 // 0 = now
+	unknown bool  // the time is not known: first, an execution that counts as started has to leave its queue
 }
 
 // nextStart finds when another attempt of a job may start under the job's rate, if it is ready at a
 // time. admitted is how many executions count as started already, because they wait only for a
 // node.
-func nextStart(p *store.Places, def *store.Definition, admitted uint64, at int64) startLater {
+func nextStart(p *store.Places, def *store.Definition, admitted uint64, at int64) earliestStart {
 	limit, count := uint64(def.RateLimit), admitted
 	if count >= limit {
-		return startLater{after: true}
+		return earliestStart{unknown: true}
 	}
 	started := rateWindow(p, def.RatePeriod).GetStarted()
 	for i := len(started) - 1; i >= 0 && started[i].Last > at-def.RatePeriod; i-- {
 		if count += started[i].Count; count >= limit {
-			return startLater{at: started[i].Last + def.RatePeriod}
+			return earliestStart{at: started[i].Last + def.RatePeriod}
 		}
 	}
-	return startLater{}
+	return earliestStart{}
 }
 
 // allowsStart reports whether the rate of an execution's job allows another attempt now.
 func (e *entry) allowsStart(def *store.Definition, x *store.Execution, p *store.Places) bool {
-	return !hasRate(def) || e.nextStart(def, x, p) == startLater{}
+	return !hasRate(def) || e.nextStart(def, x, p) == earliestStart{}
 }
 
 // nextStart finds when the next attempt of an execution may start.
-func (e *entry) nextStart(def *store.Definition, x *store.Execution, p *store.Places) startLater {
+func (e *entry) nextStart(def *store.Definition, x *store.Execution, p *store.Places) earliestStart {
 	e.correctStarts(p)
 	others := p.Admitted
 	if x.Admitted {
@@ -94,36 +94,36 @@ func (e *entry) allowsQueued(def *store.Definition, x *store.Execution) (bool, e
 	if !hasRate(def) {
 		return true, nil
 	}
-	p, err := e.placesOf(def.ConcurrencyKey)
+	p, err := e.loadKeyRecord(def.ConcurrencyKey)
 	return err == nil && e.allowsStart(def, x, p), err
 }
 
 // assignFirst gives the first execution in a queue to a node. If attempts of other jobs have used up
 // its rate meanwhile, it goes back to its concurrency key.
-func (e *entry) assignFirst(s *jobState, exec string, x *store.Execution, c class) error {
-	allowed, err := e.allowsQueued(s.job.Definition, x)
+func (e *entry) assignFirst(job *jobState, exec string, x *store.Execution, c class) error {
+	allowed, err := e.allowsQueued(job.live.Definition, x)
 	if err != nil {
 		return err
 	}
-	if err := e.dequeue(s, exec, x); err != nil {
+	if err := e.dequeue(job, exec, x); err != nil {
 		return err
 	}
 	if !allowed {
-		return e.waitForKey(s, exec, x)
+		return e.waitForKey(job, exec, x)
 	}
-	return e.assign(s, exec, x, e.chooseNode(c, s.preferredNode()))
+	return e.assign(job, exec, x, e.chooseNode(c, job.preferredNode()))
 }
 
 // blockUntilAllowed has all executions at a key wait until the first one may start under its rate.
 // A CheckRate command looks at them again then.
 func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) error {
 	key := def.ConcurrencyKey
-	p, err := e.placesOf(key)
+	p, err := e.loadKeyRecord(key)
 	if err != nil {
 		return err
 	}
 	next := e.nextStart(def, x, p)
-	if next.after {
+	if next.unknown {
 		return nil
 	}
 	p.Blocked = true
@@ -181,15 +181,15 @@ func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
 	if err := e.setKeyCheck(c.Key, p, 0); err != nil {
 		return nil, err
 	}
-	e.recheckPlaces(c.Key, p)
-	return &command.Result{Changed: true}, e.savePlaces(c.Key, p)
+	e.markForRecheck(c.Key, p)
+	return &command.Result{Changed: true}, e.saveKeyRecord(c.Key, p)
 }
 
 // countStart counts an attempt that is assigned now, for the rates of its job's concurrency key. It
 // also forgets starts that are too old to count.
-func (e *entry) countStart(s *jobState, x *store.Execution) error {
+func (e *entry) countStart(job *jobState, x *store.Execution) error {
 	x.CountedAt = 0
-	key := s.job.Definition.ConcurrencyKey
+	key := job.live.Definition.ConcurrencyKey
 	if key == "" {
 		return nil
 	}
@@ -200,10 +200,10 @@ func (e *entry) countStart(s *jobState, x *store.Execution) error {
 	e.correctStarts(p)
 	x.CountedAt = e.startTime(x)
 	for _, w := range p.Windows {
-		w.Started = slices.DeleteFunc(w.Started, func(s *store.Started) bool { return s.Last <= e.now-w.Period })
+		w.Started = slices.DeleteFunc(w.Started, func(part *store.Started) bool { return part.Last <= e.now-w.Period })
 		addStart(w, x.CountedAt)
 	}
-	return e.savePlaces(key, p)
+	return e.saveKeyRecord(key, p)
 }
 
 // addStart counts a start in a window. To keep the window short, all starts within the same part of
@@ -246,14 +246,14 @@ func (e *entry) uncountStart(x *store.Execution) error {
 			w.Started = slices.Delete(w.Started, i, i+1)
 		}
 	}
-	e.recheckPlaces(key, p)
-	return e.savePlaces(key, p)
+	e.markForRecheck(key, p)
+	return e.saveKeyRecord(key, p)
 }
 
-// admit counts an execution against its rate while it waits for a node with free capacity. So no
-// more executions wait for a node than may start when there is one.
-func (e *entry) admit(s *jobState, x *store.Execution) error {
-	if !hasRate(s.job.Definition) {
+// reserveStart reserves a start under the job's rate for an execution that waits for a node. So no more
+// executions wait for a node than may start when there is one.
+func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
+	if !hasRate(job.live.Definition) {
 		return nil
 	}
 	p, err := e.tx.Places(x.Slot)
@@ -265,8 +265,9 @@ func (e *entry) admit(s *jobState, x *store.Execution) error {
 	return e.tx.PutPlaces(x.Slot, p)
 }
 
-// leaveKey notes that an execution leaves a queue: one of its concurrency key, or the one in which
-// it counts as started.
+// leaveKey updates the concurrency key of an execution that leaves a queue. If it waited at the
+// key, the next one there may start. If it waited for a node, it gives back the start that it had
+// reserved under the key's rate.
 func (e *entry) leaveKey(x *store.Execution) error {
 	if x.Wait == store.Wait_WAIT_KEY {
 		return e.recheckKey(strings.TrimPrefix(strings.TrimPrefix(x.Class, keyQueuePrefix), rateQueuePrefix))
@@ -280,8 +281,8 @@ func (e *entry) leaveKey(x *store.Execution) error {
 		return err
 	}
 	p.Admitted--
-	e.recheckPlaces(x.Slot, p)
-	return e.savePlaces(x.Slot, p)
+	e.markForRecheck(x.Slot, p)
+	return e.saveKeyRecord(x.Slot, p)
 }
 
 // changeRate notes that a job gets or loses a rate, because its definition has changed from old to
@@ -292,30 +293,30 @@ func (e *entry) changeRate(old, def *store.Definition) error {
 		return nil
 	}
 	if hasRate(def) { // first, so that it can take over what the old one has counted
-		p, err := e.placesOf(def.ConcurrencyKey)
+		p, err := e.loadKeyRecord(def.ConcurrencyKey)
 		if err != nil {
 			return err
 		}
 		openWindow(p, def.RatePeriod).Jobs++
-		if err := e.savePlaces(def.ConcurrencyKey, p); err != nil {
+		if err := e.saveKeyRecord(def.ConcurrencyKey, p); err != nil {
 			return err
 		}
 	}
 	if !hasRate(old) {
 		return nil
 	}
-	p, err := e.placesOf(old.ConcurrencyKey)
+	p, err := e.loadKeyRecord(old.ConcurrencyKey)
 	if err != nil {
 		return err
 	}
 	if w := rateWindow(p, old.RatePeriod); w != nil && w.Jobs > 0 {
 		w.Jobs--
 	}
-	return e.savePlaces(old.ConcurrencyKey, p)
+	return e.saveKeyRecord(old.ConcurrencyKey, p)
 }
 
-// placesOf returns the record of a concurrency key, an empty one if there is none.
-func (e *entry) placesOf(key string) (*store.Places, error) {
+// loadKeyRecord returns the record of a concurrency key, an empty one if there is none.
+func (e *entry) loadKeyRecord(key string) (*store.Places, error) {
 	p, err := e.tx.Places(key)
 	if p == nil {
 		p = &store.Places{}
@@ -340,11 +341,11 @@ func openWindow(p *store.Places, period int64) *store.RateWindow {
 	return w
 }
 
-// savePlaces writes the record of a concurrency key, or removes it if nothing needs it any more. A
+// saveKeyRecord writes the record of a concurrency key, or removes it if nothing needs it any more. A
 // rate that no job has any more keeps its window until all starts in it are too old to count,
 // because another job may get that rate.
-func (e *entry) savePlaces(key string, p *store.Places) error {
-	until, needed := int64(0), p.Taken > 0
+func (e *entry) saveKeyRecord(key string, p *store.Places) error {
+	countsUntil, needed := int64(0), p.Taken > 0
 	p.Windows = slices.DeleteFunc(p.Windows, func(w *store.RateWindow) bool {
 		n := len(w.Started)
 		if w.Jobs > 0 {
@@ -354,18 +355,18 @@ func (e *entry) savePlaces(key string, p *store.Places) error {
 		if n == 0 || w.Started[n-1].Last <= e.now-w.Period {
 			return true
 		}
-		until = max(until, w.Started[n-1].Last+w.Period)
+		countsUntil = max(countsUntil, w.Started[n-1].Last+w.Period)
 		return false
 	})
 	switch {
-	case needed:
-	case until == 0:
+	case needed: // a slot is taken, or a job has a rate
+	case countsUntil == 0: // no start counts any more
 		if err := e.setKeyCheck(key, p, 0); err != nil {
 			return err
 		}
 		return e.tx.DeletePlaces(key)
-	case p.CheckAt == 0:
-		if err := e.setKeyCheck(key, p, until); err != nil {
+	case p.CheckAt == 0: // look again when the record can be removed
+		if err := e.setKeyCheck(key, p, countsUntil); err != nil {
 			return err
 		}
 	}

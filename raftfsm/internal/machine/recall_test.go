@@ -7,8 +7,6 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-const second = int64(1_000_000_000)
-
 // putEvery puts job-0 with a first instant.
 func putEvery(s *scenario, version uint64, base, due int64, overlap store.Overlap) *command.Command {
 	return &command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{

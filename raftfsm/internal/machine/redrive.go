@@ -7,7 +7,7 @@ import (
 
 // redrive gives an execution that ended without success new attempts, with the same ID.
 func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
@@ -15,55 +15,55 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	rivals, err := e.countRivals(s, x.GetTarget())
+	overlapping, err := e.countOverlapping(job, x.GetTarget())
 	if err != nil {
 		return nil, err
 	}
 	switch {
 	case x == nil:
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
-	case s.job == nil || s.job.Generation != x.Generation:
+	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
 	case !canRunAgain(x.Status):
 		return conflict("execution %s is %s: only one that ended without success can be run again", c.Job, c.Execution, x.Status), nil
-	case rivals > 0 && !queues(s.job.Definition, x) && overlapOf(s.job.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
-		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, s.st.LastStatus), nil
+	case overlapping > 0 && !usesJobQueue(job.live.Definition, x) && overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
+		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, job.state.LastStatus), nil
 	case x.Target != "" && e.m.sessions[x.Target] == nil:
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
-	case x.HasPayload && command.LevelOf(e.applied) < command.Level4:
+	case x.HasPayload && e.belowLevel(command.Level4):
 		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
 	}
 	if lost, err := e.lostPayload(c, x); lost || err != nil {
 		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", c.Job, c.Execution, x.Status), err
 	}
 	if c.StartOver {
-		if err := e.removeCheckpoint(s, c.Execution, x); err != nil {
+		if err := e.removeCheckpoint(job, c.Execution, x); err != nil {
 			return nil, err
 		}
 	}
-	if err := e.forgetKept(s, c.Execution, x); err != nil {
+	if err := e.unindexEndedTrigger(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	if err := e.unindexFailure(c.Job, c.Execution, x); err != nil {
 		return nil, err
 	}
-	if n := s.outcomeCounter(x); n != nil {
+	if n := job.outcomeCounter(x); n != nil {
 		*n--
 	}
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
 	x.Output, x.Truncated = nil, false
-	if command.LevelOf(e.applied) >= command.Level4 {
+	if e.usesLevel(command.Level4) {
 		x.Redriven = x.Attempts
 	}
 	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
-	if rivals > 0 && queues(s.job.Definition, x) {
-		err = e.awaitTurn(s, c.Execution, x)
+	if overlapping > 0 && usesJobQueue(job.live.Definition, x) {
+		err = e.enterJobQueue(job, c.Execution, x)
 	} else {
-		s.st.Active++
-		err = e.assignOrQueue(s, c.Execution, x)
+		job.state.Active++
+		err = e.assignOrQueue(job, c.Execution, x)
 	}
 	if err != nil {
 		return nil, err
 	}
-	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(s)
+	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }

@@ -66,7 +66,7 @@ func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
 
 // postponement is how long an execution waits after it could not be assigned, in
 // nanoseconds.
-const postponement = int64(60_000_000_000)
+const postponement = minute
 
 // tryOrPostpone carries out a step that takes an execution off its queue. If the records would
 // become too large, it moves the execution to the due index instead. So the next ones in the queue
@@ -89,25 +89,25 @@ func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postpone
 // assignOrPostpone is like assignOrQueue, for an execution that lost its node or left the buffer.
 // If a record would become too large, only this step is undone, and the execution tries again
 // later. What caused the call, such as the end of a node, takes effect in any case.
-func (e *entry) assignOrPostpone(s *jobState, exec string, x *store.Execution) error {
+func (e *entry) assignOrPostpone(job *jobState, exec string, x *store.Execution) error {
 	before, was := e.savepoint(), proto.CloneOf(x)
-	active, last, buffer := s.st.Active, s.st.LastNode, s.st.Buffer
-	err := e.assignOrQueue(s, exec, x)
+	active, last, buffer := job.state.Active, job.state.LastNode, job.state.Buffer
+	err := e.assignOrQueue(job, exec, x)
 	if !tooBig(err) {
 		return err
 	}
 	e.tx.Undo(before.mark)
 	*e, *e.eff = before.entry, before.eff
-	s.st.Active, s.st.LastNode, s.st.Buffer = active, last, buffer
+	job.state.Active, job.state.LastNode, job.state.Buffer = active, last, buffer
 	proto.Reset(x)
 	proto.Merge(x, was)
-	if err := e.putActive(s, exec, x); err != nil { // it occupies no capacity
+	if err := e.putActive(job, exec, x); err != nil { // it occupies no capacity
 		return err
 	}
 	if err := e.rederive(); err != nil {
 		return err
 	}
-	return e.waitUntil(s, exec, x, e.retryTime(x))
+	return e.waitUntil(job, exec, x, e.retryTime(x))
 }
 
 // retryTime returns when to try again to assign an execution, at the latest at its start deadline.
@@ -121,7 +121,7 @@ func (e *entry) retryTime(x *store.Execution) int64 {
 // postpone moves an execution from its queue to the due index, or ends it if its start deadline has
 // passed. It only shortens records, so they cannot be too large again.
 func (e *entry) postpone(w store.WaitingEntry) error {
-	s, err := e.loadJob(w.Job)
+	job, err := e.loadJob(w.Job)
 	if err != nil {
 		return err
 	}
@@ -129,16 +129,16 @@ func (e *entry) postpone(w store.WaitingEntry) error {
 	if err != nil {
 		return err
 	}
-	late := x.DeadlineAt > 0 && e.now > x.DeadlineAt
+	late := e.pastStartDeadline(x)
 	if late {
-		err = e.endQuietly(s, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	} else if err = e.dequeue(s, w.Exec, x); err == nil {
+		err = e.endWithoutFollowUp(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	} else if err = e.dequeue(job, w.Exec, x); err == nil {
 		at := e.retryTime(x)
 		x.Class, x.Rank, x.DeadlineAt = "", 0, 0
-		err = e.waitUntil(s, w.Exec, x, at)
+		err = e.waitUntil(job, w.Exec, x, at)
 	}
 	if err != nil {
 		return err
 	}
-	return e.saveJob(s)
+	return e.saveJob(job)
 }

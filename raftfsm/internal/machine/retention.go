@@ -13,38 +13,38 @@ import (
 // beyond a number. It also removes old versions of the definition. If the count in its answer is
 // SweepMax, there may be more to remove. A deleted job is removed as a whole once its ledger is empty.
 func (e *entry) prune(c *command.Prune) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
-	if s.rec == nil {
+	if job.record == nil {
 		return notFound("job", c.Job), nil
 	}
 	limit := command.SweepMax
 	if c.Limit > 0 {
 		limit = min(limit, int(c.Limit))
 	}
-	found, err := e.prunable(s, c, limit)
+	found, err := e.prunable(job, c, limit)
 	if err != nil {
 		return nil, err
 	}
-	moreVersions, err := e.pruneVersions(s, c)
+	moreVersions, err := e.pruneVersions(job, c)
 	if err != nil {
 		return nil, err
 	}
-	parents, companions := 2*limit, companionsMax
+	parentBudget, attachmentBudget := 2*limit, attachmentsMax
 	for i, one := range found.out {
-		if companions -= e.countCompanions(one.x); companions < 0 {
-			return e.pruneLater(s, found.out[i:])
+		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
+			return e.pruneLater(job, found.out[i:])
 		}
-		all, err := e.removeParents(s, one, &parents)
+		all, err := e.removeParents(job, one, &parentBudget)
 		if err != nil {
 			return nil, err
 		}
 		if !all {
-			return e.pruneLater(s, found.out[i:])
+			return e.pruneLater(job, found.out[i:])
 		}
-		if err := e.removeRecord(s, one); err != nil {
+		if err := e.removeRecord(job, one); err != nil {
 			return nil, err
 		}
 	}
@@ -52,10 +52,10 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if found.more || moreVersions { // the same command looks at the rest
 		res.Count = command.SweepMax
 	}
-	forgotten := s.job == nil && c.Before > s.rec.UpdatedAt
-	removed, others, err := e.pruneChanges(s.id, func(change *store.JobChange) bool {
+	deletedLongAgo := job.live == nil && c.Before > job.record.UpdatedAt
+	removed, changesLeft, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
 		// Without a limit for their age, changes go with the versions that they refer to.
-		return forgotten || change.At < c.Before || c.Before == 0 && c.KeepVersions > 0 && change.Version < s.st.VersionsFrom
+		return deletedLongAgo || change.At < c.Before || c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
 	}, limit)
 	if err != nil {
 		return nil, err
@@ -64,57 +64,57 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if removed == limit { // there may be more
 		res.Count = command.SweepMax
 	}
-	if forgotten && s.st.Rows == 0 && s.st.Active == 0 && !others {
-		return res, e.removeJob(s)
+	if deletedLongAgo && job.state.Rows == 0 && job.state.Active == 0 && !changesLeft {
+		return res, e.removeJob(job)
 	}
-	return res, e.saveJob(s)
+	return res, e.saveJob(job)
 }
 
-// pruneLater leaves listed records to the same command, which its answer asks for. That has to find them
-// again: those in the index by their end are there, and it has to look at the others in the ledger.
-func (e *entry) pruneLater(s *jobState, rest []ledgerRecord) (*command.Result, error) {
+// pruneLater ends a Prune that has reached a limit before it could remove rest. Its result asks the
+// planner to repeat the command, which then finds these records again.
+func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
 		if !one.x.Kept {
-			s.lookFrom(one.exec)
+			job.rewindRetention(one.exec)
 		}
 	}
-	return &command.Result{Count: command.SweepMax, Changed: true}, e.saveJob(s)
+	return &command.Result{Count: command.SweepMax, Changed: true}, e.saveJob(job)
 }
 
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
-func (e *entry) removeRecord(s *jobState, one ledgerRecord) error {
-	s.st.Rows--
-	if s.st.LastRange == one.exec {
-		s.st.LastRange = ""
+func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
+	job.state.Rows--
+	if job.state.LastRange == one.exec {
+		job.state.LastRange = ""
 	}
 	if one.x.Key != "" {
-		ref, err := e.tx.TriggerKey(s.id, one.x.Key)
+		ref, err := e.tx.TriggerKey(job.id, one.x.Key)
 		if err != nil {
 			return err
 		}
 		if ref != nil && ref.Execution == one.exec {
-			if err := e.tx.DeleteTriggerKey(s.id, one.x.Key); err != nil {
+			if err := e.tx.DeleteTriggerKey(job.id, one.x.Key); err != nil {
 				return err
 			}
 		}
 	}
-	if err := e.removeCompanions(s, one.exec, one.x); err != nil {
+	if err := e.removeAttachments(job, one.exec, one.x); err != nil {
 		return err
 	}
-	if err := e.forgetKept(s, one.exec, one.x); err != nil {
+	if err := e.unindexEndedTrigger(job, one.exec, one.x); err != nil {
 		return err
 	}
-	if err := e.unindexFailure(s.id, one.exec, one.x); err != nil {
+	if err := e.unindexFailure(job.id, one.exec, one.x); err != nil {
 		return err
 	}
-	return e.tx.DeleteExecution(s.id, one.exec)
+	return e.tx.DeleteExecution(job.id, one.exec)
 }
 
 // removeJob removes what is left of a deleted job. It begins with the oldest versions, as many as
 // one entry may remove. The job's record comes last.
-func (e *entry) removeJob(s *jobState) error {
+func (e *entry) removeJob(job *jobState) error {
 	var versions []uint64
-	err := e.tx.Versions(s.id, 0, func(n uint64, _ *store.Version) (bool, error) {
+	err := e.tx.Versions(job.id, 0, func(n uint64, _ *store.Version) (bool, error) {
 		versions = append(versions, n)
 		return len(versions) <= command.SweepMax, nil
 	})
@@ -123,16 +123,16 @@ func (e *entry) removeJob(s *jobState) error {
 	}
 	for i, n := range versions {
 		if i == command.SweepMax {
-			return e.saveJob(s)
+			return e.saveJob(job)
 		}
-		if err := e.tx.DeleteVersion(s.id, n); err != nil {
+		if err := e.tx.DeleteVersion(job.id, n); err != nil {
 			return err
 		}
 	}
-	if err := e.tx.DeleteSchedule(s.id); err != nil {
+	if err := e.tx.DeleteSchedule(job.id); err != nil {
 		return err
 	}
-	return e.tx.DeleteJob(s.id)
+	return e.tx.DeleteJob(job.id)
 }
 
 // Retention removes the oldest records of a ledger, and the ledger is in the order of due times. For
@@ -140,42 +140,46 @@ func (e *entry) removeJob(s *jobState) error {
 // time or an idempotency key of their own are in an index by their end. A key lasts as long as
 // Retention.Age says, and its record with it, however many newer ones there are.
 
-// keepByEnd adds a trigger that ends to the index of its job, if it belongs there.
-func (e *entry) keepByEnd(s *jobState, exec string, x *store.Execution) error {
-	if command.LevelOf(e.applied) < command.Level4 {
+// indexForRetention makes sure that retention finds an execution that has ended. A trigger with an
+// idempotency key or a time of its own goes into an index by the time of its end. Retention finds
+// other executions in the ledger.
+func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
+	if e.belowLevel(command.Level4) {
 		return nil
 	}
 	if x.Key == "" && x.At == 0 {
-		s.lookFrom(exec)
+		job.rewindRetention(exec)
 		return nil
 	}
 	x.Kept = true
-	*s.countKept(x)++
-	return e.tx.PutKept(s.id, store.KeptKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	*job.endedTriggerCounter(x)++
+	return e.tx.PutKept(job.id, store.KeptKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
-// forgetKept removes a trigger from that index.
-func (e *entry) forgetKept(s *jobState, exec string, x *store.Execution) error {
+// unindexEndedTrigger removes a trigger from the index of ended triggers, if it is there.
+func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Execution) error {
 	if !x.Kept {
 		return nil
 	}
 	x.Kept = false
-	*s.countKept(x)--
-	return e.tx.DeleteKept(s.id, store.KeptKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	*job.endedTriggerCounter(x)--
+	return e.tx.DeleteKept(job.id, store.KeptKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
-// countKept returns the number of ended triggers of the same kind.
-func (s *jobState) countKept(x *store.Execution) *uint64 {
+// endedTriggerCounter returns the job's counter for ended triggers like this one: those with an
+// idempotency key, or those with only a time of their own.
+func (job *jobState) endedTriggerCounter(x *store.Execution) *uint64 {
 	if store.KeptKindOf(x) == store.KeptForKey {
-		return &s.st.Keyed
+		return &job.state.Keyed
 	}
-	return &s.st.Timed
+	return &job.state.Timed
 }
 
-// lookFrom has retention look at a record that is before those it need not look at.
-func (s *jobState) lookFrom(exec string) {
-	if exec < s.st.LedgerFrom {
-		s.st.LedgerFrom = exec
+// rewindRetention moves the start of retention's next scan back to a record, if it would skip that
+// record.
+func (job *jobState) rewindRetention(exec string) {
+	if exec < job.state.LedgerFrom {
+		job.state.LedgerFrom = exec
 	}
 }
 
@@ -206,32 +210,32 @@ func (p *pruning) take(exec string, x *store.Execution) {
 }
 
 // prunable lists the records that prune removes, at most limit.
-func (e *entry) prunable(s *jobState, c *command.Prune, limit int) (*pruning, error) {
+func (e *entry) prunable(job *jobState, c *command.Prune, limit int) (*pruning, error) {
 	p := &pruning{before: c.Before, limit: limit}
-	if err := e.takeExpiredKeys(s, p); err != nil {
+	if err := e.selectExpiredKeys(job, p); err != nil {
 		return nil, err
 	}
-	ended := s.st.Rows - min(s.st.Rows, s.countUnfinished())
-	if c.Before > 0 { // a key lasts until then
-		ended -= min(ended, s.st.Keyed)
+	ended := job.state.Rows - min(job.state.Rows, job.countUnfinished())
+	if c.Before > 0 { // triggers with a key go by age only, so they do not count
+		ended -= min(ended, job.state.Keyed)
 	}
-	if p.excess = 0; c.Keep > 0 && ended > c.Keep {
+	if c.Keep > 0 && ended > c.Keep {
 		p.excess = ended - c.Keep
 	}
-	byEnd, err := e.listKept(s, p)
+	byEnd, err := e.listEndedTriggers(job, p)
 	if err != nil {
 		return nil, err
 	}
-	return p, e.takeOldest(s, p, byEnd)
+	return p, e.selectOldest(job, p, byEnd)
 }
 
-// takeExpiredKeys takes the triggers whose idempotency keys have lasted long enough.
-func (e *entry) takeExpiredKeys(s *jobState, p *pruning) error {
-	if s.st.Keyed == 0 || p.before == 0 {
+// selectExpiredKeys takes the triggers whose idempotency keys have lasted long enough.
+func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
+	if job.state.Keyed == 0 || p.before == 0 {
 		return nil
 	}
 	var old []string
-	err := e.tx.Kept(s.id, store.KeptForKey, func(t store.TriggerEntry) (bool, error) {
+	err := e.tx.Kept(job.id, store.KeptForKey, func(t store.TriggerEntry) (bool, error) {
 		if t.At >= p.before || len(old) == p.limit {
 			return false, nil
 		}
@@ -240,33 +244,35 @@ func (e *entry) takeExpiredKeys(s *jobState, p *pruning) error {
 	})
 	for _, exec := range old {
 		if err == nil {
-			err = e.takeKept(s, p, exec)
+			err = e.selectEndedTrigger(job, p, exec)
 		}
 	}
 	return err
 }
 
-func (e *entry) takeKept(s *jobState, p *pruning, exec string) error {
-	x, err := e.tx.Execution(s.id, exec)
-	if err == nil && x != nil && !e.isNeeded(s, exec) {
+// selectEndedTrigger selects an ended trigger for removal, unless it is needed as a previous success.
+func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
+	x, err := e.tx.Execution(job.id, exec)
+	if err == nil && x != nil && !e.isNeededSuccess(job, exec) {
 		p.take(exec, x)
 	}
 	return err
 }
 
-// listKept lists the other triggers in the index that may have to go, oldest end first. If age does
-// not matter, keys last only as long as other records.
-func (e *entry) listKept(s *jobState, p *pruning) (out []store.TriggerEntry, err error) {
-	kinds := map[store.KeptKind]uint64{store.KeptByEnd: s.st.Timed}
+// listEndedTriggers lists ended triggers that retention may remove, oldest end first. It includes
+// those with an idempotency key only if there is no age limit: otherwise selectExpiredKeys removes
+// them.
+func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.TriggerEntry, err error) {
+	kinds := map[store.KeptKind]uint64{store.KeptByEnd: job.state.Timed}
 	if p.before == 0 {
-		kinds[store.KeptForKey] = s.st.Keyed
+		kinds[store.KeptForKey] = job.state.Keyed
 	}
 	for _, kind := range []store.KeptKind{store.KeptForKey, store.KeptByEnd} {
 		if kinds[kind] == 0 {
 			continue
 		}
 		n := 0
-		err := e.tx.Kept(s.id, kind, func(t store.TriggerEntry) (bool, error) {
+		err := e.tx.Kept(job.id, kind, func(t store.TriggerEntry) (bool, error) {
 			if n++; n > p.limit || !p.wants(t.At) {
 				return false, nil
 			}
@@ -281,25 +287,28 @@ func (e *entry) listKept(s *jobState, p *pruning) (out []store.TriggerEntry, err
 	return out, nil
 }
 
-// takeOldest takes the oldest records, of those in the index and of the others in the ledger.
-func (e *entry) takeOldest(s *jobState, p *pruning, byEnd []store.TriggerEntry) error {
-	takeUntil := func(end int64) error {
+// selectOldest selects the oldest records for removal. It merges two sources by the time of the end:
+// the ledger, and the ended triggers in byEnd. It passes over records that are unfinished or still
+// needed.
+func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEntry) error {
+	// selectUntil selects the triggers of byEnd that ended up to a time.
+	selectUntil := func(end int64) error {
 		for ; len(byEnd) > 0 && byEnd[0].At <= end && p.wants(byEnd[0].At); byEnd = byEnd[1:] {
-			if err := e.takeKept(s, p, byEnd[0].Exec); err != nil {
+			if err := e.selectEndedTrigger(job, p, byEnd[0].Exec); err != nil {
 				return err
 			}
 		}
 		return nil
 	}
 	passed, from := 0, ""
-	err := e.tx.Executions(s.id, s.st.LedgerFrom, func(exec string, x *store.Execution) (bool, error) {
+	err := e.tx.Executions(job.id, job.state.LedgerFrom, func(exec string, x *store.Execution) (bool, error) {
 		from = exec
-		if x.Status == store.Status_STATUS_PENDING || x.Kept || e.isNeeded(s, exec) {
+		if x.Status == store.Status_STATUS_PENDING || x.Kept || e.isNeededSuccess(job, exec) {
 			passed++
-			p.more = passed >= passedMax && command.LevelOf(e.applied) >= command.Level4
+			p.more = passed >= passedMax && e.usesLevel(command.Level4)
 			return !p.more, nil
 		}
-		if err := takeUntil(x.EndedAt); err != nil || !p.wants(x.EndedAt) {
+		if err := selectUntil(x.EndedAt); err != nil || !p.wants(x.EndedAt) {
 			return false, err
 		}
 		p.take(exec, x)
@@ -308,57 +317,57 @@ func (e *entry) takeOldest(s *jobState, p *pruning, byEnd []store.TriggerEntry) 
 	if err != nil {
 		return err
 	}
-	if passed >= passedMin && command.LevelOf(e.applied) >= command.Level4 {
-		s.st.LedgerFrom = from
+	if passed >= passedMin && e.usesLevel(command.Level4) {
+		job.state.LedgerFrom = from // the next command need not pass these records again
 	}
 	if p.more {
 		return nil
 	}
-	return takeUntil(math.MaxInt64)
+	return selectUntil(math.MaxInt64)
 }
 
 // pruneVersions removes old versions of a job's definition, as many as one entry may. It keeps the newest
 // ones, those that were in force recently, and those that unfinished executions have used. more reports
 // whether there is more to remove.
-func (e *entry) pruneVersions(s *jobState, c *command.Prune) (more bool, err error) {
-	if c.KeepVersions == 0 || s.job == nil || s.job.Version <= c.KeepVersions || command.LevelOf(e.applied) < command.Level4 {
+func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err error) {
+	if c.KeepVersions == 0 || job.live == nil || job.live.Version <= c.KeepVersions || e.belowLevel(command.Level4) {
 		return false, nil
 	}
-	if command.TooBusyForVersions(s.st) { // a later command removes the versions
+	if command.TooBusyForVersions(job.state) { // a later command removes the versions
 		return false, nil
 	}
-	used, err := e.usedVersions(s)
+	used, err := e.usedVersions(job)
 	if err != nil {
 		return false, err
 	}
-	newest, before := s.job.Version-c.KeepVersions, uint64(0)
+	lastRemovable, previous := job.live.Version-c.KeepVersions, uint64(0)
 	var old []uint64
-	err = e.tx.Versions(s.id, s.st.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
-		if before != 0 {
+	err = e.tx.Versions(job.id, job.state.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
+		if previous != 0 { // v.At is when the previous version was replaced
 			if v.At >= c.ReplacedBefore {
 				return false, nil
 			}
-			if !used[before] {
-				old = append(old, before)
+			if !used[previous] {
+				old = append(old, previous)
 			}
 		}
-		before, s.st.VersionsFrom = n, n
+		previous, job.state.VersionsFrom = n, n
 		more = len(old) == command.SweepMax
-		return !more && n <= newest, nil
+		return !more && n <= lastRemovable, nil
 	})
 	for _, n := range old {
 		if err == nil {
-			err = e.tx.DeleteVersion(s.id, n)
+			err = e.tx.DeleteVersion(job.id, n)
 		}
 	}
 	return more, err
 }
 
-// usedVersions returns the versions that the unfinished executions of a job have used. Those that wait for
-// their turn or their time have used none: they start with the newest one.
-func (e *entry) usedVersions(s *jobState) (map[uint64]bool, error) {
+// usedVersions returns the versions that the unfinished executions of a job have used. Those that
+// wait for their turn or their time have used none: they start with the newest one.
+func (e *entry) usedVersions(job *jobState) (map[uint64]bool, error) {
 	used := map[uint64]bool{}
-	_, err := e.listUnfinished(s, func(x *store.Execution) bool {
+	_, err := e.listUnfinished(job, func(x *store.Execution) bool {
 		used[x.Version] = true
 		for _, a := range x.History {
 			used[a.Version] = true

@@ -69,7 +69,7 @@ func TestForgetManyVersions(t *testing.T) {
 func TestPruneFindsTheRestAgain(t *testing.T) {
 	s := newTriggering(t)
 	s.trigger(2*passedMin, "", func() int64 { return 1e6 * second }) // they wait at the front of the ledger
-	for i := range 4 * companionsMax {                               // each keeps its payload for another run
+	for i := range 4 * attachmentsMax {                              // each keeps its payload for another run
 		s.now += second
 		exec := store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, fmt.Sprint(i))
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "job-0", Execution: exec, HasPayload: true, Payload: []byte("p")}}},

@@ -119,7 +119,7 @@ func TestPruneBelowLevel4(t *testing.T) {
 	s := newScenario(t, 1)
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level3}}})
 	s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
-	for i := range 3 * companionsMax {
+	for i := range 3 * attachmentsMax {
 		exec := store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, fmt.Sprint(i))
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "j", Execution: exec, HasPayload: true, Payload: []byte("mine")}}},
 			&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: exec}}})

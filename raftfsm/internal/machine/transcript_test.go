@@ -188,7 +188,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			Node: a["id"], Incarnation: uint64(p.int(a, "inc")), Capacity: p.int(a, "room"), Handlers: []string{"h"}, Labels: labels(a["has"]),
 		}}}
 	case "put":
-		put := &command.Put{Job: job, NextDue: p.at(a, "next"), BaseVersion: rec.GetVersion(), BaseDue: (&jobState{st: st}).nextDue(), BaseWithdrawn: st.Withdrawn, Definition: &store.Definition{
+		put := &command.Put{Job: job, NextDue: p.at(a, "next"), BaseVersion: rec.GetVersion(), BaseDue: (&jobState{state: st}).nextDue(), BaseWithdrawn: st.Withdrawn, Definition: &store.Definition{
 			Schedule: cmp.Or(a["schedule"], "@every 10s"), FixedDelay: p.at(a, "delay"), Handler: "h", PauseOnFailure: a["pausing"] == "yes", PauseAfterFailures: int32(p.int(a, "failures")), Description: a["text"], BufferMax: 2, StartDeadline: p.at(a, "deadline"),
 			Overlap:    store.Overlap(named(store.Overlap_value, "OVERLAP_", a["overlap"])),
 			Delivery:   store.Delivery(named(store.Delivery_value, "DELIVERY_", a["delivery"])),

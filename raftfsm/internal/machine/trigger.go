@@ -13,20 +13,20 @@ import (
 // trigger creates an execution outside the schedule, because somebody asked for it. If an earlier
 // trigger had the same idempotency key, it returns the execution of that one instead.
 func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
-	if s.job == nil {
+	if job.live == nil {
 		return notFound("job", c.Job), nil
 	}
-	if first, err := e.findTriggered(s, c); first != nil || err != nil {
+	if first, err := e.findTriggered(job, c); first != nil || err != nil {
 		return first, err
 	}
-	if c.At != 0 && (c.At > e.now || s.st.Paused) {
-		return e.triggerLater(s, c)
+	if c.At != 0 && (c.At > e.now || job.state.Paused) {
+		return e.triggerLater(job, c)
 	}
-	keys, x, err := e.triggerEach(s, c)
+	keys, x, err := e.triggerEach(job, c)
 	if err != nil {
 		return nil, err
 	}
@@ -34,29 +34,31 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is for every node, and no node is there to run it", c.Job)}, nil
 	}
 	if c.Key != "" {
-		if err := e.tx.PutTriggerKey(s.id, c.Key, keys[0]); err != nil {
+		if err := e.tx.PutTriggerKey(job.id, c.Key, keys[0]); err != nil {
 			return nil, err
 		}
 	}
-	return &command.Result{Execution: keys[0], Status: x.Status, Changed: true}, e.saveJob(s)
+	return &command.Result{Execution: keys[0], Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
 // triggerEach creates the execution that a trigger asks for. If the job runs on every node, it
 // creates one for each. It returns their keys and the first of them.
-func (e *entry) triggerEach(s *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
-	s.keep = true
-	keys, _, err = e.createPerNode(s, c.Execution, func() *store.Execution {
-		x := e.newTriggered(s, c)
+func (e *entry) triggerEach(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
+	job.deferRemoval = true
+	newExecution := func() *store.Execution {
+		x := e.newTriggered(job, c)
 		if first == nil {
 			first = x
 		}
 		return x
-	}, func(exec string) error {
+	}
+	savePayload := func(exec string) error {
 		if !c.HasPayload {
 			return nil
 		}
-		return e.tx.PutPayload(s.id, exec, c.Payload)
-	})
+		return e.tx.PutPayload(job.id, exec, c.Payload)
+	}
+	keys, _, err = e.createPerNode(job, c.Execution, newExecution, savePayload)
 	if err == nil && first == nil && len(keys) > 0 {
 		err = fmt.Errorf("trigger made nothing of %v", keys)
 	}
@@ -64,9 +66,9 @@ func (e *entry) triggerEach(s *jobState, c *command.Trigger) (keys []string, fir
 }
 
 // newTriggered returns the execution of a trigger.
-func (e *entry) newTriggered(s *jobState, c *command.Trigger) *store.Execution {
+func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution {
 	return &store.Execution{
-		Generation: s.job.Generation, Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), At: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
+		Generation: job.live.Generation, Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), At: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
 		HasPayload: c.HasPayload, HasOverlap: c.HasOverlap, Overlap: c.Overlap,
 		Key: c.Key, Actor: e.cmd.Actor, Note: e.cmd.Note,
 	}
@@ -74,33 +76,33 @@ func (e *entry) newTriggered(s *jobState, c *command.Trigger) *store.Execution {
 
 // triggerLater creates an execution that starts at the time which the trigger names. If the job is
 // paused, it waits for the resume.
-func (e *entry) triggerLater(s *jobState, c *command.Trigger) (*command.Result, error) {
-	x := e.newTriggered(s, c)
-	x.Status, x.Version, x.CreatedAt, x.Priority = store.Status_STATUS_PENDING, s.job.Version, e.now, s.job.Definition.Priority
-	s.st.Rows++
-	e.reportWithJob(s, command.ExecutionCreated, c.Execution, x)
+func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result, error) {
+	x := e.newTriggered(job, c)
+	x.Status, x.Version, x.CreatedAt, x.Priority = store.Status_STATUS_PENDING, job.live.Version, e.now, job.live.Definition.Priority
+	job.state.Rows++
+	e.reportWithJob(job, command.ExecutionCreated, c.Execution, x)
 	if c.HasPayload {
-		if err := e.tx.PutPayload(s.id, c.Execution, c.Payload); err != nil {
+		if err := e.tx.PutPayload(job.id, c.Execution, c.Payload); err != nil {
 			return nil, err
 		}
 	}
 	if c.Key != "" {
-		if err := e.tx.PutTriggerKey(s.id, c.Key, c.Execution); err != nil {
+		if err := e.tx.PutTriggerKey(job.id, c.Key, c.Execution); err != nil {
 			return nil, err
 		}
 	}
-	if err := e.awaitTime(s, c.Execution, x); err != nil {
+	if err := e.awaitTime(job, c.Execution, x); err != nil {
 		return nil, err
 	}
-	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(s)
+	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
 // findTriggered returns the answer to a trigger that was carried out before, and nil for a new one.
 // It knows a trigger by its idempotency key, or else by the key of its execution.
-func (e *entry) findTriggered(s *jobState, c *command.Trigger) (*command.Result, error) {
+func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Result, error) {
 	exec := c.Execution
 	if c.Key != "" {
-		ref, err := e.tx.TriggerKey(s.id, c.Key)
+		ref, err := e.tx.TriggerKey(job.id, c.Key)
 		if err != nil {
 			return nil, err
 		}
@@ -108,8 +110,8 @@ func (e *entry) findTriggered(s *jobState, c *command.Trigger) (*command.Result,
 			exec = ref.Execution
 		}
 	}
-	x, err := e.tx.Execution(s.id, exec)
-	if err != nil || x == nil || x.Generation != s.job.Generation {
+	x, err := e.tx.Execution(job.id, exec)
+	if err != nil || x == nil || x.Generation != job.live.Generation {
 		return nil, err
 	}
 	return &command.Result{Execution: exec, Status: x.Status}, nil
@@ -119,96 +121,97 @@ func (e *entry) findTriggered(s *jobState, c *command.Trigger) (*command.Result,
 // index of its job (later/). The due index has one entry for all triggers of a job: the time of
 // the first. So the planner sees one entry for 100,000 triggers, and a pause removes one.
 
-func laterEntry(exec string, x *store.Execution) store.TriggerEntry {
+func triggerEntry(exec string, x *store.Execution) store.TriggerEntry {
 	return store.TriggerEntry{At: x.ReadyAt, Exec: exec}
 }
 
 // awaitTime has a trigger wait for its time.
-func (e *entry) awaitTime(s *jobState, exec string, x *store.Execution) error {
+func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error {
 	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = store.Wait_WAIT_TRIGGER, "", 0, 0
-	t := laterEntry(exec, x)
-	s.st.Triggers++
-	front, ok := e.m.laterFronts[s.id]
-	if s.st.Triggers == 1 || ok && cmp.Or(cmp.Compare(t.At, front.At), strings.Compare(t.Exec, front.Exec)) < 0 {
-		e.m.laterFronts[s.id] = t
+	t := triggerEntry(exec, x)
+	job.state.Triggers++
+	front, ok := e.m.triggerFronts[job.id]
+	beforeFront := ok && cmp.Or(cmp.Compare(t.At, front.At), strings.Compare(t.Exec, front.Exec)) < 0
+	if job.state.Triggers == 1 || beforeFront { // searches have to start at this one
+		e.m.triggerFronts[job.id] = t
 	}
-	if err := e.tx.NoLater(s.id, t); err != nil { // an execution waits for one time only
+	if err := e.tx.NoLater(job.id, t); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
-	if err := e.tx.PutLater(s.id, t); err != nil {
+	if err := e.tx.PutLater(job.id, t); err != nil {
 		return err
 	}
-	if err := e.tx.PutExecution(s.id, exec, x); err != nil {
+	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
 		return err
 	}
-	if s.st.Paused || s.st.NextTrigger != 0 && s.st.NextTrigger <= t.At {
+	if job.state.Paused || job.state.NextTrigger != 0 && job.state.NextTrigger <= t.At {
 		return nil
 	}
-	return e.setNextTrigger(s, t.At)
+	return e.setNextTrigger(job, t.At)
 }
 
-// removeLater takes a trigger out of the index of those that wait for their time. The caller sets
-// the time of the next one.
-func (e *entry) removeLater(s *jobState, exec string, x *store.Execution) error {
-	if s.st.Triggers--; s.st.Triggers == 0 {
-		delete(e.m.laterFronts, s.id)
+// unindexWaitingTrigger takes a trigger out of the index of those that wait for their time. The
+// caller sets the time of the next one.
+func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
+	if job.state.Triggers--; job.state.Triggers == 0 {
+		delete(e.m.triggerFronts, job.id)
 	}
-	return e.tx.DeleteLater(s.id, laterEntry(exec, x))
+	return e.tx.DeleteLater(job.id, triggerEntry(exec, x))
 }
 
-// stopAwaitingTime takes a trigger out of that index before its time has come, and sets the time
-// of the next one.
-func (e *entry) stopAwaitingTime(s *jobState, exec string, x *store.Execution) error {
-	if err := e.removeLater(s, exec, x); err != nil || x.ReadyAt != s.st.NextTrigger {
+// stopAwaitingTime removes a trigger from those that wait for their time. If it was the first, the
+// planner waits for the next one.
+func (e *entry) stopAwaitingTime(job *jobState, exec string, x *store.Execution) error {
+	if err := e.unindexWaitingTrigger(job, exec, x); err != nil || x.ReadyAt != job.state.NextTrigger {
 		return err
 	}
-	return e.watchFirstTrigger(s)
+	return e.watchFirstTrigger(job)
 }
 
 // watchFirstTrigger has the planner start the first waiting trigger of a job when its time has come,
 // unless the job is paused.
-func (e *entry) watchFirstTrigger(s *jobState) error {
-	if s.job == nil || s.st.Paused || s.st.Triggers == 0 {
-		return e.setNextTrigger(s, 0)
+func (e *entry) watchFirstTrigger(job *jobState) error {
+	if job.live == nil || job.state.Paused || job.state.Triggers == 0 {
+		return e.setNextTrigger(job, 0)
 	}
-	first, err := e.firstTriggers(s, 1, math.MaxInt64)
+	first, err := e.firstTriggers(job, 1, math.MaxInt64)
 	if err != nil {
 		return err
 	}
 	if len(first) == 0 {
-		return fmt.Errorf("the first of %d waiting triggers of job %s %w", s.st.Triggers, s.id, errNoRecord)
+		return fmt.Errorf("the first of %d waiting triggers of job %s %w", job.state.Triggers, job.id, errNoRecord)
 	}
-	return e.setNextTrigger(s, first[0].At)
+	return e.setNextTrigger(job, first[0].At)
 }
 
 // setNextTrigger sets the time at which the first waiting trigger of a job starts, also in the due
 // index; 0 removes it.
-func (e *entry) setNextTrigger(s *jobState, at int64) error {
-	if old := s.st.NextTrigger; old != 0 && old != at {
-		if err := e.tx.DeleteDue(store.DueEntry{At: old, Kind: store.DueTrigger, Job: s.id}); err != nil {
+func (e *entry) setNextTrigger(job *jobState, at int64) error {
+	if old := job.state.NextTrigger; old != 0 && old != at {
+		if err := e.tx.DeleteDue(store.DueEntry{At: old, Kind: store.DueTrigger, Job: job.id}); err != nil {
 			return err
 		}
 	}
-	s.st.NextTrigger = at
+	job.state.NextTrigger = at
 	if at == 0 {
 		return nil
 	}
 	e.reportDue(at)
-	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueTrigger, Job: s.id})
+	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueTrigger, Job: job.id})
 }
 
 // firstTriggers lists the first waiting triggers of a job up to a time, at most as many as most
-// says. It remembers where they begin (laterFronts). A search from the beginning of the index
+// says. It remembers where they begin (triggerFronts). A search from the beginning of the index
 // would pass the tombstones of all triggers that have started.
-func (e *entry) firstTriggers(s *jobState, most int, until int64) (out []store.TriggerEntry, err error) {
-	from, ok := e.m.laterFronts[s.id]
+func (e *entry) firstTriggers(job *jobState, most int, until int64) (out []store.TriggerEntry, err error) {
+	from, ok := e.m.triggerFronts[job.id]
 	if !ok {
 		from.At = math.MinInt64
 	}
 	first := true
-	err = e.tx.Later(s.id, from, func(t store.TriggerEntry) (bool, error) {
+	err = e.tx.Later(job.id, from, func(t store.TriggerEntry) (bool, error) {
 		if first {
-			e.m.laterFronts[s.id], first = t, false
+			e.m.triggerFronts[job.id], first = t, false
 		}
 		if t.At > until {
 			return false, nil
@@ -222,48 +225,48 @@ func (e *entry) firstTriggers(s *jobState, most int, until int64) (out []store.T
 // startTriggers starts the triggers of a job whose time has come, as many as one entry may. If there
 // are more, the planner proposes the command again.
 func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
-	if s.job == nil || c.ExpectAt == 0 || s.st.NextTrigger != c.ExpectAt || c.ExpectAt > e.now {
+	if job.live == nil || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	due, err := e.firstTriggers(s, command.SweepMax, e.now)
+	due, err := e.firstTriggers(job, command.SweepMax, e.now)
 	if err != nil {
 		return nil, err
 	}
-	s.keep = true
+	job.deferRemoval = true
 	for _, t := range due {
 		if e.atLimit() {
 			break
 		}
-		x, err := e.waitingTrigger(s.id, t.Exec)
+		x, err := e.waitingTrigger(job.id, t.Exec)
 		if err != nil {
 			return nil, err
 		}
-		if err := e.removeLater(s, t.Exec, x); err != nil {
+		if err := e.unindexWaitingTrigger(job, t.Exec, x); err != nil {
 			return nil, err
 		}
-		if err := e.startTrigger(s, t.Exec, x); err != nil {
+		if err := e.startTrigger(job, t.Exec, x); err != nil {
 			return nil, err
 		}
 		e.touch(x)
 	}
-	if err := e.watchFirstTrigger(s); err != nil {
+	if err := e.watchFirstTrigger(job); err != nil {
 		return nil, err
 	}
-	s.keep = false
-	return &command.Result{Changed: true}, e.afterTriggers(s)
+	job.deferRemoval = false
+	return &command.Result{Changed: true}, e.afterTriggers(job)
 }
 
 // afterTriggers saves a job whose triggers have started, or missed their start deadline. It may be
 // removed with the last one.
-func (e *entry) afterTriggers(s *jobState) error {
-	if err := e.removeIfDone(s); err != nil {
+func (e *entry) afterTriggers(job *jobState) error {
+	if err := e.removeIfDone(job); err != nil {
 		return err
 	}
-	return e.saveJob(s)
+	return e.saveJob(job)
 }
 
 // waitingTrigger reads an execution that the index of waiting triggers names.
@@ -276,60 +279,62 @@ func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
 }
 
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.
-func (e *entry) startTrigger(s *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Priority = store.Wait_WAIT_NONE, s.job.Definition.Priority
+func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) error {
+	x.Wait, x.Priority = store.Wait_WAIT_NONE, job.live.Definition.Priority
 	if x.Target != "" && e.m.sessions[x.Target] == nil {
-		return e.writeEnd(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
-	if s.job.Definition.EveryNode && x.Target == "" {
-		return e.startOnEachNode(s, exec, x)
+	if job.live.Definition.EveryNode && x.Target == "" {
+		return e.startOnEachNode(job, exec, x)
 	}
-	return e.applyOverlap(s, exec, x)
+	return e.applyOverlap(job, exec, x)
 }
 
 // startOnEachNode replaces a trigger by one execution for each node that can run it now.
-func (e *entry) startOnEachNode(s *jobState, exec string, x *store.Execution) error {
-	payload, err := e.payloadOf(s, exec, x)
+func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) error {
+	payload, err := e.payloadOf(job, exec, x)
 	if err != nil {
 		return err
 	}
-	keys, _, err := e.createPerNode(s, exec, func() *store.Execution {
+	copyTrigger := func() *store.Execution {
 		e.touch(x)
 		return &store.Execution{
 			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, At: x.At, Origin: x.Origin, HasPayload: x.HasPayload,
 			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, Actor: x.Actor, Note: x.Note,
 		}
-	}, func(exec string) error {
+	}
+	copyPayload := func(exec string) error {
 		if !x.HasPayload {
 			return nil
 		}
 		e.touchedBytes += len(payload)
-		return e.tx.PutPayload(s.id, exec, payload)
-	})
+		return e.tx.PutPayload(job.id, exec, payload)
+	}
+	keys, _, err := e.createPerNode(job, exec, copyTrigger, copyPayload)
 	if err != nil {
 		return err
 	}
 	if len(keys) == 0 {
-		return e.writeEnd(s, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
 	if x.Key != "" {
-		if err := e.tx.PutTriggerKey(s.id, x.Key, keys[0]); err != nil {
+		if err := e.tx.PutTriggerKey(job.id, x.Key, keys[0]); err != nil {
 			return err
 		}
 	}
 	if x.HasPayload {
-		if err := e.tx.DeletePayload(s.id, exec); err != nil {
+		if err := e.tx.DeletePayload(job.id, exec); err != nil {
 			return err
 		}
 	}
-	s.st.Rows--
-	e.report(command.ExecutionWithdrawn, s.id, exec, x)
-	return e.tx.DeleteExecution(s.id, exec)
+	job.state.Rows--
+	e.report(command.ExecutionWithdrawn, job.id, exec, x)
+	return e.tx.DeleteExecution(job.id, exec)
 }
 
 // moveTrigger changes the time of a trigger that has not started.
 func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
-	s, err := e.loadJob(c.Job)
+	job, err := e.loadJob(c.Job)
 	if err != nil {
 		return nil, err
 	}
@@ -340,35 +345,35 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 	switch {
 	case x == nil:
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
-	case s.job == nil || s.job.Generation != x.Generation:
+	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
 	case x.Attempts > 0:
 		return conflict("execution %s has started or ended (%s)", c.Job, c.Execution, x.Status), nil
 	case x.Origin != store.Origin_ORIGIN_TRIGGER || x.Wait != store.Wait_WAIT_TRIGGER && x.Wait != store.Wait_WAIT_TURN:
 		return conflict("execution %s cannot be moved: it is not a trigger that waits (%s)", c.Job, c.Execution, x.Status), nil
 	}
-	if err := e.stopWaiting(s, c.Execution, x); err != nil {
+	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	x.At, x.ReadyAt = c.At, c.At
-	if err := e.awaitTime(s, c.Execution, x); err != nil {
+	if err := e.awaitTime(job, c.Execution, x); err != nil {
 		return nil, err
 	}
-	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(s)
+	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
 // listTriggers lists the first waiting triggers of a job, up to the one for which more returns
 // false.
-func (e *entry) listTriggers(s *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	if s.st.Triggers == 0 {
+func (e *entry) listTriggers(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	if job.state.Triggers == 0 {
 		return nil, nil
 	}
-	first, err := e.firstTriggers(s, touchedMax, math.MaxInt64)
+	first, err := e.firstTriggers(job, touchedMax, math.MaxInt64)
 	if err != nil {
 		return nil, err
 	}
 	for _, t := range first {
-		x, err := e.waitingTrigger(s.id, t.Exec)
+		x, err := e.waitingTrigger(job.id, t.Exec)
 		if err != nil || !more(x) {
 			return out, err
 		}
