@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"fmt"
+	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -34,7 +35,7 @@ func (c *caller) skipRun(job string) *call {
 // checkSkipped checks that a run which was to be skipped did not take place.
 func (k *checker) checkSkipped(id string, j *jobDump) {
 	for _, c := range k.byJob[id] {
-		if c.op != "skip" || !c.acked() {
+		if c.op != "skip" || !c.acked() || k.mayHaveResumed(id, c) {
 			continue
 		}
 		k.log.count("skipped runs checked", 1)
@@ -44,4 +45,11 @@ func (k *checker) checkSkipped(id string, j *jobDump) {
 			}
 		}
 	}
+}
+
+// mayHaveResumed reports whether a Resume may have taken effect after a skip, which it ends.
+func (k *checker) mayHaveResumed(id string, skip *call) bool {
+	return slices.ContainsFunc(k.byJob[id], func(c *call) bool {
+		return c.op == "resume" && (c.end >= skip.begin || c.unsure || c.endPos == 0)
+	})
 }
