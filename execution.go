@@ -279,7 +279,8 @@ func (s *Scheduler) cancel(ctx context.Context, id string, terminate bool) error
 // Redrive gives an execution that ended without success a new round of attempts, under the same
 // ID. It continues from the execution's checkpoint, if there is one (Checkpoint). It uses
 // the payload of a trigger again, if the execution ended at feature level 4 or later; at a lower
-// level such a payload is not kept, and Redrive refuses.
+// level such a payload is not kept, and Redrive refuses. A trigger that was canceled before its time
+// waits for that time again.
 func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 	return s.RedriveWith(ctx, id, RedriveOptions{})
 }

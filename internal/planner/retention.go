@@ -323,10 +323,22 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, k
 		if n == 0 || found || err != nil {
 			continue
 		}
-		err = r.Kept(id, kind, func(t store.TriggerEntry) (bool, error) {
-			found = t.At < before && !slices.Contains(kept, t.Exec)
-			return !found && t.At < before, nil
+		err = r.Kept(id, kind, func(t store.TriggerEntry) (_ bool, err error) {
+			if found = t.At < before; found && slices.Contains(kept, t.Exec) {
+				found, err = hasItsKey(r, id, t.Exec) // the record stays, but its key expires
+			}
+			return !found && t.At < before, err
 		})
 	}
 	return found, err
+}
+
+// hasItsKey reports whether the idempotency key of a trigger still refers to it.
+func hasItsKey(r *store.Reader, id, exec string) (bool, error) {
+	x, err := r.Execution(id, exec)
+	if err != nil || x.GetKey() == "" {
+		return false, err
+	}
+	ref, err := r.TriggerKey(id, x.Key)
+	return ref.GetExecution() == exec, err
 }

@@ -207,3 +207,36 @@ func TestLaterTriggerOnEveryNode(t *testing.T) {
 		}
 	})
 }
+
+func TestRedrivenTriggerWaitsForItsTime(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(rig.Busy(time.Minute))
+		r.MustPut(chronos.Job{})
+		r.Start()
+		x := r.MustTrigger("job", at("01:00:00"))
+		r.Must(r.CancelTrigger(r.Ctx, x.ID))
+		r.MustTrigger("job", at("00:10:00"))
+		r.AdvanceTo("00:10:30") // the job is busy now, which does not matter at 01:00
+		_, err := r.Redrive(r.Ctx, x.ID)
+		r.Must(err)
+		r.AdvanceTo("02:00:00")
+		r.WantStarts("00:10:00 01:00:00")
+	})
+}
+
+// The newest success outlives retention, but its idempotency key does not.
+func TestKeyOfNewestSuccessExpires(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
+		r.MustHandle(rig.Succeed)
+		r.MustPut(chronos.Job{})
+		r.Start()
+		for _, clock := range []string{"00:10:00", "00:40:00", "05:00:00", "05:50:00", "10:00:00"} {
+			r.AdvanceTo(clock)
+			req := at(clock)
+			req.Key = "always the same"
+			r.MustTrigger("job", req)
+		}
+		r.AdvanceTo("10:10:00")
+		r.WantStarts("00:10:00 05:00:00 10:00:00")
+	})
+}

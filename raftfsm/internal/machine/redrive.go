@@ -19,6 +19,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	tooEarly := x.GetAt() > e.now // a trigger that was canceled before its time
 	switch {
 	case x == nil:
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
@@ -26,7 +27,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		return notFound("job", c.Job), nil
 	case !canRunAgain(x.Status):
 		return conflict("execution %s is %s: only one that ended without success can be run again", c.Job, c.Execution, x.Status), nil
-	case overlapping > 0 && !usesJobQueue(job.live.Definition, x) && overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
+	case overlapping > 0 && !tooEarly && !usesJobQueue(job.live.Definition, x) && overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, job.state.LastStatus), nil
 	case x.Target != "" && e.m.sessions[x.Target] == nil:
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
@@ -36,16 +37,37 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if lost, err := e.lostPayload(c, x); lost || err != nil {
 		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", c.Job, c.Execution, x.Status), err
 	}
+	if err := e.reopenExecution(job, c, x); err != nil {
+		return nil, err
+	}
+	switch {
+	case tooEarly:
+		x.ReadyAt = x.At
+		err = e.awaitTime(job, c.Execution, x)
+	case overlapping > 0 && usesJobQueue(job.live.Definition, x):
+		err = e.enterJobQueue(job, c.Execution, x)
+	default:
+		job.state.Active++
+		err = e.assignOrQueue(job, c.Execution, x)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+}
+
+// reopenExecution makes an ended execution pending again, and removes its end from indexes and counts.
+func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Execution) error {
 	if c.StartOver {
 		if err := e.removeCheckpoint(job, c.Execution, x); err != nil {
-			return nil, err
+			return err
 		}
 	}
 	if err := e.unindexEndedTrigger(job, c.Execution, x); err != nil {
-		return nil, err
+		return err
 	}
 	if err := e.unindexFailure(c.Job, c.Execution, x); err != nil {
-		return nil, err
+		return err
 	}
 	if n := job.outcomeCounter(x); n != nil {
 		*n--
@@ -56,14 +78,5 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		x.Redriven = x.Attempts
 	}
 	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
-	if overlapping > 0 && usesJobQueue(job.live.Definition, x) {
-		err = e.enterJobQueue(job, c.Execution, x)
-	} else {
-		job.state.Active++
-		err = e.assignOrQueue(job, c.Execution, x)
-	}
-	if err != nil {
-		return nil, err
-	}
-	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+	return nil
 }

@@ -87,16 +87,8 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	if job.state.LastRange == one.exec {
 		job.state.LastRange = ""
 	}
-	if one.x.Key != "" {
-		ref, err := e.tx.TriggerKey(job.id, one.x.Key)
-		if err != nil {
-			return err
-		}
-		if ref != nil && ref.Execution == one.exec {
-			if err := e.tx.DeleteTriggerKey(job.id, one.x.Key); err != nil {
-				return err
-			}
-		}
+	if err := e.removeTriggerKey(job, one); err != nil {
+		return err
 	}
 	if err := e.removeAttachments(job, one.exec, one.x); err != nil {
 		return err
@@ -108,6 +100,18 @@ func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 		return err
 	}
 	return e.tx.DeleteExecution(job.id, one.exec)
+}
+
+// removeTriggerKey removes the idempotency key of a record, unless a newer trigger uses it.
+func (e *entry) removeTriggerKey(job *jobState, one ledgerRecord) error {
+	if one.x.Key == "" {
+		return nil
+	}
+	ref, err := e.tx.TriggerKey(job.id, one.x.Key)
+	if err != nil || ref.GetExecution() != one.exec {
+		return err
+	}
+	return e.tx.DeleteTriggerKey(job.id, one.x.Key)
 }
 
 // removeJob removes what is left of a deleted job. It begins with the oldest versions, as many as
@@ -250,13 +254,18 @@ func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
 	return err
 }
 
-// selectEndedTrigger selects an ended trigger for removal, unless it is needed as a previous success.
+// selectEndedTrigger selects an ended trigger for removal. One that is needed as a previous success
+// stays, but loses its idempotency key: a job that is always triggered with that key must run again.
 func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
 	x, err := e.tx.Execution(job.id, exec)
-	if err == nil && x != nil && !e.isNeededSuccess(job, exec) {
-		p.take(exec, x)
+	if err != nil || x == nil {
+		return err
 	}
-	return err
+	if e.isNeededSuccess(job, exec) {
+		return e.removeTriggerKey(job, ledgerRecord{exec, x})
+	}
+	p.take(exec, x)
+	return nil
 }
 
 // listEndedTriggers lists ended triggers that retention may remove, oldest end first. It includes
