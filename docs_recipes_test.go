@@ -10,7 +10,7 @@ import (
 	"github.com/chronos-go/chronos/internal/integration/rig"
 )
 
-// firstDue says when each recipe in docs/recipes.md is due first in 2027, in its own time zone.
+// firstDue says when each recipe in docs/recipes.md is due first from 2027 on, in its own time zone.
 var firstDue = map[string]string{
 	`CRON_TZ=Europe/Berlin 0 9 * * MON-FRI`: "Fri 1 Jan 09:00",
 	`0 0 * * *`:                             "Fri 1 Jan 00:00",
@@ -44,6 +44,13 @@ var firstDue = map[string]string{
 	`0 * * * *; jitter=10m`:                              "Fri 1 Jan 00:00",
 	`CRON_TZ=Europe/Berlin 30 2 * * *; gap=skip`:         "Fri 1 Jan 02:30",
 	`CRON_TZ=Europe/Berlin 30 2 * * *; repeat=both`:      "Fri 1 Jan 02:30",
+	`0 10 * * SAT,SUN`:                                   "Sat 2 Jan 10:00",
+	`0 6 * * *; every=13 days from 2027-01-05`:           "Tue 5 Jan 06:00",
+	`0 18 L 3,6,9,12 *`:                                  "Wed 31 Mar 18:00",
+	`0 9 29 2 *`:                                         "Tue 29 Feb 09:00",
+	`0 18 * * TUE#1,TUE#3`:                               "Tue 5 Jan 18:00",
+	`0 9 * * *; business-day=4`:                          "Wed 6 Jan 09:00",
+	`0 9 10W * *`:                                        "Mon 11 Jan 09:00",
 	`*/10 * * * * *`:                                     "Fri 1 Jan 00:00",
 }
 
