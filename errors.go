@@ -142,7 +142,7 @@ func toPublic(err error) error {
 			return &publicError{name: pair.outer, err: err, repeated: "chronos: "+pair.inner.Error() == pair.outer.Error()}
 		}
 	}
-	if errors.Is(err, ErrNotFound) {
+	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
 		return err // it is public already
 	}
 	if err == nil || errors.Is(err, context.Canceled) || errors.Is(err, context.DeadlineExceeded) {
