@@ -90,6 +90,7 @@ type Dispatcher struct {
 	running   atomic.Int64
 	beginning atomic.Int64 // attempts that are due, but whose handlers have not been called yet
 	held      heldResults
+	workers   workers
 	term      atomic.Pointer[term]
 
 	mu       sync.Mutex
@@ -129,6 +130,7 @@ func New(cfg Config) *Dispatcher {
 		waiting:  newWaitlist(),
 		stuck:    make(map[*Attempt]struct{}),
 	}
+	d.workers = workers{d: d, receivers: make(map[receiverKey]*receiver)}
 	d.term.Store(&term{until: context.Background(), over: make(chan struct{})})
 	if d.client == nil {
 		d.own = newTransport(cfg.BlockPrivate)

@@ -9,7 +9,7 @@
 //
 // The state machine passes attempts to [Dispatcher.Assign] when their assignment is committed.
 // They wait in one heap, ordered by StartAt, with one timer. When the timer fires, all due
-// attempts leave the heap under a single lock, and each runs in a goroutine of its own.
+// attempts leave the heap under a single lock, and each handler runs in its own goroutine.
 // Config.Report receives one [Result] for each:
 //
 //	Assign ─► waiting ─► running ─► Report(Result)
@@ -62,6 +62,10 @@
 // A response of 2xx, or one that SuccessCodes lists, is success. After 408, 425, 429, 5xx and
 // network errors, the webhook may be repeated, after the delay in Retry-After if there is one.
 // Every other response is a permanent failure.
+//
+// Long-lived workers send the webhooks. Each receiver (scheme, host and port) has its own, so a
+// slow one does not delay others. Over HTTP/1, a receiver gets at most 256 requests at once, or
+// the MaxConnsPerHost of Config.Client. Further webhooks wait, and their timeout applies meanwhile.
 //
 // By default, the client of this package follows no redirects. It uses no proxy from the
 // environment. It checks every address when it connects, after name resolution: it never

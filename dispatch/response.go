@@ -18,7 +18,7 @@ const maxRetryAfter = 24 * time.Hour
 // job if PauseOnGone is set.
 func (w *Webhook) evaluate(resp *http.Response, now time.Time) returned {
 	code := resp.StatusCode
-	r := returned{status: code}
+	r := returned{status: code, protocol: resp.ProtoMajor}
 	if w.success(code) {
 		return r
 	}

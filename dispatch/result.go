@@ -76,6 +76,7 @@ type returned struct {
 	panicked bool
 	stack    string
 	status   int
+	protocol int // major HTTP version of the response; 0 if there was none
 	pause    bool
 }
 

@@ -12,20 +12,31 @@ import (
 
 var errGoexit = errors.New("handler called runtime.Goexit")
 
-// run runs one attempt, from its start to its result, in the attempt's goroutine.
+// run runs one attempt, from its start to its result, in the attempt's goroutine. It passes
+// most webhooks on to a worker.
 func (d *Dispatcher) run(a *Attempt) {
 	ctx, cancel := a.handlerContext()
-	defer cancel()
 	begun := d.markRunning(ctx, a)
 	d.doneBeginning()
 	if !begun {
+		cancel() // for an attempt that begins, a.cancel ends the context
 		d.reportNotStarted(a)
 		return
 	}
+	if receiver, ok := d.workers.receiverOf(a); ok {
+		d.workers.send(receiver, a)
+		return
+	}
+	d.callAndReport(a)
+}
+
+// callAndReport calls the handler or webhook of a running attempt, and reports its result.
+func (d *Dispatcher) callAndReport(a *Attempt) (r returned) {
 	// This runs however the handler ends, even by runtime.Goexit.
-	r := returned{err: errGoexit}
+	r = returned{err: errGoexit}
 	defer func() { d.handlerReturned(a, r) }()
 	d.invoke(a, &r)
+	return r
 }
 
 // markRunning makes the last decision before the handler is called. It returns false if the handler
