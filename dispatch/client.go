@@ -30,8 +30,8 @@ func newTransportWith(dialer *net.Dialer) *http.Transport {
 		TLSHandshakeTimeout:    10 * time.Second,
 		ExpectContinueTimeout:  time.Second,
 		IdleConnTimeout:        90 * time.Second,
-		MaxIdleConns:           256,
-		MaxIdleConnsPerHost:    64,  // with fewer, most connections would be closed and opened again, which costs more than a request
+		MaxIdleConns:           1024,
+		MaxIdleConnsPerHost:    256, // with fewer, many connections would be closed and opened again, which costs more than a request
 		MaxConnsPerHost:        256, // further requests wait instead of using up file descriptors
 		MaxResponseHeaderBytes: 64 << 10,
 		DisableCompression:     true, // responses are short, and the size limit applies to the bytes that were sent

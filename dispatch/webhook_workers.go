@@ -1,8 +1,10 @@
 package dispatch
 
 import (
+	"cmp"
 	"container/list"
 	"context"
+	"net/http"
 	"net/url"
 	"sync"
 	"time"
@@ -92,7 +94,15 @@ func (w *workers) limit(http1 bool) int {
 	if !http1 || t == nil || t.Protocols != nil && !t.Protocols.HTTP1() {
 		return 0
 	}
+	if !keepsIdle(t, t.MaxConnsPerHost) {
+		return 0 // only requests that wait in the transport keep its connections open
+	}
 	return max(t.MaxConnsPerHost, 0)
+}
+
+// keepsIdle reports whether a transport keeps so many idle connections to one receiver.
+func keepsIdle(t *http.Transport, n int) bool {
+	return cmp.Or(t.MaxIdleConnsPerHost, http.DefaultMaxIdleConnsPerHost) >= n && cmp.Or(t.MaxIdleConns, n) >= n
 }
 
 // allows reports whether the receiver may have so many workers.

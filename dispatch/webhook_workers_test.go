@@ -148,6 +148,23 @@ func TestWorkerLimitFollowsProtocol(t *testing.T) {
 	})
 }
 
+// A transport that keeps too few idle connections would close them between the requests of workers.
+func TestWorkerLimitKeepsConnectionsOpen(t *testing.T) {
+	for name, c := range map[string]struct {
+		transport *http.Transport
+		want      int
+	}{
+		"own":                    {newTransport(false), 256},
+		"few idle for each host": {&http.Transport{MaxConnsPerHost: 8}, 0},
+		"few idle in total":      {&http.Transport{MaxConnsPerHost: 8, MaxIdleConnsPerHost: 8, MaxIdleConns: 4}, 0},
+	} {
+		d, _ := start(t, Config{Client: &http.Client{Transport: c.transport}})
+		if got := d.workers.limit(true); got != c.want {
+			t.Errorf("%s: the limit is %d, want %d", name, got, c.want)
+		}
+	}
+}
+
 func TestWorkerThatExitsIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, _ := twoConnections(t)
