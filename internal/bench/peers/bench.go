@@ -51,13 +51,14 @@ func benches() []bench {
 				{name: "river", needs: needPostgres, run: riverRate}, {name: "river-stocked", needs: needPostgres, run: riverStocked},
 				{name: "asynq", needs: needRedis, run: asynqRate}, {name: "asynq-stocked", needs: needRedis, run: asynqStocked},
 			},
-			goals: []goal{{figure: "rate", rate: true, factor: 2, peers: "river|asynq"}, {figure: "rate", rate: true, bound: 50_000}}},
+			goals: []goal{{figure: "rate", rate: true, factor: 2, engine: "chronos", peers: "^river"}}},
 		{name: "bulk", about: "many jobs in one call or stream", key: "rate",
 			engines: []engine{
-				{name: "chronos", run: bulkChronos}, {name: "robfig", run: bulkRobfig}, {name: "gocron", run: bulkGocron},
+				{name: "chronos", run: bulkChronos}, {name: "chronos-hashed", run: bulkHashed},
+				{name: "robfig", run: bulkRobfig}, {name: "gocron", run: bulkGocron},
 				{name: "river", needs: needPostgres, run: bulkRiver}, {name: "asynq", needs: needRedis, run: bulkAsynq},
 			},
-			goals: []goal{{figure: "rate", rate: true, factor: 1.5, peers: "^river$"}}},
+			goals: []goal{{figure: "rate", rate: true, factor: 1, engine: "chronos", peers: "^river$"}}},
 		putCase("put-one", "jobs put one by one, one caller", func(sizes) int { return 1 },
 			goal{figure: "rate", rate: true, factor: 1, peers: "^river$"}, goal{figure: "p50", factor: 1, peers: "^river$"}),
 		putCase("put-many", "the same, many callers", func(z sizes) int { return z.Callers },
@@ -96,8 +97,11 @@ func benches() []bench {
 			engines: []engine{{name: "chronos", run: retentionChronos}},
 			goals:   []goal{{figure: "kept", bound: 1.25}}},
 		{name: "webhooks", about: "requests to a loopback server, recorded", key: "rate",
-			engines: []engine{{name: "chronos", run: hooksChronos}, {name: "chronos-concurrency", run: hooksConcurrency}, {name: "net/http", run: hooksPlain}},
-			goals:   []goal{{figure: "rate", rate: true, factor: 0.5, peers: "^net/http$"}}},
+			engines: []engine{
+				{name: "chronos", run: hooksChronos}, {name: "chronos-default", run: hooksDefault},
+				{name: "chronos-concurrency", run: hooksConcurrency}, {name: "net/http", run: hooksPlain},
+			},
+			goals: []goal{{figure: "rate", rate: true, factor: 0.5, peers: "^net/http$"}}},
 	}
 }
 

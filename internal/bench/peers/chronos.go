@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"sync"
 	"time"
 
@@ -14,8 +15,37 @@ type scheduler struct {
 	*chronos.Scheduler
 }
 
-// open opens a directory. Nothing is set that makes a write less durable.
+// featureLevel is the level at which Chronos is measured. A new directory reaches it by itself only
+// after seven days, so that its program can go back to the previous release.
+const featureLevel = 4
+
+// open opens a directory, and raises its feature level.
 func (c *child) open(o chronos.Options) (*scheduler, error) {
+	s, err := c.openUnraised(o)
+	if err != nil {
+		return nil, err
+	}
+	if err := s.raiseLevel(c.ctx); err != nil {
+		return nil, errors.Join(err, s.Close())
+	}
+	return s, nil
+}
+
+// raiseLevel enables featureLevel with a call that needs it. The call names a job that does not
+// exist, so it changes nothing else.
+func (s *scheduler) raiseLevel(ctx context.Context) error {
+	if s.Status().Level >= featureLevel {
+		return nil
+	}
+	err := s.PauseUntil(ctx, "no-such-job", far(), "")
+	if level := s.Status().Level; level < featureLevel {
+		return errors.Join(fmt.Errorf("the feature level is %d instead of %d", level, featureLevel), err)
+	}
+	return nil
+}
+
+// openUnraised opens a directory. Nothing is set that makes a write less durable.
+func (c *child) openUnraised(o chronos.Options) (*scheduler, error) {
 	o.Logger = logger()
 	s, err := chronos.New(o)
 	if err != nil {

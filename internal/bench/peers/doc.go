@@ -6,9 +6,12 @@
 //	go run ./peers -case 'late|rate' -engine 'chronos|river' -postgres URL
 //	go run ./peers -short            # does every case still work?
 //
-// robfig/cron and gocron are always measured, River with -postgres, asynq with
-// -redis. Chronos is used as any host uses it: by its public API, on a directory,
-// with all that it does to keep what it acknowledges.
+// robfig/cron and gocron are always measured, River with
+// -postgres, asynq with -redis.
+//
+// Chronos is used as any host uses it: by its public API, on a directory,
+// with all that it does to keep what it acknowledges. Its feature level is raised
+// first, as in a directory that is older than seven days.
 //
 // Every measurement is a process of its own (the program starts itself), so that
 // no heap and no leftover of one weighs on the next. Engines take turns within a

@@ -76,7 +76,8 @@ func (m *member) join() error {
 			*d = v
 		}
 	}
-	s, err := m.c.open(chronos.Options{Dir: m.c.Dir, Node: name, Retention: unbounded, Cluster: cluster})
+	// The level is raised with the first jobs, when all members are there.
+	s, err := m.c.openUnraised(chronos.Options{Dir: m.c.Dir, Node: name, Retention: unbounded, Cluster: cluster})
 	m.s = s
 	return err
 }
@@ -103,6 +104,9 @@ func (m *member) obey(order string) error {
 	case "feed":
 		return m.feed()
 	case "jobs":
+		if err := m.s.raiseLevel(m.c.ctx); err != nil {
+			return err
+		}
 		var jobs []chronos.Job
 		if err := json.Unmarshal([]byte(m.c.Args["jobs"]), &jobs); err != nil {
 			return err
@@ -118,6 +122,9 @@ func (m *member) obey(order string) error {
 // feed creates executions from this node as fast as the cluster runs them, and reports how many
 // have ended. Every node of the cluster may run them.
 func (m *member) feed() error {
+	if err := m.s.raiseLevel(m.c.ctx); err != nil {
+		return err
+	}
 	jobs := jobsToBackfill(m.c.Settings.Sizes.Feeds)
 	if _, err := m.s.PutAll(m.c.ctx, jobs); err != nil {
 		return err

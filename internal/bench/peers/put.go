@@ -50,21 +50,32 @@ func (c *child) countStored(dir string) (n int64, err error) {
 	return n, nil
 }
 
-// bulkChronos measures how fast Chronos takes many jobs in one call, and checks that all are
-// stored.
-func bulkChronos(c *child) error {
-	dir, jobs := c.path("data"), waitingJobs(0, c.Settings.Sizes.Bulk)
+func bulkChronos(c *child) error { return c.putAll(waitingJobs(0, c.Settings.Sizes.Bulk)) }
+
+// bulkHashed is bulkChronos with a schedule whose times depend on the job.
+func bulkHashed(c *child) error {
+	jobs := waitingJobs(0, c.Settings.Sizes.Bulk)
+	for i := range jobs {
+		jobs[i].Schedule = chronos.Cron("H H 1 1 *")
+	}
+	return c.putAll(jobs)
+}
+
+// putAll measures how fast Chronos takes many jobs in one call, and checks that all are stored.
+func (c *child) putAll(jobs []chronos.Job) error {
+	dir := c.path("data")
 	s, err := c.open(chronos.Options{Dir: dir})
 	if err != nil {
 		return err
 	}
-	began := time.Now()
+	began, used := time.Now(), processorTime()
 	_, err = s.PutAll(c.ctx, jobs)
-	took := time.Since(began)
+	took, used := time.Since(began), processorTime()-used
 	if err := errors.Join(err, s.Close()); err != nil {
 		return err
 	}
 	c.figure("rate", float64(len(jobs))/took.Seconds(), "/s")
+	c.figure("cpu", float64(used.Microseconds())/float64(len(jobs)), "µs/job")
 	n, err := c.countStored(dir)
 	c.control("jobs after the next start", c.counted(n), int64(len(jobs)))
 	return err

@@ -3,12 +3,10 @@ package main
 import (
 	"context"
 	"fmt"
-	"os"
 	"sync/atomic"
 	"time"
 
 	"github.com/jackc/pgx/v5"
-	"github.com/jackc/pgx/v5/pgxpool"
 	"github.com/riverqueue/river"
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
@@ -26,9 +24,8 @@ func (noopArgs) Kind() string { return "noop" }
 // riverClient is River in a schema of its own, tuned: fetches follow each other
 // without a pause, and as many workers as it allows.
 type riverClient struct {
+	*database
 	client *river.Client[pgx.Tx]
-	pool   *pgxpool.Pool
-	schema string
 }
 
 type noopWorker struct {
@@ -44,17 +41,12 @@ func (w *noopWorker) Work(_ context.Context, job *river.Job[noopArgs]) error {
 // openRiver connects to PostgreSQL, and prepares River in a schema that only this process uses.
 // Without work, the client only inserts.
 func (c *child) openRiver(work func(noopArgs, time.Time), periodic []*river.PeriodicJob) (*riverClient, error) {
-	config, err := pgxpool.ParseConfig(c.Settings.Postgres)
+	db, err := c.openDatabase()
 	if err != nil {
 		return nil, err
 	}
-	config.MaxConns = max(config.MaxConns, 32)
-	pool, err := pgxpool.NewWithConfig(c.ctx, config)
-	if err != nil {
-		return nil, err
-	}
-	r := &riverClient{pool: pool, schema: fmt.Sprintf("chronos_bench_%d", os.Getpid())}
-	if err := r.createSchema(c); err != nil {
+	r := &riverClient{database: db}
+	if err := r.createTables(c.ctx); err != nil {
 		r.close()
 		return nil, err
 	}
@@ -66,37 +58,20 @@ func (c *child) openRiver(work func(noopArgs, time.Time), periodic []*river.Peri
 		options.FetchCooldown, options.FetchPollInterval = river.FetchCooldownMin, 10*time.Millisecond
 		options.PeriodicJobs = periodic
 	}
-	if r.client, err = river.NewClient(riverpgxv5.New(pool), options); err != nil {
+	if r.client, err = river.NewClient(riverpgxv5.New(r.pool), options); err != nil {
 		r.close()
 		return nil, err
 	}
 	return r, nil
 }
 
-// createSchema creates River's tables in the schema, and notes the settings of PostgreSQL.
-func (r *riverClient) createSchema(c *child) error {
-	if _, err := r.pool.Exec(c.ctx, "CREATE SCHEMA "+r.schema); err != nil {
-		return err
-	}
+func (r *riverClient) createTables(ctx context.Context) error {
 	m, err := rivermigrate.New(riverpgxv5.New(r.pool), &rivermigrate.Config{Schema: r.schema, Logger: logger()})
 	if err != nil {
 		return err
 	}
-	if _, err := m.Migrate(c.ctx, rivermigrate.DirectionUp, nil); err != nil {
-		return err
-	}
-	var version, fsync, commit string
-	err = r.pool.QueryRow(c.ctx, "SELECT current_setting('server_version'), current_setting('fsync'), current_setting('synchronous_commit')").Scan(&version, &fsync, &commit)
-	c.note("PostgreSQL %s, fsync=%s, synchronous_commit=%s", version, fsync, commit)
+	_, err = m.Migrate(ctx, rivermigrate.DirectionUp, nil)
 	return err
-}
-
-// close leaves nothing in the database.
-func (r *riverClient) close() {
-	ctx, cancel := context.WithTimeout(context.Background(), time.Minute)
-	defer cancel()
-	_, _ = r.pool.Exec(ctx, "DROP SCHEMA IF EXISTS "+r.schema+" CASCADE") // a schema that stays harms nobody
-	r.pool.Close()
 }
 
 // stop lets what runs end, and records it.

@@ -99,6 +99,9 @@ func hooksChronos(c *child) error {
 	}}})
 }
 
+// hooksDefault uses the client that Chronos has by default.
+func hooksDefault(c *child) error { return c.hooks(chronos.Options{}) }
+
 // hooksConcurrency limits how many requests run at once by the scheduler's Concurrency.
 func hooksConcurrency(c *child) error {
 	return c.hooks(chronos.Options{Concurrency: c.Settings.Sizes.Callers})
