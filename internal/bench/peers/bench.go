@@ -50,6 +50,7 @@ func benches() []bench {
 				{name: "chronos", run: rateBackfill}, {name: "chronos-trigger", run: rateTrigger}, {name: "chronos-due", run: rateDue},
 				{name: "river", needs: needPostgres, run: riverRate}, {name: "river-stocked", needs: needPostgres, run: riverStocked},
 				{name: "asynq", needs: needRedis, run: asynqRate}, {name: "asynq-stocked", needs: needRedis, run: asynqStocked},
+				{name: "dbos", needs: needPostgres, run: dbosRate},
 			},
 			goals: []goal{{figure: "rate", rate: true, factor: 2, engine: "chronos", peers: "^river"}}},
 		{name: "bulk", about: "many jobs in one call or stream", key: "rate",
@@ -57,6 +58,7 @@ func benches() []bench {
 				{name: "chronos", run: bulkChronos}, {name: "chronos-hashed", run: bulkHashed},
 				{name: "robfig", run: bulkRobfig}, {name: "gocron", run: bulkGocron},
 				{name: "river", needs: needPostgres, run: bulkRiver}, {name: "asynq", needs: needRedis, run: bulkAsynq},
+				{name: "dbos", needs: needPostgres, run: bulkDBOS},
 			},
 			goals: []goal{{figure: "rate", rate: true, factor: 1, engine: "chronos", peers: "^river$"}}},
 		putCase("put-one", "jobs put one by one, one caller", func(sizes) int { return 1 },
@@ -129,5 +131,6 @@ func putCase(name, about string, callers func(sizes) int, goals ...goal) bench {
 	return bench{name: name, about: about, key: "rate", goals: goals, engines: []engine{
 		{name: "chronos", run: with(putChronos)},
 		{name: "river", needs: needPostgres, run: with(putRiver)}, {name: "asynq", needs: needRedis, run: with(putAsynq)},
+		{name: "dbos", needs: needPostgres, run: with(putDBOS)},
 	}}
 }

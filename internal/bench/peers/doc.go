@@ -6,7 +6,7 @@
 //	go run ./peers -case 'late|rate' -engine 'chronos|river' -postgres URL
 //	go run ./peers -short            # does every case still work?
 //
-// robfig/cron and gocron are always measured, River with
+// robfig/cron and gocron are always measured, River and DBOS Transact with
 // -postgres, asynq with -redis.
 //
 // Chronos is used as any host uses it: by its public API, on a directory,

@@ -78,7 +78,7 @@ func parse(args []string) (settings, error) {
 	f.StringVar(&s.Dir, "dir", "", "where the data goes; default a temporary `directory`")
 	f.BoolVar(&s.Keep, "keep", false, "leave prepared data in -dir for the next run")
 	f.StringVar(&s.JSON, "json", "", "write all figures to this `file`, too")
-	f.StringVar(&s.Postgres, "postgres", "", "measure River on this database `URL`, in a schema of its own")
+	f.StringVar(&s.Postgres, "postgres", "", "measure River and DBOS on this database `URL`, in schemas of their own")
 	f.StringVar(&s.Redis, "redis", "", "measure asynq on this `address`, in queues of its own")
 	f.StringVar(&s.CPUProfile, "cpuprofile", "", "write CPU profiles of the measurements to this `directory`")
 	f.IntVar(&s.Lose, "lose", 0, "forget each n-th start: every measurement has to be refused then")
