@@ -48,10 +48,10 @@ func (x *expression) fixed() bool { return !x.star[minute] && !x.star[hour] }
 // parseExpression reads a cron expression by the grammar in the package
 // documentation. H is taken from the hash of the seed. An error offers what was
 // probably meant.
-func parseExpression(text, seed string) (expression, error) {
-	x, err := readExpression(text, hasher(seed))
+func parseExpression(s Spec) (expression, error) {
+	x, err := readExpression(s.Expr, hasher(s.Seed))
 	if e := (*Error)(nil); errors.As(err, &e) {
-		e.improveHint(text)
+		e.improveHint(s)
 	}
 	return x, err
 }
@@ -154,7 +154,7 @@ func expandMacro(tokens []token) (string, error) {
 	case "@reboot":
 		hint = "a cluster does not boot: trigger the job when the program starts"
 	}
-	return "", &Error{"expression", fmt.Sprintf("%q is no macro", word.text), hint, word.pos, ""}
+	return "", &Error{"expression", fmt.Sprintf("%q is not a macro", word.text), hint, word.pos, ""}
 }
 
 // fourDigits reports whether text has four digits in a row. By this, gronx distinguishes a year
@@ -240,7 +240,7 @@ func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
 		case n == 0:
 			return s.min, s.max - f.alias(), nil
 		case n < 5 || inner[0] != '(' || inner[n-1] != ')' || !strings.Contains(inner, "-"):
-			return 0, 0, f.wrong(t, fmt.Sprintf("%q is no hash", t.text), fmt.Sprintf("write H, H/5 or H(%d-%d)", s.min, s.max-f.alias()))
+			return 0, 0, f.wrong(t, fmt.Sprintf("%q is not a hash", t.text), fmt.Sprintf("write H, H/5 or H(%d-%d)", s.min, s.max-f.alias()))
 		}
 		t = token{inner[1 : len(inner)-1], t.pos + 2}
 	}
@@ -332,7 +332,7 @@ func (f field) parseValue(t token) (int, error) {
 	case t.text == "":
 		return 0, f.wrong(t, "a value is missing", "write a range as 1-5 and a step as */5, without blanks")
 	case !ok:
-		return 0, f.wrong(t, fmt.Sprintf("%.40q is no value of this field", t.text), f.valueHint(t.text))
+		return 0, f.wrong(t, fmt.Sprintf("%.40q is not a value of this field", t.text), f.valueHint(t.text))
 	}
 	if n < s.min || n > s.max {
 		return 0, f.wrong(t, fmt.Sprintf("%s is not between %d and %d", t.text, s.min, s.max),

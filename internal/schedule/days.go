@@ -59,18 +59,18 @@ func (s *days) add(item string) string {
 	case len(low) == len("MON") && len(high) == len(low) && !strings.ContainsAny(item, "0123456789"):
 		return s.addWeekdays(low, high)
 	}
-	return "is no day"
+	return "is not a day"
 }
 
 // addDates adds a range of dates; it returns what is wrong with it.
 func (s *days) addDates(low, high string) string {
 	from, err := time.Parse(time.DateOnly, low)
 	if err != nil {
-		return "is no date"
+		return "is not a date"
 	}
 	to, err := time.Parse(time.DateOnly, high)
 	if err != nil {
-		return "is no date"
+		return "is not a date"
 	}
 	if from.Year() < firstYear || to.Year() > lastYear {
 		return fmt.Sprintf("lies outside %d to %d", firstYear, lastYear)
@@ -87,11 +87,11 @@ func (s *days) addYearly(low, high string) string {
 	const leapYear = "2000-"
 	from, err := time.Parse(time.DateOnly, leapYear+low)
 	if err != nil {
-		return "is no day of a year"
+		return "is not a day of a year"
 	}
 	to, err := time.Parse(time.DateOnly, leapYear+high)
 	if err != nil {
-		return "is no day of a year"
+		return "is not a day of a year"
 	}
 	for d := from; ; d = d.AddDate(0, 0, 1) {
 		if d.Year() > from.Year() { // round the end of the year, the same one: it has a 29 February
@@ -109,7 +109,7 @@ func (s *days) addWeekdays(low, high string) string {
 	names := weekday.spec().names
 	from, to := slices.Index(names, low), slices.Index(names, high)
 	if from < 0 || to < 0 {
-		return "is no day of the week"
+		return "is not a day of the week"
 	}
 	for d := from; ; d = (d + 1) % 7 {
 		s.weekdays |= 1 << d

@@ -89,7 +89,7 @@ func notTexts(s Spec) (clauses []string) {
 
 // describeExpr describes an expression that has been compiled before.
 func describeExpr(s Spec) []string {
-	x, err := parseExpression(s.Expr, s.Seed)
+	x, err := parseExpression(s)
 	if err != nil {
 		return []string{s.Expr}
 	}

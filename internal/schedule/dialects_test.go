@@ -32,6 +32,7 @@ func TestDialects(t *testing.T) {
 		{"*-*-* 04:00:00", "0 4 * * *"},
 		{"*-*~01 04:00", "0 4 L * *"},
 		{"*-02~03 00:00", "0 0 L-2 2 *"},
+		{"Mon *-05~07/1", "0 0 L-6,L-5,L-4,L-3,L-2,L-1,L 5 MON; days=and"},
 		{"2027-01-05 10:00", "0 0 10 5 1 * 2027"},
 		{"12-24 18:00 Europe/Berlin", "CRON_TZ=Europe/Berlin 0 18 24 12 *"},
 		{"*:0/15", "0/15 * * * *"},
@@ -102,6 +103,37 @@ func TestErrorsOffer(t *testing.T) {
 		{"every day at 9", "0 9 * * *"},
 		{"every Monday and Friday at 9:30am", "30 9 * * MON,FRI"},
 		{"weekdays at noon", "0 12 * * MON-FRI"},
+		{"CRON_TZ=Asia/Tokyo 0, 30 9 * * *; except=SUN", "CRON_TZ=Asia/Tokyo 0,30 9 * * *; except=SUN"},
+		{"CRON_TZ=Asia/Tokyo 0 18 ? * MON *", "CRON_TZ=Asia/Tokyo 0 18 * * MON"},
+		{"0 9 * * Monday#2", "0 9 * * MON#2"},
+		{"0 9am * * FRIL", "0 9 * * FRIL"},
+		{"0 9 * * L5", "0 9 * * 5L"},
+		{"* /5 * * * *", "*/5 * * * *"},
+		{"0 /5 * * * *", "0 */5 * * * *"},
+		{"0 0 12 -1 * *", "0 0 12 L * *"},
+		{"0 9 * * 1 - 5", "0 9 * * 1-5"},
+		{"*/5****", "*/5 * * * *"},
+		{`*\5 * * * *`, "*/5 * * * *"},
+		{"9:05 * * *", "5 9 * * *"},
+		{"9 30 * * *", "30 9 * * *"},
+		{"0~30 9 * * *", "H(0-30) 9 * * *"},
+		{"0 9 * * * # nightly", "0 9 * * *"},
+		{"0 9 * * * UTC", "CRON_TZ=UTC 0 9 * * *"},
+		{"“0\u00a09 * * MON–FRI”", "0 9 * * MON-FRI"},
+		{"0 9，17 * * *", "0 9,17 * * *"},
+		{"0 6 */45 * *", "0 6 * * *; every=45 days from 2027-01-01"},
+		{"0 6 1 */18 *", "0 6 1 * *; every=18 months from 2027-01-01"},
+		{"0 0/90 * * * ?", "@every 1h30m"},
+		{"*/90 * * * * *", "@every 1m30s"},
+		{"@every 1M", "0 0 1 * *"},
+		{"@every 1y", "0 0 1 */12 *"},
+		{"every 5 months", "0 0 1 * *; every=5 months from 2027-01-01"},
+		{"@quarterly", "0 0 1 1,4,7,10 *"},
+		{"@Scheduled(fixedRate = 60_000)", "@every 1m"},
+		{"@Scheduled(fixedDelay = 5, timeUnit = TimeUnit.MINUTES)", "@after 5m"},
+		{`@Scheduled(fixedDelayString = "PT2H")`, "@after 2h"},
+		{"OnUnitActiveSec=15min", "@every 15m"},
+		{"OnUnitInactiveSec=30", "@after 30s"},
 		{"PT15M", "@every 15m"},
 		{"P1DT12H", "@every 36h"},
 		{"0 9 * * 1-5 Europe/Berlin", "CRON_TZ=Europe/Berlin 0 9 * * 1-5"},
@@ -119,6 +151,21 @@ func TestErrorsOffer(t *testing.T) {
 		if _, err := Compile(Spec{Expr: line}); err == nil || !strings.Contains(err.Error(), "jobfile.ParseCrontab") {
 			t.Errorf("%q: got %v, want that it is a line of a crontab", line, err)
 		}
+	}
+}
+
+// An offer with another meaning is worse than none.
+func TestErrorsOfferNoOtherMeaning(t *testing.T) {
+	for _, expr := range []string{"0 0 * * MON#6", "0 24 * * FRI", "0 9 * * MON&WED", "0 9 * * SUN%2", "0 25 * * *"} {
+		if _, err := Compile(Spec{Expr: expr}); err == nil || strings.Contains(err.Error(), `write "`) {
+			t.Errorf("%q: got %v, want an error without an offer", expr, err)
+		}
+	}
+}
+
+func TestTimeWithoutZone(t *testing.T) {
+	if _, err := Parse("@at 2027-02-01 09:00"); err == nil || !strings.Contains(err.Error(), "2027-02-01T09:00:00Z if it is in UTC") {
+		t.Error(err)
 	}
 }
 

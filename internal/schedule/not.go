@@ -31,7 +31,7 @@ func compileNot(s Spec) (plans []*plan, err error) {
 	}
 	for _, item := range items {
 		expr, and := cutAnd(item)
-		x, err := parseExpression(expr, s.Seed)
+		x, err := parseExpression(Spec{Expr: expr, Seed: s.Seed})
 		if err != nil {
 			return nil, withText(err, "not: ", expr)
 		}

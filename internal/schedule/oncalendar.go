@@ -77,15 +77,19 @@ func (c *calendarEvent) readWeekdays(word string) bool {
 // field has no such name.
 func shortName(f field, text string) string {
 	for i, name := range f.spec().names {
-		long := weekdayName(i)
-		if f == month {
-			long = monthName(i + 1)
-		}
-		if strings.EqualFold(text, name) || strings.EqualFold(text, long) {
+		if strings.EqualFold(text, name) || strings.EqualFold(text, longName(f, i)) {
 			return name
 		}
 	}
 	return ""
+}
+
+// longName writes out the i-th name of a field.
+func longName(f field, i int) string {
+	if f == month {
+		return monthName(i + 1)
+	}
+	return weekdayName(i)
 }
 
 // readDate reads a date such as 2026-*-01, or *-*~02 with a day counted from the end of the month.
@@ -103,18 +107,31 @@ func (c *calendarEvent) readDate(word string) bool {
 		return false
 	}
 	if fromEnd {
-		n, isNumber := number(day)
-		switch {
-		case !isNumber || n < 1:
+		if day = daysFromEnd(day); day == "" {
 			return false
-		case n == 1:
-			day = "L"
-		default:
-			day = "L-" + strconv.Itoa(n-1)
 		}
 	}
 	c.year, c.month, c.day = year, month, day
 	return true
+}
+
+// daysFromEnd translates what follows the ~ in a date: 1 is the last day of the month, and 7/1 are
+// the last seven. It returns "" for other forms.
+func daysFromEnd(text string) string {
+	first, stepText, stepped := strings.Cut(text, "/")
+	n, _ := number(first)
+	step := n
+	if stepped {
+		step, _ = number(stepText)
+	}
+	if step < 1 || n > 31 {
+		return ""
+	}
+	var days []string
+	for ; n > 0; n -= step {
+		days = append(days, strings.TrimSuffix("L-"+strconv.Itoa(n-1), "-0"))
+	}
+	return strings.Join(days, ",")
 }
 
 // readTime reads a time of day, with or without seconds.

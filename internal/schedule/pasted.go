@@ -54,16 +54,16 @@ func keyedValue(line string) (string, bool) {
 	return strings.TrimFunc(value, around), true
 }
 
-// lineHint returns the hint for a text that is not one line: the union of its lines, if that is a
-// schedule.
+// lineHint returns the hint for a text that is not one line of ASCII: the same in ASCII, or the union
+// of its lines, if that is a schedule.
 func lineHint(text string) string {
 	var lines []string
-	for line := range strings.Lines(text) {
+	for line := range strings.Lines(asASCII(text)) {
 		if line = strings.TrimSpace(line); line != "" && line[0] != '#' {
 			lines = append(lines, line)
 		}
 	}
-	if joined := strings.Join(lines, " | "); len(lines) > 1 && isDue(joined) {
+	if joined := strings.Join(lines, " | "); joined != text && isDue(joined) {
 		return fmt.Sprintf("write %q", joined)
 	}
 	return "a schedule is one line of ASCII"

@@ -2,7 +2,6 @@ package schedule
 
 import (
 	"fmt"
-	"strconv"
 	"strings"
 	"time"
 )
@@ -59,37 +58,11 @@ func clockTime(word string) string {
 	return ""
 }
 
-// fromISODuration turns PT15M, as ISO 8601 and Java write 15 minutes, into @every.
-func fromISODuration(text string) string {
-	rest, ok := strings.CutPrefix(strings.ToUpper(text), "P")
-	if !ok {
-		return ""
-	}
-	units, total := map[byte]time.Duration{'W': 7 * 24 * time.Hour, 'D': 24 * time.Hour}, time.Duration(0)
-	for rest != "" {
-		if rest[0] == 'T' {
-			rest, units = rest[1:], map[byte]time.Duration{'H': time.Hour, 'M': time.Minute, 'S': time.Second}
-			continue
-		}
-		digits := len(rest) - len(strings.TrimLeft(rest, "0123456789"))
-		n, err := strconv.Atoi(rest[:digits])
-		if err != nil || n > 1_000_000 || digits == len(rest) || units[rest[digits]] == 0 {
-			return ""
-		}
-		total += time.Duration(n) * units[rest[digits]]
-		rest = rest[digits+1:]
-	}
-	if total < MinPeriod {
-		return ""
-	}
-	return "@every " + briefDuration(total)
-}
-
 // zoneFirst moves a time zone from the end of an expression to its beginning.
 func zoneFirst(text string) string {
 	fields := strings.Fields(text)
 	last := len(fields) - 1
-	if last < 5 && !(last == 1 && fields[0][0] == '@') || !strings.Contains(fields[last], "/") || strings.HasPrefix(fields[last], "*") {
+	if last < 5 && !(last == 1 && fields[0][0] == '@') || !strings.Contains(fields[last], "/") && fields[last] != "UTC" || strings.HasPrefix(fields[last], "*") {
 		return ""
 	}
 	if _, err := time.LoadLocation(fields[last]); err != nil {

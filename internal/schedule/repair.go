@@ -3,19 +3,25 @@ package schedule
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
 )
 
 // improveHint replaces the hint of an error by what the author of the expression probably meant.
-func (e *Error) improveHint(expr string) {
+func (e *Error) improveHint(s Spec) {
+	expr := s.Expr
+	if dialect, nearest := foreignInterval(plainExpr(expr)); dialect != "" {
+		e.Field, e.Reason, e.Hint = "expression", "is an interval of "+dialect, s.offer(nearest)
+		return
+	}
 	if isCrontabLine(expr) {
 		e.Field, e.Reason, e.Hint = "expression", "is a line of a crontab, with a command", "import it with jobfile.ParseCrontab, or write only the schedule"
 		return
 	}
 	if fields := strings.Fields(expr); eventBridgeFields(fields) {
-		if bridge := (*Error)(nil); errors.As(eventBridgeError(expr), &bridge) {
+		if bridge := (*Error)(nil); errors.As(eventBridgeError(s), &bridge) {
 			*e = *bridge
 		}
 		return
@@ -24,10 +30,20 @@ func (e *Error) improveHint(expr string) {
 	if better == "" {
 		return
 	}
-	e.Hint = fmt.Sprintf("write %q", better)
+	e.Hint = s.offer(better)
 	if better == withoutBlanksAtCommas(expr) && better != plainExpr(expr) {
 		e.Field, e.Reason, e.Pos = "expression", "has a blank next to a comma", strings.Index(expr, ",")
 	}
+}
+
+// offer returns the hint to write another expression. It includes the time zone and the options,
+// so that a copy of it loses nothing.
+func (s Spec) offer(expr string) string {
+	s.Expr, s.Seed = expr, "" // Put sets the seed
+	if whole := s.String(); isDue(whole) {
+		expr = whole
+	}
+	return fmt.Sprintf("write %q", expr)
 }
 
 // guessMeant returns the schedule that the author of an invalid expression probably had in mind, ""
@@ -36,9 +52,12 @@ func guessMeant(expr string) string {
 	if len(expr) > MaxExpr {
 		return ""
 	}
-	joined := withoutBlanksAtCommas(expr)
-	for _, repaired := range []string{joined, repairFields(joined), fromLastWorkday(joined), asInterval(joined), repairDate(joined), fromPhrase(joined), fromISODuration(joined), zoneFirst(joined)} {
-		if repaired != "" && repaired != plainExpr(expr) && isDue(repaired) {
+	joined := withoutBlanksAtCommas(withoutComment(expr))
+	for _, guess := range []func(string) string{
+		plainExpr, withoutBlanksAtOperators, withBlanksAtStars, repairFields, minuteFirst, fromLastWorkday,
+		asInterval, asCycle, repairDate, fromPhrase, fromForeignMacro, zoneFirst,
+	} {
+		if repaired := guess(joined); repaired != "" && repaired != plainExpr(expr) && isDue(repaired) {
 			return repaired
 		}
 	}
@@ -89,6 +108,9 @@ func repairFields(expr string) string {
 	case n == 5 || n == 6 && fourDigits(fields[5]):
 		first = minute
 	}
+	if slices.Contains(strings.Split(fields[hour-first], ","), "24") && strings.Trim(strings.Join(fields[monthday-first:], ""), "*?") != "" {
+		return "" // hour 24 of a Friday is hour 0 of another day
+	}
 	for i, list := range fields {
 		items := strings.Split(list, ",")
 		kept := items[:0]
@@ -105,7 +127,10 @@ func repairFields(expr string) string {
 // repairPart writes one part of a field in the syntax of this package, if it is known what other
 // schedulers, or people, mean by it.
 func repairPart(f field, part string) string {
-	part = strings.Replace(part, "..", "-", 1)
+	part = strings.NewReplacer("..", "-", `\`, "/").Replace(part)
+	if low, high, random := strings.Cut(part, "~"); random { // of OpenBSD and cronie
+		return strings.TrimSuffix("H("+low+"-"+high+")", "(-)")
+	}
 	base, step, stepped := strings.Cut(part, "/")
 	switch {
 	case base == "" && stepped: // "/5"
@@ -115,8 +140,14 @@ func repairPart(f field, part string) string {
 	}
 	switch f {
 	case weekday:
-		if day, week, nth := strings.Cut(base, "#"); nth && (strings.EqualFold(week, "L") || week == "-1") {
-			return repairValue(f, day) + "L"
+		if day, week, nth := strings.Cut(base, "#"); nth {
+			if strings.EqualFold(week, "L") || strings.EqualFold(week, "last") || week == "-1" {
+				return repairValue(f, day) + "L"
+			}
+			return repairValue(f, day) + "#" + week
+		}
+		if hasLetter(base, 'L') && len(base) > 1 { // L5 of croniter
+			return repairValue(f, base[1:]) + "L"
 		}
 	case monthday:
 		if strings.EqualFold(base, "WL") {
@@ -145,12 +176,12 @@ func repairPart(f field, part string) string {
 
 // repairValue shortens names that are written out, and turns 9am into 9 and 1st into 1.
 func repairValue(f field, text string) string {
-	for _, name := range f.spec().names {
-		if len(text) > 3 && strings.EqualFold(text[:3], name) {
+	lower := strings.ToLower(text)
+	for i, name := range f.spec().names {
+		if len(text) > 3 && strings.HasPrefix(strings.ToLower(longName(f, i))+"s", lower) {
 			return name
 		}
 	}
-	lower := strings.ToLower(text)
 	for _, suffix := range []string{"am", "pm", "st", "nd", "rd", "th"} {
 		digits, cut := strings.CutSuffix(lower, suffix)
 		n, ok := number(digits)
@@ -184,35 +215,45 @@ func fromLastWorkday(expr string) string {
 // field, into @every.
 func asInterval(expr string) string {
 	interval, every := strings.CutPrefix(strings.ToLower(expr), "every ")
+	if !every {
+		interval = expr // the case matters in PT5M and 5M
+	}
+	if calendar := fromMonths(interval); calendar != "" {
+		return calendar
+	}
 	var d time.Duration
 	if readDuration(&d, interval) == nil && d >= MinPeriod || every && readDuration(&d, "1 "+interval) == nil {
 		return "@every " + briefDuration(d)
 	}
 	fields := strings.Fields(expr)
 	if len(fields) == 6 {
+		if seconds := stepOf(fields[0]); seconds > 60 && strings.Trim(strings.Join(fields[1:], ""), "*?") == "" {
+			return "@every " + briefDuration(time.Duration(seconds)*time.Second)
+		}
 		if fields[0] != "0" {
 			return ""
 		}
 		fields = fields[1:]
 	}
-	if len(fields) != 5 || strings.Join(fields[2:], " ") != "* * *" {
+	if len(fields) != 5 || strings.Trim(strings.Join(fields[2:], ""), "*?") != "" {
 		return ""
 	}
-	step := func(text string) int {
-		steps, _ := strings.CutPrefix(text, "*/")
-		n, _ := number(steps)
-		if steps == text {
-			return 0
-		}
-		return n
-	}
-	switch minutes, hours := step(fields[0]), step(fields[1]); {
+	switch minutes, hours := stepOf(fields[0]), stepOf(fields[1]); {
 	case minutes > 60 && fields[1] == "*":
 		return "@every " + briefDuration(time.Duration(minutes)*time.Minute)
 	case hours > 24 && fields[0] == "0":
 		return "@every " + briefDuration(time.Duration(hours)*time.Hour)
 	}
 	return ""
+}
+
+// stepOf returns the 90 of */90 or 0/90, and 0 for other fields.
+func stepOf(text string) int {
+	base, step, _ := strings.Cut(text, "/")
+	if n, ok := number(step); ok && (base == "*" || base == "0") {
+		return n
+	}
+	return 0
 }
 
 // briefDuration writes 90m as 1h30m, not 1h30m0s.

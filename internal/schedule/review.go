@@ -20,7 +20,7 @@ func Review(specs []Spec) (warnings []string, err error) {
 		}
 		fields := strings.Fields(s.Expr)
 		if eventBridgeFields(fields) {
-			return warnings, eventBridgeError(s.Expr)
+			return warnings, eventBridgeError(s)
 		}
 		if text := weekdayWarning(fields); text != "" {
 			warnings = append(warnings, text)
@@ -37,10 +37,11 @@ func eventBridgeFields(fields []string) bool {
 
 // eventBridgeError returns the error for six fields with a ? where the hour or the month would be,
 // if the first field was the second. Such fields begin with the minute, and end with the year.
-func eventBridgeError(expr string) error {
+func eventBridgeError(s Spec) error {
+	expr := s.Expr
 	hint := "minute hour day-of-month month day-of-week is the order of five fields"
 	if better, wrong := fromEventBridge(expr); wrong == "" && isDue(better) {
-		hint = fmt.Sprintf("write %q", better)
+		hint = s.offer(better)
 	}
 	return &Error{"expression", "? belongs to the day fields, so this is an expression of Amazon EventBridge, which begins with the minute; here six fields begin with the second", hint, strings.Index(expr, "?"), expr}
 }

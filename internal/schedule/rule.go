@@ -46,7 +46,7 @@ func compileRule(s Spec, zone *time.Location, m meter) (rule, error) {
 // is due at fixed times of the day, in contrast to every hour or minute. That decides what happens
 // when clocks are put forward or back.
 func compileCron(s Spec, zone *time.Location) (c cron, fixed bool, err error) {
-	x, err := parseExpression(s.Expr, s.Seed)
+	x, err := parseExpression(s)
 	if err != nil {
 		return cron{}, false, withText(err, "", s.Expr)
 	}
@@ -112,7 +112,7 @@ func (r *rule) errNeverDue() error {
 	}
 	hint := "a job that only runs when it is triggered has an empty schedule"
 	if better := repairDate(r.spec.Expr); better != "" && isDue(better) {
-		hint = fmt.Sprintf("for the last day of the month write %q; %s", better, hint)
+		hint = fmt.Sprintf("for the last day of the month %s; %s", r.spec.offer(better), hint)
 	}
 	return noDue("expression", "is never due before 2262-04-12", hint)
 }

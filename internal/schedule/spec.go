@@ -159,7 +159,7 @@ func plainTime(t time.Time) time.Time {
 // validate checks everything but the expression and the zone.
 func (s Spec) validate() error {
 	if s.Kind > KindAt {
-		return &Error{"kind", fmt.Sprintf("%d is no kind of schedule", s.Kind), "use KindCron, KindEvery, KindAfter or KindAt", -1, ""}
+		return &Error{"kind", fmt.Sprintf("%d is not a kind of schedule", s.Kind), "use KindCron, KindEvery, KindAfter or KindAt", -1, ""}
 	}
 	if err := s.validateTimes(); err != nil {
 		return err
@@ -168,16 +168,16 @@ func (s Spec) validate() error {
 		return &Error{"jitter", s.Jitter.String() + " is not between 0 and 24h", "spread due times by at most a day", -1, ""}
 	}
 	if s.Gap > GapSkip {
-		return &Error{"gap", fmt.Sprintf("%d is no gap policy", s.Gap), "use GapShift or GapSkip", -1, ""}
+		return &Error{"gap", fmt.Sprintf("%d is not a gap policy", s.Gap), "use GapShift or GapSkip", -1, ""}
 	}
 	if s.Repeat > RepeatLast {
-		return &Error{"repeat", fmt.Sprintf("%d is no repeat policy", s.Repeat), "use RepeatAuto, RepeatFirst, RepeatBoth or RepeatLast", -1, ""}
+		return &Error{"repeat", fmt.Sprintf("%d is not a repeat policy", s.Repeat), "use RepeatAuto, RepeatFirst, RepeatBoth or RepeatLast", -1, ""}
 	}
 	if s.Short > ShortLast {
-		return &Error{"short", fmt.Sprintf("%d is no policy for short months", s.Short), "use ShortSkip or ShortLast", -1, ""}
+		return &Error{"short", fmt.Sprintf("%d is not a policy for short months", s.Short), "use ShortSkip or ShortLast", -1, ""}
 	}
 	if s.Roll > RollNearest {
-		return &Error{"roll", fmt.Sprintf("%d is no business day convention", s.Roll), "use " + strings.Join(rollNames()[1:], ", "), -1, ""}
+		return &Error{"roll", fmt.Sprintf("%d is not a business day convention", s.Roll), "use " + strings.Join(rollNames()[1:], ", "), -1, ""}
 	}
 	if s.Kind == KindCron {
 		return s.validateCron()

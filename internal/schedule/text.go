@@ -156,7 +156,7 @@ func parseOption(s *Spec, item string, pos int, seen map[string]bool) error {
 	item, pos = trim(item, pos)
 	name, value, ok := strings.Cut(item, "=")
 	if !ok {
-		return &Error{"option", fmt.Sprintf("%q is no name=value", item), "separate options by one semicolon each, such as \"; jitter=30s\"", pos, ""}
+		return &Error{"option", fmt.Sprintf("%q is not a name=value", item), "separate options by one semicolon each, such as \"; jitter=30s\"", pos, ""}
 	}
 	if seen[name] || name == "anchor" && s.Kind == KindAt {
 		return &Error{name, "is given twice", "keep one", pos, ""}
@@ -224,7 +224,7 @@ func located(err error, field string, pos int) error {
 func readTime(to *time.Time, v string) error {
 	t, err := time.Parse(time.RFC3339Nano, v)
 	if err != nil {
-		return &Error{Reason: fmt.Sprintf("%q is no RFC 3339 time", v), Hint: "write it as 2026-11-23T06:00:00Z"}
+		return &Error{Reason: fmt.Sprintf("%q is not an RFC 3339 time", v), Hint: timeHint(v)}
 	}
 	if !inHorizon(t) {
 		return &Error{Reason: fmt.Sprintf("%q is out of range", v), Hint: "choose a time from " + timeRange}
@@ -273,60 +273,6 @@ func writeAnchor(s Spec) string {
 		return ""
 	}
 	return writeTime(s.Anchor)
-}
-
-func readDuration(to *time.Duration, v string) error {
-	d, err := ParseDuration(v)
-	if err != nil {
-		return &Error{Reason: fmt.Sprintf("%q is no duration", v), Hint: "write it as 90s, 5m or 24h"}
-	}
-	*to = d
-	return nil
-}
-
-// ParseDuration reads a duration as Go writes it (1h30m), or as people do (2 days, 90 min).
-// A day has 24 hours.
-func ParseDuration(text string) (time.Duration, error) {
-	d, err := time.ParseDuration(text)
-	if err != nil {
-		return time.ParseDuration(shortUnits(text))
-	}
-	return d, nil
-}
-
-// shortUnits writes a duration as people do ("1 day", "2 hours 30 min") the way Go reads
-// it. A text that is no such duration stays as it is.
-func shortUnits(v string) string {
-	var b strings.Builder
-	for rest := strings.ToLower(v); rest != ""; {
-		rest = strings.TrimLeft(rest, " \t,")
-		digits := rest[:len(rest)-len(strings.TrimLeft(rest, "0123456789"))]
-		rest = strings.TrimLeft(rest[len(digits):], " \t")
-		unit := rest[:len(rest)-len(strings.TrimLeft(rest, "abcdefghijklmnopqrstuvwxyz"))]
-		rest = rest[len(unit):]
-		n, ok := number(digits)
-		if !ok {
-			return v
-		}
-		switch strings.TrimSuffix(unit, "s") {
-		case "week", "w":
-			fmt.Fprintf(&b, "%dh", n*7*24)
-		case "day", "d":
-			fmt.Fprintf(&b, "%dh", n*24)
-		case "hour", "hr", "h":
-			fmt.Fprintf(&b, "%dh", n)
-		case "minute", "min", "m":
-			fmt.Fprintf(&b, "%dm", n)
-		case "second", "sec", "":
-			if unit == "" {
-				return v
-			}
-			fmt.Fprintf(&b, "%ds", n)
-		default:
-			return v
-		}
-	}
-	return b.String()
 }
 
 func writeJitter(s Spec) string {

@@ -52,7 +52,7 @@ func clockExpr(second int64) string { return fmt.Sprintf("%d %d * * *", second/6
 
 // dailyAt returns a cron that is due at one time of each day that is not left out.
 func dailyAt(second int64, except *days, zone *time.Location, m meter) (cron, error) {
-	x, err := parseExpression(clockExpr(second), "")
+	x, err := parseExpression(Spec{Expr: clockExpr(second)})
 	if err != nil {
 		return cron{}, err
 	}

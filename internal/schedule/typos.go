@@ -1,0 +1,137 @@
+package schedule
+
+import (
+	"fmt"
+	"regexp"
+	"strings"
+	"time"
+	"unicode"
+)
+
+// exampleDate is the first date in hints that need one.
+const exampleDate = "2027-01-01"
+
+// Each function of this file guesses what a text with one kind of mistake means. guessMeant checks
+// the guess.
+
+var (
+	blanksAtOperator = regexp.MustCompile(` ?([-/]) ?`)
+	gluedStar        = regexp.MustCompile(`([*0-9])\*`)
+	springInterval   = regexp.MustCompile(`^@Scheduled\( ?fixed(Rate|Delay)(?:String)? ?= ?"?([0-9A-Z_]+?)L?"?(?:, ?timeUnit ?= ?(?:TimeUnit\.)?([A-Z]+))? ?\)$`)
+)
+
+// withoutComment removes " # nightly" from the end.
+func withoutComment(expr string) string {
+	before, _, _ := strings.Cut(expr, " #")
+	return before
+}
+
+// withoutBlanksAtOperators joins "1 - 5" and "* /5". The sign in "0 12 -1 * * *" is not an operator.
+func withoutBlanksAtOperators(expr string) string {
+	return blanksAtOperator.ReplaceAllStringFunc(expr, func(operator string) string {
+		if operator == " -" || operator == " /" && !strings.Contains(expr, "* /") {
+			return operator
+		}
+		return strings.TrimSpace(operator)
+	})
+}
+
+// withBlanksAtStars splits "*/5****" into its five fields.
+func withBlanksAtStars(expr string) string {
+	for gluedStar.MatchString(expr) {
+		expr = gluedStar.ReplaceAllString(expr, "$1 *")
+	}
+	if len(strings.Fields(expr)) != 5 {
+		return ""
+	}
+	return expr
+}
+
+// minuteFirst turns "9:30 * * *" and "9 30 * * *" into "30 9 * * *".
+func minuteFirst(expr string) string {
+	fields := strings.Fields(strings.Replace(expr, ":", " ", 1))
+	if len(fields) != 5 {
+		return ""
+	}
+	// 24 and 25 are more likely hours after midnight than minutes.
+	if n, _ := number(fields[1]); n < 30 && !strings.Contains(expr, ":") {
+		return ""
+	}
+	at := clockTime(fields[0] + ":" + fields[1])
+	if at == "" {
+		return ""
+	}
+	return at + " " + strings.Join(fields[2:], " ")
+}
+
+// asCycle turns a step that does not fit into the days of a month, or the months of a year, into
+// the option every.
+func asCycle(expr string) string {
+	fields := strings.Fields(expr)
+	if len(fields) != 5 && len(fields) != 6 {
+		return ""
+	}
+	for i, unit := range []string{"days", "months"} {
+		at := len(fields) - 3 + i
+		step, stepped := strings.CutPrefix(fields[at], "*/")
+		if n, _ := number(step); stepped && n > (monthday+field(i)).span() {
+			fields[at] = "*"
+			return fmt.Sprintf("%s; every=%d %s from %s", strings.Join(fields, " "), n, unit, exampleDate)
+		}
+	}
+	return ""
+}
+
+// fromForeignMacro knows @quarterly and the like.
+func fromForeignMacro(expr string) string {
+	return calendarWords()[strings.ToLower(strings.TrimPrefix(expr, "@"))]
+}
+
+// foreignInterval recognizes the intervals of Spring and systemd, and returns the nearest schedule.
+// They are not accepted, because they count from the start of a program or a unit.
+func foreignInterval(expr string) (dialect, nearest string) {
+	kind, length, _ := strings.Cut(expr, "=")
+	dialect = "systemd"
+	if m := springInterval.FindStringSubmatch(expr); m != nil {
+		dialect, kind, length = "Spring", m[1], strings.ReplaceAll(m[2], "_", "")+m[3]
+	}
+	word := map[string]string{"Rate": "@every", "Delay": "@after", "OnUnitActiveSec": "@every", "OnUnitInactiveSec": "@after"}[kind]
+	if strings.Trim(length, "0123456789") == "" {
+		length += map[string]string{"Spring": "ms", "systemd": "s"}[dialect]
+	}
+	d, err := ParseDuration(length)
+	if word == "" || err != nil || d < MinPeriod {
+		return "", ""
+	}
+	return dialect, word + " " + briefDuration(d)
+}
+
+// asASCII replaces the characters that word processors and web pages put into a schedule.
+func asASCII(text string) string {
+	return strings.Map(func(r rune) rune {
+		switch {
+		case unicode.Is(unicode.Zs, r):
+			return ' '
+		case unicode.Is(unicode.Pd, r) || r == '−':
+			return '-'
+		case r == '∗':
+			return '*'
+		case '！' <= r && r <= '～': // the full-width forms of East Asian keyboards
+			return r - '！' + '!'
+		case unicode.In(r, unicode.Cf, unicode.Pi, unicode.Pf) || r == '„': // invisible, or a quote
+			return -1
+		}
+		return r
+	}, text)
+}
+
+// timeHint says what to write in place of a time that is not in the form of RFC 3339.
+func timeHint(text string) string {
+	text = strings.Replace(text, " ", "T", 1)
+	for _, layout := range []string{"2006-01-02T15:04:05", "2006-01-02T15:04", time.DateOnly} {
+		if t, err := time.Parse(layout, text); err == nil {
+			return "write it as " + t.Format(time.RFC3339) + " if it is in UTC, or with an offset such as +01:00 in place of the Z"
+		}
+	}
+	return "write it as 2026-11-23T06:00:00Z"
+}
