@@ -3,6 +3,7 @@ package jobfile
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -63,7 +64,8 @@ type Note struct {
 func (n Note) String() string { return fmt.Sprintf("line %d: %s", n.Line, n.Text) }
 
 // ParseCrontab converts each line of a crontab to a job, in the order of the file. The notes
-// say what was not carried over. It reads up to 100,000 lines with commands.
+// say what was not carried over. It reads up to 100,000 lines with commands. Each job gets a copy
+// of the variables above it; all copies together may take 128 MiB.
 //
 // All problems are in one *Error, with their lines. A single line that cannot be read prevents
 // all jobs: without its job, Reconcile would remove that job.
@@ -84,7 +86,10 @@ func ParseCrontab(r io.Reader, o CrontabOptions) ([]chronos.Job, []Note, error) 
 	lines.Buffer(nil, maxFile+1)
 	for lines.Scan() && len(c.problems) < MaxProblems {
 		c.line++
-		c.readLine(strings.Trim(lines.Text(), " \t\r"))
+		c.readLine(strings.Trim(lines.Text(), " \t\r\ufeff")) // files that were joined have several byte-order marks
+		if c.envCopied > maxEnvCopied {
+			return nil, nil, whole(c.line, 0, "gives its commands more than %d MiB of variables in all; split the crontab", maxEnvCopied>>20)
+		}
 		if len(c.entries) > maxEntries {
 			return nil, nil, whole(c.line, 0, "runs more than %d commands; split the crontab", maxEntries)
 		}
@@ -115,6 +120,14 @@ func (o CrontabOptions) check() error {
 // maxEntries is how many lines with commands a crontab may have.
 const maxEntries = 100_000
 
+const (
+	// maxEnvCopied bounds the memory for the variables of all jobs, which is not linear in the size
+	// of the file.
+	maxEnvCopied = 128 << 20
+	// envOverhead is about what a variable takes in addition to its name and value.
+	envOverhead = 64
+)
+
 // entry is a line that runs a command.
 type entry struct {
 	line     int
@@ -128,6 +141,9 @@ type crontab struct {
 	options   CrontabOptions
 	line      int
 	env       map[string]string
+	envShared bool           // an entry has env
+	envSize   int            // bytes of env
+	envCopied int            // bytes of the variables of all entries
 	zone      *time.Location // set by CRON_TZ
 	continued bool           // the line before ends in a backslash
 	schedules map[string]chronos.Schedule
@@ -173,58 +189,6 @@ func (c *crontab) readLine(line string) {
 	}
 }
 
-// setting splits a line of the form NAME = value, with or without quotes.
-func setting(line string) (name, value string, ok bool) {
-	name, value, ok = strings.Cut(line, "=")
-	name = unquote(strings.Trim(name, " \t"))
-	if !ok || name == "" || strings.ContainsAny(name, " \t*@/,") || name[0] >= '0' && name[0] <= '9' {
-		return "", "", false
-	}
-	return name, unquote(strings.Trim(value, " \t")), true
-}
-
-func unquote(s string) string {
-	if n := len(s); n >= 2 && (s[0] == '"' || s[0] == '\'') && s[n-1] == s[0] {
-		return s[1 : n-1]
-	}
-	return s
-}
-
-// notCarried lists the settings for cron itself, with what Chronos offers instead.
-var notCarried = map[string]string{
-	"MAILTO":                    "the error and the output of each execution are in the ledger, and Events and the metrics tell of failures",
-	"MAILFROM":                  "no mail is sent",
-	"CONTENT_TYPE":              "no mail is sent",
-	"CONTENT_TRANSFER_ENCODING": "no mail is sent",
-	"RANDOM_DELAY":              "Schedule.Jitter spreads starts",
-	"START_HOURS_RANGE":         "say the hours in the schedule",
-	"LOGNAME":                   "the process runs as the user that it has",
-	"USER":                      "the process runs as the user that it has",
-}
-
-// applySetting applies a setting, such as PATH or CRON_TZ, to the lines below it.
-func (c *crontab) applySetting(name, value string) {
-	switch instead, cron := notCarried[name]; {
-	case name == "CRON_TZ":
-		zone, err := time.LoadLocation(value)
-		if err != nil || value == "" || value == "Local" {
-			c.problem("CRON_TZ=%.60q is no time zone that is known here; use an IANA name such as Europe/Berlin", value)
-			return
-		}
-		c.zone = zone
-	case cron:
-		c.note("%s is not carried over: %s", name, instead)
-	case c.options.CommandIsHandler:
-		c.note("%s is not carried over: handlers have the environment of the process", name)
-	default:
-		if name == "TZ" {
-			c.note("TZ is passed on to the commands; it does not move their times (in some crons it does: CRON_TZ is honoured)")
-		}
-		c.env = maps.Clone(c.env) // a copy, because lines above use the old one
-		c.env[name] = value
-	}
-}
-
 // readEntry reads a line that runs a command: when, as which user, and with what standard input. It
 // returns false if the line cannot become a job.
 func (c *crontab) readEntry(line string) (entry, bool) {
@@ -236,7 +200,7 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 	count := 5
 	if strings.HasPrefix(line, "@") {
 		count = 1
-	} else if !c.checkFields(line) {
+	} else if !c.checkCharacters(line) || !c.checkFields(line) {
 		return e, false
 	}
 	timing, rest := firstWords(line, count)
@@ -250,10 +214,9 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 		if rest = command; len(user) == 1 {
 			e.command.User = user[0]
 		}
-		if strings.ContainsAny(e.command.User, "/|&;<>()$'\"") {
-			c.problem("names the user %.60q, which is not a name; is this the crontab of one user (System: false)?", e.command.User)
-			return e, false
-		}
+	}
+	if !c.checkUser(e.command.User, rest) {
+		return e, false
 	}
 	rest = c.withoutFlags(rest)
 	if e.command.Command, e.command.Stdin = splitStdin(rest); e.command.Stdin != "" {
@@ -276,10 +239,14 @@ func (c *crontab) withoutFlags(command string) string {
 	}
 	for {
 		flag, rest := firstWords(command, 1)
-		if len(flag) == 0 || meaning[flag[0]] == "" {
+		if len(flag) == 0 || flag[0] == "-" || strings.TrimRight(flag[0], "nsq") != "-" {
 			return command
 		}
-		c.note("the flag %s is not carried over: %s", flag[0], meaning[flag[0]])
+		for _, letter := range []string{"n", "s", "q"} { // -ns is two flags
+			if strings.Contains(flag[0], letter) {
+				c.note("the flag -%s is not carried over: %s", letter, meaning["-"+letter])
+			}
+		}
 		command = rest
 	}
 }
@@ -328,7 +295,7 @@ func splitStdin(text string) (command, stdin string) {
 // Chronos does not know them.
 func (c *crontab) compileSchedule(e *entry) bool {
 	if strings.HasPrefix(e.timing, "@") && !crontabWords[strings.ToLower(e.timing)] {
-		c.problem("%.40q is no word that a crontab has; use @hourly, @daily, @weekly, @monthly, @yearly or five fields", e.timing)
+		c.problem("%.40q is not a word that a crontab has; use @hourly, @daily, @weekly, @monthly, @yearly or five fields", e.timing)
 		return false
 	}
 	if strings.Contains(e.timing, "~") {
@@ -348,7 +315,8 @@ func (c *crontab) compileSchedule(e *entry) bool {
 		c.problem("%s", reason)
 	}
 	if !c.options.CommandIsHandler {
-		e.command.Env = c.env
+		e.command.Env, c.envShared = c.env, true
+		c.envCopied += c.envSize
 	}
 	return err == nil
 }
@@ -368,11 +336,11 @@ func (c *crontab) scheduleFor(timing string) (chronos.Schedule, error) {
 	if zone.String() != "UTC" {
 		s = s.In(zone)
 	}
-	err := s.Err()
-	if err == nil {
-		c.schedules[key] = s
+	if err := s.Err(); err != nil {
+		return s, cmp.Or(chronos.Cron(timing).Err(), err) // a hint with CRON_TZ= does not fit into the line
 	}
-	return s, err
+	c.schedules[key] = s
+	return s, nil
 }
 
 var crontabWords = map[string]bool{

@@ -78,7 +78,7 @@ func (p spot) readFields(known fields) {
 		switch {
 		case !ok:
 			at.v.Line, at.v.Column = f.Line, f.Column
-			at.problem("is no field that a job file knows; %s", suggest(f.Name, known))
+			at.problem("is not a field that a job file knows; %s", suggest(f.Name, known))
 		case seen[f.Name]:
 			at.v.Line, at.v.Column = f.Line, f.Column
 			at.problem("is there twice; leave one of them out")

@@ -55,7 +55,7 @@ func ExampleParse() {
 	]}`))
 	fmt.Println(err)
 	// Output:
-	// chronos: job file: line 2: jobs[0].timout (job "nightly") is no field that a job file knows; "timeout" was meant, perhaps
+	// chronos: job file: line 2: jobs[0].timout (job "nightly") is not a field that a job file knows; "timeout" was meant, perhaps
 }
 
 // Write makes a file of existing jobs, to begin with.

@@ -7,6 +7,8 @@ import (
 	"fmt"
 	"io"
 	"strings"
+	"unicode"
+	"unicode/utf8"
 )
 
 // maxDepth is how deep values may be nested. A job needs seven levels; the rest is for
@@ -82,7 +84,34 @@ func (r *jsonReader) locateError(err error) error {
 		return whole(line, column, "ends too early: something is not closed")
 	}
 	line, column := place(r.text, at)
-	return whole(line, column, "is no JSON at column %d; look for a comma, a quote or a bracket that is missing, and leave out comments", column)
+	return whole(line, column, "is not JSON at column %d; %s", column, syntaxHint(r.text, at))
+}
+
+// syntaxHint says how to fix the mistake at an offset. It quotes no text, which may be a secret.
+func syntaxHint(text []byte, at int) string {
+	switch c, _ := utf8.DecodeRune(text[at:]); {
+	case (c == '}' || c == ']') && bytes.HasSuffix(bytes.TrimSpace(text[:at]), []byte(",")):
+		return "remove the comma before the bracket"
+	case c == '\'' || unicode.In(c, unicode.Pi, unicode.Pf):
+		return `use straight double quotes (")`
+	case unicode.In(c, unicode.Zs, unicode.Cf):
+		return fmt.Sprintf("remove the invisible character %U", c)
+	}
+	return `look for a comma, a quote or a bracket that is missing, write \ as \\, and leave out comments`
+}
+
+// readToken reads the next token. It refuses half a character, which encoding/json would replace
+// by U+FFFD.
+func (r *jsonReader) readToken(line, column int) (json.Token, error) {
+	from := r.dec.InputOffset()
+	token, err := r.dec.Token()
+	if text, _ := token.(string); strings.Contains(text, "\ufffd") {
+		written := strings.ToLower(string(r.text[from:r.dec.InputOffset()]))
+		if strings.Count(text, "\ufffd") > strings.Count(written, "\ufffd")+strings.Count(written, `\ufffd`) {
+			return nil, whole(line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
+		}
+	}
+	return token, err
 }
 
 // readValue reads the next value. If it is a list and each is set, each receives the items, and
@@ -92,7 +121,7 @@ func (r *jsonReader) readValue(depth int, each func(Value)) (Value, error) {
 	if depth > maxDepth {
 		return Value{}, whole(line, column, "is nested more than %d deep", maxDepth)
 	}
-	token, err := r.dec.Token()
+	token, err := r.readToken(line, column)
 	if err != nil {
 		return Value{}, err
 	}
@@ -138,7 +167,7 @@ func (r *jsonReader) readItems(depth int, each func(Value)) (items []Value, err 
 func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 	for r.dec.More() {
 		line, column := r.next()
-		name, err := r.dec.Token()
+		name, err := r.readToken(line, column)
 		if err != nil {
 			return nil, err
 		}

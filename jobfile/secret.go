@@ -27,7 +27,7 @@ func secret(to *chronos.Secret) func(spot) {
 			return
 		}
 		if p.v.Kind != Object || len(p.v.Fields) != 1 {
-			p.problem("is no reference to a secret; %s", secretForm)
+			p.problem("is not a reference to a secret; %s", secretForm)
 			return
 		}
 		f := p.v.Fields[0]
@@ -40,7 +40,7 @@ func secret(to *chronos.Secret) func(spot) {
 		case f.Name == "keep" && f.Value.Kind == Bool && f.Value.Text == "true":
 			*to = chronos.SecretKept
 		default:
-			p.problem("is no reference to a secret; %s", secretForm)
+			p.problem("is not a reference to a secret; %s", secretForm)
 		}
 	}
 }

@@ -26,12 +26,18 @@ func ReadText(r io.Reader) ([]byte, error) {
 	if len(b) > maxFile {
 		return nil, whole(0, 0, "has more than %d MiB; split it, and give each part an owner of its own", maxFile>>20)
 	}
+	if bytes.HasPrefix(b, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(b, []byte("\x00\x00\xfe\xff")) {
+		return nil, whole(1, 1, "is UTF-32; save the file as UTF-8")
+	}
 	return unixLines(toUTF8(b)), nil
 }
 
 // ParseDuration reads a duration as job files have it: in Go's form (1h30m), or in words (2
-// days, 90 min). A day has 24 hours.
+// days, 90 min), or as in ISO 8601 (PT15M). A day has 24 hours.
 func ParseDuration(text string) (time.Duration, error) { return schedule.ParseDuration(text) }
+
+// notUTF8 stands for half a character of UTF-16, so that the check of the encoding finds it.
+const notUTF8 = 0xff
 
 // toUTF8 removes a byte-order mark and converts UTF-16 to UTF-8. JSON and crontabs begin with
 // ASCII, so a zero byte among the first two shows UTF-16 without a mark.
@@ -59,6 +65,10 @@ func toUTF8(b []byte) []byte {
 			if pair := utf16.DecodeRune(r, rune(order.Uint16(b))); pair != utf8.RuneError {
 				r, b = pair, b[2:]
 			}
+		}
+		if utf16.IsSurrogate(r) {
+			out = append(out, notUTF8)
+			continue
 		}
 		out = utf8.AppendRune(out, r)
 	}

@@ -10,6 +10,7 @@ import (
 	"regexp"
 	"strconv"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 
@@ -35,6 +36,9 @@ func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
 	b, err := jobfile.ReadText(r)
 	if err != nil {
 		return nil, err
+	}
+	if !utf8.Valid(b) { // the same problem as in JSON, with its line
+		return jobfile.ParseWith(bytes.NewReader(b), o)
 	}
 	top, err := document(string(b))
 	if err != nil && json.Valid(b) { // with escapes that YAML lacks: "\ud83d\ude80" or "\/"
@@ -76,10 +80,10 @@ func syntax(err error) error {
 	text := err.Error()
 	m := lineOf.FindStringSubmatch(text)
 	if m == nil {
-		return problem(nil, "is no YAML: %s", text)
+		return problem(nil, "is not YAML: %s", text)
 	}
 	line, _ := strconv.Atoi(m[1])
-	return problem(&yaml.Node{Line: line}, "is no YAML: %s; look at the indentation, and at texts that need quotes", text[len(m[0]):])
+	return problem(&yaml.Node{Line: line}, "is not YAML: %s; look at the indentation, and at texts that need quotes", text[len(m[0]):])
 }
 
 func problem(n *yaml.Node, format string, args ...any) error {
@@ -193,7 +197,7 @@ func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 		}
 		c.bytes += len(key.Value)
 		if key.Kind != yaml.ScalarNode || key.ShortTag() == "!!null" {
-			return nil, problem(n.Content[i], "has a name that is no text")
+			return nil, problem(n.Content[i], "has a name that is not a text")
 		}
 		v, err := c.value(n.Content[i+1], depth+1)
 		if err != nil {
@@ -247,16 +251,19 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 	case "!!bool":
 		var b bool
 		if err := n.Decode(&b); err != nil {
-			return problem(n, "is no boolean; write true or false")
+			return problem(n, "is not a boolean; write true or false")
 		}
 		v.Kind, v.Text = jobfile.Bool, strconv.FormatBool(b)
 	case "!!int", "!!float":
 		if leadingZero.MatchString(n.Value) {
 			return problem(n, "is %.40s, a number that begins with 0, which YAML reads as another one; put a postal code or a phone number in quotes, and write a number without the 0", n.Value)
 		}
+		if phoneNumber.MatchString(n.Value) {
+			return problem(n, "is %.40s, which YAML reads without the +; put a phone number in quotes, and write a number without the +", n.Value)
+		}
 		text, ok := number(n)
 		if !ok {
-			return problem(n, "is no number that JSON has")
+			return problem(n, "is not a number that JSON has")
 		}
 		v.Kind, v.Text = jobfile.Number, text
 	case "!!str", "!!timestamp":
@@ -268,6 +275,8 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 }
 
 var leadingZero = regexp.MustCompile(`^[-+]?0[0-9_]`)
+
+var phoneNumber = regexp.MustCompile(`^\+[0-9]{7,}$`)
 
 var plainNumber = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 

@@ -95,21 +95,21 @@ func TestProblems(t *testing.T) {
 		"jobs: [{id: a, payload_json: [" + strings.Repeat("*b,", 100) + "]}]\n"
 	for _, tc := range []struct{ name, text, want string }{
 		{"nothing", "\n# only this\n", "is empty; no jobs at all are written as jobs: []"},
-		{"tab", "jobs:\n\t- id: a\n", "line 2: is no YAML"},
-		{"indentation", "jobs:\n  - id: a\n   handler: b\n", "is no YAML"},
-		{"star", "jobs:\n  - id: a\n    schedule: */5 * * * *\n", "line 3: is no YAML"},
-		{"anchor", "jobs: *none\n", "is no YAML: unknown anchor"},
+		{"tab", "jobs:\n\t- id: a\n", "line 2: is not YAML"},
+		{"indentation", "jobs:\n  - id: a\n   handler: b\n", "is not YAML"},
+		{"star", "jobs:\n  - id: a\n    schedule: */5 * * * *\n", "line 3: is not YAML"},
+		{"anchor", "jobs: *none\n", "is not YAML: unknown anchor"},
 		{"documents", "jobs: []\n---\njobs: []\n", "line 2: has a second document"},
 		{"list", "- id: a\n", "line 1: the file is a list"},
-		{"field", "jobs:\n  - id: a\n    scheduel: x\n", `line 3: jobs[0].scheduel (job "a") is no field that a job file knows; "schedule" was meant, perhaps`},
+		{"field", "jobs:\n  - id: a\n    scheduel: x\n", `line 3: jobs[0].scheduel (job "a") is not a field that a job file knows; "schedule" was meant, perhaps`},
 		{"twice", "jobs:\n  - id: a\n    timeout: 1m\n    timeout: 2m\n", "line 4: jobs[0].timeout (job \"a\") is there twice"},
 		{"no value", "jobs:\n  - id: a\n    handler:\n", "line 3: jobs[0].handler (job \"a\") is null"},
 		{"unit", "jobs:\n  - id: a\n    timeout: 300\n", "line 3: jobs[0].timeout (job \"a\") has no unit"},
 		{"yes", "jobs:\n  - id: a\n    remove_after: yes\n", "line 3: jobs[0].remove_after (job \"a\") is a text where a boolean is wanted"},
 		{"secret", "jobs:\n  - id: a\n    webhook:\n      url: https://x\n      bearer: s3cret\n", "line 5: jobs[0].webhook.bearer (job \"a\") is written out"},
 		{"binary", "jobs:\n  - id: a\n    payload: !!binary AAEC\n", "line 3: has the tag"},
-		{"infinity", "jobs:\n  - id: a\n    payload_json: .inf\n", "line 3: is no number that JSON has"},
-		{"key", "jobs:\n  - ? [a]\n    : b\n", "line 2: has a name that is no text"},
+		{"infinity", "jobs:\n  - id: a\n    payload_json: .inf\n", "line 3: is not a number that JSON has"},
+		{"key", "jobs:\n  - ? [a]\n    : b\n", "line 2: has a name that is not a text"},
 		{"merge", "jobs:\n  - id: a\n    <<: b\n", "line 3: << takes an object"},
 		{"itself", "jobs:\n  - &a [*a]\n", "line 2: *a is within what it stands for"},
 		{"deep", "jobs: " + strings.Repeat("[", 150) + strings.Repeat("]", 150), "is nested more than 100 deep"},
@@ -223,5 +223,13 @@ func TestManyJobs(t *testing.T) {
 	}
 	if jobs, err := yaml.Parse(strings.NewReader(b.String()), jobfile.Options{}); err != nil || len(jobs) != 180_000 {
 		t.Errorf("%d jobs, %v", len(jobs), err)
+	}
+}
+
+func TestValuesThatWouldChange(t *testing.T) {
+	for value, want := range map[string]string{"M\xfcller": "line 4: is not UTF-8", "+4930123456": "line 4: is +4930123456"} {
+		if _, err := parse("jobs:\n- id: a\n  handler: h\n  payload_json: " + value); err == nil || !strings.Contains(err.Error(), want) {
+			t.Errorf("%q: got %v, want %s", value, err, want)
+		}
 	}
 }
