@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"bytes"
+	"cmp"
 	"encoding"
 	"encoding/json"
 	"errors"
@@ -52,7 +53,7 @@ func utf8Body(body []byte, charset string) ([]byte, error) {
 	case "", "utf-8", "utf8", "us-ascii", "utf-16", "utf-16le", "utf-16be":
 		var err error
 		if body, err = jobfile.ReadText(bytes.NewReader(body)); err != nil {
-			return nil, invalid("body", "cannot be read")
+			return nil, invalid("body", "cannot be read; send up to 64 MiB of UTF-8")
 		}
 	case "iso-8859-1", "latin1":
 		out := make([]byte, 0, len(body))
@@ -60,6 +61,8 @@ func utf8Body(body []byte, charset string) ([]byte, error) {
 			out = utf8.AppendRune(out, rune(b))
 		}
 		return out, nil
+	case "windows-1252", "cp1252":
+		return fromWindows1252(body), nil
 	default:
 		return nil, problem{Status: http.StatusUnsupportedMediaType, Code: codeMediaType, Detail: fmt.Sprintf("the charset %.40q is unknown here; send UTF-8", charset)}
 	}
@@ -73,13 +76,43 @@ func utf8Body(body []byte, charset string) ([]byte, error) {
 	return body, nil
 }
 
+// fromWindows1252 converts the encoding of Western Windows, which is Latin-1 but for 32 characters.
+func fromWindows1252(body []byte) (out []byte) {
+	others := []rune("€\u0081‚ƒ„…†‡ˆ‰Š‹Œ\u008dŽ\u008f\u0090‘’“”•–—˜™š›œ\u009džŸ")
+	for _, b := range body {
+		r := rune(b)
+		if 0x80 <= b && b < 0xa0 {
+			r = others[b-0x80]
+		}
+		out = utf8.AppendRune(out, r)
+	}
+	return out
+}
+
 // bodyCheck walks over a body beside the type that it is decoded into. encoding/json alone
 // takes a name twice, and does not say in which field a time or a duration is wrong. What
 // it says quotes nothing of the body: secrets may be in there.
-type bodyCheck struct{ dec *json.Decoder }
+type bodyCheck struct {
+	body []byte
+	dec  *json.Decoder
+}
+
+// readToken reads the next token. It refuses half a character, which encoding/json would replace
+// by U+FFFD.
+func (c bodyCheck) readToken(path string) (json.Token, error) {
+	from := c.dec.InputOffset()
+	token, err := c.dec.Token()
+	if text, _ := token.(string); strings.Contains(text, "\ufffd") {
+		written := strings.ToLower(string(c.body[from:c.dec.InputOffset()]))
+		if strings.Count(text, "\ufffd") > strings.Count(written, "\ufffd")+strings.Count(written, `\ufffd`) {
+			return nil, invalid(cmp.Or(path, "body"), `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
+		}
+	}
+	return token, err
+}
 
 func checkBody(body []byte, t reflect.Type) error {
-	c := bodyCheck{json.NewDecoder(bytes.NewReader(body))}
+	c := bodyCheck{body: body, dec: json.NewDecoder(bytes.NewReader(body))}
 	c.dec.UseNumber()
 	if err := c.checkValue("", t); err != nil {
 		return bodyProblem(err)
@@ -106,7 +139,7 @@ func (c bodyCheck) checkValue(path string, t reflect.Type) error {
 	if t == rawType || t != nil && t.Kind() == reflect.Interface {
 		t = nil
 	}
-	token, err := c.dec.Token()
+	token, err := c.readToken(path)
 	if err != nil {
 		return err
 	}
@@ -183,19 +216,23 @@ func (c bodyCheck) checkItems(path string, t reflect.Type, open json.Delim) erro
 	for i := 0; c.dec.More(); i++ {
 		at, of := fmt.Sprintf("%s[%d]", path, i), t
 		if open == '{' {
-			token, err := c.dec.Token()
+			token, err := c.readToken(path)
 			if err != nil {
 				return err
 			}
 			name, _ := token.(string)
-			if at = strings.TrimPrefix(path+"."+name, "."); seen[name] {
+			at = strings.TrimPrefix(path+"."+name, ".")
+			if t != nil && t.Kind() == reflect.Struct {
+				name = strings.ToUpper(name) // encoding/json ignores the case of fields
+			}
+			if seen[name] {
 				return invalid(at, "appears twice; leave one of them out")
 			}
 			seen[name] = true
 			if t != nil && t.Kind() == reflect.Struct {
 				var known bool
 				if of, known = fieldType(t, name); !known {
-					return invalid(at, "is no field of this call")
+					return invalid(at, "is not a field of this call")
 				}
 			} else if t != nil {
 				of = t.Elem()
