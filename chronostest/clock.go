@@ -48,6 +48,18 @@ func (k *Kit) AdvanceToDue(jobs ...string) time.Time {
 	return due.UTC()
 }
 
+// AdvanceToTrigger is Advance up to the time of a job's next waiting trigger (TriggerRequest.At).
+// It returns that time in UTC. If no trigger waits, it ends the test.
+func (k *Kit) AdvanceToTrigger(job string) time.Time {
+	k.tb.Helper()
+	at := k.job(job).State.NextTrigger
+	if at.IsZero() {
+		k.tb.Fatalf("chronostest: AdvanceToTrigger: no trigger of %s waits%s", job, k.about(job, time.Now()))
+	}
+	k.AdvanceTo(at)
+	return at.UTC()
+}
+
 // nextDue is the first instant after now that is due, or may be in the ledger as
 // such; and what is to be said if there is none.
 func (k *Kit) nextDue(jobs []string) (due time.Time, why string) {

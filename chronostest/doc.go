@@ -38,6 +38,9 @@
 //   - [Kit.Advance], [Kit.AdvanceTo], [Kit.AdvanceToDue] and [Kit.AdvanceToEnd] let time pass.
 //   - [Kit.AssertRan], [Kit.AssertStatus], [Kit.AssertNotDue] and [Kit.AssertLedger] check what
 //     ran. If they fail, they say why a job did not run.
+//   - [Kit.AssertNoFailures], [Kit.AssertChanges], [Kit.EventsAfter] and [Kit.Parents] look at the
+//     past. [Kit.Backfill] and [Kit.Redrive] run it again.
+//   - [Kit.AssertCheckpoint], [Kit.AssertProgress] and [Kit.AssertLogged] check long jobs.
 //   - [Kit.Kill], [Kit.Stop], [Kit.Restart] and [Kit.CutOff] test crashes, deployments and a
 //     broken network.
 //
@@ -62,5 +65,5 @@
 // halve the time of a cluster.
 //
 // Two things differ from production: nothing is synced to disk, and retention and time-zone data
-// are checked every hour or day, not every minute.
+// are checked every hour or day, not every minute. A kit uses the newest feature level from the start.
 package chronostest

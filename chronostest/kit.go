@@ -54,6 +54,7 @@ type Kit struct {
 	dir     string // "" in memory
 	names   []string
 	nodes   map[string]*node
+	raised  bool           // useAllFeatures was called
 	gone    sync.WaitGroup // killed nodes that are still being closed
 }
 
@@ -130,12 +131,26 @@ func (k *Kit) begin(names ...string) {
 		k.tb.Fatalf("chronostest: %v", err)
 	}
 	for _, name := range names {
+		k.useAllFeatures(k.nodes[name].s)
 		if err := k.options.Declare(k.nodes[name].s); err != nil {
 			k.tb.Fatalf("chronostest: Options.Declare on %s: %v", name, err)
 		}
 		k.nodes[name].run()
 	}
 	synctest.Wait()
+}
+
+// useAllFeatures raises the feature level before the first job is put, so that all changes and
+// events are recorded. CancelTrigger needs that level, and changes nothing without such a trigger.
+func (k *Kit) useAllFeatures(s *chronos.Scheduler) {
+	k.tb.Helper()
+	if k.raised {
+		return
+	}
+	k.raised = true
+	if err := s.CancelTrigger(context.Background(), "chronostest:none"); !errors.Is(err, chronos.ErrNotFound) {
+		k.tb.Fatalf("chronostest: raising the feature level: %v", err)
+	}
 }
 
 func (k *Kit) schedulerOptions(name string) chronos.Options {
