@@ -5,14 +5,26 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // TestListChanges: callers of the API are the actors of what they change.
 func TestListChanges(t *testing.T) {
-	open(t, func(t *testing.T, r *rig) {
-		if before := decode[changesJSON](r.get(base + "/changes").want(http.StatusOK)); before.Recorded || before.Items == nil {
-			t.Errorf("below feature level 4: %+v", before)
+	t.Run("below feature level 4", func(t *testing.T) {
+		before := testhook.Raft
+		t.Cleanup(func() { testhook.Raft = before })
+		testhook.Raft = func(c *raftfsm.Config) {
+			before(c)
+			c.MaxLevel = raftfsm.Level2
 		}
+		open(t, func(t *testing.T, r *rig) {
+			if before := decode[changesJSON](r.get(base + "/changes").want(http.StatusOK)); before.Recorded || before.Items == nil {
+				t.Errorf("below feature level 4: %+v", before)
+			}
+		})
+	})
+	open(t, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "a", PauseAfterFailures: 2}) // raises the feature level
 		r.call("POST", base+"/jobs/a:pause", `{"note": "for lunch"}`).want(http.StatusOK)
 		r.pass(1)

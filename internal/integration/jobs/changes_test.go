@@ -23,7 +23,7 @@ func changes(r *rig.Node, q chronos.ChangeQuery) (out []string, last string) {
 
 // Each change of a job names who made it, and stays for Retention.Age, also after the job was deleted.
 func TestChanges(t *testing.T) {
-	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: 2 * time.Hour}}, func(r *rig.Node) {
+	rig.Upgraded(t, chronos.Options{Retention: chronos.Retention{Age: 2 * time.Hour}}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		r.Start()
 		for _, err := range r.Changes(r.Ctx, chronos.ChangeQuery{}) {

@@ -33,7 +33,7 @@ func TestRetentionByCount(t *testing.T) {
 }
 
 func TestRetentionByAge(t *testing.T) {
-	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
+	rig.Upgraded(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(10 * time.Minute)})
 		r.MustPut(chronos.Job{ID: "all", Schedule: chronos.Every(10 * time.Minute), Retention: chronos.Retention{Age: -1}})

@@ -389,7 +389,8 @@ func TestClockAheadWhileBuffered(t *testing.T) {
 			r.AdvanceTo("00:25:00") // one runs, and one waits
 			r.Set(0)
 			r.AdvanceTo("00:55:00")
-			second := r.MustExecution(r.Ledger("job")[len(r.Ledger("job"))-2].ID)
+			records := r.Ledger("job")
+			second := records[slices.IndexFunc(records, func(x chronos.Execution) bool { return x.Due.Equal(rig.At("00:10:00").Add(day)) })]
 			if late := second.Status == chronos.StatusMissed; late != (deadline > 0) {
 				t.Errorf("deadline %v: %s", deadline, rig.RecordText(second))
 			}

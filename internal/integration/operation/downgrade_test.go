@@ -39,7 +39,7 @@ func restartAs(r *rig.Node, level uint32) {
 // For a week after an upgrade the older program opens the directory again; then the
 // newer one uses what it knows.
 func TestOneNodeGoesBackWithinAWeek(t *testing.T) {
-	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
+	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 		restartAs(r, raftfsm.Level2)
 		r.MustPut(chronos.Job{})
 		restartAs(r, raftfsm.Level)
@@ -60,8 +60,8 @@ func TestOneNodeGoesBackWithinAWeek(t *testing.T) {
 
 // The week goes on while nothing runs, and ends with the next start at the latest.
 func TestLevelRisesAtTheStart(t *testing.T) {
-	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
-		wantLevel(r.T, r.Scheduler, raftfsm.Level2, "in a new directory")
+	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+		wantLevel(r.T, r.Scheduler, raftfsm.Level2, "after the upgrade")
 		r.StopFor(8 * day)
 		wantLevel(r.T, r.Scheduler, raftfsm.Level, "eight days later")
 	})
@@ -70,7 +70,7 @@ func TestLevelRisesAtTheStart(t *testing.T) {
 // A clock that was wrong at the upgrade, as that of a machine that boots in 1970, does
 // not end the week.
 func TestWrongClockDoesNotEndTheWeek(t *testing.T) {
-	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
+	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 		r.Stop()
 		name := filepath.Join(r.Opts.Dir, "level.json")
 		text, err := os.ReadFile(name)
@@ -95,9 +95,9 @@ var needsLevel3 = chronos.Job{ID: "job", Handler: "h", RunOnFullDisk: true}
 // no way back any more.
 func TestCallRaisesTheLevel(t *testing.T) {
 	var log rig.SafeBuffer
-	rig.OnDisk(t, chronos.Options{Node: "one", Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
-		if text := log.String(); text != "" {
-			r.T.Errorf("a new directory: %s", text)
+	rig.Upgraded(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		if text := log.String(); strings.Count(text, "\n") != 1 || !strings.Contains(text, "you can go back") {
+			r.T.Errorf("after the upgrade: %s", text)
 		}
 		begun := time.Now()
 		r.MustPut(needsLevel3)
@@ -107,6 +107,15 @@ func TestCallRaisesTheLevel(t *testing.T) {
 		wantLevel(r.T, r.Scheduler, raftfsm.Level3, "after a call that needs it")
 		if text := log.String(); strings.Count(text, "raised the feature level") != 1 || !strings.Contains(text, "Job.RunOnFullDisk") {
 			r.T.Errorf("log: %s", text)
+		}
+	})
+}
+
+func TestNewDirectoryLogsNothing(t *testing.T) {
+	var log rig.SafeBuffer
+	rig.OnDisk(t, chronos.Options{Logger: slog.New(slog.NewTextHandler(&log, nil))}, func(r *rig.Node) {
+		if text := log.String(); text != "" {
+			r.T.Error(text)
 		}
 	})
 }

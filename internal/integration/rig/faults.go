@@ -5,6 +5,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -48,6 +49,20 @@ func PlayOlder(t *testing.T, level uint32, nodes ...string) (upgrade func(node s
 	}
 	t.Cleanup(func() { testhook.Raft = before })
 	return func(node string) { delete(old, node) }
+}
+
+// Upgraded is OnDisk with a directory that a program of feature level 2 has just created. The node
+// is called "one".
+func Upgraded(t *testing.T, opts chronos.Options, test func(r *Node)) {
+	t.Helper()
+	opts.Node = "one"
+	upgrade := PlayOlder(t, raftfsm.Level2, opts.Node)
+	OnDisk(t, opts, func(r *Node) {
+		r.Stop()
+		upgrade(opts.Node)
+		r.Open()
+		test(r)
+	})
 }
 
 // SlowLog has each write to the log of nodes that are opened afterwards take a millisecond,
