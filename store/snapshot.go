@@ -16,7 +16,7 @@ type Snapshot struct {
 }
 
 // Snapshot returns the current state, for WriteTo or WriteBackup. It copies nothing, so it costs no
-// more than a read. Close it after use.
+// more than a read. Call Release after use.
 func (s *Store) Snapshot() *Snapshot {
 	g, err := s.pin()
 	if err != nil {
@@ -207,8 +207,8 @@ func (s *snapshotReader) finish(end []byte) error {
 	}
 	count, digest := binary.BigEndian.Uint64(end), binary.BigEndian.Uint64(end[8:])
 	if count != s.count || digest != s.digest || s.applied.Records != s.count || s.applied.Digest != s.digest {
-		return damage.Errorf("the snapshot should hold %d records with digest %016x, it holds %d with %016x",
-			s.applied.Records, s.applied.Digest, s.count, s.digest)
+		return damage.Errorf("the snapshot holds %d records with digest %016x; its header says %d with %016x, its end frame %d with %016x",
+			s.count, s.digest, s.applied.Records, s.applied.Digest, count, digest)
 	}
 	return s.frames.ExpectEnd()
 }
