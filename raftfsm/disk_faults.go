@@ -87,7 +87,7 @@ func (n *Node) mayUseReserve(body []byte) bool {
 		return false
 	}
 	free, _ := n.guard.Space()
-	left, size := n.logs.Reserve(free)
+	left, size := n.logs.ReservedBytes(free)
 	if left < reserveEntry {
 		return false
 	}

@@ -53,6 +53,6 @@ func TestFullDiskReserve(t *testing.T) {
 }
 
 func reserved(n *Node) int64 {
-	left, _ := n.logs.Reserve(0)
+	left, _ := n.logs.ReservedBytes(0)
 	return left
 }

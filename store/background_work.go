@@ -31,8 +31,8 @@ func (g *generation) writeToBadger(fn func() error) error {
 	return fn()
 }
 
-// lock locks g.writing. While it waits, g.waiting counts it, so that a flush does not give way to
-// other work.
+// lock locks g.writing, and counts the caller in g.waiting meanwhile. A flush that holds the lock
+// sees that count, and stops pausing for other work.
 func (g *generation) lock() {
 	g.waiting.Add(1)
 	defer g.waiting.Add(-1)
@@ -96,8 +96,8 @@ func (g *generation) pauseWhenIdle(format func() *Format) error {
 	return g.afterWrite(formatSize)
 }
 
-// hasCompactions reports whether a compaction is due. Badger compacts level 0 whatever its adjusted
-// score is.
+// hasCompactions reports whether Badger has a level to compact. It follows Badger's rule: an adjusted
+// score of at least 1, or for level 0 a plain score of at least 1.
 func hasCompactions(levels []badger.LevelInfo) bool {
 	return slices.ContainsFunc(levels, func(l badger.LevelInfo) bool {
 		return l.Adjusted >= 1 || l.Level == 0 && l.Score >= 1
@@ -114,7 +114,8 @@ func (g *generation) resumeAfterFullDisk() {
 	g.resumeLocked()
 }
 
-// resumeLocked resumes the background work, with writing locked.
+// resumeLocked restarts Badger's flushes and compactions if they are paused, by canceling the stream
+// writer that blocks them. The caller holds g.writing.
 func (g *generation) resumeLocked() {
 	if g.paused != nil {
 		g.paused.Cancel()

@@ -15,9 +15,9 @@ import (
 // body, the body (a Backup), and a CRC32C of all that. The snapshot has checksums and a digest of
 // its own, and ends the file. So every cut and flipped bit is noticed.
 const (
-	backupMagic    = "chrnback"
-	backupVersion  = 1
-	backupHeadMost = 64 << 10
+	backupMagic   = "chrnback"
+	backupVersion = 1
+	backupHeadMax = 64 << 10
 )
 
 // WriteBackup writes a backup file: a head that says what the backup is, and the snapshot. It sets
@@ -41,6 +41,7 @@ func (sn *Snapshot) WriteBackup(w io.Writer, head *Backup) error {
 	return err
 }
 
+// appendUint32Bytes appends the length of b in four bytes, and then b.
 func appendUint32Bytes(to, b []byte) []byte {
 	return append(binary.BigEndian.AppendUint32(to, uint32(len(b))), b...)
 }
@@ -59,7 +60,7 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 	case version > backupVersion:
 		return nil, fmt.Errorf("%w: a backup of version %d, this build reads up to %d: "+
 			"upgrade the module github.com/chronos-go/chronos", ErrFormat, version, backupVersion)
-	case version == 0 || size > backupHeadMost:
+	case version == 0 || size > backupHeadMax:
 		return nil, damage.Errorf("the backup's head is damaged")
 	}
 	rest := make([]byte, size+4)

@@ -101,6 +101,7 @@ func (l badgerLog) Infof(f string, a ...any) {
 }
 func (l badgerLog) Debugf(string, ...any) {}
 
+// badgerText formats a message of Badger, without its final newline.
 func badgerText(format string, args []any) string {
 	return strings.TrimSpace(fmt.Sprintf(format, args...))
 }

@@ -28,12 +28,16 @@ func ParseChangeID(text string) (ChangeID, bool) {
 	return changeIDOf(b), true
 }
 
+// append appends the ID to a key, as eight bytes that sort as the IDs do.
 func (c ChangeID) append(key []byte) []byte { return binary.BigEndian.AppendUint64(key, uint64(c)) }
 
+// changeIDOf reads an ID from the first eight bytes of b.
 func changeIDOf(b []byte) ChangeID { return ChangeID(binary.BigEndian.Uint64(b)) }
 
+// changeKey returns the key changes/{job}/{number}, which holds a change of a job.
 func changeKey(job string, c ChangeID) []byte { return c.append(jobPrefix(prefixChanges, job)) }
 
+// changedKey returns the key changed/{number}{job}, in the index that orders the changes of all jobs.
 func changedKey(job string, c ChangeID) []byte {
 	return append(c.append([]byte(prefixChanged)), job...)
 }
@@ -51,7 +55,8 @@ func (t *Tx) PutChange(job string, id ChangeID, c *JobChange) error {
 	return nil
 }
 
-// indexLoadedChange adds a record that a backup brings to the index.
+// indexLoadedChange adds a change of a job from a backup to the index changed/, which is not loaded
+// itself. key is changes/{job}/{number}.
 func (t *Tx) indexLoadedChange(key []byte) error {
 	job, rest, err := parseJobKey(prefixChanges, key)
 	if err != nil {
@@ -80,6 +85,8 @@ func (r records) Changes(job string, fn func(id ChangeID, c *JobChange) (bool, e
 	})
 }
 
+// decodeChange returns the ID and the record of a change during a scan. rest is its key after
+// changes/{job}/.
 func decodeChange(rest []byte, decode func(Message) error) (ChangeID, *JobChange, error) {
 	if len(rest) != changeIDSize {
 		return 0, nil, fmt.Errorf("record of a change: %w", errKey)
@@ -88,8 +95,9 @@ func decodeChange(rest []byte, decode func(Message) error) (ChangeID, *JobChange
 	return changeIDOf(rest), c, decode(c)
 }
 
-// ChangesReverse calls fn with the changes of a job, or of all jobs if job is empty, newest first. If
-// before is not nil, it begins with the one before that change of the job beforeJob.
+// ChangesReverse calls fn with the changes of a job, or of all jobs if job is empty, newest first. To
+// continue a listing, pass the ID and the job of the last change seen as before and beforeJob. A nil
+// before starts at the newest.
 func (r *Reader) ChangesReverse(job string, before *ChangeID, beforeJob string, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
 	var from []byte
 	if job != "" {
@@ -119,14 +127,14 @@ func (r *Reader) ChangesReverse(job string, before *ChangeID, beforeJob string, 
 		if len(rest) <= changeIDSize {
 			return false, fmt.Errorf("record %q: %w", key, errKey)
 		}
-		id, of := changeIDOf(rest), string(rest[changeIDSize:])
-		c, err := read(r.src, changeKey(of, id), &JobChange{})
+		id, changedJob := changeIDOf(rest), string(rest[changeIDSize:])
+		c, err := read(r.src, changeKey(changedJob, id), &JobChange{})
 		if err == nil && c == nil {
 			err = damage.Errorf("record %q: there is no such change", key)
 		}
 		if err != nil {
 			return false, err
 		}
-		return fn(of, id, c)
+		return fn(changedJob, id, c)
 	})
 }

@@ -6,6 +6,7 @@ import (
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
+// checkpointKey returns the key checkpoints/{job}/{exec}.
 func checkpointKey(job, exec string) []byte {
 	return append(jobPrefix(prefixCheckpoints, job), exec...)
 }
@@ -23,6 +24,7 @@ func (r records) Checkpoint(job, exec string) (*Checkpoint, error) {
 	return read(r.src, checkpointKey(job, exec), &Checkpoint{})
 }
 
+// logsKey returns the key logs/{job}/{exec}.
 func logsKey(job, exec string) []byte { return append(jobPrefix(prefixLogs, job), exec...) }
 
 // PutLogs writes logs/{job}/{exec}.
@@ -36,9 +38,10 @@ func (r records) Logs(job, exec string) (*Logs, error) {
 	return read(r.src, logsKey(job, exec), &Logs{})
 }
 
-// checkBelongs returns an error unless the execution that a record belongs to has it. prefix is the
-// first part of the record's key. Retention removes only records of which the execution knows.
-func (r *Reader) checkBelongs(prefix string, key []byte, has func(*Execution) bool) error {
+// checkExecutionHas checks a checkpoint, log or payload with the key {prefix}{job}/{exec}. Its
+// execution must exist and have the flag for such a record, which has reads. Without the flag,
+// retention would never remove the record.
+func (r *Reader) checkExecutionHas(prefix string, key []byte, has func(*Execution) bool) error {
 	job, exec, err := parseJobKey(prefix, key)
 	if err != nil {
 		return fmt.Errorf("record %q: %w", key, err)

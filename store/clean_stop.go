@@ -110,6 +110,8 @@ func parseClean(content []byte, gen string) ([]cleanFile, error) {
 	return files, nil
 }
 
+// cutLastLine splits off the last line, and returns it without its newline. ok is false unless
+// content has at least two lines and ends with a newline.
 func cutLastLine(content []byte) (body []byte, last string, ok bool) {
 	text, ok := bytes.CutSuffix(content, []byte("\n"))
 	i := bytes.LastIndexByte(text, '\n')
@@ -140,6 +142,7 @@ func listFiles(dir string) ([]cleanFile, error) {
 	return files, nil
 }
 
+// hashFile returns the xxHash of a file's content.
 func hashFile(path string) (uint64, error) {
 	f, err := os.Open(path)
 	if err != nil {

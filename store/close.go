@@ -36,7 +36,8 @@ func (s *Store) Close() error {
 	return err
 }
 
-// lastFlush flushes, unless an earlier write failed.
+// lastFlush writes the commits that are still in memory to Badger, for Close. After a failed write it
+// does nothing.
 func (s *Store) lastFlush(g *generation) error {
 	if s.failure() == nil {
 		return s.flush(g, flushLast)
@@ -55,6 +56,7 @@ func (s *Store) refuseCalls() {
 	s.stop()
 }
 
+// live returns the generation (the copy of the state) in use, nil after Close.
 func (s *Store) live() *generation {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -29,7 +29,8 @@ const (
 	eventOfJob    = 0x20
 )
 
-// AppendEvent appends an event to the list of Events. last is the event before, or a zero Event.
+// AppendEvent encodes ev and appends it to b, the List of an Events record. Time and IDs are stored
+// as differences from last, which is the previous event, or a zero Event for the first.
 func AppendEvent(b []byte, last, ev *Event) []byte {
 	flags := ev.Kind
 	if ev.Instants > 1 {
@@ -40,11 +41,11 @@ func AppendEvent(b []byte, last, ev *Event) []byte {
 	}
 	b = append(b, flags)
 	b = binary.AppendVarint(b, ev.At-last.At)
-	b = appendShared(b, last.Job, ev.Job)
+	b = appendText(b, last.Job, ev.Job)
 	if ev.Exec == "" {
 		return binary.AppendUvarint(b, ev.Version)
 	}
-	b = appendShared(b, last.Exec, ev.Exec)
+	b = appendText(b, last.Exec, ev.Exec)
 	b = append(b, byte(ev.Status))
 	b = binary.AppendUvarint(b, uint64(ev.Attempts))
 	if ev.Instants > 1 {
@@ -53,8 +54,9 @@ func AppendEvent(b []byte, last, ev *Event) []byte {
 	return b
 }
 
-// appendShared appends a text: how much of it last begins with, and the rest.
-func appendShared(b []byte, last, text string) []byte {
+// appendText appends text without the prefix that it shares with last. It writes the length of that
+// prefix, the length of the rest, and the rest.
+func appendText(b []byte, last, text string) []byte {
 	n := 0
 	for n < len(last) && n < len(text) && last[n] == text[n] {
 		n++
@@ -66,7 +68,8 @@ func appendShared(b []byte, last, text string) []byte {
 
 var errEvents = errors.New("malformed list of events")
 
-// EventList reads the list of Events.
+// EventList decodes the events of a record, which AppendEvent has encoded. It returns an error if the
+// list is malformed, or does not have e.Count events.
 func EventList(e *Events) ([]Event, error) {
 	r := eventReader{rest: e.List}
 	out := make([]Event, 0, min(int(e.Count), len(e.List)))
@@ -86,6 +89,8 @@ type eventReader struct {
 	err  error
 }
 
+// event decodes the next event, as AppendEvent wrote it. Time and IDs are differences from last, the
+// previous event. Malformed input sets r.err.
 func (r *eventReader) event(last *Event) (ev Event) {
 	flags := r.bytes(1)[0]
 	ev = Event{Kind: flags & eventKind, At: last.At}
@@ -96,12 +101,12 @@ func (r *eventReader) event(last *Event) (ev Event) {
 	}
 	r.rest = r.rest[n:]
 	ev.At += delta
-	ev.Job = r.shared(last.Job)
+	ev.Job = r.text(last.Job)
 	if flags&eventOfJob != 0 {
 		ev.Version = r.uvarint()
 		return ev
 	}
-	ev.Exec = r.shared(last.Exec)
+	ev.Exec = r.text(last.Exec)
 	ev.Status = Status(r.bytes(1)[0])
 	ev.Attempts = int32(r.uvarint())
 	if flags&eventInstants != 0 {
@@ -115,9 +120,11 @@ func (r *eventReader) event(last *Event) (ev Event) {
 	return ev
 }
 
+// fail marks the list as malformed, and drops the rest so that reading ends.
 func (r *eventReader) fail() { r.rest, r.err = nil, errEvents }
 
-// bytes returns the next n bytes, or zeros if there are not so many.
+// bytes returns the next n bytes. If fewer are left, it sets r.err and returns one zero byte, so that
+// a caller can take the first byte without a check.
 func (r *eventReader) bytes(n int) []byte {
 	if n > len(r.rest) {
 		r.fail()
@@ -128,6 +135,7 @@ func (r *eventReader) bytes(n int) []byte {
 	return b
 }
 
+// uvarint returns the next number. On malformed input it sets r.err and returns 0.
 func (r *eventReader) uvarint() uint64 {
 	v, n := binary.Uvarint(r.rest)
 	if n <= 0 {
@@ -142,7 +150,9 @@ func (r *eventReader) uvarint() uint64 {
 // has a copy of its own.
 const eventTextMax = 4 << 10
 
-func (r *eventReader) shared(last string) string {
+// text decodes what appendText wrote: how many bytes the text shares with the start of last, how many
+// of its own follow, and these. Malformed input sets r.err.
+func (r *eventReader) text(last string) string {
 	common, own := r.uvarint(), r.uvarint()
 	if common > uint64(len(last)) || own > uint64(len(r.rest)) || common+own > eventTextMax {
 		r.fail()
@@ -154,6 +164,7 @@ func (r *eventReader) shared(last string) string {
 	return last[:common] + string(r.bytes(int(own)))
 }
 
+// eventsKey returns the key of the record whose first event has this number.
 func eventsKey(first uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte(prefixEvents), first)
 }
@@ -185,8 +196,10 @@ func (r records) Events(from uint64, fn func(first uint64, e *Events) (bool, err
 	})
 }
 
+// decodeEvents decodes a record of events/ during a scan. first is the number of its first event,
+// from the key. A record without events is damaged.
 func decodeEvents(key []byte, decode func(Message) error) (first uint64, e *Events, err error) {
-	if first, err = versionOf(key); err != nil {
+	if first, err = numberAtEnd(key); err != nil {
 		return 0, nil, fmt.Errorf("record %q: %w", key, err)
 	}
 	e = &Events{}
@@ -196,8 +209,8 @@ func decodeEvents(key []byte, decode func(Message) error) (first uint64, e *Even
 	return first, e, err
 }
 
-// EventsWith returns the record that has an event, or the last one before it. It returns nil if there is
-// none.
+// EventsWith returns the record that contains the event with this number, or else the last record
+// before it. first is the number of the record's first event. e is nil if there is no such record.
 func (r *Reader) EventsWith(number uint64) (first uint64, e *Events, err error) {
 	err = r.ScanReverse([]byte(prefixEvents), eventsKey(number), func(key []byte, decode func(Message) error) (bool, error) {
 		first, e, err = decodeEvents(key, decode)
@@ -206,7 +219,7 @@ func (r *Reader) EventsWith(number uint64) (first uint64, e *Events, err error) 
 	return first, e, err
 }
 
-// RemovedEvents reads indexes/events.
+// RemovedEvents reads indexes/events, which names the newest event that retention has removed.
 func (r records) RemovedEvents() (*RemovedEvents, error) {
 	return read(r.src, keyRemovedEvents, &RemovedEvents{})
 }

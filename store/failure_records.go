@@ -38,6 +38,8 @@ func failureKey(f Failure) []byte {
 	return append(failuresAt(f.Status, f.Due), JoinID(f.Job, f.Exec)...)
 }
 
+// parseFailureKey splits a key of failures/ into status (1 byte), due time (8 bytes) and execution
+// ID.
 func parseFailureKey(key []byte) (f Failure, err error) {
 	rest := key[len(prefixFailures):]
 	if len(rest) < 9 {

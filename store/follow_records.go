@@ -15,18 +15,22 @@ import (
 // limit stops jobs that follow one another in a circle.
 const DepthMax = 16
 
+// followerKey returns the key followers/{job}/{since}, whose record says which jobs this one follows.
 func followerKey(job string, since uint64) []byte {
 	return binary.BigEndian.AppendUint64(jobPrefix(prefixFollowers, job), since)
 }
 
+// endKey returns the key ends/{sequence}, for an ended execution that other jobs may follow.
 func endKey(sequence uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte(prefixEnds), sequence)
 }
 
+// parentsPrefix returns parents/{job}/{exec}/, below which are the executions that this one follows.
 func parentsPrefix(job, exec string) []byte {
 	return append(append(jobPrefix(prefixParents, job), exec...), 0)
 }
 
+// parentKey returns the key parents/{job}/{exec}/{number}.
 func parentKey(job, exec string, number uint64) []byte {
 	return binary.BigEndian.AppendUint64(parentsPrefix(job, exec), number)
 }
@@ -55,7 +59,7 @@ func (r records) Followers(fn func(job string, since uint64, f *Follower) (bool,
 		if err != nil {
 			return false, err
 		}
-		since, err := versionOf(key)
+		since, err := numberAtEnd(key)
 		if err != nil {
 			return false, err
 		}
@@ -73,8 +77,8 @@ func (t *Tx) PutEnd(e *End) error { return t.Put(endKey(e.Parent.GetSequence()),
 // DeleteEnd removes ends/{sequence}.
 func (t *Tx) DeleteEnd(sequence uint64) error { return t.Delete(endKey(sequence)) }
 
-// Ends calls fn with the ends that not all followers know yet, oldest first, starting at a sequence
-// number.
+// Ends calls fn with the ended executions that have not yet been passed to all jobs that follow them.
+// It goes from the oldest to the newest, starting at the sequence number from.
 func (r records) Ends(from uint64, fn func(e *End) (bool, error)) error {
 	return r.src.Scan([]byte(prefixEnds), endKey(from), func(_ []byte, decode func(Message) error) (bool, error) {
 		e := &End{}
@@ -100,10 +104,11 @@ func (t *Tx) DeleteParent(job, exec string, number uint64) error {
 	return t.Delete(parentKey(job, exec, number))
 }
 
-// Parents calls fn with the ends that an execution follows, oldest first, starting at a number.
+// Parents calls fn with the parents of an execution: the executions of other jobs whose end it
+// follows. It goes from the oldest to the newest, starting at the number from.
 func (r records) Parents(job, exec string, from uint64, fn func(number uint64, p *Parent) (bool, error)) error {
 	return r.src.Scan(parentsPrefix(job, exec), parentKey(job, exec, from), func(key []byte, decode func(Message) error) (bool, error) {
-		number, err := versionOf(key)
+		number, err := numberAtEnd(key)
 		if err != nil {
 			return false, err
 		}
@@ -115,7 +120,7 @@ func (r records) Parents(job, exec string, from uint64, fn func(number uint64, p
 	})
 }
 
-// parseParentKey returns the execution in the key of a parent.
+// parseParentKey returns job and exec of the key parents/{job}/{exec}/{number}.
 func parseParentKey(key []byte) (job, exec string, err error) {
 	job, rest, err := parseJobKey(prefixParents, key)
 	if err != nil {

@@ -38,6 +38,7 @@ func readMeta(txn *badger.Txn, key []byte, into Message) error {
 	return codec.Decode(key, value[codec.EnvelopeSize:], into)
 }
 
+// readApplied reads meta/applied: the position in the log that the data in Badger has reached.
 func readApplied(txn *badger.Txn) (*Applied, error) {
 	a := &Applied{}
 	return a, readMeta(txn, keyApplied, a)

@@ -166,7 +166,7 @@ func TestAllocation(t *testing.T) {
 	if blocks, ok := blocksOf(info); ok && blocks < memAllocate {
 		t.Errorf("%s has %d bytes of blocks, wants %d", mem, blocks, memAllocate)
 	}
-	if s.gen.files.missing != "" {
+	if s.gen.files.unallocated != "" {
 		t.Error("allocation is still owed")
 	}
 }

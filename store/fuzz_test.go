@@ -81,7 +81,7 @@ func FuzzKeys(f *testing.F) {
 		if due, ok := KeyDue(string(rest)); ok && !strings.HasPrefix(string(rest), KeyFloor(due)) && !nonCanonical(rest) {
 			t.Fatalf("execution key %q", rest)
 		}
-		_, _ = versionOf(rest)
+		_, _ = numberAtEnd(rest)
 	})
 }
 
@@ -114,7 +114,7 @@ func FuzzBackup(f *testing.F) {
 		case !errors.Is(err, ErrCorrupt) && !errors.Is(err, ErrFormat):
 			t.Fatal(err)
 		}
-		if err := CheckLoaded(key, file); err == nil && (isSkipped(key) || writableKey(key) != nil) {
+		if err := CheckLoaded(key, file); err == nil && (isSkippedByLoad(key) || writableKey(key) != nil) {
 			t.Fatalf("%q may be loaded", key)
 		}
 	})

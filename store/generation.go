@@ -48,6 +48,7 @@ type generation struct {
 	idle    chan struct{} // closed once it is retired and has no readers
 }
 
+// newGeneration returns a generation (one copy of the state) on an open Badger. dir is "" in memory.
 func newGeneration(name, dir string, db *badger.DB) *generation {
 	return &generation{
 		name: name, dir: dir, db: db, txCache: newTxCache(), pending: memory.NewPending(db, readApplied),
@@ -114,7 +115,8 @@ func (g *generation) enter() bool {
 	return true
 }
 
-// leave ends what enter began.
+// leave counts off a reader that enter has admitted. The last reader of a retired generation closes
+// g.idle, after which Badger may be closed.
 func (g *generation) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -147,6 +149,7 @@ func newChannelLock() channelLock { return make(channelLock, 1) }
 
 func (l channelLock) Lock() { l <- struct{}{} }
 
+// TryLock takes the lock if it is free, and reports whether it did.
 func (l channelLock) TryLock() bool {
 	select {
 	case l <- struct{}{}:

@@ -72,30 +72,38 @@ func heldKey(name string) []byte   { return []byte(prefixHeld + name) }
 func placesKey(key string) []byte  { return []byte(prefixPlaces + key) }
 func nodeKey(id string) []byte     { return []byte(prefixNodes + id) }
 
+// versionKey returns the key versions/{job}/{version}.
 func versionKey(job string, version uint64) []byte {
 	return binary.BigEndian.AppendUint64(jobPrefix(prefixVersions, job), version)
 }
 
+// executionKey returns the key executions/{job}/{exec}.
 func executionKey(job, exec string) []byte {
 	return append(jobPrefix(prefixExecutions, job), exec...)
 }
 
+// activeKey returns the key active/{job}/{exec}, in the index of unfinished executions.
 func activeKey(job, exec string) []byte {
 	return append(jobPrefix(prefixActive, job), exec...)
 }
 
+// payloadKey returns the key payloads/{job}/{exec}.
 func payloadKey(job, exec string) []byte {
 	return append(jobPrefix(prefixPayloads, job), exec...)
 }
 
+// triggerKey returns the key keys/{job}/{key}, for the idempotency key of a trigger.
 func triggerKey(job, key string) []byte {
 	return append(jobPrefix(prefixTriggers, job), key...)
 }
 
+// resultKey returns the key results/{index}, for the answers to the commands of a log entry.
 func resultKey(index uint64) []byte {
 	return binary.BigEndian.AppendUint64([]byte(prefixResults), index)
 }
 
+// jobPrefix returns {prefix}{job}\x00, with spare capacity for the rest of a key. The zero byte keeps
+// a scan of job "a" from finding job "ab".
 func jobPrefix(prefix, job string) []byte {
 	key := make([]byte, 0, len(prefix)+len(job)+48)
 	key = append(key, prefix...)
@@ -107,6 +115,8 @@ func jobPrefix(prefix, job string) []byte {
 // reverses it.
 func orderedTime(ns int64) uint64 { return uint64(ns) ^ 1<<63 }
 
+// timeOfKey returns the Unix nanoseconds of a time in a key. It flips back the sign bit, which
+// orderedTime flips so that negative times sort first.
 func timeOfKey(ordered uint64) int64 { return int64(ordered ^ 1<<63) }
 
 // dueKey returns the key due/{due time}{kind}{job}\x00{exec}.

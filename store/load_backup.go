@@ -20,23 +20,24 @@ import (
 func newLoadable(key []byte) Message {
 	name := string(segmentOf(key))
 	rest := key[len(name):]
-	inJob := bytes.IndexByte(rest, 0) > 0
+	inJob := bytes.IndexByte(rest, 0) > 0                // the key is {prefix}{job}\x00{more}
+	afterJob := len(rest) - bytes.IndexByte(rest, 0) - 1 // the length of {more}; a number has 8 bytes
 	switch {
 	case name == prefixJobs && len(rest) > 0 && !inJob:
 		return &Job{}
 	case name == prefixSchedule && len(rest) > 0 && !inJob:
 		return &Schedule{}
-	case name == prefixVersions && inJob && len(rest)-bytes.IndexByte(rest, 0) == 9:
+	case name == prefixVersions && inJob && afterJob == 8:
 		return &Version{}
 	case name == prefixExecutions && inJob:
 		return &Execution{}
-	case name == prefixFollowers && inJob && len(rest)-bytes.IndexByte(rest, 0) == 9:
+	case name == prefixFollowers && inJob && afterJob == 8:
 		return &Follower{}
 	case name == prefixParents && inJob:
 		return &Parent{}
 	case name == prefixCheckpoints && inJob:
 		return &Checkpoint{}
-	case name == prefixChanges && inJob && len(rest)-bytes.IndexByte(rest, 0) == 1+changeIDSize:
+	case name == prefixChanges && inJob && afterJob == changeIDSize:
 		return &JobChange{}
 	case name == prefixLogs && inJob:
 		return &Logs{}
@@ -44,23 +45,29 @@ func newLoadable(key []byte) Message {
 		return &Payload{}
 	case name == prefixPlaces && len(rest) > 0:
 		return &Places{}
-	case (name == prefixTriggers || name == prefixLater || name == prefixKept) && inJob, name == prefixDue && isOfSchedule(key):
+	case (name == prefixTriggers || name == prefixLater || name == prefixKept) && inJob, name == prefixDue && isJobDueKey(key):
 		return &Reference{}
 	}
 	return nil
 }
 
-// isOfSchedule reports whether an entry of the due index is for a schedule, not for an execution.
-func isOfSchedule(key []byte) bool {
+// isJobDueKey reports whether a key of the due index is about a job as a whole: its next due time,
+// the end of its pause, or its first waiting trigger.
+func isJobDueKey(key []byte) bool {
 	e, err := parseDueKey(key)
 	return err == nil && (e.Kind == DueTick || e.Kind == DueResume || e.Kind == DueTrigger)
 }
 
-// isSkipped reports whether a record of a backup is not loaded.
-func isSkipped(key []byte) bool {
+// isSkippedByLoad reports whether a record stays behind when a backup is loaded into a new scheduler,
+// which takes over only the jobs and their history.
+func isSkippedByLoad(key []byte) bool {
 	switch string(segmentOf(key)) {
-	case prefixLocks, prefixHeld, prefixNodes, prefixResults, prefixEnds, prefixFailures, prefixIndexes, prefixChanged, prefixEvents:
-		return true
+	case prefixLocks, prefixHeld, prefixNodes, prefixResults:
+		return true // locks, sessions and answers belong to the old scheduler's nodes and callers
+	case prefixEnds, prefixEvents:
+		return true // these report what happened in the old scheduler, to following jobs and to readers of events
+	case prefixFailures, prefixIndexes, prefixChanged:
+		return true // the new scheduler builds these indexes itself
 	}
 	return false
 }
@@ -71,6 +78,8 @@ func CheckLoaded(key, payload []byte) error {
 	return err
 }
 
+// decodeLoaded decodes a record of a backup. It returns ErrFormat if no record with such a key can be
+// loaded, and ErrCorrupt if the payload is not valid.
 func decodeLoaded(key, payload []byte) (Message, error) {
 	into := newLoadable(key)
 	if into == nil {
@@ -83,21 +92,28 @@ func decodeLoaded(key, payload []byte) (Message, error) {
 	return into, codec.Decode(key, payload, into)
 }
 
-// Loadable calls fn with each record that Load writes to another state. This state must be settled:
-// call CheckLoadable first. Slices are valid within fn only.
+// Loadable calls fn with each record that Load can copy to another state: the jobs and their history.
+// Call CheckLoadable first, which refuses unfinished work. Slices are valid within fn only.
 func (r *Reader) Loadable(fn func(key, payload []byte) error) error {
 	return r.eachRecord(func(key, value []byte) error {
-		if isSkipped(key) {
+		if isSkippedByLoad(key) {
 			return nil
 		}
 		return fn(key, value[codec.EnvelopeSize:])
 	})
 }
 
-// CheckLoadable checks all records that Loadable returns. It returns ErrCorrupt or ErrFormat if one
-// is not valid, or is of something unfinished.
+// CheckLoadable checks that the records of Loadable can be copied to another state. Each must be
+// valid, describe no work in progress, and match the job or execution that it belongs to. Otherwise
+// it returns ErrCorrupt or ErrFormat.
 func (r *Reader) CheckLoadable(ctx context.Context) error {
-	newest, unmatched, of, child, triggers := r.view.Applied.GetSequence(), 0, owner{}, "", triggerCheck{r: r}
+	newest := r.view.Applied.GetSequence()
+	triggers := triggerCheck{r: r}
+	var (
+		unmatched int // jobs minus schedules: each job has one
+		lastJob   owner
+		lastChild string
+	)
 	err := r.Loadable(func(key, payload []byte) error {
 		m, err := decodeLoaded(key, payload)
 		if err != nil {
@@ -115,23 +131,23 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 		case *Schedule:
 			unmatched--
 		case *Version:
-			if of, err = r.ownerOf(key, of); err != nil {
+			if lastJob, err = r.checkJobOfVersion(key, lastJob); err != nil {
 				return err
 			}
 		case *Checkpoint:
-			if err = r.checkBelongs(prefixCheckpoints, key, (*Execution).GetHasCheckpoint); err != nil {
+			if err = r.checkExecutionHas(prefixCheckpoints, key, (*Execution).GetHasCheckpoint); err != nil {
 				return err
 			}
 		case *Logs:
-			if err = r.checkBelongs(prefixLogs, key, (*Execution).GetHasLogs); err != nil {
+			if err = r.checkExecutionHas(prefixLogs, key, (*Execution).GetHasLogs); err != nil {
 				return err
 			}
 		case *Payload:
-			if err = r.checkBelongs(prefixPayloads, key, (*Execution).GetHasPayload); err != nil {
+			if err = r.checkExecutionHas(prefixPayloads, key, (*Execution).GetHasPayload); err != nil {
 				return err
 			}
 		case *Parent:
-			if child, err = r.childOf(key, child); err != nil {
+			if lastChild, err = r.checkChildOfParent(key, lastChild); err != nil {
 				return err
 			}
 		}
@@ -141,7 +157,7 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 		return damage.Errorf("there are not as many jobs as records of their schedules")
 	}
 	if err == nil {
-		err = triggers.unmatched()
+		err = triggers.finish()
 	}
 	return err
 }
@@ -152,9 +168,9 @@ type owner struct {
 	version uint64 // the newest
 }
 
-// ownerOf returns the job that a version belongs to. It is an error if the job does not exist or is
-// at an older version. last is the result for the previous key.
-func (r *Reader) ownerOf(key []byte, last owner) (owner, error) {
+// checkJobOfVersion checks that the job in a key of versions/ exists and has reached that version. It
+// returns the job. Pass that as last with the next key, so that each job is read once.
+func (r *Reader) checkJobOfVersion(key []byte, last owner) (owner, error) {
 	id, _, err := parseJobKey(prefixVersions, key)
 	if err != nil {
 		return last, err
@@ -169,16 +185,17 @@ func (r *Reader) ownerOf(key []byte, last owner) (owner, error) {
 		}
 		last = owner{id, job.Version}
 	}
-	n, err := versionOf(key)
+	n, err := numberAtEnd(key)
 	if err == nil && n > last.version {
 		err = damage.Errorf("record %q: the job is at version %d", key, last.version)
 	}
 	return last, err
 }
 
-// childOf returns the execution that follows a parent, as in the parent's key. It must exist, because
-// retention removes its parents with it. last is the result for the previous key.
-func (r *Reader) childOf(key []byte, last string) (string, error) {
+// checkChildOfParent checks a key of parents/, which names an execution (the child) that follows
+// another one. The child must exist and have parents, or retention would never remove the record. It
+// returns the child's ID. Pass that as last with the next key, so that each child is read once.
+func (r *Reader) checkChildOfParent(key []byte, last string) (string, error) {
 	job, exec, err := parseParentKey(key)
 	if err != nil {
 		return "", fmt.Errorf("record %q: %w", key, err)
@@ -235,7 +252,8 @@ func checkSettled(key []byte, m Message, newest uint64) error {
 	return nil
 }
 
-// Load writes a record of Loadable.
+// Load writes one record of a backup, as Loadable returns it. For a change of a job it also writes
+// the index entry.
 func (t *Tx) Load(key, payload []byte) error {
 	if len(payload)+codec.EnvelopeSize > MaxRecord {
 		return fmt.Errorf("%w: record %q has %d bytes, at most %d fit", ErrTooBig, key, len(payload), MaxRecord)
@@ -289,7 +307,7 @@ func (r records) Blank() (bool, error) {
 	return blank, nil
 }
 
-// Loading reads loading/restore.
+// Loading reads loading/restore, which exists only while a backup is restored.
 func (r records) Loading() (*Loading, error) { return read(r.src, []byte(keyLoading), &Loading{}) }
 
 // PutLoading writes loading/restore.

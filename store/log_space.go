@@ -23,10 +23,10 @@ const memAllocate = memTableSize + batchBytes + batchCells*32
 type logSpace struct {
 	dir string
 
-	mu      sync.Mutex
-	next    int    // number of the next .mem file
-	missing string // a .mem file that could not be allocated yet
-	written int64  // bytes in the newest .mem file
+	mu          sync.Mutex
+	next        int    // number of the next .mem file
+	unallocated string // a .mem file that could not be allocated yet
+	written     int64  // bytes in the newest .mem file
 }
 
 // newLogSpace allocates disk space for the logs that Badger has created when it opened. Badger maps
@@ -47,11 +47,12 @@ func newLogSpace(dir string) *logSpace {
 			_ = disk.Allocate(path, 1<<16) // the header; there are no values in it
 		}
 	}
-	m.missing = m.path(m.next - 1)
+	m.unallocated = m.path(m.next - 1)
 	_ = m.allocate()
 	return m
 }
 
+// path returns the path of Badger's memtable log with the number n.
 func (m *logSpace) path(n int) string { return filepath.Join(m.dir, fmt.Sprintf("%05d.mem", n)) }
 
 // afterWrite is called after size bytes were written. If Badger has begun another log meanwhile, it
@@ -67,7 +68,7 @@ func (m *logSpace) afterWrite(size int) error {
 		}
 		m.written = int64(size)
 		m.next++
-		m.missing = path
+		m.unallocated = path
 		_ = m.allocate()
 		if err := disk.SyncDir(m.dir); err != nil {
 			return err
@@ -82,17 +83,17 @@ func (m *logSpace) retry() error {
 	return m.allocate()
 }
 
-// allocate allocates the missing file, if there is one. It returns ErrDiskFull if the disk has too
-// little free space.
+// allocate allocates disk blocks for the memtable log that still lacks them, if there is one. It
+// returns ErrDiskFull if the disk has too little free space.
 func (m *logSpace) allocate() error {
-	if m.missing == "" {
+	if m.unallocated == "" {
 		return nil
 	}
-	err := disk.Allocate(m.missing, memAllocate)
+	err := disk.Allocate(m.unallocated, memAllocate)
 	if errors.Is(err, syscall.ENOSPC) {
-		return fmt.Errorf("%w: no room for %d bytes of %q", ErrDiskFull, memAllocate, m.missing)
+		return fmt.Errorf("%w: no room for %d bytes of %q", ErrDiskFull, memAllocate, m.unallocated)
 	}
-	m.missing = "" // allocated, or the file system does not support it and the guard's floor has to suffice
+	m.unallocated = "" // allocated, or the file system does not support it and the guard's floor has to suffice
 	return nil
 }
 

@@ -11,6 +11,7 @@ type source interface {
 // records reads typed records. It returns nil for records that do not exist.
 type records struct{ src source }
 
+// read decodes the record at key into m, and returns m. It returns nil if there is no such record.
 func read[M Message](src source, key []byte, m M) (M, error) {
 	ok, err := src.Get(key, m)
 	if err != nil || !ok {
@@ -29,12 +30,12 @@ func (r records) Version(job string, n uint64) (*Version, error) {
 	if err != nil || v != nil || n != 1 {
 		return v, err
 	}
-	return r.onlyVersion(job)
+	return r.uneditedVersion(job)
 }
 
-// onlyVersion returns version 1 of a job that was never edited. The job's record has all of it. It
+// uneditedVersion returns version 1 of a job that was never edited. The job's record has all of it. It
 // returns nil for other jobs.
-func (r records) onlyVersion(job string) (*Version, error) {
+func (r records) uneditedVersion(job string) (*Version, error) {
 	j, err := r.Job(job)
 	if err != nil || j == nil || j.Version != 1 || j.Deleted {
 		return nil, err
@@ -63,7 +64,8 @@ func (r records) Lock(job string) (*Lock, error) { return read(r.src, lockKey(jo
 // Held reads held/{name}, a lock that the program has acquired.
 func (r records) Held(name string) (*Held, error) { return read(r.src, heldKey(name), &Held{}) }
 
-// Places reads places/{concurrency key}.
+// Places reads places/{concurrency key}: the slots that are taken, and the starts that count against
+// a rate.
 func (r records) Places(key string) (*Places, error) {
 	return read(r.src, placesKey(key), &Places{})
 }
@@ -109,7 +111,7 @@ func (r records) Versions(job string, from uint64, fn func(version uint64, v *Ve
 	prefix, found := jobPrefix(prefixVersions, job), false
 	err := r.src.Scan(prefix, versionKey(job, from), func(key []byte, decode func(Message) error) (bool, error) {
 		found = true
-		n, err := versionOf(key)
+		n, err := numberAtEnd(key)
 		if err != nil {
 			return false, err
 		}
@@ -122,7 +124,7 @@ func (r records) Versions(job string, from uint64, fn func(version uint64, v *Ve
 	if err != nil || found || from > 1 {
 		return err
 	}
-	v, err := r.onlyVersion(job)
+	v, err := r.uneditedVersion(job)
 	if err == nil && v != nil {
 		_, err = fn(1, v)
 	}
@@ -202,6 +204,8 @@ func (r records) WaitingFrom(from WaitingEntry, fn func(WaitingEntry) (bool, err
 	return r.waiting(jobPrefix(prefixWaiting, from.Class), waitingKey(from), fn)
 }
 
+// waiting calls fn with the entries of waiting/ that have a prefix, from the key start on, until fn
+// returns false.
 func (r records) waiting(prefix, start []byte, fn func(WaitingEntry) (bool, error)) error {
 	return r.src.Scan(prefix, start, func(key []byte, _ func(Message) error) (bool, error) {
 		w, err := parseWaitingKey(key)
@@ -226,7 +230,7 @@ func (r records) Sessions(fn func(node string, s *Session) (bool, error)) error 
 // Results calls fn with the saved results, oldest log entry first.
 func (r records) Results(fn func(index uint64, a *Answers) (bool, error)) error {
 	return r.src.Scan([]byte(prefixResults), nil, func(key []byte, decode func(Message) error) (bool, error) {
-		index, err := versionOf(key)
+		index, err := numberAtEnd(key)
 		if err != nil {
 			return false, err
 		}

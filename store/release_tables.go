@@ -21,7 +21,7 @@ const releaseEvery = time.Minute
 // table by table, so that a write waits for one table at most. While paused, Badger opens and
 // closes no tables, so their addresses stay valid.
 func (g *generation) releaseTables() {
-	pause := g.releaseDue()
+	pause := g.beginRelease()
 	if pause == nil {
 		return
 	}
@@ -32,10 +32,10 @@ func (g *generation) releaseTables() {
 	}
 }
 
-// releaseDue reports whether the pages are to be released now. If so, it returns the current pause
-// of the background work, by which whilePaused notices that it has ended. Otherwise it returns
-// nil.
-func (g *generation) releaseDue() (pause *badger.StreamWriter) {
+// beginRelease decides whether to release the memory pages of Badger's tables now: only while its
+// background work is paused, and once in releaseEvery. If so, it notes the time and returns the
+// stream writer that identifies this pause, for whilePaused. Otherwise it returns nil.
+func (g *generation) beginRelease() (pause *badger.StreamWriter) {
 	if !g.writing.TryLock() {
 		return nil
 	}

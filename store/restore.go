@@ -91,12 +91,12 @@ func (s *Store) buildGeneration(in *snapshotReader) (g *generation, err error) {
 		}
 	}()
 	// It does not need to be durable before it is complete.
-	loose := s.opts
-	loose.NoSync = true
+	unsynced := s.opts
+	unsynced.NoSync = true
 	if dir != "" {
-		loose.memTable = restoreTable
+		unsynced.memTable = restoreTable
 	}
-	if g, err = s.startGeneration(name, dir, loose); err != nil {
+	if g, err = s.startGeneration(name, dir, unsynced); err != nil {
 		return g, err
 	}
 	if err = s.copyRecords(g, in); err != nil {

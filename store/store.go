@@ -135,6 +135,7 @@ func (s *Store) closeFailedOpen() {
 	}
 }
 
+// openMemory creates an empty state in memory.
 func (s *Store) openMemory() error {
 	var err error
 	s.opts.largeCompactions = true
@@ -251,7 +252,7 @@ func (s *Store) openState(name string) error {
 // loadOwnRecords reads the log ID and the applied index from Badger, after it has completed a write
 // that a crash has interrupted.
 func (s *Store) loadOwnRecords() error {
-	if err := s.checkWritten(); err != nil {
+	if err := s.checkStoredFormat(); err != nil {
 		return err
 	}
 	if err := s.completeFromRedo(s.gen); err != nil {
@@ -272,8 +273,8 @@ func (s *Store) loadOwnRecords() error {
 	return nil
 }
 
-// checkWritten returns ErrFormat if a newer build wrote the state, before anything is changed.
-func (s *Store) checkWritten() error {
+// checkStoredFormat returns ErrFormat if a newer build wrote the state, before anything is changed.
+func (s *Store) checkStoredFormat() error {
 	txn := s.gen.db.NewTransaction(false)
 	defer txn.Discard()
 	format := &Format{}
@@ -320,6 +321,7 @@ func (s *Store) SetLogID(id string) error {
 	})
 }
 
+// format returns the current content of the record meta/format: the format version and the log ID.
 func (s *Store) format() *Format {
 	return &Format{Version: formatOf(s.applied.Load()), LogId: s.LogID()}
 }
@@ -330,7 +332,8 @@ func (s *Store) Unclean() bool { return s.unclean }
 // Guard returns the guard of the store's disk, nil in memory.
 func (s *Store) Guard() *Guard { return s.guard }
 
-// pin returns the live generation, which stays open until leave.
+// pin returns the generation (the copy of the state) in use, and keeps it open until the caller calls
+// its leave method.
 func (s *Store) pin() (*generation, error) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -352,6 +355,7 @@ func (s *Store) startGeneration(name, dir string, o Options) (*generation, error
 	return g, err
 }
 
+// stopGeneration closes a generation, and removes it from those that watchDisk controls.
 func (s *Store) stopGeneration(g *generation) error {
 	err := g.close()
 	s.mu.Lock()
@@ -360,6 +364,8 @@ func (s *Store) stopGeneration(g *generation) error {
 	return err
 }
 
+// openGenerations returns the generations whose Badger is open. Only a restore leads to more than
+// one.
 func (s *Store) openGenerations() []*generation {
 	s.mu.Lock()
 	defer s.mu.Unlock()

@@ -19,7 +19,8 @@ const (
 	KeptByEnd  KeptKind = 2 // it had a time of its own
 )
 
-// KeptKindOf returns the kind of an ended trigger.
+// KeptKindOf returns under which kind an ended trigger is indexed for retention. That depends on
+// whether it has an idempotency key.
 func KeptKindOf(x *Execution) KeptKind {
 	if x.Key != "" {
 		return KeptForKey
@@ -33,16 +34,20 @@ type TriggerEntry struct {
 	Exec string
 }
 
+// timedKey appends {time}{exec} to prefix, so that triggers sort by time.
 func timedKey(prefix []byte, t TriggerEntry) []byte {
 	return append(binary.BigEndian.AppendUint64(prefix, orderedTime(t.At)), t.Exec...)
 }
 
+// laterKey returns the key later/{job}/{time}{exec}, for a trigger that waits for its time.
 func laterKey(job string, t TriggerEntry) []byte { return timedKey(jobPrefix(prefixLater, job), t) }
 
+// keptPrefix returns kept/{job}/{kind}, below which retention finds a job's ended triggers.
 func keptPrefix(job string, kind KeptKind) []byte {
 	return append(jobPrefix(prefixKept, job), byte(kind))
 }
 
+// keptKey returns the key kept/{job}/{kind}{end}{exec}, for an ended trigger.
 func keptKey(job string, kind KeptKind, t TriggerEntry) []byte {
 	return timedKey(keptPrefix(job, kind), t)
 }
@@ -53,7 +58,7 @@ func (t *Tx) PutLater(job string, e TriggerEntry) error { return t.Put(laterKey(
 // DeleteLater removes later/{job}/{time}{exec}.
 func (t *Tx) DeleteLater(job string, e TriggerEntry) error { return t.Delete(laterKey(job, e)) }
 
-// NoLater is like NoExecution.
+// NoLater promises that later/{job}/{time}{exec} does not exist, which saves a read; see NoExecution.
 func (t *Tx) NoLater(job string, e TriggerEntry) error { return t.absent(laterKey(job, e)) }
 
 // PutKept writes kept/{job}/{kind}{end}{exec}.
@@ -74,15 +79,17 @@ func (t *Tx) DeleteKept(job string, kind KeptKind, e TriggerEntry) error {
 // Later calls fn with the triggers of a job that wait for their time, first the one that starts first.
 // It begins at from, or at the next one if that does not exist.
 func (r records) Later(job string, from TriggerEntry, fn func(TriggerEntry) (bool, error)) error {
-	return r.timed(jobPrefix(prefixLater, job), laterKey(job, from), fn)
+	return r.scanTriggers(jobPrefix(prefixLater, job), laterKey(job, from), fn)
 }
 
 // Kept calls fn with the ended triggers of a kind, first the one that ended first.
 func (r records) Kept(job string, kind KeptKind, fn func(TriggerEntry) (bool, error)) error {
-	return r.timed(keptPrefix(job, kind), nil, fn)
+	return r.scanTriggers(keptPrefix(job, kind), nil, fn)
 }
 
-func (r records) timed(prefix, from []byte, fn func(TriggerEntry) (bool, error)) error {
+// scanTriggers calls fn with the index entries {prefix}{time}{exec}, earliest first, starting at the
+// key from.
+func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, error)) error {
 	return r.src.Scan(prefix, from, func(key []byte, _ func(Message) error) (bool, error) {
 		rest := key[len(prefix):]
 		if len(rest) < 9 {
@@ -96,10 +103,12 @@ func (r records) timed(prefix, from []byte, fn func(TriggerEntry) (bool, error))
 // executions.
 type triggerCheck struct {
 	r              *Reader
-	waiting, ended int // executions without the entries that were found
+	waiting, ended int // executions seen, minus their index entries seen
 }
 
-// add looks at one record of the state.
+// add checks one record of a backup. An entry of later/ or kept/, or a payload, must match its
+// execution. add counts up for each execution that needs an index entry, and down for each entry, so
+// that finish notices missing ones.
 func (c *triggerCheck) add(key []byte, m Message) error {
 	if x, ok := m.(*Execution); ok {
 		if x.Wait == Wait_WAIT_TRIGGER {
@@ -118,11 +127,11 @@ func (c *triggerCheck) add(key []byte, m Message) error {
 	if err != nil {
 		return err
 	}
-	size := map[string]int{prefixLater: 8, prefixKept: 9}[segment]
-	if len(rest) <= size {
+	execAt := map[string]int{prefixLater: 8, prefixKept: 9}[segment] // after the time, or the kind and the time
+	if len(rest) <= execAt {
 		return errKey
 	}
-	x, err := c.r.Execution(job, rest[size:])
+	x, err := c.r.Execution(job, rest[execAt:])
 	if err != nil {
 		return err
 	}
@@ -130,21 +139,22 @@ func (c *triggerCheck) add(key []byte, m Message) error {
 	switch segment {
 	case prefixLater:
 		c.waiting--
-		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, laterKey(job, TriggerEntry{x.ReadyAt, rest[size:]}))
+		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, laterKey(job, TriggerEntry{x.ReadyAt, rest[execAt:]}))
 	case prefixKept:
 		c.ended--
-		matches = x.GetKept() && bytes.Equal(key, keptKey(job, KeptKindOf(x), TriggerEntry{x.EndedAt, rest[size:]}))
+		matches = x.GetKept() && bytes.Equal(key, keptKey(job, KeptKindOf(x), TriggerEntry{x.EndedAt, rest[execAt:]}))
 	default:
 		matches = x.GetHasPayload()
 	}
 	if !matches {
-		return damage.Errorf("record %q: no execution %s has it", key, JoinID(job, rest[size:]))
+		return damage.Errorf("record %q: no execution %s has it", key, JoinID(job, rest[execAt:]))
 	}
 	return nil
 }
 
-// unmatched returns an error if an execution lacks its entry in an index.
-func (c *triggerCheck) unmatched() error {
+// finish returns an error if add has seen a trigger but not its index entry. Call it after the last
+// record.
+func (c *triggerCheck) finish() error {
 	if c.waiting != 0 || c.ended != 0 {
 		return damage.Errorf("%d waiting and %d ended triggers are in no index", c.waiting, c.ended)
 	}

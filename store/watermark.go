@@ -15,21 +15,22 @@ import (
 // Badger has dropped the damaged end of its log, which it does not report, the state is older than
 // its watermark.
 type watermark struct {
-	f    *os.File
-	keep bool
-	last uint64
+	f       *os.File
+	enabled bool
+	last    uint64
 }
 
 const nameWatermark = "APPLIED"
 
-// openWatermark opens the file WATERMARK and reads the index in it, which says up to which log
-// entry Badger had everything. It ignores an index with a wrong checksum.
-func openWatermark(dir string, keep bool) (*watermark, error) {
+// openWatermark opens the file APPLIED and reads the index in it: the last log entry that was flushed
+// to Badger. It ignores an index with a wrong checksum. Unless enabled is set, the watermark is
+// neither written nor compared.
+func openWatermark(dir string, enabled bool) (*watermark, error) {
 	f, err := os.OpenFile(filepath.Join(dir, nameWatermark), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {
 		return nil, err
 	}
-	w := &watermark{f: f, keep: keep}
+	w := &watermark{f: f, enabled: enabled}
 	var b [12]byte
 	if _, err := f.ReadAt(b[:], 0); err == nil {
 		if crc32.Checksum(b[:8], codec.Castagnoli) == binary.BigEndian.Uint32(b[8:]) {
@@ -42,7 +43,7 @@ func openWatermark(dir string, keep bool) (*watermark, error) {
 // set writes the index. It ignores errors: without the watermark, the digest shows damage a little
 // later.
 func (w *watermark) set(index uint64) {
-	if !w.keep {
+	if !w.enabled {
 		return
 	}
 	var b [12]byte
@@ -54,7 +55,7 @@ func (w *watermark) set(index uint64) {
 
 // compare returns ErrCorrupt if the state lacks acknowledged commits.
 func (w *watermark) compare(applied uint64) error {
-	if w.keep && applied < w.last {
+	if w.enabled && applied < w.last {
 		return damage.Errorf("commits up to index %d were acknowledged, the state ends at %d", w.last, applied)
 	}
 	return nil

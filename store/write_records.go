@@ -5,8 +5,9 @@ import "encoding/binary"
 // empty is the value of an index entry, whose key has all information.
 var empty = &Reference{}
 
-// versionOf returns the number at the end of a key: a version, or the index of a log entry.
-func versionOf(key []byte) (uint64, error) {
+// numberAtEnd returns the number in the last eight bytes of a key, such as a version or the index of
+// a log entry.
+func numberAtEnd(key []byte) (uint64, error) {
 	if len(key) < 8 {
 		return 0, errKey
 	}
@@ -36,7 +37,7 @@ func (t *Tx) StoreFirstVersion(job string) error {
 	if err != nil || c.value != nil {
 		return err
 	}
-	v, err := t.onlyVersion(job)
+	v, err := t.uneditedVersion(job)
 	if err != nil || v == nil {
 		return err
 	}
@@ -71,7 +72,7 @@ func (t *Tx) DeleteExecution(job, exec string) error { return t.Delete(execution
 // state's digest becomes wrong, and the state counts as damaged.
 func (t *Tx) NoExecution(job, exec string) error { return t.absent(executionKey(job, exec)) }
 
-// NoActive promises the same of active/{job}/{exec}; see NoExecution.
+// NoActive promises that active/{job}/{exec} does not exist, which saves a read; see NoExecution.
 func (t *Tx) NoActive(job, exec string) error { return t.absent(activeKey(job, exec)) }
 
 // NoDue promises that the due index does not have an entry; see NoExecution.
@@ -86,9 +87,9 @@ func (t *Tx) NoVersion(job string, n uint64) error { return t.absent(versionKey(
 // NoWaiting promises that no queue has an entry; see NoExecution.
 func (t *Tx) NoWaiting(w WaitingEntry) error { return t.absent(waitingKey(w)) }
 
-// NotNeeded notes that nobody is likely to read the records of a job soon that this transaction has
-// created, because its schedule is due later. After the commit, the transaction cache does not keep
-// them. Otherwise creating many jobs would fill the cache with them.
+// NotNeeded keeps the records of a new job out of the transaction cache after the commit. Call it if
+// the job is not due soon. Otherwise creating many jobs fills the cache with records that nobody
+// reads.
 func (t *Tx) NotNeeded(job string, s *Schedule) {
 	t.notNeeded(jobKey(job))
 	t.notNeeded(scheduleKey(job))

@@ -34,8 +34,8 @@ var (
 	measured      = proto.MarshalOptions{Deterministic: true, UseCachedSize: true} // right after Size
 )
 
-// Append appends a command in the encoding of a Batch. The bodies that different callers
-// encode are a Batch when they are put one after the other.
+// Append encodes c as an element of Batch.Commands (field 1), and appends it to b. Concatenated
+// results are a valid Batch, so each caller can encode its own commands.
 func Append(b []byte, c *Command) ([]byte, error) {
 	b = protowire.AppendTag(b, 1, protowire.BytesType)
 	b = protowire.AppendVarint(b, uint64(deterministic.Size(c)))

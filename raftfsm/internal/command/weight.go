@@ -80,11 +80,14 @@ func Cells(c *Command, encoded int) int {
 // busyMax is how many unfinished executions of a job one entry looks at, to keep the versions they have used.
 const busyMax = 5_000
 
-// TooBusyForVersions reports whether a job has too many unfinished executions for the removal of old versions.
+// TooBusyForVersions reports whether the removal of a job's old versions must wait. The removal reads
+// every unfinished execution to keep the versions in use, and one log entry reads at most busyMax.
 func TooBusyForVersions(st *store.Schedule) bool {
 	return st.GetActive()+uint64(len(st.GetBuffer())) > busyMax
 }
 
+// sweptAtMost returns how many executions a command with this limit ends or deletes at most. A limit
+// of 0 means SweepMax.
 func sweptAtMost(limit uint32) int {
 	if limit == 0 || limit > SweepMax {
 		return SweepMax
@@ -92,4 +95,6 @@ func sweptAtMost(limit uint32) int {
 	return int(limit)
 }
 
+// cellsFor returns how many cells a record of this size counts as, rounded up. A cell is one key with
+// a small record, the unit in which the writes of a log entry are limited.
 func cellsFor(bytes int) int { return (bytes + cellBytes - 1) / cellBytes }

@@ -87,7 +87,8 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 	return b.checkNames()
 }
 
-// checkNames checks the names of buckets and settings.
+// checkNames returns an error if the file lacks a bucket, or has an unknown bucket or setting. Names
+// have no checksum, so a setting with a damaged name would otherwise count as absent.
 func (b *boltFile) checkNames() error {
 	if !slices.Equal(b.buckets[""], boltBuckets) {
 		return fmt.Errorf("holds the buckets %q instead of %q", b.buckets[""], boltBuckets)
@@ -110,6 +111,7 @@ func (b *boltFile) newestMeta() (boltHeader, error) {
 		}
 		return first, nil
 	}
+	// The second begins after one page. The first is damaged, so the page size is unknown: try each.
 	for size := int64(1 << 10); size <= 16<<20; size <<= 1 {
 		if second, err := b.readMeta(size); err == nil && int64(second.pageSize) == size {
 			return second, nil
@@ -264,7 +266,9 @@ func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
 	return key, boltValue{bucket: flags == 1, data: p[start+ksize : start+ksize+vsize]}, nil
 }
 
-// checkChild descends from the i-th element of a branch page.
+// checkChild checks the pages below the i-th element of branch page p, and returns their last key.
+// Their keys must be at least key, and lower than that of the next element. For the last element the
+// upper bound is to.
 func (b *boltFile) checkChild(p []byte, i int, key, to []byte, bucket string, depth int) ([]byte, error) {
 	id := binary.NativeEndian.Uint64(p[boltPageHeader+i*boltElement+8:])
 	if i+1 < int(binary.NativeEndian.Uint16(p[10:])) {
@@ -277,7 +281,9 @@ func (b *boltFile) checkChild(p []byte, i int, key, to []byte, bucket string, de
 	return b.checkTree(id, key, to, bucket, depth+1)
 }
 
-// checkValue checks a value on a leaf. If that is a bucket, it checks all that is in it.
+// checkValue checks a value on a leaf page of a bucket. The root, whose name is "", holds only
+// buckets, which are checked with all their pages. Other buckets hold only plain values. Log entries
+// go to onEntry; all other keys are collected for checkNames.
 func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int) error {
 	if v.bucket != (bucket == "") {
 		return errors.New("bucket and value mixed up")

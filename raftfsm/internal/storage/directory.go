@@ -155,7 +155,7 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	if join {
 		first, d.Epoch = nil, ""
 	}
-	c := &createLog{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
+	c := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
 	if err := errors.Join(c.writeTo(d.Log, first), state.SetLogID(c.logID)); err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
@@ -163,7 +163,8 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	return d, nil
 }
 
-// CheckStart returns an error if Raft has started with less than the files hold.
+// CheckStart returns a DamageError if last, Raft's last index after its start, is lower than the last
+// entry that Open found in the log and the snapshots.
 func (d *Directory) CheckStart(last uint64) error {
 	if last >= d.last {
 		return nil
@@ -186,7 +187,8 @@ func (d *Directory) Unlock() {
 	}
 }
 
-// mayForm calls Cluster.MayForm. A node that is alone may begin at once.
+// mayForm waits until a node with a new directory may begin. join reports whether it joins an
+// existing cluster instead of forming one. A node without a cluster begins at once.
 func (c *Config) mayForm(waited time.Duration) (join bool, err error) {
 	if c.Cluster == nil {
 		return false, nil

@@ -18,7 +18,8 @@ import (
 // both. Nobody dials these addresses: the mesh knows where a node is.
 const epochMark = "@"
 
-// Address returns the address of a node in a configuration of an epoch.
+// Address returns a node's address for Raft's configuration. That is its name, or "name@epoch" once
+// the cluster was recovered from the loss of its majority.
 func Address(node string, e mesh.Epoch) raft.ServerAddress {
 	if e == mesh.Unrecovered || e == "" {
 		return raft.ServerAddress(node)
@@ -51,8 +52,9 @@ type listedMember struct {
 	Worker bool   `json:"worker"`
 }
 
-// epoch returns the epoch that the recovery with this number begins. Survivors with the same list
-// get the same epoch, whatever addresses they list.
+// epoch names the period that begins when a cluster is recovered with these members: "<number>-<hash
+// of names and roles>". number counts the recoveries. The hash leaves out addresses, so survivors
+// agree on it even if they list different ones.
 func (s memberList) epoch(number uint64) mesh.Epoch {
 	h := sha256.New()
 	for _, m := range s.sorted() {
@@ -61,7 +63,8 @@ func (s memberList) epoch(number uint64) mesh.Epoch {
 	return mesh.Epoch(fmt.Sprintf("%d-%x", number, h.Sum(nil)[:6]))
 }
 
-// configuration lists the members after the recovery with this number.
+// configuration returns the list as a Raft configuration, in which workers do not vote. number counts
+// the cluster's recoveries from the loss of its majority, including this one.
 func (s memberList) configuration(number uint64) (conf raft.Configuration) {
 	e := s.epoch(number)
 	for _, m := range s.sorted() {
@@ -74,6 +77,7 @@ func (s memberList) configuration(number uint64) (conf raft.Configuration) {
 	return conf
 }
 
+// sorted returns a copy of the list, sorted by node name.
 func (s memberList) sorted() memberList {
 	return slices.SortedFunc(slices.Values(s), func(a, b listedMember) int { return cmp.Compare(a.Node, b.Node) })
 }
@@ -83,8 +87,9 @@ func (s memberList) contains(node string) bool {
 	return slices.ContainsFunc(s, func(m listedMember) bool { return m.Node == node })
 }
 
-// isEpochOf reports whether a configuration is the result of a recovery with this list.
-func (s memberList) isEpochOf(conf raft.Configuration) bool {
+// isInForce reports whether conf is what a recovery with this list of members writes, so that the
+// recovery need not be repeated.
+func (s memberList) isInForce(conf raft.Configuration) bool {
 	number := EpochOf(conf).Number()
 	if number == 0 {
 		return false

@@ -22,18 +22,20 @@ const (
 	checksTolerated = 3
 )
 
-func startsIn(dir string) failedStarts { return failedStarts{path: filepath.Join(dir, "starts")} }
+// failedStartsIn returns the counter of failed starts of a directory, which is its file "starts".
+func failedStartsIn(dir string) failedStarts { return failedStarts{path: filepath.Join(dir, "starts")} }
 
 // StartSucceeded resets the failed starts of a directory, because the node has run for a while or
 // was closed.
-func StartSucceeded(dir string) { startsIn(dir).clear() }
+func StartSucceeded(dir string) { failedStartsIn(dir).clear() }
 
 // RebuildState makes the next start rebuild the state from the log and the snapshots.
-func RebuildState(dir string, reason error) { startsIn(dir).distrustState(reason.Error()) }
+func RebuildState(dir string, reason error) { failedStartsIn(dir).distrustState(reason.Error()) }
 
-// read returns how many starts in a row have failed. why says why the state must be rebuilt, "" if
-// it need not be: an earlier process has found damage, or too many starts have failed.
-func (s failedStarts) read() (count int, why string) {
+// read returns how many starts in a row have failed, and the reason to rebuild the state, "" if there
+// is none. The file is one line: "<count>", or "<count> <reason>" if an earlier process found damage.
+// Too many failed starts are a reason, too. A missing or unreadable file counts as 0.
+func (s failedStarts) read() (count int, rebuildReason string) {
 	text, err := os.ReadFile(s.path)
 	if err != nil {
 		return 0, ""
@@ -41,8 +43,8 @@ func (s failedStarts) read() (count int, why string) {
 	if _, err := fmt.Sscanf(string(text), "%d", &count); err != nil {
 		return 0, ""
 	}
-	if _, why, ok := strings.Cut(strings.TrimSpace(string(text)), " "); ok {
-		return count, why
+	if _, reason, ok := strings.Cut(strings.TrimSpace(string(text)), " "); ok {
+		return count, reason
 	}
 	if count >= startsTolerated+checksTolerated {
 		return count, fmt.Sprintf("%d starts in a row failed, the last %d while the state was verified", count, checksTolerated)
@@ -50,8 +52,8 @@ func (s failedStarts) read() (count int, why string) {
 	return count, ""
 }
 
-// countStart counts this start as failed, until clear resets the count. If the state is rebuilt,
-// the count begins again.
+// countStart counts this start as failed in advance, because a process that crashes cannot do so.
+// before is the count so far. It is dropped if this start rebuilds the state.
 func (s failedStarts) countStart(before int, rebuild bool) error {
 	if rebuild {
 		before = 0
@@ -59,23 +61,24 @@ func (s failedStarts) countStart(before int, rebuild bool) error {
 	return s.write(fmt.Sprintf("%d\n", before+1))
 }
 
-// uncountStart reverts countStart, for a start that ended with an error. doubt is why the state
-// must be rebuilt, "" if it need not be.
-func (s failedStarts) uncountStart(before int, doubt string) {
-	_ = s.write(strings.TrimSpace(fmt.Sprintf("%d %s", before, doubt)) + "\n")
+// uncountStart writes back what read returned before this start was counted. A start that returns an
+// error has not crashed, so it does not count.
+func (s failedStarts) uncountStart(before int, rebuildReason string) {
+	_ = s.write(strings.TrimSpace(fmt.Sprintf("%d %s", before, rebuildReason)) + "\n")
 }
 
-// clear resets the count.
+// clear resets the count of failed starts. It removes the file, or writes 0 if it cannot.
 func (s failedStarts) clear() {
 	if err := os.Remove(s.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		_ = s.write("0\n")
 	}
 }
 
-// distrustState makes the next start rebuild the state.
-func (s failedStarts) distrustState(why string) {
-	why = strings.Join(strings.Fields(why), " ")
-	_ = s.write(fmt.Sprintf("%d %s\n", startsTolerated, why))
+// distrustState makes the next start rebuild the state. It writes the line "<count> <reason>", which
+// read parses.
+func (s failedStarts) distrustState(reason string) {
+	reason = strings.Join(strings.Fields(reason), " ")
+	_ = s.write(fmt.Sprintf("%d %s\n", startsTolerated, reason))
 }
 
 // write replaces the file. It does not sync: a power cut is not a failed start.

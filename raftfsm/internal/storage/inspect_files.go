@@ -8,15 +8,15 @@ import (
 // are the truth, and the state results from them. But if the state is intact and the log is
 // not, the state may have what the log has lost.
 type evidence struct {
-	dir         string
-	logAbsent   bool       // there is no raft.db, or none that can be used
-	log         logExtent  // what raft.db holds
-	snapshots   []snapshot // newest first
-	state       stateFound
-	knownIndex  uint64 // highest entry that any file mentions
-	storedIndex uint64 // last entry that raft.db once had and has lost; 0 if it has lost none
-	trustState  bool   // see Config.TrustView
-	clustered   bool   // the node is a cluster member, so its log may be empty until the leader sends entries
+	dir        string
+	logAbsent  bool       // there is no raft.db, or none that can be used
+	log        logExtent  // what raft.db holds
+	snapshots  []snapshot // newest first
+	state      stateFound
+	knownIndex uint64 // highest entry that any file mentions
+	lostIndex  uint64 // last entry that raft.db once had and has lost; 0 if it has lost none
+	trustState bool   // see Config.TrustView
+	clustered  bool   // the node is a cluster member, so its log may be empty until the leader sends entries
 }
 
 // logExtent is the range of entries in raft.db.
@@ -63,7 +63,9 @@ type plan struct {
 	reason           string   // what needs repair, for the log; "" if nothing does
 }
 
-// coversAfter reports whether the log has every entry after base.
+// coversAfter reports whether the log can continue a snapshot or state that ends at entry base: all
+// its later entries are intact, and follow base without a gap. That is also so if it has no later
+// ones, unless base is 0.
 func (l logExtent) coversAfter(base uint64) bool {
 	if l.last <= base && base > 0 {
 		return true
@@ -80,9 +82,9 @@ func (e *evidence) choosePlan() (plan, error) {
 	if e.clustered && e.knownIndex == 0 && e.state.err == nil {
 		return plan{}, nil
 	}
-	if v := e.state; v.err == nil && v.index > 0 && v.logID != "" && v.logID != e.log.id {
+	if state := e.state; state.err == nil && state.index > 0 && state.logID != "" && state.logID != e.log.id {
 		return plan{}, &DamageError{Path: e.dir, Remedy: remedyMixedFiles,
-			Reason: fmt.Sprintf("state/ belongs to log %s, raft.db is log %s: the directory is a mixture of two", v.logID, e.log.id)}
+			Reason: fmt.Sprintf("state/ belongs to log %s, raft.db is log %s: the directory is a mixture of two", state.logID, e.log.id)}
 	}
 	if why := e.whyReplaceState(); why != "" || e.state.index == 0 {
 		return e.planToRebuildState(why)
@@ -99,22 +101,23 @@ func (e *evidence) choosePlan() (plan, error) {
 
 // whyReplaceState returns why the state must be replaced, "" if it need not be.
 func (e *evidence) whyReplaceState() string {
-	v := e.state
+	state := e.state
 	switch {
-	case v.err != nil:
-		return v.err.Error()
-	case v.index == 0:
+	case state.err != nil:
+		return state.err.Error()
+	case state.index == 0:
 		return "" // it is empty
-	case v.logID == "":
+	case state.logID == "":
 		return "it does not say which log it belongs to"
-	case v.otherTerm:
-		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", v.index, v.term)
-	case v.index < e.newestSnapshot() && e.log.hasCommand(v.index+1, e.newestSnapshot()):
-		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", v.index, e.newestSnapshot())
+	case state.otherTerm:
+		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", state.index, state.term)
+	case state.index < e.newestSnapshot() && e.log.hasCommand(state.index+1, e.newestSnapshot()):
+		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", state.index, e.newestSnapshot())
 	}
 	return ""
 }
 
+// newestSnapshot returns the last entry of the newest snapshot, 0 if there is no snapshot.
 func (e *evidence) newestSnapshot() uint64 {
 	if len(e.snapshots) == 0 {
 		return 0
@@ -130,17 +133,17 @@ func (e *evidence) newestSnapshot() uint64 {
 // each is in the state before its caller gets an answer. But after a power failure the state may be
 // older, so it must have every entry that any file mentions.
 func (e *evidence) planToKeepState() (plan, error) {
-	v, l := e.state, e.log
+	state, l := e.state, e.log
 	newest := e.newestSnapshot()
-	if l.coversAfter(newest) && max(v.index, e.knownIndex) <= max(l.last, newest) {
+	if l.coversAfter(newest) && max(state.index, e.knownIndex) <= max(l.last, newest) {
 		return plan{reach: max(l.last, newest)}, nil
 	}
-	if l.coversAfter(v.index) && v.index >= newest && e.knownIndex <= max(l.last, v.index) {
-		why := fmt.Sprintf("raft.db ends at entry %d, the state at %d", l.last, v.index)
-		if v.index <= l.last {
+	if l.coversAfter(state.index) && state.index >= newest && e.knownIndex <= max(l.last, state.index) {
+		why := fmt.Sprintf("raft.db ends at entry %d, the state at %d", l.last, state.index)
+		if state.index <= l.last {
 			why = "raft.db: " + l.reason
 		}
-		return plan{snapshotState: true, verify: true, reach: max(l.last, v.index), reason: why}, nil
+		return plan{snapshotState: true, verify: true, reach: max(l.last, state.index), reason: why}, nil
 	}
 	return plan{}, e.errUnrecoverable(l.reason)
 }
@@ -180,7 +183,7 @@ func (e *evidence) planWithoutLog() (plan, error) {
 	if !e.trustState {
 		return plan{}, &DamageError{Path: e.dir + "/raft.db", Reason: "missing or unusable, but the directory is not a new one", Remedy: remedyNoLog}
 	}
-	if e.stateFaultAlone() == "" && e.state.index >= e.newestSnapshot() {
+	if e.whyStateUnusable() == "" && e.state.index >= e.newestSnapshot() {
 		p := plan{newLog: true, snapshotState: true, verify: true, reach: e.state.index, reason: reasonNewLog}
 		for _, s := range e.snapshots {
 			p.damagedSnapshots = append(p.damagedSnapshots, s.id)
@@ -199,8 +202,8 @@ func (e *evidence) planWithoutLog() (plan, error) {
 	return plan{}, e.errUnrecoverable("neither the state nor a snapshot is intact")
 }
 
-// stateFaultAlone returns why the state cannot be used without a log, "" if it can.
-func (e *evidence) stateFaultAlone() string {
+// whyStateUnusable returns why the state cannot be used without a log, "" if it can.
+func (e *evidence) whyStateUnusable() string {
 	if e.state.err != nil {
 		return e.state.err.Error()
 	}
@@ -232,8 +235,8 @@ func (e *evidence) errUnrecoverable(why string) error {
 		reason += fmt.Sprintf(", state at %d", e.state.index)
 	}
 	remedy := remedyBackup
-	if e.storedIndex > max(e.log.last, e.newestSnapshot()) && (e.state.err != nil || e.storedIndex > e.state.index) {
-		reason += fmt.Sprintf(", entry %d was stored in raft.db and is not there any more", e.storedIndex)
+	if e.lostIndex > max(e.log.last, e.newestSnapshot()) && (e.state.err != nil || e.lostIndex > e.state.index) {
+		reason += fmt.Sprintf(", entry %d was stored in raft.db and is not there any more", e.lostIndex)
 		if remedy = remedyOlderLog; e.clustered {
 			remedy = remedyRejoin
 		}
@@ -246,6 +249,7 @@ func (e *evidence) errUnrecoverable(why string) error {
 	return &DamageError{Path: e.dir, Reason: reason, Remedy: remedy}
 }
 
+// snapshotIndexes returns the last entry of each snapshot, newest first.
 func (e *evidence) snapshotIndexes() []uint64 {
 	var out []uint64
 	for _, s := range e.snapshots {

@@ -31,8 +31,8 @@ type LevelAge struct {
 	Founded bool `json:"founded,omitempty"`
 }
 
-// Until returns the age at a later time. It uses the wall clock, because no process may have run in
-// between.
+// Until returns the age at a later time: the stored age plus the wall time since it was stored. It
+// adds nothing if that time is negative or above longestStop, which suggests a wrong clock.
 func (a LevelAge) Until(at time.Time) time.Duration {
 	stop := at.Round(0).Sub(a.At)
 	if stop < 0 || stop > longestStop {
@@ -60,10 +60,10 @@ func WriteLevelAge(dir string, a LevelAge) error {
 	return store.WriteDurably(filepath.Join(dir, levelAgeName), append(text, '\n'))
 }
 
-// distrustLevelAge removes level.json if an older program has used the directory since that was
-// written. The file says how long all members have known a feature level. This time starts again,
-// because somebody has gone back to the previous release.
-func (r *recovery) distrustLevelAge() error {
+// resetLevelAgeAfterRollback removes level.json if this node last ran a release with a lower feature
+// level, or if its session cannot be read. The file says how long all members have known the level,
+// and that time must start again.
+func (r *recovery) resetLevelAgeAfterRollback() error {
 	var last *store.Session
 	err := r.state.View(func(v *store.Reader) (err error) {
 		last, err = v.Session(r.nodeID)

@@ -47,9 +47,9 @@ func openBolt(path string, noSync bool) (*raftboltdb.BoltStore, error) {
 	return b, err
 }
 
-// createLog makes a complete raft.db under another name. rename puts it in place when all
+// logDraft makes a complete raft.db under another name. rename puts it in place when all
 // other files are ready, so that a directory with a raft.db is complete.
-type createLog struct {
+type logDraft struct {
 	dir    string
 	logID  string
 	nodeID string
@@ -57,11 +57,12 @@ type createLog struct {
 	noSync bool
 }
 
-func (c *createLog) path() string { return filepath.Join(c.dir, logName+".new") }
+// path returns the temporary name of the new log file.
+func (c *logDraft) path() string { return filepath.Join(c.dir, logName+".new") }
 
 // write makes the file of a new log. For a new cluster, its configuration is entry 1. Otherwise the
 // log is empty, and Raft starts from a snapshot, or waits for the leader.
-func (c *createLog) write(first *raft.Configuration) (err error) {
+func (c *logDraft) write(first *raft.Configuration) (err error) {
 	if err := os.Remove(c.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -78,7 +79,7 @@ func (c *createLog) write(first *raft.Configuration) (err error) {
 }
 
 // writeTo writes the settings of a new log, and its first entry if there is one.
-func (c *createLog) writeTo(l *LogStore, first *raft.Configuration) error {
+func (c *logDraft) writeTo(l *LogStore, first *raft.Configuration) error {
 	if err := l.Set([]byte(keyLogID), []byte(c.logID)); err != nil {
 		return err
 	}
@@ -97,8 +98,9 @@ func (c *createLog) writeTo(l *LogStore, first *raft.Configuration) error {
 	})
 }
 
-// rename puts the file in place.
-func (c *createLog) rename() error {
+// rename makes the new file the directory's raft.db, durably. It first removes the watermark of the
+// old log, against which the new one would seem to have lost entries.
+func (c *logDraft) rename() error {
 	if err := removeWatermark(c.dir); err != nil {
 		return err
 	}
@@ -169,7 +171,7 @@ func (s *LogStore) readAll(base uint64, visit func(*raft.Log)) (logExtent, error
 	var e logExtent
 	kept := map[uint64]*raft.Log{}
 	size := 0
-	open := newEntryDecoder()
+	decode := newEntryDecoder()
 	err := readBoltFile(s.path, func(key, value []byte) {
 		i := binary.BigEndian.Uint64(key)
 		if e.first == 0 {
@@ -178,7 +180,7 @@ func (s *LogStore) readAll(base uint64, visit func(*raft.Log)) (logExtent, error
 			e.intactFrom, e.reason = i, fmt.Sprintf("entries %d to %d are missing", e.last+1, i-1)
 		}
 		e.last = i
-		l, err := open(value)
+		l, err := decode(value)
 		if err == nil && l.Index != i {
 			err = fmt.Errorf("holds index %d", l.Index)
 		}

@@ -18,6 +18,8 @@ type logReserve struct {
 	written int64    // bytes appended since fill
 }
 
+// openLogReserve opens the log file at path to keep size bytes of disk space for it. Nothing is
+// allocated before fill.
 func openLogReserve(path string, size int64) (*logReserve, error) {
 	f, err := os.OpenFile(path, os.O_RDWR, 0)
 	if err != nil {
@@ -43,7 +45,8 @@ func (r *logReserve) fill() {
 	}
 }
 
-// appended counts appended bytes, and reports whether it is time to call fill.
+// appended counts bytes that were appended to the log. It reports whether they have used a sixteenth
+// of the reserve, so that it is time to call fill.
 func (r *logReserve) appended(bytes int64) bool {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -54,11 +57,11 @@ func (r *logReserve) appended(bytes int64) bool {
 // bytesLeft returns how much the log can still grow on a full disk: what is allocated and not used.
 // If the file system cannot allocate, it returns half of the free space, because other programs may
 // take some of it.
-func (r *logReserve) bytesLeft(free uint64) int64 {
+func (r *logReserve) bytesLeft(diskFree uint64) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if r.end == 0 {
-		return min(int64(free/2), r.size)
+		return min(int64(diskFree/2), r.size)
 	}
 	used, err := r.bytesUsed()
 	if err != nil {

@@ -203,8 +203,8 @@ func (s *LogStore) append(logs []*raft.Log) error {
 	})
 }
 
-// write runs functions that write to the backend one after the other, as Bolt does anyway. So
-// the watermark is about the transaction that was just synced.
+// write runs fn, which writes to the backend, while no other write runs. So fn can commit and then
+// read the number of its own Bolt transaction, for the watermark.
 func (s *LogStore) write(fn func() error) error {
 	s.writeLock <- struct{}{}
 	defer func() { <-s.writeLock }()
@@ -235,8 +235,8 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	return nil
 }
 
-// awaitSpace waits for 100 ms after a write that failed because the disk is full. It returns any
-// other error, and every error while the node opens or closes.
+// awaitSpace decides whether to retry a failed write. If the disk is full, it waits 100 ms and
+// returns nil: try again. It returns failed for any other cause, and while the node opens or closes.
 func (s *LogStore) awaitSpace(failed error) error {
 	if !errors.Is(failed, store.ErrDiskFull) || !s.running.Load() {
 		return failed
@@ -304,6 +304,7 @@ func (s *LogStore) GetUint64(key []byte) (uint64, error) {
 	return binary.BigEndian.Uint64(val), nil
 }
 
+// failure returns the write error after which the log writes nothing any more, nil if there was none.
 func (s *LogStore) failure() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -328,9 +329,9 @@ func (s *LogStore) writeError(what string, err error) error {
 	return err
 }
 
-// stopNode returns err while the node opens. Once Raft runs, it would panic with it. So stopNode
-// stops the node and ends the calling goroutine, which is Raft's, and its deferred functions
-// answer the callers that wait.
+// stopNode handles an error at which Raft would panic. Before Raft runs, it only returns err.
+// Afterwards it stops the node and never returns: it ends the calling goroutine, which is Raft's.
+// That goroutine's deferred functions answer the callers that wait.
 func (s *LogStore) stopNode(err error) error {
 	if !s.running.Load() {
 		return err
@@ -340,7 +341,7 @@ func (s *LogStore) stopNode(err error) error {
 	return err
 }
 
-// EndStart releases the entries that are kept in memory until Raft has read them.
+// EndStart drops the entries that readAll has cached for Raft's start. Later reads go to the file.
 func (s *LogStore) EndStart() { s.startEntries.Store(nil) }
 
 // BytesSinceSnapshot returns how many bytes were appended since the newest snapshot.
@@ -360,16 +361,17 @@ func (s *LogStore) RaftRuns(stop func(error)) {
 	s.running.Store(true)
 }
 
-// Reserve returns how many bytes can still be written on a full disk, and how many were reserved at
-// first. free is the free space of the disk. Both are 0 if nothing is reserved.
-func (s *LogStore) Reserve(free uint64) (left, size int64) {
+// ReservedBytes returns the size of the log's reserve: disk space that is set aside so that the log
+// can grow on a full disk. left is the unused part of total. Both are 0 without a reserve. If the
+// file system cannot set space aside, left is estimated from diskFree, the free bytes of the disk.
+func (s *LogStore) ReservedBytes(diskFree uint64) (left, total int64) {
 	if s.reserve == nil {
 		return 0, 0
 	}
-	return s.reserve.bytesLeft(free), s.reserve.size
+	return s.reserve.bytesLeft(diskFree), s.reserve.size
 }
 
-// snapshotTaken resets the count of bytes.
+// snapshotTaken resets the count of appended bytes that makes the next snapshot due.
 func (s *LogStore) snapshotTaken() { s.sinceSnapshot.Store(0) }
 
 // withChecksum returns a copy of l with its checksum after the extensions. The caller's entry
@@ -400,6 +402,7 @@ func verifyAndRemoveChecksum(l *raft.Log) error {
 	return nil
 }
 
+// logChecksum returns the CRC32C of an entry's index, term, type, data and extensions.
 func logChecksum(l *raft.Log) uint32 {
 	var head [25]byte
 	binary.BigEndian.PutUint64(head[0:], l.Index)
@@ -411,6 +414,8 @@ func logChecksum(l *raft.Log) uint32 {
 	return crc32.Update(sum, castagnoli, l.Extensions)
 }
 
+// stableChecksum returns the CRC32C of a setting in Raft's stable store. It includes the key, so a
+// value under the wrong key is noticed.
 func stableChecksum(key, val []byte) uint32 {
 	return crc32.Update(crc32.Checksum(append(bytes.Clone(key), 0), castagnoli), castagnoli, val)
 }

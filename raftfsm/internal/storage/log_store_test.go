@@ -345,7 +345,7 @@ func TestLogStoreAsksForSnapshot(t *testing.T) {
 // TestBoltFileAccepts: whatever Bolt writes is well-formed to the checker.
 func TestBoltFileAccepts(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "raft.db")
-	c := &createLog{dir: filepath.Dir(path), logID: "l", nodeID: "n", term: 1, noSync: true}
+	c := &logDraft{dir: filepath.Dir(path), logID: "l", nodeID: "n", term: 1, noSync: true}
 	if err := c.write(nil); err != nil {
 		t.Fatal(err)
 	}

@@ -52,7 +52,7 @@ func (r *recovery) followPeersFile() error {
 	for _, m := range r.newMembers {
 		r.cfg.Cluster.Learn(m.Node, m.Addr)
 	}
-	if r.newMembers.isEpochOf(r.conf) {
+	if r.newMembers.isInForce(r.conf) {
 		return nil // an earlier start did this
 	}
 	for _, s := range r.conf.Servers {
@@ -138,9 +138,9 @@ func (r *recovery) removeEarlierEpochs() error {
 	if err != nil || len(list) == 0 {
 		return err
 	}
-	now := list[0]
-	epoch := EpochOf(now.Configuration)
-	if err := r.removeEarlierFromLog(now, epoch); err != nil {
+	newest := list[0]
+	epoch := EpochOf(newest.Configuration)
+	if err := r.removeEarlierFromLog(newest, epoch); err != nil {
 		return diskError(err)
 	}
 	for _, m := range list[1:] {
@@ -158,7 +158,8 @@ func (r *recovery) removeEarlierEpochs() error {
 	return nil
 }
 
-// firstTermOf returns the first term of an epoch. Each epoch has four billion terms.
+// firstTermOf returns the first Raft term after a recovery from the loss of the majority. Each
+// recovery (epoch) gets 2^32 terms of its own, so old and new leaders never share one.
 func firstTermOf(e mesh.Epoch) uint64 { return e.Number() << 32 }
 
 // raiseTerm raises Raft's current term to at least the given one.
@@ -175,15 +176,15 @@ func (r *recovery) raiseTerm(least uint64) error {
 
 // removeEarlierFromLog removes the old lists of members from the log. Those after the newest
 // snapshot are replaced by the new one. The entries before it are not needed, and are deleted.
-func (r *recovery) removeEarlierFromLog(now *raft.SnapshotMeta, epoch mesh.Epoch) error {
-	var before, behind bool
-	for index, of := range r.configurations {
-		if epoch.Compare(of) == mesh.Older {
-			before, behind = before || index <= now.Index, behind || index > now.Index
+func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Epoch) error {
+	var before, after bool
+	for index, entryEpoch := range r.configurations {
+		if epoch.Compare(entryEpoch) == mesh.Older {
+			before, after = before || index <= newest.Index, after || index > newest.Index
 		}
 	}
-	if behind {
-		if err := r.logs.replaceConfigurations(now.Index+1, now.Configuration); err != nil {
+	if after {
+		if err := r.logs.replaceConfigurations(newest.Index+1, newest.Configuration); err != nil {
 			return err
 		}
 		if err := r.stepDone("log rewritten"); err != nil {
@@ -191,19 +192,19 @@ func (r *recovery) removeEarlierFromLog(now *raft.SnapshotMeta, epoch mesh.Epoch
 		}
 	}
 	if before {
-		if err := r.logs.DeleteRange(r.evidence.log.first, min(r.evidence.log.last, now.Index)); err != nil {
+		if err := r.logs.DeleteRange(r.evidence.log.first, min(r.evidence.log.last, newest.Index)); err != nil {
 			return err
 		}
 	}
 	return r.stepDone("log tidied")
 }
 
-// noteConfiguration records a configuration from the log. One after the newest snapshot is in
-// force, unless it is of an earlier epoch.
-func (r *recovery) noteConfiguration(l *raft.Log, newest uint64) {
+// noteConfiguration records the epoch of a log entry that lists the members. The list becomes the
+// current one if it comes after the newest snapshot, unless a quorum recovery has replaced it.
+func (r *recovery) noteConfiguration(l *raft.Log, snapshotIndex uint64) {
 	conf := raft.DecodeConfiguration(l.Data)
 	r.configurations[l.Index] = EpochOf(conf)
-	if l.Index > newest && EpochOf(r.conf).Compare(EpochOf(conf)) != mesh.Older {
+	if l.Index > snapshotIndex && EpochOf(r.conf).Compare(EpochOf(conf)) != mesh.Older {
 		r.conf, r.confKnown = conf, true
 	}
 }

@@ -53,7 +53,7 @@ func (r *recovery) run() error {
 	}
 	steps := []func() error{
 		r.quarantineDiverged, r.readLog, r.readPeers, r.readSnapshots, r.walkLog, r.readState, r.choosePlan, r.carryOutPlan, r.bindStateToLog,
-		r.distrustLevelAge, r.followPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
+		r.resetLevelAgeAfterRollback, r.followPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -82,7 +82,7 @@ func (r *recovery) lockDir() (err error) {
 	if err := r.guard.Check(); err != nil {
 		return err
 	}
-	r.starts = startsIn(dir)
+	r.starts = failedStartsIn(dir)
 	r.failedStarts, r.evidence.state.suspicion = r.starts.read()
 	r.evidence.state.verifyFirst = r.failedStarts >= startsTolerated && r.evidence.state.suspicion == ""
 	r.evidence.dir, r.evidence.trustState, r.evidence.clustered = dir, r.cfg.TrustView, r.cfg.Cluster != nil
@@ -153,9 +153,9 @@ func (r *recovery) readLog() (err error) {
 		return err
 	}
 	if r.logs.watermark != nil {
-		r.evidence.storedIndex, err = r.logs.watermark.lostEntry(r.logs.lastTransaction)
+		r.evidence.lostIndex, err = r.logs.watermark.lostEntry(r.logs.lastTransaction)
 	}
-	r.evidence.knownIndex = max(r.evidence.knownIndex, r.evidence.storedIndex)
+	r.evidence.knownIndex = max(r.evidence.knownIndex, r.evidence.lostIndex)
 	return diskError(err)
 }
 
@@ -205,6 +205,7 @@ func (r *recovery) walkLog() error {
 	return nil
 }
 
+// closeLog closes raft.db, if it is open.
 func (r *recovery) closeLog() error {
 	if r.logs == nil {
 		return nil
@@ -217,31 +218,32 @@ func (r *recovery) closeLog() error {
 // readState opens state/. If it is damaged, that becomes part of the evidence. Any other error,
 // such as a full disk, a lock or a newer format, ends the start and changes nothing.
 func (r *recovery) readState() error {
-	v := &r.evidence.state
+	state := &r.evidence.state
 	_, err := os.Stat(filepath.Join(r.cfg.Dir, "state"))
-	v.missing = errors.Is(err, fs.ErrNotExist)
+	state.missing = errors.Is(err, fs.ErrNotExist)
 	if err := r.openState(); err != nil {
 		if !errors.Is(err, store.ErrCorrupt) {
 			return err
 		}
-		v.err = err
+		state.err = err
 		return nil
 	}
 	applied := r.state.Applied()
-	v.index, v.term, v.logID = applied.GetIndex(), applied.GetTerm(), r.state.LogID()
-	if r.evidence.logAbsent || v.logID == r.logID {
-		r.evidence.knownIndex = max(r.evidence.knownIndex, v.index)
+	state.index, state.term, state.logID = applied.GetIndex(), applied.GetTerm(), r.state.LogID()
+	if r.evidence.logAbsent || state.logID == r.logID {
+		r.evidence.knownIndex = max(r.evidence.knownIndex, state.index)
 	}
 	if r.logs == nil {
 		return nil
 	}
 	var l raft.Log
-	if err := r.logs.GetLog(v.index, &l); err == nil && l.Term != v.term {
-		v.otherTerm = true
+	if err := r.logs.GetLog(state.index, &l); err == nil && l.Term != state.term {
+		state.otherTerm = true
 	}
 	return nil
 }
 
+// openState opens the store in state/, or creates an empty one.
 func (r *recovery) openState() (err error) {
 	r.state, err = store.Open(store.Options{
 		Dir: r.cfg.Dir, Logger: r.log, Guard: r.guard, OnCorrupt: r.cfg.OnCorrupt, OnFailed: r.cfg.OnFailed, Busy: r.cfg.Busy,
@@ -288,17 +290,17 @@ func (r *recovery) choosePlan() (err error) {
 //
 // In the last two cases nothing can replace a damaged state, so verifyState returns an error.
 func (r *recovery) verifyState() error {
-	v := &r.evidence.state
-	if v.verifyFirst {
+	state := &r.evidence.state
+	if state.verifyFirst {
 		r.log.Info("chronos: earlier processes ended soon after their start; verifying the state", "path", r.cfg.Dir, "count", r.failedStarts)
 	}
 	err := r.state.Verify(context.Background())
 	switch {
-	case err == nil && v.verifyFirst:
+	case err == nil && state.verifyFirst:
 		r.failedStarts = 0
 		return r.starts.countStart(0, false)
-	case errors.Is(err, store.ErrCorrupt) && v.verifyFirst && !r.plan.snapshotState:
-		v.err, v.verifyFirst = err, false
+	case errors.Is(err, store.ErrCorrupt) && state.verifyFirst && !r.plan.snapshotState:
+		state.err, state.verifyFirst = err, false
 		return r.choosePlan()
 	case errors.Is(err, store.ErrCorrupt):
 		return r.evidence.errUnrecoverable(err.Error())

@@ -48,13 +48,14 @@ func (r *recovery) replaceState(why string) error {
 	return r.openState()
 }
 
+// closeState closes the store, if it is open.
 func (r *recovery) closeState() error {
 	if r.state == nil {
 		return nil
 	}
-	v := r.state
+	state := r.state
 	r.state = nil
-	return v.Close()
+	return state.Close()
 }
 
 // quarantineFile moves one file or folder of the directory to quarantine.
@@ -81,7 +82,7 @@ func (r *recovery) replaceLog() error {
 	if err != nil {
 		return err
 	}
-	c := &createLog{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
+	c := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
 	first := &r.conf
 	if !r.plan.fresh || join {
 		first = nil // a node that joins receives its configuration from the leader

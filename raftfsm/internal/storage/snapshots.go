@@ -124,9 +124,9 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	}
 	var good []*raft.SnapshotMeta
 	for _, m := range all {
-		of, err := s.logIDOf(m)
-		if err == nil && s.logID != "" && of != s.logID {
-			err = fmt.Errorf("belongs to log %q, not %q", of, s.logID)
+		logID, err := s.logIDOf(m)
+		if err == nil && s.logID != "" && logID != s.logID {
+			err = fmt.Errorf("belongs to log %q, not %q", logID, s.logID)
 		}
 		if err != nil {
 			s.log.Warn("chronos: ignoring a snapshot that cannot be used", "path", m.ID, "error", err)
@@ -151,8 +151,8 @@ func (s *snapshotStore) isOfOtherLog(id string) bool {
 	}
 	for _, m := range all {
 		if m.ID == id {
-			of, err := s.logIDOf(m)
-			return err == nil && of != s.logID
+			logID, err := s.logIDOf(m)
+			return err == nil && logID != s.logID
 		}
 	}
 	return false
@@ -244,6 +244,8 @@ type snapshotHeader struct {
 
 const headerLimit = 1 << 20
 
+// newHeader returns the header of a snapshot: the ID of its log, and a copy of Raft's metadata, which
+// has no checksum of its own.
 func newHeader(logID string, m *raft.SnapshotMeta) snapshotHeader {
 	b := []byte{byte(m.Version)}
 	b = binary.BigEndian.AppendUint64(b, m.Index)
@@ -254,6 +256,7 @@ func newHeader(logID string, m *raft.SnapshotMeta) snapshotHeader {
 	return snapshotHeader{logID: logID, body: append(b, raft.EncodeConfiguration(m.Configuration)...)}
 }
 
+// encode returns the header as it is on disk: magic, length, body, and the CRC32C of these.
 func (h snapshotHeader) encode() []byte {
 	b := []byte(snapshotMagic)
 	b = binary.BigEndian.AppendUint32(b, uint32(len(h.body)))
@@ -277,7 +280,7 @@ func readHeader(r io.Reader, meta *raft.SnapshotMeta) (h snapshotHeader, size in
 		return h, 0, fmt.Errorf("snapshot header: %w", err)
 	}
 	h.body = rest[:n]
-	const fixed = 26
+	const fixed = 26 // version, index, term, index of the configuration, length of the log ID
 	if n < fixed || int(n) < fixed+int(h.body[fixed-1]) || !bytes.Equal(h.encode(), append(head, rest...)) {
 		return h, 0, errors.New("snapshot header is damaged")
 	}

@@ -43,6 +43,8 @@ const (
 	watermarkSize = 20 // transaction, entry, checksum
 )
 
+// openWatermark returns the watermark of raft.db: a small file that names the newest stored entry, so
+// that a start notices lost entries. The first call of set creates the file.
 func openWatermark(dir, logID, nodeID string) (*watermark, error) {
 	log, err := os.Open(filepath.Join(dir, logName))
 	if err != nil {
@@ -64,11 +66,13 @@ func newestTransaction(log io.ReaderAt) (uint64, error) {
 	return h.txid, err
 }
 
-// lostEntry returns the last entry that raft.db once had and has lost, 0 if it has lost none.
-// newest is the number of its newest transaction before Bolt opened it, because opening adds one.
+// lostEntry returns the last entry that raft.db once had and has lost, 0 if it has lost none. It has
+// lost entries if newest, the number of its last transaction before it was opened, is lower than the
+// number in the watermark.
 //
-// For the same reason, lostEntry raises the number in the watermark. So the next start finds the
-// same loss, until entries are stored again.
+// Each opening adds a transaction, which would hide the loss from a later start. So after a loss
+// lostEntry writes the highest possible number to the watermark. It stays until entries are stored
+// again.
 func (w *watermark) lostEntry(newest uint64) (uint64, error) {
 	b, err := os.ReadFile(w.path)
 	if err != nil || len(b) != watermarkSize || binary.BigEndian.Uint32(b[16:]) != w.sum(b) {
@@ -97,6 +101,8 @@ func (w *watermark) set(last uint64) {
 	_, _ = w.file.WriteAt(w.encode(newest, last), 0)
 }
 
+// encode returns the content of the watermark file: the number of a Bolt transaction, the last log
+// entry that it stored, and a checksum.
 func (w *watermark) encode(transaction, last uint64) []byte {
 	b := make([]byte, watermarkSize)
 	binary.BigEndian.PutUint64(b, transaction)
@@ -105,12 +111,14 @@ func (w *watermark) encode(transaction, last uint64) []byte {
 	return b
 }
 
+// sum returns the checksum of the two numbers in an encoded watermark. It includes the IDs of log and
+// node, so the file of another node does not match.
 func (w *watermark) sum(b []byte) uint32 {
 	return crc32.Update(crc32.Checksum(b[:16], castagnoli), castagnoli, w.owner)
 }
 
-// removeWatermark is called before a new raft.db is made, which counts its transactions from the
-// beginning.
+// removeWatermark durably removes the watermark file, if there is one. A new raft.db counts its
+// transactions from the beginning, so the old watermark would report lost entries.
 func removeWatermark(dir string) error {
 	err := os.Remove(filepath.Join(dir, watermarkName))
 	if os.IsNotExist(err) {

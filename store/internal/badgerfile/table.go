@@ -100,6 +100,7 @@ func verifyBlock(b []byte) error {
 	return verifySum(b[:at], b[at:len(b)-4])
 }
 
+// verifySum checks data against sum, a checksum in Badger's protobuf encoding.
 func verifySum(data, sum []byte) error {
 	want := &pb.Checksum{}
 	if err := proto.Unmarshal(sum, want); err != nil {

@@ -69,6 +69,7 @@ type logReader struct {
 	n   int64
 }
 
+// ReadByte reads one byte, and adds it to the size and the checksum of the current entry.
 func (l *logReader) ReadByte() (byte, error) {
 	b, err := l.r.ReadByte()
 	if err == nil {

@@ -64,6 +64,7 @@ func fillEnvelope(key, value []byte) {
 	binary.BigEndian.PutUint32(value[1:], checksum(key, value[EnvelopeSize:]))
 }
 
+// checksum returns the CRC32C of key and payload.
 func checksum(key, payload []byte) uint32 {
 	return crc32.Update(crc32.Checksum(key, Castagnoli), Castagnoli, payload)
 }

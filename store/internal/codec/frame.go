@@ -51,7 +51,7 @@ func (f *FrameWriter) WriteRaw(b []byte) error {
 	return err
 }
 
-// WriteMagic writes how a snapshot begins.
+// WriteMagic writes the magic number and the version with which a snapshot begins.
 func (f *FrameWriter) WriteMagic() error {
 	return f.WriteRaw(binary.BigEndian.AppendUint32([]byte(SnapshotMagic), snapshotVersion))
 }
@@ -74,6 +74,7 @@ func (f *FrameWriter) WriteFrame(kind byte, content []byte) error {
 	return f.WriteRaw(stored)
 }
 
+// frameChecksum returns the CRC32C of a frame's kind and lengths (head) and its stored bytes.
 func frameChecksum(head, stored []byte) uint32 {
 	return crc32.Update(crc32.Checksum(head, Castagnoli), Castagnoli, stored)
 }
@@ -181,7 +182,8 @@ func AppendBytes(to, b []byte) []byte {
 	return append(binary.AppendUvarint(to, uint64(len(b))), b...)
 }
 
-// CutBytes is the reverse of AppendBytes.
+// CutBytes reads a length and that many bytes, as AppendBytes wrote them. ok is false if they are
+// incomplete.
 func CutBytes(from []byte) (b, rest []byte, ok bool) {
 	n, w := binary.Uvarint(from)
 	if w <= 0 || n > uint64(len(from)-w) {
