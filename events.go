@@ -115,8 +115,8 @@ func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 // for the oldest event that is kept. EventGap says where events are missing.
 //
 // Events are kept for Options.Retention.Age, but at most 100,000, or three for each record in the state
-// if that is more. A cluster keeps them from feature level 4 on: seven days after all members know that
-// level, or as soon as a job uses a field that needs it.
+// if that is more. A directory of an earlier release keeps them from feature level 4 on: seven days
+// after the upgrade, or as soon as a job uses a field that needs that level.
 //
 // Event.Execution of an earlier change is derived from the ledger. Fields that have changed since then
 // are as they are now, or empty.

@@ -43,8 +43,7 @@ func ExampleScheduler_EventsAfter() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	put := func(id string) {
-		// PauseAfterFailures needs feature level 4, from which on events are kept.
-		if _, err := s.Put(ctx, chronos.Job{ID: id, Handler: "h", PauseAfterFailures: 3}); err != nil {
+		if _, err := s.Put(ctx, chronos.Job{ID: id, Handler: "h"}); err != nil {
 			panic(err)
 		}
 	}

@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -83,7 +84,7 @@ func (s *Scheduler) countReads(t *testing.T, q Query) (reads, found int) {
 // Then each query finds the same executions in the index as in the ledgers, in the same order.
 func TestFailuresFromIndex(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := New(Options{InMemory: true, Logger: slog.New(slog.DiscardHandler)})
+		s, err := New(olderDirectory(t))
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -168,7 +169,7 @@ func TestFailuresFromIndex(t *testing.T) {
 func BenchmarkFailures(b *testing.B) {
 	const jobs, each = 1_000, 1_000
 	for _, failed := range []int{0, 1, jobs * each} {
-		s, err := New(Options{Dir: b.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+		s, err := New(olderDirectory(b))
 		if err != nil {
 			b.Fatal(err)
 		}
@@ -229,4 +230,21 @@ func writeLedger(b *testing.B, st *store.Store, jobs, each, failed int) {
 			b.Fatal(err)
 		}
 	}
+}
+
+// olderDirectory returns options with a directory that a program of feature level 2 has created.
+func olderDirectory(t testing.TB) Options {
+	t.Helper()
+	before := testhook.Raft
+	defer func() { testhook.Raft = before }()
+	testhook.Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 }
+	o := Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
+	s, err := New(o)
+	if err == nil {
+		err = s.Close()
+	}
+	if err != nil {
+		t.Fatal(err)
+	}
+	return o
 }

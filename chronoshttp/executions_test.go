@@ -180,7 +180,7 @@ func TestBackfill(t *testing.T) {
 		made := decode[backfilledJSON](fill(strings.Replace(body, "{", `{"track": true, `, 1)).want(http.StatusAccepted))
 		r.pass(time.Minute)
 		all := decode[backfillsJSON](r.get(base + "/jobs/job:backfills").want(http.StatusOK)).Items
-		if len(all) != 1 || all[0].ID != made.ID || all[0].Succeeded != 3 || all[0].Actor != "ann" {
+		if len(all) != 2 || all[0].ID != made.ID || all[0].Succeeded != 3 || all[0].Actor != "ann" {
 			t.Errorf("backfill %s: %+v", made.ID, all)
 		}
 		cancel := func(id string) *reply {

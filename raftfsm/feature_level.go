@@ -92,7 +92,7 @@ func (n *Node) levelKnownToAll() (known uint32, silent bool, err error) {
 }
 
 // RaiseDue raises the feature level of the cluster if a higher one is due. A new directory starts
-// with Level2, because every release that you may go back to knows it. A higher level is due when
+// with the highest level that all its members know. A higher level is due when
 // all members have known it for Config.RollbackPeriod. Call RaiseDue on the leader, or on a node
 // that is alone.
 func (n *Node) RaiseDue(ctx context.Context) error {
@@ -109,7 +109,7 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 	case silent || known <= inUse:
 		return nil
 	case age.Founded && inUse < Level2:
-		return n.raiseTo(ctx, min(known, Level2), slog.LevelDebug, "the directory is new") // so there is no release to go back to
+		return n.raiseTo(ctx, known, slog.LevelDebug, "the directory is new") // so there is no release to go back to
 	case age.Age >= n.cfg.RollbackPeriod:
 		return n.RaiseTo(ctx, known, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
 	}

@@ -9,6 +9,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // inOrders has a job that takes orders as payloads. It fails until the address is known, and then
@@ -74,6 +76,7 @@ func TestRedriveKeepsThePayload(t *testing.T) {
 
 // At a feature level that keeps no payload, a trigger has to name it again.
 func TestPayloadThatIsNotKept(t *testing.T) {
+	atLevel2(t)
 	inOrders(t, "", func(t *testing.T, i *incident, _ *[]string) {
 		i.in = "order 1"
 		i.want(exitBad, "trigger", "orders", "--payload-file", "-", "--wait")
@@ -116,4 +119,10 @@ func TestWaitSaysWhatFor(t *testing.T) {
 			t.Errorf("said %d times: %s%s", n, errOut, out)
 		}
 	})
+}
+
+// atLevel2 keeps the schedulers of a test at the feature level of a directory that was just upgraded.
+func atLevel2(t *testing.T) {
+	testhook.Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 }
+	t.Cleanup(func() { testhook.Raft = nil })
 }

@@ -72,8 +72,9 @@ func TestTailContinues(t *testing.T) {
 	})
 }
 
-// A new directory keeps no events yet.
+// A directory that was just upgraded keeps no events yet.
 func TestTailReportsGaps(t *testing.T) {
+	atLevel2(t)
 	inIncident(t, func(t *testing.T, i *incident) {
 		out := i.tailWithOutages()
 		if strings.Count(out, "succeeded") != 2 || strings.Count(out, "missing") != 2 {

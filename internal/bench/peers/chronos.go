@@ -15,8 +15,7 @@ type scheduler struct {
 	*chronos.Scheduler
 }
 
-// featureLevel is the level at which Chronos is measured. A new directory reaches it by itself only
-// after seven days, so that its program can go back to the previous release.
+// featureLevel is the level at which Chronos is measured.
 const featureLevel = 4
 
 // open opens a directory, and raises its feature level.

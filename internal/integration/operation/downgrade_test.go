@@ -179,14 +179,24 @@ func TestClusterGoesBackWithinAWeek(t *testing.T) {
 	})
 }
 
-// A new cluster uses at once what the release before knows, because nobody goes
-// back further; what is above waits for a call, on any node.
-func TestNewClusterBeginsAtLevel2(t *testing.T) {
+// A new cluster has no release to go back to.
+func TestNewClusterBeginsAtTheNewestLevel(t *testing.T) {
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		time.Sleep(time.Second)
 		for _, s := range c.Nodes {
-			wantLevel(t, s, raftfsm.Level2, "in a new cluster")
+			wantLevel(t, s, raftfsm.Level, "in a new cluster")
 		}
+	})
+}
+
+func TestCallOnAFollowerRaisesTheLevel(t *testing.T) {
+	upgrade := rig.PlayOlder(t, raftfsm.Level2, "b")
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		time.Sleep(time.Second)
+		c.Close("b")
+		upgrade("b")
+		c.Open("b")
+		c.Run("b", "h")
 		for _, s := range c.Nodes {
 			if !s.Status().Leading {
 				if _, err := s.Put(t.Context(), needsLevel3); err != nil {
