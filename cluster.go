@@ -256,7 +256,7 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	}
 	voter, ok := members[node]
 	if !ok {
-		return fmt.Errorf("%w: node %q is no member", ErrNotFound, node)
+		return fmt.Errorf("%w: node %q is not a member", ErrNotFound, node)
 	}
 	if voter && votes == 1 {
 		return invalid("node", "%q is the last one that votes", node)

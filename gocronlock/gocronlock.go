@@ -33,7 +33,7 @@ func (o Options) check() (Options, error) {
 	o.Hold = cmp.Or(o.Hold, time.Second)
 	o.Patience = cmp.Or(o.Patience, 5*time.Second)
 	if !valid(o.Prefix) || len(o.Prefix) > maxPrefix {
-		return o, fmt.Errorf("gocronlock: Options.Prefix %q is no name of a lock; use up to %d letters, digits and ._-/, beginning with a letter or digit", o.Prefix, maxPrefix)
+		return o, fmt.Errorf("gocronlock: Options.Prefix %q is not a lock name; use up to %d letters, digits and ._-/, beginning with a letter or digit", o.Prefix, maxPrefix)
 	}
 	return o, nil
 }

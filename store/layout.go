@@ -68,7 +68,7 @@ func (l layout) readCurrent() (string, error) {
 		return "", err
 	}
 	if _, ok := genNumber(gen); !ok {
-		return "", damage.Errorf("%q names %q, which is no generation", l.current(), gen)
+		return "", damage.Errorf("%q names %q, which is not a generation", l.current(), gen)
 	}
 	return gen, nil
 }
