@@ -283,8 +283,13 @@ func TestHeldBackCountsAsPending(t *testing.T) {
 		h.begin("a", 1_000)
 		flush(t, h.Store)
 		synctest.Wait() // the flusher does not see the next layer
-		h.gen.pending.Add(&memory.Layer{Size: 2*memory.FlushBytes - 1_000, Applied: h.Applied()})
-		if !h.gen.pending.NeedsFlush() {
+		grow := func(size int) {
+			h.gen.pending.Add(&memory.Layer{Changes: []memory.Change{{Key: jobKey("none")}}, Size: size, Applied: h.Applied()})
+		}
+		if grow(memory.FlushBytes); h.gen.pending.IsDue() {
+			t.Error("the next flush does not wait longer for held records")
+		}
+		if grow(3*memory.FlushBytes - 1_000); !h.gen.pending.NeedsFlush() || !h.gen.pending.IsFull() {
 			t.Error("the limit for pending commits ignores held records")
 		}
 	})

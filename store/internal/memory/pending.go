@@ -24,7 +24,7 @@ type base struct {
 	txn     *badger.Txn
 	applied *record.Applied
 	users   int // guarded by pending.mu
-	jobs    lastJob
+	last    [len(ascending)]lastKey
 }
 
 // Pending holds the commits that are not in Badger yet. The Raft log makes a commit durable, so a
@@ -119,7 +119,7 @@ func (v *View) Get(key []byte) ([]byte, error) {
 			return c.Value, nil
 		}
 	}
-	if v.base.jobs.isBefore(v.base.txn, key) { // a new job: a lookup in the tables would find nothing
+	if v.base.isAfterLast(key) {
 		return nil, nil
 	}
 	return Read(v.base.txn, key)
@@ -195,21 +195,39 @@ func (p *Pending) newest() []*Layer {
 func (p *Pending) IsDue() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.changes >= FlushChanges || p.bytes >= FlushBytes
+	return reaches(p.stretch(), p.changes, p.bytes)
+}
+
+// stretch returns 2 while records are held back, else 1. The next flush then waits for twice as many
+// commits: if it came before their executions end, it would write the records after all. Call it
+// with p.mu locked.
+func (p *Pending) stretch() int {
+	if p.held != nil {
+		return 2
+	}
+	return 1
 }
 
 // NeedsFlush reports whether the next commit has to wait for a flush: twice as much is pending as
 // makes one due.
-func (p *Pending) NeedsFlush() bool { return p.exceeds(2) }
-
-// IsFull reports whether the next commit has to wait for free space on a full disk: four times as
-// much is pending as makes a flush due.
-func (p *Pending) IsFull() bool { return p.exceeds(4) }
-
-func (p *Pending) exceeds(times int) bool {
+func (p *Pending) NeedsFlush() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, bytes := p.freshAndHeld()
+	return reaches(2*p.stretch(), changes, bytes)
+}
+
+// IsFull reports whether the next commit has to wait for free space on a full disk: four times
+// FlushChanges or FlushBytes are pending.
+func (p *Pending) IsFull() bool {
+	p.mu.Lock()
+	defer p.mu.Unlock()
+	changes, bytes := p.freshAndHeld()
+	return reaches(4, changes, bytes)
+}
+
+// reaches reports whether a size reaches a multiple of FlushChanges or FlushBytes.
+func reaches(times, changes, bytes int) bool {
 	return changes >= times*FlushChanges || bytes >= times*FlushBytes
 }
 
