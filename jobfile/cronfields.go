@@ -30,11 +30,11 @@ func cronName(letters string) bool {
 	return letters == "h" || letters == "l" || begins(letters) || begins(strings.TrimSuffix(letters, "l"))
 }
 
-// extraField reports whether a time field after the fifth cannot be a user or a program, as jan and
-// /mon can.
+// extraField reports whether a time field after the fifth cannot be a user or a command, as jan,
+// /mon and the parenthesis of a subshell can.
 func extraField(word string) bool {
 	if !strings.ContainsFunc(word, unicode.IsLetter) {
-		return true
+		return !strings.ContainsAny(word, "()")
 	}
 	return len(word) >= 3 && cronName(strings.ToLower(word[:3])) && (word == strings.ToUpper(word) || len(word) >= 7 && strings.ContainsAny(word, ",-"))
 }
@@ -76,8 +76,10 @@ var (
 // not, it records a problem that says what is wrong.
 func (c *crontab) checkFields(line string) bool {
 	n := 0
-	for _, word := range strings.Fields(line) {
-		if !timeField(word) || n >= 5 && !extraField(word) {
+	words := strings.Fields(line)
+	for _, word := range words {
+		isCommand := n >= 5 && (!extraField(word) || len(words) == 6 && unicode.IsLetter(rune(word[0])))
+		if !timeField(word) || isCommand {
 			break
 		}
 		if strings.Trim(word, ",") != word {

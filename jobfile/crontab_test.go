@@ -202,6 +202,8 @@ func TestCrontabsAsSaved(t *testing.T) {
 		{"a percent sign", "0 2 * * * pg_dump > $(date +%Y).sql\n", false, "0 2 * * * pg_dump > $(date +", "line 1: what follows the first %"},
 		{"steps that are too long", "*/90 * * * * poll\n0 8-17/30,20 */45 * * x\n", false, "0 * * * * poll; 0 8,20 1 * * x", "every 90 minutes was meant, write @every 90m|line 2: cron runs 8-17/30|line 2: cron runs */45"},
 		{"@reboot", "*/5 * * * * root echo a\n@reboot root /usr/local/bin/serve\n", true, "*/5 * * * * echo a", "line 2: @reboot is not imported"},
+		{"a subshell", "0 3 * * * ( cd /srv && ./backup )\n", false, "0 3 * * * ( cd /srv && ./backup )", ""},
+		{"a command called mon-fri", "0 3 * * * mon-fri\n", false, "0 3 * * * mon-fri", ""},
 		{"a user called jan", "0 5 * * * jan backup\n", true, "0 5 * * * backup", ""},
 		{"a program called w", "0 5 * * * w\n", false, "0 5 * * * w", ""},
 		{"H, W and L", "H(0-29) 5 15W * * x\n0 5 * JUL FRIL y\n", false, "H(0-29) 5 15W * * x; 0 5 * JUL FRIL y", ""},

@@ -276,7 +276,7 @@ func scalar(n *yaml.Node, v *jobfile.Value) error {
 
 var leadingZero = regexp.MustCompile(`^[-+]?0[0-9_]`)
 
-var phoneNumber = regexp.MustCompile(`^\+[0-9]{7,}$`)
+var phoneNumber = regexp.MustCompile(`^\+[0-9]{10,15}$`)
 
 var plainNumber = regexp.MustCompile(`^-?(0|[1-9][0-9]*)(\.[0-9]+)?([eE][-+]?[0-9]+)?$`)
 
