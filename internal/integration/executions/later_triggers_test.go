@@ -240,3 +240,22 @@ func TestKeyOfNewestSuccessExpires(t *testing.T) {
 		r.WantStarts("00:10:00 05:00:00 10:00:00")
 	})
 }
+
+// Without an age limit, a key lasts as long as its record.
+func TestKeyOfNewestSuccessOutlivesCount(t *testing.T) {
+	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: -1, Count: 1}}, func(r *rig.Node) {
+		r.MustHandle(func(_ context.Context, x chronos.Execution) error {
+			if x.Key == "" {
+				return errors.New("only the trigger succeeds")
+			}
+			return nil
+		})
+		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Minute)})
+		r.Start()
+		first := r.MustTrigger("job", chronos.TriggerRequest{Key: "k"})
+		r.AdvanceTo("01:30:00")
+		if again := r.MustTrigger("job", chronos.TriggerRequest{Key: "k"}); again.ID != first.ID || r.CountRecords("job") > 60 {
+			t.Errorf("%s after %s, with %d records", again.ID, first.ID, r.CountRecords("job"))
+		}
+	})
+}

@@ -255,16 +255,19 @@ func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
 }
 
 // selectEndedTrigger selects an ended trigger for removal. One that is needed as a previous success
-// stays, but loses its idempotency key: a job that is always triggered with that key must run again.
+// stays, but its idempotency key still expires with the age limit: a job that is always triggered
+// with that key must run again.
 func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
 	x, err := e.tx.Execution(job.id, exec)
 	if err != nil || x == nil {
 		return err
 	}
-	if e.isNeededSuccess(job, exec) {
+	switch {
+	case !e.isNeededSuccess(job, exec):
+		p.take(exec, x)
+	case p.before > 0:
 		return e.removeTriggerKey(job, ledgerRecord{exec, x})
 	}
-	p.take(exec, x)
 	return nil
 }
 
