@@ -289,8 +289,8 @@ func TestHeldBackCountsAsPending(t *testing.T) {
 		if grow(memory.FlushBytes); h.gen.pending.IsDue() {
 			t.Error("the next flush does not wait longer for held records")
 		}
-		if grow(3*memory.FlushBytes - 1_000); !h.gen.pending.NeedsFlush() || !h.gen.pending.IsFull() {
-			t.Error("the limit for pending commits ignores held records")
+		if grow(2*memory.FlushBytes - 1_000); !h.gen.pending.NeedsFlush() || h.gen.pending.IsFull() {
+			t.Error("the limit for pending commits ignores held records, or leaves nothing for a full disk")
 		}
 	})
 }

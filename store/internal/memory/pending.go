@@ -208,13 +208,13 @@ func (p *Pending) stretch() int {
 	return 1
 }
 
-// NeedsFlush reports whether the next commit has to wait for a flush: twice as much is pending as
-// makes one due.
+// NeedsFlush reports whether the next commit has to wait for a flush: FlushChanges or FlushBytes more
+// are pending than make one due. That is less than IsFull allows, so a full disk stops no commit at once.
 func (p *Pending) NeedsFlush() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, bytes := p.freshAndHeld()
-	return reaches(2*p.stretch(), changes, bytes)
+	return reaches(p.stretch()+1, changes, bytes)
 }
 
 // IsFull reports whether the next commit has to wait for free space on a full disk: four times
