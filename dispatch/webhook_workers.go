@@ -94,6 +94,9 @@ func (w *workers) limit(http1 bool) int {
 	if !http1 || t == nil || t.Protocols != nil && !t.Protocols.HTTP1() {
 		return 0
 	}
+	if w.d.client.Timeout > 0 {
+		return 0 // the client's timeout includes the wait for a connection, so requests wait in the client
+	}
 	if !keepsIdle(t, t.MaxConnsPerHost) {
 		return 0 // only requests that wait in the transport keep its connections open
 	}

@@ -198,3 +198,10 @@ func TestSlowAroundOccupiesNoWorker(t *testing.T) {
 		wantEnds(t, rec, map[string]int{"succeeded after 1s": 10})
 	})
 }
+
+func TestNoQueueOutsideClientTimeout(t *testing.T) {
+	d, _ := start(t, Config{Client: &http.Client{Transport: newTransport(false), Timeout: time.Minute}})
+	if got := d.workers.limit(true); got != 0 {
+		t.Errorf("beyond %d, webhooks wait where the client's timeout does not count", got)
+	}
+}
