@@ -33,6 +33,10 @@ all: vet test lint
 test:
 	$(GO) test ./...
 
+.PHONY: replay
+replay: # the state machine's random logs, three times as long as in "make test"
+	$(GO) test -timeout 30m ./raftfsm/internal/machine -replay 1500
+
 .PHONY: telemetry
 telemetry: # the modules for Prometheus and OpenTelemetry; with promtool in the path it checks the rules, too
 	cd prometheus && $(GO) test ./...

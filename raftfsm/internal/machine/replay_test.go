@@ -13,7 +13,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-var replayEntries = flag.Int("replay", 1_500, "log entries of the replay test, per seed")
+var replayEntries = flag.Int("replay", 500, "log entries of the replay test, per seed")
 
 func sortedKeys[V any](m map[string]V) []string { return slices.Sorted(maps.Keys(m)) }
 
