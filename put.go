@@ -411,9 +411,9 @@ func (s *Scheduler) validate(j *Job) error {
 	return nil
 }
 
-// checkFollowCycle refuses a job that would follow itself, through others that name each other by ID.
-// Other circles, and those longer than store.DepthMax, end by themselves when they run. list has
-// the jobs that are put together with this one, because they are not stored yet.
+// checkFollowCycle refuses j if its chain of Follow.Job IDs leads back to j. The depth limit stops other
+// cycles, and those longer than store.DepthMax, when they run. list has the jobs of the same call,
+// which replace stored ones.
 func (s *Scheduler) checkFollowCycle(j *Job, list map[string]*Job) error {
 	chain := []string{j.ID}
 	for next := j.Follow.Job; next != "" && len(chain) <= store.DepthMax; {

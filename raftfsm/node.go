@@ -247,7 +247,7 @@ func (n *Node) forwarder() func(context.Context, []byte) ([]*Result, uint64, err
 // leaderCheck is how often a node that waits for its leader checks that it still leads.
 const leaderCheck = 20 * time.Millisecond
 
-// whileLeading returns a context that ends when this node learns that another one no longer leads.
+// whileLeading returns a context that ends when this node stops seeing the given server as the leader.
 // A leader that is suspended or cut off keeps its connections open and never answers. Waiting for
 // it would block the proposer, also for the next leader.
 func (n *Node) whileLeading(ctx context.Context, leader raft.ServerID) (context.Context, context.CancelFunc) {

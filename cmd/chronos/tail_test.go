@@ -60,10 +60,6 @@ func (i *incident) tailWithOutages() string {
 
 func TestTailContinues(t *testing.T) {
 	inIncident(t, func(t *testing.T, i *incident) {
-		// This field needs feature level 4, from which on events are kept.
-		if _, err := i.s.Put(t.Context(), chronos.Job{ID: "new", Handler: "work", Retention: chronos.Retention{Versions: 5}}); err != nil {
-			t.Fatal(err)
-		}
 		time.Sleep(time.Minute)
 		out := i.tailWithOutages()
 		if strings.Count(out, "starts on") != 4 || strings.Count(out, "succeeded") != 4 || strings.Contains(out, "missing") {

@@ -85,11 +85,9 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 	return err == nil && schedule.SameDue(job, before, after)
 }
 
-// whyNotLate returns why the missed due times of a job cannot run late under a new definition,
-// whatever its schedule is: the job has had all its runs. It returns REASON_NONE if they can.
-//
-// Below feature level 3, an edit restarts a running catch-up. So a catch-up that has had its runs
-// must end.
+// whyNotLate returns why an edit drops a job's missed due times, or REASON_NONE if they may still run.
+// It drops them if the job has reached MaxRuns. Below feature level 3, it also drops them if a running
+// catch-up has reached its limit, because the edit would reset that count.
 func (d *DueTimes) whyNotLate(def *store.Definition, old Standing, now time.Time) store.Reason {
 	st := old.Schedule
 	switch {
