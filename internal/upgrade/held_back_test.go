@@ -15,10 +15,13 @@ import (
 func TestRollbackWithHeldBackRecords(t *testing.T) {
 	older, _ := programs(t)
 	newer := program(t, "", "holdback")
-	for redo, rebuilt := range map[string]bool{"REDO": false, "REDO2": true} {
+	for _, redo := range []string{"REDO", "REDO2"} {
 		c := newCluster(t, "a")
 		c.start("a", older)
 		c.awaitReady("a")
+		// A program completes the state only from a file that it knows, and so has created by now.
+		_, err := os.Stat(c.statePath("a", redo))
+		rebuilt := err != nil
 		begin := c.work()
 		// No node has this handler, so each flush finds new unfinished executions.
 		c.put("a", chronos.Job{ID: "waits", Handler: "missing", Schedule: chronos.Every(time.Second), Overlap: chronos.OverlapAllowAll})
@@ -42,7 +45,7 @@ func TestRollbackWithHeldBackRecords(t *testing.T) {
 func (c *cluster) awaitMarker(node, redo string) {
 	c.t.Helper()
 	hasContent := func(name string) bool {
-		info, err := os.Stat(filepath.Join(c.dir, node, "state", "gen-000001", name))
+		info, err := os.Stat(c.statePath(node, name))
 		return err == nil && info.Size() > 0
 	}
 	other, had := map[string]string{"REDO": "REDO2", "REDO2": "REDO"}[redo], false
@@ -54,4 +57,9 @@ func (c *cluster) awaitMarker(node, redo string) {
 		had = has
 	}
 	c.t.Fatalf("node %s does not use %s:\n%s", node, redo, c.logOf(node))
+}
+
+// statePath returns the path of a file in the first generation of a node's state.
+func (c *cluster) statePath(node, name string) string {
+	return filepath.Join(c.dir, node, "state", "gen-000001", name)
 }
