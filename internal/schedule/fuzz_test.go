@@ -16,6 +16,7 @@ func FuzzParse(f *testing.F) {
 		"0 * * * *; jitter=1us", "0 6 31 * TUE; every=2 weeks from 2027-01-05; short=last; until=2031-02-03", "CRON_TZ=Africa/Cairo @every 45m; window=23:00..02:00; except=SAT",
 		"0 9 * * *; business-day=-2; holidays=12-25; from=2027-01-01", "cron(0 10 ? * 2-6 *)", "rate(5 minutes)", "at(2026-12-20T13:00:00)", "Mon..Fri *-*~02 09:00 Europe/Berlin",
 		"@Scheduled(cron = \"0 0 9 13 * FRI\", zone = \"Asia/Tokyo\")", "- cron: '30 5 * * 1,3' # c", "TZ=Europe/London\r\nH 3 * * *", "0, 30 * * * *", "0 0 LW-2 * *", "every 3 weeks 2 days",
+		`@Scheduled(cron = "0 0 9 * * *", zone = "America/New York")`,
 	} {
 		f.Add(text)
 	}

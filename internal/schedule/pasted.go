@@ -77,7 +77,7 @@ func readAnnotation(s *Spec, text string) bool {
 		return false
 	}
 	if zone, ok := quotedAttribute(text, "zone"); ok && s.Zone == "" {
-		s.Zone = zone
+		s.Zone = strings.TrimSpace(zone)
 	}
 	s.Expr = expr
 	if fields := strings.Fields(expr); len(fields) == 6 {

@@ -144,6 +144,9 @@ func parseForeign(s *Spec, text string) error {
 		s.Expr = text
 		return nil
 	}
+	if strings.ContainsAny(s.Zone, " \t") { // the text form could not hold it
+		return &Error{Reason: fmt.Sprintf("has a blank in its time zone %q", s.Zone), Hint: "write an IANA name such as America/New_York"}
+	}
 	if s.Kind == KindCron {
 		_, err = readExpression(s.Expr, hasher(""))
 	}
