@@ -9,6 +9,7 @@ import (
 	"hash/crc32"
 	"io"
 	"log/slog"
+	"math"
 	"os"
 	"path/filepath"
 	"slices"
@@ -42,11 +43,13 @@ type snapshotStore struct {
 	log       *slog.Logger
 	logID     string // of the log in raft.db; "" while that is unknown
 	completed func() // called when a snapshot is complete
+
+	listing sync.RWMutex // no snapshot disappears while List reads it
 }
 
 // openSnapshots opens the snapshots of a directory, and removes those that are not complete.
 func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapshotStore, error) {
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, snapshotsKept, raftLog)
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, raftLog) // see removeOld
 	if err != nil {
 		return nil, err
 	}
@@ -58,7 +61,7 @@ func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapsho
 	return s, errors.Join(s.removeUnfinished(), disk.SyncDir(dir))
 }
 
-// removeUnfinished removes snapshots that an earlier process did not complete. Raft does not.
+// removeUnfinished removes snapshots that an earlier process was writing or removing. Raft does not.
 func (s *snapshotStore) removeUnfinished() error {
 	entries, err := os.ReadDir(s.dir)
 	if err != nil {
@@ -74,6 +77,40 @@ func (s *snapshotStore) removeUnfinished() error {
 	return nil
 }
 
+// listKept returns the newest snapshotsKept snapshots, newest first.
+func (s *snapshotStore) listKept() ([]*raft.SnapshotMeta, error) {
+	all, err := s.files.List()
+	return all[:min(len(all), snapshotsKept)], err
+}
+
+// removeOld removes all but the newest snapshots. Raft would remove them file by file, and after a
+// crash the rest would stay forever and look like damage.
+func (s *snapshotStore) removeOld() error {
+	paths, err := s.renameOld()
+	for _, path := range paths {
+		err = errors.Join(err, os.RemoveAll(path))
+	}
+	return err
+}
+
+// renameOld gives old snapshots the names of unfinished ones, and returns their new paths.
+func (s *snapshotStore) renameOld() (paths []string, err error) {
+	s.listing.Lock()
+	defer s.listing.Unlock()
+	all, err := s.files.List()
+	if err != nil || len(all) <= snapshotsKept {
+		return nil, err
+	}
+	for _, m := range all[snapshotsKept:] {
+		path := filepath.Join(s.dir, m.ID)
+		if err := os.Rename(path, path+snapshotTemp); err != nil {
+			return paths, err
+		}
+		paths = append(paths, path+snapshotTemp)
+	}
+	return paths, nil
+}
+
 // Create begins a snapshot for Raft (raft.SnapshotStore). It writes a header first, with a checksum
 // and the ID of the log that the snapshot belongs to.
 func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration,
@@ -86,7 +123,7 @@ func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	if _, err := sink.Write(h.encode()); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
-	return &snapshotSink{SnapshotSink: sink, dir: filepath.Join(s.dir, sink.ID()), completed: s.completed}, nil
+	return &snapshotSink{SnapshotSink: sink, store: s, completed: s.completed}, nil
 }
 
 // create begins a snapshot that a recovery writes itself.
@@ -97,19 +134,23 @@ func (s *snapshotStore) create(index, term uint64, c raft.Configuration) (raft.S
 
 type snapshotSink struct {
 	raft.SnapshotSink
-	dir       string // of the complete snapshot; "" in memory
+	store     *snapshotStore // nil in memory
 	completed func()
 }
 
 // Close implements raft.SnapshotSink. Raft syncs the files and the directory above, but not the
 // one between. That must be durable as well before the log is shortened.
 func (s *snapshotSink) Close() error {
-	err := s.SnapshotSink.Close()
-	if err == nil && s.dir != "" {
-		err = disk.SyncDir(s.dir)
-	}
-	if err != nil {
+	if err := s.SnapshotSink.Close(); err != nil {
 		return err
+	}
+	if s.store != nil {
+		if err := disk.SyncDir(filepath.Join(s.store.dir, s.ID())); err != nil {
+			return err
+		}
+		if err := s.store.removeOld(); err != nil {
+			return err
+		}
 	}
 	s.completed()
 	return nil
@@ -118,7 +159,9 @@ func (s *snapshotSink) Close() error {
 // List returns the usable snapshots, newest first (raft.SnapshotStore). It leaves out those with a
 // damaged header, and those that belong to another log.
 func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
-	all, err := s.files.List()
+	s.listing.RLock()
+	defer s.listing.RUnlock()
+	all, err := s.listKept()
 	if err != nil {
 		return nil, err
 	}
@@ -145,7 +188,7 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 
 // isOfOtherLog reports whether a snapshot has an intact header that names another log.
 func (s *snapshotStore) isOfOtherLog(id string) bool {
-	all, err := s.files.List()
+	all, err := s.listKept()
 	if err != nil || s.logID == "" {
 		return false
 	}

@@ -1,0 +1,80 @@
+package storage
+
+import (
+	"log/slog"
+	"os"
+	"path/filepath"
+	"strings"
+	"testing"
+
+	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
+)
+
+func mustOpenSnapshots(t *testing.T, dir string, log slog.Handler) *snapshotStore {
+	t.Helper()
+	s, err := openSnapshots(dir, slog.New(log), hclog.NewNullLogger())
+	if err != nil {
+		t.Fatal(err)
+	}
+	return s
+}
+
+func wantKeptSnapshots(t *testing.T, s *snapshotStore, newest uint64) {
+	t.Helper()
+	if names, err := s.allNames(); err != nil || len(names) != snapshotsKept {
+		t.Errorf("the directory has %q, %v", names, err)
+	}
+	if oldest := s.oldest(); oldest != newest-1 {
+		t.Errorf("the oldest snapshot ends at entry %d, want %d", oldest, newest-1)
+	}
+}
+
+func TestCrashWhileASnapshotIsRemoved(t *testing.T) {
+	dir := t.TempDir()
+	s := mustOpenSnapshots(t, dir, slog.DiscardHandler)
+	for index := range uint64(3) {
+		sink, err := s.create(index+1, 1, raft.Configuration{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := sink.(*snapshotSink).SnapshotSink.Close(); err != nil {
+			t.Fatal(err)
+		}
+	}
+	old, err := s.renameOld()
+	if err != nil || len(old) != 1 {
+		t.Fatal(old, err)
+	}
+	if err := os.Remove(filepath.Join(old[0], "meta.json")); err != nil {
+		t.Fatal(err)
+	}
+	wantKeptSnapshots(t, mustOpenSnapshots(t, dir, slog.DiscardHandler), 3)
+}
+
+// Status lists the snapshots at any time.
+func TestListWhileSnapshotsAreRemoved(t *testing.T) {
+	const last = 50
+	var log strings.Builder
+	s := mustOpenSnapshots(t, t.TempDir(), slog.NewTextHandler(&log, nil))
+	written := make(chan error, 1)
+	go func() {
+		var err error
+		for index := uint64(1); index <= last && err == nil; index++ {
+			var sink raft.SnapshotSink
+			if sink, err = s.create(index, 1, raft.Configuration{}); err == nil {
+				err = sink.Close()
+			}
+		}
+		written <- err
+	}()
+	for len(written) == 0 {
+		if _, err := s.List(); err != nil {
+			t.Error(err)
+		}
+	}
+	if err := <-written; err != nil || log.Len() > 0 {
+		t.Errorf("%v, and the log says %q", err, log.String())
+	}
+	wantKeptSnapshots(t, s, last)
+}
