@@ -49,7 +49,7 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 		if err != nil {
 			return err
 		}
-		return call.run(h, executionOf(a, s.options.Node))
+		return call.run(h)
 	})
 	if err != nil {
 		return invalid("name", "%v", err)
@@ -96,7 +96,7 @@ func (s *Scheduler) around() (out []func(context.Context, *dispatch.Attempt, htt
 			continue
 		}
 		out = append(out, func(ctx context.Context, a *dispatch.Attempt, h http.Header) (context.Context, func(dispatch.Result)) {
-			call := Call{Execution: callOf(a, s.options.Node), Handler: a.Handler, Header: h}
+			call := Call{Execution: executionOf(a, s.options.Node), Handler: a.Handler, Header: h}
 			if a.Webhook != nil {
 				call.Method, call.URL = a.Webhook.Target()
 			}
@@ -129,15 +129,8 @@ func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result) Attempt {
 	return out
 }
 
-// executionOf returns the Execution that a handler receives.
+// executionOf returns the Execution that a handler receives, without the payload.
 func executionOf(a *dispatch.Attempt, node string) Execution {
-	x := callOf(a, node)
-	x.Payload = bytes.Clone(a.Payload) // a copy, because the job's attempts share it
-	return x
-}
-
-// callOf is executionOf without the payload.
-func callOf(a *dispatch.Attempt, node string) Execution {
 	return Execution{
 		ID: a.ID, Job: a.Job, Generation: a.Generation, Version: a.Version, Due: a.Due, Origin: Origin(a.Origin),
 		Status: StatusRunning, Attempt: a.Number, FencingToken: a.Token, Node: node, Target: store.KeyTarget(a.ID),
@@ -192,7 +185,9 @@ type handlerCall struct {
 func (c *handlerCall) fail(err error) { c.failed.CompareAndSwap(nil, &err) }
 
 // run calls the handler.
-func (c *handlerCall) run(h Handler, x Execution) error {
+func (c *handlerCall) run(h Handler) error {
+	x := executionOf(c.attempt, c.s.options.Node)
+	x.Payload = bytes.Clone(c.attempt.Payload) // a copy, because the job's attempts share it
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
 	if failed := c.failed.Load(); failed != nil {
 		return errors.Join(*failed, err)

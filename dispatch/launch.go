@@ -52,5 +52,15 @@ func (l *launch) runNext() {
 	}
 	a := l.batch[i]
 	l.batch[i] = nil // so that a long handler does not keep the other attempts in memory
+	growStack()
 	l.d.run(a)
+}
+
+// growStack makes the stack of a new goroutine as large as the call of a handler needs it. The
+// runtime adjusts each frame when it grows a stack, so that is cheapest while there are few.
+//
+//go:noinline
+func growStack() {
+	var frame [1536]byte
+	runtime.KeepAlive(&frame)
 }

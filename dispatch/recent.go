@@ -11,9 +11,14 @@ type recent struct {
 	keys map[key]struct{}
 	ring []key
 	next int // the oldest, once the ring is full
+
+	highest uint64 // no token in keys is higher; a new attempt usually has a higher one
 }
 
 func (r *recent) has(k key) bool {
+	if k.token > r.highest {
+		return false
+	}
 	_, ok := r.keys[k]
 	return ok
 }
@@ -27,7 +32,7 @@ func (r *recent) add(k key) {
 	if r.keys == nil {
 		r.keys = make(map[key]struct{})
 	}
-	r.keys[k] = struct{}{}
+	r.keys[k], r.highest = struct{}{}, max(r.highest, k.token)
 	if len(r.ring) < recentMax {
 		r.ring = append(r.ring, k)
 		return

@@ -50,6 +50,9 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 		return returned{err: sendError(req, err)}
 	}
 	defer resp.Body.Close()
+	if resp.Body == http.NoBody {
+		return w.evaluate(resp, time.Now())
+	}
 	limit := d.cfg.MaxOutput
 	if w.MaxResponse > 0 {
 		limit = min(limit, w.MaxResponse)

@@ -22,6 +22,8 @@ const (
 	contentType = "application/json"
 
 	headerIdempotency = "Idempotency-Key"
+
+	ownHeaders = 11 // how many headers Chronos sets at most
 )
 
 // Webhook is an HTTP request in place of a handler. Call Validate before you store one: a
@@ -84,7 +86,8 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 	if err != nil {
 		return nil, errors.New("the webhook's URL or method is not valid")
 	}
-	h := req.Header
+	h := make(http.Header, ownHeaders+len(w.Headers)+len(w.SecretHeaders))
+	req.Header = h
 	h.Set("User-Agent", userAgent)
 	if len(a.Payload) > 0 {
 		h.Set("Content-Type", contentType)
