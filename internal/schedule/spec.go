@@ -140,11 +140,14 @@ func normalList(list, sep, join string, normal func(string) string) string {
 // plainExpr returns the expression with single blanks.
 func plainExpr(expr string) string {
 	var b strings.Builder
-	for i, word := range words(expr) {
-		if i > 0 {
+	b.Grow(len(expr))
+	for rest, _ := trim(expr, 0); rest != ""; rest, _ = trim(rest, 0) {
+		if b.Len() > 0 {
 			b.WriteByte(' ')
 		}
-		b.WriteString(word.text)
+		var word string
+		word, rest = cutWord(rest)
+		b.WriteString(word)
 	}
 	return b.String()
 }

@@ -4,6 +4,7 @@ import (
 	"errors"
 	"fmt"
 	"strings"
+	"sync"
 	"time"
 	"unicode/utf8"
 )
@@ -17,7 +18,7 @@ type option struct {
 
 // options returns all options of the text form, in the order in which String writes them: their
 // names, and how to read and write them.
-func options() []option {
+var options = sync.OnceValue(func() []option {
 	return []option{
 		{"anchor", func(s *Spec, v string) error { return readTime(&s.Anchor, v) }, writeAnchor},
 		{"from", func(s *Spec, v string) error { return readBound(&s.From, &s.FirstDay, v) }, func(s Spec) string { return s.FirstDay + writeTime(s.From) }},
@@ -36,7 +37,7 @@ func options() []option {
 		{"not", readText(func(s *Spec) *string { return &s.Not }), func(s Spec) string { return s.Not }},
 		{"seed", readText(func(s *Spec) *string { return &s.Seed }), func(s Spec) string { return s.Seed }},
 	}
-}
+})
 
 func optionNames() string {
 	var names []string
