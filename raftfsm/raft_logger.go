@@ -56,6 +56,7 @@ func (s *raftLogSink) Accept(name string, level hclog.Level, msg string, args ..
 	switch {
 	case level < hclog.Info:
 		return
+	case msg == "found temporary snapshot": // one that is being written or removed
 	case level == hclog.Warn:
 		to = slog.LevelWarn
 	case level == hclog.Error:
