@@ -332,7 +332,7 @@ var changeKinds = map[store.Changed]EventKind{
 // on; below it, Changes returns ErrConflict.
 func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobChange, error] {
 	return func(yield func(JobChange, error) bool) {
-		job, before, err := q.start()
+		before, err := q.start()
 		if err != nil {
 			yield(JobChange{}, err)
 			return
@@ -342,11 +342,11 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 			if level := r.Applied().GetLevel(); level < raftfsm.Level4 {
 				return nil, false, fmt.Errorf("%w: changes of jobs are recorded from feature level 4 on, and level %d is in use", ErrConflict, level)
 			}
-			err = r.ChangesReverse(q.Job, before, job, func(jobID string, id store.ChangeID, c *store.JobChange) (bool, error) {
+			err = r.ChangesReverse(q.Job, before, func(jobID string, id store.ChangeID, c *store.JobChange) (bool, error) {
 				if more = len(items) == ledger.PageSize; more {
 					return false, nil
 				}
-				job, before = jobID, &id
+				before = &id
 				items = append(items, JobChange{
 					ID: store.JoinID(jobID, id.String()), At: timeFrom(c.At), Job: jobID, Kind: changeKinds[c.Changed],
 					Version: c.Version, Actor: c.Actor, Note: c.Note,
@@ -361,24 +361,24 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 
 // start checks a query. It returns the change that its list begins after, nil if it begins with the
 // newest.
-func (q ChangeQuery) start() (job string, id *store.ChangeID, err error) {
+func (q ChangeQuery) start() (*store.ChangeID, error) {
 	if q.Job != "" {
 		if err := checkID("ChangeQuery.Job", q.Job); err != nil {
-			return "", nil, err
+			return nil, err
 		}
 	}
 	if q.Limit < 0 {
-		return "", nil, invalid("ChangeQuery.Limit", "is negative")
+		return nil, invalid("ChangeQuery.Limit", "is negative")
 	}
 	if q.After == "" {
-		return "", nil, nil
+		return nil, nil
 	}
 	job, text, _ := store.SplitID(q.After)
 	after, ok := store.ParseChangeID(text)
 	if !ok || q.Job != "" && job != q.Job {
-		return "", nil, invalid("ChangeQuery.After", "%q is not the ID of a change in this list", q.After)
+		return nil, invalid("ChangeQuery.After", "%q is not the ID of a change in this list", q.After)
 	}
-	return job, &after, nil
+	return &after, nil
 }
 
 // Selector picks jobs that have all of these labels with these values. An empty one picks every

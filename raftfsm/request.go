@@ -35,22 +35,25 @@ const (
 func splitIntoRequests(cmds []*Command) ([]*request, error) {
 	var out []*request
 	var cur *request
+	var buffer []byte
 	for i, c := range cmds {
 		if c == nil || c.Body == nil {
 			return nil, fmt.Errorf("command %d has no body", i)
 		}
 		logged := c.toLog()
-		body, err := command.Append(nil, logged)
+		body, err := command.Append(buffer[:0], logged)
 		if err != nil {
 			return nil, fmt.Errorf("command %d: %w", i, err)
 		}
+		buffer = body
 		weight := command.Cells(logged, len(body))
 		if len(body) > command.MaxBytes || weight > command.MaxCells {
 			return nil, fmt.Errorf("%w: command %d (%T) has %d bytes of at most %d, and touches up to %d cells of at most %d: split it",
 				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxCells)
 		}
 		if cur == nil || len(cur.body)+len(body) > command.MaxBytes || cur.weight+weight > command.MaxCells {
-			cur = &request{done: make(chan answer, 1)}
+			expected := min(len(cmds)-i, command.MaxCells/weight) * len(body) // if the next commands are like this one
+			cur = &request{done: make(chan answer, 1), body: make([]byte, 0, min(expected+expected/8, command.MaxBytes))}
 			out = append(out, cur)
 		}
 		cur.body, cur.n, cur.weight = append(cur.body, body...), cur.n+1, cur.weight+weight

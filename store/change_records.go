@@ -4,12 +4,21 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
+	"slices"
 
+	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/record"
 )
 
 // A change of a job has a record changes/{job}/{number}, so that retention finds the oldest ones of a
-// job, and an entry changed/{number}{job}, so that the newest ones of all jobs are found.
+// job. The index changed/ lists the changes of all jobs by number, in groups.
+//
+// The creation of a job is only listed, with the job's generation as its number. Until the first edit,
+// the job's own record says who created it and when. So many new jobs need few records.
+
+// groupSize is how many consecutive numbers share a record of the index. It is part of the format.
+const groupSize = 32
 
 // ChangeID is the number of a change. Later changes of all jobs have higher ones.
 type ChangeID uint64
@@ -37,44 +46,106 @@ func changeIDOf(b []byte) ChangeID { return ChangeID(binary.BigEndian.Uint64(b))
 // changeKey returns the key changes/{job}/{number}, which holds a change of a job.
 func changeKey(job string, c ChangeID) []byte { return c.append(jobPrefix(prefixChanges, job)) }
 
-// changedKey returns the key changed/{number}{job}, in the index that orders the changes of all jobs.
-func changedKey(job string, c ChangeID) []byte {
-	return append(c.append([]byte(prefixChanged)), job...)
-}
+// groupKey returns the key changed/{group} of the record that lists a change.
+func groupKey(c ChangeID) []byte { return (c / groupSize).append([]byte(prefixChanged)) }
 
-// PutChange writes changes/{job}/{number} and its entry in the index. No change may have the number yet.
+// PutChange writes changes/{job}/{number} and lists it. The number must be higher than all before.
 func (t *Tx) PutChange(job string, id ChangeID, c *JobChange) error {
-	if err := t.Put(changeKey(job, id), c); err != nil {
+	key := changeKey(job, id)
+	if err := t.Put(key, c); err != nil {
 		return err
 	}
-	t.notNeeded(changeKey(job, id))
-	if err := t.Put(changedKey(job, id), empty); err != nil {
-		return err
-	}
-	t.notNeeded(changedKey(job, id))
-	return nil
+	t.notNeeded(key)
+	return t.listChange(job, id)
 }
 
-// indexLoadedChange adds a change of a job from a backup to the index changed/, which is not loaded
-// itself. key is changes/{job}/{number}.
-func (t *Tx) indexLoadedChange(key []byte) error {
-	job, rest, err := parseJobKey(prefixChanges, key)
+// PutCreation is PutChange for version 1 of a job, which has just got the generation.
+func (t *Tx) PutCreation(job string, generation uint64) error {
+	return t.listChange(job, ChangeID(generation))
+}
+
+// listChange adds a change to its group. It does not decode the group: in protobuf, two encoded lists
+// in a row are one list.
+func (t *Tx) listChange(job string, id ChangeID) error {
+	key := groupKey(id)
+	listed, err := t.value(key)
 	if err != nil {
 		return err
 	}
-	return t.Put(changedKey(job, changeIDOf([]byte(rest))), empty)
+	if listed != nil {
+		listed = listed[codec.EnvelopeSize:]
+	}
+	added, err := (&record.ChangeGroup{Changes: []*record.ListedChange{{Number: uint64(id), Job: job}}}).MarshalVT()
+	if err != nil {
+		return err
+	}
+	return t.set(key, codec.SealPayload(key, listed, added))
 }
 
-// DeleteChange removes changes/{job}/{number} and its entry in the index.
+// storeCreation gives the creation of a job a record of its own, before the first edit.
+func (t *Tx) storeCreation(job string) error {
+	id, c, err := t.listedCreation(job)
+	if err != nil || c == nil {
+		return err
+	}
+	return t.Put(changeKey(job, id), c)
+}
+
+// creation returns the change that created a job, if the job was never edited. Otherwise it returns nil.
+func (r records) creation(job string) (ChangeID, *JobChange, error) {
+	v, err := r.uneditedVersion(job)
+	if err != nil || v == nil {
+		return 0, nil, err
+	}
+	return ChangeID(v.Generation), &JobChange{At: v.At, Changed: Changed_CHANGED_PUT, Version: 1, Actor: v.Actor, Note: v.Note}, nil
+}
+
+// listedCreation is like creation, but returns nil if the index does not list the change: retention
+// has removed it, or the job was created below feature level 4.
+func (r records) listedCreation(job string) (ChangeID, *JobChange, error) {
+	id, c, err := r.creation(job)
+	if err != nil || c == nil {
+		return 0, nil, err
+	}
+	group, err := read[record.ChangeGroup](r.src, groupKey(id))
+	if err != nil || indexOfChange(group, job, id) < 0 {
+		return 0, nil, err
+	}
+	return id, c, nil
+}
+
+// indexOfChange returns where a group lists a change, -1 if it does not.
+func indexOfChange(group *record.ChangeGroup, job string, id ChangeID) int {
+	return slices.IndexFunc(group.GetChanges(), func(l *record.ListedChange) bool { return l.Number == uint64(id) && l.Job == job })
+}
+
+// DeleteChange removes a change, also from the index.
 func (t *Tx) DeleteChange(job string, id ChangeID) error {
 	if err := t.Delete(changeKey(job, id)); err != nil {
 		return err
 	}
-	return t.Delete(changedKey(job, id))
+	group, err := read[record.ChangeGroup](t, groupKey(id))
+	i := indexOfChange(group, job, id)
+	if err != nil || i < 0 {
+		return err
+	}
+	if group.Changes = slices.Delete(group.Changes, i, i+1); len(group.Changes) == 0 {
+		return t.Delete(groupKey(id))
+	}
+	return t.Put(groupKey(id), group)
 }
 
 // Changes calls fn with the changes of a job, oldest first.
 func (r records) Changes(job string, fn func(id ChangeID, c *JobChange) (bool, error)) error {
+	first, created, err := r.listedCreation(job)
+	if err != nil {
+		return err
+	}
+	if created != nil {
+		if more, err := fn(first, created); err != nil || !more {
+			return err
+		}
+	}
 	prefix := jobPrefix(prefixChanges, job)
 	return r.src.Scan(prefix, nil, func(key []byte, decode func(Message) error) (bool, error) {
 		id, c, err := decodeChange(key[len(prefix):], decode)
@@ -96,45 +167,81 @@ func decodeChange(rest []byte, decode func(Message) error) (ChangeID, *JobChange
 }
 
 // ChangesReverse calls fn with the changes of a job, or of all jobs if job is empty, newest first. To
-// continue a listing, pass the ID and the job of the last change seen as before and beforeJob. A nil
-// before starts at the newest.
-func (r *Reader) ChangesReverse(job string, before *ChangeID, beforeJob string, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
-	var from []byte
+// continue a listing, pass the ID of the last change seen as before. A nil before starts at the newest.
+func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
+	end := ^ChangeID(0)
+	if before != nil {
+		end = *before
+	}
 	if job != "" {
-		prefix := jobPrefix(prefixChanges, job)
-		if before != nil {
-			from = changeKey(job, *before)
+		return r.changesOfJobBefore(job, end, fn)
+	}
+	return r.ScanReverse([]byte(prefixChanged), groupKey(end), func(_ []byte, decode func(Message) error) (bool, error) {
+		group := &record.ChangeGroup{}
+		if err := decode(group); err != nil {
+			return false, err
 		}
-		return r.ScanReverse(prefix, from, func(key []byte, decode func(Message) error) (bool, error) {
-			if string(key) == string(from) {
-				return true, nil
+		for _, listed := range slices.Backward(group.Changes) {
+			if ChangeID(listed.Number) >= end {
+				continue
 			}
-			id, c, err := decodeChange(key[len(prefix):], decode)
+			c, err := r.readListed(listed)
 			if err != nil {
 				return false, err
 			}
-			return fn(job, id, c)
-		})
-	}
-	if before != nil {
-		from = changedKey(beforeJob, *before)
-	}
-	return r.ScanReverse([]byte(prefixChanged), from, func(key []byte, _ func(Message) error) (bool, error) {
-		rest := key[len(prefixChanged):]
-		if string(key) == string(from) {
-			return true, nil
+			if more, err := fn(listed.Job, ChangeID(listed.Number), c); err != nil || !more {
+				return false, err
+			}
 		}
-		if len(rest) <= changeIDSize {
-			return false, fmt.Errorf("record %q: %w", key, errKey)
-		}
-		id, changedJob := changeIDOf(rest), string(rest[changeIDSize:])
-		c, err := read(r.src, changeKey(changedJob, id), &JobChange{})
-		if err == nil && c == nil {
-			err = damage.Errorf("record %q: there is no such change", key)
-		}
-		if err != nil {
-			return false, err
-		}
-		return fn(changedJob, id, c)
+		return true, nil
 	})
+}
+
+// changesOfJobBefore calls fn with the changes of a job whose numbers are below end, newest first.
+func (r *Reader) changesOfJobBefore(job string, end ChangeID, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
+	prefix, more := jobPrefix(prefixChanges, job), true
+	err := r.ScanReverse(prefix, changeKey(job, end), func(key []byte, decode func(Message) error) (bool, error) {
+		id, c, err := decodeChange(key[len(prefix):], decode)
+		if err == nil && id < end {
+			more, err = fn(job, id, c)
+		}
+		return more, err
+	})
+	if err != nil || !more {
+		return err
+	}
+	id, created, err := r.listedCreation(job)
+	if created != nil && id < end {
+		_, err = fn(job, id, created)
+	}
+	return err
+}
+
+// readListed returns a change that the index lists.
+func (r *Reader) readListed(listed *record.ListedChange) (*JobChange, error) {
+	c, err := read[JobChange](r, changeKey(listed.Job, ChangeID(listed.Number)))
+	if err != nil || c != nil {
+		return c, err
+	}
+	id, c, err := r.creation(listed.Job)
+	if err == nil && (c == nil || id != ChangeID(listed.Number)) {
+		return nil, damage.Errorf("the index lists change %d of job %q, which does not exist", listed.Number, listed.Job)
+	}
+	return c, err
+}
+
+// checkChangeGroup checks a group of a backup. Its changes must exist, belong to it, be in order, and
+// not be newer than the backup.
+func (r *Reader) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
+	previous := uint64(0)
+	for _, listed := range group.Changes {
+		if listed.Number <= previous || listed.Number > r.view.Applied.GetSequence() || !slices.Equal(key, groupKey(ChangeID(listed.Number))) {
+			return damage.Errorf("record %q: change %d does not belong here", key, listed.Number)
+		}
+		if _, err := r.readListed(listed); err != nil {
+			return err
+		}
+		previous = listed.Number
+	}
+	return nil
 }

@@ -21,7 +21,7 @@ func (t *Tx) DeleteCheckpoint(job, exec string) error { return t.Delete(checkpoi
 
 // Checkpoint reads checkpoints/{job}/{exec}.
 func (r records) Checkpoint(job, exec string) (*Checkpoint, error) {
-	return read(r.src, checkpointKey(job, exec), &Checkpoint{})
+	return read[Checkpoint](r.src, checkpointKey(job, exec))
 }
 
 // logsKey returns the key logs/{job}/{exec}.
@@ -35,7 +35,7 @@ func (t *Tx) DeleteLogs(job, exec string) error { return t.Delete(logsKey(job, e
 
 // Logs reads logs/{job}/{exec}.
 func (r records) Logs(job, exec string) (*Logs, error) {
-	return read(r.src, logsKey(job, exec), &Logs{})
+	return read[Logs](r.src, logsKey(job, exec))
 }
 
 // checkExecutionHas checks a checkpoint, log or payload with the key {prefix}{job}/{exec}. Its

@@ -63,7 +63,7 @@ func (t *Tx) collectChanges(next *Applied) []memory.Change {
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
 		for _, c := range t.cache.segments[name].dirtyByKey() {
 			if c.changed() {
-				out = append(out, memory.Change{Key: c.key, Value: c.value, Existed: c.old != nil})
+				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.old != nil})
 				addToDigest(c, next)
 			}
 		}
@@ -74,11 +74,11 @@ func (t *Tx) collectChanges(next *Applied) []memory.Change {
 // addToDigest updates digest and count for the change of one cell.
 func addToDigest(c *cell, next *Applied) {
 	if c.old != nil {
-		next.Digest -= codec.Hash(c.key, c.old)
+		next.Digest -= codec.Hash(c.key(), c.old)
 		next.Records--
 	}
 	if c.value != nil {
-		next.Digest += codec.Hash(c.key, c.value)
+		next.Digest += codec.Hash(c.key(), c.value)
 		next.Records++
 	}
 }

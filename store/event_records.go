@@ -221,7 +221,7 @@ func (r *Reader) EventsWith(number uint64) (first uint64, e *Events, err error) 
 
 // RemovedEvents reads indexes/events, which names the newest event that retention has removed.
 func (r records) RemovedEvents() (*RemovedEvents, error) {
-	return read(r.src, keyRemovedEvents, &RemovedEvents{})
+	return read[RemovedEvents](r.src, keyRemovedEvents)
 }
 
 // PutRemovedEvents writes indexes/events.

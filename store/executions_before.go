@@ -10,7 +10,7 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 	}
 	prefix, end := jobPrefix(prefixExecutions, job), executionKey(job, before)
 	own := t.cache.dirtyWithPrefix(prefix, prefix)
-	for len(own) > 0 && bytes.Compare(own[len(own)-1].key, end) > 0 {
+	for len(own) > 0 && bytes.Compare(own[len(own)-1].key(), end) > 0 {
 		own = own[:len(own)-1]
 	}
 	sc, err := t.view.Scan(prefix, end, true, runOf(own))

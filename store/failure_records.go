@@ -84,7 +84,7 @@ func (r *Reader) FailuresReverse(s Status, due int64, id string, fn func(Failure
 
 // FailureIndex reads indexes/failures.
 func (r records) FailureIndex() (*FailureIndex, error) {
-	return read(r.src, keyFailureIndex, &FailureIndex{})
+	return read[FailureIndex](r.src, keyFailureIndex)
 }
 
 // PutFailureIndex writes indexes/failures.

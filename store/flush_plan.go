@@ -43,20 +43,27 @@ func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size
 // holdBack moves the new, short-lived records from p.write to p.heldBack. Those that the flush
 // before has held back are written, because they have turned out to last.
 func (p *flushPlan) holdBack(before *memory.Layer) {
-	write := make([]memory.Change, 0, len(p.all.Changes))
-	held := make([]memory.Change, 0, len(p.all.Changes)/2)
-	isShortLived, heldBefore, size := shortLivedIn(p.all), before.Finder(""), 0
-	for _, c := range p.all.Changes {
-		fits := size+c.Size() <= maxHeldBackBytes && len(held) < maxHeldBackChanges
+	all := p.all.Changes
+	isHeld, count, size := make([]bool, len(all)), 0, 0
+	isShortLived, heldBefore := shortLivedIn(p.all), before.Finder("")
+	for i, c := range all {
+		fits := size+c.Size() <= maxHeldBackBytes && count < maxHeldBackChanges
 		if fits && !c.Existed && isShortLived(c.Key) && !heldBefore.HasValue(c.Key) {
-			held, size = append(held, c), size+c.Size()
+			isHeld[i], count, size = true, count+1, size+c.Size()
+		}
+	}
+	if count == 0 {
+		return
+	}
+	held, write := make([]memory.Change, 0, count), make([]memory.Change, 0, len(all)-count)
+	for i, c := range all {
+		if isHeld[i] {
+			held = append(held, c)
 		} else {
 			write = append(write, c)
 		}
 	}
-	if len(held) > 0 {
-		p.write, p.heldBack, p.needsRedo = write, memory.NewLayer(held, p.all.Applied), true
-	}
+	p.write, p.heldBack, p.needsRedo = write, memory.NewLayer(held, p.all.Applied), true
 }
 
 // shortLivedIn returns a function that reports whether a record of a layer belongs to an unfinished

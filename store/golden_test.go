@@ -202,7 +202,7 @@ func TestGoldenKeys(t *testing.T) {
 		"floor":         []byte(KeyFloor(at)),
 		"id":            []byte(JoinID("a.job", "exec")),
 		"change":        changeKey("a.job", 3),
-		"changed":       changedKey("a.job", 3),
+		"changed":       groupKey(100),
 		"events":        eventsKey(258),
 		"events-gone":   keyRemovedEvents,
 		"failure":       failureKey(Failure{Status_STATUS_FAILED, 7, "a.job", "exec"}),

@@ -105,7 +105,10 @@ func resultKey(index uint64) []byte {
 // jobPrefix returns {prefix}{job}\x00, with spare capacity for the rest of a key. The zero byte keeps
 // a scan of job "a" from finding job "ab".
 func jobPrefix(prefix, job string) []byte {
-	key := make([]byte, 0, len(prefix)+len(job)+48)
+	return appendJobPrefix(make([]byte, 0, len(prefix)+len(job)+48), prefix, job)
+}
+
+func appendJobPrefix(key []byte, prefix, job string) []byte {
 	key = append(key, prefix...)
 	key = append(key, job...)
 	return append(key, 0)
@@ -165,8 +168,10 @@ type WaitingEntry struct {
 }
 
 // waitingKey returns the key waiting/{class}\x00{rank}{job}\x00{exec}.
-func waitingKey(w WaitingEntry) []byte {
-	key := binary.BigEndian.AppendUint64(jobPrefix(prefixWaiting, w.Class), orderedTime(w.Rank))
+func waitingKey(w WaitingEntry) []byte { return appendWaitingKey(nil, w) }
+
+func appendWaitingKey(key []byte, w WaitingEntry) []byte {
+	key = binary.BigEndian.AppendUint64(appendJobPrefix(key, prefixWaiting, w.Class), orderedTime(w.Rank))
 	key = append(key, w.Job...)
 	key = append(key, 0)
 	return append(key, w.Exec...)

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"fmt"
 
@@ -9,6 +10,7 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/record"
 )
 
 // Restoring a backup into another scheduler loads jobs and their history. It skips what belonged to
@@ -39,6 +41,8 @@ func newLoadable(key []byte) Message {
 		return &Checkpoint{}
 	case name == prefixChanges && inJob && afterJob == changeIDSize:
 		return &JobChange{}
+	case name == prefixChanged && len(rest) == changeIDSize:
+		return &record.ChangeGroup{}
 	case name == prefixLogs && inJob:
 		return &Logs{}
 	case name == prefixPayloads && inJob:
@@ -66,7 +70,7 @@ func isSkippedByLoad(key []byte) bool {
 		return true // locks, sessions and answers belong to the old scheduler's nodes and callers
 	case prefixEnds, prefixEvents:
 		return true // these report what happened in the old scheduler, to following jobs and to readers of events
-	case prefixFailures, prefixIndexes, prefixChanged:
+	case prefixFailures, prefixIndexes:
 		return true // the new scheduler builds these indexes itself
 	}
 	return false
@@ -125,33 +129,25 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 		if err := triggers.add(key, m); err != nil {
 			return err
 		}
-		switch m.(type) {
+		switch m := m.(type) {
 		case *Job:
 			unmatched++
 		case *Schedule:
 			unmatched--
 		case *Version:
-			if lastJob, err = r.checkJobOfVersion(key, lastJob); err != nil {
-				return err
-			}
+			lastJob, err = r.checkJobOfVersion(key, lastJob)
 		case *Checkpoint:
-			if err = r.checkExecutionHas(prefixCheckpoints, key, (*Execution).GetHasCheckpoint); err != nil {
-				return err
-			}
+			err = r.checkExecutionHas(prefixCheckpoints, key, (*Execution).GetHasCheckpoint)
 		case *Logs:
-			if err = r.checkExecutionHas(prefixLogs, key, (*Execution).GetHasLogs); err != nil {
-				return err
-			}
+			err = r.checkExecutionHas(prefixLogs, key, (*Execution).GetHasLogs)
 		case *Payload:
-			if err = r.checkExecutionHas(prefixPayloads, key, (*Execution).GetHasPayload); err != nil {
-				return err
-			}
+			err = r.checkExecutionHas(prefixPayloads, key, (*Execution).GetHasPayload)
 		case *Parent:
-			if lastChild, err = r.checkChildOfParent(key, lastChild); err != nil {
-				return err
-			}
+			lastChild, err = r.checkChildOfParent(key, lastChild)
+		case *record.ChangeGroup:
+			err = r.checkChangeGroup(key, m)
 		}
-		return ctx.Err()
+		return cmp.Or(err, ctx.Err())
 	})
 	if err == nil && unmatched != 0 {
 		return damage.Errorf("there are not as many jobs as records of their schedules")
@@ -252,16 +248,10 @@ func checkSettled(key []byte, m Message, newest uint64) error {
 	return nil
 }
 
-// Load writes one record of a backup, as Loadable returns it. For a change of a job it also writes
-// the index entry.
+// Load writes one record of a backup, as Loadable returns it.
 func (t *Tx) Load(key, payload []byte) error {
 	if len(payload)+codec.EnvelopeSize > MaxRecord {
 		return fmt.Errorf("%w: record %q has %d bytes, at most %d fit", ErrTooBig, key, len(payload), MaxRecord)
-	}
-	if bytes.HasPrefix(key, []byte(prefixChanges)) {
-		if err := t.indexLoadedChange(key); err != nil {
-			return err
-		}
 	}
 	err := t.set(key, codec.SealPayload(key, payload))
 	if err == nil {
@@ -308,7 +298,7 @@ func (r records) Blank() (bool, error) {
 }
 
 // Loading reads loading/restore, which exists only while a backup is restored.
-func (r records) Loading() (*Loading, error) { return read(r.src, []byte(keyLoading), &Loading{}) }
+func (r records) Loading() (*Loading, error) { return read[Loading](r.src, []byte(keyLoading)) }
 
 // PutLoading writes loading/restore.
 func (t *Tx) PutLoading(l *Loading) error { return t.Put([]byte(keyLoading), l) }

@@ -1,32 +1,54 @@
 package store
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
 
 // source reads records: a Tx or a Reader.
 type source interface {
-	Get(key []byte, into Message) (bool, error)
+	value(key []byte) ([]byte, error) // in its envelope; nil if there is none
 	Scan(prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error
 }
 
 // records reads typed records. It returns nil for records that do not exist.
-type records struct{ src source }
+type records struct {
+	src       source
+	keyBuffer []byte // for briefKey; nil in a Reader, which goroutines may share
+}
 
-// read decodes the record at key into m, and returns m. It returns nil if there is no such record.
-func read[M Message](src source, key []byte, m M) (M, error) {
-	ok, err := src.Get(key, m)
-	if err != nil || !ok {
-		var none M
-		return none, err
+// briefKey returns the key {prefix}{job}\x00{exec}. It is valid until the next call, which saves an
+// allocation for each access to the most frequent records.
+func (r records) briefKey(prefix, job, exec string) []byte {
+	if r.keyBuffer == nil {
+		return append(jobPrefix(prefix, job), exec...)
+	}
+	return append(appendJobPrefix(r.keyBuffer, prefix, job), exec...)
+}
+
+// read returns the decoded record at key, nil if there is none.
+func read[R any, M interface {
+	*R
+	Message
+}](src source, key []byte) (M, error) {
+	value, err := src.value(key)
+	if err != nil || value == nil {
+		return nil, err
+	}
+	m := M(new(R))
+	if err := codec.Decode(key, value[codec.EnvelopeSize:], m); err != nil {
+		return nil, err
 	}
 	return m, nil
 }
 
 // Job reads jobs/{id}.
-func (r records) Job(id string) (*Job, error) { return read(r.src, jobKey(id), &Job{}) }
+func (r records) Job(id string) (*Job, error) { return read[Job](r.src, jobKey(id)) }
 
 // Version reads versions/{job}/{version}. Version 1 may have no record yet; see StoreFirstVersion.
 func (r records) Version(job string, n uint64) (*Version, error) {
-	v, err := read(r.src, versionKey(job, n), &Version{})
+	v, err := read[Version](r.src, versionKey(job, n))
 	if err != nil || v != nil || n != 1 {
 		return v, err
 	}
@@ -45,29 +67,29 @@ func (r records) uneditedVersion(job string) (*Version, error) {
 
 // Schedule reads schedule/{job}.
 func (r records) Schedule(job string) (*Schedule, error) {
-	return read(r.src, scheduleKey(job), &Schedule{})
+	return read[Schedule](r.src, scheduleKey(job))
 }
 
 // Execution reads executions/{job}/{exec}.
 func (r records) Execution(job, exec string) (*Execution, error) {
-	return read(r.src, executionKey(job, exec), &Execution{})
+	return read[Execution](r.src, r.briefKey(prefixExecutions, job, exec))
 }
 
 // ActiveRecord reads active/{job}/{exec}.
 func (r records) ActiveRecord(job, exec string) (*Active, error) {
-	return read(r.src, activeKey(job, exec), &Active{})
+	return read[Active](r.src, r.briefKey(prefixActive, job, exec))
 }
 
 // Lock reads locks/{job}.
-func (r records) Lock(job string) (*Lock, error) { return read(r.src, lockKey(job), &Lock{}) }
+func (r records) Lock(job string) (*Lock, error) { return read[Lock](r.src, lockKey(job)) }
 
 // Held reads held/{name}, a lock that the program has acquired.
-func (r records) Held(name string) (*Held, error) { return read(r.src, heldKey(name), &Held{}) }
+func (r records) Held(name string) (*Held, error) { return read[Held](r.src, heldKey(name)) }
 
 // Places reads places/{concurrency key}: the slots that are taken, and the starts that count against
 // a rate.
 func (r records) Places(key string) (*Places, error) {
-	return read(r.src, placesKey(key), &Places{})
+	return read[Places](r.src, placesKey(key))
 }
 
 // AllPlaces calls fn with the records of all concurrency keys from a key on.
@@ -83,17 +105,17 @@ func (r records) AllPlaces(from string, fn func(key string, p *Places) (bool, er
 
 // Session reads nodes/{id}.
 func (r records) Session(node string) (*Session, error) {
-	return read(r.src, nodeKey(node), &Session{})
+	return read[Session](r.src, nodeKey(node))
 }
 
 // TriggerKey reads keys/{job}/{key}.
 func (r records) TriggerKey(job, key string) (*Reference, error) {
-	return read(r.src, triggerKey(job, key), &Reference{})
+	return read[Reference](r.src, triggerKey(job, key))
 }
 
 // Payload reads payloads/{job}/{exec}.
 func (r records) Payload(job, exec string) (*Payload, error) {
-	return read(r.src, payloadKey(job, exec), &Payload{})
+	return read[Payload](r.src, payloadKey(job, exec))
 }
 
 // Jobs calls fn with each job in the order of IDs, starting at from.

@@ -46,6 +46,8 @@ func (s *Store) newReader(g *generation) (*Reader, error) {
 // Applied returns the position in the log of this state.
 func (r *Reader) Applied() *Applied { return proto.CloneOf(r.view.Applied) }
 
+func (r *Reader) value(key []byte) ([]byte, error) { return r.view.Get(key) }
+
 // Get reads a record. It returns false if there is none.
 func (r *Reader) Get(key []byte, into Message) (bool, error) {
 	value, err := r.view.Get(key)

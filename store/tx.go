@@ -52,7 +52,7 @@ func (s *Store) Begin() *Tx {
 		return t
 	}
 	t.gen, t.cache, t.view = g, g.txCache, v
-	t.applied = s.Applied()
+	t.applied, t.keyBuffer = s.Applied(), make([]byte, 0, 256)
 	return t
 }
 
@@ -118,6 +118,28 @@ func (t *Tx) Job(id string) (*Job, error) {
 		t.cache.change(c, c.value, j)
 	}
 	return c.job, nil
+}
+
+// Schedule reads schedule/{job}, nil if there is none. The caller may change the record.
+func (t *Tx) Schedule(job string) (*Schedule, error) {
+	key := scheduleKey(job)
+	c, err := t.cell(key)
+	if err != nil {
+		return nil, err
+	}
+	if decoded := t.cache.schedule; decoded.cell == c {
+		t.cache.schedule = decodedSchedule{}
+		return decoded.record, nil
+	}
+	return read[Schedule](t, key)
+}
+
+func (t *Tx) value(key []byte) ([]byte, error) {
+	c, err := t.cell(key)
+	if err != nil {
+		return nil, err
+	}
+	return c.value, nil
 }
 
 // Get reads a record with the writes of this transaction. It returns false if there is none.
@@ -214,7 +236,7 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 func runOf(cells []*cell) memory.Run {
 	r := memory.Run{Changes: make([]memory.Change, len(cells))}
 	for i, c := range cells {
-		r.Changes[i] = memory.Change{Key: c.key, Value: c.value}
+		r.Changes[i] = memory.Change{Key: c.key(), Value: c.value}
 	}
 	return r
 }

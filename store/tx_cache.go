@@ -3,13 +3,13 @@ package store
 import (
 	"bytes"
 	"slices"
+	"strings"
 	"unsafe"
 )
 
 // cell is one key that a transaction has touched.
 type cell struct {
 	name      string // the key
-	key       []byte // the same memory, which never changes
 	segment   *segment
 	old       []byte // committed value, nil if there is none
 	value     []byte // value in this transaction, nil if there is none
@@ -18,13 +18,16 @@ type cell struct {
 	notNeeded bool   // hardly read again: the commit drops it from the cache
 }
 
+// key returns the cell's name as bytes, which must not be changed.
+func (c *cell) key() []byte { return unsafe.Slice(unsafe.StringData(c.name), len(c.name)) }
+
 func (c *cell) changed() bool {
 	return (c.old == nil) != (c.value == nil) || !bytes.Equal(c.old, c.value)
 }
 
 // cost estimates how much memory a cell takes.
 func (c *cell) cost() int {
-	n := len(c.key) + len(c.value) + 200
+	n := len(c.name) + len(c.value) + 200
 	if c.job != nil {
 		n += 4*len(c.value) + 200
 	}
@@ -34,6 +37,7 @@ func (c *cell) cost() int {
 // segment holds the cells of one kind of record, such as "due/" or "locks/". So a scan of one kind
 // does not go through the cells of the others.
 type segment struct {
+	name       string
 	young, old map[string]*cell // used in this turn, and in the one before
 	dirty      []*cell          // sorted by key
 	fresh      []*cell          // dirty, too, and not sorted yet
@@ -47,10 +51,18 @@ type segment struct {
 // once.
 type txCache struct {
 	segments map[string]*segment
-	last     *cell // found or added last, because several calls in a row are often about one record
-	size     int   // bytes of the cells used in this turn
-	turn     int   // bytes after which a turn ends
+	byLetter [256]*segment // for each first letter the segment used last, which is faster than the map
+	last     *cell         // found or added last, because several calls in a row are often about one record
+	size     int           // bytes of the cells used in this turn
+	turn     int           // bytes after which a turn ends
 	undo     []undoEntry
+	schedule decodedSchedule // see Tx.ReuseSchedule
+}
+
+// decodedSchedule is the current value of a cell in decoded form.
+type decodedSchedule struct {
+	cell   *cell
+	record *Schedule
 }
 
 // These are the sizes of a turn. The cache holds the cells of two turns.
@@ -67,12 +79,19 @@ func segmentOf(key []byte) []byte {
 }
 
 func (o *txCache) segment(key []byte) *segment {
-	name := segmentOf(key)
+	name, letter := segmentOf(key), byte(0)
+	if len(name) > 0 {
+		letter = name[0]
+	}
+	if s := o.byLetter[letter]; s != nil && s.name == string(name) {
+		return s
+	}
 	s := o.segments[string(name)]
 	if s == nil {
-		s = &segment{young: map[string]*cell{}, keepAbsent: string(name) == prefixLocks}
-		o.segments[string(name)] = s
+		s = &segment{name: string(name), young: map[string]*cell{}, keepAbsent: string(name) == prefixLocks}
+		o.segments[s.name] = s
 	}
+	o.byLetter[letter] = s
 	return s
 }
 
@@ -96,8 +115,7 @@ func (o *txCache) find(key []byte) *cell {
 
 // remember adds a key with its committed value.
 func (o *txCache) remember(key, value []byte) *cell {
-	name := string(key)
-	c := &cell{name: name, key: unsafe.Slice(unsafe.StringData(name), len(name)), segment: o.segment(key), old: value, value: value}
+	c := &cell{name: string(key), segment: o.segment(key), old: value, value: value}
 	o.keep(c)
 	o.last = c
 	return c
@@ -113,7 +131,7 @@ func (o *txCache) keep(c *cell) {
 // large.
 func (o *txCache) end(committed bool) {
 	o.forgetWrites()
-	o.last = nil
+	o.last, o.schedule = nil, decodedSchedule{}
 	for _, s := range o.segments {
 		for _, list := range [2][]*cell{s.dirty, s.fresh} {
 			for _, c := range list {
@@ -142,6 +160,9 @@ func (o *txCache) end(committed bool) {
 
 // change sets the value of a cell in this transaction.
 func (o *txCache) change(c *cell, value []byte, job *Job) {
+	if o.schedule.cell == c {
+		o.schedule = decodedSchedule{}
+	}
 	o.size -= c.cost()
 	c.value, c.job = value, job
 	o.size += c.cost()
@@ -155,7 +176,7 @@ func (c *cell) touch() {
 	}
 }
 
-func byKey(a, b *cell) int { return bytes.Compare(a.key, b.key) }
+func byKey(a, b *cell) int { return strings.Compare(a.name, b.name) }
 
 // dirtyByKey returns the changed cells by key. It sorts only those that are new since the last call
 // and merges them, so that a transaction can scan after every write.
@@ -192,10 +213,10 @@ func (o *txCache) dirtyWithPrefix(prefix, start []byte) []*cell {
 		}
 		slices.SortFunc(all, byKey)
 	}
-	from, _ := slices.BinarySearchFunc(all, start, func(c *cell, k []byte) int { return bytes.Compare(c.key, k) })
+	from, _ := slices.BinarySearchFunc(all, start, func(c *cell, k []byte) int { return bytes.Compare(c.key(), k) })
 	all = all[from:]
 	n := 0
-	for n < len(all) && bytes.HasPrefix(all[n].key, prefix) {
+	for n < len(all) && bytes.HasPrefix(all[n].key(), prefix) {
 		n++
 	}
 	return all[:n]

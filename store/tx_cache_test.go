@@ -103,7 +103,7 @@ func remembered(o *txCache) (bytes int) {
 	for _, s := range o.segments {
 		for _, m := range []map[string]*cell{s.young, s.old} {
 			for _, c := range m {
-				bytes += len(c.key) + len(c.value) + 200
+				bytes += len(c.key()) + len(c.value) + 200
 			}
 		}
 	}

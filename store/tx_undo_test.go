@@ -124,3 +124,36 @@ func TestUndoKnowsApplied(t *testing.T) {
 		t.Fatalf("Undo leaves %v of %v: add the field to appliedFields", tx.Applied(), before)
 	}
 }
+
+// A reused record is returned once, and only while it is what the transaction has.
+func TestReuseSchedule(t *testing.T) {
+	s := open(t, Options{InMemory: true})
+	change(t, s, func(tx *Tx) error { return tx.PutSchedule("j", &Schedule{Runs: 1}) })
+	for name, c := range map[string]struct {
+		then func(*Tx, Mark) error
+		want uint64
+	}{
+		"nothing":     {func(*Tx, Mark) error { return nil }, 2},
+		"another job": {func(tx *Tx, _ Mark) error { return tx.PutSchedule("k", &Schedule{Runs: 3}) }, 2},
+		"a write":     {func(tx *Tx, _ Mark) error { return tx.PutSchedule("j", &Schedule{Runs: 3}) }, 3},
+		"a deletion":  {func(tx *Tx, _ Mark) error { return tx.DeleteSchedule("j") }, 0},
+		"an undo":     {func(tx *Tx, m Mark) error { tx.Undo(m); return nil }, 1},
+		"a reader that changes it": {func(tx *Tx, _ Mark) error {
+			read, err := tx.Schedule("j")
+			read.Runs = 9
+			return err
+		}, 2},
+	} {
+		tx, written := s.Begin(), &Schedule{Runs: 2}
+		before := tx.Mark()
+		err := tx.PutSchedule("j", written)
+		tx.ReuseSchedule("j", written)
+		if err := errors.Join(err, c.then(tx, before)); err != nil {
+			t.Fatal(err)
+		}
+		if got, err := tx.Schedule("j"); err != nil || got.GetRuns() != c.want {
+			t.Errorf("after %s: %v, %v; want %d runs", name, got, err, c.want)
+		}
+		tx.Discard()
+	}
+}

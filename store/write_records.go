@@ -30,9 +30,12 @@ func (t *Tx) PutVersion(job string, n uint64, v *Version) error {
 	return err
 }
 
-// StoreFirstVersion writes the record of version 1 of a job. Until the first edit the job's own record
-// has all of it, so only an edit needs to call this, before it changes that record.
+// StoreFirstVersion writes the records of a job's version 1 and of its creation. Until the first edit
+// the job's own record has all of that, so only an edit needs to call this, before it changes that record.
 func (t *Tx) StoreFirstVersion(job string) error {
+	if err := t.storeCreation(job); err != nil {
+		return err
+	}
 	c, err := t.cell(versionKey(job, 1))
 	if err != nil || c.value != nil {
 		return err
@@ -50,12 +53,21 @@ func (t *Tx) DeleteVersion(job string, n uint64) error { return t.Delete(version
 // PutSchedule writes schedule/{job}.
 func (t *Tx) PutSchedule(job string, s *Schedule) error { return t.Put(scheduleKey(job), s) }
 
+// ReuseSchedule takes over the record that the caller has just written with PutSchedule. The caller
+// must not use it any more. If the next call of Schedule is for the same job, it returns this record
+// instead of decoding it again.
+func (t *Tx) ReuseSchedule(job string, s *Schedule) {
+	if t.ended == nil {
+		t.cache.schedule = decodedSchedule{t.cache.find(scheduleKey(job)), s}
+	}
+}
+
 // DeleteSchedule removes schedule/{job}.
 func (t *Tx) DeleteSchedule(job string) error { return t.Delete(scheduleKey(job)) }
 
 // PutExecution writes executions/{job}/{exec}.
 func (t *Tx) PutExecution(job, exec string, x *Execution) error {
-	key := executionKey(job, exec)
+	key := t.briefKey(prefixExecutions, job, exec)
 	err := t.Put(key, x)
 	if err == nil && x.Status != Status_STATUS_PENDING {
 		t.notNeeded(key)
@@ -64,16 +76,20 @@ func (t *Tx) PutExecution(job, exec string, x *Execution) error {
 }
 
 // DeleteExecution removes executions/{job}/{exec}.
-func (t *Tx) DeleteExecution(job, exec string) error { return t.Delete(executionKey(job, exec)) }
+func (t *Tx) DeleteExecution(job, exec string) error {
+	return t.Delete(t.briefKey(prefixExecutions, job, exec))
+}
 
 // NoExecution promises that the record executions/{job}/{exec} does not exist. Before the first write
 // of a record, the transaction has to read the old one. With this promise it does not, which makes
 // creating records faster. The caller must be sure, for example because the ID is new: otherwise the
 // state's digest becomes wrong, and the state counts as damaged.
-func (t *Tx) NoExecution(job, exec string) error { return t.absent(executionKey(job, exec)) }
+func (t *Tx) NoExecution(job, exec string) error {
+	return t.absent(t.briefKey(prefixExecutions, job, exec))
+}
 
 // NoActive promises that active/{job}/{exec} does not exist, which saves a read; see NoExecution.
-func (t *Tx) NoActive(job, exec string) error { return t.absent(activeKey(job, exec)) }
+func (t *Tx) NoActive(job, exec string) error { return t.absent(t.briefKey(prefixActive, job, exec)) }
 
 // NoDue promises that the due index does not have an entry; see NoExecution.
 func (t *Tx) NoDue(e DueEntry) error { return t.absent(dueKey(e.At, e.Kind, e.Job, e.Exec)) }
@@ -85,7 +101,7 @@ func (t *Tx) NoSchedule(job string) error { return t.absent(scheduleKey(job)) }
 func (t *Tx) NoVersion(job string, n uint64) error { return t.absent(versionKey(job, n)) }
 
 // NoWaiting promises that no queue has an entry; see NoExecution.
-func (t *Tx) NoWaiting(w WaitingEntry) error { return t.absent(waitingKey(w)) }
+func (t *Tx) NoWaiting(w WaitingEntry) error { return t.absent(appendWaitingKey(t.keyBuffer, w)) }
 
 // NotNeeded keeps the records of a new job out of the transaction cache after the commit. Call it if
 // the job is not due soon. Otherwise creating many jobs fills the cache with records that nobody
@@ -117,10 +133,14 @@ func (t *Tx) PutPlaces(key string, p *Places) error { return t.Put(placesKey(key
 func (t *Tx) DeletePlaces(key string) error { return t.Delete(placesKey(key)) }
 
 // PutActive writes active/{job}/{exec}.
-func (t *Tx) PutActive(job, exec string, a *Active) error { return t.Put(activeKey(job, exec), a) }
+func (t *Tx) PutActive(job, exec string, a *Active) error {
+	return t.Put(t.briefKey(prefixActive, job, exec), a)
+}
 
 // DeleteActive removes active/{job}/{exec}.
-func (t *Tx) DeleteActive(job, exec string) error { return t.Delete(activeKey(job, exec)) }
+func (t *Tx) DeleteActive(job, exec string) error {
+	return t.Delete(t.briefKey(prefixActive, job, exec))
+}
 
 // PutDue adds an entry to the due index.
 func (t *Tx) PutDue(e DueEntry) error { return t.Put(dueKey(e.At, e.Kind, e.Job, e.Exec), empty) }
@@ -129,10 +149,10 @@ func (t *Tx) PutDue(e DueEntry) error { return t.Put(dueKey(e.At, e.Kind, e.Job,
 func (t *Tx) DeleteDue(e DueEntry) error { return t.Delete(dueKey(e.At, e.Kind, e.Job, e.Exec)) }
 
 // PutWaiting adds an entry to the waiting queue.
-func (t *Tx) PutWaiting(w WaitingEntry) error { return t.Put(waitingKey(w), empty) }
+func (t *Tx) PutWaiting(w WaitingEntry) error { return t.Put(appendWaitingKey(t.keyBuffer, w), empty) }
 
 // DeleteWaiting removes an entry from the waiting queue.
-func (t *Tx) DeleteWaiting(w WaitingEntry) error { return t.Delete(waitingKey(w)) }
+func (t *Tx) DeleteWaiting(w WaitingEntry) error { return t.Delete(appendWaitingKey(t.keyBuffer, w)) }
 
 // PutSession writes nodes/{id}.
 func (t *Tx) PutSession(node string, s *Session) error { return t.Put(nodeKey(node), s) }

@@ -209,7 +209,8 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		kept = nil
 	}
 	tooOld, err := j.hasOlderThan(r, id, st, kept, before)
-	if err == nil && !tooOld {
+	isNew := job.Version == 1 && before <= job.CreatedAt && job.CreatedAt <= now
+	if err == nil && !tooOld && !isNew {
 		tooOld, err = hasOldChange(r, id, before)
 	}
 	if err != nil {

@@ -13,16 +13,19 @@ import (
 // job.
 type Standing struct {
 	Job      *store.Job      // nil if there is none now
-	Schedule *store.Schedule // never nil
+	Schedule *store.Schedule // never nil; do not change it
 
 	recorded recordedDueTimes   // due times from Due on that already have a record
 	counting *schedule.Schedule // what countingSchedule returns; nil: it was not called yet
 }
 
+// noSchedule is shared by all jobs that do not exist, because the record is large.
+var noSchedule = &store.Schedule{}
+
 // ReadStanding reads a job and the state of its schedule. A job that does not exist, or was
 // deleted, has an empty Standing.
 func ReadStanding(r *store.Reader, job string) (out Standing, err error) {
-	out.Schedule = &store.Schedule{}
+	out.Schedule = noSchedule
 	rec, err := r.Job(job)
 	if err != nil || rec == nil || rec.Deleted {
 		return out, err

@@ -47,7 +47,7 @@ func Cells(c *Command, encoded int) int {
 		n += cellsPerRun * len(b.Backfill.GetDue())
 	case *Command_Load:
 		for _, rec := range b.Load.GetRecords() {
-			n += 1 + cellsFor(len(rec.Key)+len(rec.Payload)) // some have an entry in an index
+			n += 1 + cellsFor(len(rec.Key)+len(rec.Payload))
 		}
 	case *Command_Unload, *Command_PruneEvents:
 		n += SweepMax

@@ -247,6 +247,8 @@ func (e *entry) fillCapacity() error {
 	if err != nil {
 		return err
 	}
+	e.expectChanges(len(heads))
+	e.eff.Assigned = slices.Grow(e.eff.Assigned, len(heads))
 	for _, w := range heads {
 		if e.atLimit() {
 			e.eff.More = true
@@ -318,7 +320,7 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		return err
 	}
 	e.touch(x)
-	return e.saveJob(job)
+	return e.saveAndReleaseJob(job)
 }
 
 // fronts has, for each queue, a position before which there is no execution. Searches start there.

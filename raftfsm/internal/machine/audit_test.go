@@ -77,7 +77,7 @@ func (a *auditor) jobs() error {
 // changes compares the records of changes with their index.
 func (a *auditor) changes() error {
 	indexed, last := map[string]int{}, store.ChangeID(math.MaxUint64)
-	err := a.r.ChangesReverse("", nil, "", func(job string, id store.ChangeID, c *store.JobChange) (bool, error) {
+	err := a.r.ChangesReverse("", nil, func(job string, id store.ChangeID, c *store.JobChange) (bool, error) {
 		indexed[job]++
 		if id >= last {
 			return false, fmt.Errorf("change %v comes after %v", last, id)
@@ -87,6 +87,15 @@ func (a *auditor) changes() error {
 	})
 	if err != nil {
 		return err
+	}
+	for job, want := range indexed {
+		forward, backward := 0, 0
+		err := errors.Join(
+			a.r.Changes(job, func(store.ChangeID, *store.JobChange) (bool, error) { forward++; return true, nil }),
+			a.r.ChangesReverse(job, nil, func(string, store.ChangeID, *store.JobChange) (bool, error) { backward++; return true, nil }))
+		if err != nil || forward != want || backward != want {
+			return errors.Join(err, fmt.Errorf("job %s has %d changes, %d in reverse, and %d in the index", job, forward, backward, want))
+		}
 	}
 	return a.r.Loadable(func(key, _ []byte) error {
 		rest, ok := strings.CutPrefix(string(key), "changes/")

@@ -36,6 +36,7 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	if err := e.hintMissingKeys(job, c.Due, keys); err != nil {
 		return nil, err
 	}
+	e.expectChanges(len(c.Due))
 	n := uint64(0)
 	job.deferRemoval = true
 	for i, due := range c.Due {

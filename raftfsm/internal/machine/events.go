@@ -93,11 +93,14 @@ var changedBy = map[command.ChangeKind]store.Changed{
 }
 
 // reportJob reports a change of a job, and records who made it.
-func (e *entry) reportJob(c command.Change) error {
-	c.At = e.now
+func (e *entry) reportJob(job *jobState, c command.Change) error {
+	c.Job, c.At = job.id, e.now
 	e.eff.Changes = append(e.eff.Changes, c)
 	if e.belowLevel(command.Level4) {
 		return nil
+	}
+	if c.Kind == command.JobPut && c.Version == 1 {
+		return e.tx.PutCreation(job.id, job.record.Generation)
 	}
 	actor := c.Actor
 	if c.Self { // whoever sent the command did not ask for this

@@ -85,7 +85,7 @@ func TestChangesAfterClockAhead(t *testing.T) {
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Delete{Delete: &command.Delete{Job: "j"}}})
 	version := uint64(5)
 	err := s.f.st.View(func(r *store.Reader) error {
-		return r.ChangesReverse("", nil, "", func(_ string, _ store.ChangeID, c *store.JobChange) (bool, error) {
+		return r.ChangesReverse("", nil, func(_ string, _ store.ChangeID, c *store.JobChange) (bool, error) {
 			if version--; c.Version != version {
 				t.Errorf("change of version %d, want %d", c.Version, version)
 			}

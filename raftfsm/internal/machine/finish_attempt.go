@@ -59,7 +59,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 			return nil, err
 		}
 	}
-	return &command.Result{Status: x.Status, Changed: true}, e.saveJob(job)
+	return &command.Result{Status: x.Status, Changed: true}, e.saveAndReleaseJob(job)
 }
 
 // checkToken returns the answer to a report that does not come from the current holder of an

@@ -64,6 +64,17 @@ func (e *entry) saveJob(job *jobState) error {
 	return e.tx.PutSchedule(job.id, job.state)
 }
 
+// saveAndReleaseJob is saveJob for a caller that does not use job afterwards. It makes the next loadJob
+// of the same job faster.
+func (e *entry) saveAndReleaseJob(job *jobState) error {
+	if err := e.saveJob(job); err != nil || job.record == nil {
+		return err
+	}
+	e.tx.ReuseSchedule(job.id, job.state)
+	job.state = nil
+	return nil
+}
+
 func (job *jobState) version() uint64 {
 	if job.live == nil {
 		return 0

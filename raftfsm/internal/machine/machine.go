@@ -17,10 +17,9 @@ package machine
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 	"sync"
-
-	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -99,6 +98,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	defer func() { eff.More = eff.More || more }()
 	e := &entry{m: m, tx: tx, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
 	first := len(eff.Changes)
+	e.expectChanges(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))
 	for i, c := range batch.Commands {
 		if results[i], err = e.execute(c); err != nil {
@@ -156,13 +156,13 @@ func (e *entry) atLimit() bool {
 // touch counts a changed execution against the limits of this log entry.
 func (e *entry) touch(x *store.Execution) {
 	e.touched++
-	e.touchedBytes += proto.Size(x)
+	e.touchedBytes += x.SizeVT()
 }
 
 // touchIfFits reports whether this log entry may change one more execution, and if so counts it.
 // The first one always fits.
 func (e *entry) touchIfFits(x *store.Execution) bool {
-	if e.touched > 0 && (e.touched >= touchedMax || e.touchedBytes+proto.Size(x) > touchedBytesMax) {
+	if e.touched > 0 && (e.touched >= touchedMax || e.touchedBytes+x.SizeVT() > touchedBytesMax) {
 		return false
 	}
 	e.touch(x)
@@ -277,8 +277,17 @@ func (e *entry) nextToken() uint64 {
 	return e.applied.Sequence
 }
 
+// expectChanges makes room for n more reports. It at least doubles the list, because append would
+// copy a long one more often.
+func (e *entry) expectChanges(n int) {
+	if list := e.eff.Changes; cap(list)-len(list) < n {
+		e.eff.Changes = slices.Grow(list, max(n, len(list)))
+	}
+}
+
 // report reports a change of an execution.
 func (e *entry) report(kind command.ChangeKind, job, exec string, x *store.Execution) {
+	e.expectChanges(1)
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: kind, At: e.now, Job: job, Exec: exec, Execution: x})
 }
 

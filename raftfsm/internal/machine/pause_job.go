@@ -39,7 +39,7 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 // replacePause notes who has paused a job that was paused before, and why.
 func (e *entry) replacePause(job *jobState, actor, note string) error {
 	job.state.PauseActor, job.state.PauseNote = actor, note
-	return e.reportJob(command.Change{Kind: command.JobPaused, Job: job.id, Version: job.version(),
+	return e.reportJob(job, command.Change{Kind: command.JobPaused, Version: job.version(),
 		Actor: actor, Note: note, Self: e.cmd.GetPause() == nil})
 }
 
@@ -94,7 +94,7 @@ func (e *entry) pauseSchedule(job *jobState, actor, note string) error {
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt = true, due, e.now
 	job.state.PauseActor, job.state.PauseNote = actor, note
-	if err := e.reportJob(command.Change{Kind: command.JobPaused, Job: job.id, Version: job.version(),
+	if err := e.reportJob(job, command.Change{Kind: command.JobPaused, Version: job.version(),
 		Actor: actor, Note: note, Self: e.cmd.GetPause() == nil}); err != nil {
 		return err
 	}
@@ -157,7 +157,7 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 		return nil, err
 	}
 	e.restartSuccessTimer(job)
-	if err := e.reportJob(command.Change{Kind: command.JobResumed, Job: job.id, Version: job.version(), Limited: job.mustSucceed(),
+	if err := e.reportJob(job, command.Change{Kind: command.JobResumed, Version: job.version(), Limited: job.mustSucceed(),
 		Actor: e.cmd.Actor, Note: e.cmd.Note}); err != nil {
 		return nil, err
 	}

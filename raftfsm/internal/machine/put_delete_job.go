@@ -28,7 +28,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = e.reportJob(command.Change{Kind: command.JobPut, Job: job.id, Version: job.record.Version, Limited: job.mustSucceed(),
+	err = e.reportJob(job, command.Change{Kind: command.JobPut, Version: job.record.Version, Limited: job.mustSucceed(),
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Replaces: replaces})
 	if err != nil {
 		return nil, err
@@ -89,7 +89,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Definition: c.Definition,
 	}
 	job.live = job.record
-	job.state = &store.Schedule{
+	*job.state = store.Schedule{
 		Generation: job.record.Generation, Rows: job.state.Rows, Keyed: job.state.Keyed, Timed: job.state.Timed, LedgerFrom: job.state.LedgerFrom,
 	}
 	e.restartSuccessTimer(job)
@@ -188,7 +188,7 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
-	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && proto.Size(job.record.Definition) <= command.FirstVersionMax {
+	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && job.record.Definition.SizeVT() <= command.FirstVersionMax {
 		return nil
 	}
 	if err := e.tx.NoVersion(job.id, job.record.Version); err != nil { // versions only grow, and removeJob removes them before the record
@@ -314,7 +314,7 @@ func (e *entry) markDeleted(job *jobState) error {
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.Exhausted = false, 0, true
-	if err := e.reportJob(command.Change{Kind: command.JobDeleted, Job: job.id, Version: job.record.Version,
+	if err := e.reportJob(job, command.Change{Kind: command.JobDeleted, Version: job.record.Version,
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: e.cmd.GetDelete() == nil}); err != nil {
 		return err
 	}

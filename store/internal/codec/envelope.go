@@ -50,10 +50,16 @@ func Seal(key []byte, m Message) ([]byte, error) {
 	return value, nil
 }
 
-// SealPayload returns the value of a key for a record that is already encoded.
-func SealPayload(key, payload []byte) []byte {
-	value := make([]byte, EnvelopeSize+len(payload))
-	copy(value[EnvelopeSize:], payload)
+// SealPayload returns the value of a key for a record that is already encoded, in one or more parts.
+func SealPayload(key []byte, payload ...[]byte) []byte {
+	size := EnvelopeSize
+	for _, part := range payload {
+		size += len(part)
+	}
+	value := make([]byte, EnvelopeSize, size)
+	for _, part := range payload {
+		value = append(value, part...)
+	}
 	fillEnvelope(key, value)
 	return value
 }

@@ -8,15 +8,18 @@ import (
 	"github.com/dgraph-io/badger/v4"
 )
 
-// ascending lists the kinds of records whose new keys often come after all existing ones: programs add
-// many jobs with ascending IDs, and each of them gets a numbered change.
-var ascending = [...][]byte{[]byte("jobs/"), []byte("changes/"), []byte("changed/")}
+// Programs often add many jobs with ascending IDs. Each layer and the tables know the key of their
+// last job, so that a new one needs no search.
+var (
+	jobsPrefix = []byte("jobs/")
+	jobsEnd    = PrefixEnd(jobsPrefix)
+)
 
-// askedBefore is how many keys of a kind are looked up in the tables before lastKey finds the last
-// one. That takes as long as some lookups.
+// askedBefore is how many jobs are looked up in the tables before lastKey finds the last one. That
+// takes as long as some lookups.
 const askedBefore = 100
 
-// lastKey knows the greatest key of one kind in Badger's tables.
+// lastKey knows the key of the last job in Badger's tables.
 type lastKey struct {
 	asked atomic.Int64
 	once  sync.Once
@@ -24,16 +27,14 @@ type lastKey struct {
 	known bool
 }
 
-// isAfterLast reports whether a key is known to come after the last one of its kind, so that a lookup
-// in the tables would find nothing.
-func (b *base) isAfterLast(key []byte) bool {
-	for i, prefix := range ascending {
-		if l := &b.last[i]; bytes.HasPrefix(key, prefix) && l.asked.Add(1) > askedBefore {
-			l.once.Do(func() { l.find(b.txn, prefix) })
-			return l.known && bytes.Compare(key, l.key) > 0
-		}
+// isAfterLastJob reports whether the key of a job is known to come after the last one in the tables.
+func (b *base) isAfterLastJob(key []byte) bool {
+	l := &b.lastJob
+	if l.asked.Add(1) <= askedBefore {
+		return false
 	}
-	return false
+	l.once.Do(func() { l.find(b.txn, jobsPrefix) })
+	return l.known && bytes.Compare(key, l.key) > 0
 }
 
 // find reads the last key with a prefix. If that fails, each key is looked up, and the lookup returns

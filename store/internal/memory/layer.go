@@ -26,6 +26,8 @@ type Layer struct {
 	Changes []Change
 	Size    int             // of keys and values, with what Badger adds
 	Applied *record.Applied // of the newest commit
+
+	lastJob []byte // the greatest key below jobsEnd, nil if there is none
 }
 
 // NewLayer returns a layer of changes in key order.
@@ -33,6 +35,9 @@ func NewLayer(changes []Change, applied *record.Applied) *Layer {
 	l := &Layer{Changes: changes, Applied: applied}
 	for _, c := range changes {
 		l.Size += c.Size()
+	}
+	if n := l.floor(jobsEnd); n > 0 {
+		l.lastJob = changes[n-1].Key
 	}
 	return l
 }
@@ -95,7 +100,11 @@ func Merge(layers []*Layer) *Layer {
 	out := make([]Change, 0, total)
 	for len(m) > 1 {
 		out = addNewer(out, &m[0].changes[0])
-		m.dropFirst()
+		taken := m.leadOfFirst()
+		if taken > 1 {
+			out = append(withoutVanished(out), m[0].changes[1:taken]...)
+		}
+		m.dropFirst(taken)
 	}
 	if len(m) == 1 {
 		out = addNewer(out, &m[0].changes[0])
@@ -135,10 +144,26 @@ func (m merge) before(i, j int) bool {
 	return order < 0 || order == 0 && m[i].age < m[j].age
 }
 
-// dropFirst removes the first change of all.
-func (m *merge) dropFirst() {
+// leadOfFirst returns how many changes of the first run come before those of all others, at least
+// one. Layers often have long stretches of neighboring keys, and it compares only a few keys of each.
+func (m merge) leadOfFirst() int {
+	second := 1
+	if len(m) > 2 && m.before(2, 1) {
+		second = 2
+	}
+	run, limit := m[0].changes, m[second].changes[0].Key
+	reachesLimit := func(i int) bool { return i >= len(run) || bytes.Compare(run[i].Key, limit) >= 0 }
+	low, high := 1, 1 // the result lies between them
+	for !reachesLimit(high) {
+		low, high = high+1, 2*high
+	}
+	return low + sort.Search(high-low, func(i int) bool { return reachesLimit(low + i) })
+}
+
+// dropFirst removes n changes of the first run.
+func (m *merge) dropFirst(n int) {
 	h := *m
-	if h[0].changes = h[0].changes[1:]; len(h[0].changes) == 0 {
+	if h[0].changes = h[0].changes[n:]; len(h[0].changes) == 0 {
 		last := len(h) - 1
 		h[0], h[last] = h[last], mergedRun{}
 		h = h[:last]

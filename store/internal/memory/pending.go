@@ -3,6 +3,7 @@
 package memory
 
 import (
+	"bytes"
 	"slices"
 	"sync"
 
@@ -24,7 +25,7 @@ type base struct {
 	txn     *badger.Txn
 	applied *record.Applied
 	users   int // guarded by pending.mu
-	last    [len(ascending)]lastKey
+	lastJob lastKey
 }
 
 // Pending holds the commits that are not in Badger yet. The Raft log makes a commit durable, so a
@@ -114,12 +115,16 @@ func (b *base) leave() {
 
 // Get returns the value of a key, nil if there is none.
 func (v *View) Get(key []byte) ([]byte, error) {
+	isJob := bytes.HasPrefix(key, jobsPrefix)
 	for _, l := range v.layers {
+		if isJob && bytes.Compare(key, l.lastJob) > 0 {
+			continue
+		}
 		if c := l.find(key); c != nil {
 			return c.Value, nil
 		}
 	}
-	if v.base.isAfterLast(key) {
+	if isJob && v.base.isAfterLastJob(key) {
 		return nil, nil
 	}
 	return Read(v.base.txn, key)
@@ -152,12 +157,16 @@ func (p *Pending) addLayer(l *Layer) {
 // less often, and reads look through more layers.
 const mergeWidth = 4
 
+// mergeMax is the number of changes from which a layer is left for the flush to merge. Only a few
+// such layers can be pending.
+const mergeMax = FlushChanges / 8
+
 // mergeNewest merges the newest mergeWidth layers if they are of similar size: if the oldest of them is
 // less than mergeWidth times as large as the newest. So there are few layers, and each change is
 // copied few times. Reads do not wait for it. It reports whether there may be more to merge.
 func (p *Pending) mergeNewest() bool {
 	newest := p.newest()
-	if newest == nil {
+	if newest == nil || len(newest[0].Changes) >= mergeMax {
 		return false
 	}
 	if len(newest[0].Changes) >= mergeWidth*max(len(newest[mergeWidth-1].Changes), 1) {

@@ -2869,6 +2869,105 @@ func (x *Checkpoint) GetNumber() uint64 {
 	return 0
 }
 
+// ChangeGroup is the record changed/{group}: the changes of jobs that have neighboring numbers, oldest
+// first. From feature level 4 on.
+type ChangeGroup struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Changes       []*ListedChange        `protobuf:"bytes,1,rep,name=changes,proto3" json:"changes,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ChangeGroup) Reset() {
+	*x = ChangeGroup{}
+	mi := &file_store_record_proto_msgTypes[17]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ChangeGroup) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ChangeGroup) ProtoMessage() {}
+
+func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[17]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
+func (*ChangeGroup) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{17}
+}
+
+func (x *ChangeGroup) GetChanges() []*ListedChange {
+	if x != nil {
+		return x.Changes
+	}
+	return nil
+}
+
+// ListedChange names a change of a job.
+type ListedChange struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"`
+	Job           string                 `protobuf:"bytes,2,opt,name=job,proto3" json:"job,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *ListedChange) Reset() {
+	*x = ListedChange{}
+	mi := &file_store_record_proto_msgTypes[18]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *ListedChange) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*ListedChange) ProtoMessage() {}
+
+func (x *ListedChange) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[18]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
+func (*ListedChange) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{18}
+}
+
+func (x *ListedChange) GetNumber() uint64 {
+	if x != nil {
+		return x.Number
+	}
+	return 0
+}
+
+func (x *ListedChange) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
 // JobChange is the record changes/{job}/{number}: who changed a job, and how. From feature level 4 on.
 type JobChange struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2883,7 +2982,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2895,7 +2994,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2908,7 +3007,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{17}
+	return file_store_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -2958,7 +3057,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2970,7 +3069,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2983,7 +3082,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{18}
+	return file_store_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -3018,7 +3117,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3030,7 +3129,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3043,7 +3142,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{19}
+	return file_store_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -3074,7 +3173,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3086,7 +3185,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3099,7 +3198,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{20}
+	return file_store_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -3139,7 +3238,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3151,7 +3250,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3164,7 +3263,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{21}
+	return file_store_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -3214,7 +3313,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3226,7 +3325,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3239,7 +3338,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{22}
+	return file_store_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -3274,7 +3373,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3286,7 +3385,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3299,7 +3398,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{23}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Started) GetLast() int64 {
@@ -3330,7 +3429,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3342,7 +3441,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3355,7 +3454,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -3392,7 +3491,7 @@ type End struct {
 
 func (x *End) Reset() {
 	*x = End{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3404,7 +3503,7 @@ func (x *End) String() string {
 func (*End) ProtoMessage() {}
 
 func (x *End) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3417,7 +3516,7 @@ func (x *End) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use End.ProtoReflect.Descriptor instead.
 func (*End) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *End) GetParent() *Parent {
@@ -3460,7 +3559,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3472,7 +3571,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3485,7 +3584,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Parent) GetJob() string {
@@ -3572,7 +3671,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3584,7 +3683,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3597,7 +3696,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *Lock) GetExecution() string {
@@ -3643,7 +3742,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3655,7 +3754,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3668,7 +3767,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Held) GetNode() string {
@@ -3720,7 +3819,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3732,7 +3831,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3745,7 +3844,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Active) GetNode() string {
@@ -3794,7 +3893,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3806,7 +3905,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3819,7 +3918,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -3905,7 +4004,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3917,7 +4016,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3930,7 +4029,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -4014,7 +4113,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4026,7 +4125,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4039,7 +4138,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -4067,7 +4166,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4079,7 +4178,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4092,7 +4191,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -4113,7 +4212,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4125,7 +4224,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4138,7 +4237,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -4165,7 +4264,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4177,7 +4276,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4190,7 +4289,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Reference) GetExecution() string {
@@ -4215,7 +4314,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4227,7 +4326,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4240,7 +4339,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Backup) GetLogId() string {
@@ -4300,7 +4399,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4312,7 +4411,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4325,7 +4424,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Loading) GetId() []byte {
@@ -4655,7 +4754,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\aversion\x18\x03 \x01(\x04R\aversion\x12\x18\n" +
 	"\aattempt\x18\x04 \x01(\x05R\aattempt\x12\x14\n" +
 	"\x05token\x18\x05 \x01(\x04R\x05token\x12\x16\n" +
-	"\x06number\x18\x06 \x01(\x04R\x06number\"\x94\x01\n" +
+	"\x06number\x18\x06 \x01(\x04R\x06number\"G\n" +
+	"\vChangeGroup\x128\n" +
+	"\achanges\x18\x01 \x03(\v2\x1e.chronos.store.v1.ListedChangeR\achanges\"8\n" +
+	"\fListedChange\x12\x16\n" +
+	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x10\n" +
+	"\x03job\x18\x02 \x01(\tR\x03job\"\x94\x01\n" +
 	"\tJobChange\x12\x0e\n" +
 	"\x02at\x18\x01 \x01(\x03R\x02at\x123\n" +
 	"\achanged\x18\x02 \x01(\x0e2\x19.chronos.store.v1.ChangedR\achanged\x12\x18\n" +
@@ -4858,7 +4962,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 38)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -4886,27 +4990,29 @@ var file_store_record_proto_goTypes = []any{
 	(*Logs)(nil),          // 23: chronos.store.v1.Logs
 	(*AttemptLog)(nil),    // 24: chronos.store.v1.AttemptLog
 	(*Checkpoint)(nil),    // 25: chronos.store.v1.Checkpoint
-	(*JobChange)(nil),     // 26: chronos.store.v1.JobChange
-	(*Events)(nil),        // 27: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 28: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 29: chronos.store.v1.FailureIndex
-	(*Places)(nil),        // 30: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 31: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 32: chronos.store.v1.Started
-	(*Follower)(nil),      // 33: chronos.store.v1.Follower
-	(*End)(nil),           // 34: chronos.store.v1.End
-	(*Parent)(nil),        // 35: chronos.store.v1.Parent
-	(*Lock)(nil),          // 36: chronos.store.v1.Lock
-	(*Held)(nil),          // 37: chronos.store.v1.Held
-	(*Active)(nil),        // 38: chronos.store.v1.Active
-	(*Session)(nil),       // 39: chronos.store.v1.Session
-	(*Applied)(nil),       // 40: chronos.store.v1.Applied
-	(*Format)(nil),        // 41: chronos.store.v1.Format
-	(*Answers)(nil),       // 42: chronos.store.v1.Answers
-	(*Answer)(nil),        // 43: chronos.store.v1.Answer
-	(*Reference)(nil),     // 44: chronos.store.v1.Reference
-	(*Backup)(nil),        // 45: chronos.store.v1.Backup
-	(*Loading)(nil),       // 46: chronos.store.v1.Loading
+	(*ChangeGroup)(nil),   // 26: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 27: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 28: chronos.store.v1.JobChange
+	(*Events)(nil),        // 29: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 30: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 31: chronos.store.v1.FailureIndex
+	(*Places)(nil),        // 32: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 33: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 34: chronos.store.v1.Started
+	(*Follower)(nil),      // 35: chronos.store.v1.Follower
+	(*End)(nil),           // 36: chronos.store.v1.End
+	(*Parent)(nil),        // 37: chronos.store.v1.Parent
+	(*Lock)(nil),          // 38: chronos.store.v1.Lock
+	(*Held)(nil),          // 39: chronos.store.v1.Held
+	(*Active)(nil),        // 40: chronos.store.v1.Active
+	(*Session)(nil),       // 41: chronos.store.v1.Session
+	(*Applied)(nil),       // 42: chronos.store.v1.Applied
+	(*Format)(nil),        // 43: chronos.store.v1.Format
+	(*Answers)(nil),       // 44: chronos.store.v1.Answers
+	(*Answer)(nil),        // 45: chronos.store.v1.Answer
+	(*Reference)(nil),     // 46: chronos.store.v1.Reference
+	(*Backup)(nil),        // 47: chronos.store.v1.Backup
+	(*Loading)(nil),       // 48: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -4936,21 +5042,22 @@ var file_store_record_proto_depIdxs = []int32{
 	4,  // 24: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
 	5,  // 25: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
 	24, // 26: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	8,  // 27: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	31, // 28: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	32, // 29: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	10, // 30: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	35, // 31: chronos.store.v1.End.parent:type_name -> chronos.store.v1.Parent
-	11, // 32: chronos.store.v1.End.labels:type_name -> chronos.store.v1.Label
-	4,  // 33: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 34: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	11, // 35: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	43, // 36: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	27, // 27: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	8,  // 28: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	33, // 29: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	34, // 30: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	10, // 31: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	37, // 32: chronos.store.v1.End.parent:type_name -> chronos.store.v1.Parent
+	11, // 33: chronos.store.v1.End.labels:type_name -> chronos.store.v1.Label
+	4,  // 34: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 35: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	11, // 36: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	45, // 37: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	38, // [38:38] is the sub-list for method output_type
+	38, // [38:38] is the sub-list for method input_type
+	38, // [38:38] is the sub-list for extension type_name
+	38, // [38:38] is the sub-list for extension extendee
+	0,  // [0:38] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -4964,7 +5071,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   38,
+			NumMessages:   40,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
