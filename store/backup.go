@@ -2,13 +2,18 @@ package store
 
 import (
 	"bytes"
+	"cmp"
+	"context"
 	"encoding/binary"
 	"fmt"
 	"hash/crc32"
 	"io"
 
+	"google.golang.org/protobuf/proto"
+
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/record"
 )
 
 // A backup file is a head and a snapshot. The head is a magic number, a version, the length of its
@@ -74,3 +79,296 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 	}
 	return head, nil
 }
+
+// Restoring a backup into another scheduler loads jobs and their history. It skips what belonged to
+// the nodes and callers of the old one: sessions, locks, answers. A settled state has no unfinished
+// executions.
+
+// newLoadable returns an empty record of the type that belongs to a key. It returns nil for keys
+// that a backup must not bring, for example those of indexes, which the state makes itself.
+func newLoadable(key []byte) Message {
+	name := string(segmentOf(key))
+	rest := key[len(name):]
+	inJob := bytes.IndexByte(rest, 0) > 0                // the key is {prefix}{job}\x00{more}
+	afterJob := len(rest) - bytes.IndexByte(rest, 0) - 1 // the length of {more}; a number has 8 bytes
+	switch {
+	case name == prefixJobs && len(rest) > 0 && !inJob:
+		return &Job{}
+	case name == prefixSchedule && len(rest) > 0 && !inJob:
+		return &Schedule{}
+	case name == prefixVersions && inJob && afterJob == 8:
+		return &Version{}
+	case name == prefixExecutions && inJob:
+		return &Execution{}
+	case name == prefixFollowers && inJob && afterJob == 8:
+		return &Follower{}
+	case name == prefixParents && inJob:
+		return &Parent{}
+	case name == prefixCheckpoints && inJob:
+		return &Checkpoint{}
+	case name == prefixChanges && inJob && afterJob == changeIDSize:
+		return &JobChange{}
+	case name == prefixChanged && len(rest) == changeIDSize:
+		return &record.ChangeGroup{}
+	case name == prefixLogs && inJob:
+		return &Logs{}
+	case name == prefixPayloads && inJob:
+		return &Payload{}
+	case name == prefixPlaces && len(rest) > 0:
+		return &Places{}
+	case (name == prefixTriggers || name == prefixLater || name == prefixKept) && inJob, name == prefixDue && isJobDueKey(key):
+		return &Reference{}
+	}
+	return nil
+}
+
+// isJobDueKey reports whether a key of the due index is about a job as a whole: its next due time,
+// the end of its pause, or its first waiting trigger.
+func isJobDueKey(key []byte) bool {
+	e, err := parseDueKey(key)
+	return err == nil && (e.Kind == DueTick || e.Kind == DueResume || e.Kind == DueTrigger)
+}
+
+// isSkippedByLoad reports whether a record stays behind when a backup is loaded into a new scheduler,
+// which takes over only the jobs and their history.
+func isSkippedByLoad(key []byte) bool {
+	switch string(segmentOf(key)) {
+	case prefixLocks, prefixHeld, prefixNodes, prefixResults:
+		return true // locks, sessions and answers belong to the old scheduler's nodes and callers
+	case prefixEnds, prefixEvents:
+		return true // these report what happened in the old scheduler, to following jobs and to readers of events
+	case prefixFailures, prefixIndexes:
+		return true // the new scheduler builds these indexes itself
+	}
+	return false
+}
+
+// CheckLoaded returns an error if Load does not accept a record.
+func CheckLoaded(key, payload []byte) error {
+	_, err := decodeLoaded(key, payload)
+	return err
+}
+
+// decodeLoaded decodes a record of a backup. It returns ErrFormat if no record with such a key can be
+// loaded, and ErrCorrupt if the payload is not valid.
+func decodeLoaded(key, payload []byte) (Message, error) {
+	into := newLoadable(key)
+	if into == nil {
+		return nil, fmt.Errorf("%w: record %.64q is not one that can be loaded", ErrFormat, key)
+	}
+	// The record may be forged. Only this check refuses text that is not UTF-8; later reads do not.
+	if err := proto.Unmarshal(payload, into); err != nil {
+		return nil, damage.Errorf("record %q: %w", key, err)
+	}
+	return into, codec.Decode(key, payload, into)
+}
+
+// Loadable calls fn with each record that Load can copy to another state: the jobs and their history.
+// Call CheckLoadable first, which refuses unfinished work. Slices are valid within fn only.
+func (r *Reader) Loadable(fn func(key, payload []byte) error) error {
+	return r.eachRecord(func(key, value []byte) error {
+		if isSkippedByLoad(key) {
+			return nil
+		}
+		return fn(key, value[codec.EnvelopeSize:])
+	})
+}
+
+// CheckLoadable checks that the records of Loadable can be copied to another state. Each must be
+// valid, describe no work in progress, and match the job or execution that it belongs to. Otherwise
+// it returns ErrCorrupt or ErrFormat.
+func (r *Reader) CheckLoadable(ctx context.Context) error {
+	newest := r.view.Applied.GetSequence()
+	triggers := triggerCheck{r: r}
+	var (
+		unmatched int // jobs minus schedules: each job has one
+		lastJob   owner
+		lastChild string
+	)
+	err := r.Loadable(func(key, payload []byte) error {
+		m, err := decodeLoaded(key, payload)
+		if err != nil {
+			return err
+		}
+		if err := checkSettled(key, m, newest); err != nil {
+			return err
+		}
+		if err := triggers.add(key, m); err != nil {
+			return err
+		}
+		switch m := m.(type) {
+		case *Job:
+			unmatched++
+		case *Schedule:
+			unmatched--
+		case *Version:
+			lastJob, err = r.checkJobOfVersion(key, lastJob)
+		case *Checkpoint:
+			err = r.checkExecutionHas(prefixCheckpoints, key, (*Execution).GetHasCheckpoint)
+		case *Logs:
+			err = r.checkExecutionHas(prefixLogs, key, (*Execution).GetHasLogs)
+		case *Payload:
+			err = r.checkExecutionHas(prefixPayloads, key, (*Execution).GetHasPayload)
+		case *Parent:
+			lastChild, err = r.checkChildOfParent(key, lastChild)
+		case *record.ChangeGroup:
+			err = r.checkChangeGroup(key, m)
+		}
+		return cmp.Or(err, ctx.Err())
+	})
+	if err == nil && unmatched != 0 {
+		return damage.Errorf("there are not as many jobs as records of their schedules")
+	}
+	if err == nil {
+		err = triggers.finish()
+	}
+	return err
+}
+
+// owner is a job that has versions.
+type owner struct {
+	id      string
+	version uint64 // the newest
+}
+
+// checkJobOfVersion checks that the job in a key of versions/ exists and has reached that version. It
+// returns the job. Pass that as last with the next key, so that each job is read once.
+func (r *Reader) checkJobOfVersion(key []byte, last owner) (owner, error) {
+	id, _, err := parseJobKey(prefixVersions, key)
+	if err != nil {
+		return last, err
+	}
+	if id != last.id {
+		job, err := r.Job(id)
+		if err != nil {
+			return last, err
+		}
+		if job == nil {
+			return last, damage.Errorf("record %q: there is no such job", key)
+		}
+		last = owner{id, job.Version}
+	}
+	n, err := numberAtEnd(key)
+	if err == nil && n > last.version {
+		err = damage.Errorf("record %q: the job is at version %d", key, last.version)
+	}
+	return last, err
+}
+
+// checkChildOfParent checks a key of parents/, which names an execution (the child) that follows
+// another one. The child must exist and have parents, or retention would never remove the record. It
+// returns the child's ID. Pass that as last with the next key, so that each child is read once.
+func (r *Reader) checkChildOfParent(key []byte, last string) (string, error) {
+	job, exec, err := parseParentKey(key)
+	if err != nil {
+		return "", fmt.Errorf("record %q: %w", key, err)
+	}
+	child := JoinID(job, exec)
+	if child == last {
+		return child, nil
+	}
+	x, err := r.Execution(job, exec)
+	if err == nil && x.GetParents() == 0 {
+		err = damage.Errorf("record %q: no execution %s follows it", key, child)
+	}
+	return child, err
+}
+
+// versionMax limits the version of a loaded job, so that later versions do not overflow.
+const versionMax = 1 << 62
+
+// checkSettled returns an error if a record of a backup cannot be loaded into another state. An
+// execution must have ended or wait for the time of its trigger, because the other state would have no
+// index of it. No generation may be newer than the newest of the backup, because the next job with that
+// generation would take the executions for its own.
+func checkSettled(key []byte, m Message, newest uint64) error {
+	var generation uint64
+	switch m := m.(type) {
+	case *Job:
+		if m.Version > versionMax {
+			return damage.Errorf("record %q: its version is %d", key, m.Version)
+		}
+		generation = m.Generation
+	case *Schedule:
+		generation = m.Generation
+	case *Version:
+		if m.Definition == nil {
+			return damage.Errorf("record %q: the version has no definition", key)
+		}
+	case *Places:
+		if m.Taken != 0 || m.Admitted != 0 || m.CheckAt != 0 {
+			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
+		}
+	case *Execution:
+		if m.Status <= Status_STATUS_PENDING && m.Wait != Wait_WAIT_TRIGGER {
+			return damage.Errorf("record %q: the execution is unfinished, and no index knows of it", key)
+		}
+		_, exec, err := parseJobKey(prefixExecutions, key)
+		if err != nil {
+			return err
+		}
+		generation = max(m.Generation, KeyGeneration(exec))
+	}
+	if generation > newest {
+		return damage.Errorf("record %q: its generation is %d, and the newest is %d", key, generation, newest)
+	}
+	return nil
+}
+
+// Load writes one record of a backup, as Loadable returns it.
+func (t *Tx) Load(key, payload []byte) error {
+	if len(payload)+codec.EnvelopeSize > MaxRecord {
+		return fmt.Errorf("%w: record %q has %d bytes, at most %d fit", ErrTooBig, key, len(payload), MaxRecord)
+	}
+	err := t.set(key, codec.SealPayload(key, payload))
+	if err == nil {
+		t.notNeeded(key)
+	}
+	return err
+}
+
+// Unload removes up to most records that Load has written. It returns how many it has removed.
+func (t *Tx) Unload(most int) (int, error) {
+	var keys [][]byte
+	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixLater, prefixKept, prefixChanged, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
+		err := t.Scan([]byte(prefix), nil, func(key []byte, _ func(Message) error) (bool, error) {
+			if len(keys) < most {
+				keys = append(keys, bytes.Clone(key))
+			}
+			return len(keys) < most, nil
+		})
+		if err != nil {
+			return 0, err
+		}
+	}
+	for _, key := range keys {
+		if err := t.Delete(key); err != nil {
+			return 0, err
+		}
+	}
+	return len(keys), nil
+}
+
+// Blank reports whether there are no jobs and no history.
+func (r records) Blank() (bool, error) {
+	blank := true
+	for _, prefix := range []string{prefixJobs, prefixExecutions, prefixVersions} {
+		err := r.src.Scan([]byte(prefix), nil, func([]byte, func(Message) error) (bool, error) {
+			blank = false
+			return false, nil
+		})
+		if err != nil {
+			return false, err
+		}
+	}
+	return blank, nil
+}
+
+// Loading reads loading/restore, which exists only while a backup is restored.
+func (r records) Loading() (*Loading, error) { return read[Loading](r.src, []byte(keyLoading)) }
+
+// PutLoading writes loading/restore.
+func (t *Tx) PutLoading(l *Loading) error { return t.Put([]byte(keyLoading), l) }
+
+// DeleteLoading removes loading/restore.
+func (t *Tx) DeleteLoading() error { return t.Delete([]byte(keyLoading)) }

@@ -7,7 +7,7 @@ import (
 )
 
 // writeWithRedo carries out a flush that one Badger transaction does not complete. It first writes a
-// redo file, so that a start after a crash can complete it; see redo_marker.go. Reads use the layers
+// redo file, so that a start after a crash can complete it; see redo_file.go. Reads use the layers
 // in memory until all parts are written.
 //
 // After ErrDiskFull, call it again with the same plan before anything else is written.

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"bytes"
 	"strings"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -308,4 +309,45 @@ func (r records) HeldUnder(prefix string, fn func(name string, h *Held)) error {
 		fn(string(key[len(prefixHeld):]), h)
 		return true, nil
 	})
+}
+
+// ExecutionsBefore calls fn with the executions of a job whose keys are lower than before, latest due
+// first, with the writes of this transaction. fn may not write.
+func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execution) (bool, error)) error {
+	if t.ended != nil {
+		return t.ended
+	}
+	prefix, end := jobPrefix(prefixExecutions, job), executionKey(job, before)
+	own := t.cache.dirtyWithPrefix(prefix, prefix)
+	for len(own) > 0 && bytes.Compare(own[len(own)-1].key(), end) > 0 {
+		own = own[:len(own)-1]
+	}
+	sc, err := t.view.Scan(prefix, end, true, runOf(own))
+	if err != nil {
+		return err
+	}
+	defer sc.Close()
+	t.scans++
+	defer func() { t.scans-- }()
+	return sc.Each(func(key []byte, decode func(Message) error) (bool, error) {
+		if bytes.Equal(key, end) {
+			return true, nil
+		}
+		x := &Execution{}
+		if err := decode(x); err != nil {
+			return false, err
+		}
+		return fn(string(key[len(prefix):]), x)
+	})
+}
+
+// Unfinished returns how many executions of a job have not ended: those that run or may start, those
+// in its buffer and its queue, and triggers that wait for their time.
+func Unfinished(st *Schedule) uint64 {
+	return st.GetActive() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetTriggers()
+}
+
+// UnfinishedOf returns how many executions of a backfill have not ended.
+func UnfinishedOf(c *BackfillCount) uint64 {
+	return c.GetCreated() - c.GetSucceeded() - c.GetFailed() - c.GetCanceled() - c.GetSkipped()
 }
