@@ -6,7 +6,9 @@ import (
 	"fmt"
 	"net/http"
 	"net/http/httptest"
+	"os"
 	"os/exec"
+	"os/signal"
 	"runtime"
 	"sync"
 	"testing"
@@ -193,6 +195,10 @@ func TestSignaledChildProcess(t *testing.T) {
 	if runtime.GOOS == "windows" {
 		t.Skip("there are no signals")
 	}
+	// A shell starts a background job with SIGINT ignored. Children inherit that, but not a handler.
+	interrupts := make(chan os.Signal, 1)
+	signal.Notify(interrupts, os.Interrupt)
+	defer signal.Stop(interrupts)
 	ended := func(script string) error { return exec.Command("/bin/sh", "-c", script).Run() }
 	var wg sync.WaitGroup
 	for script, want := range map[string]bool{

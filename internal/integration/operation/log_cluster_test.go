@@ -24,7 +24,6 @@ func chorus(t *testing.T, names []string, test func(t *testing.T, c *rig.Cluster
 			runFailing(c, name)
 		}
 		defer c.CloseAll()
-		time.Sleep(time.Second) // until each node has a session, the others would get its executions
 		test(t, c, j)
 	})
 }

@@ -167,6 +167,7 @@ func (c *Cluster) Run(name string, handlers ...string) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()
+	synctest.Wait() // otherwise chance decides which nodes can get the next executions
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.ends[name] = func() error {
