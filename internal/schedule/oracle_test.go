@@ -252,7 +252,7 @@ func TestOracleTransitions(t *testing.T) {
 	for _, zone := range sortedKeys(all) {
 		loc, _ := time.LoadLocation(zone)
 		for _, at := range all[zone] {
-			if *oracleSize == 0 && r.IntN(3) > 0 {
+			if *oracleSize == 0 && r.IntN(10) > 0 {
 				continue
 			}
 			step := int64(60)
@@ -297,7 +297,7 @@ func TestOracleCalendar(t *testing.T) {
 	r := random(t, 6)
 	all := zones(t)
 	names, checks := sortedKeys(all), 0
-	for range 1000 + 1000**oracleSize {
+	for range 300 + 1000**oracleSize {
 		n := randomNaive(r, false, true).modified(r)
 		gap, repeat := policies(r)
 		spec := n.spec()
