@@ -83,6 +83,20 @@ func (s *snapshotStore) listKept() ([]*raft.SnapshotMeta, error) {
 	return all[:min(len(all), snapshotsKept)], err
 }
 
+// keep makes a new snapshot durable, and removes the old ones. It fails if the new one is among those,
+// because the log must not be shortened then.
+func (s *snapshotStore) keep(id string) error {
+	path := filepath.Join(s.dir, id)
+	if err := disk.SyncDir(path); err != nil {
+		return err
+	}
+	if err := s.removeOld(); err != nil {
+		return err
+	}
+	_, err := os.Stat(path)
+	return err
+}
+
 // removeOld removes all but the newest snapshots. Raft would remove them file by file, and after a
 // crash the rest would stay forever and look like damage.
 func (s *snapshotStore) removeOld() error {
@@ -145,10 +159,7 @@ func (s *snapshotSink) Close() error {
 		return err
 	}
 	if s.store != nil {
-		if err := disk.SyncDir(filepath.Join(s.store.dir, s.ID())); err != nil {
-			return err
-		}
-		if err := s.store.removeOld(); err != nil {
+		if err := s.store.keep(s.ID()); err != nil {
 			return err
 		}
 	}

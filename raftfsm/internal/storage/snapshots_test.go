@@ -78,3 +78,17 @@ func TestListWhileSnapshotsAreRemoved(t *testing.T) {
 	}
 	wantKeptSnapshots(t, s, last)
 }
+
+func TestSnapshotThatIsNotKeptFails(t *testing.T) {
+	s := mustOpenSnapshots(t, t.TempDir(), slog.DiscardHandler)
+	for _, index := range []uint64{5, 6, 4} {
+		sink, err := s.create(index, 1, raft.Configuration{})
+		if err != nil {
+			t.Fatal(err)
+		}
+		if err := sink.Close(); (err != nil) != (index == 4) {
+			t.Errorf("snapshot up to entry %d: %v", index, err)
+		}
+	}
+	wantKeptSnapshots(t, s, 6)
+}
