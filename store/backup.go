@@ -85,7 +85,7 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 // executions.
 
 // newLoadable returns an empty record of the type that belongs to a key. It returns nil for keys
-// that a backup must not bring, for example those of indexes, which the state makes itself.
+// that a backup must not bring, for example those of sessions and locks.
 func newLoadable(key []byte) Message {
 	name := string(segmentOf(key))
 	rest := key[len(name):]
@@ -211,6 +211,8 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 			err = r.checkExecutionHas(prefixPayloads, key, (*Execution).GetHasPayload)
 		case *Parent:
 			lastChild, err = r.checkChildOfParent(key, lastChild)
+		case *JobChange:
+			err = r.checkChangeListed(key)
 		case *record.ChangeGroup:
 			err = r.checkChangeGroup(key, m)
 		}

@@ -176,6 +176,9 @@ func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string
 	if job != "" {
 		return r.changesOfJobBefore(job, end, fn)
 	}
+	if loading, err := r.Loading(); err != nil || loading != nil {
+		return err // a restore loads the index before the changes that it lists
+	}
 	return r.ScanReverse([]byte(prefixChanged), groupKey(end), func(_ []byte, decode func(Message) error) (bool, error) {
 		group := &record.ChangeGroup{}
 		if err := decode(group); err != nil {
@@ -244,4 +247,18 @@ func (r *Reader) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
 		previous = listed.Number
 	}
 	return nil
+}
+
+// checkChangeListed checks that the index of a backup lists the change with a key of changes/.
+func (r *Reader) checkChangeListed(key []byte) error {
+	job, number, err := parseJobKey(prefixChanges, key)
+	if err != nil {
+		return err
+	}
+	id := changeIDOf([]byte(number))
+	group, err := read[record.ChangeGroup](r, groupKey(id))
+	if err == nil && indexOfChange(group, job, id) < 0 {
+		return damage.Errorf("record %q: the index of changes does not list it", key)
+	}
+	return err
 }

@@ -76,18 +76,30 @@ func TestChangesAgainstModel(t *testing.T) {
 
 func TestBackupWithAWrongIndexOfChanges(t *testing.T) {
 	for name, listed := range map[string][]*record.ListedChange{
-		"no such job":    {{Number: 5, Job: "other"}},
-		"no such change": {{Number: 4, Job: "j"}},
-		"twice":          {{Number: 5, Job: "j"}, {Number: 5, Job: "j"}},
-		"too new":        {{Number: 6, Job: "j"}},
+		"no such job":    {{Number: 3, Job: "j"}, {Number: 5, Job: "other"}},
+		"no such change": {{Number: 3, Job: "j"}, {Number: 4, Job: "j"}},
+		"twice":          {{Number: 3, Job: "j"}, {Number: 3, Job: "j"}},
+		"not listed":     {{Number: 5, Job: "j"}},
 	} {
 		s := open(t, Options{InMemory: true})
 		change(t, s, func(tx *Tx) error {
 			return errors.Join(changeJob(tx, seenChange{job: "j", id: 5}, false),
-				tx.Put(changeKey("j", 6), &JobChange{}), tx.Put(groupKey(5), &record.ChangeGroup{Changes: listed}))
+				tx.Put(changeKey("j", 3), &JobChange{}), tx.Put(groupKey(5), &record.ChangeGroup{Changes: listed}))
 		})
 		if err := s.View(func(r *Reader) error { return r.CheckLoadable(t.Context()) }); !errors.Is(err, ErrCorrupt) {
 			t.Errorf("%s: %v", name, err)
 		}
+	}
+}
+
+func TestChangesDuringARestore(t *testing.T) {
+	s := open(t, Options{InMemory: true})
+	change(t, s, func(tx *Tx) error { return errors.Join(tx.PutLoading(&Loading{}), tx.listChange("not-loaded-yet", 5)) })
+	err := s.View(func(r *Reader) error {
+		_, err := changesInPages(r, "", 1)
+		return err
+	})
+	if err != nil {
+		t.Error(err)
 	}
 }

@@ -16,12 +16,12 @@ type source interface {
 // records reads typed records. It returns nil for records that do not exist.
 type records struct {
 	src       source
-	keyBuffer []byte // for briefKey; nil in a Reader, which goroutines may share
+	keyBuffer []byte // for tempKey; nil in a Reader, which goroutines may share
 }
 
-// briefKey returns the key {prefix}{job}\x00{exec}. It is valid until the next call, which saves an
-// allocation for each access to the most frequent records.
-func (r records) briefKey(prefix, job, exec string) []byte {
+// tempKey returns the key {prefix}{job}\x00{exec}. It is valid until the next use of keyBuffer.
+// That saves an allocation for each access to the most frequent records.
+func (r records) tempKey(prefix, job, exec string) []byte {
 	if r.keyBuffer == nil {
 		return append(jobPrefix(prefix, job), exec...)
 	}
@@ -73,12 +73,12 @@ func (r records) Schedule(job string) (*Schedule, error) {
 
 // Execution reads executions/{job}/{exec}.
 func (r records) Execution(job, exec string) (*Execution, error) {
-	return read[Execution](r.src, r.briefKey(prefixExecutions, job, exec))
+	return read[Execution](r.src, r.tempKey(prefixExecutions, job, exec))
 }
 
 // ActiveRecord reads active/{job}/{exec}.
 func (r records) ActiveRecord(job, exec string) (*Active, error) {
-	return read[Active](r.src, r.briefKey(prefixActive, job, exec))
+	return read[Active](r.src, r.tempKey(prefixActive, job, exec))
 }
 
 // Lock reads locks/{job}.

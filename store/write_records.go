@@ -67,7 +67,7 @@ func (t *Tx) DeleteSchedule(job string) error { return t.Delete(scheduleKey(job)
 
 // PutExecution writes executions/{job}/{exec}.
 func (t *Tx) PutExecution(job, exec string, x *Execution) error {
-	key := t.briefKey(prefixExecutions, job, exec)
+	key := t.tempKey(prefixExecutions, job, exec)
 	err := t.Put(key, x)
 	if err == nil && x.Status != Status_STATUS_PENDING {
 		t.notNeeded(key)
@@ -77,7 +77,7 @@ func (t *Tx) PutExecution(job, exec string, x *Execution) error {
 
 // DeleteExecution removes executions/{job}/{exec}.
 func (t *Tx) DeleteExecution(job, exec string) error {
-	return t.Delete(t.briefKey(prefixExecutions, job, exec))
+	return t.Delete(t.tempKey(prefixExecutions, job, exec))
 }
 
 // NoExecution promises that the record executions/{job}/{exec} does not exist. Before the first write
@@ -85,11 +85,11 @@ func (t *Tx) DeleteExecution(job, exec string) error {
 // creating records faster. The caller must be sure, for example because the ID is new: otherwise the
 // state's digest becomes wrong, and the state counts as damaged.
 func (t *Tx) NoExecution(job, exec string) error {
-	return t.absent(t.briefKey(prefixExecutions, job, exec))
+	return t.absent(t.tempKey(prefixExecutions, job, exec))
 }
 
 // NoActive promises that active/{job}/{exec} does not exist, which saves a read; see NoExecution.
-func (t *Tx) NoActive(job, exec string) error { return t.absent(t.briefKey(prefixActive, job, exec)) }
+func (t *Tx) NoActive(job, exec string) error { return t.absent(t.tempKey(prefixActive, job, exec)) }
 
 // NoDue promises that the due index does not have an entry; see NoExecution.
 func (t *Tx) NoDue(e DueEntry) error { return t.absent(dueKey(e.At, e.Kind, e.Job, e.Exec)) }
@@ -134,12 +134,12 @@ func (t *Tx) DeletePlaces(key string) error { return t.Delete(placesKey(key)) }
 
 // PutActive writes active/{job}/{exec}.
 func (t *Tx) PutActive(job, exec string, a *Active) error {
-	return t.Put(t.briefKey(prefixActive, job, exec), a)
+	return t.Put(t.tempKey(prefixActive, job, exec), a)
 }
 
 // DeleteActive removes active/{job}/{exec}.
 func (t *Tx) DeleteActive(job, exec string) error {
-	return t.Delete(t.briefKey(prefixActive, job, exec))
+	return t.Delete(t.tempKey(prefixActive, job, exec))
 }
 
 // PutDue adds an entry to the due index.

@@ -209,6 +209,7 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		kept = nil
 	}
 	tooOld, err := j.hasOlderThan(r, id, st, kept, before)
+	// A job that was created after the limit has no older change. That saves a scan for each new job.
 	isNew := job.Version == 1 && before <= job.CreatedAt && job.CreatedAt <= now
 	if err == nil && !tooOld && !isNew {
 		tooOld, err = hasOldChange(r, id, before)

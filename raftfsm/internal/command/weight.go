@@ -3,8 +3,9 @@ package command
 import "github.com/chronos-go/chronos/store"
 
 // The store applies an entry in one transaction, so what it may write is bounded before it is
-// proposed. The unit is a cell: one key with a small record. The weights are upper bounds. They
-// include the queued executions that an entry starts.
+// proposed. The unit is a cell: one key with a small record. The weights include the queued
+// executions that an entry starts. Only the index of changes can exceed them, with long job IDs; the
+// store then flushes the commit in parts.
 const (
 	MaxCells = 6_000     // cells that one entry may write
 	MaxBytes = 500 << 10 // size of its commands, below the 512 KiB that Raft suggests
@@ -12,6 +13,10 @@ const (
 	// SweepMax bounds the executions or records that one command ends or deletes, so that
 	// other entries get their turn in between.
 	SweepMax = 500
+
+	// PrunedChangesMax bounds the changes of a job that one command deletes. Each rewrites a record of
+	// their index, which has up to 4 KiB.
+	PrunedChangesMax = 16
 
 	// FirstVersionMax is the size of the largest definition whose first version has no record until
 	// the first edit. That edit writes it, too, and no command says how large it is.
@@ -39,7 +44,7 @@ func Cells(c *Command, encoded int) int {
 	case *Command_Put:
 		n += 2*cellsFor(encoded) + cellsChange // the job and its version
 		if b.Put.GetBaseVersion() == 1 {
-			n += 1 + cellsFor(FirstVersionMax)
+			n += 1 + cellsFor(FirstVersionMax) + cellsChange
 		}
 	case *Command_Fire:
 		n += cellsPerRun*len(b.Fire.GetRuns()) + 2*len(b.Fire.GetSpans())
