@@ -14,10 +14,6 @@ const (
 	// other entries get their turn in between.
 	SweepMax = 500
 
-	// PrunedChangesMax bounds the changes of a job that one command deletes. Each rewrites a record of
-	// their index, which has up to 4 KiB.
-	PrunedChangesMax = 16
-
 	// FirstVersionMax is the size of the largest definition whose first version has no record until
 	// the first edit. That edit writes it, too, and no command says how large it is.
 	FirstVersionMax = 512

@@ -53,7 +53,6 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 		res.Count = command.SweepMax
 	}
 	deletedLongAgo := job.live == nil && c.Before > job.record.UpdatedAt
-	limit = min(limit, command.PrunedChangesMax)
 	removed, changesLeft, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
 		// Without a limit for their age, changes go with the versions that they refer to.
 		return deletedLongAgo || change.At < c.Before || c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
