@@ -157,6 +157,7 @@ func TestAllocation(t *testing.T) {
 			t.Fatal("no rotation")
 		}
 		jobs(t, s, i*1000, 1000)
+		flush(t, s)
 	}
 	mem := s.gen.files.path(start)
 	info, err := os.Stat(mem)
