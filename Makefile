@@ -47,7 +47,7 @@ race:
 	$(GO) test -race -timeout 60m ./...
 race-ci: # without what takes longest under it and runs the same code as other tests
 	$(GO) test -race -short -timeout 30m $$($(GO) list ./... | grep -v -e /integration/jobs -e /integration/operation -e /internal/faults -e /internal/machine)
-	$(GO) test -race -short -timeout 30m ./raftfsm/internal/machine -replay 200
+	$(GO) test -race -short -timeout 30m ./raftfsm/internal/machine -run 'TestReplay$$|TestTranscripts' -replay 200 # it has one goroutine
 
 .PHONY: vet
 vet:
