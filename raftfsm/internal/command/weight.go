@@ -30,8 +30,9 @@ const (
 // The store must accept an entry on top of what its transaction holds already.
 var _ = [store.MaxBytes - MaxCells*cellBytes - (1 << 20)]struct{}{}
 
-// Cells returns how many records of the store a command may write, at most. encoded is its size.
-// Entries are packed by this number, so that each fits into one transaction.
+// Cells returns at most how much a command writes to the store, in cells: keys with a small record.
+// encoded is the size of the command in bytes. Log entries are packed by this number, so that each
+// fits into one transaction.
 func Cells(c *Command, encoded int) int {
 	n := cellsBase
 	switch b := c.Body.(type) {
@@ -39,7 +40,7 @@ func Cells(c *Command, encoded int) int {
 		return 1
 	case *Command_Put:
 		n += 2*cellsFor(encoded) + cellsChange // the job and its version
-		if b.Put.GetBaseVersion() == 1 {
+		if b.Put.GetBaseVersion() == 1 {       // the first edit also writes the record of version 1
 			n += 1 + cellsFor(FirstVersionMax) + cellsChange
 		}
 	case *Command_Fire:

@@ -40,7 +40,7 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	}
 	e.m.waiting[queue]++
 	if queue != class { // the class is too long for a name, so the name is its hash
-		e.m.longQueues[queue] = class
+		e.m.hashedQueues[queue] = class
 	}
 	e.m.queued++
 	return e.enqueue(job, exec, x, class, store.Wait_WAIT_ROOM)
@@ -54,9 +54,9 @@ func (job *jobState) preferredNode() string {
 	return ""
 }
 
-// enqueue adds an execution to a queue, in which it waits for free capacity or for a slot of a
-// concurrency key. Its rank there is the time at which it could have started, corrected by its
-// priority. If the job has a start deadline, that is watched.
+// enqueue adds an execution to the queue that class names, in which it waits for a node or a
+// concurrency key. The queue is sorted by rank: the time from which the execution could start, made
+// earlier by its priority. Before the first attempt, the start deadline of the job applies.
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, class string, wait store.Wait) error {
 	x.Wait, x.Class = wait, class
 	x.Rank = max(x.ReadyAt, e.now) - int64(x.Priority)*agingStep
@@ -95,7 +95,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		if held, err := e.tx.Lock(lockOf(job.id, x)); err != nil {
 			return err
 		} else if held != nil && held.Execution != exec {
-			// This happens only after an edit from AllowAll. The older one goes first.
+			// The job allowed overlaps before an edit. This execution waits for the one with the lock.
 			job.state.Active--
 			if err := e.releaseSlot(x); err != nil {
 				return err
@@ -110,7 +110,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	x.DeadlineAt = 0
 	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextToken()
-	x.Class, x.Rank = "", 0
+	x.Class, x.Rank = "", 0 // it is in no queue any more
 	x.Version = job.live.Version
 	if err := e.setPreviousSuccess(job, exec, x); err != nil {
 		return err
@@ -182,8 +182,8 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 	}
 	w := waitingEntry(job.id, exec, x)
 	e.countDequeued(x.Wait, w.Class)
-	if w.Class != x.Class {
-		x.Class = "" // it is long, and the record is kept until retention removes it
+	if namedByHash := w.Class != x.Class; namedByHash {
+		x.Class = "" // too long for a queue name, so it would also waste space in the ledger
 	}
 	return e.tx.DeleteWaiting(w)
 }
@@ -196,14 +196,15 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 	return e.assignOrQueue(job, exec, x)
 }
 
-// countDequeued updates the counts in memory after an execution has left a queue.
+// countDequeued updates the counts in memory after an execution has left a queue, and forgets a queue
+// that is empty. wait says whether it waited at a concurrency key or for a node.
 func (e *entry) countDequeued(wait store.Wait, queue string) {
 	if wait == store.Wait_WAIT_KEY {
 		counts, key := e.m.waitingForKey, strings.TrimPrefix(queue, keyQueuePrefix)
 		if strings.HasPrefix(queue, rateQueuePrefix) {
 			counts, key = e.m.waitingForRate, strings.TrimPrefix(queue, rateQueuePrefix)
 		}
-		e.m.recheck[key] = true // another one may be the first now
+		e.m.recheckKeys[key] = true // another one may be the first now
 		if counts[key]--; counts[key] == 0 {
 			delete(counts, key)
 			delete(e.m.fronts, queue)
@@ -214,7 +215,7 @@ func (e *entry) countDequeued(wait store.Wait, queue string) {
 	if e.m.waiting[queue]--; e.m.waiting[queue] == 0 {
 		delete(e.m.waiting, queue)
 		delete(e.m.fronts, queue)
-		delete(e.m.longQueues, queue)
+		delete(e.m.hashedQueues, queue)
 	}
 }
 
@@ -231,7 +232,8 @@ func (e *entry) startQueued() error {
 		if err := e.fillCapacity(); err != nil {
 			return err
 		}
-		if len(e.m.recheck) == 0 && len(e.m.recheckJobs) == 0 || e.eff.More {
+		nothingFreed := len(e.m.recheckKeys) == 0 && len(e.m.recheckJobs) == 0
+		if nothingFreed || e.eff.More { // with More, the next log entry continues
 			return nil
 		}
 	}
@@ -277,11 +279,11 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 		if free == 0 {
 			continue
 		}
-		line, err := e.queueHead(queue, min(free, touchedMax+1))
+		head, err := e.queueHead(queue, min(free, touchedMax+1)) // one beyond the limit shows that work is left
 		if err != nil {
 			return nil, err
 		}
-		out = append(out, line...)
+		out = append(out, head...)
 	}
 	sort.SliceStable(out, func(i, j int) bool { return out[i].Rank < out[j].Rank })
 	return out, nil
@@ -331,22 +333,24 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 // execution leaves, because that may let in another one with any rank.
 type fronts map[string]store.WaitingEntry
 
-// join keeps a front before an execution that enters its queue.
+// join notes that an execution enters a queue. If it sorts before the position at which searches of
+// that queue begin (the front), it becomes that position.
 func (f fronts) join(w store.WaitingEntry) {
 	if front, ok := f[w.Class]; !ok || w.Before(front) {
 		f[w.Class] = w
 	}
 }
 
-// queueHead lists the first executions of a queue, at most that many, in the order of their ranks.
-func (e *entry) queueHead(queue string, most int64) (out []store.WaitingEntry, err error) {
+// queueHead lists up to limit executions from the beginning of a queue, in order. It remembers where
+// the first one is (fronts), so that the next search need not pass deleted entries.
+func (e *entry) queueHead(queue string, limit int64) (out []store.WaitingEntry, err error) {
 	front, ok := e.m.fronts[queue]
 	if !ok {
 		return nil, nil // the queue is empty
 	}
 	err = e.tx.WaitingFrom(front, func(w store.WaitingEntry) (bool, error) {
 		out = append(out, w)
-		return int64(len(out)) < most, nil
+		return int64(len(out)) < limit, nil
 	})
 	if len(out) > 0 {
 		e.m.fronts[queue] = out[0]

@@ -12,9 +12,10 @@ import (
 // attachmentsMax is how many attachments one Prune removes. Each of them can have 256 KiB.
 const attachmentsMax = 32
 
-// countAttachments counts the attachments of an execution that has ended.
+// countAttachments counts the separate records that an ended execution has for its payload, checkpoint
+// and logs. Retention removes only a few at a time, because they can be large.
 func (e *entry) countAttachments(x *store.Execution) (n int) {
-	if e.belowLevel(command.Level4) { // it was removed when the execution ended
+	if e.belowLevel(command.Level4) { // there are only payloads, which are removed when the execution ends
 		return 0
 	}
 	for _, has := range []bool{x.HasPayload, x.HasCheckpoint, x.HasLogs} {
@@ -25,7 +26,8 @@ func (e *entry) countAttachments(x *store.Execution) (n int) {
 	return n
 }
 
-// removeAttachments removes the attachments of an execution whose record is about to be removed.
+// removeAttachments removes the logs, checkpoint and payload of an execution whose record is about to
+// be removed.
 func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution) error {
 	if x.HasLogs {
 		if err := e.tx.DeleteLogs(job.id, exec); err != nil {
@@ -39,8 +41,8 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 }
 
 // removeUnneededAttachments removes the checkpoint and the payload of an execution that has ended,
-// unless a redrive can use them. Below feature level 4 the payload is always removed. The caller
-// writes the execution.
+// unless a caller may still run it again (a redrive). Below feature level 4 the payload is always
+// removed, as older releases in the cluster do. The caller writes the execution.
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
 	redrivable := canRunAgain(x.Status) && !job.deletedSince(x)
 	if !redrivable {
@@ -60,7 +62,7 @@ func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.E
 		if err != nil {
 			return err
 		}
-		e.removedBytes += len(p.GetData())
+		e.removedBytes += len(p.GetData()) // counts against the limits of this log entry
 	}
 	return e.tx.DeletePayload(job.id, exec)
 }
@@ -70,8 +72,8 @@ func canRunAgain(status store.Status) bool {
 	return failed(status) || status == store.Status_STATUS_CANCELED || status == store.Status_STATUS_TERMINATED
 }
 
-// lostPayload reports whether an execution had a payload of its own that is not there any more: it ended
-// below feature level 4.
+// lostPayload reports whether an execution cannot run again, because its own payload is gone. Below
+// feature level 4, a payload was removed when its execution ended.
 func (e *entry) lostPayload(c *command.Redrive, x *store.Execution) (bool, error) {
 	if !x.HasPayload {
 		return false, nil
@@ -123,7 +125,7 @@ func (e *entry) removeCheckpoint(job *jobState, exec string, x *store.Execution)
 	if err != nil {
 		return err
 	}
-	e.removedBytes += len(c.GetData())
+	e.removedBytes += len(c.GetData()) // counts against the limits of this log entry
 	return e.tx.DeleteCheckpoint(job.id, exec)
 }
 

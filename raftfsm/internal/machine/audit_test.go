@@ -398,7 +398,7 @@ func (a *auditor) gates(f *applier) error {
 		}
 		err = a.r.Waiting(keyQueue(key), func(w store.WaitingEntry) (bool, error) {
 			rec, err := a.r.Job(w.Job)
-			if err == nil && p.GetTaken() < uint64(rec.Definition.ConcurrencyLimit) && !f.recheck[key] && !mayAwaitRate(p, f.waitingForRate[key], rec.Definition) {
+			if err == nil && p.GetTaken() < uint64(rec.Definition.ConcurrencyLimit) && !f.recheckKeys[key] && !mayAwaitRate(p, f.waitingForRate[key], rec.Definition) {
 				err = fmt.Errorf("key %s: %d of %d places are taken, and %s:%s waits", key, p.GetTaken(), rec.Definition.ConcurrencyLimit, w.Job, w.Exec)
 			}
 			return false, err

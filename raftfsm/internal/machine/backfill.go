@@ -22,11 +22,11 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if job.live == nil {
+	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	count := e.openBackfillCount(job, c)
-	if count.GetClosed() {
+	progress := e.openBackfillProgress(job, c) // nil if the progress is not recorded
+	if progress.GetClosed() {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("this backfill of job %q was canceled; use another key", c.Job)}, nil
 	}
 	keys := make([]string, len(c.Due))
@@ -37,59 +37,62 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 		return nil, err
 	}
 	e.expectChanges(len(c.Due))
-	n := uint64(0)
-	job.deferRemoval = true
+	total := uint64(0)
+	job.deferRemoval = true // a job with RemoveAfter must stay, even if a new execution ends all others
 	for i, due := range c.Due {
-		_, fresh, err := e.createPerNode(job, keys[i], func() *store.Execution {
+		_, created, err := e.createPerNode(job, keys[i], func() *store.Execution {
 			return &store.Execution{
-				Generation: job.live.Generation, Due: due, ReadyAt: e.now, Origin: store.Origin_ORIGIN_BACKFILL, Backfill: count.GetNumber(),
+				Generation: job.live.Generation, Due: due, ReadyAt: e.now, Origin: store.Origin_ORIGIN_BACKFILL, Backfill: progress.GetNumber(),
 				HasOverlap: c.HasOverlap, Overlap: c.Overlap, Actor: e.cmd.Actor, Note: e.cmd.Note,
 			}
 		}, nil)
 		if err != nil {
 			return nil, err
 		}
-		n += fresh
+		total += created
 	}
-	if count != nil {
-		job.noteCreated(count, c.Due, n)
+	if progress != nil {
+		job.noteCreated(progress, c.Due, total)
 	}
-	return &command.Result{Count: n, Changed: n > 0}, e.saveJob(job)
+	return &command.Result{Count: total, Changed: total > 0}, e.saveJob(job)
 }
 
-// openBackfillCount returns the record that counts the executions of a backfill, and creates it if
-// needed. It returns nil if the backfill is not counted.
-func (e *entry) openBackfillCount(job *jobState, c *command.Backfill) *store.BackfillCount {
+// openBackfillProgress returns the record that counts how the executions of a backfill end, and creates
+// it if needed. It returns nil if the command needs none, or if older releases in the cluster do not
+// know such records.
+func (e *entry) openBackfillProgress(job *jobState, c *command.Backfill) *store.BackfillCount {
 	if !c.Counted || len(c.Due) == 0 || e.belowLevel(command.Level4) {
 		return nil
 	}
-	if count := job.backfillCount(c.Id); count != nil {
-		return count
+	if progress := job.backfillProgress(c.Id); progress != nil {
+		return progress
 	}
-	count := &store.BackfillCount{Number: e.nextToken(), Id: c.Id, At: e.now, Actor: e.cmd.Actor, First: c.Due[0], Last: c.Due[0]}
-	job.state.Backfills = append(job.state.Backfills, count)
-	return count
+	progress := &store.BackfillCount{Number: e.nextToken(), Id: c.Id, At: e.now, Actor: e.cmd.Actor, First: c.Due[0], Last: c.Due[0]}
+	job.state.Backfills = append(job.state.Backfills, progress)
+	return progress
 }
 
-func (job *jobState) backfillCount(id string) *store.BackfillCount {
-	for _, count := range job.state.Backfills {
-		if count.Id == id {
-			return count
+// backfillProgress returns the record that counts how the executions of a backfill end, nil if there is
+// none.
+func (job *jobState) backfillProgress(id string) *store.BackfillCount {
+	for _, progress := range job.state.Backfills {
+		if progress.Id == id {
+			return progress
 		}
 	}
 	return nil
 }
 
-// noteCreated adds new executions to the count of their backfill. It removes the count of a
-// backfill that has created none. If there are more than backfillsKept, it removes the oldest of a
+// noteCreated adds n new executions to the progress record of their backfill, and drops a record that
+// is still empty. A job keeps backfillsKept such records. Beyond that, it drops the oldest of a
 // complete backfill, or else the oldest.
-func (job *jobState) noteCreated(count *store.BackfillCount, due []int64, n uint64) {
-	count.Created += n
-	count.First, count.Last = min(count.First, slices.Min(due)), max(count.Last, slices.Max(due))
+func (job *jobState) noteCreated(progress *store.BackfillCount, due []int64, n uint64) {
+	progress.Created += n
+	progress.First, progress.Last = min(progress.First, slices.Min(due)), max(progress.Last, slices.Max(due))
 	remove := -1
 	switch {
-	case count.Created == 0:
-		remove = slices.Index(job.state.Backfills, count)
+	case progress.Created == 0:
+		remove = slices.Index(job.state.Backfills, progress)
 	case len(job.state.Backfills) > backfillsKept:
 		isComplete := func(c *store.BackfillCount) bool { return store.UnfinishedOf(c) == 0 }
 		remove = max(0, slices.IndexFunc(job.state.Backfills[:backfillsKept], isComplete))
@@ -99,9 +102,9 @@ func (job *jobState) noteCreated(count *store.BackfillCount, due []int64, n uint
 	}
 }
 
-// outcomeCounter returns the counter of an execution's backfill for the status with which the
+// backfillOutcomeCounter returns the counter of an execution's backfill for the status with which the
 // execution ended. It returns nil if no backfill counts the execution.
-func (job *jobState) outcomeCounter(x *store.Execution) *uint64 {
+func (job *jobState) backfillOutcomeCounter(x *store.Execution) *uint64 {
 	if x.Backfill == 0 {
 		return nil
 	}
@@ -126,33 +129,37 @@ func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, erro
 	if err != nil {
 		return nil, err
 	}
-	if job.live == nil {
+	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	count := job.backfillCount(c.Id)
-	if count == nil {
+	progress := job.backfillProgress(c.Id)
+	if progress == nil {
 		return notFound("backfill", c.Id), nil
 	}
-	count.Closed = true
-	found, next, err := e.listBackfilled(job, count, c.From)
+	progress.Closed = true
+	found, next, err := e.listBackfilled(job, progress, c.From)
 	if err != nil {
 		return nil, err
 	}
 	res := &command.Result{Changed: true, Cursor: next}
-	var ended *store.Execution // for continueAfterEnd, which does more after one that has a Target
+	// ended stands for all executions that end here. One that is bound to a node is preferred, because
+	// continueAfterEnd then always looks at the buffer.
+	var ended *store.Execution
 	for _, exec := range found {
 		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return nil, err
 		}
-		if x.Status != store.Status_STATUS_PENDING || x.Cancel || x.Attempts > 0 && !c.Started {
+		endedOrCanceled := x.Status != store.Status_STATUS_PENDING || x.Cancel
+		mayFinish := x.Attempts > 0 && !c.Started // c.Started: also cancel those that have started
+		if endedOrCanceled || mayFinish {
 			continue
 		}
 		if x.Wait == store.Wait_WAIT_ASSIGNED {
 			err = e.requestCancel(job, exec, x, store.Reason_REASON_REQUEST)
 		} else {
 			err = e.endWithoutFollowUp(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REQUEST)
-			if ended == nil || x.Target != "" {
+			if ended == nil || boundToNode(x) {
 				ended = x
 			}
 		}
@@ -172,17 +179,19 @@ func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, erro
 // listBackfilled lists the keys of unfinished executions of a backfill, beginning at from. It
 // stops where the entry reaches a limit. next is the key at which the next command continues, ""
 // if there are no more.
-func (e *entry) listBackfilled(job *jobState, count *store.BackfillCount, from string) (found []string, next string, err error) {
-	if store.UnfinishedOf(count) == 0 {
+func (e *entry) listBackfilled(job *jobState, progress *store.BackfillCount, from string) (found []string, next string, err error) {
+	if store.UnfinishedOf(progress) == 0 {
 		return nil, "", nil
 	}
 	read := 0
-	err = e.tx.Executions(job.id, max(from, store.KeyFloor(count.First)), func(exec string, x *store.Execution) (bool, error) {
-		if due, _ := store.KeyDue(exec); due > count.Last {
+	err = e.tx.Executions(job.id, max(from, store.KeyFloor(progress.First)), func(exec string, x *store.Execution) (bool, error) {
+		if due, _ := store.KeyDue(exec); due > progress.Last {
 			return false, nil
 		}
-		wanted := x.Backfill == count.Number && x.Status == store.Status_STATUS_PENDING
-		if read++; read > indexReadMax || len(found) == command.SweepMax || wanted && !e.touchIfFits(x) {
+		wanted := x.Backfill == progress.Number && x.Status == store.Status_STATUS_PENDING
+		read++
+		commandIsFull := read > indexReadMax || len(found) == command.SweepMax
+		if commandIsFull || wanted && !e.touchIfFits(x) {
 			next = exec
 			return false, nil
 		}
@@ -208,20 +217,20 @@ const (
 func (e *entry) hintMissingKeys(job *jobState, due []int64, keys []string) error {
 	n := len(keys)
 	if n < walkMin || job.live.Definition.EveryNode || uint64(slices.Max(due)-slices.Min(due)) > uint64(n)*walkSpan {
-		return nil
+		return nil // the keys are too few or too far apart, or will get the names of nodes appended
 	}
 	keys = slices.Sorted(slices.Values(keys))
-	exists, end := make(map[string]bool), "" // end is the first key that was not read; "": all were
+	exists, firstUnread := make(map[string]bool), "" // "": the walk reached the end of the ledger
 	err := e.tx.ExecutionKeys(job.id, keys[0], func(exec string) bool {
 		if exec > keys[n-1] || len(exists) == 2*n {
-			end = exec
+			firstUnread = exec
 			return false
 		}
 		exists[exec] = true
 		return true
 	})
 	for _, exec := range keys {
-		if err == nil && !exists[exec] && (end == "" || exec < end) {
+		if err == nil && !exists[exec] && (firstUnread == "" || exec < firstUnread) {
 			err = e.tx.NoExecution(job.id, exec)
 		}
 	}

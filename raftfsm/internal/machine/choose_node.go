@@ -54,9 +54,10 @@ func keyQueue(key string) string { return keyQueuePrefix + key }
 
 func rateQueue(key string) string { return rateQueuePrefix + key }
 
-// classOfQueue returns the class of the executions in a queue.
+// classOfQueue returns what the executions in a queue ask of a node. That is the name of the queue,
+// unless it was too long and the name is a hash.
 func (d *derived) classOfQueue(queue string) class {
-	if class, ok := d.longQueues[queue]; ok {
+	if class, ok := d.hashedQueues[queue]; ok {
 		return parseClass(class)
 	}
 	return parseClass(queue)
@@ -67,22 +68,23 @@ func parseClass(name string) class {
 	base, demands, more := strings.Cut(name, classMark)
 	c := class{webhook: base == webhookClass, handler: strings.TrimPrefix(base, handlerPrefix)}
 	for more {
-		var one string
-		one, demands, more = strings.Cut(demands, classMark)
-		switch one[0] {
+		var demand string
+		demand, demands, more = strings.Cut(demands, classMark)
+		switch demand[0] { // the first byte says what kind it is
 		case demandNode:
-			c.node = one[1:]
+			c.node = demand[1:]
 		case demandHas:
-			key, value, _ := strings.Cut(one[1:], labelEqual)
+			key, value, _ := strings.Cut(demand[1:], labelEqual)
 			c.labels = append(c.labels, label{key, value})
 		}
 	}
 	return c
 }
 
-// canRun reports whether a node can run executions of a class when it has free capacity.
+// canRun reports whether a node has the name, handler and labels that c asks for. It ignores capacity.
 func (s *session) canRun(node string, c class) bool {
-	if c.node != "" && c.node != node || !c.webhook && !s.handlers[c.handler] {
+	forOtherNode := c.node != "" && c.node != node
+	if forOtherNode || !c.webhook && !s.handlers[c.handler] {
 		return false
 	}
 	for _, want := range c.labels {
@@ -94,6 +96,8 @@ func (s *session) canRun(node string, c class) bool {
 	return true
 }
 
+// hasCapacity reports whether a node can take another attempt. One that has missed lease renewals
+// (Held) cannot.
 func (s *session) hasCapacity() bool { return !s.Held && s.load < s.Capacity }
 
 // chooseNode returns the node for an execution of a class, among those with free capacity. That is
@@ -107,7 +111,7 @@ func (e *entry) chooseNode(c class, prefer string) string {
 		if !sess.hasCapacity() || !sess.canRun(node, c) {
 			continue
 		}
-		if best == "" || sess.load < load || sess.load == load && node < best {
+		if best == "" || sess.load < load || sess.load == load && node < best { // the name breaks ties, not the map order
 			best, load = node, sess.load
 		}
 	}

@@ -39,7 +39,8 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 			return false, err
 		}
 	}
-	if key == "" || x.Slot == key && !hasRate(def) {
+	needsNothingMore := x.Slot == key && !hasRate(def)
+	if key == "" || needsNothingMore {
 		return true, nil
 	}
 	if !e.m.hasWaiters(key) { // it must not overtake others
@@ -81,10 +82,10 @@ func (e *entry) tryTakeSlot(job *jobState, x *store.Execution) (gate, error) {
 	if x.Slot == "" && limited && p.Taken >= uint64(def.ConcurrencyLimit) {
 		return gateNoSlot, nil
 	}
-	if !e.allowsStart(def, x, p) {
+	if !e.rateAllowsStart(def, x, p) {
 		return gateNoRate, nil
 	}
-	if x.Slot != "" {
+	if x.Slot != "" { // it has a slot already, for example from an earlier attempt
 		return gateOpen, nil
 	}
 	x.Slot = def.ConcurrencyKey
@@ -115,13 +116,14 @@ func (e *entry) releaseSlot(x *store.Execution) error {
 // markForRecheck notes that executions which wait at a concurrency key may be able to start now.
 // startQueued looks at them at the end of the log entry. The caller saves the key's record p.
 func (e *entry) markForRecheck(key string, p *store.Places) {
-	p.Blocked = false
+	p.Blocked = false // the rate has to be checked again, too
 	if e.m.hasWaiters(key) {
-		e.m.recheck[key] = true
+		e.m.recheckKeys[key] = true
 	}
 }
 
-// recheckKey does the same as markForRecheck, for a caller that has not read the key's record.
+// recheckKey notes that executions which wait at a concurrency key may be able to start now, so that
+// startQueued looks at them. Unlike markForRecheck, it reads and saves the record of the key itself.
 func (e *entry) recheckKey(key string) error {
 	if !e.m.hasWaiters(key) {
 		return nil
@@ -139,14 +141,14 @@ func (e *entry) recheckKey(key string) error {
 }
 
 // fillSlots lets queued executions pass their concurrency keys, in the order of their ranks. It
-// looks only at keys for which something has changed (recheck). If the entry reaches its limit, the
+// looks only at keys for which something has changed (recheckKeys). If the entry reaches its limit, the
 // next entry does the rest.
 //
 // In the queues of all other keys, the first execution has to wait, whatever the time is: no slot
 // is free, or the record of the key says that it is too early for another start (Places.blocked).
 // So a restarted node may look at all keys, and comes to the same result as the other nodes.
 func (e *entry) fillSlots() error {
-	for _, key := range slices.Sorted(maps.Keys(e.m.recheck)) {
+	for _, key := range slices.Sorted(maps.Keys(e.m.recheckKeys)) {
 		for moved := true; moved; {
 			if e.atLimit() {
 				e.eff.More = true
@@ -157,7 +159,7 @@ func (e *entry) fillSlots() error {
 				return err
 			}
 		}
-		delete(e.m.recheck, key)
+		delete(e.m.recheckKeys, key)
 	}
 	return nil
 }
@@ -167,7 +169,7 @@ func (e *entry) fillSlots() error {
 // whether an execution has left its queue.
 func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 	p, err := e.tx.Places(key)
-	if err != nil || p.GetBlocked() {
+	if err != nil || p.GetBlocked() { // blocked: the rate is used up until a CheckRate command comes
 		return false, err
 	}
 	heads, err := e.firstAtKey(key)
@@ -192,15 +194,15 @@ func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 
 // firstAtKey returns the first execution in each of a key's queues, in the order of their ranks.
 func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
-	heads, err := e.queueHead(keyQueue(key), 1)
+	forSlot, err := e.queueHead(keyQueue(key), 1)
 	if err != nil {
 		return nil, err
 	}
-	other, err := e.queueHead(rateQueue(key), 1)
-	if len(other) > 0 && len(heads) > 0 && other[0].Before(heads[0]) {
-		return append(other, heads...), err
+	forRate, err := e.queueHead(rateQueue(key), 1)
+	if len(forRate) > 0 && len(forSlot) > 0 && forRate[0].Before(forSlot[0]) {
+		return append(forRate, forSlot...), err
 	}
-	return append(heads, other...), err
+	return append(forSlot, forRate...), err
 }
 
 // startQueuedAtKey reads the first execution in a queue of a concurrency key, and starts it if slots and

@@ -21,8 +21,8 @@ type derived struct {
 	triggerFronts     map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
 	recheckJobs       map[string]bool               // jobs whose queues startQueued has to look at
 	fronts            fronts                        // of the queues for capacity and for slots
-	longQueues        map[string]string             // classes of the queues that are named by a hash
-	recheck           map[string]bool               // concurrency keys whose queues startQueued has to look at
+	hashedQueues      map[string]string             // classes of the queues that are named by a hash
+	recheckKeys       map[string]bool               // concurrency keys whose queues startQueued has to look at
 	references        map[ledgerKey]int             // unfinished executions that refer to a previous success
 	answers           answers
 	loading           *store.Loading // nil unless a restore is under way
@@ -74,8 +74,8 @@ func derive(r records) (d derived, err error) {
 		triggerFronts:     map[string]store.TriggerEntry{},
 		recheckJobs:       map[string]bool{},
 		fronts:            fronts{},
-		longQueues:        map[string]string{},
-		recheck:           map[string]bool{},
+		hashedQueues:      map[string]string{},
+		recheckKeys:       map[string]bool{},
 		references:        map[ledgerKey]int{},
 		answers:           newAnswers(),
 	}
@@ -90,11 +90,11 @@ func derive(r records) (d derived, err error) {
 		return d, err
 	}
 	err = r.Active("", "", "", func(job, _ string, a *store.Active) (bool, error) {
-		if a.Previous != "" {
+		if a.Previous != "" { // retention must keep the previous success of this execution
 			d.references[ledgerKey{job, a.Previous}]++
 		}
 		if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
-			s.load++
+			s.load++ // the node holds this attempt
 		}
 		return true, nil
 	})
@@ -107,7 +107,9 @@ func derive(r records) (d derived, err error) {
 	return d, d.readQueues(r)
 }
 
-// readQueues counts the queued executions.
+// readQueues rebuilds what is kept in memory about the queues: how many executions wait in each, and
+// where it begins. The prefix of its name (w.Class) says what they wait for. It also has the next log
+// entry check whether they can start.
 func (d *derived) readQueues(r records) error {
 	err := r.Waiting("", func(w store.WaitingEntry) (bool, error) {
 		d.fronts.join(w)
@@ -118,21 +120,23 @@ func (d *derived) readQueues(r records) error {
 		}
 		if key, ok := strings.CutPrefix(w.Class, rateQueuePrefix); ok {
 			d.waitingForRate[key]++
-			d.recheck[key] = true
+			d.recheckKeys[key] = true
 			return true, nil
 		}
 		if key, ok := strings.CutPrefix(w.Class, keyQueuePrefix); ok {
 			d.waitingForKey[key]++
-			d.recheck[key] = true
+			d.recheckKeys[key] = true
 			return true, nil
 		}
-		d.waiting[w.Class]++
+		d.waiting[w.Class]++ // it waits for a node with free capacity
 		d.queued++
 		return true, nil
 	})
 	if err != nil {
 		return err
 	}
+	// A queue is named by what its executions ask of a node (their class), or by a hash if that is too
+	// long. Then the class is read from the first execution.
 	for queue := range d.waiting {
 		if !store.IsLongQueue(queue) {
 			continue
@@ -145,7 +149,7 @@ func (d *derived) readQueues(r records) error {
 		if x == nil {
 			return fmt.Errorf("queued execution %s:%s %w", first.Job, first.Exec, errNoRecord)
 		}
-		d.longQueues[queue] = x.Class
+		d.hashedQueues[queue] = x.Class
 	}
 	return nil
 }
@@ -179,7 +183,7 @@ func (m *Machine) Load(node string, incarnation uint64) int {
 func (m *Machine) queues() derived {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return derived{waiting: maps.Clone(m.waiting), waitingForKey: maps.Clone(m.waitingForKey), waitingForRate: maps.Clone(m.waitingForRate), longQueues: maps.Clone(m.longQueues)}
+	return derived{waiting: maps.Clone(m.waiting), waitingForKey: maps.Clone(m.waitingForKey), waitingForRate: maps.Clone(m.waitingForRate), hashedQueues: maps.Clone(m.hashedQueues)}
 }
 
 // awaitedKeys lists the concurrency keys at which executions wait, sorted.

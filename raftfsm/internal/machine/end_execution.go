@@ -10,7 +10,7 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 	if err := e.endWithoutFollowUp(job, exec, x, status, reason); err != nil {
 		return err
 	}
-	if job.live != nil && failed(status) {
+	if job.exists() && failed(status) {
 		if err := e.pauseAfterFailure(job, exec); err != nil {
 			return err
 		}
@@ -21,18 +21,18 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 // endWithoutFollowUp ends an execution. Unlike endExecution, it neither starts buffered ones, nor
 // pauses or removes the job.
 func (e *entry) endWithoutFollowUp(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	active, listed := isActive(x), inActiveIndex(x)
+	wasActive, wasIndexed := isActive(x), inActiveIndex(x)
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.releaseSlot(x); err != nil {
 		return err
 	}
-	if active {
+	if wasActive {
 		job.state.Active--
 		e.countOutcome(job, status)
 	}
-	if err := e.writeEnd(job, exec, x, status, reason); err != nil || !listed {
+	if err := e.writeEnd(job, exec, x, status, reason); err != nil || !wasIndexed {
 		return err
 	}
 	return e.removeActive(job, exec, x)
@@ -42,15 +42,15 @@ func (e *entry) endWithoutFollowUp(job *jobState, exec string, x *store.Executio
 // or its node.
 func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) error {
 	switch x.Wait {
-	case store.Wait_WAIT_ROOM, store.Wait_WAIT_KEY:
+	case store.Wait_WAIT_ROOM, store.Wait_WAIT_KEY: // for a node, or a concurrency key
 		return e.dequeue(job, exec, x)
-	case store.Wait_WAIT_INSTANT:
+	case store.Wait_WAIT_INSTANT: // for the time of its next attempt
 		return e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: job.id, Exec: exec})
 	case store.Wait_WAIT_OVERLAP:
 		job.state.Buffer = without(job.state.Buffer, exec)
-	case store.Wait_WAIT_TURN:
+	case store.Wait_WAIT_TURN: // behind other executions of its job
 		return e.leaveJobQueue(job, exec, x)
-	case store.Wait_WAIT_TRIGGER:
+	case store.Wait_WAIT_TRIGGER: // for the time that its trigger named
 		return e.stopAwaitingTime(job, exec, x)
 	case store.Wait_WAIT_ASSIGNED:
 		return e.releaseAttempt(job, exec, x)
@@ -88,17 +88,18 @@ func (e *entry) countOutcome(job *jobState, status store.Status) {
 // scheduleAfterDelay sets the next due time of a job with a fixed delay, which counts from
 // the end of an execution.
 func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
-	if job.live == nil || job.live.Definition.FixedDelay == 0 || job.live.Generation != x.Generation || job.state.NextDue != 0 {
+	if job.deletedSince(x) || job.live.Definition.FixedDelay == 0 || job.state.NextDue != 0 {
 		return nil
 	}
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE { // the delay counts from the end of the schedule's run, if there is one
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE { // such as a trigger: leave it to an active or waiting run, which ends later
 		if waits, err := e.scheduledRunWaits(job); job.state.Active > 0 || waits || err != nil {
 			return err
 		}
 	}
 	def := job.live.Definition
 	next := e.now + def.FixedDelay
-	if def.Until != 0 && next > def.Until || job.reachedMaxRuns() {
+	pastScheduleEnd := def.Until != 0 && next > def.Until
+	if pastScheduleEnd || job.reachedMaxRuns() {
 		job.state.Exhausted = true
 		return nil
 	}
@@ -112,7 +113,7 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 // scheduledRunWaits reports whether the newest run of the schedule is buffered or in the queue of
 // the job.
 func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
-	if e.belowLevel(command.Level4) {
+	if e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return false, nil
 	}
 	return e.hasRecord(job, store.ScheduledKey(job.state.LastDue, job.live.Generation), func(_ string, x *store.Execution) bool {
@@ -123,25 +124,26 @@ func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
 // continueAfterEnd starts buffered executions when another one has ended, if the overlap
 // policy allows it now. A job without further executions may be removed.
 func (e *entry) continueAfterEnd(job *jobState, x *store.Execution) error {
-	if job.state.Active > 0 && x.Target == "" && !job.buffersPerNode() {
+	// An execution that is bound to one node does not wait for those on other nodes.
+	if job.state.Active > 0 && !boundToNode(x) && !job.buffersPerNode() {
 		return nil // all buffered executions still have to wait
 	}
-	if job.live != nil {
+	if job.exists() {
 		if err := e.startBuffered(job); err != nil {
 			return err
 		}
 	}
 	if job.state.Active == 0 {
-		e.eff.Freed = append(e.eff.Freed, job.id)
+		e.eff.Freed = append(e.eff.Freed, job.id) // the planner may be waiting for the job to be idle
 		return e.removeIfDone(job)
 	}
 	return nil
 }
 
-// removeIfDone deletes a job with RemoveAfter, once it has no further due time and no
-// unfinished execution.
+// removeIfDone deletes a job with RemoveAfter, once it has no further due time and no unfinished
+// execution. It does nothing while a command still works on the job (deferRemoval).
 func (e *entry) removeIfDone(job *jobState) error {
-	if job.deferRemoval || job.live == nil || !job.live.Definition.RemoveAfter {
+	if job.deferRemoval || !job.exists() || !job.live.Definition.RemoveAfter {
 		return nil
 	}
 	scheduleEnded := job.state.Exhausted && job.state.NextDue == 0
@@ -159,7 +161,7 @@ func (e *entry) revokeToken(job, exec string, x *store.Execution, reason store.R
 	}
 	e.eff.Revoked = append(e.eff.Revoked, heldAttempt(job, exec, x, reason))
 	if e.belowLevel(command.Level2) {
-		return // as older members do
+		return // older releases in the cluster do not record the attempt
 	}
 	addAttempt(x, &store.Attempt{
 		Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version,
@@ -172,10 +174,12 @@ func heldAttempt(job, exec string, x *store.Execution, reason store.Reason) comm
 	return command.Holding{Job: job, Exec: exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token, Reason: reason}
 }
 
-// writeEnd records how an execution ended.
+// writeEnd gives an execution its final status and writes it. It also updates what depends on the end:
+// the progress of its backfill, indexes, jobs that follow it, and a fixed delay. The execution must be
+// in no queue and on no node.
 func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	x.Status, x.Reason, x.Wait, x.EndedAt, x.DeadlineAt = status, reason, store.Wait_WAIT_NONE, e.now, 0
-	if n := job.outcomeCounter(x); n != nil {
+	if n := job.backfillOutcomeCounter(x); n != nil {
 		*n++
 	}
 	if err := e.removeUnneededAttachments(job, exec, x); err != nil {
@@ -188,7 +192,7 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 		return err
 	}
 	e.report(command.ExecutionEnded, job.id, exec, x)
-	if err := e.noteEnd(job, exec, x); err != nil {
+	if err := e.queueForFollowers(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.scheduleAfterDelay(job, x); err != nil {
@@ -238,7 +242,7 @@ func (e *entry) requestCancel(job *jobState, exec string, x *store.Execution, re
 	if x.Wait != store.Wait_WAIT_ASSIGNED {
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, reason)
 	}
-	if x.Cancel {
+	if x.Cancel { // its node was asked already
 		return nil
 	}
 	x.Cancel, x.Reason = true, reason

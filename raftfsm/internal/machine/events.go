@@ -8,34 +8,35 @@ import (
 // eventListMax is how long a list of events gets before the rest goes into another record.
 const eventListMax = 128 << 10
 
-// saveEvents numbers the changes of an entry, and keeps them for readers that come later or were away.
-// One record has all of them, unless there are very many.
-func (e *entry) saveEvents(changes []command.Change, check uint32) error {
-	if e.belowLevel(command.Level4) {
+// saveEvents numbers the changes of a log entry and stores them as events, for readers that come
+// later. One record has all of them, unless there are very many. The checksum of the entry lets a
+// reader notice an event number from another log.
+func (e *entry) saveEvents(changes []command.Change, checksum uint32) error {
+	if e.belowLevel(command.Level4) { // older releases in the cluster store no events
 		return nil
 	}
-	rec, list, last := &store.Events{Check: check}, e.m.eventList[:0], store.Event{}
+	rec, list, previous := &store.Events{Check: checksum}, e.m.eventList[:0], store.Event{}
 	for i := range changes {
 		c := &changes[i]
 		if c.Kind == command.AttemptLost {
 			continue // the change that follows from it is an event
 		}
 		e.applied.Events++
-		e.applied.EventsCheck = check
-		c.Number, c.Check = e.applied.Events, check
+		e.applied.EventsCheck = checksum
+		c.Number, c.Check = e.applied.Events, checksum
 		ev := store.Event{Kind: uint8(c.Kind), At: c.At, Job: c.Job, Exec: c.Exec, Version: c.Version, Instants: c.Instants}
 		if x := c.Execution; x != nil {
 			ev.Status, ev.Attempts = x.Status, x.Attempts
 		}
-		list = store.AppendEvent(list, &last, &ev)
-		last = ev
+		list = store.AppendEvent(list, &previous, &ev)
+		previous = ev
 		if rec.Count++; len(list) < eventListMax {
 			continue
 		}
 		if err := e.putEvents(rec, list); err != nil {
 			return err
 		}
-		rec.Count, list, last = 0, list[:0], store.Event{}
+		rec.Count, list, previous = 0, list[:0], store.Event{}
 	}
 	e.m.eventList = list
 	if rec.Count == 0 {
@@ -44,7 +45,8 @@ func (e *entry) saveEvents(changes []command.Change, check uint32) error {
 	return e.putEvents(rec, list)
 }
 
-// putEvents writes a record with the newest events.
+// putEvents writes the newest events, which list holds in encoded form, under the number of the first
+// of them.
 func (e *entry) putEvents(rec *store.Events, list []byte) error {
 	rec.List = list
 	e.applied.EventRecords++
@@ -54,7 +56,8 @@ func (e *entry) putEvents(rec *store.Events, list []byte) error {
 // pruneReadMax bounds the size of the records that one command reads to remove them.
 const pruneReadMax = 8 << 20
 
-// pruneEvents removes old events, oldest first.
+// pruneEvents removes events up to the number c.Through, oldest first, as many as one command may. It
+// stores the number of the last removed one, where the next command continues.
 func (e *entry) pruneEvents(c *command.PruneEvents) (*command.Result, error) {
 	removed, err := e.tx.RemovedEvents()
 	if err != nil {
@@ -96,14 +99,14 @@ var changedBy = map[command.ChangeKind]store.Changed{
 func (e *entry) reportJob(job *jobState, c command.Change) error {
 	c.Job, c.At = job.id, e.now
 	e.eff.Changes = append(e.eff.Changes, c)
-	if e.belowLevel(command.Level4) {
+	if e.belowLevel(command.Level4) { // older releases in the cluster do not record it
 		return nil
 	}
-	if c.Kind == command.JobPut && c.Version == 1 {
+	if c.Kind == command.JobPut && c.Version == 1 { // the first version says who created the job
 		return e.tx.PutCreation(job.id, job.record.Generation)
 	}
 	actor := c.Actor
-	if c.Self { // whoever sent the command did not ask for this
+	if c.Self { // a policy of the job made the change, not the sender of the command
 		actor = "chronos"
 	}
 	return e.tx.PutChange(c.Job, store.ChangeID(e.nextToken()), &store.JobChange{
@@ -111,11 +114,11 @@ func (e *entry) reportJob(job *jobState, c command.Change) error {
 	})
 }
 
-// pruneChanges removes up to limit old records of who changed a job. others reports whether records
+// pruneChanges removes up to limit old records of who changed a job. anyLeft reports whether records
 // may be left. It does not stop at the first recent record, because a clock that ran ahead can put
 // them out of order.
-func (e *entry) pruneChanges(job string, isOld func(*store.JobChange) bool, limit int) (removed int, others bool, err error) {
-	if e.belowLevel(command.Level4) {
+func (e *entry) pruneChanges(job string, isOld func(*store.JobChange) bool, limit int) (removed int, anyLeft bool, err error) {
+	if e.belowLevel(command.Level4) { // there are no such records yet
 		return 0, false, nil
 	}
 	var old []store.ChangeID
@@ -124,7 +127,7 @@ func (e *entry) pruneChanges(job string, isOld func(*store.JobChange) bool, limi
 		if read++; isOld(c) && len(old) < limit {
 			old = append(old, id)
 		} else {
-			others = true
+			anyLeft = true
 		}
 		return len(old) < limit && read < indexReadMax, nil
 	})
@@ -136,5 +139,5 @@ func (e *entry) pruneChanges(job string, isOld func(*store.JobChange) bool, limi
 			return 0, false, err
 		}
 	}
-	return len(old), others || len(old) == limit || read == indexReadMax, nil
+	return len(old), anyLeft || len(old) == limit || read == indexReadMax, nil
 }

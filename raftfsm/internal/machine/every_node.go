@@ -11,8 +11,8 @@ import (
 // A job that runs on every node has one execution for each due time and each node that can run
 // it then. Each is for that node alone. The overlap policy applies on each node separately.
 
-// eligibleNodes lists the nodes that get an execution now. A node that missed lease renewals
-// is among them, until its session expires.
+// eligibleNodes lists the nodes that get an execution of a job that runs on every node. A node that
+// missed lease renewals is among them, until its session expires.
 func (e *entry) eligibleNodes(def *store.Definition) []string {
 	c := parseClass(classOf(def, nil))
 	var out []string
@@ -25,13 +25,17 @@ func (e *entry) eligibleNodes(def *store.Definition) []string {
 	return out
 }
 
+// boundToNode reports whether only one node, x.Target, may run an execution. That is so for those
+// of a job that runs on every node.
+func boundToNode(x *store.Execution) bool { return x.Target != "" }
+
 // createPerNode creates the execution for one due time or trigger, under the key base. For a job
 // that runs on every node it creates one for each node, and adds the node's name to the key. It
 // calls prepare, if not nil, before it creates one.
 //
 // keys includes executions that existed already. created counts the new ones.
 func (e *entry) createPerNode(job *jobState, base string, newExecution func() *store.Execution, prepare func(exec string) error) (keys []string, created uint64, err error) {
-	targets := []string{""}
+	targets := []string{""} // one execution, for any node
 	if job.live.Definition.EveryNode {
 		targets = e.eligibleNodes(job.live.Definition)
 	}
@@ -45,7 +49,7 @@ func (e *entry) createPerNode(job *jobState, base string, newExecution func() *s
 		if old != nil {
 			continue // it was created before
 		}
-		if err := e.tx.NoActive(job.id, exec); err != nil {
+		if err := e.tx.NoActive(job.id, exec); err != nil { // it is new, which saves the store a lookup
 			return nil, 0, err
 		}
 		if prepare != nil {
@@ -63,7 +67,8 @@ func (e *entry) createPerNode(job *jobState, base string, newExecution func() *s
 	return keys, created, nil
 }
 
-// recordNotRun records a due time at which nothing runs, unless it has a record.
+// recordNotRun records a due time at which nothing runs, unless it has a record. base is the key of
+// the due time in the ledger.
 func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, status store.Status, reason store.Reason) error {
 	found, err := e.hasRecord(job, base, func(string, *store.Execution) bool { return true })
 	if err != nil || found {
@@ -75,12 +80,15 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 	return e.writeEnd(job, base, x, status, reason)
 }
 
-// countOverlapping counts the active executions to which the overlap policy compares a new one. These
-// are all of the job. If the new one is for one node, they are those that may be on the same node.
+// countOverlapping counts the active executions of a job that a new one would overlap with. target is
+// the node that the new one is bound to, "" if any node may run it. Executions that are bound to other
+// nodes do not count.
 func (e *entry) countOverlapping(job *jobState, target string) (uint64, error) {
 	if target == "" || job.state.Active == 0 {
 		return job.state.Active, nil
 	}
+	// The index also lists buffered executions, which are not active. While startBuffered runs, some of
+	// them are in job.unbuffering instead of the buffer.
 	buffered := make(map[string]bool, len(job.state.Buffer))
 	for _, exec := range job.state.Buffer {
 		buffered[exec] = true
@@ -95,7 +103,7 @@ func (e *entry) countOverlapping(job *jobState, target string) (uint64, error) {
 	return n, err
 }
 
-// countBuffered counts the buffered executions that may be for the same node.
+// countBuffered counts the buffered executions that may run on the node target, or all if that is "".
 func (job *jobState) countBuffered(target string) (n int) {
 	for _, exec := range job.state.Buffer {
 		if mayShareNode(target, store.KeyTarget(exec)) {
@@ -114,7 +122,8 @@ func (job *jobState) buffersPerNode() bool {
 	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return store.KeyTarget(exec) != "" })
 }
 
-// lockOf names the lock that an execution needs under an exclusive overlap policy.
+// lockOf names the lock that keeps a job's executions from overlapping. A job that runs on every node
+// has one for each node.
 func lockOf(job string, x *store.Execution) string { return store.TargetKey(job, x.Target) }
 
 // onSameNode narrows a choice of executions to those that may be on the same node as x.

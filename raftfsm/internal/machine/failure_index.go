@@ -25,17 +25,19 @@ func failureOf(job, exec string, x *store.Execution) store.Failure {
 	return store.Failure{Status: x.Status, Due: x.Due, Job: job, Exec: exec}
 }
 
-// isIndexed reports whether the index of failures is to have an execution.
+// isIndexed reports whether an execution belongs into the index of failures. After an upgrade or a
+// restore, that index is built in steps, in the order of jobs and keys. An execution that the steps
+// have not reached is left to them.
 func (e *entry) isIndexed(job, exec string, x *store.Execution) (bool, error) {
 	if !store.InFailureIndex(x.Status) {
 		return false, nil
 	}
-	i, err := e.tx.FailureIndex()
-	if i == nil {
+	progress, err := e.tx.FailureIndex()
+	if progress == nil { // no step was made yet
 		return false, err
 	}
-	reached := cmp.Or(cmp.Compare(job, i.Job), cmp.Compare(exec, i.Execution)) <= 0
-	return i.Complete || reached, err
+	reached := cmp.Or(cmp.Compare(job, progress.Job), cmp.Compare(exec, progress.Execution)) <= 0
+	return progress.Complete || reached, err
 }
 
 // indexFailure adds an execution that has ended to the index of failures, if it belongs there.
@@ -55,17 +57,18 @@ func (e *entry) unindexFailure(job, exec string, x *store.Execution) error {
 	return e.tx.DeleteFailure(failureOf(job, exec, x))
 }
 
-// indexFailures makes the next step towards a complete index of failures.
+// indexFailures adds the next part of the ledger to the index of failed executions, and stores where
+// the next command continues. A state from an older release or from a backup lacks that index.
 func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error) {
-	if e.m.loading != nil {
+	if e.m.loading != nil { // a backup is being restored
 		return &command.Result{Code: command.Code_CODE_BUSY}, nil
 	}
-	i, err := e.tx.FailureIndex()
-	if err != nil || i.GetComplete() {
+	progress, err := e.tx.FailureIndex()
+	if err != nil || progress.GetComplete() {
 		return &command.Result{}, err
 	}
-	if i == nil {
-		i = &store.FailureIndex{}
+	if progress == nil {
+		progress = &store.FailureIndex{}
 	}
 	limit := indexReadMax
 	if c.Limit > 0 {
@@ -74,7 +77,7 @@ func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error)
 	var found []store.Failure
 	read, size := 0, 0
 	next := &store.FailureIndex{Complete: true}
-	err = e.tx.AllExecutions(i.Job, i.Execution, func(job, exec string, x *store.Execution) (bool, error) {
+	err = e.tx.AllExecutions(progress.Job, progress.Execution, func(job, exec string, x *store.Execution) (bool, error) {
 		read++
 		size += proto.Size(x)
 		if store.InFailureIndex(x.Status) {

@@ -54,7 +54,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if err := e.afterAttempt(job, c, x); err != nil {
 		return nil, err
 	}
-	if c.PauseJob && job.live != nil {
+	if c.PauseJob && job.exists() {
 		if err := e.pauseSchedule(job, "chronos", fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
 			return nil, err
 		}
@@ -100,7 +100,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	if x.Cancel {
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, c.Stuck))
 	}
-	if !c.Snooze {
+	if !c.Snooze { // a handler that asks to be called later has not failed
 		x.Failures++
 	}
 	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.live.Definition.Retry, x, c) {
@@ -153,7 +153,9 @@ func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// addAttempt adds an attempt to an execution's history, within its bounds.
+// addAttempt adds an attempt to an execution's history. To keep the record small, only the newest
+// attempt has its stack and its whole error. A full history drops its second attempt, so the first one
+// stays.
 func addAttempt(x *store.Execution, a *store.Attempt) {
 	if n := len(x.History); n > 0 {
 		last := x.History[n-1]
@@ -178,7 +180,9 @@ func clip(s string, n int) string {
 	return s[:n]
 }
 
-// ready starts the next attempt of an execution, or ends one whose start deadline has passed.
+// ready carries out the planner's notice that a time has come for an execution. It starts the next
+// attempt, or ends the execution at its start deadline. The command is stale if the execution no
+// longer waits for that time.
 func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -211,7 +215,9 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// missDeadline ends an execution that has waited until its start deadline.
+// missDeadline ends an execution that has waited until its start deadline. c.ReadyAt is the deadline
+// that the planner saw. The command is stale if that has changed, or if the execution is no longer
+// queued or buffered.
 func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
 	waits := x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
 	// From level 3 on, the planner may shorten a deadline that a wrong clock has set.

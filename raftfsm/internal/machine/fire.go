@@ -22,7 +22,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err != nil || early {
 		return &command.Result{Code: command.Code_CODE_BUSY}, err
 	}
-	job.deferRemoval = true
+	job.deferRemoval = true // a job with RemoveAfter must stay until its next due time is known
 	if err := e.clearNextDue(job); err != nil {
 		return nil, err
 	}
@@ -45,17 +45,19 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 
 // isStaleFire reports whether the job has changed since the planner read it to make a Fire.
 func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
-	if job.live == nil || job.live.Generation != c.Generation || job.live.Version != c.Version {
+	if !job.exists() || job.live.Generation != c.Generation || job.live.Version != c.Version {
 		return true
 	}
+	// Withdrawn counts the executions that were removed before their start. The planner may have seen
+	// them.
 	if job.state.Paused || job.state.NextDue != c.ExpectDue || job.state.Withdrawn != c.BaseWithdrawn {
 		return true
 	}
-	return c.ExpectDue == 0 && !e.setsFirstDue(job, c)
+	return c.ExpectDue == 0 && !e.setsFirstDue(job, c) // without a due time, there is nothing to fire
 }
 
-// recordSpans records the ranges of due times that a Fire does not run. A span without a status
-// corrects an existing record instead.
+// recordSpans records the ranges of due times (spans) that a Fire does not run. From feature level 3
+// on, a span without a status corrects an existing record instead, after the clock was set back.
 func (e *entry) recordSpans(job *jobState, c *command.Fire) error {
 	if len(c.Spans) > 0 {
 		if err := e.dropLateRecalls(job); err != nil {
@@ -80,10 +82,11 @@ func (e *entry) recordSpans(job *jobState, c *command.Fire) error {
 }
 
 // setsFirstDue reports whether a fire runs nothing, and gives a due time to a job that has none. That
-// is how the planner corrects a schedule after the clock was set back.
+// is how the planner corrects a schedule after the clock was set back. Releases below feature level 4
+// refuse such a fire.
 func (e *entry) setsFirstDue(job *jobState, c *command.Fire) bool {
 	return e.usesLevel(command.Level4) && c.NextDue != 0 && len(c.Runs) == 0 &&
-		(job.live.Definition.FixedDelay == 0 || job.state.Active == 0) // a delay counts from the end to come
+		(job.live.Definition.FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
 }
 
 // hasRunBeforeSpan reports whether a fire runs a due time between the ledger's last one and a
@@ -106,14 +109,14 @@ func (e *entry) advanceSchedule(job *jobState, c *command.Fire, hadAllRuns bool)
 		case hadAllRuns:
 			job.state.Exhausted = true
 			return e.clearNextDue(job)
-		case len(c.Runs) == 0 && e.usesLevel(command.Level4):
+		case len(c.Runs) == 0 && e.usesLevel(command.Level4): // older releases in the cluster ignore such a Fire
 			job.state.Exhausted = false
 			return e.setNextDue(job, c.NextDue)
 		}
 		return nil
 	}
 	next := c.NextDue
-	if hadAllRuns {
+	if hadAllRuns { // the job has reached MaxRuns
 		next = 0
 	}
 	job.state.CatchingUp = c.CatchingUp && next != 0
@@ -150,7 +153,8 @@ func (e *entry) tooEarly(job *jobState, c *command.Fire) (bool, error) {
 // most a second ahead, but clocks may differ.
 const editWindow = minute
 
-// justEdited reports whether a due time may have been fired under an earlier version.
+// justEdited reports whether a due time is so close to the last edit that it may have been fired under
+// the earlier version. The planner fires ahead of time.
 func justEdited(job *jobState, due int64) bool {
 	return job.live.Version > 1 && due-job.live.UpdatedAt <= editWindow
 }
@@ -181,7 +185,7 @@ func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, 
 // paused, and the node has not yet answered whether the attempt had started.
 func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
 	base := store.ScheduledKey(due, job.live.Generation)
-	if job.live.Definition.EveryNode || justEdited(job, due) {
+	if job.live.Definition.EveryNode || justEdited(job, due) { // there may be a record for each node
 		return e.hasRecord(job, base, func(_ string, x *store.Execution) bool {
 			return x.Status == store.Status_STATUS_PENDING && x.RecallAt != 0
 		})
@@ -236,7 +240,7 @@ func (e *entry) recordRange(job *jobState, c *command.Span) error {
 		return nil
 	}
 	defer func() { job.state.LastDue = max(job.state.LastDue, c.To) }()
-	if job.state.LastRange != "" {
+	if job.state.LastRange != "" { // the key of the newest record of a range
 		x, err := e.tx.Execution(job.id, job.state.LastRange)
 		if err != nil {
 			return err
@@ -287,9 +291,9 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 // set back, they are due again, and these records must be removed. The planner names the records
 // in a Fire, by spans that have no status.
 
-// correctMissed corrects the record of missed due times that begins where a span does. The record
-// then ends where the span ends, or is removed if the span has no due times. An execution that ran
-// keeps its record.
+// correctMissed shortens a record of missed due times after a clock that ran ahead was set back,
+// because some of them are still to come. The record begins at c.From. It then ends at c.To, or is
+// removed if c has no due times. An execution that ran keeps its record.
 func (e *entry) correctMissed(job *jobState, c *command.Span) error {
 	exec := store.ScheduledKey(c.From, job.state.Generation)
 	x, err := e.tx.Execution(job.id, exec)

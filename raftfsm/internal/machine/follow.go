@@ -22,9 +22,9 @@ const (
 // endBytesMax limits the record of an end. An output that does not fit is left out.
 const endBytesMax = store.MaxRecord / 2
 
-// noteEnd queues the end of an execution for the jobs that follow it (Job.Follow), if there are
+// queueForFollowers queues the end of an execution for the jobs that follow it (Job.Follow), if there are
 // any. An execution that never ran does not count. After a redrive it counts again.
-func (e *entry) noteEnd(job *jobState, exec string, x *store.Execution) error {
+func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution) error {
 	hasRun := x.Attempts > x.Redriven // attempts before the last redrive do not count
 	if len(e.m.followers.current) == 0 || !hasRun {
 		return nil
@@ -33,6 +33,7 @@ func (e *entry) noteEnd(job *jobState, exec string, x *store.Execution) error {
 	if err != nil {
 		return err
 	}
+	// The end gets the next sequence number, but uses it up only if some job follows it.
 	end := &store.End{Labels: labels, Parent: &store.Parent{
 		Job: job.id, Execution: exec, Status: x.Status, Reason: x.Reason, Error: x.Error, Output: x.Output, Truncated: x.Truncated,
 		EndedAt: x.EndedAt, Depth: x.Depth, Sequence: e.applied.Sequence + 1,
@@ -50,10 +51,10 @@ func (e *entry) noteEnd(job *jobState, exec string, x *store.Execution) error {
 
 // labelsOf returns the labels of a job. A deleted job has those of its last definition.
 func (e *entry) labelsOf(job *jobState) ([]*store.Label, error) {
-	if job.live != nil || job.record == nil {
+	if job.exists() || job.record == nil {
 		return job.live.GetDefinition().GetLabels(), nil
 	}
-	v, err := e.tx.Version(job.id, job.record.Version-1)
+	v, err := e.tx.Version(job.id, job.record.Version-1) // the deletion is a version of its own
 	return v.GetDefinition().GetLabels(), err
 }
 
@@ -66,22 +67,22 @@ type notification struct {
 // notifyFollowers has jobs run after the executions that they follow. Ends that earlier entries
 // have left come first. What exceeds the limits waits for the next entry.
 func (e *entry) notifyFollowers() error {
-	if e.m.firstPendingEnd == 0 && len(e.ends) == 0 {
-		return e.forgetFollowers()
+	if e.m.firstPendingEnd == 0 && len(e.ends) == 0 { // no ends, from earlier entries or this one
+		return e.removeClosedFollowers()
 	}
 	t := &notification{e: e, endsByFollower: map[*follower][]*store.Parent{}}
 	if err := t.collect(); err != nil {
 		return err
 	}
 	for _, f := range sortedFollowers(t.endsByFollower) {
-		if err := e.recordEnds(f, t.endsByFollower[f]); err != nil {
+		if err := e.tryRunFollower(f, t.endsByFollower[f]); err != nil {
 			return err
 		}
 	}
-	if e.m.firstPendingEnd != 0 {
+	if e.m.firstPendingEnd != 0 { // the ends that are left may still need former followers
 		return nil
 	}
-	return e.forgetFollowers()
+	return e.removeClosedFollowers()
 }
 
 // collect finds the followers of each execution that has ended, oldest first, until the log entry
@@ -117,7 +118,7 @@ func (t *notification) collect() error {
 	}
 	for _, end := range rest {
 		if err := e.tx.PutEnd(end); tooBig(err) {
-			continue // its job has more labels than can be stored here, which only a forged one has
+			continue // the end is dropped; only a job that bypassed validation has so many labels
 		} else if err != nil {
 			return err
 		}
@@ -159,10 +160,10 @@ func (t *notification) atLimit() bool {
 	return e.notified >= notifiedMax || e.notifiedBytes >= notifiedBytesMax || e.touched >= touchedMax/2 || e.touchedBytes >= touchedBytesMax/2
 }
 
-// recordEnds records ends in a follower's ledger. If a record would become too large, it undoes
-// that and ignores the ends, so that the other followers get theirs.
-func (e *entry) recordEnds(f *follower, ends []*store.Parent) error {
-	defer e.tx.Keep()
+// tryRunFollower has the job f run after these ended executions, which it follows. If a record would
+// become too large, it undoes that and ignores the ends, so that the other followers get theirs.
+func (e *entry) tryRunFollower(f *follower, ends []*store.Parent) error {
+	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
 	err := e.runFollower(f, ends)
 	if tooBig(err) {
@@ -175,7 +176,7 @@ func (e *entry) recordEnds(f *follower, ends []*store.Parent) error {
 // each. If the job is paused, or the chain of jobs is too long, it records that it does not run.
 func (e *entry) runFollower(f *follower, ends []*store.Parent) error {
 	job, err := e.loadJob(f.job)
-	if err != nil || job.live == nil || job.live.Generation != f.Generation {
+	if err != nil || !job.exists() || job.live.Generation != f.Generation {
 		return err
 	}
 	if job.state.Paused {
@@ -207,7 +208,7 @@ func (e *entry) runFollower(f *follower, ends []*store.Parent) error {
 // skipped record for the whole pause counts them.
 func (e *entry) countEndsDuringPause(job *jobState, ends []*store.Parent) error {
 	var x *store.Execution
-	if job.state.PausedEnds != "" {
+	if job.state.PausedEnds != "" { // the key of that record
 		var err error
 		if x, err = e.tx.Execution(job.id, job.state.PausedEnds); err != nil {
 			return err
@@ -222,7 +223,8 @@ func (e *entry) countEndsDuringPause(job *jobState, ends []*store.Parent) error 
 	return e.tx.PutExecution(job.id, job.state.PausedEnds, x)
 }
 
-// skipEnds records that the job does not run after these ends.
+// skipEnds records that a job does not run after these ended executions, which it follows. During a
+// pause it only counts them; otherwise it also stores which they were.
 func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reason) error {
 	exec, x := followKey(ends[0]), e.newFollowing(job, ends[0])
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
@@ -236,8 +238,8 @@ func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reaso
 	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, reason)
 }
 
-// followOnce has the job run once for these ends. They join the execution that already waits to
-// start for earlier ones, if there is one.
+// followOnce has a job run once for all of these ended executions, which it follows. If its execution
+// for earlier ones (Collecting) has not started, they are added to that one.
 func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
 	if exec := job.state.Collecting; exec != "" {
 		x, err := e.tx.Execution(job.id, exec)
@@ -255,7 +257,8 @@ func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
 	return e.createFollowing(job, ends, e.newFollowing(job, ends[0]))
 }
 
-// followEach has the job run once for each of these ends, one after the other.
+// followEach has a job run once for each of these ended executions, which it follows. Unless the job
+// allows overlaps, the runs are queued, so that none is skipped.
 func (e *entry) followEach(job *jobState, ends []*store.Parent) error {
 	for _, p := range ends {
 		x := e.newFollowing(job, p)
@@ -269,7 +272,8 @@ func (e *entry) followEach(job *jobState, ends []*store.Parent) error {
 	return nil
 }
 
-// createFollowing creates the execution x, which follows these ends.
+// createFollowing creates the execution x, and stores the ended executions of other jobs that caused
+// it.
 func (e *entry) createFollowing(job *jobState, ends []*store.Parent, x *store.Execution) error {
 	exec := followKey(ends[0])
 	if err := e.addParents(job, exec, x, ends); err != nil {
@@ -278,22 +282,26 @@ func (e *entry) createFollowing(job *jobState, ends []*store.Parent, x *store.Ex
 	return e.createExecution(job, exec, x)
 }
 
-// canJoin reports whether further ends can join an execution, because it has not started.
+// canJoin reports whether an execution of a job that follows others has yet to start. It can then also
+// stand for executions that end in the meantime.
 func canJoin(x *store.Execution) bool {
 	return x.GetStatus() == store.Status_STATUS_PENDING && x.Wait != store.Wait_WAIT_ASSIGNED && x.Attempts == 0
 }
 
-// newFollowing returns an execution that follows an end.
+// newFollowing returns a new execution for a job that follows others. It is due when first, the
+// execution that causes it, has ended.
 func (e *entry) newFollowing(job *jobState, first *store.Parent) *store.Execution {
 	return &store.Execution{Generation: job.live.Generation, Due: first.EndedAt, ReadyAt: e.now, Origin: store.Origin_ORIGIN_FOLLOW}
 }
 
-// followKey returns the key of the execution whose first parent this is.
+// followKey returns the ledger key for an execution of a job that follows others. first is the
+// earliest of the ended executions that cause it.
 func followKey(first *store.Parent) string {
 	return store.ExecutionKey(first.EndedAt, store.Origin_ORIGIN_FOLLOW, strconv.FormatUint(first.Sequence, 36))
 }
 
-// addParents adds ends to those that an execution follows. The caller saves the execution.
+// addParents stores ended executions of other jobs as the causes (parents) of x. x.Depth is the length
+// of the longest chain that led to x; its limit stops cycles. The caller saves x.
 func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ends []*store.Parent) error {
 	for _, p := range ends {
 		x.Parents++
@@ -305,11 +313,12 @@ func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ends 
 	return nil
 }
 
-// removeParents removes the parents of an execution whose record is about to be removed. It begins
-// with the newest, and reports whether none is left. budget is how many may still be removed.
+// removeParents removes the records of which executions caused this one (its parents), before
+// retention removes the execution itself. It begins with the newest, and reports whether none is left.
+// budget is how many may still be removed.
 func (e *entry) removeParents(job *jobState, one ledgerRecord, budget *int) (all bool, err error) {
 	x := one.x
-	if x.Parents == 0 || x.Reason == store.Reason_REASON_PAUSED {
+	if x.Parents == 0 || x.Reason == store.Reason_REASON_PAUSED { // during a pause, parents are only counted
 		return true, nil
 	}
 	for ; x.Parents > 0; x.Parents-- {

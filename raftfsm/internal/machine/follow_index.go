@@ -67,7 +67,8 @@ func (x *followerIndex) listFor(f *store.Follow) followed {
 	return best
 }
 
-// close notes that ends after until do not count for a follower any more.
+// close notes that a job has stopped following. It is still notified of executions whose ends have
+// sequence numbers up to until.
 func (x *followerIndex) close(f *follower, until uint64) {
 	f.Until = until
 	delete(x.current, f.job)
@@ -84,8 +85,9 @@ func (x *followerIndex) remove(f *follower) {
 	x.closed = removeFollower(x.closed, f)
 }
 
+// insertFollower adds a follower to a sorted list.
 func insertFollower(list []*follower, f *follower) []*follower {
-	if n := len(list); n == 0 || compareFollowers(list[n-1], f) < 0 { // as when all are read
+	if n := len(list); n == 0 || compareFollowers(list[n-1], f) < 0 { // fast path: the store lists them in order
 		return append(list, f)
 	}
 	at, _ := slices.BinarySearchFunc(list, f, compareFollowers)
@@ -116,7 +118,7 @@ func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool)
 		}
 		f := lists[first][0]
 		lists[first] = lists[first][1:]
-		// A forged job can have a label twice, and then the same list comes twice.
+		// A job that bypassed validation can have a label twice, and then the same list comes twice.
 		if f != last && f.follows(end) && !fn(f) {
 			return false
 		}
@@ -144,7 +146,9 @@ func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 	return out
 }
 
-// follows reports whether an end counts for a follower.
+// follows reports whether the job f has to run after an ended execution. That must have ended while f
+// was following, with the status that f waits for. It must be of another job, which f names or selects
+// by labels.
 func (f *follower) follows(end *store.End) bool {
 	p := end.Parent
 	whileFollowing := p.Sequence > f.since && (f.Until == 0 || p.Sequence <= f.Until)
@@ -174,7 +178,8 @@ func endsAs(status store.Status, want store.Ending) bool {
 	}
 }
 
-// readFollowers reads who follows whom, and the first end that not all followers know.
+// readFollowers reads which jobs run after which others (Job.Follow). It also finds the oldest ended
+// execution whose followers have not all been notified.
 func (d *derived) readFollowers(r records) error {
 	d.followers, d.firstPendingEnd = newFollowerIndex(), 0
 	err := r.Followers(func(job string, since uint64, f *store.Follower) (bool, error) {
@@ -220,7 +225,8 @@ func (e *entry) setFollow(job *jobState) error {
 func (e *entry) closeFollower(f *follower) error {
 	until := e.applied.Sequence
 	allNotified := e.m.firstPendingEnd == 0 && len(e.ends) == 0
-	if allNotified || until == f.since {
+	noEndSince := until == f.since
+	if allNotified || noEndSince {
 		e.m.followers.remove(f)
 		return e.tx.DeleteFollower(f.job, f.since)
 	}
@@ -228,8 +234,9 @@ func (e *entry) closeFollower(f *follower) error {
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
-// forgetFollowers removes followers that no further end counts for, as many as one entry may.
-func (e *entry) forgetFollowers() error {
+// removeClosedFollowers removes the records of what jobs used to follow, as many as one log entry may.
+// They were kept for executions that had ended before, and all of those are handled now.
+func (e *entry) removeClosedFollowers() error {
 	for len(e.m.followers.closed) > 0 {
 		if e.notified >= notifiedMax {
 			e.eff.More = true

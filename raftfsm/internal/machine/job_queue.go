@@ -97,13 +97,15 @@ func (e *entry) advanceJobQueues() error {
 	return nil
 }
 
-// advanceJobQueue takes the first execution off a queue, if it need not wait any more.
+// advanceJobQueue starts the first execution in a queue of a job, unless it has to wait for active
+// ones. It ends the execution instead if the job was deleted or the start deadline has passed. It
+// reports whether one has left the queue. target is the node that the queue is for, "" for any.
 func (e *entry) advanceJobQueue(id, target string) (bool, error) {
-	line, err := e.queueHead(jobQueue(id, target), 1)
-	if err != nil || len(line) == 0 {
+	head, err := e.queueHead(jobQueue(id, target), 1)
+	if err != nil || len(head) == 0 {
 		return false, err
 	}
-	exec := line[0].Exec
+	exec := head[0].Exec
 	job, err := e.loadJob(id)
 	if err != nil {
 		return false, err
@@ -156,7 +158,7 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 			}
 		}
 	}
-	clear(knownBusy)
+	clear(knownBusy) // the starts above may have changed the answers
 	return e.mustWait(job, b.GetTarget(), knownBusy)
 }
 
@@ -164,11 +166,11 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 // wait. If its start deadline has passed, it ends instead; then more reports that the next one may
 // start.
 func (e *entry) startOlder(job *jobState, target string, readyAt int64) (more bool, err error) {
-	line, err := e.queueHead(jobQueue(job.id, target), 1)
-	if err != nil || len(line) == 0 || line[0].Rank >= readyAt || e.atLimit() {
+	head, err := e.queueHead(jobQueue(job.id, target), 1)
+	if err != nil || len(head) == 0 || head[0].Rank >= readyAt || e.atLimit() {
 		return false, err
 	}
-	exec := line[0].Exec
+	exec := head[0].Exec
 	x, err := e.queuedExecution(job.id, exec)
 	if err != nil {
 		return false, err
@@ -194,20 +196,20 @@ func (e *entry) queuedExecution(job, exec string) (*store.Execution, error) {
 
 // mustStayInJobQueue reports whether an execution in the queue has to wait for active ones.
 func (e *entry) mustStayInJobQueue(job *jobState, x *store.Execution) (bool, error) {
-	if job.live == nil || overlapOf(job.live.Definition, x) == store.Overlap_OVERLAP_ALLOW_ALL {
+	if !job.exists() || overlapOf(job.live.Definition, x) == store.Overlap_OVERLAP_ALLOW_ALL {
 		return false, nil
 	}
 	overlapping, err := e.countOverlapping(job, x.Target)
 	return overlapping > 0, err
 }
 
-// startFromJobQueue starts an execution from the queue.
+// startFromJobQueue takes an execution out of the queue of its job, and makes it an active one.
 func (e *entry) startFromJobQueue(job *jobState, exec string, x *store.Execution) error {
 	if err := e.leaveJobQueue(job, exec, x); err != nil {
 		return err
 	}
 	x.Wait = store.Wait_WAIT_NONE
-	if x.ReadyAt > e.now+aheadMax {
+	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node: start has it wait for its time
 		return e.start(job, exec, x)
 	}
 	job.state.Active++
@@ -218,11 +220,11 @@ func (e *entry) startFromJobQueue(job *jobState, exec string, x *store.Execution
 // returns false.
 func (e *entry) listQueued(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	for _, target := range e.jobQueueTargets(job.id) {
-		line, err := e.queueHead(jobQueue(job.id, target), touchedMax)
+		head, err := e.queueHead(jobQueue(job.id, target), touchedMax)
 		if err != nil {
 			return nil, err
 		}
-		for _, w := range line {
+		for _, w := range head {
 			x, err := e.queuedExecution(job.id, w.Exec)
 			if err != nil || !more(x) {
 				return out, err
@@ -238,18 +240,18 @@ func (e *entry) listQueued(job *jobState, more func(*store.Execution) bool) (out
 func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 	var found []sweptExecution
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingInJobQueue)) {
-		most := command.SweepMax - int(res.Count) - len(found)
-		if store.KeyTarget(queue) != node || most <= 0 {
+		budget := command.SweepMax - int(res.Count) - len(found)
+		if store.KeyTarget(queue) != node || budget <= 0 {
 			continue
 		}
-		line, err := e.queueHead(queue, int64(most))
+		head, err := e.queueHead(queue, int64(budget))
 		if err != nil {
 			return err
 		}
-		for _, w := range line {
+		for _, w := range head {
 			found = append(found, sweptExecution{w.Job, w.Exec})
 		}
-		if last := found[len(found)-1]; len(line) == most {
+		if last := found[len(found)-1]; len(head) == budget {
 			res.Cursor = store.JoinID(last.job, last.exec)
 		}
 	}

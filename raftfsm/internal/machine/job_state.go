@@ -44,15 +44,18 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 	return job, nil
 }
 
+// exists reports whether the job was created and has not been deleted since.
+func (job *jobState) exists() bool { return job.live != nil }
+
 // copyRecord copies the job's record before a change, because others read the stored one.
 func (job *jobState) copyRecord() {
 	job.record = proto.CloneOf(job.record)
-	if job.live != nil {
+	if job.exists() {
 		job.live = job.record
 	}
 }
 
-// saveJob writes the schedule state of a job.
+// saveJob writes the schedule state of a job, unless the job has no record.
 func (e *entry) saveJob(job *jobState) error {
 	if job.record == nil {
 		return nil
@@ -64,8 +67,8 @@ func (e *entry) saveJob(job *jobState) error {
 	return e.tx.PutSchedule(job.id, job.state)
 }
 
-// saveAndReleaseJob is saveJob for a caller that does not use job afterwards. It makes the next loadJob
-// of the same job faster.
+// saveAndReleaseJob is saveJob for a caller that does not use job afterwards. It hands the decoded
+// schedule state to the store, which makes the next loadJob of the same job faster.
 func (e *entry) saveAndReleaseJob(job *jobState) error {
 	if err := e.saveJob(job); err != nil || job.record == nil {
 		return err
@@ -75,8 +78,9 @@ func (e *entry) saveAndReleaseJob(job *jobState) error {
 	return nil
 }
 
+// version returns the version of the job's definition, 0 if the job does not exist.
 func (job *jobState) version() uint64 {
-	if job.live == nil {
+	if !job.exists() {
 		return 0
 	}
 	return job.live.Version
@@ -118,6 +122,12 @@ func (job *jobState) nextDue() int64 {
 	return job.state.NextDue
 }
 
+// changedSince reports whether a job differs from what the proposer of a command has read: its version,
+// its next due time, and how many of its executions were withdrawn before their start.
+func (job *jobState) changedSince(version uint64, due int64, withdrawn uint64) bool {
+	return version != job.version() || due != job.nextDue() || withdrawn != job.state.Withdrawn
+}
+
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
 
@@ -153,16 +163,17 @@ func (e *entry) listSomeUnfinished(job *jobState, more func(*store.Execution) bo
 	return out, err
 }
 
-// eachUnfinished calls fn with up to most unfinished executions of a job, except those in the
-// queue of the job, until fn returns false.
-func (e *entry) eachUnfinished(job *jobState, most int, fn func(exec string, x *store.Execution) bool) error {
+// eachUnfinished calls fn with the active and buffered executions of a job, until fn returns false or
+// has seen limit of them. It leaves out those in the queue of the job, and triggers that wait for
+// their time.
+func (e *entry) eachUnfinished(job *jobState, limit int, fn func(exec string, x *store.Execution) bool) error {
 	if job.state.Active == 0 && len(job.state.Buffer) == 0 {
 		return nil
 	}
 	var keys []string
 	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		keys = append(keys, exec)
-		return len(keys) < most, nil
+		return len(keys) < limit, nil
 	})
 	if err != nil {
 		return err
@@ -182,8 +193,9 @@ func (e *entry) eachUnfinished(job *jobState, most int, fn func(exec string, x *
 	return nil
 }
 
-// putActive writes the record that an active or buffered execution has in their index. The record also
-// names the previous success. So retention knows what it has to keep without reading executions.
+// putActive writes an execution's entry in the index of active and buffered ones. The entry names its
+// node, and the job's previous success, which its handler may ask for. e.m.references counts who needs
+// such a success, so that retention keeps it.
 func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error {
 	a := &store.Active{}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
@@ -224,10 +236,13 @@ func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) err
 	return e.tx.DeleteActive(job.id, exec)
 }
 
-// isActive reports whether an unfinished execution counts as active: others may have to wait for it.
+// isActive reports whether an unfinished execution has passed the overlap policy of its job: it runs,
+// or waits for a slot, a node or its start time. Others may have to wait for it.
 func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != store.Wait_WAIT_OVERLAP }
 
 // inActiveIndex reports whether an unfinished execution is in the index of active and buffered ones.
+// Those in the queue of their job and triggers that wait for their time are not, because there can be
+// very many.
 func inActiveIndex(x *store.Execution) bool {
 	return x.Wait != store.Wait_WAIT_TURN && x.Wait != store.Wait_WAIT_TRIGGER
 }
@@ -235,7 +250,7 @@ func inActiveIndex(x *store.Execution) bool {
 // deletedSince reports whether the job was deleted after an execution was created. A job that was
 // put again under the same ID is another generation.
 func (job *jobState) deletedSince(x *store.Execution) bool {
-	return job.live == nil || job.live.Generation != x.Generation
+	return !job.exists() || job.live.Generation != x.Generation
 }
 
 // reachedMaxRuns reports whether the schedule has created as many executions as MaxRuns allows.

@@ -11,15 +11,15 @@ import (
 // loadPart writes one part of a backup to the state. Parts are numbered. The first begins the
 // restore, and the last ends it.
 func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
-	l := e.m.loading
-	if l != nil && bytes.Equal(l.Id, c.Restore) && c.Part < l.Parts && !l.GivenUp {
+	restore := e.m.loading
+	if restore != nil && bytes.Equal(restore.Id, c.Restore) && c.Part < restore.Parts && !restore.GivenUp {
 		return &command.Result{}, nil // this part was loaded before
 	}
-	if res, err := e.refuseLoad(l, c); res != nil || err != nil {
+	if res, err := e.refuseLoad(restore, c); res != nil || err != nil {
 		return res, err
 	}
-	if l == nil {
-		l = &store.Loading{Id: c.Restore, Node: c.Node, Incarnation: c.Incarnation, At: e.now}
+	if restore == nil {
+		restore = &store.Loading{Id: c.Restore, Node: c.Node, Incarnation: c.Incarnation, At: e.now}
 		if err := e.restartFailureIndex(); err != nil {
 			return nil, err
 		}
@@ -29,13 +29,13 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 			return nil, err
 		}
 	}
-	l.Parts++
+	restore.Parts++
 	if !c.Last {
-		e.m.loading = l
-		return &command.Result{Changed: true}, e.tx.PutLoading(l)
+		e.m.loading = restore
+		return &command.Result{Changed: true}, e.tx.PutLoading(restore)
 	}
 	e.m.loading = nil
-	e.applied.Sequence = max(e.applied.Sequence, c.Sequence)
+	e.applied.Sequence = max(e.applied.Sequence, c.Sequence) // new fencing tokens must be above those of the backup
 	e.eff.Loaded = true
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: command.StateLoaded, At: e.now})
 	if err := e.m.readFollowers(e.tx); err != nil {
@@ -44,14 +44,16 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.tx.DeleteLoading()
 }
 
-// refuseLoad returns the reason why a part is not loaded, and nil if it is.
-func (e *entry) refuseLoad(l *store.Loading, c *command.Load) (*command.Result, error) {
-	if l == nil && c.Part == 0 {
+// refuseLoad returns why a part of a backup must not be loaded, or nil. restore is the one under way,
+// nil if there is none. The first part needs an empty state, and each other part must be the next of
+// the same restore.
+func (e *entry) refuseLoad(restore *store.Loading, c *command.Load) (*command.Result, error) {
+	if restore == nil && c.Part == 0 {
 		blank, err := e.tx.Blank()
 		if err != nil || !blank {
 			return &command.Result{Code: command.Code_CODE_CONFLICT, Text: "there are jobs or a ledger already"}, err
 		}
-	} else if l == nil || !bytes.Equal(l.Id, c.Restore) || l.GivenUp || l.Parts != c.Part {
+	} else if restore == nil || !bytes.Equal(restore.Id, c.Restore) || restore.GivenUp || restore.Parts != c.Part {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: "this restore was given up, or another one is under way"}, nil
 	}
 	if !e.sessionLives(c.Node, c.Incarnation) {
@@ -70,10 +72,11 @@ func checkRecords(records []*command.Loaded) *command.Result {
 	return nil
 }
 
-// unload removes what a failed restore had loaded.
+// unload aborts a restore, and removes some of the records that it has loaded. The command is repeated
+// until it finds none; only then does the restore end.
 func (e *entry) unload(c *command.Unload) (*command.Result, error) {
-	l := e.m.loading
-	if l == nil || !bytes.Equal(l.Id, c.Restore) {
+	restore := e.m.loading
+	if restore == nil || !bytes.Equal(restore.Id, c.Restore) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	n, err := e.tx.Unload(command.SweepMax)
@@ -82,13 +85,13 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 	}
 	if n == 0 {
 		e.m.loading = nil
-		if err := e.m.readFollowers(e.tx); err != nil { // a node that was restarted has read those of the backup
+		if err := e.m.readFollowers(e.tx); err != nil { // a restarted node has the backup's followers in memory
 			return nil, err
 		}
 		return &command.Result{Changed: true}, e.tx.DeleteLoading()
 	}
-	l.GivenUp = true
-	return &command.Result{Count: uint64(n), Changed: true}, e.tx.PutLoading(l)
+	restore.GivenUp = true
+	return &command.Result{Count: uint64(n), Changed: true}, e.tx.PutLoading(restore)
 }
 
 // refuseDuringRestore refuses commands about a job while a backup is loaded, and returns nil for all

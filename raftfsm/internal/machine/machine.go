@@ -38,7 +38,7 @@ type Machine struct {
 	eventList []byte // saveEvents encodes into it
 }
 
-// New returns the machine of a store, for a program that knows feature levels up to one.
+// New returns the machine of a store. level is the highest feature level that this program knows.
 func New(st *store.Store, level uint32) (*Machine, error) {
 	m := &Machine{st: st, level: level}
 	return m, m.Reload()
@@ -74,9 +74,9 @@ func Advance(tx *store.Tx, index, term uint64) bool {
 	return true
 }
 
-// Apply applies an entry with commands. It returns their results, or none if the state has the
-// entry already. After an error the state cannot be trusted, and the machine must not be used any
-// more.
+// Apply applies a log entry with commands, and adds to eff what the node has to do after the commit.
+// It returns the results of the commands, or none if the state has the entry already. After an error
+// the state cannot be trusted, and the machine must not be used any more.
 func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, data []byte) ([]*command.Result, error) {
 	if !Advance(tx, index, term) {
 		return nil, nil
@@ -90,14 +90,13 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	}
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	// The entries of one commit share eff, and an entry looks at More. So More must be false when
-	// an entry begins: which entries share a commit differs between nodes, and must not change the
-	// state.
-	more := eff.More
+	// eff.More says that work is left for another entry, and startQueued stops when it is set. All entries
+	// of one commit share eff, but nodes group entries differently. So each entry begins with More unset.
+	leftByEarlier := eff.More
 	eff.More = false
-	defer func() { eff.More = eff.More || more }()
+	defer func() { eff.More = eff.More || leftByEarlier }()
 	e := &entry{m: m, tx: tx, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
-	first := len(eff.Changes)
+	firstChange := len(eff.Changes)
 	e.expectChanges(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))
 	for i, c := range batch.Commands {
@@ -109,7 +108,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	if err := e.endEntry(); err != nil {
 		return nil, err
 	}
-	if err := e.saveEvents(eff.Changes[first:], command.Checksum(data)); err != nil {
+	if err := e.saveEvents(eff.Changes[firstChange:], command.Checksum(data)); err != nil {
 		return nil, err
 	}
 	return results, e.saveAnswers()
@@ -148,7 +147,8 @@ const (
 	removedBytesMax = 8 << 20 // they are only read
 )
 
-// atLimit reports whether the entry leaves further executions to the next one.
+// atLimit reports whether this log entry has changed as much as one transaction should hold. Further
+// executions are left to the next entry.
 func (e *entry) atLimit() bool {
 	return e.touched >= touchedMax || e.touchedBytes >= touchedBytesMax || e.removedBytes >= removedBytesMax
 }
@@ -285,7 +285,7 @@ func (e *entry) expectChanges(n int) {
 	}
 }
 
-// report reports a change of an execution.
+// report adds a change of an execution to the effects of this log entry, from which events are made.
 func (e *entry) report(kind command.ChangeKind, job, exec string, x *store.Execution) {
 	e.expectChanges(1)
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: kind, At: e.now, Job: job, Exec: exec, Execution: x})
@@ -297,7 +297,7 @@ func (e *entry) reportWithJob(job *jobState, kind command.ChangeKind, exec strin
 	e.eff.Changes[len(e.eff.Changes)-1].Definition = job.live.Definition
 }
 
-// reportRange reports that a record accounts for so many more due times that do not run.
+// reportRange reports that the record x now stands for count more runs that did not take place.
 func (e *entry) reportRange(job, exec string, x *store.Execution, count uint64) {
 	e.report(command.ExecutionEnded, job, exec, x)
 	e.eff.Changes[len(e.eff.Changes)-1].Instants = count
@@ -306,7 +306,8 @@ func (e *entry) reportRange(job, exec string, x *store.Execution, count uint64) 
 // errNoRecord says that an index names an execution which the ledger does not have.
 var errNoRecord = errors.New("has no record")
 
-// reportDue reports a time that entered the due index.
+// reportDue tells the planner about a new time at which it has to act, so that it wakes up in time.
+// Only the earliest one matters.
 func (e *entry) reportDue(at int64) {
 	if e.eff.Due == 0 || at < e.eff.Due {
 		e.eff.Due = at
@@ -322,8 +323,9 @@ func conflict(format, job, exec string, status store.Status) *command.Result {
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, store.JoinID(job, exec), strings.ToLower(strings.TrimPrefix(status.String(), "STATUS_")))}
 }
 
-// endEntry carries out the last steps of an entry. Executions that start can end others, because
-// their start deadline has passed.
+// endEntry runs after the last command of a log entry. It notifies the jobs that follow ended
+// executions (e.ends), and starts queued executions. It repeats that, because a queued execution ends
+// instead of starting if its start deadline has passed.
 func (e *entry) endEntry() error {
 	if e.now == 0 && e.usesLevel(command.Level4) { // all commands were repeated ones, so none has set the clock
 		e.now = e.applied.LogTime

@@ -14,8 +14,8 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	if old := e.m.sessions[c.Node]; old != nil && old.Expired && old.Incarnation == c.Incarnation {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: fmt.Sprintf("the lease of node %q ran out: it comes back as a new incarnation", c.Node)}, nil
 	}
-	if at := command.LevelOf(e.applied); max(c.Features, command.LevelFirst) < at {
-		return &command.Result{Code: command.Code_CODE_INVALID, Text: fmt.Sprintf("node %q runs an older Chronos (feature level %d) than the cluster has come to use (%d); upgrade it", c.Node, c.Features, at)}, nil
+	if clusterLevel := command.LevelOf(e.applied); max(c.Features, command.LevelFirst) < clusterLevel {
+		return &command.Result{Code: command.Code_CODE_INVALID, Text: fmt.Sprintf("node %q runs an older Chronos (feature level %d) than the cluster has come to use (%d); upgrade it", c.Node, c.Features, clusterLevel)}, nil
 	}
 	rec := &store.Session{
 		Incarnation: c.Incarnation, Handlers: c.Handlers, Capacity: c.Capacity, At: e.now, Features: c.Features, Addr: c.Addr, Labels: c.Labels,
@@ -24,7 +24,7 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	e.eff.Opened = append(e.eff.Opened, command.Opened{Node: c.Node, Addr: c.Addr, Incarnation: c.Incarnation})
 	next := newSession(rec)
 	if old := e.m.sessions[c.Node]; old != nil && old.Incarnation == c.Incarnation {
-		next.load = old.load
+		next.load = old.load // it still holds its attempts
 	}
 	e.m.sessions[c.Node] = next
 	return &command.Result{Changed: true}, e.tx.PutSession(c.Node, rec)
@@ -71,7 +71,7 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	after, changedEarlier := strings.CutPrefix(c.After, sweepAgain)
-	changedEarlier = changedEarlier && after != ""
+	changedEarlier = changedEarlier && after != "" // the mark alone begins a new sweep
 	touchedBefore := e.touched
 	res, err := e.sweepUnfinished(after, func(exec string, a *store.Active) bool {
 		return a.Node == c.Node || store.KeyTarget(exec) == c.Node
@@ -79,6 +79,7 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	if err == nil && res.Cursor == "" {
 		err = e.endJobQueuesFor(c.Node, res)
 	}
+	// Below feature level 4 there is only one sweep, as in older releases.
 	if err == nil && (changedEarlier || e.touched > touchedBefore) && e.usesLevel(command.Level4) {
 		res.Cursor = sweepAgain + res.Cursor
 	}
@@ -99,7 +100,7 @@ func (e *entry) endForNode(id, exec string) error {
 		return err
 	}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
-		if err := e.recoverAttempt(id, exec); err != nil || x.Target == "" {
+		if err := e.recoverAttempt(id, exec); err != nil || !boundToNode(x) {
 			return err
 		}
 		if x, err = e.tx.Execution(id, exec); err != nil || x.GetStatus() != store.Status_STATUS_PENDING {
@@ -166,12 +167,13 @@ func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Ac
 // sweptExecution names an execution that a sweep has found.
 type sweptExecution struct{ job, exec string }
 
-// processSwept calls do for executions that a sweep has found, and counts them in its result.
+// processSwept calls do for each of the executions, and counts them in res. If the log entry reaches
+// its limit, it stops and sets res.Cursor, after which the next command continues.
 func (e *entry) processSwept(found []sweptExecution, res *command.Result, do func(job, exec string) error) error {
-	for _, h := range found {
+	for _, one := range found {
 		before := e.savepoint()
-		err := do(h.job, h.exec)
-		if tooBig(err) { // it stays as it is, and the others follow
+		err := do(one.job, one.exec)
+		if tooBig(err) { // skip this execution, so that it does not block the others
 			err = e.undo(before)
 		}
 		if err != nil {
@@ -179,7 +181,7 @@ func (e *entry) processSwept(found []sweptExecution, res *command.Result, do fun
 		}
 		res.Count++
 		if e.atLimit() {
-			res.Cursor = store.JoinID(h.job, h.exec)
+			res.Cursor = store.JoinID(one.job, one.exec)
 			break
 		}
 	}
@@ -210,7 +212,7 @@ func (e *entry) recoverAttempt(id, exec string) error {
 // may have started. An execution that may run at most once ends as lost even before that,
 // because a clock may have been set back.
 func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
-	recalledAt := x.RecallAt
+	recalledAt := x.RecallAt // when an edit or pause asked the node to give it back; 0: never
 	x.RecallAt = 0
 	deleted := job.deletedSince(x)
 	atMostOnce := !deleted && job.live.Definition.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
@@ -242,7 +244,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_NONE)
 	case tooManyLost(job.live.Definition.Retry, x):
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
-	case x.Losses == 1:
+	case x.Losses == 1: // only repeated losses delay the next attempt
 		return e.assignOrPostpone(job, exec, x)
 	default:
 		return e.waitUntil(job, exec, x, e.now+lossDelay(job.live.Definition.Retry, x.Losses))

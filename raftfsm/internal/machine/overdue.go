@@ -8,10 +8,11 @@ import "github.com/chronos-go/chronos/store"
 
 // mustSucceed reports whether the job has to succeed within some time.
 func (job *jobState) mustSucceed() bool {
-	return job.live != nil && job.live.Definition.SucceedWithin > 0
+	return job.exists() && job.live.Definition.SucceedWithin > 0
 }
 
-// restartSuccessTimer has that time count from now.
+// restartSuccessTimer has the time within which a job must succeed (SucceedWithin) count from now. For
+// a job without that limit, it stops the timer.
 func (e *entry) restartSuccessTimer(job *jobState) {
 	job.state.SucceedFrom = 0
 	if job.mustSucceed() {
@@ -19,9 +20,9 @@ func (e *entry) restartSuccessTimer(job *jobState) {
 	}
 }
 
-// editSuccessTimer restarts the timer if an edit changes the time or the schedule. Other edits
-// do not, because a job that each deployment edits would never be overdue. If the job was
-// paused by a request, the resume restarts it.
+// editSuccessTimer restarts the time within which a job must succeed, if an edit changes that limit or
+// the schedule. Other edits do not, because a job that each deployment edits would never be overdue.
+// If the job was paused by a request, the resume restarts it.
 func (e *entry) editSuccessTimer(job *jobState, old *store.Definition) {
 	def := job.live.Definition
 	switch {

@@ -51,7 +51,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	if overlapping == 0 || overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		return e.start(job, exec, x)
 	}
-	if x.Origin == store.Origin_ORIGIN_FOLLOW { // further ends join it
+	if x.Origin == store.Origin_ORIGIN_FOLLOW { // a run after another job is never skipped for overlap
 		return e.buffer(job, exec, x)
 	}
 	switch overlap {
@@ -61,7 +61,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 		}
 		return e.buffer(job, exec, x)
 	case store.Overlap_OVERLAP_BUFFER_ALL:
-		if limit := def.BufferMax; len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(x.Target)) >= limit {
+		if job.bufferIsFull(x.Target) {
 			return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
 		}
 		return e.buffer(job, exec, x)
@@ -74,8 +74,16 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	}
 }
 
-// overlapOf returns the overlap policy of an execution. A trigger with a time of its own is never
-// skipped because the job is busy.
+// bufferIsFull reports whether a job may buffer no further execution for the node target ("" for any).
+// The job's own limit applies to each node, and bufferDefault to all together.
+func (job *jobState) bufferIsFull(target string) bool {
+	limit := job.live.Definition.BufferMax
+	return len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(target)) >= limit
+}
+
+// overlapOf returns the overlap policy of an execution: its own, else the job's policy for triggers if
+// it is one, else the job's. Without its own policy, a trigger that names a start time (x.At) is
+// queued, not skipped, while the job is busy.
 func overlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	if x.HasOverlap {
 		return x.Overlap
@@ -100,7 +108,7 @@ const aheadMax = 5 * second
 // start makes an execution an active one of its job, and gives it a node when it is ready.
 func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	job.state.Active++
-	if x.ReadyAt > e.now+aheadMax {
+	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}
 	if x.At != 0 { // one command starts many timed triggers, and this one must not make it fail
@@ -219,6 +227,8 @@ func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution)
 // startBuffered starts the buffered executions that may start now. It looks at each of them
 // once. One that still has to wait is buffered again.
 func (e *entry) startBuffered(job *jobState) error {
+	// The buffer is emptied and filled again. In between, job.unbuffering keeps its executions from being
+	// counted as active.
 	waiting := job.state.Buffer
 	job.state.Buffer, job.unbuffering = nil, map[string]bool{}
 	for _, exec := range waiting {
@@ -227,7 +237,7 @@ func (e *entry) startBuffered(job *jobState) error {
 	defer func() { job.unbuffering = nil }()
 	knownBusy := map[string]bool{} // see mustWait
 	for i, exec := range waiting {
-		target := store.KeyTarget(exec)
+		target := store.KeyTarget(exec) // the node that it is bound to, "" for any
 		busy, err := e.mustWait(job, target, knownBusy)
 		if err == nil && !busy {
 			busy, err = e.letQueuedGoFirst(job, exec, knownBusy)
@@ -285,7 +295,7 @@ func (e *entry) startOneBuffered(job *jobState, exec string) error {
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
 	x.Wait = store.Wait_WAIT_NONE
-	if x.ReadyAt > e.now+aheadMax {
+	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node: start has it wait for its time
 		return e.start(job, exec, x)
 	}
 	job.state.Active++

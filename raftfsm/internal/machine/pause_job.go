@@ -14,7 +14,7 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if job.live == nil {
+	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
 	timerStopped := job.state.SucceedFrom == 0 // a pause by a policy lets the timer for SucceedWithin run
@@ -29,7 +29,7 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	job.state.SucceedFrom = 0
+	job.state.SucceedFrom = 0 // a job that is paused on request does not become overdue
 	if err := e.setPauseEnd(job, c.Until); err != nil {
 		return nil, err
 	}
@@ -39,8 +39,9 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 // replacePause notes who has paused a job that was paused before, and why.
 func (e *entry) replacePause(job *jobState, actor, note string) error {
 	job.state.PauseActor, job.state.PauseNote = actor, note
+	byPolicy := e.cmd.GetPause() == nil
 	return e.reportJob(job, command.Change{Kind: command.JobPaused, Version: job.version(),
-		Actor: actor, Note: note, Self: e.cmd.GetPause() == nil})
+		Actor: actor, Note: note, Self: byPolicy})
 }
 
 // setPauseEnd sets when the planner resumes a paused job, also in the due index. With 0 it never
@@ -62,7 +63,7 @@ func (e *entry) setPauseEnd(job *jobState, until int64) error {
 // pauseAfterFailure pauses a job if its policy asks for it now that an execution has failed.
 func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
 	def := job.live.Definition
-	inRow := job.state.Failures - job.state.FailuresAtResume
+	inRow := job.state.Failures - job.state.FailuresAtResume // failures before the last resume do not count
 	switch {
 	case def.PauseOnFailure:
 		return e.pauseSchedule(job, "chronos", fmt.Sprintf("execution %s ended as failed", store.JoinID(job.id, exec)))
@@ -72,8 +73,9 @@ func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
 	return nil
 }
 
-// pauseSchedule pauses a job, by a request or a policy. It has no due time until it is resumed. If
-// the job is paused until some time, a policy extends that: it pauses until somebody has looked.
+// pauseSchedule pauses a job, by a request or by a policy such as PauseOnFailure. Neither due times
+// nor waiting triggers start until it is resumed. If the job is already paused until some time, the
+// pause loses that end: somebody has to look at the job first.
 func (e *entry) pauseSchedule(job *jobState, actor, note string) error {
 	if job.state.Paused {
 		if job.state.PauseUntil == 0 {
@@ -94,8 +96,9 @@ func (e *entry) pauseSchedule(job *jobState, actor, note string) error {
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt = true, due, e.now
 	job.state.PauseActor, job.state.PauseNote = actor, note
+	byPolicy := e.cmd.GetPause() == nil
 	if err := e.reportJob(job, command.Change{Kind: command.JobPaused, Version: job.version(),
-		Actor: actor, Note: note, Self: e.cmd.GetPause() == nil}); err != nil {
+		Actor: actor, Note: note, Self: byPolicy}); err != nil {
 		return err
 	}
 	return e.recallAhead(job)
@@ -108,10 +111,10 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if job.live == nil {
+	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil {
+	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // the command is for a pause with another end
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
 	unskipped := job.unskip()
@@ -121,10 +124,10 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	case !job.state.Paused:
 		return &command.Result{Version: job.version()}, nil
 	}
-	if c.BaseVersion != job.version() || c.BaseDue != job.state.PausedDue || c.BaseWithdrawn != job.state.Withdrawn {
+	if job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	if c.Paused != nil {
+	if c.Paused != nil { // the due times during the pause
 		if err := e.recordRange(job, c.Paused); err != nil {
 			return nil, err
 		}
@@ -137,12 +140,12 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
 	job.state.PausedEnds = ""
-	if e.usesLevel(command.Level4) {
+	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
 		job.state.FailuresAtResume = job.state.Failures
 	}
 	next := c.NextDue
 	def := job.live.Definition
-	awaitsEnd := def.FixedDelay > 0 && job.state.Active > 0
+	awaitsEnd := def.FixedDelay > 0 && job.state.Active > 0 // that end sets the next due time
 	if exhausted, err := e.hadAllRuns(job); err != nil {
 		return nil, err
 	} else if exhausted || awaitsEnd {
@@ -178,7 +181,7 @@ func (e *entry) skipRun(c *command.SkipRun) (*command.Result, error) {
 		return nil, err
 	}
 	switch {
-	case job.live == nil:
+	case !job.exists():
 		return notFound("job", c.Job), nil
 	case job.state.Paused:
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is paused, so it has no next run", c.Job)}, nil
@@ -198,8 +201,8 @@ func (job *jobState) unskip() bool {
 	return was
 }
 
-// dropPassedSkip forgets a skipped due time when the schedule has passed it. An execution that was
-// fired ahead may be withdrawn, and the schedule is then before that time again.
+// dropPassedSkip forgets a request to skip a run, once the schedule has passed that due time or has no
+// next one.
 func (job *jobState) dropPassedSkip() {
 	if next := job.nextDue(); next == 0 || next > job.state.SkipDue {
 		job.unskip()

@@ -108,7 +108,7 @@ type restorePreparer struct {
 	tx *store.Tx
 	e  *entry
 
-	due uint64 // entries of the due index that the schedules call for
+	dueEntries uint64 // entries of the due index that the schedules call for
 }
 
 func (s *restorePreparer) beginTx() {
@@ -161,13 +161,13 @@ func (s *restorePreparer) prepareJob(id string) error {
 	if err != nil {
 		return err
 	}
-	if job.live != nil {
+	if job.exists() {
 		s.out.Jobs++
 		if job.state.SucceedFrom != 0 { // it may have succeeded since the backup
 			s.e.restartSuccessTimer(job)
 		}
 	}
-	if job.live != nil && job.state.NextDue != 0 && job.state.NextDue <= s.now {
+	if job.exists() && job.state.NextDue != 0 && job.state.NextDue <= s.now {
 		if err := s.recordPassed(job); err != nil {
 			return err
 		}
@@ -175,7 +175,7 @@ func (s *restorePreparer) prepareJob(id string) error {
 	if err := checkLastDue(s.tx, id, job.state); err != nil {
 		return err
 	}
-	if err := s.e.changeRate(nil, job.live.GetDefinition()); err != nil { // first, because a removed job leaves its rate
+	if err := s.e.changeRate(nil, job.live.GetDefinition()); err != nil { // count its rate first: removeIfDone may uncount it
 		return err
 	}
 	if err := s.e.removeIfDone(job); err != nil {
@@ -186,7 +186,7 @@ func (s *restorePreparer) prepareJob(id string) error {
 	}
 	for _, at := range []int64{job.state.NextDue, job.state.PauseUntil, job.state.NextTrigger} {
 		if at != 0 {
-			s.due++
+			s.dueEntries++ // checkDueIndex expects an entry for each
 		}
 	}
 	if err := s.e.saveJob(job); err != nil {
@@ -216,7 +216,7 @@ func (s *restorePreparer) checkJob(id string) error {
 // more reports whether it has to be called again.
 func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	job, err := s.e.loadJob(id)
-	if err != nil || job.countUnfinished() == job.state.Triggers {
+	if err != nil || job.countUnfinished() == job.state.Triggers { // waiting triggers are left to prepareTriggers
 		return false, err
 	}
 	some, err := s.e.listSomeUnfinished(job, s.e.touchIfFits)
@@ -270,7 +270,7 @@ func (s *restorePreparer) recordPassed(job *jobState) error {
 			return err
 		}
 	}
-	if job.live.Definition.FixedDelay > 0 {
+	if job.live.Definition.FixedDelay > 0 { // the delay counts as if a run had ended now
 		return s.e.scheduleAfterDelay(job, &store.Execution{Generation: job.live.Generation})
 	}
 	job.state.Exhausted = next == 0
@@ -282,8 +282,8 @@ type keyReader interface {
 	ExecutionKeys(job, from string, fn func(exec string) bool) error
 }
 
-// checkLastDue refuses a ledger with an occurrence after the schedule's last due time, because
-// fireRuns takes all later ones for new.
+// checkLastDue refuses a ledger that has a scheduled execution after the schedule's last due time.
+// fireRuns assumes that there is none, and does not look for it.
 func checkLastDue(r keyReader, job string, st *store.Schedule) (err error) {
 	beyond := ""
 	readErr := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
@@ -305,6 +305,7 @@ func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	found := uint64(0)
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
 		st, err := r.Schedule(d.Job)
+		// No execution is active after a restore, so each entry must be one of these times of a job.
 		next := map[store.DueKind]int64{store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger()}
 		if err == nil && (d.Exec != "" || d.At == 0 || next[d.Kind] != d.At) {
 			err = fmt.Errorf("%w: job %s is due at %d, and its schedule does not say so", store.ErrCorrupt, d.Job, d.At)
@@ -312,8 +313,8 @@ func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 		found++
 		return true, err
 	})
-	if err == nil && found != s.due {
-		err = fmt.Errorf("%w: the schedules have %d due times, and the index has %d", store.ErrCorrupt, s.due, found)
+	if err == nil && found != s.dueEntries {
+		err = fmt.Errorf("%w: the schedules have %d due times, and the index has %d", store.ErrCorrupt, s.dueEntries, found)
 	}
 	return err
 }
@@ -345,6 +346,7 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 	if job.state.Triggers != before {
 		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, before, job.state.Triggers)
 	}
+	// Ended triggers are in two indexes: those with an idempotency key, and those with only a start time.
 	if err := s.tx.Kept(id, store.KeptForKey, count(&job.state.Keyed)); err != nil {
 		return err
 	}
@@ -365,7 +367,7 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 		return false, err
 	}
 	passed, err := s.e.listTriggers(job, func(x *store.Execution) bool {
-		return (x.ReadyAt <= s.now || job.live == nil) && s.e.touchIfFits(x)
+		return (x.ReadyAt <= s.now || !job.exists()) && s.e.touchIfFits(x)
 	})
 	if err != nil || len(passed) == 0 {
 		return false, err
@@ -383,7 +385,8 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 }
 
 // forgetFollowers removes the records of who follows whom from a backup. prepareJob writes them anew
-// from the definitions. In the meantime no job follows another one, so no execution has an end.
+// from the definitions. In the meantime no job follows another one, so the executions that the
+// restore ends start no others.
 func (s *restorePreparer) forgetFollowers() error {
 	s.m.followers, s.m.firstPendingEnd = newFollowerIndex(), 0
 	for {

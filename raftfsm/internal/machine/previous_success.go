@@ -18,10 +18,11 @@ const lookBackMax = 1_000
 // noPrevious is lower than every execution key: there is no previous success.
 const noPrevious = "0"
 
-// noteSuccess remembers a success if it was due later than the one known so far. For a job that
-// runs on every node, it remembers one for each node, and forgets those of nodes that are gone.
+// noteSuccess remembers a success if it was due later than the one known so far. For a job that runs
+// on every node, it remembers one for each node, and forgets those of nodes that are gone. Handlers
+// can ask for it as their previous success, from feature level 4 on.
 func (e *entry) noteSuccess(job *jobState, exec string) {
-	if e.belowLevel(command.Level4) || job.live == nil {
+	if e.belowLevel(command.Level4) || !job.exists() {
 		return
 	}
 	target := store.KeyTarget(exec)
@@ -42,8 +43,9 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	job.state.NewestSuccesses = kept
 }
 
-// setPreviousSuccess finds the previous success of an execution at its first assignment, and writes it
-// into the execution's record.
+// setPreviousSuccess sets x.Previous to the job's newest success that was due before x, which a
+// handler can ask for. It does so only at the first assignment, so that all attempts get the same.
+// Releases below feature level 4 do not know the field.
 func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) error {
 	if e.belowLevel(command.Level4) || x.Attempts > 0 || x.Previous != "" {
 		return nil
@@ -52,7 +54,7 @@ func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Executio
 		x.Previous = noPrevious
 		return nil
 	}
-	floor := store.KeyFloor(x.Due)
+	floor := store.KeyFloor(x.Due) // lower keys were due before x
 	for _, newest := range job.state.NewestSuccesses {
 		if store.KeyTarget(newest) == x.Target && newest < floor {
 			x.Previous = newest
@@ -96,11 +98,12 @@ type ledgerKey struct{ job, exec string }
 // isNeededSuccess reports whether retention has to keep a record, because a later execution can ask
 // for it: it is the newest success, or an unfinished execution refers to it.
 func (e *entry) isNeededSuccess(job *jobState, exec string) bool {
-	return job.live != nil && (e.m.references[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
+	return job.exists() && (e.m.references[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
-// mayHavePreviousSuccess reports whether the previous success of an execution is fixed, and there
-// may be one.
+// mayHavePreviousSuccess reports whether x.Previous holds a ledger key, at or before which the
+// previous success of the job is. It does not before the first assignment, or if there is known to be
+// none.
 func mayHavePreviousSuccess(x *store.Execution) bool {
 	return x.Previous != "" && x.Previous != noPrevious
 }

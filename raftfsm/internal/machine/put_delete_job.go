@@ -20,7 +20,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 		return res, nil
 	}
 	replaces, isNew := job.version(), job.record == nil
-	if job.live == nil {
+	if !job.exists() {
 		err = e.createJob(job, c)
 	} else {
 		err = e.editJob(job, c)
@@ -34,7 +34,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 		return nil, err
 	}
 	res := &command.Result{Version: job.record.Version, Changed: true}
-	job.deferRemoval = false
+	job.deferRemoval = false // editJob has set it; now a job with RemoveAfter may be removed
 	if err := e.removeIfDone(job); err != nil {
 		return nil, err
 	}
@@ -46,6 +46,8 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 }
 
 // refusePut returns the answer to a Put that changes nothing, and nil if it changes the job.
+// ExpectVersion is a condition of the caller. The Base fields are what the proposer read; if they are
+// stale, it has to decide again.
 func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 	cur := job.version()
 	if c.HasExpect && c.ExpectVersion != cur {
@@ -55,13 +57,13 @@ func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 			Text:    versionText(c.Job, cur, c.ExpectVersion),
 		}
 	}
-	if job.live != nil && proto.Equal(job.live.Definition, c.Definition) {
+	if job.exists() && proto.Equal(job.live.Definition, c.Definition) {
 		return &command.Result{Version: cur}
 	}
-	if job.live == nil && job.countUnfinished() > 0 {
+	if !job.exists() && job.countUnfinished() > 0 {
 		return &command.Result{Code: command.Code_CODE_STALE, Count: job.countUnfinished()} // its executions are still being deleted
 	}
-	if c.BaseVersion != cur || job.live != nil && (c.BaseDue != job.nextDue() || c.BaseWithdrawn != job.state.Withdrawn) {
+	if c.BaseVersion != cur || job.exists() && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: cur}
 	}
 	return nil
@@ -89,6 +91,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Definition: c.Definition,
 	}
 	job.live = job.record
+	// The ledger of a deleted job with this ID stays, and so do the fields that describe it.
 	*job.state = store.Schedule{
 		Generation: job.record.Generation, Rows: job.state.Rows, Keyed: job.state.Keyed, Timed: job.state.Timed, LedgerFrom: job.state.LedgerFrom,
 	}
@@ -109,7 +112,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 // editJob writes a new version of a job. It recalls executions that were fired ahead of their due
 // time, and moves queued ones to the queue that the new definition calls for.
 func (e *entry) editJob(job *jobState, c *command.Put) error {
-	job.deferRemoval = true
+	job.deferRemoval = true // a job with RemoveAfter must stay, even if the edit withdraws its last execution
 	job.copyRecord()
 	job.record.Version++
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
@@ -122,7 +125,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	if err := e.setFollow(job); err != nil {
 		return err
 	}
-	if c.Overdue != nil {
+	if c.Overdue != nil { // due times of the old schedule that have passed without a record
 		if err := e.recordRange(job, c.Overdue); err != nil {
 			return err
 		}
@@ -137,13 +140,15 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 		return err
 	}
 	next := c.NextDue
-	awaitsEnd := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.staysDue(c)
+	// With a fixed delay, the end of the active execution sets the next due time.
+	awaitsEnd := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsDue(c)
 	if exhausted, err := e.hadAllRuns(job); err != nil {
 		return err
 	} else if exhausted || awaitsEnd {
 		next = 0
 	}
-	if next == 0 || next > e.now || e.belowLevel(command.Level3) { // otherwise a catch-up continues
+	stillBehind := next != 0 && next <= e.now
+	if !stillBehind || e.belowLevel(command.Level3) { // in older releases, every edit ends a catch-up
 		job.state.CatchingUp, job.state.CaughtUp = false, 0
 	}
 	if job.state.Paused {
@@ -155,9 +160,10 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	return e.writeVersion(job, c.RollbackTo)
 }
 
-// staysDue reports whether an edit keeps the next due time. Then a fixed delay that has begun
-// continues, even while an execution is active.
-func (e *entry) staysDue(c *command.Put) bool {
+// editKeepsDue reports whether an edit keeps the next due time. Then a fixed delay that has begun
+// continues, even while an execution is active. Releases below feature level 3 always wait for that
+// execution to end.
+func (e *entry) editKeepsDue(c *command.Put) bool {
 	return e.usesLevel(command.Level3) && c.BaseDue != 0 && c.NextDue == c.BaseDue
 }
 
@@ -179,7 +185,7 @@ func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 // second.
 func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	job.state.LedgerFrom, job.state.VersionsFrom = "", 0 // new limits: retention begins again with the oldest records
-	omitFirst := e.usesLevel(command.Level4)
+	omitFirst := e.usesLevel(command.Level4)             // older releases in the cluster write every version
 	if omitFirst && job.record.Version == 2 {
 		if err := e.tx.StoreFirstVersion(job.id); err != nil {
 			return err
@@ -209,9 +215,9 @@ func (e *entry) requeueEdited(job *jobState) error {
 	}
 	moved, err := e.listUnfinished(job, func(x *store.Execution) bool {
 		switch x.Wait {
-		case store.Wait_WAIT_ROOM:
+		case store.Wait_WAIT_ROOM: // for a node: has the handler, the placement or the concurrency key changed?
 			return x.Class != classOf(def, x) || x.Slot != def.ConcurrencyKey
-		case store.Wait_WAIT_KEY:
+		case store.Wait_WAIT_KEY: // at a concurrency key: has the job another one now?
 			return x.Class != keyQueue(def.ConcurrencyKey) && x.Class != rateQueue(def.ConcurrencyKey)
 		}
 		return false
@@ -234,7 +240,7 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if job.live == nil && job.countUnfinished() == 0 {
+	if !job.exists() && job.countUnfinished() == 0 {
 		return notFound("job", c.Job), nil
 	}
 	if c.HasExpect && c.ExpectVersion != job.version() {
@@ -244,15 +250,15 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 			Text:    versionText(c.Job, job.version(), c.ExpectVersion),
 		}, nil
 	}
-	if job.live != nil && c.BaseVersion != 0 && (c.BaseVersion != job.version() || c.BaseDue != job.nextDue() || c.BaseWithdrawn != job.state.Withdrawn) {
+	if job.exists() && c.BaseVersion != 0 && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	if n := job.state.Triggers; job.live != nil && n > 0 && !c.DropTriggers {
+	if n := job.state.Triggers; job.exists() && n > 0 && !c.DropTriggers {
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, n)
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: job.version(), Count: n, Text: text}, nil
 	}
-	if job.live != nil {
-		if c.Overdue != nil {
+	if job.exists() {
+		if c.Overdue != nil { // due times that have passed without a record
 			if err := e.recordRange(job, c.Overdue); err != nil {
 				return nil, err
 			}
@@ -261,7 +267,7 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 			return nil, err
 		}
 	}
-	rest, err := e.listSomeUnfinished(job, e.touchIfFits)
+	activeOrBuffered, err := e.listSomeUnfinished(job, e.touchIfFits)
 	if err != nil {
 		return nil, err
 	}
@@ -269,11 +275,11 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	later, err := e.listTriggers(job, e.touchIfFits)
+	triggers, err := e.listTriggers(job, e.touchIfFits)
 	if err != nil {
 		return nil, err
 	}
-	for _, one := range slices.Concat(rest, queued, later) {
+	for _, one := range slices.Concat(activeOrBuffered, queued, triggers) {
 		if e.removedBytes >= removedBytesMax {
 			break
 		}

@@ -30,7 +30,8 @@ func hasRate(def *store.Definition) bool {
 	return def.GetConcurrencyKey() != "" && def.GetRateLimit() > 0
 }
 
-// rateWindow returns the window of a period, nil if no job has that period.
+// rateWindow returns the window in which a concurrency key counts the starts of the last period, nil
+// if it has none of that length.
 func rateWindow(p *store.Places, period int64) *store.RateWindow {
 	for _, w := range p.GetWindows() {
 		if w.Period == period {
@@ -64,6 +65,7 @@ func nextStart(p *store.Places, def *store.Definition, admitted uint64, at int64
 		return earliestStart{unknown: true}
 	}
 	started := rateWindow(p, def.RatePeriod).GetStarted()
+	// Count back from the newest starts. Those that reach the limit have to leave the period first.
 	for i := len(started) - 1; i >= 0 && started[i].Last > at-def.RatePeriod; i-- {
 		if count += started[i].Count; count >= limit {
 			return earliestStart{at: started[i].Last + def.RatePeriod}
@@ -72,14 +74,16 @@ func nextStart(p *store.Places, def *store.Definition, admitted uint64, at int64
 	return earliestStart{}
 }
 
-// allowsStart reports whether the rate of an execution's job allows another attempt now.
-func (e *entry) allowsStart(def *store.Definition, x *store.Execution, p *store.Places) bool {
-	return !hasRate(def) || e.nextStart(def, x, p) == earliestStart{}
+// rateAllowsStart reports whether the rate of an execution's job allows another attempt now.
+func (e *entry) rateAllowsStart(def *store.Definition, x *store.Execution, p *store.Places) bool {
+	return !hasRate(def) || e.nextStart(def, x, p) == earliestStart{} // the zero value means now
 }
 
-// nextStart finds when the next attempt of an execution may start.
+// nextStart finds when the rate of its job lets an execution start. p is the record of the concurrency
+// key. Executions that only wait for a node have reserved a start (Admitted); that of x itself does
+// not count.
 func (e *entry) nextStart(def *store.Definition, x *store.Execution, p *store.Places) earliestStart {
-	e.correctStarts(p)
+	e.clampFutureStarts(p)
 	others := p.Admitted
 	if x.Admitted {
 		others--
@@ -87,21 +91,21 @@ func (e *entry) nextStart(def *store.Definition, x *store.Execution, p *store.Pl
 	return nextStart(p, def, others, e.startTime(x))
 }
 
-// allowsQueued is allowsStart for an execution that has waited for a node with free capacity. It
-// counts as started already. But jobs with the same key and a higher rate may have started so many
-// attempts meanwhile that its own rate is used up.
-func (e *entry) allowsQueued(def *store.Definition, x *store.Execution) (bool, error) {
+// rateStillAllows reports whether the job's rate still lets an execution start that has waited for a
+// node. The rate allowed it when it was queued. But jobs with the same concurrency key and a higher
+// rate may have used it up meanwhile.
+func (e *entry) rateStillAllows(def *store.Definition, x *store.Execution) (bool, error) {
 	if !hasRate(def) {
 		return true, nil
 	}
 	p, err := e.loadKeyRecord(def.ConcurrencyKey)
-	return err == nil && e.allowsStart(def, x, p), err
+	return err == nil && e.rateAllowsStart(def, x, p), err
 }
 
 // assignFirst gives the first execution in a queue to a node. If attempts of other jobs have used up
 // its rate meanwhile, it goes back to its concurrency key.
 func (e *entry) assignFirst(job *jobState, exec string, x *store.Execution, c class) error {
-	allowed, err := e.allowsQueued(job.live.Definition, x)
+	allowed, err := e.rateStillAllows(job.live.Definition, x)
 	if err != nil {
 		return err
 	}
@@ -123,7 +127,7 @@ func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) err
 		return err
 	}
 	next := e.nextStart(def, x, p)
-	if next.unknown {
+	if next.unknown { // executions that wait for a node have reserved all starts; leaveKey checks again
 		return nil
 	}
 	p.Blocked = true
@@ -133,9 +137,10 @@ func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) err
 	return e.tx.PutPlaces(key, p)
 }
 
-// correctStarts corrects starts that were counted for a time far ahead, before a wrong clock was
-// set back. They count as if they were now.
-func (e *entry) correctStarts(p *store.Places) {
+// clampFutureStarts repairs the starts that a concurrency key has counted for its rates, after a clock
+// that ran ahead was set back. Starts in the future count as if they were now, or they would block the
+// key until then.
+func (e *entry) clampFutureStarts(p *store.Places) {
 	for _, w := range p.Windows {
 		n := len(w.Started)
 		if n == 0 || w.Started[n-1].Last <= e.now+rateSlack {
@@ -168,8 +173,9 @@ func (e *entry) setKeyCheck(key string, p *store.Places, at int64) error {
 	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueRate, Exec: key})
 }
 
-// checkRate has the executions that wait at a key checked again, because the time that setKeyCheck
-// has set has come.
+// checkRate carries out the planner's notice that the rate of a concurrency key may allow another
+// start. The executions that wait there are checked at the end of the log entry. The command is stale
+// if the key no longer waits for that time.
 func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
 	p, err := e.tx.Places(c.Key)
 	if err != nil {
@@ -197,7 +203,7 @@ func (e *entry) countStart(job *jobState, x *store.Execution) error {
 	if err != nil || len(p.GetWindows()) == 0 {
 		return err
 	}
-	e.correctStarts(p)
+	e.clampFutureStarts(p)
 	x.CountedAt = e.startTime(x)
 	for _, w := range p.Windows {
 		w.Started = slices.DeleteFunc(w.Started, func(part *store.Started) bool { return part.Last <= e.now-w.Period })
@@ -206,27 +212,28 @@ func (e *entry) countStart(job *jobState, x *store.Execution) error {
 	return e.saveKeyRecord(key, p)
 }
 
-// addStart counts a start in a window. To keep the window short, all starts within the same part of
-// it share one record, with the time of the last.
+// addStart counts the start of an attempt for a rate. To keep the window small, its period is divided
+// into rateParts parts. Starts in the same part share one counter, with the time of the last. The
+// counters are sorted by time.
 func addStart(w *store.RateWindow, at int64) {
-	part := max(w.Period/rateParts, 1)
+	partLength := max(w.Period/rateParts, 1)
 	i := len(w.Started)
 	for i > 0 && w.Started[i-1].Last > at {
 		i--
 	}
 	switch {
-	case i > 0 && w.Started[i-1].Last/part == at/part:
+	case i > 0 && w.Started[i-1].Last/partLength == at/partLength:
 		w.Started[i-1].Last = at
 		w.Started[i-1].Count++
-	case i < len(w.Started) && w.Started[i].Last/part == at/part:
+	case i < len(w.Started) && w.Started[i].Last/partLength == at/partLength:
 		w.Started[i].Count++
 	default:
 		w.Started = slices.Insert(w.Started, i, &store.Started{Last: at, Count: 1})
 	}
 }
 
-// uncountStart takes back what countStart has counted, for an attempt that was assigned and never
-// started.
+// uncountStart gives a start back to the rates of a concurrency key, because the attempt was assigned
+// and never started.
 func (e *entry) uncountStart(x *store.Execution) error {
 	at, key := x.CountedAt, x.Slot
 	x.CountedAt = 0
@@ -256,7 +263,7 @@ func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 	if !hasRate(job.live.Definition) {
 		return nil
 	}
-	p, err := e.tx.Places(x.Slot)
+	p, err := e.tx.Places(x.Slot) // the record of its concurrency key
 	if err != nil {
 		return err
 	}
@@ -292,7 +299,7 @@ func (e *entry) changeRate(old, def *store.Definition) error {
 	if hasRate(old) == hasRate(def) && old.GetConcurrencyKey() == def.GetConcurrencyKey() && old.GetRatePeriod() == def.GetRatePeriod() {
 		return nil
 	}
-	if hasRate(def) { // first, so that it can take over what the old one has counted
+	if hasRate(def) { // first, so that a new window can copy the starts from the old rate's
 		p, err := e.loadKeyRecord(def.ConcurrencyKey)
 		if err != nil {
 			return err

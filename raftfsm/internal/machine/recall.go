@@ -34,9 +34,9 @@ func (e *entry) recallAhead(job *jobState) error {
 	return nil
 }
 
-// dropLateRecalls gives up withdrawing executions whose due time has passed before their node
-// answered the recall. They keep their records. The caller records passed due times without these,
-// so a later withdrawal would leave a due time without any record.
+// dropLateRecalls stops withdrawing executions whose due time has passed. An edit or pause has asked
+// their nodes to give them back (RecallAt), and no answer has come. The caller records passed due
+// times without these, so a later withdrawal would leave a due time without any record.
 func (e *entry) dropLateRecalls(job *jobState) error {
 	passed, err := e.listUnfinished(job, func(x *store.Execution) bool { return x.RecallAt != 0 && x.Due <= e.now })
 	if err != nil {
@@ -87,7 +87,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 // afterHandBack decides what follows for an execution whose node does not finish it: its end, its
 // withdrawal or another attempt.
 func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execution) error {
-	recalledAt := x.RecallAt
+	recalledAt := x.RecallAt // when an edit or pause asked the node to give it back; 0: never
 	x.RecallAt = 0
 	if c.Started {
 		x.Output, x.Truncated = c.Output, c.Truncated
@@ -113,7 +113,7 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_LOST, store.Reason_REASON_SHUTDOWN)
 	case recalledAt != 0 && !c.Started && withdrawable(x, recalledAt):
 		return e.withdraw(job, c.Execution, x, recalledAt)
-	case recalledAt == 0 && !c.Started && withdrawable(x, e.now) && x.Target == "": // one for every node waits for its node
+	case recalledAt == 0 && !c.Started && withdrawable(x, e.now) && !boundToNode(x): // its node stops: the planner fires it again
 		return e.withdraw(job, c.Execution, x, 0)
 	default:
 		return e.assignOrPostpone(job, c.Execution, x)
@@ -133,7 +133,7 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedA
 	job.state.Active--
 	job.state.Runs--
 	job.state.Rows--
-	job.state.Withdrawn++ // refuses proposals that were made with the record in view
+	job.state.Withdrawn++ // makes commands stale whose proposers may have seen the record
 	if err := e.restoreDue(job, x, editedAt); err != nil {
 		return err
 	}
@@ -180,7 +180,8 @@ func (e *entry) restoreDue(job *jobState, x *store.Execution, editedAt int64) er
 }
 
 // keepsDelay reports whether an execution is from an earlier version of the job with the same
-// schedule. Then the edit does not change its due time.
+// schedule. Then the edit does not change its due time. Below feature level 3, every edit restarts a
+// fixed delay.
 func (e *entry) keepsDelay(job *jobState, x *store.Execution) (bool, error) {
 	if e.belowLevel(command.Level3) || x.Version == job.live.Version {
 		return false, nil

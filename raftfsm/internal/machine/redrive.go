@@ -29,7 +29,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		return conflict("execution %s is %s: only one that ended without success can be run again", c.Job, c.Execution, x.Status), nil
 	case overlapping > 0 && !tooEarly && !usesJobQueue(job.live.Definition, x) && overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, job.state.LastStatus), nil
-	case x.Target != "" && e.m.sessions[x.Target] == nil:
+	case boundToNode(x) && e.m.sessions[x.Target] == nil:
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
 	case x.HasPayload && e.belowLevel(command.Level4):
 		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
@@ -69,13 +69,13 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.unindexFailure(c.Job, c.Execution, x); err != nil {
 		return err
 	}
-	if n := job.outcomeCounter(x); n != nil {
+	if n := job.backfillOutcomeCounter(x); n != nil {
 		*n--
 	}
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
 	x.Output, x.Truncated = nil, false
-	if e.usesLevel(command.Level4) {
-		x.Redriven = x.Attempts
+	if e.usesLevel(command.Level4) { // older releases in the cluster do not know the field
+		x.Redriven = x.Attempts // jobs that follow this one run again only after a new attempt
 	}
 	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
 	return nil

@@ -15,7 +15,8 @@ import (
 // Any other error stops the node. It can mean damage, a disk that fails, or a newer release, so
 // other nodes may apply what this one cannot.
 
-// tooBig reports whether an error follows from the command and the state alone.
+// tooBig reports whether an error says that a record or key exceeds the limits of the store. All nodes
+// get that error alike, so they can undo the step and continue.
 func tooBig(err error) bool { return errors.Is(err, store.ErrTooBig) }
 
 // savepoint holds an entry as it was before one of its steps.
@@ -49,7 +50,7 @@ func (e *entry) rederive() error {
 // carryOutOrReject carries out a command. If a record would become too large by it, the command
 // changes nothing, and its answer is that it was rejected.
 func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
-	defer e.tx.Keep()
+	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
 	res, err := e.carryOut(c)
 	if !tooBig(err) {
@@ -72,7 +73,7 @@ const postponement = minute
 // become too large, it moves the execution to the due index instead. So the next ones in the queue
 // can start, and a Ready command tries again later.
 func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postponed bool, err error) {
-	defer e.tx.Keep()
+	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
 	if err = step(); !tooBig(err) {
 		return false, err
@@ -86,22 +87,24 @@ func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postpone
 	return true, nil
 }
 
-// assignOrPostpone is like assignOrQueue, for an execution that lost its node or left the buffer.
-// If a record would become too large, only this step is undone, and the execution tries again
-// later. What caused the call, such as the end of a node, takes effect in any case.
+// assignOrPostpone gives an execution to a node or queues it. That adds names to its record and index
+// keys, which may then exceed the size limits of the store. If so, only this step is undone, and the
+// execution tries again later. The command that caused the call, such as the end of a node, still
+// takes effect.
 func (e *entry) assignOrPostpone(job *jobState, exec string, x *store.Execution) error {
-	before, was := e.savepoint(), proto.CloneOf(x)
-	active, last, buffer := job.state.Active, job.state.LastNode, job.state.Buffer
+	// A savepoint covers neither x nor job, so copy what assignOrQueue may change in them.
+	before, original := e.savepoint(), proto.CloneOf(x)
+	active, lastNode, buffer := job.state.Active, job.state.LastNode, job.state.Buffer
 	err := e.assignOrQueue(job, exec, x)
 	if !tooBig(err) {
 		return err
 	}
 	e.tx.Undo(before.mark)
 	*e, *e.eff = before.entry, before.eff
-	job.state.Active, job.state.LastNode, job.state.Buffer = active, last, buffer
+	job.state.Active, job.state.LastNode, job.state.Buffer = active, lastNode, buffer
 	proto.Reset(x)
-	proto.Merge(x, was)
-	if err := e.putActive(job, exec, x); err != nil { // it occupies no capacity
+	proto.Merge(x, original)
+	if err := e.putActive(job, exec, x); err != nil { // first, or rederive would count it for a node that it has left
 		return err
 	}
 	if err := e.rederive(); err != nil {

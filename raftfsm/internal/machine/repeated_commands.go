@@ -24,6 +24,7 @@ type answered struct {
 
 func newAnswers() answers { return answers{byID: map[[16]byte][]byte{}} }
 
+// add remembers the answers to the commands of the log entry at index.
 func (a *answers) add(index uint64, rec *store.Answers) {
 	e := answered{index: index}
 	for _, one := range rec.Answers {
@@ -54,7 +55,7 @@ func (a *answers) evict() []uint64 {
 // firstAnswer returns the answer that a command got when it was carried out before, nil if it is
 // new. A client that got no answer sends the same command again, and it must not take effect twice.
 func (e *entry) firstAnswer(c *command.Command) (*command.Result, error) {
-	if len(c.Id) != 16 {
+	if len(c.Id) != 16 { // a command without an ID is safe to repeat
 		return nil, nil
 	}
 	id := [16]byte(c.Id)

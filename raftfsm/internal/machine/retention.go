@@ -32,30 +32,33 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	// An execution can have further records: the executions that caused it (parents), and its payload,
+	// checkpoint and logs (attachments). One command removes only so many of each.
 	parentBudget, attachmentBudget := 2*limit, attachmentsMax
-	for i, one := range found.out {
+	for i, one := range found.selected {
 		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
-			return e.pruneLater(job, found.out[i:])
+			return e.pruneLater(job, found.selected[i:])
 		}
-		all, err := e.removeParents(job, one, &parentBudget)
+		parentsGone, err := e.removeParents(job, one, &parentBudget)
 		if err != nil {
 			return nil, err
 		}
-		if !all {
-			return e.pruneLater(job, found.out[i:])
+		if !parentsGone {
+			return e.pruneLater(job, found.selected[i:])
 		}
 		if err := e.removeRecord(job, one); err != nil {
 			return nil, err
 		}
 	}
-	res := &command.Result{Count: uint64(len(found.out)), Changed: len(found.out) > 0}
+	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0}
 	if found.more || moreVersions { // the same command looks at the rest
 		res.Count = command.SweepMax
 	}
-	deletedLongAgo := job.live == nil && c.Before > job.record.UpdatedAt
+	deletedLongAgo := !job.exists() && c.Before > job.record.UpdatedAt
 	removed, changesLeft, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
 		// Without a limit for their age, changes go with the versions that they refer to.
-		return deletedLongAgo || change.At < c.Before || c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
+		versionRemoved := c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
+		return deletedLongAgo || change.At < c.Before || versionRemoved
 	}, limit)
 	if err != nil {
 		return nil, err
@@ -74,7 +77,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 // planner to repeat the command, which then finds these records again.
 func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
-		if !one.x.Kept {
+		if !one.x.Kept { // otherwise the index of ended triggers still has it
 			job.rewindRetention(one.exec)
 		}
 	}
@@ -148,14 +151,14 @@ func (e *entry) removeJob(job *jobState) error {
 // idempotency key or a time of its own goes into an index by the time of its end. Retention finds
 // other executions in the ledger.
 func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
-	if e.belowLevel(command.Level4) {
+	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
 		return nil
 	}
 	if x.Key == "" && x.At == 0 {
 		job.rewindRetention(exec)
 		return nil
 	}
-	x.Kept = true
+	x.Kept = true // marks it as being in that index
 	*job.endedTriggerCounter(x)++
 	return e.tx.PutKept(job.id, store.KeptKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
@@ -187,29 +190,30 @@ func (job *jobState) rewindRetention(exec string) {
 	}
 }
 
-// passedMax is how many records one command passes that are unfinished or in the index. If retention
-// has passed passedMin, it remembers where it stopped. Below feature level 4, neither applies.
+// skippedMax is how many records one Prune skips in the ledger before it stops. If it has skipped
+// skippedWorthSaving, it saves its position for the next one. Below feature level 4, neither applies.
 const (
-	passedMax = 5_000
-	passedMin = 100
+	skippedMax         = 5_000
+	skippedWorthSaving = 100
 )
 
 // pruning lists the records that a Prune command removes.
 type pruning struct {
-	before int64
-	excess uint64 // how many records are too many, whatever their age
-	limit  int
-	out    []ledgerRecord
-	more   bool // there are records that the command has not looked at
+	before   int64
+	excess   uint64 // how many records are too many, whatever their age
+	limit    int
+	selected []ledgerRecord
+	more     bool // there are records that the command has not looked at
 }
 
 // wants reports whether a record is old enough or one too many.
 func (p *pruning) wants(end int64) bool {
-	return len(p.out) < p.limit && (p.before > 0 && end < p.before || p.excess > 0)
+	return len(p.selected) < p.limit && (p.before > 0 && end < p.before || p.excess > 0)
 }
 
+// take selects a record for removal.
 func (p *pruning) take(exec string, x *store.Execution) {
-	p.out = append(p.out, ledgerRecord{exec, x})
+	p.selected = append(p.selected, ledgerRecord{exec, x})
 	p.excess -= min(p.excess, 1)
 }
 
@@ -233,7 +237,8 @@ func (e *entry) prunable(job *jobState, c *command.Prune, limit int) (*pruning, 
 	return p, e.selectOldest(job, p, byEnd)
 }
 
-// selectExpiredKeys takes the triggers whose idempotency keys have lasted long enough.
+// selectExpiredKeys selects for removal the triggers with an idempotency key that ended before the age
+// limit.
 func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
 	if job.state.Keyed == 0 || p.before == 0 {
 		return nil
@@ -275,12 +280,12 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 // those with an idempotency key only if there is no age limit: otherwise selectExpiredKeys removes
 // them.
 func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.TriggerEntry, err error) {
-	kinds := map[store.KeptKind]uint64{store.KeptByEnd: job.state.Timed}
+	countByKind := map[store.KeptKind]uint64{store.KeptByEnd: job.state.Timed}
 	if p.before == 0 {
-		kinds[store.KeptForKey] = job.state.Keyed
+		countByKind[store.KeptForKey] = job.state.Keyed
 	}
 	for _, kind := range []store.KeptKind{store.KeptForKey, store.KeptByEnd} {
-		if kinds[kind] == 0 {
+		if countByKind[kind] == 0 {
 			continue
 		}
 		n := 0
@@ -300,8 +305,11 @@ func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.Trigge
 }
 
 // selectOldest selects the oldest records for removal. It merges two sources by the time of the end:
-// the ledger, and the ended triggers in byEnd. It passes over records that are unfinished or still
-// needed.
+// the ledger, and byEnd, which is from the index of ended triggers. In the ledger it skips records
+// that are unfinished, still needed, or in that index (x.Kept).
+//
+// After skippedMax of them, it leaves the rest to the next command. Below feature level 4 it neither
+// stops early nor remembers its position, because older releases in the cluster do not.
 func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEntry) error {
 	// selectUntil selects the triggers of byEnd that ended up to a time.
 	selectUntil := func(end int64) error {
@@ -312,12 +320,12 @@ func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEnt
 		}
 		return nil
 	}
-	passed, from := 0, ""
+	skipped, lastSeen := 0, ""
 	err := e.tx.Executions(job.id, job.state.LedgerFrom, func(exec string, x *store.Execution) (bool, error) {
-		from = exec
+		lastSeen = exec
 		if x.Status == store.Status_STATUS_PENDING || x.Kept || e.isNeededSuccess(job, exec) {
-			passed++
-			p.more = passed >= passedMax && e.usesLevel(command.Level4)
+			skipped++
+			p.more = skipped >= skippedMax && e.usesLevel(command.Level4)
 			return !p.more, nil
 		}
 		if err := selectUntil(x.EndedAt); err != nil || !p.wants(x.EndedAt) {
@@ -329,8 +337,8 @@ func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEnt
 	if err != nil {
 		return err
 	}
-	if passed >= passedMin && e.usesLevel(command.Level4) {
-		job.state.LedgerFrom = from // the next command need not pass these records again
+	if skipped >= skippedWorthSaving && e.usesLevel(command.Level4) {
+		job.state.LedgerFrom = lastSeen // the next command need not skip these records again
 	}
 	if p.more {
 		return nil
@@ -338,11 +346,11 @@ func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEnt
 	return selectUntil(math.MaxInt64)
 }
 
-// pruneVersions removes old versions of a job's definition, as many as one entry may. It keeps the newest
-// ones, those that were in force recently, and those that unfinished executions have used. more reports
-// whether there is more to remove.
+// pruneVersions removes old versions of a job's definition, as many as one entry may. It keeps the
+// newest ones, those that were in force recently, and those that unfinished executions have used. more
+// reports whether there is more to remove. Releases below feature level 4 keep all versions.
 func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err error) {
-	if c.KeepVersions == 0 || job.live == nil || job.live.Version <= c.KeepVersions || e.belowLevel(command.Level4) {
+	if c.KeepVersions == 0 || !job.exists() || job.live.Version <= c.KeepVersions || e.belowLevel(command.Level4) {
 		return false, nil
 	}
 	if command.TooBusyForVersions(job.state) { // a later command removes the versions
@@ -363,7 +371,7 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 				old = append(old, previous)
 			}
 		}
-		previous, job.state.VersionsFrom = n, n
+		previous, job.state.VersionsFrom = n, n // the next command continues here
 		more = len(old) == command.SweepMax
 		return !more && n <= lastRemovable, nil
 	})

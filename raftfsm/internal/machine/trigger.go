@@ -17,13 +17,14 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if job.live == nil {
+	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
 	if first, err := e.findTriggered(job, c); first != nil || err != nil {
 		return first, err
 	}
-	if c.At != 0 && (c.At > e.now || job.state.Paused) {
+	startsLater := c.At != 0 && (c.At > e.now || job.state.Paused)
+	if startsLater {
 		return e.triggerLater(job, c)
 	}
 	keys, x, err := e.triggerEach(job, c)
@@ -44,7 +45,7 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 // triggerEach creates the execution that a trigger asks for. If the job runs on every node, it
 // creates one for each. It returns their keys and the first of them.
 func (e *entry) triggerEach(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
-	job.deferRemoval = true
+	job.deferRemoval = true // a job with RemoveAfter must stay, even if a new execution ends all others
 	newExecution := func() *store.Execution {
 		x := e.newTriggered(job, c)
 		if first == nil {
@@ -125,12 +126,13 @@ func triggerEntry(exec string, x *store.Execution) store.TriggerEntry {
 	return store.TriggerEntry{At: x.ReadyAt, Exec: exec}
 }
 
-// awaitTime has a trigger wait for its time.
+// awaitTime has a trigger wait for the start time that it names, in an index of its job (Later). The
+// planner watches only the earliest of these times (NextTrigger), and none while the job is paused.
 func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error {
 	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = store.Wait_WAIT_TRIGGER, "", 0, 0
 	t := triggerEntry(exec, x)
 	job.state.Triggers++
-	front, ok := e.m.triggerFronts[job.id]
+	front, ok := e.m.triggerFronts[job.id] // where searches of the index begin
 	beforeFront := ok && cmp.Or(cmp.Compare(t.At, front.At), strings.Compare(t.Exec, front.Exec)) < 0
 	if job.state.Triggers == 1 || beforeFront { // searches have to start at this one
 		e.m.triggerFronts[job.id] = t
@@ -144,7 +146,8 @@ func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error 
 	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
 		return err
 	}
-	if job.state.Paused || job.state.NextTrigger != 0 && job.state.NextTrigger <= t.At {
+	earlierIsWatched := job.state.NextTrigger != 0 && job.state.NextTrigger <= t.At
+	if job.state.Paused || earlierIsWatched {
 		return nil
 	}
 	return e.setNextTrigger(job, t.At)
@@ -171,7 +174,7 @@ func (e *entry) stopAwaitingTime(job *jobState, exec string, x *store.Execution)
 // watchFirstTrigger has the planner start the first waiting trigger of a job when its time has come,
 // unless the job is paused.
 func (e *entry) watchFirstTrigger(job *jobState) error {
-	if job.live == nil || job.state.Paused || job.state.Triggers == 0 {
+	if !job.exists() || job.state.Paused || job.state.Triggers == 0 {
 		return e.setNextTrigger(job, 0)
 	}
 	first, err := e.firstTriggers(job, 1, math.MaxInt64)
@@ -229,14 +232,14 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err != nil {
 		return nil, err
 	}
-	if job.live == nil || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now {
+	if !job.exists() || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	due, err := e.firstTriggers(job, command.SweepMax, e.now)
 	if err != nil {
 		return nil, err
 	}
-	job.deferRemoval = true
+	job.deferRemoval = true // a job with RemoveAfter must stay until all of them are handled
 	for _, t := range due {
 		if e.atLimit() {
 			break
@@ -281,10 +284,10 @@ func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.
 func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) error {
 	x.Wait, x.Priority = store.Wait_WAIT_NONE, job.live.Definition.Priority
-	if x.Target != "" && e.m.sessions[x.Target] == nil {
+	if boundToNode(x) && e.m.sessions[x.Target] == nil { // its node has left the cluster
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
-	if job.live.Definition.EveryNode && x.Target == "" {
+	if job.live.Definition.EveryNode && !boundToNode(x) {
 		return e.startOnEachNode(job, exec, x)
 	}
 	return e.applyOverlap(job, exec, x)
