@@ -277,7 +277,8 @@ func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 // reserved under the key's rate.
 func (e *entry) leaveKey(x *store.Execution) error {
 	if x.Wait == store.Wait_WAIT_KEY {
-		return e.recheckKey(strings.TrimPrefix(strings.TrimPrefix(x.Class, keyQueuePrefix), rateQueuePrefix))
+		_, key, _ := strings.Cut(x.Class, ":") // after keyQueuePrefix or rateQueuePrefix
+		return e.recheckKey(key)
 	}
 	if !x.Admitted {
 		return nil

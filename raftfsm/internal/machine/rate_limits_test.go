@@ -244,3 +244,24 @@ func TestRateOfNewJob(t *testing.T) {
 		return nil
 	})
 }
+
+// A key may look like the name of a queue.
+func TestKeyIsFreeWhenItsLastWaiterLeaves(t *testing.T) {
+	for _, key := range []string{"x", rateQueue("x"), keyQueue("x")} {
+		r := newRateTest(t, 1)
+		r.putRate("a", key, 5, 1, minute)
+		r.triggerOne("a")
+		r.triggerOne("a")
+		r.entry(&command.Command{Now: r.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "a", Execution: r.last.Changes[0].Exec}}})
+		err := r.f.st.View(func(rd *store.Reader) error {
+			p, err := rd.Places(key)
+			if p.GetBlocked() {
+				t.Errorf("key %q is still blocked: %v", key, p)
+			}
+			return err
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+}
