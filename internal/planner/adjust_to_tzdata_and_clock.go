@@ -29,7 +29,7 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 	defer tasks.Wait()
 	tasks.Go(func() { p.watchClock(ctx) })
 	every := zoneCheckEvery
-	if p.cfg.Steady {
+	if p.cfg.Steady { // simulated time: the data stays the same
 		every = zoneCheckEverySteady
 	}
 	for scansLeft := 1; ; {
@@ -47,7 +47,7 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 			switch {
 			case err != nil && ctx.Err() == nil:
 				p.logRetry(err)
-				p.clock.putBack(back)
+				p.clock.retryLater(back)
 				wait = min(wait, adjustRetry)
 			case again:
 				wait = min(wait, adjustRetry)
@@ -102,7 +102,7 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool
 			return false, ctx.Err()
 		}
 	}
-	if back != nil && (back.seen || moved > 0) {
+	if back != nil && (back.witnessed || moved > 0) {
 		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
 			"duration", time.Duration(back.by).Round(time.Second), "count", moved)
 	}
@@ -124,14 +124,15 @@ func (p *Planner) proposeMoves(ctx context.Context, work []*raftfsm.Command) (mo
 		switch {
 		case res.Code != raftfsm.Code_CODE_OK:
 			stale = true
-		case work[i].GetResume() != nil, fire != nil && fire.NextDue != fire.ExpectDue:
+		case work[i].GetResume() != nil, fire != nil && fire.NextDue != fire.ExpectDue: // the others only pause, or correct records
 			moved++
 		}
 	}
 	return moved, stale, nil
 }
 
-// adjustJobs moves jobs back whose next due time was set by a clock that is ahead of this one.
+// adjustJobs moves jobs back whose next due time was set by a clock that is ahead of this one. again
+// means that a job was changed meanwhile, and needs another look.
 func (p *Planner) adjustJobs(ctx context.Context, jobs map[string]bool) (again bool, err error) {
 	if len(jobs) == 0 {
 		return false, nil
@@ -141,7 +142,7 @@ func (p *Planner) adjustJobs(ctx context.Context, jobs map[string]bool) (again b
 	if err != nil || back == nil || isUnset {
 		return false, err
 	}
-	back.seen = true // both clocks run, and jobs go by this one
+	back.witnessed = true // trust this clock over the other node's, as after a correction
 	var work []*raftfsm.Command
 	err = p.cfg.View(func(r *store.Reader) error {
 		for id := range jobs {
@@ -179,8 +180,9 @@ func (p *Planner) findMisplaced(from string, now int64, back *stepBack) (work []
 	return work, next, err
 }
 
-// commandsToMove returns the commands that move one job to its right next due time, none if it is
-// there. It leaves jobs that cannot be read, or that are due at once, to tick.
+// commandsToMove returns the commands that correct a job's next due time after the time-zone data has
+// changed or the clock was set back; none if it is right. back is nil unless the clock was set back.
+// Jobs that cannot be read, or are about to fire, are left to planFire.
 func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*store.Job, error), now int64, back *stepBack) []*raftfsm.Command {
 	job, err := decode()
 	if err != nil || job == nil || job.Deleted || job.Definition.Schedule == "" {
@@ -197,20 +199,21 @@ func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*sto
 	if isPausedForMove(st) {
 		return finishMove(id, job, st, sched, now)
 	}
-	if st.Paused || st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead) {
+	aboutToFire := st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead)
+	if st.Paused || aboutToFire {
 		return nil
 	}
-	newest := accountedUntil(r, job, st)
+	reached := accountedUntil(r, job, st)
 	if back != nil && back.mayMoveBack(job, st, now) {
 		if cmds := p.moveBack(r, id, job, st, sched, back, now); len(cmds) > 0 {
 			return cmds
 		}
-		newest = min(newest, now)
+		reached = min(reached, now) // later times are from the wrong clock
 	}
-	if job.Definition.FixedDelay > 0 || st.NextDue == 0 {
+	if job.Definition.FixedDelay > 0 || st.NextDue == 0 { // no due time that depends on a time zone
 		return nil
 	}
-	if fire := fireToMove(sched, id, job, st, newest, now); fire != nil {
+	if fire := fireToMove(sched, id, job, st, reached, now); fire != nil {
 		return []*raftfsm.Command{{Now: now, Body: &raftfsm.Command_Fire{Fire: fire}}}
 	}
 	return nil
@@ -223,27 +226,30 @@ func accountedUntil(r *store.Reader, job *store.Job, st *store.Schedule) int64 {
 	return max(st.LastDue, job.UpdatedAt, r.Applied().GetLogTime())
 }
 
-// fireToMove returns a Fire that moves a job's schedule to its right next due time and runs nothing.
-// It returns nil if that is where the schedule is. Due times that only the new time-zone data has,
-// and that have passed by now, are recorded as missed.
-func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, accounted, now int64) *raftfsm.Fire {
-	next := nextAfter(sched, max(accounted, now))
+// fireToMove returns a Fire that runs nothing, and corrects a job's next due time after the time-zone
+// data has changed; nil if that time is still right. The new one lies after now and after reached,
+// the latest time that the job has come to. Due times that only the new data has, and that have
+// passed by now, are recorded as missed.
+func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, reached, now int64) *raftfsm.Fire {
+	next := nextAfter(sched, max(reached, now))
 	if sched.Due(time.Unix(0, st.NextDue)) && (next == 0 || st.NextDue <= next) {
 		return nil
 	}
-	fire := &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, NextDue: next, BaseWithdrawn: st.Withdrawn}
-	first := nextAfter(sched, max(st.LastDue, min(job.UpdatedAt, st.NextDue-1))) // an edit keeps what was missed
-	if first == 0 || first > now {
+	fire := emptyFire(id, job, st)
+	fire.NextDue = next
+	// Count from the last recorded due time or the last edit. An edit keeps what was missed before it.
+	firstMissed := nextAfter(sched, max(st.LastDue, min(job.UpdatedAt, st.NextDue-1)))
+	if firstMissed == 0 || firstMissed > now {
 		return fire
 	}
-	span := &raftfsm.Span{From: first, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_ZONE}
-	span.Count, span.To, span.More = countDue(sched, first, now, zoneMax)
+	span := &raftfsm.Span{From: firstMissed, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_ZONE}
+	span.Count, span.To, span.More = countDue(sched, firstMissed, now, recountMax)
 	fire.Spans = []*raftfsm.Span{span}
 	return fire
 }
 
-// zoneMax limits how many due times of new time-zone data are counted.
-const zoneMax = 10_000
+// recountMax limits how many due times are counted after a change of time-zone data or clock.
+const recountMax = 10_000
 
 // nextAfter returns the first due time after a time, 0 if there is none.
 func nextAfter(sched *schedule.Schedule, after int64) int64 {

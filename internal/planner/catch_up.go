@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// stepMax limits how many missed due times of a job one Fire accounts for.
-	stepMax = 10_000
-	// runsMax limits how many of them one Fire runs.
-	runsMax = 500
+	// missedPerFireMax limits how many missed due times of a job one Fire accounts for.
+	missedPerFireMax = 10_000
+	// runsPerFireMax limits how many of them one Fire runs.
+	runsPerFireMax = 500
 	// spansMax is how many spans the first step of a catch-up has before their ranges overlap.
 	spansMax = 100
 )
@@ -21,18 +21,19 @@ const (
 // missedRecorder adds consecutive missed due times to a Fire. Some run late. The others are
 // recorded as missed, with one span for many of them.
 type missedRecorder struct {
-	fire *raftfsm.Fire
-	open *raftfsm.Span
-	most int // spans, before their ranges overlap
+	fire      *raftfsm.Fire
+	open      *raftfsm.Span
+	spanLimit int // from this many spans on, earlier ones are extended, so their ranges overlap
 }
 
+// addRun adds a missed due time that runs late. That ends the current range of those that do not.
 func (m *missedRecorder) addRun(due int64) {
 	m.closeSpan()
 	m.fire.Runs = append(m.fire.Runs, &raftfsm.Run{Due: due, StartAt: due})
 }
 
-// addSkipped records a due time that does not run. It extends the open span, if that has the same
-// reason, or else begins another one.
+// addSkipped records a due time that does not run. Consecutive ones with the same reason share one
+// record, a span. So it extends the open span, or else begins another one.
 func (m *missedRecorder) addSkipped(due int64, why store.Reason) {
 	if m.open != nil && m.open.Reason != why {
 		m.closeSpan()
@@ -51,7 +52,7 @@ func (m *missedRecorder) addSkipped(due int64, why store.Reason) {
 // the same reason, for the caller to extend. Otherwise it returns nil, and the caller begins a new
 // span.
 func (m *missedRecorder) reuseSpan(why store.Reason) *raftfsm.Span {
-	if len(m.fire.Spans) < m.most {
+	if len(m.fire.Spans) < m.spanLimit {
 		return nil
 	}
 	i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why })
@@ -63,6 +64,7 @@ func (m *missedRecorder) reuseSpan(why store.Reason) *raftfsm.Span {
 	return open
 }
 
+// closeSpan adds the current range of missed due times to the Fire, if there is one.
 func (m *missedRecorder) closeSpan() {
 	if m.open != nil {
 		m.fire.Spans = append(m.fire.Spans, m.open)
@@ -77,22 +79,22 @@ func (m *missedRecorder) closeSpan() {
 // records holds the due times that already have a record. They get no second one, but those with the
 // value false may still run.
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
-	m := &missedRecorder{fire: fire, most: spansMax}
+	m := &missedRecorder{fire: fire, spanLimit: spansMax}
 	if st.CatchingUp {
-		m.most = 0 // later steps have one span for each reason
+		m.spanLimit = 0 // later steps have one span for each reason
 	}
 	lateRuns := int64(st.CaughtUp)
 	due := st.NextDue
 	var next, lastRecorded int64
-	var more bool
-	latest := latestSharedDue(sched, def, due, now)
+	var moreMissed bool
+	latest := latestSharedDue(sched, def, due, now) // 0 unless an edit decides which one is the latest
 	for n := 0; ; n++ {
-		next, more = 0, false
+		next, moreMissed = 0, false
 		if t, ok := sched.Next(time.Unix(0, due)); ok {
 			next = t.UnixNano()
-			more = next <= now
+			moreMissed = next <= now
 		}
-		isLatest := due == latest || latest == 0 && !more
+		isLatest := due == latest || latest == 0 && !moreMissed
 		why, run := runsLate(def, due, now, lateRuns, isLatest)
 		if sched.Replaces() { // the schedule was edited while due times were missed
 			why, run = runsLateAfterEdit(sched, st, due, now, why, run)
@@ -109,23 +111,25 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 		default:
 			m.addSkipped(due, why)
 		}
-		if !more || n+1 == stepMax || len(fire.Runs) >= runsMax {
+		if !moreMissed || n+1 == missedPerFireMax || len(fire.Runs) >= runsPerFireMax {
 			break
 		}
 		due = next
 	}
 	m.closeSpan()
-	if lastRecorded != 0 && len(fire.Spans) == 0 {
+	if lastRecorded != 0 && len(fire.Spans) == 0 { // so that the existing record cannot be withdrawn
 		fire.Spans = []*raftfsm.Span{emptySpan(lastRecorded)}
 	}
 	fire.NextDue = next
-	fire.CatchingUp = more
+	fire.CatchingUp = moreMissed
 }
 
-// emptySpan returns a span that adds no record, for a Fire that moves the schedule past an existing
-// execution. A Fire with any span makes the state machine give up withdrawing executions that have
-// come due. Otherwise that execution could still be withdrawn, and its due time would have no
-// record.
+// emptySpan returns a range of zero missed due times, which adds no record. It is for a Fire that
+// moves the schedule past an existing execution.
+//
+// An edit may be withdrawing that execution, which would leave its due time without a record. Any
+// span in a Fire prevents that: the state machine then stops withdrawing executions that have come
+// due.
 func emptySpan(due int64) *raftfsm.Span {
 	return &raftfsm.Span{From: due, To: due, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}
 }
@@ -144,7 +148,7 @@ func runsLate(def *store.Definition, due, now, lateRuns int64, last bool) (store
 		return store.Reason_REASON_CATCH_UP, lateRuns == 0
 	case store.Misfire_MISFIRE_ALL:
 		return store.Reason_REASON_CATCH_UP_MAX, lateRuns < def.CatchUpMax
-	default:
+	default: // only the latest runs
 		return store.Reason_REASON_CATCH_UP, last
 	}
 }

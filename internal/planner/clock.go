@@ -33,18 +33,18 @@ func isClockUnset(now, logTime int64) bool {
 // clock notices that the planner's wall clock was set back, and that other nodes write times that
 // are ahead of it.
 type clock struct {
-	mu         sync.Mutex
-	began      time.Time // elapsed time counts from here
-	maxOffset  int64     // the most that the wall clock was ahead of the elapsed time
-	last       int64     // what the wall clock showed at the last look
-	looked     time.Time // when that was
-	back       *stepBack // not processed yet
-	ahead      map[string]bool
-	changed    chan struct{}
-	commands   chan *raftfsm.Command    // to be committed soon
-	deadlines  map[store.DueEntry]int64 // start deadlines that pass sooner than the state says; see shortenWaits
-	more       bool                     // the state may have more such deadlines
-	lastLogged map[string]time.Time     // when the log last had a message about a lasting condition
+	mu            sync.Mutex
+	began         time.Time       // elapsed time counts from here
+	maxOffset     int64           // the most that the wall clock was ahead of the elapsed time
+	lastWall      int64           // what the wall clock showed at the last look
+	lookedAt      time.Time       // when that was
+	pendingStep   *stepBack       // not processed yet
+	changedAhead  map[string]bool // jobs that were changed by a clock that is ahead
+	changed       chan struct{}
+	commands      chan *raftfsm.Command    // to be committed soon
+	deadlines     map[store.DueEntry]int64 // start deadlines that pass sooner than the state says; see shortenWaits
+	moreDeadlines bool                     // the state may have more such deadlines
+	lastLogged    map[string]time.Time     // when the log last had a message about a lasting condition
 }
 
 // logEvery is how often the log repeats a lasting condition.
@@ -75,13 +75,13 @@ func (p *Planner) now() int64 { return p.cfg.time().UnixNano() }
 
 // stepBack describes by how much the clock was set back.
 type stepBack struct {
-	since int64 // a time by the corrected clock, not later than the correction
-	by    int64 // how far
-	seen  bool  // this process has seen it; otherwise the log has later times than the clock
+	since     int64 // a time by the corrected clock, not later than the correction
+	by        int64 // how far
+	witnessed bool  // this process has seen it; otherwise the log has later times than the clock
 }
 
 func newClock() *clock {
-	return &clock{began: time.Now(), ahead: map[string]bool{}, changed: make(chan struct{}, 1), commands: make(chan *raftfsm.Command, 1_000), lastLogged: map[string]time.Time{}}
+	return &clock{began: time.Now(), changedAhead: map[string]bool{}, changed: make(chan struct{}, 1), commands: make(chan *raftfsm.Command, 1_000), lastLogged: map[string]time.Time{}}
 }
 
 // wasSetBack compares the wall clock with the elapsed time. It reports whether the clock was set
@@ -89,17 +89,18 @@ func newClock() *clock {
 func (c *clock) wasSetBack(now int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	sinceLastLook := int64(time.Since(c.looked))
+	sinceLastLook := int64(time.Since(c.lookedAt))
 	offset := now - int64(time.Since(c.began)) // stays the same unless somebody sets the clock
-	setBack := c.last != 0 && c.maxOffset-offset > clockSlack
+	firstLook := c.lastWall == 0
+	setBack := !firstLook && c.maxOffset-offset > clockSlack
 	if setBack {
-		c.back = &stepBack{since: now - sinceLastLook, by: c.maxOffset - offset, seen: true}
+		c.pendingStep = &stepBack{since: now - sinceLastLook, by: c.maxOffset - offset, witnessed: true}
 		c.wake()
 	}
-	if c.last == 0 || setBack || offset > c.maxOffset {
+	if firstLook || setBack || offset > c.maxOffset {
 		c.maxOffset = offset
 	}
-	c.last, c.looked = now, time.Now()
+	c.lastWall, c.lookedAt = now, time.Now()
 	return setBack
 }
 
@@ -108,7 +109,7 @@ func (c *clock) wasSetBack(now int64) bool {
 func (c *clock) noteUsed(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.last != 0 {
+	if c.lastWall != 0 { // wasSetBack has made its first comparison
 		c.maxOffset = max(c.maxOffset, now-int64(time.Since(c.began)))
 	}
 }
@@ -123,18 +124,19 @@ func (c *clock) noteFutureChanges(eff *raftfsm.Effects, now int64) {
 	defer c.mu.Unlock()
 	for i := range eff.Changes {
 		if eff.Changes[i].At > now+clockSlack {
-			c.ahead[eff.Changes[i].Job] = true
+			c.changedAhead[eff.Changes[i].Job] = true
 			c.wake()
 		}
 	}
 }
 
-// putBack puts back a step of the clock that could not be processed, unless there is a newer one.
-func (c *clock) putBack(back *stepBack) {
+// retryLater keeps a backward step of the clock for another try, after the jobs could not be adjusted to
+// it. A newer step takes precedence.
+func (c *clock) retryLater(back *stepBack) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.back == nil {
-		c.back = back
+	if c.pendingStep == nil {
+		c.pendingStep = back
 	}
 }
 
@@ -162,13 +164,14 @@ func (c *clock) queueCommand(cmd *raftfsm.Command) {
 	}
 }
 
-// setDeadlines replaces the start deadlines that pass sooner than the state says. A deadline that
-// was known before never becomes later. more says that the state may have others.
+// setDeadlines replaces the corrected start deadlines. A clock that ran ahead has stored them too
+// late, so the right times are kept in memory. A deadline that was known before never becomes later.
+// more says that the state may have others to correct.
 func (c *clock) setDeadlines(starts []deadline, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	known := c.deadlines
-	c.deadlines, c.more = map[store.DueEntry]int64{}, more
+	c.deadlines, c.moreDeadlines = map[store.DueEntry]int64{}, more
 	for _, d := range starts {
 		if at, ok := known[d.entry]; ok {
 			d.at = min(d.at, at)
@@ -177,22 +180,23 @@ func (c *clock) setDeadlines(starts []deadline, more bool) {
 	}
 }
 
-// takePassedDeadlines removes the deadlines that have passed, and returns the commands that end
-// their executions. more reports whether the state may have other deadlines to find.
+// takePassedDeadlines removes the start deadlines that have passed, among those that were corrected
+// after the clock was set back. It returns the commands that end their executions. more reports
+// whether the state may have other deadlines to correct.
 func (c *clock) takePassedDeadlines(now int64, level3 bool) (out []*raftfsm.Command, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for entry, at := range c.deadlines {
 		if at < now {
 			cmd := deadline{entry, at}.command()
-			if level3 {
+			if level3 { // below feature level 3, the command has to carry the stored deadline as its time
 				cmd.Now = now
 			}
 			out = append(out, cmd)
 			delete(c.deadlines, entry)
 		}
 	}
-	return out, c.more
+	return out, c.moreDeadlines
 }
 
 // usesLevel3 reports whether the cluster uses feature level 3. Below it, the command that ends an
@@ -210,17 +214,17 @@ func (p *Planner) usesLevel3() (yes bool) {
 // start deadlines that have passed, and for due times that were recorded as missed.
 func (p *Planner) watchClock(ctx context.Context) {
 	every := clockEvery
-	if p.cfg.Steady {
+	if p.cfg.Steady { // simulated time, which nobody sets
 		every = zoneCheckEverySteady
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	for len(p.clock.commands) > 0 { // of an earlier term
+	for len(p.clock.commands) > 0 { // drop what is left from when this node planned before
 		<-p.clock.commands
 	}
 	for {
 		if p.clock.wasSetBack(p.now()) {
-			p.agenda.reset() // what it holds waits for times by the old clock
+			p.agenda.reset() // entries that were put aside wait for times by the old clock
 			p.wakeUp()
 		}
 		var work []*raftfsm.Command
@@ -260,6 +264,7 @@ func (p *Planner) shortenMoreWaits() {
 // clockEvery is how often the clock is compared with the elapsed time.
 const clockEvery = 2 * time.Second
 
+// wake makes waitForChange return. It never blocks.
 func (c *clock) wake() {
 	select {
 	case c.changed <- struct{}{}:
@@ -272,8 +277,8 @@ func (c *clock) wake() {
 func (c *clock) takeChanges() (back *stepBack, jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	back, jobs = c.back, c.ahead
-	c.back, c.ahead = nil, map[string]bool{}
+	back, jobs = c.pendingStep, c.changedAhead
+	c.pendingStep, c.changedAhead = nil, map[string]bool{}
 	return back, jobs
 }
 
@@ -287,10 +292,11 @@ func (c *clock) takeChanges() (back *stepBack, jobs map[string]bool) {
 // not existed for long.
 func (b *stepBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
 	createdAhead := job.CreatedAt - now
-	if b.seen || createdAhead <= clockSlack {
+	if b.witnessed || createdAhead <= clockSlack {
 		return true
 	}
-	return createdAhead > zoneSlack && max(st.LastDue, st.LastEnd, job.UpdatedAt)-job.CreatedAt < longLife
+	lifetime := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
+	return createdAhead > zoneSlack && lifetime < longLife
 }
 
 // logIfUnset reports whether the clock is not set yet, and logs that from time to time.

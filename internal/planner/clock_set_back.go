@@ -16,6 +16,7 @@ import (
 
 // compareWithLog compares the clock with the newest time in the log when a planner starts, because
 // another planner may have used a clock that ran ahead. back is by how much, nil if it did not.
+// isUnset means that this machine's clock has not been set yet.
 func (p *Planner) compareWithLog(now int64) (back *stepBack, isUnset bool, err error) {
 	err = p.cfg.View(func(r *store.Reader) error {
 		logTime := r.Applied().GetLogTime()
@@ -44,7 +45,7 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 	}
 	next, err := nextNotRun(r, sched, id, st, back.since)
 	if err != nil || next == 0 {
-		return nil // tick reports what cannot be read
+		return nil // planFire reports what cannot be read
 	}
 	switch {
 	case st.NextDue == 0 || st.NextDue > next:
@@ -59,12 +60,13 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 // while the clock ran ahead. The new time lies between now and one delay from now. It returns 0 if
 // there is nothing to correct.
 func (b *stepBack) correctFixedDelay(def *store.Definition, st *store.Schedule, now int64) int64 {
+	endedByFastClock := st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack
 	switch {
-	case store.Unfinished(st) > st.Triggers:
+	case store.Unfinished(st) > st.Triggers: // triggers that wait for their time do not count
 		return 0 // an execution is unfinished, and its end sets the due time
 	case st.NextDue > now+def.FixedDelay+clockSlack: // more than a whole delay away
 		return min(max(st.NextDue-b.by, now), now+def.FixedDelay)
-	case st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack && (def.Until == 0 || now+def.FixedDelay <= def.Until):
+	case endedByFastClock && (def.Until == 0 || now+def.FixedDelay <= def.Until):
 		return now + def.FixedDelay // only the wrong clock had passed the end of the schedule
 	}
 	return 0
@@ -77,9 +79,9 @@ func moveTo(r *store.Reader, id string, job *store.Job, st *store.Schedule, next
 	if r.Applied().GetLevel() < raftfsm.Level4 && (st.NextDue == 0 || job.Definition.FixedDelay > 0) {
 		return moveByPause(id, job, st, next, now)
 	}
-	return []*raftfsm.Command{{Now: now, Body: &raftfsm.Command_Fire{Fire: &raftfsm.Fire{
-		Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, NextDue: next, BaseWithdrawn: st.Withdrawn,
-	}}}}
+	fire := emptyFire(id, job, st)
+	fire.NextDue = next
+	return []*raftfsm.Command{{Now: now, Body: &raftfsm.Command_Fire{Fire: fire}}}
 }
 
 // moveNote is the note of the pause during which a job is moved to another due time.
@@ -98,19 +100,23 @@ func moveByPause(id string, job *store.Job, st *store.Schedule, next, now int64)
 // plannerActor is the actor of the pause during which a job is moved.
 const plannerActor = "chronos"
 
-// resumeAfterMove returns the second command of moveByPause.
+// resumeAfterMove returns the command that resumes a job at the due time next, after the planner has
+// paused it to move it there. The state machine refuses it if the job no longer matches the Base
+// fields.
 func resumeAfterMove(id string, job *store.Job, pausedDue int64, withdrawn uint64, next, now int64) *raftfsm.Command {
 	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Resume{Resume: &raftfsm.Resume{
 		Job: id, BaseVersion: job.Version, BaseDue: pausedDue, BaseWithdrawn: withdrawn, NextDue: next,
 	}}}
 }
 
-// isPausedForMove reports whether a planner was stopped while it moved a job.
+// isPausedForMove reports whether a planner has paused a job to give it another due time, and has
+// stopped before it resumed the job.
 func isPausedForMove(st *store.Schedule) bool {
 	return st.Paused && st.PauseActor == plannerActor && st.PauseNote == moveNote
 }
 
-// finishMove returns the command that resumes a job for which isPausedForMove is true.
+// finishMove returns the command that resumes a job which an earlier planner has paused only to give
+// it another due time. The schedule continues from now.
 func finishMove(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
 	next := nextAfter(sched, now)
 	if delay := job.Definition.FixedDelay; delay > 0 {
@@ -153,7 +159,7 @@ func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 			if e.Kind == store.DueDeadline {
 				deadlines = append(deadlines, deadline{e, at})
 			} else if !p.agenda.isHeld(e) {
-				p.agenda.hold(e, at)
+				p.agenda.hold(e, at) // the planner takes it up then, before its stored time
 			}
 			return true, nil
 		})
@@ -181,7 +187,8 @@ type deadline struct {
 }
 
 // command returns the command that ends an execution which has not started by the deadline. Below
-// level 3 the state machine uses the time of the command, so that has to be the deadline's.
+// feature level 3, the state machine compares the command's time with the stored deadline. So the
+// command carries a time just after that.
 func (d deadline) command() *raftfsm.Command {
 	return &raftfsm.Command{Now: d.entry.At + 1, Body: &raftfsm.Command_Ready{Ready: &raftfsm.Ready{
 		Job: d.entry.Job, Execution: d.entry.Exec, ReadyAt: d.entry.At, Deadline: true,
@@ -243,7 +250,7 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 	err := scheduledRecords(r, id, st.Generation, "", func(key string, x *store.Execution) bool {
 		switch last := max(x.Due, x.RangeTo); {
 		case last <= since || hasRun(x): // the record is right
-			hasOwnRecord[x.Due] = x.RangeTo == 0
+			hasOwnRecord[x.Due] = x.RangeTo == 0 // not a range of due times
 		case x.Due > since: // all of it is still to come: a span without due times removes it
 			spans = append(spans, &raftfsm.Span{From: x.Due})
 		default: // a part is still to come: shorten it
@@ -252,25 +259,25 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 		return true
 	})
 	if err != nil {
-		return nil // tick reports the error
+		return nil // planFire reports the error
 	}
 	var out []*raftfsm.Command
 	for part := range slices.Chunk(spans, correctedMax) {
 		for _, span := range part {
-			if span.To != 0 {
+			if span.To != 0 { // shortened, not removed
 				p.recount(r, id, st, sched, span, hasOwnRecord)
 			}
 		}
-		out = append(out, &raftfsm.Command{Now: now, Body: &raftfsm.Command_Fire{Fire: &raftfsm.Fire{
-			Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: next, NextDue: next, BaseWithdrawn: st.Withdrawn, Spans: part,
-		}}})
+		fire := emptyFire(id, job, st)
+		fire.ExpectDue, fire.NextDue, fire.Spans = next, next, part // the schedule stays at next
+		out = append(out, &raftfsm.Command{Now: now, Body: &raftfsm.Command_Fire{Fire: fire}})
 	}
 	return out
 }
 
-// recount counts the due times that remain in a record after its end was moved back. It leaves out
-// those with a record of their own. It counts by the schedule that the job had when the record was
-// made.
+// recount sets Count and To of a span, which shortens a record of a range of missed due times. It
+// leaves out due times with a record of their own. It counts by the schedule that the job had when
+// the record was made.
 func (p *Planner) recount(r *store.Reader, id string, st *store.Schedule, sched *schedule.Schedule, span *raftfsm.Span, hasOwnRecord map[int64]bool) {
 	if x, err := r.Execution(id, store.ScheduledKey(span.From, st.Generation)); err == nil && x != nil {
 		version := x.Version
@@ -286,7 +293,7 @@ func (p *Planner) recount(r *store.Reader, id string, st *store.Schedule, sched 
 	until := span.To
 	span.To = span.From
 	for due := span.From; due != 0 && due <= until; due = nextAfter(sched, due) {
-		if span.Count == zoneMax {
+		if span.Count == recountMax {
 			span.More, span.To = true, until
 			return
 		}
@@ -296,8 +303,8 @@ func (p *Planner) recount(r *store.Reader, id string, st *store.Schedule, sched 
 	}
 }
 
-// recheckRates looks at concurrency keys whose next check is far ahead. That happens after a wrong
-// clock was set back, and their executions would wait for all that time.
+// recheckRates has the rate limits of concurrency keys checked now if their next check is far ahead.
+// That happens after a wrong clock was set back, and their executions would wait for all that time.
 func (p *Planner) recheckRates(ctx context.Context, now int64) error {
 	var work []*raftfsm.Command
 	for from := ""; ; {

@@ -7,14 +7,15 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// countingSchedule returns the schedule that says which due times of a job count, from its next due
+// scheduleAcrossEdits returns the schedule that says which due times of a job count, from its next due
 // time on. Normally that is the job's schedule.
 //
 // If the job was edited after that due time, some missed due times are of the former schedule. They
 // count only if the new schedule has them, too. So an edit runs nothing late that was never due.
-func countingSchedule(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, due, now int64) (*schedule.Schedule, error) {
+func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, due, now int64) (*schedule.Schedule, error) {
 	sched, err := schedules.Get(job.Definition.Schedule, id)
-	if err != nil || due > job.UpdatedAt || job.UpdatedAt > now || job.Definition.FixedDelay > 0 {
+	editedSinceDue := due <= job.UpdatedAt && job.UpdatedAt <= now
+	if err != nil || !editedSinceDue || job.Definition.FixedDelay > 0 {
 		return sched, err
 	}
 	type edit struct {
@@ -29,7 +30,7 @@ func countingSchedule(r *store.Reader, schedules *schedule.Cache, id string, job
 			return nil, err
 		}
 		if v == nil || v.Deleted || v.Generation != job.Generation || v.Definition.FixedDelay > 0 || v.Definition.Schedule == "" {
-			break
+			break // from here back, this job has no due times to compare
 		}
 		if v.Definition.Schedule != text {
 			text = v.Definition.Schedule
@@ -70,9 +71,9 @@ func latestSharedDue(sched *schedule.Schedule, def *store.Definition, due, now i
 	return last.UnixNano()
 }
 
-// runsLateAfterEdit corrects the answer of runsLate if the schedule was edited after the missed due
-// time. If the new schedule does not have that time, it does not run. If it has passed just now, or
-// At names it, it runs whatever the policy is.
+// runsLateAfterEdit corrects the decision of the misfire policy (run, or else why not) for a due time
+// that was missed before the schedule was edited. If the new schedule does not have that time, it
+// does not run. If it has passed just now, or is a fixed date (At), it runs whatever the policy is.
 func runsLateAfterEdit(sched *schedule.Schedule, st *store.Schedule, due, now int64, why store.Reason, run bool) (store.Reason, bool) {
 	if !sched.Counts(time.Unix(0, due)) {
 		return store.Reason_REASON_EDIT, false

@@ -11,7 +11,7 @@ import (
 // older release or of a backup begins without one. Each command makes a step that the state keeps, so the
 // next leader, or this node after a restart, goes on from there.
 func (j *janitor) completeFailureIndex(ctx context.Context) error {
-	complete, err := j.hasFailureIndex()
+	complete, err := j.isFailureIndexDone()
 	for err == nil && !complete {
 		var results []*raftfsm.Result
 		step := &raftfsm.Command{Now: j.cfg.time().UnixNano(), Body: &raftfsm.Command_IndexFailures{IndexFailures: &raftfsm.IndexFailures{}}}
@@ -22,9 +22,9 @@ func (j *janitor) completeFailureIndex(ctx context.Context) error {
 	return err
 }
 
-// hasFailureIndex reports whether there is nothing to do for the index of failures: it is complete, or a
+// isFailureIndexDone reports whether there is nothing to do for the index of failures: it is complete, or a
 // member of the cluster does not know it.
-func (j *janitor) hasFailureIndex() (complete bool, err error) {
+func (j *janitor) isFailureIndexDone() (complete bool, err error) {
 	err = j.cfg.View(func(r *store.Reader) error {
 		i, err := r.FailureIndex()
 		complete = i.GetComplete() || r.Applied().GetLevel() < raftfsm.Level4

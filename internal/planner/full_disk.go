@@ -10,7 +10,8 @@ import (
 // there is free space, it looks at the job immediately.
 const fullDelay = int64(10 * time.Second)
 
-// lookAtDisk notes whether the disk is full. Once it is not, the planner looks at everything again.
+// lookAtDisk notes whether the disk is full. Once it has free space again, the planner rereads the
+// whole due index, so that the jobs which it has put aside start at once.
 func (p *Planner) lookAtDisk() {
 	full := p.cfg.DiskFull != nil && p.cfg.DiskFull()
 	if p.diskFull && !full {

@@ -11,7 +11,7 @@ import (
 // records only say why nothing ran at a due time. A run that somebody has skipped counts as one
 // that has run, so it stays skipped when the clock is corrected.
 func hasRun(x *store.Execution) bool {
-	if x.Reason == store.Reason_REASON_REQUEST {
+	if x.Reason == store.Reason_REASON_REQUEST { // a caller asked for this end
 		return true
 	}
 	switch x.Status {
@@ -21,11 +21,18 @@ func hasRun(x *store.Execution) bool {
 	return true
 }
 
+// isScheduled reports whether the record x, stored under key, is for a due time of the job's
+// schedule. Triggers and backfills are not. Nor are records of another generation: of a deleted job
+// that had the same ID.
+func isScheduled(key string, x *store.Execution, generation uint64) bool {
+	return store.KeyOccurrence(key) == store.ScheduledKey(x.Due, generation)
+}
+
 // scheduledRecords calls fn with the records of a job's due times, starting at the key from. It
 // leaves out triggers and backfills.
 func scheduledRecords(r *store.Reader, job string, generation uint64, from string, fn func(key string, x *store.Execution) bool) error {
 	return r.Executions(job, from, func(key string, x *store.Execution) (bool, error) {
-		if store.KeyOccurrence(key) != store.ScheduledKey(x.Due, generation) {
+		if !isScheduled(key, x, generation) {
 			return true, nil
 		}
 		return fn(key, x), nil
@@ -36,7 +43,7 @@ func scheduledRecords(r *store.Reader, job string, generation uint64, from strin
 // none. After a clock ran ahead, due times that are still to come may have run already.
 func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, after int64) (int64, error) {
 	next := nextAfter(sched, after)
-	if next == 0 || st.LastDue < next {
+	if next == 0 || st.LastDue < next { // no record is that late
 		return next, nil
 	}
 	err := scheduledRecords(r, job, st.Generation, store.KeyFloor(next), func(_ string, x *store.Execution) bool {
@@ -58,13 +65,15 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 	}
 	out := recordedDueTimes{}
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
-		final := hasRun(x) || x.EndedAt <= now+clockSlack
+		endedByFastClock := x.EndedAt > now+clockSlack
+		final := hasRun(x) || !endedByFastClock
 		// One record can stand for a range of due times. Note each of them between first and now.
 		due := max(x.Due, first)
 		if !sched.Due(time.Unix(0, due)) {
 			due = nextAfter(sched, due)
 		}
-		for ; due != 0 && due <= min(max(x.Due, x.RangeTo), now) && len(out) < 2*stepMax; due = nextAfter(sched, due) {
+		last := min(max(x.Due, x.RangeTo), now)
+		for ; due != 0 && due <= last && len(out) < 2*missedPerFireMax; due = nextAfter(sched, due) {
 			out[due] = out[due] || final
 		}
 		return x.Due <= now
@@ -80,20 +89,21 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 //     retention has removed their records.
 //   - The clock was not set when the job was created. Then the schedule continues from now.
 func resumeAt(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
-	if st.LastDue-st.NextDue <= clockSlack {
+	movedFarBack := st.LastDue-st.NextDue > clockSlack
+	if !movedFarBack {
 		if st.NextDue < earliestValidTime && st.LastDue < earliestValidTime && now >= earliestValidTime {
 			return now, nil // the clock was not set
 		}
 		return st.NextDue, nil
 	}
-	oldest := int64(0)
+	oldest := int64(0) // due time of the oldest record, apart from those of a clock that ran ahead
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
 		if x.Due <= now && x.CreatedAt <= now+clockSlack {
 			oldest = x.Due
 		}
 		return oldest == 0 && x.Due <= now
 	})
-	if oldest == 0 && st.LastDue <= now {
+	if oldest == 0 && st.LastDue <= now { // no such record is left
 		oldest = st.LastDue + 1
 	}
 	return max(oldest, st.NextDue), err

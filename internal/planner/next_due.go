@@ -18,33 +18,37 @@ type firstDueFinder struct {
 	from int64
 }
 
-func (h *firstDueFinder) reset() { h.noteEntry(minTime) }
+// reset makes the next search start at the beginning of the due index.
+func (f *firstDueFinder) reset() { f.noteEntry(minTime) }
 
-// noteEntry notes that an entry was added to the index, at the time at.
-func (h *firstDueFinder) noteEntry(at int64) {
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	h.from = min(h.from, at)
+// noteEntry notes that the due index has an entry at the time at, so that the next search starts no
+// later.
+func (f *firstDueFinder) noteEntry(at int64) {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	f.from = min(f.from, at)
 }
 
-func (h *firstDueFinder) observe(eff *raftfsm.Effects) {
+// observe moves the start of the next search back if a committed batch has replaced the state, or
+// added an earlier time to the due index.
+func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 	switch {
 	case eff.Restored || eff.Loaded:
-		h.reset()
+		f.reset()
 	case eff.Due != 0:
-		h.noteEntry(eff.Due)
+		f.noteEntry(eff.Due)
 	}
 }
 
 // firstDue returns the earliest time in the due index, false if there is none. It remembers where
 // that is, and starts there the next time.
-func (h *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (at int64, ok bool) {
-	h.looking.Lock()
-	defer h.looking.Unlock()
-	h.mu.Lock()
-	from := h.from
-	h.from = maxTime // what is entered from now on lowers it again
-	h.mu.Unlock()
+func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (at int64, ok bool) {
+	f.looking.Lock()
+	defer f.looking.Unlock()
+	f.mu.Lock()
+	from := f.from
+	f.from = maxTime // what is entered from now on lowers it again
+	f.mu.Unlock()
 	err := view(func(r *store.Reader) error {
 		return r.Due(from, func(e store.DueEntry) (bool, error) {
 			at, ok = e.At, true
@@ -53,10 +57,10 @@ func (h *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (a
 	})
 	switch {
 	case err != nil:
-		h.noteEntry(from)
+		f.noteEntry(from)
 		return 0, false
 	case ok:
-		h.noteEntry(at)
+		f.noteEntry(at)
 	}
 	return at, ok
 }

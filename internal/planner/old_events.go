@@ -40,7 +40,8 @@ func (j *janitor) removeOldEvents(ctx context.Context) error {
 // pruneEventsMax is how many records of events one command removes.
 const pruneEventsMax = 500
 
-// lastOldEvent returns the number of an event up to which all can be removed, 0 if none can. There may be
+// lastOldEvent returns the number of an event up to which all can be removed, 0 if none can. Events
+// are removed if they are older than before, or too many for the size of the state. There may be
 // more: it reads only as many as one command removes.
 func (j *janitor) lastOldEvent(before int64) (through uint64, err error) {
 	err = j.cfg.View(func(r *store.Reader) error {
@@ -50,10 +51,10 @@ func (j *janitor) lastOldEvent(before int64) (through uint64, err error) {
 		}
 		applied, read := r.Applied(), 0
 		otherRecords := applied.Records - min(applied.Records, applied.EventRecords)
-		kept := max(eventsMin, eventsPerRecord*otherRecords)
+		countLimit := max(eventsMin, eventsPerRecord*otherRecords)
 		return r.Events(removed.GetNumber()+1, func(first uint64, rec *store.Events) (bool, error) {
 			last := first + uint64(rec.Count) - 1
-			if applied.Events-last < kept { // not too many, so the age decides
+			if newer := applied.Events - last; newer < countLimit { // not too many, so the age decides
 				events, err := store.EventList(rec)
 				if err != nil || events[len(events)-1].At >= before {
 					return false, err

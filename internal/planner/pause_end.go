@@ -11,11 +11,12 @@ import (
 // and sets the next one. The error is about a schedule that cannot be read.
 func (d *DueTimes) Resume(job string, old Standing, now time.Time) (*raftfsm.Resume, error) {
 	st, def := old.Schedule, old.Job.Definition
+	// By the Base fields, the state machine refuses the command if the job has changed meanwhile.
 	out := &raftfsm.Resume{Job: job, BaseVersion: old.Job.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
 	if st.Paused {
 		out.Paused = d.Passed(job, old, now, store.Reason_REASON_PAUSED)
 	}
-	if def.Schedule == "" || st.PausedDue == 0 {
+	if def.Schedule == "" || st.PausedDue == 0 { // no due time was ahead when the pause began
 		return out, nil
 	}
 	sched, err := d.Schedules.Get(def.Schedule, job)
@@ -44,7 +45,7 @@ func (p *Planner) endPause(r *store.Reader, e store.DueEntry, now int64) *raftfs
 	due := DueTimes{View: func(fn func(*store.Reader) error) error { return fn(r) }, Schedules: p.cfg.Schedules}
 	body, err := due.Resume(e.Job, old, time.Unix(0, now))
 	if err != nil {
-		p.holdTrouble(e, now, &scheduleError{old.Job.Definition.Schedule, err})
+		p.holdUnplannable(e, now, &scheduleError{old.Job.Definition.Schedule, err})
 		return nil
 	}
 	body.ExpectUntil = e.At

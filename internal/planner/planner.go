@@ -19,10 +19,10 @@ const (
 	batchMax = 4_000
 	// sleepMax limits a sleep, so that the planner notices a change of the wall clock.
 	sleepMax = int64(time.Second)
-	// steadyMax is the same limit for a clock that nobody changes.
-	steadyMax = int64(24 * time.Hour)
-	// troubleDelay is how long the planner holds a job that cannot be planned.
-	troubleDelay = int64(time.Minute)
+	// sleepMaxSteady is the same limit for a clock that nobody changes.
+	sleepMaxSteady = int64(24 * time.Hour)
+	// unplannableDelay is how long the planner holds a job that cannot be planned.
+	unplannableDelay = int64(time.Minute)
 	// retryDelay is the pause after a proposal that failed.
 	retryDelay = 100 * time.Millisecond
 )
@@ -64,11 +64,12 @@ func New(cfg Config) *Planner {
 
 // Observe updates the plan after a batch was applied. It never blocks.
 func (p *Planner) Observe(eff *raftfsm.Effects) {
-	if planning := p.janitor.noteEnded(eff); planning { // other nodes look at all jobs when they begin to plan
+	plansHere := p.janitor.noteEnded(eff)
+	if plansHere { // other nodes need no notes: they check all jobs when they begin to plan
 		p.clock.noteFutureChanges(eff, p.now())
 	}
 	p.firstDueFinder.observe(eff)
-	if eff.Restored || eff.Loaded {
+	if eff.Restored || eff.Loaded { // a snapshot or a backup has replaced the state
 		p.agenda.reset()
 		p.wakeUp()
 	} else if p.agenda.observe(eff) {
@@ -88,8 +89,8 @@ func (p *Planner) wakeUp() {
 func (p *Planner) Trouble() map[string]string {
 	p.agenda.mu.Lock()
 	defer p.agenda.mu.Unlock()
-	out := make(map[string]string, len(p.agenda.trouble))
-	for job, why := range p.agenda.trouble {
+	out := make(map[string]string, len(p.agenda.whyUnplannable))
+	for job, why := range p.agenda.whyUnplannable {
 		out[job] = why
 	}
 	return out
@@ -139,17 +140,18 @@ func sleep(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// idleTime returns how long the planner can wait until it has to act.
+// idleTime returns how long the planner can sleep until it has to act. The sleep is limited, so that
+// the planner notices when somebody sets the wall clock.
 func (p *Planner) idleTime() time.Duration {
-	_, act := p.agenda.nextTimes(int64(p.cfg.LookAhead))
-	now, most := p.now(), sleepMax
-	if p.cfg.Steady {
-		most = steadyMax
+	_, wakeAt := p.agenda.nextTimes(int64(p.cfg.LookAhead))
+	now, longest := p.now(), sleepMax
+	if p.cfg.Steady { // simulated time, which nobody sets
+		longest = sleepMaxSteady
 	}
-	if act > now+most {
-		return time.Duration(most)
+	if wakeAt > now+longest {
+		return time.Duration(longest)
 	}
-	return time.Duration(max(act-now, 0))
+	return time.Duration(max(wakeAt-now, 0))
 }
 
 // pass plans everything that is due by now plus the look-ahead.
@@ -171,20 +173,24 @@ type item struct {
 	priority int32
 }
 
+// isBarrier reports whether the command is the empty one that lets the state machine continue its
+// work. Only that one answers no due entry.
+func (it item) isBarrier() bool { return it.entry.Kind == 0 }
+
 // byPriority orders work by due time. Among equal due times the highest priority comes first, and
 // so receives free capacity first.
 func byPriority(a, b item) int {
 	return cmp.Or(cmp.Compare(a.entry.At, b.entry.At), cmp.Compare(b.priority, a.priority))
 }
 
-// collect reads the due index up to the look-ahead, and the held entries whose time has come. It
-// returns the commands for them, earliest first. If the state machine needs another log entry, it
-// adds a Barrier, which changes nothing.
+// collect returns the commands for all that is due within the look-ahead, earliest first. It reads
+// the due index, and the entries that were put aside (held) until now. If the state machine has left
+// work for the next log entry, collect adds a Barrier, an empty command.
 func (p *Planner) collect() ([]item, error) {
 	p.lookAtDisk()
 	now := p.now()
 	until := now + int64(p.cfg.LookAhead)
-	from, ready, needsEntry := p.agenda.startScan(now)
+	from, ready, needsBarrier := p.agenda.startScan(now)
 	scanned, next := until+1, int64(maxTime)
 	var work []item
 	err := p.cfg.View(func(r *store.Reader) error {
@@ -202,7 +208,7 @@ func (p *Planner) collect() ([]item, error) {
 			return true, nil
 		})
 	})
-	if err != nil {
+	if err != nil { // the next pass repeats all of this one
 		scanned = from
 		for _, e := range ready {
 			p.agenda.hold(e, now)
@@ -210,9 +216,9 @@ func (p *Planner) collect() ([]item, error) {
 	}
 	p.agenda.endScan(scanned, next)
 	slices.SortStableFunc(work, byPriority)
-	if needsEntry && p.diskFull {
-		p.agenda.entryStillNeeded()
-	} else if needsEntry {
+	if needsBarrier && p.diskFull { // the Barrier waits for free space
+		p.agenda.barrierStillNeeded()
+	} else if needsBarrier {
 		work = append(work, item{cmd: &raftfsm.Command{Now: now, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}})
 	}
 	return work, err
@@ -220,13 +226,14 @@ func (p *Planner) collect() ([]item, error) {
 
 // plan adds the command for one entry of the due index to work: a Fire for a job that is due, a
 // Ready for an execution whose next attempt may start or whose start deadline has passed. If
-// nothing can be done now, it holds the entry, or ignores one that is outdated.
+// nothing can be done now, it puts the entry aside (hold), or ignores one that is outdated.
 func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]item) {
 	cmd, priority := &raftfsm.Command{Now: now}, int32(0)
 	if p.diskFull && !p.runsOnFullDisk(r, e, now) {
 		return
 	}
-	if (e.Kind == store.DueResume || e.Kind == store.DueRate) && e.At > now {
+	takesEffectAtOnce := e.Kind == store.DueResume || e.Kind == store.DueRate
+	if takesEffectAtOnce && e.At > now { // so it cannot be committed ahead
 		p.agenda.hold(e, e.At)
 		return
 	}
@@ -235,10 +242,10 @@ func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]ite
 		if cmd = p.endPause(r, e, now); cmd == nil {
 			return
 		}
-	case store.DueRate:
+	case store.DueRate: // the rate limit of a concurrency key, which is in e.Exec
 		cmd.Body = &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: e.Exec, At: e.At}}
-	case store.DueTick:
-		fire, prio, err := p.tick(r, e, now)
+	case store.DueTick: // the next due time of the job's schedule
+		fire, prio, err := p.planFire(r, e, now)
 		var bad *scheduleError
 		if err != nil && !errors.As(err, &bad) {
 			p.agenda.hold(e, now+int64(retryDelay)) // the store cannot read it now
@@ -246,7 +253,7 @@ func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]ite
 			return
 		}
 		if err != nil {
-			p.holdTrouble(e, now, err)
+			p.holdUnplannable(e, now, err)
 			return
 		}
 		if fire == nil {
@@ -272,17 +279,17 @@ func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]ite
 	*work = append(*work, item{e, cmd, priority})
 }
 
-// holdTrouble keeps a job that cannot be planned away from the planner for troubleDelay. The other
+// holdUnplannable keeps a job that cannot be planned away from the planner for unplannableDelay. The other
 // jobs continue, and Trouble returns this one.
-func (p *Planner) holdTrouble(e store.DueEntry, now int64, err error) {
-	p.agenda.hold(e, now+troubleDelay)
+func (p *Planner) holdUnplannable(e store.DueEntry, now int64, err error) {
+	p.agenda.hold(e, now+unplannableDelay)
 	if p.agenda.setTrouble(e.Job, err.Error()) {
 		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err)
 	}
 }
 
 // propose commits the commands of work. After an error, the next pass plans the same entries again.
-// Entries whose command was refused are held.
+// Entries whose command was refused are put aside for a while.
 func (p *Planner) propose(ctx context.Context, work []item) error {
 	cmds := make([]*raftfsm.Command, len(work))
 	for i, it := range work {
@@ -291,11 +298,11 @@ func (p *Planner) propose(ctx context.Context, work []item) error {
 	results, err := p.cfg.Propose(ctx, cmds)
 	if err != nil {
 		for _, it := range work {
-			if it.entry.Kind == 0 { // a Barrier
-				p.agenda.entryStillNeeded()
+			if it.isBarrier() {
+				p.agenda.barrierStillNeeded()
 				continue
 			}
-			p.agenda.endScan(it.entry.At, it.entry.At)
+			p.agenda.endScan(it.entry.At, it.entry.At) // the next scan goes back to this entry
 		}
 		return err
 	}

@@ -41,36 +41,38 @@ const rememberFor = int64(time.Hour)
 // janitor proposes what retention demands. It only finds the jobs and reads the clock; the state
 // machine decides which records to remove.
 type janitor struct {
-	cfg  Config
-	mu   sync.Mutex
-	seen map[string]bool // jobs in which something ended since the last sweep
-	from string          // where the scan of all jobs continues
-	runs bool            // run is active; otherwise seen stays empty
+	cfg      Config
+	mu       sync.Mutex
+	withEnds map[string]bool // jobs in which something ended since the last sweep
+	scanFrom string          // where the scan of all jobs continues
+	running  bool            // run is active; otherwise withEnds stays empty
 }
 
 func newJanitor(cfg Config) *janitor {
-	return &janitor{cfg: cfg, seen: map[string]bool{}}
+	return &janitor{cfg: cfg, withEnds: map[string]bool{}}
 }
 
-// noteEnded remembers the jobs in which something ended, and reports whether this node plans.
+// noteEnded remembers the jobs in which an execution has ended, for the next sweep of old records. It
+// reports whether the janitor runs, which it does only on the node that plans.
 func (j *janitor) noteEnded(eff *raftfsm.Effects) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, c := range eff.Changes {
-		if j.runs && c.Kind == raftfsm.ExecutionEnded {
-			j.seen[c.Job] = true
+		if j.running && c.Kind == raftfsm.ExecutionEnded {
+			j.withEnds[c.Job] = true
 		}
 	}
-	return j.runs
+	return j.running
 }
 
-// run removes old records until ctx ends, and completes the index of failures: once a minute, or once an
-// hour if the clock is steady. It has its own goroutine, so that this delays no fire.
+// run removes old records and events once a minute, until ctx ends. It also builds the index of
+// failed executions, which the state of an older release or a backup lacks. It has its own goroutine,
+// so that this delays no fire.
 func (j *janitor) run(ctx context.Context) {
 	j.setRunning(true)
 	defer j.setRunning(false)
 	every := sweepEvery
-	if j.cfg.Steady {
+	if j.cfg.Steady { // simulated years would spend most of their time here
 		every = sweepEverySteady
 	}
 	for sleep(ctx, every) {
@@ -90,18 +92,18 @@ func (j *janitor) run(ctx context.Context) {
 func (j *janitor) setRunning(on bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.runs, j.seen = on, map[string]bool{}
+	j.running, j.withEnds = on, map[string]bool{}
 }
 
 // sweep removes old records of the jobs in which something ended since the last sweep, and of some
 // others. Over time, it comes to all jobs.
 func (j *janitor) sweep(ctx context.Context, now time.Time) error {
 	j.mu.Lock()
-	seen := j.seen
-	j.seen = map[string]bool{}
+	withEnds := j.withEnds
+	j.withEnds = map[string]bool{}
 	j.mu.Unlock()
 
-	work, err := j.findJobsToPrune(seen, now.UnixNano())
+	work, err := j.findJobsToPrune(withEnds, now.UnixNano())
 	if err != nil {
 		return err
 	}
@@ -123,7 +125,8 @@ func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) (
 	}
 	rest := work[n:]
 	for i, res := range results {
-		if res.Count >= max(uint64(work[i].GetPrune().GetLimit()), 1) {
+		repeatFrom := max(uint64(work[i].GetPrune().GetLimit()), 1) // 1 for a Delete
+		if res.Count >= repeatFrom {
 			rest = append(rest, work[i])
 		}
 	}
@@ -131,8 +134,8 @@ func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) (
 }
 
 // findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
-// jobs in seen, and at the next jobsPerScan jobs in the order of IDs.
-func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.Command, error) {
+// jobs in withEnds, and at the next jobsPerScan jobs in the order of IDs.
+func (j *janitor) findJobsToPrune(withEnds map[string]bool, now int64) ([]*raftfsm.Command, error) {
 	var work []*raftfsm.Command
 	check := func(r *store.Reader, id string, job *store.Job) error {
 		c, err := j.pruneCommand(r, id, job, now)
@@ -142,7 +145,7 @@ func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.C
 		return err
 	}
 	err := j.cfg.View(func(r *store.Reader) error {
-		for id := range seen {
+		for id := range withEnds {
 			job, err := r.Job(id)
 			if err != nil {
 				return err
@@ -152,7 +155,7 @@ func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.C
 			}
 		}
 		n, next := 0, ""
-		err := r.Jobs(j.from, func(id string, decode func() (*store.Job, error)) (bool, error) {
+		err := r.Jobs(j.scanFrom, func(id string, decode func() (*store.Job, error)) (bool, error) {
 			if n == jobsPerScan {
 				next = id
 				return false, nil
@@ -164,7 +167,7 @@ func (j *janitor) findJobsToPrune(seen map[string]bool, now int64) ([]*raftfsm.C
 			}
 			return true, check(r, id, job)
 		})
-		j.from = next
+		j.scanFrom = next
 		return err
 	})
 	return work, err
@@ -181,7 +184,8 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 	if err != nil || st == nil {
 		return nil, err
 	}
-	if job.Deleted && store.Unfinished(st) > 0 { // a new job with this ID stays: it has another version than 0
+	if job.Deleted && store.Unfinished(st) > 0 {
+		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}
 	age, count := j.limitsOf(job)
@@ -194,9 +198,9 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		if err != nil {
 			return nil, err
 		}
-		count += ahead
+		count += ahead // records of future due times are kept in addition
 	}
-	if job.Deleted && now-job.UpdatedAt < rememberFor {
+	if job.Deleted && now-job.UpdatedAt < rememberFor { // a new Put must still see that the job has existed
 		before = min(before, job.UpdatedAt)
 	}
 	ended := st.Rows - min(st.Rows, store.Unfinished(st))
@@ -204,11 +208,11 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		ended -= min(ended, st.Keyed) // triggers with an idempotency key go by age only
 	}
 	tooMany := count > 0 && ended > count+max(count/slackShare, slackMin)
-	kept := st.NewestSuccesses
+	exempt := st.NewestSuccesses // they stay at any age
 	if job.Deleted {
-		kept = nil
+		exempt = nil
 	}
-	tooOld, err := j.hasOlderThan(r, id, st, kept, before)
+	tooOld, err := j.hasOlderThan(r, id, st, exempt, before)
 	// A job that was created after the limit has no older change. That saves a scan for each new job.
 	isNew := job.Version == 1 && before <= job.CreatedAt && job.CreatedAt <= now
 	if err == nil && !tooOld && !isNew {
@@ -257,7 +261,12 @@ func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Sched
 	if own := job.Definition.KeepVersions; own != 0 { // negative: no limit
 		keep = uint64(max(own, 0))
 	}
-	if keep == 0 || job.Deleted || job.Version <= keep || r.Applied().GetLevel() < raftfsm.Level4 || raftfsm.TooBusyForVersions(st) {
+	if keep == 0 || job.Deleted || job.Version <= keep {
+		return false, nil
+	}
+	// Older members cannot remove versions. A job with very many unfinished executions has to wait,
+	// because the removal reads them all.
+	if r.Applied().GetLevel() < raftfsm.Level4 || raftfsm.TooBusyForVersions(st) {
 		return false, nil
 	}
 	before := now - rememberFor
@@ -295,38 +304,40 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 	return n, err
 }
 
-// skippedMax is how many unfinished executions and triggers that are found by their end a look at a
-// ledger passes. If there are more, a Prune remembers where the others begin.
+// skippedMax is how many records hasOlderThan skips at the beginning of a ledger. If there are more,
+// a Prune remembers where the others begin.
 const skippedMax = 1_000
 
 // hasOlderThan reports whether a job has a record that ended before a time, apart from the keys in
-// kept. It looks at the oldest record in the ledger and at the oldest ended triggers.
+// exempt. It looks at the oldest record of the ledger. It skips unfinished executions, and triggers
+// that have their own index by end (x.Kept); those are checked afterwards.
 //
-// It also reports true after it has passed skippedMax records that it cannot judge. The Prune that
-// follows lets the next look begin behind them.
-func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, kept []string, before int64) (found bool, err error) {
+// It also reports true after skippedMax skipped records. From feature level 4 on, the Prune that
+// follows moves st.LedgerFrom past them, which keeps the next look short.
+func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
 	if before == 0 {
 		return false, nil
 	}
-	passed := 0
+	skipped := 0
 	err = r.Executions(id, st.LedgerFrom, func(exec string, x *store.Execution) (bool, error) {
-		if slices.Contains(kept, exec) {
+		if slices.Contains(exempt, exec) {
 			return true, nil
 		}
 		if x.Status == store.Status_STATUS_PENDING || x.Kept {
-			passed++
-			found = passed == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
+			skipped++
+			found = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
 			return !found, nil
 		}
 		found = x.EndedAt < before
 		return false, nil
 	})
+	// There is one index for triggers with an idempotency key, and one for those that named a time.
 	for kind, n := range map[store.KeptKind]uint64{store.KeptForKey: st.Keyed, store.KeptByEnd: st.Timed} {
 		if n == 0 || found || err != nil {
 			continue
 		}
 		err = r.Kept(id, kind, func(t store.TriggerEntry) (_ bool, err error) {
-			if found = t.At < before; found && slices.Contains(kept, t.Exec) {
+			if found = t.At < before; found && slices.Contains(exempt, t.Exec) {
 				found, err = hasItsKey(r, id, t.Exec) // the record stays, but its key expires
 			}
 			return !found && t.At < before, err

@@ -50,22 +50,23 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old Standing, aga
 	if err != nil {
 		return AfterPut{}, err
 	}
-	same := d.sameDueTimes(job, old.Job.Definition, def)
-	why := d.whyNotLate(def, old, now)
-	if why == store.Reason_REASON_NONE {
-		if out, ok := d.keepDueTimes(job, def, sched, old, same, now); ok {
+	sameSchedule := d.sameDueTimes(job, old.Job.Definition, def)
+	whyDropped := d.whyMissedAreDropped(def, old, now)
+	if whyDropped == store.Reason_REASON_NONE {
+		if out, ok := d.keepDueTimes(job, def, sched, old, sameSchedule, now); ok {
 			return out, nil
 		}
-		why = store.Reason_REASON_EDIT
+		whyDropped = store.Reason_REASON_EDIT
 	}
-	out := AfterPut{Passed: d.Passed(job, old, now, why)}
+	out := AfterPut{Passed: d.Passed(job, old, now, whyDropped)}
 	if next, ok := sched.Next(now); ok {
 		out.Next = next.UnixNano()
-	} else if !same {
+	} else if !sameSchedule {
+		// The new schedule has no due time left. Only a job that is removed at its end may have that.
 		if !def.RemoveAfter {
 			return AfterPut{}, ErrPassed
 		}
-		if sched.Is(schedule.KindAt) {
+		if sched.Is(schedule.KindAt) { // a date that has just passed still runs
 			out.Next, _, err = d.missedBeforePut(job, sched, now)
 		}
 	}
@@ -85,10 +86,12 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 	return err == nil && schedule.SameDue(job, before, after)
 }
 
-// whyNotLate returns why an edit drops a job's missed due times, or REASON_NONE if they may still run.
-// It drops them if the job has reached MaxRuns. Below feature level 3, it also drops them if a running
-// catch-up has reached its limit, because the edit would reset that count.
-func (d *DueTimes) whyNotLate(def *store.Definition, old Standing, now time.Time) store.Reason {
+// whyMissedAreDropped returns why an edit drops a job's missed due times, or REASON_NONE if they may still
+// run. It drops them if the job has reached MaxRuns.
+//
+// Below feature level 3, an edit resets the count of late runs (CaughtUp). So there it also drops
+// them if a catch-up has had all the late runs that the misfire policy allows.
+func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old Standing, now time.Time) store.Reason {
 	st := old.Schedule
 	switch {
 	case old.Due() == 0 || old.Due() > now.UnixNano(): // nothing was missed
@@ -106,7 +109,7 @@ func (d *DueTimes) whyNotLate(def *store.Definition, old Standing, now time.Time
 // keepDueTimes keeps the next due time of an edited job, and the missed ones: all if the schedule
 // is the same, else those that both schedules have. It reports false if there is nothing to keep.
 // The job is then due by its new schedule, from now on.
-func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedule.Schedule, old Standing, same bool, now time.Time) (AfterPut, bool) {
+func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedule.Schedule, old Standing, sameSchedule bool, now time.Time) (AfterPut, bool) {
 	due := old.Due()
 	if _, soon := old.StartsSoon(def, now); soon { // the edit withdraws that execution, so its due time is the next one
 		due = old.Schedule.LastDue
@@ -122,7 +125,7 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 		return AfterPut{Next: next.UnixNano()}, ok
 	case due > now.UnixNano():
 		return AfterPut{}, false // nothing was missed
-	case same:
+	case sameSchedule:
 		if sched.Due(time.Unix(0, due)) {
 			return AfterPut{Next: due}, true
 		}
@@ -139,6 +142,7 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 // new definition.
 func (old Standing) StartsSoon(def *store.Definition, now time.Time) (in time.Duration, soon bool) {
 	sameDelay := def.FixedDelay > 0 && old.Job.GetDefinition().GetFixedDelay() == def.FixedDelay
+	// Such a job has no next due time until its execution ends.
 	soon = sameDelay && old.Due() == 0 && old.Schedule.Active > 0 && old.Schedule.LastDue > now.UnixNano()
 	return time.Duration(old.Schedule.LastDue - now.UnixNano()), soon
 }
@@ -149,16 +153,17 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 	if old.Job.Definition.FixedDelay > 0 || old.Job.Definition.Schedule == "" {
 		return out, false
 	}
-	was, err := d.countingScheduleOf(job, old, now)
+	former, err := d.scheduleAcrossEditsOf(job, old, now)
 	if err != nil {
 		return out, false
 	}
-	old.counting = was
-	next, ok := sched.Replacing(was, now).NextCounting(time.Unix(0, old.Due()-1))
-	if !ok || next.After(now) {
+	old.acrossEdits = former
+	// Find the first missed due time that both schedules have.
+	firstShared, ok := sched.Replacing(former, now).NextCounting(time.Unix(0, old.Due()-1))
+	if !ok || firstShared.After(now) {
 		return out, false
 	}
-	return AfterPut{Next: next.UnixNano(), Passed: d.Passed(job, old, next.Add(-1), store.Reason_REASON_EDIT)}, true
+	return AfterPut{Next: firstShared.UnixNano(), Passed: d.Passed(job, old, firstShared.Add(-1), store.Reason_REASON_EDIT)}, true
 }
 
 // afterFirstPut decides when a job is due that does not exist yet. A due time that has passed
@@ -167,7 +172,9 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 //   - It is the last due time of the schedule, or a date that the schedule names.
 //   - It is not older than lateMax.
 //   - No earlier version of the job was there to run then.
-func (d *DueTimes) afterFirstPut(job string, def *store.Definition, again bool, now time.Time) (out AfterPut, err error) {
+//
+// A job that was removed after its last allowed run stays ended, unless startOver is set.
+func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bool, now time.Time) (out AfterPut, err error) {
 	if def.Schedule == "" {
 		return out, nil
 	}
@@ -185,10 +192,10 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, again bool, 
 	switch {
 	case hasNext:
 		out.Next = next.UnixNano()
-		if !again {
+		if !startOver {
 			out.Ended, err = d.hadItsRuns(job, def)
 		}
-	case def.RemoveAfter:
+	case def.RemoveAfter: // it would be removed at once
 		out.Ended = true
 	default:
 		err = ErrPassed
@@ -200,17 +207,17 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, again bool, 
 // late. It returns 0 if there is none in the last lateMax, or if an earlier version of the job was
 // due then, too: that version has run, or has recorded why not.
 //
-// id becomes AfterPut.CommandID. It is nil while executions of a deleted job with this name still
-// end. The state machine refuses such a Put, and would give a second one with the same ID the same
-// answer.
+// id is a command ID that all nodes compute alike, so the job runs once even if all of them put it.
+// It is nil while executions of a deleted job with this name still end. The state machine refuses
+// such a Put, and would give a second one with the same ID the same answer.
 func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now time.Time) (due int64, id []byte, err error) {
 	last, ok := sched.Last(now.Add(-lateMax), now)
 	if !ok || sched.Is(schedule.KindAfter) {
 		return 0, nil, nil
 	}
 	err = d.View(func(r *store.Reader) error {
-		newest, had, err := d.wasDueAt(r, job, last)
-		if err != nil || had {
+		newestVersion, wasDue, err := d.wasDueAt(r, job, last)
+		if err != nil || wasDue {
 			return err
 		}
 		due = last.UnixNano()
@@ -218,19 +225,20 @@ func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now tim
 		if err != nil || store.Unfinished(st) > 0 {
 			return err
 		}
-		sum := sha256.Sum256(fmt.Appendf(nil, "late\x00%s\x00%d\x00%d", job, due, newest))
+		sum := sha256.Sum256(fmt.Appendf(nil, "late\x00%s\x00%d\x00%d", job, due, newestVersion))
 		id = sum[:16]
 		return nil
 	})
 	return due, id, err
 }
 
-// wasDueAt reports whether a version of a job was due at a time, and was not replaced before. It also
-// returns the newest version that it has read.
+// wasDueAt reports whether a version of a job was due at a time, and had not been replaced by then.
+// It reads the versions oldest first, and also returns the number of the last one that it has read.
 func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newest uint64, due bool, err error) {
 	err = r.Versions(job, 0, func(n uint64, v *store.Version) (bool, error) {
 		newest = n
-		if due && v.At >= at.UnixNano()-int64(time.Minute) { // the previous version was due, and still in force; clocks may differ
+		previousInForce := v.At >= at.UnixNano()-int64(time.Minute) // with a margin, as clocks may differ
+		if due && previousInForce {                                 // due is still about the previous version
 			return false, nil
 		}
 		due = false
@@ -258,7 +266,7 @@ func (d *DueTimes) hadItsRuns(job string, def *store.Definition) (had bool, err 
 		if err != nil || st.GetRuns() < uint64(def.MaxRuns) {
 			return err
 		}
-		last, err := r.Version(job, rec.Version-1)
+		last, err := r.Version(job, rec.Version-1) // the newest version is the deletion
 		was := last.GetDefinition()
 		had = was.GetRemoveAfter() && was.GetMaxRuns() == def.MaxRuns && was.GetSchedule() == def.Schedule
 		return err

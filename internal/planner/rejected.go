@@ -13,19 +13,19 @@ const busyDelay = 10 * time.Millisecond
 
 // holdRefused goes through the answers of the state machine to the commands of a pass. If a command
 // was refused, its due entry is held, and planned again later: after busyDelay if the job was busy,
-// after troubleDelay if the command was rejected.
+// after unplannableDelay if the command was rejected.
 func (p *Planner) holdRefused(work []item, results []*raftfsm.Result) {
 	now := p.now()
 	for i, res := range results {
 		entry := work[i].entry
 		switch {
-		case entry.Kind == 0: // a Barrier
+		case work[i].isBarrier():
 		case res.Code == raftfsm.Code_CODE_STALE && entry.Kind == store.DueResume: // the job was edited at the same time
 			p.agenda.hold(entry, now+int64(busyDelay))
 		case res.Code == raftfsm.Code_CODE_BUSY:
 			p.agenda.hold(entry, max(entry.At, now+int64(busyDelay)))
 		case res.Code == raftfsm.Code_CODE_REJECTED:
-			p.agenda.hold(entry, now+troubleDelay)
+			p.agenda.hold(entry, now+unplannableDelay)
 			if p.agenda.reject(entry, res.Text) {
 				p.cfg.Logger.Error("chronos: execution cannot be started; trying again every minute",
 					"job", entry.Job, "execution", publicID(entry), "reason", res.Text)
@@ -44,34 +44,36 @@ func publicID(e store.DueEntry) string {
 	return store.JoinID(e.Job, e.Exec)
 }
 
-// reject notes that a command for an entry was rejected. It reports whether that is new.
+// reject notes that the state machine rejected the command for a due entry, so that Planner.Trouble
+// lists its job. It reports whether that is new.
 func (a *agenda) reject(e store.DueEntry, why string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, known := a.rejected[holdKey(e)]
-	a.rejected[holdKey(e)] = e.Job
-	a.trouble[e.Job] = why
+	_, known := a.rejectedJobs[holdKey(e)]
+	a.rejectedJobs[holdKey(e)] = e.Job
+	a.whyUnplannable[e.Job] = why
 	return !known
 }
 
-// accept notes that a command for an entry was not rejected.
+// accept forgets an earlier rejection of the command for a due entry. After the job's last one,
+// Planner.Trouble no longer lists the job.
 func (a *agenda) accept(e store.DueEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if _, known := a.rejected[holdKey(e)]; !known {
+	if _, known := a.rejectedJobs[holdKey(e)]; !known {
 		return
 	}
-	delete(a.rejected, holdKey(e))
+	delete(a.rejectedJobs, holdKey(e))
 	if !a.hasRejected(e.Job) {
-		delete(a.trouble, e.Job)
+		delete(a.whyUnplannable, e.Job)
 	}
 }
 
 // hasRejected reports whether a command for the job was rejected and has not been accepted
 // since.
 func (a *agenda) hasRejected(job string) bool {
-	for _, of := range a.rejected {
-		if of == job {
+	for _, rejectedJob := range a.rejectedJobs {
+		if rejectedJob == job {
 			return true
 		}
 	}

@@ -15,8 +15,8 @@ type Standing struct {
 	Job      *store.Job      // nil if there is none now
 	Schedule *store.Schedule // never nil; do not change it
 
-	recorded recordedDueTimes   // due times from Due on that already have a record
-	counting *schedule.Schedule // what countingSchedule returns; nil: it was not called yet
+	recorded    recordedDueTimes   // due times from Due on that already have a record
+	acrossEdits *schedule.Schedule // what scheduleAcrossEdits returns; nil: it was not called yet
 }
 
 // noSchedule is shared by all jobs that do not exist, because the record is large.
@@ -66,13 +66,16 @@ type DueTimes struct {
 // recorded as "at least so many".
 const passedMax = 1_000_000
 
-// Passed returns a span for the due times that have passed by now without a fire, nil if there are
-// none. They are skipped if the job is paused, else missed for the reason why.
+// Passed returns a span, one record for a range of due times, for those that have passed by now
+// without a fire. It returns nil if there are none. They are skipped if the job is paused, else
+// missed for the reason why.
 func (d *DueTimes) Passed(job string, old Standing, now time.Time, why store.Reason) *raftfsm.Span {
 	return d.passedUpTo(passedMax, job, old, now, why)
 }
 
-// passedUpTo is Passed with a limit for how many due times are counted one by one.
+// passedUpTo returns a span, one record for a range of due times, for those that have passed by now
+// without a fire; nil if there are none. It counts at most limit of them. old is the job before the
+// caller changes it.
 func (d *DueTimes) passedUpTo(limit uint64, job string, old Standing, now time.Time, why store.Reason) *raftfsm.Span {
 	first := old.Due()
 	if first == 0 || first > now.UnixNano() {
@@ -84,11 +87,11 @@ func (d *DueTimes) passedUpTo(limit uint64, job string, old Standing, now time.T
 	}
 	def := old.Job.Definition
 	if def.FixedDelay > 0 || def.Schedule == "" {
-		return span
+		return span // such a job has only one due time ahead
 	}
-	sched, err := d.countingScheduleOf(job, old, now)
+	sched, err := d.scheduleAcrossEditsOf(job, old, now)
 	if err != nil {
-		return span
+		return span // without a schedule, only the first is known
 	}
 	if !sched.Due(time.Unix(0, first)) { // it was due by older time-zone data
 		next, ok := sched.Next(time.Unix(0, first))
@@ -126,18 +129,19 @@ func (old Standing) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule
 	return span
 }
 
-// countingScheduleOf is countingSchedule for a Standing. It reads earlier versions only if an edit
-// makes that necessary.
-func (d *DueTimes) countingScheduleOf(job string, old Standing, now time.Time) (*schedule.Schedule, error) {
-	if old.counting != nil {
-		return old.counting, nil
+// scheduleAcrossEditsOf returns the schedule that says which missed due times of a job still count. That
+// is the job's own, unless the job was edited after it missed one. Only then are its earlier versions
+// read.
+func (d *DueTimes) scheduleAcrossEditsOf(job string, old Standing, now time.Time) (*schedule.Schedule, error) {
+	if old.acrossEdits != nil { // computed before
+		return old.acrossEdits, nil
 	}
 	if old.Due() > old.Job.UpdatedAt {
 		return d.Schedules.Get(old.Job.Definition.Schedule, job)
 	}
 	var sched *schedule.Schedule
 	err := d.View(func(r *store.Reader) (err error) {
-		sched, err = countingSchedule(r, d.Schedules, job, old.Job, old.Due(), now.UnixNano())
+		sched, err = scheduleAcrossEdits(r, d.Schedules, job, old.Job, old.Due(), now.UnixNano())
 		return err
 	})
 	return sched, err
@@ -160,7 +164,7 @@ func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st 
 	if err != nil {
 		return nil, 0, err
 	}
-	if old.counting, err = countingSchedule(r, d.Schedules, job, rec, old.Due(), now.UnixNano()); err != nil {
+	if old.acrossEdits, err = scheduleAcrossEdits(r, d.Schedules, job, rec, old.Due(), now.UnixNano()); err != nil {
 		return nil, 0, err
 	}
 	span := d.passedUpTo(math.MaxUint64, job, old, now, store.Reason_REASON_RESTORE)

@@ -14,13 +14,13 @@ const (
 	misfireAfter = int64(time.Second)
 )
 
-// tick decides what happens at a job's next due time, and returns that as a Fire, with the job's
-// priority. On time, the execution starts. Late, the misfire policy decides. If the time-zone data
-// has changed, the schedule moves and nothing runs.
+// planFire decides what happens at a job's next due time, and returns that as a Fire command, with
+// the job's priority. On time, the execution starts. Late, the misfire policy decides. If the
+// time-zone data has changed, the schedule moves and nothing runs.
 //
-// The Fire is nil if the job is not due any more, or if tick holds it until later: the clock is not
-// set, the job is busy, or another command has to be committed first.
-func (p *Planner) tick(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.Fire, int32, error) {
+// The Fire is nil if the job is not due any more, or is put aside (held) until later: the clock is
+// not set, the job is busy, or another command has to be committed first.
+func (p *Planner) planFire(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.Fire, int32, error) {
 	job, err := r.Job(e.Job)
 	if err != nil {
 		return nil, 0, err
@@ -43,45 +43,50 @@ func (p *Planner) tick(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.F
 	}
 	def := job.Definition
 	busy := st.Active > 0 && def.Overlap != store.Overlap_OVERLAP_ALLOW_ALL
-	if due > now && (busy || due == st.SkipDue) { // either may change before the due time
+	skipRequested := due == st.SkipDue
+	if due > now && (busy || skipRequested) { // either may change before the due time
 		p.agenda.hold(store.DueEntry{At: due, Kind: store.DueTick, Job: e.Job}, due)
 		return nil, 0, nil
 	}
-	sched, err := countingSchedule(r, p.cfg.Schedules, e.Job, job, due, now)
+	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, job, due, now)
 	if err != nil {
 		return nil, 0, &scheduleError{def.Schedule, err}
 	}
 	if !sched.Is(schedule.KindAfter) && !sched.Due(time.Unix(0, due)) {
-		// The time-zone data has changed. As the job is due, the clock is where its schedule is.
-		return fireToMove(sched, e.Job, job, st, min(accountedUntil(r, job, st), max(now, due)), now), def.Priority, nil
+		// The schedule no longer has this due time, so the time-zone data has changed. The job is due
+		// by this clock, so later times that a fast clock has left in the state do not count.
+		reached := min(accountedUntil(r, job, st), max(now, due))
+		return fireToMove(sched, e.Job, job, st, reached, now), def.Priority, nil
 	}
 	fire, err := newFire(r, e.Job, job, st, sched, now)
 	if err != nil {
 		return nil, 0, err
 	}
-	missed, err := runRecordedAsMissed(r, def, st, fire, now)
+	backfill, err := runRecordedAsMissed(r, def, st, fire, now)
 	if err != nil {
 		return nil, 0, err
 	}
-	if missed != nil { // commit this first, because the Fire would not run it
-		p.clock.queueCommand(missed)
+	if backfill != nil { // commit this first, because the Fire would not run it
+		p.clock.queueCommand(backfill)
 		p.agenda.hold(e, now+int64(busyDelay))
 		return nil, 0, nil
 	}
 	return fire, def.Priority, nil
 }
 
-// newFire returns the Fire for a job's next due time. If that was missed, the Fire also covers the
-// later ones up to now, as the misfire policy says. At and After run however late they are.
+// newFire returns the Fire command for a job's next due time. If that was missed, the Fire also
+// covers the later ones up to now, as the misfire policy says. Schedules with fixed dates (At) or a
+// fixed delay (After) run however late they are.
 func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) (fire *raftfsm.Fire, err error) {
 	due := st.NextDue
-	fire = &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: due, BaseWithdrawn: st.Withdrawn}
+	fire = emptyFire(id, job, st)
 	from, late := due, now-due > misfireAfter || st.CatchingUp
 	if late && !sched.Is(schedule.KindAfter) && !sched.Is(schedule.KindAt) {
 		if from, err = resumeAt(r, id, st, now); err != nil {
 			return nil, err
 		}
 	}
+	editedSinceDue := sched.Replaces()
 	switch {
 	case from > due: // a wrong clock has set the due time: move on and run nothing
 		fire.NextDue = nextAfter(sched, from-1)
@@ -92,16 +97,22 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 			return nil, err
 		}
 		fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
-	case !sched.Replaces() && (!late || sched.Is(schedule.KindAt)):
+	case !editedSinceDue && (!late || sched.Is(schedule.KindAt)):
 		fireOnTime(fire, id, sched, due)
 	default:
-		has, err := dueTimesWithRecord(r, sched, id, st, due, now)
+		recorded, err := dueTimesWithRecord(r, sched, id, st, due, now)
 		if err != nil {
 			return nil, err
 		}
-		catchUp(fire, sched, job.Definition, st, has, now)
+		catchUp(fire, sched, job.Definition, st, recorded, now)
 	}
 	return fire, nil
+}
+
+// emptyFire returns a Fire command without runs or a next due time. It has the values that the
+// planner has read, so that the state machine refuses it if the job has changed since.
+func emptyFire(id string, job *store.Job, st *store.Schedule) *raftfsm.Fire {
+	return &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
 }
 
 // fireOnTime adds one due time to a Fire. The start is later than that by the job's jitter.
@@ -125,7 +136,7 @@ const aheadMax = int64(5 * time.Second)
 
 // dueTimesWithRecordAhead returns the due times from first on that already have a record. An edit
 // has set the schedule back, but executions that were committed ahead of their due time have begun.
-// No span may count them again.
+// They must not be recorded as missed, too.
 //
 // If the schedule has never been further there are none, so a long outage of many jobs needs no
 // look at their ledgers.
@@ -138,7 +149,7 @@ func dueTimesWithRecordAhead(r *store.Reader, job string, st *store.Schedule, fi
 		if x.Due > first+aheadMax {
 			return false, nil
 		}
-		if store.KeyOccurrence(key) == store.ScheduledKey(x.Due, st.Generation) {
+		if isScheduled(key, x, st.Generation) {
 			if out == nil {
 				out = recordedDueTimes{}
 			}

@@ -98,7 +98,7 @@ func TestCatchUpInSteps(t *testing.T) {
 	if counted != year-1 || runs != 1 || st.NextDue != (year+1)*sec {
 		t.Errorf("counted %d of %d, ran %d, next %d", counted, year-1, runs, st.NextDue/sec)
 	}
-	if want := year / stepMax; steps != want+1 {
+	if want := year / missedPerFireMax; steps != want+1 {
 		t.Errorf("took %d steps, not %d", steps, want+1)
 	}
 }
@@ -127,7 +127,7 @@ func TestCount(t *testing.T) {
 // TestTroubleEnds: a job that can be planned again is no longer named.
 func TestTroubleEnds(t *testing.T) {
 	p := New(Config{Schedules: new(schedule.Cache), LookAhead: time.Second, Logger: slog.New(slog.DiscardHandler)})
-	p.holdTrouble(store.DueEntry{Kind: store.DueTick, Job: "j"}, 0, errors.New("unreadable"))
+	p.holdUnplannable(store.DueEntry{Kind: store.DueTick, Job: "j"}, 0, errors.New("unreadable"))
 	if len(p.Trouble()) != 1 {
 		t.Fatal("a job that cannot be planned is not named")
 	}
