@@ -126,7 +126,7 @@ func (a *Agent) Open(node *raftfsm.Node) {
 // Without a cluster there are no leases: the node always leads, and only raises its feature level.
 func (a *Agent) Start() {
 	if a.lease == nil {
-		leader.RaiseLevel(a.ctx, a.node, a.log) // a new directory's, before anybody sees it
+		leader.RaiseLevel(a.ctx, a.node, a.log) // now, so that no caller sees a new directory at a low level
 		a.done.Go(func() { leader.RaiseLevels(a.ctx, a.node, a.log) })
 		return
 	}
@@ -149,11 +149,11 @@ func (a *Agent) Stop() {
 // Observe does what a committed batch asks of this node. It runs in the state machine's goroutine,
 // so it only passes the work on.
 func (a *Agent) Observe(eff *raftfsm.Effects) {
-	if eff.Restored && a.opened.Load() {
-		a.followLog(a.effectsFromState())
+	if eff.Restored && a.opened.Load() { // a snapshot has replaced the state
+		a.applyEffects(a.effectsFromState())
 	}
 	if a.lease != nil {
 		a.lease.watchLog(eff)
 	}
-	a.followLog(eff)
+	a.applyEffects(eff)
 }

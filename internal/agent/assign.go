@@ -22,9 +22,9 @@ var (
 // assigned a moment before.
 const startAheadMax = time.Minute
 
-// followLog does what a committed batch of the log asks of this node: it starts, withdraws, cancels
+// applyEffects does what a committed batch of the log asks of this node: it starts, withdraws, cancels
 // and revokes attempts.
-func (a *Agent) followLog(eff *raftfsm.Effects) {
+func (a *Agent) applyEffects(eff *raftfsm.Effects) {
 	a.assign(eff)
 	for _, h := range eff.Recalled {
 		if a.isMine(h) {
@@ -43,6 +43,8 @@ func (a *Agent) followLog(eff *raftfsm.Effects) {
 	}
 }
 
+// isMine reports whether an attempt is assigned to this node, and not from before its last start or
+// loss of lease (an earlier incarnation).
 func (a *Agent) isMine(h raftfsm.Holding) bool {
 	return h.Node == a.cfg.Name && h.Incarnation == a.Incarnation()
 }
@@ -97,7 +99,7 @@ func (a *Agent) startAt(readyAt int64) time.Time {
 	if now := a.cfg.Now(); at.Sub(now) > startAheadMax {
 		at = now
 	}
-	return at.Add(-testhook.Ahead(a.log))
+	return at.Add(-testhook.Ahead(a.log)) // 0 unless a test shifts the clock
 }
 
 // timeOf is the time of stored nanoseconds; zero stays zero.
@@ -131,8 +133,8 @@ func WebhookFrom(rec *store.Webhook) *dispatch.Webhook {
 	return w
 }
 
-// requeue returns an attempt that has not started. It is assigned again, under the job's
-// newest definition.
+// requeue gives back an attempt that has not started. It is assigned again, under the job's newest
+// definition.
 func (a *Agent) requeue(at *dispatch.Attempt) {
 	job, exec, _ := store.SplitID(at.ID)
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: &raftfsm.HandBack{Job: job, Execution: exec, Token: at.Token}}})
@@ -145,11 +147,11 @@ func (a *Agent) answerRecall(h raftfsm.Holding) {
 	id := store.JoinID(h.Job, h.Exec)
 	back := &raftfsm.HandBack{Job: h.Job, Execution: h.Exec, Token: h.Token}
 	switch {
-	case a.dispatcher.Recall(id, h.Token):
+	case a.dispatcher.Recall(id, h.Token): // withdrawn before it started
 	case !a.dispatcher.Started(id, h.Token):
 		return // it has ended, and its result is on its way
 	default:
-		back.Started, back.Kept = true, true
+		back.Started, back.Kept = true, true // this node keeps running it
 	}
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
 }

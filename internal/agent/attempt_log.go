@@ -10,19 +10,19 @@ import (
 
 // An attempt keeps its first and its newest lines, within these limits in bytes.
 const (
-	firstLines = 4 << 10
-	lastLines  = 12 << 10
-	lineMax    = 2 << 10
+	firstBytesMax = 4 << 10
+	lastBytesMax  = 12 << 10
+	lineMax       = 2 << 10
 )
 
 // attemptLog is what an attempt has logged.
 type attemptLog struct {
-	mu      sync.Mutex
-	first   []byte
-	last    [][]byte
-	size    int // of last
-	missing int // lines between first and last
-	taken   bool
+	mu       sync.Mutex
+	first    []byte
+	last     [][]byte
+	lastSize int // of last
+	missing  int // lines between first and last
+	taken    bool
 }
 
 // Log adds a line to what an attempt has logged. After the attempt has ended, it does nothing.
@@ -32,22 +32,23 @@ func (a *Agent) Log(at *dispatch.Attempt, line []byte) {
 	}
 }
 
-// add keeps a copy of a line, and drops the oldest ones after the first if there are too many.
+// add keeps a copy of a line. The log keeps its first and its newest lines; when it is full, it drops
+// lines between them.
 func (l *attemptLog) add(line []byte) {
 	line = bytes.ToValidUTF8(line[:min(len(line), lineMax)], nil)
 	line = append(bytes.TrimSuffix(line, []byte("\n")), '\n')
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	switch {
-	case l.taken:
+	case l.taken: // the attempt has ended
 		return
-	case len(l.last) == 0 && l.missing == 0 && len(l.first)+len(line) <= firstLines:
+	case len(l.last) == 0 && l.missing == 0 && len(l.first)+len(line) <= firstBytesMax:
 		l.first = append(l.first, line...)
 		return
 	}
 	l.last = append(l.last, line)
-	for l.size += len(line); l.size > lastLines; l.missing++ {
-		l.size -= len(l.last[0])
+	for l.lastSize += len(line); l.lastSize > lastBytesMax; l.missing++ {
+		l.lastSize -= len(l.last[0])
 		l.last = l.last[1:]
 	}
 }

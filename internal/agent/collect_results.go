@@ -24,17 +24,17 @@ const (
 // results in it. It follows a commit, and waits only under load: while results keep coming. It does
 // not wait while something else waits for the queued commands.
 func (r *results) collect() {
-	if !r.collects {
+	if !r.collects { // time stands still, as under testing/synctest
 		return
 	}
-	for seen, began := 0, time.Now(); time.Since(began) < collectMax; time.Sleep(collectStep) {
+	for lastLen, began := 0, time.Now(); time.Since(began) < collectMax; time.Sleep(collectStep) {
 		r.mu.Lock()
-		queue, flushing := r.queue, len(r.idle) > 0
+		queue, flushing := r.queue, len(r.flushWaiters) > 0
 		r.mu.Unlock()
-		if flushing || len(queue) == seen || !r.expectsMore(len(queue)) || r.awaited(queue) {
+		if flushing || len(queue) == lastLen || !r.expectsMore(len(queue)) || r.awaited(queue) {
 			return
 		}
-		seen = len(queue)
+		lastLen = len(queue)
 	}
 }
 
@@ -44,8 +44,8 @@ func (r *results) expectsMore(queued int) bool {
 	if queued >= collectEnough {
 		return false
 	}
-	load := r.a.node.Load(r.a.cfg.Name, r.a.Incarnation())
-	return load >= queued+collectLoad && load < r.a.cfg.Concurrency
+	assigned := r.a.node.Load(r.a.cfg.Name, r.a.Incarnation())
+	return assigned >= queued+collectLoad && assigned < r.a.cfg.Concurrency
 }
 
 // awaited reports whether something may wait for one of the commands. That is always so for other

@@ -27,33 +27,35 @@ const (
 // others need its vote.
 func (a *Agent) Drain(forced context.Context, begun time.Time) error {
 	announced := a.announceStop()
-	closedWithin(announced, announceFirst) // only to wait
-	drained := a.letFinish(forced, begun)
+	closedWithin(announced, announceFirst) // wait briefly, or requeued attempts could come back here
+	drainErr := a.letFinish(forced, begun)
 
-	patience := commitTimeout
+	commitTime := commitTimeout
 	if limit := a.cfg.DrainTimeout; limit < 0 || limit > DefaultDrainTimeout {
-		patience = longCommitTimeout
+		commitTime = longCommitTimeout
 	}
-	end := latest(time.Now(), begun.Add(a.cfg.DrainTimeout)).Add(patience)
-	if a.lease != nil && !closedWithin(announced, 0) {
-		end = time.Now().Add(commitTimeout) // no leader answers, so results wait in vain, too
+	deadline := latest(time.Now(), begun.Add(a.cfg.DrainTimeout)).Add(commitTime)
+	inCluster := a.lease != nil
+	if inCluster && !closedWithin(announced, 0) {
+		deadline = time.Now().Add(commitTimeout) // no leader answers, so results wait in vain, too
 	}
-	ctx, cancel := context.WithDeadline(context.Background(), end)
+	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
 	if err := a.results.flush(ctx); err != nil {
 		a.log.Warn("chronos: cannot commit results while stopping; the next start recovers their attempts", "error", err)
 	}
-	if a.lease == nil {
-		return drained
+	if !inCluster {
+		return drainErr
 	}
-	if a.cfg.DrainTimeout < 0 {
+	unlimited := a.cfg.DrainTimeout < 0
+	if unlimited {
 		ctx = forced
 	}
-	a.awaitPeers(ctx, a.cfg.DrainTimeout < 0)
+	a.awaitPeers(ctx, unlimited)
 	if !closedWithin(announced, 0) {
 		a.log.Info("chronos: cannot announce that this node stops; it may be assigned attempts until its lease expires")
 	}
-	return drained
+	return drainErr
 }
 
 // letFinish waits for the running handlers, for at most DrainTimeout after begun.
@@ -93,8 +95,9 @@ func (a *Agent) announceStop() (announced <-chan struct{}) {
 	return done
 }
 
-// EndAnnouncement stops the announcement that Drain began, which can continue after Run has
-// returned. Call it before the next Run announces its capacity, and before the node is closed.
+// EndAnnouncement stops Drain's tries to commit that this node takes no more attempts. They can
+// continue after Run has returned. Call it before the next Run announces its capacity, and before the
+// node is closed.
 func (a *Agent) EndAnnouncement() {
 	a.mu.Lock()
 	end := a.endAnnouncement

@@ -23,7 +23,7 @@ func (a *Agent) awaitPeers(ctx context.Context, onlyStopping bool) {
 			if !waited {
 				return
 			}
-			pause = peersLearn
+			pause = peersLearn // one last wait, until they know that their results are committed
 		}
 		select {
 		case <-time.After(pause):
@@ -39,7 +39,8 @@ func (a *Agent) awaitPeers(ctx context.Context, onlyStopping bool) {
 }
 
 // neededByPeers reports whether another node runs attempts whose results could not be committed
-// without this node, because too few others stay.
+// without this node, because too few voters stay. With onlyStopping, only the attempts of nodes that
+// are stopping count.
 func (a *Agent) neededByPeers(onlyStopping bool) bool {
 	voters := a.node.Voters()
 	if !voters[a.cfg.Name] {
@@ -52,13 +53,13 @@ func (a *Agent) neededByPeers(onlyStopping bool) bool {
 		}
 	}
 	for node, sess := range a.Sessions() {
-		if node == a.cfg.Name || sess.Expired || sess.Held {
+		if node == a.cfg.Name || sess.Expired || sess.Held { // Held: it misses lease renewals
 			continue
 		}
 		if voters[node] && sess.Capacity > 0 {
 			staying++
 		}
-		if sess.Capacity == 0 || !onlyStopping {
+		if stopping := sess.Capacity == 0; stopping || !onlyStopping {
 			busy = busy || a.node.Load(node, sess.Incarnation) > 0
 		}
 	}

@@ -56,7 +56,8 @@ func (h *HeldListener) Release() error {
 	return err
 }
 
-// ReleaseAfter closes the port when running returns 0, which may be after a while.
+// ReleaseAfter closes the port once running, the number of running handlers, returns 0. Other nodes
+// take a closed port as proof that nothing runs here. It waits in the background.
 func (h *HeldListener) ReleaseAfter(running func() int) {
 	if running() == 0 {
 		_ = h.Release()

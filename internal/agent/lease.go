@@ -17,12 +17,12 @@ import (
 type lease struct {
 	a *Agent
 
-	contact        atomic.Pointer[time.Time] // when the newest answered renewal was made
+	lastRenewal    atomic.Pointer[time.Time] // when the newest answered renewal was made
 	fenced         atomic.Bool               // the lease is lost, and the node has not joined again
 	mustFence      atomic.Bool               // the node has to be fenced
 	wake           chan struct{}
 	opened         chan struct{}             // a node has opened a session
-	relabel        chan struct{}             // this node's labels must be announced
+	labelsDue      chan struct{}             // this node's labels must be announced
 	fencedAt       atomic.Pointer[time.Time] // when it was fenced
 	rejoinFailures lasting.Condition         // it cannot join again
 }
@@ -38,7 +38,7 @@ const (
 )
 
 func newLease(a *Agent) *lease {
-	l := &lease{a: a, wake: make(chan struct{}, 1), opened: make(chan struct{}, 1), relabel: make(chan struct{}, 1)}
+	l := &lease{a: a, wake: make(chan struct{}, 1), opened: make(chan struct{}, 1), labelsDue: make(chan struct{}, 1)}
 	l.noteContact(time.Now())
 	return l
 }
@@ -55,30 +55,32 @@ func (l *lease) start() {
 }
 
 // noteContact notes when the newest answered renewal was made. From then on, the lease counts.
-func (l *lease) noteContact(at time.Time) { l.contact.Store(&at) }
+func (l *lease) noteContact(at time.Time) { l.lastRenewal.Store(&at) }
 
 func (l *lease) length() time.Duration { return l.a.cfg.Cluster.Lease }
 
-// holderLimit returns how long after an answered renewal the node may run its attempts.
+// holderLimit returns how long after an answered renewal the node may run its attempts. That is less
+// than the lease, so that it cancels them before the leader gives them to others.
 func (l *lease) holderLimit() time.Duration { return l.length() * holderTenths / 10 }
 
 // LastContact returns when this node made the newest lease renewal that a leader has
 // answered.
-func (a *Agent) LastContact() time.Time { return *a.lease.contact.Load() }
+func (a *Agent) LastContact() time.Time { return *a.lease.lastRenewal.Load() }
 
-// Alive reports whether this node may run what was assigned to it. If the wall clock has
-// moved by more than the elapsed time, the machine has slept.
+// Alive reports whether this node's lease is valid, so that it may run what was assigned to it. It is
+// not after the machine has slept, because the elapsed time may leave out the sleep. A wall clock
+// that has moved differently shows that.
 func (a *Agent) Alive() bool {
 	l := a.lease
-	last := *l.contact.Load()
+	last := *l.lastRenewal.Load()
 	elapsed := time.Since(last)
-	slept := time.Now().Round(0).Sub(last.Round(0)) - elapsed
+	slept := time.Now().Round(0).Sub(last.Round(0)) - elapsed // Round(0) makes Sub use the wall clock
 	return !l.fenced.Load() && elapsed < l.holderLimit() && slept < sleptMin && slept > -sleptMin
 }
 
-// Behind reports whether this node has not yet applied what the leader had one renewal
-// before. With a full or slow disk it may not know that a job was edited or an attempt
-// withdrawn, so its due attempts wait.
+// Behind reports whether this node's state lags the leader's by more than the time between two lease
+// renewals. With a full or slow disk it may not know that a job was edited or an attempt withdrawn,
+// so its due attempts wait.
 func (a *Agent) Behind() bool {
 	return a.node.Behind(a.lease.length() / leader.RenewalsPerLease)
 }
@@ -98,7 +100,7 @@ func (a *Agent) Removed() bool {
 //   - The job was edited. The attempt is requeued.
 func (l *lease) mayStart(at *dispatch.Attempt) bool {
 	if at.Session != l.a.Incarnation() {
-		return false // it is recovered elsewhere
+		return false // assigned under a lease that was lost
 	}
 	if !l.a.Alive() {
 		l.requestFence()
@@ -155,8 +157,8 @@ func (l *lease) watchExpiry() {
 	}
 }
 
-// renew renews the lease at regular intervals. If the node was fenced, the first answer of a leader
-// lets it rejoin.
+// renew renews the lease at regular intervals. If the node has lost its lease (it is fenced), the
+// first answer of a leader lets it rejoin.
 func (l *lease) renew() {
 	every := l.length() / leader.RenewalsPerLease
 	tick := time.NewTicker(every)
@@ -185,9 +187,9 @@ func (l *lease) renew() {
 // receive it soon. From now on, the node is a new incarnation: what is still assigned to the old
 // one does not start. When a leader answers again, the node rejoins.
 func (l *lease) fence() {
-	again := l.fenced.Swap(true)
+	alreadyFenced := l.fenced.Swap(true)
 	l.a.incarnation.Store(newIncarnation())
-	if again {
+	if alreadyFenced {
 		return
 	}
 	now := time.Now()
@@ -197,9 +199,9 @@ func (l *lease) fence() {
 	l.a.dispatcher.RevokeAll(ErrRevoked)
 }
 
-// rejoin lets a fenced node take part again. It opens a session for the new incarnation, recovers
-// the attempts of the old ones, and accepts attempts if Run runs. All of that must happen before
-// the answered renewal expires (began is when it was made).
+// rejoin lets a node take part again after it lost its lease (was fenced). It opens a new session,
+// recovers the attempts of its earlier ones, and accepts attempts if Run runs. All of that must
+// happen before the answered renewal expires (began is when it was made).
 func (l *lease) rejoin(began time.Time) {
 	ctx, cancel := context.WithDeadline(l.a.ctx, began.Add(l.holderLimit()))
 	defer cancel()
@@ -207,7 +209,7 @@ func (l *lease) rejoin(began time.Time) {
 		l.rejoinFailures.Warn(l.a.log, "chronos: cannot rejoin the cluster; retrying", "error", err)
 		return
 	}
-	err := l.a.alone(ctx, func() error {
+	err := l.a.inTurn(ctx, func() error {
 		l.fenced.Store(false) // what is assigned from now on may start
 		return l.a.announce(ctx)
 	})
@@ -220,12 +222,12 @@ func (l *lease) rejoin(began time.Time) {
 	l.a.log.Info("chronos: node takes part again", "duration", time.Since(*l.fencedAt.Load()).Round(time.Millisecond))
 }
 
-// watchLog reads in a committed batch what concerns sessions. If this node's session has ended, it
-// is fenced. If another node has opened one, the leader looks at it at once.
+// watchLog reacts to what a committed batch says about sessions. If this node's session has ended,
+// the node cancels all that it runs. If a node has opened one, the leader looks at it at once.
 func (l *lease) watchLog(eff *raftfsm.Effects) {
-	if eff.Raised || eff.Restored {
+	if eff.Raised || eff.Restored { // the feature level may allow this node's labels now
 		select {
-		case l.relabel <- struct{}{}:
+		case l.labelsDue <- struct{}{}:
 		default:
 		}
 	}
@@ -248,7 +250,7 @@ func (l *lease) watchLog(eff *raftfsm.Effects) {
 func (l *lease) announceLabels() {
 	for {
 		select {
-		case <-l.relabel:
+		case <-l.labelsDue:
 		case <-l.a.ctx.Done():
 			return
 		}
@@ -262,8 +264,9 @@ func (l *lease) announceLabels() {
 	}
 }
 
+// announceOnce tries once to commit this node's session, with its labels.
 func (l *lease) announceOnce() error {
 	ctx, cancel := context.WithTimeout(l.a.ctx, l.length())
 	defer cancel()
-	return l.a.alone(ctx, func() error { return l.a.announce(ctx) })
+	return l.a.inTurn(ctx, func() error { return l.a.announce(ctx) })
 }

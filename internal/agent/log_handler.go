@@ -27,6 +27,7 @@ func (h *logHandler) Enabled(ctx context.Context, level slog.Level) bool {
 	return h.next.Enabled(ctx, level)
 }
 
+// Handle passes a record on. If an attempt has logged it, the attempt also keeps it as a line.
 func (h *logHandler) Handle(ctx context.Context, rec slog.Record) error {
 	if keep := h.attemptOf(ctx); keep != nil {
 		keep(ctx, h.text(ctx, rec))

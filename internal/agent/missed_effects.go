@@ -31,7 +31,7 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 		}
 		return &raftfsm.Effects{}
 	}
-	for id, token := range running {
+	for id, token := range running { // what is left runs here, but is no longer assigned
 		job, exec, _ := store.SplitID(id)
 		eff.Revoked = append(eff.Revoked, raftfsm.Holding{
 			Job: job, Exec: exec, Node: a.cfg.Name, Incarnation: a.Incarnation(), Token: token,
@@ -41,7 +41,8 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 }
 
 // compareAttempt adds to eff what the state asks of one attempt: to start it, unless it is running,
-// and to withdraw or cancel it. An attempt that runs here already is removed from running.
+// and to withdraw or cancel it. running has the fencing tokens of this node's attempts, by execution.
+// A match is removed from it, so that the caller can revoke the rest.
 func compareAttempt(eff *raftfsm.Effects, as raftfsm.Assignment, running map[string]uint64) {
 	x, id := as.Execution, store.JoinID(as.Job, as.Exec)
 	if running[id] == x.Token {
@@ -49,11 +50,11 @@ func compareAttempt(eff *raftfsm.Effects, as raftfsm.Assignment, running map[str
 	} else {
 		eff.Assigned = append(eff.Assigned, as)
 	}
-	held := raftfsm.Holding{Job: as.Job, Exec: as.Exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token}
+	attempt := raftfsm.Holding{Job: as.Job, Exec: as.Exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token}
 	if x.RecallAt != 0 {
-		eff.Recalled = append(eff.Recalled, held)
+		eff.Recalled = append(eff.Recalled, attempt)
 	}
 	if x.Cancel {
-		eff.Canceled = append(eff.Canceled, held)
+		eff.Canceled = append(eff.Canceled, attempt)
 	}
 }

@@ -20,7 +20,8 @@ type progress struct {
 	isNew  bool // it has to be committed
 }
 
-// set notes the newest values, and reports whether the earlier ones were committed.
+// set notes the newest values. It reports whether they are the first since values were last taken for
+// a commit; the caller then queues the attempt for the next one.
 func (p *progress) set(done, total int64) (first bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -29,10 +30,10 @@ func (p *progress) set(done, total int64) (first bool) {
 	return first
 }
 
-// addReports adds to the result of an attempt how far it had come, and what it has logged.
-func (a *Agent) addReports(finish *raftfsm.Finish, res dispatch.Result) {
+// addProgressAndLog adds to the result of an attempt how far it had come, and what it has logged.
+func (a *Agent) addProgressAndLog(finish *raftfsm.Finish, res dispatch.Result) {
 	state, ok := res.Tag.(*attemptState)
-	if !ok || a.node.Level() < raftfsm.Level4 {
+	if !ok || a.node.Level() < raftfsm.Level4 { // older members do not know these fields
 		return
 	}
 	finish.Log = takeLog(res)
@@ -60,6 +61,8 @@ func (p *progress) takeNew(now int64) *store.Progress {
 	return p.takeLocked(now)
 }
 
+// takeLocked returns a copy of the newest values. New ones get the time now, and no longer count as
+// new. The caller holds p.mu.
 func (p *progress) takeLocked(now int64) *store.Progress {
 	if p.isNew {
 		p.newest.At, p.isNew = now, false
@@ -80,7 +83,7 @@ type progressReports struct {
 // ReportProgress notes how far an attempt has come.
 func (a *Agent) ReportProgress(at *dispatch.Attempt, done, total int64) {
 	state, ok := at.Tag.(*attemptState)
-	if !ok || !state.progress.set(done, total) {
+	if !ok || !state.progress.set(done, total) { // false: it is queued already
 		return
 	}
 	r := a.progress

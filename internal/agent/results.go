@@ -21,10 +21,10 @@ type results struct {
 	wake     chan struct{}
 	collects bool // results may wait for each other; see collect
 
-	mu      sync.Mutex
-	queue   []*raftfsm.Command
-	pending int // taken from the queue, not committed yet
-	idle    []chan struct{}
+	mu           sync.Mutex
+	queue        []*raftfsm.Command
+	pending      int             // taken from the queue, not committed yet
+	flushWaiters []chan struct{} // closed when all is committed
 
 	commitFailures lasting.Condition // results cannot be committed
 }
@@ -67,7 +67,7 @@ func (r *results) report(res dispatch.Result) {
 		back := &raftfsm.HandBack{
 			Job: job, Execution: exec, Token: res.Token, Started: !res.NotStarted, Reason: res.Error, StartedAt: nanos(res.Started),
 		}
-		if back.Started && r.a.node.Level() >= raftfsm.Level4 {
+		if back.Started && r.a.node.Level() >= raftfsm.Level4 { // older members do not know these fields
 			back.Output, back.Truncated, back.Log = res.Output, res.Truncated, takeLog(res)
 		}
 		r.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
@@ -77,11 +77,12 @@ func (r *results) report(res dispatch.Result) {
 		r.a.log.Error("chronos: handler did not return after its context ended; attempt abandoned", r.attemptAttrs(res)...)
 	}
 	finish := finishCommand(job, exec, res, r.a.cfg.Now())
-	r.a.addReports(finish, res)
+	r.a.addProgressAndLog(finish, res)
 	r.add(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
 }
 
-// wallTime converts a time from time.Now to what the wall clock showed then.
+// wallTime converts a time from time.Now to the scheduler's wall clock. They differ only in tests
+// that shift the clock.
 func (r *results) wallTime(t time.Time) time.Time {
 	if t.IsZero() {
 		return t
@@ -158,6 +159,7 @@ func nanos(t time.Time) int64 {
 // Commit commits a command in the background. It retries until the command is accepted or refused.
 func (a *Agent) Commit(c *raftfsm.Command) { a.results.add(c) }
 
+// add queues a command, and wakes the goroutine that commits it.
 func (r *results) add(c *raftfsm.Command) {
 	r.mu.Lock()
 	r.queue = append(r.queue, c)
@@ -190,8 +192,8 @@ func (r *results) commitQueued() {
 	}
 }
 
-// letHandlersStart waits while due handlers start: what has ended can wait for them, and is
-// committed with theirs.
+// letHandlersStart yields the processor while due handlers have not been called yet, so that
+// committing results does not delay their start.
 func (r *results) letHandlersStart() {
 	for n := 0; n < yieldMax && r.a.dispatcher.Beginning() > 0; n++ {
 		runtime.Gosched()
@@ -209,10 +211,10 @@ func (r *results) nextBatch() []*raftfsm.Command {
 	r.pending = n
 	if n == 0 {
 		r.queue = nil
-		for _, ch := range r.idle {
+		for _, ch := range r.flushWaiters {
 			close(ch)
 		}
-		r.idle = nil
+		r.flushWaiters = nil
 	}
 	return batch
 }
@@ -264,7 +266,7 @@ func (r *results) flush(ctx context.Context) error {
 		return nil
 	}
 	done := make(chan struct{})
-	r.idle = append(r.idle, done)
+	r.flushWaiters = append(r.flushWaiters, done)
 	r.mu.Unlock()
 	select {
 	case <-done:

@@ -14,14 +14,16 @@ import (
 // announceTimeout limits how long the registration of a handler waits for the log.
 const announceTimeout = 10 * time.Second
 
+// newIncarnation returns a random number that distinguishes a node's session from its earlier ones.
+// It has 63 bits, and is never 0.
 func newIncarnation() uint64 {
 	var b [8]byte
 	_, _ = rand.Read(b[:]) // never fails
 	return binary.BigEndian.Uint64(b[:])>>1 | 1
 }
 
-// Join opens a session for this incarnation of the node, and recovers the attempts of earlier ones.
-// Under load the leader may be lost at that moment: Join waits for the next one until ctx ends.
+// Join opens a session for this start of the node, and recovers the attempts of earlier ones. Under
+// load the leader may be lost at that moment: Join waits for the next one until ctx ends.
 func (a *Agent) Join(ctx context.Context) error {
 	for {
 		err := a.recoverAttempts(ctx)
@@ -31,11 +33,11 @@ func (a *Agent) Join(ctx context.Context) error {
 	}
 }
 
-// recoverAttempts ends or repeats the attempts that earlier processes of this node, or earlier
-// incarnations, have left. It first opens a session that takes no attempts yet, so that the log
-// refuses what those still report.
+// recoverAttempts ends or repeats the attempts that this node has left when it last stopped or lost
+// its lease. It first opens a new session with capacity 0, so that the log refuses what the old
+// attempts still report. Finally it removes what an aborted restore has left.
 func (a *Agent) recoverAttempts(ctx context.Context) error {
-	if err := a.alone(ctx, func() error { return a.openSession(ctx, a.Incarnation(), 0) }); err != nil {
+	if err := a.inTurn(ctx, func() error { return a.openSession(ctx, a.Incarnation(), 0) }); err != nil {
 		return err
 	}
 	for after := ""; ; {
@@ -56,13 +58,14 @@ func (a *Agent) recoverAttempts(ctx context.Context) error {
 // Accept makes the dispatcher start attempts until ctx ends. It commits how many attempts this node
 // takes, and which handlers it has.
 func (a *Agent) Accept(ctx context.Context) error {
-	a.EndAnnouncement()
+	a.EndAnnouncement() // the previous stop may still be trying to commit capacity 0
 	a.dispatcher.ResumeUntil(ctx)
 	return a.setCapacity(ctx, int64(a.cfg.Concurrency))
 }
 
+// setCapacity commits how many attempts this node takes at a time.
 func (a *Agent) setCapacity(ctx context.Context, n int64) error {
-	return a.alone(ctx, func() error {
+	return a.inTurn(ctx, func() error {
 		a.capacity = n
 		return a.announce(ctx)
 	})
@@ -72,17 +75,17 @@ func (a *Agent) setCapacity(ctx context.Context, n int64) error {
 func (a *Agent) AnnounceHandlers() error {
 	ctx, cancel := context.WithTimeout(context.Background(), announceTimeout)
 	defer cancel()
-	return a.alone(ctx, func() error {
-		if a.capacity == 0 {
+	return a.inTurn(ctx, func() error {
+		if a.capacity == 0 { // not running: Accept commits them later
 			return nil
 		}
 		return a.announce(ctx)
 	})
 }
 
-// alone runs announce after the previous announcement was committed, so that an older one never
-// comes last in the log.
-func (a *Agent) alone(ctx context.Context, announce func() error) error {
+// inTurn calls announce, which commits this node's session, after the previous such call has
+// returned. So an older version of the session never comes last in the log.
+func (a *Agent) inTurn(ctx context.Context, announce func() error) error {
 	select {
 	case a.announcing <- struct{}{}:
 	case <-ctx.Done():
@@ -92,26 +95,26 @@ func (a *Agent) alone(ctx context.Context, announce func() error) error {
 	return announce()
 }
 
-// announce commits how many attempts this node takes, and its handlers. A fenced node announces
-// nothing until it joins again.
+// announce commits how many attempts this node takes, and its handlers. A node that has lost its
+// lease (is fenced) announces nothing until it joins again.
 func (a *Agent) announce(ctx context.Context) error {
-	incarnation := a.Incarnation() // before the look at the fence, which changes it
+	incarnation := a.Incarnation() // read first: a fence after the check must not get its new one announced
 	if a.lease != nil && a.lease.fenced.Load() {
 		return nil
 	}
 	return a.openSession(ctx, incarnation, a.capacity)
 }
 
-// openSession commits what other nodes must know about this one: its incarnation, address,
-// handlers, labels and how many attempts it takes. If the log has ended this incarnation already,
-// the node is fenced.
+// openSession commits what other nodes must know about this one: its address, handlers, labels and
+// how many attempts it takes. incarnation identifies the session. If the leader has ended that
+// session already, the node cancels all that it runs and joins again.
 func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity int64) error {
 	body := &raftfsm.Open{Node: a.cfg.Name, Incarnation: incarnation, Capacity: capacity, Handlers: a.dispatcher.Handlers()}
 	if a.cfg.Cluster != nil {
 		body.Addr = a.cfg.Cluster.Addr
 	}
-	body.Features = a.node.Knows()
-	if a.node.Level() >= raftfsm.Level2 {
+	body.Features = a.node.Knows()        // the highest feature level of this program
+	if a.node.Level() >= raftfsm.Level2 { // older members do not know labels
 		body.Labels = a.cfg.Labels
 	}
 	res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: body}})

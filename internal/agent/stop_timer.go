@@ -53,7 +53,7 @@ func (t *StopTimer) BeginDrain() (forced context.Context, began time.Time) {
 func (t *StopTimer) EndRun() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	t.force()
+	t.force() // releases the context
 	t.force = nil
 }
 
@@ -62,7 +62,7 @@ func (t *StopTimer) EndRun() {
 func (t *StopTimer) NoteClose() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if t.force == nil {
+	if t.force == nil { // Run is not running
 		return
 	}
 	late := !t.began.IsZero() && time.Since(t.began) > sameStop
@@ -72,7 +72,9 @@ func (t *StopTimer) NoteClose() {
 	t.closeCalled = true
 }
 
-// CloseTimeout returns how long Close may take to close the files.
+// CloseTimeout returns how long Close may take to close the files: what the drain has left of the
+// time for a whole stop. If too little is left to meet that limit, or there was no drain, Close gets
+// closeMax.
 func (t *StopTimer) CloseTimeout() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
