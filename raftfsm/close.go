@@ -57,7 +57,9 @@ func (n *Node) closeAll(limit time.Duration) error {
 	return nil
 }
 
-// startSucceeded ends the count of failed starts, unless the state is damaged.
+// startSucceeded resets the directory's count of starts that crashed, which makes a later start
+// verify the state. It does nothing if the state is marked for a rebuild, because the same file has
+// that mark.
 func (n *Node) startSucceeded() {
 	if !n.cfg.InMemory && !n.rebuildMarked.Load() {
 		storage.StartSucceeded(n.cfg.Dir)
@@ -67,7 +69,7 @@ func (n *Node) startSucceeded() {
 // closeRaft closes everything but the state: proposer, state machine, Raft and the log file. It
 // waits up to wait for the outcome of proposed commands.
 func (n *Node) closeRaft(wait time.Duration) {
-	n.reporting.Store(false)
+	n.isOpen.Store(false)
 	close(n.closing)
 	if n.proposer != nil {
 		n.proposer.close(wait / 2)
@@ -79,7 +81,7 @@ func (n *Node) closeRaft(wait time.Duration) {
 		n.fsm.close()
 	}
 	n.stopRaft()
-	if n.proposer != nil && !endsWithin(wait/2, n.proposer.waiting.Wait) {
+	if n.proposer != nil && !endsWithin(wait/2, n.proposer.raftCalls.Wait) {
 		n.log.Warn("chronos: Raft did not answer all proposals before the node closed", "path", n.cfg.Dir)
 	}
 	if err := n.logs.Close(); err != nil {
@@ -94,8 +96,9 @@ func (n *Node) stopRaft() {
 		return
 	}
 	n.leadership.close()
+	// A node that was just elected may still wait for Raft to commit its first entry, the barrier.
 	endsWithin(barrierWait, n.leadership.wait)
-	n.logs.StopWaiting()
+	n.logs.StopWaiting() // for free disk space
 	down := n.raft.Shutdown()
 	n.closeConnections() // before the wait, because Raft waits for peers that do not answer
 	_ = down.Error()

@@ -53,21 +53,22 @@ const (
 	leaseDefault     = 5 * time.Second
 )
 
-// check returns an error if the options of node id are incomplete or contradict each other. trust
-// is Config.TrustView.
-func (c *Cluster) check(id string, trust bool) error {
+// check returns an error if the options of node id are incomplete or contradict each other. It
+// refuses trustView (Config.TrustView), which would start a new log from this node's state alone.
+func (c *Cluster) check(id string, trustView bool) error {
 	switch {
 	case c.ID == "" || c.Listener == nil || c.Dial == nil:
 		return errors.New("Cluster.ID, Listener and Dial are required")
 	case !slices.ContainsFunc(c.Peers, func(p Peer) bool { return p.ID == id }):
 		return fmt.Errorf("node %q is not among its peers", id)
-	case trust:
+	case trustView:
 		return errors.New("TrustView is for a node that has no peers: what this one lost, the others have")
 	}
 	return nil
 }
 
-// logID returns the ID of the cluster's log, the same on every node.
+// logID returns the ID of the cluster's log, the same on every node. Log file, snapshots and state
+// carry it, so that a start notices files of another cluster.
 func (c *Cluster) logID() string {
 	sum := sha256.Sum256([]byte("chronos cluster " + c.ID))
 	return hex.EncodeToString(sum[:16])
@@ -117,7 +118,7 @@ func (n *Node) openTransport() {
 		Stream: n.layer, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
 		Timeout: transportTimeout, Logger: raftLogger(newPeerLog(n.log, true)), MsgpackUseNewTimeFormat: true,
 	})
-	n.leadership.beforeFirst = n.holdStaleSessions
+	n.leadership.holdStaleSessions = n.holdStaleSessions
 }
 
 // closeConnections closes the connections to other nodes. Raft must be shutting down.
@@ -138,27 +139,31 @@ func (n *Node) closeConnections() {
 	}
 }
 
-// awaitCluster waits until this node is a member of the cluster and its state is up to date. It
-// ends with an error if the node was removed, or if the state makes no progress for StartTimeout.
+// awaitCluster waits until this node is a member of the cluster and its state is up to date. It fails
+// if the node was removed, or if the state makes no progress for StartTimeout. It also fails if the
+// cluster was recovered from a lost majority without this node, and so is in a later epoch.
 func (n *Node) awaitCluster() error {
-	calledOthers := make(chan struct{})
+	epochsCompared := make(chan struct{})
 	n.tasks.Go(func() {
-		defer close(calledOthers)
+		defer close(epochsCompared)
 		n.compareEpochs()
 	})
-	applied, lastProgress := n.st.Index(), time.Now().Add(-n.waited)
+	applied, lastProgress := n.st.Index(), time.Now().Add(-n.waitedAtStart)
 	for askedIfRemoved := time.Now(); ; {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		err := n.nextJoinStep(ctx)
 		cancel()
 		if err == nil {
-			<-calledOthers // one of the others may know a later epoch
+			<-epochsCompared // one of the others may know a later epoch
 		}
 		if superseded := n.epoch.supersededBy(); superseded != nil {
 			return superseded
 		}
-		if stopped := n.Err(); err == nil || stopped != nil {
+		if stopped := n.Err(); stopped != nil {
 			return stopped
+		}
+		if err == nil {
+			return nil
 		}
 		if time.Since(askedIfRemoved) > time.Second && !errors.Is(err, ErrRemoved) {
 			if n.wasRemoved() {

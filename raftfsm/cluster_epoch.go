@@ -18,26 +18,29 @@ import (
 // that the node took part in. It comes from the files while the node opens, then from Raft's
 // configuration.
 type clusterEpoch struct {
-	first atomic.Pointer[mesh.Epoch]
-	raft  atomic.Pointer[raft.Raft]
+	fromFiles atomic.Pointer[mesh.Epoch]
+	raft      atomic.Pointer[raft.Raft]
 
 	mu         sync.Mutex
 	warned     map[string]mesh.Epoch // nodes of other epochs that were logged
 	superseded error                 // set when a node of a later epoch was met
 }
 
-func (e *clusterEpoch) set(at mesh.Epoch) { e.first.Store(&at) }
+// set stores the epoch that the node's files have. current returns it until Raft runs.
+func (e *clusterEpoch) set(at mesh.Epoch) { e.fromFiles.Store(&at) }
 
+// follow makes current read the epoch from Raft's configuration from now on.
 func (e *clusterEpoch) follow(r *raft.Raft) { e.raft.Store(r) }
 
-// current returns the epoch, and whether it is known yet.
+// current returns the node's epoch, which names the cluster's newest recovery from a lost majority.
+// It returns false until the node has read its files.
 func (e *clusterEpoch) current() (mesh.Epoch, bool) {
 	if r := e.raft.Load(); r != nil {
 		if f := r.GetConfiguration(); f.Error() == nil {
 			return storage.EpochOf(f.Configuration()), true
 		}
 	}
-	if at := e.first.Load(); at != nil {
+	if at := e.fromFiles.Load(); at != nil {
 		return *at, true
 	}
 	return "", false
@@ -45,14 +48,16 @@ func (e *clusterEpoch) current() (mesh.Epoch, bool) {
 
 // foundOtherEpoch is called when another node was refused because it belongs to another epoch. A
 // cluster begins a new epoch when it is recovered after the loss of its majority. foundOtherEpoch
-// logs once which of the two nodes has to be stopped.
+// logs once which of the two nodes has to be stopped. If that may be this one, it keeps an error that
+// ends the node's start.
 func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	e := &n.epoch
 	ours, _ := e.current()
 	relation := ours.Compare(theirs)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if relation != mesh.Older && relation != mesh.Same && e.superseded == nil {
+	leftBehind := relation == mesh.Newer || relation == mesh.Apart
+	if leftBehind && e.superseded == nil {
 		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, relation)
 	}
 	if e.warned[node] == theirs {
@@ -69,8 +74,8 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours)
 }
 
-// supersededError explains why this node cannot take part: another one belongs to a later quorum
-// recovery, or to an unrelated one.
+// supersededError explains why this node cannot take part. The other node belongs to a later recovery
+// of the cluster from a lost majority (a later epoch), or to an unrelated one (mesh.Apart).
 func supersededError(self string, ours mesh.Epoch, node string, theirs mesh.Epoch, relation mesh.Relation) error {
 	if relation == mesh.Apart {
 		return fmt.Errorf("%w: node %q is at epoch %s and this one at %s: the cluster was recovered twice, by different lists; "+
@@ -80,8 +85,8 @@ func supersededError(self string, ours mesh.Epoch, node string, theirs mesh.Epoc
 		"or, if it is one of the survivors, with the same %s as the others", ErrLeftBehind, node, theirs, ours, self, storage.PeersFile)
 }
 
-// supersededBy returns an error if a node of a later epoch was met. A node without state has
-// no epoch, so it gets none.
+// supersededBy returns an error if another node has shown that the cluster was recovered from a lost
+// majority without this one. A node without state, whose epoch is "", may join anyway.
 func (e *clusterEpoch) supersededBy() error {
 	if ours, _ := e.current(); ours == "" {
 		return nil
@@ -91,8 +96,9 @@ func (e *clusterEpoch) supersededBy() error {
 	return e.superseded
 }
 
-// compareEpochs connects to the other nodes before this one takes part. That shows whether its
-// directory is of an earlier epoch. It waits for one heartbeat timeout.
+// compareEpochs finds out whether the cluster was recovered from a lost majority without this node.
+// It only has to connect to the other nodes: the mesh calls foundOtherEpoch if one differs. It waits
+// at most one heartbeat timeout.
 func (n *Node) compareEpochs() {
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.heartbeat())
 	defer cancel()
@@ -103,7 +109,8 @@ func (n *Node) compareEpochs() {
 	calls.Wait()
 }
 
-// tryConnect connects to a node, which compares cluster and epoch, and closes the connection.
+// tryConnect connects to a node and hangs up. It also fails if that node belongs to another cluster,
+// or to another recovery of this one (mesh.ErrEpoch).
 func (n *Node) tryConnect(ctx context.Context, node string) error {
 	conn, err := n.mesh.Dial(ctx, mesh.Commands, node)
 	if err != nil {
@@ -112,8 +119,9 @@ func (n *Node) tryConnect(ctx context.Context, node string) error {
 	return conn.Close()
 }
 
-// isRunning reports whether a process with that node name runs and has state, of any epoch. A
-// process that waits to join with an empty directory does not count.
+// isRunning reports whether a process with that node name runs and has state. A recovery from a lost
+// majority must not leave out such a node. A process that waits to join with an empty directory does
+// not count.
 func (n *Node) isRunning(node string) bool {
 	if n.mesh == nil {
 		return false
@@ -121,10 +129,10 @@ func (n *Node) isRunning(node string) bool {
 	ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 	defer cancel()
 	if err := n.tryConnect(ctx, node); err != nil {
-		return errors.Is(err, mesh.ErrEpoch)
+		return errors.Is(err, mesh.ErrEpoch) // it runs, with the state of another recovery
 	}
 	reply, _, err := n.controlClient.ask(ctx, node, askStage, nil)
-	waitsToJoin := err == nil && reply.code == replyStage && len(reply.body) == 1 && stage(reply.body[0]) == stageNew
+	waitsToJoin := err == nil && reply.stage() == stageNew
 	return !waitsToJoin
 }
 
@@ -146,7 +154,7 @@ func (n *Node) otherNodes() (names []string) {
 		}
 	}
 	r := n.epoch.raft.Load()
-	if r == nil {
+	if r == nil { // Raft has not started yet
 		return names
 	}
 	f := r.GetConfiguration()

@@ -149,8 +149,8 @@ func (c *trio) sameSums() {
 	}
 	at, compared := map[uint64]said{}, 0
 	for name, n := range c.nodes {
-		for i := range n.fsm.checksums.steps {
-			s := n.fsm.checksums.step(i)
+		for i := range n.fsm.checksums.commits {
+			s := n.fsm.checksums.nth(i)
 			if first, ok := at[s.index]; !ok {
 				at[s.index] = said{name, s.sum}
 			} else if compared++; first.sum != s.sum {

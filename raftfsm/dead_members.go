@@ -26,6 +26,8 @@ type contacts struct {
 	failingSince map[raft.ServerID]time.Time
 }
 
+// setFailing notes that a node has not answered this leader's heartbeats since a time. It forgets
+// what was noted in other terms.
 func (c *contacts) setFailing(term uint64, node raft.ServerID, since time.Time) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -35,6 +37,7 @@ func (c *contacts) setFailing(term uint64, node raft.ServerID, since time.Time) 
 	c.failingSince[node] = since
 }
 
+// setWorking notes that a node answers heartbeats again.
 func (c *contacts) setWorking(node raft.ServerID) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -115,7 +118,7 @@ func (n *Node) removeLocked(node string) error {
 // because before that the member reported to another leader.
 func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 	term := n.raft.CurrentTerm()
-	since := n.leadership.since.Load()
+	since := n.leadership.leadsSince.Load()
 	f := n.raft.GetConfiguration()
 	if !n.IsLeader() || since == nil || f.Error() != nil {
 		return nil, time.Time{}
@@ -124,7 +127,9 @@ func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 	for _, s := range f.Configuration().Servers {
 		m := memberContact{node: string(s.ID), voter: s.Suffrage == raft.Voter, heard: now}
 		if m.node != n.id {
-			m.heard = slices.MaxFunc([]time.Time{*since, n.renewals.lastOfAny(m.node), n.renewals.lastCall(m.node), n.contacts.last(term, m.node, now)}, time.Time.Compare)
+			renewedLease, asked := n.renewals.lastRenewalOfNode(m.node), n.renewals.lastCall(m.node)
+			answeredHeartbeat := n.contacts.last(term, m.node, now)
+			m.heard = slices.MaxFunc([]time.Time{*since, renewedLease, asked, answeredHeartbeat}, time.Time.Compare)
 		}
 		members = append(members, m)
 	}
@@ -151,12 +156,9 @@ func pickDead(members []memberContact, now time.Time, after, lease time.Duration
 	slices.SortFunc(dead, func(a, b memberContact) int {
 		return cmp.Or(falseFirst(a.voter, b.voter), a.heard.Compare(b.heard), cmp.Compare(a.node, b.node))
 	})
+	hearsMajority, canSpareVoter := 2*live > voters, voters > votersKept
 	for _, m := range dead {
-		left := voters
-		if m.voter {
-			left--
-		}
-		if 2*live > voters && (!m.voter || left >= votersKept) {
+		if hearsMajority && (!m.voter || canSpareVoter) {
 			return m.node
 		}
 	}

@@ -19,6 +19,7 @@ const (
 	diskTimeoutMin        = 2 * time.Second // a busy disk may take a second
 )
 
+// diskTimeout returns how long a write to the log may take before the disk counts as hanging.
 func (n *Node) diskTimeout() time.Duration {
 	return max(diskTimeoutHeartbeats*n.cfg.Cluster.heartbeat(), diskTimeoutMin)
 }
@@ -53,7 +54,7 @@ func (n *Node) checkDisk() {
 	unusable := stopped || longestWrite > n.diskTimeout()
 	n.mesh.Suspend(n.mustStepAside() || unusable)
 	if unusable == n.diskHangs || stopped {
-		return
+		return // nothing new to log
 	}
 	n.diskHangs = unusable
 	if unusable {
@@ -79,9 +80,9 @@ const (
 )
 
 // mayUseReserve reports whether encoded commands may be committed although the disk is full. They
-// then use the reserve of the log file. That is for jobs with RunOnFullDisk, and for nodes that
-// start or stop. As long as half of the reserve is left, it is also for the ends of running
-// attempts.
+// then use the reserve: disk space that was set aside for the log. That is for jobs with
+// RunOnFullDisk, and for nodes that start or stop. As long as half of the reserve is left, it is also
+// for the ends of running attempts.
 func (n *Node) mayUseReserve(body []byte) bool {
 	if n.guard == nil {
 		return false
@@ -95,29 +96,31 @@ func (n *Node) mayUseReserve(body []byte) bool {
 	if err := proto.Unmarshal(body, batch); err != nil {
 		return false
 	}
-	least, most := runsOnFull, needsSpace
+	anyNeedsSpace, anyEndsAttempt, anyRunsOnFull := false, false, false
 	err := n.st.View(func(r *store.Reader) error {
 		for _, c := range batch.Commands {
 			need, err := spaceNeed(r, c)
 			if err != nil {
 				return err
 			}
-			least, most = min(least, need), max(most, need)
+			anyNeedsSpace = anyNeedsSpace || need == needsSpace
+			anyEndsAttempt = anyEndsAttempt || need == endsAttempt
+			anyRunsOnFull = anyRunsOnFull || need == runsOnFull
 		}
 		return nil
 	})
-	if err != nil || least == needsSpace { // one such command makes all wait
+	if err != nil || anyNeedsSpace { // one such command makes all wait
 		return false
 	}
-	onlyEndsAttempts := least == endsAttempt && most == endsAttempt
+	onlyEndsAttempts := anyEndsAttempt && !anyRunsOnFull
 	return !onlyEndsAttempts || left >= size/2
 }
 
-// spaceNeed says whether a command may use the reserve on a full disk. For some commands that
-// depends on their job.
+// spaceNeed classifies a command for a full disk. It must wait (needsSpace), or may use the space
+// that was set aside for the log (runsOnFull), or only the first half of that (endsAttempt).
 func spaceNeed(r *store.Reader, c *command.Command) (need, error) {
 	var job string
-	otherwise := needsSpace
+	forOrdinaryJob := needsSpace
 	switch b := c.Body.(type) {
 	case *command.Command_Fire:
 		job = b.Fire.Job
@@ -128,13 +131,13 @@ func spaceNeed(r *store.Reader, c *command.Command) (need, error) {
 	case *command.Command_Cancel:
 		job = b.Cancel.Job
 	case *command.Command_Finish:
-		job, otherwise = b.Finish.Job, endsAttempt
+		job, forOrdinaryJob = b.Finish.Job, endsAttempt
 	case *command.Command_HandBack:
-		job, otherwise = b.HandBack.Job, endsAttempt
+		job, forOrdinaryJob = b.HandBack.Job, endsAttempt
 	case *command.Command_Checkpoint:
 		job = b.Checkpoint.Job
 	case *command.Command_Open, *command.Command_Resolve, *command.Command_Hold, *command.Command_Expire:
-		return runsOnFull, nil
+		return runsOnFull, nil // a node starts, stops or fails
 	default:
 		return needsSpace, nil
 	}
@@ -145,7 +148,7 @@ func spaceNeed(r *store.Reader, c *command.Command) (need, error) {
 	if record != nil && !record.Deleted && record.GetDefinition().GetRunOnFullDisk() {
 		return runsOnFull, nil
 	}
-	return otherwise, nil
+	return forOrdinaryJob, nil
 }
 
 // DiskFull reports whether the disk is full, as far as the last write has seen.

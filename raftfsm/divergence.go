@@ -32,9 +32,9 @@ import (
 func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 	n := srv.node
 	if len(marks) == 0 {
-		return // an older node
+		return // below feature level 2, nodes send none
 	}
-	n.members.setApplied(from, marks[0].Index)
+	n.members.setApplied(from, marks[0].Index) // the newest comes first
 	var differing []uint64
 	for _, m := range marks {
 		ours, known := n.fsm.checksums.sum(m.Index)
@@ -46,7 +46,10 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 			differing = append(differing, m.Index)
 		}
 	}
-	if len(differing) == 0 || n.cfg.noCompare || srv.comparing.Swap(true) {
+	if len(differing) == 0 || n.cfg.noCompare {
+		return
+	}
+	if alreadyComparing := srv.comparing.Swap(true); alreadyComparing {
 		return
 	}
 	srv.tasks.Go(func() {
@@ -56,7 +59,7 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 				return
 			}
 		}
-		n.members.setDiverged(n.log, from, nil)
+		n.members.setDiverged(n.log, from, nil) // no majority shows which of the two is right
 	})
 }
 
@@ -66,18 +69,18 @@ func (srv *rpcServer) findDiverged(index uint64) (decided bool) {
 	n := srv.node
 	members := n.Voters()
 	sums := srv.askChecksums(index, members)
-	right, ok := majorityChecksum(sums, members)
+	majority, ok := majorityChecksum(sums, members)
 	if !ok {
 		return false
 	}
-	mark := &Mark{Index: index, Sum: right}
+	mark := &Mark{Index: index, Sum: majority}
 	for _, node := range slices.Sorted(maps.Keys(sums)) {
 		switch {
-		case sums[node] == right:
+		case sums[node] == majority:
 		case node == n.id:
 			n.stopIfDiverged(mark)
 		default:
-			n.members.setDiverged(n.log, node, mark)
+			n.members.setDiverged(n.log, node, mark) // it stops at its next lease renewal
 		}
 	}
 	return true
@@ -121,7 +124,7 @@ func (srv *rpcServer) askChecksums(index uint64, members map[string]bool) map[st
 // majorityChecksum returns the right checksum, if a majority agrees on it. At least three members
 // must have answered, and more than half of these must have it. They must also be a majority of the
 // voters, so that the cluster works without the others.
-func majorityChecksum(sums map[string]uint64, members map[string]bool) (right uint64, ok bool) {
+func majorityChecksum(sums map[string]uint64, members map[string]bool) (majority uint64, ok bool) {
 	byVoters, byAll, voters := map[uint64]int{}, map[uint64]int{}, 0
 	for node, isVoter := range members {
 		if isVoter {
@@ -142,7 +145,8 @@ func majorityChecksum(sums map[string]uint64, members map[string]bool) (right ui
 	return 0, false
 }
 
-// checksum answers another node that asks for the checksum of this node's state after an entry.
+// checksum answers another node that asks for the checksum of this node's state after an entry. body
+// is the index of the entry. replyNotLeader only means here that this node has no answer.
 func (srv *rpcServer) checksum(body []byte) (code byte, answer []byte) {
 	if len(body) != 8 {
 		return replyRefused, nil
@@ -159,14 +163,14 @@ func (srv *rpcServer) checksum(body []byte) (code byte, answer []byte) {
 
 // stopIfDiverged stops this node if its state has another checksum after an entry than that of a
 // majority. The next start moves the files to quarantine, and receives the state from the others.
-func (n *Node) stopIfDiverged(right *Mark) {
-	ours, known := n.fsm.checksums.sum(right.Index)
-	if !known || ours == right.Sum || n.cfg.noCompare || n.fsm.stopped() != nil {
+func (n *Node) stopIfDiverged(majority *Mark) {
+	ours, known := n.fsm.checksums.sum(majority.Index)
+	if !known || ours == majority.Sum || n.cfg.noCompare || n.fsm.stopped() != nil {
 		return
 	}
 	why := fmt.Errorf("%w: after entry %d it sums up to %016x, that of a majority to %016x. "+
 		"Open the node again: what is in its directory is moved to quarantine, and the others send it theirs",
-		ErrDiverged, right.Index, ours, right.Sum)
+		ErrDiverged, majority.Index, ours, majority.Sum)
 	if !n.cfg.InMemory {
 		if err := storage.MarkDiverged(n.cfg.Dir, why.Error()); err != nil {
 			n.log.Error("chronos: cannot mark the directory as diverged; do not use it again", "path", n.cfg.Dir, "error", err)
@@ -185,13 +189,13 @@ type recentChecksums struct {
 	began time.Time
 
 	mu         sync.Mutex
-	steps      []step // ring buffer in log order; the oldest is at from
-	from       int
+	commits    []commitChecksum // ring buffer in log order; it begins at oldest
+	oldest     int
 	checkpoint *Mark // the newest
 }
 
-// step is the checksum of the state after one commit.
-type step struct {
+// commitChecksum is the checksum of the state after one commit.
+type commitChecksum struct {
 	index, sum uint64
 	at         time.Duration // since began
 }
@@ -201,6 +205,7 @@ const (
 	checkpointEvery = 256
 )
 
+// newRecentChecksums returns a history of checksums that begins with that of the current state.
 func newRecentChecksums(a *store.Applied) *recentChecksums {
 	t := &recentChecksums{began: time.Now()}
 	t.add(a)
@@ -227,14 +232,14 @@ func (c *recentChecksums) add(a *store.Applied) {
 
 // addLocked adds the checksum of the state after its newest commit. The caller holds mu.
 func (c *recentChecksums) addLocked(a *store.Applied) {
-	s := step{a.GetIndex(), sumOf(a), time.Since(c.began)}
-	if len(c.steps) < checksumsKept {
-		c.steps = append(c.steps, s)
+	s := commitChecksum{a.GetIndex(), sumOf(a), time.Since(c.began)}
+	if len(c.commits) < checksumsKept {
+		c.commits = append(c.commits, s)
 	} else {
-		c.steps[c.from] = s
-		c.from = (c.from + 1) % checksumsKept
+		c.commits[c.oldest] = s
+		c.oldest = (c.oldest + 1) % checksumsKept
 	}
-	if s.index%checkpointEvery == 0 {
+	if s.index%checkpointEvery == 0 { // every node has a checksum for this entry
 		c.checkpoint = &Mark{Index: s.index, Sum: s.sum}
 	}
 }
@@ -243,15 +248,17 @@ func (c *recentChecksums) addLocked(a *store.Applied) {
 func (c *recentChecksums) restart(a *store.Applied) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.steps, c.from, c.checkpoint = nil, 0, nil
+	c.commits, c.oldest, c.checkpoint = nil, 0, nil
 	c.addLocked(a)
 }
 
-func (c *recentChecksums) step(i int) step { return c.steps[(c.from+i)%len(c.steps)] }
+// nth returns the i-th oldest commit in the ring buffer. The caller holds mu.
+func (c *recentChecksums) nth(i int) commitChecksum { return c.commits[(c.oldest+i)%len(c.commits)] }
 
-// find returns the position of the first step at or after an entry.
+// find returns the position, for nth, of the first commit that ends at or after an entry. The caller
+// holds mu.
 func (c *recentChecksums) find(index uint64) int {
-	return sort.Search(len(c.steps), func(i int) bool { return c.step(i).index >= index })
+	return sort.Search(len(c.commits), func(i int) bool { return c.nth(i).index >= index })
 }
 
 // sum returns the checksum of the state after an entry. It is known only if a commit ended there
@@ -259,18 +266,19 @@ func (c *recentChecksums) find(index uint64) int {
 func (c *recentChecksums) sum(index uint64) (sum uint64, known bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if i := c.find(index); i < len(c.steps) && c.step(i).index == index {
-		return c.step(i).sum, true
+	if i := c.find(index); i < len(c.commits) && c.nth(i).index == index {
+		return c.nth(i).sum, true
 	}
 	return 0, false
 }
 
-// newest returns the marks that a node reports to the leader: of its newest commit, and of its
-// newest checkpoint, which every node has.
+// newest returns the checksums that a node sends to the leader for comparison. The first is of its
+// newest commit, but the leader may have no commit that ends at the same entry. So it adds that of
+// the newest checkpoint: an entry at which every node ends a commit.
 func (c *recentChecksums) newest() []*Mark {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	last := c.step(len(c.steps) - 1)
+	last := c.nth(len(c.commits) - 1)
 	out := []*Mark{{Index: last.index, Sum: last.sum}}
 	if c.checkpoint != nil && c.checkpoint.Index != last.index {
 		out = append(out, c.checkpoint)
@@ -283,9 +291,9 @@ func (c *recentChecksums) newest() []*Mark {
 func (c *recentChecksums) behind(index uint64) (entries uint64, since time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	last := c.step(len(c.steps) - 1)
+	last := c.nth(len(c.commits) - 1)
 	if index >= last.index {
 		return 0, 0
 	}
-	return last.index - index, time.Since(c.began) - c.step(c.find(index+1)).at
+	return last.index - index, time.Since(c.began) - c.nth(c.find(index+1)).at
 }

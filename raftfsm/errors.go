@@ -56,6 +56,8 @@ type DamageError = storage.DamageError
 // PeersError says why a peers file was refused. Nothing was changed.
 type PeersError = storage.PeersError
 
+// stoppedBy returns the error for callers of a node whose state machine has stopped: ErrClosed after
+// Close, and otherwise ErrStopped with the cause.
 func stoppedBy(cause error) error {
 	if errors.Is(cause, ErrClosed) {
 		return ErrClosed
@@ -63,6 +65,7 @@ func stoppedBy(cause error) error {
 	return fmt.Errorf("%w: %w", ErrStopped, cause)
 }
 
+// uncertain adds to an error that the command may be applied nevertheless.
 func uncertain(err error) error { return fmt.Errorf("%w (%w)", err, ErrUncertain) }
 
 // RetryLevel returns the level at which a caller that tries again logs err. A full disk, a missing

@@ -68,8 +68,8 @@ func (n *Node) Below(level uint32) (map[string]uint32, error) {
 // CommonLevel returns the highest feature level that all members know, as they last announced. If a
 // member has announced none yet, that is LevelFirst.
 func (n *Node) CommonLevel() (uint32, error) {
-	known, silent, err := n.levelKnownToAll()
-	if silent {
+	known, unannounced, err := n.levelKnownToAll()
+	if unannounced {
 		known = LevelFirst
 	}
 	return known, err
@@ -77,18 +77,18 @@ func (n *Node) CommonLevel() (uint32, error) {
 
 // levelKnownToAll returns the highest feature level that all members know. It ignores members that
 // have not announced one, because they have just joined, and reports whether there are any
-// (silent).
-func (n *Node) levelKnownToAll() (known uint32, silent bool, err error) {
+// (unannounced).
+func (n *Node) levelKnownToAll() (known uint32, unannounced bool, err error) {
 	known = n.cfg.level()
 	below, err := n.Below(known)
 	for _, level := range below {
 		if level == 0 { // it has just joined
-			silent = true
+			unannounced = true
 		} else {
 			known = min(known, level)
 		}
 	}
-	return known, silent, err
+	return known, unannounced, err
 }
 
 // RaiseDue raises the feature level of the cluster if a higher one is due. A new directory starts
@@ -100,15 +100,15 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 	if inUse >= n.cfg.level() {
 		return nil
 	}
-	known, silent, err := n.levelKnownToAll()
+	known, unannounced, err := n.levelKnownToAll()
 	if err != nil {
 		return err
 	}
 	age := n.rollbackClock.observe(known, inUse)
 	switch {
-	case silent || known <= inUse:
+	case unannounced || known <= inUse:
 		return nil
-	case age.Founded && inUse < Level2:
+	case age.Founded && inUse < Level2: // a new directory whose level was never raised
 		return n.raiseTo(ctx, known, slog.LevelDebug, "the directory is new") // so there is no release to go back to
 	case age.Age >= n.cfg.RollbackPeriod:
 		return n.RaiseTo(ctx, known, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
@@ -158,32 +158,32 @@ type rollbackClock struct {
 	log    *slog.Logger
 	period time.Duration
 
-	mu      sync.Mutex
-	level   uint32
-	since   time.Time        // since when all members know it, by elapsed time
-	founded bool             // no older program can have seen the directory
-	inFile  storage.LevelAge // what level.json says
+	mu                sync.Mutex
+	level             uint32
+	since             time.Time        // since when all members know it, by elapsed time
+	neverOnOldRelease bool             // no older program can have seen the directory
+	inFile            storage.LevelAge // what level.json says
 
 	unsaved chan struct{} // signals that save has something to write
 }
 
-// newRollbackClock returns a clock that continues from the age in level.json. In memory, it begins
-// now.
+// newRollbackClock returns the clock that measures how long all members have known a feature level.
+// It continues from the time in level.json. In memory, it begins now.
 func newRollbackClock(cfg *Config) *rollbackClock {
 	c := &rollbackClock{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
 	if cfg.InMemory {
-		c.level, c.since, c.founded = cfg.level(), time.Now(), true
+		c.level, c.since, c.neverOnOldRelease = cfg.level(), time.Now(), true
 		return c
 	}
 	c.dir = cfg.Dir
 	c.inFile = storage.ReadLevelAge(c.dir)
 	now := time.Now()
-	c.level, c.since, c.founded = c.inFile.Level, now.Add(-c.inFile.Until(now)), c.inFile.Founded
+	c.level, c.since, c.neverOnOldRelease = c.inFile.Level, now.Add(-c.inFile.Until(now)), c.inFile.Founded
 	return c
 }
 
-// observe updates the clock with the level that all members know and the one that the cluster
-// uses. If the former has changed, its age begins again.
+// observe returns how long all members have known the feature level known. If that level has changed,
+// the time begins again. used is the level that the cluster uses.
 func (c *rollbackClock) observe(known, used uint32) storage.LevelAge {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -194,27 +194,30 @@ func (c *rollbackClock) observe(known, used uint32) storage.LevelAge {
 				"level", known, "duration", c.period)
 		}
 	}
-	c.founded = c.founded && known >= Level2
+	c.neverOnOldRelease = c.neverOnOldRelease && known >= Level2 // a member below that runs an old release
 	return c.ageLocked()
 }
 
-// follow takes over the level and the age that the leader has sent; both are 0 from an older
-// program.
+// follow sets the clock to what the leader has sent: the feature level that all members know, and for
+// how long (age). So this node can continue if it becomes the leader. An older leader sends 0 for
+// both.
 func (c *rollbackClock) follow(level uint32, age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.level, c.since, c.founded = level, time.Now().Add(-age), c.founded && level >= Level2
-	c.ageLocked() // only for its signal to save
+	c.level, c.since = level, time.Now().Add(-age)
+	c.neverOnOldRelease = c.neverOnOldRelease && level >= Level2 // a member below that runs an old release
+	c.ageLocked()                                                // only for its signal to save
 }
 
+// age returns the highest feature level that all members know, and for how long they have known it.
 func (c *rollbackClock) age() storage.LevelAge {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	return c.ageLocked()
 }
 
-// ageLocked returns the current age. If level.json is outdated, it signals that save has to write
-// it.
+// ageLocked returns how long all members have known their feature level. If level.json is outdated,
+// it only signals that save has to write it, so that the caller never waits for the disk.
 func (c *rollbackClock) ageLocked() storage.LevelAge {
 	a, saved := c.compareLocked()
 	if !saved {
@@ -226,15 +229,19 @@ func (c *rollbackClock) ageLocked() storage.LevelAge {
 	return a
 }
 
-// compareLocked returns the current age, and whether level.json says the same.
+// compareLocked returns how long all members have known their feature level. saved reports whether
+// level.json says about the same, or is not needed.
 func (c *rollbackClock) compareLocked() (a storage.LevelAge, saved bool) {
 	now := time.Now()
-	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), Founded: c.founded}
-	off := c.inFile.Until(now) - a.Age
-	return a, c.dir == "" || a.Level == c.inFile.Level && a.Founded == c.inFile.Founded && off.Abs() < rollbackDrift
+	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), Founded: c.neverOnOldRelease}
+	drift := c.inFile.Until(now) - a.Age
+	inMemory := c.dir == ""
+	fileAgrees := a.Level == c.inFile.Level && a.Founded == c.inFile.Founded && drift.Abs() < rollbackDrift
+	return a, inMemory || fileAgrees
 }
 
-// save writes the current age to level.json, if that is outdated. Only one goroutine may call it.
+// save writes to level.json how long all members have known their feature level, if the file is
+// outdated. So a restart does not begin the rollback period again. Only one goroutine may call it.
 func (c *rollbackClock) save() {
 	c.mu.Lock()
 	a, saved := c.compareLocked()

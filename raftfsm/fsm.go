@@ -125,7 +125,8 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 }
 
 // applyToTx applies entries from the front of logs to a transaction, until that is full. It returns
-// how many entries it applied.
+// how many entries it applied. It stores the result of each in out, and collects in eff what planner
+// and dispatch must learn.
 func (f *fsm) applyToTx(tx *store.Tx, eff *Effects, logs []*raft.Log, out []any) (n int, err error) {
 	for n < len(logs) {
 		l := logs[n]
@@ -135,16 +136,18 @@ func (f *fsm) applyToTx(tx *store.Tx, eff *Effects, logs []*raft.Log, out []any)
 		}
 		out[n] = res
 		n++
-		if machine.Full(tx) || f.checkpoint(l.Index) {
+		if machine.Full(tx) || f.mustCommitAfter(l.Index) {
 			break
 		}
 	}
 	return n, nil
 }
 
-// checkpoint reports whether every node must end a commit with this entry, so that the checksums of
+// mustCommitAfter reports whether every node must end a commit with this entry, so that the checksums of
 // the nodes can be compared.
-func (f *fsm) checkpoint(index uint64) bool { return f.checksums != nil && index%checkpointEvery == 0 }
+func (f *fsm) mustCommitAfter(index uint64) bool {
+	return f.checksums != nil && index%checkpointEvery == 0
+}
 
 // commit commits a transaction. On a full disk it waits for free space. The entry is already in the
 // log, so this node can neither refuse nor skip it.
@@ -181,6 +184,7 @@ type progress struct {
 	moved   chan struct{}
 }
 
+// advance notes that the log is applied up to index, and wakes the callers of wait.
 func (p *progress) advance(index uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()

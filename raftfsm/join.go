@@ -24,19 +24,18 @@ import (
 
 // awaitFormation decides at the first start of a node whether it joins an existing cluster (join is
 // true) or forms a new one with its peers. It forms one only when all peers have answered that they
-// are new, too: one that does not answer may be part of a cluster.
+// are new, too: one that does not answer may be part of a cluster. waited is the part of StartTimeout
+// that has passed already.
 func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 	if !n.cfg.Cluster.Worker {
-		n.server.setStage(stageNew)
+		n.server.setStage(stageNew) // what this node answers to the same question
 	}
 	begun := time.Now().Add(-waited)
-	defer func() { n.waited = time.Since(begun) }()
+	defer func() { n.waitedAtStart = time.Since(begun) }()
 	for {
 		answers := map[stage]int{}
-		for _, one := range n.askPeers(askStage, nil) {
-			if one.code == replyStage && len(one.body) == 1 {
-				answers[stage(one.body[0])]++
-			}
+		for _, reply := range n.askPeers(askStage, nil) {
+			answers[reply.stage()]++
 		}
 		others := len(n.cfg.Cluster.Peers) - 1
 		switch {
@@ -44,7 +43,7 @@ func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 			if err = n.removeSelf(); err == nil {
 				return true, nil
 			}
-		case answers[stageNotMember] > 0:
+		case answers[stageNotMember] > 0: // there is a cluster, which does not know this node
 			return true, nil
 		case answers[stageNew] == others && !n.cfg.Cluster.Worker:
 			return false, nil
@@ -67,12 +66,12 @@ func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 func (n *Node) removeSelf() error {
 	n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
 	var refused error
-	for _, one := range n.askPeers(askLeave, []byte(n.cfg.ID)) {
-		switch one.code {
+	for _, reply := range n.askPeers(askLeave, []byte(n.cfg.ID)) {
+		switch reply.code {
 		case replyDone:
 			return nil
 		case replyRefused:
-			refused = fmt.Errorf("%w: %s", ErrForgotten, one.body)
+			refused = fmt.Errorf("%w: %s", ErrForgotten, reply.body)
 		}
 	}
 	if refused == nil {
@@ -116,6 +115,7 @@ func (n *Node) Reach() string {
 	var calls sync.WaitGroup
 	for i, node := range others {
 		calls.Go(func() {
+			// ErrEpoch is a refusal by the other node, so that was reached.
 			if err := n.tryConnect(ctx, node); !errors.Is(err, mesh.ErrEpoch) {
 				failed[i] = err
 			}
@@ -136,11 +136,11 @@ func (n *Node) Reach() string {
 // wasRemoved asks the other nodes whether the cluster has removed this one. Only nodes that reach
 // a leader can answer.
 func (n *Node) wasRemoved() bool {
-	if n.joining {
+	if n.joining { // it began with an empty log, and may not have been added yet
 		return false
 	}
-	for _, one := range n.askPeers(askStage, nil) {
-		if one.code == replyStage && len(one.body) == 1 && stage(one.body[0]) == stageNotMember {
+	for _, reply := range n.askPeers(askStage, nil) {
+		if reply.stage() == stageNotMember {
 			return true
 		}
 	}
@@ -157,6 +157,7 @@ func (n *Node) nextJoinStep(ctx context.Context) error {
 	if !member {
 		return n.askToJoin(false)
 	}
+	// A barrier is an empty command. When it is applied here, so are all earlier entries.
 	if _, err := n.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
 		return err
 	}
@@ -181,7 +182,10 @@ func (n *Node) watchRemoval() {
 		}
 		if _, leader := n.raft.LeaderWithID(); leader != "" || n.fsm.stopped() != nil {
 			leaderlessTicks = 0
-		} else if leaderlessTicks++; leaderlessTicks > 1 && n.wasRemoved() {
+			continue
+		}
+		leaderlessTicks++
+		if leaderlessTicks > 1 && n.wasRemoved() {
 			n.fsm.stop(n.removedError())
 			return
 		}
@@ -201,15 +205,15 @@ func (n *Node) askToJoin(vote bool) error {
 	if vote {
 		flag = 1
 	}
-	for _, one := range n.askPeers(askJoin, []byte{flag}) {
-		if one.code == replyDone {
-			return errJoining // as soon as the configuration is here
+	for _, reply := range n.askPeers(askJoin, []byte{flag}) {
+		if reply.code == replyDone {
+			return errJoining // the new list of members has yet to arrive here
 		}
 	}
 	return fmt.Errorf("%w: no leader took it in", ErrNoLeader)
 }
 
-// membership returns whether a node is a member of the cluster, and whether it votes.
+// membership returns whether a node votes, and whether it is a member of the cluster at all.
 func (n *Node) membership(node string) (raft.ServerSuffrage, bool) {
 	f := n.raft.GetConfiguration()
 	if f.Error() != nil {

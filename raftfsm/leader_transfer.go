@@ -30,7 +30,8 @@ type transfers struct {
 	at   time.Time
 }
 
-// begin records a transfer, or returns an error if it is too early for another one.
+// begin records that a leadership transfer begins. It refuses a second one in the same term within
+// transferPause. Raft may still be busy with the first, and would then reject all commands.
 func (t *transfers) begin(term uint64) error {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -62,7 +63,8 @@ func (r *rejections) noteAnswer(err error) {
 	}
 }
 
-// lasted returns the time between the first and the newest rejection, 0 if there is none.
+// lasted returns for how long Raft has rejected every command because of a leadership transfer, up to
+// its newest answer. It returns 0 if that answer was not such a rejection.
 func (r *rejections) lasted() time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,17 +80,17 @@ func (r *rejections) lasted() time.Duration {
 func (n *Node) mustStepAside() bool {
 	if n.rejections.lasted() > n.diskTimeout() {
 		n.rejections.noteAnswer(nil) // starts the measurement again
-		n.asideUntil = time.Now().Add(n.diskTimeout())
+		n.offNetworkUntil = time.Now().Add(n.diskTimeout())
 		n.log.Warn("chronos: Raft rejects every command after a leadership transfer; leaving the cluster until another node leads",
 			"duration", n.diskTimeout())
 	}
-	if n.asideUntil.IsZero() {
+	if n.offNetworkUntil.IsZero() {
 		return false
 	}
-	if time.Now().Before(n.asideUntil) {
+	if time.Now().Before(n.offNetworkUntil) {
 		return true
 	}
-	n.asideUntil = time.Time{}
+	n.offNetworkUntil = time.Time{}
 	n.log.Info("chronos: rejoined the cluster")
 	return false
 }

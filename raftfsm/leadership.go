@@ -22,13 +22,13 @@ type leadership struct {
 	changes          chan bool // newest change, for the reader of LeaderCh
 	readyWithin      time.Duration
 	transferIfBehind func() // called if this node was elected and does not lead within readyWithin; may be nil
-	// beforeFirst is called before this node leads, if it has neither led nor followed a leader
+	// holdStaleSessions is called before this node leads, if it has neither led nor followed a leader
 	// since it was opened. It may be nil.
-	beforeFirst func() error
+	holdStaleSessions func() error
 	// answered is called with Raft's answer to each barrier. It may be nil.
-	answered func(error)
-	leads    atomic.Bool
-	since    atomic.Pointer[time.Time] // when it last began to lead
+	answered   func(error)
+	leads      atomic.Bool
+	leadsSince atomic.Pointer[time.Time] // when it last began to lead
 
 	followed atomic.Pointer[string]  // leader that this node last sent a lease renewal to, since it led itself
 	deposed  atomic.Pointer[deposed] // leader that fell silent before the newest election; nil if none is known
@@ -45,17 +45,18 @@ type deposed struct {
 	elected time.Time
 }
 
-// noteDeposed is called when this node has won an election. It notes the previous leader if that
-// fell silent, but not if it transferred its leadership. first reports whether this node has
-// neither led nor followed a leader since it was opened.
-func (l *leadership) noteDeposed() (first bool) {
+// noteDeposed is called when this node has won an election. It notes the previous leader if that fell
+// silent, and so may be dead, but not if it transferred its leadership. justOpened reports whether
+// this node has neither led nor followed a leader since it was opened.
+func (l *leadership) noteDeposed() (justOpened bool) {
 	var d *deposed
-	node := l.followed.Swap(nil)
-	if node != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
-		d = &deposed{*node, time.Now()}
+	previousLeader := l.followed.Swap(nil)
+	if previousLeader != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
+		d = &deposed{*previousLeader, time.Now()}
 	}
 	l.deposed.Store(d)
-	return node == nil && l.since.Load() == nil
+	neverLed := l.leadsSince.Load() == nil
+	return previousLeader == nil && neverLed
 }
 
 func newLeadership(log *slog.Logger) *leadership {
@@ -68,34 +69,35 @@ func newLeadership(log *slog.Logger) *leadership {
 	}
 }
 
+// start begins to follow Raft's elections, until close.
 func (l *leadership) start(r *raft.Raft) {
 	l.raft = r
 	l.done.Go(l.watchRaft)
 }
 
-// watchRaft decides when this node leads. Raft reports that it was elected. Then the node applies
-// a barrier, which is the newest entry, and leads when that has succeeded. If that takes too long,
-// it calls transferIfBehind, so that another node can lead. watchRaft runs until close.
+// watchRaft decides when this node leads. Being elected is not enough: the state must have all that
+// earlier leaders committed. So the node commits a barrier, an empty entry, and leads when that is
+// applied. If that takes too long, it lets another node lead. watchRaft runs until close.
 func (l *leadership) watchRaft() {
 	var caughtUp chan error      // answers of the barrier under way
 	var retry <-chan time.Time   // when to repeat a barrier that has failed
 	var tooSlow <-chan time.Time // when the barrier has taken too long
-	elected, first := false, false
+	elected, justOpened := false, false
 	startBarrier := func() {
 		caughtUp, retry = make(chan error, 1), nil
 		done := caughtUp
-		first := first
-		l.done.Go(func() { done <- l.catchUp(first) })
+		justOpened := justOpened
+		l.done.Go(func() { done <- l.catchUp(justOpened) })
 	}
 	for {
 		select {
-		case up := <-l.notify:
-			elected, tooSlow = up, nil
-			if !up {
+		case won := <-l.notify:
+			elected, tooSlow = won, nil
+			if !won {
 				l.setLeads(false)
 				continue
 			}
-			first = l.noteDeposed()
+			justOpened = l.noteDeposed()
 			tooSlow = time.After(l.readyWithin)
 			if caughtUp == nil {
 				startBarrier()
@@ -131,7 +133,7 @@ func (l *leadership) watchRaft() {
 func (l *leadership) setLeads(leads bool) {
 	if leads {
 		now := time.Now()
-		l.since.Store(&now)
+		l.leadsSince.Store(&now)
 	}
 	if l.leads.Swap(leads) == leads {
 		return
@@ -172,12 +174,13 @@ func (n *Node) Led(term uint64) bool {
 	return leads
 }
 
-// catchUp waits until everything that earlier leaders committed is applied. If first is true, it
-// then calls beforeFirst, which must come before any other command.
-func (l *leadership) catchUp(first bool) error {
+// catchUp waits until everything that earlier leaders committed is applied. If this node is the first
+// leader that it has seen (justOpened), the whole cluster may have been down. Then it also makes all
+// nodes unschedulable until they renew their leases.
+func (l *leadership) catchUp(justOpened bool) error {
 	err := l.raft.Barrier(time.Second).Error()
-	if err == nil && first && l.beforeFirst != nil {
-		err = l.beforeFirst()
+	if err == nil && justOpened && l.holdStaleSessions != nil {
+		err = l.holdStaleSessions()
 	}
 	return err
 }
@@ -197,7 +200,7 @@ func (n *Node) holdStaleSessions() error {
 	batch, applied := &command.Batch{}, n.st.Applied()
 	err := n.st.View(func(r *store.Reader) error {
 		return r.Sessions(func(node string, s *store.Session) (bool, error) {
-			if s.Capacity > 0 && !s.Held && !s.Expired {
+			if schedulable := s.Capacity > 0 && !s.Held && !s.Expired; schedulable {
 				hold := &Hold{Node: node, Incarnation: s.Incarnation, Term: n.raft.CurrentTerm(), Held: true}
 				batch.Commands = append(batch.Commands, &command.Command{Now: applied.GetLogTime(), Body: &command.Command_Hold{Hold: hold}})
 			}

@@ -43,7 +43,8 @@ func (r *renewals) lastHangUp(node string) time.Time {
 	return r.hangUps[node]
 }
 
-// noteCall notes that a node has asked a question. It may not have a session yet.
+// noteCall notes that a node has sent a request. That shows that it is alive, even before it has a
+// lease.
 func (r *renewals) noteCall(node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -70,7 +71,8 @@ type arrival struct {
 // incarnationsKept bounds how many incarnations of one node are remembered.
 const incarnationsKept = 8
 
-// renew notes that an incarnation of a node has renewed its lease now.
+// renew notes that an incarnation of a node has renewed its lease now. Each start of a node is a new
+// incarnation.
 func (r *renewals) renew(node string, incarnation uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -78,7 +80,8 @@ func (r *renewals) renew(node string, incarnation uint64) {
 		r.renewed = map[string]map[uint64]time.Time{}
 	}
 	byIncarnation := r.renewed[node]
-	if byIncarnation == nil || len(byIncarnation) >= incarnationsKept && byIncarnation[incarnation].IsZero() {
+	oneTooMany := len(byIncarnation) >= incarnationsKept && byIncarnation[incarnation].IsZero()
+	if byIncarnation == nil || oneTooMany {
 		byIncarnation = map[uint64]time.Time{} // if there are too many, it forgets the earlier ones
 		r.renewed[node] = byIncarnation
 	}
@@ -95,6 +98,8 @@ func (r *renewals) forgetNode(node string) {
 	delete(r.arrived, node)
 }
 
+// noteArrival notes that a lease renewal has arrived, before it is checked. The check can be slow,
+// and the node must not seem silent meanwhile.
 func (r *renewals) noteArrival(node string, incarnation uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -121,8 +126,8 @@ func (r *renewals) last(node string, incarnation uint64) time.Time {
 	return r.renewed[node][incarnation]
 }
 
-// lastOfAny returns when any incarnation of a node last renewed its lease, zero if none did.
-func (r *renewals) lastOfAny(node string) (at time.Time) {
+// lastRenewalOfNode returns when any incarnation of a node last renewed its lease, zero if none did.
+func (r *renewals) lastRenewalOfNode(node string) (at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range r.renewed[node] {
@@ -133,8 +138,9 @@ func (r *renewals) lastOfAny(node string) (at time.Time) {
 	return at
 }
 
-// Beat renews the lease of this node's incarnation. It returns nil only if a leader has answered
-// that still leads a majority.
+// Beat renews the lease of this node's incarnation, which is its current start. It returns nil only
+// if a leader has answered that still leads a majority. A follower also sends checksums of its state,
+// and receives the status of all members.
 func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	if err := n.Err(); err != nil {
 		return err
@@ -154,7 +160,7 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	followed := string(leader)
 	n.leadership.followed.Store(&followed)
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
-	if n.Level() >= Level2 { // below, a leader may refuse a longer request
+	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		var err error
 		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, &Beat{Marks: n.fsm.checksums.newest()}); err != nil {
 			return err
@@ -175,7 +181,7 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 // current time. If this node does not lead, LastBeat returns ErrNoLeader.
 func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uint64, err error) {
 	term = n.raft.CurrentTerm()
-	since := n.leadership.since.Load()
+	since := n.leadership.leadsSince.Load()
 	if !n.IsLeader() || since == nil {
 		return time.Time{}, 0, ErrNoLeader
 	}
@@ -189,8 +195,9 @@ func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uin
 	return at, term, nil
 }
 
-// LastSign is like LastBeat, but also counts renewals that have arrived and are not checked yet. It
-// shows whether a node is silent, not whether its lease is valid.
+// LastSign returns when this leader last had a sign of life from a node's incarnation, and the
+// leader's term. Unlike LastBeat, it also counts lease renewals that have arrived and are not checked
+// yet. So it shows whether a node is silent, not whether its lease is valid.
 func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uint64, err error) {
 	at, term, err = n.LastBeat(node, incarnation)
 	if sign := n.Sign(node, incarnation); err == nil && sign.After(at) {
@@ -216,21 +223,26 @@ func (n *Node) Sign(node string, incarnation uint64) time.Time {
 // It is false once that incarnation has renewed its lease here.
 func (n *Node) Deposed(node string, incarnation uint64) bool {
 	d := n.leadership.deposed.Load()
-	return d != nil && d.node == node && n.IsLeader() && !n.Sign(node, incarnation).After(d.elected)
+	if d == nil || d.node != node || !n.IsLeader() {
+		return false
+	}
+	renewedSinceElection := n.Sign(node, incarnation).After(d.elected)
+	return !renewedSinceElection
 }
 
 // mayHoldLease reports whether a process with a node's name may still have a valid lease, as far as this
 // leader can know.
 func (n *Node) mayHoldLease(node string) bool {
-	at := n.renewals.lastOfAny(node)
-	if since := n.leadership.since.Load(); since != nil && since.After(at) {
+	at := n.renewals.lastRenewalOfNode(node)
+	if since := n.leadership.leadsSince.Load(); since != nil && since.After(at) {
 		at = *since // the node renewed at another leader before that
 	}
 	return time.Since(at) < n.cfg.Cluster.lease()
 }
 
-// sessionExpired reports whether a session has expired, as far as this node has applied the log. It
-// is also true if the state cannot be read.
+// sessionExpired reports whether the cluster has committed that the lease of a node's incarnation has
+// expired, as far as this node has applied the log. It is also true if the state cannot be read, so
+// that no lease is renewed in doubt.
 func (n *Node) sessionExpired(node string, incarnation uint64) (ended bool) {
 	err := n.st.View(func(r *store.Reader) error {
 		sess, err := r.Session(node)

@@ -49,6 +49,7 @@ func (m *memberStatus) nodeLocked(node string) *nodeStatus {
 	return s
 }
 
+// setApplied notes up to which entry a node says that it has applied the log.
 func (m *memberStatus) setApplied(node string, index uint64) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -76,7 +77,8 @@ func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *Mark
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.nodeLocked(node)
-	isNew := !s.diverged || s.majority == nil && majority != nil
+	majorityJustFound := s.majority == nil && majority != nil
+	isNew := !s.diverged || majorityJustFound
 	s.diverged, s.majority = true, majority
 	switch {
 	case isNew && majority != nil:
@@ -86,7 +88,8 @@ func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *Mark
 	}
 }
 
-// majorityMark returns the checksum of a majority if the node has another one.
+// majorityMark returns the checksum of the state that a majority has, if the node was found to have
+// another one, and nil otherwise. The leader sends it to the node, which then stops.
 func (m *memberStatus) majorityMark(node string) *Mark {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -97,7 +100,7 @@ func (m *memberStatus) majorityMark(node string) *Mark {
 // with each renewal of their lease.
 func (n *Node) membersReport() *Report {
 	applied := n.st.Index()
-	age := n.rollbackClock.age()
+	age := n.rollbackClock.age() // how long all members have known their feature level
 	out := &Report{Applied: applied, Level: age.Level, LevelKnown: int64(age.Age)}
 	for _, node := range slices.Sorted(maps.Keys(n.Voters())) {
 		h := &Heard{Node: node, Applied: applied}
@@ -106,7 +109,7 @@ func (n *Node) membersReport() *Report {
 			s := *n.members.nodeLocked(node)
 			n.members.mu.Unlock()
 			h.Applied, h.Differs, h.Silent = s.applied, s.diverged, -1 // -1: never heard from
-			if at := n.renewals.lastOfAny(node); !at.IsZero() {
+			if at := n.renewals.lastRenewalOfNode(node); !at.IsZero() {
 				behind, delay := n.fsm.checksums.behind(s.applied)
 				h.Silent, h.Behind, h.Delay = int64(time.Since(at)), behind, int64(delay)
 			}
@@ -128,10 +131,10 @@ func (n *Node) readReport(body []byte) {
 	n.members.report, n.members.reportedAt = r, time.Now()
 	n.members.answers = [2]leaderAnswer{n.members.answers[1], {n.members.reportedAt, r.Applied}}
 	n.members.mu.Unlock()
-	if r.Odd != nil {
+	if r.Odd != nil { // the majority's checksum, sent only to a node that has another one
 		n.stopIfDiverged(r.Odd)
 	}
-	if n.Level() < n.cfg.level() {
+	if n.Level() < n.cfg.level() { // the feature level can still be raised, perhaps by this node
 		n.rollbackClock.follow(r.Level, time.Duration(r.LevelKnown))
 	}
 }
@@ -143,10 +146,10 @@ func (n *Node) Behind(patience time.Duration) bool {
 		return false
 	}
 	n.members.mu.Lock()
-	last := n.members.answers
+	answers := n.members.answers // of the leader, to this node's last two lease renewals
 	n.members.mu.Unlock()
-	for _, h := range last {
-		if time.Since(h.at) > patience && !n.fsm.applied.reached(h.applied) {
+	for _, a := range answers {
+		if time.Since(a.at) > patience && !n.fsm.applied.reached(a.applied) {
 			return true
 		}
 	}
@@ -182,7 +185,7 @@ func (n *Node) Members() map[string]Member {
 			continue
 		}
 		m.Applied, m.Behind, m.Delay, m.Differs = h.Applied, h.Behind, time.Duration(h.Delay), h.Differs
-		if h.Silent >= 0 {
+		if h.Silent >= 0 { // time since its last lease renewal; -1 if there was none
 			m.Heard = at.Add(-time.Duration(h.Silent))
 		}
 		out[h.Node] = m

@@ -19,12 +19,12 @@ import (
 // Node is one participant in the Raft log. It proposes commands, and applies committed ones to its
 // store.
 type Node struct {
-	cfg    Config
-	log    *slog.Logger
-	id     string
-	dir    *storage.Directory
-	guard  *store.Guard  // nil in memory
-	waited time.Duration // before Raft began: for another process, or for the other nodes
+	cfg           Config
+	log           *slog.Logger
+	id            string
+	dir           *storage.Directory
+	guard         *store.Guard  // nil in memory
+	waitedAtStart time.Duration // before Raft began: for another process, or for the other nodes
 
 	st         *store.Store
 	fsm        *fsm
@@ -52,12 +52,12 @@ type Node struct {
 
 	rollbackClock *rollbackClock
 
-	transfers  transfers
-	rejections rejections // of commands, because of a transfer
-	asideUntil time.Time  // this node is off the network until then, if not zero; see mustStepAside
-	diskHangs  bool       // the log's disk does not answer, as was logged last
+	transfers       transfers
+	rejections      rejections // of commands, because of a transfer
+	offNetworkUntil time.Time  // this node is off the network until then, if not zero; see mustStepAside
+	diskHangs       bool       // the log's disk does not answer, as was logged last
 
-	reporting     atomic.Bool // effects are reported
+	isOpen        atomic.Bool // from the end of OpenNode until Close
 	rebuildMarked atomic.Bool // the next start rebuilds the state
 	stateError    atomic.Pointer[error]
 	closing       chan struct{}
@@ -94,8 +94,8 @@ func OpenNode(cfg Config) (*Node, error) {
 	}
 	n.logs.EndStart()
 	n.joining = false // it is a member now
-	n.reporting.Store(true)
-	if damage := n.stateError.Load(); damage != nil {
+	n.isOpen.Store(true)
+	if damage := n.stateError.Load(); damage != nil { // the store reported it while the node opened
 		n.fsm.stop(*damage)
 	}
 	n.tasks.Go(n.maintain)
@@ -117,7 +117,7 @@ func (n *Node) openFiles() (err error) {
 	}
 	n.epoch.set(n.dir.Epoch)
 	n.rollbackClock = newRollbackClock(&n.cfg)
-	n.waited = max(n.waited, n.dir.Waited)
+	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited)
 	n.id, n.guard, n.st, n.logs, n.snaps = n.dir.Node, n.dir.Guard, n.dir.State, n.dir.Log, n.dir.Snapshots
 	return nil
 }
@@ -158,7 +158,7 @@ func (n *Node) startRaft() error {
 		mayUseReserve:  n.mayUseReserve,
 		fsm:            n.fsm,
 		timeout:        n.cfg.EntryTimeout,
-		patience:       n.cfg.LeaderTimeout,
+		leaderTimeout:  n.cfg.LeaderTimeout,
 		forward:        n.forwarder(),
 	})
 	if n.server != nil {
@@ -180,7 +180,7 @@ func (n *Node) startRaft() error {
 // removed. Once the node is open, it passes that on to Config.OnApply.
 func (n *Node) reportApplied(e *Effects) {
 	if n.mesh != nil {
-		for _, o := range e.Opened {
+		for _, o := range e.Opened { // nodes that have started
 			n.mesh.Learn(o.Node, o.Addr)
 			n.renewals.renew(o.Node, o.Incarnation)
 		}
@@ -189,11 +189,13 @@ func (n *Node) reportApplied(e *Effects) {
 			n.members.forgetNode(node)
 		}
 	}
-	if n.reporting.Load() {
+	if n.isOpen.Load() {
 		n.cfg.OnApply(e)
 	}
 }
 
+// checkSpace returns store.ErrDiskFull if the disk has too little free space. A node in memory has no
+// guard that measures it.
 func (n *Node) checkSpace() error {
 	if n.guard == nil {
 		return nil
@@ -201,7 +203,8 @@ func (n *Node) checkSpace() error {
 	return n.guard.Check()
 }
 
-// electSelf makes a single node elect itself at once, without the timeout that waits for others.
+// electSelf makes a single node elect itself at once, without the timeout that waits for others. It
+// sends itself TimeoutNow, the message with which a leader makes its successor start an election.
 func (n *Node) electSelf() {
 	trans := n.trans.(*raft.InmemTransport)
 	to := trans.LocalAddr()
@@ -223,8 +226,9 @@ func (n *Node) awaitReady() error {
 	return n.awaitLeader()
 }
 
-// forwarder returns the function with which the proposer lets the leader commit commands, if that
-// is another node. It returns nil if there are no other nodes.
+// forwarder returns the function with which the proposer lets the leader commit commands, if that is
+// another node. It returns nil if there are no other nodes. The function waits until this node has
+// applied the commands, too, so that callers can read their own writes.
 func (n *Node) forwarder() func(context.Context, []byte) ([]*Result, uint64, error) {
 	if n.cfg.Cluster == nil {
 		return nil
@@ -295,20 +299,22 @@ func (n *Node) awaitLeader() error {
 	}
 }
 
-// stateDamaged is called by the store when the state is damaged, also while the node opens.
+// stateDamaged stops the node, and makes the next start rebuild the state. The store calls it when it
+// finds damage. If the node is still opening, OpenNode finds stateError and stops it.
 func (n *Node) stateDamaged(err error) {
 	n.markStateForRebuild(err)
 	n.stateError.Store(&err)
-	if n.reporting.Load() {
+	if n.isOpen.Load() {
 		n.fsm.stop(err)
 	}
 }
 
-// stateFailed is called by the store when it cannot write any more, also while the node opens.
-// Without it, a leader that has nothing to apply would not notice, and continue to lead.
+// stateFailed stops the node when the store cannot write any more. Otherwise a leader that has
+// nothing to apply would not notice, and continue to lead. If the node is still opening, OpenNode
+// finds stateError and stops it.
 func (n *Node) stateFailed(err error) {
 	n.stateError.CompareAndSwap(nil, &err)
-	if n.reporting.Load() {
+	if n.isOpen.Load() {
 		n.fsm.stop(err)
 	}
 }
@@ -337,7 +343,7 @@ func (n *Node) maintain() {
 		case <-healthy.C:
 			n.startSucceeded()
 		case <-stopped:
-			stopped = nil
+			stopped = nil // once is enough: the channel stays closed
 			if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {
 				n.markStateForRebuild(err)
 			}

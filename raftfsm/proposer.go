@@ -31,23 +31,23 @@ type proposer struct {
 	mayUseReserve func(body []byte) bool
 	fsm           stopper
 	timeout       time.Duration // per attempt
-	patience      time.Duration // without a leader
+	leaderTimeout time.Duration // without a leader
 	// forward lets the leader commit commands, if that is another node, and waits until they are
 	// applied here. It is nil if there are no other nodes.
 	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
 
-	queue    chan *request
-	packing  chan struct{} // held by the lane that packs
-	leftOver *request      // did not fit into the last entry; guarded by packing
-	full     atomic.Pointer[error]
+	queue       chan *request
+	packing     chan struct{}         // held by the lane that packs
+	leftOver    *request              // did not fit into the last entry; guarded by packing
+	diskFullErr atomic.Pointer[error] // from the newest check; nil if there was free space
 
 	closing    chan struct{} // no new requests
 	abort      chan struct{} // no more waiting
-	gone       chan struct{} // the lanes have ended
+	ended      chan struct{} // the lanes have ended
 	once       sync.Once
 	abortOnce  sync.Once
 	lanes      sync.WaitGroup
-	waiting    sync.WaitGroup // futures that Raft still owes an answer
+	raftCalls  sync.WaitGroup // futures that Raft still owes an answer
 	unanswered atomic.Int64
 }
 
@@ -79,13 +79,13 @@ func newProposer(p *proposer) *proposer {
 	p.packing = make(chan struct{}, 1)
 	p.closing = make(chan struct{})
 	p.abort = make(chan struct{})
-	p.gone = make(chan struct{})
+	p.ended = make(chan struct{})
 	for range lanes {
 		p.lanes.Go(p.commitBatches)
 	}
 	go func() {
 		p.lanes.Wait()
-		close(p.gone)
+		close(p.ended)
 	}()
 	return p
 }
@@ -123,7 +123,7 @@ func (p *proposer) submit(r *request) ([]*Result, error) {
 	case p.queue <- r:
 	case <-r.ctx.Done():
 		return nil, context.Cause(r.ctx)
-	case <-p.gone:
+	case <-p.ended:
 		return nil, ErrClosed
 	}
 	select {
@@ -131,7 +131,7 @@ func (p *proposer) submit(r *request) ([]*Result, error) {
 		return a.results, a.err
 	case <-r.ctx.Done():
 		return r.giveUp(context.Cause(r.ctx))
-	case <-p.gone:
+	case <-p.ended:
 		select {
 		case a := <-r.done:
 			return a.results, a.err
@@ -153,7 +153,7 @@ func (p *proposer) whyRefused(r *request) error {
 	if err := p.fsm.stopped(); err != nil {
 		return stoppedBy(err)
 	}
-	if p.full.Load() == nil {
+	if p.diskFullErr.Load() == nil {
 		return nil
 	}
 	if err := p.checkSpace(); err != nil && !p.usesReserve(r) {
@@ -168,8 +168,9 @@ func (p *proposer) usesReserve(r *request) bool {
 }
 
 // refuseForFullDisk refuses the requests of a batch that must wait because the disk is full, and
-// returns the rest. reserve reports whether the disk is full, so that the rest uses the reserve.
-func (p *proposer) refuseForFullDisk(batch []*request) (rest []*request, reserve bool) {
+// returns the rest. onReserve reports whether the disk is full, so that the rest uses the space that
+// was set aside for the log.
+func (p *proposer) refuseForFullDisk(batch []*request) (rest []*request, onReserve bool) {
 	full := p.checkSpace()
 	if full == nil {
 		return batch, false
@@ -190,10 +191,10 @@ func (p *proposer) checkSpace() error {
 		return nil
 	}
 	if err := p.checkFreeSpace(); err != nil {
-		p.full.Store(&err)
+		p.diskFullErr.Store(&err)
 		return err
 	}
-	p.full.Store(nil)
+	p.diskFullErr.Store(nil)
 	return nil
 }
 
@@ -212,14 +213,14 @@ func (p *proposer) commitBatches() {
 // fit into one log entry. It returns false when the proposer closes.
 func (p *proposer) pack() ([]*request, bool) {
 	select {
-	case p.packing <- struct{}{}:
+	case p.packing <- struct{}{}: // a lock: one goroutine packs at a time
 	case <-p.closing:
 		return nil, false
 	}
 	defer func() { <-p.packing }()
-	first := p.leftOver
+	first := p.leftOver // it did not fit into the previous batch
 	p.leftOver = nil
-	for first == nil || !first.take() {
+	for first == nil || !first.take() { // skips requests whose callers no longer wait
 		select {
 		case first = <-p.queue:
 			runtime.Gosched() // lets callers that are about to propose share the entry
@@ -252,11 +253,11 @@ func (p *proposer) commit(batch []*request) {
 		if batch = stillWanted(batch); len(batch) == 0 {
 			return
 		}
-		var reserve bool
-		if batch, reserve = p.refuseForFullDisk(batch); len(batch) == 0 {
+		var onReserve bool
+		if batch, onReserve = p.refuseForFullDisk(batch); len(batch) == 0 {
 			return
 		}
-		results, err := p.proposeOnce(batch, reserve)
+		results, err := p.proposeOnce(batch, onReserve)
 		if err == nil {
 			deliver(batch, results)
 			return
@@ -274,8 +275,8 @@ func (p *proposer) commit(batch []*request) {
 			leaderlessSince = time.Time{} // there is a leader, only a slow one
 		} else if leaderlessSince.IsZero() {
 			leaderlessSince = time.Now()
-		} else if time.Since(leaderlessSince) >= p.patience {
-			refuse(batch, fmt.Errorf("%w for %v: %w", ErrNoLeader, p.patience, err))
+		} else if time.Since(leaderlessSince) >= p.leaderTimeout {
+			refuse(batch, fmt.Errorf("%w for %v: %w", ErrNoLeader, p.leaderTimeout, err))
 			return
 		}
 		select {
@@ -287,31 +288,32 @@ func (p *proposer) commit(batch []*request) {
 	}
 }
 
-// proposeOnce proposes a batch once, here or at the leader. It returns Raft's error if the batch
-// may be proposed again, and a final error otherwise.
-func (p *proposer) proposeOnce(batch []*request, reserve bool) ([]*Result, error) {
+// proposeOnce proposes a batch once, here or at the leader. It returns Raft's error if the batch may
+// be proposed again, and a final error otherwise. onReserve lets the batch continue on a full disk.
+func (p *proposer) proposeOnce(batch []*request, onReserve bool) ([]*Result, error) {
 	if err := p.fsm.stopped(); err != nil {
 		return nil, stoppedBy(err)
 	}
-	bodies, n := make([][]byte, len(batch)), 0
+	bodies, commandCount := make([][]byte, len(batch)), 0
 	for i, r := range batch {
-		bodies[i], n = r.body, n+r.n
+		bodies[i], commandCount = r.body, commandCount+r.commandCount
 	}
-	f, err := p.applyAndWait(command.Seal(bodies...), reserve)
+	f, err := p.applyAndWait(command.Seal(bodies...), onReserve)
 	if errors.Is(err, raft.ErrNotLeader) && p.forward != nil {
-		return p.commitAtLeader(batch, bodies, n, reserve)
+		return p.commitAtLeader(batch, bodies, commandCount, onReserve)
 	}
 	if err != nil {
 		return nil, p.explainFailure(batch, err)
 	}
+	// The entry is committed. Anything but one result for each command stops the node.
 	res, _ := f.Response().(*entryResult)
 	switch {
 	case res == nil:
 		p.fsm.stop(fmt.Errorf("entry %d was answered with %T", f.Index(), f.Response()))
-	case res.err == nil && len(res.results) == n:
+	case res.err == nil && len(res.results) == commandCount:
 		return res.results, nil
 	case res.err == nil:
-		p.fsm.stop(fmt.Errorf("entry %d: %d results for %d commands", f.Index(), len(res.results), n))
+		p.fsm.stop(fmt.Errorf("entry %d: %d results for %d commands", f.Index(), len(res.results), commandCount))
 	}
 	markUncertain(batch)
 	if err := p.fsm.stopped(); err != nil {
@@ -320,13 +322,14 @@ func (p *proposer) proposeOnce(batch []*request, reserve bool) ([]*Result, error
 	return nil, stoppedBy(res.err)
 }
 
-// commitAtLeader lets the leader, which is another node, commit a batch. It waits until the batch
-// is applied here, too.
-func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, n int, reserve bool) ([]*Result, error) {
+// commitAtLeader lets the leader, which is another node, commit a batch. It waits until the batch is
+// applied here, too. If this node's disk is full, it stops waiting, unless the batch may use reserved
+// space (onReserve).
+func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCount int, onReserve bool) ([]*Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
 	full := make(chan error, 1)
-	p.lanes.Go(func() { p.watchForward(ctx, cancel, reserve, full) })
+	p.lanes.Go(func() { p.watchForward(ctx, cancel, onReserve, full) })
 	results, index, err := p.forward(ctx, bytes.Join(bodies, nil))
 	if err != nil {
 		select {
@@ -342,23 +345,24 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, n int, rese
 		return nil, errNoAnswer // committed, but not applied here in time
 	case err != nil:
 		return nil, p.explainFailure(batch, err)
-	case len(results) != n:
+	case len(results) != commandCount:
 		markUncertain(batch)
-		return nil, fmt.Errorf("the leader answered %d commands with %d results, at entry %d", n, len(results), index)
+		return nil, fmt.Errorf("the leader answered %d commands with %d results, at entry %d", commandCount, len(results), index)
 	}
 	return results, nil
 }
 
 // watchForward ends the wait for a batch that another node commits. It does so when the proposer
-// closes, or when the batch cannot be applied here because the disk is full.
-func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, reserve bool, full chan<- error) {
+// closes, or when the batch cannot be applied here because the disk is full. In that case it sends
+// the error to full. A batch that may use reserved space (onReserve) ignores a full disk.
+func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, onReserve bool, full chan<- error) {
 	defer cancel()
 	ticker := time.NewTicker(fullDiskWait)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			if err := p.checkSpace(); err != nil && !reserve {
+			if err := p.checkSpace(); err != nil && !onReserve {
 				full <- err
 				return
 			}
@@ -370,8 +374,9 @@ func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, 
 	}
 }
 
-// explainFailure turns Raft's error into the one that proposeOnce returns. If the entry may be in
-// the log nevertheless, it notes that for the callers.
+// explainFailure returns the error for a batch that Raft has not confirmed. If the node has stopped
+// or closed, that replaces err. Then, and on a full disk, the entry may be in the log nevertheless,
+// so the callers also get ErrUncertain.
 func (p *proposer) explainFailure(batch []*request, err error) error {
 	if stop := p.fsm.stopped(); stop != nil {
 		markUncertain(batch)
@@ -388,12 +393,12 @@ func (p *proposer) explainFailure(batch []*request, err error) error {
 }
 
 // applyAndWait passes an entry to Raft and waits for its answer. The wait has a limit, because Raft
-// forgets some entries (raft #498). On a full disk it ends early, unless the entry may use the
-// reserve.
-func (p *proposer) applyAndWait(entry []byte, reserve bool) (raft.ApplyFuture, error) {
+// forgets some entries (raft #498). On a full disk it ends early, unless the entry may use the space
+// that was set aside for the log (onReserve).
+func (p *proposer) applyAndWait(entry []byte, onReserve bool) (raft.ApplyFuture, error) {
 	done := make(chan raft.ApplyFuture, 1)
 	p.unanswered.Add(1)
-	p.waiting.Go(func() {
+	p.raftCalls.Go(func() {
 		f := p.apply(entry, p.timeout)
 		_ = f.Error()
 		p.unanswered.Add(-1)
@@ -412,7 +417,7 @@ func (p *proposer) applyAndWait(entry []byte, reserve bool) (raft.ApplyFuture, e
 			}
 			return f, err
 		case <-timer.C:
-			if err := p.checkSpace(); err != nil && !reserve {
+			if err := p.checkSpace(); err != nil && !onReserve {
 				return nil, err
 			}
 			left := p.timeout - time.Since(begun)
@@ -429,18 +434,18 @@ func (p *proposer) applyAndWait(entry []byte, reserve bool) (raft.ApplyFuture, e
 	}
 }
 
-// close accepts no more requests, waits for those under way for at most the given time, and ends
-// the lanes.
+// close accepts no more requests, and waits for those under way for at most the given time. Then it
+// aborts them, and waits until the goroutines that commit have ended.
 func (p *proposer) close(wait time.Duration) {
 	p.once.Do(func() { close(p.closing) })
 	t := time.NewTimer(wait)
 	defer t.Stop()
 	select {
-	case <-p.gone:
+	case <-p.ended:
 	case <-t.C:
 	}
 	p.abortOnce.Do(func() { close(p.abort) })
-	<-p.gone
+	<-p.ended
 }
 
 // depth returns how many requests wait to be packed.

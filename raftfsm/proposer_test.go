@@ -91,7 +91,7 @@ func (f *fakeRaft) seen() []*command.Batch {
 
 func startProposer(f *fakeRaft, with ...func(*proposer)) *proposer {
 	f.never = make(chan struct{})
-	p := &proposer{apply: f.apply, fsm: f, timeout: 10 * time.Second, patience: 5 * time.Second}
+	p := &proposer{apply: f.apply, fsm: f, timeout: 10 * time.Second, leaderTimeout: 5 * time.Second}
 	for _, fn := range with {
 		fn(p)
 	}
@@ -101,7 +101,7 @@ func startProposer(f *fakeRaft, with ...func(*proposer)) *proposer {
 func (f *fakeRaft) end(p *proposer) {
 	p.close(time.Second)
 	close(f.never)
-	p.waiting.Wait()
+	p.raftCalls.Wait()
 }
 
 func noted(note string, size int) *Command {
@@ -311,7 +311,7 @@ func TestProposerNoLeader(t *testing.T) {
 		if _, err := p.propose(t.Context(), []*Command{noted("", 0)}); !errors.Is(err, ErrNoLeader) || !errors.Is(err, ErrUncertain) {
 			t.Errorf("got %v", err)
 		}
-		if d := time.Since(start); d < p.patience || d > p.patience+time.Second {
+		if d := time.Since(start); d < p.leaderTimeout || d > p.leaderTimeout+time.Second {
 			t.Errorf("gave up after %v", d)
 		}
 		if _, err := p.propose(t.Context(), []*Command{noted("", 0)}); !errors.Is(err, ErrNoLeader) || errors.Is(err, ErrUncertain) {

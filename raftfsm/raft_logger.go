@@ -91,16 +91,19 @@ func aboutFullDisk(args []any) bool {
 // by itself, and even a planned restart of a node causes some of them.
 type peerHandler struct {
 	slog.Handler
-	all bool // all messages are about connections
+	allAboutPeers bool // all messages are about connections
 }
 
-func newPeerLog(log *slog.Logger, all bool) *slog.Logger {
-	return slog.New(peerHandler{log.Handler(), all})
+// newPeerLog returns a logger that lowers Raft's errors about other nodes to warnings, because Raft
+// tries again by itself. With allAboutPeers, it lowers every error.
+func newPeerLog(log *slog.Logger, allAboutPeers bool) *slog.Logger {
+	return slog.New(peerHandler{log.Handler(), allAboutPeers})
 }
 
-// Handle implements slog.Handler.
+// Handle implements slog.Handler. It lowers errors about other nodes to warnings, because Raft tries
+// again by itself.
 func (p peerHandler) Handle(ctx context.Context, r slog.Record) error {
-	if r.Level > slog.LevelWarn && (p.all || aboutPeer(r)) {
+	if r.Level > slog.LevelWarn && (p.allAboutPeers || aboutPeer(r)) {
 		r.Level = slog.LevelWarn
 	}
 	if !p.Enabled(ctx, r.Level) {
@@ -111,12 +114,12 @@ func (p peerHandler) Handle(ctx context.Context, r slog.Record) error {
 
 // WithAttrs implements slog.Handler.
 func (p peerHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return peerHandler{p.Handler.WithAttrs(attrs), p.all}
+	return peerHandler{p.Handler.WithAttrs(attrs), p.allAboutPeers}
 }
 
 // WithGroup implements slog.Handler.
 func (p peerHandler) WithGroup(name string) slog.Handler {
-	return peerHandler{p.Handler.WithGroup(name), p.all}
+	return peerHandler{p.Handler.WithGroup(name), p.allAboutPeers}
 }
 
 // aboutPeer reports whether a message names another node.

@@ -105,7 +105,9 @@ func (n *Node) TryContact(ctx context.Context, node string, incarnation uint64) 
 	return c, n.refusals.note(node, incarnation, c, began)
 }
 
-// connect connects to an incarnation of a node, and hangs up at once.
+// connect finds out whether the process of a node is dead: then its machine refuses connections to
+// the node's port (ContactRefused). It dials the address that this incarnation has announced, and
+// hangs up at once.
 func (n *Node) connect(ctx context.Context, node string, incarnation uint64) Contact {
 	if n.cfg.Cluster == nil || !n.cfg.Cluster.FastTakeover {
 		return ContactUnclear
@@ -139,7 +141,9 @@ func (n *Node) connect(ctx context.Context, node string, incarnation uint64) Con
 	return ContactMade // for example a connection that was reset, or that TLS refused
 }
 
-// AskContact has another node do what TryContact does. For this node's own name, it does so itself.
+// AskContact asks voter, which may be this node, to connect to a node that may be dead. It returns
+// what came of it, and for how long all of voter's attempts have been refused. So the leader does not
+// rely on its own view of the network.
 func (n *Node) AskContact(ctx context.Context, voter, node string, incarnation uint64) (c Contact, refused time.Duration) {
 	if voter == n.id {
 		return n.TryContact(ctx, node, incarnation)
@@ -160,8 +164,9 @@ const contactTimeout = 300 * time.Millisecond
 // been refused.
 const contactBytes = 1 + 8
 
-// tryContact answers the leader that asks for AskContact. Only the name of a node is taken from the
-// question, so nobody can have this node connect to other addresses.
+// tryContact connects to a node that may be dead, for the leader, and answers what came of it. body
+// has the node's incarnation and name. The address comes from the state, so nobody can have this node
+// connect to other addresses.
 func (srv *rpcServer) tryContact(ctx context.Context, body []byte) (code byte, answer []byte) {
 	if len(body) < incarnationBytes || !srv.isOpen() {
 		return replyRefused, nil
@@ -172,8 +177,9 @@ func (srv *rpcServer) tryContact(ctx context.Context, body []byte) (code byte, a
 	return replyDone, binary.BigEndian.AppendUint64([]byte{byte(c)}, uint64(refused))
 }
 
-// HungUp reports whether a node's connections to this one have ended since it last renewed its
-// lease. It may have died, or just lost them.
+// HungUp reports whether a node's connections to this one have ended since it last renewed its lease.
+// It may have died, or just lost them. It is also true for the previous leader, if this node replaced
+// it because it fell silent.
 func (n *Node) HungUp(node string, incarnation uint64) bool {
 	return n.renewals.lastHangUp(node).After(n.Sign(node, incarnation)) || n.Deposed(node, incarnation)
 }

@@ -11,13 +11,13 @@ import (
 // request has the commands of one caller for one entry. The caller encodes them, so it may change
 // its own memory afterwards.
 type request struct {
-	ctx    context.Context
-	body   []byte
-	n      int // commands in body
-	weight int
-	state  atomic.Int32
-	tried  atomic.Bool // proposed at least once, with unknown outcome
-	done   chan answer
+	ctx          context.Context
+	body         []byte
+	commandCount int // commands in body
+	weight       int // how many records they may write (command.Cells)
+	state        atomic.Int32
+	mayBeInLog   atomic.Bool // proposed at least once, with unknown outcome
+	done         chan answer
 }
 
 type answer struct {
@@ -46,7 +46,7 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 			return nil, fmt.Errorf("command %d: %w", i, err)
 		}
 		buffer = body
-		weight := command.Cells(logged, len(body))
+		weight := command.Cells(logged, len(body)) // how many records it may write
 		if len(body) > command.MaxBytes || weight > command.MaxCells {
 			return nil, fmt.Errorf("%w: command %d (%T) has %d bytes of at most %d, and touches up to %d cells of at most %d: split it",
 				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxCells)
@@ -56,7 +56,7 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 			cur = &request{done: make(chan answer, 1), body: make([]byte, 0, min(expected+expected/8, command.MaxBytes))}
 			out = append(out, cur)
 		}
-		cur.body, cur.n, cur.weight = append(cur.body, body...), cur.n+1, cur.weight+weight
+		cur.body, cur.commandCount, cur.weight = append(cur.body, body...), cur.commandCount+1, cur.weight+weight
 	}
 	return out, nil
 }
@@ -100,22 +100,22 @@ func stillWanted(batch []*request) []*request {
 // markUncertain notes that a batch may be in the log, so that a later error says ErrUncertain.
 func markUncertain(batch []*request) {
 	for _, r := range batch {
-		r.tried.Store(true)
+		r.mayBeInLog.Store(true)
 	}
 }
 
 // deliver hands each request its share of the entry's results.
 func deliver(batch []*request, results []*Result) {
 	for _, r := range batch {
-		r.done <- answer{results: results[:r.n:r.n]}
-		results = results[r.n:]
+		r.done <- answer{results: results[:r.commandCount:r.commandCount]}
+		results = results[r.commandCount:]
 	}
 }
 
 // refuse answers a whole batch with an error.
 func refuse(batch []*request, err error) {
 	for _, r := range batch {
-		if r.tried.Load() {
+		if r.mayBeInLog.Load() {
 			r.done <- answer{err: uncertain(err)}
 		} else {
 			r.done <- answer{err: err}

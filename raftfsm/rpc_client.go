@@ -115,6 +115,7 @@ func (client *rpcClient) connTo(ctx context.Context, node string) (*rpcConn, err
 	return made, nil
 }
 
+// close ends all connections and the questions that wait on them. Later questions fail.
 func (client *rpcClient) close() {
 	client.mu.Lock()
 	client.closed = true
@@ -145,6 +146,7 @@ func (c *rpcConn) begin() (uint64, chan frame) {
 	return c.next, ch
 }
 
+// abandon stops waiting for the answer to a question. If it still comes, it is dropped.
 func (c *rpcConn) abandon(number uint64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()

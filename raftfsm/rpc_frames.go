@@ -59,12 +59,23 @@ type frame struct {
 	body   []byte
 }
 
+// encode returns the frame as it is sent: the length of the rest (4 bytes), the number of the
+// question (8), the code (1), and the body.
 func (f frame) encode() []byte {
 	b := make([]byte, frameHeader, frameHeader+len(f.body))
 	binary.BigEndian.PutUint32(b, uint32(frameHeader-4+len(f.body)))
 	binary.BigEndian.PutUint64(b[4:], f.number)
 	b[12] = f.code
 	return append(b, f.body...)
+}
+
+// stage returns what an answer to askStage says: whether there is a cluster, and whether the node
+// that asked is a member. Any other frame counts as stageUnknown.
+func (f frame) stage() stage {
+	if f.code != replyStage || len(f.body) != 1 {
+		return stageUnknown
+	}
+	return stage(f.body[0])
 }
 
 // readFrame reads one question or answer. It refuses a body longer than frameMax.
@@ -117,10 +128,10 @@ func decodeResults(b []byte) (results []*Result, index uint64, err error) {
 	return results, index, nil
 }
 
-// memberCells limits the weight of a request from another node. It is above command.MaxCells,
+// forwardedCellsMax limits the weight of a request from another node. It is above command.MaxCells,
 // because another release may give the same commands a lower weight. The store accepts an entry of
 // this size.
-const memberCells = 2 * command.MaxCells
+const forwardedCellsMax = 2 * command.MaxCells
 
 // decodeCommands reads and checks the commands that another node wants to commit. It refuses a
 // feature level above the given one, which is the highest that this node knows. Such a command
@@ -133,16 +144,17 @@ func decodeCommands(body []byte, level uint32) (*request, error) {
 	if err := command.Validate(batch); err != nil {
 		return nil, err
 	}
-	r := &request{body: body, n: len(batch.Commands), done: make(chan answer, 1)}
+	r := &request{body: body, commandCount: len(batch.Commands), done: make(chan answer, 1)}
 	for _, c := range batch.Commands {
 		if err := command.CheckLevel(c.GetRaise().GetLevel(), level); err != nil {
 			return nil, err
 		}
-		r.weight += command.Cells(c, proto.Size(c))
+		r.weight += command.Cells(c, proto.Size(c)) // how many records it may write
 	}
-	if r.n == 0 || len(body) > command.MaxBytes || r.weight > memberCells && r.n > 1 {
-		return nil, fmt.Errorf("%w: %d commands of %d bytes", ErrTooLarge, r.n, len(body))
+	needsSplitting := r.weight > forwardedCellsMax && r.commandCount > 1
+	if r.commandCount == 0 || len(body) > command.MaxBytes || needsSplitting {
+		return nil, fmt.Errorf("%w: %d commands of %d bytes", ErrTooLarge, r.commandCount, len(body))
 	}
-	r.weight = min(r.weight, command.MaxCells) // then it gets an entry of its own
+	r.weight = min(r.weight, command.MaxCells) // at MaxCells it gets an entry of its own
 	return r, nil
 }

@@ -32,8 +32,8 @@ func FuzzWire(f *testing.F) {
 		if again := got.encode(); !bytes.Equal(again, data[:len(again)]) {
 			t.Fatalf("%x came back as %x", data, again)
 		}
-		if r, err := decodeCommands(got.body, Level); err == nil && (r.n == 0 || len(r.body) > command.MaxBytes) {
-			t.Fatalf("accepted %d commands of %d bytes", r.n, len(r.body))
+		if r, err := decodeCommands(got.body, Level); err == nil && (r.commandCount == 0 || len(r.body) > command.MaxBytes) {
+			t.Fatalf("accepted %d commands of %d bytes", r.commandCount, len(r.body))
 		}
 		if results, index, err := decodeResults(got.body); err == nil {
 			for _, res := range results {
@@ -56,7 +56,7 @@ func TestWireRefuses(t *testing.T) {
 		"empty": "", "no body": "\x0a\x00", "unknown field": "\x0a\x04\xa2\x01\x01x", "not protobuf": "\xff\xff\xff",
 	} {
 		if r, err := decodeCommands([]byte(body), Level); err == nil {
-			t.Errorf("%s: accepted %d commands", name, r.n)
+			t.Errorf("%s: accepted %d commands", name, r.commandCount)
 		}
 	}
 	raise, err := command.Append(nil, (&Command{Body: &Command_Raise{Raise: &Raise{Level: Level + 1}}}).toLog())

@@ -45,9 +45,11 @@ const (
 
 func newRPCServer(n *Node) *rpcServer { return &rpcServer{node: n, open: make(chan struct{})} }
 
+// setStage sets what this node answers, until its log is open, to nodes that ask whether there is a
+// cluster already.
 func (srv *rpcServer) setStage(s stage) { srv.initialStage.Store(int32(s)) }
 
-// acceptCommands is called when the log is open.
+// acceptCommands lets the server answer the questions that need the log. Call it when Raft runs.
 func (srv *rpcServer) acceptCommands() { srv.once.Do(func() { close(srv.open) }) }
 
 func (srv *rpcServer) wait() { srv.tasks.Wait() }
@@ -140,15 +142,16 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	_, before := srv.node.membership(from)
+	// A barrier is an empty command. Committing it proves that this node's list of members is current.
+	_, wasMember := srv.node.membership(from)
 	if _, err := srv.node.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
 		return stageUnknown // its configuration may be outdated
 	}
-	_, after := srv.node.membership(from)
+	_, isMember := srv.node.membership(from)
 	switch {
-	case before && after:
+	case wasMember && isMember:
 		return stageMember
-	case before || after:
+	case wasMember || isMember:
 		return stageUnknown // a change is being committed, and may fail
 	}
 	return stageNotMember
@@ -162,8 +165,9 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 	var err error
 	switch f.code {
 	case askJoin:
-		err = srv.node.addMember(from, len(f.body) == 1 && f.body[0] == 1)
-	case askLeave:
+		wantsVote := len(f.body) == 1 && f.body[0] == 1
+		err = srv.node.addMember(from, wantsVote)
+	case askLeave: // the node has lost its disk, and wants to join again
 		if srv.node.mayHoldLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))
 		}
@@ -177,8 +181,9 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 	return replyDone, nil
 }
 
-// renewLease renews the lease of the node that asks, if this one leads. The answer is a Report
-// about all members. Older nodes send only the incarnation.
+// renewLease renews the lease of the node that asks, if this one leads. body has the node's
+// incarnation and, from feature level 2 on, checksums of its state. The answer is a Report about all
+// members.
 func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []byte) {
 	beat := &Beat{}
 	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], beat) != nil {
@@ -198,7 +203,7 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 	srv.node.renewals.renew(from, incarnation)
 	srv.compareChecksums(from, beat.Marks)
 	report := srv.node.membersReport()
-	report.Odd = srv.node.members.majorityMark(from)
+	report.Odd = srv.node.members.majorityMark(from) // set only if the node has diverged, and must stop
 	answer, err := proto.Marshal(report)
 	if err != nil {
 		answer = nil // the lease is renewed even without a report

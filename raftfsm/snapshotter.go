@@ -111,7 +111,7 @@ type restorer struct {
 	err error
 }
 
-// Restore implements raft.FSM.
+// Restore implements raft.FSM. It keeps the error for OpenNode, because Raft would turn it into text.
 func (r *restorer) Restore(in io.ReadCloser) error {
 	err := r.fsm.Restore(in)
 	r.err = errors.Join(r.err, err)

@@ -27,14 +27,16 @@ const (
 	Apart                 // both were recovered, with different lists of members
 )
 
-// Number returns how often the cluster was recovered.
+// Number returns how often the cluster was recovered from a lost majority: 2 for "2-5f0c93a1b2c4".
 func (e Epoch) Number() uint64 {
 	digits, _, _ := strings.Cut(string(e), "-")
 	n, _ := strconv.ParseUint(digits, 10, 64) // anything else than a number counts as 0
 	return n
 }
 
-// Compare returns how other compares to e.
+// Compare returns whether other is from an earlier (Older) or later (Newer) recovery of the cluster
+// than e. Apart means equally many recoveries, with different members. "" is unknown, and matches
+// all.
 func (e Epoch) Compare(other Epoch) Relation {
 	switch {
 	case e == "" || other == "" || e == other:

@@ -10,53 +10,54 @@ import (
 // Even a node with a valid certificate may be faulty or hostile. So the connections that others
 // make are bounded, for each node and in total. A node that works has fewer than ten.
 const (
-	guestsPerNode = 32
-	guestsMax     = 1024
-	// guestsQuiet is the least time between two log messages about too many connections.
-	guestsQuiet = time.Minute
+	inboundPerNode = 32
+	inboundMax     = 1024
+	// tooManyLogEvery is the least time between two log messages about too many connections.
+	tooManyLogEvery = time.Minute
 )
 
-var errCrowd = errors.New("mesh: too many connections are open already")
+var errTooManyConns = errors.New("mesh: too many connections are open already")
 
-// guests are the open connections that other nodes have made, after their hello.
-type guests struct {
-	byNode map[string][]net.Conn // oldest first
-	of     map[net.Conn]string
-	said   time.Time // when too many connections were last logged
-	unsaid int       // how many were too many since then
+// inbound has the open connections that other nodes have made, after their hello.
+type inbound struct {
+	byNode         map[string][]net.Conn // oldest first
+	nodeOf         map[net.Conn]string
+	loggedAt       time.Time // when too many connections were last logged
+	closedSinceLog int       // how many were too many since then
 }
 
-func newGuests() guests {
-	return guests{byNode: map[string][]net.Conn{}, of: map[net.Conn]string{}}
+func newInbound() inbound {
+	return inbound{byNode: map[string][]net.Conn{}, nodeOf: map[net.Conn]string{}}
 }
 
-func (g *guests) add(node string, conn net.Conn) {
-	g.byNode[node] = append(g.byNode[node], conn)
-	g.of[conn] = node
+// add records a connection that a node has made to this one.
+func (in *inbound) add(node string, conn net.Conn) {
+	in.byNode[node] = append(in.byNode[node], conn)
+	in.nodeOf[conn] = node
 }
 
 // remove forgets a connection, if another node has made it. If that node has no other one, remove
 // returns its name.
-func (g *guests) remove(conn net.Conn) (left string) {
-	node, ok := g.of[conn]
+func (in *inbound) remove(conn net.Conn) (disconnected string) {
+	node, ok := in.nodeOf[conn]
 	if !ok {
 		return ""
 	}
-	delete(g.of, conn)
-	others := slices.DeleteFunc(g.byNode[node], func(c net.Conn) bool { return c == conn })
-	g.byNode[node] = others
+	delete(in.nodeOf, conn)
+	others := slices.DeleteFunc(in.byNode[node], func(c net.Conn) bool { return c == conn })
+	in.byNode[node] = others
 	if len(others) > 0 {
 		return ""
 	}
-	delete(g.byNode, node)
+	delete(in.byNode, node)
 	return node
 }
 
 // full reports whether a node's next connection is one too many. oldest is the node's own
 // connection to close for it, nil if it has none.
-func (g *guests) full(node string) (yes bool, oldest net.Conn) {
-	have := g.byNode[node]
-	if len(have) < guestsPerNode && len(g.of) < guestsMax {
+func (in *inbound) full(node string) (yes bool, oldest net.Conn) {
+	have := in.byNode[node]
+	if len(have) < inboundPerNode && len(in.nodeOf) < inboundMax {
 		return false, nil
 	}
 	if len(have) == 0 {
@@ -74,16 +75,16 @@ func (m *Mesh) admit(node string, conn net.Conn) error {
 	if _, ok := m.conns[conn]; !ok {
 		return ErrClosed // it was closed during its hello
 	}
-	full, oldest := m.guests.full(node)
+	full, oldest := m.inbound.full(node)
 	switch {
 	case full && oldest == nil:
-		m.guests.unsaid++
-		return errCrowd
+		m.inbound.closedSinceLog++
+		return errTooManyConns
 	case full:
-		m.guests.unsaid++
+		m.inbound.closedSinceLog++
 		m.dropLocked(oldest)
 	}
-	m.guests.add(node, conn)
+	m.inbound.add(node, conn)
 	return nil
 }
 
@@ -91,19 +92,21 @@ func (m *Mesh) admit(node string, conn net.Conn) error {
 func (m *Mesh) HasConnectionFrom(node string) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return len(m.guests.byNode[node]) > 0
+	return len(m.inbound.byNode[node]) > 0
 }
 
-// logCrowd logs that there were too many connections, at most once in guestsQuiet.
-func (m *Mesh) logCrowd(node string, from net.Addr) {
+// logTooManyConns logs how many connections were closed because there were too many, if any were. It does so
+// at most once in tooManyLogEvery.
+func (m *Mesh) logTooManyConns(node string, from net.Addr) {
 	m.mu.Lock()
-	n, now := m.guests.unsaid, time.Now()
-	if n == 0 || !m.guests.said.IsZero() && now.Sub(m.guests.said) < guestsQuiet {
+	n, now := m.inbound.closedSinceLog, time.Now()
+	loggedRecently := !m.inbound.loggedAt.IsZero() && now.Sub(m.inbound.loggedAt) < tooManyLogEvery
+	if n == 0 || loggedRecently {
 		m.mu.Unlock()
 		return
 	}
-	m.guests.said, m.guests.unsaid = now, 0
+	m.inbound.loggedAt, m.inbound.closedSinceLog = now, 0
 	m.mu.Unlock()
 	m.cfg.Logger.Warn("chronos: too many connections to the cluster port; some were closed",
-		"node", node, "from", from, "closed", n, "allowed", guestsPerNode, "allowed_in_all", guestsMax)
+		"node", node, "from", from, "closed", n, "allowed", inboundPerNode, "allowed_in_all", inboundMax)
 }

@@ -97,17 +97,17 @@ func TestMeshBoundsANode(t *testing.T) {
 		defer a.Close()
 		b := visit(t, &p, "b")
 		var conns []net.Conn
-		const tries = 10 * guestsPerNode
+		const tries = 10 * inboundPerNode
 		for range tries {
 			conns = append(conns, visit(t, &p, "greedy"))
 			time.Sleep(10 * time.Millisecond)
 		}
 		synctest.Wait()
-		if n := held(a); n != guestsPerNode+1 {
-			t.Errorf("%d connections are held, %d may be", n, guestsPerNode+1)
+		if n := held(a); n != inboundPerNode+1 {
+			t.Errorf("%d connections are held, %d may be", n, inboundPerNode+1)
 		}
 		for i, conn := range conns {
-			if conn == nil || answers(conn) != (i >= tries-guestsPerNode) {
+			if conn == nil || answers(conn) != (i >= tries-inboundPerNode) {
 				t.Errorf("connection %d of %d is open, or not, against the rule", i, tries)
 			}
 		}
@@ -117,18 +117,18 @@ func TestMeshBoundsANode(t *testing.T) {
 		if n, closed := log.said(); n != 1 || closed != 1 {
 			t.Errorf("%d lines that tell of %d", n, closed)
 		}
-		time.Sleep(guestsQuiet)
+		time.Sleep(tooManyLogEvery)
 		visit(t, &p, "greedy")
 		synctest.Wait()
-		if n, closed := log.said(); n != 2 || closed != tries-guestsPerNode+1 {
+		if n, closed := log.said(); n != 2 || closed != tries-inboundPerNode+1 {
 			t.Errorf("later: %d lines that tell of %d", n, closed)
 		}
 		for _, conn := range conns {
 			conn.Close()
 		}
 		synctest.Wait()
-		if n := held(a); n != 2 || len(a.guests.byNode) != 2 {
-			t.Errorf("%d connections of %d nodes are remembered in the end", n, len(a.guests.byNode))
+		if n := held(a); n != 2 || len(a.inbound.byNode) != 2 {
+			t.Errorf("%d connections of %d nodes are remembered in the end", n, len(a.inbound.byNode))
 		}
 	})
 }
@@ -141,9 +141,9 @@ func TestMeshBoundsAllNodes(t *testing.T) {
 		a, log := host(&p)
 		defer a.Close()
 		b := visit(t, &p, "b")
-		for i := range guestsMax + 200 {
+		for i := range inboundMax + 200 {
 			conn := visit(t, &p, fmt.Sprintf("name-%d", i))
-			if (conn != nil) != (i < guestsMax-1) {
+			if (conn != nil) != (i < inboundMax-1) {
 				t.Fatalf("connection %d: welcome %v", i, conn != nil)
 			}
 		}
@@ -155,8 +155,8 @@ func TestMeshBoundsAllNodes(t *testing.T) {
 		if again == nil || answers(b) {
 			t.Error("who is there does not get a new connection for an old one")
 		}
-		if n := held(a); n != guestsMax {
-			t.Errorf("%d connections are held, %d may be", n, guestsMax)
+		if n := held(a); n != inboundMax {
+			t.Errorf("%d connections are held, %d may be", n, inboundMax)
 		}
 		if n, _ := log.said(); n != 1 {
 			t.Errorf("%d lines", n)
@@ -172,16 +172,16 @@ func TestMeshForgetsNames(t *testing.T) {
 		defer a.Close()
 		visit(t, &p, "member").Close()
 		a.Learn("member", "addr-member")
-		for i := range 3 * heardMax {
+		for i := range 3 * knownFromHelloMax {
 			visit(t, &p, fmt.Sprintf("name-%d", i)).Close()
 			synctest.Wait()
 		}
 		visit(t, &p, "b").Close()
 		synctest.Wait()
-		if n := len(a.book); n != heardMax+3 {
+		if n := len(a.addrs); n != knownFromHelloMax+3 {
 			t.Errorf("%d names are remembered", n)
 		}
-		for _, node := range []string{"a", "b", "member", fmt.Sprintf("name-%d", 3*heardMax-1)} {
+		for _, node := range []string{"a", "b", "member", fmt.Sprintf("name-%d", 3*knownFromHelloMax-1)} {
 			if a.Addr(node) == "" {
 				t.Errorf("%s was forgotten", node)
 			}

@@ -68,7 +68,7 @@ var (
 	// ErrClosed means that the mesh was closed.
 	ErrClosed = errors.New("mesh: closed")
 
-	errStranger = errors.New("mesh: not a node of this kind")
+	errProtocol = errors.New("mesh: not a node of this kind")
 )
 
 // encodeFrame encodes the first message on a connection, a hello, or the answer to it. code is the
@@ -86,8 +86,9 @@ func encodeFrame(code byte, texts ...string) ([]byte, error) {
 	return append(b, body...), nil
 }
 
-// readFrame reads a hello or an answer. It stores the texts of the message and the epoch, and
-// returns the code. It reads no byte after the message.
+// readFrame reads the first message on a connection, a hello, or the answer to it. It fills texts in
+// order, and returns the code: the kind of connection, or the verdict. If the message has one more
+// text, that is the sender's epoch. It reads no byte after the message.
 func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byte, err error) {
 	var head [headSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -95,37 +96,38 @@ func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byt
 	}
 	size := int(binary.BigEndian.Uint16(head[headSize-2:]))
 	if string(head[:len(magic)]) != magic || size > limit {
-		return 0, errStranger
+		return 0, errProtocol
 	}
 	if v := head[len(magic)]; v != version {
-		return 0, fmt.Errorf("%w: protocol version %d, this node speaks %d", errStranger, v, version)
+		return 0, fmt.Errorf("%w: protocol version %d, this node speaks %d", errProtocol, v, version)
 	}
 	body := make([]byte, size)
 	if _, err := io.ReadFull(r, body); err != nil {
 		return 0, err
 	}
 	*epoch = Unrecovered
-	var last string
-	if len(texts) < countTexts(body) {
-		texts = append(texts, &last)
+	var epochText string
+	hasEpoch := len(texts) < countTexts(body)
+	if hasEpoch {
+		texts = append(texts, &epochText)
 	}
 	for _, to := range texts {
-		if len(body) == 0 || len(body) < 1+int(body[0]) {
-			return 0, errStranger
+		if len(body) == 0 || len(body) < 1+int(body[0]) { // a text begins with its length
+			return 0, errProtocol
 		}
 		n := 1 + int(body[0])
 		*to, body = string(body[1:n]), body[n:]
 	}
-	if len(body) > 0 || Epoch(last) == Unrecovered {
-		return 0, errStranger
+	if len(body) > 0 || Epoch(epochText) == Unrecovered { // a sender leaves that epoch out
+		return 0, errProtocol
 	}
-	if texts[len(texts)-1] == &last {
-		*epoch = Epoch(last)
+	if hasEpoch {
+		*epoch = Epoch(epochText)
 	}
 	return head[len(magic)+1], nil
 }
 
-// countTexts returns how many texts a body has, if it consists of texts.
+// countTexts returns how many texts a body has. Each begins with one byte for its length.
 func countTexts(body []byte) (n int) {
 	for ; len(body) > 0; n++ {
 		body = body[min(len(body), 1+int(body[0])):]
@@ -133,7 +135,8 @@ func countTexts(body []byte) (n int) {
 	return n
 }
 
-// withEpoch returns the texts of a frame, with the epoch unless that is Unrecovered.
+// withEpoch appends the epoch, which names the cluster's newest recovery from a lost majority, to the
+// texts of a message. It leaves out Unrecovered, because older releases do not know epochs.
 func withEpoch(epoch Epoch, texts ...string) []string {
 	if epoch == Unrecovered {
 		return texts
@@ -145,6 +148,8 @@ func (h hello) encode() ([]byte, error) {
 	return encodeFrame(byte(h.kind), withEpoch(h.epoch, h.cluster, h.node, h.addr)...)
 }
 
+// readHello reads the first message on a connection, in which the other node says who it is and what
+// the connection is for.
 func readHello(r io.Reader) (h hello, err error) {
 	code, err := readFrame(r, maxHello, &h.epoch, &h.cluster, &h.node, &h.addr)
 	h.kind = Kind(code)
@@ -168,5 +173,5 @@ func readAnswer(r io.Reader) (node string, epoch Epoch, err error) {
 	case notYet:
 		return node, epoch, ErrNotYet
 	}
-	return node, epoch, fmt.Errorf("%w (verdict %d of %q)", errStranger, code, node)
+	return node, epoch, fmt.Errorf("%w (verdict %d of %q)", errProtocol, code, node)
 }

@@ -35,12 +35,12 @@ type Config struct {
 
 const (
 	helloTimeout = 5 * time.Second
-	// strangersMax is how many connections may be without a complete hello at once. One more closes
+	// unidentifiedMax is how many connections may be without a complete hello at once. One more closes
 	// the oldest, because a node sends its hello immediately.
-	strangersMax = 128
-	// heardMax is how many nodes are remembered whose address is known only from their own hello.
-	heardMax    = 1024
-	partTimeout = 500 * time.Millisecond
+	unidentifiedMax = 128
+	// knownFromHelloMax is how many nodes are remembered whose address is known only from their own hello.
+	knownFromHelloMax = 1024
+	closeTimeout      = 500 * time.Millisecond
 )
 
 // Mesh holds all connections between this node and the others.
@@ -48,18 +48,18 @@ type Mesh struct {
 	cfg     Config
 	serve   map[Kind]func(node string, conn net.Conn)
 	closing chan struct{}
-	owned   sync.WaitGroup
+	tasks   sync.WaitGroup
 
-	mu        sync.Mutex
-	book      map[string]string
-	heard     []string // nodes in book whose address is known only from their hello, oldest first
-	conns     map[net.Conn]struct{}
-	strangers []net.Conn // connections without a complete hello, oldest first
-	guests    guests
-	twinAt    time.Time         // when another process with this node's name was logged
-	deaf      lasting.Condition // the listener cannot accept connections
-	off       bool              // suspended
-	down      bool
+	mu                sync.Mutex
+	addrs             map[string]string
+	knownFromHello    []string // nodes in addrs whose address is known only from their hello, oldest first
+	conns             map[net.Conn]struct{}
+	unidentified      []net.Conn // connections without a complete hello, oldest first
+	inbound           inbound
+	duplicateLoggedAt time.Time         // when another process with this node's name was logged
+	acceptFails       lasting.Condition // the listener cannot accept connections
+	suspended         bool
+	isClosed          bool
 }
 
 // New creates a mesh, which accepts connections after Start. serve has a function for each kind of
@@ -68,12 +68,12 @@ type Mesh struct {
 func New(cfg Config, serve map[Kind]func(node string, conn net.Conn)) *Mesh {
 	return &Mesh{
 		cfg: cfg, serve: serve, closing: make(chan struct{}),
-		book: maps.Clone(cfg.Peers), conns: map[net.Conn]struct{}{}, guests: newGuests(),
+		addrs: maps.Clone(cfg.Peers), conns: map[net.Conn]struct{}{}, inbound: newInbound(),
 	}
 }
 
 // Start accepts connections until Close.
-func (m *Mesh) Start() { m.owned.Go(m.accept) }
+func (m *Mesh) Start() { m.tasks.Go(m.accept) }
 
 // accept accepts connections until the mesh closes. After an error it waits and tries again.
 func (m *Mesh) accept() {
@@ -81,14 +81,14 @@ func (m *Mesh) accept() {
 		conn, err := m.cfg.Listener.Accept()
 		if err == nil {
 			wait = 5 * time.Millisecond
-			m.deaf.End(m.cfg.Logger, "chronos: cluster port accepts connections again")
+			m.acceptFails.End(m.cfg.Logger, "chronos: cluster port accepts connections again")
 			m.serveNew(conn)
 			continue
 		}
 		if m.closed() || errors.Is(err, net.ErrClosed) {
 			return
 		}
-		m.deaf.Warn(m.cfg.Logger, "chronos: cluster port cannot accept connections; retrying", "error", err)
+		m.acceptFails.Warn(m.cfg.Logger, "chronos: cluster port cannot accept connections; retrying", "error", err)
 		select { // out of file descriptors, for example
 		case <-time.After(wait):
 			wait = min(2*wait, time.Second)
@@ -104,11 +104,11 @@ func (m *Mesh) serveNew(conn net.Conn) {
 	if !m.track(conn) {
 		return
 	}
-	m.joinLine(conn)
-	m.owned.Go(func() {
+	m.addUnidentified(conn)
+	m.tasks.Go(func() {
 		serve, node, err := m.answerHello(conn)
-		m.leaveLine(conn)
-		m.logCrowd(node, conn.RemoteAddr())
+		m.removeUnidentified(conn)
+		m.logTooManyConns(node, conn.RemoteAddr())
 		if err != nil {
 			m.cfg.Logger.Debug("chronos: connection to the cluster port refused", "from", conn.RemoteAddr(), "error", err)
 			m.drop(conn)
@@ -118,51 +118,52 @@ func (m *Mesh) serveNew(conn net.Conn) {
 	})
 }
 
-// twinQuiet is the least time between two log messages about another process with this node's name,
+// duplicateLogEvery is the least time between two log messages about another process with this node's name,
 // which keeps trying to connect.
-const twinQuiet = 10 * time.Minute
+const duplicateLogEvery = 10 * time.Minute
 
-// accuse logs that another process has this node's name, at most once in twinQuiet.
-func (m *Mesh) accuse(node string, from net.Addr) {
+// logDuplicateName logs that another process has this node's name, at most once in duplicateLogEvery.
+func (m *Mesh) logDuplicateName(node string, from net.Addr) {
 	m.mu.Lock()
-	news := m.twinAt.IsZero() || time.Since(m.twinAt) >= twinQuiet
-	if news {
-		m.twinAt = time.Now()
+	mustLog := m.duplicateLoggedAt.IsZero() || time.Since(m.duplicateLoggedAt) >= duplicateLogEvery
+	if mustLog {
+		m.duplicateLoggedAt = time.Now()
 	}
 	m.mu.Unlock()
-	if news {
+	if mustLog {
 		m.cfg.Logger.Error("chronos: two processes have the same node name", "node", node, "addr", from)
 	}
 }
 
-// joinLine adds a connection to those without a complete hello. If there are too many, it closes the
-// oldest.
-func (m *Mesh) joinLine(conn net.Conn) {
+// addUnidentified adds a connection to those whose peer has not yet said who it is. If there are too many,
+// it closes the oldest, because a real node sends its hello at once.
+func (m *Mesh) addUnidentified(conn net.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.strangers) >= strangersMax {
-		m.dropLocked(m.strangers[0])
-		m.strangers = m.strangers[1:]
+	if len(m.unidentified) >= unidentifiedMax {
+		m.dropLocked(m.unidentified[0])
+		m.unidentified = m.unidentified[1:]
 	}
-	m.strangers = append(m.strangers, conn)
+	m.unidentified = append(m.unidentified, conn)
 }
 
-func (m *Mesh) leaveLine(conn net.Conn) {
+// removeUnidentified removes a connection from those whose peer has not yet said who it is.
+func (m *Mesh) removeUnidentified(conn net.Conn) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.strangers = slices.DeleteFunc(m.strangers, func(c net.Conn) bool { return c == conn })
+	m.unidentified = slices.DeleteFunc(m.unidentified, func(c net.Conn) bool { return c == conn })
 }
 
-// answerHello reads the hello of a connection and answers it. It refuses nodes of another cluster
-// or epoch, and those with this node's own name. Otherwise it returns the function that serves this
-// kind of connection.
+// answerHello reads the hello, in which the other node says who it is, and answers it. It refuses
+// nodes of another cluster, of another recovery of this one (epoch), or with this node's own name.
+// Otherwise it returns the function that serves this kind of connection.
 func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node string, err error) {
 	if err := conn.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return nil, "", err
 	}
 	h, err := readHello(conn)
 	if err == nil && h.node == "" {
-		err = fmt.Errorf("%w: it has no name", errStranger)
+		err = fmt.Errorf("%w: it has no name", errProtocol)
 	}
 	if err != nil {
 		return nil, "", err
@@ -175,13 +176,13 @@ func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node st
 		answer, err = wrongCluster, fmt.Errorf("%w: %q", ErrCluster, h.cluster)
 	case h.node == m.cfg.Node:
 		answer, err = itself, fmt.Errorf("mesh: another process says that it is %q, too", h.node)
-		m.accuse(h.node, conn.RemoteAddr())
+		m.logDuplicateName(h.node, conn.RemoteAddr())
 	case serve == nil:
 		answer, err = unknownKind, fmt.Errorf("mesh: unknown kind %q", byte(h.kind))
 	case ours.Compare(h.epoch) != Same:
 		answer, err = wrongEpoch, fmt.Errorf("%w: node %q is at %s, this one at %s", ErrEpoch, h.node, h.epoch, ours)
-		m.differs(h.node, h.epoch)
-	case h.kind == Raft && !known:
+		m.reportOtherEpoch(h.node, h.epoch)
+	case h.kind == Raft && !known: // this node has not read its files yet
 		answer, err = notYet, ErrNotYet
 	}
 	if err == nil {
@@ -241,7 +242,7 @@ func (m *Mesh) sendHello(ctx context.Context, conn net.Conn, kind Kind, node str
 	}
 	name, theirs, err := readAnswer(conn)
 	if errors.Is(err, ErrEpoch) && name == node {
-		m.differs(node, theirs)
+		m.reportOtherEpoch(node, theirs)
 	}
 	if err != nil {
 		return err
@@ -252,7 +253,8 @@ func (m *Mesh) sendHello(ctx context.Context, conn net.Conn, kind Kind, node str
 	return conn.SetDeadline(time.Time{})
 }
 
-// epoch returns the node's own epoch, and whether it is known yet.
+// epoch returns the node's own epoch, which names the cluster's newest recovery from a lost majority,
+// and whether it is known yet.
 func (m *Mesh) epoch() (Epoch, bool) {
 	if m.cfg.Epoch == nil {
 		return Unrecovered, true
@@ -260,7 +262,9 @@ func (m *Mesh) epoch() (Epoch, bool) {
 	return m.cfg.Epoch()
 }
 
-func (m *Mesh) differs(node string, theirs Epoch) {
+// reportOtherEpoch tells Config.OnEpoch that a connection failed because the two nodes belong to
+// different recoveries of the cluster.
+func (m *Mesh) reportOtherEpoch(node string, theirs Epoch) {
 	if m.cfg.OnEpoch != nil {
 		m.cfg.OnEpoch(node, theirs)
 	}
@@ -270,34 +274,35 @@ func (m *Mesh) differs(node string, theirs Epoch) {
 func (m *Mesh) Addr(node string) string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.book[node]
+	return m.addrs[node]
 }
 
-// Learn records the address of a node. It ignores an empty one.
+// Learn records the address of a node. It ignores an empty one. Unlike an address that is known only
+// from a node's hello, it is never evicted.
 func (m *Mesh) Learn(node, addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if addr != "" {
-		m.book[node] = addr
-		m.heard = slices.DeleteFunc(m.heard, func(n string) bool { return n == node })
+		m.addrs[node] = addr
+		m.knownFromHello = slices.DeleteFunc(m.knownFromHello, func(n string) bool { return n == node })
 	}
 }
 
 // noteAddress notes the address that a node has given in its hello. Of the nodes that are known
-// only from that, it keeps the newest heardMax.
+// only from that, it keeps the newest knownFromHelloMax.
 func (m *Mesh) noteAddress(node, addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if addr == "" {
 		return
 	}
-	if _, known := m.book[node]; !known {
-		if m.heard = append(m.heard, node); len(m.heard) > heardMax {
-			delete(m.book, m.heard[0])
-			m.heard = m.heard[1:]
+	if _, known := m.addrs[node]; !known {
+		if m.knownFromHello = append(m.knownFromHello, node); len(m.knownFromHello) > knownFromHelloMax {
+			delete(m.addrs, m.knownFromHello[0])
+			m.knownFromHello = m.knownFromHello[1:]
 		}
 	}
-	m.book[node] = addr
+	m.addrs[node] = addr
 }
 
 // Suspend disconnects the node from the others, or lets it connect again. While the mesh is
@@ -306,8 +311,8 @@ func (m *Mesh) noteAddress(node, addr string) {
 func (m *Mesh) Suspend(off bool) (before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	before, m.off = m.off, off
-	if off && !before && !m.down {
+	before, m.suspended = m.suspended, off
+	if off && !before && !m.isClosed {
 		m.disconnectLocked()
 	}
 	return before
@@ -320,22 +325,23 @@ func (m *Mesh) disconnectLocked() {
 }
 
 // dropLocked removes a connection and closes it in the background. Only Close of the mesh waits for
-// that.
+// that. If it was the last one that a node had made, Config.OnLeave is called.
 func (m *Mesh) dropLocked(conn net.Conn) {
 	if _, ok := m.conns[conn]; ok {
 		delete(m.conns, conn)
-		if node := m.guests.remove(conn); node != "" && m.cfg.OnLeave != nil && !m.down && !m.off {
-			m.owned.Go(func() { m.cfg.OnLeave(node) })
+		droppingAll := m.isClosed || m.suspended
+		if node := m.inbound.remove(conn); node != "" && m.cfg.OnLeave != nil && !droppingAll {
+			m.tasks.Go(func() { m.cfg.OnLeave(node) })
 		}
-		m.owned.Go(func() { part(conn) })
+		m.tasks.Go(func() { closeWithTimeout(conn) })
 	}
 }
 
-// part closes a connection. TLS sends a last message, and waits up to five seconds for a peer that
-// does not read. part waits only for partTimeout.
-func part(conn net.Conn) {
+// closeWithTimeout closes a connection within closeTimeout. TLS by itself sends a last message, and
+// waits up to five seconds for a peer that does not read.
+func closeWithTimeout(conn net.Conn) {
 	if secure, ok := conn.(interface{ NetConn() net.Conn }); ok {
-		t := time.AfterFunc(partTimeout, func() { secure.NetConn().Close() })
+		t := time.AfterFunc(closeTimeout, func() { secure.NetConn().Close() })
 		defer t.Stop()
 	}
 	conn.Close()
@@ -345,38 +351,38 @@ func part(conn net.Conn) {
 // returned.
 func (m *Mesh) Close() error {
 	m.mu.Lock()
-	if m.down {
+	if m.isClosed {
 		m.mu.Unlock()
 		return nil
 	}
-	m.down = true
+	m.isClosed = true
 	close(m.closing)
 	m.disconnectLocked()
 	m.mu.Unlock()
 	err := m.cfg.Listener.Close()
-	m.owned.Wait()
+	m.tasks.Wait()
 	return err
 }
 
 func (m *Mesh) closed() bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.down
+	return m.isClosed
 }
 
 // track registers a connection, so that Suspend and Close can close it. While the mesh is suspended
 // or closed, it closes the connection at once and returns false.
 func (m *Mesh) track(conn net.Conn) bool {
 	m.mu.Lock()
-	taken := !m.down && !m.off
-	if taken {
+	accepted := !m.isClosed && !m.suspended
+	if accepted {
 		m.conns[conn] = struct{}{}
 	}
 	m.mu.Unlock()
-	if !taken {
+	if !accepted {
 		conn.Close()
 	}
-	return taken
+	return accepted
 }
 
 func (m *Mesh) drop(conn net.Conn) {

@@ -140,7 +140,7 @@ func TestMeshStrangers(t *testing.T) {
 			}
 			conn.Close()
 		}
-		silent := make([]net.Conn, strangersMax+50) // they say nothing
+		silent := make([]net.Conn, unidentifiedMax+50) // they say nothing
 		for i := range silent {
 			conn, err := p.Dialer("stranger")(t.Context(), "addr-a")
 			if err != nil {
@@ -149,8 +149,8 @@ func TestMeshStrangers(t *testing.T) {
 			silent[i] = conn
 		}
 		synctest.Wait()
-		if n := held(a); n != strangersMax {
-			t.Errorf("%d strangers are held, %d may be", n, strangersMax)
+		if n := held(a); n != unidentifiedMax {
+			t.Errorf("%d strangers are held, %d may be", n, unidentifiedMax)
 		}
 		if _, err := b.Dial(t.Context(), Commands, "a"); err != nil {
 			t.Errorf("a node has to wait for strangers: %v", err)
@@ -339,7 +339,7 @@ func TestMeshLeavesAtOnce(t *testing.T) {
 		if took := time.Since(begun); took > 0 {
 			t.Errorf("it took %v", took)
 		}
-		if err := a.Close(); err != nil || time.Since(begun) > partTimeout {
+		if err := a.Close(); err != nil || time.Since(begun) > closeTimeout {
 			t.Errorf("closed after %v: %v", time.Since(begun), err)
 		}
 	})

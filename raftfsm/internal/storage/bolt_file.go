@@ -78,7 +78,7 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 	if int64(h.pages)*int64(h.pageSize) > b.size || int64(h.pages) < 0 {
 		return fmt.Errorf("truncated: %d pages of %d bytes do not fit into %d bytes", h.pages, h.pageSize, b.size)
 	}
-	if h.freelist != boltNoFreelist {
+	if h.freelist != boltNoFreelist { // openBolt tells Bolt not to write one
 		return fmt.Errorf("unexpected free list at page %d", h.freelist)
 	}
 	if _, err := b.checkTree(h.root, nil, nil, "", 0); err != nil {
@@ -120,7 +120,8 @@ func (b *boltFile) newestMeta() (boltHeader, error) {
 	return boltHeader{}, err
 }
 
-// readMeta reads the meta page at an offset. It returns an error unless the page is valid.
+// readMeta reads the meta page at an offset. It returns an error unless the page is valid. The
+// positions of the fields are those of Bolt's file format.
 func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
 	var p [boltPageHeader + boltMetaSize]byte
 	if _, err := b.f.ReadAt(p[:], offset); err != nil {
@@ -143,7 +144,8 @@ func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
 		pages:    u64(m[40:]),
 		txid:     u64(m[48:]),
 	}
-	if h.pageSize < 1<<10 || h.pageSize > 16<<20 || h.pageSize&(h.pageSize-1) != 0 {
+	powerOfTwo := h.pageSize&(h.pageSize-1) == 0
+	if h.pageSize < 1<<10 || h.pageSize > 16<<20 || !powerOfTwo {
 		return boltHeader{}, fmt.Errorf("%w: page size %d", errBoltMeta, h.pageSize)
 	}
 	return h, nil
@@ -169,7 +171,7 @@ func (b *boltFile) checkTree(id uint64, from, to []byte, bucket string, depth in
 // readPage reads a page, with those that continue it, and marks them as used. A page that is used
 // twice is an error.
 func (b *boltFile) readPage(id uint64) ([]byte, error) {
-	if id < 2 || id >= b.pages {
+	if id < 2 || id >= b.pages { // 0 and 1 are the meta pages
 		return nil, fmt.Errorf("page %d: reference out of bounds", id)
 	}
 	offset := int64(id) * int64(b.pageSize)
@@ -177,7 +179,7 @@ func (b *boltFile) readPage(id uint64) ([]byte, error) {
 	if _, err := b.f.ReadAt(p, offset); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
-	overflow := uint64(binary.NativeEndian.Uint32(p[12:]))
+	overflow := uint64(binary.NativeEndian.Uint32(p[12:])) // how many pages continue this one
 	if got := binary.NativeEndian.Uint64(p); got != id {
 		return nil, fmt.Errorf("page %d: calls itself %d", id, got)
 	}
@@ -222,7 +224,10 @@ func (b *boltFile) checkElements(p []byte, from, to []byte, bucket string, depth
 		if err != nil {
 			return nil, err
 		}
-		if order := bytes.Compare(last, key); order > 0 || i > 0 && order == 0 || to != nil && bytes.Compare(key, to) >= 0 {
+		order := bytes.Compare(last, key)
+		tooLow := order > 0 || i > 0 && order == 0 // only the first key may equal from
+		tooHigh := to != nil && bytes.Compare(key, to) >= 0
+		if tooLow || tooHigh {
 			return nil, fmt.Errorf("element %d: key out of order", i)
 		}
 		last = key
@@ -244,7 +249,8 @@ type boltValue struct {
 	data   []byte
 }
 
-// boltItem returns the key of the i-th element of a page. On a leaf it also returns the value.
+// boltItem returns the key of the i-th element of a page. On a leaf it also returns the value. The
+// element itself has only their sizes, and their position relative to it.
 func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
 	at := boltPageHeader + i*boltElement
 	e := p[at:]
@@ -271,7 +277,7 @@ func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
 // upper bound is to.
 func (b *boltFile) checkChild(p []byte, i int, key, to []byte, bucket string, depth int) ([]byte, error) {
 	id := binary.NativeEndian.Uint64(p[boltPageHeader+i*boltElement+8:])
-	if i+1 < int(binary.NativeEndian.Uint16(p[10:])) {
+	if count := int(binary.NativeEndian.Uint16(p[10:])); i+1 < count {
 		next, _, err := boltItem(p, i+1, false)
 		if err != nil {
 			return nil, err
@@ -285,7 +291,7 @@ func (b *boltFile) checkChild(p []byte, i int, key, to []byte, bucket string, de
 // buckets, which are checked with all their pages. Other buckets hold only plain values. Log entries
 // go to onEntry; all other keys are collected for checkNames.
 func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int) error {
-	if v.bucket != (bucket == "") {
+	if inRoot := bucket == ""; v.bucket != inRoot {
 		return errors.New("bucket and value mixed up")
 	}
 	if bucket == "logs" {
@@ -308,6 +314,7 @@ func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int)
 		_, err := b.checkTree(root, nil, nil, string(key), depth+1)
 		return err
 	}
+	// A small bucket has no root page. Its only page, a leaf with the ID 0, is part of the value.
 	inline := v.data[boltPageHeader:]
 	if len(inline) < boltPageHeader || binary.NativeEndian.Uint64(inline) != 0 || binary.NativeEndian.Uint16(inline[8:]) != boltLeaf {
 		return errors.New("malformed inline bucket")

@@ -40,6 +40,6 @@ func (r *recovery) leaveCluster() error {
 	if err := r.replaceConfiguration(conf); err != nil {
 		return err
 	}
-	r.conf, r.confKnown = conf, true
+	r.conf, r.confInFiles = conf, true
 	return r.removeEarlierEpochs()
 }

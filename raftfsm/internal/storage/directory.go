@@ -85,9 +85,9 @@ type Directory struct {
 	// Waited is how long another process kept the directory locked.
 	Waited time.Duration
 
-	path string
-	lock *store.DirLock // nil in memory
-	last uint64         // entry that the files hold
+	path      string
+	lock      *store.DirLock // nil in memory
+	lastIndex uint64         // last entry in the log and the snapshots
 }
 
 // Open opens the directory of a node, and repairs it where that loses no acknowledged write.
@@ -103,9 +103,9 @@ func Open(cfg Config) (*Directory, error) {
 	}
 	d := &Directory{
 		Node: r.nodeID, State: r.state, Log: r.logs, Snapshots: r.snaps, Guard: r.guard, lock: r.lock,
-		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waited, path: cfg.Dir, last: r.plan.reach,
+		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waited, path: cfg.Dir, lastIndex: r.plan.lastIndex,
 	}
-	if r.confKnown {
+	if r.confInFiles {
 		d.Epoch = EpochOf(r.conf)
 	}
 	return d, nil
@@ -146,14 +146,14 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	}
 	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
 	d.Snapshots = &memorySnapshots{completed: d.Log.snapshotTaken}
-	join, err := cfg.mayForm(0)
+	join, err := cfg.awaitFormation(0)
 	if err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
 	conf := cfg.firstConfiguration(d.Node)
 	first := &conf
 	if join {
-		first, d.Epoch = nil, ""
+		first, d.Epoch = nil, "" // a node that joins receives both from the leader
 	}
 	c := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
 	if err := errors.Join(c.writeTo(d.Log, first), state.SetLogID(c.logID)); err != nil {
@@ -166,11 +166,11 @@ func OpenMemory(cfg Config) (*Directory, error) {
 // CheckStart returns a DamageError if last, Raft's last index after its start, is lower than the last
 // entry that Open found in the log and the snapshots.
 func (d *Directory) CheckStart(last uint64) error {
-	if last >= d.last {
+	if last >= d.lastIndex {
 		return nil
 	}
 	return &DamageError{Path: d.path, Remedy: remedyBackup,
-		Reason: fmt.Sprintf("Raft starts at entry %d, the log and the snapshots go to %d", last, d.last)}
+		Reason: fmt.Sprintf("Raft starts at entry %d, the log and the snapshots go to %d", last, d.lastIndex)}
 }
 
 // Close closes the files of a directory on which no Raft runs, and unlocks it.
@@ -187,9 +187,9 @@ func (d *Directory) Unlock() {
 	}
 }
 
-// mayForm waits until a node with a new directory may begin. join reports whether it joins an
+// awaitFormation waits until a node with a new directory may begin. join reports whether it joins an
 // existing cluster instead of forming one. A node without a cluster begins at once.
-func (c *Config) mayForm(waited time.Duration) (join bool, err error) {
+func (c *Config) awaitFormation(waited time.Duration) (join bool, err error) {
 	if c.Cluster == nil {
 		return false, nil
 	}

@@ -8,15 +8,15 @@ import (
 // are the truth, and the state results from them. But if the state is intact and the log is
 // not, the state may have what the log has lost.
 type evidence struct {
-	dir        string
-	logAbsent  bool       // there is no raft.db, or none that can be used
-	log        logExtent  // what raft.db holds
-	snapshots  []snapshot // newest first
-	state      stateFound
-	knownIndex uint64 // highest entry that any file mentions
-	lostIndex  uint64 // last entry that raft.db once had and has lost; 0 if it has lost none
-	trustState bool   // see Config.TrustView
-	clustered  bool   // the node is a cluster member, so its log may be empty until the leader sends entries
+	dir              string
+	logAbsent        bool       // there is no raft.db, or none that can be used
+	log              logExtent  // what raft.db holds
+	snapshots        []snapshot // newest first
+	state            stateFound
+	highestIndexSeen uint64 // highest entry that any file mentions
+	lostIndex        uint64 // last entry that raft.db once had and has lost; 0 if it has lost none
+	trustView        bool   // see Config.TrustView
+	clustered        bool   // the node is a cluster member, so its log may be empty until the leader sends entries
 }
 
 // logExtent is the range of entries in raft.db.
@@ -39,28 +39,28 @@ type snapshot struct {
 
 // stateFound is the state in state/.
 type stateFound struct {
-	err         error // it is damaged
-	logID       string
-	index       uint64 // applied
-	term        uint64
-	otherTerm   bool   // the log has another term at index
-	suspicion   string // why it must be rebuilt, if that is possible
-	verifyFirst bool   // it stays only if all of it is verified
-	missing     bool   // there was no state/ at all
+	err                error // it is damaged
+	logID              string
+	index              uint64 // applied
+	term               uint64
+	termDiffersFromLog bool   // the log has another term at index
+	rebuildReason      string // why it must be rebuilt, if that is possible
+	verifyFirst        bool   // it stays only if all of it is verified
+	missing            bool   // there was no state/ at all
 }
 
 // plan says how to make the directory usable.
 type plan struct {
-	fresh            bool     // a new directory
-	newLog           bool     // put a new log in place
-	quarantine       string   // why the state is moved to quarantine; "" if it stays
-	restore          bool     // Raft restores its newest snapshot
-	verify           bool     // verify the state before it is used
-	snapshotState    bool     // write a snapshot of the state and let Raft start there
-	damagedSnapshots []string // to be moved to quarantine
-	logID            string   // of the new log; "" for a new one
-	reach            uint64   // entry that Raft must have after its start
-	reason           string   // what needs repair, for the log; "" if nothing does
+	fresh                 bool     // a new directory
+	newLog                bool     // put a new log in place
+	whyQuarantineState    string   // why the state is moved to quarantine; "" if it stays
+	restore               bool     // Raft restores its newest snapshot
+	verify                bool     // verify the state before it is used
+	snapshotState         bool     // write a snapshot of the state and let Raft start there
+	snapshotsToQuarantine []string // damaged ones, or those of a log that is replaced
+	logID                 string   // of the new log; "" for a new one
+	lastIndex             uint64   // entry that Raft must have after its start
+	reason                string   // what needs repair, for the log; "" if nothing does
 }
 
 // coversAfter reports whether the log can continue a snapshot or state that ends at entry base: all
@@ -79,23 +79,25 @@ func (e *evidence) choosePlan() (plan, error) {
 	if e.logAbsent {
 		return e.planWithoutLog()
 	}
-	if e.clustered && e.knownIndex == 0 && e.state.err == nil {
-		return plan{}, nil
+	if e.clustered && e.highestIndexSeen == 0 && e.state.err == nil {
+		return plan{}, nil // it has not received an entry from the leader yet
 	}
-	if state := e.state; state.err == nil && state.index > 0 && state.logID != "" && state.logID != e.log.id {
+	state := e.state
+	ofOtherLog := state.logID != "" && state.logID != e.log.id
+	if state.err == nil && state.index > 0 && ofOtherLog {
 		return plan{}, &DamageError{Path: e.dir, Remedy: remedyMixedFiles,
 			Reason: fmt.Sprintf("state/ belongs to log %s, raft.db is log %s: the directory is a mixture of two", state.logID, e.log.id)}
 	}
 	if why := e.whyReplaceState(); why != "" || e.state.index == 0 {
 		return e.planToRebuildState(why)
 	}
-	if e.state.suspicion != "" {
-		if p, err := e.planToRebuildState(e.state.suspicion); err == nil {
+	if e.state.rebuildReason != "" { // rebuild it if that is possible, and verify it otherwise
+		if p, err := e.planToRebuildState(e.state.rebuildReason); err == nil {
 			return p, nil
 		}
 	}
 	p, err := e.planToKeepState()
-	p.verify = p.verify || e.state.suspicion != "" || e.state.verifyFirst
+	p.verify = p.verify || e.state.rebuildReason != "" || e.state.verifyFirst
 	return p, err
 }
 
@@ -109,7 +111,7 @@ func (e *evidence) whyReplaceState() string {
 		return "" // it is empty
 	case state.logID == "":
 		return "it does not say which log it belongs to"
-	case state.otherTerm:
+	case state.termDiffersFromLog:
 		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", state.index, state.term)
 	case state.index < e.newestSnapshot() && e.log.hasCommand(state.index+1, e.newestSnapshot()):
 		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", state.index, e.newestSnapshot())
@@ -135,69 +137,79 @@ func (e *evidence) newestSnapshot() uint64 {
 func (e *evidence) planToKeepState() (plan, error) {
 	state, l := e.state, e.log
 	newest := e.newestSnapshot()
-	if l.coversAfter(newest) && max(state.index, e.knownIndex) <= max(l.last, newest) {
-		return plan{reach: max(l.last, newest)}, nil
+	snapshotAndLogSuffice := l.coversAfter(newest) && max(state.index, e.highestIndexSeen) <= max(l.last, newest)
+	if snapshotAndLogSuffice {
+		return plan{lastIndex: max(l.last, newest)}, nil
 	}
-	if l.coversAfter(state.index) && state.index >= newest && e.knownIndex <= max(l.last, state.index) {
+	stateAndLogSuffice := l.coversAfter(state.index) && state.index >= newest && e.highestIndexSeen <= max(l.last, state.index)
+	if stateAndLogSuffice {
 		why := fmt.Sprintf("raft.db ends at entry %d, the state at %d", l.last, state.index)
 		if state.index <= l.last {
 			why = "raft.db: " + l.reason
 		}
-		return plan{snapshotState: true, verify: true, reach: max(l.last, state.index), reason: why}, nil
+		return plan{snapshotState: true, verify: true, lastIndex: max(l.last, state.index), reason: why}, nil
 	}
 	return plan{}, e.errUnrecoverable(l.reason)
 }
 
 // planToRebuildState returns the plan to rebuild the state from the newest intact snapshot and the
-// log. It returns an error if these do not have everything that was acknowledged.
+// log. It returns an error if these do not have everything that was acknowledged. why is what is
+// wrong with the present state, "" if it is only empty.
 func (e *evidence) planToRebuildState(why string) (plan, error) {
-	p := plan{quarantine: why, reason: why}
-	if why == "" && e.state.missing && (len(e.snapshots) > 0 || e.log.first > 0 && e.log.hasCommand(e.log.first, e.log.last)) {
+	p := plan{whyQuarantineState: why, reason: why}
+	if why == "" && e.state.missing && e.hasHistory() {
 		p.reason = "the state is gone"
 	}
 	for _, s := range e.snapshots {
 		if err := s.verify(); err != nil {
-			p.damagedSnapshots = append(p.damagedSnapshots, s.id)
+			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 			continue
 		}
-		if !e.log.coversAfter(s.index) || e.knownIndex > max(e.log.last, s.index) {
+		if !e.log.coversAfter(s.index) || e.highestIndexSeen > max(e.log.last, s.index) {
 			return plan{}, e.errUnrecoverable(why)
 		}
-		p.restore, p.reach = true, max(e.log.last, s.index)
+		p.restore, p.lastIndex = true, max(e.log.last, s.index)
 		return p, nil
 	}
-	if e.log.first != 1 || !e.log.coversAfter(0) || e.knownIndex > e.log.last {
+	// Without an intact snapshot, the log must have every entry.
+	if e.log.first != 1 || !e.log.coversAfter(0) || e.highestIndexSeen > e.log.last {
 		return plan{}, e.errUnrecoverable(why)
 	}
-	p.reach = e.log.last
+	p.lastIndex = e.log.last
 	return p, nil
+}
+
+// hasHistory reports whether the directory has a snapshot, or a command in its log. Only then is a
+// missing state worth a warning.
+func (e *evidence) hasHistory() bool {
+	return len(e.snapshots) > 0 || e.log.first > 0 && e.log.hasCommand(e.log.first, e.log.last)
 }
 
 // planWithoutLog returns the plan for a directory without a usable raft.db. A new directory gets
 // one. In any other, acknowledged writes may be missing: it is repaired only with TrustView, from
 // the state or else the newest intact snapshot.
 func (e *evidence) planWithoutLog() (plan, error) {
-	if e.knownIndex == 0 && e.state.err == nil {
+	if e.highestIndexSeen == 0 && e.state.err == nil {
 		return plan{fresh: true, newLog: true}, nil
 	}
-	if !e.trustState {
+	if !e.trustView {
 		return plan{}, &DamageError{Path: e.dir + "/raft.db", Reason: "missing or unusable, but the directory is not a new one", Remedy: remedyNoLog}
 	}
 	if e.whyStateUnusable() == "" && e.state.index >= e.newestSnapshot() {
-		p := plan{newLog: true, snapshotState: true, verify: true, reach: e.state.index, reason: reasonNewLog}
-		for _, s := range e.snapshots {
-			p.damagedSnapshots = append(p.damagedSnapshots, s.id)
+		p := plan{newLog: true, snapshotState: true, verify: true, lastIndex: e.state.index, reason: reasonNewLog}
+		for _, s := range e.snapshots { // even intact ones, because they belong to the old log
+			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 		}
 		return p, nil
 	}
 	p := plan{newLog: true}
 	for _, s := range e.snapshots {
 		if s.verify() == nil {
-			p.logID, p.quarantine, p.restore = s.logID, "behind its snapshot, or damaged", true
-			p.reach, p.reason = s.index, reasonNewLog
+			p.logID, p.whyQuarantineState, p.restore = s.logID, "behind its snapshot, or damaged", true
+			p.lastIndex, p.reason = s.index, reasonNewLog
 			return p, nil
 		}
-		p.damagedSnapshots = append(p.damagedSnapshots, s.id)
+		p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 	}
 	return plan{}, e.errUnrecoverable("neither the state nor a snapshot is intact")
 }
@@ -235,13 +247,16 @@ func (e *evidence) errUnrecoverable(why string) error {
 		reason += fmt.Sprintf(", state at %d", e.state.index)
 	}
 	remedy := remedyBackup
-	if e.lostIndex > max(e.log.last, e.newestSnapshot()) && (e.state.err != nil || e.lostIndex > e.state.index) {
+	// lostIndex is the last entry that raft.db once had and has lost.
+	stateLacksIt := e.state.err != nil || e.lostIndex > e.state.index
+	if e.lostIndex > max(e.log.last, e.newestSnapshot()) && stateLacksIt {
 		reason += fmt.Sprintf(", entry %d was stored in raft.db and is not there any more", e.lostIndex)
-		if remedy = remedyOlderLog; e.clustered {
+		remedy = remedyOlderLog
+		if e.clustered {
 			remedy = remedyRejoin
 		}
-	} else if e.knownIndex > 0 {
-		reason += fmt.Sprintf(", entry %d existed", e.knownIndex)
+	} else if e.highestIndexSeen > 0 {
+		reason += fmt.Sprintf(", entry %d existed", e.highestIndexSeen)
 	}
 	if why != "" && why != e.log.reason {
 		reason += "; " + why

@@ -36,9 +36,9 @@ func TestDecide(t *testing.T) {
 	noLog := viewAt(50)
 	noLog.logID = ""
 	conflict := viewAt(50)
-	conflict.otherTerm = true
+	conflict.termDiffersFromLog = true
 	doubtful := viewAt(50)
-	doubtful.suspicion = "2 starts did not end well"
+	doubtful.rebuildReason = "2 starts did not end well"
 	quiet := func(l logExtent) logExtent { // nothing but barriers behind the view
 		l.hasCommand = func(uint64, uint64) bool { return false }
 		return l
@@ -73,7 +73,7 @@ func TestDecide(t *testing.T) {
 		{"state damaged, newest snapshot damaged, log too short", evidence{log: extent(30, 50, 30), state: damagedView, snapshots: []snapshot{badSnap(40), snap(20)}}, refuse},
 		{"state damaged, snapshots damaged, log whole", evidence{log: extent(1, 50, 1), state: damagedView, snapshots: []snapshot{badSnap(40)}}, replay},
 		{"state damaged, snapshots damaged, log shortened", evidence{log: extent(21, 50, 21), state: damagedView, snapshots: []snapshot{badSnap(40), badSnap(20)}}, refuse},
-		{"state damaged, a lost snapshot went further than the log", evidence{log: extent(21, 50, 21), state: damagedView, snapshots: []snapshot{snap(20)}, knownIndex: 60}, refuse},
+		{"state damaged, a lost snapshot went further than the log", evidence{log: extent(21, 50, 21), state: damagedView, snapshots: []snapshot{snap(20)}, highestIndexSeen: 60}, refuse},
 		{"state damaged, log entry damaged", evidence{log: extent(1, 50, 31), state: damagedView}, refuse},
 		{"state damaged, log entry before the snapshot damaged", evidence{log: extent(1, 50, 31), state: damagedView, snapshots: []snapshot{snap(40)}}, restore},
 		{"state of another log", evidence{log: extent(1, 50, 1), state: otherLog}, refuse},
@@ -81,31 +81,31 @@ func TestDecide(t *testing.T) {
 		{"state of another term", evidence{log: extent(1, 50, 1), state: conflict}, replay},
 		{"failed starts", evidence{log: extent(1, 50, 1), state: doubtful}, replay},
 		{"failed starts, rebuilding impossible", evidence{log: extent(21, 50, 21), state: doubtful}, adopt},
-		{"log lost its end", evidence{log: extent(1, 40, 1), state: viewAt(50), knownIndex: 50}, adopt},
-		{"log lost its end, snapshots", evidence{log: extent(11, 40, 11), state: viewAt(50), snapshots: []snapshot{snap(30), snap(10)}, knownIndex: 50}, adopt},
-		{"log empty", evidence{log: extent(0, 0, 0), state: viewAt(50), knownIndex: 50}, adopt},
-		{"log empty, snapshot at its end", evidence{log: extent(0, 0, 0), state: viewAt(50), snapshots: []snapshot{snap(50)}, knownIndex: 50}, keep},
-		{"log and state lost their end", evidence{log: extent(1, 40, 1), state: damagedView, knownIndex: 50}, refuse},
-		{"log lost its end, view lags behind", evidence{log: extent(1, 40, 1), state: viewAt(35), knownIndex: 50, lostIndex: 50}, refuse},
-		{"log lost its end, view has more of it, but not all", evidence{log: extent(1, 40, 1), state: viewAt(45), knownIndex: 50, lostIndex: 50}, refuse},
-		{"log lost its end, view lags behind, snapshot has it", evidence{log: quiet(extent(1, 40, 1)), state: viewAt(49), snapshots: []snapshot{snap(50)}, knownIndex: 50, lostIndex: 50}, keep},
-		{"log lost its end, state gone", evidence{log: extent(1, 40, 1), knownIndex: 50, lostIndex: 50}, refuse},
-		{"log lost all, companions", evidence{log: extent(0, 0, 0), clustered: true, knownIndex: 1, lostIndex: 1}, refuse},
+		{"log lost its end", evidence{log: extent(1, 40, 1), state: viewAt(50), highestIndexSeen: 50}, adopt},
+		{"log lost its end, snapshots", evidence{log: extent(11, 40, 11), state: viewAt(50), snapshots: []snapshot{snap(30), snap(10)}, highestIndexSeen: 50}, adopt},
+		{"log empty", evidence{log: extent(0, 0, 0), state: viewAt(50), highestIndexSeen: 50}, adopt},
+		{"log empty, snapshot at its end", evidence{log: extent(0, 0, 0), state: viewAt(50), snapshots: []snapshot{snap(50)}, highestIndexSeen: 50}, keep},
+		{"log and state lost their end", evidence{log: extent(1, 40, 1), state: damagedView, highestIndexSeen: 50}, refuse},
+		{"log lost its end, view lags behind", evidence{log: extent(1, 40, 1), state: viewAt(35), highestIndexSeen: 50, lostIndex: 50}, refuse},
+		{"log lost its end, view has more of it, but not all", evidence{log: extent(1, 40, 1), state: viewAt(45), highestIndexSeen: 50, lostIndex: 50}, refuse},
+		{"log lost its end, view lags behind, snapshot has it", evidence{log: quiet(extent(1, 40, 1)), state: viewAt(49), snapshots: []snapshot{snap(50)}, highestIndexSeen: 50, lostIndex: 50}, keep},
+		{"log lost its end, state gone", evidence{log: extent(1, 40, 1), highestIndexSeen: 50, lostIndex: 50}, refuse},
+		{"log lost all, companions", evidence{log: extent(0, 0, 0), clustered: true, highestIndexSeen: 1, lostIndex: 1}, refuse},
 		{"damaged entry that the view has", evidence{log: extent(1, 50, 31), state: viewAt(50)}, adopt},
 		{"damaged last entry that the view has", evidence{log: extent(1, 50, 51), state: viewAt(50)}, adopt},
 		{"damaged entry that the view lacks", evidence{log: extent(1, 50, 46), state: viewAt(40)}, refuse},
 		{"damaged entry before the snapshot", evidence{log: extent(1, 50, 31), state: viewAt(45), snapshots: []snapshot{snap(40)}}, keep},
 		{"snapshots gone, log shortened, view whole", evidence{log: extent(21, 50, 21), state: viewAt(50)}, adopt},
-		{"raft.db gone", evidence{logAbsent: true, state: viewAt(50), knownIndex: 50}, refuse},
-		{"raft.db and state gone, snapshot there", evidence{logAbsent: true, snapshots: []snapshot{snap(40)}, knownIndex: 40}, refuse},
+		{"raft.db gone", evidence{logAbsent: true, state: viewAt(50), highestIndexSeen: 50}, refuse},
+		{"raft.db and state gone, snapshot there", evidence{logAbsent: true, snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, refuse},
 		{"raft.db gone, state damaged", evidence{logAbsent: true, state: damagedView}, refuse},
-		{"raft.db gone, view trusted", evidence{logAbsent: true, trustState: true, state: viewAt(50), knownIndex: 50}, renew},
-		{"raft.db gone, view trusted but damaged, snapshot", evidence{logAbsent: true, trustState: true, state: damagedView, snapshots: []snapshot{snap(40)}, knownIndex: 40}, renewS},
-		{"raft.db gone, view trusted but older than the snapshot", evidence{logAbsent: true, trustState: true, state: viewAt(30), snapshots: []snapshot{snap(40)}, knownIndex: 40}, renewS},
-		{"raft.db gone, view trusted but damaged", evidence{logAbsent: true, trustState: true, state: damagedView, snapshots: []snapshot{badSnap(40)}, knownIndex: 40}, refuse},
+		{"raft.db gone, view trusted", evidence{logAbsent: true, trustView: true, state: viewAt(50), highestIndexSeen: 50}, renew},
+		{"raft.db gone, view trusted but damaged, snapshot", evidence{logAbsent: true, trustView: true, state: damagedView, snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, renewS},
+		{"raft.db gone, view trusted but older than the snapshot", evidence{logAbsent: true, trustView: true, state: viewAt(30), snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, renewS},
+		{"raft.db gone, view trusted but damaged", evidence{logAbsent: true, trustView: true, state: damagedView, snapshots: []snapshot{badSnap(40)}, highestIndexSeen: 40}, refuse},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			c.e.knownIndex = max(c.e.knownIndex, c.e.log.last, c.e.newestSnapshot())
+			c.e.highestIndexSeen = max(c.e.highestIndexSeen, c.e.log.last, c.e.newestSnapshot())
 			p, err := c.e.choosePlan()
 			if got := nameOf(p, err, c.e.state); got != c.want {
 				t.Errorf("%s (%+v, %v), want %s", got, p, err, c.want)
@@ -113,8 +113,8 @@ func TestDecide(t *testing.T) {
 			if err != nil && !errors.Is(err, store.ErrCorrupt) {
 				t.Errorf("untyped error: %v", err)
 			}
-			if err == nil && !p.fresh && p.reach < c.e.knownIndex {
-				t.Errorf("expects entry %d of %d", p.reach, c.e.knownIndex)
+			if err == nil && !p.fresh && p.lastIndex < c.e.highestIndexSeen {
+				t.Errorf("expects entry %d of %d", p.lastIndex, c.e.highestIndexSeen)
 			}
 			if p.snapshotState && !p.verify {
 				t.Error("takes the view for the truth without verifying it")
@@ -137,7 +137,7 @@ func nameOf(p plan, err error, v stateFound) string {
 		return "give Raft a snapshot of the view"
 	case p.restore:
 		return "restore and replay"
-	case v.index == 0 || p.quarantine != "":
+	case v.index == 0 || p.whyQuarantineState != "":
 		return "replay the log"
 	}
 	return "keep"

@@ -31,17 +31,19 @@ type LevelAge struct {
 	Founded bool `json:"founded,omitempty"`
 }
 
-// Until returns the age at a later time: the stored age plus the wall time since it was stored. It
-// adds nothing if that time is negative or above longestStop, which suggests a wrong clock.
+// Until returns how long all members will have known the feature level at a later time: the stored
+// age plus the wall time since it was stored. It adds nothing if that time is negative or above
+// longestStop, which suggests a wrong clock.
 func (a LevelAge) Until(at time.Time) time.Duration {
-	stop := at.Round(0).Sub(a.At)
-	if stop < 0 || stop > longestStop {
-		stop = 0
+	elapsed := at.Round(0).Sub(a.At)
+	if elapsed < 0 || elapsed > longestStop {
+		elapsed = 0
 	}
-	return a.Age + stop
+	return a.Age + elapsed
 }
 
-// ReadLevelAge reads the age from a directory. It is zero if the file is missing or damaged.
+// ReadLevelAge reads from level.json how long all members have known a feature level. The result is
+// zero if the file is missing or damaged.
 func ReadLevelAge(dir string) (a LevelAge) {
 	text, err := os.ReadFile(filepath.Join(dir, levelAgeName))
 	if err != nil || json.Unmarshal(text, &a) != nil {
@@ -51,7 +53,7 @@ func ReadLevelAge(dir string) (a LevelAge) {
 	return a
 }
 
-// WriteLevelAge replaces the file with the age in a directory.
+// WriteLevelAge writes to level.json how long all members have known a feature level.
 func WriteLevelAge(dir string, a LevelAge) error {
 	text, err := json.Marshal(a)
 	if err != nil {

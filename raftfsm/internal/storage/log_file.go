@@ -98,8 +98,8 @@ func (c *logDraft) writeTo(l *LogStore, first *raft.Configuration) error {
 	})
 }
 
-// rename makes the new file the directory's raft.db, durably. It first removes the watermark of the
-// old log, against which the new one would seem to have lost entries.
+// rename makes the new file the directory's raft.db, durably. It first removes the watermark, the
+// file that says how far the old log reached. Otherwise the new log would seem to have lost entries.
 func (c *logDraft) rename() error {
 	if err := removeWatermark(c.dir); err != nil {
 		return err
@@ -110,9 +110,9 @@ func (c *logDraft) rename() error {
 	return disk.SyncDir(c.dir)
 }
 
-// openLog checks and opens raft.db. The error is fs.ErrNotExist if there is none, and a
-// DamageError if it cannot be used.
-func openLog(dir string, noSync bool, limit int64) (*LogStore, error) {
+// openLog checks and opens raft.db. The error is fs.ErrNotExist if there is none, and a DamageError
+// if it cannot be used. snapshotBytes is how many new bytes make a snapshot due.
+func openLog(dir string, noSync bool, snapshotBytes int64) (*LogStore, error) {
 	path := filepath.Join(dir, logName)
 	if err := checkBoltFile(path); err != nil {
 		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
@@ -120,7 +120,7 @@ func openLog(dir string, noSync bool, limit int64) (*LogStore, error) {
 		}
 		return nil, &DamageError{Path: path, Reason: err.Error(), Remedy: remedyNoLog}
 	}
-	found, err := newestTransactionIn(path)
+	found, err := newestTransactionIn(path) // now, because opening adds one
 	if err != nil {
 		return nil, err
 	}
@@ -128,8 +128,8 @@ func openLog(dir string, noSync bool, limit int64) (*LogStore, error) {
 	if err != nil {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
-	l := newLogStore(b, path, limit)
-	l.lastTransaction = found
+	l := newLogStore(b, path, snapshotBytes)
+	l.transactionBeforeOpen = found
 	return l, nil
 }
 
@@ -193,12 +193,13 @@ func (s *LogStore) readAll(base uint64, visit func(*raft.Log)) (logExtent, error
 		}
 		e.term = l.Term
 		visit(l)
-		if size += len(l.Data); i > base && size < keptBytes {
+		size += len(l.Data)
+		if i > base && size < keptBytes {
 			kept[i] = l
 		}
 	})
 	e.hasCommand = s.hasCommand
-	s.startEntries.Store(&kept)
+	s.cachedAtStart.Store(&kept)
 	return e, err
 }
 

@@ -12,10 +12,10 @@ import (
 type logReserve struct {
 	size int64 // bytes to keep
 
-	mu      sync.Mutex
-	file    *os.File // raft.db
-	end     int64    // blocks are allocated up to here
-	written int64    // bytes appended since fill
+	mu          sync.Mutex
+	file        *os.File // raft.db
+	allocatedTo int64    // blocks are allocated up to here
+	written     int64    // bytes appended since fill
 }
 
 // openLogReserve opens the log file at path to keep size bytes of disk space for it. Nothing is
@@ -40,8 +40,8 @@ func (r *logReserve) fill() {
 	if err != nil {
 		return
 	}
-	if want := used + r.size; want > r.end && store.Preallocate(r.file, want) {
-		r.end = want
+	if want := used + r.size; want > r.allocatedTo && store.Preallocate(r.file, want) {
+		r.allocatedTo = want
 	}
 }
 
@@ -60,14 +60,14 @@ func (r *logReserve) appended(bytes int64) bool {
 func (r *logReserve) bytesLeft(diskFree uint64) int64 {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.end == 0 {
+	if r.allocatedTo == 0 {
 		return min(int64(diskFree/2), r.size)
 	}
 	used, err := r.bytesUsed()
 	if err != nil {
 		return 0
 	}
-	return max(r.end-used, 0)
+	return max(r.allocatedTo-used, 0)
 }
 
 // bytesUsed returns how many bytes of the file Bolt uses.

@@ -34,16 +34,16 @@ type raftStore interface {
 // read. That would end your program. So once Raft runs, such an error stops the node and ends
 // the goroutine instead of returning.
 type LogStore struct {
-	backend raftStore
-	file    io.Closer // the backend, if it must be closed
-	path    string
-	limit   int64 // bytes after the newest snapshot that make another one due
+	backend       raftStore
+	file          io.Closer // the backend, if it must be closed
+	path          string
+	snapshotBytes int64 // bytes after the newest snapshot that make another one due
 
 	// keepFrom returns the first entry, at least 1, that a compaction must spare; nil: Raft
 	// decides alone.
 	keepFrom func() uint64
 
-	running   atomic.Bool // Raft has started: errors stop the node
+	raftRuns  atomic.Bool // Raft has started: errors stop the node
 	closing   chan struct{}
 	once      sync.Once
 	onFailure func(error) // stops the node
@@ -59,33 +59,33 @@ type LogStore struct {
 	reserve  *logReserve // nil: there is none
 	diskFull func() bool // set with reserve
 
-	lastTransaction uint64 // newest transaction in the file, before it was opened
+	transactionBeforeOpen uint64 // newest transaction in the file, before it was opened
 
-	startEntries atomic.Pointer[map[uint64]*raft.Log] // read already, while the node opens
+	cachedAtStart atomic.Pointer[map[uint64]*raft.Log] // read already, while the node opens
 
 	cutFrom atomic.Uint64 // Raft has cut off the end of the log from here, and has not stored another end yet; 0: it has
 
 	writing stopwatch // operations that Raft's main loop waits for
 
 	sinceSnapshot atomic.Int64  // bytes appended since the newest snapshot
-	snapshotDue   chan struct{} // signals that sinceSnapshot has exceeded limit
+	snapshotDue   chan struct{} // signals that sinceSnapshot has exceeded snapshotBytes
 }
 
 const checksumSize = 4
 
-// newLogStore returns a LogStore on a backend. path is for errors, and limit is how many new bytes
-// make a snapshot due.
-func newLogStore(backend raftStore, path string, limit int64) *LogStore {
+// newLogStore returns a LogStore on a backend. path is for errors, and snapshotBytes is how many new
+// bytes make a snapshot due.
+func newLogStore(backend raftStore, path string, snapshotBytes int64) *LogStore {
 	file, _ := backend.(io.Closer)
 	return &LogStore{
-		backend:     backend,
-		file:        file,
-		path:        path,
-		limit:       limit,
-		closing:     make(chan struct{}),
-		writeLock:   make(chan struct{}, 1),
-		onFailure:   func(error) {},
-		snapshotDue: make(chan struct{}, 1),
+		backend:       backend,
+		file:          file,
+		path:          path,
+		snapshotBytes: snapshotBytes,
+		closing:       make(chan struct{}),
+		writeLock:     make(chan struct{}, 1),
+		onFailure:     func(error) {},
+		snapshotDue:   make(chan struct{}, 1),
 	}
 }
 
@@ -116,7 +116,7 @@ func (s *LogStore) LastIndex() (uint64, error) { return s.backend.LastIndex() }
 // GetLog reads an entry for Raft (raft.LogStore). If it is damaged, the node stops: Raft would
 // apply a wrong entry, or panic.
 func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
-	if kept := s.startEntries.Load(); kept != nil && (*kept)[index] != nil {
+	if kept := s.cachedAtStart.Load(); kept != nil && (*kept)[index] != nil {
 		*l = *(*kept)[index]
 		return nil
 	}
@@ -151,22 +151,22 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
-	if kept := s.startEntries.Load(); kept != nil && len(logs) > 0 && (*kept)[logs[0].Index] != nil {
-		s.EndStart() // they are outdated: Raft replaces them
+	if kept := s.cachedAtStart.Load(); kept != nil && len(logs) > 0 && (*kept)[logs[0].Index] != nil {
+		s.EndStart() // drops the cache, because Raft replaces entries in it
 	}
-	sealed := make([]*raft.Log, len(logs))
+	checksummed := make([]*raft.Log, len(logs))
 	var size int64
 	for i, l := range logs {
-		sealed[i] = withChecksum(l)
-		size += int64(len(sealed[i].Data) + len(sealed[i].Extensions))
+		checksummed[i] = withChecksum(l)
+		size += int64(len(checksummed[i].Data) + len(checksummed[i].Extensions))
 	}
 	for {
-		err := s.append(sealed)
+		err := s.append(checksummed)
 		if err == nil {
 			break
 		}
 		err = s.writeError("append to the log", err)
-		if s.cutFrom.Load() == 0 {
+		if endWasCut := s.cutFrom.Load() != 0; !endWasCut {
 			return err
 		}
 		if err := s.awaitSpace(err); err != nil {
@@ -174,20 +174,26 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 		}
 	}
 	s.cutFrom.Store(0)
+	s.noteGrowth(size)
+	return nil
+}
+
+// noteGrowth is called when the log has grown by size bytes. It refills the space that is set aside
+// for a full disk, and signals when a snapshot is due.
+func (s *LogStore) noteGrowth(size int64) {
 	if s.reserve != nil && s.reserve.appended(size) && !s.diskFull() {
 		s.reserve.fill()
 	}
-	if s.sinceSnapshot.Add(size) > s.limit && s.limit > 0 {
+	if s.sinceSnapshot.Add(size) > s.snapshotBytes && s.snapshotBytes > 0 {
 		select {
 		case s.snapshotDue <- struct{}{}:
 		default:
 		}
 	}
-	return nil
 }
 
-// append writes entries to the file. Then it notes the last one in the watermark, which shows at
-// the next start if the file has lost entries.
+// append writes entries to the file. Then it notes the last one in a second file, the watermark,
+// which shows at the next start if the log has lost entries.
 func (s *LogStore) append(logs []*raft.Log) error {
 	return s.write(func() error {
 		if s.beforeWrite != nil {
@@ -203,8 +209,8 @@ func (s *LogStore) append(logs []*raft.Log) error {
 	})
 }
 
-// write runs fn, which writes to the backend, while no other write runs. So fn can commit and then
-// read the number of its own Bolt transaction, for the watermark.
+// write runs fn, which writes to the backend, while no other write runs. So after fn has committed,
+// the newest Bolt transaction is its own, and fn can record that number.
 func (s *LogStore) write(fn func() error) error {
 	s.writeLock <- struct{}{}
 	defer func() { <-s.writeLock }()
@@ -215,7 +221,7 @@ func (s *LogStore) write(fn func() error) error {
 // the two snapshots needs. So if the newer one is damaged, the older one and the log still lead to
 // the whole state.
 func (s *LogStore) DeleteRange(from, to uint64) error {
-	s.EndStart()
+	s.EndStart() // drops cached entries
 	last, err := s.backend.LastIndex()
 	if err != nil {
 		return err
@@ -230,7 +236,7 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 		return s.writeError("shorten the log", err)
 	}
 	if to >= last {
-		s.cutFrom.Store(from)
+		s.cutFrom.Store(from) // Raft would panic if the next append failed: see StoreLogs
 	}
 	return nil
 }
@@ -238,7 +244,7 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 // awaitSpace decides whether to retry a failed write. If the disk is full, it waits 100 ms and
 // returns nil: try again. It returns failed for any other cause, and while the node opens or closes.
 func (s *LogStore) awaitSpace(failed error) error {
-	if !errors.Is(failed, store.ErrDiskFull) || !s.running.Load() {
+	if !errors.Is(failed, store.ErrDiskFull) || !s.raftRuns.Load() {
 		return failed
 	}
 	select {
@@ -257,13 +263,13 @@ func (s *LogStore) Set(key, val []byte) error {
 	if have, err := s.Get(key); err == nil && bytes.Equal(have, val) {
 		return nil
 	}
-	sealed := binary.BigEndian.AppendUint32(nil, stableChecksum(key, val))
-	sealed = append(sealed, val...)
+	checksummed := binary.BigEndian.AppendUint32(nil, stableChecksum(key, val))
+	checksummed = append(checksummed, val...)
 	for {
 		if err := s.failure(); err != nil {
 			return s.stopNode(err)
 		}
-		err := s.write(func() error { return s.backend.Set(key, sealed) })
+		err := s.write(func() error { return s.backend.Set(key, checksummed) })
 		if err == nil {
 			return nil
 		}
@@ -276,15 +282,15 @@ func (s *LogStore) Set(key, val []byte) error {
 // Get implements raft.StableStore. Raft recognizes an absent key by the text of the error, "not
 // found", which both backends return.
 func (s *LogStore) Get(key []byte) ([]byte, error) {
-	sealed, err := s.backend.Get(key)
+	checksummed, err := s.backend.Get(key)
 	if err != nil {
 		return nil, err
 	}
-	if len(sealed) < checksumSize ||
-		binary.BigEndian.Uint32(sealed) != stableChecksum(key, sealed[checksumSize:]) {
+	if len(checksummed) < checksumSize ||
+		binary.BigEndian.Uint32(checksummed) != stableChecksum(key, checksummed[checksumSize:]) {
 		return nil, fmt.Errorf("%s: %s: %w", s.path, key, errChecksum)
 	}
-	return bytes.Clone(sealed[checksumSize:]), nil
+	return bytes.Clone(checksummed[checksumSize:]), nil
 }
 
 // SetUint64 implements raft.StableStore.
@@ -323,7 +329,7 @@ func (s *LogStore) writeError(what string, err error) error {
 		s.failed = err
 	}
 	s.mu.Unlock()
-	if s.running.Load() {
+	if s.raftRuns.Load() {
 		s.onFailure(err)
 	}
 	return err
@@ -333,7 +339,7 @@ func (s *LogStore) writeError(what string, err error) error {
 // Afterwards it stops the node and never returns: it ends the calling goroutine, which is Raft's.
 // That goroutine's deferred functions answer the callers that wait.
 func (s *LogStore) stopNode(err error) error {
-	if !s.running.Load() {
+	if !s.raftRuns.Load() {
 		return err
 	}
 	s.onFailure(err)
@@ -342,7 +348,7 @@ func (s *LogStore) stopNode(err error) error {
 }
 
 // EndStart drops the entries that readAll has cached for Raft's start. Later reads go to the file.
-func (s *LogStore) EndStart() { s.startEntries.Store(nil) }
+func (s *LogStore) EndStart() { s.cachedAtStart.Store(nil) }
 
 // BytesSinceSnapshot returns how many bytes were appended since the newest snapshot.
 func (s *LogStore) BytesSinceSnapshot() int64 { return s.sinceSnapshot.Load() }
@@ -358,7 +364,7 @@ func (s *LogStore) LongestWrite() time.Duration { return s.writing.longest() }
 // node instead.
 func (s *LogStore) RaftRuns(stop func(error)) {
 	s.onFailure = stop
-	s.running.Store(true)
+	s.raftRuns.Store(true)
 }
 
 // ReservedBytes returns the size of the log's reserve: disk space that is set aside so that the log

@@ -115,16 +115,18 @@ func (r *recovery) checkPeers(list memberList) error {
 // validName reports whether a text can be a node's name. Options.Node has the same rule.
 func validName(name string) bool {
 	for i, c := range []byte(name) {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
-		if !letter && (i == 0 || c != '.' && c != '_' && c != '-' && c != '/') {
+		alphanumeric := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
+		separator := c == '.' || c == '_' || c == '-' || c == '/'
+		if allowed := alphanumeric || separator && i > 0; !allowed {
 			return false
 		}
 	}
 	return name != "" && len(name) <= 128
 }
 
-// renamePeersFile marks the peers file as done. If the process ends before that, the next start
-// finds that the list is in force, and changes nothing.
+// renamePeersFile marks peers.json as done, once the nodes that it lists are the cluster's members.
+// If the process ends before that, the next start finds that the list is in force, and changes
+// nothing.
 func (r *recovery) renamePeersFile() error {
 	if r.newMembers == nil {
 		return nil

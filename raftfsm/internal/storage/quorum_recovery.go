@@ -46,7 +46,7 @@ func (r *recovery) followPeersFile() error {
 		return nil
 	}
 	path := filepath.Join(r.cfg.Dir, PeersFile)
-	if !r.confKnown {
+	if !r.confInFiles {
 		return &PeersError{Path: path, Reason: "this node has not become a member yet: it joins with an empty directory, without the file"}
 	}
 	for _, m := range r.newMembers {
@@ -128,7 +128,7 @@ func (r *recovery) rewriteSnapshot(m *raft.SnapshotMeta, conf raft.Configuration
 // the old lists of members from log and snapshots. Otherwise a damaged snapshot, or a follower that
 // catches up, could bring the old members back.
 func (r *recovery) removeEarlierEpochs() error {
-	if r.logs == nil || !r.confKnown {
+	if r.logs == nil || !r.confInFiles {
 		return nil
 	}
 	if err := r.raiseTerm(firstTermOf(EpochOf(r.conf))); err != nil {
@@ -148,6 +148,7 @@ func (r *recovery) removeEarlierEpochs() error {
 			continue
 		}
 		dir := filepath.Join(r.snaps.dir, m.ID)
+		// Under the name of an unfinished snapshot, the next start removes what a crash leaves.
 		if err := os.Rename(dir, dir+snapshotTemp); err != nil {
 			return err
 		}
@@ -174,16 +175,19 @@ func (r *recovery) raiseTerm(least uint64) error {
 	return r.stepDone("term lifted")
 }
 
-// removeEarlierFromLog removes the old lists of members from the log. Those after the newest
-// snapshot are replaced by the new one. The entries before it are not needed, and are deleted.
+// removeEarlierFromLog removes from the log the lists of members that are older than a recovery from
+// a lost majority (epoch). Those after the newest snapshot are replaced by the snapshot's list. If
+// there are any up to the snapshot, that part of the log is deleted, because the snapshot has its
+// result.
 func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Epoch) error {
-	var before, after bool
+	var oldUpToSnapshot, oldAfterSnapshot bool
 	for index, entryEpoch := range r.configurations {
 		if epoch.Compare(entryEpoch) == mesh.Older {
-			before, after = before || index <= newest.Index, after || index > newest.Index
+			oldUpToSnapshot = oldUpToSnapshot || index <= newest.Index
+			oldAfterSnapshot = oldAfterSnapshot || index > newest.Index
 		}
 	}
-	if after {
+	if oldAfterSnapshot {
 		if err := r.logs.replaceConfigurations(newest.Index+1, newest.Configuration); err != nil {
 			return err
 		}
@@ -191,7 +195,7 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 			return err
 		}
 	}
-	if before {
+	if oldUpToSnapshot {
 		if err := r.logs.DeleteRange(r.evidence.log.first, min(r.evidence.log.last, newest.Index)); err != nil {
 			return err
 		}
@@ -199,13 +203,15 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 	return r.stepDone("log tidied")
 }
 
-// noteConfiguration records the epoch of a log entry that lists the members. The list becomes the
-// current one if it comes after the newest snapshot, unless a quorum recovery has replaced it.
+// noteConfiguration reads a log entry that lists the members, and records its epoch: which recovery
+// from a lost majority it belongs to. The list becomes the current one if it comes after the newest
+// snapshot, unless a later recovery has replaced it.
 func (r *recovery) noteConfiguration(l *raft.Log, snapshotIndex uint64) {
 	conf := raft.DecodeConfiguration(l.Data)
 	r.configurations[l.Index] = EpochOf(conf)
-	if l.Index > snapshotIndex && EpochOf(r.conf).Compare(EpochOf(conf)) != mesh.Older {
-		r.conf, r.confKnown = conf, true
+	replaced := EpochOf(r.conf).Compare(EpochOf(conf)) == mesh.Older
+	if l.Index > snapshotIndex && !replaced {
+		r.conf, r.confInFiles = conf, true
 	}
 }
 
@@ -217,8 +223,8 @@ func (r *recovery) stepDone(step string) error {
 	return r.cfg.AtStep(step)
 }
 
-// replaceConfigurations replaces the old lists of members in the log, from an entry on, by a new
-// one. It does so in one transaction.
+// replaceConfigurations replaces lists of members in the log by conf, from an entry on, in one
+// transaction. It replaces only those from before the quorum recovery (epoch) that conf belongs to.
 func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) error {
 	last, err := s.LastIndex()
 	if err != nil {
@@ -240,6 +246,6 @@ func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) e
 	if len(changed) == 0 {
 		return nil
 	}
-	s.EndStart()
+	s.EndStart() // drops cached entries
 	return s.StoreLogs(changed)
 }

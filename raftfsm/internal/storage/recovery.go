@@ -33,8 +33,8 @@ type recovery struct {
 
 	evidence evidence
 	conf     raft.Configuration // the newest that a file has
-	// confKnown reports whether a file has one. If not, conf is that of a new directory.
-	confKnown      bool
+	// confInFiles reports whether a file has one. If not, conf is that of a new directory.
+	confInFiles    bool
 	configurations map[uint64]mesh.Epoch // epochs of those in the log, by entry
 	newMembers     memberList            // from the peers file; nil without one
 	logID          string
@@ -63,8 +63,9 @@ func (r *recovery) run() error {
 	return nil
 }
 
-// lockDir locks the directory, checks the free space of its disk, and counts this start. The count
-// shows when start after start fails.
+// lockDir locks the directory, checks the free space of its disk, and counts this start. If several
+// starts in a row have crashed, damage may be the cause, so it notes that the state must be verified
+// or rebuilt.
 func (r *recovery) lockDir() (err error) {
 	dir := r.cfg.Dir
 	if dir == "" {
@@ -83,11 +84,12 @@ func (r *recovery) lockDir() (err error) {
 		return err
 	}
 	r.starts = failedStartsIn(dir)
-	r.failedStarts, r.evidence.state.suspicion = r.starts.read()
-	r.evidence.state.verifyFirst = r.failedStarts >= startsTolerated && r.evidence.state.suspicion == ""
-	r.evidence.dir, r.evidence.trustState, r.evidence.clustered = dir, r.cfg.TrustView, r.cfg.Cluster != nil
+	r.failedStarts, r.evidence.state.rebuildReason = r.starts.read()
+	rebuild := r.evidence.state.rebuildReason != ""
+	r.evidence.state.verifyFirst = r.failedStarts >= startsTolerated && !rebuild
+	r.evidence.dir, r.evidence.trustView, r.evidence.clustered = dir, r.cfg.TrustView, r.cfg.Cluster != nil
 	r.startCounted = true
-	return r.starts.countStart(r.failedStarts, r.evidence.state.suspicion != "")
+	return r.starts.countStart(r.failedStarts, rebuild)
 }
 
 // readSnapshots lists the snapshots. It notes the newest list of members in them, and up to which
@@ -112,7 +114,7 @@ func (r *recovery) readSnapshots() (err error) {
 		})
 	}
 	if len(list) > 0 {
-		r.conf, r.confKnown = list[0].Configuration, true
+		r.conf, r.confInFiles = list[0].Configuration, true
 	}
 	names, err := r.snaps.allNames()
 	for _, name := range names {
@@ -121,12 +123,14 @@ func (r *recovery) readSnapshots() (err error) {
 		}
 		var term, index uint64 // the name has them also if the content is damaged
 		_, _ = fmt.Sscanf(name, "%d-%d-", &term, &index)
-		r.evidence.knownIndex = max(r.evidence.knownIndex, index, 1)
+		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, index, 1)
 	}
 	return err
 }
 
 // readLog opens raft.db, and checks that it belongs to this node and cluster and has lost no entry.
+// With TrustView, the operator accepts a loss: a damaged log counts as absent, and lost entries are
+// ignored.
 func (r *recovery) readLog() (err error) {
 	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes)
 	if err == nil {
@@ -153,9 +157,9 @@ func (r *recovery) readLog() (err error) {
 		return err
 	}
 	if r.logs.watermark != nil {
-		r.evidence.lostIndex, err = r.logs.watermark.lostEntry(r.logs.lastTransaction)
+		r.evidence.lostIndex, err = r.logs.watermark.lostEntry(r.logs.transactionBeforeOpen)
 	}
-	r.evidence.knownIndex = max(r.evidence.knownIndex, r.evidence.lostIndex)
+	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, r.evidence.lostIndex)
 	return diskError(err)
 }
 
@@ -170,7 +174,8 @@ func (r *recovery) errWrongNode() error {
 		ErrWrongNode, r.cfg.Dir, r.nodeID, r.cfg.Node, r.nodeID, advice)
 }
 
-// openWatermark lets the log record from now on which entries it has acknowledged.
+// openWatermark lets the log record its newest entry in a second file from now on, so that a later
+// start notices lost entries. With NoSync such a loss is expected.
 func (r *recovery) openWatermark() (err error) {
 	if !r.cfg.NoSync {
 		r.logs.watermark, err = openWatermark(r.cfg.Dir, r.logID, r.nodeID)
@@ -201,7 +206,7 @@ func (r *recovery) walkLog() error {
 	}
 	extent.id = r.logID
 	r.evidence.log = extent
-	r.evidence.knownIndex = max(r.evidence.knownIndex, extent.last)
+	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, extent.last)
 	return nil
 }
 
@@ -215,8 +220,9 @@ func (r *recovery) closeLog() error {
 	return l.Close()
 }
 
-// readState opens state/. If it is damaged, that becomes part of the evidence. Any other error,
-// such as a full disk, a lock or a newer format, ends the start and changes nothing.
+// readState opens state/, and notes for the repair plan how far it has applied which log, or that it
+// is damaged. Any other error, such as a full disk, a lock or a newer format, ends the start and
+// changes nothing.
 func (r *recovery) readState() error {
 	state := &r.evidence.state
 	_, err := os.Stat(filepath.Join(r.cfg.Dir, "state"))
@@ -231,14 +237,14 @@ func (r *recovery) readState() error {
 	applied := r.state.Applied()
 	state.index, state.term, state.logID = applied.GetIndex(), applied.GetTerm(), r.state.LogID()
 	if r.evidence.logAbsent || state.logID == r.logID {
-		r.evidence.knownIndex = max(r.evidence.knownIndex, state.index)
+		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, state.index)
 	}
 	if r.logs == nil {
 		return nil
 	}
 	var l raft.Log
 	if err := r.logs.GetLog(state.index, &l); err == nil && l.Term != state.term {
-		state.otherTerm = true
+		state.termDiffersFromLog = true
 	}
 	return nil
 }
@@ -252,8 +258,8 @@ func (r *recovery) openState() (err error) {
 	return err
 }
 
-// choosePlan decides how to make the directory usable, and verifies the state first where needed.
-// With TrustView, a log with which that is impossible is replaced by a new one.
+// choosePlan decides how to make the directory usable, and verifies the state first where needed. If
+// no plan works with the present log and the operator has set TrustView, it plans a new log.
 func (r *recovery) choosePlan() (err error) {
 	r.plan, err = r.evidence.choosePlan()
 	if err != nil && r.cfg.TrustView && !r.evidence.logAbsent {
@@ -274,10 +280,16 @@ func (r *recovery) choosePlan() (err error) {
 		return r.verifyState()
 	}
 	if r.evidence.state.verifyFirst { // it is empty or rebuilt, so there is nothing to verify
-		r.failedStarts = 0
-		return r.starts.countStart(0, false)
+		return r.forgetFailedStarts()
 	}
 	return nil
+}
+
+// forgetFailedStarts drops the count of earlier starts that crashed, once the state is known to be
+// sound. Only this start remains counted.
+func (r *recovery) forgetFailedStarts() error {
+	r.failedStarts = 0
+	return r.starts.countStart(0, false)
 }
 
 // verifyState reads all records of the state and checks them. There are three reasons to do so:
@@ -297,8 +309,7 @@ func (r *recovery) verifyState() error {
 	err := r.state.Verify(context.Background())
 	switch {
 	case err == nil && state.verifyFirst:
-		r.failedStarts = 0
-		return r.starts.countStart(0, false)
+		return r.forgetFailedStarts()
 	case errors.Is(err, store.ErrCorrupt) && state.verifyFirst && !r.plan.snapshotState:
 		state.err, state.verifyFirst = err, false
 		return r.choosePlan()

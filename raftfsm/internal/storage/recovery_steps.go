@@ -16,12 +16,12 @@ import (
 // raft.db comes last, because it completes the directory.
 func (r *recovery) carryOutPlan() error {
 	p := r.plan
-	if p.quarantine != "" {
-		if err := r.replaceState(p.quarantine); err != nil {
+	if p.whyQuarantineState != "" {
+		if err := r.replaceState(p.whyQuarantineState); err != nil {
 			return err
 		}
 	}
-	for _, id := range p.damagedSnapshots {
+	for _, id := range p.snapshotsToQuarantine {
 		if err := r.quarantineFile(filepath.Join(snapshotDir, id), "snapshot "+id+" is damaged"); err != nil {
 			return err
 		}
@@ -72,27 +72,29 @@ func (r *recovery) quarantineFile(name, why string) error {
 }
 
 // replaceLog makes a new raft.db. That is for a new directory, which forms or joins a cluster, or
-// because TrustView asks for it.
+// because the operator has given up the old log (TrustView). The file gets its name last, so that a
+// directory with a raft.db is complete.
 func (r *recovery) replaceLog() error {
 	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
 	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
 	r.snaps.logID = r.logID
 	r.conf = r.cfg.firstConfiguration(r.nodeID)
-	join, err := r.cfg.mayForm(r.waited)
+	join, err := r.cfg.awaitFormation(r.waited)
 	if err != nil {
 		return err
 	}
-	c := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
-	first := &r.conf
-	if !r.plan.fresh || join {
-		first = nil // a node that joins receives its configuration from the leader
+	draft := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
+	formsCluster := r.plan.fresh && !join
+	firstMembers := &r.conf
+	if !formsCluster {
+		firstMembers = nil // they come from the leader, or from a snapshot
 	}
-	r.confKnown = first != nil
-	c.term = max(1, r.evidence.state.term)
+	r.confInFiles = formsCluster
+	draft.term = max(1, r.evidence.state.term) // Raft's term must not go back
 	for _, s := range r.evidence.snapshots {
-		c.term = max(c.term, s.term)
+		draft.term = max(draft.term, s.term)
 	}
-	if err := c.write(first); err != nil {
+	if err := draft.write(firstMembers); err != nil {
 		return err
 	}
 	if r.plan.snapshotState {
@@ -108,13 +110,13 @@ func (r *recovery) replaceLog() error {
 			return err
 		}
 	}
-	if r.plan.fresh && !join {
+	if formsCluster {
 		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), Founded: true} // no older program has seen it
 		if err := WriteLevelAge(r.cfg.Dir, founded); err != nil {
 			return err
 		}
 	}
-	if err := c.rename(); err != nil {
+	if err := draft.rename(); err != nil {
 		return err
 	}
 	_ = disk.SyncDir(filepath.Dir(r.cfg.Dir)) // Dir may be new; an error means that its parent cannot be opened
@@ -128,7 +130,7 @@ func (r *recovery) replaceLog() error {
 // entries up to there from the log.
 func (r *recovery) writeSnapshotOfState(term uint64) error {
 	index := r.evidence.state.index
-	if r.cfg.Cluster != nil && !r.confKnown {
+	if r.cfg.Cluster != nil && !r.confInFiles {
 		return &DamageError{Path: r.cfg.Dir, Reason: "no file lists the members of the cluster", Remedy: remedyRejoin}
 	}
 	sink, err := r.snaps.create(index, max(term, 1), r.conf)
@@ -143,7 +145,7 @@ func (r *recovery) writeSnapshotOfState(term uint64) error {
 	if err := sink.Close(); err != nil {
 		return err
 	}
-	if r.logs == nil {
+	if r.logs == nil { // a new, empty log is being made
 		return nil
 	}
 	if have, err := r.logs.GetUint64([]byte(keyTerm)); err != nil || have < term {
@@ -155,7 +157,8 @@ func (r *recovery) writeSnapshotOfState(term uint64) error {
 	return r.logs.DeleteRange(l.first, min(l.last, index))
 }
 
-// bindStateToLog records in the state which log it belongs to.
+// bindStateToLog records in the state which log it belongs to. So a later start notices if the files
+// of two directories were mixed.
 func (r *recovery) bindStateToLog() error {
 	if r.state.LogID() == r.logID {
 		return nil
@@ -163,11 +166,12 @@ func (r *recovery) bindStateToLog() error {
 	return r.state.SetLogID(r.logID)
 }
 
-// release closes everything after a failed start.
+// release closes everything after a failed start. A start that returns an error has not crashed, so
+// it is taken out of the count of crashed starts.
 func (r *recovery) release() error {
 	err := errors.Join(r.closeState(), r.closeLog())
 	if r.startCounted {
-		r.starts.uncountStart(r.failedStarts, r.evidence.state.suspicion)
+		r.starts.uncountStart(r.failedStarts, r.evidence.state.rebuildReason)
 	}
 	if r.lock != nil {
 		r.lock.Unlock()

@@ -107,7 +107,8 @@ func (s *snapshotStore) removeOld() error {
 	return err
 }
 
-// renameOld gives old snapshots the names of unfinished ones, and returns their new paths.
+// renameOld gives old snapshots the names of unfinished ones, and returns their new paths. If the
+// process ends while it removes them, the next start removes the rest.
 func (s *snapshotStore) renameOld() (paths []string, err error) {
 	s.listing.Lock()
 	defer s.listing.Unlock()
@@ -140,10 +141,11 @@ func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	return &snapshotSink{SnapshotSink: sink, store: s, completed: s.completed}, nil
 }
 
-// create begins a snapshot that a recovery writes itself.
+// create begins a snapshot while the directory is repaired, before Raft runs.
 func (s *snapshotStore) create(index, term uint64, c raft.Configuration) (raft.SnapshotSink, error) {
-	_, encoder := raft.NewInmemTransport("") // for addresses
-	return s.Create(1, index, term, c, 1, encoder)
+	const version, configurationIndex = 1, 1
+	_, encoder := raft.NewInmemTransport("") // Raft needs a transport to encode addresses
+	return s.Create(version, index, term, c, configurationIndex, encoder)
 }
 
 type snapshotSink struct {
@@ -152,8 +154,9 @@ type snapshotSink struct {
 	completed func()
 }
 
-// Close implements raft.SnapshotSink. Raft syncs the files and the directory above, but not the
-// one between. That must be durable as well before the log is shortened.
+// Close completes a snapshot (raft.SnapshotSink), and removes old ones. Raft syncs the files and
+// snapshots/, but not the snapshot's own folder. That must be durable too before the log is
+// shortened.
 func (s *snapshotSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
@@ -334,7 +337,7 @@ func readHeader(r io.Reader, meta *raft.SnapshotMeta) (h snapshotHeader, size in
 		return h, 0, fmt.Errorf("snapshot header: %w", err)
 	}
 	h.body = rest[:n]
-	const fixed = 26 // version, index, term, index of the configuration, length of the log ID
+	const fixed = 26 // bytes before the log ID: version, index, term, index of the configuration, length of the log ID
 	if n < fixed || int(n) < fixed+int(h.body[fixed-1]) || !bytes.Equal(h.encode(), append(head, rest...)) {
 		return h, 0, errors.New("snapshot header is damaged")
 	}
@@ -354,7 +357,8 @@ type memorySnapshots struct {
 	last      []*raft.SnapshotMeta
 }
 
-// Create implements raft.SnapshotStore.
+// Create implements raft.SnapshotStore. It discards the content, and remembers only the metadata: in
+// memory, a snapshot only lets Raft shorten the log.
 func (m *memorySnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration,
 	ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
 	sink, err := m.DiscardSnapshotStore.Create(v, index, term, c, ci, t)

@@ -76,9 +76,9 @@ func newestTransaction(log io.ReaderAt) (uint64, error) {
 func (w *watermark) lostEntry(newest uint64) (uint64, error) {
 	b, err := os.ReadFile(w.path)
 	if err != nil || len(b) != watermarkSize || binary.BigEndian.Uint32(b[16:]) != w.sum(b) {
-		return 0, nil //nolint:nilerr // it says nothing then
+		return 0, nil //nolint:nilerr // a missing or damaged watermark proves no loss
 	}
-	if newest >= binary.BigEndian.Uint64(b) {
+	if recorded := binary.BigEndian.Uint64(b); newest >= recorded {
 		return 0, nil
 	}
 	last := binary.BigEndian.Uint64(b[8:])
