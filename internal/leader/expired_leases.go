@@ -16,41 +16,42 @@ type expiredLeases struct {
 	term        uint64
 	unrecovered map[string]uint64
 
-	reads, ends retryLog
+	readFailures, expireFailures retryLog
 }
 
 // expireLeases ends the sessions of nodes that have not renewed their lease, and lets other nodes
 // have their attempts. It also continues where an earlier leader did not complete that.
-func (l *leader) expireLeases(x *expiredLeases, sessions map[string]*store.Session) {
-	_, term, err := l.Node.LastBeat(l.Name, 0)
+func (l *leader) expireLeases(expired *expiredLeases, sessions map[string]*store.Session) {
+	_, term, err := l.Node.LastBeat(l.Name, 0) // only for the Raft term
 	if err != nil {
-		return
+		return // this node no longer leads
 	}
-	if x.unrecovered == nil || x.term != term {
-		x.unrecovered, err = l.nodesWithAttempts(sessions)
-		x.reads.note(l.ctx, l.Logger, err, "chronos: cannot read the attempts of dead nodes; retrying", "")
+	if expired.unrecovered == nil || expired.term != term { // newly elected
+		expired.unrecovered, err = l.nodesWithAttempts(sessions)
+		expired.readFailures.note(l.ctx, l.Logger, err, "chronos: cannot read the attempts of dead nodes; retrying", "")
 		if err != nil {
-			x.unrecovered = nil
+			expired.unrecovered = nil
 			return
 		}
-		x.term = term
+		expired.term = term
 	}
 	for node, sess := range sessions {
 		if node == l.Name {
 			continue
 		}
-		if x.unrecovered[node] != sess.Incarnation {
-			delete(x.unrecovered, node)
+		recovering := expired.unrecovered[node] == sess.Incarnation // and the node has not started again since
+		if !recovering {
+			delete(expired.unrecovered, node)
 			if sess.Expired || !l.hasExpired(node, sess, term) {
 				continue
 			}
-			x.unrecovered[node] = sess.Incarnation
+			expired.unrecovered[node] = sess.Incarnation
 		}
 		err := l.expireLease(node, sess.Incarnation, term)
 		if err == nil {
-			delete(x.unrecovered, node)
+			delete(expired.unrecovered, node)
 		}
-		x.ends.note(l.ctx, l.Logger, err, "chronos: cannot end the lease of a dead node; retrying", node)
+		expired.expireFailures.note(l.ctx, l.Logger, err, "chronos: cannot end the lease of a dead node; retrying", node)
 	}
 }
 
@@ -58,14 +59,14 @@ func (l *leader) expireLeases(x *expiredLeases, sessions map[string]*store.Sessi
 // lease for as long as that lasts. Only silence counts that this node has observed as the leader, in
 // this term.
 func (l *leader) hasExpired(node string, sess *store.Session, term uint64) bool {
-	heard, now, err := l.Node.LastBeat(node, sess.Incarnation)
-	if err != nil || now != term {
+	renewed, currentTerm, err := l.Node.LastBeat(node, sess.Incarnation)
+	if err != nil || currentTerm != term {
 		return false
 	}
-	if l.dead.has(node, sess.Incarnation, l.Node.Sign(node, sess.Incarnation)) {
+	if l.isKnownDead(node, sess.Incarnation) {
 		return true
 	}
-	if time.Since(heard) < l.Lease {
+	if time.Since(renewed) < l.Lease {
 		return false
 	}
 	level := slog.LevelWarn
@@ -102,6 +103,8 @@ func (l *leader) nodesWithAttempts(sessions map[string]*store.Session) (map[stri
 	return out, nil
 }
 
+// expireLease commits the end of a node's session, and recovers its attempts. incarnation says which
+// start of the node is meant, and term when this leader found the lease expired.
 func (l *leader) expireLease(node string, incarnation, term uint64) error {
 	return l.inSteps(func(after string) *raftfsm.Command {
 		body := &raftfsm.Expire{Node: node, Incarnation: incarnation, Term: term, After: after}

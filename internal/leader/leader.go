@@ -61,6 +61,7 @@ func Run(ctx context.Context, cfg Config) {
 	l.lead()
 }
 
+// lookEvery returns how often the leader checks the leases of the nodes.
 func (l *leader) lookEvery() time.Duration { return l.Lease / looksPerLease }
 
 // lead does the leader's duties while this node leads: it looks after silent, dead and removed
@@ -71,7 +72,7 @@ func (l *leader) lead() {
 	defer plan.stop()
 	var renewals renewalMonitor
 	var expired expiredLeases
-	var restores, removed retryLog
+	var sweepFailures, forgetFailures retryLog
 	tick := time.NewTicker(l.lookEvery())
 	defer tick.Stop()
 	for {
@@ -89,8 +90,8 @@ func (l *leader) lead() {
 		if leads {
 			l.expireLeases(&expired, sessions)
 			RaiseLevel(l.ctx, l.Node, l.Logger)
-			l.forgetRemovedNodes(sessions, &removed)
-			restores.note(l.ctx, l.Logger, l.SweepRestore(l.ctx), "chronos: cannot remove what an aborted restore has left; retrying", "")
+			l.forgetRemovedNodes(sessions, &forgetFailures)
+			sweepFailures.note(l.ctx, l.Logger, l.SweepRestore(l.ctx), "chronos: cannot remove what an aborted restore has left; retrying", "")
 		}
 		select {
 		case <-tick.C:
@@ -134,6 +135,7 @@ type planning struct {
 	done sync.WaitGroup
 }
 
+// start runs the planner in a goroutine, unless it runs already.
 func (p *planning) start(ctx context.Context) {
 	if p.end != nil {
 		return
@@ -142,6 +144,7 @@ func (p *planning) start(ctx context.Context) {
 	p.done.Go(func() { p.run(ctx) })
 }
 
+// stop ends the planner, if it runs, and waits for it.
 func (p *planning) stop() {
 	if p.end == nil {
 		return

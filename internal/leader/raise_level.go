@@ -16,7 +16,8 @@ const (
 	raiseEvery = time.Hour
 )
 
-// RaiseLevel tries once to raise the feature level. Node.RaiseDue decides whether one is due.
+// RaiseLevel tries once to raise the feature level, which enables newer commands once all members
+// know them. Node.RaiseDue decides whether it is time for that.
 func RaiseLevel(ctx context.Context, node *raftfsm.Node, log *slog.Logger) {
 	bounded, cancel := context.WithTimeout(ctx, raiseTimeout)
 	defer cancel()

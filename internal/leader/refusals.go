@@ -28,6 +28,7 @@ type deadNode struct {
 	since       time.Time // when that was found
 }
 
+// add notes that one start (incarnation) of a node is dead, and wakes the leader to end its lease.
 func (d *deadNodes) add(node string, incarnation uint64) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -38,8 +39,8 @@ func (d *deadNodes) add(node string, incarnation uint64) {
 	}
 }
 
-// has reports whether an incarnation is dead. It is not if it has renewed its lease since it was found
-// dead: then somebody else has refused the connections.
+// has reports whether one start (incarnation) of a node was found dead, because its port refused
+// connections. A later renewal of its lease disproves that: something else has refused them.
 func (d *deadNodes) has(node string, incarnation uint64, renewed time.Time) bool {
 	d.mu.Lock()
 	defer d.mu.Unlock()
@@ -47,8 +48,16 @@ func (d *deadNodes) has(node string, incarnation uint64, renewed time.Time) bool
 	return ok && dead.incarnation == incarnation && !renewed.After(dead.since)
 }
 
-// findDeadNodes looks for dead nodes while this node leads. It connects to a node only if that may
-// have died.
+// isKnownDead reports whether one start (incarnation) of a node was found dead because its port
+// refuses connections, and no lease renewal has arrived since.
+func (l *leader) isKnownDead(node string, incarnation uint64) bool {
+	lastRenewal := l.Node.Sign(node, incarnation)
+	return l.dead.has(node, incarnation, lastRenewal)
+}
+
+// findDeadNodes finds dead nodes before their lease expires, while this node leads. It has the voters
+// connect to each node that may have died. If the node's machine keeps refusing them, its process is
+// gone.
 func (l *leader) findDeadNodes() {
 	suspects := map[string]*suspect{}
 	tick := time.NewTicker(raftfsm.ContactEvery)
@@ -78,7 +87,7 @@ func (l *leader) findDeadNodes() {
 		}
 		trying.Wait()
 		for node, s := range suspects {
-			if s.isDead(l.Name, l.Node.Voters(), time.Now()) && !l.dead.has(node, s.incarnation, l.Node.Sign(node, s.incarnation)) {
+			if s.isDead(l.Name, l.Node.Voters(), time.Now()) && !l.isKnownDead(node, s.incarnation) {
 				l.Logger.Warn("chronos: machine of a node refuses connections to its port, so the node is dead", "node", node)
 				l.dead.add(node, s.incarnation)
 			}
@@ -96,7 +105,8 @@ func (l *leader) mayBeDead(node string, sess *store.Session) bool {
 	if err != nil {
 		return false
 	}
-	return l.Node.HungUp(node, sess.Incarnation) || time.Since(heard) > l.Lease/RenewalsPerLease+raftfsm.ContactEvery
+	overdueAfter := l.Lease/RenewalsPerLease + raftfsm.ContactEvery
+	return l.Node.HungUp(node, sess.Incarnation) || time.Since(heard) > overdueAfter
 }
 
 // contact has all voters connect to a suspect, and notes what came of it.
@@ -120,9 +130,9 @@ func (l *leader) contact(node string, s *suspect) {
 type suspect struct {
 	incarnation uint64
 
-	mu      sync.Mutex
-	refused map[string]refusal // the newest answer of each voter that was refused
-	met     time.Time          // when a voter last got another answer than a refusal
+	mu          sync.Mutex
+	refused     map[string]refusal // the newest answer of each voter that was refused
+	lastReached time.Time          // when a voter last got another answer than a refusal
 }
 
 // refusal is what a voter said at a time: for how long all its attempts had been refused.
@@ -131,14 +141,15 @@ type refusal struct {
 	length time.Duration
 }
 
-// note adds what a voter said at a time.
+// note records the outcome c of a voter's attempt to connect to the suspect. refused is for how long
+// all attempts of that voter have been refused.
 func (s *suspect) note(voter string, c raftfsm.Contact, refused time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.refused, voter)
 	switch c {
 	case raftfsm.ContactMade:
-		s.met = now
+		s.lastReached = now
 	case raftfsm.ContactRefused:
 		s.refused[voter] = refusal{now, refused}
 	}
@@ -150,7 +161,7 @@ func (s *suspect) note(voter string, c raftfsm.Contact, refused time.Duration, n
 func (s *suspect) isDead(leader string, voters map[string]bool, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if !s.met.IsZero() && now.Sub(s.met) < refusalPeriod {
+	if !s.lastReached.IsZero() && now.Sub(s.lastReached) < refusalPeriod {
 		return false
 	}
 	votes, agree := 0, map[string]bool{}
@@ -160,7 +171,7 @@ func (s *suspect) isDead(leader string, voters map[string]bool, now time.Time) b
 		}
 		votes++
 		said, ok := s.refused[voter]
-		if !ok || now.Sub(said.at) > raftfsm.ContactGap {
+		if !ok || now.Sub(said.at) > raftfsm.ContactGap { // no recent refusal
 			continue
 		}
 		if said.length < refusalPeriod {

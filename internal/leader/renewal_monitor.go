@@ -18,27 +18,27 @@ import (
 // A node is released with its next renewal, unless it was held before. A node whose renewals keep
 // coming late has to renew steadily for some time first (holdBackoff).
 type renewalMonitor struct {
-	looked time.Time // when the leader last looked
-	since  time.Time // renewals may be missing until then because this node did not listen
-	nodes  map[string]*holdBackoff
-	away   map[string]time.Time // since when a node is held, or its lease has expired
-	holds  retryLog
+	looked         time.Time // when the leader last looked
+	listeningSince time.Time // renewals may be missing until then because this node did not listen
+	nodes          map[string]*holdBackoff
+	away           map[string]time.Time // since when a node is held, or its lease has expired
+	commitFailures retryLog
 }
 
 // holdBackoff makes a node wait longer each time it is held.
 type holdBackoff struct {
-	holds  int       // since it was last steady for long
-	held   time.Time // when it was held last
-	steady time.Time // since when it has renewed without a gap; zero: it misses renewals
+	holds         int       // since it was last steady for long
+	lastHeld      time.Time // when it was held last
+	renewingSince time.Time // since when it has renewed without a gap; zero: it misses renewals
 }
 
 const (
-	// missedHalves is how many renewals may be missing before a node is held, counted in halves:
+	// missedHalfRenewals is how many renewals may be missing before a node is held, counted in halves:
 	// two whole ones, and half of one that is late.
-	missedHalves = 5
-	// steadyMax limits how long a node has to renew steadily, in leases. A node that was last held
+	missedHalfRenewals = 5
+	// probationLeasesMax limits how long a node has to renew steadily, in leases. A node that was last held
 	// twice as long ago starts over.
-	steadyMax = 12
+	probationLeasesMax = 12
 )
 
 // holdSilentNodes makes nodes that miss lease renewals unschedulable (held), so that due jobs start
@@ -46,10 +46,10 @@ const (
 func (l *leader) holdSilentNodes(m *renewalMonitor, sessions map[string]*store.Session) {
 	now := time.Now()
 	if now.Sub(m.looked) > 2*l.lookEvery() {
-		m.since = now // this node stood still, or did not lead
+		m.listeningSince = now // this node stood still, or did not lead
 	}
 	m.looked = now
-	if l.Node.Level() < raftfsm.Level2 {
+	if l.Node.Level() < raftfsm.Level2 { // older members do not know the Hold command
 		return
 	}
 	maps.DeleteFunc(m.nodes, func(node string, _ *holdBackoff) bool { return sessions[node] == nil })
@@ -59,7 +59,8 @@ func (l *leader) holdSilentNodes(m *renewalMonitor, sessions map[string]*store.S
 		sess := sessions[node]
 		l.logReturn(m, node, sess, now)
 		term, held, err := l.mustHold(m, node, sess, now)
-		if err != nil || held == sess.Held || sess.Expired || held && sess.Capacity == 0 {
+		needless := sess.Expired || held && sess.Capacity == 0 // it receives no attempts anyway
+		if err != nil || held == sess.Held || needless {
 			continue
 		}
 		body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: held}
@@ -71,7 +72,7 @@ func (l *leader) holdSilentNodes(m *renewalMonitor, sessions map[string]*store.S
 	ctx, cancel := context.WithTimeout(l.ctx, l.Lease/RenewalsPerLease)
 	defer cancel()
 	results, err := l.Node.Propose(ctx, cmds)
-	m.holds.note(l.ctx, l.Logger, err, "chronos: cannot commit which nodes are unschedulable; retrying", "") // at the next look
+	m.commitFailures.note(l.ctx, l.Logger, err, "chronos: cannot commit which nodes are unschedulable; retrying", "")
 	for i, res := range results {
 		if h := cmds[i].GetHold(); res.Changed && h.Held {
 			l.Logger.Warn("chronos: node missed lease renewals; assigning it no new attempts", "node", h.Node)
@@ -79,8 +80,8 @@ func (l *leader) holdSilentNodes(m *renewalMonitor, sessions map[string]*store.S
 	}
 }
 
-// logReturn logs that a node renews its lease again, after it was held or its lease had expired. It
-// does so even if another leader has logged that.
+// logReturn logs that a node renews its lease again, after it was unschedulable (held) or its lease
+// had expired. It does so even if another leader has logged the node's absence.
 func (l *leader) logReturn(m *renewalMonitor, node string, sess *store.Session, now time.Time) {
 	since, wasAway := m.away[node]
 	switch away := sess.Held || sess.Expired; {
@@ -102,10 +103,10 @@ func (l *leader) mustHold(m *renewalMonitor, node string, sess *store.Session, n
 	if err != nil {
 		return 0, false, err
 	}
-	if m.since.After(heard) {
-		heard = m.since
+	if m.listeningSince.After(heard) { // silence counts only while this leader listened
+		heard = m.listeningSince
 	}
-	if sess.Held { // only a renewal releases it, not that there was no time to miss one
+	if sess.Held { // unschedulable already: only a renewal that really arrived releases it
 		heard = l.Node.Sign(node, sess.Incarnation)
 	}
 	b := m.backoffOf(node)
@@ -113,9 +114,11 @@ func (l *leader) mustHold(m *renewalMonitor, node string, sess *store.Session, n
 		b.holdDeposed(now)
 		return term, true, nil
 	}
-	return term, b.mustHold(now, now.Sub(heard) > l.Lease*missedHalves/2/RenewalsPerLease, sess.Held, l.Lease), nil
+	silent := now.Sub(heard) > l.Lease*missedHalfRenewals/2/RenewalsPerLease
+	return term, b.mustHold(now, silent, sess.Held, l.Lease), nil
 }
 
+// backoffOf returns the history of a node's missed renewals, and creates it at the first call.
 func (m *renewalMonitor) backoffOf(node string) *holdBackoff {
 	b := m.nodes[node]
 	if b == nil {
@@ -128,38 +131,42 @@ func (m *renewalMonitor) backoffOf(node string) *holdBackoff {
 	return b
 }
 
-// holdDeposed holds a leader that fell silent and was replaced. It does not make later holds
-// longer: the node has missed far less than two renewals.
-func (b *holdBackoff) holdDeposed(now time.Time) { b.held, b.steady = now, time.Time{} }
+// holdDeposed notes that a former leader is unschedulable (held), because it fell silent and was
+// replaced. That does not make later holds longer: an election begins long before two renewals are
+// missed.
+func (b *holdBackoff) holdDeposed(now time.Time) { b.lastHeld, b.renewingSince = now, time.Time{} }
 
 // mustHold reports whether a node has to be unschedulable now. silent says that it misses renewals,
 // and held that it is unschedulable already. After several times, a node has to renew steadily for
 // longer before it is released.
 func (b *holdBackoff) mustHold(now time.Time, silent, held bool, lease time.Duration) bool {
+	silentSinceLastHold := b.renewingSince.IsZero() && !b.lastHeld.IsZero()
 	switch {
-	case silent && !held && b.steady.IsZero() && !b.held.IsZero():
+	case silent && !held && silentSinceLastHold:
 		return true // proposed before, and not committed yet
 	case silent && !held:
-		if now.Sub(b.held) > 2*steadyMax*lease {
-			b.holds = 0
+		if now.Sub(b.lastHeld) > 2*probationLeasesMax*lease {
+			b.holds = 0 // the last time is long ago
 		}
 		b.holds++
-		b.held, b.steady = now, time.Time{}
+		b.lastHeld, b.renewingSince = now, time.Time{}
 		return true
 	case silent:
-		b.steady = time.Time{}
+		b.renewingSince = time.Time{}
 		return held
 	}
-	if b.steady.IsZero() {
-		b.steady = now
+	if b.renewingSince.IsZero() {
+		b.renewingSince = now
 	}
-	return held && now.Sub(b.steady) < b.steadyFor(lease)
+	return held && now.Sub(b.renewingSince) < b.probation(lease)
 }
 
-// steadyFor is how long a node has to renew steadily before it is released.
-func (b *holdBackoff) steadyFor(lease time.Duration) time.Duration {
+// probation returns how long an unschedulable (held) node has to renew its lease without a gap before
+// it receives attempts again. That is no time after the first hold, one lease after the second, and
+// then doubles up to a limit.
+func (b *holdBackoff) probation(lease time.Duration) time.Duration {
 	if b.holds <= 1 {
 		return 0
 	}
-	return min(lease<<min(b.holds-2, 4), steadyMax*lease)
+	return min(lease<<min(b.holds-2, 4), probationLeasesMax*lease)
 }

@@ -12,7 +12,7 @@ func look(b *holdBackoff, d time.Duration, heard func(at time.Duration) time.Dur
 	const lease = 5 * time.Second
 	begun := time.Now()
 	for at := time.Duration(0); at < d; at += lease / looksPerLease {
-		silent := at-heard(at) > lease*missedHalves/2/RenewalsPerLease
+		silent := at-heard(at) > lease*missedHalfRenewals/2/RenewalsPerLease
 		now := b.mustHold(begun.Add(at), silent, held, lease)
 		if now && !held {
 			holds++

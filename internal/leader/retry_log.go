@@ -15,8 +15,9 @@ type retryLog struct {
 	conditions map[string]*lasting.Condition // by node; "" for work that is about none
 }
 
-// note logs the outcome err of one try, if that is news. It ignores what happens after the context
-// has ended, because the work fails then in any case.
+// note logs the outcome err of one try only if the work begins to fail, or works again. node is ""
+// for work that is about no node. After ctx has ended it logs nothing, because the work fails then in
+// any case.
 func (l *retryLog) note(ctx context.Context, log *slog.Logger, err error, message, node string) {
 	c := l.conditions[node]
 	switch {

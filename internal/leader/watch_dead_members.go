@@ -32,23 +32,25 @@ func (l *leader) removeDeadMembers() {
 
 // forgetRemovedNodes deletes the sessions of nodes that are no longer members, once their attempts
 // are recovered. Where each process has a new random name, sessions would accumulate.
-func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session, removed *retryLog) {
-	voters := l.Node.Voters()
-	if _, known := voters[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
+func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session, failures *retryLog) {
+	members := l.Node.Voters() // also those without a vote
+	// A list without this node is not reliable. Below level 2, members do not know the Forget command.
+	if _, known := members[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
 		return
 	}
 	for node, sess := range sessions {
-		if _, member := voters[node]; member || !sess.Expired {
+		if _, member := members[node]; member || !sess.Expired {
 			continue
 		}
 		err := l.forgetNode(node, sess.Incarnation)
-		removed.note(l.ctx, l.Logger, err, "chronos: cannot delete the session of a removed node; retrying", node)
+		failures.note(l.ctx, l.Logger, err, "chronos: cannot delete the session of a removed node; retrying", node)
 		if err != nil {
 			return
 		}
 	}
 }
 
+// forgetNode deletes the session of one start (incarnation) of a node.
 func (l *leader) forgetNode(node string, incarnation uint64) error {
 	return l.inSteps(func(after string) *raftfsm.Command {
 		body := &raftfsm.Forget{Node: node, Incarnation: incarnation, After: after}
