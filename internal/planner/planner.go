@@ -216,7 +216,7 @@ func (p *Planner) collect() ([]item, error) {
 	}
 	p.agenda.endScan(scanned, next)
 	slices.SortStableFunc(work, byPriority)
-	if needsBarrier && p.diskFull { // the Barrier waits for free space
+	if needsBarrier && (p.diskFull || err != nil) { // a later pass sends the Barrier
 		p.agenda.barrierStillNeeded()
 	} else if needsBarrier {
 		work = append(work, item{cmd: &raftfsm.Command{Now: now, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}})
