@@ -22,7 +22,7 @@ func (r *recovery) carryOutPlan() error {
 		}
 	}
 	for _, id := range p.snapshotsToQuarantine {
-		if err := r.quarantineFile(filepath.Join(snapshotDir, id), "snapshot "+id+" is damaged"); err != nil {
+		if err := r.quarantineFile(filepath.Join(snapshotDir, id), "snapshot "+id+" is damaged, or its log is replaced"); err != nil {
 			return err
 		}
 	}
