@@ -31,11 +31,11 @@ func (g *generation) writeToBadger(fn func() error) error {
 	return fn()
 }
 
-// lock locks g.writing, and counts the caller in g.waiting meanwhile. A flush that holds the lock
+// lock locks g.writing, and counts the caller in g.lockWaiters meanwhile. A flush that holds the lock
 // sees that count, and stops pausing for other work.
 func (g *generation) lock() {
-	g.waiting.Add(1)
-	defer g.waiting.Add(-1)
+	g.lockWaiters.Add(1)
+	defer g.lockWaiters.Add(-1)
 	g.writing.Lock()
 }
 
@@ -51,12 +51,12 @@ func (g *generation) pauseForFullDisk(format func() *Format) error {
 	return err
 }
 
-// pauseLocked stops Badger's flushes and compactions until the next write; writing is locked.
-// Badger has no call for that. Preparing a stream writer has that effect, although it then fails
-// because there is data. Badger would compact first if the memtable were empty, so pauseLocked
-// writes a record before.
+// pauseLocked stops Badger's flushes and compactions until the next write. The caller holds g.writing.
+// Badger has no call for that, but preparing a stream writer has this effect, although it then fails
+// because there is data. With an empty memtable Badger would compact first, so pauseLocked rewrites
+// the format record before.
 func (g *generation) pauseLocked(format func() *Format) error {
-	if g.paused != nil || g.closed || g.files == nil {
+	if g.paused != nil || g.closed || g.logSpace == nil {
 		return nil
 	}
 	if err := writeMeta(g.db, format(), nil); err != nil {
@@ -87,8 +87,8 @@ func (g *generation) pauseWhenIdle(format func() *Format) error {
 	if g.paused != nil || g.closed || time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
 		return nil
 	}
-	if g.files == nil || g.files.retry() != nil {
-		return nil
+	if g.logSpace == nil || g.logSpace.retryAllocation() != nil {
+		return nil // in memory, or without disk space for the record that pauseLocked writes
 	}
 	if err := g.pauseLocked(format); err != nil {
 		return err
@@ -145,8 +145,8 @@ func (s *Store) watchDisk() {
 	})
 }
 
-// wakeWatch has watchDisk check the disk now, because a write was refused. It returns err.
-func (s *Store) wakeWatch(err error) error {
+// wakeDiskWatch has watchDisk check the disk now, because a write was refused. It returns err.
+func (s *Store) wakeDiskWatch(err error) error {
 	select {
 	case s.diskFull <- struct{}{}:
 	default:

@@ -53,7 +53,7 @@ func TestQuiet(t *testing.T) {
 	o := Options{Dir: dir, Guard: guardOn(t, dir, d), NoSync: true}
 	s := open(t, o)
 	n := 0
-	for ; s.gen.files.rotated() < 6; n++ { // leave work for the background
+	for ; s.gen.logSpace.rotated() < 6; n++ { // leave work for the background
 		jobs(t, s, n*2000, 2000)
 	}
 	d.free.Store(1)
@@ -129,21 +129,21 @@ func TestDoze(t *testing.T) {
 		d := newVolume(1 << 40)
 		s := open(t, Options{Dir: dir, Guard: guardOn(t, dir, d), NoSync: true})
 		time.Sleep(time.Second / 2) // its own watch looks at full seconds
-		for n := 0; s.gen.files.rotated() < 4; n++ {
+		for n := 0; s.gen.logSpace.rotated() < 4; n++ {
 			jobs(t, s, n*2000, 2000)
 		}
 		if err := s.Flush(); err != nil {
 			t.Fatal(err)
 		}
 		begun := time.Now()
-		rotated, written := s.gen.files.rotated(), s.gen.files.size()
+		rotated, written := s.gen.logSpace.rotated(), s.gen.logSpace.size()
 		for !s.gen.hushed() { // its own watch has it doze, after the compactors
 			time.Sleep(time.Second)
 		}
 		if since := time.Since(begun); since < idleAfter {
 			t.Errorf("dozes %v after a write", since)
 		}
-		if s.gen.files.rotated() == rotated && s.gen.files.size() <= written {
+		if s.gen.logSpace.rotated() == rotated && s.gen.logSpace.size() <= written {
 			t.Error("what it has written is not counted")
 		}
 		if hasCompactions(s.gen.db.Levels()) {

@@ -178,11 +178,11 @@ func (r *Reader) Loadable(fn func(key, payload []byte) error) error {
 // valid, describe no work in progress, and match the job or execution that it belongs to. Otherwise
 // it returns ErrCorrupt or ErrFormat.
 func (r *Reader) CheckLoadable(ctx context.Context) error {
-	newest := r.view.Applied.GetSequence()
+	newest := r.view.Applied.GetSequence() // no generation of a job can be higher
 	triggers := triggerCheck{r: r}
 	var (
 		unmatched int // jobs minus schedules: each job has one
-		lastJob   owner
+		lastJob   checkedJob
 		lastChild string
 	)
 	err := r.Loadable(func(key, payload []byte) error {
@@ -227,15 +227,15 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 	return err
 }
 
-// owner is a job that has versions.
-type owner struct {
+// checkedJob is the job whose versions are being checked.
+type checkedJob struct {
 	id      string
 	version uint64 // the newest
 }
 
 // checkJobOfVersion checks that the job in a key of versions/ exists and has reached that version. It
 // returns the job. Pass that as last with the next key, so that each job is read once.
-func (r *Reader) checkJobOfVersion(key []byte, last owner) (owner, error) {
+func (r *Reader) checkJobOfVersion(key []byte, last checkedJob) (checkedJob, error) {
 	id, _, err := parseJobKey(prefixVersions, key)
 	if err != nil {
 		return last, err
@@ -248,7 +248,7 @@ func (r *Reader) checkJobOfVersion(key []byte, last owner) (owner, error) {
 		if job == nil {
 			return last, damage.Errorf("record %q: there is no such job", key)
 		}
-		last = owner{id, job.Version}
+		last = checkedJob{id, job.Version}
 	}
 	n, err := numberAtEnd(key)
 	if err == nil && n > last.version {
@@ -281,8 +281,8 @@ const versionMax = 1 << 62
 
 // checkSettled returns an error if a record of a backup cannot be loaded into another state. An
 // execution must have ended or wait for the time of its trigger, because the other state would have no
-// index of it. No generation may be newer than the newest of the backup, because the next job with that
-// generation would take the executions for its own.
+// index of it. A generation, which tells apart jobs that reuse an ID, must not be above newest.
+// Otherwise a later job could get the same one, and take the executions for its own.
 func checkSettled(key []byte, m Message, newest uint64) error {
 	var generation uint64
 	switch m := m.(type) {
@@ -324,7 +324,7 @@ func (t *Tx) Load(key, payload []byte) error {
 	}
 	err := t.set(key, codec.SealPayload(key, payload))
 	if err == nil {
-		t.notNeeded(key)
+		t.evictAfterCommit(key)
 	}
 	return err
 }

@@ -196,8 +196,9 @@ func (m *logSpace) afterWrite(size int) error {
 	}
 }
 
-// retry allocates a file for which there was too little free space.
-func (m *logSpace) retry() error {
+// retryAllocation tries again to allocate disk blocks for Badger's newest log, if there was too little
+// free space before.
+func (m *logSpace) retryAllocation() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.allocate()
@@ -213,7 +214,7 @@ func (m *logSpace) allocate() error {
 	if errors.Is(err, syscall.ENOSPC) {
 		return fmt.Errorf("%w: no room for %d bytes of %q", ErrDiskFull, memAllocate, m.unallocated)
 	}
-	m.unallocated = "" // allocated, or the file system does not support it and the guard's floor has to suffice
+	m.unallocated = "" // allocated, or the file system does not support it and the space that is kept free has to suffice
 	return nil
 }
 
@@ -222,8 +223,8 @@ func (m *logSpace) allocate() error {
 func (m *logSpace) unwritten() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	need := m.written + m.written/4 + 1<<20
-	if _, err := os.Stat(m.path(m.next - 2)); err == nil {
+	need := m.written + m.written/4 + 1<<20                // with a margin
+	if _, err := os.Stat(m.path(m.next - 2)); err == nil { // the log of the previous memtable
 		need += memTableSize
 	}
 	return need

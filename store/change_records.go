@@ -46,7 +46,8 @@ func changeIDOf(b []byte) ChangeID { return ChangeID(binary.BigEndian.Uint64(b))
 // changeKey returns the key changes/{job}/{number}, which holds a change of a job.
 func changeKey(job string, c ChangeID) []byte { return c.append(jobPrefix(prefixChanges, job)) }
 
-// groupKey returns the key changed/{group} of the record that lists a change.
+// groupKey returns the key changed/{group} of the index record that lists a change. groupSize
+// consecutive changes share one.
 func groupKey(c ChangeID) []byte { return (c / groupSize).append([]byte(prefixChanged)) }
 
 // PutChange writes changes/{job}/{number} and lists it. The number must be higher than all before.
@@ -55,17 +56,20 @@ func (t *Tx) PutChange(job string, id ChangeID, c *JobChange) error {
 	if err := t.Put(key, c); err != nil {
 		return err
 	}
-	t.notNeeded(key)
+	t.evictAfterCommit(key)
 	return t.listChange(job, id)
 }
 
-// PutCreation is PutChange for version 1 of a job, which has just got the generation.
+// PutCreation adds the creation of a job to the index of changes, with the job's new generation as its
+// number. Unlike PutChange it writes no record: until the first edit, the job's own says who created
+// it.
 func (t *Tx) PutCreation(job string, generation uint64) error {
 	return t.listChange(job, ChangeID(generation))
 }
 
-// listChange adds a change to its group. It does not decode the group: in protobuf, two encoded lists
-// in a row are one list.
+// listChange adds a change of a job to the index of all changes, where consecutive ones share a record
+// (a group). It appends without decoding the group: in protobuf, two encoded lists in a row are one
+// list.
 func (t *Tx) listChange(job string, id ChangeID) error {
 	key := groupKey(id)
 	listed, err := t.value(key)
@@ -82,7 +86,8 @@ func (t *Tx) listChange(job string, id ChangeID) error {
 	return t.set(key, codec.SealPayload(key, listed, added))
 }
 
-// storeCreation gives the creation of a job a record of its own, before the first edit.
+// storeCreation writes a record of who created a job and when. Until now only the job's own record
+// says so, and the first edit is about to overwrite it.
 func (t *Tx) storeCreation(job string) error {
 	id, c, err := t.listedCreation(job)
 	if err != nil || c == nil {
@@ -91,7 +96,8 @@ func (t *Tx) storeCreation(job string) error {
 	return t.Put(changeKey(job, id), c)
 }
 
-// creation returns the change that created a job, if the job was never edited. Otherwise it returns nil.
+// creation derives the change that created a job from the job's record; its ID is the job's
+// generation. It returns nil once the job was edited, because the record then describes the edit.
 func (r records) creation(job string) (ChangeID, *JobChange, error) {
 	v, err := r.uneditedVersion(job)
 	if err != nil || v == nil {
@@ -100,8 +106,9 @@ func (r records) creation(job string) (ChangeID, *JobChange, error) {
 	return ChangeID(v.Generation), &JobChange{At: v.At, Changed: Changed_CHANGED_PUT, Version: 1, Actor: v.Actor, Note: v.Note}, nil
 }
 
-// listedCreation is like creation, but returns nil if the index does not list the change: retention
-// has removed it, or the job was created below feature level 4.
+// listedCreation returns the change that created a job which was never edited. It returns nil if the
+// index of changes does not list it: retention has removed it, or the job is from before feature level
+// 4, which began to record changes.
 func (r records) listedCreation(job string) (ChangeID, *JobChange, error) {
 	id, c, err := r.creation(job)
 	if err != nil || c == nil {
@@ -119,7 +126,8 @@ func indexOfChange(group *record.ChangeGroup, job string, id ChangeID) int {
 	return slices.IndexFunc(group.GetChanges(), func(l *record.ListedChange) bool { return l.Number == uint64(id) && l.Job == job })
 }
 
-// DeleteChange removes a change, also from the index.
+// DeleteChange removes a change of a job, and its entry in the index record (group) that it shares
+// with others.
 func (t *Tx) DeleteChange(job string, id ChangeID) error {
 	if err := t.Delete(changeKey(job, id)); err != nil {
 		return err
@@ -135,7 +143,8 @@ func (t *Tx) DeleteChange(job string, id ChangeID) error {
 	return t.Put(groupKey(id), group)
 }
 
-// Changes calls fn with the changes of a job, oldest first.
+// Changes calls fn with the changes of a job, oldest first. The creation of a job that was never
+// edited has no record, and is derived from the job.
 func (r records) Changes(job string, fn func(id ChangeID, c *JobChange) (bool, error)) error {
 	first, created, err := r.listedCreation(job)
 	if err != nil {
@@ -200,7 +209,8 @@ func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string
 	})
 }
 
-// changesOfJobBefore calls fn with the changes of a job whose numbers are below end, newest first.
+// changesOfJobBefore calls fn with the changes of a job whose numbers are below end, newest first. The
+// creation of a job that was never edited has no record, and is derived from the job.
 func (r *Reader) changesOfJobBefore(job string, end ChangeID, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
 	prefix, more := jobPrefix(prefixChanges, job), true
 	err := r.ScanReverse(prefix, changeKey(job, end), func(key []byte, decode func(Message) error) (bool, error) {
@@ -220,7 +230,8 @@ func (r *Reader) changesOfJobBefore(job string, end ChangeID, fn func(job string
 	return err
 }
 
-// readListed returns a change that the index lists.
+// readListed returns the change that an entry of the index names. One without a record must be the
+// creation of a job that was never edited, which is derived from the job.
 func (r *Reader) readListed(listed *record.ListedChange) (*JobChange, error) {
 	c, err := read[JobChange](r, changeKey(listed.Job, ChangeID(listed.Number)))
 	if err != nil || c != nil {
@@ -233,8 +244,8 @@ func (r *Reader) readListed(listed *record.ListedChange) (*JobChange, error) {
 	return c, err
 }
 
-// checkChangeGroup checks a group of a backup. Its changes must exist, belong to it, be in order, and
-// not be newer than the backup.
+// checkChangeGroup checks one record of a backup's index of changes. The changes that it lists must
+// exist, belong under its key, be in order, and not be newer than the backup.
 func (r *Reader) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
 	previous := uint64(0)
 	for _, listed := range group.Changes {

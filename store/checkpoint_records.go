@@ -39,15 +39,15 @@ func (r records) Logs(job, exec string) (*Logs, error) {
 }
 
 // checkExecutionHas checks a checkpoint, log or payload with the key {prefix}{job}/{exec}. Its
-// execution must exist and have the flag for such a record, which has reads. Without the flag,
-// retention would never remove the record.
-func (r *Reader) checkExecutionHas(prefix string, key []byte, has func(*Execution) bool) error {
+// execution must exist and have the flag for such a record. Otherwise retention would never remove the
+// record.
+func (r *Reader) checkExecutionHas(prefix string, key []byte, hasFlag func(*Execution) bool) error {
 	job, exec, err := parseJobKey(prefix, key)
 	if err != nil {
 		return fmt.Errorf("record %q: %w", key, err)
 	}
 	x, err := r.Execution(job, exec)
-	if err == nil && !has(x) {
+	if err == nil && !hasFlag(x) {
 		err = damage.Errorf("record %q: its execution does not have it", key)
 	}
 	return err

@@ -34,7 +34,7 @@ func (s *Store) Close() error {
 	}
 	g.retire()
 	s.wg.Wait()
-	<-g.idle
+	<-g.readersGone
 	if err := s.checkSpaceToClose(g); err != nil {
 		return err
 	}
@@ -58,7 +58,7 @@ func (s *Store) Close() error {
 // does nothing.
 func (s *Store) lastFlush(g *generation) error {
 	if s.failure() == nil {
-		return s.flush(g, flushLast)
+		return s.flush(g, flushAtClose)
 	}
 	return nil
 }
@@ -69,7 +69,7 @@ func (s *Store) refuseCalls() {
 	defer s.mu.Unlock()
 	s.closed = true
 	for _, g := range s.generations {
-		g.aborted.Store(true)
+		g.storeClosing.Store(true)
 	}
 	s.stop()
 }

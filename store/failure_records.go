@@ -57,7 +57,7 @@ func (t *Tx) PutFailure(f Failure) error {
 	key := failureKey(f)
 	err := t.Put(key, empty)
 	if err == nil {
-		t.notNeeded(key)
+		t.evictAfterCommit(key)
 	}
 	return err
 }
@@ -82,7 +82,7 @@ func (r *Reader) FailuresReverse(s Status, due int64, id string, fn func(Failure
 	})
 }
 
-// FailureIndex reads indexes/failures.
+// FailureIndex reads indexes/failures, which says how much of the ledger the index of failures covers.
 func (r records) FailureIndex() (*FailureIndex, error) {
 	return read[FailureIndex](r.src, keyFailureIndex)
 }

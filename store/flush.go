@@ -18,13 +18,13 @@ func (s *Store) Flush() error { return s.flushNow(flushAwaited) }
 type urgency uint8
 
 const (
-	flushAwaited urgency = iota // a caller
-	flushPatient                // nobody, so it waits for more urgent work
-	flushLast                   // Close, which has checked the free space
+	flushAwaited    urgency = iota // a caller
+	flushBackground                // nobody, so it waits for more urgent work
+	flushAtClose                   // Close, which has checked the free space
 )
 
 // flushNow writes the pending commits to Badger, if there is enough free space and no earlier write
-// has failed. A patient flush first waits until few handlers are about to start, but not for long.
+// has failed. A background flush first waits until few handlers are about to start, but not for long.
 func (s *Store) flushNow(u urgency) error {
 	g, err := s.pin()
 	if err != nil {
@@ -37,13 +37,13 @@ func (s *Store) flushNow(u urgency) error {
 	if err := s.checkSpace(g); err != nil {
 		return err
 	}
-	if u == flushPatient && s.opts.Busy != nil {
+	if u == flushBackground && s.opts.Busy != nil {
 		g.giveWay(s, flushAhead, time.Now().Add(flushPatience))
 	}
 	return s.flush(g, u)
 }
 
-// A patient flush waits for more urgent work, for at most flushPatience. Before it starts, it waits
+// A background flush waits for more urgent work, for at most flushPatience. Before it starts, it waits
 // only for work that is due within flushAhead, and before each part only for work due within
 // partAhead. flushAhead is longer, because Badger's background work follows the flush.
 const (
@@ -53,10 +53,11 @@ const (
 	yieldPause    = 5 * time.Millisecond
 )
 
-// giveWay waits while there is more urgent work, unless a caller waits for the flush or for the
-// lock that it holds.
+// giveWay delays a flush while more urgent work, such as starting handlers, is due within ahead. It
+// ends early at until, when too many commits are pending, or when a caller waits for the lock that a
+// flush holds.
 func (g *generation) giveWay(s *Store, ahead time.Duration, until time.Time) {
-	for s.opts.Busy(ahead) && time.Now().Before(until) && !g.pending.NeedsFlush() && g.waiting.Load() == 0 {
+	for s.opts.Busy(ahead) && time.Now().Before(until) && !g.pending.NeedsFlush() && g.lockWaiters.Load() == 0 {
 		select {
 		case <-time.After(yieldPause):
 		case <-s.ctx.Done():
@@ -74,15 +75,16 @@ func (s *Store) flush(g *generation, u urgency) error {
 			if err := s.failure(); err != nil {
 				return err
 			}
-			layers, all := g.pending.Freeze()
+			layers, allPending := g.pending.Freeze()
 			if len(layers) == 0 {
 				return nil
 			}
 			if err := s.flushLayers(g, layers); err != nil {
 				return err
 			}
-			// Close flushes again, because it may have continued a flush that holds records back.
-			if all && u != flushLast {
+			// Close goes on until nothing is left: it may have continued an interrupted flush,
+			// whose plan keeps some records in memory.
+			if allPending && u != flushAtClose {
 				return nil
 			}
 		}
@@ -92,13 +94,13 @@ func (s *Store) flush(g *generation, u urgency) error {
 // flushLayers writes commits to disk. Then they are no longer pending.
 // After an error other than a full disk, the store accepts no more writes.
 func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
-	if g.plan == nil {
+	if g.plan == nil { // else continue the flush that a full disk has interrupted
 		g.plan = s.planFlush(g, layers)
 	}
 	p := g.plan
 	if err := s.writePlan(g, p); err != nil {
 		if errors.Is(err, ErrDiskFull) {
-			return s.wakeWatch(err)
+			return s.wakeDiskWatch(err)
 		}
 		// Badger had the writes in its memtable when it failed to sync them, so it is not known
 		// what a restart will find.
@@ -106,7 +108,7 @@ func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
 	}
 	g.plan = nil
 	if g.watermark != nil {
-		g.watermark.set(p.all.Applied.Index)
+		g.watermark.set(p.all.Applied.Index) // lets a start notice if Badger has lost this flush
 	}
 	if err := g.pending.Flushed(p.heldBack); err != nil {
 		return s.fail(err)
@@ -124,14 +126,15 @@ func (s *Store) writePlan(g *generation, p *flushPlan) error {
 }
 
 // writeLast writes the last or only Badger transaction of a flush, with the format and the applied
-// index. Unless records are held back, Badger is then complete, so it also removes the marker.
+// index. Badger is then complete, unless the plan holds records back in memory. If it is complete,
+// writeLast also removes the marker: the record that tells a start to apply a redo file.
 func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, format *Format) error {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
 	if err := addChanges(w, changes); err != nil {
 		return err
 	}
-	if err := addOwnRecords(w, format, p.all.Applied); err != nil {
+	if err := addMetaRecords(w, format, p.all.Applied); err != nil {
 		return err
 	}
 	removeMarker := p.heldBack == nil && g.mayHaveMarker()
@@ -144,7 +147,7 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 		return err
 	}
 	if removeMarker {
-		g.noteMarker(nil)
+		g.keepOnlyRedo(nil)
 	}
 	return g.afterWrite(size)
 }
@@ -166,9 +169,9 @@ func addChanges(w *badger.Txn, changes []memory.Change) (err error) {
 	return nil
 }
 
-// addOwnRecords adds the records meta/format and meta/applied to a Badger transaction, except those
+// addMetaRecords adds the records meta/format and meta/applied to a Badger transaction, except those
 // that are nil.
-func addOwnRecords(w *badger.Txn, format *Format, applied *Applied) error {
+func addMetaRecords(w *badger.Txn, format *Format, applied *Applied) error {
 	for _, m := range []struct {
 		key []byte
 		m   Message
@@ -223,8 +226,9 @@ func (s *Store) runFlusher() {
 // flushInBackground flushes once. It returns when to flush again, if that is needed even without a
 // further commit.
 func (s *Store) flushInBackground() (wait time.Duration, again bool) {
-	switch err := s.flushNow(flushPatient); {
+	switch err := s.flushNow(flushBackground); {
 	case err == nil:
+		// Records that this flush has kept in memory are written once commits have ceased.
 		return flushDelay - s.sinceLastCommit(), s.live().pending.HeldBack() != nil
 	case errors.Is(err, ErrDiskFull):
 		return flushDelay, true
@@ -234,7 +238,7 @@ func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	return 0, false
 }
 
-// noteCommit wakes the flusher without waiting for it.
+// noteCommit records the time of a commit, and wakes the flusher without waiting for it.
 func (s *Store) noteCommit() {
 	s.lastCommit.Store(int64(time.Since(s.opened)))
 	select {
@@ -243,6 +247,8 @@ func (s *Store) noteCommit() {
 	}
 }
 
+// sinceLastCommit returns the time since the last commit. That is stored as a duration since Open, so
+// that changes of the clock do not affect it.
 func (s *Store) sinceLastCommit() time.Duration {
 	return time.Since(s.opened) - time.Duration(s.lastCommit.Load())
 }

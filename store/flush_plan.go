@@ -21,14 +21,16 @@ type flushPlan struct {
 	write     []memory.Change // the part of all that goes to Badger
 	heldBack  *memory.Layer   // the rest, nil if there is none
 	needsRedo bool            // one Badger transaction does not write all
-	marked    bool            // the marker names its redo file
+	redoReady bool            // its redo file is written, and the marker names it
 }
 
-// planFlush decides what a flush of some layers writes.
+// planFlush decides which pending changes a flush writes to Badger. A large flush holds back the new
+// records of unfinished executions, because most are soon deleted or rewritten. At Close and in an
+// idle store, it writes everything.
 func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 	all := memory.Merge(layers)
 	p := &flushPlan{all: all, write: all.Changes, needsRedo: isLarge(all)}
-	if g.urgency == flushLast || s.sinceLastCommit() >= flushDelay {
+	if g.urgency == flushAtClose || s.sinceLastCommit() >= flushDelay {
 		return p
 	}
 	if p.needsRedo || s.opts.holdBackAlways {
@@ -40,8 +42,9 @@ func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 // isLarge reports whether a layer exceeds what one Badger transaction takes.
 func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
 
-// holdBack moves the new, short-lived records from p.write to p.heldBack. Those that the flush
-// before has held back are written, because they have turned out to last.
+// holdBack keeps new, short-lived records out of Badger: it moves them from p.write to p.heldBack,
+// which stays in memory and in the redo file. before is what the previous flush held back. Those
+// records are written now, because they have turned out to last.
 func (p *flushPlan) holdBack(before *memory.Layer) {
 	all := p.all.Changes
 	isHeld, count, size := make([]bool, len(all)), 0, 0
@@ -69,6 +72,8 @@ func (p *flushPlan) holdBack(before *memory.Layer) {
 // shortLivedIn returns a function that reports whether a record of a layer belongs to an unfinished
 // execution. Call it with keys in ascending order. A wrong answer costs only time.
 func shortLivedIn(l *memory.Layer) func(key []byte) bool {
+	// An execution is unfinished if active/ has the same key. A finder only moves forward, so each
+	// kind of record needs its own.
 	executions, payloads := l.Finder(prefixActive), l.Finder(prefixActive)
 	return func(key []byte) bool {
 		switch kind := segmentOf(key); string(kind) {

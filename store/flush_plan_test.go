@@ -335,7 +335,7 @@ func TestCloseNeedsSpaceForHeldBack(t *testing.T) {
 	withHolding(t, func(t *testing.T, h *holding) {
 		h.begin("a", 500_000)
 		flush(t, h.Store)
-		h.disk.free.Store(h.gen.files.unwritten() + 250_000)
+		h.disk.free.Store(h.gen.logSpace.unwritten() + 250_000)
 		defer h.disk.free.Store(1 << 30)
 		if err := h.Close(); !errors.Is(err, ErrDiskFull) || h.inBadger(activeKey("j", "a")) {
 			t.Errorf("Close writes without the space for it: %v", err)

@@ -135,8 +135,8 @@ func TestCommitEndsWithFailedFlush(t *testing.T) {
 	if err := tx.PutJob("a", &Job{}); err != nil {
 		t.Fatal(err)
 	}
-	if err := tx.Commit(); !errors.Is(err, ErrFailed) || !errors.Is(tx.ended, ErrFailed) {
-		t.Errorf("%v; the transaction is over: %v", err, tx.ended)
+	if err := tx.Commit(); !errors.Is(err, ErrFailed) || !errors.Is(tx.endErr, ErrFailed) {
+		t.Errorf("%v; the transaction is over: %v", err, tx.endErr)
 	}
 }
 

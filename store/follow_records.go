@@ -16,6 +16,7 @@ import (
 const DepthMax = 16
 
 // followerKey returns the key followers/{job}/{since}, whose record says which jobs this one follows.
+// It applies to executions that end after the sequence number since.
 func followerKey(job string, since uint64) []byte {
 	return binary.BigEndian.AppendUint64(jobPrefix(prefixFollowers, job), since)
 }
@@ -47,12 +48,13 @@ func (t *Tx) PutFollower(job string, since uint64, f *Follower) error {
 	return t.Put(followerKey(job, since), f)
 }
 
-// DeleteFollower removes followers/{job}/{since}.
+// DeleteFollower removes followers/{job}/{since}, which says which jobs this one follows.
 func (t *Tx) DeleteFollower(job string, since uint64) error {
 	return t.Delete(followerKey(job, since))
 }
 
-// Followers calls fn with the followers of all jobs, in the order of their IDs.
+// Followers calls fn with each record that says which jobs a job follows, in the order of job IDs. A
+// record applies to executions that end after the sequence number since.
 func (r records) Followers(fn func(job string, since uint64, f *Follower) (bool, error)) error {
 	return r.src.Scan([]byte(prefixFollowers), nil, func(key []byte, decode func(Message) error) (bool, error) {
 		job, _, err := parseJobKey(prefixFollowers, key)
@@ -71,10 +73,12 @@ func (r records) Followers(fn func(job string, since uint64, f *Follower) (bool,
 	})
 }
 
-// PutEnd writes ends/{sequence}.
+// PutEnd writes ends/{sequence}: an ended execution that must still be passed to the jobs that follow
+// it.
 func (t *Tx) PutEnd(e *End) error { return t.Put(endKey(e.Parent.GetSequence()), e) }
 
-// DeleteEnd removes ends/{sequence}.
+// DeleteEnd removes ends/{sequence}: an ended execution that waited to be passed to the jobs that
+// follow it.
 func (t *Tx) DeleteEnd(sequence uint64) error { return t.Delete(endKey(sequence)) }
 
 // Ends calls fn with the ended executions that have not yet been passed to all jobs that follow them.
@@ -89,12 +93,12 @@ func (r records) Ends(from uint64, fn func(e *End) (bool, error)) error {
 	})
 }
 
-// PutParent writes parents/{job}/{exec}/{number}.
+// PutParent writes parents/{job}/{exec}/{number}: an ended execution that exec follows.
 func (t *Tx) PutParent(job, exec string, number uint64, p *Parent) error {
 	key := parentKey(job, exec, number)
 	err := t.Put(key, p)
 	if err == nil {
-		t.notNeeded(key)
+		t.evictAfterCommit(key)
 	}
 	return err
 }

@@ -48,7 +48,7 @@ func readApplied(txn *badger.Txn) (*Applied, error) {
 func writeMeta(db *badger.DB, format *Format, applied *Applied) error {
 	w := db.NewTransaction(true)
 	defer w.Discard()
-	if err := addOwnRecords(w, format, applied); err != nil {
+	if err := addMetaRecords(w, format, applied); err != nil {
 		return err
 	}
 	return w.Commit()

@@ -151,15 +151,15 @@ func TestFullDiskBoundsMemory(t *testing.T) {
 func TestAllocation(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, Options{Dir: dir, NoSync: true})
-	start := s.gen.files.rotated()
-	for i := 0; s.gen.files.rotated() == start; i++ {
+	start := s.gen.logSpace.rotated()
+	for i := 0; s.gen.logSpace.rotated() == start; i++ {
 		if i > 300 {
 			t.Fatal("no rotation")
 		}
 		jobs(t, s, i*1000, 1000)
 		flush(t, s)
 	}
-	mem := s.gen.files.path(start)
+	mem := s.gen.logSpace.path(start)
 	info, err := os.Stat(mem)
 	if err != nil {
 		t.Fatal(err)
@@ -167,7 +167,7 @@ func TestAllocation(t *testing.T) {
 	if blocks, ok := blocksOf(info); ok && blocks < memAllocate {
 		t.Errorf("%s has %d bytes of blocks, wants %d", mem, blocks, memAllocate)
 	}
-	if s.gen.files.unallocated != "" {
+	if s.gen.logSpace.unallocated != "" {
 		t.Error("allocation is still owed")
 	}
 }
@@ -183,7 +183,7 @@ func TestFullDiskAtClose(t *testing.T) {
 		jobs(t, s, n*1_000, 1_000)
 	}
 	g := s.live()
-	d.free.Store(g.files.unwritten() + int64(pendingSize(g)))
+	d.free.Store(g.logSpace.unwritten() + int64(pendingSize(g)))
 	if err := s.Close(); !errors.Is(err, ErrDiskFull) {
 		t.Fatal(err)
 	}

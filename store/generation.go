@@ -21,19 +21,19 @@ type generation struct {
 	realDir string // absolute and without links, as the system lists mapped files
 	db      *badger.DB
 
-	files     *logSpace   // nil in memory
+	logSpace  *logSpace   // nil in memory
 	watermark *watermark  // nil in memory
 	redo      []*redoFile // two; nil in memory
 
 	txCache *txCache        // for the one open transaction
 	pending *memory.Pending // committed, and not yet in Badger
 
-	aborted atomic.Bool // the store closes, so scans end early
+	storeClosing atomic.Bool // the store closes, so scans end early
 
 	writing        channelLock          // one flush, pause or close at a time
 	urgency        urgency              // of the current flush
 	giveWayUntil   time.Time            // until when the current flush waits for more urgent work
-	waiting        atomic.Int32         // how many callers wait for writing
+	lockWaiters    atomic.Int32         // how many callers wait for writing
 	plan           *flushPlan           // of the flush that runs, or that a full disk has interrupted
 	pausing        atomic.Bool          // pauseForFullDisk is at work
 	diskFull       atomic.Bool          // paused is set until there is free space
@@ -42,22 +42,23 @@ type generation struct {
 	tablesReleased time.Time // when releaseTables last released the tables
 	closed         bool      // Badger is closed
 
-	mu      sync.Mutex
-	readers int
-	retired bool
-	idle    chan struct{} // closed once it is retired and has no readers
+	mu          sync.Mutex
+	readers     int
+	retired     bool
+	readersGone chan struct{} // closed once it is retired and has no readers
 }
 
 // newGeneration returns a generation (one copy of the state) on an open Badger. dir is "" in memory.
 func newGeneration(name, dir string, db *badger.DB) *generation {
 	return &generation{
 		name: name, dir: dir, db: db, txCache: newTxCache(), pending: memory.NewPending(db, readApplied),
-		writing: newChannelLock(), idle: make(chan struct{}), lastWrite: time.Now(),
+		writing: newChannelLock(), readersGone: make(chan struct{}), lastWrite: time.Now(),
 	}
 }
 
-// openGeneration opens a generation: a directory with one copy of the state. It holds Badger's
-// files, the watermark and the redo files.
+// openGeneration opens a generation: a directory with one copy of the state. Next to Badger's files it
+// has the watermark, which reveals lost writes, and the redo files, which complete an interrupted
+// flush.
 func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation, error) {
 	db, err := openBadger(dir, o, log)
 	if err != nil {
@@ -65,12 +66,12 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	}
 	g := newGeneration(name, dir, db)
 	if o.SmallCache {
-		g.txCache.turn = smallCacheTurn
+		g.txCache.rotateSize = smallCacheRotateSize
 	}
 	if o.InMemory {
 		return g, nil
 	}
-	g.files, g.realDir = newLogSpace(dir), realPath(dir)
+	g.logSpace, g.realDir = newLogSpace(dir), realPath(dir)
 	if g.watermark, err = openWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
@@ -86,25 +87,27 @@ func (g *generation) close() (err error) {
 	defer damage.Recover(&err)
 	g.lock()
 	defer g.writing.Unlock()
-	g.resumeLocked()
+	g.resumeLocked() // Badger's background work may be paused
 	g.closed = true
 	g.pending.Close()
-	if g.watermark != nil {
+	if onDisk := g.watermark != nil; onDisk {
 		g.watermark.close()
 		closeRedoFiles(g.redo)
 	}
 	return g.db.Close()
 }
 
-// afterWrite allocates disk space for new logs after Badger has written size bytes.
+// afterWrite is called after Badger has written size bytes. If Badger has begun a new log file, it
+// allocates disk space for that file. A store in memory has none.
 func (g *generation) afterWrite(size int) error {
-	if g.files == nil {
+	if g.logSpace == nil {
 		return nil
 	}
-	return g.files.afterWrite(size)
+	return g.logSpace.afterWrite(size)
 }
 
-// enter keeps the generation open until leave. It returns false if the generation is retired.
+// enter adds a reader, which keeps this copy of the state open until it calls leave. enter returns
+// false if the copy is retired: it is about to be closed.
 func (g *generation) enter() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -115,19 +118,19 @@ func (g *generation) enter() bool {
 	return true
 }
 
-// leave counts off a reader that enter has admitted. The last reader of a retired generation closes
-// g.idle, after which Badger may be closed.
+// leave removes a reader that enter has added. If this copy of the state waits to be closed (retired),
+// the last reader signals that Badger may be closed now.
 func (g *generation) leave() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
 	g.readers--
 	if g.retired && g.readers == 0 {
-		close(g.idle)
+		close(g.readersGone)
 	}
 }
 
-// retire keeps new readers out, so that the generation can be closed. Once idle is closed, there
-// are no readers left.
+// retire keeps new readers out of this copy of the state, so that it can be closed. The channel
+// g.readersGone is closed when the last reader has left.
 func (g *generation) retire() {
 	g.mu.Lock()
 	defer g.mu.Unlock()
@@ -136,7 +139,7 @@ func (g *generation) retire() {
 	}
 	g.retired = true
 	if g.readers == 0 {
-		close(g.idle)
+		close(g.readersGone)
 	}
 }
 

@@ -28,17 +28,17 @@ func (h *JobHead) Label(key string) (value []byte) {
 		if num != definitionLabels || value != nil {
 			return
 		}
-		found, has := false, []byte{}
+		found, candidate := false, []byte{}
 		_ = eachField(label, func(num protowire.Number, _ uint64, text []byte) {
 			switch num {
 			case labelKey:
 				found = string(text) == key
 			case labelValue:
-				has = text
+				candidate = text
 			}
 		})
 		if found {
-			value = has
+			value = candidate
 		}
 	})
 	return value

@@ -141,7 +141,8 @@ type DueEntry struct {
 	Exec string
 }
 
-// parseDueKey splits the key of an entry in the due index into its parts.
+// parseDueKey splits a key of the due index: time (8 bytes), kind (1 byte), job, a zero byte, and
+// exec.
 func parseDueKey(key []byte) (DueEntry, error) {
 	rest := key[len(prefixDue):]
 	if len(rest) < 10 {
@@ -170,6 +171,8 @@ type WaitingEntry struct {
 // waitingKey returns the key waiting/{class}\x00{rank}{job}\x00{exec}.
 func waitingKey(w WaitingEntry) []byte { return appendWaitingKey(nil, w) }
 
+// appendWaitingKey appends waiting/{class}\x00{rank}{job}\x00{exec}. The class names the queue, and
+// the rank orders it.
 func appendWaitingKey(key []byte, w WaitingEntry) []byte {
 	key = binary.BigEndian.AppendUint64(appendJobPrefix(key, prefixWaiting, w.Class), orderedTime(w.Rank))
 	key = append(key, w.Job...)
@@ -181,9 +184,9 @@ func appendWaitingKey(key []byte, w WaitingEntry) []byte {
 // with it.
 const longQueue = "long:"
 
-// QueueName returns the name of the queue in which an execution of a class waits. That is the class
-// itself if it fits into the key of the entry, else a hash of the class. Executions of one class
-// can wait in both queues, because the length of the key depends on their IDs.
+// QueueName returns the name of the queue in which an execution waits. Its class says what it waits
+// for, such as a node with its handler. The name is the class if that fits into the entry's key, else
+// a hash of it. So one class can have two queues, because the key's length depends on the IDs.
 func QueueName(class, job, exec string) string {
 	if len(prefixWaiting)+len(class)+1+8+len(job)+1+len(exec) <= codec.MaxKey {
 		return class
@@ -192,7 +195,7 @@ func QueueName(class, job, exec string) string {
 	return longQueue + hex.EncodeToString(sum[:])
 }
 
-// IsLongQueue reports whether a queue's name is a hash of its class.
+// IsLongQueue reports whether a queue's name is a hash, because the full name was too long for a key.
 func IsLongQueue(name string) bool { return strings.HasPrefix(name, longQueue) }
 
 // Before reports whether w comes before o in their queue.
@@ -200,7 +203,8 @@ func (w WaitingEntry) Before(o WaitingEntry) bool {
 	return cmp.Or(cmp.Compare(w.Rank, o.Rank), cmp.Compare(w.Job, o.Job), cmp.Compare(w.Exec, o.Exec)) < 0
 }
 
-// parseWaitingKey splits the key of an entry in a waiting queue into its parts.
+// parseWaitingKey splits the key waiting/{class}\x00{rank}{job}\x00{exec}. The class names the queue,
+// and the rank (8 bytes) orders it.
 func parseWaitingKey(key []byte) (WaitingEntry, error) {
 	class, rest, ok := strings.Cut(string(key[len(prefixWaiting):]), "\x00")
 	if !ok || len(rest) < 9 {
@@ -234,12 +238,14 @@ func ExecutionKey(due int64, origin Origin, suffix string) string {
 	return timeText.EncodeToString(b[:]) + "-" + originLetter(origin) + suffix
 }
 
-// ScheduledKey returns the key of a scheduled execution.
+// ScheduledKey returns the key of a scheduled execution. The generation tells apart jobs that reuse an
+// ID.
 func ScheduledKey(due int64, generation uint64) string {
 	return ExecutionKey(due, Origin_ORIGIN_SCHEDULE, strconv.FormatUint(generation, 36))
 }
 
-// KeyGeneration returns the generation in the key of a scheduled execution, 0 for other executions.
+// KeyGeneration returns the job's generation, which tells apart jobs that reuse an ID, from the key of
+// a scheduled execution. It returns 0 for other executions.
 func KeyGeneration(exec string) uint64 {
 	_, rest, _ := strings.Cut(KeyOccurrence(exec), "-"+originLetter(Origin_ORIGIN_SCHEDULE))
 	generation, err := strconv.ParseUint(rest, 36, 64)
@@ -253,7 +259,8 @@ func KeyGeneration(exec string) uint64 {
 // contains it.
 const targetMark = "@"
 
-// TargetKey adds a node to a key. For "", which means any node, it returns the key itself.
+// TargetKey adds a node to the key of an execution, for a job that runs on every node. For "", which
+// means any node, it returns the key itself.
 func TargetKey(key, node string) string {
 	if node == "" {
 		return key

@@ -12,21 +12,21 @@ import (
 //
 // After ErrDiskFull, call it again with the same plan before anything else is written.
 func (s *Store) writeWithRedo(g *generation, p *flushPlan, format *Format) error {
-	if g.redo != nil && !p.marked {
+	if g.redo != nil && !p.redoReady {
 		f := g.spareRedo()
 		if err := s.writeRedo(g, f, p.all, format); err != nil {
 			return err
 		}
-		if err := g.moveMarker(f, p.all.Applied); err != nil {
+		if err := g.moveMarker(f, p.all.Applied); err != nil { // from now on, a start applies f
 			return err
 		}
-		p.marked = true
+		p.redoReady = true
 	}
 	return s.writeParts(g, p, format)
 }
 
-// writeRedo writes a layer to a redo file. It returns ErrDiskFull if there is too little free space
-// before or after that.
+// writeRedo writes the changes of a flush to a redo file, from which a start after a crash can
+// complete it. It returns ErrDiskFull if there is too little free space before or after that.
 func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *Format) error {
 	if err := s.checkSpaceToFlush(g); err != nil {
 		return err
@@ -41,12 +41,12 @@ func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *F
 }
 
 // writeParts writes the changes of a flush in as many Badger transactions as they need. Between two
-// parts, a patient flush lets due handlers start.
+// parts, a background flush lets due handlers start.
 func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
 	for rest := p.write; ; {
 		part, size := cutPart(rest)
 		rest = rest[len(part):]
-		if g.urgency == flushPatient && s.opts.Busy != nil {
+		if g.urgency == flushBackground && s.opts.Busy != nil {
 			g.giveWay(s, partAhead, g.giveWayUntil)
 		}
 		if err := s.failpoint("part"); err != nil {
@@ -64,10 +64,10 @@ func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
 	}
 }
 
-// checkSpaceToFlush checks the free space before each part. Only the last flush, in Close, may use
-// the space that the guard keeps free.
+// checkSpaceToFlush checks the free space before each part of a flush. The flush in Close may use the
+// space that is otherwise kept free, and Close has checked that it fits.
 func (s *Store) checkSpaceToFlush(g *generation) error {
-	if g.urgency == flushLast {
+	if g.urgency == flushAtClose {
 		return nil
 	}
 	return s.checkSpace(g)

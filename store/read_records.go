@@ -129,7 +129,8 @@ func (r records) Jobs(from string, fn func(id string, decode func() (*Job, error
 	})
 }
 
-// Versions calls fn with the versions of a job, oldest first, starting at from.
+// Versions calls fn with the versions of a job, oldest first, starting at from. A job that was never
+// edited may have no such record; its version 1 is then derived from the job.
 func (r records) Versions(job string, from uint64, fn func(version uint64, v *Version) (bool, error)) error {
 	prefix, found := jobPrefix(prefixVersions, job), false
 	err := r.src.Scan(prefix, versionKey(job, from), func(key []byte, decode func(Message) error) (bool, error) {
@@ -250,7 +251,8 @@ func (r records) Sessions(fn func(node string, s *Session) (bool, error)) error 
 	})
 }
 
-// Results calls fn with the saved results, oldest log entry first.
+// Results calls fn with the results that are saved to answer repeated commands, oldest log entry
+// first.
 func (r records) Results(fn func(index uint64, a *Answers) (bool, error)) error {
 	return r.src.Scan([]byte(prefixResults), nil, func(key []byte, decode func(Message) error) (bool, error) {
 		index, err := numberAtEnd(key)
@@ -314,11 +316,11 @@ func (r records) HeldUnder(prefix string, fn func(name string, h *Held)) error {
 // ExecutionsBefore calls fn with the executions of a job whose keys are lower than before, latest due
 // first, with the writes of this transaction. fn may not write.
 func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execution) (bool, error)) error {
-	if t.ended != nil {
-		return t.ended
+	if t.endErr != nil {
+		return t.endErr
 	}
 	prefix, end := jobPrefix(prefixExecutions, job), executionKey(job, before)
-	own := t.cache.dirtyWithPrefix(prefix, prefix)
+	own := t.cache.dirtyWithPrefix(prefix, prefix) // this transaction's writes, cut off after end
 	for len(own) > 0 && bytes.Compare(own[len(own)-1].key(), end) > 0 {
 		own = own[:len(own)-1]
 	}

@@ -90,7 +90,7 @@ func (r *Reader) scanUntilClose(prefix, start []byte, reverse bool, fn func(key 
 	}
 	defer sc.Close()
 	return sc.Each(func(key []byte, decode func(Message) error) (bool, error) {
-		if r.gen.aborted.Load() {
+		if r.gen.storeClosing.Load() {
 			return false, ErrClosed
 		}
 		return fn(key, decode)

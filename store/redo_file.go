@@ -29,9 +29,10 @@ import (
 
 const keyMarker = prefixMeta + "torn"
 
-// marker returns the marker that names this file with a layer in it. Releases with one redo file
-// know the marker of REDO, and complete the state. For them the marker of REDO2 matches no file, so
-// they rebuild the state from the log.
+// marker encodes the marker: the record in Badger that names the redo file with which a start
+// completes the flush at applied. The first file keeps the encoding of releases that had only one, so
+// these can still use it. The encoding for the second matches no file there, so they rebuild the state
+// from the log.
 func (f *redoFile) marker(applied *Applied) ([]byte, error) {
 	if f.name == nameRedo {
 		return codec.Seal([]byte(keyMarker), applied)
@@ -43,7 +44,8 @@ func (f *redoFile) marker(applied *Applied) ([]byte, error) {
 	return codec.Seal([]byte(keyMarker), &Payload{Data: append([]byte(f.name), position...)})
 }
 
-// spareRedo returns a redo file that the marker does not name.
+// spareRedo returns the redo file that the next flush may overwrite. The other one may still be needed
+// to recover from a crash.
 func (g *generation) spareRedo() *redoFile {
 	if g.redo[0].needed {
 		return g.redo[1]
@@ -51,7 +53,8 @@ func (g *generation) spareRedo() *redoFile {
 	return g.redo[0]
 }
 
-// moveMarker lets the marker name a file.
+// moveMarker records in Badger which redo file a start after a crash must use to complete the state.
+// That record is the marker. The other file is then emptied.
 func (g *generation) moveMarker(to *redoFile, applied *Applied) error {
 	value, err := to.marker(applied)
 	if err != nil {
@@ -61,34 +64,36 @@ func (g *generation) moveMarker(to *redoFile, applied *Applied) error {
 	if err := g.db.Update(func(w *badger.Txn) error { return w.Set([]byte(keyMarker), value) }); err != nil {
 		return err
 	}
-	g.noteMarker(to)
+	g.keepOnlyRedo(to)
 	return nil
 }
 
-// noteMarker notes which file the marker names now, nil if there is no marker. It empties the
-// other files, whose space a nearly full disk needs.
-func (g *generation) noteMarker(named *redoFile) {
+// keepOnlyRedo notes which redo file a start after a crash would need, nil if none. It empties the
+// others, whose space a nearly full disk needs.
+func (g *generation) keepOnlyRedo(keep *redoFile) {
 	for _, f := range g.redo {
-		if f.needed = f == named; !f.needed {
+		f.needed = f == keep
+		if !f.needed {
 			f.empty()
 		}
 	}
 }
 
-// mayHaveMarker reports whether Badger has a marker, or that is not known.
+// mayHaveMarker reports whether Badger may have the marker: the record which says that Badger is
+// incomplete without one of the two redo files.
 func (g *generation) mayHaveMarker() bool {
 	return g.redo != nil && (g.redo[0].needed || g.redo[1].needed)
 }
 
-// completeFromRedo makes Badger complete at a start: if there is a marker, it writes the whole redo
-// file that the marker names.
+// completeFromRedo finishes, at a start, a flush that Badger has only in part. In that case a record
+// in Badger, the marker, names the redo file with all changes of the flush. They are written again.
 func (s *Store) completeFromRedo(g *generation) error {
 	marker, logID, err := readMarker(g.db)
 	if err != nil {
 		return err
 	}
 	if marker == nil {
-		g.noteMarker(nil)
+		g.keepOnlyRedo(nil)
 		return nil
 	}
 	l, format, err := s.readMarkedRedo(g, marker)
@@ -102,7 +107,8 @@ func (s *Store) completeFromRedo(g *generation) error {
 	return s.writeParts(g, &flushPlan{all: l, write: l.Changes}, format)
 }
 
-// readMarkedRedo reads the redo file that a marker names. It returns ErrCorrupt if neither matches.
+// readMarkedRedo reads the redo file with the changes of an incomplete flush. marker is the record by
+// which Badger identifies that file and flush. It returns ErrCorrupt if neither file matches.
 func (s *Store) readMarkedRedo(g *generation, marker []byte) (*memory.Layer, *Format, error) {
 	var reasons [2]string
 	for i, f := range g.redo {
@@ -117,7 +123,7 @@ func (s *Store) readMarkedRedo(g *generation, marker []byte) (*memory.Layer, *Fo
 		if err != nil {
 			return nil, nil, err
 		}
-		if its, err := f.marker(l.Applied); err != nil || bytes.Equal(its, marker) {
+		if fileMarker, err := f.marker(l.Applied); err != nil || bytes.Equal(fileMarker, marker) {
 			return l, format, err
 		}
 		reasons[i] = "it belongs to another flush"
@@ -126,7 +132,8 @@ func (s *Store) readMarkedRedo(g *generation, marker []byte) (*memory.Layer, *Fo
 		nameRedo, reasons[0], nameRedo2, reasons[1])
 }
 
-// readMarker returns the marker, nil if there is none, and the log ID that Badger has.
+// readMarker reads two records from Badger: the marker, which names the redo file of an incomplete
+// flush and is nil otherwise, and the ID of the Raft log.
 func readMarker(db *badger.DB) (marker []byte, logID string, err error) {
 	txn := db.NewTransaction(false)
 	defer txn.Discard()
@@ -159,8 +166,8 @@ type redoFile struct {
 	needed bool // the marker may name it, so it must not change
 }
 
-// openRedoFiles opens or creates both files. One with content counts as needed until the marker has
-// been read.
+// openRedoFiles opens or creates both redo files, from which a start completes an interrupted flush.
+// One with content counts as needed until completeFromRedo has found out.
 func openRedoFiles(dir string) (files []*redoFile, err error) {
 	for _, name := range []string{nameRedo, nameRedo2} {
 		f, err := os.OpenFile(filepath.Join(dir, name), os.O_CREATE|os.O_RDWR, 0o600)
@@ -192,7 +199,7 @@ func closeRedoFiles(files []*redoFile) {
 // empty frees the disk space of the file. It ignores errors, because nothing depends on that.
 func (f *redoFile) empty() { _ = f.file.Truncate(0) }
 
-// write replaces the content of the file by a layer, durably if sync is true.
+// write replaces the content of the file by the changes of a flush, durably if sync is true.
 func (f *redoFile) write(sync bool, l *memory.Layer, format *Format) (err error) {
 	defer func() {
 		if disk.IsFull(err) {
@@ -212,7 +219,8 @@ func (f *redoFile) write(sync bool, l *memory.Layer, format *Format) (err error)
 	return f.file.Sync()
 }
 
-// encodeRedo writes a layer in the format that the top of this file describes.
+// encodeRedo writes the changes of a flush as a redo file: a version line, a head frame, frames of
+// changes, and an end frame with their number.
 func encodeRedo(w io.Writer, l *memory.Layer, format *Format) error {
 	f := codec.NewFrameWriter(w)
 	if err := f.WriteRaw([]byte(redoMagic)); err != nil {
@@ -243,6 +251,8 @@ func encodeRedo(w io.Writer, l *memory.Layer, format *Format) error {
 	return f.WriteFrame(codec.FrameEnd, binary.AppendUvarint(nil, uint64(len(l.Changes))))
 }
 
+// appendChange encodes a change for a redo file. It stores the value's length plus one, so that zero
+// can mean a deletion.
 func appendChange(to []byte, c *memory.Change) []byte {
 	to = codec.AppendBytes(to, c.Key)
 	if c.Value == nil {
@@ -252,6 +262,7 @@ func appendChange(to []byte, c *memory.Change) []byte {
 }
 
 // cutChange decodes the first change in from, and returns the rest. ok is false if it is malformed.
+// The value's length is stored plus one, and zero means a deletion.
 func cutChange(from []byte) (c memory.Change, rest []byte, ok bool) {
 	key, rest, ok := codec.CutBytes(from)
 	if !ok {
@@ -261,6 +272,7 @@ func cutChange(from []byte) (c memory.Change, rest []byte, ok bool) {
 	if w <= 0 || n > uint64(len(rest)-w)+1 {
 		return memory.Change{}, nil, false
 	}
+	// Badger may have the record, and only with Existed is a deletion written.
 	c, rest = memory.Change{Key: bytes.Clone(key), Existed: true}, rest[w:]
 	if n > 0 {
 		c.Value = append([]byte{}, rest[:n-1]...)

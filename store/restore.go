@@ -145,10 +145,11 @@ func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 		if err != nil {
 			return false, err
 		}
-		if done = key == nil; done {
+		if key == nil {
+			done = true
 			break
 		}
-		both := append(bytes.Clone(key), value...)
+		both := append(bytes.Clone(key), value...) // a copy, because the reader reuses its buffer
 		if err := w.Set(both[:len(key):len(key)], both[len(key):]); err != nil {
 			return false, err
 		}
@@ -157,8 +158,8 @@ func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 	if err := g.writeToBadger(w.Commit); err != nil {
 		return false, err
 	}
-	if g.files != nil {
-		return done, g.files.afterWrite(size)
+	if g.logSpace != nil {
+		return done, g.logSpace.afterWrite(size)
 	}
 	return done, nil
 }
@@ -181,7 +182,8 @@ func (s *Store) reopenDurable(g *generation) (*generation, error) {
 	return s.startGeneration(g.name, g.dir, s.opts)
 }
 
-// verifyGeneration verifies the state on disk.
+// verifyGeneration checks all records of a restored copy of the state, before it replaces the one in
+// use.
 func (s *Store) verifyGeneration(g *generation) error {
 	if err := s.failpoint("verify"); err != nil {
 		return err
@@ -213,7 +215,8 @@ func (s *Store) makeCurrent(g *generation) error {
 	return err
 }
 
-// replaceLive uses the new generation from now on, and discards the old one.
+// replaceLive switches the store to g, the copy of the state that a restore has built, and discards
+// the old one.
 func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
 	if g.watermark != nil {
 		g.watermark.set(in.applied.Index)
@@ -227,12 +230,12 @@ func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
 	s.log.Info("chronos: installed a snapshot", "path", g.dir, "index", in.applied.Index, "count", in.applied.Records)
 }
 
-// discard closes and deletes a generation: at once if it has no readers, else in the background
+// discard closes and deletes a copy of the state: at once if it has no readers, else in the background
 // when the last one has left.
 func (s *Store) discard(g *generation) {
 	g.retire()
 	select {
-	case <-g.idle:
+	case <-g.readersGone:
 		if s.checkSpaceToClose(g) == nil {
 			s.remove(g)
 			return
@@ -240,7 +243,7 @@ func (s *Store) discard(g *generation) {
 	default:
 	}
 	s.wg.Go(func() {
-		<-g.idle
+		<-g.readersGone
 		// Closing Badger writes its memtable, which needs free space. If the store is closed before
 		// there is enough, the next start removes the files.
 		for s.checkSpaceToClose(g) != nil {
@@ -262,9 +265,9 @@ func (s *Store) checkSpaceToClose(g *generation) error {
 	}
 	changes, size := g.pending.Size()
 	if changes >= MaxCells || size >= MaxBytes {
-		size *= 2 // REDO, and then the log of Badger's memtable
+		size *= 2 // a large flush is written twice: to a redo file, and to Badger
 	}
-	return s.guard.CheckLast(g.files.unwritten() + int64(size))
+	return s.guard.CheckLast(g.logSpace.unwritten() + int64(size))
 }
 
 // remove closes a generation without readers, and deletes its files.

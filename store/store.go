@@ -145,7 +145,7 @@ func (s *Store) openMemory() error {
 	if err := writeMeta(s.gen.db, &Format{Version: firstFormat}, &Applied{}); err != nil {
 		return err
 	}
-	return s.loadOwnRecords()
+	return s.loadMetaRecords()
 }
 
 // openDisk opens the state in the directory, or creates an empty one. Before that, it locks the
@@ -170,7 +170,7 @@ func (s *Store) openDisk() error {
 	if err := s.guard.Check(); err != nil {
 		return err
 	}
-	s.opts.largeCompactions = s.guard.HasLargeFloor()
+	s.opts.largeCompactions = s.guard.HasLargeFloor() // the guard keeps enough space free for them
 	name, err := s.layout.readCurrent()
 	if err != nil {
 		return err
@@ -216,7 +216,7 @@ func (s *Store) createState() error {
 	if err := disk.RemoveDurably(s.layout.creating()); err != nil {
 		return err
 	}
-	return s.loadOwnRecords()
+	return s.loadMetaRecords()
 }
 
 // openState opens the existing state. After a crash it first checks Badger's files, because Badger
@@ -243,15 +243,15 @@ func (s *Store) openState(name string) error {
 	if s.gen, err = s.startGeneration(name, dir, s.opts); err != nil {
 		return err
 	}
-	if err := s.loadOwnRecords(); err != nil {
+	if err := s.loadMetaRecords(); err != nil {
 		return err
 	}
-	return s.gen.watermark.compare(s.applied.Load().Index)
+	return s.gen.watermark.compare(s.applied.Load().Index) // fails if Badger has lost a flush
 }
 
-// loadOwnRecords reads the log ID and the applied index from Badger, after it has completed a write
+// loadMetaRecords reads the log ID and the applied index from Badger, after it has completed a write
 // that a crash has interrupted.
-func (s *Store) loadOwnRecords() error {
+func (s *Store) loadMetaRecords() error {
 	if err := s.checkStoredFormat(); err != nil {
 		return err
 	}
@@ -343,8 +343,8 @@ func (s *Store) pin() (*generation, error) {
 	return s.gen, nil
 }
 
-// startGeneration opens a generation, whose background work watchDisk controls until
-// stopGeneration.
+// startGeneration opens a generation (one copy of the state). It registers it, so that watchDisk can
+// pause its background work on a full disk.
 func (s *Store) startGeneration(name, dir string, o Options) (*generation, error) {
 	g, err := openGeneration(name, dir, o, s.log)
 	if err == nil {
@@ -387,10 +387,10 @@ func (s *Store) checkSpace(g *generation) error {
 	}
 	err := s.guard.Check()
 	if err == nil {
-		err = g.files.retry()
+		err = g.logSpace.retryAllocation()
 	}
 	if err != nil {
-		return s.wakeWatch(err)
+		return s.wakeDiskWatch(err)
 	}
 	return nil
 }

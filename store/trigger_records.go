@@ -52,26 +52,26 @@ func keptKey(job string, kind KeptKind, t TriggerEntry) []byte {
 	return timedKey(keptPrefix(job, kind), t)
 }
 
-// PutLater writes later/{job}/{time}{exec}.
+// PutLater adds a trigger to later/, the index of those that wait for their time.
 func (t *Tx) PutLater(job string, e TriggerEntry) error { return t.Put(laterKey(job, e), empty) }
 
-// DeleteLater removes later/{job}/{time}{exec}.
+// DeleteLater removes a trigger from later/, the index of those that wait for their time.
 func (t *Tx) DeleteLater(job string, e TriggerEntry) error { return t.Delete(laterKey(job, e)) }
 
 // NoLater promises that later/{job}/{time}{exec} does not exist, which saves a read; see NoExecution.
-func (t *Tx) NoLater(job string, e TriggerEntry) error { return t.absent(laterKey(job, e)) }
+func (t *Tx) NoLater(job string, e TriggerEntry) error { return t.assumeAbsent(laterKey(job, e)) }
 
-// PutKept writes kept/{job}/{kind}{end}{exec}.
+// PutKept adds an ended trigger to kept/, the index in which retention finds it by its end.
 func (t *Tx) PutKept(job string, kind KeptKind, e TriggerEntry) error {
 	key := keptKey(job, kind, e)
 	err := t.Put(key, empty)
 	if err == nil {
-		t.notNeeded(key)
+		t.evictAfterCommit(key)
 	}
 	return err
 }
 
-// DeleteKept removes kept/{job}/{kind}{end}{exec}.
+// DeleteKept removes an ended trigger from kept/, the index in which retention finds it.
 func (t *Tx) DeleteKept(job string, kind KeptKind, e TriggerEntry) error {
 	return t.Delete(keptKey(job, kind, e))
 }
@@ -106,15 +106,15 @@ type triggerCheck struct {
 	waiting, ended int // executions seen, minus their index entries seen
 }
 
-// add checks one record of a backup. An entry of later/ or kept/, or a payload, must match its
-// execution. add counts up for each execution that needs an index entry, and down for each entry, so
-// that finish notices missing ones.
+// add checks one record of a backup. A payload, or an entry in the indexes of waiting (later/) and
+// ended (kept/) triggers, must match its execution. add counts up for each execution that needs an
+// index entry, and down for each entry, so that finish notices missing ones.
 func (c *triggerCheck) add(key []byte, m Message) error {
 	if x, ok := m.(*Execution); ok {
 		if x.Wait == Wait_WAIT_TRIGGER {
 			c.waiting++
 		}
-		if x.Kept {
+		if x.Kept { // it says that kept/ lists it
 			c.ended++
 		}
 		return nil

@@ -28,10 +28,10 @@ type Tx struct {
 	view    *memory.View
 	cache   *txCache
 	applied *Applied
-	cells   int // dirty cells
-	bytes   int // their keys and values, roughly
-	scans   int // running scans
-	ended   error
+	cells   int   // dirty cells
+	bytes   int   // their keys and values, roughly
+	scans   int   // running scans
+	endErr  error // what calls return once the transaction has ended
 }
 
 // Begin starts a transaction. If that fails, each call on the transaction returns the error.
@@ -40,19 +40,19 @@ func (s *Store) Begin() *Tx {
 	t.src = t
 	g, err := s.pin()
 	if err != nil {
-		t.ended = err
+		t.endErr = err
 		return t
 	}
 	if !s.txOpen.CompareAndSwap(false, true) {
 		g.leave()
-		t.ended = errTxOpen
+		t.endErr = errTxOpen
 		return t
 	}
 	v, err := g.pending.View()
 	if err != nil {
 		s.txOpen.Store(false)
 		g.leave()
-		t.ended = err
+		t.endErr = err
 		return t
 	}
 	t.gen, t.cache, t.view = g, g.txCache, v
@@ -81,8 +81,8 @@ const (
 // cell returns what the transaction knows of a record: its committed value and the new one. The
 // first time, it reads the committed value, unless the cache has it from an earlier transaction.
 func (t *Tx) cell(key []byte) (*cell, error) {
-	if t.ended != nil {
-		return nil, t.ended
+	if t.endErr != nil {
+		return nil, t.endErr
 	}
 	if c := t.cache.find(key); c != nil {
 		return c, nil
@@ -94,11 +94,11 @@ func (t *Tx) cell(key []byte) (*cell, error) {
 	return t.cache.remember(key, old), nil
 }
 
-// absent notes that a record does not exist, because the caller promises so; see NoExecution. It
+// assumeAbsent notes that a record does not exist, because the caller promises so; see NoExecution. It
 // changes nothing if the cache knows the record.
-func (t *Tx) absent(key []byte) error {
-	if t.ended != nil {
-		return t.ended
+func (t *Tx) assumeAbsent(key []byte) error {
+	if t.endErr != nil {
+		return t.endErr
 	}
 	if t.cache.find(key) == nil {
 		t.cache.remember(key, nil)
@@ -131,6 +131,7 @@ func (t *Tx) Schedule(job string) (*Schedule, error) {
 	if err != nil {
 		return nil, err
 	}
+	// ReuseSchedule may have left the decoded record. Only one caller gets it, because it may change it.
 	if decoded := t.cache.schedule; decoded.cell == c {
 		t.cache.schedule = decodedSchedule{}
 		return decoded.record, nil
@@ -138,6 +139,7 @@ func (t *Tx) Schedule(job string) (*Schedule, error) {
 	return read[Schedule](t, key)
 }
 
+// value returns an encoded record as this transaction sees it, nil if there is none.
 func (t *Tx) value(key []byte) ([]byte, error) {
 	c, err := t.cell(key)
 	if err != nil {
@@ -183,23 +185,24 @@ func (t *Tx) set(key, value []byte) error {
 	if err != nil {
 		return err
 	}
-	if c.dirty {
+	if c.dirty { // written before, so Size counts it already
 		t.bytes += len(value) - len(c.value)
 	} else {
 		t.cells++
 		t.bytes += len(key) + len(value) + memory.ChangeCost
 	}
-	t.cache.undo = append(t.cache.undo, undoEntry{c, c.value, c.job, c.notNeeded})
+	t.cache.undo = append(t.cache.undo, undoEntry{c, c.value, c.job, c.evict})
 	t.cache.change(c, value, nil)
-	c.notNeeded = false
-	c.touch()
+	c.evict = false
+	c.markDirty()
 	return nil
 }
 
-// notNeeded notes that a record which was just written will hardly be read again.
-func (t *Tx) notNeeded(key []byte) {
+// evictAfterCommit drops a record that was just written from the cache at the commit, because it will
+// hardly be read again.
+func (t *Tx) evictAfterCommit(key []byte) {
 	if c := t.cache.find(key); c != nil {
-		c.notNeeded = true
+		c.evict = true
 	}
 }
 
@@ -219,8 +222,8 @@ func writableKey(key []byte) error {
 // writes of this transaction. Key and decode are valid within the callback only, and the callback
 // may not write.
 func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) error) (bool, error)) error {
-	if t.ended != nil {
-		return t.ended
+	if t.endErr != nil {
+		return t.endErr
 	}
 	start := prefix
 	if bytes.Compare(from, start) > 0 {
@@ -236,7 +239,8 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 	return sc.Each(fn)
 }
 
-// runOf returns cells as changes for a scan.
+// runOf converts the transaction's own writes to the form in which a scan merges them with the
+// committed state.
 func runOf(cells []*cell) memory.Run {
 	r := memory.Run{Changes: make([]memory.Change, len(cells))}
 	for i, c := range cells {
@@ -251,10 +255,10 @@ func (t *Tx) Discard() { t.end(ErrClosed, false) }
 // end ends the transaction. Its changes stay in the cache if they were committed, and are dropped
 // otherwise. Later calls return why.
 func (t *Tx) end(why error, committed bool) {
-	if t.gen == nil {
+	if t.gen == nil { // it has ended already, or Begin has failed
 		return
 	}
-	t.ended = why
+	t.endErr = why
 	t.cache.end(committed)
 	t.view.Release()
 	t.gen.leave()
@@ -268,8 +272,8 @@ func (t *Tx) end(why error, committed bool) {
 // up to a limit. Beyond it Commit returns ErrDiskFull and changes nothing: call it again once there
 // is free space. Any other error ends the transaction.
 func (t *Tx) Commit() error {
-	if t.ended != nil {
-		return t.ended
+	if t.endErr != nil {
+		return t.endErr
 	}
 	if err := t.s.failure(); err != nil {
 		t.end(err, false)
@@ -315,7 +319,7 @@ func (t *Tx) collectChanges(next *Applied) []memory.Change {
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
 		for _, c := range t.cache.segments[name].dirtyByKey() {
 			if c.changed() {
-				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.old != nil})
+				out = append(out, memory.Change{Key: c.key(), Value: c.value, Existed: c.committed != nil})
 				addToDigest(c, next)
 			}
 		}
@@ -323,10 +327,11 @@ func (t *Tx) collectChanges(next *Applied) []memory.Change {
 	return out
 }
 
-// addToDigest updates digest and count for the change of one cell.
+// addToDigest updates the digest and the number of records in next for one changed record. The digest
+// is the sum of the hashes of all records.
 func addToDigest(c *cell, next *Applied) {
-	if c.old != nil {
-		next.Digest -= codec.Hash(c.key(), c.old)
+	if c.committed != nil {
+		next.Digest -= codec.Hash(c.key(), c.committed)
 		next.Records--
 	}
 	if c.value != nil {

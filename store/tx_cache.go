@@ -11,21 +11,23 @@ import (
 type cell struct {
 	name      string // the key
 	segment   *segment
-	old       []byte // committed value, nil if there is none
+	committed []byte // value before this transaction, nil if there is none
 	value     []byte // value in this transaction, nil if there is none
 	job       *Job   // the decoded value of a job's record, nil until it is read
 	dirty     bool   // written by this transaction
-	notNeeded bool   // hardly read again: the commit drops it from the cache
+	evict     bool   // hardly read again: the commit drops it from the cache
 }
 
 // key returns the cell's name as bytes, which must not be changed.
 func (c *cell) key() []byte { return unsafe.Slice(unsafe.StringData(c.name), len(c.name)) }
 
+// changed reports whether the transaction has created, deleted or altered the record.
 func (c *cell) changed() bool {
-	return (c.old == nil) != (c.value == nil) || !bytes.Equal(c.old, c.value)
+	return (c.committed == nil) != (c.value == nil) || !bytes.Equal(c.committed, c.value)
 }
 
-// cost estimates how much memory a cell takes.
+// cost estimates the memory of a cached record in bytes: key, value, a fixed overhead, and the decoded
+// job if it has one.
 func (c *cell) cost() int {
 	n := len(c.name) + len(c.value) + 200
 	if c.job != nil {
@@ -37,26 +39,26 @@ func (c *cell) cost() int {
 // segment holds the cells of one kind of record, such as "due/" or "locks/". So a scan of one kind
 // does not go through the cells of the others.
 type segment struct {
-	name       string
-	young, old map[string]*cell // used in this turn, and in the one before
-	dirty      []*cell          // sorted by key
-	fresh      []*cell          // dirty, too, and not sorted yet
-	keepAbsent bool             // keep cells without a value: missing locks are read again and again
+	name          string
+	recent, older map[string]*cell // last used since the last rotation, and before it
+	dirtySorted   []*cell          // written by this transaction, by key
+	dirtyUnsorted []*cell          // written, too, and not sorted yet
+	keepAbsent    bool             // keep cells without a value: missing locks are read again and again
 }
 
 // txCache holds the records that a transaction has read or written. It outlives the transaction,
 // because the next one often reads what this one wrote: jobs that are due every second, executions
-// that end. So most reads need no table. Its size is limited: a turn ends after so many bytes, and
-// cells that were not used for a whole turn are dropped. Executions that have ended are dropped at
-// once.
+// that end. So most reads need no table. Its size is limited: it rotates after so many bytes, and
+// drops the cells that were not used between two rotations. Executions that have ended are dropped
+// at once.
 type txCache struct {
-	segments map[string]*segment
-	byLetter [256]*segment // for each first letter the segment used last, which is faster than the map
-	last     *cell         // found or added last, because several calls in a row are often about one record
-	size     int           // bytes of the cells used in this turn
-	turn     int           // bytes after which a turn ends
-	undo     []undoEntry
-	schedule decodedSchedule // see Tx.ReuseSchedule
+	segments   map[string]*segment
+	byLetter   [256]*segment // for each first letter the segment used last, which is faster than the map
+	last       *cell         // found or added last, because several calls in a row are often about one record
+	size       int           // bytes of the cells used since the last rotation
+	rotateSize int           // the size above which the cache rotates
+	undo       []undoEntry
+	schedule   decodedSchedule // see Tx.ReuseSchedule
 }
 
 // decodedSchedule is the current value of a cell in decoded form.
@@ -65,150 +67,172 @@ type decodedSchedule struct {
 	record *Schedule
 }
 
-// These are the sizes of a turn. The cache holds the cells of two turns.
+// The cache rotates at these sizes, and so holds about twice as much.
 const (
-	cacheTurn      = 32 << 20
-	smallCacheTurn = 1 << 20 // with Options.SmallCache
+	cacheRotateSize      = 32 << 20
+	smallCacheRotateSize = 1 << 20 // with Options.SmallCache
 )
 
-func newTxCache() *txCache { return &txCache{segments: map[string]*segment{}, turn: cacheTurn} }
+func newTxCache() *txCache {
+	return &txCache{segments: map[string]*segment{}, rotateSize: cacheRotateSize}
+}
 
 // segmentOf returns the first part of a key, which names the kind of record.
 func segmentOf(key []byte) []byte {
 	return key[:bytes.IndexByte(key, '/')+1]
 }
 
-func (o *txCache) segment(key []byte) *segment {
+// segment returns the part of the cache for the kind of record that a key names, such as "jobs/", and
+// creates it if needed. It first tries the one last used with the same first letter, which is faster
+// than the map.
+func (tc *txCache) segment(key []byte) *segment {
 	name, letter := segmentOf(key), byte(0)
 	if len(name) > 0 {
 		letter = name[0]
 	}
-	if s := o.byLetter[letter]; s != nil && s.name == string(name) {
+	if s := tc.byLetter[letter]; s != nil && s.name == string(name) {
 		return s
 	}
-	s := o.segments[string(name)]
+	s := tc.segments[string(name)]
 	if s == nil {
-		s = &segment{name: string(name), young: map[string]*cell{}, keepAbsent: string(name) == prefixLocks}
-		o.segments[s.name] = s
+		s = &segment{name: string(name), recent: map[string]*cell{}, keepAbsent: string(name) == prefixLocks}
+		tc.segments[s.name] = s
 	}
-	o.byLetter[letter] = s
+	tc.byLetter[letter] = s
 	return s
 }
 
-// find returns the cell of a key, nil if there is none.
-func (o *txCache) find(key []byte) *cell {
-	if c := o.last; c != nil && c.name == string(key) {
+// find returns the cached record of a key, nil if there is none. The record then counts as recently
+// used, so that it stays in the cache.
+func (tc *txCache) find(key []byte) *cell {
+	if c := tc.last; c != nil && c.name == string(key) {
 		return c
 	}
-	s := o.segment(key)
-	c := s.young[string(key)]
+	s := tc.segment(key)
+	c := s.recent[string(key)]
 	if c == nil {
-		if c = s.old[string(key)]; c == nil {
+		if c = s.older[string(key)]; c == nil {
 			return nil
 		}
-		delete(s.old, c.name)
-		o.keep(c)
+		delete(s.older, c.name)
+		tc.addToRecent(c)
 	}
-	o.last = c
+	tc.last = c
 	return c
 }
 
 // remember adds a key with its committed value.
-func (o *txCache) remember(key, value []byte) *cell {
-	c := &cell{name: string(key), segment: o.segment(key), old: value, value: value}
-	o.keep(c)
-	o.last = c
+func (tc *txCache) remember(key, value []byte) *cell {
+	c := &cell{name: string(key), segment: tc.segment(key), committed: value, value: value}
+	tc.addToRecent(c)
+	tc.last = c
 	return c
 }
 
-func (o *txCache) keep(c *cell) {
-	c.segment.young[c.name] = c
-	o.size += c.cost()
+// addToRecent counts a record as recently used, so that it stays when the cache next drops unused
+// ones.
+func (tc *txCache) addToRecent(c *cell) {
+	c.segment.recent[c.name] = c
+	tc.size += c.cost()
 }
 
-// end ends a transaction. Its values become the committed ones, or are dropped. Records that will
-// hardly be read again leave the cache, and all that were not used for a while, when it is too
-// large.
-func (o *txCache) end(committed bool) {
-	o.forgetWrites()
-	o.last, o.schedule = nil, decodedSchedule{}
-	for _, s := range o.segments {
-		for _, list := range [2][]*cell{s.dirty, s.fresh} {
-			for _, c := range list {
-				if committed {
-					c.old = c.value
-				} else {
-					o.change(c, c.old, nil)
-				}
-				if done := c.notNeeded && committed; done || c.old == nil && !s.keepAbsent {
-					delete(s.young, c.name)
-					o.size -= c.cost()
-				}
-				c.dirty, c.notNeeded = false, false
-			}
-			clear(list)
-		}
-		s.dirty, s.fresh = s.dirty[:0], s.fresh[:0]
+// end prepares the cache for the next transaction. It keeps the writes of this one if it has
+// committed, and reverts them otherwise.
+func (tc *txCache) end(committed bool) {
+	tc.clearUndo()
+	tc.last, tc.schedule = nil, decodedSchedule{}
+	for _, s := range tc.segments {
+		tc.endWrites(s, s.dirtySorted, committed)
+		tc.endWrites(s, s.dirtyUnsorted, committed)
+		s.dirtySorted, s.dirtyUnsorted = s.dirtySorted[:0], s.dirtyUnsorted[:0]
 	}
-	if o.size > o.turn {
-		o.size = 0
-		for _, s := range o.segments {
-			s.old, s.young = s.young, map[string]*cell{}
-		}
+	if tc.size > tc.rotateSize {
+		tc.rotate()
 	}
 }
 
-// change sets the value of a cell in this transaction.
-func (o *txCache) change(c *cell, value []byte, job *Job) {
-	if o.schedule.cell == c {
-		o.schedule = decodedSchedule{}
+// endWrites keeps or reverts what a transaction has written to cached records, and clears the list.
+// Records that will hardly be read again leave the cache.
+func (tc *txCache) endWrites(s *segment, written []*cell, committed bool) {
+	for _, c := range written {
+		if committed {
+			c.committed = c.value
+		} else {
+			tc.change(c, c.committed, nil)
+		}
+		absent := c.committed == nil
+		if (committed && c.evict) || (absent && !s.keepAbsent) {
+			delete(s.recent, c.name)
+			tc.size -= c.cost()
+		}
+		c.dirty, c.evict = false, false
 	}
-	o.size -= c.cost()
+	clear(written)
+}
+
+// rotate limits the size of the cache: it drops the records that were not used since the last
+// rotation.
+func (tc *txCache) rotate() {
+	tc.size = 0
+	for _, s := range tc.segments {
+		s.older, s.recent = s.recent, map[string]*cell{}
+	}
+}
+
+// change sets the value of a cached record in this transaction. job is the decoded value, or nil. A
+// schedule that was decoded from the previous value is dropped.
+func (tc *txCache) change(c *cell, value []byte, job *Job) {
+	if tc.schedule.cell == c {
+		tc.schedule = decodedSchedule{}
+	}
+	tc.size -= c.cost()
 	c.value, c.job = value, job
-	o.size += c.cost()
+	tc.size += c.cost()
 }
 
-// touch marks a cell as written by this transaction.
-func (c *cell) touch() {
+// markDirty marks a cached record as written by this transaction.
+func (c *cell) markDirty() {
 	if !c.dirty {
 		c.dirty = true
-		c.segment.fresh = append(c.segment.fresh, c)
+		c.segment.dirtyUnsorted = append(c.segment.dirtyUnsorted, c)
 	}
 }
 
 func byKey(a, b *cell) int { return strings.Compare(a.name, b.name) }
 
-// dirtyByKey returns the changed cells by key. It sorts only those that are new since the last call
-// and merges them, so that a transaction can scan after every write.
+// dirtyByKey returns the records that the transaction has written, by key. It sorts only those that
+// are new since the last call, and merges them in from the back. So a transaction can scan after every
+// write.
 func (s *segment) dirtyByKey() []*cell {
-	if len(s.fresh) == 0 {
-		return s.dirty
+	if len(s.dirtyUnsorted) == 0 {
+		return s.dirtySorted
 	}
-	slices.SortFunc(s.fresh, byKey)
-	i, j := len(s.dirty)-1, len(s.fresh)-1
-	s.dirty = append(s.dirty, s.fresh...)
-	for k := len(s.dirty) - 1; j >= 0; k-- {
-		if i >= 0 && byKey(s.dirty[i], s.fresh[j]) > 0 {
-			s.dirty[k] = s.dirty[i]
+	slices.SortFunc(s.dirtyUnsorted, byKey)
+	i, j := len(s.dirtySorted)-1, len(s.dirtyUnsorted)-1
+	s.dirtySorted = append(s.dirtySorted, s.dirtyUnsorted...)
+	for k := len(s.dirtySorted) - 1; j >= 0; k-- {
+		if i >= 0 && byKey(s.dirtySorted[i], s.dirtyUnsorted[j]) > 0 {
+			s.dirtySorted[k] = s.dirtySorted[i]
 			i--
 		} else {
-			s.dirty[k] = s.fresh[j]
+			s.dirtySorted[k] = s.dirtyUnsorted[j]
 			j--
 		}
 	}
-	s.fresh = s.fresh[:0]
-	return s.dirty
+	s.dirtyUnsorted = s.dirtyUnsorted[:0]
+	return s.dirtySorted
 }
 
-// dirtyWithPrefix returns the changed cells with a prefix, by key, from start on.
-func (o *txCache) dirtyWithPrefix(prefix, start []byte) []*cell {
+// dirtyWithPrefix returns the records with a prefix that the transaction has written, by key, from
+// start on. The cache has one segment for each kind of record.
+func (tc *txCache) dirtyWithPrefix(prefix, start []byte) []*cell {
 	var all []*cell
 	if name := segmentOf(prefix); len(name) > 0 {
-		if s := o.segments[string(name)]; s != nil {
+		if s := tc.segments[string(name)]; s != nil {
 			all = s.dirtyByKey()
 		}
 	} else { // the prefix covers several segments, which is rare
-		for _, s := range o.segments {
+		for _, s := range tc.segments {
 			all = append(all, s.dirtyByKey()...)
 		}
 		slices.SortFunc(all, byKey)

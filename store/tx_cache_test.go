@@ -10,10 +10,10 @@ import (
 // TestOverlay: what a transaction knows from those before it is what the tables say,
 // whether they were committed or discarded, and however little is remembered.
 func TestOverlay(t *testing.T) {
-	for _, turn := range []int{0, 2_000, cacheTurn} {
+	for _, turn := range []int{0, 2_000, cacheRotateSize} {
 		t.Run(fmt.Sprint(turn), func(t *testing.T) {
 			s := open(t, Options{InMemory: true})
-			s.gen.txCache.turn = turn
+			s.gen.txCache.rotateSize = turn
 			rnd := rand.New(rand.NewPCG(1, uint64(turn)))
 			want := map[string]uint64{}
 			for n := range uint64(400) {
@@ -83,7 +83,7 @@ func TestOverlayMemory(t *testing.T) {
 	const turn = 1 << 20
 	s := open(t, Options{InMemory: true})
 	o := s.live().txCache
-	o.turn = turn
+	o.rotateSize = turn
 	for round := range 400 {
 		change(t, s, func(tx *Tx) error {
 			for i := range 100 { // most of them once more
@@ -101,7 +101,7 @@ func TestOverlayMemory(t *testing.T) {
 
 func remembered(o *txCache) (bytes int) {
 	for _, s := range o.segments {
-		for _, m := range []map[string]*cell{s.young, s.old} {
+		for _, m := range []map[string]*cell{s.recent, s.older} {
 			for _, c := range m {
 				bytes += len(c.key()) + len(c.value) + 200
 			}
@@ -110,10 +110,10 @@ func remembered(o *txCache) (bytes int) {
 	return bytes
 }
 
-// TestOverlayCountsJobs: a decoded job counts in each turn that it is taken along to.
+// TestOverlayCountsJobs: a decoded job counts again after each rotation.
 func TestOverlayCountsJobs(t *testing.T) {
 	s := open(t, Options{InMemory: true})
-	s.live().txCache.turn = 1 // a turn for each transaction
+	s.live().txCache.rotateSize = 1 // a rotation after each transaction
 	jobs(t, s, 0, 1)
 	for n := range 3 {
 		tx := s.Begin()
@@ -137,7 +137,7 @@ func TestOverlayForgets(t *testing.T) {
 	change(t, s, func(tx *Tx) error {
 		return errors.Join(tx.PutExecution("j", "x", pending), tx.PutDue(at))
 	})
-	if n, size := len(o.segments[prefixExecutions].young), o.size; n != 1 || size < 2*200 {
+	if n, size := len(o.segments[prefixExecutions].recent), o.size; n != 1 || size < 2*200 {
 		t.Fatalf("%d executions, %d bytes", n, size)
 	}
 	tx := s.Begin()
@@ -145,13 +145,13 @@ func TestOverlayForgets(t *testing.T) {
 		t.Fatal(err)
 	}
 	tx.Discard()
-	if n := len(o.segments[prefixExecutions].young); n != 1 {
+	if n := len(o.segments[prefixExecutions].recent); n != 1 {
 		t.Fatalf("%d executions after a discarded transaction", n)
 	}
 	change(t, s, func(tx *Tx) error { // it ends, and begins again: not every end is one
 		return errors.Join(tx.PutExecution("j", "x", ended), tx.PutExecution("j", "x", pending))
 	})
-	if n := len(o.segments[prefixExecutions].young); n != 1 {
+	if n := len(o.segments[prefixExecutions].recent); n != 1 {
 		t.Fatalf("%d executions that are pending", n)
 	}
 	change(t, s, func(tx *Tx) error {

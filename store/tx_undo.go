@@ -6,7 +6,7 @@ type undoEntry struct {
 	cell  *cell
 	value []byte
 	job   *Job
-	done  bool
+	evict bool
 }
 
 // Mark is a point in a transaction that Undo goes back to.
@@ -15,7 +15,8 @@ type Mark struct {
 	applied appliedFields
 }
 
-// Mark returns the current point. It is valid until Keep.
+// Mark returns the current point of the transaction, to which Undo can go back. It is valid until
+// Keep.
 func (t *Tx) Mark() Mark {
 	m := Mark{applied: fieldsOf(t.applied)}
 	if t.cache != nil {
@@ -35,7 +36,7 @@ func (t *Tx) Undo(m Mark) {
 		w := journal[i]
 		t.bytes += len(w.value) - len(w.cell.value)
 		t.cache.change(w.cell, w.value, w.job)
-		w.cell.notNeeded = w.done
+		w.cell.evict = w.evict
 	}
 	clear(journal[m.writes:])
 	t.cache.undo = journal[:m.writes]
@@ -44,13 +45,14 @@ func (t *Tx) Undo(m Mark) {
 // Keep makes all writes up to now final within the transaction. Earlier marks become invalid.
 func (t *Tx) Keep() {
 	if t.cache != nil {
-		t.cache.forgetWrites()
+		t.cache.clearUndo()
 	}
 }
 
-func (o *txCache) forgetWrites() {
-	clear(o.undo)
-	o.undo = o.undo[:0]
+// clearUndo forgets the previous values of all writes, so that they cannot be undone.
+func (tc *txCache) clearUndo() {
+	clear(tc.undo)
+	tc.undo = tc.undo[:0]
 }
 
 // appliedFields has the fields of an Applied, which cannot be copied itself.
@@ -61,6 +63,7 @@ type appliedFields struct {
 	level, eventsCheck                     uint32
 }
 
+// fieldsOf saves the fields of an Applied for Undo. A protobuf message must not be copied as a whole.
 func fieldsOf(a *Applied) appliedFields {
 	return appliedFields{
 		index: a.Index, term: a.Term, digest: a.Digest, sequence: a.Sequence, records: a.Records, logTime: a.LogTime, level: a.Level,
@@ -68,6 +71,7 @@ func fieldsOf(a *Applied) appliedFields {
 	}
 }
 
+// restore writes the saved fields back to a, for Undo.
 func (f appliedFields) restore(a *Applied) {
 	a.Index, a.Term, a.Digest, a.Sequence, a.Records, a.LogTime, a.Level = f.index, f.term, f.digest, f.sequence, f.records, f.logTime, f.level
 	a.Events, a.EventRecords, a.EventsCheck = f.events, f.eventRecords, f.eventsCheck

@@ -60,7 +60,7 @@ func (r *Reader) eachRecord(fn func(key, value []byte) error) error {
 		if err != nil || !ok {
 			return err
 		}
-		if r.gen.aborted.Load() {
+		if r.gen.storeClosing.Load() {
 			return ErrClosed
 		}
 		if bytes.HasPrefix(sc.Key, []byte(prefixMeta)) {
@@ -131,8 +131,8 @@ func openWatermark(dir string, enabled bool) (*watermark, error) {
 	return w, nil
 }
 
-// set writes the index. It ignores errors: without the watermark, the digest shows damage a little
-// later.
+// set notes in a file up to which log index Badger was flushed, so that a start notices lost writes.
+// It ignores errors: without this file, the digest shows damage a little later.
 func (w *watermark) set(index uint64) {
 	if !w.enabled {
 		return
@@ -144,7 +144,8 @@ func (w *watermark) set(index uint64) {
 	w.last = index
 }
 
-// compare returns ErrCorrupt if the state lacks acknowledged commits.
+// compare returns ErrCorrupt if the state ends before the log index that the last flush has noted:
+// Badger has lost writes.
 func (w *watermark) compare(applied uint64) error {
 	if w.enabled && applied < w.last {
 		return damage.Errorf("commits up to index %d were acknowledged, the state ends at %d", w.last, applied)

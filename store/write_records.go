@@ -25,7 +25,7 @@ func (t *Tx) PutVersion(job string, n uint64, v *Version) error {
 	key := versionKey(job, n)
 	err := t.Put(key, v)
 	if err == nil {
-		t.notNeeded(key)
+		t.evictAfterCommit(key)
 	}
 	return err
 }
@@ -57,7 +57,7 @@ func (t *Tx) PutSchedule(job string, s *Schedule) error { return t.Put(scheduleK
 // must not use it any more. If the next call of Schedule is for the same job, it returns this record
 // instead of decoding it again.
 func (t *Tx) ReuseSchedule(job string, s *Schedule) {
-	if t.ended == nil {
+	if t.endErr == nil {
 		t.cache.schedule = decodedSchedule{t.cache.find(scheduleKey(job)), s}
 	}
 }
@@ -70,7 +70,7 @@ func (t *Tx) PutExecution(job, exec string, x *Execution) error {
 	key := t.tempKey(prefixExecutions, job, exec)
 	err := t.Put(key, x)
 	if err == nil && x.Status != Status_STATUS_PENDING {
-		t.notNeeded(key)
+		t.evictAfterCommit(key)
 	}
 	return err
 }
@@ -85,32 +85,34 @@ func (t *Tx) DeleteExecution(job, exec string) error {
 // creating records faster. The caller must be sure, for example because the ID is new: otherwise the
 // state's digest becomes wrong, and the state counts as damaged.
 func (t *Tx) NoExecution(job, exec string) error {
-	return t.absent(t.tempKey(prefixExecutions, job, exec))
+	return t.assumeAbsent(t.tempKey(prefixExecutions, job, exec))
 }
 
 // NoActive promises that active/{job}/{exec} does not exist, which saves a read; see NoExecution.
-func (t *Tx) NoActive(job, exec string) error { return t.absent(t.tempKey(prefixActive, job, exec)) }
+func (t *Tx) NoActive(job, exec string) error {
+	return t.assumeAbsent(t.tempKey(prefixActive, job, exec))
+}
 
-// NoDue promises that the due index does not have an entry; see NoExecution.
-func (t *Tx) NoDue(e DueEntry) error { return t.absent(dueKey(e.At, e.Kind, e.Job, e.Exec)) }
+// NoDue promises that the due index does not have an entry, which saves a read; see NoExecution.
+func (t *Tx) NoDue(e DueEntry) error { return t.assumeAbsent(dueKey(e.At, e.Kind, e.Job, e.Exec)) }
 
-// NoSchedule promises that schedule/{job} does not exist; see NoExecution.
-func (t *Tx) NoSchedule(job string) error { return t.absent(scheduleKey(job)) }
+// NoSchedule promises that schedule/{job} does not exist, which saves a read; see NoExecution.
+func (t *Tx) NoSchedule(job string) error { return t.assumeAbsent(scheduleKey(job)) }
 
-// NoVersion promises that versions/{job}/{n} does not exist; see NoExecution.
-func (t *Tx) NoVersion(job string, n uint64) error { return t.absent(versionKey(job, n)) }
+// NoVersion promises that versions/{job}/{n} does not exist, which saves a read; see NoExecution.
+func (t *Tx) NoVersion(job string, n uint64) error { return t.assumeAbsent(versionKey(job, n)) }
 
-// NoWaiting promises that no queue has an entry; see NoExecution.
-func (t *Tx) NoWaiting(w WaitingEntry) error { return t.absent(appendWaitingKey(t.keyBuffer, w)) }
+// NoWaiting promises that no queue has an entry, which saves a read; see NoExecution.
+func (t *Tx) NoWaiting(w WaitingEntry) error { return t.assumeAbsent(appendWaitingKey(t.keyBuffer, w)) }
 
 // NotNeeded keeps the records of a new job out of the transaction cache after the commit. Call it if
 // the job is not due soon. Otherwise creating many jobs fills the cache with records that nobody
 // reads.
 func (t *Tx) NotNeeded(job string, s *Schedule) {
-	t.notNeeded(jobKey(job))
-	t.notNeeded(scheduleKey(job))
+	t.evictAfterCommit(jobKey(job))
+	t.evictAfterCommit(scheduleKey(job))
 	if s.NextDue != 0 {
-		t.notNeeded(dueKey(s.NextDue, DueTick, job, ""))
+		t.evictAfterCommit(dueKey(s.NextDue, DueTick, job, ""))
 	}
 }
 
@@ -120,24 +122,25 @@ func (t *Tx) PutLock(job string, l *Lock) error { return t.Put(lockKey(job), l) 
 // DeleteLock removes locks/{job}.
 func (t *Tx) DeleteLock(job string) error { return t.Delete(lockKey(job)) }
 
-// PutHeld writes held/{name}.
+// PutHeld writes held/{name}, a lock that the program has acquired.
 func (t *Tx) PutHeld(name string, h *Held) error { return t.Put(heldKey(name), h) }
 
-// DeleteHeld removes held/{name}.
+// DeleteHeld removes held/{name}, a lock that the program had acquired.
 func (t *Tx) DeleteHeld(name string) error { return t.Delete(heldKey(name)) }
 
-// PutPlaces writes places/{concurrency key}.
+// PutPlaces writes places/{concurrency key}: its taken slots, and the starts that count against its
+// rate.
 func (t *Tx) PutPlaces(key string, p *Places) error { return t.Put(placesKey(key), p) }
 
-// DeletePlaces removes places/{concurrency key}.
+// DeletePlaces removes places/{concurrency key}, which counts its slots and starts.
 func (t *Tx) DeletePlaces(key string) error { return t.Delete(placesKey(key)) }
 
-// PutActive writes active/{job}/{exec}.
+// PutActive writes active/{job}/{exec}, in the index of unfinished executions.
 func (t *Tx) PutActive(job, exec string, a *Active) error {
 	return t.Put(t.tempKey(prefixActive, job, exec), a)
 }
 
-// DeleteActive removes active/{job}/{exec}.
+// DeleteActive removes active/{job}/{exec} from the index of unfinished executions.
 func (t *Tx) DeleteActive(job, exec string) error {
 	return t.Delete(t.tempKey(prefixActive, job, exec))
 }
@@ -160,7 +163,7 @@ func (t *Tx) PutSession(node string, s *Session) error { return t.Put(nodeKey(no
 // DeleteSession removes nodes/{id}.
 func (t *Tx) DeleteSession(node string) error { return t.Delete(nodeKey(node)) }
 
-// PutTriggerKey writes keys/{job}/{key}.
+// PutTriggerKey writes keys/{job}/{key}, which maps the idempotency key of a trigger to its execution.
 func (t *Tx) PutTriggerKey(job, key, exec string) error {
 	return t.Put(triggerKey(job, key), &Reference{Execution: exec})
 }
@@ -176,7 +179,7 @@ func (t *Tx) PutPayload(job, exec string, data []byte) error {
 // DeletePayload removes payloads/{job}/{exec}.
 func (t *Tx) DeletePayload(job, exec string) error { return t.Delete(payloadKey(job, exec)) }
 
-// PutResults writes results/{index}.
+// PutResults writes results/{index}: the results of a log entry's commands, to answer repeated ones.
 func (t *Tx) PutResults(index uint64, a *Answers) error { return t.Put(resultKey(index), a) }
 
 // DeleteResults removes results/{index}.

@@ -15,22 +15,24 @@ var (
 	jobsEnd    = PrefixEnd(jobsPrefix)
 )
 
-// askedBefore is how many jobs are looked up in the tables before lastKey finds the last one. That
-// takes as long as some lookups.
-const askedBefore = 100
+// lookupsBeforeSearch is how many jobs are looked up in the tables before lastKey finds the last one.
+// That takes as long as some lookups.
+const lookupsBeforeSearch = 100
 
 // lastKey knows the key of the last job in Badger's tables.
 type lastKey struct {
-	asked atomic.Int64
-	once  sync.Once
-	key   []byte // empty if there is none
-	known bool
+	lookups atomic.Int64
+	once    sync.Once
+	key     []byte // empty if there is none
+	known   bool
 }
 
-// isAfterLastJob reports whether the key of a job is known to come after the last one in the tables.
+// isAfterLastJob reports whether a job's key is known to sort after all jobs in Badger, which saves
+// looking it up. Finding the last job costs as much as several lookups, so the first calls return
+// false.
 func (b *base) isAfterLastJob(key []byte) bool {
 	l := &b.lastJob
-	if l.asked.Add(1) <= askedBefore {
+	if l.lookups.Add(1) <= lookupsBeforeSearch {
 		return false
 	}
 	l.once.Do(func() { l.find(b.txn, jobsPrefix) })

@@ -30,26 +30,27 @@ type Layer struct {
 	lastJob []byte // the greatest key below jobsEnd, nil if there is none
 }
 
-// NewLayer returns a layer of changes in key order.
+// NewLayer returns a layer of changes in key order. It notes where the keys of jobs end, so that
+// looking up a job beyond them needs no search.
 func NewLayer(changes []Change, applied *record.Applied) *Layer {
 	l := &Layer{Changes: changes, Applied: applied}
 	for _, c := range changes {
 		l.Size += c.Size()
 	}
-	if n := l.floor(jobsEnd); n > 0 {
+	if n := l.lowerBound(jobsEnd); n > 0 {
 		l.lastJob = changes[n-1].Key
 	}
 	return l
 }
 
-// floor returns the index of the first change whose key is not below key.
-func (l *Layer) floor(key []byte) int {
+// lowerBound returns the index of the first change whose key is not below key.
+func (l *Layer) lowerBound(key []byte) int {
 	return sort.Search(len(l.Changes), func(i int) bool { return bytes.Compare(l.Changes[i].Key, key) >= 0 })
 }
 
 // find returns the change of a key, nil if there is none.
 func (l *Layer) find(key []byte) *Change {
-	if i := l.floor(key); i < len(l.Changes) && bytes.Equal(l.Changes[i].Key, key) {
+	if i := l.lowerBound(key); i < len(l.Changes) && bytes.Equal(l.Changes[i].Key, key) {
 		return &l.Changes[i]
 	}
 	return nil
@@ -87,7 +88,7 @@ func Merge(layers []*Layer) *Layer {
 		return layers[0]
 	}
 	total := 0
-	m := make(merge, 0, len(layers))
+	m := make(mergeHeap, 0, len(layers))
 	for age, l := range layers {
 		total += len(l.Changes)
 		if len(l.Changes) > 0 {
@@ -100,7 +101,7 @@ func Merge(layers []*Layer) *Layer {
 	out := make([]Change, 0, total)
 	for len(m) > 1 {
 		out = addNewer(out, &m[0].changes[0])
-		taken := m.leadOfFirst()
+		taken := m.leadOfFirst() // after the first, no other layer has these keys
 		if taken > 1 {
 			out = append(withoutVanished(out), m[0].changes[1:taken]...)
 		}
@@ -113,7 +114,8 @@ func Merge(layers []*Layer) *Layer {
 	return NewLayer(withoutVanished(out), layers[len(layers)-1].Applied)
 }
 
-// addNewer adds a change that is newer than those of the same record before it, or of a later record.
+// addNewer appends a change to the sorted result of a merge. If the last change there is of the same
+// record, c is newer and replaces its value.
 func addNewer(out []Change, c *Change) []Change {
 	if n := len(out); n > 0 && bytes.Equal(out[n-1].Key, c.Key) {
 		out[n-1].Value = c.Value
@@ -122,7 +124,8 @@ func addNewer(out []Change, c *Change) []Change {
 	return append(withoutVanished(out), *c)
 }
 
-// withoutVanished removes the last change if it created and deleted a record.
+// withoutVanished removes the last change if it created and deleted a record, which leaves nothing to
+// write.
 func withoutVanished(out []Change) []Change {
 	if n := len(out); n > 0 && out[n-1].Value == nil && !out[n-1].Existed {
 		return out[:n-1]
@@ -130,24 +133,27 @@ func withoutVanished(out []Change) []Change {
 	return out
 }
 
-// merge is a heap of what is left of the layers that are merged. First comes the lowest key, and
+// mergeHeap is a heap of what is left of the layers that are merged. First comes the lowest key, and
 // of several changes of one record the oldest.
-type merge []mergedRun
+type mergeHeap []mergedRun
 
 type mergedRun struct {
 	changes []Change
 	age     int // 0 is the oldest layer
 }
 
-func (m merge) before(i, j int) bool {
+// before orders the layers in the heap by their next key. With equal keys the older layer comes first,
+// so that the newer one overwrites it.
+func (m mergeHeap) before(i, j int) bool {
 	order := bytes.Compare(m[i].changes[0].Key, m[j].changes[0].Key)
 	return order < 0 || order == 0 && m[i].age < m[j].age
 }
 
-// leadOfFirst returns how many changes of the first run come before those of all others, at least
-// one. Layers often have long stretches of neighboring keys, and it compares only a few keys of each.
-func (m merge) leadOfFirst() int {
-	second := 1
+// leadOfFirst returns how many changes of the layer at the top of the heap sort before those of all
+// other layers, at least one. Merge copies them at once. Such stretches are often long, so it doubles
+// its step and then searches in between.
+func (m mergeHeap) leadOfFirst() int {
+	second := 1 // the smaller child of the top
 	if len(m) > 2 && m.before(2, 1) {
 		second = 2
 	}
@@ -160,8 +166,9 @@ func (m merge) leadOfFirst() int {
 	return low + sort.Search(high-low, func(i int) bool { return reachesLimit(low + i) })
 }
 
-// dropFirst removes n changes of the first run.
-func (m *merge) dropFirst(n int) {
+// dropFirst removes n changes from the layer at the top of the heap, and the layer if it is then
+// empty. It restores the order of the heap.
+func (m *mergeHeap) dropFirst(n int) {
 	h := *m
 	if h[0].changes = h[0].changes[n:]; len(h[0].changes) == 0 {
 		last := len(h) - 1
@@ -172,7 +179,8 @@ func (m *merge) dropFirst(n int) {
 	h.siftDown(0)
 }
 
-func (m merge) siftDown(i int) {
+// siftDown moves element i down until the heap is in order.
+func (m mergeHeap) siftDown(i int) {
 	for {
 		first := 2*i + 1
 		if first >= len(m) {

@@ -39,7 +39,7 @@ type Pending struct {
 
 	mu       sync.Mutex
 	base     *base    // nil until the first view
-	held     *Layer   // new records that the last flush kept out of Badger, nil if none
+	heldBack *Layer   // new records that the last flush kept out of Badger, nil if none
 	frozen   []*Layer // being written to Badger, oldest first
 	fresh    []*Layer // newer ones, oldest first
 	flushing bool     // between Freeze and Flushed
@@ -80,8 +80,8 @@ func (p *Pending) View() (*View, error) {
 			v.layers = append(v.layers, list[i])
 		}
 	}
-	if p.held != nil {
-		v.layers = append(v.layers, p.held)
+	if p.heldBack != nil {
+		v.layers = append(v.layers, p.heldBack)
 	}
 	if len(v.layers) > 0 {
 		v.Applied = v.layers[0].Applied
@@ -89,6 +89,8 @@ func (p *Pending) View() (*View, error) {
 	return v, nil
 }
 
+// openBase opens a read transaction on Badger, which all views share until the next flush. The Pending
+// itself counts as its first user.
 func (p *Pending) openBase() (*base, error) {
 	b := &base{txn: p.db.NewTransaction(false), users: 1}
 	var err error
@@ -106,14 +108,17 @@ func (v *View) Release() {
 	v.base.leave()
 }
 
-// leave ends one use of a base. Call it with pending.mu locked.
+// leave ends one use of the shared read transaction, and discards it after the last. Call it with
+// Pending.mu locked.
 func (b *base) leave() {
 	if b.users--; b.users == 0 {
 		b.txn.Discard()
 	}
 }
 
-// Get returns the value of a key, nil if there is none.
+// Get returns the value of a key, nil if there is none: from the newest commit in memory that has it,
+// else from Badger. New jobs often have ascending IDs, so it skips each source whose last job sorts
+// before the key.
 func (v *View) Get(key []byte) ([]byte, error) {
 	isJob := bytes.HasPrefix(key, jobsPrefix)
 	for _, l := range v.layers {
@@ -130,7 +135,7 @@ func (v *View) Get(key []byte) ([]byte, error) {
 	return Read(v.base.txn, key)
 }
 
-// Add adds a commit.
+// Add adds a commit as a new layer, and merges layers so that reads have few to search.
 func (p *Pending) Add(l *Layer) {
 	p.addLayer(l)
 	for p.mergeNewest() {
@@ -204,26 +209,27 @@ func (p *Pending) newest() []*Layer {
 func (p *Pending) IsDue() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return reaches(p.stretch(), p.changes, p.bytes)
+	return reaches(p.flushFactor(), p.changes, p.bytes)
 }
 
-// stretch returns 2 while records are held back, else 1. The next flush then waits for twice as many
-// commits: if it came before their executions end, it would write the records after all. Call it
-// with p.mu locked.
-func (p *Pending) stretch() int {
-	if p.held != nil {
+// flushFactor returns by how much the limits for the next flush are multiplied. It is 2 while records
+// of unfinished executions are held back from Badger: a flush before these executions end would write
+// them after all. Call it with p.mu locked.
+func (p *Pending) flushFactor() int {
+	if p.heldBack != nil {
 		return 2
 	}
 	return 1
 }
 
-// NeedsFlush reports whether the next commit has to wait for a flush: FlushChanges or FlushBytes more
-// are pending than make one due. That is less than IsFull allows, so a full disk stops no commit at once.
+// NeedsFlush reports whether so much is pending that the next commit has to wait for a flush. The
+// limit is one step above that of IsDue. It is below that of IsFull, so a full disk stops no commit at
+// once.
 func (p *Pending) NeedsFlush() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, bytes := p.freshAndHeld()
-	return reaches(p.stretch()+1, changes, bytes)
+	return reaches(p.flushFactor()+1, changes, bytes)
 }
 
 // IsFull reports whether the next commit has to wait for free space on a full disk: four times
@@ -240,19 +246,20 @@ func reaches(times, changes, bytes int) bool {
 	return changes >= times*FlushChanges || bytes >= times*FlushBytes
 }
 
-// freshAndHeld returns the size of the fresh layers and the held one. Call it with p.mu locked.
+// freshAndHeld returns the size of the commits that no flush has taken yet, plus the records that the
+// last flush kept out of Badger. Call it with p.mu locked.
 func (p *Pending) freshAndHeld() (changes, bytes int) {
-	if p.held == nil {
+	if p.heldBack == nil {
 		return p.changes, p.bytes
 	}
-	return p.changes + len(p.held.Changes), p.bytes + p.held.Size
+	return p.changes + len(p.heldBack.Changes), p.bytes + p.heldBack.Size
 }
 
 // HeldBack returns the records that the last flush kept out of Badger, nil if there are none.
 func (p *Pending) HeldBack() *Layer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return p.held
+	return p.heldBack
 }
 
 // Size returns how much a flush would write.
@@ -275,16 +282,17 @@ func (p *Pending) Freeze() (layers []*Layer, all bool) {
 	if !p.flushing {
 		p.frozen, p.fresh, p.changes, p.bytes = p.fresh, nil, 0, 0
 	}
-	if p.held != nil {
-		layers = append(layers, p.held)
+	if p.heldBack != nil {
+		layers = append(layers, p.heldBack)
 	}
 	layers = append(layers, p.frozen...)
 	p.flushing = len(layers) > 0
 	return layers, len(p.fresh) == 0
 }
 
-// Flushed removes the layers that Freeze returned. Reads that begin now find their records in Badger
-// or in held, which may be nil. Both change in one step, so that each view is a complete state.
+// Flushed removes the commits that a flush has written from memory. held has the records that it kept
+// out of Badger, or is nil. Reads switch to held and to the new state of Badger in one step, so that
+// each view is complete.
 func (p *Pending) Flushed(held *Layer) error {
 	b, err := p.openBase()
 	if err != nil {
@@ -295,7 +303,7 @@ func (p *Pending) Flushed(held *Layer) error {
 	if p.base != nil {
 		p.base.leave()
 	}
-	p.base, p.held, p.frozen, p.flushing = b, held, nil, false
+	p.base, p.heldBack, p.frozen, p.flushing = b, held, nil, false
 	return nil
 }
 
@@ -306,6 +314,6 @@ func (p *Pending) Close() {
 	if p.base != nil {
 		p.base.leave()
 	}
-	p.base, p.held, p.frozen, p.fresh = nil, nil, nil, nil
+	p.base, p.heldBack, p.frozen, p.fresh = nil, nil, nil, nil
 	p.flushing, p.changes, p.bytes = false, 0, 0
 }

@@ -99,7 +99,7 @@ func TestLastJob(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		for n := range 3 * askedBefore {
+		for n := range 3 * lookupsBeforeSearch {
 			key := []string{"jobs/a", "jobs/b", "jobs/m", "jobs/z"}[n%4]
 			value, err := v.Get([]byte(key))
 			want := key == "jobs/b" && step.last != "" || key == "jobs/m" && step.last == "jobs/m"

@@ -36,16 +36,16 @@ func (r *Run) drop() {
 // changesWithin returns the changes to records with a prefix, from start on in the direction of the
 // scan.
 func (l *Layer) changesWithin(prefix, start []byte, reverse bool) Run {
-	low, high := l.floor(prefix), len(l.Changes)
+	low, high := l.lowerBound(prefix), len(l.Changes)
 	if end := PrefixEnd(prefix); end != nil {
-		high = l.floor(end)
+		high = l.lowerBound(end)
 	}
 	switch {
 	case start == nil:
 	case !reverse:
-		low = max(low, l.floor(start))
+		low = max(low, l.lowerBound(start))
 	default:
-		at := l.floor(start)
+		at := l.lowerBound(start)
 		if at < len(l.Changes) && bytes.Equal(l.Changes[at].Key, start) {
 			at++
 		}
@@ -57,10 +57,10 @@ func (l *Layer) changesWithin(prefix, start []byte, reverse bool) Run {
 // Scan reads changes in memory and records in Badger as one sequence. For each key the newest value
 // counts.
 type Scan struct {
-	runs    []Run // newest first
-	tables  *cursor
-	reverse bool
-	used    bool // Key and Value are those of tables, which has to move before the next record
+	runs       []Run // newest first
+	tables     *cursor
+	reverse    bool
+	fromTables bool // Key and Value are those of tables, which has to move before the next record
 
 	Key, Value []byte // valid until the next move
 }
@@ -95,11 +95,11 @@ func (s *Scan) Close() { s.tables.close() }
 // skips records that a newer commit has deleted.
 func (s *Scan) Next() (bool, error) {
 	for {
-		if s.used {
+		if s.fromTables {
 			if err := s.tables.next(); err != nil {
 				return false, err
 			}
-			s.used = false
+			s.fromTables = false
 		}
 		if !s.findNext() {
 			return false, nil
@@ -122,25 +122,27 @@ func (s *Scan) findNext() (ok bool) {
 	}
 	if s.tables.ok && (!ok || s.before(s.tables.key, s.Key)) {
 		s.Key, s.Value, ok = s.tables.key, s.tables.value, true
-		s.used = true // not moved yet, because that would invalidate key and value
+		s.fromTables = true // not moved yet, because that would invalidate key and value
 	}
 	return ok
 }
 
+// before reports whether key a comes before b in the direction of the scan.
 func (s *Scan) before(a, b []byte) bool {
 	order := bytes.Compare(a, b)
 	return order < 0 && !s.reverse || order > 0 && s.reverse
 }
 
-// passKey moves all changes past the current key, because findNext has found its newest value. The
-// tables move as well, unless Key and Value point into them: then Next moves them later (used).
+// passKey moves each source of the scan past the current key, so that its older values are skipped. If
+// Key and Value point into Badger's cursor (fromTables), moving would invalidate them: Next moves that
+// cursor later.
 func (s *Scan) passKey() error {
 	for i := range s.runs {
 		if c := s.runs[i].head(); c != nil && bytes.Equal(c.Key, s.Key) {
 			s.runs[i].drop()
 		}
 	}
-	if !s.used && s.tables.ok && bytes.Equal(s.tables.key, s.Key) {
+	if !s.fromTables && s.tables.ok && bytes.Equal(s.tables.key, s.Key) {
 		return s.tables.next()
 	}
 	return nil

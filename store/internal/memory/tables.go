@@ -61,12 +61,15 @@ func (c *cursor) begin(start []byte) error {
 	if err := c.seek(start); err != nil {
 		return err
 	}
+	// A reverse scan may start at the first key after the prefix. If that record exists, skip it.
 	if c.reverse && !c.ok && len(c.key) > 0 && bytes.Equal(c.key, start) {
-		return c.next() // the seek can stop at the first key behind the prefix
+		return c.next()
 	}
 	return nil
 }
 
+// seek moves to a key, or to the next one in the direction of the cursor. A panic or memory fault on a
+// damaged table becomes an ErrCorrupt.
 func (c *cursor) seek(key []byte) (err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
@@ -74,6 +77,7 @@ func (c *cursor) seek(key []byte) (err error) {
 	return c.load()
 }
 
+// next moves to the next record. A panic or memory fault on a damaged table becomes an ErrCorrupt.
 func (c *cursor) next() (err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
