@@ -168,32 +168,32 @@ type Scheduler struct {
 	options Options
 	log     *slog.Logger
 
-	node        *raftfsm.Node
-	agent       *agent.Agent
-	dispatcher  *dispatch.Dispatcher // belongs to agent
-	planner     *planner.Planner
-	dueTimes    planner.DueTimes
-	commits     commit.Committer
-	declarer    *declare.Declarer
-	overdueJobs *overdue.Monitor
-	eventLog    *eventlog.Log
-	hub         *hub
-	outcomes    outcomeCounts
-	schedules   schedule.Cache // of stored jobs
-	locks       locks.Manager
-	backups     backup.Manager
-	port        *agent.HeldListener // nil without Cluster.FastTakeover
+	node         *raftfsm.Node
+	agent        *agent.Agent
+	dispatcher   *dispatch.Dispatcher // belongs to agent
+	planner      *planner.Planner
+	dueTimes     planner.DueTimes
+	commits      commit.Committer
+	declarer     *declare.Declarer
+	overdueJobs  *overdue.Monitor
+	eventLog     *eventlog.Log
+	hub          *hub
+	outcomes     outcomeCounts
+	schedules    schedule.Cache // of stored jobs
+	locks        locks.Manager
+	backups      backup.Manager
+	heldListener *agent.HeldListener // nil without Cluster.FastTakeover
 
-	mu      sync.Mutex
-	runEnd  context.CancelFunc // not nil while Run is running
-	runDone chan struct{}
-	done    atomic.Bool
+	mu          sync.Mutex
+	cancelRun   context.CancelFunc // not nil while Run is running
+	runDone     chan struct{}
+	closeCalled atomic.Bool
 
-	stop agent.StopTimer
+	stopTimer agent.StopTimer
 
-	closing  sync.Mutex
-	shut     bool
-	closeErr error
+	closeMu       sync.Mutex
+	closeFinished bool
+	closeErr      error
 }
 
 // New opens a directory, or creates it. After a crash, every acknowledged write is still there.
@@ -242,7 +242,7 @@ func (s *Scheduler) makeParts() {
 		},
 		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
 		Retention: planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
-		Steady:    testhook.ProcessOf(s.log) != nil,
+		Steady:    testhook.ProcessOf(s.log) != nil, // a simulated clock never jumps
 		DiskFull:  func() bool { return s.node.DiskFull() },
 	})
 	s.agent = agent.New(s.agentConfig())
@@ -268,7 +268,7 @@ func (s *Scheduler) makeParts() {
 // machine's goroutine between two batches, so it must not block.
 func (s *Scheduler) applied(eff *raftfsm.Effects) {
 	s.agent.Observe(eff)
-	if eff.Unlocked || eff.Restored {
+	if eff.Unlocked || eff.Restored { // a named lock may be free now
 		s.locks.WakeWaiters()
 	}
 	s.planner.Observe(eff)
@@ -295,13 +295,13 @@ func (s *Scheduler) now() time.Time {
 // it again.
 func (s *Scheduler) Close() error {
 	if s.options.DrainTimeout < 0 {
-		s.stop.NoteClose()
+		s.stopTimer.NoteClose() // the drain has no limit, but a second or late Close interrupts it
 	}
-	s.closing.Lock()
-	defer s.closing.Unlock()
-	if !s.shut {
+	s.closeMu.Lock()
+	defer s.closeMu.Unlock()
+	if !s.closeFinished {
 		s.closeErr = s.close()
-		s.shut = !errors.Is(s.closeErr, ErrDiskFull) && !errors.Is(s.closeErr, raftfsm.ErrNotClosed)
+		s.closeFinished = !errors.Is(s.closeErr, ErrDiskFull) && !errors.Is(s.closeErr, raftfsm.ErrNotClosed)
 	}
 	return s.closeErr
 }
@@ -310,14 +310,15 @@ func (s *Scheduler) Close() error {
 // log.
 func (s *Scheduler) close() error {
 	s.mu.Lock()
-	s.done.Store(true)
-	end, done := s.runEnd, s.runDone
-	if end != nil {
-		end()
+	s.closeCalled.Store(true)
+	cancelRun, runDone := s.cancelRun, s.runDone
+	running := cancelRun != nil
+	if running {
+		cancelRun()
 	}
 	s.mu.Unlock()
-	if end != nil {
-		<-done
+	if running {
+		<-runDone
 	}
 	s.agent.EndAnnouncement()
 	s.locks.ReleaseAll(ErrClosed)
@@ -330,7 +331,7 @@ func (s *Scheduler) close() error {
 			s.log.Info("chronos: cannot transfer leadership; the others elect a leader", "error", err)
 		}
 	}
-	err := s.node.CloseWithin(s.stop.CloseTimeout())
+	err := s.node.CloseWithin(s.stopTimer.CloseTimeout())
 	s.locks.Background.Wait()
 	s.dispatcher.Close()
 	s.releasePort()
@@ -341,7 +342,7 @@ func (s *Scheduler) close() error {
 	return nil
 }
 
-func (s *Scheduler) closed() bool { return s.done.Load() }
+func (s *Scheduler) closed() bool { return s.closeCalled.Load() }
 
 // begin refuses a public call if the scheduler is closed or ctx has ended.
 func (s *Scheduler) begin(ctx context.Context) error {
@@ -366,9 +367,9 @@ func (s *Scheduler) Run(ctx context.Context) error {
 	defer s.endRun()
 	if err := s.agent.Accept(runCtx); err != nil {
 		if ctx.Err() != nil {
-			err = nil
+			err = nil // a stop during the start is not an error
 		}
-		return errors.Join(err, s.agent.Drain(s.stop.BeginDrain()))
+		return errors.Join(err, s.agent.Drain(s.stopTimer.BeginDrain()))
 	}
 	var planning sync.WaitGroup
 	if s.options.Cluster == nil { // in a cluster, the leader plans for all nodes
@@ -382,7 +383,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		s.endRunContext()
 	}
 	planning.Wait()
-	return errors.Join(stopped, s.agent.Drain(s.stop.BeginDrain()))
+	return errors.Join(stopped, s.agent.Drain(s.stopTimer.BeginDrain()))
 }
 
 // beginRun registers a new Run, and refuses a second one at the same time.
@@ -392,32 +393,32 @@ func (s *Scheduler) beginRun(ctx context.Context) (context.Context, error) {
 	}
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	if s.done.Load() {
+	if s.closeCalled.Load() {
 		return nil, ErrClosed
 	}
-	if s.runEnd != nil {
+	if s.cancelRun != nil {
 		return nil, fmt.Errorf("%w: Run runs already", ErrConflict)
 	}
 	runCtx, cancel := context.WithCancel(ctx)
-	s.runEnd, s.runDone = cancel, make(chan struct{})
-	s.stop.BeginRun()
+	s.cancelRun, s.runDone = cancel, make(chan struct{})
+	s.stopTimer.BeginRun()
 	return runCtx, nil
 }
 
 func (s *Scheduler) endRunContext() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.runEnd()
+	s.cancelRun()
 }
 
 // endRun ends the current Run and lets a waiting Close continue.
 func (s *Scheduler) endRun() {
 	s.mu.Lock()
 	defer s.mu.Unlock()
-	s.runEnd()
-	s.stop.EndRun()
+	s.cancelRun()
+	s.stopTimer.EndRun()
 	close(s.runDone)
-	s.runEnd = nil
+	s.cancelRun = nil
 }
 
 // Backup writes the complete state to w: jobs with their versions, the ledger, pauses and

@@ -184,15 +184,16 @@ func (s *Scheduler) checkLevel(j *Job) error {
 	if s.node.Level() >= level {
 		return nil
 	}
-	below, err := s.node.Below(level)
-	if err != nil || len(below) == 0 {
+	tooOld, err := s.node.Below(level)
+	if err != nil || len(tooOld) == 0 {
 		return translate(err)
 	}
-	return memberTooOld(field, level, below)
+	return memberTooOld(field, level, tooOld)
 }
 
-// requireLevel enables the feature level that a field or call needs. It refuses the field if a
-// member of the cluster would not understand it.
+// requireLevel enables the feature level that a field or call needs. The level says which commands the
+// log may hold, so it rises only when all members' programs know it. requireLevel waits up to
+// levelPatience for that, and then refuses the field.
 func (s *Scheduler) requireLevel(ctx context.Context, level uint32, field string) error {
 	if s.node.Level() >= level {
 		return nil
@@ -207,15 +208,15 @@ func (s *Scheduler) requireLevel(ctx context.Context, level uint32, field string
 		if s.closed() {
 			return ErrClosed
 		}
-		below, err := s.node.Below(level)
+		tooOld, err := s.node.Below(level)
 		if err != nil {
 			return translate(err)
 		}
-		if len(below) == 0 {
+		if len(tooOld) == 0 {
 			return translate(s.node.RaiseTo(ctx, level, field+" needs it"))
 		}
 		if time.Now().After(deadline) {
-			return memberTooOld(field, level, below)
+			return memberTooOld(field, level, tooOld)
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
@@ -226,13 +227,14 @@ func (s *Scheduler) requireLevel(ctx context.Context, level uint32, field string
 	return nil
 }
 
-// memberTooOld is the error that names a member whose version prevents the use of a field.
-func memberTooOld(field string, level uint32, below map[string]uint32) error {
-	node := slices.Min(slices.Collect(maps.Keys(below)))
-	if below[node] == 0 {
+// memberTooOld is the error that names a member whose version prevents the use of a field. tooOld has
+// the feature level of each such member, 0 if it has announced none.
+func memberTooOld(field string, level uint32, tooOld map[string]uint32) error {
+	node := slices.Min(slices.Collect(maps.Keys(tooOld)))
+	if tooOld[node] == 0 {
 		return invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
 	}
-	return invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, below[node])
+	return invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, tooOld[node])
 }
 
 // RemoveMember permanently removes a node from the cluster, whether it is up or not. You may
@@ -274,12 +276,12 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 	if c := o.Cluster; c != nil {
 		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
 		if c.FastTakeover {
-			s.port = agent.HoldListener(c.Listener)
-			cfg.Cluster.Listener = s.port
+			s.heldListener = agent.HoldListener(c.Listener) // keeps the port open while handlers run
+			cfg.Cluster.Listener = s.heldListener
 		}
 		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
 	}
-	if p := testhook.ProcessOf(s.log); p != nil {
+	if p := testhook.ProcessOf(s.log); p != nil { // a test simulates this process
 		testhook.Rest(&cfg)
 		p.OnKill(s.dispatcher.Close)
 	}
@@ -289,11 +291,12 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 	return cfg
 }
 
-// releasePort closes the cluster port once no handler runs any more. It needs to be called after the
-// dispatcher was closed.
+// releasePort closes the cluster port once no handler runs any more. With FastTakeover, the others
+// take a closed port for a dead process and repeat its attempts. Call it after the dispatcher was
+// closed.
 func (s *Scheduler) releasePort() {
-	if s.port != nil {
-		s.port.ReleaseAfter(s.dispatcher.Stuck)
+	if s.heldListener != nil {
+		s.heldListener.ReleaseAfter(s.dispatcher.Stuck)
 	}
 }
 
@@ -348,7 +351,7 @@ func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, call strin
 	}
 	ctx, cancel := context.WithTimeout(ctx, enableMax)
 	defer cancel()
-	if below, err := s.node.Below(level); err == nil && len(below) == 0 {
+	if tooOld, err := s.node.Below(level); err == nil && len(tooOld) == 0 {
 		_ = s.node.RaiseTo(ctx, level, call+" needs it") // the next call tries again
 	}
 }
@@ -402,7 +405,8 @@ func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
 	for {
 		freed := s.locks.MayBeFree()
 		l, err := s.TryLock(ctx, name)
-		if err == nil || !errors.Is(err, ErrConflict) && !errors.Is(err, ErrFenced) {
+		tryAgain := errors.Is(err, ErrConflict) || errors.Is(err, ErrFenced) // taken, or this node's lease has expired
+		if !tryAgain {
 			return l, err
 		}
 		select {

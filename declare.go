@@ -182,7 +182,7 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 		o.Revision = 0 // there is no other node to compare with
 	}
 	if o.Revision > 0 {
-		jobs = slices.Clone(jobs) // the caller may use the list for something else
+		jobs = slices.Clone(jobs) // it may be applied later, when no higher revision is left
 	}
 	list := declare.List{Owner: owner, Revision: o.Revision, Jobs: make([]string, len(jobs)), Index: make(map[string]int, len(jobs))}
 	if err := s.checkList(ctx, &list, jobs, o.AllowEmpty); err != nil {
@@ -209,12 +209,13 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 			return err == nil && o.Remove(job), job.Version, err
 		}
 	}
-	list.Foreign, list.Taken, list.Failed = foreignJobs(owner), jobTaken, jobsFailed
+	list.Foreign, list.Taken, list.Failed = ownerErrorFor(owner), jobTakenError, failedJobsError
 	out, err := s.declarer.Declare(ctx, list)
 	return Declared(out), err
 }
 
-// checkList checks all jobs of a list before anything is changed.
+// checkList checks all jobs of a Declare before anything is changed, and fills in the actor and the
+// job IDs of list. If all are valid, it enables the feature level that they need.
 func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Job, allowEmpty bool) (err error) {
 	if list.Owner == "" {
 		return invalid("owner", "is required: the name of the program or the file that declares the jobs; it stays the same over releases")
@@ -229,8 +230,8 @@ func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Jo
 		return invalid("jobs", "is empty, which would remove all jobs of owner %q; set DeclareOptions.AllowEmpty if you mean that", list.Owner)
 	}
 	if slices.ContainsFunc(jobs, func(j Job) bool { return j.Webhook != nil && j.Webhook.keepsSecrets() }) {
-		// another node may have stored them a moment ago
-		if err := s.whileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
+		// A webhook refers to stored secrets, which another node may have written a moment ago.
+		if err := s.retryWhileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
 			return err
 		}
 	}
@@ -295,8 +296,8 @@ func withOwner(labels []*store.Label, owner string) []*store.Label {
 	return slices.Insert(labels, at, &store.Label{Key: OwnerLabel, Value: owner})
 }
 
-// foreignJobs returns the function that makes the error for jobs of other owners.
-func foreignJobs(owner string) func([]declare.Owned) error {
+// ownerErrorFor returns the function that makes the error for jobs of other owners.
+func ownerErrorFor(owner string) func([]declare.Owned) error {
 	return func(jobs []declare.Owned) error {
 		out := &OwnerError{Owner: owner}
 		for _, job := range jobs {
@@ -306,7 +307,8 @@ func foreignJobs(owner string) func([]declare.Owned) error {
 	}
 }
 
-func jobsFailed(jobs []declare.Failure) error {
+// failedJobsError is the error of a Declare that has begun to put jobs, and could not put these.
+func failedJobsError(jobs []declare.Failure) error {
 	out := &DeclareError{Changed: true}
 	for _, job := range jobs {
 		out.Jobs = append(out.Jobs, JobError(job))
@@ -314,16 +316,17 @@ func jobsFailed(jobs []declare.Failure) error {
 	return out
 }
 
-func jobTaken(job declare.Owned) error {
+// jobTakenError is the error for a job that another owner has taken during a Declare.
+func jobTakenError(job declare.Owned) error {
 	return fmt.Errorf("%w: somebody else has put the job meanwhile: %s", ErrConflict, OwnedJob(job))
 }
 
 // leaderPause is the time between two attempts to reach a leader.
 const leaderPause = 100 * time.Millisecond
 
-// whileLeaderless calls do again, until ctx ends, while it fails for lack of a leader or of
+// retryWhileLeaderless calls do again, until ctx ends, while it fails for lack of a leader or of
 // contact with it.
-func (s *Scheduler) whileLeaderless(ctx context.Context, do func() error) error {
+func (s *Scheduler) retryWhileLeaderless(ctx context.Context, do func() error) error {
 	for {
 		err := do()
 		if !errors.Is(err, ErrNoLeader) && !errors.Is(err, ErrFenced) {
@@ -342,7 +345,7 @@ func (s *Scheduler) declarerConfig() declare.Config {
 	return declare.Config{
 		Node: s.options.Node, Incarnation: func() uint64 { return s.agent.Incarnation() }, Logger: s.log, Now: s.now,
 		View: s.view, Propose: s.proposeAll, Verdict: resultError, Commits: &s.commits, DueTimes: &s.dueTimes,
-		Sync: s.syncInCluster, Retry: s.whileLeaderless,
+		Sync: s.syncInCluster, Retry: s.retryWhileLeaderless,
 		Lock: func(ctx context.Context, name string) (*declare.Lock, error) {
 			l, err := s.Lock(ctx, name)
 			if err != nil {
@@ -367,7 +370,7 @@ func (s *Scheduler) refuseRetired(id string) error {
 	var job *store.Job
 	err := s.node.Store().View(func(r *store.Reader) error {
 		st, err := r.Schedule(id)
-		if err != nil || !st.GetExhausted() { // a job's record may be large
+		if err != nil || !st.GetExhausted() { // with due times left it is not retired: skip the job's large record
 			return err
 		}
 		job, err = r.Job(id)

@@ -92,7 +92,8 @@ func noExecution(id string) error {
 	return fmt.Errorf("%w: execution %q does not exist, or retention has taken it", ErrNotFound, id)
 }
 
-// translate converts an error of an internal package to the public errors.
+// translate converts an error of an internal package to the public errors. It adds ErrUncertain if the
+// call may have taken effect.
 func translate(err error) error {
 	if errors.Is(err, raftfsm.ErrUncertain) && !errors.Is(err, ErrUncertain) {
 		return fmt.Errorf("%w (%w)", toPublic(err), ErrUncertain)
@@ -100,21 +101,23 @@ func translate(err error) error {
 	return toPublic(err)
 }
 
-// publicError adds a public error, its name, to an error of an internal package.
+// publicError adds a public error to an error of an internal package.
 type publicError struct {
-	name, err error
-	repeated  bool // the text of err may begin with the same words as the name
+	public, cause error
+	sameWords     bool // the text of cause may begin with the words of public
 }
 
+// Error puts the public error's text before that of the cause, unless the cause begins with the same
+// words.
 func (e *publicError) Error() string {
-	text := "chronos: " + e.err.Error()
-	if e.repeated && strings.HasPrefix(text, e.name.Error()) {
+	text := "chronos: " + e.cause.Error()
+	if e.sameWords && strings.HasPrefix(text, e.public.Error()) {
 		return text
 	}
-	return e.name.Error() + ": " + e.err.Error()
+	return e.public.Error() + ": " + e.cause.Error()
 }
 
-func (e *publicError) Unwrap() []error { return []error{e.name, e.err} }
+func (e *publicError) Unwrap() []error { return []error{e.public, e.cause} }
 
 // toPublic wraps an internal error, so that errors.Is finds the public error that stands for it.
 func toPublic(err error) error {
@@ -139,7 +142,7 @@ func toPublic(err error) error {
 		{raftfsm.ErrLeftBehind, ErrConflict},
 	} {
 		if errors.Is(err, pair.inner) {
-			return &publicError{name: pair.outer, err: err, repeated: "chronos: "+pair.inner.Error() == pair.outer.Error()}
+			return &publicError{public: pair.outer, cause: err, sameWords: "chronos: "+pair.inner.Error() == pair.outer.Error()}
 		}
 	}
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {

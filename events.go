@@ -80,9 +80,9 @@ type hub struct {
 }
 
 type subscriber struct {
-	ch      chan Event
-	dropped int
-	greeted bool // was sent the jobs that were overdue when it began to listen
+	ch           chan Event
+	dropped      int
+	knowsOverdue bool // was sent the jobs that were overdue when it began to listen
 
 	// Of a listener that can read again what it has missed:
 	missed chan struct{} // signals that there is something
@@ -131,42 +131,42 @@ func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event
 	}
 	stop := context.AfterFunc(ctx, func() { s.hub.remove(sub) })
 	s.overdueJobs.Wake()
-	f := &eventStream{s: s, sub: sub, out: out, from: replay.FromStart()}
+	es := &eventStream{s: s, sub: sub, out: out, position: replay.FromStart()}
 	if cursor != "" {
-		f.from = replay.After(replay.Parse(cursor))
+		es.position = replay.After(replay.Parse(cursor))
 	}
 	go func() {
 		defer close(out)
 		defer s.hub.remove(sub)
 		defer stop()
-		f.run(ctx)
+		es.run(ctx)
 	}()
 	return out
 }
 
 // eventStream sends events to a reader: those that the state has, and then those that happen.
 type eventStream struct {
-	s    *Scheduler
-	sub  *subscriber
-	out  chan<- Event
-	from *replay.Reader
+	s        *Scheduler
+	sub      *subscriber
+	out      chan<- Event
+	position *replay.Reader // after the last event that was sent
 }
 
 // run sends the stored events after the cursor, and then new ones, until nobody reads any more.
-func (f *eventStream) run(ctx context.Context) {
+func (es *eventStream) run(ctx context.Context) {
 	// Another node may have sent the cursor before this one has applied the change.
-	for replay.Newest(f.s.node.Store().Applied()).Number < f.from.At.Number {
-		if err := f.s.Sync(ctx); err == nil {
+	for replay.Newest(es.s.node.Store().Applied()).Number < es.position.At.Number {
+		if err := es.s.Sync(ctx); err == nil {
 			break
 		}
 		select {
 		case <-time.After(time.Second):
-		case <-f.sub.ended:
+		case <-es.sub.ended:
 			return
 		}
 	}
-	for f.sendStored() {
-		if !f.sendLive() {
+	for es.sendStored() {
+		if !es.sendLive() {
 			return
 		}
 	}
@@ -174,17 +174,17 @@ func (f *eventStream) run(ctx context.Context) {
 
 // sendLive sends events as they happen. It returns true when it has missed some, which then have to
 // be read from the state, and false when nobody reads any more.
-func (f *eventStream) sendLive() bool {
+func (es *eventStream) sendLive() bool {
 	for {
 		select {
-		case ev, open := <-f.sub.ch:
+		case ev, open := <-es.sub.ch:
 			if !open {
 				return false
 			}
-			if inOrder, reading := f.sendIfNext(ev); !inOrder || !reading {
+			if inOrder, reading := es.sendIfNext(ev); !inOrder || !reading {
 				return reading
 			}
-		case <-f.sub.missed:
+		case <-es.sub.missed:
 			return true
 		}
 	}
@@ -192,11 +192,11 @@ func (f *eventStream) sendLive() bool {
 
 // sendStored sends the events that the state has and the reader has not. It returns false if nobody reads
 // any more, or if they cannot be read.
-func (f *eventStream) sendStored() bool {
+func (es *eventStream) sendStored() bool {
 	for more := true; more; {
 		var page []replay.Event
-		err := f.s.node.Store().View(func(r *store.Reader) (err error) {
-			page, more, err = f.from.Page(r)
+		err := es.s.node.Store().View(func(r *store.Reader) (err error) {
+			page, more, err = es.position.Page(r)
 			return err
 		})
 		if err != nil {
@@ -205,9 +205,9 @@ func (f *eventStream) sendStored() bool {
 		for _, c := range page {
 			ev := eventFrom(c.Change)
 			if c.Gap {
-				ev = Event{Kind: EventGap, At: f.s.now(), Cursor: ev.Cursor}
+				ev = Event{Kind: EventGap, At: es.s.now(), Cursor: ev.Cursor}
 			}
-			if !f.send(ev) {
+			if !es.send(ev) {
 				return false
 			}
 		}
@@ -217,30 +217,31 @@ func (f *eventStream) sendStored() bool {
 
 // sendIfNext sends an event that has just happened. If earlier events are missing, it sends nothing, and
 // inOrder is false. reading is false if nobody reads any more.
-func (f *eventStream) sendIfNext(ev Event) (inOrder, reading bool) {
+func (es *eventStream) sendIfNext(ev Event) (inOrder, reading bool) {
 	at := replay.Parse(ev.Cursor)
 	switch {
-	case at.Number == 0: // an overdue job, or a change below feature level 4
-		ev.Cursor = f.from.At.String()
-		if ev.Dropped > 0 && !f.send(Event{Kind: EventGap, At: ev.At, Cursor: ev.Cursor}) {
+	case at.Number == 0: // not stored: an overdue job, or a change before feature level 4 began to store events
+		ev.Cursor = es.position.At.String()
+		if ev.Dropped > 0 && !es.send(Event{Kind: EventGap, At: ev.At, Cursor: ev.Cursor}) {
 			return false, false
 		}
-	case at.Number <= f.from.At.Number: // sendStored has sent it
+	case at.Number <= es.position.At.Number: // sendStored has sent it
 		return true, true
-	case at.Number > f.from.At.Number+1:
+	case at.Number > es.position.At.Number+1:
 		return false, true
 	default:
-		f.from.Pass(at)
+		es.position.Pass(at)
 	}
 	ev.Dropped = 0
-	return true, f.send(ev)
+	return true, es.send(ev)
 }
 
-func (f *eventStream) send(ev Event) bool {
+// send waits until the reader takes an event. It returns false if the listener has ended.
+func (es *eventStream) send(ev Event) bool {
 	select {
-	case f.out <- ev:
+	case es.out <- ev:
 		return true
-	case <-f.sub.ended:
+	case <-es.sub.ended:
 		return false
 	}
 }
@@ -287,12 +288,12 @@ func (h *hub) close() {
 func (h *hub) publish(eff *raftfsm.Effects) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if eff.Restored {
+	if eff.Restored { // a snapshot has replaced the state, so any execution may have ended
 		h.waiting.WakeAll()
 	}
-	if eff.Restored || eff.Loaded {
+	if eff.Restored || eff.Loaded { // a snapshot or backup brings changes without events
 		for sub := range h.subs {
-			if sub.missed != nil {
+			if sub.canReplay() {
 				sub.dropped++
 				sub.signalMissed()
 			}
@@ -329,45 +330,46 @@ func eventFrom(c raftfsm.Change) Event {
 // overdueListeners connects the listeners with the monitor that detects overdue jobs.
 func (h *hub) overdueListeners() overdue.Listeners {
 	return overdue.Listeners{
-		Any: func() bool { return h.has(true) }, New: func() bool { return h.has(false) },
-		Greet: h.greet, Report: h.reportOverdue,
+		Any: func() bool { return h.hasListener(true) }, New: func() bool { return h.hasListener(false) },
+		Greet: h.sendOverdueToNew, Report: h.reportOverdue,
 	}
 }
 
-// has reports whether there is a listener that was already sent the overdue jobs (greeted), or
-// one that was not.
-func (h *hub) has(greeted bool) bool {
+// hasListener reports whether there is a listener that was already sent the overdue jobs, or, if
+// knowsOverdue is false, a new one that was not.
+func (h *hub) hasListener(knowsOverdue bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for sub := range h.subs {
-		if sub.greeted == greeted {
+		if sub.knowsOverdue == knowsOverdue {
 			return true
 		}
 	}
 	return false
 }
 
-// greet sends the jobs that are already overdue to new listeners.
-func (h *hub) greet(jobs []overdue.Job) {
+// sendOverdueToNew sends the jobs that are already overdue to new listeners.
+func (h *hub) sendOverdueToNew(jobs []overdue.Job) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for sub := range h.subs {
-		if sub.greeted {
+		if sub.knowsOverdue {
 			continue
 		}
-		sub.greeted = true
+		sub.knowsOverdue = true
 		for _, job := range jobs {
 			sub.send(overdueEvent(job))
 		}
 	}
 }
 
-// reportOverdue sends a newly overdue job to all listeners except new ones, which greet serves.
+// reportOverdue sends a newly overdue job to the listeners. New ones get it from sendOverdueToNew
+// instead, with all other overdue jobs.
 func (h *hub) reportOverdue(job overdue.Job) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for sub := range h.subs {
-		if sub.greeted {
+		if sub.knowsOverdue {
 			sub.send(overdueEvent(job))
 		}
 	}
@@ -383,19 +385,23 @@ func (h *hub) send(ev Event) {
 	}
 }
 
-// send queues an event, or counts it as dropped if the reader is too slow.
+// send queues an event. If the reader is too slow, it counts the event as dropped, unless the listener
+// can read it from the state later.
 func (sub *subscriber) send(ev Event) {
 	ev.Dropped = sub.dropped
 	select {
 	case sub.ch <- ev:
 		sub.dropped = 0
 	default:
-		if sub.missed == nil || replay.Parse(ev.Cursor).Number == 0 { // it cannot be read again
+		if !sub.canReplay() || replay.Parse(ev.Cursor).Number == 0 { // events without a number are not stored
 			sub.dropped++
 		}
 		sub.signalMissed()
 	}
 }
+
+// canReplay reports whether the listener reads missed events from the state, as EventsAfter does.
+func (sub *subscriber) canReplay() bool { return sub.missed != nil }
 
 // signalMissed wakes a listener that can read again what it has missed.
 func (sub *subscriber) signalMissed() {

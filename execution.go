@@ -237,7 +237,8 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	return out
 }
 
-// statusAt returns the status of an execution as it stands at a time.
+// statusAt returns the status of an execution at a time. "Running" is not stored: an execution is
+// assigned in advance, and counts as running from the time at which it may start.
 func statusAt(x *store.Execution, now time.Time) Status {
 	if x.Wait == store.Wait_WAIT_ASSIGNED && x.ReadyAt <= now.UnixNano() {
 		return StatusRunning
@@ -288,7 +289,7 @@ func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 // Wait blocks until the execution has ended, and returns its final state.
 func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 	for {
-		ended := s.hub.waiting.Add(id)
+		ended := s.hub.waiting.Add(id) // before the read, so that no end is missed
 		x, err := s.Execution(ctx, id)
 		if err != nil || x.Final() {
 			s.hub.waiting.Remove(id, ended)
@@ -307,6 +308,7 @@ func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 	}
 }
 
+// splitExecution splits the public ID of an execution into its job and its key within that job.
 func splitExecution(id string) (job, exec string, err error) {
 	job, exec, ok := store.SplitID(id)
 	if !ok || checkID("id", job) != nil {
@@ -398,7 +400,7 @@ func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, er
 	return func(yield func(Parent, error) bool) {
 		from := uint64(0)
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Parent, more bool, err error) {
-			if from == 0 {
+			if from == 0 { // the first page
 				if x, err := r.Execution(job, exec); err != nil {
 					return nil, false, err
 				} else if x == nil {
@@ -407,7 +409,8 @@ func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, er
 			}
 			size := 0
 			err = r.Parents(job, exec, from, func(number uint64, p *store.Parent) (bool, error) {
-				if more = len(items) == ledger.PageSize || size > maxPayload; more {
+				more = len(items) == ledger.PageSize || size > maxPayload
+				if more {
 					return false, nil
 				}
 				from, size = number+1, size+proto.Size(p)

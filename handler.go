@@ -119,9 +119,9 @@ func attemptOf(a *dispatch.Attempt, node string, res dispatch.Result) Attempt {
 		Error: res.Error, HTTPStatus: res.HTTPStatus, Stuck: res.Stuck, Stack: res.Stack,
 	}
 	switch {
-	case res.Revoked:
+	case res.Revoked: // its result will be refused
 		out.Status = StatusTerminated
-	case res.Outcome == dispatch.HandedBack:
+	case res.Outcome == dispatch.HandedBack: // requeued, because the node stops
 		out.Status, out.Reason = StatusCanceled, ReasonShutdown
 	case res.Stuck:
 		out.Reason = ReasonStuck
@@ -171,26 +171,27 @@ func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d
 
 // handlerCall is one call of a handler. Functions such as SetOutput find it in the handler's context.
 type handlerCall struct {
-	s       *Scheduler
-	attempt *dispatch.Attempt
-	ctx     context.Context   // of the attempt
-	last    *store.Checkpoint // of an earlier attempt, nil if there is none
-	saved   atomic.Uint64     // checkpoints of this attempt
-	failed  atomic.Pointer[error]
-	logged  atomic.Bool
+	s              *Scheduler
+	attempt        *dispatch.Attempt
+	ctx            context.Context       // of the attempt
+	lastCheckpoint *store.Checkpoint     // of an earlier attempt, nil if there is none
+	checkpoints    atomic.Uint64         // how many this attempt has made
+	readErr        atomic.Pointer[error] // set by fail
+	logged         atomic.Bool
 }
 
 // fail makes the attempt fail, whatever the handler returns. It is for functions such as
 // PreviousSuccess, which cannot return an error.
-func (c *handlerCall) fail(err error) { c.failed.CompareAndSwap(nil, &err) }
+func (c *handlerCall) fail(err error) { c.readErr.CompareAndSwap(nil, &err) }
 
-// run calls the handler.
+// run calls the handler. If the handler has called PreviousSuccess and that could not read the ledger,
+// the attempt fails whatever the handler returns, because it has worked with a wrong answer.
 func (c *handlerCall) run(h Handler) error {
 	x := executionOf(c.attempt, c.s.options.Node)
 	x.Payload = bytes.Clone(c.attempt.Payload) // a copy, because the job's attempts share it
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
-	if failed := c.failed.Load(); failed != nil {
-		return errors.Join(*failed, err)
+	if readErr := c.readErr.Load(); readErr != nil {
+		return errors.Join(*readErr, err)
 	}
 	return err
 }
@@ -207,7 +208,7 @@ func (s *Scheduler) newHandlerCall(ctx context.Context, a *dispatch.Attempt) (*h
 	}
 	job, exec, _ := store.SplitID(a.ID)
 	err := s.view(func(r *store.Reader) (err error) {
-		c.last, err = r.Checkpoint(job, exec)
+		c.lastCheckpoint, err = r.Checkpoint(job, exec)
 		return err
 	})
 	if err != nil {
@@ -270,16 +271,16 @@ func Checkpoint(ctx context.Context, data []byte) error {
 // not change it. Outside a handler, it returns false.
 func LastCheckpoint(ctx context.Context) (Saved, bool) {
 	c, ok := ctx.Value(handlerCallKey{}).(*handlerCall)
-	if !ok || c.last == nil {
+	if !ok || c.lastCheckpoint == nil {
 		return Saved{}, false
 	}
-	return Saved{Data: bytes.Clone(c.last.Data), At: timeFrom(c.last.At), Version: c.last.Version, Attempt: int(c.last.Attempt)}, true
+	return Saved{Data: bytes.Clone(c.lastCheckpoint.Data), At: timeFrom(c.lastCheckpoint.At), Version: c.lastCheckpoint.Version, Attempt: int(c.lastCheckpoint.Attempt)}, true
 }
 
-// checkpoint commits a checkpoint. Their numbers keep a command that is delayed in the network from
-// replacing a newer one.
+// checkpoint commits a checkpoint, and retries while there is no leader. Checkpoints are numbered, so
+// that one that is delayed in the network cannot replace a newer one.
 func (c *handlerCall) checkpoint(ctx context.Context, data []byte) error {
-	number := c.saved.Add(1)
+	number := c.checkpoints.Add(1)
 	ctx, cancel := c.withSaveGrace(ctx)
 	defer cancel()
 	job, exec, _ := store.SplitID(c.attempt.ID)
@@ -381,7 +382,8 @@ func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err err
 			read := 0
 			more = false
 			return r.ExecutionsReverse(job, before, func(key string, x *store.Execution) (bool, error) {
-				if more = read == ledger.PageSize; more {
+				more = read == ledger.PageSize
+				if more {
 					return false, nil
 				}
 				read++
@@ -420,7 +422,8 @@ func LogHandler(next slog.Handler) slog.Handler {
 	})
 }
 
-// log keeps a line with the attempt.
+// log keeps a line with the attempt. Logs are stored only from feature level 4 on, so the first line
+// tries to enable that level.
 func (c *handlerCall) log(ctx context.Context, line []byte) {
 	if !c.logged.Swap(true) {
 		c.s.tryEnableLevel(ctx, raftfsm.Level4, "LogHandler")

@@ -102,9 +102,10 @@ func (j *Job) definitionReplacing(old *store.Definition) (*store.Definition, err
 	if j.Webhook == nil {
 		return def, nil
 	}
-	return def, j.Webhook.checkKept(def.Webhook, old.GetWebhook())
+	return def, j.Webhook.checkKeptSecrets(def.Webhook, old.GetWebhook())
 }
 
+// record converts the policy to its stored form, with all defaults filled in.
 func (r Retry) record() *store.Retry {
 	return &store.Retry{
 		MaxAttempts: int32(cmp.Or(r.MaxAttempts, 1)), Initial: int64(cmp.Or(r.Initial, time.Second)),
@@ -139,10 +140,12 @@ func labelsFrom(labels []*store.Label) map[string]string {
 
 // jobFrom converts a stored definition to a Job, without its secrets.
 func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
+	// The schedule stays empty if the job is no longer declared (retired), or if it cannot be parsed,
+	// which the planner reports (NodeStatus.Trouble).
 	var sched schedulebuilder.Builder
 	if specs, err := s.schedules.Specs(def.Schedule); err == nil && def.Schedule != "" && !raftfsm.Retired(def) {
 		sched = schedulebuilder.New(nil, specs...)
-	} // the planner reports schedules that it cannot parse (NodeStatus.Trouble)
+	}
 	j := Job{
 		ID: id, Schedule: Schedule{sched.OfJob(id)}, Handler: def.Handler, Payload: def.Payload, Description: def.Description,
 		Labels: labelsFrom(def.Labels), Overlap: overlapNames[def.Overlap], BufferMax: int(def.BufferMax),
@@ -207,7 +210,8 @@ func (j Job) Diff(other Job) []FieldChange {
 	return out
 }
 
-// level returns the feature level that a job needs, and the field that needs it.
+// level returns the feature level that a job needs, and the field that needs it. Each field needs the
+// level that introduced it, because older programs in the cluster would not understand it.
 func (j *Job) level() (level uint32, field string) {
 	p := j.Placement
 	switch {
@@ -245,6 +249,7 @@ var endingNames = map[store.Ending]Ending{
 	store.Ending_ENDING_SUCCESS: FollowSuccess, store.Ending_ENDING_FAILURE: FollowFailure, store.Ending_ENDING_ANY: FollowAny,
 }
 
+// record converts a Follow to its stored form, nil if the job follows nothing.
 func (f Follow) record() *store.Follow {
 	if f.isZero() {
 		return nil

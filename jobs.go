@@ -89,45 +89,46 @@ func (s *Scheduler) DeleteIf(ctx context.Context, id string, version uint64) err
 	return s.delete(ctx, id, DeleteOptions{Version: version})
 }
 
-// delete removes a job. One with many executions takes several commands.
+// delete removes a job. For one with many executions it repeats the command until all have ended.
 func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) error {
 	if err := checkID("id", id); err != nil {
 		return err
 	}
-	for begun := false; ; {
+	for jobDeleted := false; ; {
 		cmd, err := s.deleteCommand(ctx, id)
 		if err != nil {
 			return err
 		}
 		body := cmd.GetDelete()
-		body.DropTriggers = o.DropTriggers && s.node.Level() >= raftfsm.Level4 // below it, none can wait
-		if begun {
+		body.DropTriggers = o.DropTriggers && s.node.Level() >= raftfsm.Level4 // triggers with a time exist only from this level on
+		if jobDeleted {
 			body.HasExpect = true // expects that there is no job: one that was put again meanwhile stays
 		} else if o.Version != 0 {
 			body.HasExpect, body.ExpectVersion = true, o.Version
 		}
 		res, err := s.commitCall(ctx, cmd)
-		if begun && (errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict)) {
+		if jobDeleted && (errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict)) {
 			return nil // another call has removed the rest, or the job was put again
 		}
-		if errors.Is(err, ErrConflict) && res.GetCount() > 0 {
+		if errors.Is(err, ErrConflict) && res.GetCount() > 0 { // in a refusal, Count is the number of waiting triggers
 			return fmt.Errorf("%w: %s", ErrTriggersWaiting, res.Text)
 		}
 		if err != nil {
 			return err
 		}
 		if res.Code == raftfsm.Code_CODE_STALE {
-			continue // nothing was done
+			continue // the job has changed since it was read, and nothing was done
 		}
-		begun = true
+		jobDeleted = true
 		if res.Count == 0 { // no execution is left
 			return nil
 		}
 	}
 }
 
-// deleteCommand makes the command that deletes a job. It records due times that passed while no
-// node was running, because nothing would record them after the deletion.
+// deleteCommand makes the command that deletes a job. It records due times that passed while no node
+// was running, because nothing would record them after the deletion. The Base fields say what was
+// read, so that the state machine can refuse an outdated command.
 func (s *Scheduler) deleteCommand(ctx context.Context, id string) (*raftfsm.Command, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
@@ -365,6 +366,8 @@ func WithActor(ctx context.Context, actor string) context.Context {
 	return context.WithValue(ctx, actorKey{}, actor)
 }
 
+// actorOf returns the actor that WithActor has set, "" if there is none, and an error if it is not
+// valid.
 func actorOf(ctx context.Context) (string, error) {
 	actor, _ := ctx.Value(actorKey{}).(string)
 	return actor, checkText("actor", actor, maxActor)

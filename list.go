@@ -41,7 +41,7 @@ func (s *Scheduler) jobWithState(id string, rec *store.Job, st *store.Schedule) 
 	return j
 }
 
-// source is where lists read from.
+// source gives the ledger package what it needs to list records page by page.
 func (s *Scheduler) source() ledger.Source {
 	return ledger.Source{Begin: s.begin, View: s.view, Now: s.now}
 }
@@ -72,7 +72,7 @@ func (s *Scheduler) jobs(ctx context.Context, matches func(labels map[string]str
 				yield(Job{}, err)
 				return
 			}
-			from = id + "\x00"
+			from = id + "\x00" // the first possible ID after it
 		}
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []Job, more bool, err error) {
 			read := 0
@@ -156,7 +156,7 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 	var lacks string
 	err = s.node.Store().View(func(r *store.Reader) (err error) {
 		if x, err = r.Execution(job, exec); err == nil && x != nil {
-			lacks, err = (&missing.Finder{Reader: r}).Of(job, x)
+			lacks, err = (&missing.Finder{Reader: r}).Of(job, x) // a handler or label that no node has
 		}
 		return err
 	})
@@ -249,16 +249,16 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
 	}
 	if len(q.Status) > 0 {
-		out.Failed = q.failed()
+		out.Failed = q.indexedFailures()
 		out.Wants = func(x *store.Execution, now time.Time) bool { return slices.Contains(q.Status, statusAt(x, now)) }
 	}
 	return out, nil
 }
 
-// failed returns the stored statuses to look up in the index of failures. It returns nil if the
-// query asks for a status that the index does not cover.
-func (q Query) failed() (out []store.Status) {
-	if slices.Contains(q.Status, StatusRunning) {
+// indexedFailures returns the stored statuses to look up in the index of failures. It returns nil if
+// the query asks for a status that the index does not cover.
+func (q Query) indexedFailures() (out []store.Status) {
+	if slices.Contains(q.Status, StatusRunning) { // not a stored status, so the loop would miss it
 		return nil
 	}
 	for stored, status := range statusNames {
@@ -337,13 +337,14 @@ func (s *Scheduler) Changes(ctx context.Context, q ChangeQuery) iter.Seq2[JobCha
 			yield(JobChange{}, err)
 			return
 		}
-		left := q.Limit
+		left := q.Limit // without a limit it goes below 0, and never ends the list
 		ledger.Pages(ctx, s.source(), func(r *store.Reader) (items []JobChange, more bool, err error) {
 			if level := r.Applied().GetLevel(); level < raftfsm.Level4 {
 				return nil, false, fmt.Errorf("%w: changes of jobs are recorded from feature level 4 on, and level %d is in use", ErrConflict, level)
 			}
 			err = r.ChangesReverse(q.Job, before, func(jobID string, id store.ChangeID, c *store.JobChange) (bool, error) {
-				if more = len(items) == ledger.PageSize; more {
+				more = len(items) == ledger.PageSize
+				if more {
 					return false, nil
 				}
 				before = &id

@@ -51,8 +51,8 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.requireJobLevel(ctx, &job); err != nil {
 		return Job{}, err
 	}
-	stored, err := s.commitOne(ctx, job.ID, func(old planner.Standing) (*raftfsm.Command, error) { return s.putJob(ctx, &job, old) })
-	if err == nil && stored.ID == "" {
+	stored, err := s.commitOne(ctx, job.ID, func(old planner.Standing) (*raftfsm.Command, error) { return s.putJobCommand(ctx, &job, old) })
+	if err == nil && stored.ID == "" { // nothing was stored, because no due time is left
 		stored = s.exhaustedJob(job)
 	}
 	return stored, err
@@ -81,11 +81,11 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 	if err != nil {
 		return Job{}, false, err
 	}
-	cmd, err := s.putJob(ctx, &job, old)
+	cmd, err := s.putJobCommand(ctx, &job, old)
 	if err != nil {
 		return Job{}, false, err
 	}
-	if cmd == nil {
+	if cmd == nil { // no due time is left
 		return s.exhaustedJob(job), false, nil
 	}
 	put := cmd.GetPut()
@@ -120,7 +120,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		Jobs: len(jobs),
 		ID:   func(i int) string { return jobs[i].ID },
 		Command: func(i int, old planner.Standing) (*raftfsm.Command, error) {
-			return s.putJob(ctx, &jobs[i], old)
+			return s.putJobCommand(ctx, &jobs[i], old)
 		},
 		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
 			if err = cmp.Or(err, resultError(res)); err != nil {
@@ -227,8 +227,8 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint
 	return cmd, err
 }
 
-// putJob makes the command that puts a valid job in place of what is stored.
-func (s *Scheduler) putJob(ctx context.Context, job *Job, old planner.Standing) (*raftfsm.Command, error) {
+// putJobCommand makes the command that puts a valid job in place of what is stored.
+func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Standing) (*raftfsm.Command, error) {
 	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
@@ -262,23 +262,24 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 	if unchanged {
 		return cmd, nil // the state machine reports that nothing changed
 	}
-	due, err := s.afterPut(job, def, old, now)
+	due, err := s.dueAfterPut(job, def, old, now)
 	if err != nil {
 		return nil, err
 	}
 	if due.Ended && put.ExpectVersion == 0 {
 		return nil, nil
 	}
+	// CommandID is set if several nodes may put this job at once, so that it is created only once.
 	put.NextDue, put.Overdue, cmd.Id = due.Next, due.Passed, due.CommandID
 	return cmd, nil
 }
 
-// afterPut decides when a job is due after it was put. A job that has had its last run does not
-// run again if its owner declares it, because that happens at every start. A plain Put, or one
-// with a Version, runs it again.
-func (s *Scheduler) afterPut(job *Job, def *store.Definition, old planner.Standing, now time.Time) (planner.AfterPut, error) {
-	again := job.Version != 0 || declare.OwnerOf(def) == ""
-	due, err := s.dueTimes.AfterPut(job.ID, def, old, again, now)
+// dueAfterPut decides when a job is due after it was put. A job that has had its last run does not run
+// again if its owner declares it, because that happens at every start. A plain Put, or one with a
+// Version, runs it again.
+func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Standing, now time.Time) (planner.AfterPut, error) {
+	mayRunAgain := job.Version != 0 || declare.OwnerOf(def) == ""
+	due, err := s.dueTimes.AfterPut(job.ID, def, old, mayRunAgain, now)
 	if errors.Is(err, planner.ErrPassed) {
 		err = invalid("Job.Schedule", "%s has no due time after now (%s); if the program puts it at every start, set RemoveAfter", def.Schedule, now.UTC().Format(time.RFC3339))
 	}
@@ -355,7 +356,7 @@ func (s *Scheduler) checkDue(job *Job) error {
 	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
 		return nil
 	}
-	_, err = s.afterPut(job, def, old, now)
+	_, err = s.dueAfterPut(job, def, old, now)
 	return err
 }
 

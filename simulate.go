@@ -129,7 +129,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 	valid := make([]simulate.Job, 0, len(jobs))
 	checked := make([]*Job, 0, len(jobs)) // the same ones
 	var schedules schedulebuilder.Cache
-	known := durations(past)
+	pastDurations := durations(past)
 	seen := map[string]bool{}
 	for i := range jobs {
 		j := &jobs[i]
@@ -138,7 +138,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 			continue
 		}
 		seen[j.ID] = true
-		one, err := j.simulated(known[j.ID], &schedules)
+		one, err := j.simulated(pastDurations[j.ID], &schedules)
 		if err != nil {
 			errs = append(errs, fmt.Errorf("job %q: %w", j.ID, err))
 			continue
@@ -150,7 +150,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 
 // simulated returns what a simulation needs to know about a job. It does not check the rest: a
 // stored job does not show its secrets, and a planned one may not have a handler yet.
-func (j *Job) simulated(known []time.Duration, schedules *schedulebuilder.Cache) (simulate.Job, error) {
+func (j *Job) simulated(pastDurations []time.Duration, schedules *schedulebuilder.Cache) (simulate.Job, error) {
 	if err := checkID("Job.ID", j.ID); err != nil {
 		return simulate.Job{}, err
 	}
@@ -165,14 +165,14 @@ func (j *Job) simulated(known []time.Duration, schedules *schedulebuilder.Cache)
 	}
 	overlap, _ := storedValue(overlapNames, j.Overlap)
 	limit := j.Concurrency
-	if limit.Rate == 0 {
+	if limit.Rate == 0 { // only rates are simulated, not slots
 		limit = Concurrency{}
 	}
 	return simulate.Job{
 		Key: limit.Key, Rate: limit.Rate, Per: cmp.Or(limit.Per, time.Minute), PausedUntil: j.State.PausedUntil, SkipDue: j.State.SkipDue,
 		ID: j.ID, Schedule: sched, Overlap: overlap, BufferMax: cmp.Or(j.BufferMax, bufferMax), MaxRuns: j.MaxRuns,
 		EveryNode: j.Placement.EveryNode, Follows: j.Follow.text(), Paused: j.State.Paused, Runs: j.State.Runs, LastDue: j.State.LastDue, NextDue: j.State.NextDue,
-		Typical: percentile(known, 50), Slow: percentile(known, 95), Samples: len(known),
+		Typical: percentile(pastDurations, 50), Slow: percentile(pastDurations, 95), Samples: len(pastDurations),
 	}, nil
 }
 

@@ -125,7 +125,8 @@ type Member struct {
 	Differs bool
 }
 
-// ready reports whether writes are accepted.
+// ready reports whether writes are accepted. In a cluster, this node must be a member, and either
+// lead, or know a leader and hold a valid lease.
 func (s *Scheduler) ready(raft raftfsm.Status, members map[string]raftfsm.Member) bool {
 	if s.closed() || raft.Stopped != nil || raft.DiskFull {
 		return false
@@ -140,7 +141,7 @@ func (s *Scheduler) ready(raft raftfsm.Status, members map[string]raftfsm.Member
 // Status returns the state of this scheduler. It never fails, even after Close.
 func (s *Scheduler) Status() NodeStatus {
 	s.mu.Lock()
-	running := s.runEnd != nil
+	running := s.cancelRun != nil
 	s.mu.Unlock()
 	raft := s.node.Status()
 	sessions := s.agent.Sessions()
@@ -173,7 +174,8 @@ func (s *Scheduler) Status() NodeStatus {
 	return out
 }
 
-// members lists the nodes of the cluster, sorted by name.
+// members lists the nodes of the cluster, sorted by name. sessions has what each node has reported
+// about itself, and known has the current members of Raft.
 func (s *Scheduler) members(sessions map[string]*store.Session, known map[string]raftfsm.Member) []Member {
 	out := make([]Member, 0, len(sessions))
 	for _, node := range slices.Sorted(maps.Keys(sessions)) {
@@ -217,13 +219,15 @@ type outcomeKey struct {
 	reason store.Reason
 }
 
+// start begins to count. What was applied before may have been counted before a restart.
 func (t *outcomeCounts) start() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	t.begun, t.ended = true, map[outcomeKey]uint64{}
 }
 
-// observe counts the executions that ended in a committed batch.
+// observe counts the executions that ended in a committed batch. A record for a range of due times
+// counts once for each of them (Instants).
 func (t *outcomeCounts) observe(eff *raftfsm.Effects) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -259,11 +263,11 @@ func (s *Scheduler) missing() (counts map[string]int, waits bool) {
 	sessions := s.agent.Sessions()
 	counts = map[string]int{}
 	for _, b := range s.node.Backlog(sessions) {
-		if b.Key != "" {
+		if b.Key != "" { // these wait for a concurrency key, not for a node
 			continue
 		}
 		waits = true
-		if !b.Nobody {
+		if !b.Nobody { // some node is eligible
 			continue
 		}
 		if what := missing.Name(sessions, b.Handler, b.Node, b.Labels); what != "" {

@@ -108,7 +108,7 @@ func triggerTime(at time.Time) int64 {
 	if at.IsZero() {
 		return 0
 	}
-	return max(at.UnixNano(), 1)
+	return max(at.UnixNano(), 1) // the start of 1970 must not read as none
 }
 
 // MoveTrigger changes the time of a trigger that has not started (TriggerRequest.At), and returns its
@@ -147,7 +147,8 @@ func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error
 	return err
 }
 
-// requireOverlapLevel enables the feature level that the overlap policy of a request needs.
+// requireOverlapLevel enables the feature level that the overlap policy of a request needs. Only
+// OverlapQueue needs one, because older programs do not know it.
 func (s *Scheduler) requireOverlapLevel(ctx context.Context, overlap Overlap, field string) error {
 	if overlap != OverlapQueue {
 		return nil
@@ -213,9 +214,10 @@ func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRe
 	return s.backfill(ctx, id, req, !req.DryRun)
 }
 
-// backfill carries out Backfill and StartBackfill. counted demands that its progress is recorded,
-// which needs feature level 4.
-func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, counted bool) (out StartedBackfill, err error) {
+// backfill carries out Backfill and StartBackfill, in several commands if there are many due times.
+// Progress is recorded only from feature level 4 on; with needsProgress, it enables that level or
+// fails.
+func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needsProgress bool) (out StartedBackfill, err error) {
 	if err := s.begin(ctx); err != nil {
 		return out, err
 	}
@@ -242,7 +244,7 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if err := s.requireOverlapLevel(ctx, req.Overlap, "BackfillRequest.Overlap"); err != nil {
 		return out, err
 	}
-	if counted {
+	if needsProgress {
 		if err := s.requireLevel(ctx, raftfsm.Level4, "StartBackfill"); err != nil {
 			return out, err
 		}
@@ -260,16 +262,18 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	return out, nil
 }
 
-// executionsPerDueTime returns how many executions a job can have for one due time.
+// executionsPerDueTime returns how many executions a job can have for one due time. That is one, or
+// one for each member if the job runs on every node.
 func (s *Scheduler) executionsPerDueTime(id string) int {
 	old, err := s.readJob(id)
 	if err != nil || !old.Job.GetDefinition().GetEveryNode() {
 		return 1
 	}
-	return max(1, len(s.node.Voters()))
+	return max(1, len(s.node.Voters())) // it also lists members without a vote
 }
 
-// planBackfill returns what a backfill would create.
+// planBackfill returns what a backfill would create, for a dry run: the due times for which the
+// backfill with this ID has no execution yet.
 func (s *Scheduler) planBackfill(id, backfill string, dues []int64) (out StartedBackfill, err error) {
 	err = s.view(func(r *store.Reader) error {
 		canceled, err := ledger.IsCanceled(r, id, backfill)
@@ -409,6 +413,7 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 		rounds = append(rounds, true)
 	}
 	for _, started := range rounds {
+		// Each command cancels some, and returns where to continue, or "" at the end.
 		for from, more := "", true; more; more = from != "" {
 			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: started}
 			res, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}})

@@ -107,7 +107,7 @@ func (s *Scheduler) checkWebhook(j *Job) error {
 	}
 	old := stored.Job.GetDefinition()
 	rec := j.Webhook.record(old.GetWebhook())
-	if err := j.Webhook.checkKept(rec, old.GetWebhook()); err != nil {
+	if err := j.Webhook.checkKeptSecrets(rec, old.GetWebhook()); err != nil {
 		return err
 	}
 	if err := j.Webhook.checkUTF8(); err != nil {
@@ -121,8 +121,9 @@ func (s *Scheduler) checkWebhook(j *Job) error {
 	return err
 }
 
-// checkKept refuses SecretKept where no secret is stored.
-func (w *Webhook) checkKept(rec, old *store.Webhook) error {
+// checkKeptSecrets refuses SecretKept, the placeholder for a stored secret, where none is stored. old
+// is the stored webhook, and rec is w with the secrets of old filled in.
+func (w *Webhook) checkKeptSecrets(rec, old *store.Webhook) error {
 	const reason = "asks to keep the stored secret, but none is stored; set it"
 	if w.BasicPassword == SecretKept && rec.BasicPassword == "" {
 		return invalid("Job.Webhook.BasicPassword", reason)
@@ -183,7 +184,7 @@ func (w *Webhook) record(old *store.Webhook) *store.Webhook {
 	for _, k := range slices.Sorted(maps.Keys(w.SecretHeaders)) {
 		rec.SecretHeaders = append(rec.SecretHeaders, &store.Header{Name: k, Value: w.SecretHeaders[k].orStored(headerValue(old.GetSecretHeaders(), k))})
 	}
-	kept := old.GetSecrets() // in order: checkKept has counted them
+	kept := old.GetSecrets() // in order: checkKeptSecrets has counted them
 	for _, s := range w.Secrets {
 		if s == SecretKept && len(kept) > 0 {
 			s, kept = Secret(kept[0]), kept[1:]
@@ -216,7 +217,7 @@ func (s Secret) orStored(kept string) string {
 	return string(s)
 }
 
-// hidden returns SecretKept for a secret that is set.
+// hidden returns what reads show of a secret: the placeholder SecretKept, or "" if it is not set.
 func hidden(s string) Secret {
 	if s == "" {
 		return ""
