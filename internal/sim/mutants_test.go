@@ -32,8 +32,8 @@ type mutant struct {
 
 var mutants = []mutant{
 	{"a fire is dropped", "raftfsm/internal/machine/fire.go", "for _, run := range runs {\n\t\tif job.reachedMaxRuns", "for _, run := range runs {\n\t\tif run.Due/1e9%11 == 3 {\n\t\t\tcontinue\n\t\t}\n\t\tif job.reachedMaxRuns", nil, 1},
-	{"an attempt is run twice", "handler.go", "return call.run(h, executionOf(a, s.options.Node))",
-		"if a.Token%7 == 0 {\n\t\t\t_ = call.run(h, executionOf(a, s.options.Node))\n\t\t}\n\t\treturn call.run(h, executionOf(a, s.options.Node))", nil, 1},
+	{"an attempt is run twice", "handler.go", "return call.run(h)",
+		"if a.Token%7 == 0 {\n\t\t\t_ = call.run(h)\n\t\t}\n\t\treturn call.run(h)", nil, 1},
 	{"a checkpoint is forgotten when its attempt fails", "raftfsm/internal/machine/finish_attempt.go", "\te.report(command.ExecutionRetrying, job.id, c.Execution, x)", "\tx.HasCheckpoint = false\n\te.report(command.ExecutionRetrying, job.id, c.Execution, x)", nil, 1},
 	{"a stale token is accepted", "raftfsm/internal/machine/finish_attempt.go", "x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token", "x.Wait == store.Wait_WAIT_ASSIGNED", []string{"-nodes", "3", "-faults", "cut off"}, 0},
 	{"acknowledged writes are lost with the process", "", "", "", []string{"-lies", "10s"}, 0},
