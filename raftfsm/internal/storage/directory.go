@@ -145,7 +145,7 @@ func OpenMemory(cfg Config) (*Directory, error) {
 		d.Node = randomID()
 	}
 	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
-	d.Snapshots = &memorySnapshots{completed: d.Log.snapshotTaken}
+	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, completed: d.Log.snapshotTaken}
 	join, err := cfg.awaitFormation(0)
 	if err != nil {
 		return nil, errors.Join(err, state.Close())

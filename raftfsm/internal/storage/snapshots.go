@@ -138,7 +138,7 @@ func (s *snapshotStore) Create(v raft.SnapshotVersion, index, term uint64, c raf
 	if _, err := sink.Write(h.encode()); err != nil {
 		return nil, errors.Join(err, sink.Cancel())
 	}
-	return &snapshotSink{SnapshotSink: sink, store: s, completed: s.completed}, nil
+	return &snapshotSink{SnapshotSink: sink, store: s}, nil
 }
 
 // create begins a snapshot while the directory is repaired, before Raft runs.
@@ -150,8 +150,7 @@ func (s *snapshotStore) create(index, term uint64, c raft.Configuration) (raft.S
 
 type snapshotSink struct {
 	raft.SnapshotSink
-	store     *snapshotStore // nil in memory
-	completed func()
+	store *snapshotStore
 }
 
 // Close completes a snapshot (raft.SnapshotSink), and removes old ones. Raft syncs the files and
@@ -161,12 +160,10 @@ func (s *snapshotSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
 	}
-	if s.store != nil {
-		if err := s.store.keep(s.ID()); err != nil {
-			return err
-		}
+	if err := s.store.keep(s.ID()); err != nil {
+		return err
 	}
-	s.completed()
+	s.store.completed()
 	return nil
 }
 
@@ -346,33 +343,4 @@ func readHeader(r io.Reader, meta *raft.SnapshotMeta) (h snapshotHeader, size in
 		return h, 0, errors.New("snapshot header and meta.json differ")
 	}
 	return h, len(head) + len(rest), nil
-}
-
-// memorySnapshots discards the content of snapshots, for a node in memory: they only let Raft
-// shorten the log.
-type memorySnapshots struct {
-	raft.DiscardSnapshotStore
-	completed func()
-	mu        sync.Mutex
-	last      []*raft.SnapshotMeta
-}
-
-// Create implements raft.SnapshotStore. It discards the content, and remembers only the metadata: in
-// memory, a snapshot only lets Raft shorten the log.
-func (m *memorySnapshots) Create(v raft.SnapshotVersion, index, term uint64, c raft.Configuration,
-	ci uint64, t raft.Transport) (raft.SnapshotSink, error) {
-	sink, err := m.DiscardSnapshotStore.Create(v, index, term, c, ci, t)
-	return &snapshotSink{SnapshotSink: sink, completed: func() {
-		m.mu.Lock()
-		m.last = []*raft.SnapshotMeta{{Version: v, Index: index, Term: term, Configuration: c, ConfigurationIndex: ci}}
-		m.mu.Unlock()
-		m.completed()
-	}}, err
-}
-
-// List implements raft.SnapshotStore.
-func (m *memorySnapshots) List() ([]*raft.SnapshotMeta, error) {
-	m.mu.Lock()
-	defer m.mu.Unlock()
-	return m.last, nil
 }
