@@ -67,12 +67,12 @@ func Cells(c *Command, encoded int) int {
 		n += cellsSwept * sweptAtMost(b.Resolve.GetLimit())
 	case *Command_Prune:
 		n += cellsSwept * sweptAtMost(b.Prune.GetLimit())
-		if b.Prune.GetKeepVersions() > 0 {
+		if b.Prune.GetKeepVersions() > 0 { // it also deletes old versions
 			n += SweepMax
 		}
 	default:
 		n += cellsPerRun + cellsFor(encoded)
-		if len(c.GetFinish().GetLog())+len(c.GetHandBack().GetLog()) > 0 {
+		if len(c.GetFinish().GetLog())+len(c.GetHandBack().GetLog()) > 0 { // the logs of earlier attempts are written again
 			n += cellsFor(earlierLogs)
 		}
 	}

@@ -68,7 +68,7 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, class st
 		}
 	}
 	w := waitingEntry(job.id, exec, x)
-	e.m.fronts.join(w)
+	e.m.searchStarts.include(w)
 	if err := e.tx.NoWaiting(w); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
@@ -95,12 +95,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		if held, err := e.tx.Lock(lockOf(job.id, x)); err != nil {
 			return err
 		} else if held != nil && held.Execution != exec {
-			// The job allowed overlaps before an edit. This execution waits for the one with the lock.
-			job.state.Active--
-			if err := e.releaseSlot(x); err != nil {
-				return err
-			}
-			return e.buffer(job, exec, x)
+			return e.moveToBuffer(job, exec, x)
 		}
 	}
 	sess := e.m.sessions[node]
@@ -116,7 +111,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		return err
 	}
 	x.Attempts++
-	if job.live.Definition.Sticky {
+	if job.live.Definition.Sticky { // the job prefers the node that ran it last
 		job.state.LastNode = node
 	}
 	if exclusive {
@@ -125,7 +120,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 			return err
 		}
 	}
-	if err := e.countStart(job, x); err != nil {
+	if err := e.countStartForRate(job, x); err != nil {
 		return err
 	}
 	payload, err := e.payloadOf(job, exec, x)
@@ -138,6 +133,16 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// moveToBuffer makes an active execution a buffered one, which waits for the others of its job. A
+// buffered execution neither counts as active nor holds a slot of a concurrency key.
+func (e *entry) moveToBuffer(job *jobState, exec string, x *store.Execution) error {
+	job.state.Active--
+	if err := e.releaseSlot(x); err != nil {
+		return err
+	}
+	return e.buffer(job, exec, x)
 }
 
 // payloadOf returns the payload of an execution: its own, or else that of its job.
@@ -207,14 +212,14 @@ func (e *entry) countDequeued(wait store.Wait, queue string) {
 		e.m.recheckKeys[key] = true // another one may be the first now
 		if counts[key]--; counts[key] == 0 {
 			delete(counts, key)
-			delete(e.m.fronts, queue)
+			delete(e.m.searchStarts, queue)
 		}
 		return
 	}
 	e.m.queued--
 	if e.m.waiting[queue]--; e.m.waiting[queue] == 0 {
 		delete(e.m.waiting, queue)
-		delete(e.m.fronts, queue)
+		delete(e.m.searchStarts, queue)
 		delete(e.m.hashedQueues, queue)
 	}
 }
@@ -249,7 +254,7 @@ func (e *entry) fillCapacity() error {
 	if err != nil {
 		return err
 	}
-	e.expectChanges(len(heads))
+	e.growChangeList(len(heads))
 	e.eff.Assigned = slices.Grow(e.eff.Assigned, len(heads))
 	for _, w := range heads {
 		if e.atLimit() {
@@ -279,7 +284,7 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 		if free == 0 {
 			continue
 		}
-		head, err := e.queueHead(queue, min(free, touchedMax+1)) // one beyond the limit shows that work is left
+		head, err := e.queueHead(queue, min(free, workMax+1)) // one beyond the limit shows that work is left
 		if err != nil {
 			return nil, err
 		}
@@ -316,35 +321,35 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	case classOf(job.live.Definition, x) != class:
 		err = e.requeue(job, w.Exec, x)
 	default:
-		err = e.assignFirst(job, w.Exec, x, parseClass(class))
+		err = e.assignIfRateAllows(job, w.Exec, x, parseClass(class))
 	}
 	if err != nil {
 		return err
 	}
-	e.touch(x)
+	e.countWork(x)
 	return e.saveAndReleaseJob(job)
 }
 
-// fronts has, for each queue, a position before which there is no execution. Searches start there.
+// searchStarts has, for each queue, a position before which there is no execution. Searches start there.
 // Each execution that leaves a queue leaves a tombstone in the tables, and a search from the
 // beginning would pass all of them.
 //
 // A front moves only to the first execution that a search has found. It cannot move when an
 // execution leaves, because that may let in another one with any rank.
-type fronts map[string]store.WaitingEntry
+type searchStarts map[string]store.WaitingEntry
 
-// join notes that an execution enters a queue. If it sorts before the position at which searches of
+// include notes that an execution enters a queue. If it sorts before the position at which searches of
 // that queue begin (the front), it becomes that position.
-func (f fronts) join(w store.WaitingEntry) {
+func (f searchStarts) include(w store.WaitingEntry) {
 	if front, ok := f[w.Class]; !ok || w.Before(front) {
 		f[w.Class] = w
 	}
 }
 
 // queueHead lists up to limit executions from the beginning of a queue, in order. It remembers where
-// the first one is (fronts), so that the next search need not pass deleted entries.
+// the first one is (searchStarts), so that the next search need not pass deleted entries.
 func (e *entry) queueHead(queue string, limit int64) (out []store.WaitingEntry, err error) {
-	front, ok := e.m.fronts[queue]
+	front, ok := e.m.searchStarts[queue]
 	if !ok {
 		return nil, nil // the queue is empty
 	}
@@ -353,7 +358,7 @@ func (e *entry) queueHead(queue string, limit int64) (out []store.WaitingEntry, 
 		return int64(len(out)) < limit, nil
 	})
 	if len(out) > 0 {
-		e.m.fronts[queue] = out[0]
+		e.m.searchStarts[queue] = out[0]
 	}
 	return out, err
 }

@@ -44,13 +44,13 @@ func TestFront(t *testing.T) {
 		t.Error(err)
 	}
 	again := newApplier(t, s.f.st, nil)
-	for class, front := range again.fronts {
-		if mine, ok := s.f.fronts[class]; !ok || front.Before(mine) {
+	for class, front := range again.searchStarts {
+		if mine, ok := s.f.searchStarts[class]; !ok || front.Before(mine) {
 			t.Errorf("the front of %s is %v, restarted %v", class, mine, front)
 		}
 	}
-	if len(again.fronts) != 1 {
-		t.Errorf("fronts after a restart: %v", again.fronts)
+	if len(again.searchStarts) != 1 {
+		t.Errorf("fronts after a restart: %v", again.searchStarts)
 	}
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Barrier{Barrier: &command.Barrier{}}})
 	if s.f.queued != 0 || len(s.last.Assigned) != 1 {

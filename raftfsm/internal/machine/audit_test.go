@@ -456,13 +456,13 @@ func (a *auditor) lines(f *applier) error {
 	queues := map[string]bool{}
 	err := a.r.Waiting("", func(w store.WaitingEntry) (bool, error) {
 		queues[w.Class] = true
-		if front, ok := f.fronts[w.Class]; !ok || w.Before(front) {
+		if front, ok := f.searchStarts[w.Class]; !ok || w.Before(front) {
 			return false, fmt.Errorf("%+v waits before the front of its queue, %+v", w, front)
 		}
 		return true, nil
 	})
-	if err == nil && len(queues) != len(f.fronts) {
-		err = fmt.Errorf("%d queues have entries, %d have a front", len(queues), len(f.fronts))
+	if err == nil && len(queues) != len(f.searchStarts) {
+		err = fmt.Errorf("%d queues have entries, %d have a front", len(queues), len(f.searchStarts))
 	}
 	return err
 }
@@ -478,7 +478,7 @@ func (a *auditor) memory(f *applier) error {
 	if !maps.Equal(f.references, a.references) {
 		return fmt.Errorf("%v are referred to, memory says %v", a.references, f.references)
 	}
-	if err := errors.Join(a.lines(f), a.triggerFronts(f)); err != nil {
+	if err := errors.Join(a.lines(f), a.triggerSearchStarts(f)); err != nil {
 		return err
 	}
 	for node, sess := range f.sessions {

@@ -36,9 +36,11 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	if err := e.hintMissingKeys(job, c.Due, keys); err != nil {
 		return nil, err
 	}
-	e.expectChanges(len(c.Due))
+	e.growChangeList(len(c.Due))
 	total := uint64(0)
-	job.deferRemoval = true // a job with RemoveAfter must stay, even if a new execution ends all others
+	// The overlap policy may end all other executions before a new one starts. A job with RemoveAfter
+	// would then look done, and be removed.
+	job.deferRemoval = true
 	for i, due := range c.Due {
 		_, created, err := e.createPerNode(job, keys[i], func() *store.Execution {
 			return &store.Execution{
@@ -142,8 +144,9 @@ func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, erro
 		return nil, err
 	}
 	res := &command.Result{Changed: true, Cursor: next}
-	// ended stands for all executions that end here. One that is bound to a node is preferred, because
-	// continueAfterEnd then always looks at the buffer.
+	// Buffered executions may start after these ends. continueAfterEnd sees to that, and needs one of
+	// the ended executions. One that is bound to a node is preferred: it frees that node even while the
+	// job is active on others.
 	var ended *store.Execution
 	for _, exec := range found {
 		x, err := e.tx.Execution(job.id, exec)
@@ -191,7 +194,7 @@ func (e *entry) listBackfilled(job *jobState, progress *store.BackfillCount, fro
 		wanted := x.Backfill == progress.Number && x.Status == store.Status_STATUS_PENDING
 		read++
 		commandIsFull := read > indexReadMax || len(found) == command.SweepMax
-		if commandIsFull || wanted && !e.touchIfFits(x) {
+		if commandIsFull || wanted && !e.countWorkIfFits(x) {
 			next = exec
 			return false, nil
 		}

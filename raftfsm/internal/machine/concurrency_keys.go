@@ -222,7 +222,7 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (gate, err
 	if g, err := e.giveSlot(job, head.Exec, x); err != nil || g != gateOpen {
 		return g, err
 	}
-	e.touch(x)
+	e.countWork(x)
 	return gateOpen, e.saveJob(job)
 }
 

@@ -12,22 +12,22 @@ import (
 // derived is the part of the state that is kept in memory, because Apply needs it often.
 // All of it can be read from the store.
 type derived struct {
-	sessions          map[string]*session
-	waiting           map[string]int                // executions that wait for capacity, by queue
-	queued            int                           // sum of waiting
-	waitingForKey     map[string]int                // executions that wait for a slot, by concurrency key
-	waitingForRate    map[string]int                // executions that have one, and wait for the key's rate
-	waitingInJobQueue map[string]int                // executions in the queues of their jobs, by queue
-	triggerFronts     map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
-	recheckJobs       map[string]bool               // jobs whose queues startQueued has to look at
-	fronts            fronts                        // of the queues for capacity and for slots
-	hashedQueues      map[string]string             // classes of the queues that are named by a hash
-	recheckKeys       map[string]bool               // concurrency keys whose queues startQueued has to look at
-	references        map[ledgerKey]int             // unfinished executions that refer to a previous success
-	answers           answers
-	loading           *store.Loading // nil unless a restore is under way
-	followers         followerIndex
-	firstPendingEnd   uint64 // sequence number of the first end in the store, 0 if there is none
+	sessions            map[string]*session
+	waiting             map[string]int                // executions that wait for capacity, by queue
+	queued              int                           // sum of waiting
+	waitingForKey       map[string]int                // executions that wait for a slot, by concurrency key
+	waitingForRate      map[string]int                // executions that have one, and wait for the key's rate
+	waitingInJobQueue   map[string]int                // executions in the queues of their jobs, by queue
+	triggerSearchStarts map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
+	recheckJobs         map[string]bool               // jobs whose queues startQueued has to look at
+	searchStarts        searchStarts                  // of the queues for capacity and for slots
+	hashedQueues        map[string]string             // classes of the queues that are named by a hash
+	recheckKeys         map[string]bool               // concurrency keys whose queues startQueued has to look at
+	references          map[ledgerKey]int             // unfinished executions that refer to a previous success
+	answers             answers
+	loading             *store.Loading // nil unless a restore is under way
+	followers           followerIndex
+	firstPendingEnd     uint64 // sequence number of the first end in the store, 0 if there is none
 }
 
 // records reads a store, or a store as a transaction sees it.
@@ -66,18 +66,18 @@ func (m *Machine) Reload() error {
 // commands.
 func derive(r records) (d derived, err error) {
 	d = derived{
-		sessions:          map[string]*session{},
-		waiting:           map[string]int{},
-		waitingForKey:     map[string]int{},
-		waitingForRate:    map[string]int{},
-		waitingInJobQueue: map[string]int{},
-		triggerFronts:     map[string]store.TriggerEntry{},
-		recheckJobs:       map[string]bool{},
-		fronts:            fronts{},
-		hashedQueues:      map[string]string{},
-		recheckKeys:       map[string]bool{},
-		references:        map[ledgerKey]int{},
-		answers:           newAnswers(),
+		sessions:            map[string]*session{},
+		waiting:             map[string]int{},
+		waitingForKey:       map[string]int{},
+		waitingForRate:      map[string]int{},
+		waitingInJobQueue:   map[string]int{},
+		triggerSearchStarts: map[string]store.TriggerEntry{},
+		recheckJobs:         map[string]bool{},
+		searchStarts:        searchStarts{},
+		hashedQueues:        map[string]string{},
+		recheckKeys:         map[string]bool{},
+		references:          map[ledgerKey]int{},
+		answers:             newAnswers(),
 	}
 	if d.loading, err = r.Loading(); err != nil {
 		return d, err
@@ -112,7 +112,7 @@ func derive(r records) (d derived, err error) {
 // entry check whether they can start.
 func (d *derived) readQueues(r records) error {
 	err := r.Waiting("", func(w store.WaitingEntry) (bool, error) {
-		d.fronts.join(w)
+		d.searchStarts.include(w)
 		if strings.HasPrefix(w.Class, jobQueuePrefix) {
 			d.waitingInJobQueue[w.Class]++
 			d.recheckJobs[w.Job] = true
@@ -141,7 +141,7 @@ func (d *derived) readQueues(r records) error {
 		if !store.IsLongQueue(queue) {
 			continue
 		}
-		first := d.fronts[queue]
+		first := d.searchStarts[queue]
 		x, err := r.Execution(first.Job, first.Exec)
 		if err != nil {
 			return err
@@ -205,11 +205,12 @@ type Backlog struct {
 	Since   int64 // when the first one could have started, 0 if that is not known
 }
 
-// Backlog lists the queued executions, given the sessions of the nodes: first by concurrency
-// key, then by what a node needs to run them. After an error, only Since is missing.
+// Backlog counts the queued executions by what they wait for: first for each concurrency key, then for
+// each kind of node that they need. sessions decides whether any node could run them (Nobody). After an
+// error, only Since is missing.
 func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, err error) {
 	counts := m.queues()
-	var queues []string
+	var queues []string // for each element of out, the queue that gives its Since
 	for _, key := range counts.awaitedKeys() {
 		out = append(out, Backlog{Key: key, Count: counts.waitingForKey[key] + counts.waitingForRate[key]})
 		if counts.waitingForKey[key] > 0 {

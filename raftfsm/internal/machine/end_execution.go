@@ -21,7 +21,7 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 // endWithoutFollowUp ends an execution. Unlike endExecution, it neither starts buffered ones, nor
 // pauses or removes the job.
 func (e *entry) endWithoutFollowUp(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	wasActive, wasIndexed := isActive(x), inActiveIndex(x)
+	wasActive, wasIndexed := isActive(x), inActiveIndex(x) // the index also lists buffered executions
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
@@ -48,6 +48,7 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 		return e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: job.id, Exec: exec})
 	case store.Wait_WAIT_OVERLAP:
 		job.state.Buffer = without(job.state.Buffer, exec)
+		return e.unwatchDeadline(job, exec, x)
 	case store.Wait_WAIT_TURN: // behind other executions of its job
 		return e.leaveJobQueue(job, exec, x)
 	case store.Wait_WAIT_TRIGGER: // for the time that its trigger named
@@ -57,7 +58,6 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 	default:
 		return nil
 	}
-	return e.unwatchDeadline(job, exec, x)
 }
 
 func without(list []string, one string) []string {
@@ -91,9 +91,13 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 	if job.deletedSince(x) || job.live.Definition.FixedDelay == 0 || job.state.NextDue != 0 {
 		return nil
 	}
-	if x.Origin != store.Origin_ORIGIN_SCHEDULE { // such as a trigger: leave it to an active or waiting run, which ends later
-		if waits, err := e.scheduledRunWaits(job); job.state.Active > 0 || waits || err != nil {
+	if x.Origin != store.Origin_ORIGIN_SCHEDULE {
+		waits, err := e.scheduledRunWaits(job)
+		if err != nil {
 			return err
+		}
+		if job.state.Active > 0 || waits {
+			return nil // x was an extra run, such as a trigger; the delay counts from the later end
 		}
 	}
 	def := job.live.Definition
@@ -104,7 +108,7 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 		return nil
 	}
 	if job.state.Paused {
-		job.state.PausedDue = next
+		job.state.PausedDue = next // kept for the resume
 		return nil
 	}
 	return e.setNextDue(job, next)

@@ -28,11 +28,12 @@ func (e *entry) saveEvents(changes []command.Change, checksum uint32) error {
 		if x := c.Execution; x != nil {
 			ev.Status, ev.Attempts = x.Status, x.Attempts
 		}
-		list = store.AppendEvent(list, &previous, &ev)
+		list = store.AppendEvent(list, &previous, &ev) // encoded relative to the previous event
 		previous = ev
 		if rec.Count++; len(list) < eventListMax {
 			continue
 		}
+		// The record is full: store it, and begin another.
 		if err := e.putEvents(rec, list); err != nil {
 			return err
 		}

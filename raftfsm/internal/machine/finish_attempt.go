@@ -34,7 +34,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	}
 	if c.Started == 0 {
 		x.Attempts-- // it was canceled before its start, so the handler was not called
-		if err := e.uncountStart(x); err != nil {
+		if err := e.uncountStartForRate(x); err != nil {
 			return nil, err
 		}
 	} else {
@@ -143,7 +143,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
 	x.Wait, x.ReadyAt, x.Node, x.Incarnation = store.Wait_WAIT_INSTANT, at, "", 0
 	x.RecallAt = 0
-	e.reportDue(at)
+	e.wakePlannerAt(at)
 	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
 		return err
 	}

@@ -59,6 +59,7 @@ func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 // recordSpans records the ranges of due times (spans) that a Fire does not run. From feature level 3
 // on, a span without a status corrects an existing record instead, after the clock was set back.
 func (e *entry) recordSpans(job *jobState, c *command.Fire) error {
+	// The spans leave out due times that have an execution, so those must not be withdrawn any more.
 	if len(c.Spans) > 0 {
 		if err := e.dropLateRecalls(job); err != nil {
 			return err
@@ -176,7 +177,7 @@ func (e *entry) firedUnderOtherPlacement(job *jobState, base string, due int64) 
 func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, x *store.Execution) bool) (found bool, err error) {
 	err = e.tx.Executions(job.id, base, func(exec string, x *store.Execution) (bool, error) {
 		found = store.KeyOccurrence(exec) == base && matches(exec, x)
-		return !found && strings.HasPrefix(exec, base), nil
+		return !found && strings.HasPrefix(exec, base), nil // go on while the keys are under base
 	})
 	return found, err
 }
@@ -210,7 +211,7 @@ func (e *entry) fireRuns(job *jobState, runs []*command.Run) (hadAllRuns bool, e
 		job.state.LastDue = max(job.state.LastDue, run.Due)
 		if fired, err := e.firedUnderOtherPlacement(job, key, run.Due); err != nil {
 			return false, err
-		} else if fired {
+		} else if fired { // before an edit that turned EveryNode on or off
 			continue
 		}
 		if run.Due == job.state.SkipDue {
@@ -223,7 +224,7 @@ func (e *entry) fireRuns(job *jobState, runs []*command.Run) (hadAllRuns bool, e
 			return &store.Execution{Generation: job.live.Generation, Due: run.Due, ReadyAt: max(run.StartAt, run.Due)}
 		}
 		keys, _, err := e.createPerNode(job, key, newExecution, nil)
-		if err == nil && len(keys) == 0 {
+		if err == nil && len(keys) == 0 { // the job runs on every node, and no node can run it
 			err = e.recordNotRun(job, key, newExecution(), store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 		}
 		if err != nil {
@@ -282,7 +283,7 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	}
 	job.state.Rows++
 	job.state.LastRange = exec
-	job.rewindRetention(exec)
+	job.revisitInRetention(exec)
 	e.reportRange(job.id, exec, x, count)
 	return e.tx.PutExecution(job.id, exec, x)
 }

@@ -136,14 +136,14 @@ func (t *notification) notifyAll(end *store.End) bool {
 	if t.atLimit() {
 		return false
 	}
-	t.e.notified++
+	t.e.notified++ // counts against the limit, even if no follower is left
 	size := proto.Size(end.Parent)
 	return t.e.m.followers.each(end, func(f *follower) bool {
 		if t.atLimit() {
 			return false
 		}
 		if t.endsByFollower[f] == nil || f.Follow.GetEach() {
-			t.e.touched++ // the follower gets an execution
+			t.e.work++ // the follower gets one execution for all ends, or one for each
 		}
 		t.endsByFollower[f] = append(t.endsByFollower[f], end.Parent)
 		t.e.notified++
@@ -154,10 +154,10 @@ func (t *notification) notifyAll(end *store.End) bool {
 }
 
 // atLimit reports whether the entry must leave further followers to the next one. Half of what an
-// entry may touch is for queued executions.
+// entry may change is for queued executions.
 func (t *notification) atLimit() bool {
 	e := t.e
-	return e.notified >= notifiedMax || e.notifiedBytes >= notifiedBytesMax || e.touched >= touchedMax/2 || e.touchedBytes >= touchedBytesMax/2
+	return e.notified >= notifiedMax || e.notifiedBytes >= notifiedBytesMax || e.work >= workMax/2 || e.workBytes >= workBytesMax/2
 }
 
 // tryRunFollower has the job f run after these ended executions, which it follows. If a record would

@@ -41,6 +41,8 @@ func compareFollowers(a, b *follower) int {
 	return cmp.Or(cmp.Compare(a.job, b.job), cmp.Compare(a.since, b.since))
 }
 
+// add indexes a job that runs after others, under the job or label that it follows. With Until set, the
+// job has stopped following, and is kept only for executions that ended before.
 func (x *followerIndex) add(f *follower) {
 	f.list = x.listFor(f.Follow)
 	x.lists[f.list] = insertFollower(x.lists[f.list], f)
@@ -75,11 +77,12 @@ func (x *followerIndex) close(f *follower, until uint64) {
 	x.closed = insertFollower(x.closed, f)
 }
 
+// remove takes a job that runs after others out of all parts of the index.
 func (x *followerIndex) remove(f *follower) {
 	if x.lists[f.list] = removeFollower(x.lists[f.list], f); len(x.lists[f.list]) == 0 {
 		delete(x.lists, f.list)
 	}
-	if x.current[f.job] == f {
+	if x.current[f.job] == f { // after an edit, the job may have a newer entry
 		delete(x.current, f.job)
 	}
 	x.closed = removeFollower(x.closed, f)
@@ -135,7 +138,7 @@ func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 	}
 	for _, name := range names {
 		list := x.lists[name]
-		if end.After != "" {
+		if end.After != "" { // the last job that was notified; the lists are sorted by job
 			next, _ := slices.BinarySearchFunc(list, end.After+"\x00", func(f *follower, after string) int { return cmp.Compare(f.job, after) })
 			list = list[next:]
 		}
@@ -200,8 +203,8 @@ func sortedFollowers[V any](m map[*follower]V) []*follower {
 	return slices.SortedFunc(maps.Keys(m), compareFollowers)
 }
 
-// setFollow records whom a job follows from now on, after its definition has changed or it was
-// deleted.
+// setFollow records after which other jobs a job runs from now on (Job.Follow). It is called when the
+// job is created, edited or deleted.
 func (e *entry) setFollow(job *jobState) error {
 	want, old := job.live.GetDefinition().GetFollow(), e.m.followers.current[job.id]
 	if old != nil && old.Generation == job.record.Generation && proto.Equal(old.Follow, want) {
@@ -215,6 +218,7 @@ func (e *entry) setFollow(job *jobState) error {
 	if want == nil {
 		return nil
 	}
+	// Ends of executions are numbered. Only those after the current number count.
 	f := &follower{job: job.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: job.record.Generation, Follow: want}}
 	e.m.followers.add(f)
 	return e.tx.PutFollower(f.job, f.since, f.Follower)

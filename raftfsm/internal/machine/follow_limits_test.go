@@ -76,7 +76,7 @@ func TestManyFollowers(t *testing.T) {
 	}
 	steps := 0
 	for ; s.last.More; steps++ {
-		if n := len(s.last.Assigned); n > touchedMax {
+		if n := len(s.last.Assigned); n > workMax {
 			t.Fatalf("one entry starts %d executions", n)
 		}
 		s.pass()

@@ -39,7 +39,7 @@ func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) er
 	w := jobQueueEntry(job.id, exec, x)
 	job.state.Queued++
 	e.m.waitingInJobQueue[w.Class]++
-	e.m.fronts.join(w)
+	e.m.searchStarts.include(w)
 	if err := e.tx.NoWaiting(w); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
@@ -58,7 +58,7 @@ func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) er
 	job.state.Queued--
 	if e.m.waitingInJobQueue[w.Class]--; e.m.waitingInJobQueue[w.Class] == 0 {
 		delete(e.m.waitingInJobQueue, w.Class)
-		delete(e.m.fronts, w.Class)
+		delete(e.m.searchStarts, w.Class)
 	}
 	return e.tx.DeleteWaiting(w)
 }
@@ -129,7 +129,7 @@ func (e *entry) advanceJobQueue(id, target string) (bool, error) {
 	if err != nil {
 		return false, err
 	}
-	e.touch(x)
+	e.countWork(x)
 	return true, e.saveJob(job)
 }
 
@@ -167,7 +167,7 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 // start.
 func (e *entry) startOlder(job *jobState, target string, readyAt int64) (more bool, err error) {
 	head, err := e.queueHead(jobQueue(job.id, target), 1)
-	if err != nil || len(head) == 0 || head[0].Rank >= readyAt || e.atLimit() {
+	if err != nil || len(head) == 0 || head[0].Rank >= readyAt || e.atLimit() { // in this queue, the rank is the ready time
 		return false, err
 	}
 	exec := head[0].Exec
@@ -178,7 +178,7 @@ func (e *entry) startOlder(job *jobState, target string, readyAt int64) (more bo
 	if busy, err := e.mustStayInJobQueue(job, x); busy || err != nil {
 		return false, err
 	}
-	e.touch(x)
+	e.countWork(x)
 	if e.pastStartDeadline(x) {
 		return true, e.endWithoutFollowUp(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
@@ -208,19 +208,14 @@ func (e *entry) startFromJobQueue(job *jobState, exec string, x *store.Execution
 	if err := e.leaveJobQueue(job, exec, x); err != nil {
 		return err
 	}
-	x.Wait = store.Wait_WAIT_NONE
-	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node: start has it wait for its time
-		return e.start(job, exec, x)
-	}
-	job.state.Active++
-	return e.assignOrPostpone(job, exec, x)
+	return e.startAfterWaiting(job, exec, x)
 }
 
 // listQueued lists the first executions in the queues of a job, up to the one for which more
 // returns false.
 func (e *entry) listQueued(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	for _, target := range e.jobQueueTargets(job.id) {
-		head, err := e.queueHead(jobQueue(job.id, target), touchedMax)
+		head, err := e.queueHead(jobQueue(job.id, target), workMax)
 		if err != nil {
 			return nil, err
 		}

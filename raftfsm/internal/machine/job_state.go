@@ -28,7 +28,7 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 		return nil, err
 	}
 	if rec == nil { // then there is no schedule either: removeJob removes it first
-		return &jobState{id: id, state: &store.Schedule{}}, e.tx.NoSchedule(id)
+		return &jobState{id: id, state: &store.Schedule{}}, e.tx.NoSchedule(id) // saves the store a later lookup
 	}
 	st, err := e.tx.Schedule(id)
 	if err != nil {
@@ -47,8 +47,8 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 // exists reports whether the job was created and has not been deleted since.
 func (job *jobState) exists() bool { return job.live != nil }
 
-// copyRecord copies the job's record before a change, because others read the stored one.
-func (job *jobState) copyRecord() {
+// makeRecordWritable copies the job's record before a change, because others read the stored one.
+func (job *jobState) makeRecordWritable() {
 	job.record = proto.CloneOf(job.record)
 	if job.exists() {
 		job.live = job.record
@@ -95,7 +95,7 @@ func (e *entry) setNextDue(job *jobState, due int64) error {
 	if due == 0 {
 		return nil
 	}
-	e.reportDue(due)
+	e.wakePlannerAt(due)
 	tick := store.DueEntry{At: due, Kind: store.DueTick, Job: job.id}
 	if err := e.tx.NoDue(tick); err != nil { // the entry is new, which saves the store a lookup
 		return err
@@ -151,9 +151,9 @@ func (e *entry) listUnfinished(job *jobState, want func(*store.Execution) bool) 
 }
 
 // listSomeUnfinished lists the first unfinished executions of a job, up to the one for which more
-// returns false, but at most as many as one entry may touch.
+// returns false, but at most as many as one entry may change.
 func (e *entry) listSomeUnfinished(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	err = e.eachUnfinished(job, touchedMax, func(exec string, x *store.Execution) bool {
+	err = e.eachUnfinished(job, workMax, func(exec string, x *store.Execution) bool {
 		if !more(x) {
 			return false
 		}
@@ -230,7 +230,7 @@ func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) err
 			delete(e.m.references, previous)
 		}
 		if !e.isNeededSuccess(job, x.Previous) {
-			job.rewindRetention(x.Previous)
+			job.revisitInRetention(x.Previous)
 		}
 	}
 	return e.tx.DeleteActive(job.id, exec)

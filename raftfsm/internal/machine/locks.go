@@ -35,7 +35,7 @@ func (e *entry) releaseLock(c *command.Release) (*command.Result, error) {
 	if held == nil || held.Token != c.Token {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: "the lock is somebody else's by now"}, nil
 	}
-	e.eff.Unlocked = true
+	e.eff.Unlocked = true // callers that wait for a lock try again
 	return &command.Result{Changed: true}, e.tx.DeleteHeld(c.Name)
 }
 

@@ -97,7 +97,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	defer func() { eff.More = eff.More || leftByEarlier }()
 	e := &entry{m: m, tx: tx, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
 	firstChange := len(eff.Changes)
-	e.expectChanges(len(batch.Commands))
+	e.growChangeList(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))
 	for i, c := range batch.Commands {
 		if results[i], err = e.execute(c); err != nil {
@@ -126,10 +126,10 @@ type entry struct {
 	now      int64 // the proposer's clock
 	cmd      *command.Command
 
-	// touched counts the executions that the entry changes although no command names them. It
+	// work counts the executions that the entry changes although no command names them. It
 	// starts queued ones, and recovers, recalls or ends others.
-	touched      int
-	touchedBytes int
+	work         int
+	workBytes    int
 	removedBytes int // payloads and checkpoints that went with an end
 
 	lookedBack int // records that setPreviousSuccess has read
@@ -139,33 +139,33 @@ type entry struct {
 	notifiedBytes int
 }
 
-// These bound what an entry touches. With what its commands name, it fits into one
+// These bound what an entry changes. With what its commands name, it fits into one
 // transaction of the store.
 const (
-	touchedMax      = 1_000
-	touchedBytesMax = 512 << 10
+	workMax         = 1_000
+	workBytesMax    = 512 << 10
 	removedBytesMax = 8 << 20 // they are only read
 )
 
 // atLimit reports whether this log entry has changed as much as one transaction should hold. Further
 // executions are left to the next entry.
 func (e *entry) atLimit() bool {
-	return e.touched >= touchedMax || e.touchedBytes >= touchedBytesMax || e.removedBytes >= removedBytesMax
+	return e.work >= workMax || e.workBytes >= workBytesMax || e.removedBytes >= removedBytesMax
 }
 
-// touch counts a changed execution against the limits of this log entry.
-func (e *entry) touch(x *store.Execution) {
-	e.touched++
-	e.touchedBytes += x.SizeVT()
+// countWork counts a changed execution against the limits of this log entry.
+func (e *entry) countWork(x *store.Execution) {
+	e.work++
+	e.workBytes += x.SizeVT()
 }
 
-// touchIfFits reports whether this log entry may change one more execution, and if so counts it.
+// countWorkIfFits reports whether this log entry may change one more execution, and if so counts it.
 // The first one always fits.
-func (e *entry) touchIfFits(x *store.Execution) bool {
-	if e.touched > 0 && (e.touched >= touchedMax || e.touchedBytes+x.SizeVT() > touchedBytesMax) {
+func (e *entry) countWorkIfFits(x *store.Execution) bool {
+	if e.work > 0 && (e.work >= workMax || e.workBytes+x.SizeVT() > workBytesMax) {
 		return false
 	}
-	e.touch(x)
+	e.countWork(x)
 	return true
 }
 
@@ -277,9 +277,9 @@ func (e *entry) nextToken() uint64 {
 	return e.applied.Sequence
 }
 
-// expectChanges makes room for n more reports. It at least doubles the list, because append would
+// growChangeList makes room for n more reports. It at least doubles the list, because append would
 // copy a long one more often.
-func (e *entry) expectChanges(n int) {
+func (e *entry) growChangeList(n int) {
 	if list := e.eff.Changes; cap(list)-len(list) < n {
 		e.eff.Changes = slices.Grow(list, max(n, len(list)))
 	}
@@ -287,7 +287,7 @@ func (e *entry) expectChanges(n int) {
 
 // report adds a change of an execution to the effects of this log entry, from which events are made.
 func (e *entry) report(kind command.ChangeKind, job, exec string, x *store.Execution) {
-	e.expectChanges(1)
+	e.growChangeList(1)
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: kind, At: e.now, Job: job, Exec: exec, Execution: x})
 }
 
@@ -306,9 +306,9 @@ func (e *entry) reportRange(job, exec string, x *store.Execution, count uint64) 
 // errNoRecord says that an index names an execution which the ledger does not have.
 var errNoRecord = errors.New("has no record")
 
-// reportDue tells the planner about a new time at which it has to act, so that it wakes up in time.
+// wakePlannerAt tells the planner about a new time at which it has to act, so that it wakes up in time.
 // Only the earliest one matters.
-func (e *entry) reportDue(at int64) {
+func (e *entry) wakePlannerAt(at int64) {
 	if e.eff.Due == 0 || at < e.eff.Due {
 		e.eff.Due = at
 	}

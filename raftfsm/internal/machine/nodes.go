@@ -46,7 +46,7 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 	}
 	if !sess.Expired {
 		sess.Capacity, sess.Expired = 0, true
-		e.eff.Unlocked = true
+		e.eff.Unlocked = true // its named locks are free
 		e.eff.Expired = append(e.eff.Expired, command.Opened{Node: c.Node, Incarnation: c.Incarnation})
 		if err := e.tx.PutSession(c.Node, sess.Session); err != nil {
 			return nil, err
@@ -72,15 +72,16 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	}
 	after, changedEarlier := strings.CutPrefix(c.After, sweepAgain)
 	changedEarlier = changedEarlier && after != "" // the mark alone begins a new sweep
-	touchedBefore := e.touched
+	workBefore := e.work
 	res, err := e.sweepUnfinished(after, func(exec string, a *store.Active) bool {
 		return a.Node == c.Node || store.KeyTarget(exec) == c.Node
 	}, e.endForNode)
 	if err == nil && res.Cursor == "" {
 		err = e.endJobQueuesFor(c.Node, res)
 	}
+	changedNow := e.work > workBefore
 	// Below feature level 4 there is only one sweep, as in older releases.
-	if err == nil && (changedEarlier || e.touched > touchedBefore) && e.usesLevel(command.Level4) {
+	if err == nil && (changedEarlier || changedNow) && e.usesLevel(command.Level4) {
 		res.Cursor = sweepAgain + res.Cursor
 	}
 	if err != nil || res.Cursor != "" {
@@ -92,19 +93,26 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	return res, e.tx.DeleteSession(c.Node)
 }
 
-// endForNode ends an execution that is only for a removed node, and recovers one that another
-// node may run.
+// endForNode handles an unfinished execution of a node that was removed. If the node had an attempt of
+// it, that is recovered first. An execution that only this node may run then ends: as lost if it has
+// had an attempt, otherwise as missed.
 func (e *entry) endForNode(id, exec string) error {
 	x, err := e.tx.Execution(id, exec)
 	if err != nil || x == nil || x.Status != store.Status_STATUS_PENDING {
 		return err
 	}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
-		if err := e.recoverAttempt(id, exec); err != nil || !boundToNode(x) {
+		if err := e.recoverAttempt(id, exec); err != nil {
 			return err
 		}
-		if x, err = e.tx.Execution(id, exec); err != nil || x.GetStatus() != store.Status_STATUS_PENDING {
+		if !boundToNode(x) {
+			return nil // any further attempt goes to another node
+		}
+		if x, err = e.tx.Execution(id, exec); err != nil {
 			return err
+		}
+		if x.GetStatus() != store.Status_STATUS_PENDING {
+			return nil // the recovery has ended or withdrawn it
 		}
 	}
 	job, err := e.loadJob(id)
@@ -118,7 +126,7 @@ func (e *entry) endForNode(id, exec string) error {
 	if err := e.endExecution(job, exec, x, status, store.Reason_REASON_NODE); err != nil {
 		return err
 	}
-	e.touch(x)
+	e.countWork(x)
 	return e.saveJob(job)
 }
 
@@ -204,7 +212,7 @@ func (e *entry) recoverAttempt(id, exec string) error {
 	if err := e.afterLoss(job, exec, x); err != nil {
 		return err
 	}
-	e.touch(x)
+	e.countWork(x)
 	return e.saveJob(job)
 }
 
@@ -218,7 +226,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 	atMostOnce := !deleted && job.live.Definition.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
 	if x.ReadyAt > e.now && !deleted && !atMostOnce && !x.Cancel {
 		x.Attempts-- // it was not due yet, so it has not started
-		if err := e.uncountStart(x); err != nil {
+		if err := e.uncountStartForRate(x); err != nil {
 			return err
 		}
 		if recalledAt != 0 && withdrawable(x, recalledAt) {
@@ -269,7 +277,7 @@ func lossDelay(r *store.Retry, losses int32) int64 {
 
 // raiseLevel raises the feature level of the cluster.
 func (e *entry) raiseLevel(c *command.Raise) (*command.Result, error) {
-	if err := command.CheckLevel(c.Level, e.m.level); err != nil {
+	if err := command.CheckLevel(c.Level, e.m.level); err != nil { // this release is too old to apply what follows
 		return nil, err
 	}
 	if c.Level <= command.LevelOf(e.applied) {

@@ -111,7 +111,9 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}
-	if x.At != 0 { // one command starts many timed triggers, and this one must not make it fail
+	// One command starts many triggers that name a start time (x.At). If the record of one becomes too
+	// large, that one is postponed, so that the command does not fail for all.
+	if x.At != 0 {
 		return e.assignOrPostpone(job, exec, x)
 	}
 	return e.assignOrQueue(job, exec, x)
@@ -125,7 +127,7 @@ func (e *entry) buffer(job *jobState, exec string, x *store.Execution) error {
 	if err := e.watchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.putActive(job, exec, x); err != nil {
+	if err := e.putActive(job, exec, x); err != nil { // that index lists buffered executions, too
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)
@@ -136,7 +138,7 @@ func (e *entry) watchDeadline(job *jobState, exec string, x *store.Execution) er
 	if x.DeadlineAt == 0 {
 		return nil
 	}
-	e.reportDue(x.DeadlineAt)
+	e.wakePlannerAt(x.DeadlineAt)
 	return e.tx.PutDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
 }
 
@@ -289,11 +291,17 @@ func (e *entry) startOneBuffered(job *jobState, exec string) error {
 		return err
 	}
 	if e.pastStartDeadline(x) {
-		if err := e.removeActive(job, exec, x); err != nil {
+		if err := e.removeActive(job, exec, x); err != nil { // that index lists buffered executions, too
 			return err
 		}
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
+	return e.startAfterWaiting(job, exec, x)
+}
+
+// startAfterWaiting makes an execution active that has waited for others of its job. If its record
+// becomes too large, it is postponed, so that the command that ended the wait does not fail.
+func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution) error {
 	x.Wait = store.Wait_WAIT_NONE
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node: start has it wait for its time
 		return e.start(job, exec, x)

@@ -56,7 +56,7 @@ func (e *entry) setPauseEnd(job *jobState, until int64) error {
 	if until == 0 {
 		return nil
 	}
-	e.reportDue(until)
+	e.wakePlannerAt(until)
 	return e.tx.PutDue(store.DueEntry{At: until, Kind: store.DueResume, Job: job.id})
 }
 
@@ -114,7 +114,7 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // the command is for a pause with another end
+	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // meant to end a timed pause that has changed since
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
 	unskipped := job.unskip()
@@ -124,43 +124,24 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	case !job.state.Paused:
 		return &command.Result{Version: job.version()}, nil
 	}
-	if job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) {
+	if job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) { // the proposer computed the due times from an older state
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	if c.Paused != nil { // the due times during the pause
-		if err := e.recordRange(job, c.Paused); err != nil {
-			return nil, err
-		}
-	}
-	if err := e.dropLateRecalls(job); err != nil {
+	if err := e.recordPassedDueTimes(job, c.Paused); err != nil {
 		return nil, err
 	}
-	if err := e.setPauseEnd(job, 0); err != nil {
+	if err := e.clearPause(job); err != nil {
 		return nil, err
 	}
-	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
-	job.state.PausedEnds = ""
-	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
-		job.state.FailuresAtResume = job.state.Failures
-	}
-	next := c.NextDue
-	def := job.live.Definition
-	awaitsEnd := def.FixedDelay > 0 && job.state.Active > 0 // that end sets the next due time
-	if exhausted, err := e.hadAllRuns(job); err != nil {
-		return nil, err
-	} else if exhausted || awaitsEnd {
-		next = 0
-	}
-	job.state.CatchingUp, job.state.CaughtUp = false, 0
-	if err := e.setNextDue(job, next); err != nil {
+	if err := e.restartSchedule(job, c.NextDue); err != nil {
 		return nil, err
 	}
-	job.state.Exhausted = next == 0 && !awaitsEnd && def.Schedule != ""
-	if err := e.watchFirstTrigger(job); err != nil {
+	if err := e.scheduleFirstTrigger(job); err != nil { // triggers with a start time were held during the pause
 		return nil, err
 	}
 	e.restartSuccessTimer(job)
-	if err := e.reportJob(job, command.Change{Kind: command.JobResumed, Version: job.version(), Limited: job.mustSucceed(),
+	canBeOverdue := job.mustSucceed() // if so, the nodes begin to watch for that
+	if err := e.reportJob(job, command.Change{Kind: command.JobResumed, Version: job.version(), Limited: canBeOverdue,
 		Actor: e.cmd.Actor, Note: e.cmd.Note}); err != nil {
 		return nil, err
 	}
@@ -169,6 +150,49 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 		return nil, err
 	}
 	return res, e.saveJob(job)
+}
+
+// recordPassedDueTimes records the due times that have passed without a run before a resume or an edit.
+// passed is nil if there are none. It leaves out due times that have an execution, so these executions
+// must stay, even if they are being recalled.
+func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error {
+	if passed != nil {
+		if err := e.recordRange(job, passed); err != nil {
+			return err
+		}
+	}
+	return e.dropLateRecalls(job)
+}
+
+// restartSchedule makes a resumed job due at next, and ends any catch-up of missed due times. The job
+// gets no due time if it has reached MaxRuns, or if its fixed delay has yet to begin.
+func (e *entry) restartSchedule(job *jobState, next int64) error {
+	def := job.live.Definition
+	awaitsEnd := def.FixedDelay > 0 && job.state.Active > 0 // the end of the active execution sets the next due time
+	if exhausted, err := e.hadAllRuns(job); err != nil {
+		return err
+	} else if exhausted || awaitsEnd {
+		next = 0
+	}
+	job.state.CatchingUp, job.state.CaughtUp = false, 0
+	if err := e.setNextDue(job, next); err != nil {
+		return err
+	}
+	job.state.Exhausted = next == 0 && !awaitsEnd && def.Schedule != "" // the schedule has ended
+	return nil
+}
+
+// clearPause removes all that marks a job as paused.
+func (e *entry) clearPause(job *jobState) error {
+	if err := e.setPauseEnd(job, 0); err != nil {
+		return err
+	}
+	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
+	job.state.PausedEnds = ""        // the next pause gets its own record of skipped runs after other jobs
+	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
+		job.state.FailuresAtResume = job.state.Failures
+	}
+	return nil
 }
 
 // A caller can have the next run of a job skipped. The due time stays in the job's schedule until

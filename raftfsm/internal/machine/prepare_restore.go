@@ -55,28 +55,15 @@ func prepareRestore(ctx context.Context, st *store.Store, now int64, passed Pass
 	s := &restorePreparer{st: st, now: now, passed: passed, m: m}
 	s.beginTx()
 	defer func() { s.tx.Discard() }()
+	// prepareJobs rebuilds both from the definitions: which jobs run after others, and their rate limits.
 	if err := s.forgetFollowers(); err != nil {
 		return s.out, err
 	}
 	if err := s.forgetRates(); err != nil {
 		return s.out, err
 	}
-	for from := ""; ; {
-		ids, next, err := s.jobsFrom(from)
-		if err != nil {
-			return s.out, err
-		}
-		for _, id := range ids {
-			if ctx.Err() != nil {
-				return s.out, ctx.Err()
-			}
-			if err := s.prepareJob(id); err != nil {
-				return s.out, fmt.Errorf("job %s: %w", id, asCorrupt(err))
-			}
-		}
-		if from = next; from == "" {
-			break
-		}
+	if err := s.prepareJobs(ctx); err != nil {
+		return s.out, err
 	}
 	if err := s.tx.Commit(); err != nil {
 		return s.out, err
@@ -87,6 +74,28 @@ func prepareRestore(ctx context.Context, st *store.Store, now int64, passed Pass
 		}
 		return r.CheckLoadable(ctx)
 	})
+}
+
+// prepareJobs prepares all jobs of the backup. It reads their IDs page by page.
+func (s *restorePreparer) prepareJobs(ctx context.Context) error {
+	for from := ""; ; {
+		ids, next, err := s.jobsFrom(from)
+		if err != nil {
+			return err
+		}
+		for _, id := range ids {
+			if ctx.Err() != nil {
+				return ctx.Err()
+			}
+			if err := s.prepareJob(id); err != nil {
+				return fmt.Errorf("job %s: %w", id, asCorrupt(err))
+			}
+		}
+		if from = next; from == "" {
+			break
+		}
+	}
+	return nil
 }
 
 // asCorrupt marks an error that means a damaged backup here.
@@ -127,12 +136,12 @@ func (s *restorePreparer) commitTx() error {
 	return nil
 }
 
-// jobsFrom lists up to touchedMax jobs, beginning with the ID from. next is the ID to go on with,
+// jobsFrom lists up to workMax jobs, beginning with the ID from. next is the ID to go on with,
 // "" after the last job.
 func (s *restorePreparer) jobsFrom(from string) (ids []string, next string, err error) {
 	err = s.st.View(func(r *store.Reader) error {
 		return r.Jobs(from, func(id string, _ func() (*store.Job, error)) (bool, error) {
-			if len(ids) == touchedMax {
+			if len(ids) == workMax {
 				next = id
 				return false, nil
 			}
@@ -163,7 +172,7 @@ func (s *restorePreparer) prepareJob(id string) error {
 	}
 	if job.exists() {
 		s.out.Jobs++
-		if job.state.SucceedFrom != 0 { // it may have succeeded since the backup
+		if job.state.SucceedFrom != 0 { // it may have succeeded since the backup, so it must not be overdue at once
 			s.e.restartSuccessTimer(job)
 		}
 	}
@@ -175,7 +184,8 @@ func (s *restorePreparer) prepareJob(id string) error {
 	if err := checkLastDue(s.tx, id, job.state); err != nil {
 		return err
 	}
-	if err := s.e.changeRate(nil, job.live.GetDefinition()); err != nil { // count its rate first: removeIfDone may uncount it
+	// Register the job's rate limit at its concurrency key first, because a removal unregisters it.
+	if err := s.e.changeRate(nil, job.live.GetDefinition()); err != nil {
 		return err
 	}
 	if err := s.e.removeIfDone(job); err != nil {
@@ -219,11 +229,11 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	if err != nil || job.countUnfinished() == job.state.Triggers { // waiting triggers are left to prepareTriggers
 		return false, err
 	}
-	some, err := s.e.listSomeUnfinished(job, s.e.touchIfFits)
+	some, err := s.e.listSomeUnfinished(job, s.e.countWorkIfFits)
 	if err != nil {
 		return false, err
 	}
-	queued, err := s.e.listQueued(job, s.e.touchIfFits)
+	queued, err := s.e.listQueued(job, s.e.countWorkIfFits)
 	if err != nil {
 		return false, err
 	}
@@ -353,7 +363,7 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 	if err := s.tx.Kept(id, store.KeptByEnd, count(&job.state.Timed)); err != nil {
 		return err
 	}
-	if err := s.e.watchFirstTrigger(job); err != nil {
+	if err := s.e.scheduleFirstTrigger(job); err != nil {
 		return err
 	}
 	return s.e.saveJob(job)
@@ -367,7 +377,7 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 		return false, err
 	}
 	passed, err := s.e.listTriggers(job, func(x *store.Execution) bool {
-		return (x.ReadyAt <= s.now || !job.exists()) && s.e.touchIfFits(x)
+		return (x.ReadyAt <= s.now || !job.exists()) && s.e.countWorkIfFits(x)
 	})
 	if err != nil || len(passed) == 0 {
 		return false, err
@@ -397,7 +407,7 @@ func (s *restorePreparer) forgetFollowers() error {
 		var some []key
 		err := s.tx.Followers(func(job string, since uint64, _ *store.Follower) (bool, error) {
 			some = append(some, key{job, since})
-			return len(some) < touchedMax, nil
+			return len(some) < workMax, nil
 		})
 		if err != nil || len(some) == 0 {
 			return err
@@ -429,7 +439,7 @@ func (s *restorePreparer) forgetRates() error {
 		some := map[string]*store.Places{}
 		err := s.tx.AllPlaces(from, func(key string, p *store.Places) (bool, error) {
 			some[key], from = p, key+"\x00"
-			return len(some) < touchedMax, nil
+			return len(some) < workMax, nil
 		})
 		if err != nil || len(some) == 0 {
 			return err

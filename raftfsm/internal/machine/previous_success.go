@@ -36,7 +36,7 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 		if node != target && nodeExists {
 			kept = append(kept, old)
 		} else {
-			job.rewindRetention(old) // retention may remove it now
+			job.revisitInRetention(old) // retention may remove it now
 		}
 	}
 	kept = append(kept, exec)

@@ -19,7 +19,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	if res := e.refusePut(job, c); res != nil {
 		return res, nil
 	}
-	replaces, isNew := job.version(), job.record == nil
+	oldVersion, isNew := job.version(), job.record == nil
 	if !job.exists() {
 		err = e.createJob(job, c)
 	} else {
@@ -28,13 +28,14 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	err = e.reportJob(job, command.Change{Kind: command.JobPut, Version: job.record.Version, Limited: job.mustSucceed(),
-		Actor: e.cmd.Actor, Note: e.cmd.Note, Replaces: replaces})
+	canBeOverdue := job.mustSucceed() // if so, the nodes begin to watch for that
+	err = e.reportJob(job, command.Change{Kind: command.JobPut, Version: job.record.Version, Limited: canBeOverdue,
+		Actor: e.cmd.Actor, Note: e.cmd.Note, Replaces: oldVersion})
 	if err != nil {
 		return nil, err
 	}
 	res := &command.Result{Version: job.record.Version, Changed: true}
-	job.deferRemoval = false // editJob has set it; now a job with RemoveAfter may be removed
+	job.deferRemoval = false // the edit is complete, so a job with RemoveAfter may be removed now
 	if err := e.removeIfDone(job); err != nil {
 		return nil, err
 	}
@@ -102,7 +103,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 	if err := e.setNextDue(job, c.NextDue); err != nil {
 		return err
 	}
-	job.state.Exhausted = c.NextDue == 0 && c.Definition.Schedule != ""
+	job.state.Exhausted = c.NextDue == 0 && c.Definition.Schedule != "" // a schedule without any due time left
 	if err := e.setFollow(job); err != nil {
 		return err
 	}
@@ -113,7 +114,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 // time, and moves queued ones to the queue that the new definition calls for.
 func (e *entry) editJob(job *jobState, c *command.Put) error {
 	job.deferRemoval = true // a job with RemoveAfter must stay, even if the edit withdraws its last execution
-	job.copyRecord()
+	job.makeRecordWritable()
 	job.record.Version++
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
 	old := job.record.Definition
@@ -125,12 +126,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	if err := e.setFollow(job); err != nil {
 		return err
 	}
-	if c.Overdue != nil { // due times of the old schedule that have passed without a record
-		if err := e.recordRange(job, c.Overdue); err != nil {
-			return err
-		}
-	}
-	if err := e.dropLateRecalls(job); err != nil {
+	if err := e.recordPassedDueTimes(job, c.Overdue); err != nil {
 		return err
 	}
 	if err := e.recallAhead(job); err != nil {
@@ -139,6 +135,16 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	if err := e.requeueEdited(job); err != nil {
 		return err
 	}
+	if err := e.rescheduleEdited(job, c); err != nil {
+		return err
+	}
+	return e.writeVersion(job, c.RollbackTo)
+}
+
+// rescheduleEdited gives an edited job the next due time that the proposer has computed. The job gets
+// none if it has reached MaxRuns, or if its fixed delay has yet to begin. A catch-up of missed due
+// times continues only if the next one has passed, too.
+func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	next := c.NextDue
 	// With a fixed delay, the end of the active execution sets the next due time.
 	awaitsEnd := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsDue(c)
@@ -152,12 +158,12 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 		job.state.CatchingUp, job.state.CaughtUp = false, 0
 	}
 	if job.state.Paused {
-		job.state.PausedDue = next
+		job.state.PausedDue = next // kept for the resume
 	} else if err := e.setNextDue(job, next); err != nil {
 		return err
 	}
-	job.state.Exhausted = next == 0 && !awaitsEnd && c.Definition.Schedule != ""
-	return e.writeVersion(job, c.RollbackTo)
+	job.state.Exhausted = next == 0 && !awaitsEnd && c.Definition.Schedule != "" // the schedule has ended
+	return nil
 }
 
 // editKeepsDue reports whether an edit keeps the next due time. Then a fixed delay that has begun
@@ -194,10 +200,13 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
+	// Only a small first version is left out, because the first edit reserves no space for a large one.
 	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && job.record.Definition.SizeVT() <= command.FirstVersionMax {
 		return nil
 	}
-	if err := e.tx.NoVersion(job.id, job.record.Version); err != nil { // versions only grow, and removeJob removes them before the record
+	// This saves the store a lookup. The version is new: versions only grow, and removeJob removes
+	// them before the record of the job.
+	if err := e.tx.NoVersion(job.id, job.record.Version); err != nil {
 		return err
 	}
 	return e.tx.PutVersion(job.id, job.record.Version, &store.Version{
@@ -250,7 +259,7 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 			Text:    versionText(c.Job, job.version(), c.ExpectVersion),
 		}, nil
 	}
-	if job.exists() && c.BaseVersion != 0 && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) {
+	if job.exists() && c.BaseVersion != 0 && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) { // c.Overdue is from an older state
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
 	if n := job.state.Triggers; job.exists() && n > 0 && !c.DropTriggers {
@@ -267,28 +276,36 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 			return nil, err
 		}
 	}
-	activeOrBuffered, err := e.listSomeUnfinished(job, e.touchIfFits)
-	if err != nil {
+	if err := e.cancelUnfinished(job); err != nil {
 		return nil, err
 	}
-	queued, err := e.listQueued(job, e.touchIfFits)
+	return &command.Result{Version: job.record.Version, Changed: true, Count: job.countUnfinished()}, e.saveJob(job)
+}
+
+// cancelUnfinished ends the unfinished executions of a deleted job, as many as one log entry may.
+func (e *entry) cancelUnfinished(job *jobState) error {
+	activeOrBuffered, err := e.listSomeUnfinished(job, e.countWorkIfFits)
 	if err != nil {
-		return nil, err
+		return err
 	}
-	triggers, err := e.listTriggers(job, e.touchIfFits)
+	queued, err := e.listQueued(job, e.countWorkIfFits)
 	if err != nil {
-		return nil, err
+		return err
+	}
+	triggers, err := e.listTriggers(job, e.countWorkIfFits)
+	if err != nil {
+		return err
 	}
 	for _, one := range slices.Concat(activeOrBuffered, queued, triggers) {
-		if e.removedBytes >= removedBytesMax {
+		if e.removedBytes >= removedBytesMax { // their payloads and checkpoints have a limit of their own
 			break
 		}
 		e.revokeToken(job.id, one.exec, one.x, store.Reason_REASON_DELETED)
 		if err := e.endExecution(job, one.exec, one.x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED); err != nil {
-			return nil, err
+			return err
 		}
 	}
-	return &command.Result{Version: job.record.Version, Changed: true, Count: job.countUnfinished()}, e.saveJob(job)
+	return nil
 }
 
 // markDeleted turns the job's record into a tombstone. Retention removes its history and
@@ -306,7 +323,7 @@ func (e *entry) markDeleted(job *jobState) error {
 	if err := e.recheckKey(job.record.Definition.ConcurrencyKey); err != nil { // its queued executions have to end
 		return err
 	}
-	job.copyRecord()
+	job.makeRecordWritable()
 	job.record.Deleted = true
 	job.record.Version++
 	// The version before has the definition. Retention still needs its limits.
@@ -316,12 +333,13 @@ func (e *entry) markDeleted(job *jobState) error {
 	if err := e.setNextTrigger(job, 0); err != nil {
 		return err
 	}
-	if err := e.setFollow(job); err != nil {
+	if err := e.setFollow(job); err != nil { // it no longer runs after other jobs
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.Exhausted = false, 0, true
+	byPolicy := e.cmd.GetDelete() == nil // RemoveAfter, not a request
 	if err := e.reportJob(job, command.Change{Kind: command.JobDeleted, Version: job.record.Version,
-		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: e.cmd.GetDelete() == nil}); err != nil {
+		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: byPolicy}); err != nil {
 		return err
 	}
 	return e.writeVersion(job, 0)

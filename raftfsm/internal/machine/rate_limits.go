@@ -102,9 +102,9 @@ func (e *entry) rateStillAllows(def *store.Definition, x *store.Execution) (bool
 	return err == nil && e.rateAllowsStart(def, x, p), err
 }
 
-// assignFirst gives the first execution in a queue to a node. If attempts of other jobs have used up
+// assignIfRateAllows gives the first execution in a queue to a node. If attempts of other jobs have used up
 // its rate meanwhile, it goes back to its concurrency key.
-func (e *entry) assignFirst(job *jobState, exec string, x *store.Execution, c class) error {
+func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Execution, c class) error {
 	allowed, err := e.rateStillAllows(job.live.Definition, x)
 	if err != nil {
 		return err
@@ -169,7 +169,7 @@ func (e *entry) setKeyCheck(key string, p *store.Places, at int64) error {
 	if p.CheckAt = at; at == 0 {
 		return nil
 	}
-	e.reportDue(at)
+	e.wakePlannerAt(at)
 	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueRate, Exec: key})
 }
 
@@ -191,9 +191,9 @@ func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.saveKeyRecord(c.Key, p)
 }
 
-// countStart counts an attempt that is assigned now, for the rates of its job's concurrency key. It
+// countStartForRate counts an attempt that is assigned now, for the rates of its job's concurrency key. It
 // also forgets starts that are too old to count.
-func (e *entry) countStart(job *jobState, x *store.Execution) error {
+func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
 	x.CountedAt = 0
 	key := job.live.Definition.ConcurrencyKey
 	if key == "" {
@@ -232,9 +232,9 @@ func addStart(w *store.RateWindow, at int64) {
 	}
 }
 
-// uncountStart gives a start back to the rates of a concurrency key, because the attempt was assigned
+// uncountStartForRate gives a start back to the rates of a concurrency key, because the attempt was assigned
 // and never started.
-func (e *entry) uncountStart(x *store.Execution) error {
+func (e *entry) uncountStartForRate(x *store.Execution) error {
 	at, key := x.CountedAt, x.Slot
 	x.CountedAt = 0
 	if at == 0 || key == "" {
@@ -244,6 +244,8 @@ func (e *entry) uncountStart(x *store.Execution) error {
 	if err != nil || p == nil {
 		return err
 	}
+	// There is one window per rate period. Each groups its starts into counters, sorted by the time
+	// of their last start.
 	for _, w := range p.Windows {
 		i := slices.IndexFunc(w.Started, func(s *store.Started) bool { return s.Last >= at })
 		if i < 0 {
@@ -332,9 +334,11 @@ func (e *entry) loadKeyRecord(key string) (*store.Places, error) {
 	return p, err
 }
 
-// openWindow returns the window that counts the starts of a period. If it is new, it begins with a
-// copy of what the next longer window has counted, or else the longest.
+// openWindow returns the window in which a concurrency key counts the starts of a rate period, and
+// creates it if needed. A new one copies the starts of the next longer window, or else of the longest,
+// so that recent starts also count under the new rate.
 func openWindow(p *store.Places, period int64) *store.RateWindow {
+	// The windows are sorted by period. The comparison returns the sign of the difference.
 	i, found := slices.BinarySearchFunc(p.Windows, period, func(w *store.RateWindow, period int64) int { return int(min(max(w.Period-period, -1), 1)) })
 	if found {
 		return p.Windows[i]
@@ -353,21 +357,9 @@ func openWindow(p *store.Places, period int64) *store.RateWindow {
 // rate that no job has any more keeps its window until all starts in it are too old to count,
 // because another job may get that rate.
 func (e *entry) saveKeyRecord(key string, p *store.Places) error {
-	countsUntil, needed := int64(0), p.Taken > 0
-	p.Windows = slices.DeleteFunc(p.Windows, func(w *store.RateWindow) bool {
-		n := len(w.Started)
-		if w.Jobs > 0 {
-			needed = true
-			return false
-		}
-		if n == 0 || w.Started[n-1].Last <= e.now-w.Period {
-			return true
-		}
-		countsUntil = max(countsUntil, w.Started[n-1].Last+w.Period)
-		return false
-	})
+	hasJobs, countsUntil := e.dropUnusedWindows(p)
 	switch {
-	case needed: // a slot is taken, or a job has a rate
+	case p.Taken > 0 || hasJobs: // a slot is taken, or a job has a rate
 	case countsUntil == 0: // no start counts any more
 		if err := e.setKeyCheck(key, p, 0); err != nil {
 			return err
@@ -379,4 +371,23 @@ func (e *entry) saveKeyRecord(key string, p *store.Places) error {
 		}
 	}
 	return e.tx.PutPlaces(key, p)
+}
+
+// dropUnusedWindows cleans up the windows in which a concurrency key counts starts, one per rate period.
+// It drops those that no job uses and whose starts are too old to count. hasJobs reports whether a job
+// uses any window. countsUntil is when the remaining unused ones can be dropped, 0 if there are none.
+func (e *entry) dropUnusedWindows(p *store.Places) (hasJobs bool, countsUntil int64) {
+	p.Windows = slices.DeleteFunc(p.Windows, func(w *store.RateWindow) bool {
+		n := len(w.Started)
+		if w.Jobs > 0 {
+			hasJobs = true
+			return false
+		}
+		if n == 0 || w.Started[n-1].Last <= e.now-w.Period {
+			return true
+		}
+		countsUntil = max(countsUntil, w.Started[n-1].Last+w.Period)
+		return false
+	})
+	return hasJobs, countsUntil
 }

@@ -34,9 +34,9 @@ func (e *entry) recallAhead(job *jobState) error {
 	return nil
 }
 
-// dropLateRecalls stops withdrawing executions whose due time has passed. An edit or pause has asked
-// their nodes to give them back (RecallAt), and no answer has come. The caller records passed due
-// times without these, so a later withdrawal would leave a due time without any record.
+// dropLateRecalls cancels the unanswered recalls of executions whose due time has passed, so that they
+// are not withdrawn. The schedule is about to move past these due times. If their executions were
+// withdrawn afterwards, they would have no record at all.
 func (e *entry) dropLateRecalls(job *jobState) error {
 	passed, err := e.listUnfinished(job, func(x *store.Execution) bool { return x.RecallAt != 0 && x.Due <= e.now })
 	if err != nil {
@@ -99,8 +99,8 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 			Status: store.Status_STATUS_CANCELED, Reason: store.Reason_REASON_SHUTDOWN, Error: c.Reason,
 		})
 	} else {
-		x.Attempts--
-		if err := e.uncountStart(x); err != nil {
+		x.Attempts-- // it never started, so it counts neither as an attempt nor for a rate
+		if err := e.uncountStartForRate(x); err != nil {
 			return err
 		}
 	}
@@ -130,6 +130,7 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedA
 	if err := e.releaseSlot(x); err != nil {
 		return err
 	}
+	// It no longer counts as active, toward MaxRuns, or as a record in the ledger.
 	job.state.Active--
 	job.state.Runs--
 	job.state.Rows--
@@ -138,7 +139,7 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedA
 		return err
 	}
 	if job.state.NextDue != 0 {
-		e.reportDue(job.state.NextDue)
+		e.wakePlannerAt(job.state.NextDue)
 	}
 	e.report(command.ExecutionWithdrawn, job.id, exec, x)
 	if err := e.removeActive(job, exec, x); err != nil {
@@ -159,12 +160,12 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedA
 func (e *entry) restoreDue(job *jobState, x *store.Execution, editedAt int64) error {
 	def, due := job.live.Definition, x.Due
 	switch {
-	case job.state.Paused:
+	case job.state.Paused: // the resume continues from the earliest due time
 		if job.state.PausedDue == 0 || due < job.state.PausedDue {
 			job.state.PausedDue = due
 		}
 		return nil
-	case def.Schedule == "":
+	case def.Schedule == "": // an edit has removed the schedule
 		return nil
 	case job.state.NextDue != 0 && (editedAt != 0 || job.state.NextDue < due):
 		return nil // the edit has set the next due time, or an earlier one comes first

@@ -19,23 +19,9 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	tooEarly := x.GetAt() > e.now // a trigger that was canceled before its time
-	switch {
-	case x == nil:
-		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
-	case job.deletedSince(x):
-		return notFound("job", c.Job), nil
-	case !canRunAgain(x.Status):
-		return conflict("execution %s is %s: only one that ended without success can be run again", c.Job, c.Execution, x.Status), nil
-	case overlapping > 0 && !tooEarly && !usesJobQueue(job.live.Definition, x) && overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
-		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, job.state.LastStatus), nil
-	case boundToNode(x) && e.m.sessions[x.Target] == nil:
-		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
-	case x.HasPayload && e.belowLevel(command.Level4):
-		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
-	}
-	if lost, err := e.lostPayload(c, x); lost || err != nil {
-		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", c.Job, c.Execution, x.Status), err
+	tooEarly := x.GetAt() > e.now // a canceled trigger whose start time is still ahead: it waits for that again
+	if res, err := e.refuseRedrive(job, c, x, overlapping > 0 && !tooEarly); res != nil || err != nil {
+		return res, err
 	}
 	if err := e.reopenExecution(job, c, x); err != nil {
 		return nil, err
@@ -54,6 +40,29 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+}
+
+// refuseRedrive returns why an execution cannot run again, or nil if it can. wouldOverlap says that it
+// would start while others of its job are active. Its policy must then allow that, or queue it.
+func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execution, wouldOverlap bool) (*command.Result, error) {
+	switch {
+	case x == nil:
+		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
+	case job.deletedSince(x):
+		return notFound("job", c.Job), nil
+	case !canRunAgain(x.Status):
+		return conflict("execution %s is %s: only one that ended without success can be run again", c.Job, c.Execution, x.Status), nil
+	case wouldOverlap && !usesJobQueue(job.live.Definition, x) && overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
+		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, job.state.LastStatus), nil
+	case boundToNode(x) && e.m.sessions[x.Target] == nil:
+		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
+	case x.HasPayload && e.belowLevel(command.Level4):
+		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
+	}
+	if lost, err := e.lostPayload(c, x); lost || err != nil {
+		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", c.Job, c.Execution, x.Status), err
+	}
+	return nil, nil
 }
 
 // reopenExecution makes an ended execution pending again, and removes its end from indexes and counts.

@@ -36,7 +36,8 @@ func (e *entry) undo(to savepoint) error {
 	return e.rederive()
 }
 
-// rederive replaces what is kept in memory with what the transaction has.
+// rederive rebuilds the machine's counts and indexes in memory from the transaction. It is needed after
+// an undo, which takes back only the writes to the store.
 func (e *entry) rederive() error {
 	d, err := derive(e.tx)
 	if err != nil {
@@ -121,8 +122,9 @@ func (e *entry) retryTime(x *store.Execution) int64 {
 	return e.now + postponement
 }
 
-// postpone moves an execution from its queue to the due index, or ends it if its start deadline has
-// passed. It only shortens records, so they cannot be too large again.
+// postpone handles a queued execution whose start would make a record too large for the store. It takes
+// the execution out of its queue to try again later, or ends it if its start deadline has passed. Both
+// only shorten records, so they cannot fail for size.
 func (e *entry) postpone(w store.WaitingEntry) error {
 	job, err := e.loadJob(w.Job)
 	if err != nil {
@@ -137,7 +139,7 @@ func (e *entry) postpone(w store.WaitingEntry) error {
 		err = e.endWithoutFollowUp(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	} else if err = e.dequeue(job, w.Exec, x); err == nil {
 		at := e.retryTime(x)
-		x.Class, x.Rank, x.DeadlineAt = "", 0, 0
+		x.Class, x.Rank, x.DeadlineAt = "", 0, 0 // these apply only in a queue
 		err = e.waitUntil(job, w.Exec, x, at)
 	}
 	if err != nil {

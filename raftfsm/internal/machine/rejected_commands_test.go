@@ -166,7 +166,7 @@ func TestQueuesOfLongClasses(t *testing.T) {
 		t.Fatalf("%d run, %d wait, after a node came with the labels of z", len(s.live), s.f.queued)
 	}
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "c", Incarnation: 1, Capacity: 5, Handlers: []string{"h"}, Labels: labels("x")}}})
-	if len(s.live) != 2 || len(s.f.waiting)+len(s.f.hashedQueues)+len(s.f.fronts) != 0 {
+	if len(s.live) != 2 || len(s.f.waiting)+len(s.f.hashedQueues)+len(s.f.searchStarts) != 0 {
 		t.Fatalf("%d run, %v wait, after a node came with the labels of x", len(s.live), s.f.waiting)
 	}
 	if err := s.audit(); err != nil {

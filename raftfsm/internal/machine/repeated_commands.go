@@ -71,9 +71,9 @@ func (e *entry) firstAnswer(c *command.Command) (*command.Result, error) {
 	return command.DecodeResult(raw)
 }
 
-// keepAnswer keeps the answer to a command with an ID.
+// keepAnswer keeps the answer to a command, so that a retry gets it without taking effect again.
 func (e *entry) keepAnswer(c *command.Command, res *command.Result) error {
-	if len(c.Id) != 16 {
+	if len(c.Id) != 16 { // it has no ID, by which to recognize a retry
 		return nil
 	}
 	raw, err := command.EncodeResult(res)

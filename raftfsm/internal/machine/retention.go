@@ -32,29 +32,19 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	// An execution can have further records: the executions that caused it (parents), and its payload,
-	// checkpoint and logs (attachments). One command removes only so many of each.
-	parentBudget, attachmentBudget := 2*limit, attachmentsMax
-	for i, one := range found.selected {
-		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
-			return e.pruneLater(job, found.selected[i:])
-		}
-		parentsGone, err := e.removeParents(job, one, &parentBudget)
-		if err != nil {
-			return nil, err
-		}
-		if !parentsGone {
-			return e.pruneLater(job, found.selected[i:])
-		}
-		if err := e.removeRecord(job, one); err != nil {
-			return nil, err
-		}
+	rest, err := e.removeSelected(job, found.selected, limit)
+	if err != nil {
+		return nil, err
+	}
+	if len(rest) > 0 {
+		return e.pruneLater(job, rest)
 	}
 	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0}
 	if found.more || moreVersions { // the same command looks at the rest
 		res.Count = command.SweepMax
 	}
 	deletedLongAgo := !job.exists() && c.Before > job.record.UpdatedAt
+	// The records of who changed the job expire, too.
 	removed, changesLeft, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
 		// Without a limit for their age, changes go with the versions that they refer to.
 		versionRemoved := c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
@@ -73,12 +63,36 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	return res, e.saveJob(job)
 }
 
+// removeSelected removes records from the ledger, and returns those that it leaves to the next command.
+// limit is the most records that the command may select.
+func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, limit int) (rest []ledgerRecord, err error) {
+	// An execution can have further records: the executions that caused it (parents), and its payload,
+	// checkpoint and logs (attachments). One command removes only so many of each.
+	parentBudget, attachmentBudget := 2*limit, attachmentsMax
+	for i, one := range selected {
+		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
+			return selected[i:], nil
+		}
+		parentsGone, err := e.removeParents(job, one, &parentBudget)
+		if err != nil {
+			return nil, err
+		}
+		if !parentsGone {
+			return selected[i:], nil
+		}
+		if err := e.removeRecord(job, one); err != nil {
+			return nil, err
+		}
+	}
+	return nil, nil
+}
+
 // pruneLater ends a Prune that has reached a limit before it could remove rest. Its result asks the
 // planner to repeat the command, which then finds these records again.
 func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
 		if !one.x.Kept { // otherwise the index of ended triggers still has it
-			job.rewindRetention(one.exec)
+			job.revisitInRetention(one.exec)
 		}
 	}
 	return &command.Result{Count: command.SweepMax, Changed: true}, e.saveJob(job)
@@ -87,7 +101,7 @@ func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result,
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
 func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	job.state.Rows--
-	if job.state.LastRange == one.exec {
+	if job.state.LastRange == one.exec { // later missed due times must not be added to this record
 		job.state.LastRange = ""
 	}
 	if err := e.removeTriggerKey(job, one); err != nil {
@@ -129,7 +143,7 @@ func (e *entry) removeJob(job *jobState) error {
 		return err
 	}
 	for i, n := range versions {
-		if i == command.SweepMax {
+		if i == command.SweepMax { // more are left, for the next command
 			return e.saveJob(job)
 		}
 		if err := e.tx.DeleteVersion(job.id, n); err != nil {
@@ -155,7 +169,7 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 		return nil
 	}
 	if x.Key == "" && x.At == 0 {
-		job.rewindRetention(exec)
+		job.revisitInRetention(exec)
 		return nil
 	}
 	x.Kept = true // marks it as being in that index
@@ -182,9 +196,9 @@ func (job *jobState) endedTriggerCounter(x *store.Execution) *uint64 {
 	return &job.state.Timed
 }
 
-// rewindRetention moves the start of retention's next scan back to a record, if it would skip that
+// revisitInRetention moves the start of retention's next scan back to a record, if it would skip that
 // record.
-func (job *jobState) rewindRetention(exec string) {
+func (job *jobState) revisitInRetention(exec string) {
 	if exec < job.state.LedgerFrom {
 		job.state.LedgerFrom = exec
 	}
@@ -217,24 +231,25 @@ func (p *pruning) take(exec string, x *store.Execution) {
 	p.excess -= min(p.excess, 1)
 }
 
-// prunable lists the records that prune removes, at most limit.
+// prunable selects up to limit ended records of a job for removal: those that ended before c.Before, and
+// the oldest beyond the number c.Keep. A value of 0 turns that rule off.
 func (e *entry) prunable(job *jobState, c *command.Prune, limit int) (*pruning, error) {
 	p := &pruning{before: c.Before, limit: limit}
 	if err := e.selectExpiredKeys(job, p); err != nil {
 		return nil, err
 	}
 	ended := job.state.Rows - min(job.state.Rows, job.countUnfinished())
-	if c.Before > 0 { // triggers with a key go by age only, so they do not count
+	if c.Before > 0 { // triggers with an idempotency key then expire by age only, and do not count
 		ended -= min(ended, job.state.Keyed)
 	}
 	if c.Keep > 0 && ended > c.Keep {
 		p.excess = ended - c.Keep
 	}
-	byEnd, err := e.listEndedTriggers(job, p)
+	endedTriggers, err := e.listEndedTriggers(job, p)
 	if err != nil {
 		return nil, err
 	}
-	return p, e.selectOldest(job, p, byEnd)
+	return p, e.selectOldest(job, p, endedTriggers)
 }
 
 // selectExpiredKeys selects for removal the triggers with an idempotency key that ended before the age
@@ -280,7 +295,7 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 // those with an idempotency key only if there is no age limit: otherwise selectExpiredKeys removes
 // them.
 func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.TriggerEntry, err error) {
-	countByKind := map[store.KeptKind]uint64{store.KeptByEnd: job.state.Timed}
+	countByKind := map[store.KeptKind]uint64{store.KeptByEnd: job.state.Timed} // those with a start time and no key
 	if p.before == 0 {
 		countByKind[store.KeptForKey] = job.state.Keyed
 	}
@@ -362,8 +377,9 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 	}
 	lastRemovable, previous := job.live.Version-c.KeepVersions, uint64(0)
 	var old []uint64
+	// Each step decides about the previous version, because only its successor says when it was replaced.
 	err = e.tx.Versions(job.id, job.state.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
-		if previous != 0 { // v.At is when the previous version was replaced
+		if previous != 0 {
 			if v.At >= c.ReplacedBefore {
 				return false, nil
 			}

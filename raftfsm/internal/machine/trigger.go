@@ -27,7 +27,7 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if startsLater {
 		return e.triggerLater(job, c)
 	}
-	keys, x, err := e.triggerEach(job, c)
+	keys, x, err := e.createTriggered(job, c)
 	if err != nil {
 		return nil, err
 	}
@@ -42,10 +42,13 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	return &command.Result{Execution: keys[0], Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
-// triggerEach creates the execution that a trigger asks for. If the job runs on every node, it
-// creates one for each. It returns their keys and the first of them.
-func (e *entry) triggerEach(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
-	job.deferRemoval = true // a job with RemoveAfter must stay, even if a new execution ends all others
+// createTriggered creates the execution that a trigger asks for, or one per node if the job runs on every
+// node. keys is empty if such a job has no node. first is the first new execution, whose status goes
+// into the answer.
+func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
+	// The overlap policy may end all other executions before a new one starts. A job with RemoveAfter
+	// would then look done, and be removed.
+	job.deferRemoval = true
 	newExecution := func() *store.Execution {
 		x := e.newTriggered(job, c)
 		if first == nil {
@@ -60,7 +63,8 @@ func (e *entry) triggerEach(job *jobState, c *command.Trigger) (keys []string, f
 		return e.tx.PutPayload(job.id, exec, c.Payload)
 	}
 	keys, _, err = e.createPerNode(job, c.Execution, newExecution, savePayload)
-	if err == nil && first == nil && len(keys) > 0 {
+	allExisted := first == nil && len(keys) > 0 // unexpected: the caller has taken the trigger for a new one
+	if err == nil && allExisted {
 		err = fmt.Errorf("trigger made nothing of %v", keys)
 	}
 	return keys, first, err
@@ -132,10 +136,10 @@ func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error 
 	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = store.Wait_WAIT_TRIGGER, "", 0, 0
 	t := triggerEntry(exec, x)
 	job.state.Triggers++
-	front, ok := e.m.triggerFronts[job.id] // where searches of the index begin
+	front, ok := e.m.triggerSearchStarts[job.id] // where searches of the index begin
 	beforeFront := ok && cmp.Or(cmp.Compare(t.At, front.At), strings.Compare(t.Exec, front.Exec)) < 0
 	if job.state.Triggers == 1 || beforeFront { // searches have to start at this one
-		e.m.triggerFronts[job.id] = t
+		e.m.triggerSearchStarts[job.id] = t
 	}
 	if err := e.tx.NoLater(job.id, t); err != nil { // the entry is new, which saves the store a lookup
 		return err
@@ -157,7 +161,7 @@ func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error 
 // caller sets the time of the next one.
 func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
 	if job.state.Triggers--; job.state.Triggers == 0 {
-		delete(e.m.triggerFronts, job.id)
+		delete(e.m.triggerSearchStarts, job.id)
 	}
 	return e.tx.DeleteLater(job.id, triggerEntry(exec, x))
 }
@@ -168,12 +172,12 @@ func (e *entry) stopAwaitingTime(job *jobState, exec string, x *store.Execution)
 	if err := e.unindexWaitingTrigger(job, exec, x); err != nil || x.ReadyAt != job.state.NextTrigger {
 		return err
 	}
-	return e.watchFirstTrigger(job)
+	return e.scheduleFirstTrigger(job)
 }
 
-// watchFirstTrigger has the planner start the first waiting trigger of a job when its time has come,
+// scheduleFirstTrigger has the planner start the first waiting trigger of a job when its time has come,
 // unless the job is paused.
-func (e *entry) watchFirstTrigger(job *jobState) error {
+func (e *entry) scheduleFirstTrigger(job *jobState) error {
 	if !job.exists() || job.state.Paused || job.state.Triggers == 0 {
 		return e.setNextTrigger(job, 0)
 	}
@@ -199,22 +203,22 @@ func (e *entry) setNextTrigger(job *jobState, at int64) error {
 	if at == 0 {
 		return nil
 	}
-	e.reportDue(at)
+	e.wakePlannerAt(at)
 	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueTrigger, Job: job.id})
 }
 
 // firstTriggers lists the first waiting triggers of a job up to a time, at most as many as most
-// says. It remembers where they begin (triggerFronts). A search from the beginning of the index
+// says. It remembers where they begin (triggerSearchStarts). A search from the beginning of the index
 // would pass the tombstones of all triggers that have started.
 func (e *entry) firstTriggers(job *jobState, most int, until int64) (out []store.TriggerEntry, err error) {
-	from, ok := e.m.triggerFronts[job.id]
+	from, ok := e.m.triggerSearchStarts[job.id]
 	if !ok {
 		from.At = math.MinInt64
 	}
 	first := true
 	err = e.tx.Later(job.id, from, func(t store.TriggerEntry) (bool, error) {
 		if first {
-			e.m.triggerFronts[job.id], first = t, false
+			e.m.triggerSearchStarts[job.id], first = t, false
 		}
 		if t.At > until {
 			return false, nil
@@ -232,7 +236,7 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err != nil {
 		return nil, err
 	}
-	if !job.exists() || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now {
+	if !job.exists() || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now { // ExpectAt: the earliest start time that the planner saw
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	due, err := e.firstTriggers(job, command.SweepMax, e.now)
@@ -254,18 +258,18 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 		if err := e.startTrigger(job, t.Exec, x); err != nil {
 			return nil, err
 		}
-		e.touch(x)
+		e.countWork(x)
 	}
-	if err := e.watchFirstTrigger(job); err != nil {
+	if err := e.scheduleFirstTrigger(job); err != nil {
 		return nil, err
 	}
 	job.deferRemoval = false
-	return &command.Result{Changed: true}, e.afterTriggers(job)
+	return &command.Result{Changed: true}, e.removeIfDoneAndSave(job)
 }
 
-// afterTriggers saves a job whose triggers have started, or missed their start deadline. It may be
+// removeIfDoneAndSave saves a job whose triggers have started, or missed their start deadline. It may be
 // removed with the last one.
-func (e *entry) afterTriggers(job *jobState) error {
+func (e *entry) removeIfDoneAndSave(job *jobState) error {
 	if err := e.removeIfDone(job); err != nil {
 		return err
 	}
@@ -293,14 +297,15 @@ func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) err
 	return e.applyOverlap(job, exec, x)
 }
 
-// startOnEachNode replaces a trigger by one execution for each node that can run it now.
+// startOnEachNode starts a waiting trigger of a job that runs on every node. Only now are the nodes known,
+// so it replaces the record x by one copy for each. Without any node, x ends as missed.
 func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) error {
 	payload, err := e.payloadOf(job, exec, x)
 	if err != nil {
 		return err
 	}
 	copyTrigger := func() *store.Execution {
-		e.touch(x)
+		e.countWork(x)
 		return &store.Execution{
 			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, At: x.At, Origin: x.Origin, HasPayload: x.HasPayload,
 			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, Actor: x.Actor, Note: x.Note,
@@ -310,7 +315,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 		if !x.HasPayload {
 			return nil
 		}
-		e.touchedBytes += len(payload)
+		e.workBytes += len(payload)
 		return e.tx.PutPayload(job.id, exec, payload)
 	}
 	keys, _, err := e.createPerNode(job, exec, copyTrigger, copyPayload)
@@ -320,7 +325,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 	if len(keys) == 0 {
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
-	if x.Key != "" {
+	if x.Key != "" { // the idempotency key now refers to the first copy
 		if err := e.tx.PutTriggerKey(job.id, x.Key, keys[0]); err != nil {
 			return err
 		}
@@ -371,7 +376,7 @@ func (e *entry) listTriggers(job *jobState, more func(*store.Execution) bool) (o
 	if job.state.Triggers == 0 {
 		return nil, nil
 	}
-	first, err := e.firstTriggers(job, touchedMax, math.MaxInt64)
+	first, err := e.firstTriggers(job, workMax, math.MaxInt64)
 	if err != nil {
 		return nil, err
 	}

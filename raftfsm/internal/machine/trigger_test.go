@@ -56,7 +56,7 @@ func TestStartOnEachNodeInSteps(t *testing.T) {
 	for started < many*nodes {
 		s.entry(&command.Command{Now: at, Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "j", ExpectAt: at}}})
 		n := len(s.last.Assigned)
-		if written := n * size; n == 0 || written >= touchedBytesMax+nodes*size {
+		if written := n * size; n == 0 || written >= workBytesMax+nodes*size {
 			t.Fatalf("one entry starts %d executions, and writes %d KiB", n, written>>10)
 		}
 		started += n
@@ -82,9 +82,9 @@ func TestDeletePayloadsInSteps(t *testing.T) {
 	}
 }
 
-// triggerFronts checks that no trigger waits before the position from which it is searched for.
-func (a *auditor) triggerFronts(f *applier) error {
-	for job, front := range f.triggerFronts {
+// triggerSearchStarts checks that no trigger waits before the position from which it is searched for.
+func (a *auditor) triggerSearchStarts(f *applier) error {
+	for job, front := range f.triggerSearchStarts {
 		found := 0
 		err := a.r.Later(job, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
 			if found++; cmp.Or(cmp.Compare(t.At, front.At), cmp.Compare(t.Exec, front.Exec)) < 0 {
@@ -115,7 +115,7 @@ func TestSearchBeginsAtFirstTrigger(t *testing.T) {
 		waiting = append(waiting, one)
 	}
 	for i, first := range waiting {
-		if front, ok := s.f.triggerFronts["job-0"]; i > 0 && front != first {
+		if front, ok := s.f.triggerSearchStarts["job-0"]; i > 0 && front != first {
 			t.Fatalf("after %d have gone, the search begins at %v (%v), the first is %v", i, front, ok, first)
 		}
 		if i%2 == 0 {
@@ -125,7 +125,7 @@ func TestSearchBeginsAtFirstTrigger(t *testing.T) {
 		s.now = first.At
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: "job-0", ExpectAt: s.now}}})
 	}
-	if n := len(s.f.triggerFronts); n != 0 {
+	if n := len(s.f.triggerSearchStarts); n != 0 {
 		t.Errorf("%d jobs have waiting triggers", n)
 	}
 }
