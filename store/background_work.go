@@ -42,7 +42,7 @@ func (g *generation) lock() {
 // pauseForFullDisk stops Badger's background work until there is free space. It waits for the work
 // that is running. Reads continue.
 func (g *generation) pauseForFullDisk(format func() *Format) error {
-	g.pausing.Store(true)
+	g.pausing.Store(true) // writes fail meanwhile, instead of waiting for the lock
 	defer g.pausing.Store(false)
 	g.lock()
 	defer g.writing.Unlock()
@@ -56,7 +56,7 @@ func (g *generation) pauseForFullDisk(format func() *Format) error {
 // because there is data. With an empty memtable Badger would compact first, so pauseLocked rewrites
 // the format record before.
 func (g *generation) pauseLocked(format func() *Format) error {
-	if g.paused != nil || g.closed || g.logSpace == nil {
+	if inMemory := g.logSpace == nil; inMemory || g.paused != nil || g.closed {
 		return nil
 	}
 	if err := writeMeta(g.db, format(), nil); err != nil {
@@ -93,7 +93,7 @@ func (g *generation) pauseWhenIdle(format func() *Format) error {
 	if err := g.pauseLocked(format); err != nil {
 		return err
 	}
-	return g.afterWrite(formatSize)
+	return g.allocateAfterWrite(formatSize)
 }
 
 // hasCompactions reports whether Badger has a level to compact. It follows Badger's rule: an adjusted
@@ -165,14 +165,14 @@ func (s *Store) checkDisk() time.Duration {
 	return s.guard.NextCheck()
 }
 
-// adjustBackground stops Badger's background work if the disk is full or the store is idle, and
-// else lets it continue.
+// adjustBackground pauses Badger's background work if the disk is full, and resumes it afterwards. It
+// also pauses that of an idle store, and releases the memory of its tables.
 func (s *Store) adjustBackground(g *generation, full bool) error {
 	if full {
 		return g.pauseForFullDisk(s.format)
 	}
 	g.resumeAfterFullDisk()
-	if !s.isLive(g) {
+	if !s.isLive(g) { // being restored, replaced or closed, or it has failed
 		return nil
 	}
 	err := g.pauseWhenIdle(s.format)
@@ -184,9 +184,9 @@ func (s *Store) adjustBackground(g *generation, full bool) error {
 // enough to stay in the tables.
 const collectEvery = 5 * time.Minute
 
-// scrubEvery is how often the store reads all records and compares them with the digest. For a
+// verifyEvery is how often the store reads all records and compares them with the digest. For a
 // million records that takes half a second on one core.
-const scrubEvery = 24 * time.Hour
+const verifyEvery = 24 * time.Hour
 
 // startMaintenance starts two tasks in the background: Badger removes old values at intervals, and
 // once a day the whole state is verified.
@@ -197,7 +197,7 @@ func (s *Store) startMaintenance() {
 	s.wg.Go(func() {
 		t := time.NewTicker(collectEvery)
 		defer t.Stop()
-		day := time.NewTicker(scrubEvery)
+		day := time.NewTicker(verifyEvery)
 		defer day.Stop()
 		for {
 			select {
@@ -220,7 +220,7 @@ func (s *Store) collectValueLog() {
 	}
 	defer g.leave()
 	for s.ctx.Err() == nil && s.checkSpace(g) == nil {
-		err := g.db.RunValueLogGC(0.5)
+		err := g.db.RunValueLogGC(0.5) // rewrites one file, if at least half of it is garbage
 		if err == nil {
 			continue
 		}

@@ -115,9 +115,9 @@ func newLoadable(key []byte) Message {
 	case name == prefixPayloads && inJob:
 		return &Payload{}
 	case name == prefixPlaces && len(rest) > 0:
-		return &Places{}
+		return &Places{} // the slots of a concurrency key
 	case (name == prefixTriggers || name == prefixLater || name == prefixKept) && inJob, name == prefixDue && isJobDueKey(key):
-		return &Reference{}
+		return &Reference{} // an entry of an index
 	}
 	return nil
 }
@@ -156,7 +156,8 @@ func decodeLoaded(key, payload []byte) (Message, error) {
 	if into == nil {
 		return nil, fmt.Errorf("%w: record %.64q is not one that can be loaded", ErrFormat, key)
 	}
-	// The record may be forged. Only this check refuses text that is not UTF-8; later reads do not.
+	// The record may be forged, so both decoders must accept it. Only proto.Unmarshal refuses text that
+	// is not UTF-8, and codec.Decode is what later reads use.
 	if err := proto.Unmarshal(payload, into); err != nil {
 		return nil, damage.Errorf("record %q: %w", key, err)
 	}
@@ -179,11 +180,11 @@ func (r *Reader) Loadable(fn func(key, payload []byte) error) error {
 // it returns ErrCorrupt or ErrFormat.
 func (r *Reader) CheckLoadable(ctx context.Context) error {
 	newest := r.view.Applied.GetSequence() // no generation of a job can be higher
-	triggers := triggerCheck{r: r}
+	triggers := triggerCheck{r: r}         // compares triggers with their indexes
 	var (
-		unmatched int // jobs minus schedules: each job has one
-		lastJob   checkedJob
-		lastChild string
+		unmatched int        // jobs minus schedules: each job has one
+		lastJob   checkedJob // saves reading a job again for each of its versions
+		lastChild string     // likewise for an execution and its parents: those that it follows
 	)
 	err := r.Loadable(func(key, payload []byte) error {
 		m, err := decodeLoaded(key, payload)
@@ -297,12 +298,12 @@ func checkSettled(key []byte, m Message, newest uint64) error {
 		if m.Definition == nil {
 			return damage.Errorf("record %q: the version has no definition", key)
 		}
-	case *Places:
+	case *Places: // the slots of a concurrency key
 		if m.Taken != 0 || m.Admitted != 0 || m.CheckAt != 0 {
 			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
 		}
 	case *Execution:
-		if m.Status <= Status_STATUS_PENDING && m.Wait != Wait_WAIT_TRIGGER {
+		if unfinished := m.Status <= Status_STATUS_PENDING; unfinished && m.Wait != Wait_WAIT_TRIGGER {
 			return damage.Errorf("record %q: the execution is unfinished, and no index knows of it", key)
 		}
 		_, exec, err := parseJobKey(prefixExecutions, key)

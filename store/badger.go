@@ -88,7 +88,7 @@ func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, err err
 	if err != nil {
 		return nil, damage.Classify(fmt.Errorf("opening Badger in %q: %w", dir, err))
 	}
-	if o.NoCompaction && o.InMemory {
+	if o.NoCompaction && o.InMemory { // a test, whose simulated time the pool's timer would slow down
 		removeAllocPool(db)
 	}
 	return db, nil
@@ -167,7 +167,7 @@ func newLogSpace(dir string) *logSpace {
 			_ = disk.Allocate(path, 1<<16) // the header; there are no values in it
 		}
 	}
-	m.unallocated = m.path(m.next - 1)
+	m.unallocated = m.path(m.next - 1) // the newest memtable log, to which Badger writes
 	_ = m.allocate()
 	return m
 }
@@ -175,9 +175,10 @@ func newLogSpace(dir string) *logSpace {
 // path returns the path of Badger's memtable log with the number n.
 func (m *logSpace) path(n int) string { return filepath.Join(m.dir, fmt.Sprintf("%05d.mem", n)) }
 
-// afterWrite is called after size bytes were written. If Badger has begun another log meanwhile, it
-// allocates the space of that log, and makes its name durable before the write is acknowledged.
-func (m *logSpace) afterWrite(size int) error {
+// allocateAfterWrite counts size bytes that Badger has written. If Badger has begun another log file
+// meanwhile, it allocates that file's disk space: on a full disk, a write to a mapped page without
+// space would end the process. It also makes the file's name durable.
+func (m *logSpace) allocateAfterWrite(size int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.written += int64(size)
@@ -186,10 +187,10 @@ func (m *logSpace) afterWrite(size int) error {
 		if _, err := os.Stat(path); err != nil {
 			return nil
 		}
-		m.written = int64(size)
+		m.written = int64(size) // the new log holds at most this write
 		m.next++
 		m.unallocated = path
-		_ = m.allocate()
+		_ = m.allocate() // checkSpace tries again before the next write
 		if err := disk.SyncDir(m.dir); err != nil {
 			return err
 		}
@@ -223,8 +224,9 @@ func (m *logSpace) allocate() error {
 func (m *logSpace) unwritten() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	need := m.written + m.written/4 + 1<<20                // with a margin
-	if _, err := os.Stat(m.path(m.next - 2)); err == nil { // the log of the previous memtable
+	need := m.written + m.written/4 + 1<<20 // with a margin
+	current := m.next - 1                   // each memtable has a numbered log, which exists until the memtable is written
+	if _, err := os.Stat(m.path(current - 1)); err == nil {
 		need += memTableSize
 	}
 	return need

@@ -178,7 +178,7 @@ func decodeChange(rest []byte, decode func(Message) error) (ChangeID, *JobChange
 // ChangesReverse calls fn with the changes of a job, or of all jobs if job is empty, newest first. To
 // continue a listing, pass the ID of the last change seen as before. A nil before starts at the newest.
 func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
-	end := ^ChangeID(0)
+	end := ^ChangeID(0) // above all IDs
 	if before != nil {
 		end = *before
 	}
@@ -186,7 +186,7 @@ func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string
 		return r.changesOfJobBefore(job, end, fn)
 	}
 	if loading, err := r.Loading(); err != nil || loading != nil {
-		return err // a restore loads the index before the changes that it lists
+		return err // list nothing during a restore: the index may name changes that are not loaded yet
 	}
 	return r.ScanReverse([]byte(prefixChanged), groupKey(end), func(_ []byte, decode func(Message) error) (bool, error) {
 		group := &record.ChangeGroup{}
@@ -249,7 +249,8 @@ func (r *Reader) readListed(listed *record.ListedChange) (*JobChange, error) {
 func (r *Reader) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
 	previous := uint64(0)
 	for _, listed := range group.Changes {
-		if listed.Number <= previous || listed.Number > r.view.Applied.GetSequence() || !slices.Equal(key, groupKey(ChangeID(listed.Number))) {
+		newerThanBackup := listed.Number > r.view.Applied.GetSequence()
+		if listed.Number <= previous || newerThanBackup || !slices.Equal(key, groupKey(ChangeID(listed.Number))) {
 			return damage.Errorf("record %q: change %d does not belong here", key, listed.Number)
 		}
 		if _, err := r.readListed(listed); err != nil {

@@ -66,7 +66,7 @@ func Quarantine(dir, why string, log *slog.Logger) (string, error) {
 // skips those that do not exist. It returns their new directory. The state must not be open.
 func QuarantineFiles(dir string, names []string, why string, log *slog.Logger) (string, error) {
 	l := layoutOf(dir)
-	if _, err := os.Stat(l.state); err == nil {
+	if _, err := os.Stat(l.state); err == nil { // take its lock briefly, to check that nobody has it open
 		lock, err := disk.LockFile(l.lock(), l.state)
 		if err != nil {
 			return "", err

@@ -33,10 +33,10 @@ const (
 // as differences from last, which is the previous event, or a zero Event for the first.
 func AppendEvent(b []byte, last, ev *Event) []byte {
 	flags := ev.Kind
-	if ev.Instants > 1 {
+	if ev.Instants > 1 { // it stands for several due times
 		flags |= eventInstants
 	}
-	if ev.Exec == "" {
+	if ev.Exec == "" { // about a job, not an execution
 		flags |= eventOfJob
 	}
 	b = append(b, flags)
@@ -102,14 +102,14 @@ func (r *eventReader) event(last *Event) (ev Event) {
 	r.rest = r.rest[n:]
 	ev.At += delta
 	ev.Job = r.text(last.Job)
-	if flags&eventOfJob != 0 {
+	if flags&eventOfJob != 0 { // about a job, not an execution
 		ev.Version = r.uvarint()
 		return ev
 	}
 	ev.Exec = r.text(last.Exec)
 	ev.Status = Status(r.bytes(1)[0])
 	ev.Attempts = int32(r.uvarint())
-	if flags&eventInstants != 0 {
+	if flags&eventInstants != 0 { // it stands for several due times; a count of 1 is never written
 		if ev.Instants = r.uvarint(); ev.Instants < 2 {
 			r.fail()
 		}

@@ -38,26 +38,26 @@ func (s *Store) flushNow(u urgency) error {
 		return err
 	}
 	if u == flushBackground && s.opts.Busy != nil {
-		g.giveWay(s, flushAhead, time.Now().Add(flushPatience))
+		g.waitForQuiet(s, quietBeforeFlush, time.Now().Add(flushPatience))
 	}
 	return s.flush(g, u)
 }
 
-// A background flush waits for more urgent work, for at most flushPatience. Before it starts, it waits
-// only for work that is due within flushAhead, and before each part only for work due within
-// partAhead. flushAhead is longer, because Badger's background work follows the flush.
+// A background flush waits for more urgent work, for at most flushPatience. It starts when no such work
+// is due within quietBeforeFlush, and writes each part when none is due within quietBeforePart. The
+// first is longer, because Badger's background work follows the flush.
 const (
-	flushPatience = time.Second
-	flushAhead    = 400 * time.Millisecond
-	partAhead     = 50 * time.Millisecond
-	yieldPause    = 5 * time.Millisecond
+	flushPatience    = time.Second
+	quietBeforeFlush = 400 * time.Millisecond
+	quietBeforePart  = 50 * time.Millisecond
+	yieldPause       = 5 * time.Millisecond
 )
 
-// giveWay delays a flush while more urgent work, such as starting handlers, is due within ahead. It
-// ends early at until, when too many commits are pending, or when a caller waits for the lock that a
-// flush holds.
-func (g *generation) giveWay(s *Store, ahead time.Duration, until time.Time) {
-	for s.opts.Busy(ahead) && time.Now().Before(until) && !g.pending.NeedsFlush() && g.lockWaiters.Load() == 0 {
+// waitForQuiet delays a flush until no burst of attempts (Options.Busy) is due for the time quiet, so that
+// the flush does not make them late. It stops waiting at the deadline, or as soon as it holds up
+// others: a commit that needs the flush, or a caller that needs its lock.
+func (g *generation) waitForQuiet(s *Store, quiet time.Duration, deadline time.Time) {
+	for s.opts.Busy(quiet) && time.Now().Before(deadline) && !g.pending.NeedsFlush() && g.lockWaiters.Load() == 0 {
 		select {
 		case <-time.After(yieldPause):
 		case <-s.ctx.Done():
@@ -66,11 +66,12 @@ func (g *generation) giveWay(s *Store, ahead time.Duration, until time.Time) {
 	}
 }
 
-// flush writes the pending commits to disk. If an earlier flush has failed,
-// it writes nothing, because the state in Badger may be incomplete.
+// flush writes the pending commits to disk. If a full disk has interrupted a flush, a first round
+// completes that one, and a second writes the newer commits. After any other failure it writes nothing,
+// because the state in Badger may be incomplete.
 func (s *Store) flush(g *generation, u urgency) error {
 	return g.writeToBadger(func() error {
-		g.urgency, g.giveWayUntil = u, time.Now().Add(flushPatience)
+		g.urgency, g.quietDeadline = u, time.Now().Add(flushPatience) // for writeParts
 		for {
 			if err := s.failure(); err != nil {
 				return err
@@ -147,9 +148,9 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 		return err
 	}
 	if removeMarker {
-		g.keepOnlyRedo(nil)
+		g.keepOnlyRedo(nil) // no redo file is needed any more
 	}
-	return g.afterWrite(size)
+	return g.allocateAfterWrite(size)
 }
 
 // addChanges adds changes to a Badger transaction. A record that was created and deleted without
@@ -200,17 +201,17 @@ const flushDelay = 3 * time.Second
 func (s *Store) runFlusher() {
 	t := time.NewTimer(flushDelay)
 	defer t.Stop()
-	armed := true
+	timerRuns := true
 	for {
 		select {
 		case <-s.ctx.Done():
 			return
 		case <-t.C:
-			armed = false
+			timerRuns = false
 		case <-s.committed:
-			if !armed {
+			if !timerRuns {
 				t.Reset(flushDelay)
-				armed = true
+				timerRuns = true
 			}
 			if !s.live().pending.IsDue() {
 				continue
@@ -218,7 +219,7 @@ func (s *Store) runFlusher() {
 		}
 		if wait, again := s.flushInBackground(); again {
 			t.Reset(wait)
-			armed = true
+			timerRuns = true
 		}
 	}
 }

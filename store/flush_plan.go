@@ -33,7 +33,7 @@ func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 	if g.urgency == flushAtClose || s.sinceLastCommit() >= flushDelay {
 		return p
 	}
-	if p.needsRedo || s.opts.holdBackAlways {
+	if p.needsRedo || s.opts.holdBackAlways { // holding back needs a redo file, which a large flush writes anyway
 		p.holdBack(g.pending.HeldBack())
 	}
 	return p
@@ -42,16 +42,18 @@ func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 // isLarge reports whether a layer exceeds what one Badger transaction takes.
 func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
 
-// holdBack keeps new, short-lived records out of Badger: it moves them from p.write to p.heldBack,
-// which stays in memory and in the redo file. before is what the previous flush held back. Those
-// records are written now, because they have turned out to last.
+// holdBack saves writes to Badger: new records of unfinished executions are mostly deleted or rewritten
+// before the next flush. It moves them from p.write to p.heldBack, which stays in memory and in the
+// redo file. before is what the previous flush held back. Those records are written now, because they
+// have turned out to last.
 func (p *flushPlan) holdBack(before *memory.Layer) {
 	all := p.all.Changes
 	isHeld, count, size := make([]bool, len(all)), 0, 0
-	isShortLived, heldBefore := shortLivedIn(p.all), before.Finder("")
+	isShortLived, heldBefore := shortLivedIn(p.all), before.Finder("") // "": keys with any prefix
 	for i, c := range all {
 		fits := size+c.Size() <= maxHeldBackBytes && count < maxHeldBackChanges
-		if fits && !c.Existed && isShortLived(c.Key) && !heldBefore.HasValue(c.Key) {
+		isNew := !c.Existed // Badger has no earlier value
+		if fits && isNew && isShortLived(c.Key) && !heldBefore.HasValue(c.Key) {
 			isHeld[i], count, size = true, count+1, size+c.Size()
 		}
 	}

@@ -186,7 +186,7 @@ func TestFlushGivesWay(t *testing.T) {
 		busy(begun.Add(flushDelay + flushPatience/2))
 		time.Sleep(flushDelay + flushPatience/4)
 		synctest.Wait()
-		if a := asked(); written() || len(a) == 0 || a[0] != flushAhead {
+		if a := asked(); written() || len(a) == 0 || a[0] != quietBeforeFlush {
 			t.Errorf("it did not wait: asked %v", a)
 		}
 		time.Sleep(flushPatience / 2)
@@ -211,7 +211,7 @@ func TestFlushGivesWay(t *testing.T) {
 		asked()
 		time.Sleep(flushDelay + 3*flushPatience)
 		synctest.Wait()
-		if a := asked(); !written() || len(a) == 0 || a[len(a)-1] != partAhead {
+		if a := asked(); !written() || len(a) == 0 || a[len(a)-1] != quietBeforePart {
 			t.Errorf("parts of a flush do not wait: asked %d times", len(a))
 		}
 	})

@@ -32,7 +32,7 @@ type generation struct {
 
 	writing        channelLock          // one flush, pause or close at a time
 	urgency        urgency              // of the current flush
-	giveWayUntil   time.Time            // until when the current flush waits for more urgent work
+	quietDeadline  time.Time            // until when the current flush waits for more urgent work
 	lockWaiters    atomic.Int32         // how many callers wait for writing
 	plan           *flushPlan           // of the flush that runs, or that a full disk has interrupted
 	pausing        atomic.Bool          // pauseForFullDisk is at work
@@ -97,13 +97,13 @@ func (g *generation) close() (err error) {
 	return g.db.Close()
 }
 
-// afterWrite is called after Badger has written size bytes. If Badger has begun a new log file, it
-// allocates disk space for that file. A store in memory has none.
-func (g *generation) afterWrite(size int) error {
+// allocateAfterWrite is called after Badger has written size bytes. If Badger has begun a new log file,
+// it allocates disk space for that file. A store in memory has none.
+func (g *generation) allocateAfterWrite(size int) error {
 	if g.logSpace == nil {
 		return nil
 	}
-	return g.logSpace.afterWrite(size)
+	return g.logSpace.allocateAfterWrite(size)
 }
 
 // enter adds a reader, which keeps this copy of the state open until it calls leave. enter returns

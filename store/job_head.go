@@ -44,9 +44,10 @@ func (h *JobHead) Label(key string) (value []byte) {
 	return value
 }
 
-// JobHeads calls fn with each job, in the order of IDs.
+// JobHeads calls fn with the head of each job, in the order of IDs. It is faster than Jobs, because it
+// does not decode definitions.
 func (r records) JobHeads(fn func(h *JobHead) error) error {
-	head := &jobHead{Job: &Job{}}
+	head := &jobHead{Job: &Job{}} // Job stays empty: it only makes head a Message
 	return r.src.Scan([]byte(prefixJobs), nil, func(key []byte, decode func(Message) error) (bool, error) {
 		if err := decode(head); err != nil {
 			return false, err

@@ -188,6 +188,7 @@ const longQueue = "long:"
 // for, such as a node with its handler. The name is the class if that fits into the entry's key, else
 // a hash of it. So one class can have two queues, because the key's length depends on the IDs.
 func QueueName(class, job, exec string) string {
+	// The key is waiting/{class}\x00{rank, 8 bytes}{job}\x00{exec}.
 	if len(prefixWaiting)+len(class)+1+8+len(job)+1+len(exec) <= codec.MaxKey {
 		return class
 	}
@@ -247,6 +248,7 @@ func ScheduledKey(due int64, generation uint64) string {
 // KeyGeneration returns the job's generation, which tells apart jobs that reuse an ID, from the key of
 // a scheduled execution. It returns 0 for other executions.
 func KeyGeneration(exec string) uint64 {
+	// Without its node, the key is {due time}-s{generation in base 36}.
 	_, rest, _ := strings.Cut(KeyOccurrence(exec), "-"+originLetter(Origin_ORIGIN_SCHEDULE))
 	generation, err := strconv.ParseUint(rest, 36, 64)
 	if err != nil {
@@ -292,7 +294,7 @@ func KeyFloor(due int64) string {
 // KeyDue returns the due time in a key, false if the text is not a key.
 func KeyDue(key string) (int64, bool) {
 	text, _, ok := strings.Cut(key, "-")
-	if !ok || len(text) != 13 {
+	if !ok || len(text) != 13 { // 8 bytes in base 32
 		return 0, false
 	}
 	b, err := timeText.DecodeString(text)

@@ -12,8 +12,8 @@ import (
 //
 // After ErrDiskFull, call it again with the same plan before anything else is written.
 func (s *Store) writeWithRedo(g *generation, p *flushPlan, format *Format) error {
-	if g.redo != nil && !p.redoReady {
-		f := g.spareRedo()
+	if onDisk := g.redo != nil; onDisk && !p.redoReady {
+		f := g.spareRedo() // of the two files, the one that a crash now would not need
 		if err := s.writeRedo(g, f, p.all, format); err != nil {
 			return err
 		}
@@ -35,19 +35,20 @@ func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *F
 		f.empty()
 		return err
 	}
-	// A file that fits but leaves too little space stays. So the guard refuses writes, instead of
-	// letting each commit try this flush again.
+	// If the file has used up the free space, keep it. The disk then counts as full, and writes are
+	// refused. Otherwise each commit would find space, and try this flush again in vain.
 	return s.checkSpaceToFlush(g)
 }
 
-// writeParts writes the changes of a flush in as many Badger transactions as they need. Between two
-// parts, a background flush lets due handlers start.
+// writeParts writes the changes of a flush in as many Badger transactions (parts) as they need. Nobody
+// waits for a background flush, so it delays a part while many attempts are about to start: writing
+// would make them late.
 func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
 	for rest := p.write; ; {
 		part, size := cutPart(rest)
 		rest = rest[len(part):]
 		if g.urgency == flushBackground && s.opts.Busy != nil {
-			g.giveWay(s, partAhead, g.giveWayUntil)
+			g.waitForQuiet(s, quietBeforePart, g.quietDeadline)
 		}
 		if err := s.failpoint("part"); err != nil {
 			return err
@@ -56,7 +57,7 @@ func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
 			return err
 		}
 		if len(rest) == 0 {
-			return g.writeLast(p, part, size, format)
+			return g.writeLast(p, part, size, format) // also writes the applied index
 		}
 		if err := g.writePart(part, size); err != nil {
 			return err
@@ -83,7 +84,7 @@ func (g *generation) writePart(changes []memory.Change, size int) error {
 	if err := w.Commit(); err != nil {
 		return err
 	}
-	return g.afterWrite(size)
+	return g.allocateAfterWrite(size)
 }
 
 // cutPart returns the changes that the next Badger transaction writes. They are well below Badger's

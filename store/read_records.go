@@ -93,7 +93,8 @@ func (r records) Places(key string) (*Places, error) {
 	return read[Places](r.src, placesKey(key))
 }
 
-// AllPlaces calls fn with the records of all concurrency keys from a key on.
+// AllPlaces calls fn with the record of each concurrency key, which counts its slots (places), from a
+// key on.
 func (r records) AllPlaces(from string, fn func(key string, p *Places) (bool, error)) error {
 	return r.src.Scan([]byte(prefixPlaces), placesKey(from), func(key []byte, decode func(Message) error) (bool, error) {
 		p := &Places{}
@@ -175,8 +176,8 @@ func (r records) ExecutionKeys(job, from string, fn func(exec string) bool) erro
 	})
 }
 
-// Due calls fn with the entries of the due index whose time is from or later. Entries of one time
-// come in the order ticks, retries, deadlines.
+// Due calls fn with the entries of the due index, which says when the planner has to act, from a time
+// on. Entries of one time come in the order of their DueKind.
 func (r records) Due(from int64, fn func(DueEntry) (bool, error)) error {
 	start := dueKey(from, 0, "", "")
 	return r.src.Scan([]byte(prefixDue), start, func(key []byte, _ func(Message) error) (bool, error) {
@@ -197,7 +198,7 @@ func (r records) Active(job, afterJob, afterExec string, fn func(job, exec strin
 	}
 	from := prefix
 	if afterJob != "" {
-		from = append(activeKey(afterJob, afterExec), 0)
+		from = append(activeKey(afterJob, afterExec), 0) // the first possible key after it
 	}
 	return r.src.Scan(prefix, from, func(key []byte, decode func(Message) error) (bool, error) {
 		j, exec, err := parseJobKey(prefixActive, key)
@@ -212,8 +213,9 @@ func (r records) Active(job, afterJob, afterExec string, fn func(job, exec strin
 	})
 }
 
-// Waiting calls fn with the executions that wait in the queue of a class, or in all queues if class
-// is empty. In each queue the best rank comes first.
+// Waiting calls fn with the executions that wait in the queue of a class, or in all queues if class is
+// empty. A class names what they wait for, such as a node with their handler. In each queue the best
+// rank comes first.
 func (r records) Waiting(class string, fn func(WaitingEntry) (bool, error)) error {
 	prefix := []byte(prefixWaiting)
 	if class != "" {
@@ -324,15 +326,16 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 	for len(own) > 0 && bytes.Compare(own[len(own)-1].key(), end) > 0 {
 		own = own[:len(own)-1]
 	}
-	sc, err := t.view.Scan(prefix, end, true, runOf(own))
+	const reverse = true
+	sc, err := t.view.Scan(prefix, end, reverse, runOf(own))
 	if err != nil {
 		return err
 	}
 	defer sc.Close()
-	t.scans++
+	t.scans++ // makes writes fail during the scan
 	defer func() { t.scans-- }()
 	return sc.Each(func(key []byte, decode func(Message) error) (bool, error) {
-		if bytes.Equal(key, end) {
+		if bytes.Equal(key, end) { // the scan includes its start
 			return true, nil
 		}
 		x := &Execution{}

@@ -39,7 +39,7 @@ func (s *Store) newReader(g *generation) (*Reader, error) {
 		return nil, err
 	}
 	r := &Reader{gen: g, view: v, log: s.LogID()}
-	r.src = r
+	r.src = r // the typed reads, such as Job, go through r
 	return r, nil
 }
 
@@ -73,9 +73,9 @@ func (r *Reader) ScanReverse(prefix, from []byte, fn func(key []byte, decode fun
 	end := memory.PrefixEnd(prefix)
 	start := from
 	if from == nil || (end != nil && bytes.Compare(from, end) > 0) {
-		start = end
+		start = end // just after the last key with the prefix
 	}
-	if bytes.Compare(from, prefix) < 0 && from != nil {
+	if from != nil && bytes.Compare(from, prefix) < 0 { // all keys with the prefix are above from
 		return nil
 	}
 	return r.scanUntilClose(prefix, start, true, fn)

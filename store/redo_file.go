@@ -29,10 +29,10 @@ import (
 
 const keyMarker = prefixMeta + "torn"
 
-// marker encodes the marker: the record in Badger that names the redo file with which a start
-// completes the flush at applied. The first file keeps the encoding of releases that had only one, so
-// these can still use it. The encoding for the second matches no file there, so they rebuild the state
-// from the log.
+// marker encodes the record in Badger that tells a start to complete the flush at applied from this
+// file. There are two redo files, and older releases know only the first. Its marker is the bare log
+// position, as they expect. That of the second also has the file's name, so an older release finds no
+// match, and rebuilds the state from the log.
 func (f *redoFile) marker(applied *Applied) ([]byte, error) {
 	if f.name == nameRedo {
 		return codec.Seal([]byte(keyMarker), applied)

@@ -17,9 +17,9 @@ import (
 // while the background work is paused.
 const releaseEvery = time.Minute
 
-// releaseTables releases the pages of the tables, if the background work is paused. It does so
-// table by table, so that a write waits for one table at most. While paused, Badger opens and
-// closes no tables, so their addresses stay valid.
+// releaseTables lets an idle store use less memory: it releases the pages of Badger's mapped table
+// files. It does so only while Badger's background work is paused, because then no table is opened or
+// closed. It goes table by table, so that a write waits for one table at most.
 func (g *generation) releaseTables() {
 	pause := g.beginRelease()
 	if pause == nil {

@@ -18,9 +18,9 @@ import (
 // opens Badger once, with the normal size. A transaction must have space for restoreBytes and one
 // record of the largest size.
 const (
-	restoreTable = memTableSize / 2
-	restoreCells = 4_000
-	restoreBytes = 160 << 10
+	restoreMemTableSize = memTableSize / 2
+	restoreRecords      = 4_000
+	restoreBytes        = 160 << 10
 )
 
 // Restore replaces the state with that of a snapshot. It writes the snapshot to a new generation,
@@ -94,7 +94,7 @@ func (s *Store) buildGeneration(in *snapshotReader) (g *generation, err error) {
 	unsynced := s.opts
 	unsynced.NoSync = true
 	if dir != "" {
-		unsynced.memTable = restoreTable
+		unsynced.memTable = restoreMemTableSize
 	}
 	if g, err = s.startGeneration(name, dir, unsynced); err != nil {
 		return g, err
@@ -140,7 +140,7 @@ func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
 	size := 0
-	for cells := 0; cells < restoreCells && size < restoreBytes; cells++ {
+	for n := 0; n < restoreRecords && size < restoreBytes; n++ {
 		key, value, err := in.next()
 		if err != nil {
 			return false, err
@@ -159,7 +159,7 @@ func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 		return false, err
 	}
 	if g.logSpace != nil {
-		return done, g.logSpace.afterWrite(size)
+		return done, g.logSpace.allocateAfterWrite(size)
 	}
 	return done, nil
 }
@@ -196,9 +196,9 @@ func (s *Store) verifyGeneration(g *generation) error {
 	return r.verify(s.ctx)
 }
 
-// makeCurrent writes the name of the new generation to CURRENT, so that the next start opens it. If
-// that fails, the generation is removed. If it is not known whether it failed, the store accepts no
-// more writes.
+// makeCurrent writes the name of the new generation to the file CURRENT, so that the next start opens
+// it. If that write fails, the store accepts no more writes. After an error before it, the generation
+// is removed.
 func (s *Store) makeCurrent(g *generation) error {
 	err := s.failpoint("current")
 	if err == nil && g.dir != "" {
@@ -207,11 +207,13 @@ func (s *Store) makeCurrent(g *generation) error {
 			err = s.fail(err)
 		}
 	}
-	if err != nil && s.failure() == nil {
-		s.discard(g)
-	} else if err != nil {
-		err = errors.Join(err, s.stopGeneration(g))
+	if err == nil {
+		return nil
 	}
+	if s.failure() != nil { // CURRENT may name g, so its files must stay
+		return errors.Join(err, s.stopGeneration(g))
+	}
+	s.discard(g)
 	return err
 }
 
@@ -219,7 +221,7 @@ func (s *Store) makeCurrent(g *generation) error {
 // the old one.
 func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
 	if g.watermark != nil {
-		g.watermark.set(in.applied.Index)
+		g.watermark.set(in.applied.Index) // lets a start notice if Badger has lost writes
 	}
 	s.mu.Lock()
 	s.gen = g

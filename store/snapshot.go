@@ -180,7 +180,8 @@ func (s *snapshotReader) next() (key, value []byte, err error) {
 	return key, value, s.check(key, value)
 }
 
-// check returns ErrCorrupt if a record is not valid, or not in order.
+// check returns ErrCorrupt if a record is not valid, or not in order. Otherwise it adds the record to
+// the count and the digest, which finish compares.
 func (s *snapshotReader) check(key, value []byte) error {
 	if err := writableKey(key); err != nil {
 		return damage.Errorf("the snapshot holds a record it may not hold: %w", err)

@@ -46,8 +46,8 @@ type Options struct {
 	// NoCompaction runs Badger without its compactors, in tests: their ticks take most of the time
 	// of a simulated day.
 	NoCompaction bool
-	// verifyInline replaces the constant of that name in tests.
-	verifyInline uint64
+	// maxVerifiedInOpen replaces the constant of that name in tests.
+	maxVerifiedInOpen uint64
 	// largeCompactions is set if the disk has space for them.
 	largeCompactions bool
 	// memTable is the size of the memtable during a restore to disk.
@@ -92,12 +92,12 @@ type Store struct {
 // returns ErrCorrupt: then call Quarantine and rebuild the state.
 func Open(o Options) (s *Store, err error) {
 	s = &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), opened: time.Now()}
-	s.opts.holdBackAlways = o.holdBackAlways || storehook.HoldBackAlways.Load()
+	s.opts.holdBackAlways = o.holdBackAlways || storehook.HoldBackAlways.Load() // only tests set these
 	if s.log == nil {
 		s.log = slog.New(slog.DiscardHandler)
 	}
-	if s.opts.verifyInline == 0 {
-		s.opts.verifyInline = verifyInline
+	if s.opts.maxVerifiedInOpen == 0 {
+		s.opts.maxVerifiedInOpen = maxVerifiedInOpen
 	}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	defer func() {
@@ -138,7 +138,7 @@ func (s *Store) closeFailedOpen() {
 // openMemory creates an empty state in memory.
 func (s *Store) openMemory() error {
 	var err error
-	s.opts.largeCompactions = true
+	s.opts.largeCompactions = true // they are faster, and no disk limits them here
 	if s.gen, err = s.startGeneration("memory", "", s.opts); err != nil {
 		return err
 	}
@@ -222,6 +222,7 @@ func (s *Store) createState() error {
 // openState opens the existing state. After a crash it first checks Badger's files, because Badger
 // may end the process if they are damaged.
 func (s *Store) openState(name string) error {
+	// A first start may have been killed just before it removed its file CREATING.
 	if err := disk.RemoveDurably(s.layout.creating()); err != nil {
 		return err
 	}
@@ -237,7 +238,7 @@ func (s *Store) openState(name string) error {
 			return err
 		}
 	}
-	if err := disk.RemoveDurably(s.layout.clean()); err != nil {
+	if err := disk.RemoveDurably(s.layout.clean()); err != nil { // so that the next start notices a crash
 		return err
 	}
 	if s.gen, err = s.startGeneration(name, dir, s.opts); err != nil {

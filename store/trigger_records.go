@@ -92,7 +92,7 @@ func (r records) Kept(job string, kind KeptKind, fn func(TriggerEntry) (bool, er
 func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, error)) error {
 	return r.src.Scan(prefix, from, func(key []byte, _ func(Message) error) (bool, error) {
 		rest := key[len(prefix):]
-		if len(rest) < 9 {
+		if len(rest) < 9 { // 8 bytes of time, and exec is not empty
 			return false, errKey
 		}
 		return fn(TriggerEntry{At: timeOfKey(binary.BigEndian.Uint64(rest)), Exec: string(rest[8:])})
@@ -106,9 +106,9 @@ type triggerCheck struct {
 	waiting, ended int // executions seen, minus their index entries seen
 }
 
-// add checks one record of a backup. A payload, or an entry in the indexes of waiting (later/) and
-// ended (kept/) triggers, must match its execution. add counts up for each execution that needs an
-// index entry, and down for each entry, so that finish notices missing ones.
+// add takes the next record of a backup. Triggers have two indexes: later/ lists those that wait for
+// their time, and kept/ those that have ended. add counts the executions that need an entry there, and
+// matchExecution subtracts the entries, so that finish notices missing ones.
 func (c *triggerCheck) add(key []byte, m Message) error {
 	if x, ok := m.(*Execution); ok {
 		if x.Wait == Wait_WAIT_TRIGGER {
@@ -123,15 +123,24 @@ func (c *triggerCheck) add(key []byte, m Message) error {
 	if segment != prefixLater && segment != prefixKept && segment != prefixPayloads {
 		return nil
 	}
+	return c.matchExecution(segment, key)
+}
+
+// matchExecution checks that a record of a backup agrees with the execution that its key names. The
+// record is a payload, or an entry in the index of waiting (later/) or ended (kept/) triggers. An entry
+// is subtracted from those that are still expected.
+func (c *triggerCheck) matchExecution(segment string, key []byte) error {
 	job, rest, err := parseJobKey(segment, key)
 	if err != nil {
 		return err
 	}
-	execAt := map[string]int{prefixLater: 8, prefixKept: 9}[segment] // after the time, or the kind and the time
+	// Between job and exec, later/ has a time (8 bytes), kept/ a kind and a time, and a payload nothing.
+	execAt := map[string]int{prefixLater: 8, prefixKept: 9}[segment]
 	if len(rest) <= execAt {
 		return errKey
 	}
-	x, err := c.r.Execution(job, rest[execAt:])
+	exec := rest[execAt:]
+	x, err := c.r.Execution(job, exec)
 	if err != nil {
 		return err
 	}
@@ -139,15 +148,15 @@ func (c *triggerCheck) add(key []byte, m Message) error {
 	switch segment {
 	case prefixLater:
 		c.waiting--
-		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, laterKey(job, TriggerEntry{x.ReadyAt, rest[execAt:]}))
+		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, laterKey(job, TriggerEntry{x.ReadyAt, exec}))
 	case prefixKept:
 		c.ended--
-		matches = x.GetKept() && bytes.Equal(key, keptKey(job, KeptKindOf(x), TriggerEntry{x.EndedAt, rest[execAt:]}))
+		matches = x.GetKept() && bytes.Equal(key, keptKey(job, KeptKindOf(x), TriggerEntry{x.EndedAt, exec}))
 	default:
 		matches = x.GetHasPayload()
 	}
 	if !matches {
-		return damage.Errorf("record %q: no execution %s has it", key, JoinID(job, rest[execAt:]))
+		return damage.Errorf("record %q: no execution %s has it", key, JoinID(job, exec))
 	}
 	return nil
 }

@@ -37,13 +37,13 @@ type Tx struct {
 // Begin starts a transaction. If that fails, each call on the transaction returns the error.
 func (s *Store) Begin() *Tx {
 	t := &Tx{s: s, applied: &Applied{}}
-	t.src = t
+	t.src = t // the typed reads, such as Execution, go through t and so see its writes
 	g, err := s.pin()
 	if err != nil {
 		t.endErr = err
 		return t
 	}
-	if !s.txOpen.CompareAndSwap(false, true) {
+	if !s.txOpen.CompareAndSwap(false, true) { // one transaction at a time
 		g.leave()
 		t.endErr = errTxOpen
 		return t
@@ -94,8 +94,8 @@ func (t *Tx) cell(key []byte) (*cell, error) {
 	return t.cache.remember(key, old), nil
 }
 
-// assumeAbsent notes that a record does not exist, because the caller promises so; see NoExecution. It
-// changes nothing if the cache knows the record.
+// assumeAbsent notes that a record does not exist, because the caller promises so. That saves looking
+// it up in Badger before it is written. It changes nothing if the cache knows the record.
 func (t *Tx) assumeAbsent(key []byte) error {
 	if t.endErr != nil {
 		return t.endErr
@@ -119,7 +119,7 @@ func (t *Tx) Job(id string) (*Job, error) {
 		if err := codec.Decode(key, c.value[codec.EnvelopeSize:], j); err != nil {
 			return nil, err
 		}
-		t.cache.change(c, c.value, j)
+		t.cache.change(c, c.value, j) // same value; keeps the decoded job for the next read
 	}
 	return c.job, nil
 }
@@ -175,7 +175,7 @@ func (t *Tx) Delete(key []byte) error { return t.set(key, nil) }
 // set changes a record within the transaction; a nil value deletes it. It saves the previous value
 // for Undo.
 func (t *Tx) set(key, value []byte) error {
-	if t.scans > 0 {
+	if t.scans > 0 { // a scan's callback may not write
 		return errScanning
 	}
 	if err := writableKey(key); err != nil {
@@ -193,7 +193,7 @@ func (t *Tx) set(key, value []byte) error {
 	}
 	t.cache.undo = append(t.cache.undo, undoEntry{c, c.value, c.job, c.evict})
 	t.cache.change(c, value, nil)
-	c.evict = false
+	c.evict = false // an earlier evictAfterCommit was about the previous value
 	c.markDirty()
 	return nil
 }
@@ -290,7 +290,7 @@ func (t *Tx) Commit() error {
 	t.gen.pending.Add(l)
 	t.s.noteCommit()
 	t.s.applied.Store(next)
-	t.end(ErrClosed, true)
+	t.end(ErrClosed, true) // committed; later calls return ErrClosed
 	return nil
 }
 

@@ -95,6 +95,7 @@ func (tc *txCache) segment(key []byte) *segment {
 	}
 	s := tc.segments[string(name)]
 	if s == nil {
+		// Missing locks are read again and again, so for locks the cache also remembers absence.
 		s = &segment{name: string(name), recent: map[string]*cell{}, keepAbsent: string(name) == prefixLocks}
 		tc.segments[s.name] = s
 	}
@@ -147,7 +148,7 @@ func (tc *txCache) end(committed bool) {
 		s.dirtySorted, s.dirtyUnsorted = s.dirtySorted[:0], s.dirtyUnsorted[:0]
 	}
 	if tc.size > tc.rotateSize {
-		tc.rotate()
+		tc.rotate() // drops the records that were not used recently
 	}
 }
 

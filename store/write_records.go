@@ -69,7 +69,7 @@ func (t *Tx) DeleteSchedule(job string) error { return t.Delete(scheduleKey(job)
 func (t *Tx) PutExecution(job, exec string, x *Execution) error {
 	key := t.tempKey(prefixExecutions, job, exec)
 	err := t.Put(key, x)
-	if err == nil && x.Status != Status_STATUS_PENDING {
+	if err == nil && x.Status != Status_STATUS_PENDING { // it has ended, and will hardly be read again
 		t.evictAfterCommit(key)
 	}
 	return err

@@ -41,7 +41,7 @@ func MappedTables(dir string) (found []Mapping) {
 func parseMapping(line []byte) (m Mapping, file string, ok bool) {
 	const path = 5 // after the range, the permissions, the offset, the device and the inode
 	fields := bytes.SplitN(bytes.TrimSuffix(line, []byte("\n")), []byte(" "), path+1)
-	if len(fields) <= path || len(fields[1]) != 4 || fields[1][3] != 's' {
+	if len(fields) <= path || len(fields[1]) != 4 || fields[1][3] != 's' { // permissions such as "r--s"
 		return m, "", false
 	}
 	var to uintptr

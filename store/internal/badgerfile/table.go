@@ -26,7 +26,7 @@ func verifyTable(path string) error {
 	if err != nil {
 		return err
 	}
-	index, start, err := tableIndex(f, info.Size())
+	index, indexStart, err := tableIndex(f, info.Size())
 	if err != nil {
 		return err
 	}
@@ -34,7 +34,7 @@ func verifyTable(path string) error {
 	var buf []byte
 	end := int64(0)
 	for i := range index.OffsetsLength() {
-		if !index.Offsets(&block, i) || int64(block.Offset()) != end || end+int64(block.Len()) > start {
+		if !index.Offsets(&block, i) || int64(block.Offset()) != end || end+int64(block.Len()) > indexStart {
 			return fmt.Errorf("block %d is not where it should be", i)
 		}
 		buf = append(buf[:0], make([]byte, block.Len())...)
@@ -46,7 +46,7 @@ func verifyTable(path string) error {
 		}
 		end += int64(block.Len())
 	}
-	if end != start || end == 0 {
+	if end != indexStart || end == 0 {
 		return errors.New("there is a gap before the index")
 	}
 	return nil

@@ -99,7 +99,9 @@ func (l *logReader) readEntry(limit int64) (int64, error) {
 		fields[i] = v
 	}
 	klen, vlen := fields[0], fields[1]
-	if klen == 0 || klen > 1<<16 || vlen > uint64(limit) || int64(klen+vlen)+l.n+4 > limit {
+	size := l.n + int64(klen+vlen) + crc32.Size                    // l.n is the header that was just read
+	possible := klen > 0 && klen <= 1<<16 && vlen <= uint64(limit) // else size may have overflowed
+	if !possible || size > limit {
 		return 0, errLogEnd
 	}
 	if _, err := io.CopyN(l.sum, l.r, int64(klen+vlen)); err != nil {
@@ -112,5 +114,5 @@ func (l *logReader) readEntry(limit int64) (int64, error) {
 	if binary.BigEndian.Uint32(crc[:]) != l.sum.Sum32() {
 		return 0, errLogEnd
 	}
-	return l.n + int64(klen+vlen) + 4, nil
+	return size, nil
 }

@@ -19,8 +19,8 @@ func Errorf(format string, args ...any) error {
 	return fmt.Errorf("%w: %w", ErrCorrupt, fmt.Errorf(format, args...))
 }
 
-// refusals are errors of the machine. Badger turns them into text, so the text has to do.
-var refusals = []syscall.Errno{
+// machineErrors are errors of the machine. Badger turns them into text, so the text has to do.
+var machineErrors = []syscall.Errno{
 	syscall.ENOSPC, syscall.EACCES, syscall.EPERM, syscall.EMFILE,
 	syscall.ENFILE, syscall.ENOMEM, syscall.EROFS,
 }
@@ -31,8 +31,8 @@ func Classify(err error) error {
 	if err == nil || errors.Is(err, ErrCorrupt) {
 		return err
 	}
-	for _, e := range refusals {
-		if !errors.Is(err, e) && !strings.Contains(err.Error(), e.Error()) {
+	for _, e := range machineErrors {
+		if !errors.Is(err, e) && !strings.Contains(err.Error(), e.Error()) { // Badger may keep only the text
 			continue
 		}
 		if e == syscall.ENOSPC {

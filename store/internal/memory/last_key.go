@@ -39,8 +39,8 @@ func (b *base) isAfterLastJob(key []byte) bool {
 	return l.known && bytes.Compare(key, l.key) > 0
 }
 
-// find reads the last key with a prefix. If that fails, each key is looked up, and the lookup returns
-// the error.
+// find reads the last key with a prefix from Badger. That only saves lookups, so it ignores errors:
+// known stays false, and the normal lookup of a key reports them.
 func (l *lastKey) find(txn *badger.Txn, prefix []byte) {
 	c, err := newCursor(txn, prefix, true)
 	if err != nil {

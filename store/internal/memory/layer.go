@@ -81,27 +81,20 @@ func (f *Finder) HasValue(key []byte) bool {
 	return false
 }
 
-// Merge merges layers, which come oldest first, into one. Where several change a record, the newest
-// change counts. It copies each change once, however many layers there are.
+// Merge merges layers (sorted lists of changes), which come oldest first, into one. Where several
+// change a record, the newest change counts. A record that was created and deleted again vanishes.
+// Merge copies each change once, however many layers there are.
 func Merge(layers []*Layer) *Layer {
 	if len(layers) == 1 {
 		return layers[0]
 	}
-	total := 0
-	m := make(mergeHeap, 0, len(layers))
-	for age, l := range layers {
-		total += len(l.Changes)
-		if len(l.Changes) > 0 {
-			m = append(m, mergedRun{l.Changes, age})
-		}
-	}
-	for i := len(m)/2 - 1; i >= 0; i-- {
-		m.siftDown(i)
-	}
+	m, total := fillMergeHeap(make(mergeHeap, 0, len(layers)), layers) // m[0] has the lowest key
 	out := make([]Change, 0, total)
 	for len(m) > 1 {
+		// Take the changes of m[0] that come before those of all other layers. Only the first can
+		// have a key that out has already, so the rest is copied at once.
 		out = addNewer(out, &m[0].changes[0])
-		taken := m.leadOfFirst() // after the first, no other layer has these keys
+		taken := m.leadOfFirst()
 		if taken > 1 {
 			out = append(withoutVanished(out), m[0].changes[1:taken]...)
 		}
@@ -114,8 +107,25 @@ func Merge(layers []*Layer) *Layer {
 	return NewLayer(withoutVanished(out), layers[len(layers)-1].Applied)
 }
 
+// fillMergeHeap adds the layers that have changes to an empty heap, and orders it. It also returns the
+// number of all changes.
+func fillMergeHeap(m mergeHeap, layers []*Layer) (mergeHeap, int) {
+	total := 0
+	for age, l := range layers {
+		total += len(l.Changes)
+		if len(l.Changes) > 0 {
+			m = append(m, mergedRun{l.Changes, age})
+		}
+	}
+	for i := len(m)/2 - 1; i >= 0; i-- {
+		m.siftDown(i)
+	}
+	return m, total
+}
+
 // addNewer appends a change to the sorted result of a merge. If the last change there is of the same
-// record, c is newer and replaces its value.
+// record, c is newer and replaces its value. Otherwise that last change is final, and is dropped if its
+// record was created and deleted again.
 func addNewer(out []Change, c *Change) []Change {
 	if n := len(out); n > 0 && bytes.Equal(out[n-1].Key, c.Key) {
 		out[n-1].Value = c.Value

@@ -75,6 +75,8 @@ func (p *Pending) View() (*View, error) {
 	}
 	p.base.users++
 	v := &View{from: p, base: p.base, Applied: p.base.applied, layers: make([]*Layer, 0, len(p.fresh)+len(p.frozen)+1)}
+	// Newest first: commits that wait for a flush (fresh), those that one is writing (frozen), and the
+	// records that the last one kept out of Badger (heldBack).
 	for _, list := range [2][]*Layer{p.fresh, p.frozen} {
 		for i := len(list) - 1; i >= 0; i-- {
 			v.layers = append(v.layers, list[i])
@@ -148,7 +150,7 @@ func (p *Pending) addLayer(l *Layer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if n := len(p.fresh); n > 0 && len(l.Changes) == 0 { // only the applied index changes
-		top := *p.fresh[n-1]
+		top := *p.fresh[n-1] // a copy, because open views share the layer
 		top.Applied = l.Applied
 		p.fresh[n-1] = &top
 		return
@@ -166,15 +168,12 @@ const mergeWidth = 4
 // such layers can be pending.
 const mergeMax = FlushChanges / 8
 
-// mergeNewest merges the newest mergeWidth layers if they are of similar size: if the oldest of them is
-// less than mergeWidth times as large as the newest. So there are few layers, and each change is
-// copied few times. Reads do not wait for it. It reports whether there may be more to merge.
+// mergeNewest merges the newest mergeWidth layers (commits in memory) into one, so that reads have few
+// to search. It merges without the lock, so reads do not wait. It reports whether there may be more to
+// merge.
 func (p *Pending) mergeNewest() bool {
 	newest := p.newest()
-	if newest == nil || len(newest[0].Changes) >= mergeMax {
-		return false
-	}
-	if len(newest[0].Changes) >= mergeWidth*max(len(newest[mergeWidth-1].Changes), 1) {
+	if newest == nil || !worthMerging(newest) {
 		return false
 	}
 	changes, bytes := 0, 0
@@ -188,11 +187,18 @@ func (p *Pending) mergeNewest() bool {
 	if from < 0 || !slices.Equal(p.fresh[from:], newest) { // a flush has taken them
 		return false
 	}
-	p.changes += len(merged.Changes) - changes
+	p.changes += len(merged.Changes) - changes // several changes of one record have become one
 	p.bytes += merged.Size - bytes
 	clear(p.fresh[from+1:])
 	p.fresh = append(p.fresh[:from], merged)
 	return true
+}
+
+// worthMerging reports whether layers, oldest first, are small and of similar size. Merging a large
+// layer with each small one would copy its changes again and again.
+func worthMerging(layers []*Layer) bool {
+	oldest, newest := len(layers[0].Changes), len(layers[len(layers)-1].Changes)
+	return oldest < mergeMax && oldest < mergeWidth*max(newest, 1)
 }
 
 // newest returns the newest mergeWidth layers, nil if there are fewer.
@@ -222,9 +228,9 @@ func (p *Pending) flushFactor() int {
 	return 1
 }
 
-// NeedsFlush reports whether so much is pending that the next commit has to wait for a flush. The
-// limit is one step above that of IsDue. It is below that of IsFull, so a full disk stops no commit at
-// once.
+// NeedsFlush reports whether the background flush has fallen so far behind that the next commit has to
+// wait for it. That is one more FlushChanges or FlushBytes than starts a flush (IsDue). It is less than
+// may be pending on a full disk (IsFull), so commits continue for a while when the disk fills up.
 func (p *Pending) NeedsFlush() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -267,22 +273,22 @@ func (p *Pending) Size() (changes, bytes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, bytes = p.freshAndHeld()
-	for _, l := range p.frozen {
+	for _, l := range p.frozen { // those of a flush that has begun
 		changes, bytes = changes+len(l.Changes), bytes+l.Size
 	}
 	return changes, bytes
 }
 
-// Freeze returns the layers that a flush has to write, and keeps them from being merged. If an
-// earlier flush has not written its layers, it returns those again. all reports whether these are
-// all that is pending.
+// Freeze hands the pending commits (layers) to a flush, oldest first, and keeps them from being merged.
+// If an earlier flush was interrupted, it returns the layers of that one again. all is false if newer
+// commits are then left for another flush.
 func (p *Pending) Freeze() (layers []*Layer, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.flushing {
 		p.frozen, p.fresh, p.changes, p.bytes = p.fresh, nil, 0, 0
 	}
-	if p.heldBack != nil {
+	if p.heldBack != nil { // records that the last flush kept out of Badger
 		layers = append(layers, p.heldBack)
 	}
 	layers = append(layers, p.frozen...)

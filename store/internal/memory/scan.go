@@ -44,7 +44,7 @@ func (l *Layer) changesWithin(prefix, start []byte, reverse bool) Run {
 	case start == nil:
 	case !reverse:
 		low = max(low, l.lowerBound(start))
-	default:
+	default: // backwards, up to and including start
 		at := l.lowerBound(start)
 		if at < len(l.Changes) && bytes.Equal(l.Changes[at].Key, start) {
 			at++
@@ -95,7 +95,7 @@ func (s *Scan) Close() { s.tables.close() }
 // skips records that a newer commit has deleted.
 func (s *Scan) Next() (bool, error) {
 	for {
-		if s.fromTables {
+		if s.fromTables { // the previous record came from Badger's cursor, which still stands on it
 			if err := s.tables.next(); err != nil {
 				return false, err
 			}
@@ -116,7 +116,7 @@ func (s *Scan) Next() (bool, error) {
 // findNext finds the next key among the commits and Badger's tables, and its newest value.
 func (s *Scan) findNext() (ok bool) {
 	for i := range s.runs {
-		if c := s.runs[i].head(); c != nil && (!ok || s.before(c.Key, s.Key)) {
+		if c := s.runs[i].head(); c != nil && (!ok || s.before(c.Key, s.Key)) { // runs are newest first, so the newest wins a tie
 			s.Key, s.Value, ok = c.Key, c.Value, true
 		}
 	}

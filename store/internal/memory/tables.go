@@ -43,6 +43,7 @@ type cursor struct {
 	ok      bool
 }
 
+// newCursor returns a cursor over Badger's records with a prefix. A panic in Badger becomes ErrCorrupt.
 func newCursor(txn *badger.Txn, prefix []byte, reverse bool) (c *cursor, err error) {
 	defer damage.Recover(&err)
 	o := badger.DefaultIteratorOptions
@@ -61,7 +62,8 @@ func (c *cursor) begin(start []byte) error {
 	if err := c.seek(start); err != nil {
 		return err
 	}
-	// A reverse scan may start at the first key after the prefix. If that record exists, skip it.
+	// A reverse scan may start at the first key after the prefix. If that record exists, the cursor
+	// stands on it, outside the prefix (not ok), and has to go one step further.
 	if c.reverse && !c.ok && len(c.key) > 0 && bytes.Equal(c.key, start) {
 		return c.next()
 	}
