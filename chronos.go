@@ -134,7 +134,7 @@ func (o Options) withDefaults() (Options, error) {
 		field string
 		v     int64
 	}{
-		{"Options.Concurrency", int64(o.Concurrency)}, {"Options.DrainTimeout", int64(max(o.DrainTimeout, 0))},
+		{"Options.Concurrency", int64(o.Concurrency)}, {"Options.DrainTimeout", int64(max(o.DrainTimeout, 0))}, // a negative one means no limit
 		{"Options.StuckAfter", int64(o.StuckAfter)}, {"Options.MaxOutput", int64(o.MaxOutput)},
 	} {
 		if n.v < 0 {
@@ -153,7 +153,7 @@ func (o Options) withDefaults() (Options, error) {
 	o.Concurrency = cmp.Or(o.Concurrency, defaultConcurrency)
 	o.DrainTimeout = cmp.Or(o.DrainTimeout, agent.DefaultDrainTimeout)
 	o.StuckAfter = cmp.Or(o.StuckAfter, defaultStuck)
-	o.LockTimeout = cmp.Or(o.LockTimeout, max(defaultLock, o.DrainTimeout+o.StuckAfter))
+	o.LockTimeout = cmp.Or(o.LockTimeout, max(defaultLock, o.DrainTimeout+o.StuckAfter)) // an old process may hold Dir that long
 	o.MaxOutput = cmp.Or(o.MaxOutput, defaultMaxOutput)
 	o.Retention.Age = cmp.Or(o.Retention.Age, defaultKeepAge)
 	o.Retention.Count = cmp.Or(o.Retention.Count, defaultKeepCount)
@@ -217,7 +217,7 @@ func New(options Options) (*Scheduler, error) {
 	s.locks.Config, s.backups.Config = s.locksConfig(), s.backupConfig()
 	s.agent.Open(s.node)
 	s.eventLog.Start()
-	if err := errors.Join(s.backups.RemoveScratch(), s.join()); err != nil {
+	if err := errors.Join(s.backups.RemoveScratch(), s.join()); err != nil { // scratch: files of an interrupted restore
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()
@@ -227,7 +227,8 @@ func New(options Options) (*Scheduler, error) {
 }
 
 // makeParts creates the components that work on the log. It runs before the log is opened,
-// because opening it already reports committed changes to them.
+// because opening it already reports committed changes to them. s.node is still nil, so they reach it
+// through closures.
 func (s *Scheduler) makeParts() {
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.commits = commit.Committer{View: s.view, Propose: s.proposeAll, Now: s.now, NewID: commandID}
@@ -249,13 +250,14 @@ func (s *Scheduler) makeParts() {
 	s.dispatcher = s.agent.Dispatcher()
 	s.eventLog = eventlog.New(eventlog.Config{
 		Logger: s.log, Leads: leads, Alone: s.options.Cluster == nil,
-		Led: func() bool { return s.node.Led(s.node.Store().Applied().GetTerm()) }, Missing: s.missing,
+		Led:     func() bool { return s.node.Led(s.node.Store().Applied().GetTerm()) }, // true on one node, which logs for all
+		Missing: s.missing,                                                             // handlers and labels that no node has
 	})
 	watch := overdue.Config{
 		View: view, Leads: leads, Now: s.now, Logger: s.log, EventLog: s.eventLog, Dir: s.options.Dir, Listeners: s.hub.overdueListeners(),
 	}
 	if c := s.options.Cluster; c != nil {
-		watch.Lease = c.Lease
+		watch.Lease = c.Lease // without contact to the leader, a node cannot tell what is overdue
 		watch.Contact = func() overdue.Contact {
 			a := s.agent
 			return overdue.Contact{Alive: a.Alive(), Behind: a.Behind(), Removed: a.Removed(), Last: a.LastContact()}
@@ -320,7 +322,7 @@ func (s *Scheduler) close() error {
 	if running {
 		<-runDone
 	}
-	s.agent.EndAnnouncement()
+	s.agent.EndAnnouncement() // the drain may still be trying to commit that this node takes no attempts
 	s.locks.ReleaseAll(ErrClosed)
 	s.declarer.Close()
 	s.overdueJobs.Stop()
@@ -365,7 +367,7 @@ func (s *Scheduler) Run(ctx context.Context) error {
 		return err
 	}
 	defer s.endRun()
-	if err := s.agent.Accept(runCtx); err != nil {
+	if err := s.agent.Accept(runCtx); err != nil { // commits that this node takes attempts
 		if ctx.Err() != nil {
 			err = nil // a stop during the start is not an error
 		}

@@ -271,18 +271,20 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 	o := &s.options
 	cfg := raftfsm.Config{
 		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied,
-		Busy: s.dispatcher.Rush, TrustView: o.TrustView, LockTimeout: o.LockTimeout,
+		TrustView: o.TrustView, LockTimeout: o.LockTimeout,
+		Busy: s.dispatcher.Rush, // flushes wait while many attempts start
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
 		if c.FastTakeover {
-			s.heldListener = agent.HoldListener(c.Listener) // keeps the port open while handlers run
+			// The others take a closed port for a dead process, so keep it open while handlers run.
+			s.heldListener = agent.HoldListener(c.Listener)
 			cfg.Cluster.Listener = s.heldListener
 		}
 		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
 	}
 	if p := testhook.ProcessOf(s.log); p != nil { // a test simulates this process
-		testhook.Rest(&cfg)
+		testhook.Rest(&cfg) // no compactions, syncs or short timeouts
 		p.OnKill(s.dispatcher.Close)
 	}
 	if testhook.Raft != nil {
@@ -315,7 +317,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
 			Addr: c.addr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
-			Plan: s.planner.Run, Fenced: func() { s.locks.LoseAll(ErrFenced) },
+			Plan: s.planner.Run, Fenced: func() { s.locks.LoseAll(ErrFenced) }, // named locks end with the node's lease
 		}
 	}
 	return cfg

@@ -178,6 +178,8 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err := s.begin(ctx); err != nil {
 		return Declared{}, err
 	}
+	// Revision numbers the releases of your program. While a live node has declared a higher one, this list
+	// is kept instead of applied.
 	if s.options.Cluster == nil {
 		o.Revision = 0 // there is no other node to compare with
 	}
@@ -191,6 +193,16 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	list.Put = func(ctx context.Context, i int, old planner.Standing) (*raftfsm.Command, error) {
 		return s.putOwned(ctx, &jobs[i], owner, old)
 	}
+	s.setAdoptAndRemove(&list, o)
+	list.Foreign, list.Taken, list.Failed = ownerErrorFor(owner), jobTakenError, failedJobsError // these make the public errors
+	out, err := s.declarer.Declare(ctx, list)
+	return Declared(out), err
+}
+
+// setAdoptAndRemove passes on the caller's functions that decide which jobs are taken over and which
+// are removed. They take a Job, and the declarer has only its ID. Remove also returns the version that
+// was judged, so that a job which is edited meanwhile is not removed on that answer.
+func (s *Scheduler) setAdoptAndRemove(list *declare.List, o DeclareOptions) {
 	if o.Adopt != nil {
 		list.Adopt = func(ctx context.Context, id string) (adopt, exists bool, err error) {
 			job, err := s.Get(ctx, id)
@@ -209,9 +221,6 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 			return err == nil && o.Remove(job), job.Version, err
 		}
 	}
-	list.Foreign, list.Taken, list.Failed = ownerErrorFor(owner), jobTakenError, failedJobsError
-	out, err := s.declarer.Declare(ctx, list)
-	return Declared(out), err
 }
 
 // checkList checks all jobs of a Declare before anything is changed, and fills in the actor and the
@@ -353,15 +362,20 @@ func (s *Scheduler) declarerConfig() declare.Config {
 			}
 			return &declare.Lock{Context: l.Context(), Unlock: l.Unlock}, nil
 		},
-		Delete: func(job string, version uint64) (bool, error) {
-			err := s.delete(WithActor(context.Background(), "chronos"), job, DeleteOptions{Version: version})
-			if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
-				return false, nil
-			}
-			return err == nil, err
-		},
-		Go: s.locks.Background.Go, Stopped: func() <-chan struct{} { return s.node.Stopped() },
+		Delete:  s.deleteAtVersion,
+		Go:      s.locks.Background.Go, // Close waits for these goroutines
+		Stopped: func() <-chan struct{} { return s.node.Stopped() },
 	}
+}
+
+// deleteAtVersion deletes a job for the declarer, and reports whether it did. It is not an error if
+// another node has deleted or changed the job first.
+func (s *Scheduler) deleteAtVersion(job string, version uint64) (bool, error) {
+	err := s.delete(WithActor(context.Background(), "chronos"), job, DeleteOptions{Version: version})
+	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
+		return false, nil
+	}
+	return err == nil, err
 }
 
 // refuseRetired refuses to run a job that is no longer declared and only waits for its

@@ -106,7 +106,7 @@ func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 		return sub.ch
 	}
 	context.AfterFunc(ctx, func() { s.hub.remove(sub) })
-	s.overdueJobs.Wake()
+	s.overdueJobs.Wake() // to send the new listener the jobs that are overdue already
 	return sub.ch
 }
 
@@ -126,11 +126,11 @@ func (s *Scheduler) Events(ctx context.Context) <-chan Event {
 func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event {
 	sub := &subscriber{ch: make(chan Event, eventBuffer), missed: make(chan struct{}, 1), ended: make(chan struct{})}
 	out := make(chan Event)
-	if !s.hub.add(sub) {
+	if !s.hub.add(sub) { // the scheduler is closed; remove closes the listener's channels
 		s.hub.remove(sub)
 	}
 	stop := context.AfterFunc(ctx, func() { s.hub.remove(sub) })
-	s.overdueJobs.Wake()
+	s.overdueJobs.Wake() // to send the new listener the jobs that are overdue already
 	es := &eventStream{s: s, sub: sub, out: out, position: replay.FromStart()}
 	if cursor != "" {
 		es.position = replay.After(replay.Parse(cursor))
@@ -154,7 +154,7 @@ type eventStream struct {
 
 // run sends the stored events after the cursor, and then new ones, until nobody reads any more.
 func (es *eventStream) run(ctx context.Context) {
-	// Another node may have sent the cursor before this one has applied the change.
+	// The cursor may come from a node that is ahead of this one. Catch up first.
 	for replay.Newest(es.s.node.Store().Applied()).Number < es.position.At.Number {
 		if err := es.s.Sync(ctx); err == nil {
 			break
@@ -166,7 +166,7 @@ func (es *eventStream) run(ctx context.Context) {
 		}
 	}
 	for es.sendStored() {
-		if !es.sendLive() {
+		if !es.sendLive() { // true: it has missed events, so read them from the state again
 			return
 		}
 	}
@@ -215,13 +215,14 @@ func (es *eventStream) sendStored() bool {
 	return true
 }
 
-// sendIfNext sends an event that has just happened. If earlier events are missing, it sends nothing, and
-// inOrder is false. reading is false if nobody reads any more.
+// sendIfNext sends an event that has just happened, if it is the next for this reader. Stored events
+// have consecutive numbers, and es.position is at the last one sent. If earlier events are missing, it
+// sends nothing, and inOrder is false. reading is false if nobody reads any more.
 func (es *eventStream) sendIfNext(ev Event) (inOrder, reading bool) {
 	at := replay.Parse(ev.Cursor)
 	switch {
 	case at.Number == 0: // not stored: an overdue job, or a change before feature level 4 began to store events
-		ev.Cursor = es.position.At.String()
+		ev.Cursor = es.position.At.String() // a reader continues after the last stored one
 		if ev.Dropped > 0 && !es.send(Event{Kind: EventGap, At: ev.At, Cursor: ev.Cursor}) {
 			return false, false
 		}
@@ -232,7 +233,7 @@ func (es *eventStream) sendIfNext(ev Event) (inOrder, reading bool) {
 	default:
 		es.position.Pass(at)
 	}
-	ev.Dropped = 0
+	ev.Dropped = 0 // this stream reports losses as EventGap
 	return true, es.send(ev)
 }
 
@@ -293,7 +294,7 @@ func (h *hub) publish(eff *raftfsm.Effects) {
 	}
 	if eff.Restored || eff.Loaded { // a snapshot or backup brings changes without events
 		for sub := range h.subs {
-			if sub.canReplay() {
+			if sub.canReplay() { // a listener of EventsAfter: it reads them from the state, or reports a gap
 				sub.dropped++
 				sub.signalMissed()
 			}
@@ -307,7 +308,7 @@ func (h *hub) publish(eff *raftfsm.Effects) {
 		if waiting && (c.Kind == raftfsm.ExecutionEnded || c.Kind == raftfsm.ExecutionWithdrawn) {
 			h.waiting.Wake(store.JoinID(c.Job, c.Exec))
 		}
-		if len(h.subs) > 0 && eventNames[c.Kind] != "" {
+		if len(h.subs) > 0 && eventNames[c.Kind] != "" { // some kinds of change are internal
 			h.send(eventFrom(c))
 		}
 	}
@@ -322,7 +323,7 @@ func eventFrom(c raftfsm.Change) Event {
 		ev.Execution = &x
 	}
 	if c.Kind == raftfsm.ExecutionEnded {
-		ev.Instants = int(max(c.Instants, 1))
+		ev.Instants = int(max(c.Instants, 1)) // how many due times the record stands for
 	}
 	return ev
 }

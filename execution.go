@@ -267,6 +267,7 @@ func (s *Scheduler) Terminate(ctx context.Context, id string) error {
 	return s.cancel(ctx, id, true)
 }
 
+// cancel carries out Cancel and Terminate.
 func (s *Scheduler) cancel(ctx context.Context, id string, terminate bool) error {
 	job, exec, err := splitExecution(id)
 	if err != nil {
@@ -409,7 +410,7 @@ func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, er
 			}
 			size := 0
 			err = r.Parents(job, exec, from, func(number uint64, p *store.Parent) (bool, error) {
-				more = len(items) == ledger.PageSize || size > maxPayload
+				more = len(items) == ledger.PageSize || size > maxPayload // parents carry outputs, so limit the bytes of a page, too
 				if more {
 					return false, nil
 				}

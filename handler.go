@@ -367,16 +367,18 @@ func PreviousSuccess(ctx context.Context) (Success, bool) {
 	return out, out.ID != ""
 }
 
-// previousSuccess searches the ledger backwards for the previous success, one page for each read.
-// The attempt says where to begin: usually at that success itself.
+// previousSuccess searches the job's ledger backwards for the previous success. The attempt's Previous
+// is the key at which to begin: usually that of the success itself. Each view reads one page, so that
+// none stays open for long.
 func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err error) {
 	s, a := c.s, c.attempt
 	before := a.Previous + "\x00" // the next possible key, so that the search includes a.Previous
 	if a.Previous == "" {         // below feature level 4, assignments do not have it
-		s.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess")
-		before = store.KeyFloor(a.Due.UnixNano())
+		s.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess") // so that later ones do
+		before = store.KeyFloor(a.Due.UnixNano())                // search all that were due earlier
 	}
 	job, exec, _ := store.SplitID(a.ID)
+	node := store.KeyTarget(exec) // set if the job runs on every node; then only successes there count
 	for more := true; more && out.ID == "" && err == nil; {
 		err = s.view(func(r *store.Reader) error {
 			read := 0
@@ -388,18 +390,24 @@ func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err err
 				}
 				read++
 				before = key
-				if !raftfsm.IsSuccessOf(x, a.Generation, store.KeyTarget(exec)) {
+				if !raftfsm.IsSuccessOf(x, a.Generation, node) {
 					return true, nil
 				}
-				out = Success{ID: store.JoinID(job, key), Due: timeFrom(x.Due), Output: x.Output}
-				if len(x.History) > 0 {
-					out.Start = timeFrom(x.History[0].Started)
-				}
+				out = successFrom(job, key, x)
 				return false, nil
 			})
 		})
 	}
 	return out, err
+}
+
+// successFrom converts the record of an execution that has succeeded. Start is that of its first attempt.
+func successFrom(job, key string, x *store.Execution) Success {
+	out := Success{ID: store.JoinID(job, key), Due: timeFrom(x.Due), Output: x.Output}
+	if len(x.History) > 0 {
+		out.Start = timeFrom(x.History[0].Started)
+	}
+	return out
 }
 
 // LogHandler returns a handler for slog that passes all records on to next. What a job's handler

@@ -79,7 +79,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.CatchUpMax = int64(cmp.Or(j.CatchUpMax, catchUpDefault))
 		def.CatchUpWindow = int64(cmp.Or(j.CatchUpWindow, 24*time.Hour))
 	}
-	if specs := j.Schedule.b.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter {
+	if specs := j.Schedule.b.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter { // the state machine needs the delay, and parses no schedules
 		spec := specs[0]
 		def.FixedDelay = int64(spec.Period)
 		if !spec.Until.IsZero() {

@@ -89,7 +89,8 @@ func (s *Scheduler) DeleteIf(ctx context.Context, id string, version uint64) err
 	return s.delete(ctx, id, DeleteOptions{Version: version})
 }
 
-// delete removes a job. For one with many executions it repeats the command until all have ended.
+// delete removes a job. One command ends only a limited number of executions, so after the job is
+// deleted, it repeats the command until none is left.
 func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) error {
 	if err := checkID("id", id); err != nil {
 		return err
@@ -139,7 +140,9 @@ func (s *Scheduler) deleteCommand(ctx context.Context, id string) (*raftfsm.Comm
 	}
 	now := s.now()
 	body := &raftfsm.Delete{
-		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.Schedule.Withdrawn, Overdue: s.dueTimes.Passed(id, old, now, store.Reason_REASON_DELETED),
+		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(),
+		BaseWithdrawn: old.Schedule.Withdrawn, // counts withdrawn executions, whose due times have lost their records
+		Overdue:       s.dueTimes.Passed(id, old, now, store.Reason_REASON_DELETED),
 	}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}, nil
 }
@@ -174,7 +177,7 @@ func (s *Scheduler) PauseUntil(ctx context.Context, id string, until time.Time, 
 		return err
 	}
 	switch {
-	case until.Year() >= 2262:
+	case until.Year() >= 2262: // Unix nanoseconds overflow in that year
 		return invalid("until", "%s is too far ahead; use Pause", until.UTC().Format(time.RFC3339))
 	case !until.After(s.now()):
 		return invalid("until", "%s is not after now", until.UTC().Format(time.RFC3339))
@@ -230,7 +233,7 @@ func (s *Scheduler) resume(ctx context.Context, id string) error {
 			return err
 		}
 		res, err := s.commitCall(ctx, cmd)
-		if err != nil || res.Code == raftfsm.Code_CODE_OK {
+		if err != nil || res.Code == raftfsm.Code_CODE_OK { // else CODE_STALE
 			return err
 		}
 	}

@@ -239,7 +239,7 @@ func (q Query) ledger() (out ledger.Query, err error) {
 			return out, invalid("Query.After", "%q is not an execution ID of this list", q.After)
 		}
 		due, ok := store.KeyDue(exec)
-		if !ok && q.Job == "" {
+		if !ok && q.Job == "" { // only a list of all jobs needs the due time to continue
 			return out, invalid("Query.After", "%q is not an execution ID", q.After)
 		}
 		out.AfterDue = due
@@ -249,7 +249,7 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
 	}
 	if len(q.Status) > 0 {
-		out.Failed = q.indexedFailures()
+		out.Failed = q.indexedFailures() // if only failures are wanted, their index saves reading all records
 		out.Wants = func(x *store.Execution, now time.Time) bool { return slices.Contains(q.Status, statusAt(x, now)) }
 	}
 	return out, nil

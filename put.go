@@ -172,12 +172,12 @@ func checkIDs(jobs []Job) (valid int, err error) {
 // validateInParallel validates each job, on all processors. It returns the error of the first job
 // that is not valid.
 func (s *Scheduler) validateInParallel(jobs []Job) error {
-	size := max(100, len(jobs)/runtime.GOMAXPROCS(0)+1)
-	errs := make([]error, len(jobs)/size+1)
+	jobsPerPart := max(100, len(jobs)/runtime.GOMAXPROCS(0)+1)
+	errs := make([]error, len(jobs)/jobsPerPart+1)
 	var parts sync.WaitGroup
 	for n := range errs {
 		parts.Go(func() {
-			for i := n * size; i < min((n+1)*size, len(jobs)) && errs[n] == nil; i++ {
+			for i := n * jobsPerPart; i < min((n+1)*jobsPerPart, len(jobs)) && errs[n] == nil; i++ {
 				if err := s.validate(&jobs[i]); err != nil {
 					errs[n] = fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
 				}
@@ -236,8 +236,7 @@ func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Sta
 	return s.putCommand(ctx, job, def, old)
 }
 
-// putCommand makes the command that gives a job a definition. Its fields Base... say from which
-// state it was computed, and ExpectVersion what the caller demands: the state machine compares both.
+// putCommand makes the command that gives a job a definition. old is the job as this node has read it.
 // putCommand returns nil if the job does not exist and would have nothing left to do.
 func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.Standing) (*raftfsm.Command, error) {
 	actor, err := actorOf(ctx)
@@ -246,18 +245,12 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 	}
 	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
 	if !unchanged {
-		if err := s.awaitStart(ctx, def, old); err != nil {
+		if err := s.awaitImminentExecution(ctx, def, old); err != nil {
 			return nil, err
 		}
 	}
 	now := s.now()
-	put := &raftfsm.Put{Job: job.ID, Definition: def, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.Schedule.Withdrawn}
-	if job.Version != 0 {
-		put.HasExpect = true
-		if job.Version != MustNotExist {
-			put.ExpectVersion = job.Version
-		}
-	}
+	put := newPut(job, def, old)
 	cmd := &raftfsm.Command{Now: now.UnixNano(), Actor: actor, Note: job.Note, Body: &raftfsm.Command_Put{Put: put}}
 	if unchanged {
 		return cmd, nil // the state machine reports that nothing changed
@@ -266,12 +259,27 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 	if err != nil {
 		return nil, err
 	}
-	if due.Ended && put.ExpectVersion == 0 {
+	if due.Ended && put.ExpectVersion == 0 { // a caller that demands a version must get its refusal
 		return nil, nil
 	}
-	// CommandID is set if several nodes may put this job at once, so that it is created only once.
-	put.NextDue, put.Overdue, cmd.Id = due.Next, due.Passed, due.CommandID
+	put.NextDue = due.Next
+	put.Overdue = due.Passed // missed due times that are recorded, and do not run
+	cmd.Id = due.CommandID   // set if several nodes may put this job at once, so that it is created only once
 	return cmd, nil
+}
+
+// newPut returns a Put with its conditions. The Base fields say what this node has read: version, next
+// due time, and number of withdrawn executions. By them the state machine recognizes an outdated
+// command. ExpectVersion is the version that the caller demands, 0 for a job that must not exist.
+func newPut(job *Job, def *store.Definition, old planner.Standing) *raftfsm.Put {
+	put := &raftfsm.Put{Job: job.ID, Definition: def, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.Schedule.Withdrawn}
+	if job.Version != 0 {
+		put.HasExpect = true
+		if job.Version != MustNotExist {
+			put.ExpectVersion = job.Version
+		}
+	}
+	return put
 }
 
 // dueAfterPut decides when a job is due after it was put. A job that has had its last run does not run
@@ -289,10 +297,10 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sta
 	return due, err
 }
 
-// awaitStart delays the edit of a job with a fixed delay (After) by up to a second, if an execution
-// is about to start. Below feature level 3, the edit would withdraw that execution, and the whole
-// delay would begin again.
-func (s *Scheduler) awaitStart(ctx context.Context, def *store.Definition, old planner.Standing) error {
+// awaitImminentExecution delays the edit of a job with a fixed delay (After) by up to a second, if an
+// execution is about to start. Below feature level 3, the edit would withdraw that execution, and the
+// whole delay would begin again.
+func (s *Scheduler) awaitImminentExecution(ctx context.Context, def *store.Definition, old planner.Standing) error {
 	in, soon := old.StartsSoon(def, s.now())
 	if s.node.Level() >= raftfsm.Level3 || !soon {
 		return nil
@@ -356,7 +364,7 @@ func (s *Scheduler) checkDue(job *Job) error {
 	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
 		return nil
 	}
-	_, err = s.dueAfterPut(job, def, old, now)
+	_, err = s.dueAfterPut(job, def, old, now) // fails unless one of the exceptions applies
 	return err
 }
 

@@ -231,12 +231,12 @@ func (t *outcomeCounts) start() {
 func (t *outcomeCounts) observe(eff *raftfsm.Effects) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.begun {
+	if !t.begun { // the start replays the log, whose ends may have been counted before
 		return
 	}
 	for i := range eff.Changes {
 		c := &eff.Changes[i]
-		if c.Kind == raftfsm.ExecutionEnded && c.Execution.Status != store.Status_STATUS_PENDING { // else it was redriven at once
+		if c.Kind == raftfsm.ExecutionEnded && c.Execution.Status != store.Status_STATUS_PENDING { // pending: a Redrive has restarted it already
 			t.ended[outcomeKey{c.Execution.Status, c.Execution.Reason}] += max(c.Instants, 1)
 		}
 	}

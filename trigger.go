@@ -234,7 +234,7 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if err != nil {
 		return out, err
 	}
-	unique, err := commandID()
+	unique, err := commandID() // identifies a backfill that has no Key
 	if err != nil {
 		return out, err
 	}
@@ -251,8 +251,10 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	}
 	out.ID = req.id(unique)
 	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
-	for some := range slices.Chunk(dues, max(1, backfillChunk/s.executionsPerDueTime(id))) {
-		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: s.node.Level() >= raftfsm.Level4}
+	duesPerCommand := max(1, backfillChunk/s.executionsPerDueTime(id))
+	for some := range slices.Chunk(dues, duesPerCommand) {
+		recordProgress := s.node.Level() >= raftfsm.Level4
+		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: recordProgress}
 		res, err := s.commitCall(ctx, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}})
 		if err != nil {
 			return out, err
@@ -412,10 +414,10 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 	if o.Started {
 		rounds = append(rounds, true)
 	}
-	for _, started := range rounds {
+	for _, alsoStarted := range rounds {
 		// Each command cancels some, and returns where to continue, or "" at the end.
 		for from, more := "", true; more; more = from != "" {
-			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: started}
+			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: alsoStarted}
 			res, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}})
 			if err != nil {
 				return n, err

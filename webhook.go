@@ -142,7 +142,7 @@ func (w *Webhook) checkKeptSecrets(rec, old *store.Webhook) error {
 			kept++
 		}
 	}
-	if kept != 0 && kept != len(old.GetSecrets()) {
+	if kept != 0 && kept != len(old.GetSecrets()) { // placeholders look alike, so it would be unclear which to keep
 		return invalid("Job.Webhook.Secrets", "keeps %d secrets where %d are stored; keep all of them, beside new ones, or write all of them out", kept, len(old.GetSecrets()))
 	}
 	return nil
@@ -184,7 +184,7 @@ func (w *Webhook) record(old *store.Webhook) *store.Webhook {
 	for _, k := range slices.Sorted(maps.Keys(w.SecretHeaders)) {
 		rec.SecretHeaders = append(rec.SecretHeaders, &store.Header{Name: k, Value: w.SecretHeaders[k].orStored(headerValue(old.GetSecretHeaders(), k))})
 	}
-	kept := old.GetSecrets() // in order: checkKeptSecrets has counted them
+	kept := old.GetSecrets() // the n-th SecretKept stands for the n-th stored secret
 	for _, s := range w.Secrets {
 		if s == SecretKept && len(kept) > 0 {
 			s, kept = Secret(kept[0]), kept[1:]
