@@ -38,27 +38,29 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 			p.cfg.Logger.Info("chronos: time-zone data has changed; computing next due times again")
 			scansLeft = 2
 		}
-		back, changedAhead := p.clock.takeChanges()
-		if back != nil {
+		setBack, changedAhead := p.clock.takeChanges()
+		if setBack != nil {
 			scansLeft = max(scansLeft, 1)
 		}
 		if scansLeft > 0 {
-			again, err := p.adjustAllJobs(ctx, back)
+			incomplete, err := p.adjustAllJobs(ctx, setBack)
 			switch {
 			case err != nil && ctx.Err() == nil:
 				p.logRetry(err)
-				p.clock.retryLater(back)
+				p.clock.retryLater(setBack)
 				wait = min(wait, adjustRetry)
-			case again:
+			case incomplete:
 				wait = min(wait, adjustRetry)
 			default:
 				scansLeft--
 			}
 		}
-		if again, err := p.adjustJobs(ctx, changedAhead); err != nil && ctx.Err() == nil {
+		// Correct the jobs that a node with a fast clock has changed. Their list is used up, so if
+		// that does not succeed, a scan of all jobs follows.
+		if incomplete, err := p.adjustJobs(ctx, changedAhead); err != nil && ctx.Err() == nil {
 			p.logRetry(err)
 			scansLeft = max(scansLeft, 1)
-		} else if again {
+		} else if incomplete {
 			scansLeft, wait = max(scansLeft, 1), min(wait, adjustRetry)
 		}
 		if !p.clock.waitForChange(ctx, wait) {
@@ -71,9 +73,10 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 // or time-zone data has changed. again means that another look is needed, because the clock is not
 // set yet or a job was changed meanwhile.
 func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool, err error) {
-	if back == nil {
-		if back, again, err = p.compareWithLog(p.now()); err != nil || again {
-			return again, err
+	if back == nil { // this process has seen no step, but the log may show one
+		var clockUnset bool
+		if back, clockUnset, err = p.compareWithLog(p.now()); err != nil || clockUnset {
+			return clockUnset, err
 		}
 	}
 	if back != nil {
@@ -84,29 +87,37 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool
 			return false, err
 		}
 	}
-	moved := 0
-	for from := ""; ; {
-		work, next, err := p.findMisplaced(from, p.now(), back)
-		if err != nil {
-			return false, err
-		}
-		n, stale, err := p.proposeMoves(ctx, work)
-		if err != nil {
-			return false, err
-		}
-		moved, again = moved+n, again || stale
-		if from = next; from == "" {
-			break
-		}
-		if !sleep(ctx, time.Millisecond) { // fires come first
-			return false, ctx.Err()
-		}
+	moved, again, err := p.moveMisplacedJobs(ctx, back)
+	if err != nil {
+		return false, err
 	}
 	if back != nil && (back.witnessed || moved > 0) {
 		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
 			"duration", time.Duration(back.by).Round(time.Second), "count", moved)
 	}
 	return again, nil
+}
+
+// moveMisplacedJobs goes through all jobs, some at a time, and corrects their next due times. back is
+// nil unless the clock was set back. again means that a job was changed meanwhile, and needs another look.
+func (p *Planner) moveMisplacedJobs(ctx context.Context, back *stepBack) (moved int, again bool, err error) {
+	for from := ""; ; {
+		work, next, err := p.findMisplaced(from, p.now(), back)
+		if err != nil {
+			return 0, false, err
+		}
+		n, stale, err := p.proposeMoves(ctx, work)
+		if err != nil {
+			return 0, false, err
+		}
+		moved, again = moved+n, again || stale
+		if from = next; from == "" {
+			return moved, again, nil
+		}
+		if !sleep(ctx, time.Millisecond) { // fires come first
+			return 0, false, ctx.Err()
+		}
+	}
 }
 
 // proposeMoves commits commands that move jobs, and returns how many jobs have moved. stale reports
@@ -121,10 +132,11 @@ func (p *Planner) proposeMoves(ctx context.Context, work []*raftfsm.Command) (mo
 	}
 	for i, res := range results {
 		fire := work[i].GetFire()
+		setsDueTime := work[i].GetResume() != nil || fire != nil && fire.NextDue != fire.ExpectDue
 		switch {
 		case res.Code != raftfsm.Code_CODE_OK:
 			stale = true
-		case work[i].GetResume() != nil, fire != nil && fire.NextDue != fire.ExpectDue: // the others only pause, or correct records
+		case setsDueTime: // the others only pause, or correct records
 			moved++
 		}
 	}
@@ -142,7 +154,8 @@ func (p *Planner) adjustJobs(ctx context.Context, jobs map[string]bool) (again b
 	if err != nil || back == nil || isUnset {
 		return false, err
 	}
-	back.witnessed = true // trust this clock over the other node's, as after a correction
+	// Trust this clock over the other node's: act as if this process had seen that one being corrected.
+	back.witnessed = true
 	var work []*raftfsm.Command
 	err = p.cfg.View(func(r *store.Reader) error {
 		for id := range jobs {
@@ -196,14 +209,14 @@ func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*sto
 	if err != nil {
 		return nil
 	}
-	if isPausedForMove(st) {
+	if isPausedForMove(st) { // a planner has paused it to move it, and has not resumed it
 		return finishMove(id, job, st, sched, now)
 	}
 	aboutToFire := st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead)
 	if st.Paused || aboutToFire {
 		return nil
 	}
-	reached := accountedUntil(r, job, st)
+	reached := accountedUntil(r, job, st) // new time-zone data must not make the job due before this
 	if back != nil && back.mayMoveBack(job, st, now) {
 		if cmds := p.moveBack(r, id, job, st, sched, back, now); len(cmds) > 0 {
 			return cmds
@@ -232,13 +245,16 @@ func accountedUntil(r *store.Reader, job *store.Job, st *store.Schedule) int64 {
 // passed by now, are recorded as missed.
 func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, reached, now int64) *raftfsm.Fire {
 	next := nextAfter(sched, max(reached, now))
-	if sched.Due(time.Unix(0, st.NextDue)) && (next == 0 || st.NextDue <= next) {
+	hasEarlier := next != 0 && next < st.NextDue
+	if sched.Due(time.Unix(0, st.NextDue)) && !hasEarlier {
 		return nil
 	}
 	fire := emptyFire(id, job, st)
 	fire.NextDue = next
-	// Count from the last recorded due time or the last edit. An edit keeps what was missed before it.
-	firstMissed := nextAfter(sched, max(st.LastDue, min(job.UpdatedAt, st.NextDue-1)))
+	// Nothing counts as missed from before the last edit, unless that edit has kept a missed due time.
+	// Then st.NextDue lies before the edit, and the count begins there.
+	countAfter := min(job.UpdatedAt, st.NextDue-1)
+	firstMissed := nextAfter(sched, max(st.LastDue, countAfter)) // up to LastDue, all are recorded
 	if firstMissed == 0 || firstMissed > now {
 		return fire
 	}

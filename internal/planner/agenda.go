@@ -124,6 +124,10 @@ func (a *agenda) endScan(scanned, next int64) {
 	a.nextDue = min(a.nextDue, next)
 }
 
+// rescanFrom makes the next scan of the due index go back to the time at, and the planner wake up
+// for it. It acts like a scan that has stopped there.
+func (a *agenda) rescanFrom(at int64) { a.endScan(at, at) }
+
 // hold puts a due entry aside until the time at. Scans of the due index skip it meanwhile.
 func (a *agenda) hold(e store.DueEntry, at int64) {
 	a.mu.Lock()

@@ -48,9 +48,9 @@ func (m *missedRecorder) addSkipped(due int64, why store.Reason) {
 	m.open.Count++
 }
 
-// reuseSpan keeps a Fire small. If it has too many spans, reuseSpan takes out an earlier one with
-// the same reason, for the caller to extend. Otherwise it returns nil, and the caller begins a new
-// span.
+// reuseSpan keeps a Fire small. If it has too many spans (ranges of missed due times), reuseSpan
+// takes out an earlier one with the same reason, for the caller to extend and add again. Otherwise
+// it returns nil, and the caller begins a new span.
 func (m *missedRecorder) reuseSpan(why store.Reason) *raftfsm.Span {
 	if len(m.fire.Spans) < m.spanLimit {
 		return nil
@@ -81,9 +81,9 @@ func (m *missedRecorder) closeSpan() {
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
 	if st.CatchingUp {
-		m.spanLimit = 0 // later steps have one span for each reason
+		m.spanLimit = 0 // this continues an earlier Fire: keep to one span (range of due times) for each reason
 	}
-	lateRuns := int64(st.CaughtUp)
+	lateRuns := int64(st.CaughtUp) // those of the earlier Fires of this catch-up
 	due := st.NextDue
 	var next, lastRecorded int64
 	var moreMissed bool
@@ -111,13 +111,16 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 		default:
 			m.addSkipped(due, why)
 		}
-		if !moreMissed || n+1 == missedPerFireMax || len(fire.Runs) >= runsPerFireMax {
+		fireIsFull := n+1 == missedPerFireMax || len(fire.Runs) >= runsPerFireMax
+		if !moreMissed || fireIsFull {
 			break
 		}
 		due = next
 	}
 	m.closeSpan()
-	if lastRecorded != 0 && len(fire.Spans) == 0 { // so that the existing record cannot be withdrawn
+	// The schedule moves past an existing record. If an edit withdrew that now, its due time would have
+	// none. Any span in the Fire, even an empty one, makes the state machine keep it.
+	if lastRecorded != 0 && len(fire.Spans) == 0 {
 		fire.Spans = []*raftfsm.Span{emptySpan(lastRecorded)}
 	}
 	fire.NextDue = next

@@ -94,9 +94,11 @@ func (c *clock) wasSetBack(now int64) bool {
 	firstLook := c.lastWall == 0
 	setBack := !firstLook && c.maxOffset-offset > clockSlack
 	if setBack {
+		// It happened at some time after the last look. Wake the goroutine that corrects the jobs.
 		c.pendingStep = &stepBack{since: now - sinceLastLook, by: c.maxOffset - offset, witnessed: true}
 		c.wake()
 	}
+	// Keep the highest offset since the last report, so that several small steps back add up.
 	if firstLook || setBack || offset > c.maxOffset {
 		c.maxOffset = offset
 	}
@@ -232,11 +234,12 @@ func (p *Planner) watchClock(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			var more bool
-			if work, more = p.clock.takePassedDeadlines(p.now(), p.usesLevel3()); more {
+			var moreToCorrect bool
+			work, moreToCorrect = p.clock.takePassedDeadlines(p.now(), p.usesLevel3())
+			if moreToCorrect { // executions from the time of the fast clock may have begun new waits
 				p.shortenMoreWaits()
 			}
-		case cmd := <-p.clock.commands:
+		case cmd := <-p.clock.commands: // a backfill for due times that were recorded as missed
 			work = append(work, cmd)
 		}
 		if len(work) == 0 {
@@ -286,20 +289,21 @@ func (c *clock) takeChanges() (back *stepBack, jobs map[string]bool) {
 // one in the log. Either the clock was wrong when the log got that time, and the job has to move;
 // or the clock is wrong now, and the job has to stay.
 //
-// If this process has seen the clock go back, that was a correction. Otherwise the job shows it. A
-// job that was created before now may move. One that was created later than now may move only if a
-// wrong clock explains that: the difference is larger than one between time zones, and the job has
-// not existed for long.
+// If this process has seen the clock go back, that was a correction. Otherwise the clock is trusted,
+// unless it shows a time before the job's creation and one of two signs speaks against it.
 func (b *stepBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
 	createdAhead := job.CreatedAt - now
 	if b.witnessed || createdAhead <= clockSlack {
 		return true
 	}
 	lifetime := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
-	return createdAhead > zoneSlack && lifetime < longLife
+	mayShowLocalTime := createdAhead <= zoneSlack // this clock may be off by a time zone
+	formerClockLasted := lifetime >= longLife     // a wrong clock would have been noticed sooner
+	return !mayShowLocalTime && !formerClockLasted
 }
 
 // logIfUnset reports whether the clock is not set yet, and logs that from time to time.
+// A machine without a battery-backed clock starts in the distant past, until it learns the time.
 func (p *Planner) logIfUnset(r *store.Reader, now int64) bool {
 	if now >= earliestValidTime {
 		return false

@@ -31,7 +31,8 @@ func (p *Planner) compareWithLog(now int64) (back *stepBack, isUnset bool, err e
 
 // moveBack corrects the schedule of one job after the clock was set back. A clock that ran ahead
 // has moved the schedule on to a due time that is too late. moveBack returns the commands that move
-// it to the first due time that has not run, none if it is there.
+// it to the first due time that has not run, and that remove the records which call future due
+// times missed.
 func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, back *stepBack, now int64) (out []*raftfsm.Command) {
 	def := job.Definition
 	if def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns) {
@@ -47,10 +48,9 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 	if err != nil || next == 0 {
 		return nil // planFire reports what cannot be read
 	}
-	switch {
-	case st.NextDue == 0 || st.NextDue > next:
+	if st.NextDue == 0 || st.NextDue > next { // the fast clock has ended the schedule, or moved it too far
 		out = moveTo(r, id, job, st, next, now)
-	default:
+	} else {
 		next = st.NextDue
 	}
 	return append(out, p.correctMissedRecords(r, id, job, st, sched, back.since, next, now)...)
@@ -133,12 +133,8 @@ func finishMove(id string, job *store.Job, st *store.Schedule, sched *schedule.S
 func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 	var deadlines []deadline
 	createdAhead := false
-	err := p.cfg.View(func(r *store.Reader) error {
-		err := r.Active("", "", "", func(job, exec string, _ *store.Active) (bool, error) {
-			x, err := r.Execution(job, exec)
-			createdAhead = x.GetCreatedAt() > now+clockSlack
-			return !createdAhead, err
-		})
+	err := p.cfg.View(func(r *store.Reader) (err error) {
+		createdAhead, err = anyActiveCreatedAfter(r, now+clockSlack)
 		if err != nil || !createdAhead {
 			return err
 		}
@@ -154,6 +150,7 @@ func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 			if from <= now+clockSlack { // the clock was right then
 				return true, nil
 			}
+			// Move the end of the wait back as far as the clock went, but never wait longer than was meant.
 			corrected, wholeWait := max(e.At-back.by, now), max(e.At-from, 0)
 			at := min(corrected, now+wholeWait)
 			if e.Kind == store.DueDeadline {
@@ -164,9 +161,20 @@ func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 			return true, nil
 		})
 	})
-	p.clock.setDeadlines(deadlines, createdAhead || err != nil)
+	lookAgain := createdAhead || err != nil
+	p.clock.setDeadlines(deadlines, lookAgain)
 	p.wakeUp()
 	return err
+}
+
+// anyActiveCreatedAfter reports whether an active execution of any job was created after a time.
+func anyActiveCreatedAfter(r *store.Reader, after int64) (found bool, err error) {
+	err = r.Active("", "", "", func(job, exec string, _ *store.Active) (bool, error) {
+		x, err := r.Execution(job, exec)
+		found = x.GetCreatedAt() > after
+		return !found, err
+	})
+	return found, err
 }
 
 // waitingSince returns when an execution began to wait for its start deadline or its next attempt.
@@ -195,14 +203,14 @@ func (d deadline) command() *raftfsm.Command {
 	}}}
 }
 
-// runRecordedAsMissed returns the command that runs those due times of a Fire which a fast clock
+// backfillWronglyMissed returns the command that runs those due times of a Fire which a fast clock
 // has recorded as missed. The Fire itself would find the record, and run nothing. It returns nil if
 // there are none, or if the command was already committed.
-func runRecordedAsMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
+func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
 	if def.EveryNode || def.FixedDelay > 0 {
 		return nil, nil
 	}
-	body := &raftfsm.Backfill{Job: fire.Job, Id: "clock"}
+	body := &raftfsm.Backfill{Job: fire.Job, Id: "clock"} // a fixed ID, so that its executions are found again below
 	for _, run := range fire.Runs {
 		if run.Due > st.LastDue {
 			continue // it has no record
@@ -214,13 +222,13 @@ func runRecordedAsMissed(r *store.Reader, def *store.Definition, st *store.Sched
 		if x == nil || hasRun(x) {
 			continue
 		}
-		done, err := r.Execution(fire.Job, store.ExecutionKey(run.Due, store.Origin_ORIGIN_BACKFILL, body.Id))
+		backfilled, err := r.Execution(fire.Job, store.ExecutionKey(run.Due, store.Origin_ORIGIN_BACKFILL, body.Id))
 		if err != nil {
 			return nil, err
 		}
-		if done == nil {
+		if backfilled == nil {
 			body.Due = append(body.Due, run.Due)
-			now = max(now, run.StartAt) // it begins when it is due
+			now = max(now, run.StartAt) // a backfill starts at the command's time, which must not be early
 		}
 	}
 	if len(body.Due) == 0 {
@@ -231,8 +239,8 @@ func runRecordedAsMissed(r *store.Reader, def *store.Definition, st *store.Sched
 
 const missedNote = "recorded as missed while the clock ran ahead"
 
-// correctedMax limits how many records one Fire corrects.
-const correctedMax = 500
+// correctionsPerFireMax limits how many records one Fire corrects.
+const correctionsPerFireMax = 500
 
 // correctMissedRecords returns the commands that remove wrong records of a job after the clock was
 // set back. While the clock ran ahead, due times that are still to come were recorded as missed. They
@@ -245,24 +253,13 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 	if r.Applied().GetLevel() < raftfsm.Level3 || st.LastDue <= since || job.Definition.FixedDelay > 0 {
 		return nil
 	}
-	var spans []*raftfsm.Span
-	hasOwnRecord := map[int64]bool{} // due times up to since that have a record of their own
-	err := scheduledRecords(r, id, st.Generation, "", func(key string, x *store.Execution) bool {
-		switch last := max(x.Due, x.RangeTo); {
-		case last <= since || hasRun(x): // the record is right
-			hasOwnRecord[x.Due] = x.RangeTo == 0 // not a range of due times
-		case x.Due > since: // all of it is still to come: a span without due times removes it
-			spans = append(spans, &raftfsm.Span{From: x.Due})
-		default: // a part is still to come: shorten it
-			spans = append(spans, &raftfsm.Span{From: x.Due, To: since})
-		}
-		return true
-	})
+	spans, hasOwnRecord, err := findWrongRecords(r, id, st, since)
 	if err != nil {
 		return nil // planFire reports the error
 	}
 	var out []*raftfsm.Command
-	for part := range slices.Chunk(spans, correctedMax) {
+	// The corrections travel in Fires that run nothing. Each span replaces the record that begins at its From.
+	for part := range slices.Chunk(spans, correctionsPerFireMax) {
 		for _, span := range part {
 			if span.To != 0 { // shortened, not removed
 				p.recount(r, id, st, sched, span, hasOwnRecord)
@@ -275,32 +272,65 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 	return out
 }
 
+// findWrongRecords finds the records of a job which say that due times after since did not run,
+// although those are still to come. One record may cover a range, from Due to RangeTo. For each it
+// returns a span: the range that is to replace it. It also returns the due times that have a
+// right record of their own, because a shortened range must not count them.
+func findWrongRecords(r *store.Reader, id string, st *store.Schedule, since int64) ([]*raftfsm.Span, map[int64]bool, error) {
+	var spans []*raftfsm.Span
+	hasOwnRecord := map[int64]bool{}
+	err := scheduledRecords(r, id, st.Generation, "", func(key string, x *store.Execution) bool {
+		switch last := max(x.Due, x.RangeTo); {
+		case last <= since || hasRun(x): // the record is right
+			hasOwnRecord[x.Due] = x.RangeTo == 0 // not a range of due times
+		case x.Due > since: // all of it is still to come: a span without due times removes it
+			spans = append(spans, &raftfsm.Span{From: x.Due})
+		default: // a part is still to come: shorten it
+			spans = append(spans, &raftfsm.Span{From: x.Due, To: since})
+		}
+		return true
+	})
+	return spans, hasOwnRecord, err
+}
+
 // recount sets Count and To of a span, which shortens a record of a range of missed due times. It
 // leaves out due times with a record of their own. It counts by the schedule that the job had when
 // the record was made.
 func (p *Planner) recount(r *store.Reader, id string, st *store.Schedule, sched *schedule.Schedule, span *raftfsm.Span, hasOwnRecord map[int64]bool) {
-	if x, err := r.Execution(id, store.ScheduledKey(span.From, st.Generation)); err == nil && x != nil {
-		version := x.Version
-		if x.Reason == store.Reason_REASON_EDIT {
-			version-- // it is about those of the schedule before the edit
-		}
-		if v, err := r.Version(id, version); err == nil && v.GetDefinition().GetSchedule() != "" {
-			if old, err := p.cfg.Schedules.Get(v.Definition.Schedule, id); err == nil {
-				sched = old
-			}
-		}
-	}
+	sched = p.scheduleOfRecord(r, id, store.ScheduledKey(span.From, st.Generation), sched)
 	until := span.To
 	span.To = span.From
 	for due := span.From; due != 0 && due <= until; due = nextAfter(sched, due) {
-		if span.Count == recountMax {
+		if span.Count == recountMax { // too many to count: More marks Count as a lower bound
 			span.More, span.To = true, until
 			return
 		}
-		if due == span.From || !hasOwnRecord[due] {
+		if due == span.From || !hasOwnRecord[due] { // the record at From is this one
 			span.Count, span.To = span.Count+1, due
 		}
 	}
+}
+
+// scheduleOfRecord returns the schedule whose missed due times a record of a job covers. If that cannot
+// be read any more, it returns current.
+func (p *Planner) scheduleOfRecord(r *store.Reader, id, key string, current *schedule.Schedule) *schedule.Schedule {
+	x, err := r.Execution(id, key)
+	if err != nil || x == nil {
+		return current
+	}
+	version := x.Version
+	if x.Reason == store.Reason_REASON_EDIT {
+		version-- // an edit records the due times of the version that it replaces
+	}
+	v, err := r.Version(id, version)
+	if err != nil || v.GetDefinition().GetSchedule() == "" {
+		return current
+	}
+	sched, err := p.cfg.Schedules.Get(v.Definition.Schedule, id)
+	if err != nil {
+		return current
+	}
+	return sched
 }
 
 // recheckRates has the rate limits of concurrency keys checked now if their next check is far ahead.
@@ -310,8 +340,8 @@ func (p *Planner) recheckRates(ctx context.Context, now int64) error {
 	for from := ""; ; {
 		work = work[:0]
 		err := p.cfg.View(func(r *store.Reader) error {
-			return r.AllPlaces(from, func(key string, k *store.Places) (bool, error) {
-				from = key + "\x00"
+			return r.AllPlaces(from, func(key string, k *store.Places) (bool, error) { // one record for each concurrency key
+				from = key + "\x00" // the next batch begins after this key
 				if k.CheckAt > now+clockSlack {
 					work = append(work, &raftfsm.Command{Now: now, Body: &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: key, At: k.CheckAt}}})
 				}

@@ -18,29 +18,9 @@ func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, 
 	if err != nil || !editedSinceDue || job.Definition.FixedDelay > 0 {
 		return sched, err
 	}
-	type edit struct {
-		at     int64
-		former *schedule.Schedule
-	}
-	var edits []edit // newest first
-	text, at := job.Definition.Schedule, job.UpdatedAt
-	for n := job.Version - 1; n > 0 && due <= at; n-- {
-		v, err := r.Version(id, n)
-		if err != nil {
-			return nil, err
-		}
-		if v == nil || v.Deleted || v.Generation != job.Generation || v.Definition.FixedDelay > 0 || v.Definition.Schedule == "" {
-			break // from here back, this job has no due times to compare
-		}
-		if v.Definition.Schedule != text {
-			text = v.Definition.Schedule
-			former, err := schedules.Get(text, id)
-			if err != nil {
-				break // its earlier due times are not known any more
-			}
-			edits = append(edits, edit{at, former})
-		}
-		at = v.At
+	edits, err := scheduleEditsSince(r, schedules, id, job, due)
+	if err != nil {
+		return nil, err
 	}
 	if len(edits) == 0 {
 		return sched, nil
@@ -55,6 +35,38 @@ func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, 
 		out = next.Replacing(out, time.Unix(0, edits[i].at))
 	}
 	return out, nil
+}
+
+// A scheduleEdit says when a job got another schedule, and which one it had until then.
+type scheduleEdit struct {
+	at     int64
+	former *schedule.Schedule
+}
+
+// scheduleEditsSince returns the edits that have changed a job's schedule at or after the time due,
+// newest first. It walks back through the job's versions, and compares each with the one after it.
+func scheduleEditsSince(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, due int64) ([]scheduleEdit, error) {
+	var edits []scheduleEdit
+	spec, replacedAt := job.Definition.Schedule, job.UpdatedAt
+	for n := job.Version - 1; n > 0 && due <= replacedAt; n-- {
+		v, err := r.Version(id, n)
+		if err != nil {
+			return nil, err
+		}
+		if v == nil || v.Deleted || v.Generation != job.Generation || v.Definition.FixedDelay > 0 || v.Definition.Schedule == "" {
+			break // from here back, this job has no due times to compare
+		}
+		if v.Definition.Schedule != spec {
+			spec = v.Definition.Schedule
+			former, err := schedules.Get(spec, id)
+			if err != nil {
+				break // its earlier due times are not known any more
+			}
+			edits = append(edits, scheduleEdit{replacedAt, former})
+		}
+		replacedAt = v.At
+	}
+	return edits, nil
 }
 
 // latestSharedDue returns the due time that MisfireLatest runs after the schedule was edited: the last

@@ -16,7 +16,8 @@ func (j *janitor) completeFailureIndex(ctx context.Context) error {
 		var results []*raftfsm.Result
 		step := &raftfsm.Command{Now: j.cfg.time().UnixNano(), Body: &raftfsm.Command_IndexFailures{IndexFailures: &raftfsm.IndexFailures{}}}
 		if results, err = j.cfg.Propose(ctx, []*raftfsm.Command{step}); err == nil {
-			complete = !results[0].Changed // also while a backup is being restored
+			// A step also changes nothing while a backup is being restored. A later call continues then.
+			complete = !results[0].Changed
 		}
 	}
 	return err

@@ -60,7 +60,7 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 // set back. The value is false for those that may still run, because a clock that ran ahead has
 // recorded them as missed.
 func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
-	if st.LastDue-first <= aheadMax { // at most an edit has moved the schedule back
+	if st.LastDue-first <= committedAheadMax { // at most an edit has moved the schedule back
 		return dueTimesWithRecordAhead(r, job, st, first)
 	}
 	out := recordedDueTimes{}
@@ -73,29 +73,34 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 			due = nextAfter(sched, due)
 		}
 		last := min(max(x.Due, x.RangeTo), now)
-		for ; due != 0 && due <= last && len(out) < 2*missedPerFireMax; due = nextAfter(sched, due) {
-			out[due] = out[due] || final
+		const enoughForOneFire = 2 * missedPerFireMax
+		for ; due != 0 && due <= last && len(out) < enoughForOneFire; due = nextAfter(sched, due) {
+			out[due] = out[due] || final // ranges may overlap
 		}
 		return x.Due <= now
 	})
 	return out, err
 }
 
-// resumeAt returns the due time at which a late schedule continues. Usually that is its next one.
-// There are two exceptions:
-//
-//   - The job was edited while the clock was behind. Then the next due time lies far before the
-//     newest that the job has reached. Due times before the oldest record are done, even if
-//     retention has removed their records.
-//   - The clock was not set when the job was created. Then the schedule continues from now.
-func resumeAt(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
-	movedFarBack := st.LastDue-st.NextDue > clockSlack
-	if !movedFarBack {
-		if st.NextDue < earliestValidTime && st.LastDue < earliestValidTime && now >= earliestValidTime {
-			return now, nil // the clock was not set
-		}
-		return st.NextDue, nil
+// firstValidDue returns the time from which a late job's due times count. Usually that is its next
+// due time. But a clock that was behind may have set that far too early, and the job must not catch
+// up from there.
+func firstValidDue(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
+	movedFarBack := st.LastDue-st.NextDue > clockSlack // for example by an edit while the clock was behind
+	if movedFarBack {
+		return skipRemovedHistory(r, job, st, now)
 	}
+	createdByUnsetClock := st.NextDue < earliestValidTime && st.LastDue < earliestValidTime
+	if createdByUnsetClock && now >= earliestValidTime {
+		return now, nil
+	}
+	return st.NextDue, nil
+}
+
+// skipRemovedHistory returns where a schedule continues that was moved far back: at its next due time,
+// but not before the job's oldest record. Earlier due times are done. Retention may have removed
+// their records, so nothing else would keep them from running again.
+func skipRemovedHistory(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
 	oldest := int64(0) // due time of the oldest record, apart from those of a clock that ran ahead
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
 		if x.Due <= now && x.CreatedAt <= now+clockSlack {
@@ -113,7 +118,7 @@ func resumeAt(r *store.Reader, job string, st *store.Schedule, now int64) (int64
 // back, a job with a fixed delay may be due at the very time of an earlier execution. With that
 // record in the way nothing would run, and the job would wait for an end that never comes.
 func firstWithoutRecord(r *store.Reader, job string, st *store.Schedule, due int64) (int64, error) {
-	for ; due <= st.LastDue; due++ {
+	for ; due <= st.LastDue; due++ { // in nanoseconds; no record is later than LastDue
 		x, err := r.Execution(job, store.ScheduledKey(due, st.Generation))
 		if err != nil || x == nil {
 			return due, err

@@ -19,11 +19,11 @@ type firstDueFinder struct {
 }
 
 // reset makes the next search start at the beginning of the due index.
-func (f *firstDueFinder) reset() { f.noteEntry(minTime) }
+func (f *firstDueFinder) reset() { f.lowerStartTo(minTime) }
 
-// noteEntry notes that the due index has an entry at the time at, so that the next search starts no
+// lowerStartTo notes that the due index has an entry at the time at, so that the next search starts no
 // later.
-func (f *firstDueFinder) noteEntry(at int64) {
+func (f *firstDueFinder) lowerStartTo(at int64) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	f.from = min(f.from, at)
@@ -36,18 +36,18 @@ func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 	case eff.Restored || eff.Loaded:
 		f.reset()
 	case eff.Due != 0:
-		f.noteEntry(eff.Due)
+		f.lowerStartTo(eff.Due)
 	}
 }
 
 // firstDue returns the earliest time in the due index, false if there is none. It remembers where
-// that is, and starts there the next time.
+// that is, and starts there the next time, which skips the tombstones of deleted entries.
 func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (at int64, ok bool) {
 	f.looking.Lock()
 	defer f.looking.Unlock()
 	f.mu.Lock()
 	from := f.from
-	f.from = maxTime // what is entered from now on lowers it again
+	f.from = maxTime // lowerStartTo lowers it again: below, and for entries that are added during the search
 	f.mu.Unlock()
 	err := view(func(r *store.Reader) error {
 		return r.Due(from, func(e store.DueEntry) (bool, error) {
@@ -57,10 +57,10 @@ func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (a
 	})
 	switch {
 	case err != nil:
-		f.noteEntry(from)
+		f.lowerStartTo(from)
 		return 0, false
 	case ok:
-		f.noteEntry(at)
+		f.lowerStartTo(at)
 	}
 	return at, ok
 }

@@ -53,6 +53,7 @@ func (j *janitor) lastOldEvent(before int64) (through uint64, err error) {
 		otherRecords := applied.Records - min(applied.Records, applied.EventRecords)
 		countLimit := max(eventsMin, eventsPerRecord*otherRecords)
 		return r.Events(removed.GetNumber()+1, func(first uint64, rec *store.Events) (bool, error) {
+			// One record has several events, and is removed as a whole. So its last event decides.
 			last := first + uint64(rec.Count) - 1
 			if newer := applied.Events - last; newer < countLimit { // not too many, so the age decides
 				events, err := store.EventList(rec)

@@ -11,7 +11,8 @@ import (
 // and sets the next one. The error is about a schedule that cannot be read.
 func (d *DueTimes) Resume(job string, old Standing, now time.Time) (*raftfsm.Resume, error) {
 	st, def := old.Schedule, old.Job.Definition
-	// By the Base fields, the state machine refuses the command if the job has changed meanwhile.
+	// The Base fields say what this was computed from. The state machine refuses the command if
+	// the job was edited, its due time has moved, or an execution was withdrawn meanwhile.
 	out := &raftfsm.Resume{Job: job, BaseVersion: old.Job.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
 	if st.Paused {
 		out.Paused = d.Passed(job, old, now, store.Reason_REASON_PAUSED)
@@ -42,13 +43,14 @@ func (p *Planner) endPause(r *store.Reader, e store.DueEntry, now int64) *raftfs
 	if old.Job == nil || !old.Schedule.Paused || old.Schedule.PauseUntil != e.At {
 		return nil
 	}
+	// Resume has to read the same state as this pass, so its View reuses r.
 	due := DueTimes{View: func(fn func(*store.Reader) error) error { return fn(r) }, Schedules: p.cfg.Schedules}
 	body, err := due.Resume(e.Job, old, time.Unix(0, now))
 	if err != nil {
 		p.holdUnplannable(e, now, &scheduleError{old.Job.Definition.Schedule, err})
 		return nil
 	}
-	body.ExpectUntil = e.At
+	body.ExpectUntil = e.At // refused if the end of the pause is changed meanwhile
 	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: endNote, Body: &raftfsm.Command_Resume{Resume: body}}
 }
 

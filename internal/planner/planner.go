@@ -190,16 +190,16 @@ func (p *Planner) collect() ([]item, error) {
 	p.lookAtDisk()
 	now := p.now()
 	until := now + int64(p.cfg.LookAhead)
-	from, ready, needsBarrier := p.agenda.startScan(now)
-	scanned, next := until+1, int64(maxTime)
+	from, released, needsBarrier := p.agenda.startScan(now)
+	nextScanFrom, firstUnplanned := until+1, int64(maxTime) // if the scan reaches the end of the index
 	var work []item
 	err := p.cfg.View(func(r *store.Reader) error {
-		for _, e := range ready {
+		for _, e := range released {
 			p.plan(r, e, now, &work)
 		}
 		return r.Due(from, func(e store.DueEntry) (bool, error) {
 			if e.At > until || len(work) >= batchMax {
-				scanned, next = min(e.At, until+1), e.At
+				nextScanFrom, firstUnplanned = min(e.At, until+1), e.At
 				return false, nil
 			}
 			if !p.agenda.isHeld(e) {
@@ -209,12 +209,12 @@ func (p *Planner) collect() ([]item, error) {
 		})
 	})
 	if err != nil { // the next pass repeats all of this one
-		scanned = from
-		for _, e := range ready {
+		nextScanFrom = from
+		for _, e := range released {
 			p.agenda.hold(e, now)
 		}
 	}
-	p.agenda.endScan(scanned, next)
+	p.agenda.endScan(nextScanFrom, firstUnplanned)
 	slices.SortStableFunc(work, byPriority)
 	if needsBarrier && (p.diskFull || err != nil) { // a later pass sends the Barrier
 		p.agenda.barrierStillNeeded()
@@ -229,7 +229,8 @@ func (p *Planner) collect() ([]item, error) {
 // nothing can be done now, it puts the entry aside (hold), or ignores one that is outdated.
 func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]item) {
 	cmd, priority := &raftfsm.Command{Now: now}, int32(0)
-	if p.diskFull && !p.runsOnFullDisk(r, e, now) {
+	if p.diskFull && !runsOnFullDisk(r, e.Job) {
+		p.agenda.hold(e, now+fullDiskDelay) // so that it does not block the jobs that do run
 		return
 	}
 	takesEffectAtOnce := e.Kind == store.DueResume || e.Kind == store.DueRate
@@ -238,38 +239,27 @@ func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]ite
 		return
 	}
 	switch e.Kind {
-	case store.DueResume:
+	case store.DueResume: // the end of a pause
 		if cmd = p.endPause(r, e, now); cmd == nil {
 			return
 		}
 	case store.DueRate: // the rate limit of a concurrency key, which is in e.Exec
 		cmd.Body = &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: e.Exec, At: e.At}}
 	case store.DueTick: // the next due time of the job's schedule
-		fire, prio, err := p.planFire(r, e, now)
-		var bad *scheduleError
-		if err != nil && !errors.As(err, &bad) {
-			p.agenda.hold(e, now+int64(retryDelay)) // the store cannot read it now
-			p.logRetry(err)
-			return
-		}
-		if err != nil {
-			p.holdUnplannable(e, now, err)
-			return
-		}
+		fire, prio := p.fireOrHold(r, e, now)
 		if fire == nil {
 			return
 		}
-		p.agenda.clearTrouble(e.Job)
 		cmd.Body, priority = &raftfsm.Command_Fire{Fire: fire}, prio
 	case store.DueReady:
 		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At}}
 	case store.DueDeadline:
-		if e.At >= now {
+		if e.At >= now { // the execution may still start, up to and including e.At
 			p.agenda.hold(e, e.At+1)
 			return
 		}
 		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Deadline: true}}
-	case store.DueTrigger:
+	case store.DueTrigger: // a trigger that was made for a later time
 		if e.At > now { // it may still be moved or canceled
 			p.agenda.hold(e, e.At)
 			return
@@ -277,6 +267,27 @@ func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]ite
 		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
 	}
 	*work = append(*work, item{e, cmd, priority})
+}
+
+// fireOrHold returns the Fire for a job that is due and the job's priority, or nil if there is nothing
+// to commit now. After an error it puts the entry aside (hold), so that other jobs continue: briefly
+// if the store cannot be read, for longer if the job's schedule is invalid.
+func (p *Planner) fireOrHold(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.Fire, int32) {
+	fire, priority, err := p.planFire(r, e, now)
+	var invalid *scheduleError
+	if err != nil && !errors.As(err, &invalid) {
+		p.agenda.hold(e, now+int64(retryDelay))
+		p.logRetry(err)
+		return nil, 0
+	}
+	if err != nil {
+		p.holdUnplannable(e, now, err)
+		return nil, 0
+	}
+	if fire != nil {
+		p.agenda.clearTrouble(e.Job)
+	}
+	return fire, priority
 }
 
 // holdUnplannable keeps a job that cannot be planned away from the planner for unplannableDelay. The other
@@ -288,7 +299,8 @@ func (p *Planner) holdUnplannable(e store.DueEntry, now int64, err error) {
 	}
 }
 
-// propose commits the commands of work. After an error, the next pass plans the same entries again.
+// propose commits the commands of work. Each is for an entry of the due index, or is a barrier.
+// After an error, the next pass plans them all again.
 // Entries whose command was refused are put aside for a while.
 func (p *Planner) propose(ctx context.Context, work []item) error {
 	cmds := make([]*raftfsm.Command, len(work))
@@ -302,7 +314,7 @@ func (p *Planner) propose(ctx context.Context, work []item) error {
 				p.agenda.barrierStillNeeded()
 				continue
 			}
-			p.agenda.endScan(it.entry.At, it.entry.At) // the next scan goes back to this entry
+			p.agenda.rescanFrom(it.entry.At)
 		}
 		return err
 	}

@@ -35,7 +35,7 @@ const (
 
 // rememberFor is how long at least a deleted job is remembered, whatever its retention. A Put of
 // the same job must not run a due time again that has just passed. So rememberFor must be longer
-// than lateMax, with a margin because clocks may differ.
+// than latePutMax, with a margin because clocks may differ.
 const rememberFor = int64(time.Hour)
 
 // janitor proposes what retention demands. It only finds the jobs and reads the clock; the state
@@ -125,8 +125,9 @@ func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) (
 	}
 	rest := work[n:]
 	for i, res := range results {
-		repeatFrom := max(uint64(work[i].GetPrune().GetLimit()), 1) // 1 for a Delete
-		if res.Count >= repeatFrom {
+		// Count is what a Prune has removed, or what a Delete has left. For a Delete, pruneLimit is 0.
+		pruneLimit := uint64(work[i].GetPrune().GetLimit())
+		if res.Count > 0 && res.Count >= pruneLimit {
 			rest = append(rest, work[i])
 		}
 	}
@@ -189,7 +190,7 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}
 	age, count := j.limitsOf(job)
-	before := int64(0)
+	before := int64(0) // records that ended earlier are too old
 	if age > 0 {
 		before = now - age
 	}
@@ -203,31 +204,48 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 	if job.Deleted && now-job.UpdatedAt < rememberFor { // a new Put must still see that the job has existed
 		before = min(before, job.UpdatedAt)
 	}
-	ended := st.Rows - min(st.Rows, store.Unfinished(st))
-	if age > 0 {
-		ended -= min(ended, st.Keyed) // triggers with an idempotency key go by age only
-	}
-	tooMany := count > 0 && ended > count+max(count/slackShare, slackMin)
-	exempt := st.NewestSuccesses // they stay at any age
-	if job.Deleted {
-		exempt = nil
-	}
-	tooOld, err := j.hasOlderThan(r, id, st, exempt, before)
-	// A job that was created after the limit has no older change. That saves a scan for each new job.
-	isNew := job.Version == 1 && before <= job.CreatedAt && job.CreatedAt <= now
-	if err == nil && !tooOld && !isNew {
-		tooOld, err = hasOldChange(r, id, before)
-	}
+	tooMany := hasTooManyRecords(st, age, count)
+	tooOld, err := j.hasOldHistory(r, id, job, st, before, now)
 	if err != nil {
 		return nil, err
 	}
+	// A deleted job without records is removed itself, once the deletion is old enough.
 	onlyTombstone := job.Deleted && st.Rows == 0 && before > job.UpdatedAt
 	prune := &raftfsm.Prune{Job: id, Before: before, Keep: count, Limit: 500}
 	oldVersions, err := j.limitVersions(r, job, st, prune, now)
-	if err != nil || !tooMany && !tooOld && !onlyTombstone && !oldVersions {
+	needed := tooMany || tooOld || onlyTombstone || oldVersions
+	if err != nil || !needed {
 		return nil, err
 	}
 	return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Prune{Prune: prune}}, nil
+}
+
+// hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
+// The slack lets one command remove many records. A limit of 0 means none.
+func hasTooManyRecords(st *store.Schedule, maxAge int64, maxCount uint64) bool {
+	ended := st.Rows - min(st.Rows, store.Unfinished(st))
+	if maxAge > 0 {
+		ended -= min(ended, st.Keyed) // triggers with an idempotency key are removed by age only
+	}
+	slack := max(maxCount/slackShare, slackMin)
+	return maxCount > 0 && ended > maxCount+slack
+}
+
+// hasOldHistory reports whether a job has a record from before a time that retention can remove: of
+// an execution, or of who changed the job.
+func (j *janitor) hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedule, before, now int64) (bool, error) {
+	exempt := st.NewestSuccesses // they stay at any age, as long as the job exists
+	if job.Deleted {
+		exempt = nil
+	}
+	if found, err := j.hasOlderThan(r, id, st, exempt, before); found || err != nil {
+		return found, err
+	}
+	isNew := job.Version == 1 && before <= job.CreatedAt && job.CreatedAt <= now
+	if isNew { // it cannot have an older change, which saves a scan
+		return false, nil
+	}
+	return hasOldChange(r, id, before)
 }
 
 // limitsOf returns how long and how many records a job keeps; 0 sets no limit.
@@ -243,6 +261,7 @@ func (j *janitor) limitsOf(job *store.Job) (age int64, count uint64) {
 }
 
 // hasOldChange reports whether a record of who changed a job is from before a time.
+// The first record is the oldest unless a clock ran ahead, so it reads only the first few.
 func hasOldChange(r *store.Reader, id string, before int64) (found bool, err error) {
 	read := 0
 	err = r.Changes(id, func(_ store.ChangeID, c *store.JobChange) (bool, error) {
@@ -275,19 +294,26 @@ func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Sched
 			before = min(before, due)
 		}
 	}
-	oldest := uint64(0)
-	err = r.Versions(prune.Job, st.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
-		if oldest != 0 {
-			found = v.At < before // the second version says when the oldest was replaced
-			return false, nil
-		}
-		oldest = n
-		return n <= job.Version-keep, nil
-	})
+	found, err = isOldestVersionRemovable(r, prune.Job, st, job.Version-keep, before)
 	if found {
 		prune.KeepVersions, prune.ReplacedBefore = keep, before
 	}
 	return found, err
+}
+
+// isOldestVersionRemovable reports whether the oldest stored version of a job has a number up to
+// maxNumber, and was replaced before a time. It was replaced when the second oldest was made.
+func isOldestVersionRemovable(r *store.Reader, id string, st *store.Schedule, maxNumber uint64, before int64) (removable bool, err error) {
+	oldest := uint64(0)
+	err = r.Versions(id, st.VersionsFrom, func(n uint64, v *store.Version) (more bool, _ error) {
+		if oldest == 0 {
+			oldest = n
+			return oldest <= maxNumber, nil
+		}
+		removable = v.At < before // v is the second oldest
+		return false, nil
+	})
+	return removable, err
 }
 
 // countAhead counts the records of due times that are still to come, because a clock ran ahead.
@@ -331,16 +357,27 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, e
 		found = x.EndedAt < before
 		return false, nil
 	})
-	// There is one index for triggers with an idempotency key, and one for those that named a time.
-	for kind, n := range map[store.KeptKind]uint64{store.KeptForKey: st.Keyed, store.KeptByEnd: st.Timed} {
-		if n == 0 || found || err != nil {
+	if found || err != nil {
+		return found, err
+	}
+	return hasOldTrigger(r, id, st, exempt, before)
+}
+
+// hasOldTrigger reports whether retention has work among a job's triggers that ended before a time.
+// It reads the two indexes that order triggers by their end: one for those with an idempotency key,
+// and one for those that named a time. The records in exempt stay, but their idempotency keys expire.
+func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
+	for index, entries := range map[store.KeptKind]uint64{store.KeptForKey: st.Keyed, store.KeptByEnd: st.Timed} {
+		if entries == 0 || found || err != nil {
 			continue
 		}
-		err = r.Kept(id, kind, func(t store.TriggerEntry) (_ bool, err error) {
-			if found = t.At < before; found && slices.Contains(exempt, t.Exec) {
-				found, err = hasItsKey(r, id, t.Exec) // the record stays, but its key expires
+		err = r.Kept(id, index, func(t store.TriggerEntry) (more bool, err error) {
+			isOld := t.At < before
+			found = isOld
+			if isOld && slices.Contains(exempt, t.Exec) {
+				found, err = hasItsKey(r, id, t.Exec)
 			}
-			return !found && t.At < before, err
+			return isOld && !found, err
 		})
 	}
 	return found, err

@@ -11,9 +11,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// lateMax is how old the last due time of a new job may be to run still, because a deployment may
+// latePutMax is how old the last due time of a new job may be to run still, because a deployment may
 // be a little late.
-const lateMax = 15 * time.Minute
+const latePutMax = 15 * time.Minute
 
 // ErrPassed means that all due times of a schedule have passed.
 var ErrPassed = errors.New("all due times have passed")
@@ -38,10 +38,10 @@ type AfterPut struct {
 // missed due time counts only if the old and the new schedule have it. If none counts, the job is
 // next due by the new schedule, from now on. ErrPassed means that this has no due time left.
 //
-// If again is set, a job starts over that was removed because it had finished.
-func (d *DueTimes) AfterPut(job string, def *store.Definition, old Standing, again bool, now time.Time) (AfterPut, error) {
+// If startOver is set, a job that was removed because it had finished begins again.
+func (d *DueTimes) AfterPut(job string, def *store.Definition, old Standing, startOver bool, now time.Time) (AfterPut, error) {
 	if old.Job == nil {
-		return d.afterFirstPut(job, def, again, now)
+		return d.afterFirstPut(job, def, startOver, now)
 	}
 	if def.Schedule == "" {
 		return AfterPut{Passed: d.Passed(job, old, now, store.Reason_REASON_EDIT)}, nil
@@ -121,7 +121,8 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 		if def.FixedDelay != old.Job.Definition.FixedDelay {
 			return AfterPut{}, false
 		}
-		next, ok := sched.Next(time.Unix(0, due-def.FixedDelay)) // the same time, unless the new From or Until excludes it
+		delayBegan := time.Unix(0, due-def.FixedDelay)
+		next, ok := sched.Next(delayBegan) // due again, unless the new From or Until excludes it
 		return AfterPut{Next: next.UnixNano()}, ok
 	case due > now.UnixNano():
 		return AfterPut{}, false // nothing was missed
@@ -132,7 +133,7 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 		next, ok := sched.Next(time.Unix(0, due)) // new time-zone data has moved the due time
 		return AfterPut{Next: next.UnixNano()}, ok
 	case old.Schedule.Paused:
-		return AfterPut{}, false
+		return AfterPut{}, false // the due times of a pause never run late
 	}
 	return d.keepSharedDueTimes(job, sched, old, now)
 }
@@ -157,20 +158,21 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 	if err != nil {
 		return out, false
 	}
-	old.acrossEdits = former
+	old.acrossEdits = former // so that Passed does not compute it again
 	// Find the first missed due time that both schedules have.
 	firstShared, ok := sched.Replacing(former, now).NextCounting(time.Unix(0, old.Due()-1))
 	if !ok || firstShared.After(now) {
 		return out, false
 	}
-	return AfterPut{Next: firstShared.UnixNano(), Passed: d.Passed(job, old, firstShared.Add(-1), store.Reason_REASON_EDIT)}, true
+	dropped := d.Passed(job, old, firstShared.Add(-1), store.Reason_REASON_EDIT) // earlier ones are recorded as missed
+	return AfterPut{Next: firstShared.UnixNano(), Passed: dropped}, true
 }
 
 // afterFirstPut decides when a job is due that does not exist yet. A due time that has passed
 // counts only if all of these hold:
 //
 //   - It is the last due time of the schedule, or a date that the schedule names.
-//   - It is not older than lateMax.
+//   - It is not older than latePutMax.
 //   - No earlier version of the job was there to run then.
 //
 // A job that was removed after its last allowed run stays ended, unless startOver is set.
@@ -183,7 +185,7 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bo
 		return out, err
 	}
 	next, hasNext := sched.Next(now)
-	_, namesRecentDate := sched.LastDate(now.Add(-lateMax), now)
+	_, namesRecentDate := sched.LastDate(now.Add(-latePutMax), now)
 	if !hasNext || namesRecentDate {
 		if out.Next, out.CommandID, err = d.missedBeforePut(job, sched, now); err != nil || out.Next != 0 {
 			return out, err
@@ -204,14 +206,14 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bo
 }
 
 // missedBeforePut returns the due time that a new job has just missed because it was put a little
-// late. It returns 0 if there is none in the last lateMax, or if an earlier version of the job was
+// late. It returns 0 if there is none in the last latePutMax, or if an earlier version of the job was
 // due then, too: that version has run, or has recorded why not.
 //
 // id is a command ID that all nodes compute alike, so the job runs once even if all of them put it.
 // It is nil while executions of a deleted job with this name still end. The state machine refuses
 // such a Put, and would give a second one with the same ID the same answer.
 func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now time.Time) (due int64, id []byte, err error) {
-	last, ok := sched.Last(now.Add(-lateMax), now)
+	last, ok := sched.Last(now.Add(-latePutMax), now)
 	if !ok || sched.Is(schedule.KindAfter) {
 		return 0, nil, nil
 	}
@@ -237,8 +239,9 @@ func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now tim
 func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newest uint64, due bool, err error) {
 	err = r.Versions(job, 0, func(n uint64, v *store.Version) (bool, error) {
 		newest = n
-		previousInForce := v.At >= at.UnixNano()-int64(time.Minute) // with a margin, as clocks may differ
-		if due && previousInForce {                                 // due is still about the previous version
+		// Here, due is still about the previous version, which v has replaced at v.At.
+		previousWasInForce := v.At >= at.UnixNano()-int64(time.Minute) // with a margin, as clocks may differ
+		if due && previousWasInForce {
 			return false, nil
 		}
 		due = false

@@ -164,6 +164,7 @@ func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st 
 	if err != nil {
 		return nil, 0, err
 	}
+	// Read the earlier versions from the backup now. Otherwise passedUpTo would look for them in the store.
 	if old.acrossEdits, err = scheduleAcrossEdits(r, d.Schedules, job, rec, old.Due(), now.UnixNano()); err != nil {
 		return nil, 0, err
 	}

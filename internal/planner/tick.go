@@ -36,42 +36,55 @@ func (p *Planner) planFire(r *store.Reader, e store.DueEntry, now int64) (*raftf
 	if due > now+int64(p.cfg.LookAhead) {
 		return nil, 0, nil // a held job was edited: its new entry is in the index
 	}
-	p.clock.noteUsed(now)
+	p.clock.noteUsed(now) // to notice if the clock is set back from this reading
 	if p.logIfUnset(r, now) {
 		p.agenda.hold(e, now+sleepMax)
 		return nil, 0, nil
 	}
 	def := job.Definition
 	busy := st.Active > 0 && def.Overlap != store.Overlap_OVERLAP_ALLOW_ALL
-	skipRequested := due == st.SkipDue
-	if due > now && (busy || skipRequested) { // either may change before the due time
+	skipRequested := due == st.SkipDue        // a caller has asked to skip this run
+	if due > now && (busy || skipRequested) { // either may still change, so decide at the due time
 		p.agenda.hold(store.DueEntry{At: due, Kind: store.DueTick, Job: e.Job}, due)
 		return nil, 0, nil
 	}
+	fire, err := p.fireBySchedule(r, e, job, st, now)
+	if err != nil {
+		return nil, 0, err
+	}
+	return fire, def.Priority, nil
+}
+
+// fireBySchedule returns the Fire for a job whose next due time can be committed now.
+//
+// A clock that ran ahead may have recorded that due time as missed. The Fire would find the record and
+// run nothing, so a backfill has to run it first. Until then the job is put aside, and the Fire is nil.
+func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Fire, error) {
+	def, due := job.Definition, st.NextDue
 	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, job, due, now)
 	if err != nil {
-		return nil, 0, &scheduleError{def.Schedule, err}
+		return nil, &scheduleError{def.Schedule, err}
 	}
 	if !sched.Is(schedule.KindAfter) && !sched.Due(time.Unix(0, due)) {
 		// The schedule no longer has this due time, so the time-zone data has changed. The job is due
 		// by this clock, so later times that a fast clock has left in the state do not count.
 		reached := min(accountedUntil(r, job, st), max(now, due))
-		return fireToMove(sched, e.Job, job, st, reached, now), def.Priority, nil
+		return fireToMove(sched, e.Job, job, st, reached, now), nil
 	}
 	fire, err := newFire(r, e.Job, job, st, sched, now)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	backfill, err := runRecordedAsMissed(r, def, st, fire, now)
+	backfill, err := backfillWronglyMissed(r, def, st, fire, now)
 	if err != nil {
-		return nil, 0, err
+		return nil, err
 	}
-	if backfill != nil { // commit this first, because the Fire would not run it
+	if backfill != nil {
 		p.clock.queueCommand(backfill)
 		p.agenda.hold(e, now+int64(busyDelay))
-		return nil, 0, nil
+		return nil, nil
 	}
-	return fire, def.Priority, nil
+	return fire, nil
 }
 
 // newFire returns the Fire command for a job's next due time. If that was missed, the Fire also
@@ -80,18 +93,19 @@ func (p *Planner) planFire(r *store.Reader, e store.DueEntry, now int64) (*raftf
 func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) (fire *raftfsm.Fire, err error) {
 	due := st.NextDue
 	fire = emptyFire(id, job, st)
-	from, late := due, now-due > misfireAfter || st.CatchingUp
+	late := now-due > misfireAfter || st.CatchingUp
+	firstValid := due
 	if late && !sched.Is(schedule.KindAfter) && !sched.Is(schedule.KindAt) {
-		if from, err = resumeAt(r, id, st, now); err != nil {
+		if firstValid, err = firstValidDue(r, id, st, now); err != nil {
 			return nil, err
 		}
 	}
 	editedSinceDue := sched.Replaces()
 	switch {
-	case from > due: // a wrong clock has set the due time: move on and run nothing
-		fire.NextDue = nextAfter(sched, from-1)
-		fire.Spans = []*raftfsm.Span{emptySpan(due)}
-	case sched.Is(schedule.KindAfter):
+	case firstValid > due: // a wrong clock has set the due time: move on and run nothing
+		fire.NextDue = nextAfter(sched, firstValid-1) // at or after firstValid
+		fire.Spans = []*raftfsm.Span{emptySpan(due)}  // adds no record; keeps an edit from withdrawing existing ones
+	case sched.Is(schedule.KindAfter): // no next due time: the end of the execution sets it
 		at, err := firstWithoutRecord(r, id, st, due)
 		if err != nil {
 			return nil, err
@@ -130,9 +144,9 @@ func fireOnTime(fire *raftfsm.Fire, job string, sched *schedule.Schedule, due in
 // The value is true if the record is final, and false if the due time may still run.
 type recordedDueTimes map[int64]bool
 
-// aheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
+// committedAheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
 // back to the time of the edit. Executions that were fired ahead of that, and have begun, stay.
-const aheadMax = int64(5 * time.Second)
+const committedAheadMax = int64(5 * time.Second)
 
 // dueTimesWithRecordAhead returns the due times from first on that already have a record. An edit
 // has set the schedule back, but executions that were committed ahead of their due time have begun.
@@ -146,7 +160,7 @@ func dueTimesWithRecordAhead(r *store.Reader, job string, st *store.Schedule, fi
 	}
 	var out recordedDueTimes
 	err := r.Executions(job, store.KeyFloor(first), func(key string, x *store.Execution) (bool, error) {
-		if x.Due > first+aheadMax {
+		if x.Due > first+committedAheadMax { // nothing is committed that far ahead
 			return false, nil
 		}
 		if isScheduled(key, x, st.Generation) {
