@@ -149,7 +149,7 @@ func (a *Agent) Stop() {
 // Observe does what a committed batch asks of this node. It runs in the state machine's goroutine,
 // so it only passes the work on.
 func (a *Agent) Observe(eff *raftfsm.Effects) {
-	if eff.Restored && a.opened.Load() { // a snapshot has replaced the state
+	if eff.Restored && a.opened.Load() { // a snapshot has replaced the state, other than at the start
 		a.applyEffects(a.effectsFromState())
 	}
 	if a.lease != nil {

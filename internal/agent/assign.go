@@ -84,7 +84,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment) *dispatch.Attempt {
 	}
 	if def.Webhook != nil {
 		out.Webhook = WebhookFrom(def.Webhook)
-		if x.Parents > 0 && len(out.Payload) == 0 {
+		if x.Parents > 0 && len(out.Payload) == 0 { // it follows other executions: the body is made from them
 			out.LoadPayload = func(ctx context.Context) ([]byte, error) { return a.cfg.ParentsPayload(ctx, out.ID, out.Parents) }
 		}
 	}

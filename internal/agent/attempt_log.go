@@ -47,7 +47,9 @@ func (l *attemptLog) add(line []byte) {
 		return
 	}
 	l.last = append(l.last, line)
-	for l.lastSize += len(line); l.lastSize > lastBytesMax; l.missing++ {
+	l.lastSize += len(line)
+	for l.lastSize > lastBytesMax {
+		l.missing++
 		l.lastSize -= len(l.last[0])
 		l.last = l.last[1:]
 	}

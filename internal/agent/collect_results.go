@@ -13,11 +13,11 @@ const (
 	// long they wait at most.
 	collectStep = time.Millisecond
 	collectMax  = 4 * time.Millisecond
-	// collectEnough is the size from which a larger batch saves little.
-	collectEnough = 256
-	// collectLoad is how many further attempts the node must have, so that waiting pays. With
+	// largeBatch is the size from which a larger batch saves little.
+	largeBatch = 256
+	// worthWaitingFor is how many further attempts the node must have, so that waiting pays. With
 	// fewer, callers that trigger a job and wait for it would lose more than the node saves.
-	collectLoad = 128
+	worthWaitingFor = 128
 )
 
 // collect waits a few milliseconds for more results, because a log entry costs as much as many
@@ -39,13 +39,14 @@ func (r *results) collect() {
 }
 
 // expectsMore reports whether a batch is small and many results are still to come. It returns false
-// if the node has no free capacity, because executions may wait for that.
+// if the node has no free capacity, because executions may wait for these results to free some.
 func (r *results) expectsMore(queued int) bool {
-	if queued >= collectEnough {
+	if queued >= largeBatch {
 		return false
 	}
 	assigned := r.a.node.Load(r.a.cfg.Name, r.a.Incarnation())
-	return assigned >= queued+collectLoad && assigned < r.a.cfg.Concurrency
+	stillToCome := assigned - queued // an attempt stays assigned until its result is committed
+	return stillToCome >= worthWaitingFor && assigned < r.a.cfg.Concurrency
 }
 
 // awaited reports whether something may wait for one of the commands. That is always so for other

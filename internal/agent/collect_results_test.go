@@ -110,7 +110,7 @@ func TestCollect(t *testing.T) {
 		"results keep coming":          {500, 1000, one, one, collectMax},
 		"none came during the commit":  {500, 1000, none, one, 0},
 		"no more come":                 {500, 1000, one, none, collectStep},
-		"enough have come":             {500, 1000, one, addResults("plain", collectEnough/2), 2 * collectStep},
+		"enough have come":             {500, 1000, one, addResults("plain", largeBatch/2), 2 * collectStep},
 		"few attempts run":             {64, 1000, one, one, 0},
 		"executions wait for capacity": {500, 400, one, one, 0},
 		"one waits for a slot":         {500, 1000, addResults("keyed", 1), one, 0},

@@ -15,10 +15,10 @@ const (
 	// longCommitTimeout replaces commitTimeout if DrainTimeout is above the default: a program that
 	// lets jobs finish does not want them to run again.
 	longCommitTimeout = 30 * time.Second
-	// announceFirst limits how long a stop waits for the log to accept that this node takes no new
+	// announceWaitMax limits how long a stop waits for the log to accept that this node takes no new
 	// attempts. Then the stop requeues those that have not started. Without the wait, this node
 	// could get them again.
-	announceFirst = 500 * time.Millisecond
+	announceWaitMax = 500 * time.Millisecond
 )
 
 // Drain starts nothing new and lets running attempts finish, for DrainTimeout after begun
@@ -26,17 +26,13 @@ const (
 // that the attempts did not need is added to the time for that. In a cluster it then stays while
 // others need its vote.
 func (a *Agent) Drain(forced context.Context, begun time.Time) error {
-	announced := a.announceStop()
-	closedWithin(announced, announceFirst) // wait briefly, or requeued attempts could come back here
+	announced := a.announceStop()            // closed once the log says that this node takes no more attempts
+	closedWithin(announced, announceWaitMax) // wait briefly, or requeued attempts could come back here
 	drainErr := a.letFinish(forced, begun)
 
-	commitTime := commitTimeout
-	if limit := a.cfg.DrainTimeout; limit < 0 || limit > DefaultDrainTimeout {
-		commitTime = longCommitTimeout
-	}
-	deadline := latest(time.Now(), begun.Add(a.cfg.DrainTimeout)).Add(commitTime)
+	deadline := a.resultsDeadline(begun)
 	inCluster := a.lease != nil
-	if inCluster && !closedWithin(announced, 0) {
+	if inCluster && !isClosed(announced) {
 		deadline = time.Now().Add(commitTimeout) // no leader answers, so results wait in vain, too
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
@@ -47,16 +43,29 @@ func (a *Agent) Drain(forced context.Context, begun time.Time) error {
 	if !inCluster {
 		return drainErr
 	}
-	unlimited := a.cfg.DrainTimeout < 0
-	if unlimited {
-		ctx = forced
+	onlyStopping := false
+	if a.cfg.DrainTimeout < 0 { // without a deadline, a wait for nodes that keep running might never end
+		ctx, onlyStopping = forced, true
 	}
-	a.awaitPeers(ctx, unlimited)
-	if !closedWithin(announced, 0) {
+	a.awaitPeers(ctx, onlyStopping)
+	if !isClosed(announced) {
 		a.log.Info("chronos: cannot announce that this node stops; it may be assigned attempts until its lease expires")
 	}
 	return drainErr
 }
+
+// resultsDeadline returns until when a stop that began at begun waits for its results to be committed.
+// If the attempts have finished early, the results also get the rest of DrainTimeout.
+func (a *Agent) resultsDeadline(begun time.Time) time.Time {
+	commitTime := commitTimeout
+	if limit := a.cfg.DrainTimeout; limit < 0 || limit > DefaultDrainTimeout {
+		commitTime = longCommitTimeout // a program that waits long for its jobs does not want them repeated
+	}
+	return latest(time.Now(), begun.Add(a.cfg.DrainTimeout)).Add(commitTime)
+}
+
+// isClosed reports whether a channel is closed now.
+func isClosed(done <-chan struct{}) bool { return closedWithin(done, 0) }
 
 // letFinish waits for the running handlers, for at most DrainTimeout after begun.
 func (a *Agent) letFinish(forced context.Context, begun time.Time) error {

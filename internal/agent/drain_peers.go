@@ -6,24 +6,24 @@ import (
 )
 
 const (
-	// peersLook is how often a node looks whether the others have finished.
-	peersLook = 50 * time.Millisecond
-	// peersLearn is how long it stays after that, because the others learn a little later that
+	// peersCheckEvery is how often a node looks whether the others have finished.
+	peersCheckEvery = 50 * time.Millisecond
+	// peersLearnDelay is how long it stays after that, because the others learn a little later that
 	// their results are committed.
-	peersLearn = 250 * time.Millisecond
+	peersLearnDelay = 250 * time.Millisecond
 )
 
 // awaitPeers keeps this node in the cluster while others need its vote. When several nodes stop at
 // once, the results of the last ones need a majority. If onlyStopping is true, it waits only for
-// nodes that stop, too. The others always run something.
+// nodes that stop, too. The others may never be idle.
 func (a *Agent) awaitPeers(ctx context.Context, onlyStopping bool) {
 	for waited := false; a.Alive(); waited = true {
-		needed, pause := a.neededByPeers(onlyStopping), peersLook
+		needed, pause := a.neededByPeers(onlyStopping), peersCheckEvery
 		if !needed {
 			if !waited {
 				return
 			}
-			pause = peersLearn // one last wait, until they know that their results are committed
+			pause = peersLearnDelay // one last wait, until they know that their results are committed
 		}
 		select {
 		case <-time.After(pause):
@@ -63,5 +63,6 @@ func (a *Agent) neededByPeers(onlyStopping bool) bool {
 			busy = busy || a.node.Load(node, sess.Incarnation) > 0
 		}
 	}
-	return busy && staying <= votes/2
+	majorityStays := staying > votes/2
+	return busy && !majorityStays
 }

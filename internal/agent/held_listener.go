@@ -75,6 +75,8 @@ func (h *HeldListener) ReleaseAfter(running func() int) {
 const acceptPause = 50 * time.Millisecond
 
 // accept passes connections on until the node has closed the listener, and ends later ones.
+// The port itself stays open until Release, because other nodes take a closed port as proof that no
+// handler runs here.
 func (h *HeldListener) accept() {
 	for {
 		conn, err := h.Listener.Accept()

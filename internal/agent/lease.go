@@ -67,9 +67,10 @@ func (l *lease) holderLimit() time.Duration { return l.length() * holderTenths /
 // answered.
 func (a *Agent) LastContact() time.Time { return *a.lease.lastRenewal.Load() }
 
-// Alive reports whether this node's lease is valid, so that it may run what was assigned to it. It is
-// not after the machine has slept, because the elapsed time may leave out the sleep. A wall clock
-// that has moved differently shows that.
+// Alive reports whether this node's lease is valid, so that it may run what was assigned to it.
+//
+// The lease also counts as lost if the machine has slept since the last renewal. The monotonic clock
+// may stand still during a sleep, so Alive takes a gap between it and the wall clock for one.
 func (a *Agent) Alive() bool {
 	l := a.lease
 	last := *l.lastRenewal.Load()
@@ -117,7 +118,7 @@ func (l *lease) mayStart(at *dispatch.Attempt) bool {
 // Normally the log withdraws such an attempt in time. Only if the attempt starts late, this node
 // may not have read that yet.
 func (l *lease) isOutdated(at *dispatch.Attempt) bool {
-	if time.Since(at.StartAt) < l.length()/leader.RenewalsPerLease {
+	if onTime := time.Since(at.StartAt) < l.length()/leader.RenewalsPerLease; onTime {
 		return false
 	}
 	outdated := false
@@ -145,7 +146,8 @@ func (l *lease) watchExpiry() {
 	tick := time.NewTicker(l.length() / leader.RenewalsPerLease / 4)
 	defer tick.Stop()
 	for {
-		if l.mustFence.Swap(false) || !l.fenced.Load() && !l.a.Alive() {
+		requested := l.mustFence.Swap(false)
+		if requested || !l.fenced.Load() && !l.a.Alive() { // or the lease has just run out
 			l.fence()
 		}
 		select {
@@ -215,7 +217,9 @@ func (l *lease) rejoin(began time.Time) {
 	})
 	if err != nil {
 		l.rejoinFailures.Warn(l.a.log, "chronos: cannot rejoin the cluster; retrying", "error", err)
-		l.requestFence() // the log may have it all the same, and assign attempts to this incarnation
+		// The announcement may be committed despite the error. Give the session up again, so that
+		// nothing starts that is assigned to it.
+		l.requestFence()
 		return
 	}
 	l.rejoinFailures.Forget()

@@ -39,10 +39,10 @@ func (h *logHandler) Handle(ctx context.Context, rec slog.Record) error {
 func (h *logHandler) text(ctx context.Context, rec slog.Record) []byte {
 	var line bytes.Buffer
 	var to slog.Handler = slog.NewTextHandler(&line, nil)
-	for _, with := range h.with {
+	for _, with := range h.with { // repeat the calls of WithAttrs and WithGroup
 		to = with(to)
 	}
-	if err := to.Handle(ctx, rec.Clone()); err != nil { // next may still be able to handle it
+	if err := to.Handle(ctx, rec.Clone()); err != nil { // keep at least the message
 		return fmt.Appendf(nil, "%s (%v)", rec.Message, err)
 	}
 	return line.Bytes()

@@ -131,7 +131,7 @@ func (r *progressReports) commit() {
 		body := &raftfsm.ReportProgress{Job: job, Execution: exec, Token: at.Token, Progress: p}
 		batch = append(batch, &raftfsm.Command{Now: now, Body: &raftfsm.Command_ReportProgress{ReportProgress: body}})
 	}
-	r.a.cfg.EnableLevel(r.a.ctx, raftfsm.Level4, "Progress")
+	r.a.cfg.EnableLevel(r.a.ctx, raftfsm.Level4, "Progress")  // raises the feature level, if all members know it
 	if len(batch) == 0 || r.a.node.Level() < raftfsm.Level4 { // an older member would not know the command
 		return
 	}

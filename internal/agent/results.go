@@ -208,7 +208,7 @@ func (r *results) nextBatch() []*raftfsm.Command {
 	n := min(len(r.queue), batchMax)
 	batch := r.queue[:n:n]
 	r.queue = r.queue[n:]
-	r.pending = n
+	r.pending = n // taken, but not committed yet: flush waits for them, too
 	if n == 0 {
 		r.queue = nil
 		for _, ch := range r.flushWaiters {

@@ -98,7 +98,9 @@ func (a *Agent) inTurn(ctx context.Context, announce func() error) error {
 // announce commits how many attempts this node takes, and its handlers. A node that has lost its
 // lease (is fenced) announces nothing until it joins again.
 func (a *Agent) announce(ctx context.Context) error {
-	incarnation := a.Incarnation() // read first: a fence after the check must not get its new one announced
+	// Losing the lease gives the node a new incarnation (session ID), which must get no attempts
+	// before it has rejoined. So read the incarnation before the check.
+	incarnation := a.Incarnation()
 	if a.lease != nil && a.lease.fenced.Load() {
 		return nil
 	}

@@ -16,11 +16,11 @@ const (
 	// closeMin is how much of stopMax must be left for Close to respect it.
 	closeMax = 10 * time.Second
 	closeMin = time.Second
-	// sameStop is how long after the beginning of a stop a call of Close still belongs to it.
+	// sameStopWithin is how long after the beginning of a stop a call of Close still belongs to it.
 	// Many programs run Run in a goroutine and call Close on the same signal, or when their
 	// servers are down. Such a call must not interrupt a drain without limit. A later call
 	// does.
-	sameStop = 10 * time.Second
+	sameStopWithin = 10 * time.Second
 )
 
 // StopTimer shares the time of a stop between the drain of a Run and Close. The zero StopTimer is
@@ -57,15 +57,16 @@ func (t *StopTimer) EndRun() {
 	t.force = nil
 }
 
-// NoteClose notes a call of Close, for a drain that has no limit. A second call interrupts the
-// drain. So does a first call that comes too late to be part of the stop.
+// NoteClose notes a call of Close, and decides whether it interrupts a drain that has no limit. Many
+// programs end Run and call Close on the same signal, so an early first call does not. A second call
+// does, and so does one that comes long after the drain began.
 func (t *StopTimer) NoteClose() {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if t.force == nil { // Run is not running
 		return
 	}
-	late := !t.began.IsZero() && time.Since(t.began) > sameStop
+	late := !t.began.IsZero() && time.Since(t.began) > sameStopWithin
 	if t.closeCalled || late {
 		t.force()
 	}
