@@ -39,7 +39,9 @@ func (l *leader) expireLeases(expired *expiredLeases, sessions map[string]*store
 		if node == l.Name {
 			continue
 		}
-		recovering := expired.unrecovered[node] == sess.Incarnation // and the node has not started again since
+		// A node stays in unrecovered until expireLease succeeds. If it starts again before that (a new
+		// incarnation), it recovers its attempts itself.
+		recovering := expired.unrecovered[node] == sess.Incarnation
 		if !recovering {
 			delete(expired.unrecovered, node)
 			if sess.Expired || !l.hasExpired(node, sess, term) {

@@ -96,7 +96,7 @@ func (l *leader) lead() {
 		select {
 		case <-tick.C:
 		case <-l.Node.LeaderCh():
-		case <-l.Opened:
+		case <-l.Opened: // a node has opened a session
 		case <-l.dead.found:
 		case <-l.ctx.Done():
 			return

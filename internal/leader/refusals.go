@@ -109,7 +109,8 @@ func (l *leader) mayBeDead(node string, sess *store.Session) bool {
 	return l.Node.HungUp(node, sess.Incarnation) || time.Since(heard) > overdueAfter
 }
 
-// contact has all voters connect to a suspect, and notes what came of it.
+// contact has all voters connect to a node that may be dead, and notes who was refused. A refusal
+// counts only for ContactGap, so the round has to end well before that.
 func (l *leader) contact(node string, s *suspect) {
 	ctx, cancel := context.WithTimeout(l.ctx, raftfsm.ContactGap/2)
 	defer cancel()
@@ -155,9 +156,10 @@ func (s *suspect) note(voter string, c raftfsm.Contact, refused time.Duration, n
 	}
 }
 
-// isDead reports whether this leader and a majority of the voters were refused for refusalPeriod.
-// Nobody may have got another answer in that time, because that proves that a process or a device
-// answers for the node. So a voter that was refused for less than that counts against it.
+// isDead reports whether the suspect's process is gone: its machine has refused the connections of
+// this leader and of a majority of the voters for refusalPeriod. Nobody may have got another answer in
+// that time, because a process or a device then answers for the node. So one voter whose refusals
+// began more recently is enough to keep waiting.
 func (s *suspect) isDead(leader string, voters map[string]bool, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()

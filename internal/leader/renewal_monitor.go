@@ -46,7 +46,7 @@ const (
 func (l *leader) holdSilentNodes(m *renewalMonitor, sessions map[string]*store.Session) {
 	now := time.Now()
 	if now.Sub(m.looked) > 2*l.lookEvery() {
-		m.listeningSince = now // this node stood still, or did not lead
+		m.listeningSince = now // this node stood still or did not lead, so earlier silence does not count
 	}
 	m.looked = now
 	if l.Node.Level() < raftfsm.Level2 { // older members do not know the Hold command
@@ -58,17 +58,22 @@ func (l *leader) holdSilentNodes(m *renewalMonitor, sessions map[string]*store.S
 	for _, node := range slices.Sorted(maps.Keys(sessions)) {
 		sess := sessions[node]
 		l.logReturn(m, node, sess, now)
-		term, held, err := l.mustHold(m, node, sess, now)
-		needless := sess.Expired || held && sess.Capacity == 0 // it receives no attempts anyway
-		if err != nil || held == sess.Held || needless {
+		term, wantHeld, err := l.mustHold(m, node, sess, now)
+		needless := sess.Expired || wantHeld && sess.Capacity == 0 // it receives no attempts anyway
+		if err != nil || wantHeld == sess.Held || needless {
 			continue
 		}
-		body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: held}
+		body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: wantHeld}
 		cmds = append(cmds, &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Hold{Hold: body}})
 	}
-	if len(cmds) == 0 {
-		return
+	if len(cmds) > 0 {
+		l.commitHolds(m, cmds)
 	}
+}
+
+// commitHolds commits commands that make nodes unschedulable (held) or release them, and logs each node
+// that is newly held. It tries once and briefly, because the leader's next look decides again.
+func (l *leader) commitHolds(m *renewalMonitor, cmds []*raftfsm.Command) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.Lease/RenewalsPerLease)
 	defer cancel()
 	results, err := l.Node.Propose(ctx, cmds)
@@ -99,7 +104,7 @@ func (l *leader) logReturn(m *renewalMonitor, node string, sess *store.Session, 
 // mustHold reports whether a node has to be unschedulable, because it misses lease renewals or was
 // replaced as leader. It also returns in which term that was found.
 func (l *leader) mustHold(m *renewalMonitor, node string, sess *store.Session, now time.Time) (term uint64, held bool, err error) {
-	heard, term, err := l.Node.LastSign(node, sess.Incarnation)
+	heard, term, err := l.Node.LastSign(node, sess.Incarnation) // its last sign of life
 	if err != nil {
 		return 0, false, err
 	}
@@ -110,11 +115,12 @@ func (l *leader) mustHold(m *renewalMonitor, node string, sess *store.Session, n
 		heard = l.Node.Sign(node, sess.Incarnation)
 	}
 	b := m.backoffOf(node)
-	if l.Node.Deposed(node, sess.Incarnation) {
+	if l.Node.Deposed(node, sess.Incarnation) { // it led before, and has been silent since the election
 		b.holdDeposed(now)
 		return term, true, nil
 	}
-	silent := now.Sub(heard) > l.Lease*missedHalfRenewals/2/RenewalsPerLease
+	silenceMax := l.Lease * missedHalfRenewals / 2 / RenewalsPerLease // two and a half times the gap between renewals
+	silent := now.Sub(heard) > silenceMax
 	return term, b.mustHold(now, silent, sess.Held, l.Lease), nil
 }
 
@@ -137,23 +143,23 @@ func (m *renewalMonitor) backoffOf(node string) *holdBackoff {
 func (b *holdBackoff) holdDeposed(now time.Time) { b.lastHeld, b.renewingSince = now, time.Time{} }
 
 // mustHold reports whether a node has to be unschedulable now. silent says that it misses renewals,
-// and held that it is unschedulable already. After several times, a node has to renew steadily for
-// longer before it is released.
+// and held that it is unschedulable already. It also counts these holds: the more a node has had,
+// the longer it has to renew steadily (its probation) before it is released.
 func (b *holdBackoff) mustHold(now time.Time, silent, held bool, lease time.Duration) bool {
 	silentSinceLastHold := b.renewingSince.IsZero() && !b.lastHeld.IsZero()
 	switch {
 	case silent && !held && silentSinceLastHold:
-		return true // proposed before, and not committed yet
-	case silent && !held:
+		return true // this hold is counted already; its command is not committed yet
+	case silent && !held: // a new hold
 		if now.Sub(b.lastHeld) > 2*probationLeasesMax*lease {
 			b.holds = 0 // the last time is long ago
 		}
 		b.holds++
 		b.lastHeld, b.renewingSince = now, time.Time{}
 		return true
-	case silent:
+	case silent: // held already: its probation starts over
 		b.renewingSince = time.Time{}
-		return held
+		return true
 	}
 	if b.renewingSince.IsZero() {
 		b.renewingSince = now
@@ -168,5 +174,5 @@ func (b *holdBackoff) probation(lease time.Duration) time.Duration {
 	if b.holds <= 1 {
 		return 0
 	}
-	return min(lease<<min(b.holds-2, 4), probationLeasesMax*lease)
+	return min(lease<<min(b.holds-2, 4), probationLeasesMax*lease) // the inner min prevents an overflow
 }
