@@ -52,7 +52,7 @@ func (n *Node) closeAll(limit time.Duration) error {
 		return err
 	}
 	n.stateClosed = true
-	n.startSucceeded()
+	n.startSucceeded() // after a clean close, this start does not count as crashed
 	n.dir.Unlock()
 	return nil
 }
@@ -72,7 +72,7 @@ func (n *Node) closeRaft(wait time.Duration) {
 	n.isOpen.Store(false)
 	close(n.closing)
 	if n.proposer != nil {
-		n.proposer.close(wait / 2)
+		n.proposer.close(wait / 2) // the other half is for Raft's last answers, below
 	}
 	if n.fsm != nil {
 		if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {

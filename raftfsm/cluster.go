@@ -102,6 +102,7 @@ func (n *Node) openMesh() error {
 		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch, OnLeave: n.probe,
 	}, map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.layer.take, mesh.Commands: n.server.serve})
 	n.layer.mesh = n.mesh
+	// Separate connections, so that lease renewals do not wait behind large commands.
 	n.commandClient, n.controlClient = newRPCClient(n.mesh), newRPCClient(n.mesh)
 	n.mesh.Start()
 	return nil
@@ -118,6 +119,7 @@ func (n *Node) openTransport() {
 		Stream: n.layer, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
 		Timeout: transportTimeout, Logger: raftLogger(newPeerLog(n.log, true)), MsgpackUseNewTimeFormat: true,
 	})
+	// Only in a cluster can a leader find nodes in the state that may be dead and must get no attempts.
 	n.leadership.holdStaleSessions = n.holdStaleSessions
 }
 
@@ -148,7 +150,7 @@ func (n *Node) awaitCluster() error {
 		defer close(epochsCompared)
 		n.compareEpochs()
 	})
-	applied, lastProgress := n.st.Index(), time.Now().Add(-n.waitedAtStart)
+	applied, lastProgress := n.st.Index(), time.Now().Add(-n.waitedAtStart) // earlier waits of this start count
 	for askedIfRemoved := time.Now(); ; {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		err := n.nextJoinStep(ctx)
@@ -165,6 +167,7 @@ func (n *Node) awaitCluster() error {
 		if err == nil {
 			return nil
 		}
+		// A node that was removed while it was down gets no entries, so only the others can tell it.
 		if time.Since(askedIfRemoved) > time.Second && !errors.Is(err, ErrRemoved) {
 			if n.wasRemoved() {
 				err = ErrRemoved

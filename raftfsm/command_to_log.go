@@ -5,7 +5,7 @@ import "github.com/chronos-go/chronos/raftfsm/internal/command"
 // toLog converts a command to the type that the log and the state machine use.
 func (c *Command) toLog() *command.Command {
 	out := &command.Command{Id: c.GetId(), Now: c.GetNow(), Actor: c.GetActor(), Note: c.GetNote()}
-	if c != nil && len(c.unknownFields) > 0 { // the log refuses them
+	if c != nil && len(c.unknownFields) > 0 { // kept, so that they are refused later and not silently lost
 		out.ProtoReflect().SetUnknown(c.unknownFields)
 	}
 	switch b := c.GetBody().(type) {

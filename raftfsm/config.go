@@ -86,8 +86,8 @@ type Config struct {
 	// write fails with it. For tests of slow and failing disks.
 	LogWrite func() error
 
-	noCompare bool                    // for tests: do not compare checksums
-	atStep    func(step string) error // for tests, which end a quorum recovery between two steps
+	testIgnoresDivergence bool                    // for tests: do not compare checksums
+	atStep                func(step string) error // for tests, which end a quorum recovery between two steps
 }
 
 const (

@@ -52,7 +52,7 @@ func (n *Node) checkDisk() {
 	longestWrite := n.logs.LongestWrite()
 	stopped := n.fsm.stopped() != nil // otherwise its Raft would continue to lead
 	unusable := stopped || longestWrite > n.diskTimeout()
-	n.mesh.Suspend(n.mustStepAside() || unusable)
+	n.mesh.Suspend(n.mustLeaveAfterStuckTransfer() || unusable)
 	if unusable == n.diskHangs || stopped {
 		return // nothing new to log
 	}
@@ -89,7 +89,7 @@ func (n *Node) mayUseReserve(body []byte) bool {
 	}
 	free, _ := n.guard.Space()
 	left, size := n.logs.ReservedBytes(free)
-	if left < reserveEntry {
+	if left < reserveEntry { // not enough for one more log entry
 		return false
 	}
 	batch := &command.Batch{}
@@ -113,11 +113,13 @@ func (n *Node) mayUseReserve(body []byte) bool {
 		return false
 	}
 	onlyEndsAttempts := anyEndsAttempt && !anyRunsOnFull
-	return !onlyEndsAttempts || left >= size/2
+	return !onlyEndsAttempts || left >= size/2 // the second half is kept for RunOnFullDisk
 }
 
-// spaceNeed classifies a command for a full disk. It must wait (needsSpace), or may use the space
-// that was set aside for the log (runsOnFull), or only the first half of that (endsAttempt).
+// spaceNeed classifies a command for a full disk, on which the log can grow only into space that was
+// set aside. Most commands must wait (needsSpace). Those that jobs with RunOnFullDisk depend on may
+// use all of that space (runsOnFull). Reports that other jobs' attempts have ended may use half
+// (endsAttempt), so that the rest remains for RunOnFullDisk.
 func spaceNeed(r *store.Reader, c *command.Command) (need, error) {
 	var job string
 	forOrdinaryJob := needsSpace

@@ -46,7 +46,7 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 			differing = append(differing, m.Index)
 		}
 	}
-	if len(differing) == 0 || n.cfg.noCompare {
+	if len(differing) == 0 || n.cfg.testIgnoresDivergence {
 		return
 	}
 	if alreadyComparing := srv.comparing.Swap(true); alreadyComparing {
@@ -165,7 +165,7 @@ func (srv *rpcServer) checksum(body []byte) (code byte, answer []byte) {
 // majority. The next start moves the files to quarantine, and receives the state from the others.
 func (n *Node) stopIfDiverged(majority *Mark) {
 	ours, known := n.fsm.checksums.sum(majority.Index)
-	if !known || ours == majority.Sum || n.cfg.noCompare || n.fsm.stopped() != nil {
+	if !known || ours == majority.Sum || n.cfg.testIgnoresDivergence || n.fsm.stopped() != nil {
 		return
 	}
 	why := fmt.Errorf("%w: after entry %d it sums up to %016x, that of a majority to %016x. "+
@@ -230,7 +230,8 @@ func (c *recentChecksums) add(a *store.Applied) {
 	c.addLocked(a)
 }
 
-// addLocked adds the checksum of the state after its newest commit. The caller holds mu.
+// addLocked remembers the checksum of the state after its newest commit, for comparison with other
+// nodes. commits is a ring: when it is full, the oldest is overwritten. The caller holds mu.
 func (c *recentChecksums) addLocked(a *store.Applied) {
 	s := commitChecksum{a.GetIndex(), sumOf(a), time.Since(c.began)}
 	if len(c.commits) < checksumsKept {

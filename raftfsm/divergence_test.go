@@ -84,7 +84,7 @@ func TestClusterDiverged(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c := newTrio(t, "a", "b", "c")
-				c.change = func(cfg *Config) { cfg.noCompare = tc.off }
+				c.change = func(cfg *Config) { cfg.testIgnoresDivergence = tc.off }
 				c.start("a", "b", "c")
 				defer c.close()
 				c.raise()

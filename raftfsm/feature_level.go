@@ -91,10 +91,9 @@ func (n *Node) levelKnownToAll() (known uint32, unannounced bool, err error) {
 	return known, unannounced, err
 }
 
-// RaiseDue raises the feature level of the cluster if a higher one is due. A new directory starts
-// with the highest level that all its members know. A higher level is due when
-// all members have known it for Config.RollbackPeriod. Call RaiseDue on the leader, or on a node
-// that is alone.
+// RaiseDue raises the cluster's feature level once all members have known a higher one for
+// Config.RollbackPeriod. The wait leaves time to go back to the previous release after an upgrade. A
+// new directory does not wait. Call RaiseDue on the leader, or on a node that is alone.
 func (n *Node) RaiseDue(ctx context.Context) error {
 	inUse := n.Level()
 	if inUse >= n.cfg.level() {
@@ -106,7 +105,7 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 	}
 	age := n.rollbackClock.observe(known, inUse)
 	switch {
-	case unannounced || known <= inUse:
+	case unannounced || known <= inUse: // a new member's level is unknown, or there is no higher one
 		return nil
 	case age.Founded && inUse < Level2: // a new directory whose level was never raised
 		return n.raiseTo(ctx, known, slog.LevelDebug, "the directory is new") // so there is no release to go back to
@@ -116,8 +115,9 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 	return nil
 }
 
-// Raise raises the feature level at once to the highest that all members know, without waiting like
-// RaiseDue. The second argument is not used.
+// Raise makes the cluster use the highest feature level that all members know. Unlike RaiseDue, it
+// does not wait for Config.RollbackPeriod, so you cannot go back to a release that lacks that level.
+// The int64 is ignored; it remains so that existing callers compile.
 func (n *Node) Raise(ctx context.Context, _ int64) error {
 	known, err := n.CommonLevel()
 	if err != nil || known <= n.Level() {
@@ -182,8 +182,9 @@ func newRollbackClock(cfg *Config) *rollbackClock {
 	return c
 }
 
-// observe returns how long all members have known the feature level known. If that level has changed,
-// the time begins again. used is the level that the cluster uses.
+// observe records the highest feature level that all members understand (known), and returns for how
+// long they have. A change restarts that time. The cluster stays at its present level (used) until
+// the time reaches Config.RollbackPeriod.
 func (c *rollbackClock) observe(known, used uint32) storage.LevelAge {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -194,32 +195,41 @@ func (c *rollbackClock) observe(known, used uint32) storage.LevelAge {
 				"level", known, "duration", c.period)
 		}
 	}
-	c.neverOnOldRelease = c.neverOnOldRelease && known >= Level2 // a member below that runs an old release
-	return c.ageLocked()
+	c.noteIfOldReleaseLocked(known)
+	return c.measureAndRequestSaveLocked()
 }
 
-// follow sets the clock to what the leader has sent: the feature level that all members know, and for
-// how long (age). So this node can continue if it becomes the leader. An older leader sends 0 for
-// both.
+// follow copies the leader's measurement: all members have understood the feature level for the time
+// age. A leader puts a level to use only when that time reaches Config.RollbackPeriod. With the
+// copy, the wait does not begin again if this node is elected. A leader of an older release sends 0
+// for both.
 func (c *rollbackClock) follow(level uint32, age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.level, c.since = level, time.Now().Add(-age)
-	c.neverOnOldRelease = c.neverOnOldRelease && level >= Level2 // a member below that runs an old release
-	c.ageLocked()                                                // only for its signal to save
+	c.noteIfOldReleaseLocked(level)
+	c.measureAndRequestSaveLocked()
+}
+
+// noteIfOldReleaseLocked notes that a member runs an old release, if the feature level that all know
+// is below Level2. Then even a new directory waits for Config.RollbackPeriod before its level is
+// raised.
+func (c *rollbackClock) noteIfOldReleaseLocked(knownToAll uint32) {
+	c.neverOnOldRelease = c.neverOnOldRelease && knownToAll >= Level2
 }
 
 // age returns the highest feature level that all members know, and for how long they have known it.
 func (c *rollbackClock) age() storage.LevelAge {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.ageLocked()
+	return c.measureAndRequestSaveLocked()
 }
 
-// ageLocked returns how long all members have known their feature level. If level.json is outdated,
-// it only signals that save has to write it, so that the caller never waits for the disk.
-func (c *rollbackClock) ageLocked() storage.LevelAge {
-	a, saved := c.compareLocked()
+// measureAndRequestSaveLocked returns how long all members have known their feature level. If
+// level.json, which keeps that time across restarts, is outdated, it asks Node.maintain to write it.
+// So the caller never waits for the disk.
+func (c *rollbackClock) measureAndRequestSaveLocked() storage.LevelAge {
+	a, saved := c.measureLocked()
 	if !saved {
 		select {
 		case c.unsaved <- struct{}{}:
@@ -229,12 +239,12 @@ func (c *rollbackClock) ageLocked() storage.LevelAge {
 	return a
 }
 
-// compareLocked returns how long all members have known their feature level. saved reports whether
+// measureLocked returns how long all members have known their feature level. saved reports whether
 // level.json says about the same, or is not needed.
-func (c *rollbackClock) compareLocked() (a storage.LevelAge, saved bool) {
+func (c *rollbackClock) measureLocked() (a storage.LevelAge, saved bool) {
 	now := time.Now()
 	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), Founded: c.neverOnOldRelease}
-	drift := c.inFile.Until(now) - a.Age
+	drift := c.inFile.Until(now) - a.Age // how wrong the age would be after a restart now
 	inMemory := c.dir == ""
 	fileAgrees := a.Level == c.inFile.Level && a.Founded == c.inFile.Founded && drift.Abs() < rollbackDrift
 	return a, inMemory || fileAgrees
@@ -244,7 +254,7 @@ func (c *rollbackClock) compareLocked() (a storage.LevelAge, saved bool) {
 // outdated. So a restart does not begin the rollback period again. Only one goroutine may call it.
 func (c *rollbackClock) save() {
 	c.mu.Lock()
-	a, saved := c.compareLocked()
+	a, saved := c.measureLocked()
 	c.mu.Unlock()
 	if saved {
 		return

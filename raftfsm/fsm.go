@@ -117,7 +117,7 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 		return 0, err
 	}
 	if f.checksums != nil {
-		f.checksums.add(f.st.Applied())
+		f.checksums.add(f.st.Applied()) // cluster members compare them to detect divergence
 	}
 	f.onApply(eff)
 	f.applied.advance(logs[n-1].Index)
@@ -136,6 +136,7 @@ func (f *fsm) applyToTx(tx *store.Tx, eff *Effects, logs []*raft.Log, out []any)
 		}
 		out[n] = res
 		n++
+		// All members also end a transaction at certain indexes, so that they can compare checksums there.
 		if machine.Full(tx) || f.mustCommitAfter(l.Index) {
 			break
 		}

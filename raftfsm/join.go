@@ -27,7 +27,7 @@ import (
 // are new, too: one that does not answer may be part of a cluster. waited is the part of StartTimeout
 // that has passed already.
 func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
-	if !n.cfg.Cluster.Worker {
+	if !n.cfg.Cluster.Worker { // a worker never votes, so it can only join
 		n.server.setStage(stageNew) // what this node answers to the same question
 	}
 	begun := time.Now().Add(-waited)
@@ -185,7 +185,7 @@ func (n *Node) watchRemoval() {
 			continue
 		}
 		leaderlessTicks++
-		if leaderlessTicks > 1 && n.wasRemoved() {
+		if leaderlessTicks > 1 && n.wasRemoved() { // a single tick may fall into an ordinary election
 			n.fsm.stop(n.removedError())
 			return
 		}
@@ -241,8 +241,9 @@ func (n *Node) Voters() map[string]bool {
 }
 
 // addMember adds a node to the cluster at its own request: first without a vote, and with a second
-// call (vote) with one.
+// call (vote) with one. The node catches up in between, so that commits do not wait for it.
 func (n *Node) addMember(node string, vote bool) error {
+	// An address in Raft also names the cluster's newest recovery from a lost majority (epoch).
 	epoch, _ := n.epoch.current()
 	id, addr := raft.ServerID(node), storage.Address(node, epoch)
 	switch _, member := n.membership(node); {

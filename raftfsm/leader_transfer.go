@@ -74,10 +74,11 @@ func (r *rejections) lasted() time.Duration {
 	return r.last.Sub(r.first)
 }
 
-// mustStepAside reports whether this node must leave the network so that another one is elected:
-// Raft has rejected every command since a leadership transfer. After a while the node comes back.
-// Only checkDisk calls it.
-func (n *Node) mustStepAside() bool {
+// mustLeaveAfterStuckTransfer reports whether this node must stay off the network now. After a
+// failed leadership transfer, Raft can keep leading and yet reject every command. If that lasts as
+// long as a disk may hang, the node leaves for the same time, so that the others elect a leader. The
+// call also begins and ends that absence. Only checkDisk calls it, so it needs no lock.
+func (n *Node) mustLeaveAfterStuckTransfer() bool {
 	if n.rejections.lasted() > n.diskTimeout() {
 		n.rejections.noteAnswer(nil) // starts the measurement again
 		n.offNetworkUntil = time.Now().Add(n.diskTimeout())

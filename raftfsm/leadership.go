@@ -45,10 +45,10 @@ type deposed struct {
 	elected time.Time
 }
 
-// noteDeposed is called when this node has won an election. It notes the previous leader if that fell
-// silent, and so may be dead, but not if it transferred its leadership. justOpened reports whether
-// this node has neither led nor followed a leader since it was opened.
-func (l *leadership) noteDeposed() (justOpened bool) {
+// notePreviousLeader is called when this node has won an election. It notes the previous leader if
+// that fell silent, and so may be dead, but not if it transferred its leadership. justOpened reports
+// whether this node has neither led nor followed a leader since it was opened.
+func (l *leadership) notePreviousLeader() (justOpened bool) {
 	var d *deposed
 	previousLeader := l.followed.Swap(nil)
 	if previousLeader != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
@@ -82,7 +82,8 @@ func (l *leadership) watchRaft() {
 	var caughtUp chan error      // answers of the barrier under way
 	var retry <-chan time.Time   // when to repeat a barrier that has failed
 	var tooSlow <-chan time.Time // when the barrier has taken too long
-	elected, justOpened := false, false
+	elected := false
+	justOpened := false // this node has seen no leader before itself; catchUp then has more to do
 	startBarrier := func() {
 		caughtUp, retry = make(chan error, 1), nil
 		done := caughtUp
@@ -97,9 +98,9 @@ func (l *leadership) watchRaft() {
 				l.setLeads(false)
 				continue
 			}
-			justOpened = l.noteDeposed()
+			justOpened = l.notePreviousLeader()
 			tooSlow = time.After(l.readyWithin)
-			if caughtUp == nil {
+			if caughtUp == nil { // one barrier at a time
 				startBarrier()
 			}
 		case <-tooSlow:
@@ -109,7 +110,7 @@ func (l *leadership) watchRaft() {
 		case err := <-caughtUp:
 			caughtUp = nil
 			if l.answered != nil {
-				l.answered(err)
+				l.answered(err) // detects a stuck leadership transfer
 			}
 			switch {
 			case err == nil && elected:

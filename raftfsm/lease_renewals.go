@@ -158,7 +158,7 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 		return ErrNoLeader
 	}
 	followed := string(leader)
-	n.leadership.followed.Store(&followed)
+	n.leadership.followed.Store(&followed) // if this node is elected, it knows which leader may be dead
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		var err error
@@ -206,8 +206,9 @@ func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uin
 	return at, term, err
 }
 
-// Sign returns when the newest lease renewal of an incarnation arrived at this node, zero if none
-// did. For this node itself, it returns the current time.
+// Sign returns the time of the last sign of life from an incarnation (one start) of a node: its
+// newest lease renewal here, whether accepted or only arrived. It is zero if there was none, and the
+// current time for this node itself.
 func (n *Node) Sign(node string, incarnation uint64) time.Time {
 	if node == n.id {
 		return time.Now()

@@ -69,8 +69,9 @@ func Retired(def *store.Definition) bool { return command.Retired(def) }
 // its last execution has ended.
 func Retire(def *store.Definition) *store.Definition { return command.Retire(def) }
 
-// Unpause returns the command that resumes a retired job, because a paused job is not
-// removed. It is nil if the job is not retired or not paused.
+// Unpause returns the command that resumes a retired job: one that starts nothing new, and is
+// removed when its last execution has ended. A pause would prevent that removal. The command is nil
+// if the job is not retired or not paused.
 func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
 	c := command.Unpause(job, rec, st, now)
 	if c == nil {

@@ -129,12 +129,14 @@ func (n *Node) readReport(body []byte) {
 	}
 	n.members.mu.Lock()
 	n.members.report, n.members.reportedAt = r, time.Now()
+	// Behind needs the last two answers to see whether this node keeps up with the leader.
 	n.members.answers = [2]leaderAnswer{n.members.answers[1], {n.members.reportedAt, r.Applied}}
 	n.members.mu.Unlock()
 	if r.Odd != nil { // the majority's checksum, sent only to a node that has another one
 		n.stopIfDiverged(r.Odd)
 	}
-	if n.Level() < n.cfg.level() { // the feature level can still be raised, perhaps by this node
+	// A higher feature level is used only after a waiting time, which this node continues if it is elected.
+	if n.Level() < n.cfg.level() {
 		n.rollbackClock.follow(r.Level, time.Duration(r.LevelKnown))
 	}
 }

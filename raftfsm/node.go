@@ -54,7 +54,7 @@ type Node struct {
 
 	transfers       transfers
 	rejections      rejections // of commands, because of a transfer
-	offNetworkUntil time.Time  // this node is off the network until then, if not zero; see mustStepAside
+	offNetworkUntil time.Time  // this node is off the network until then, if not zero; see mustLeaveAfterStuckTransfer
 	diskHangs       bool       // the log's disk does not answer, as was logged last
 
 	isOpen        atomic.Bool // from the end of OpenNode until Close
@@ -92,7 +92,7 @@ func OpenNode(cfg Config) (*Node, error) {
 	if err != nil {
 		return nil, errors.Join(err, n.Close())
 	}
-	n.logs.EndStart()
+	n.logs.EndStart() // frees the entries that were cached for the start
 	n.joining = false // it is a member now
 	n.isOpen.Store(true)
 	if damage := n.stateError.Load(); damage != nil { // the store reported it while the node opened
@@ -115,9 +115,9 @@ func (n *Node) openFiles() (err error) {
 	if n.dir, err = open(n.storageConfig()); err != nil {
 		return err
 	}
-	n.epoch.set(n.dir.Epoch)
+	n.epoch.set(n.dir.Epoch) // which recovery from a lost majority the files belong to
 	n.rollbackClock = newRollbackClock(&n.cfg)
-	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited)
+	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited) // the wait for the lock counts toward StartTimeout
 	n.id, n.guard, n.st, n.logs, n.snaps = n.dir.Node, n.dir.Guard, n.dir.State, n.dir.Log, n.dir.Snapshots
 	return nil
 }
@@ -131,11 +131,11 @@ func (n *Node) startRaft() error {
 		return err
 	}
 	if n.mesh != nil {
-		n.fsm.checksums = newRecentChecksums(n.st.Applied())
+		n.fsm.checksums = newRecentChecksums(n.st.Applied()) // members compare them to detect divergence
 	}
 	rc := n.cfg.raftConfig(n.id, n.leadership.notify)
 	rc.NoSnapshotRestoreOnStart = !n.dir.RestoreSnapshot
-	machine := &restorer{fsm: n.fsm}
+	machine := &restorer{fsm: n.fsm} // keeps the error of a failed restore
 	err := storage.PanicsAsErrors(func() (err error) {
 		n.raft, err = raft.NewRaft(rc, machine, n.logs, n.logs, n.snaps, n.trans)
 		return err
@@ -144,13 +144,34 @@ func (n *Node) startRaft() error {
 		n.raft = nil
 		return fmt.Errorf("start Raft: %w", errors.Join(err, machine.err))
 	}
-	n.joining = n.raft.LastIndex() == 0
-	n.logs.RaftRuns(n.fsm.stop)
-	if n.cfg.Cluster != nil {
-		n.leadership.readyWithin, n.leadership.transferIfBehind = max(catchUpMin, rc.HeartbeatTimeout), n.transferIfBehind
+	n.joining = n.raft.LastIndex() == 0 // with an empty log, a leader has yet to add this node
+	n.logs.RaftRuns(n.fsm.stop)         // from now on, a failure of the log stops the node
+	n.startLeadership(rc.HeartbeatTimeout)
+	n.startProposer()
+	if n.server != nil {
+		n.startServingPeers()
 	}
-	n.leadership.answered = n.rejections.noteAnswer
-	n.leadership.start(n.raft)
+	if err := n.dir.CheckStart(n.raft.LastIndex()); err != nil { // Raft lacks entries that the files have
+		if machine.err != nil {
+			return fmt.Errorf("restore: %w", machine.err)
+		}
+		return err
+	}
+	return n.Err()
+}
+
+// startServingPeers starts the parts of a cluster member that need a running Raft. From then on, the
+// node accepts commands from the others.
+func (n *Node) startServingPeers() {
+	n.learnAddresses()
+	n.epoch.follow(n.raft) // connections are now checked against the quorum recovery that Raft knows
+	n.tasks.Go(n.watchHeartbeats)
+	n.server.acceptCommands()
+}
+
+// startProposer starts the proposer, which packs this node's commands into log entries and commits
+// them.
+func (n *Node) startProposer() {
 	n.proposer = newProposer(&proposer{
 		apply:          n.raft.Apply,
 		answered:       n.rejections.noteAnswer,
@@ -161,19 +182,16 @@ func (n *Node) startRaft() error {
 		leaderTimeout:  n.cfg.LeaderTimeout,
 		forward:        n.forwarder(),
 	})
-	if n.server != nil {
-		n.learnAddresses()
-		n.epoch.follow(n.raft)
-		n.tasks.Go(n.watchHeartbeats)
-		n.server.acceptCommands()
+}
+
+// startLeadership begins to follow Raft's elections. In a cluster, an elected node has a limited
+// time to apply the log. If it is still far behind then, it lets another node lead.
+func (n *Node) startLeadership(heartbeatTimeout time.Duration) {
+	if n.cfg.Cluster != nil {
+		n.leadership.readyWithin, n.leadership.transferIfBehind = max(catchUpMin, heartbeatTimeout), n.transferIfBehind
 	}
-	if err := n.dir.CheckStart(n.raft.LastIndex()); err != nil {
-		if machine.err != nil {
-			return fmt.Errorf("restore: %w", machine.err)
-		}
-		return err
-	}
-	return n.Err()
+	n.leadership.answered = n.rejections.noteAnswer // detects a stuck leadership transfer
+	n.leadership.start(n.raft)
 }
 
 // reportApplied reads what follows from applied entries: addresses of nodes, and which nodes were
@@ -182,9 +200,9 @@ func (n *Node) reportApplied(e *Effects) {
 	if n.mesh != nil {
 		for _, o := range e.Opened { // nodes that have started
 			n.mesh.Learn(o.Node, o.Addr)
-			n.renewals.renew(o.Node, o.Incarnation)
+			n.renewals.renew(o.Node, o.Incarnation) // a start counts as the first lease renewal
 		}
-		for _, node := range e.Forgotten {
+		for _, node := range e.Forgotten { // nodes that were removed
 			n.renewals.forgetNode(node)
 			n.members.forgetNode(node)
 		}
@@ -340,7 +358,7 @@ func (n *Node) maintain() {
 			if err := n.Snapshot(); err != nil {
 				n.log.Log(context.Background(), RetryLevel(err), "chronos: cannot take a snapshot; the log keeps growing", "error", err)
 			}
-		case <-healthy.C:
+		case <-healthy.C: // a crash from now on does not count as a failed start
 			n.startSucceeded()
 		case <-stopped:
 			stopped = nil // once is enough: the channel stays closed

@@ -228,7 +228,7 @@ func (p *proposer) pack() ([]*request, bool) {
 			return nil, false
 		}
 	}
-	batch, size, weight := []*request{first}, len(first.body), first.weight
+	batch, size, weight := []*request{first}, len(first.body), first.weight // weight: records that it may write
 	for {
 		select {
 		case r := <-p.queue:
@@ -253,7 +253,7 @@ func (p *proposer) commit(batch []*request) {
 		if batch = stillWanted(batch); len(batch) == 0 {
 			return
 		}
-		var onReserve bool
+		var onReserve bool // the disk is full, and the batch uses space that was set aside
 		if batch, onReserve = p.refuseForFullDisk(batch); len(batch) == 0 {
 			return
 		}
@@ -266,7 +266,7 @@ func (p *proposer) commit(batch []*request) {
 		case errors.Is(err, raft.ErrNotLeader), errors.Is(err, raft.ErrEnqueueTimeout), errors.Is(err, raft.ErrLeadershipTransferInProgress):
 			// The entry is certainly not in the log.
 		case errors.Is(err, raft.ErrLeadershipLost), errors.Is(err, raft.ErrAbortedByRestore), errors.Is(err, errNoAnswer):
-			markUncertain(batch)
+			markUncertain(batch) // a retry is safe: a repeated command has no second effect
 		default:
 			refuse(batch, err)
 			return
@@ -298,14 +298,21 @@ func (p *proposer) proposeOnce(batch []*request, onReserve bool) ([]*Result, err
 	for i, r := range batch {
 		bodies[i], commandCount = r.body, commandCount+r.commandCount
 	}
-	f, err := p.applyAndWait(command.Seal(bodies...), onReserve)
+	entry := command.Seal(bodies...) // joins them, with a version and a checksum
+	f, err := p.applyAndWait(entry, onReserve)
 	if errors.Is(err, raft.ErrNotLeader) && p.forward != nil {
 		return p.commitAtLeader(batch, bodies, commandCount, onReserve)
 	}
 	if err != nil {
 		return nil, p.explainFailure(batch, err)
 	}
-	// The entry is committed. Anything but one result for each command stops the node.
+	return p.resultsOf(f, batch, commandCount)
+}
+
+// resultsOf returns the results of a committed entry. Anything but one result for each command means
+// that the state machine has failed or closed. Then the node stops, and the callers get
+// ErrUncertain, because the entry is in the log.
+func (p *proposer) resultsOf(f raft.ApplyFuture, batch []*request, commandCount int) ([]*Result, error) {
 	res, _ := f.Response().(*entryResult)
 	switch {
 	case res == nil:
@@ -400,7 +407,7 @@ func (p *proposer) applyAndWait(entry []byte, onReserve bool) (raft.ApplyFuture,
 	p.unanswered.Add(1)
 	p.raftCalls.Go(func() {
 		f := p.apply(entry, p.timeout)
-		_ = f.Error()
+		_ = f.Error() // blocks until Raft answers
 		p.unanswered.Add(-1)
 		done <- f
 	})
@@ -413,10 +420,10 @@ func (p *proposer) applyAndWait(entry []byte, onReserve bool) (raft.ApplyFuture,
 		case f := <-done:
 			err := f.Error()
 			if p.answered != nil {
-				p.answered(err)
+				p.answered(err) // detects a stuck leadership transfer
 			}
 			return f, err
-		case <-timer.C:
+		case <-timer.C: // fires at short intervals, to check both the disk and the time limit
 			if err := p.checkSpace(); err != nil && !onReserve {
 				return nil, err
 			}

@@ -124,7 +124,7 @@ func (n *Node) connect(ctx context.Context, node string, incarnation uint64) Con
 		return ContactUnclear
 	}
 	if n.mesh.HasConnectionFrom(node) {
-		return ContactMade // the death of a process ends its connections, so it lives: something else refuses
+		return ContactMade // it lives, because the death of a process ends its connections
 	}
 	conn, err := n.cfg.Cluster.Dial(ctx, addr)
 	if err == nil {
@@ -138,7 +138,7 @@ func (n *Node) connect(ctx context.Context, node string, incarnation uint64) Con
 	case ctx.Err() != nil, errors.As(err, &timeout) && timeout.Timeout():
 		return ContactUnclear
 	}
-	return ContactMade // for example a connection that was reset, or that TLS refused
+	return ContactMade // other errors, such as a reset or a TLS failure, do not show that it is dead
 }
 
 // AskContact asks voter, which may be this node, to connect to a node that may be dead. It returns

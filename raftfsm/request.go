@@ -53,7 +53,8 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 		}
 		if cur == nil || len(cur.body)+len(body) > command.MaxBytes || cur.weight+weight > command.MaxCells {
 			expected := min(len(cmds)-i, command.MaxCells/weight) * len(body) // if the next commands are like this one
-			cur = &request{done: make(chan answer, 1), body: make([]byte, 0, min(expected+expected/8, command.MaxBytes))}
+			capacity := min(expected+expected/8, command.MaxBytes)            // with a margin, to avoid a reallocation
+			cur = &request{done: make(chan answer, 1), body: make([]byte, 0, capacity)}
 			out = append(out, cur)
 		}
 		cur.body, cur.commandCount, cur.weight = append(cur.body, body...), cur.commandCount+1, cur.weight+weight
@@ -79,7 +80,7 @@ func (r *request) giveUp(cause error) ([]*Result, error) {
 	case a := <-r.done:
 		return a.results, a.err
 	default:
-		if r.state.Load() == requestDropped {
+		if r.state.Load() == requestDropped { // the proposer saw the ended context first, and skipped it
 			return nil, cause
 		}
 		return nil, uncertain(cause)

@@ -84,7 +84,7 @@ func readFrame(r io.Reader) (f frame, err error) {
 	if _, err := io.ReadFull(r, head[:]); err != nil {
 		return f, err
 	}
-	size := int64(binary.BigEndian.Uint32(head[:])) - (frameHeader - 4)
+	size := int64(binary.BigEndian.Uint32(head[:])) - (frameHeader - 4) // the 4-byte length includes the rest of the header
 	if size < 0 || size > frameMax {
 		return f, fmt.Errorf("%w: %d bytes", errFrame, size)
 	}
@@ -151,6 +151,8 @@ func decodeCommands(body []byte, level uint32) (*request, error) {
 		}
 		r.weight += command.Cells(c, proto.Size(c)) // how many records it may write
 	}
+	// The limit is above MaxCells, because the sender's release may count fewer records for the same
+	// commands.
 	needsSplitting := r.weight > forwardedCellsMax && r.commandCount > 1
 	if r.commandCount == 0 || len(body) > command.MaxBytes || needsSplitting {
 		return nil, fmt.Errorf("%w: %d commands of %d bytes", ErrTooLarge, r.commandCount, len(body))

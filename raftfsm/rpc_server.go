@@ -176,7 +176,7 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 		err = srv.node.removeOnce(context.Background(), string(f.body))
 	}
 	if err != nil {
-		return replyNotLeader, []byte(err.Error())
+		return replyNotLeader, []byte(err.Error()) // whatever the cause: this code makes the node ask again
 	}
 	return replyDone, nil
 }
@@ -196,8 +196,8 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 		return replyNotLeader, nil
 	}
 	incarnation := binary.BigEndian.Uint64(body)
-	srv.node.renewals.noteArrival(from, incarnation)
-	if srv.node.sessionExpired(from, incarnation) { // this may have to wait for a large write
+	srv.node.renewals.noteArrival(from, incarnation) // so that the node does not seem silent during the next check
+	if srv.node.sessionExpired(from, incarnation) {  // this may have to wait for a large write
 		return replyRefused, []byte("that session has ended")
 	}
 	srv.node.renewals.renew(from, incarnation)
@@ -235,5 +235,5 @@ func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answe
 	case errors.Is(err, store.ErrDiskFull):
 		return replyDiskFull, []byte(err.Error())
 	}
-	return replyNotLeader, []byte(err.Error())
+	return replyNotLeader, []byte(err.Error()) // not committed: this code makes the node try again
 }

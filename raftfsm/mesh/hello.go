@@ -88,7 +88,8 @@ func encodeFrame(code byte, texts ...string) ([]byte, error) {
 
 // readFrame reads the first message on a connection, a hello, or the answer to it. It fills texts in
 // order, and returns the code: the kind of connection, or the verdict. If the message has one more
-// text, that is the sender's epoch. It reads no byte after the message.
+// text, that is the sender's epoch, which names its cluster's newest recovery from a lost majority.
+// It reads no byte after the message.
 func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byte, err error) {
 	var head [headSize]byte
 	if _, err := io.ReadFull(r, head[:]); err != nil {
@@ -118,7 +119,7 @@ func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byt
 		n := 1 + int(body[0])
 		*to, body = string(body[1:n]), body[n:]
 	}
-	if len(body) > 0 || Epoch(epochText) == Unrecovered { // a sender leaves that epoch out
+	if len(body) > 0 || Epoch(epochText) == Unrecovered { // extra bytes, or the default epoch, which is never sent
 		return 0, errProtocol
 	}
 	if hasEpoch {

@@ -241,7 +241,7 @@ func (m *Mesh) sendHello(ctx context.Context, conn net.Conn, kind Kind, node str
 		return err
 	}
 	name, theirs, err := readAnswer(conn)
-	if errors.Is(err, ErrEpoch) && name == node {
+	if errors.Is(err, ErrEpoch) && name == node { // the two belong to different recoveries from a lost majority
 		m.reportOtherEpoch(node, theirs)
 	}
 	if err != nil {
@@ -288,8 +288,9 @@ func (m *Mesh) Learn(node, addr string) {
 	}
 }
 
-// noteAddress notes the address that a node has given in its hello. Of the nodes that are known
-// only from that, it keeps the newest knownFromHelloMax.
+// noteAddress notes the address that a node has given in its hello, the first message on a
+// connection. Of the nodes that are known only from that, it keeps the newest knownFromHelloMax, so
+// that ever new names cannot fill the memory.
 func (m *Mesh) noteAddress(node, addr string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

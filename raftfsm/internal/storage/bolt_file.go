@@ -37,6 +37,10 @@ const (
 	boltVersion    = 2
 	boltPageHeader = 16
 	boltElement    = 16
+	boltFlagsAt    = 8  // offset of a page's type in its header
+	boltCountAt    = 10 // offset of its number of elements
+	boltOverflowAt = 12 // offset of the number of pages that continue it
+	boltChildAt    = 8  // offset of the child's page ID in an element of a branch
 	boltMetaSize   = 64
 	boltBranch     = 0x01
 	boltLeaf       = 0x02
@@ -179,7 +183,7 @@ func (b *boltFile) readPage(id uint64) ([]byte, error) {
 	if _, err := b.f.ReadAt(p, offset); err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
-	overflow := uint64(binary.NativeEndian.Uint32(p[12:])) // how many pages continue this one
+	overflow := uint64(binary.NativeEndian.Uint32(p[boltOverflowAt:])) // how many pages continue this one
 	if got := binary.NativeEndian.Uint64(p); got != id {
 		return nil, fmt.Errorf("page %d: calls itself %d", id, got)
 	}
@@ -208,7 +212,7 @@ func (b *boltFile) checkElements(p []byte, from, to []byte, bucket string, depth
 	if len(p) < boltPageHeader {
 		return nil, errors.New("too short for a page")
 	}
-	flags, count := binary.NativeEndian.Uint16(p[8:]), int(binary.NativeEndian.Uint16(p[10:]))
+	flags, count := binary.NativeEndian.Uint16(p[boltFlagsAt:]), int(binary.NativeEndian.Uint16(p[boltCountAt:]))
 	if flags != boltBranch && flags != boltLeaf {
 		return nil, fmt.Errorf("unexpected type %#x", flags)
 	}
@@ -265,7 +269,7 @@ func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
 	if start+ksize+vsize > int64(len(p)) || start < boltPageHeader || ksize == 0 {
 		return nil, boltValue{}, fmt.Errorf("element %d: out of bounds", i)
 	}
-	if flags > 1 {
+	if flags > 1 { // 0 is a plain value, 1 a bucket
 		return nil, boltValue{}, fmt.Errorf("element %d: unexpected flags %#x", i, flags)
 	}
 	key := p[start : start+ksize]
@@ -276,8 +280,8 @@ func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
 // Their keys must be at least key, and lower than that of the next element. For the last element the
 // upper bound is to.
 func (b *boltFile) checkChild(p []byte, i int, key, to []byte, bucket string, depth int) ([]byte, error) {
-	id := binary.NativeEndian.Uint64(p[boltPageHeader+i*boltElement+8:])
-	if count := int(binary.NativeEndian.Uint16(p[10:])); i+1 < count {
+	id := binary.NativeEndian.Uint64(p[boltPageHeader+i*boltElement+boltChildAt:])
+	if count := int(binary.NativeEndian.Uint16(p[boltCountAt:])); i+1 < count {
 		next, _, err := boltItem(p, i+1, false)
 		if err != nil {
 			return nil, err
@@ -307,18 +311,24 @@ func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int)
 	if !v.bucket {
 		return nil
 	}
-	if len(v.data) < boltPageHeader {
+	return b.checkBucket(string(key), v.data, depth)
+}
+
+// checkBucket checks all pages of a bucket. value is what Bolt stores under the bucket's name: a
+// header as long as that of a page, which begins with the ID of the bucket's root page.
+func (b *boltFile) checkBucket(name string, value []byte, depth int) error {
+	if len(value) < boltPageHeader {
 		return errors.New("bucket out of bounds")
 	}
-	if root := binary.NativeEndian.Uint64(v.data); root != 0 {
-		_, err := b.checkTree(root, nil, nil, string(key), depth+1)
+	if root := binary.NativeEndian.Uint64(value); root != 0 {
+		_, err := b.checkTree(root, nil, nil, name, depth+1)
 		return err
 	}
 	// A small bucket has no root page. Its only page, a leaf with the ID 0, is part of the value.
-	inline := v.data[boltPageHeader:]
-	if len(inline) < boltPageHeader || binary.NativeEndian.Uint64(inline) != 0 || binary.NativeEndian.Uint16(inline[8:]) != boltLeaf {
+	inline := value[boltPageHeader:]
+	if len(inline) < boltPageHeader || binary.NativeEndian.Uint64(inline) != 0 || binary.NativeEndian.Uint16(inline[boltFlagsAt:]) != boltLeaf {
 		return errors.New("malformed inline bucket")
 	}
-	_, err := b.checkElements(inline, nil, nil, string(key), depth+1)
+	_, err := b.checkElements(inline, nil, nil, name, depth+1)
 	return err
 }

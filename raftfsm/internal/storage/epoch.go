@@ -87,11 +87,11 @@ func (s memberList) contains(node string) bool {
 	return slices.ContainsFunc(s, func(m listedMember) bool { return m.Node == node })
 }
 
-// isInForce reports whether conf is what a recovery with this list of members writes, so that the
-// recovery need not be repeated.
+// isInForce reports whether the cluster was already recovered from a lost majority with this list of
+// members. That is so if conf, its present configuration, is what such a recovery writes.
 func (s memberList) isInForce(conf raft.Configuration) bool {
 	number := EpochOf(conf).Number()
-	if number == 0 {
+	if number == 0 { // it was never recovered
 		return false
 	}
 	byName := slices.SortedFunc(slices.Values(conf.Servers), func(a, b raft.Server) int { return cmp.Compare(a.ID, b.ID) })

@@ -91,7 +91,7 @@ func (e *evidence) choosePlan() (plan, error) {
 	if why := e.whyReplaceState(); why != "" || e.state.index == 0 {
 		return e.planToRebuildState(why)
 	}
-	if e.state.rebuildReason != "" { // rebuild it if that is possible, and verify it otherwise
+	if e.state.rebuildReason != "" { // earlier starts suggest damage: rebuild it if possible, else verify it
 		if p, err := e.planToRebuildState(e.state.rebuildReason); err == nil {
 			return p, nil
 		}
@@ -113,7 +113,7 @@ func (e *evidence) whyReplaceState() string {
 		return "it does not say which log it belongs to"
 	case state.termDiffersFromLog:
 		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", state.index, state.term)
-	case state.index < e.newestSnapshot() && e.log.hasCommand(state.index+1, e.newestSnapshot()):
+	case state.index < e.newestSnapshot() && e.log.hasCommand(state.index+1, e.newestSnapshot()): // Raft replays only what follows the snapshot
 		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", state.index, e.newestSnapshot())
 	}
 	return ""
@@ -165,7 +165,8 @@ func (e *evidence) planToRebuildState(why string) (plan, error) {
 			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 			continue
 		}
-		if !e.log.coversAfter(s.index) || e.highestIndexSeen > max(e.log.last, s.index) {
+		newestEntriesLost := e.highestIndexSeen > max(e.log.last, s.index)
+		if !e.log.coversAfter(s.index) || newestEntriesLost {
 			return plan{}, e.errUnrecoverable(why)
 		}
 		p.restore, p.lastIndex = true, max(e.log.last, s.index)
@@ -186,8 +187,8 @@ func (e *evidence) hasHistory() bool {
 }
 
 // planWithoutLog returns the plan for a directory without a usable raft.db. A new directory gets
-// one. In any other, acknowledged writes may be missing: it is repaired only with TrustView, from
-// the state or else the newest intact snapshot.
+// one. In any other, acknowledged writes may be missing, so the operator must accept that loss
+// (TrustView). The new log then starts from the state, or else from the newest intact snapshot.
 func (e *evidence) planWithoutLog() (plan, error) {
 	if e.highestIndexSeen == 0 && e.state.err == nil {
 		return plan{fresh: true, newLog: true}, nil

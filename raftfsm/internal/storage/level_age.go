@@ -49,7 +49,7 @@ func ReadLevelAge(dir string) (a LevelAge) {
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return LevelAge{}
 	}
-	a.Age = min(max(a.Age, 0), oldestAge)
+	a.Age = min(max(a.Age, 0), oldestAge) // limits an implausible value
 	return a
 }
 

@@ -143,7 +143,8 @@ func newestTransactionIn(path string) (uint64, error) {
 	return newestTransaction(f)
 }
 
-// identity reads to which log and to which node the file belongs.
+// identity reads to which log and to which node the file belongs. It also checks that Raft's term is
+// readable, because every intact log has one.
 func (s *LogStore) identity() (logID, nodeID string, err error) {
 	for _, k := range []struct {
 		key string

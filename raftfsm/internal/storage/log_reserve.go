@@ -30,8 +30,8 @@ func openLogReserve(path string, size int64) (*logReserve, error) {
 
 func (r *logReserve) close() { _ = r.file.Close() }
 
-// fill allocates disk space at the end of the log file, until the reserve has its size again. It
-// does nothing if the file system cannot do that.
+// fill allocates size bytes of disk space beyond what the log file uses, so that the log can still
+// grow when the disk is full. It does nothing if the file system cannot do that.
 func (r *logReserve) fill() {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -147,12 +147,12 @@ func (s *LogStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{
 // There is one exception. After Raft has cut off the end of the log, it relies on the old end until
 // other entries are stored, and would panic. Then StoreLogs waits for free space.
 func (s *LogStore) StoreLogs(logs []*raft.Log) error {
-	defer s.writing.begin()()
+	defer s.writing.begin()() // times the write, so that a hanging disk is noticed
 	if err := s.failure(); err != nil {
 		return err
 	}
 	if kept := s.cachedAtStart.Load(); kept != nil && len(logs) > 0 && (*kept)[logs[0].Index] != nil {
-		s.EndStart() // drops the cache, because Raft replaces entries in it
+		s.dropCachedEntries() // Raft replaces some of them
 	}
 	checksummed := make([]*raft.Log, len(logs))
 	var size int64
@@ -221,12 +221,12 @@ func (s *LogStore) write(fn func() error) error {
 // the two snapshots needs. So if the newer one is damaged, the older one and the log still lead to
 // the whole state.
 func (s *LogStore) DeleteRange(from, to uint64) error {
-	s.EndStart() // drops cached entries
+	s.dropCachedEntries()
 	last, err := s.backend.LastIndex()
 	if err != nil {
 		return err
 	}
-	if s.keepFrom != nil && to < last {
+	if fromFront := to < last; fromFront && s.keepFrom != nil {
 		to = min(to, s.keepFrom()-1)
 	}
 	if to < from {
@@ -236,7 +236,8 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 		return s.writeError("shorten the log", err)
 	}
 	if to >= last {
-		s.cutFrom.Store(from) // Raft would panic if the next append failed: see StoreLogs
+		// The end is cut off. Raft would panic if the next append failed, so that must wait for free space.
+		s.cutFrom.Store(from)
 	}
 	return nil
 }
@@ -259,7 +260,7 @@ func (s *LogStore) awaitSpace(failed error) error {
 // that, so on a full disk Set waits for free space. It does not write a value that is there
 // already: that saves four syncs at each start.
 func (s *LogStore) Set(key, val []byte) error {
-	defer s.writing.begin()()
+	defer s.writing.begin()() // times the write, so that a hanging disk is noticed
 	if have, err := s.Get(key); err == nil && bytes.Equal(have, val) {
 		return nil
 	}
@@ -348,7 +349,9 @@ func (s *LogStore) stopNode(err error) error {
 }
 
 // EndStart drops the entries that readAll has cached for Raft's start. Later reads go to the file.
-func (s *LogStore) EndStart() { s.cachedAtStart.Store(nil) }
+func (s *LogStore) EndStart() { s.dropCachedEntries() }
+
+func (s *LogStore) dropCachedEntries() { s.cachedAtStart.Store(nil) }
 
 // BytesSinceSnapshot returns how many bytes were appended since the newest snapshot.
 func (s *LogStore) BytesSinceSnapshot() int64 { return s.sinceSnapshot.Load() }

@@ -135,5 +135,5 @@ func (r *recovery) renamePeersFile() error {
 	if err := os.Rename(path, filepath.Join(r.cfg.Dir, peersApplied)); err != nil {
 		return fmt.Errorf("%s is in force, and has to be renamed: %w", path, err)
 	}
-	return errors.Join(r.stepDone("renamed"), disk.SyncDir(r.cfg.Dir))
+	return errors.Join(r.crashPointForTests("renamed"), disk.SyncDir(r.cfg.Dir))
 }

@@ -68,7 +68,7 @@ func (r *recovery) followPeersFile() error {
 		return err
 	}
 	r.conf = conf
-	return r.stepDone("committed")
+	return r.crashPointForTests("committed")
 }
 
 // replaceConfiguration writes a new list of members to the files of this node, from which Raft
@@ -103,7 +103,7 @@ func (r *recovery) rewriteSnapshot(m *raft.SnapshotMeta, conf raft.Configuration
 		return err
 	}
 	defer content.Close()
-	time.Sleep(2 * time.Millisecond) // the name of a snapshot has its time in milliseconds
+	time.Sleep(2 * time.Millisecond) // so that the copy gets another name, which has the time in milliseconds
 	sink, err := r.snaps.create(m.Index, m.Term, conf)
 	if err != nil {
 		return diskError(err)
@@ -111,7 +111,7 @@ func (r *recovery) rewriteSnapshot(m *raft.SnapshotMeta, conf raft.Configuration
 	if _, err := io.Copy(sink, content); err != nil {
 		return diskError(errors.Join(err, sink.Cancel()))
 	}
-	if err := r.stepDone("written"); err != nil {
+	if err := r.crashPointForTests("written"); err != nil {
 		return err
 	}
 	if err := sink.Close(); err != nil {
@@ -131,6 +131,7 @@ func (r *recovery) removeEarlierEpochs() error {
 	if r.logs == nil || !r.confInFiles {
 		return nil
 	}
+	// Each recovery (epoch) has its own range of Raft terms, so old and new leaders never share one.
 	if err := r.raiseTerm(firstTermOf(EpochOf(r.conf))); err != nil {
 		return diskError(err)
 	}
@@ -152,7 +153,7 @@ func (r *recovery) removeEarlierEpochs() error {
 		if err := os.Rename(dir, dir+snapshotTemp); err != nil {
 			return err
 		}
-		if err := errors.Join(r.stepDone("tidying snapshots"), disk.SyncDir(r.snaps.dir), os.RemoveAll(dir+snapshotTemp)); err != nil {
+		if err := errors.Join(r.crashPointForTests("tidying snapshots"), disk.SyncDir(r.snaps.dir), os.RemoveAll(dir+snapshotTemp)); err != nil {
 			return err
 		}
 	}
@@ -172,7 +173,7 @@ func (r *recovery) raiseTerm(least uint64) error {
 	if err := r.logs.SetUint64([]byte(keyTerm), least); err != nil {
 		return err
 	}
-	return r.stepDone("term lifted")
+	return r.crashPointForTests("term lifted")
 }
 
 // removeEarlierFromLog removes from the log the lists of members that are older than a recovery from
@@ -191,7 +192,7 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 		if err := r.logs.replaceConfigurations(newest.Index+1, newest.Configuration); err != nil {
 			return err
 		}
-		if err := r.stepDone("log rewritten"); err != nil {
+		if err := r.crashPointForTests("log rewritten"); err != nil {
 			return err
 		}
 	}
@@ -200,7 +201,7 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 			return err
 		}
 	}
-	return r.stepDone("log tidied")
+	return r.crashPointForTests("log tidied")
 }
 
 // noteConfiguration reads a log entry that lists the members, and records its epoch: which recovery
@@ -215,8 +216,8 @@ func (r *recovery) noteConfiguration(l *raft.Log, snapshotIndex uint64) {
 	}
 }
 
-// stepDone lets tests end the process after a step.
-func (r *recovery) stepDone(step string) error {
+// crashPointForTests lets tests end the process after a step.
+func (r *recovery) crashPointForTests(step string) error {
 	if r.cfg.AtStep == nil {
 		return nil
 	}
@@ -246,6 +247,6 @@ func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) e
 	if len(changed) == 0 {
 		return nil
 	}
-	s.EndStart() // drops cached entries
+	s.dropCachedEntries()
 	return s.StoreLogs(changed)
 }

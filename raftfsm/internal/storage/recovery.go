@@ -123,7 +123,7 @@ func (r *recovery) readSnapshots() (err error) {
 		}
 		var term, index uint64 // the name has them also if the content is damaged
 		_, _ = fmt.Sscanf(name, "%d-%d-", &term, &index)
-		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, index, 1)
+		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, index, 1) // at least 1: the directory is not new
 	}
 	return err
 }
@@ -153,6 +153,13 @@ func (r *recovery) readLog() (err error) {
 	if c := r.cfg.Cluster; c != nil && r.logID != c.LogID {
 		return fmt.Errorf("%w: %q is not a directory of cluster %q", ErrWrongCluster, r.cfg.Dir, c.ID)
 	}
+	return r.findLostEntries()
+}
+
+// findLostEntries notes whether raft.db has lost entries from its end. The watermark, a separate
+// file, says how far the log once reached. With TrustView the operator accepts a loss, so the
+// watermark is only opened.
+func (r *recovery) findLostEntries() (err error) {
 	if err := r.openWatermark(); err != nil || r.cfg.TrustView {
 		return err
 	}
@@ -195,13 +202,13 @@ func (r *recovery) walkLog() error {
 			r.noteConfiguration(l, newest)
 		}
 		if l.Index > newest {
-			r.logs.sinceSnapshot.Add(int64(len(l.Data)))
+			r.logs.sinceSnapshot.Add(int64(len(l.Data))) // counts toward the next snapshot
 		}
 	})
 	if err != nil {
 		return &DamageError{Path: r.logs.path, Reason: err.Error(), Remedy: remedyNoLog}
 	}
-	if len(r.conf.Servers) == 0 {
+	if len(r.conf.Servers) == 0 { // no file lists members: use the configured ones
 		r.conf = r.cfg.firstConfiguration(r.nodeID)
 	}
 	extent.id = r.logID
@@ -236,7 +243,7 @@ func (r *recovery) readState() error {
 	}
 	applied := r.state.Applied()
 	state.index, state.term, state.logID = applied.GetIndex(), applied.GetTerm(), r.state.LogID()
-	if r.evidence.logAbsent || state.logID == r.logID {
+	if r.evidence.logAbsent || state.logID == r.logID { // an index of another log says nothing about this one
 		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, state.index)
 	}
 	if r.logs == nil {
@@ -244,7 +251,7 @@ func (r *recovery) readState() error {
 	}
 	var l raft.Log
 	if err := r.logs.GetLog(state.index, &l); err == nil && l.Term != state.term {
-		state.termDiffersFromLog = true
+		state.termDiffersFromLog = true // the state has applied another entry than the log has there
 	}
 	return nil
 }
@@ -259,7 +266,8 @@ func (r *recovery) openState() (err error) {
 }
 
 // choosePlan decides how to make the directory usable, and verifies the state first where needed. If
-// no plan works with the present log and the operator has set TrustView, it plans a new log.
+// no plan works with the present log and the operator accepts a loss of writes (TrustView), it plans
+// a new log.
 func (r *recovery) choosePlan() (err error) {
 	r.plan, err = r.evidence.choosePlan()
 	if err != nil && r.cfg.TrustView && !r.evidence.logAbsent {
@@ -279,7 +287,8 @@ func (r *recovery) choosePlan() (err error) {
 	if r.plan.verify {
 		return r.verifyState()
 	}
-	if r.evidence.state.verifyFirst { // it is empty or rebuilt, so there is nothing to verify
+	// Crashed starts have made the state suspect, but it is empty or will be rebuilt: that settles it.
+	if r.evidence.state.verifyFirst {
 		return r.forgetFailedStarts()
 	}
 	return nil

@@ -79,7 +79,7 @@ func (r *recovery) replaceLog() error {
 	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
 	r.snaps.logID = r.logID
 	r.conf = r.cfg.firstConfiguration(r.nodeID)
-	join, err := r.cfg.awaitFormation(r.waited)
+	join, err := r.cfg.awaitFormation(r.waited) // asks the peers whether a cluster exists
 	if err != nil {
 		return err
 	}
@@ -90,13 +90,26 @@ func (r *recovery) replaceLog() error {
 		firstMembers = nil // they come from the leader, or from a snapshot
 	}
 	r.confInFiles = formsCluster
-	draft.term = max(1, r.evidence.state.term) // Raft's term must not go back
-	for _, s := range r.evidence.snapshots {
-		draft.term = max(draft.term, s.term)
-	}
+	draft.term = r.evidence.highestTerm()
 	if err := draft.write(firstMembers); err != nil {
 		return err
 	}
+	if err := r.prepareForNewLog(formsCluster); err != nil {
+		return err
+	}
+	if err := draft.rename(); err != nil {
+		return err
+	}
+	_ = disk.SyncDir(filepath.Dir(r.cfg.Dir)) // Dir may be new; an error means that its parent cannot be opened
+	if r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes); err != nil {
+		return err
+	}
+	return r.openWatermark() // the file by which a later start notices lost entries
+}
+
+// prepareForNewLog makes the other files fit a new raft.db, before that gets its name. It snapshots
+// a state that is kept, records the new log's ID in the state, and moves a damaged log away.
+func (r *recovery) prepareForNewLog(formsCluster bool) error {
 	if r.plan.snapshotState {
 		if err := r.writeSnapshotOfState(r.evidence.state.term); err != nil {
 			return err
@@ -111,19 +124,23 @@ func (r *recovery) replaceLog() error {
 		}
 	}
 	if formsCluster {
-		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), Founded: true} // no older program has seen it
+		// A new cluster has no older release to go back to, so it may use its feature level without a wait.
+		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), Founded: true}
 		if err := WriteLevelAge(r.cfg.Dir, founded); err != nil {
 			return err
 		}
 	}
-	if err := draft.rename(); err != nil {
-		return err
+	return nil
+}
+
+// highestTerm returns the highest Raft term in the state and the snapshots, at least 1. A new log
+// begins with it, because a term must never go back.
+func (e *evidence) highestTerm() uint64 {
+	term := max(1, e.state.term)
+	for _, s := range e.snapshots {
+		term = max(term, s.term)
 	}
-	_ = disk.SyncDir(filepath.Dir(r.cfg.Dir)) // Dir may be new; an error means that its parent cannot be opened
-	if r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes); err != nil {
-		return err
-	}
-	return r.openWatermark()
+	return term
 }
 
 // writeSnapshotOfState writes a snapshot of the state for Raft to start from, and removes the
@@ -148,6 +165,7 @@ func (r *recovery) writeSnapshotOfState(term uint64) error {
 	if r.logs == nil { // a new, empty log is being made
 		return nil
 	}
+	// Raft's current term must not be lower than that of its snapshot.
 	if have, err := r.logs.GetUint64([]byte(keyTerm)); err != nil || have < term {
 		if err := r.logs.SetUint64([]byte(keyTerm), term); err != nil {
 			return err
