@@ -34,6 +34,10 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if len(keys) == 0 {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is for every node, and no node is there to run it", c.Job)}, nil
 	}
+	if x == nil { // the command was repeated, and findTriggered does not see the executions of single nodes
+		x, err = e.tx.Execution(job.id, keys[0])
+		return &command.Result{Execution: keys[0], Status: x.GetStatus()}, err
+	}
 	if c.Key != "" {
 		if err := e.tx.PutTriggerKey(job.id, c.Key, keys[0]); err != nil {
 			return nil, err
@@ -44,7 +48,7 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 
 // createTriggered creates the execution that a trigger asks for, or one per node if the job runs on every
 // node. keys is empty if such a job has no node. first is the first new execution, whose status goes
-// into the answer.
+// into the answer; it is nil if all existed before.
 func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
 	// The overlap policy may end all other executions before a new one starts. A job with RemoveAfter
 	// would then look done, and be removed.
@@ -63,10 +67,6 @@ func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []strin
 		return e.tx.PutPayload(job.id, exec, c.Payload)
 	}
 	keys, _, err = e.createPerNode(job, c.Execution, newExecution, savePayload)
-	allExisted := first == nil && len(keys) > 0 // unexpected: the caller has taken the trigger for a new one
-	if err == nil && allExisted {
-		err = fmt.Errorf("trigger made nothing of %v", keys)
-	}
 	return keys, first, err
 }
 

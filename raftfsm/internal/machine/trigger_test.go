@@ -129,3 +129,17 @@ func TestSearchBeginsAtFirstTrigger(t *testing.T) {
 		t.Errorf("%d jobs have waiting triggers", n)
 	}
 }
+
+// A command can come again after its answer was forgotten.
+func TestRepeatedTriggerForEveryNode(t *testing.T) {
+	r := newRateTest(t, 1)
+	def := &store.Definition{Handler: "h", EveryNode: true}
+	r.entry(&command.Command{Now: r.now, Body: &command.Command_Put{Put: &command.Put{Job: "j", Definition: def}}})
+	exec := store.ExecutionKey(r.now, store.Origin_ORIGIN_TRIGGER, "1")
+	for range 2 {
+		r.entry(&command.Command{Now: r.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "j", Execution: exec}}})
+	}
+	if _, st := r.state("j"); st.Rows != 1 || len(r.last.Assigned) > 0 {
+		t.Errorf("%d records, and %d attempts were assigned again", st.Rows, len(r.last.Assigned))
+	}
+}
