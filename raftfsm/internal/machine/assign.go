@@ -24,14 +24,14 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 	return e.findNodeOrQueue(job, exec, x)
 }
 
-// findNodeOrQueue gives an execution to a node with free capacity. If there is none, or if others
-// are queued already, the execution is queued, too. Each queue is for executions that ask the same
-// of a node, such as a handler or labels (their class).
+// findNodeOrQueue gives an execution to a node with free capacity. If there is none, or if others are
+// queued already, the execution is queued, too. Each queue is for executions that ask the same of a
+// node, such as a handler or labels.
 func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) error {
-	class := classOf(job.live.Definition, x)
-	queue := store.QueueName(class, job.id, exec)
+	needs := encodeNodeNeeds(job.live.Definition, x)
+	queue := store.QueueName(needs, job.id, exec)
 	if e.m.waiting[queue] == 0 {
-		if node := e.chooseNode(parseClass(class), job.preferredNode()); node != "" {
+		if node := e.chooseNode(parseNodeNeeds(needs), job.preferredNode()); node != "" {
 			return e.assign(job, exec, x, node)
 		}
 	}
@@ -39,11 +39,11 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 		return err
 	}
 	e.m.waiting[queue]++
-	if queue != class { // the class is too long for a name, so the name is its hash
-		e.m.hashedQueues[queue] = class
+	if queue != needs { // the text is too long for a name, so the name is its hash
+		e.m.hashedQueues[queue] = needs
 	}
 	e.m.queued++
-	return e.enqueue(job, exec, x, class, store.Wait_WAIT_ROOM)
+	return e.enqueue(job, exec, x, needs, store.Wait_WAIT_ROOM)
 }
 
 // preferredNode returns the node where a sticky job ran last, and "" for other jobs.
@@ -54,11 +54,11 @@ func (job *jobState) preferredNode() string {
 	return ""
 }
 
-// enqueue adds an execution to the queue that class names, in which it waits for a node or a
-// concurrency key. The queue is sorted by rank: the time from which the execution could start, made
-// earlier by its priority. Before the first attempt, the start deadline of the job applies.
-func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, class string, wait store.Wait) error {
-	x.Wait, x.Class = wait, class
+// enqueue adds an execution to a queue, in which it waits for a node or a concurrency key. The queue is
+// sorted by rank: the time from which the execution could start, made earlier by its priority. Before
+// the first attempt, the start deadline of the job applies.
+func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, wait store.Wait) error {
+	x.Wait, x.Class = wait, queue
 	x.Rank = max(x.ReadyAt, e.now) - int64(x.Priority)*agingStep
 	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
 	if x.Attempts == 0 && job.live.Definition.StartDeadline > 0 {
@@ -68,7 +68,7 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, class st
 		}
 	}
 	w := waitingEntry(job.id, exec, x)
-	e.m.searchStarts.include(w)
+	e.m.searchStarts.include(w)               // the next search of the queue must not begin after it
 	if err := e.tx.NoWaiting(w); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
@@ -161,9 +161,9 @@ func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byt
 }
 
 // releaseAttempt notes that a node does not hold an attempt any more. The node's capacity is free
-// again, and so is the lock of the job.
+// again, and so is the lock that keeps the job's executions from overlapping.
 func (e *entry) releaseAttempt(job *jobState, exec string, x *store.Execution) error {
-	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation {
+	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation { // a node that has restarted no longer counts it
 		sess.load--
 	}
 	x.Wait = store.Wait_WAIT_NONE
@@ -182,10 +182,11 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.leaveKey(x); err != nil {
+	if err := e.updateKeyOnDequeue(x); err != nil {
 		return err
 	}
 	w := waitingEntry(job.id, exec, x)
+	// w.Class is the queue's name: the text x.Class, which says what x waits for, or a hash of it.
 	e.countDequeued(x.Wait, w.Class)
 	if namedByHash := w.Class != x.Class; namedByHash {
 		x.Class = "" // too long for a queue name, so it would also waste space in the ledger
@@ -244,8 +245,8 @@ func (e *entry) startQueued() error {
 	}
 }
 
-// fillCapacity gives free capacity on nodes to queued executions, in the order of their ranks. If
-// the entry reaches its limit, the next entry does the rest.
+// fillCapacity gives free capacity on nodes to queued executions, in the order of waiting time and
+// priority. If the entry reaches its limit, the next entry does the rest.
 func (e *entry) fillCapacity() error {
 	if e.m.queued == 0 {
 		return nil
@@ -254,33 +255,34 @@ func (e *entry) fillCapacity() error {
 	if err != nil {
 		return err
 	}
-	e.growChangeList(len(heads))
+	e.preallocateChanges(len(heads))
 	e.eff.Assigned = slices.Grow(e.eff.Assigned, len(heads))
 	for _, w := range heads {
 		if e.atLimit() {
 			e.eff.More = true
 			return nil
 		}
-		if e.chooseNode(e.m.classOfQueue(w.Class), "") == "" {
-			continue
+		if e.chooseNode(e.m.nodeNeedsOfQueue(w.Class), "") == "" {
+			continue // earlier ones have filled the nodes that can run it
 		}
 		postponed, err := e.tryOrPostpone(w, func() error { return e.assignQueued(w) })
 		if err != nil {
 			return err
 		}
-		if postponed { // the capacity is for the next one in the queue
+		if postponed { // its record grew too large; the next log entry uses the capacity for another
 			e.eff.More = true
 		}
 	}
 	return nil
 }
 
-// firstInQueues lists the executions that may start now: of each queue, as many as there is
-// free capacity for.
+// firstInQueues lists the executions that wait for a node and may start now: of each queue, as many as
+// suitable nodes have free capacity for. They are sorted by Rank, which combines waiting time and
+// priority.
 func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 	var out []store.WaitingEntry
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waiting)) {
-		free := e.freeCapacity(e.m.classOfQueue(queue))
+		free := e.freeCapacity(e.m.nodeNeedsOfQueue(queue))
 		if free == 0 {
 			continue
 		}
@@ -312,16 +314,16 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	if x == nil || x.Wait != store.Wait_WAIT_ROOM {
 		return fmt.Errorf("queued execution %s:%s does not wait", w.Job, w.Exec)
 	}
-	class := x.Class
+	needsWhenQueued := x.Class
 	switch {
 	case job.deletedSince(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case e.pastStartDeadline(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	case classOf(job.live.Definition, x) != class:
+	case encodeNodeNeeds(job.live.Definition, x) != needsWhenQueued:
 		err = e.requeue(job, w.Exec, x)
 	default:
-		err = e.assignIfRateAllows(job, w.Exec, x, parseClass(class))
+		err = e.assignIfRateAllows(job, w.Exec, x, parseNodeNeeds(needsWhenQueued))
 	}
 	if err != nil {
 		return err

@@ -36,7 +36,7 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	if err := e.hintMissingKeys(job, c.Due, keys); err != nil {
 		return nil, err
 	}
-	e.growChangeList(len(c.Due))
+	e.preallocateChanges(len(c.Due))
 	total := uint64(0)
 	// The overlap policy may end all other executions before a new one starts. A job with RemoveAfter
 	// would then look done, and be removed.
@@ -124,8 +124,9 @@ func (job *jobState) backfillOutcomeCounter(x *store.Execution) *uint64 {
 	return &job.state.Backfills[i].Skipped
 }
 
-// cancelBackfill cancels the next executions of a backfill, as many as one entry may, and keeps
-// the backfill from creating others.
+// cancelBackfill cancels the next executions of a backfill, as many as one entry may, and keeps the
+// backfill from creating others. Result.Count is how many it has canceled, and Result.Cursor where the
+// next command continues.
 func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -225,7 +226,7 @@ func (e *entry) hintMissingKeys(job *jobState, due []int64, keys []string) error
 	keys = slices.Sorted(slices.Values(keys))
 	exists, firstUnread := make(map[string]bool), "" // "": the walk reached the end of the ledger
 	err := e.tx.ExecutionKeys(job.id, keys[0], func(exec string) bool {
-		if exec > keys[n-1] || len(exists) == 2*n {
+		if exec > keys[n-1] || len(exists) == 2*n { // past the last key, or the walk no longer pays
 			firstUnread = exec
 			return false
 		}

@@ -17,14 +17,14 @@ const (
 	keyQueuePrefix  = "key:"  // begins the name of a queue for a slot of a concurrency key
 	rateQueuePrefix = "rate:" // and of the one for executions that only wait for its rate
 
-	classMark  = "\x01" // begins a demand; names and labels hold no control characters
-	labelEqual = "\x02"
-	demandNode = 'n'
-	demandHas  = 'l'
+	needsSeparator = "\x01" // begins a demand; names and labels hold no control characters
+	labelEqual     = "\x02"
+	demandNode     = 'n'
+	demandLabel    = 'l'
 )
 
-// class is a class in parsed form.
-type class struct {
+// nodeNeeds is what an execution needs of a node: a class in parsed form.
+type nodeNeeds struct {
 	webhook bool
 	handler string
 	node    string // "" = any
@@ -33,19 +33,19 @@ type class struct {
 
 type label struct{ key, value string }
 
-// classOf returns as a text what an execution asks of a node (its class): the handler or webhooks,
-// and labels. An execution that is for one node asks only for that node, which was chosen by the
-// job's labels.
-func classOf(def *store.Definition, x *store.Execution) string {
+// encodeNodeNeeds encodes what an execution needs of a node: the handler or webhooks, and labels. The text
+// names its queue, and is stored as Execution.Class. An execution that is bound to one node needs that
+// node instead of the labels, by which it was chosen.
+func encodeNodeNeeds(def *store.Definition, x *store.Execution) string {
 	name := webhookClass
 	if def.Webhook == nil {
 		name = handlerPrefix + def.Handler
 	}
 	if x.GetTarget() != "" {
-		return name + classMark + string(demandNode) + x.Target
+		return name + needsSeparator + string(demandNode) + x.Target
 	}
 	for _, l := range def.NodeLabels {
-		name += classMark + string(demandHas) + l.Key + labelEqual + l.Value
+		name += needsSeparator + string(demandLabel) + l.Key + labelEqual + l.Value
 	}
 	return name
 }
@@ -54,40 +54,42 @@ func keyQueue(key string) string { return keyQueuePrefix + key }
 
 func rateQueue(key string) string { return rateQueuePrefix + key }
 
-// classOfQueue returns what the executions in a queue ask of a node. That is the name of the queue,
+// nodeNeedsOfQueue returns what the executions in a queue ask of a node. That is the name of the queue,
 // unless it was too long and the name is a hash.
-func (d *derived) classOfQueue(queue string) class {
-	if class, ok := d.hashedQueues[queue]; ok {
-		return parseClass(class)
+func (d *derived) nodeNeedsOfQueue(queue string) nodeNeeds {
+	if needs, ok := d.hashedQueues[queue]; ok {
+		return parseNodeNeeds(needs)
 	}
-	return parseClass(queue)
+	return parseNodeNeeds(queue)
 }
 
-// parseClass splits a class into what it asks of a node; see classOf.
-func parseClass(name string) class {
-	base, demands, more := strings.Cut(name, classMark)
-	c := class{webhook: base == webhookClass, handler: strings.TrimPrefix(base, handlerPrefix)}
+// parseNodeNeeds decodes what an execution needs of a node from the text that encodeNodeNeeds has made. The text
+// has the handler or the mark for webhooks first, and then a node name or labels.
+func parseNodeNeeds(name string) nodeNeeds {
+	base, demands, more := strings.Cut(name, needsSeparator)
+	needs := nodeNeeds{webhook: base == webhookClass, handler: strings.TrimPrefix(base, handlerPrefix)}
 	for more {
 		var demand string
-		demand, demands, more = strings.Cut(demands, classMark)
+		demand, demands, more = strings.Cut(demands, needsSeparator)
 		switch demand[0] { // the first byte says what kind it is
 		case demandNode:
-			c.node = demand[1:]
-		case demandHas:
+			needs.node = demand[1:]
+		case demandLabel:
 			key, value, _ := strings.Cut(demand[1:], labelEqual)
-			c.labels = append(c.labels, label{key, value})
+			needs.labels = append(needs.labels, label{key, value})
 		}
 	}
-	return c
+	return needs
 }
 
-// canRun reports whether a node has the name, handler and labels that c asks for. It ignores capacity.
-func (s *session) canRun(node string, c class) bool {
-	forOtherNode := c.node != "" && c.node != node
-	if forOtherNode || !c.webhook && !s.handlers[c.handler] {
+// canRun reports whether a node has the name, handler and labels that an execution needs. It ignores
+// capacity.
+func (s *session) canRun(node string, needs nodeNeeds) bool {
+	forOtherNode := needs.node != "" && needs.node != node
+	if forOtherNode || !needs.webhook && !s.handlers[needs.handler] {
 		return false
 	}
-	for _, want := range c.labels {
+	for _, want := range needs.labels {
 		has := func(l *store.Label) bool { return l.Key == want.key && l.Value == want.value }
 		if !slices.ContainsFunc(s.Labels, has) {
 			return false
@@ -100,15 +102,15 @@ func (s *session) canRun(node string, c class) bool {
 // (Held) cannot.
 func (s *session) hasCapacity() bool { return !s.Held && s.load < s.Capacity }
 
-// chooseNode returns the node for an execution of a class, among those with free capacity. That is
-// the preferred one, or else the one with the fewest attempts. It is "" if there is none.
-func (e *entry) chooseNode(c class, prefer string) string {
-	if sess := e.m.sessions[prefer]; sess != nil && sess.hasCapacity() && sess.canRun(prefer, c) {
+// chooseNode returns a node that has free capacity and meets the needs of an execution. That is the
+// preferred one, or else the one with the fewest attempts. It is "" if there is none.
+func (e *entry) chooseNode(needs nodeNeeds, prefer string) string {
+	if sess := e.m.sessions[prefer]; sess != nil && sess.hasCapacity() && sess.canRun(prefer, needs) {
 		return prefer
 	}
 	best, load := "", int64(0)
 	for node, sess := range e.m.sessions {
-		if !sess.hasCapacity() || !sess.canRun(node, c) {
+		if !sess.hasCapacity() || !sess.canRun(node, needs) {
 			continue
 		}
 		if best == "" || sess.load < load || sess.load == load && node < best { // the name breaks ties, not the map order
@@ -118,10 +120,11 @@ func (e *entry) chooseNode(c class, prefer string) string {
 	return best
 }
 
-// freeCapacity returns how many more executions of a class the nodes can run now.
-func (e *entry) freeCapacity(c class) (free int64) {
+// freeCapacity returns how many more executions with these needs (handler, labels) the nodes can run
+// now.
+func (e *entry) freeCapacity(needs nodeNeeds) (free int64) {
 	for node, sess := range e.m.sessions {
-		if sess.hasCapacity() && sess.canRun(node, c) {
+		if sess.hasCapacity() && sess.canRun(node, needs) {
 			free += sess.Capacity - sess.load
 		}
 	}

@@ -74,7 +74,7 @@ func (d *derived) hasWaiters(key string) bool { return d.waitingForKey[key]+d.wa
 // has one. Otherwise it returns what is missing.
 func (e *entry) tryTakeSlot(job *jobState, x *store.Execution) (gate, error) {
 	def := job.live.Definition
-	p, err := e.loadKeyRecord(def.ConcurrencyKey)
+	p, err := e.loadKeyRecord(def.ConcurrencyKey) // the key's taken slots and recent starts
 	if err != nil {
 		return gateNoSlot, err
 	}
@@ -101,22 +101,22 @@ func (e *entry) releaseSlot(x *store.Execution) error {
 		return nil
 	}
 	x.Slot = ""
-	p, err := e.tx.Places(key)
+	keyRecord, err := e.tx.Places(key) // the key's taken slots and recent starts
 	if err != nil {
 		return err
 	}
-	if p.GetTaken() == 0 {
+	if keyRecord.GetTaken() == 0 {
 		return fmt.Errorf("concurrency key %q has a holder and no slot taken", key)
 	}
-	p.Taken--
-	e.markForRecheck(key, p)
-	return e.saveKeyRecord(key, p)
+	keyRecord.Taken--
+	e.markForRecheck(key, keyRecord)
+	return e.saveKeyRecord(key, keyRecord)
 }
 
 // markForRecheck notes that executions which wait at a concurrency key may be able to start now.
-// startQueued looks at them at the end of the log entry. The caller saves the key's record p.
-func (e *entry) markForRecheck(key string, p *store.Places) {
-	p.Blocked = false // the rate has to be checked again, too
+// startQueued looks at them at the end of the log entry. The caller saves keyRecord.
+func (e *entry) markForRecheck(key string, keyRecord *store.Places) {
+	keyRecord.Blocked = false // the rate has to be checked again, too
 	if e.m.hasWaiters(key) {
 		e.m.recheckKeys[key] = true
 	}
@@ -128,25 +128,25 @@ func (e *entry) recheckKey(key string) error {
 	if !e.m.hasWaiters(key) {
 		return nil
 	}
-	p, err := e.loadKeyRecord(key)
+	keyRecord, err := e.loadKeyRecord(key)
 	if err != nil {
 		return err
 	}
-	wasBlocked := p.Blocked
-	e.markForRecheck(key, p)
+	wasBlocked := keyRecord.Blocked // by its rate limit; markForRecheck clears that
+	e.markForRecheck(key, keyRecord)
 	if !wasBlocked {
 		return nil // the record is unchanged
 	}
-	return e.tx.PutPlaces(key, p)
+	return e.tx.PutPlaces(key, keyRecord)
 }
 
-// fillSlots lets queued executions pass their concurrency keys, in the order of their ranks. It
-// looks only at keys for which something has changed (recheckKeys). If the entry reaches its limit, the
-// next entry does the rest.
+// fillSlots gives free slots of concurrency keys to the executions that wait for them, in queue order.
+// It looks only at keys for which something has changed (recheckKeys). If the entry reaches its limit,
+// the next entry does the rest.
 //
-// In the queues of all other keys, the first execution has to wait, whatever the time is: no slot
-// is free, or the record of the key says that it is too early for another start (Places.blocked).
-// So a restarted node may look at all keys, and comes to the same result as the other nodes.
+// In the queues of all other keys, the first execution has to wait, whatever the time is: no slot is
+// free, or the record of the key says that it is too early for another start. So a restarted node may
+// look at all keys, and comes to the same result as the other nodes.
 func (e *entry) fillSlots() error {
 	for _, key := range slices.Sorted(maps.Keys(e.m.recheckKeys)) {
 		for moved := true; moved; {
@@ -168,8 +168,8 @@ func (e *entry) fillSlots() error {
 // A key has two queues, for slots and for the rate, and it tries the first of each. moved reports
 // whether an execution has left its queue.
 func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
-	p, err := e.tx.Places(key)
-	if err != nil || p.GetBlocked() { // blocked: the rate is used up until a CheckRate command comes
+	keyRecord, err := e.tx.Places(key)        // the key's taken slots and recent starts
+	if err != nil || keyRecord.GetBlocked() { // blocked: the rate is used up until a CheckRate command comes
 		return false, err
 	}
 	heads, err := e.firstAtKey(key)
@@ -177,22 +177,23 @@ func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 		return false, err
 	}
 	for _, head := range heads {
-		var g gate
+		var outcome gate
 		postponed, err := e.tryOrPostpone(head, func() (err error) {
-			g, err = e.startQueuedAtKey(key, head)
+			outcome, err = e.startQueuedAtKey(key, head)
 			return err
 		})
-		if err != nil || postponed || g == gateOpen {
+		if err != nil || postponed || outcome == gateOpen { // gateOpen: it has left the queue
 			return err == nil, err
 		}
-		if g == gateNoRate { // the other one may not go first, or it would use up the rate each time
+		if outcome == gateNoRate { // the other one may not go first, or it would use up the rate each time
 			return false, nil
 		}
 	}
 	return false, nil
 }
 
-// firstAtKey returns the first execution in each of a key's queues, in the order of their ranks.
+// firstAtKey returns the first execution in each of the two queues of a concurrency key: for a slot,
+// and for the rate limit. The one whose turn is earlier comes first.
 func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
 	forSlot, err := e.queueHead(keyQueue(key), 1)
 	if err != nil {
@@ -219,8 +220,8 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (gate, err
 	if x == nil || x.Wait != store.Wait_WAIT_KEY {
 		return gateNoSlot, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
-	if g, err := e.giveSlot(job, head.Exec, x); err != nil || g != gateOpen {
-		return g, err
+	if outcome, err := e.giveSlot(job, head.Exec, x); err != nil || outcome != gateOpen {
+		return outcome, err
 	}
 	e.countWork(x)
 	return gateOpen, e.saveJob(job)
@@ -235,12 +236,12 @@ func (e *entry) giveSlot(job *jobState, exec string, x *store.Execution) (gate, 
 	if job.deletedSince(x) {
 		return gateOpen, e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	}
-	g, err := e.tryTakeSlot(job, x)
-	if g == gateNoRate && err == nil {
+	outcome, err := e.tryTakeSlot(job, x)
+	if outcome == gateNoRate && err == nil {
 		err = e.blockUntilAllowed(job.live.Definition, x)
 	}
-	if err != nil || g != gateOpen {
-		return g, err
+	if err != nil || outcome != gateOpen {
+		return outcome, err
 	}
 	if e.pastStartDeadline(x) {
 		return gateOpen, e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)

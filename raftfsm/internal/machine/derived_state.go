@@ -220,16 +220,16 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 		}
 	}
 	for _, name := range slices.Sorted(maps.Keys(counts.waiting)) {
-		c := counts.classOfQueue(name)
-		b := Backlog{Node: c.node, Count: counts.waiting[name], Nobody: true}
-		if !c.webhook {
-			b.Handler = c.handler
+		needs := counts.nodeNeedsOfQueue(name)
+		b := Backlog{Node: needs.node, Count: counts.waiting[name], Nobody: true}
+		if !needs.webhook {
+			b.Handler = needs.handler
 		}
-		for _, l := range c.labels {
+		for _, l := range needs.labels {
 			b.Labels = append(b.Labels, &store.Label{Key: l.key, Value: l.value})
 		}
 		for node, sess := range sessions {
-			if sess.Capacity > 0 && !sess.Expired && newSession(sess).canRun(node, c) {
+			if sess.Capacity > 0 && !sess.Expired && newSession(sess).canRun(node, needs) {
 				b.Nobody = false
 			}
 		}

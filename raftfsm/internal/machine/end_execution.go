@@ -60,6 +60,7 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 	}
 }
 
+// without returns a copy of list that lacks one.
 func without(list []string, one string) []string {
 	out := list[:0:0]
 	for _, s := range list {
@@ -223,7 +224,7 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	}
 	startedOrEnded := x.Attempts > 0 || x.Status != store.Status_STATUS_PENDING
-	if c.UnlessStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED {
+	if c.UnlessStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
 		return conflict("execution %s has started or ended (%s)", c.Job, c.Execution, x.Status), nil
 	}
 	if x.Status != store.Status_STATUS_PENDING {

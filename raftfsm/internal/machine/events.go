@@ -69,7 +69,7 @@ func (e *entry) pruneEvents(c *command.PruneEvents) (*command.Result, error) {
 	}
 	var old []uint64
 	size := 0
-	err = e.tx.Events(removed.Number+1, func(first uint64, rec *store.Events) (bool, error) {
+	err = e.tx.Events(removed.Number+1, func(first uint64, rec *store.Events) (bool, error) { // each record holds rec.Count consecutive events
 		last := first + uint64(rec.Count) - 1
 		if last > c.Through {
 			return false, nil

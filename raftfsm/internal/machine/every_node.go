@@ -14,11 +14,11 @@ import (
 // eligibleNodes lists the nodes that get an execution of a job that runs on every node. A node that
 // missed lease renewals is among them, until its session expires.
 func (e *entry) eligibleNodes(def *store.Definition) []string {
-	c := parseClass(classOf(def, nil))
+	needs := parseNodeNeeds(encodeNodeNeeds(def, nil))
 	var out []string
 	for _, node := range slices.Sorted(maps.Keys(e.m.sessions)) {
 		sess := e.m.sessions[node]
-		if sess.Capacity > 0 && !sess.Expired && sess.canRun(node, c) {
+		if sess.Capacity > 0 && !sess.Expired && sess.canRun(node, needs) {
 			out = append(out, node)
 		}
 	}
@@ -80,11 +80,11 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 	return e.writeEnd(job, base, x, status, reason)
 }
 
-// countOverlapping counts the active executions of a job that a new one would overlap with. target is
-// the node that the new one is bound to, "" if any node may run it. Executions that are bound to other
-// nodes do not count.
-func (e *entry) countOverlapping(job *jobState, target string) (uint64, error) {
-	if target == "" || job.state.Active == 0 {
+// countOverlapping counts the active executions of a job that a new one would overlap with. boundNode
+// is the node that the new one is bound to, "" if any node may run it. Executions that are bound to
+// other nodes do not count.
+func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error) {
+	if boundNode == "" || job.state.Active == 0 {
 		return job.state.Active, nil
 	}
 	// The index also lists buffered executions, which are not active. While startBuffered runs, some of
@@ -95,7 +95,7 @@ func (e *entry) countOverlapping(job *jobState, target string) (uint64, error) {
 	}
 	n := uint64(0)
 	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
-		if mayShareNode(target, store.KeyTarget(exec)) && !buffered[exec] && !job.unbuffering[exec] {
+		if mayShareNode(boundNode, store.KeyTarget(exec)) && !buffered[exec] && !job.unbuffering[exec] {
 			n++
 		}
 		return true, nil
@@ -103,10 +103,10 @@ func (e *entry) countOverlapping(job *jobState, target string) (uint64, error) {
 	return n, err
 }
 
-// countBuffered counts the buffered executions that may run on the node target, or all if that is "".
-func (job *jobState) countBuffered(target string) (n int) {
+// countBuffered counts the buffered executions that may run on boundNode, or all if that is "".
+func (job *jobState) countBuffered(boundNode string) (n int) {
 	for _, exec := range job.state.Buffer {
-		if mayShareNode(target, store.KeyTarget(exec)) {
+		if mayShareNode(boundNode, store.KeyTarget(exec)) {
 			n++
 		}
 	}
@@ -131,10 +131,11 @@ func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*stor
 	return func(o *store.Execution) bool { return mayShareNode(x.Target, o.Target) && want(o) }
 }
 
-// splitBuffer separates the buffered executions that may be for the same node from the rest.
-func splitBuffer(buffer []string, target string) (sameNode, rest []string) {
+// splitBuffer separates the buffered executions that may run on boundNode from the rest. If boundNode
+// is "", for any node, all of them may.
+func splitBuffer(buffer []string, boundNode string) (sameNode, rest []string) {
 	for _, exec := range buffer {
-		if mayShareNode(target, store.KeyTarget(exec)) {
+		if mayShareNode(boundNode, store.KeyTarget(exec)) {
 			sameNode = append(sameNode, exec)
 		} else {
 			rest = append(rest, exec)

@@ -54,7 +54,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if err := e.afterAttempt(job, c, x); err != nil {
 		return nil, err
 	}
-	if c.PauseJob && job.exists() {
+	if c.PauseJob && job.exists() { // the outcome of the attempt asks for a pause
 		if err := e.pauseSchedule(job, "chronos", fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
 			return nil, err
 		}
@@ -219,10 +219,11 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 // that the planner saw. The command is stale if that has changed, or if the execution is no longer
 // queued or buffered.
 func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
-	waits := x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
-	// From level 3 on, the planner may shorten a deadline that a wrong clock has set.
-	early := e.now < x.DeadlineAt && e.belowLevel(command.Level3)
-	if !waits || x.DeadlineAt != c.ReadyAt || early {
+	queuedOrBuffered := x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
+	// The planner sends the command early if a wrong clock has set the deadline too far ahead.
+	// Releases below feature level 3 refuse that.
+	refusedAsEarly := e.now < x.DeadlineAt && e.belowLevel(command.Level3)
+	if !queuedOrBuffered || x.DeadlineAt != c.ReadyAt || refusedAsEarly {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	if err := e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE); err != nil {

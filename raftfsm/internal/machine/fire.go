@@ -90,8 +90,8 @@ func (e *entry) setsFirstDue(job *jobState, c *command.Fire) bool {
 		(job.live.Definition.FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
 }
 
-// hasRunBeforeSpan reports whether a fire runs a due time between the ledger's last one and a
-// span. The span then begins a record of its own.
+// hasRunBeforeSpan reports whether one of runs is due after last, the ledger's newest due time, and
+// before span, a range of due times that do not run. That range then needs a record of its own.
 func hasRunBeforeSpan(last int64, span *command.Span, runs []*command.Run) bool {
 	for _, run := range runs {
 		if run.Due > last && run.Due < span.From {
@@ -154,16 +154,16 @@ func (e *entry) tooEarly(job *jobState, c *command.Fire) (bool, error) {
 // most a second ahead, but clocks may differ.
 const editWindow = minute
 
-// justEdited reports whether a due time is so close to the last edit that it may have been fired under
+// dueNearLastEdit reports whether a due time is so close to the last edit that it may have been fired under
 // the earlier version. The planner fires ahead of time.
-func justEdited(job *jobState, due int64) bool {
+func dueNearLastEdit(job *jobState, due int64) bool {
 	return job.live.Version > 1 && due-job.live.UpdatedAt <= editWindow
 }
 
 // firedUnderOtherPlacement reports whether a due time was fired before an edit that turns
 // Placement.EveryNode on or off. The executions from before the edit then stand for it.
 func (e *entry) firedUnderOtherPlacement(job *jobState, base string, due int64) (found bool, err error) {
-	if !justEdited(job, due) {
+	if !dueNearLastEdit(job, due) {
 		return false, nil
 	}
 	return e.hasRecord(job, base, func(exec string, _ *store.Execution) bool {
@@ -186,7 +186,7 @@ func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, 
 // paused, and the node has not yet answered whether the attempt had started.
 func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
 	base := store.ScheduledKey(due, job.live.Generation)
-	if job.live.Definition.EveryNode || justEdited(job, due) { // there may be a record for each node
+	if job.live.Definition.EveryNode || dueNearLastEdit(job, due) { // there may be a record for each node
 		return e.hasRecord(job, base, func(_ string, x *store.Execution) bool {
 			return x.Status == store.Status_STATUS_PENDING && x.RecallAt != 0
 		})
@@ -248,7 +248,7 @@ func (e *entry) recordRange(job *jobState, c *command.Span) error {
 		}
 		sameKind := x != nil && x.Status == c.Status && x.Reason == c.Reason && x.Generation == job.state.Generation
 		if sameKind && x.RangeTo == job.state.LastDue && c.From > x.RangeTo { // nothing was due in between
-			x.RangeTo, x.RangeCount, x.RangeMore = c.To, x.RangeCount+c.Count, x.RangeMore || c.More
+			x.RangeTo, x.RangeCount, x.RangeMore = c.To, x.RangeCount+c.Count, x.RangeMore || c.More // More: the count is only a lower bound
 			x.EndedAt = e.now
 			e.reportRange(job.id, job.state.LastRange, x, c.Count)
 			return e.tx.PutExecution(job.id, job.state.LastRange, x)
@@ -279,7 +279,7 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	x := &store.Execution{
 		Generation: job.state.Generation, Version: job.version(), Due: from,
 		Status: c.Status, Reason: c.Reason, CreatedAt: e.now, EndedAt: e.now,
-		RangeTo: c.To, RangeCount: count, RangeMore: c.More,
+		RangeTo: c.To, RangeCount: count, RangeMore: c.More, // More: the count is only a lower bound
 	}
 	job.state.Rows++
 	job.state.LastRange = exec
@@ -307,7 +307,7 @@ func (e *entry) correctMissed(job *jobState, c *command.Span) error {
 	if c.Count == 0 {
 		return e.removeRecord(job, ledgerRecord{exec, x})
 	}
-	x.RangeTo, x.RangeCount, x.RangeMore, x.EndedAt = c.To, c.Count, c.More, e.now
+	x.RangeTo, x.RangeCount, x.RangeMore, x.EndedAt = c.To, c.Count, c.More, e.now // More: the count is only a lower bound
 	return e.tx.PutExecution(job.id, exec, x)
 }
 

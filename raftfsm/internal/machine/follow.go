@@ -41,7 +41,7 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 	if !e.m.followers.isFollowed(end) {
 		return nil
 	}
-	if p := end.Parent; proto.Size(end) > endBytesMax {
+	if p := end.Parent; proto.Size(end) > endBytesMax { // each following job stores a copy, so keep it small
 		p.Output, p.Truncated, p.Error = nil, true, clip(p.Error, errorKept)
 	}
 	end.Parent.Sequence = e.nextToken()
@@ -64,8 +64,10 @@ type notification struct {
 	endsByFollower map[*follower][]*store.Parent
 }
 
-// notifyFollowers has jobs run after the executions that they follow. Ends that earlier entries
-// have left come first. What exceeds the limits waits for the next entry.
+// notifyFollowers creates executions for the jobs that run after other jobs (followers, see
+// Job.Follow), now that executions of those have ended. Ends that earlier log entries have left come
+// first. What exceeds the limits waits for the next entry. Once no end is left, it forgets the jobs
+// that have stopped following.
 func (e *entry) notifyFollowers() error {
 	if e.m.firstPendingEnd == 0 && len(e.ends) == 0 { // no ends, from earlier entries or this one
 		return e.removeClosedFollowers()
@@ -85,13 +87,12 @@ func (e *entry) notifyFollowers() error {
 	return e.removeClosedFollowers()
 }
 
-// collect finds the followers of each execution that has ended, oldest first, until the log entry
-// reaches its limit. It stores the remaining ends for the next entry, and deletes stored ones that
-// are done.
+// collect finds the jobs that run after each ended execution (its followers), oldest end first, until
+// the log entry reaches its limit. Ends that earlier entries have left in the store come first.
 func (t *notification) collect() error {
 	e := t.e
-	var done []uint64
-	var rest []*store.End
+	var done []uint64             // sequence numbers of stored ends whose followers were all found
+	var rest []*store.End         // left to the next entry
 	if e.m.firstPendingEnd != 0 { // earlier entries have left ends
 		err := e.tx.Ends(e.m.firstPendingEnd, func(end *store.End) (bool, error) {
 			if !t.notifyAll(end) {
@@ -110,14 +111,22 @@ func (t *notification) collect() error {
 			rest = append(rest, end)
 		}
 	}
-	e.ends, e.m.firstPendingEnd = nil, 0
+	e.ends = nil
+	return e.savePendingEnds(done, rest)
+}
+
+// savePendingEnds updates the stored list of ended executions that other jobs still have to run after
+// (Job.Follow). It deletes those with the sequence numbers in done, and stores rest for the next log
+// entry.
+func (e *entry) savePendingEnds(done []uint64, rest []*store.End) error {
+	e.m.firstPendingEnd = 0
 	for _, sequence := range done {
 		if err := e.tx.DeleteEnd(sequence); err != nil {
 			return err
 		}
 	}
 	for _, end := range rest {
-		if err := e.tx.PutEnd(end); tooBig(err) {
+		if err := e.tx.PutEnd(end); recordTooBig(err) {
 			continue // the end is dropped; only a job that bypassed validation has so many labels
 		} else if err != nil {
 			return err
@@ -130,14 +139,14 @@ func (t *notification) collect() error {
 	return nil
 }
 
-// notifyAll notes the end of an execution for each job that follows it. It returns false if the log
-// entry reached its limit first.
+// notifyAll notes the end of an execution for each job that runs after it (a follower). notifyFollowers
+// creates their executions later. It returns false if the log entry reached its limit first.
 func (t *notification) notifyAll(end *store.End) bool {
 	if t.atLimit() {
 		return false
 	}
-	t.e.notified++ // counts against the limit, even if no follower is left
-	size := proto.Size(end.Parent)
+	t.e.notified++                 // counts against the limit, even if no follower is left
+	size := proto.Size(end.Parent) // Parent describes the ended execution; each follower stores a copy
 	return t.e.m.followers.each(end, func(f *follower) bool {
 		if t.atLimit() {
 			return false
@@ -166,14 +175,15 @@ func (e *entry) tryRunFollower(f *follower, ends []*store.Parent) error {
 	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
 	err := e.runFollower(f, ends)
-	if tooBig(err) {
+	if recordTooBig(err) {
 		return e.undo(before)
 	}
 	return err
 }
 
-// runFollower makes a job run after executions that it follows have ended: once for all, or once for
-// each. If the job is paused, or the chain of jobs is too long, it records that it does not run.
+// runFollower makes a job run after executions of other jobs have ended (Job.Follow): once for all, or
+// once for each. If the job is paused, or the chain of jobs is too long, it records that it does not
+// run.
 func (e *entry) runFollower(f *follower, ends []*store.Parent) error {
 	job, err := e.loadJob(f.job)
 	if err != nil || !job.exists() || job.live.Generation != f.Generation {
@@ -186,10 +196,10 @@ func (e *entry) runFollower(f *follower, ends []*store.Parent) error {
 		return e.saveJob(job)
 	}
 	var withinDepth []*store.Parent
-	for _, p := range ends {
-		if p.Depth < store.DepthMax {
-			withinDepth = append(withinDepth, p)
-		} else if err := e.skipEnds(job, []*store.Parent{p}, store.Reason_REASON_DEPTH); err != nil {
+	for _, ended := range ends {
+		if ended.Depth < store.DepthMax { // the limit stops jobs that follow each other in a cycle
+			withinDepth = append(withinDepth, ended)
+		} else if err := e.skipEnds(job, []*store.Parent{ended}, store.Reason_REASON_DEPTH); err != nil {
 			return err
 		}
 	}
@@ -204,8 +214,9 @@ func (e *entry) runFollower(f *follower, ends []*store.Parent) error {
 	return e.saveJob(job)
 }
 
-// countEndsDuringPause records that a paused job does not run after executions that it follows. One
-// skipped record for the whole pause counts them.
+// countEndsDuringPause records that a job, because it is paused, does not run after these ended
+// executions of other jobs (Job.Follow). One skipped record for the whole pause counts them, in its
+// field Parents.
 func (e *entry) countEndsDuringPause(job *jobState, ends []*store.Parent) error {
 	var x *store.Execution
 	if job.state.PausedEnds != "" { // the key of that record
@@ -223,14 +234,14 @@ func (e *entry) countEndsDuringPause(job *jobState, ends []*store.Parent) error 
 	return e.tx.PutExecution(job.id, job.state.PausedEnds, x)
 }
 
-// skipEnds records that a job does not run after these ended executions, which it follows. During a
-// pause it only counts them; otherwise it also stores which they were.
+// skipEnds records that a job does not run after these ended executions of other jobs (Job.Follow).
+// During a pause it only counts them, in x.Parents; otherwise it also stores which they were.
 func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reason) error {
 	exec, x := followKey(ends[0]), e.newFollowing(job, ends[0])
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
 	if reason == store.Reason_REASON_PAUSED {
 		x.Parents = uint64(len(ends))
-	} else if err := e.addParents(job, exec, x, ends); err != nil {
+	} else if err := e.addCauses(job, exec, x, ends); err != nil {
 		return err
 	}
 	job.state.Rows++
@@ -238,8 +249,8 @@ func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reaso
 	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, reason)
 }
 
-// followOnce has a job run once for all of these ended executions, which it follows. If its execution
-// for earlier ones (Collecting) has not started, they are added to that one.
+// followOnce has a job run once after all of these ended executions of other jobs (Job.Follow). If its
+// execution for earlier ones (Collecting) has not started, they are added to the causes of that one.
 func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
 	if exec := job.state.Collecting; exec != "" {
 		x, err := e.tx.Execution(job.id, exec)
@@ -247,7 +258,7 @@ func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
 			return err
 		}
 		if canJoin(x) {
-			if err := e.addParents(job, exec, x, ends); err != nil {
+			if err := e.addCauses(job, exec, x, ends); err != nil {
 				return err
 			}
 			return e.tx.PutExecution(job.id, exec, x)
@@ -260,12 +271,12 @@ func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
 // followEach has a job run once for each of these ended executions, which it follows. Unless the job
 // allows overlaps, the runs are queued, so that none is skipped.
 func (e *entry) followEach(job *jobState, ends []*store.Parent) error {
-	for _, p := range ends {
-		x := e.newFollowing(job, p)
+	for _, ended := range ends {
+		x := e.newFollowing(job, ended)
 		if job.live.Definition.Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 			x.HasOverlap, x.Overlap = true, store.Overlap_OVERLAP_QUEUE
 		}
-		if err := e.createFollowing(job, []*store.Parent{p}, x); err != nil {
+		if err := e.createFollowing(job, []*store.Parent{ended}, x); err != nil {
 			return err
 		}
 	}
@@ -276,7 +287,7 @@ func (e *entry) followEach(job *jobState, ends []*store.Parent) error {
 // it.
 func (e *entry) createFollowing(job *jobState, ends []*store.Parent, x *store.Execution) error {
 	exec := followKey(ends[0])
-	if err := e.addParents(job, exec, x, ends); err != nil {
+	if err := e.addCauses(job, exec, x, ends); err != nil {
 		return err
 	}
 	return e.createExecution(job, exec, x)
@@ -300,25 +311,25 @@ func followKey(first *store.Parent) string {
 	return store.ExecutionKey(first.EndedAt, store.Origin_ORIGIN_FOLLOW, strconv.FormatUint(first.Sequence, 36))
 }
 
-// addParents stores ended executions of other jobs as the causes (parents) of x. x.Depth is the length
+// addCauses stores ended executions of other jobs as the causes (parents) of x. x.Depth is the length
 // of the longest chain that led to x; its limit stops cycles. The caller saves x.
-func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ends []*store.Parent) error {
-	for _, p := range ends {
+func (e *entry) addCauses(job *jobState, exec string, x *store.Execution, ends []*store.Parent) error {
+	for _, ended := range ends {
 		x.Parents++
-		x.Depth = max(x.Depth, p.Depth+1)
-		if err := e.tx.PutParent(job.id, exec, x.Parents, p); err != nil {
+		x.Depth = max(x.Depth, ended.Depth+1)
+		if err := e.tx.PutParent(job.id, exec, x.Parents, ended); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// removeParents removes the records of which executions caused this one (its parents), before
-// retention removes the execution itself. It begins with the newest, and reports whether none is left.
-// budget is how many may still be removed.
-func (e *entry) removeParents(job *jobState, one ledgerRecord, budget *int) (all bool, err error) {
+// removeCauses removes an execution's notes on which executions of other jobs caused it, before
+// retention removes the execution itself. They are numbered from 1 to x.Parents. It begins with the
+// newest, and reports whether none is left. budget is how many may still be removed.
+func (e *entry) removeCauses(job *jobState, one ledgerRecord, budget *int) (all bool, err error) {
 	x := one.x
-	if x.Parents == 0 || x.Reason == store.Reason_REASON_PAUSED { // during a pause, parents are only counted
+	if x.Parents == 0 || x.Reason == store.Reason_REASON_PAUSED { // during a pause, causes are counted but not stored
 		return true, nil
 	}
 	for ; x.Parents > 0; x.Parents-- {

@@ -53,8 +53,9 @@ func (x *followerIndex) add(f *follower) {
 	}
 }
 
-// listFor returns under which key a follower is indexed: the job that it follows, or one of the
-// labels that it asks for. It takes the label with the fewest followers, to keep the lists short.
+// listFor returns under which key a job that runs after others (a follower) is indexed: the job that it
+// follows, or one of the labels that it asks for. It takes the label with the fewest followers, to keep
+// the lists short.
 func (x *followerIndex) listFor(f *store.Follow) followed {
 	if f.GetJob() != "" || len(f.GetLabels()) == 0 {
 		return followed{job: f.GetJob()}
@@ -104,10 +105,11 @@ func removeFollower(list []*follower, f *follower) []*follower {
 	return list
 }
 
-// each calls fn with the followers of an end, in order, until fn returns false. It begins after
-// end.After, the last one that was notified. It reports whether fn has seen all of them.
+// each calls fn with the jobs that run after an ended execution (its followers), sorted by job, until
+// fn returns false. It begins after end.After, the last one that was notified. It reports whether fn
+// has seen all of them.
 func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool) {
-	lists := x.listsOf(end)
+	lists := x.listsOf(end) // candidates, by the ID and the labels of the job that has ended
 	var last *follower
 	for {
 		first := -1 // merges the sorted lists: this one has the next follower
@@ -129,8 +131,9 @@ func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool)
 	}
 }
 
-// listsOf returns the lists that can hold followers of an ended execution: that of its job, and one
-// for each of the job's labels. It leaves out followers that were notified already.
+// listsOf returns the lists that can hold the jobs that run after an ended execution (its followers):
+// that of its job, and one for each of the job's labels. It leaves out followers that were notified
+// already.
 func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 	names := []followed{{job: end.Parent.Job}}
 	for _, l := range end.Labels {
@@ -153,13 +156,13 @@ func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 // was following, with the status that f waits for. It must be of another job, which f names or selects
 // by labels.
 func (f *follower) follows(end *store.End) bool {
-	p := end.Parent
-	whileFollowing := p.Sequence > f.since && (f.Until == 0 || p.Sequence <= f.Until)
-	if !whileFollowing || p.Job == f.job || !endsAs(p.Status, f.Follow.GetEnding()) {
+	ended := end.Parent
+	whileFollowing := ended.Sequence > f.since && (f.Until == 0 || ended.Sequence <= f.Until) // ends are numbered in order
+	if !whileFollowing || ended.Job == f.job || !endsAs(ended.Status, f.Follow.GetEnding()) {
 		return false
 	}
 	if f.Follow.GetJob() != "" {
-		return f.Follow.Job == p.Job
+		return f.Follow.Job == ended.Job
 	}
 	for _, want := range f.Follow.GetLabels() {
 		if !slices.ContainsFunc(end.Labels, func(l *store.Label) bool { return l.Key == want.Key && l.Value == want.Value }) {
@@ -169,7 +172,7 @@ func (f *follower) follows(end *store.End) bool {
 	return len(f.Follow.GetLabels()) > 0
 }
 
-// endsAs reports whether a status is one that a follower waits for.
+// endsAs reports whether an execution has ended in the way that a job which runs after it asks for.
 func endsAs(status store.Status, want store.Ending) bool {
 	switch want {
 	case store.Ending_ENDING_SUCCESS:
@@ -224,8 +227,9 @@ func (e *entry) setFollow(job *jobState) error {
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
-// closeFollower is called when a job stops following what it has followed. If it may still have to
-// be notified of earlier ends, its record stays, marked with the last end that counts.
+// closeFollower ends a rule that a job runs after other jobs (Job.Follow), because the job was edited
+// or deleted. Executions that ended under the rule may not be handled yet. Then its record stays,
+// marked with the sequence number of the last end that counts.
 func (e *entry) closeFollower(f *follower) error {
 	until := e.applied.Sequence
 	allNotified := e.m.firstPendingEnd == 0 && len(e.ends) == 0
@@ -238,8 +242,9 @@ func (e *entry) closeFollower(f *follower) error {
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
-// removeClosedFollowers removes the records of what jobs used to follow, as many as one log entry may.
-// They were kept for executions that had ended before, and all of those are handled now.
+// removeClosedFollowers removes former rules that a job runs after other jobs (Job.Follow), as many as
+// one log entry may. They were kept for executions that had ended before, and all of those are handled
+// now.
 func (e *entry) removeClosedFollowers() error {
 	for len(e.m.followers.closed) > 0 {
 		if e.notified >= notifiedMax {

@@ -17,7 +17,7 @@ import (
 // jobQueuePrefix begins the name of a job's queue.
 const jobQueuePrefix = "turn:"
 
-func jobQueue(job, target string) string { return jobQueuePrefix + store.TargetKey(job, target) }
+func jobQueue(job, boundNode string) string { return jobQueuePrefix + store.TargetKey(job, boundNode) }
 
 // jobQueueEntry is an execution's entry in the queue of its job. The queue is in the order of the times
 // at which the executions could have started.
@@ -30,7 +30,8 @@ func usesJobQueue(def *store.Definition, x *store.Execution) bool {
 	return overlapOf(def, x) == store.Overlap_OVERLAP_QUEUE
 }
 
-// enterJobQueue adds an execution to the queue of its job.
+// enterJobQueue adds an execution to the queue of its job, where it waits until the job's earlier ones
+// have ended (OverlapQueue).
 func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) error {
 	x.Wait, x.Node, x.Incarnation = store.Wait_WAIT_TURN, "", 0
 	if err := e.watchDeadline(job, exec, x); err != nil {
@@ -38,8 +39,8 @@ func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) er
 	}
 	w := jobQueueEntry(job.id, exec, x)
 	job.state.Queued++
-	e.m.waitingInJobQueue[w.Class]++
-	e.m.searchStarts.include(w)
+	e.m.waitingInJobQueue[w.Class]++          // w.Class is the queue's name
+	e.m.searchStarts.include(w)               // the next search of the queue must not begin after it
 	if err := e.tx.NoWaiting(w); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
@@ -55,19 +56,20 @@ func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) er
 		return err
 	}
 	w := jobQueueEntry(job.id, exec, x)
+	queue := w.Class
 	job.state.Queued--
-	if e.m.waitingInJobQueue[w.Class]--; e.m.waitingInJobQueue[w.Class] == 0 {
-		delete(e.m.waitingInJobQueue, w.Class)
-		delete(e.m.searchStarts, w.Class)
+	if e.m.waitingInJobQueue[queue]--; e.m.waitingInJobQueue[queue] == 0 { // forget an empty queue
+		delete(e.m.waitingInJobQueue, queue)
+		delete(e.m.searchStarts, queue)
 	}
 	return e.tx.DeleteWaiting(w)
 }
 
-// jobQueueTargets lists the nodes for which a job has a queue, "" for executions that any node may run.
-func (e *entry) jobQueueTargets(job string) (out []string) {
-	for _, target := range append([]string{""}, slices.Sorted(maps.Keys(e.m.sessions))...) {
-		if e.m.waitingInJobQueue[jobQueue(job, target)] > 0 {
-			out = append(out, target)
+// jobQueueNodes lists the nodes for which a job has a queue, "" for executions that any node may run.
+func (e *entry) jobQueueNodes(job string) (out []string) {
+	for _, boundNode := range append([]string{""}, slices.Sorted(maps.Keys(e.m.sessions))...) {
+		if e.m.waitingInJobQueue[jobQueue(job, boundNode)] > 0 {
+			out = append(out, boundNode)
 		}
 	}
 	return out
@@ -80,14 +82,14 @@ func (e *entry) jobQueueTargets(job string) (out []string) {
 // restarted node may look at all queues, and comes to the same result as the other nodes.
 func (e *entry) advanceJobQueues() error {
 	for _, job := range slices.Sorted(maps.Keys(e.m.recheckJobs)) {
-		for _, target := range e.jobQueueTargets(job) {
+		for _, boundNode := range e.jobQueueNodes(job) { // a queue per node, and "" for any node
 			for started := true; started; {
 				if e.atLimit() {
 					e.eff.More = true
 					return nil
 				}
 				var err error
-				if started, err = e.advanceJobQueue(job, target); err != nil {
+				if started, err = e.advanceJobQueue(job, boundNode); err != nil {
 					return err
 				}
 			}
@@ -99,9 +101,9 @@ func (e *entry) advanceJobQueues() error {
 
 // advanceJobQueue starts the first execution in a queue of a job, unless it has to wait for active
 // ones. It ends the execution instead if the job was deleted or the start deadline has passed. It
-// reports whether one has left the queue. target is the node that the queue is for, "" for any.
-func (e *entry) advanceJobQueue(id, target string) (bool, error) {
-	head, err := e.queueHead(jobQueue(id, target), 1)
+// reports whether one has left the queue. boundNode is the node that the queue is for, "" for any.
+func (e *entry) advanceJobQueue(id, boundNode string) (bool, error) {
+	head, err := e.queueHead(jobQueue(id, boundNode), 1)
 	if err != nil || len(head) == 0 {
 		return false, err
 	}
@@ -151,9 +153,12 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 	case store.Overlap_OVERLAP_ALLOW_ALL, store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
 		return false, nil
 	}
-	for _, target := range e.jobQueueTargets(job.id) {
-		for more := mayShareNode(target, b.GetTarget()); more; {
-			if more, err = e.startOlder(job, target, b.GetReadyAt()); err != nil {
+	for _, boundNode := range e.jobQueueNodes(job.id) {
+		if !mayShareNode(boundNode, b.GetTarget()) {
+			continue // executions that are bound to different nodes do not compete
+		}
+		for tryNext := true; tryNext; {
+			if tryNext, err = e.startOlder(job, boundNode, b.GetReadyAt()); err != nil {
 				return false, err
 			}
 		}
@@ -162,11 +167,11 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 	return e.mustWait(job, b.GetTarget(), knownBusy)
 }
 
-// startOlder starts the first execution in a queue if it was ready before readyAt and need not
-// wait. If its start deadline has passed, it ends instead; then more reports that the next one may
-// start.
-func (e *entry) startOlder(job *jobState, target string, readyAt int64) (more bool, err error) {
-	head, err := e.queueHead(jobQueue(job.id, target), 1)
+// startOlder starts the first execution in the job's queue for boundNode ("" for any node), if it was
+// ready before readyAt and need not wait. If its start deadline has passed, it ends instead; then
+// tryNext is true.
+func (e *entry) startOlder(job *jobState, boundNode string, readyAt int64) (tryNext bool, err error) {
+	head, err := e.queueHead(jobQueue(job.id, boundNode), 1)
 	if err != nil || len(head) == 0 || head[0].Rank >= readyAt || e.atLimit() { // in this queue, the rank is the ready time
 		return false, err
 	}
@@ -211,17 +216,18 @@ func (e *entry) startFromJobQueue(job *jobState, exec string, x *store.Execution
 	return e.startAfterWaiting(job, exec, x)
 }
 
-// listQueued lists the first executions in the queues of a job, up to the one for which more
-// returns false.
-func (e *entry) listQueued(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	for _, target := range e.jobQueueTargets(job.id) {
-		head, err := e.queueHead(jobQueue(job.id, target), workMax)
+// listQueued lists the executions that wait for earlier ones of their job (OverlapQueue), until fits
+// returns false. A job has one queue for executions that any node may run, and one for each node that
+// executions are bound to.
+func (e *entry) listQueued(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	for _, boundNode := range e.jobQueueNodes(job.id) {
+		head, err := e.queueHead(jobQueue(job.id, boundNode), workMax) // one log entry cannot change more
 		if err != nil {
 			return nil, err
 		}
 		for _, w := range head {
 			x, err := e.queuedExecution(job.id, w.Exec)
-			if err != nil || !more(x) {
+			if err != nil || !fits(x) {
 				return out, err
 			}
 			out = append(out, ledgerRecord{w.Exec, x})
@@ -236,7 +242,7 @@ func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 	var found []sweptExecution
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingInJobQueue)) {
 		budget := command.SweepMax - int(res.Count) - len(found)
-		if store.KeyTarget(queue) != node || budget <= 0 {
+		if store.KeyTarget(queue) != node || budget <= 0 { // a queue's name includes the node that it is for
 			continue
 		}
 		head, err := e.queueHead(queue, int64(budget))

@@ -137,9 +137,8 @@ type ledgerRecord struct {
 	x    *store.Execution
 }
 
-// listUnfinished lists the unfinished executions of a job for which want returns true, except those
-// in the queue of the job. It has no limit, because an overlap policy or an edit applies to all of
-// them.
+// listUnfinished lists the active and buffered executions of a job for which want returns true. It has
+// no limit, because an overlap policy or an edit applies to all of them.
 func (e *entry) listUnfinished(job *jobState, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	err = e.eachUnfinished(job, math.MaxInt, func(exec string, x *store.Execution) bool {
 		if want(x) {
@@ -150,11 +149,11 @@ func (e *entry) listUnfinished(job *jobState, want func(*store.Execution) bool) 
 	return out, err
 }
 
-// listSomeUnfinished lists the first unfinished executions of a job, up to the one for which more
-// returns false, but at most as many as one entry may change.
-func (e *entry) listSomeUnfinished(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
+// listSomeUnfinished lists the active and buffered executions of a job, until fits returns false. It
+// lists at most as many as one log entry may change.
+func (e *entry) listSomeUnfinished(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	err = e.eachUnfinished(job, workMax, func(exec string, x *store.Execution) bool {
-		if !more(x) {
+		if !fits(x) {
 			return false
 		}
 		out = append(out, ledgerRecord{exec, x})
@@ -214,8 +213,9 @@ func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error 
 	return e.tx.PutActive(job.id, exec, a)
 }
 
-// removeActive removes an execution from the index of active and buffered ones. Retention may then
-// remove the previous success that it referred to.
+// removeActive removes an execution from the index of active and buffered ones. While it was there,
+// retention kept the job's previous success (x.Previous), which its handler may ask for. Retention may
+// remove that once nothing else refers to it.
 func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) error {
 	if !mayHavePreviousSuccess(x) {
 		return e.tx.DeleteActive(job.id, exec)
@@ -224,7 +224,7 @@ func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) err
 	if err != nil {
 		return err
 	}
-	if old.GetPrevious() != "" {
+	if old.GetPrevious() != "" { // putActive has counted this reference
 		previous := ledgerKey{job.id, x.Previous}
 		if e.m.references[previous]--; e.m.references[previous] == 0 {
 			delete(e.m.references, previous)

@@ -97,7 +97,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	defer func() { eff.More = eff.More || leftByEarlier }()
 	e := &entry{m: m, tx: tx, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
 	firstChange := len(eff.Changes)
-	e.growChangeList(len(batch.Commands))
+	e.preallocateChanges(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))
 	for i, c := range batch.Commands {
 		if results[i], err = e.execute(c); err != nil {
@@ -277,9 +277,9 @@ func (e *entry) nextToken() uint64 {
 	return e.applied.Sequence
 }
 
-// growChangeList makes room for n more reports. It at least doubles the list, because append would
+// preallocateChanges makes room for n more reports. It at least doubles the list, because append would
 // copy a long one more often.
-func (e *entry) growChangeList(n int) {
+func (e *entry) preallocateChanges(n int) {
 	if list := e.eff.Changes; cap(list)-len(list) < n {
 		e.eff.Changes = slices.Grow(list, max(n, len(list)))
 	}
@@ -287,7 +287,7 @@ func (e *entry) growChangeList(n int) {
 
 // report adds a change of an execution to the effects of this log entry, from which events are made.
 func (e *entry) report(kind command.ChangeKind, job, exec string, x *store.Execution) {
-	e.growChangeList(1)
+	e.preallocateChanges(1)
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: kind, At: e.now, Job: job, Exec: exec, Execution: x})
 }
 

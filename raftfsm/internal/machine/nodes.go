@@ -8,8 +8,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// openSession records the incarnation, handlers and capacity that a node announces. A new
-// incarnation means that the old one has ended.
+// openSession records the incarnation, handlers and capacity that a node announces. A node takes a new
+// incarnation when it restarts or has lost its lease, so the old one has then ended.
 func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	if old := e.m.sessions[c.Node]; old != nil && old.Expired && old.Incarnation == c.Incarnation {
 		return &command.Result{Code: command.Code_CODE_FENCED, Text: fmt.Sprintf("the lease of node %q ran out: it comes back as a new incarnation", c.Node)}, nil
@@ -36,9 +36,10 @@ func (e *entry) recoverNode(c *command.Resolve) (*command.Result, error) {
 	return e.recoverAttempts(c.After, func(a *store.Active) bool { return a.Node == c.Node && a.Incarnation != c.Incarnation })
 }
 
-// expireSession ends a session and recovers its attempts, in steps like recoverNode. It does
-// nothing if the term or the incarnation has changed. So a leader that was cut off ends no session,
-// and a node that has restarted keeps its new one.
+// expireSession ends the session of a node whose lease has run out, and recovers its attempts. If there
+// are many, the next command continues at Result.Cursor. It does nothing if the Raft term or the node's
+// incarnation has changed. So a leader that was cut off ends no session, and a node that has restarted
+// keeps its new one.
 func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 	sess := e.m.sessions[c.Node]
 	if sess == nil || sess.Incarnation != c.Incarnation || c.Term != e.applied.Term {
@@ -74,9 +75,9 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	changedEarlier = changedEarlier && after != "" // the mark alone begins a new sweep
 	workBefore := e.work
 	res, err := e.sweepUnfinished(after, func(exec string, a *store.Active) bool {
-		return a.Node == c.Node || store.KeyTarget(exec) == c.Node
+		return a.Node == c.Node || store.KeyTarget(exec) == c.Node // assigned or bound to the node
 	}, e.endForNode)
-	if err == nil && res.Cursor == "" {
+	if err == nil && res.Cursor == "" { // the sweep is complete, but does not cover the queues of jobs
 		err = e.endJobQueuesFor(c.Node, res)
 	}
 	changedNow := e.work > workBefore
@@ -130,8 +131,9 @@ func (e *entry) endForNode(id, exec string) error {
 	return e.saveJob(job)
 }
 
-// setUnschedulable makes a node unschedulable, or schedulable again. Its attempts continue. It does
-// nothing if the term or the incarnation has changed. A new session is always schedulable.
+// setUnschedulable sets whether a node receives no new attempts (Held), because it has missed lease
+// renewals. Its running attempts continue. The command is stale if the leader has changed, or the node
+// has restarted or expired. A new session is always schedulable.
 func (e *entry) setUnschedulable(c *command.Hold) (*command.Result, error) {
 	sess := e.m.sessions[c.Node]
 	if sess == nil || sess.Incarnation != c.Incarnation || sess.Expired || c.Term != e.applied.Term {
@@ -181,7 +183,7 @@ func (e *entry) processSwept(found []sweptExecution, res *command.Result, do fun
 	for _, one := range found {
 		before := e.savepoint()
 		err := do(one.job, one.exec)
-		if tooBig(err) { // skip this execution, so that it does not block the others
+		if recordTooBig(err) { // skip this execution, so that it does not block the others
 			err = e.undo(before)
 		}
 		if err != nil {

@@ -27,8 +27,8 @@ func (e *entry) editSuccessTimer(job *jobState, old *store.Definition) {
 	def := job.live.Definition
 	switch {
 	case def.SucceedWithin == 0:
-		job.state.SucceedFrom = 0
-	case job.state.Paused && job.state.SucceedFrom == 0: // paused by a request
+		job.state.SucceedFrom = 0 // no limit, so the timer is off
+	case job.state.Paused && job.state.SucceedFrom == 0: // paused by a request: the timer stays off
 	case def.SucceedWithin != old.SucceedWithin || def.Schedule != old.Schedule:
 		job.state.SucceedFrom = e.now
 	}

@@ -41,7 +41,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 		}
 	}
 	overlap := overlapOf(def, x)
-	overlapping, err := e.countOverlapping(job, x.Target)
+	overlapping, err := e.countOverlapping(job, x.Target) // x.Target: the node that x is bound to, "" for any
 	if err != nil {
 		return err
 	}
@@ -74,11 +74,11 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	}
 }
 
-// bufferIsFull reports whether a job may buffer no further execution for the node target ("" for any).
-// The job's own limit applies to each node, and bufferDefault to all together.
-func (job *jobState) bufferIsFull(target string) bool {
+// bufferIsFull reports whether a job may buffer no further execution for boundNode ("" for any). The
+// job's own limit applies to each node, and bufferDefault to all together.
+func (job *jobState) bufferIsFull(boundNode string) bool {
 	limit := job.live.Definition.BufferMax
-	return len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(target)) >= limit
+	return len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(boundNode)) >= limit
 }
 
 // overlapOf returns the overlap policy of an execution: its own, else the job's policy for triggers if
@@ -149,8 +149,8 @@ func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) 
 	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
 }
 
-// cancelOther cancels the job's other executions. The new one starts when they have ended,
-// and replaces a buffered one.
+// cancelOther cancels the job's other executions. The new one starts when they have ended, and replaces
+// a buffered one. If the new one is bound to a node (x.Target), those bound to other nodes stay.
 func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) error {
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
@@ -159,7 +159,7 @@ func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) erro
 	if err != nil {
 		return err
 	}
-	if err := e.buffer(job, exec, x); err != nil {
+	if err := e.buffer(job, exec, x); err != nil { // first, so that the end of the others starts it
 		return err
 	}
 	for _, o := range others {
@@ -170,8 +170,9 @@ func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) erro
 	return nil
 }
 
-// terminateOther ends the job's other executions at once, and starts the new one. Their late
-// results will be refused. If that has started a buffered execution, the new one waits for it.
+// terminateOther ends the job's other executions at once, and starts the new one. Their late results
+// will be refused. If that has started a buffered execution, the new one waits for it. If the new one
+// is bound to a node (x.Target), those bound to other nodes stay.
 func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) error {
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
@@ -194,10 +195,10 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 	return e.start(job, exec, x)
 }
 
-// skipBuffered ends buffered executions as skipped: those that may run on the node target, or all
-// of them if that is "".
-func (e *entry) skipBuffered(job *jobState, target string) error {
-	waiting, rest := splitBuffer(job.state.Buffer, target)
+// skipBuffered ends buffered executions as skipped: those that may run on boundNode, or all of them if
+// that is "".
+func (e *entry) skipBuffered(job *jobState, boundNode string) error {
+	waiting, rest := splitBuffer(job.state.Buffer, boundNode)
 	job.state.Buffer = rest
 	for _, exec := range waiting {
 		x, err := e.tx.Execution(job.id, exec)
@@ -239,8 +240,8 @@ func (e *entry) startBuffered(job *jobState) error {
 	defer func() { job.unbuffering = nil }()
 	knownBusy := map[string]bool{} // see mustWait
 	for i, exec := range waiting {
-		target := store.KeyTarget(exec) // the node that it is bound to, "" for any
-		busy, err := e.mustWait(job, target, knownBusy)
+		boundNode := store.KeyTarget(exec) // the node that it is bound to, "" for any
+		busy, err := e.mustWait(job, boundNode, knownBusy)
 		if err == nil && !busy {
 			busy, err = e.letQueuedGoFirst(job, exec, knownBusy)
 		}
@@ -248,14 +249,14 @@ func (e *entry) startBuffered(job *jobState) error {
 			return err
 		}
 		if busy {
-			if target == "" { // it waits for the whole job, and later ones must not overtake it
+			if boundNode == "" { // it waits for the whole job, and later ones must not overtake it
 				job.state.Buffer = append(job.state.Buffer, waiting[i:]...)
 				return nil
 			}
 			job.state.Buffer = append(job.state.Buffer, exec)
 			continue
 		}
-		if target == "" { // its start concerns all nodes
+		if boundNode == "" { // its start concerns all nodes
 			clear(knownBusy)
 		}
 		delete(job.unbuffering, exec)
@@ -266,16 +267,16 @@ func (e *entry) startBuffered(job *jobState) error {
 	return nil
 }
 
-// mustWait reports whether an execution has to wait for others of its job. target is the node that
-// it is for, "" if any node may run it. knownBusy caches the answers by target, because each needs
-// a look at all unfinished executions.
-func (e *entry) mustWait(job *jobState, target string, knownBusy map[string]bool) (bool, error) {
-	if knownBusy[target] || job.live.Definition.Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
-		return knownBusy[target], nil
+// mustWait reports whether an execution has to wait for others of its job. boundNode is the node that
+// it is for, "" if any node may run it. knownBusy caches the answers by boundNode, because each needs a
+// look at all unfinished executions.
+func (e *entry) mustWait(job *jobState, boundNode string, knownBusy map[string]bool) (bool, error) {
+	if knownBusy[boundNode] || job.live.Definition.Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
+		return knownBusy[boundNode], nil
 	}
-	overlapping, err := e.countOverlapping(job, target)
-	knownBusy[target] = overlapping > 0
-	return knownBusy[target], err
+	overlapping, err := e.countOverlapping(job, boundNode)
+	knownBusy[boundNode] = overlapping > 0
+	return knownBusy[boundNode], err
 }
 
 // startOneBuffered starts a buffered execution, unless its start deadline has passed.

@@ -24,11 +24,11 @@ type Settled struct {
 // now that have no record yet, and the next one after now.
 type Passed func(job string, rec *store.Job, st *store.Schedule) (span *command.Span, next int64, err error)
 
-// Settle brings the state of a backup, which nothing else uses, up to a time without running
-// anything. Unfinished executions end as lost, because they probably ran after the backup was
-// taken, and passed due times are recorded as missed. The result has no unfinished execution,
-// no due time up to now, and no nodes. A state that contradicts itself is store.ErrCorrupt: the
-// state machine relies on facts that it does not check again (store.Tx.NoExecution).
+// Settle brings the state of a backup, which nothing else uses, up to a time without running anything.
+// Unfinished executions end as lost, because they probably ran after the backup was taken, and passed
+// due times are recorded as missed. The result has no unfinished execution, no due time up to now, and
+// no nodes. A state that contradicts itself is store.ErrCorrupt: the state machine relies on facts that
+// it does not check again.
 func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (out Settled, err error) {
 	if sequence := st.Applied().GetSequence(); sequence > sequenceMax {
 		return out, fmt.Errorf("%w: its newest token is %d", store.ErrCorrupt, sequence)
@@ -267,7 +267,7 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 func (s *restorePreparer) recordPassed(job *jobState) error {
 	span, next, err := s.passed(job.id, job.live, job.state)
 	if err != nil {
-		s.out.Held++
+		s.out.Held++ // counts the jobs that the restore pauses
 		return s.e.pauseSchedule(job, "chronos", fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
 	}
 	if err := s.e.clearNextDue(job); err != nil {
@@ -394,9 +394,9 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 	return true, s.commitTx()
 }
 
-// forgetFollowers removes the records of who follows whom from a backup. prepareJob writes them anew
-// from the definitions. In the meantime no job follows another one, so the executions that the
-// restore ends start no others.
+// forgetFollowers removes the records of which jobs run after which others from a backup. prepareJob
+// writes them anew from the definitions. In the meantime no job follows another one, so the executions
+// that the restore ends start no others.
 func (s *restorePreparer) forgetFollowers() error {
 	s.m.followers, s.m.firstPendingEnd = newFollowerIndex(), 0
 	for {
@@ -433,24 +433,24 @@ func (s *restorePreparer) restoreFollower(job *jobState) error {
 }
 
 // forgetRates removes from a backup what concurrency keys have counted for rates, because those
-// attempts started long ago. prepareJob creates the windows again from the definitions.
+// attempts started long ago. prepareJob registers the rates again from the definitions.
 func (s *restorePreparer) forgetRates() error {
 	for from := ""; ; {
 		some := map[string]*store.Places{}
-		err := s.tx.AllPlaces(from, func(key string, p *store.Places) (bool, error) {
-			some[key], from = p, key+"\x00"
+		err := s.tx.AllPlaces(from, func(key string, keyRecord *store.Places) (bool, error) {
+			some[key], from = keyRecord, key+"\x00" // the next batch begins just after this key
 			return len(some) < workMax, nil
 		})
 		if err != nil || len(some) == 0 {
 			return err
 		}
 		for _, key := range slices.Sorted(maps.Keys(some)) {
-			p := some[key]
-			if err := s.e.setKeyCheck(key, p, 0); err != nil {
+			keyRecord := some[key]
+			if err := s.e.setRateTimer(key, keyRecord, noTimer); err != nil {
 				return err
 			}
-			p.Windows, p.Blocked = nil, false
-			if err := s.e.saveKeyRecord(key, p); err != nil {
+			keyRecord.Windows, keyRecord.Blocked = nil, false
+			if err := s.e.saveKeyRecord(key, keyRecord); err != nil {
 				return err
 			}
 		}

@@ -25,15 +25,15 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	if e.belowLevel(command.Level4) || !job.exists() {
 		return
 	}
-	target := store.KeyTarget(exec)
+	boundNode := store.KeyTarget(exec)
 	kept := make([]string, 0, len(job.state.NewestSuccesses)+1)
 	for _, old := range job.state.NewestSuccesses {
 		node := store.KeyTarget(old)
-		if node == target && old > exec { // keys sort by due time
+		if node == boundNode && old > exec { // keys sort by due time
 			return
 		}
 		nodeExists := node == "" || e.m.sessions[node] != nil
-		if node != target && nodeExists {
+		if node != boundNode && nodeExists {
 			kept = append(kept, old)
 		} else {
 			job.revisitInRetention(old) // retention may remove it now
@@ -54,8 +54,8 @@ func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Executio
 		x.Previous = noPrevious
 		return nil
 	}
-	floor := store.KeyFloor(x.Due) // lower keys were due before x
-	for _, newest := range job.state.NewestSuccesses {
+	floor := store.KeyFloor(x.Due)                     // lower keys were due before x
+	for _, newest := range job.state.NewestSuccesses { // one per node (Target) if the job runs on every node
 		if store.KeyTarget(newest) == x.Target && newest < floor {
 			x.Previous = newest
 			return nil
@@ -87,9 +87,9 @@ func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, floor s
 }
 
 // IsSuccessOf reports whether an execution is a success of a generation of its job, on a node if
-// target is not empty.
-func IsSuccessOf(x *store.Execution, generation uint64, target string) bool {
-	return x.Status == store.Status_STATUS_SUCCEEDED && x.Generation == generation && x.Target == target
+// boundNode is not empty.
+func IsSuccessOf(x *store.Execution, generation uint64, boundNode string) bool {
+	return x.Status == store.Status_STATUS_SUCCEEDED && x.Generation == generation && x.Target == boundNode
 }
 
 // ledgerKey names a record of a ledger.

@@ -62,7 +62,7 @@ func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 		return &command.Result{Version: cur}
 	}
 	if !job.exists() && job.countUnfinished() > 0 {
-		return &command.Result{Code: command.Code_CODE_STALE, Count: job.countUnfinished()} // its executions are still being deleted
+		return &command.Result{Code: command.Code_CODE_STALE, Count: job.countUnfinished()} // a deleted job with this ID still has Count executions to end
 	}
 	if c.BaseVersion != cur || job.exists() && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: cur}
@@ -222,10 +222,11 @@ func (e *entry) requeueEdited(job *jobState) error {
 	if err := e.recheckKey(def.ConcurrencyKey); err != nil { // its limit may be higher now
 		return err
 	}
+	// x.Class names the queue that x is in, and x.Slot the concurrency key of which it holds a slot.
 	moved, err := e.listUnfinished(job, func(x *store.Execution) bool {
 		switch x.Wait {
 		case store.Wait_WAIT_ROOM: // for a node: has the handler, the placement or the concurrency key changed?
-			return x.Class != classOf(def, x) || x.Slot != def.ConcurrencyKey
+			return x.Class != encodeNodeNeeds(def, x) || x.Slot != def.ConcurrencyKey
 		case store.Wait_WAIT_KEY: // at a concurrency key: has the job another one now?
 			return x.Class != keyQueue(def.ConcurrencyKey) && x.Class != rateQueue(def.ConcurrencyKey)
 		}

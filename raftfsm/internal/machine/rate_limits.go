@@ -32,8 +32,8 @@ func hasRate(def *store.Definition) bool {
 
 // rateWindow returns the window in which a concurrency key counts the starts of the last period, nil
 // if it has none of that length.
-func rateWindow(p *store.Places, period int64) *store.RateWindow {
-	for _, w := range p.GetWindows() {
+func rateWindow(keyRecord *store.Places, period int64) *store.RateWindow {
+	for _, w := range keyRecord.GetWindows() {
 		if w.Period == period {
 			return w
 		}
@@ -59,12 +59,12 @@ type earliestStart struct {
 // nextStart finds when another attempt of a job may start under the job's rate, if it is ready at a
 // time. admitted is how many executions count as started already, because they wait only for a
 // node.
-func nextStart(p *store.Places, def *store.Definition, admitted uint64, at int64) earliestStart {
+func nextStart(keyRecord *store.Places, def *store.Definition, admitted uint64, at int64) earliestStart {
 	limit, count := uint64(def.RateLimit), admitted
 	if count >= limit {
 		return earliestStart{unknown: true}
 	}
-	started := rateWindow(p, def.RatePeriod).GetStarted()
+	started := rateWindow(keyRecord, def.RatePeriod).GetStarted()
 	// Count back from the newest starts. Those that reach the limit have to leave the period first.
 	for i := len(started) - 1; i >= 0 && started[i].Last > at-def.RatePeriod; i-- {
 		if count += started[i].Count; count >= limit {
@@ -75,20 +75,19 @@ func nextStart(p *store.Places, def *store.Definition, admitted uint64, at int64
 }
 
 // rateAllowsStart reports whether the rate of an execution's job allows another attempt now.
-func (e *entry) rateAllowsStart(def *store.Definition, x *store.Execution, p *store.Places) bool {
-	return !hasRate(def) || e.nextStart(def, x, p) == earliestStart{} // the zero value means now
+func (e *entry) rateAllowsStart(def *store.Definition, x *store.Execution, keyRecord *store.Places) bool {
+	return !hasRate(def) || e.nextStart(def, x, keyRecord) == earliestStart{} // the zero value means now
 }
 
-// nextStart finds when the rate of its job lets an execution start. p is the record of the concurrency
-// key. Executions that only wait for a node have reserved a start (Admitted); that of x itself does
-// not count.
-func (e *entry) nextStart(def *store.Definition, x *store.Execution, p *store.Places) earliestStart {
-	e.clampFutureStarts(p)
-	others := p.Admitted
+// nextStart finds when the rate of its job lets an execution start. Executions that only wait for a
+// node have reserved a start (Admitted); that of x itself does not count.
+func (e *entry) nextStart(def *store.Definition, x *store.Execution, keyRecord *store.Places) earliestStart {
+	e.clampFutureStarts(keyRecord)
+	others := keyRecord.Admitted
 	if x.Admitted {
 		others--
 	}
-	return nextStart(p, def, others, e.startTime(x))
+	return nextStart(keyRecord, def, others, e.startTime(x))
 }
 
 // rateStillAllows reports whether the job's rate still lets an execution start that has waited for a
@@ -98,13 +97,14 @@ func (e *entry) rateStillAllows(def *store.Definition, x *store.Execution) (bool
 	if !hasRate(def) {
 		return true, nil
 	}
-	p, err := e.loadKeyRecord(def.ConcurrencyKey)
-	return err == nil && e.rateAllowsStart(def, x, p), err
+	keyRecord, err := e.loadKeyRecord(def.ConcurrencyKey)
+	return err == nil && e.rateAllowsStart(def, x, keyRecord), err
 }
 
-// assignIfRateAllows gives the first execution in a queue to a node. If attempts of other jobs have used up
-// its rate meanwhile, it goes back to its concurrency key.
-func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Execution, c class) error {
+// assignIfRateAllows takes an execution out of the queue for free capacity, and gives it to a node that
+// has the handler and labels it needs. Jobs with the same concurrency key may have used up its rate
+// limit while it waited. Then it waits at that key again.
+func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Execution, needs nodeNeeds) error {
 	allowed, err := e.rateStillAllows(job.live.Definition, x)
 	if err != nil {
 		return err
@@ -115,33 +115,33 @@ func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Executio
 	if !allowed {
 		return e.waitForKey(job, exec, x)
 	}
-	return e.assign(job, exec, x, e.chooseNode(c, job.preferredNode()))
+	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode()))
 }
 
-// blockUntilAllowed has all executions at a key wait until the first one may start under its rate.
-// A CheckRate command looks at them again then.
+// blockUntilAllowed has all executions at a concurrency key wait until the first one, x, may start
+// under its rate. A CheckRate command looks at them again then.
 func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) error {
 	key := def.ConcurrencyKey
-	p, err := e.loadKeyRecord(key)
+	keyRecord, err := e.loadKeyRecord(key)
 	if err != nil {
 		return err
 	}
-	next := e.nextStart(def, x, p)
-	if next.unknown { // executions that wait for a node have reserved all starts; leaveKey checks again
+	next := e.nextStart(def, x, keyRecord)
+	if next.unknown { // executions that wait for a node have reserved all starts; updateKeyOnDequeue checks again
 		return nil
 	}
-	p.Blocked = true
-	if err := e.setKeyCheck(key, p, next.at); err != nil {
+	keyRecord.Blocked = true
+	if err := e.setRateTimer(key, keyRecord, next.at); err != nil {
 		return err
 	}
-	return e.tx.PutPlaces(key, p)
+	return e.tx.PutPlaces(key, keyRecord)
 }
 
 // clampFutureStarts repairs the starts that a concurrency key has counted for its rates, after a clock
 // that ran ahead was set back. Starts in the future count as if they were now, or they would block the
 // key until then.
-func (e *entry) clampFutureStarts(p *store.Places) {
-	for _, w := range p.Windows {
+func (e *entry) clampFutureStarts(keyRecord *store.Places) {
+	for _, w := range keyRecord.Windows {
 		n := len(w.Started)
 		if n == 0 || w.Started[n-1].Last <= e.now+rateSlack {
 			continue
@@ -155,40 +155,43 @@ func (e *entry) clampFutureStarts(p *store.Places) {
 	}
 }
 
-// setKeyCheck sets when a CheckRate command looks at a key again, in the key's record and in the
-// due index. 0 means never.
-func (e *entry) setKeyCheck(key string, p *store.Places, at int64) error {
-	if at == p.CheckAt {
+// noTimer is the CheckAt of a concurrency key for which no CheckRate command is planned.
+const noTimer = 0
+
+// setRateTimer sets when the planner sends a CheckRate command for a concurrency key, in the key's
+// record and in the due index. noTimer cancels that. The caller saves the record.
+func (e *entry) setRateTimer(key string, keyRecord *store.Places, at int64) error {
+	if at == keyRecord.CheckAt {
 		return nil
 	}
-	if p.CheckAt != 0 {
-		if err := e.tx.DeleteDue(store.DueEntry{At: p.CheckAt, Kind: store.DueRate, Exec: key}); err != nil {
+	if keyRecord.CheckAt != noTimer {
+		if err := e.tx.DeleteDue(store.DueEntry{At: keyRecord.CheckAt, Kind: store.DueRate, Exec: key}); err != nil {
 			return err
 		}
 	}
-	if p.CheckAt = at; at == 0 {
+	if keyRecord.CheckAt = at; at == noTimer {
 		return nil
 	}
 	e.wakePlannerAt(at)
 	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueRate, Exec: key})
 }
 
-// checkRate carries out the planner's notice that the rate of a concurrency key may allow another
-// start. The executions that wait there are checked at the end of the log entry. The command is stale
-// if the key no longer waits for that time.
+// checkRate carries out the planner's notice that the timer of a concurrency key (CheckAt) has run out,
+// so its rate limit may allow another start. The executions that wait at the key are checked at the end
+// of the log entry. The command is stale if the timer has changed since the planner read it.
 func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
-	p, err := e.tx.Places(c.Key)
+	keyRecord, err := e.tx.Places(c.Key) // the key's taken slots and recent starts
 	if err != nil {
 		return nil, err
 	}
-	if p == nil || p.CheckAt != c.At || c.At == 0 {
+	if keyRecord == nil || keyRecord.CheckAt != c.At || c.At == noTimer {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	if err := e.setKeyCheck(c.Key, p, 0); err != nil {
+	if err := e.setRateTimer(c.Key, keyRecord, noTimer); err != nil {
 		return nil, err
 	}
-	e.markForRecheck(c.Key, p)
-	return &command.Result{Changed: true}, e.saveKeyRecord(c.Key, p)
+	e.markForRecheck(c.Key, keyRecord)
+	return &command.Result{Changed: true}, e.saveKeyRecord(c.Key, keyRecord)
 }
 
 // countStartForRate counts an attempt that is assigned now, for the rates of its job's concurrency key. It
@@ -199,17 +202,17 @@ func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
 	if key == "" {
 		return nil
 	}
-	p, err := e.tx.Places(key)
-	if err != nil || len(p.GetWindows()) == 0 {
+	keyRecord, err := e.tx.Places(key)                  // the key's taken slots and recent starts
+	if err != nil || len(keyRecord.GetWindows()) == 0 { // one window of starts per rate period; none without a rate
 		return err
 	}
-	e.clampFutureStarts(p)
-	x.CountedAt = e.startTime(x)
-	for _, w := range p.Windows {
+	e.clampFutureStarts(keyRecord)
+	x.CountedAt = e.startTime(x) // lets uncountStartForRate find this start
+	for _, w := range keyRecord.Windows {
 		w.Started = slices.DeleteFunc(w.Started, func(part *store.Started) bool { return part.Last <= e.now-w.Period })
 		addStart(w, x.CountedAt)
 	}
-	return e.saveKeyRecord(key, p)
+	return e.saveKeyRecord(key, keyRecord)
 }
 
 // addStart counts the start of an attempt for a rate. To keep the window small, its period is divided
@@ -240,13 +243,13 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 	if at == 0 || key == "" {
 		return nil
 	}
-	p, err := e.tx.Places(key)
-	if err != nil || p == nil {
+	keyRecord, err := e.tx.Places(key) // the key's taken slots and recent starts
+	if err != nil || keyRecord == nil {
 		return err
 	}
 	// There is one window per rate period. Each groups its starts into counters, sorted by the time
 	// of their last start.
-	for _, w := range p.Windows {
+	for _, w := range keyRecord.Windows {
 		i := slices.IndexFunc(w.Started, func(s *store.Started) bool { return s.Last >= at })
 		if i < 0 {
 			continue // it does not count any more
@@ -255,8 +258,8 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 			w.Started = slices.Delete(w.Started, i, i+1)
 		}
 	}
-	e.markForRecheck(key, p)
-	return e.saveKeyRecord(key, p)
+	e.markForRecheck(key, keyRecord)
+	return e.saveKeyRecord(key, keyRecord)
 }
 
 // reserveStart reserves a start under the job's rate for an execution that waits for a node. So no more
@@ -265,34 +268,34 @@ func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 	if !hasRate(job.live.Definition) {
 		return nil
 	}
-	p, err := e.tx.Places(x.Slot) // the record of its concurrency key
+	keyRecord, err := e.tx.Places(x.Slot) // the record of its concurrency key
 	if err != nil {
 		return err
 	}
-	x.Admitted = true
-	p.Admitted++
-	return e.tx.PutPlaces(x.Slot, p)
+	x.Admitted = true // marks the reservation, which updateKeyOnDequeue gives back
+	keyRecord.Admitted++
+	return e.tx.PutPlaces(x.Slot, keyRecord)
 }
 
-// leaveKey updates the concurrency key of an execution that leaves a queue. If it waited at the
+// updateKeyOnDequeue updates the concurrency key of an execution that leaves a queue. If it waited at the
 // key, the next one there may start. If it waited for a node, it gives back the start that it had
 // reserved under the key's rate.
-func (e *entry) leaveKey(x *store.Execution) error {
+func (e *entry) updateKeyOnDequeue(x *store.Execution) error {
 	if x.Wait == store.Wait_WAIT_KEY {
-		_, key, _ := strings.Cut(x.Class, ":") // after keyQueuePrefix or rateQueuePrefix
+		_, key, _ := strings.Cut(x.Class, ":") // x.Class is the queue's name: a prefix, a colon and the key
 		return e.recheckKey(key)
 	}
-	if !x.Admitted {
+	if !x.Admitted { // it has reserved no start
 		return nil
 	}
 	x.Admitted = false
-	p, err := e.tx.Places(x.Slot)
+	keyRecord, err := e.tx.Places(x.Slot) // x.Slot names its concurrency key
 	if err != nil {
 		return err
 	}
-	p.Admitted--
-	e.markForRecheck(x.Slot, p)
-	return e.saveKeyRecord(x.Slot, p)
+	keyRecord.Admitted--
+	e.markForRecheck(x.Slot, keyRecord)
+	return e.saveKeyRecord(x.Slot, keyRecord)
 }
 
 // changeRate notes that a job gets or loses a rate, because its definition has changed from old to
@@ -303,81 +306,81 @@ func (e *entry) changeRate(old, def *store.Definition) error {
 		return nil
 	}
 	if hasRate(def) { // first, so that a new window can copy the starts from the old rate's
-		p, err := e.loadKeyRecord(def.ConcurrencyKey)
+		keyRecord, err := e.loadKeyRecord(def.ConcurrencyKey)
 		if err != nil {
 			return err
 		}
-		openWindow(p, def.RatePeriod).Jobs++
-		if err := e.saveKeyRecord(def.ConcurrencyKey, p); err != nil {
+		openWindow(keyRecord, def.RatePeriod).Jobs++
+		if err := e.saveKeyRecord(def.ConcurrencyKey, keyRecord); err != nil {
 			return err
 		}
 	}
 	if !hasRate(old) {
 		return nil
 	}
-	p, err := e.loadKeyRecord(old.ConcurrencyKey)
+	keyRecord, err := e.loadKeyRecord(old.ConcurrencyKey)
 	if err != nil {
 		return err
 	}
-	if w := rateWindow(p, old.RatePeriod); w != nil && w.Jobs > 0 {
+	if w := rateWindow(keyRecord, old.RatePeriod); w != nil && w.Jobs > 0 {
 		w.Jobs--
 	}
-	return e.saveKeyRecord(old.ConcurrencyKey, p)
+	return e.saveKeyRecord(old.ConcurrencyKey, keyRecord)
 }
 
 // loadKeyRecord returns the record of a concurrency key, an empty one if there is none.
 func (e *entry) loadKeyRecord(key string) (*store.Places, error) {
-	p, err := e.tx.Places(key)
-	if p == nil {
-		p = &store.Places{}
+	keyRecord, err := e.tx.Places(key)
+	if keyRecord == nil {
+		keyRecord = &store.Places{}
 	}
-	return p, err
+	return keyRecord, err
 }
 
 // openWindow returns the window in which a concurrency key counts the starts of a rate period, and
 // creates it if needed. A new one copies the starts of the next longer window, or else of the longest,
 // so that recent starts also count under the new rate.
-func openWindow(p *store.Places, period int64) *store.RateWindow {
+func openWindow(keyRecord *store.Places, period int64) *store.RateWindow {
 	// The windows are sorted by period. The comparison returns the sign of the difference.
-	i, found := slices.BinarySearchFunc(p.Windows, period, func(w *store.RateWindow, period int64) int { return int(min(max(w.Period-period, -1), 1)) })
+	i, found := slices.BinarySearchFunc(keyRecord.Windows, period, func(w *store.RateWindow, period int64) int { return int(min(max(w.Period-period, -1), 1)) })
 	if found {
-		return p.Windows[i]
+		return keyRecord.Windows[i]
 	}
 	w := &store.RateWindow{Period: period}
-	if n := len(p.Windows); n > 0 {
-		for _, s := range p.Windows[min(i, n-1)].Started {
+	if n := len(keyRecord.Windows); n > 0 {
+		for _, s := range keyRecord.Windows[min(i, n-1)].Started {
 			w.Started = append(w.Started, &store.Started{Last: s.Last, Count: s.Count})
 		}
 	}
-	p.Windows = slices.Insert(p.Windows, i, w)
+	keyRecord.Windows = slices.Insert(keyRecord.Windows, i, w)
 	return w
 }
 
 // saveKeyRecord writes the record of a concurrency key, or removes it if nothing needs it any more. A
 // rate that no job has any more keeps its window until all starts in it are too old to count,
 // because another job may get that rate.
-func (e *entry) saveKeyRecord(key string, p *store.Places) error {
-	hasJobs, countsUntil := e.dropUnusedWindows(p)
+func (e *entry) saveKeyRecord(key string, keyRecord *store.Places) error {
+	hasJobs, countsUntil := e.dropUnusedWindows(keyRecord)
 	switch {
-	case p.Taken > 0 || hasJobs: // a slot is taken, or a job has a rate
+	case keyRecord.Taken > 0 || hasJobs: // keep the record: a slot is taken, or a job has a rate
 	case countsUntil == 0: // no start counts any more
-		if err := e.setKeyCheck(key, p, 0); err != nil {
+		if err := e.setRateTimer(key, keyRecord, noTimer); err != nil {
 			return err
 		}
 		return e.tx.DeletePlaces(key)
-	case p.CheckAt == 0: // look again when the record can be removed
-		if err := e.setKeyCheck(key, p, countsUntil); err != nil {
+	case keyRecord.CheckAt == noTimer: // look again when the record can be removed
+		if err := e.setRateTimer(key, keyRecord, countsUntil); err != nil {
 			return err
 		}
 	}
-	return e.tx.PutPlaces(key, p)
+	return e.tx.PutPlaces(key, keyRecord)
 }
 
 // dropUnusedWindows cleans up the windows in which a concurrency key counts starts, one per rate period.
 // It drops those that no job uses and whose starts are too old to count. hasJobs reports whether a job
 // uses any window. countsUntil is when the remaining unused ones can be dropped, 0 if there are none.
-func (e *entry) dropUnusedWindows(p *store.Places) (hasJobs bool, countsUntil int64) {
-	p.Windows = slices.DeleteFunc(p.Windows, func(w *store.RateWindow) bool {
+func (e *entry) dropUnusedWindows(keyRecord *store.Places) (hasJobs bool, countsUntil int64) {
+	keyRecord.Windows = slices.DeleteFunc(keyRecord.Windows, func(w *store.RateWindow) bool {
 		n := len(w.Started)
 		if w.Jobs > 0 {
 			hasJobs = true

@@ -15,9 +15,9 @@ import (
 // Any other error stops the node. It can mean damage, a disk that fails, or a newer release, so
 // other nodes may apply what this one cannot.
 
-// tooBig reports whether an error says that a record or key exceeds the limits of the store. All nodes
+// recordTooBig reports whether an error says that a record or key exceeds the limits of the store. All nodes
 // get that error alike, so they can undo the step and continue.
-func tooBig(err error) bool { return errors.Is(err, store.ErrTooBig) }
+func recordTooBig(err error) bool { return errors.Is(err, store.ErrTooBig) }
 
 // savepoint holds an entry as it was before one of its steps.
 type savepoint struct {
@@ -54,14 +54,14 @@ func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
 	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
 	res, err := e.carryOut(c)
-	if !tooBig(err) {
+	if !recordTooBig(err) {
 		return res, err
 	}
 	if failed := e.undo(before); failed != nil {
 		return nil, failed
 	}
 	if e.now == 0 {
-		e.now = c.Now // startQueued needs a clock
+		e.now = c.Now // the undo has unset the time, which the end of the log entry needs
 	}
 	return &command.Result{Code: command.Code_CODE_REJECTED, Text: clip(err.Error(), errorKept)}, nil
 }
@@ -76,7 +76,7 @@ const postponement = minute
 func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postponed bool, err error) {
 	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
-	if err = step(); !tooBig(err) {
+	if err = step(); !recordTooBig(err) {
 		return false, err
 	}
 	if failed := e.undo(before); failed != nil {
@@ -97,7 +97,7 @@ func (e *entry) assignOrPostpone(job *jobState, exec string, x *store.Execution)
 	before, original := e.savepoint(), proto.CloneOf(x)
 	active, lastNode, buffer := job.state.Active, job.state.LastNode, job.state.Buffer
 	err := e.assignOrQueue(job, exec, x)
-	if !tooBig(err) {
+	if !recordTooBig(err) {
 		return err
 	}
 	e.tx.Undo(before.mark)

@@ -92,7 +92,7 @@ func (e *entry) saveAnswers() error {
 	}
 	rec := &store.Answers{Answers: e.answered}
 	err := e.tx.PutResults(e.index, rec)
-	if tooBig(err) { // a retry then gets its answer without the text, which may be long
+	if recordTooBig(err) { // a retry then gets its answer without the text, which may be long
 		if err = cutTexts(rec); err == nil {
 			err = e.tx.PutResults(e.index, rec)
 		}

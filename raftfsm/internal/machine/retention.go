@@ -9,9 +9,14 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// prune removes the oldest records of a job's ledger: those that ended before a time, and those
-// beyond a number. It also removes old versions of the definition. If the count in its answer is
-// SweepMax, there may be more to remove. A deleted job is removed as a whole once its ledger is empty.
+// pruneAgain is the Result.Count of a Prune that may have left something to remove. The planner then
+// sends the command again. Any lower count is the number of ledger records removed.
+const pruneAgain = command.SweepMax
+
+// prune applies the retention limits to a job. It removes the oldest ledger records, versions of the
+// definition, and records of who changed the job. One command removes only so many; Result.Count is
+// pruneAgain if the planner has to send another. A deleted job is removed once it is past the age limit
+// and its history is empty.
 func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -24,7 +29,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if c.Limit > 0 {
 		limit = min(limit, int(c.Limit))
 	}
-	found, err := e.prunable(job, c, limit)
+	found, err := e.selectForRemoval(job, c, limit)
 	if err != nil {
 		return nil, err
 	}
@@ -36,48 +41,50 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if len(rest) > 0 {
+	if len(rest) > 0 { // the command is full
 		return e.pruneLater(job, rest)
 	}
-	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0}
-	if found.more || moreVersions { // the same command looks at the rest
-		res.Count = command.SweepMax
-	}
 	deletedLongAgo := !job.exists() && c.Before > job.record.UpdatedAt
-	// The records of who changed the job expire, too.
-	removed, changesLeft, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
-		// Without a limit for their age, changes go with the versions that they refer to.
-		versionRemoved := c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
-		return deletedLongAgo || change.At < c.Before || versionRemoved
+	changesRemoved, changesLeft, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
+		return deletedLongAgo || changeExpired(job, c, change)
 	}, limit)
 	if err != nil {
 		return nil, err
 	}
-	res.Changed = res.Changed || removed > 0
-	if removed == limit { // there may be more
-		res.Count = command.SweepMax
+	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0 || changesRemoved > 0}
+	if found.more || moreVersions || changesRemoved == limit {
+		res.Count = pruneAgain
 	}
-	if deletedLongAgo && job.state.Rows == 0 && job.state.Active == 0 && !changesLeft {
+	historyEmpty := job.state.Rows == 0 && job.state.Active == 0 && !changesLeft
+	if deletedLongAgo && historyEmpty {
 		return res, e.removeJob(job)
 	}
 	return res, e.saveJob(job)
 }
 
-// removeSelected removes records from the ledger, and returns those that it leaves to the next command.
-// limit is the most records that the command may select.
+// changeExpired reports whether a record of who changed a job is past the age limit (c.Before). Without
+// such a limit, it expires with the version of the definition that it refers to.
+func changeExpired(job *jobState, c *command.Prune, change *store.JobChange) bool {
+	versionRemoved := c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
+	return change.At < c.Before || versionRemoved
+}
+
+// removeSelected removes executions from the ledger, each with the records that belong to it. These are
+// its attachments (payload, checkpoint, logs), and a note on each execution of another job that caused
+// it (Job.Follow). Both have a budget, so that the command fits into one transaction. When one is used
+// up, rest is left to the next command. limit is the most executions that the command may select.
 func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, limit int) (rest []ledgerRecord, err error) {
-	// An execution can have further records: the executions that caused it (parents), and its payload,
-	// checkpoint and logs (attachments). One command removes only so many of each.
-	parentBudget, attachmentBudget := 2*limit, attachmentsMax
+	const causesPerExecution = 2 // on average; one execution may use the whole budget
+	causeBudget, attachmentBudget := causesPerExecution*limit, attachmentsMax
 	for i, one := range selected {
 		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
 			return selected[i:], nil
 		}
-		parentsGone, err := e.removeParents(job, one, &parentBudget)
+		causesGone, err := e.removeCauses(job, one, &causeBudget)
 		if err != nil {
 			return nil, err
 		}
-		if !parentsGone {
+		if !causesGone {
 			return selected[i:], nil
 		}
 		if err := e.removeRecord(job, one); err != nil {
@@ -95,7 +102,7 @@ func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result,
 			job.revisitInRetention(one.exec)
 		}
 	}
-	return &command.Result{Count: command.SweepMax, Changed: true}, e.saveJob(job)
+	return &command.Result{Count: pruneAgain, Changed: true}, e.saveJob(job)
 }
 
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
@@ -169,7 +176,7 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 		return nil
 	}
 	if x.Key == "" && x.At == 0 {
-		job.revisitInRetention(exec)
+		job.revisitInRetention(exec) // its scan may have skipped the record while that was unfinished
 		return nil
 	}
 	x.Kept = true // marks it as being in that index
@@ -231,9 +238,9 @@ func (p *pruning) take(exec string, x *store.Execution) {
 	p.excess -= min(p.excess, 1)
 }
 
-// prunable selects up to limit ended records of a job for removal: those that ended before c.Before, and
+// selectForRemoval selects up to limit ended records of a job: those that ended before c.Before, and
 // the oldest beyond the number c.Keep. A value of 0 turns that rule off.
-func (e *entry) prunable(job *jobState, c *command.Prune, limit int) (*pruning, error) {
+func (e *entry) selectForRemoval(job *jobState, c *command.Prune, limit int) (*pruning, error) {
 	p := &pruning{before: c.Before, limit: limit}
 	if err := e.selectExpiredKeys(job, p); err != nil {
 		return nil, err
@@ -255,11 +262,11 @@ func (e *entry) prunable(job *jobState, c *command.Prune, limit int) (*pruning, 
 // selectExpiredKeys selects for removal the triggers with an idempotency key that ended before the age
 // limit.
 func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
-	if job.state.Keyed == 0 || p.before == 0 {
+	if job.state.Keyed == 0 || p.before == 0 { // no such triggers, or no age limit
 		return nil
 	}
 	var old []string
-	err := e.tx.Kept(job.id, store.KeptForKey, func(t store.TriggerEntry) (bool, error) {
+	err := e.tx.Kept(job.id, store.KeptForKey, func(t store.TriggerEntry) (bool, error) { // oldest end first
 		if t.At >= p.before || len(old) == p.limit {
 			return false, nil
 		}
@@ -274,9 +281,9 @@ func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
 	return err
 }
 
-// selectEndedTrigger selects an ended trigger for removal. One that is needed as a previous success
-// stays, but its idempotency key still expires with the age limit: a job that is always triggered
-// with that key must run again.
+// selectEndedTrigger selects an ended trigger for removal. One that a handler may still ask for as the
+// job's previous success stays, but its idempotency key still expires with the age limit: a job that is
+// always triggered with that key must run again.
 func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
 	x, err := e.tx.Execution(job.id, exec)
 	if err != nil || x == nil {
@@ -295,8 +302,9 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 // those with an idempotency key only if there is no age limit: otherwise selectExpiredKeys removes
 // them.
 func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.TriggerEntry, err error) {
+	// Ended triggers are in two indexes (Kept). The counts save the search of an empty one.
 	countByKind := map[store.KeptKind]uint64{store.KeptByEnd: job.state.Timed} // those with a start time and no key
-	if p.before == 0 {
+	if noAgeLimit := p.before == 0; noAgeLimit {
 		countByKind[store.KeptForKey] = job.state.Keyed
 	}
 	for _, kind := range []store.KeptKind{store.KeptForKey, store.KeptByEnd} {
@@ -368,7 +376,7 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 	if c.KeepVersions == 0 || !job.exists() || job.live.Version <= c.KeepVersions || e.belowLevel(command.Level4) {
 		return false, nil
 	}
-	if command.TooBusyForVersions(job.state) { // a later command removes the versions
+	if command.TooBusyForVersions(job.state) { // too many executions to read; a later command removes the versions
 		return false, nil
 	}
 	used, err := e.usedVersions(job)
@@ -380,7 +388,7 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 	// Each step decides about the previous version, because only its successor says when it was replaced.
 	err = e.tx.Versions(job.id, job.state.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
 		if previous != 0 {
-			if v.At >= c.ReplacedBefore {
+			if v.At >= c.ReplacedBefore { // the previous one was in force too recently
 				return false, nil
 			}
 			if !used[previous] {
@@ -408,7 +416,7 @@ func (e *entry) usedVersions(job *jobState) (map[uint64]bool, error) {
 		for _, a := range x.History {
 			used[a.Version] = true
 		}
-		return false
+		return false // only visit them; no list is needed
 	})
 	return used, err
 }

@@ -116,7 +116,7 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 		}
 	}
 	x, err := e.tx.Execution(job.id, exec)
-	if err != nil || x == nil || x.Generation != job.live.Generation {
+	if err != nil || x == nil || x.Generation != job.live.Generation { // one of a deleted job with the same ID does not count
 		return nil, err
 	}
 	return &command.Result{Execution: exec, Status: x.Status}, nil
@@ -370,9 +370,9 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
-// listTriggers lists the first waiting triggers of a job, up to the one for which more returns
-// false.
-func (e *entry) listTriggers(job *jobState, more func(*store.Execution) bool) (out []ledgerRecord, err error) {
+// listTriggers lists the triggers of a job that wait for their start time, earliest first, until fits
+// returns false. It lists at most as many as one log entry may change.
+func (e *entry) listTriggers(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	if job.state.Triggers == 0 {
 		return nil, nil
 	}
@@ -382,7 +382,7 @@ func (e *entry) listTriggers(job *jobState, more func(*store.Execution) bool) (o
 	}
 	for _, t := range first {
 		x, err := e.waitingTrigger(job.id, t.Exec)
-		if err != nil || !more(x) {
+		if err != nil || !fits(x) {
 			return out, err
 		}
 		out = append(out, ledgerRecord{t.Exec, x})
