@@ -34,6 +34,8 @@ func (e *clusterEpoch) follow(r *raft.Raft) { e.raft.Store(r) }
 
 // current returns the node's epoch, which names the cluster's newest recovery from a lost majority.
 // It returns false until the node has read its files.
+//
+// The epoch is stored in Raft's list of members. Until Raft runs, the one read from the files is used.
 func (e *clusterEpoch) current() (mesh.Epoch, bool) {
 	if r := e.raft.Load(); r != nil {
 		if f := r.GetConfiguration(); f.Error() == nil {
@@ -53,12 +55,14 @@ func (e *clusterEpoch) current() (mesh.Epoch, bool) {
 func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	e := &n.epoch
 	ours, _ := e.current()
-	relation := ours.Compare(theirs)
+	peerIs := ours.Compare(theirs) // describes theirs
+	weMissedRecovery := peerIs == mesh.Newer
+	peerMissedRecovery := peerIs == mesh.Older
+	recoveredSeparately := peerIs == mesh.Apart // equally often, but with different members
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	leftBehind := relation == mesh.Newer || relation == mesh.Apart
-	if leftBehind && e.superseded == nil {
-		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, relation)
+	if (weMissedRecovery || recoveredSeparately) && e.superseded == nil {
+		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, peerIs)
 	}
 	if e.warned[node] == theirs {
 		return
@@ -68,7 +72,7 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	}
 	e.warned[node] = theirs
 	message := "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
-	if relation != mesh.Older {
+	if !peerMissedRecovery {
 		message = "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
 	}
 	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours)
@@ -86,9 +90,9 @@ func supersededError(self string, ours mesh.Epoch, node string, theirs mesh.Epoc
 }
 
 // supersededBy returns an error if another node has shown that the cluster was recovered from a lost
-// majority without this one. A node without state, whose epoch is "", may join anyway.
+// majority without this one, whose state is therefore outdated.
 func (e *clusterEpoch) supersededBy() error {
-	if ours, _ := e.current(); ours == "" {
+	if ours, _ := e.current(); ours == "" { // this node has no state yet, so it may join
 		return nil
 	}
 	e.mu.Lock()
@@ -96,9 +100,9 @@ func (e *clusterEpoch) supersededBy() error {
 	return e.superseded
 }
 
-// compareEpochs finds out whether the cluster was recovered from a lost majority without this node.
-// It only has to connect to the other nodes: the mesh calls foundOtherEpoch if one differs. It waits
-// at most one heartbeat timeout.
+// compareEpochs finds out whether the cluster was recovered from a lost majority without this node. Each
+// such recovery has a name, the epoch, which two nodes compare when they connect. So connecting is
+// enough: the mesh calls foundOtherEpoch if they differ. It waits at most one heartbeat timeout.
 func (n *Node) compareEpochs() {
 	ctx, cancel := context.WithTimeout(context.Background(), n.cfg.Cluster.heartbeat())
 	defer cancel()

@@ -136,13 +136,12 @@ func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 	return members, now
 }
 
-// pickDead chooses a member to remove because it has been silent for at least after: workers first,
-// then the one that has been silent for longest. It returns "" if there is none.
+// pickDead chooses a member to remove because it has been silent for at least maxSilence: members
+// without a vote first, then the one that has been silent for longest. It returns "" if there is none.
 //
-// It chooses none unless a majority of the voters was heard from within a lease, because then this
-// node may be the one that is cut off. It chooses a voter only if at least votersKept others
-// remain.
-func pickDead(members []memberContact, now time.Time, after, lease time.Duration) string {
+// A majority of the voters must have been heard from within a lease. Otherwise this node may be the one
+// that is cut off, and it chooses none. It chooses a voter only if at least votersKept others remain.
+func pickDead(members []memberContact, now time.Time, maxSilence, lease time.Duration) string {
 	voters, live := 0, 0
 	for _, m := range members {
 		if m.voter {
@@ -152,7 +151,7 @@ func pickDead(members []memberContact, now time.Time, after, lease time.Duration
 			}
 		}
 	}
-	dead := slices.DeleteFunc(slices.Clone(members), func(m memberContact) bool { return now.Sub(m.heard) < after })
+	dead := slices.DeleteFunc(slices.Clone(members), func(m memberContact) bool { return now.Sub(m.heard) < maxSilence })
 	slices.SortFunc(dead, func(a, b memberContact) int {
 		return cmp.Or(falseFirst(a.voter, b.voter), a.heard.Compare(b.heard), cmp.Compare(a.node, b.node))
 	})

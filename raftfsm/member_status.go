@@ -96,25 +96,27 @@ func (m *memberStatus) majorityMark(node string) *Mark {
 	return m.nodeLocked(node).majority
 }
 
-// membersReport returns what this node, as the leader, knows about the members. Followers get it
-// with each renewal of their lease.
+// membersReport returns what this node, as the leader, knows about each member: how far it has applied
+// the log, whether its state has diverged, and how long it has been silent. The other nodes get the
+// report with each renewal of their lease.
 func (n *Node) membersReport() *Report {
 	applied := n.st.Index()
-	age := n.rollbackClock.age() // how long all members have known their feature level
+	// An upgrade takes effect once all members have supported its feature level for long enough.
+	age := n.rollbackClock.age()
 	out := &Report{Applied: applied, Level: age.Level, LevelKnown: int64(age.Age)}
 	for _, node := range slices.Sorted(maps.Keys(n.Voters())) {
-		h := &Heard{Node: node, Applied: applied}
+		member := &Heard{Node: node, Applied: applied}
 		if node != n.id {
 			n.members.mu.Lock()
 			s := *n.members.nodeLocked(node)
 			n.members.mu.Unlock()
-			h.Applied, h.Differs, h.Silent = s.applied, s.diverged, -1 // -1: never heard from
+			member.Applied, member.Differs, member.Silent = s.applied, s.diverged, -1 // -1: never heard from
 			if at := n.renewals.lastRenewalOfNode(node); !at.IsZero() {
-				behind, delay := n.fsm.checksums.behind(s.applied)
-				h.Silent, h.Behind, h.Delay = int64(time.Since(at)), behind, int64(delay)
+				behind, delay := n.fsm.checksums.behind(s.applied) // its lag, in log entries and in time
+				member.Silent, member.Behind, member.Delay = int64(time.Since(at)), behind, int64(delay)
 			}
 		}
-		out.Nodes = append(out.Nodes, h)
+		out.Nodes = append(out.Nodes, member)
 	}
 	return out
 }
@@ -135,8 +137,10 @@ func (n *Node) readReport(body []byte) {
 	if r.Odd != nil { // the majority's checksum, sent only to a node that has another one
 		n.stopIfDiverged(r.Odd)
 	}
-	// A higher feature level is used only after a waiting time, which this node continues if it is elected.
-	if n.Level() < n.cfg.level() {
+	// After an upgrade, the leader waits before it raises the feature level, so that a rollback stays
+	// possible. Note how long it has waited, to continue from there if this node is elected.
+	upgradePending := n.Level() < n.cfg.level()
+	if upgradePending {
 		n.rollbackClock.follow(r.Level, time.Duration(r.LevelKnown))
 	}
 }

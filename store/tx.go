@@ -37,8 +37,8 @@ type Tx struct {
 // Begin starts a transaction. If that fails, each call on the transaction returns the error.
 func (s *Store) Begin() *Tx {
 	t := &Tx{s: s, applied: &Applied{}}
-	t.src = t // the typed reads, such as Execution, go through t and so see its writes
-	g, err := s.pin()
+	t.src = t         // the typed reads, such as Execution, go through t and so see its writes
+	g, err := s.pin() // keeps the store's generation open until g.leave
 	if err != nil {
 		t.endErr = err
 		return t
@@ -48,7 +48,7 @@ func (s *Store) Begin() *Tx {
 		t.endErr = errTxOpen
 		return t
 	}
-	v, err := g.pending.View()
+	v, err := g.pending.View() // Badger, and the commits that are not flushed yet
 	if err != nil {
 		s.txOpen.Store(false)
 		g.leave()
@@ -181,19 +181,19 @@ func (t *Tx) set(key, value []byte) error {
 	if err := writableKey(key); err != nil {
 		return err
 	}
-	c, err := t.cell(key)
+	c, err := t.cell(key) // the cached record
 	if err != nil {
 		return err
 	}
-	if c.dirty { // written before, so Size counts it already
+	if c.dirty { // written before, so the size of the transaction includes it already
 		t.bytes += len(value) - len(c.value)
 	} else {
 		t.cells++
 		t.bytes += len(key) + len(value) + memory.ChangeCost
 	}
 	t.cache.undo = append(t.cache.undo, undoEntry{c, c.value, c.job, c.evict})
-	t.cache.change(c, value, nil)
-	c.evict = false // an earlier evictAfterCommit was about the previous value
+	t.cache.change(c, value, nil) // nil: not decoded yet
+	c.evict = false               // a request to drop it from the cache was about the previous value
 	c.markDirty()
 	return nil
 }
@@ -212,7 +212,8 @@ func writableKey(key []byte) error {
 	if len(key) > codec.MaxKey {
 		return fmt.Errorf("%w: key %.64q has %d bytes, at most %d fit", ErrTooBig, key, len(key), codec.MaxKey)
 	}
-	if len(segmentOf(key)) == 0 || bytes.HasPrefix(key, []byte(prefixMeta)) {
+	namesKind := len(segmentOf(key)) > 0 // it begins with a kind of record, such as "jobs/"
+	if !namesKind || bytes.HasPrefix(key, []byte(prefixMeta)) {
 		return fmt.Errorf("%w: %.64q", errKey, key)
 	}
 	return nil
@@ -229,12 +230,14 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 	if bytes.Compare(from, start) > 0 {
 		start = from
 	}
-	sc, err := t.view.Scan(prefix, start, false, runOf(t.cache.dirtyWithPrefix(prefix, start)))
+	ownWrites := runOf(t.cache.dirtyWithPrefix(prefix, start))
+	const reverse = false
+	sc, err := t.view.Scan(prefix, start, reverse, ownWrites)
 	if err != nil {
 		return err
 	}
 	defer sc.Close()
-	t.scans++
+	t.scans++ // makes writes fail until the scan ends
 	defer func() { t.scans-- }()
 	return sc.Each(fn)
 }
@@ -253,7 +256,7 @@ func runOf(cells []*cell) memory.Run {
 func (t *Tx) Discard() { t.end(ErrClosed, false) }
 
 // end ends the transaction. Its changes stay in the cache if they were committed, and are dropped
-// otherwise. Later calls return why.
+// otherwise. Later calls on the transaction fail with the error why.
 func (t *Tx) end(why error, committed bool) {
 	if t.gen == nil { // it has ended already, or Begin has failed
 		return
@@ -286,8 +289,8 @@ func (t *Tx) Commit() error {
 		return err
 	}
 	next := proto.CloneOf(t.applied)
-	l := memory.NewLayer(t.collectChanges(next), next)
-	t.gen.pending.Add(l)
+	changes := memory.NewLayer(t.collectChanges(next), next)
+	t.gen.pending.Add(changes) // readers see it from here on
 	t.s.noteCommit()
 	t.s.applied.Store(next)
 	t.end(ErrClosed, true) // committed; later calls return ErrClosed
@@ -310,12 +313,13 @@ func (s *Store) flushIfTooMuch(g *generation) error {
 	return s.flush(g, flushAwaited)
 }
 
-// collectChanges returns the records that the transaction changes, by key. In next, it updates the
-// digest and the number of records.
+// collectChanges returns the records that the transaction changes, by key. next describes the state
+// after the commit: collectChanges sets its checksum (Digest) and its number of records.
 func (t *Tx) collectChanges(next *Applied) []memory.Change {
 	last := t.s.applied.Load()
 	next.Digest, next.Records = last.Digest, last.Records
 	out := make([]memory.Change, 0, t.cells)
+	// A segment holds the keys with one prefix, such as "jobs/", so this order sorts all keys.
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
 		for _, c := range t.cache.segments[name].dirtyByKey() {
 			if c.changed() {

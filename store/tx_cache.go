@@ -29,9 +29,10 @@ func (c *cell) changed() bool {
 // cost estimates the memory of a cached record in bytes: key, value, a fixed overhead, and the decoded
 // job if it has one.
 func (c *cell) cost() int {
-	n := len(c.name) + len(c.value) + 200
+	const overhead, decodedGrowth = 200, 4
+	n := len(c.name) + len(c.value) + overhead
 	if c.job != nil {
-		n += 4*len(c.value) + 200
+		n += decodedGrowth*len(c.value) + overhead
 	}
 	return n
 }
@@ -43,7 +44,7 @@ type segment struct {
 	recent, older map[string]*cell // last used since the last rotation, and before it
 	dirtySorted   []*cell          // written by this transaction, by key
 	dirtyUnsorted []*cell          // written, too, and not sorted yet
-	keepAbsent    bool             // keep cells without a value: missing locks are read again and again
+	cachesAbsence bool             // keep cells without a value: missing locks are read again and again
 }
 
 // txCache holds the records that a transaction has read or written. It outlives the transaction,
@@ -96,7 +97,7 @@ func (tc *txCache) segment(key []byte) *segment {
 	s := tc.segments[string(name)]
 	if s == nil {
 		// Missing locks are read again and again, so for locks the cache also remembers absence.
-		s = &segment{name: string(name), recent: map[string]*cell{}, keepAbsent: string(name) == prefixLocks}
+		s = &segment{name: string(name), recent: map[string]*cell{}, cachesAbsence: string(name) == prefixLocks}
 		tc.segments[s.name] = s
 	}
 	tc.byLetter[letter] = s
@@ -109,7 +110,7 @@ func (tc *txCache) find(key []byte) *cell {
 	if c := tc.last; c != nil && c.name == string(key) {
 		return c
 	}
-	s := tc.segment(key)
+	s := tc.segment(key) // the part of the cache for this kind of record
 	c := s.recent[string(key)]
 	if c == nil {
 		if c = s.older[string(key)]; c == nil {
@@ -141,8 +142,8 @@ func (tc *txCache) addToRecent(c *cell) {
 // committed, and reverts them otherwise.
 func (tc *txCache) end(committed bool) {
 	tc.clearUndo()
-	tc.last, tc.schedule = nil, decodedSchedule{}
-	for _, s := range tc.segments {
+	tc.last, tc.schedule = nil, decodedSchedule{} // shortcuts to records that may now be reverted or dropped
+	for _, s := range tc.segments {               // one for each kind of record; two lists hold what was written
 		tc.endWrites(s, s.dirtySorted, committed)
 		tc.endWrites(s, s.dirtyUnsorted, committed)
 		s.dirtySorted, s.dirtyUnsorted = s.dirtySorted[:0], s.dirtyUnsorted[:0]
@@ -152,17 +153,20 @@ func (tc *txCache) end(committed bool) {
 	}
 }
 
-// endWrites keeps or reverts what a transaction has written to cached records, and clears the list.
-// Records that will hardly be read again leave the cache.
-func (tc *txCache) endWrites(s *segment, written []*cell, committed bool) {
+// endWrites keeps or reverts what a transaction has written to cached records, and clears the list. s is
+// the part of the cache that holds their kind of record. Records that are not worth their memory leave
+// the cache.
+func (tc *txCache) endWrites(s *segment, written []*cell, keepWrites bool) {
 	for _, c := range written {
-		if committed {
+		if keepWrites {
 			c.committed = c.value
 		} else {
-			tc.change(c, c.committed, nil)
+			tc.change(c, c.committed, nil) // back to the value before the transaction; nil drops the decoded job
 		}
-		absent := c.committed == nil
-		if (committed && c.evict) || (absent && !s.keepAbsent) {
+		rarelyReadAgain := keepWrites && c.evict // the writer has said so, as for an ended execution
+		// That a record does not exist is worth caching only for locks, which are looked up again and again.
+		uselessAbsence := c.committed == nil && !s.cachesAbsence
+		if rarelyReadAgain || uselessAbsence {
 			delete(s.recent, c.name)
 			tc.size -= c.cost()
 		}

@@ -25,18 +25,19 @@ func (t *Tx) Mark() Mark {
 	return m
 }
 
-// Undo reverts all writes since a mark, and all changes of Applied.
+// Undo reverts all writes since a mark, newest first. It also restores the log position and counters of
+// the transaction (Applied).
 func (t *Tx) Undo(m Mark) {
 	m.applied.restore(t.applied)
-	if t.cache == nil {
+	if t.cache == nil { // the transaction has ended
 		return
 	}
 	journal := t.cache.undo
 	for i := len(journal) - 1; i >= m.writes; i-- {
-		w := journal[i]
-		t.bytes += len(w.value) - len(w.cell.value)
-		t.cache.change(w.cell, w.value, w.job)
-		w.cell.evict = w.evict
+		previous := journal[i] // a cached record (cell), and what it held before the write
+		t.bytes += len(previous.value) - len(previous.cell.value)
+		t.cache.change(previous.cell, previous.value, previous.job)
+		previous.cell.evict = previous.evict
 	}
 	clear(journal[m.writes:])
 	t.cache.undo = journal[:m.writes]

@@ -79,7 +79,7 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool
 			return clockUnset, err
 		}
 	}
-	if back != nil {
+	if back != nil { // retries, start deadlines and rate limits also wait for times by the wrong clock
 		if err := p.shortenWaits(back, p.now()); err != nil {
 			return false, err
 		}
@@ -91,7 +91,7 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool
 	if err != nil {
 		return false, err
 	}
-	if back != nil && (back.witnessed || moved > 0) {
+	if back != nil && (back.witnessed || moved > 0) { // this process saw the step itself, or it affected a job
 		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
 			"duration", time.Duration(back.by).Round(time.Second), "count", moved)
 	}
@@ -132,6 +132,7 @@ func (p *Planner) proposeMoves(ctx context.Context, work []*raftfsm.Command) (mo
 	}
 	for i, res := range results {
 		fire := work[i].GetFire()
+		// A job moves by a pause and a Resume, or by a Fire that replaces its current due time (ExpectDue).
 		setsDueTime := work[i].GetResume() != nil || fire != nil && fire.NextDue != fire.ExpectDue
 		switch {
 		case res.Code != raftfsm.Code_CODE_OK:
@@ -251,17 +252,25 @@ func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.S
 	}
 	fire := emptyFire(id, job, st)
 	fire.NextDue = next
+	if missed := missedByZoneChange(sched, job, st, now); missed != nil {
+		fire.Spans = []*raftfsm.Span{missed}
+	}
+	return fire
+}
+
+// missedByZoneChange returns the range of due times that have passed without a record, because only
+// new time-zone data gives them to the job. It returns nil if there are none.
+func missedByZoneChange(sched *schedule.Schedule, job *store.Job, st *store.Schedule, now int64) *raftfsm.Span {
 	// Nothing counts as missed from before the last edit, unless that edit has kept a missed due time.
 	// Then st.NextDue lies before the edit, and the count begins there.
 	countAfter := min(job.UpdatedAt, st.NextDue-1)
 	firstMissed := nextAfter(sched, max(st.LastDue, countAfter)) // up to LastDue, all are recorded
 	if firstMissed == 0 || firstMissed > now {
-		return fire
+		return nil
 	}
 	span := &raftfsm.Span{From: firstMissed, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_ZONE}
 	span.Count, span.To, span.More = countDue(sched, firstMissed, now, recountMax)
-	fire.Spans = []*raftfsm.Span{span}
-	return fire
+	return span
 }
 
 // recountMax limits how many due times are counted after a change of time-zone data or clock.

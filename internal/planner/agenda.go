@@ -95,7 +95,7 @@ func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, needs
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for key, h := range a.held {
-		if h.at <= now || a.freed[key] {
+		if h.at <= now || a.freed[key] { // freed: its job is no longer busy
 			ready = append(ready, h.entry)
 			delete(a.held, key)
 		}

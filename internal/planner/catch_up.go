@@ -72,12 +72,13 @@ func (m *missedRecorder) closeSpan() {
 	}
 }
 
-// catchUp adds the missed due times of a job to a Fire, from the next one up to now. The misfire
-// policy decides which of them run late. The others are recorded as missed. If there are more than
-// one Fire may have, CatchingUp is set, and the next Fire continues.
+// catchUp adds the missed due times of a job to a Fire, the command that accounts for due times, from
+// the next one up to now. The misfire policy decides which of them run late. The others are recorded as
+// missed, in ranges (spans). If there are too many for one Fire, CatchingUp is set, and the next Fire
+// continues.
 //
-// records holds the due times that already have a record. They get no second one, but those with the
-// value false may still run.
+// records holds the due times that already have a record, and get no second one. The value false means
+// that a fast clock has wrongly recorded the time as missed, so it may still run.
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
 	if st.CatchingUp {
@@ -99,9 +100,9 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 		if sched.Replaces() { // the schedule was edited while due times were missed
 			why, run = runsLateAfterEdit(sched, st, due, now, why, run)
 		}
-		final, recorded := records[due]
+		recordStays, recorded := records[due]
 		switch {
-		case final: // it has a record that stays
+		case recordStays: // it has a record that stays
 			lastRecorded = due
 		case run:
 			m.addRun(due)

@@ -112,7 +112,8 @@ func (c *clock) noteUsed(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.lastWall != 0 { // wasSetBack has made its first comparison
-		c.maxOffset = max(c.maxOffset, now-int64(time.Since(c.began)))
+		offset := now - int64(time.Since(c.began)) // wall clock minus elapsed time: drops if the clock is set back
+		c.maxOffset = max(c.maxOffset, offset)
 	}
 }
 
@@ -182,16 +183,18 @@ func (c *clock) setDeadlines(starts []deadline, more bool) {
 	}
 }
 
-// takePassedDeadlines removes the start deadlines that have passed, among those that were corrected
-// after the clock was set back. It returns the commands that end their executions. more reports
-// whether the state may have other deadlines to correct.
+// takePassedDeadlines returns the commands that end executions which have not started by their deadline,
+// and forgets these deadlines. It covers only those that a fast clock has stored too late, and whose
+// right times are kept in memory. more reports whether the state may have others to correct.
 func (c *clock) takePassedDeadlines(now int64, level3 bool) (out []*raftfsm.Command, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for entry, at := range c.deadlines {
 		if at < now {
 			cmd := deadline{entry, at}.command()
-			if level3 { // below feature level 3, the command has to carry the stored deadline as its time
+			// The command's time is just after the stored deadline, because below feature level 3 the
+			// state machine compares the two. From level 3 on, it can be the true time.
+			if level3 {
 				cmd.Now = now
 			}
 			out = append(out, cmd)
@@ -296,9 +299,10 @@ func (b *stepBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bo
 	if b.witnessed || createdAhead <= clockSlack {
 		return true
 	}
-	lifetime := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
-	mayShowLocalTime := createdAhead <= zoneSlack // this clock may be off by a time zone
-	formerClockLasted := lifetime >= longLife     // a wrong clock would have been noticed sooner
+	// By this clock the job was created in the future, so this clock or the former one is wrong.
+	timeOnFormerClock := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
+	mayShowLocalTime := createdAhead <= zoneSlack      // this clock may be off by a time zone
+	formerClockLasted := timeOnFormerClock >= longLife // a wrong clock would have been noticed sooner
 	return !mayShowLocalTime && !formerClockLasted
 }
 

@@ -60,13 +60,14 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 // while the clock ran ahead. The new time lies between now and one delay from now. It returns 0 if
 // there is nothing to correct.
 func (b *stepBack) correctFixedDelay(def *store.Definition, st *store.Schedule, now int64) int64 {
-	endedByFastClock := st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack
+	scheduleEndedByFastClock := st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack
 	switch {
 	case store.Unfinished(st) > st.Triggers: // triggers that wait for their time do not count
 		return 0 // an execution is unfinished, and its end sets the due time
 	case st.NextDue > now+def.FixedDelay+clockSlack: // more than a whole delay away
-		return min(max(st.NextDue-b.by, now), now+def.FixedDelay)
-	case endedByFastClock && (def.Until == 0 || now+def.FixedDelay <= def.Until):
+		corrected := st.NextDue - b.by // moved back as far as the clock
+		return min(max(corrected, now), now+def.FixedDelay)
+	case scheduleEndedByFastClock && (def.Until == 0 || now+def.FixedDelay <= def.Until):
 		return now + def.FixedDelay // only the wrong clock had passed the end of the schedule
 	}
 	return 0
@@ -139,19 +140,20 @@ func (p *Planner) shortenWaits(back *stepBack, now int64) error {
 			return err
 		}
 		return r.Due(now+clockSlack, func(e store.DueEntry) (bool, error) {
-			if e.Kind != store.DueReady && e.Kind != store.DueDeadline {
+			isAttemptOrDeadline := e.Kind == store.DueReady || e.Kind == store.DueDeadline
+			if !isAttemptOrDeadline {
 				return true, nil
 			}
 			x, err := r.Execution(e.Job, e.Exec)
 			if err != nil || x == nil {
 				return true, err
 			}
-			from := waitingSince(x, e.Kind)
-			if from <= now+clockSlack { // the clock was right then
+			waitBegan := waitingSince(x, e.Kind)
+			if waitBegan <= now+clockSlack { // the clock was right then
 				return true, nil
 			}
 			// Move the end of the wait back as far as the clock went, but never wait longer than was meant.
-			corrected, wholeWait := max(e.At-back.by, now), max(e.At-from, 0)
+			corrected, wholeWait := max(e.At-back.by, now), max(e.At-waitBegan, 0)
 			at := min(corrected, now+wholeWait)
 			if e.Kind == store.DueDeadline {
 				deadlines = append(deadlines, deadline{e, at})
@@ -206,6 +208,10 @@ func (d deadline) command() *raftfsm.Command {
 // backfillWronglyMissed returns the command that runs those due times of a Fire which a fast clock
 // has recorded as missed. The Fire itself would find the record, and run nothing. It returns nil if
 // there are none, or if the command was already committed.
+//
+// A backfill can run them, because its executions have other keys than scheduled ones. A job with a
+// fixed delay needs none: its Fire picks a time without a record. Jobs that run on every node get none
+// either.
 func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
 	if def.EveryNode || def.FixedDelay > 0 {
 		return nil, nil
@@ -213,7 +219,7 @@ func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Sch
 	body := &raftfsm.Backfill{Job: fire.Job, Id: "clock"} // a fixed ID, so that its executions are found again below
 	for _, run := range fire.Runs {
 		if run.Due > st.LastDue {
-			continue // it has no record
+			continue // later than the newest record
 		}
 		x, err := r.Execution(fire.Job, store.ScheduledKey(run.Due, fire.Generation))
 		if err != nil {
@@ -250,7 +256,9 @@ const correctionsPerFireMax = 500
 // Members below level 3 do not know such a command: there, both the wrong record and that of the
 // execution stay.
 func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, since, next, now int64) []*raftfsm.Command {
-	if r.Applied().GetLevel() < raftfsm.Level3 || st.LastDue <= since || job.Definition.FixedDelay > 0 {
+	hasFutureRecords := st.LastDue > since
+	canMissDueTimes := job.Definition.FixedDelay <= 0 // with a fixed delay, a job runs however late it is
+	if r.Applied().GetLevel() < raftfsm.Level3 || !hasFutureRecords || !canMissDueTimes {
 		return nil
 	}
 	spans, hasOwnRecord, err := findWrongRecords(r, id, st, since)
@@ -258,7 +266,8 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 		return nil // planFire reports the error
 	}
 	var out []*raftfsm.Command
-	// The corrections travel in Fires that run nothing. Each span replaces the record that begins at its From.
+	// The corrections travel in Fires that run nothing. Each is a span, a range of due times, and
+	// replaces the record that begins at the same time.
 	for part := range slices.Chunk(spans, correctionsPerFireMax) {
 		for _, span := range part {
 			if span.To != 0 { // shortened, not removed
@@ -293,9 +302,10 @@ func findWrongRecords(r *store.Reader, id string, st *store.Schedule, since int6
 	return spans, hasOwnRecord, err
 }
 
-// recount sets Count and To of a span, which shortens a record of a range of missed due times. It
-// leaves out due times with a record of their own. It counts by the schedule that the job had when
-// the record was made.
+// recount prepares the shortening of a record that covers a range of missed due times. span is the part
+// that stays. recount sets its Count to the number of due times in it, and To to the last of them. It
+// leaves out due times with a record of their own, and counts by the schedule that the job had when the
+// record was made.
 func (p *Planner) recount(r *store.Reader, id string, st *store.Schedule, sched *schedule.Schedule, span *raftfsm.Span, hasOwnRecord map[int64]bool) {
 	sched = p.scheduleOfRecord(r, id, store.ScheduledKey(span.From, st.Generation), sched)
 	until := span.To
@@ -340,10 +350,11 @@ func (p *Planner) recheckRates(ctx context.Context, now int64) error {
 	for from := ""; ; {
 		work = work[:0]
 		err := p.cfg.View(func(r *store.Reader) error {
-			return r.AllPlaces(from, func(key string, k *store.Places) (bool, error) { // one record for each concurrency key
+			// Places is the state of one concurrency key. At CheckAt, its rate limit may let more executions start.
+			return r.AllPlaces(from, func(key string, keyState *store.Places) (bool, error) {
 				from = key + "\x00" // the next batch begins after this key
-				if k.CheckAt > now+clockSlack {
-					work = append(work, &raftfsm.Command{Now: now, Body: &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: key, At: k.CheckAt}}})
+				if keyState.CheckAt > now+clockSlack {
+					work = append(work, &raftfsm.Command{Now: now, Body: &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: key, At: keyState.CheckAt}}})
 				}
 				return len(work) < batchMax, nil
 			})

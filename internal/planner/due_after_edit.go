@@ -69,27 +69,29 @@ func scheduleEditsSince(r *store.Reader, schedules *schedule.Cache, id string, j
 	return edits, nil
 }
 
-// latestSharedDue returns the due time that MisfireLatest runs after the schedule was edited: the last
-// missed one that both the old and the new schedule have. If there is none, it returns a time
-// before due, which matches nothing. Without an edit, or with another policy, it returns 0.
+// latestSharedDue is for a job whose misfire policy runs only the latest missed due time, and whose
+// schedule was edited after it missed due. It returns the last time up to now that both the old and the
+// new schedule have. For any other job it returns 0.
 func latestSharedDue(sched *schedule.Schedule, def *store.Definition, due, now int64) int64 {
-	if !sched.Replaces() || def.Misfire != store.Misfire_MISFIRE_LATEST {
+	editedSinceDue := sched.Replaces()
+	if !editedSinceDue || def.Misfire != store.Misfire_MISFIRE_LATEST {
 		return 0
 	}
 	last, ok := sched.Last(time.Unix(0, due), time.Unix(0, now))
 	if !ok {
-		return due - 1 // none does
+		return due - 1 // equals no missed due time, so none runs
 	}
 	return last.UnixNano()
 }
 
-// runsLateAfterEdit corrects the decision of the misfire policy (run, or else why not) for a due time
-// that was missed before the schedule was edited. If the new schedule does not have that time, it
-// does not run. If it has passed just now, or is a fixed date (At), it runs whatever the policy is.
-func runsLateAfterEdit(sched *schedule.Schedule, st *store.Schedule, due, now int64, why store.Reason, run bool) (store.Reason, bool) {
-	if !sched.Counts(time.Unix(0, due)) {
+// runsLateAfterEdit reports whether a passed due time runs although the schedule was edited since, and
+// the reason to record if not. A time that the new schedule lacks never runs. One that has passed just
+// now, or is a fixed date (At), always runs. Otherwise the misfire policy's decision stands.
+func runsLateAfterEdit(sched *schedule.Schedule, st *store.Schedule, due, now int64, policyReason store.Reason, policyRuns bool) (store.Reason, bool) {
+	removedByEdit := !sched.Counts(time.Unix(0, due))
+	if removedByEdit {
 		return store.Reason_REASON_EDIT, false
 	}
 	onTime := now-due <= misfireAfter && due == st.NextDue && !st.CatchingUp
-	return why, run || onTime || sched.Is(schedule.KindAt)
+	return policyReason, policyRuns || onTime || sched.Is(schedule.KindAt)
 }

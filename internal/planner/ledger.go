@@ -50,7 +50,7 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 		if x.Due == next && hasRun(x) {
 			next = nextAfter(sched, next)
 		}
-		return next != 0 && x.Due <= next
+		return next != 0 && x.Due <= next // records come by due time: past next, none can match
 	})
 	return next, err
 }
@@ -60,13 +60,14 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 // set back. The value is false for those that may still run, because a clock that ran ahead has
 // recorded them as missed.
 func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
-	if st.LastDue-first <= committedAheadMax { // at most an edit has moved the schedule back
+	movedBackBy := st.LastDue - first     // LastDue is the newest due time on record
+	if movedBackBy <= committedAheadMax { // as little as an edit causes: a short scan is enough
 		return dueTimesWithRecordAhead(r, job, st, first)
 	}
 	out := recordedDueTimes{}
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
 		endedByFastClock := x.EndedAt > now+clockSlack
-		final := hasRun(x) || !endedByFastClock
+		recordStays := hasRun(x) || !endedByFastClock
 		// One record can stand for a range of due times. Note each of them between first and now.
 		due := max(x.Due, first)
 		if !sched.Due(time.Unix(0, due)) {
@@ -75,7 +76,7 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 		last := min(max(x.Due, x.RangeTo), now)
 		const enoughForOneFire = 2 * missedPerFireMax
 		for ; due != 0 && due <= last && len(out) < enoughForOneFire; due = nextAfter(sched, due) {
-			out[due] = out[due] || final // ranges may overlap
+			out[due] = out[due] || recordStays // ranges may overlap
 		}
 		return x.Due <= now
 	})
@@ -86,6 +87,7 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 // due time. But a clock that was behind may have set that far too early, and the job must not catch
 // up from there.
 func firstValidDue(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
+	// LastDue is the newest due time on record, and normally lies before NextDue.
 	movedFarBack := st.LastDue-st.NextDue > clockSlack // for example by an edit while the clock was behind
 	if movedFarBack {
 		return skipRemovedHistory(r, job, st, now)
@@ -109,7 +111,7 @@ func skipRemovedHistory(r *store.Reader, job string, st *store.Schedule, now int
 		return oldest == 0 && x.Due <= now
 	})
 	if oldest == 0 && st.LastDue <= now { // no such record is left
-		oldest = st.LastDue + 1
+		oldest = st.LastDue + 1 // just after the newest due time that ever had one
 	}
 	return max(oldest, st.NextDue), err
 }

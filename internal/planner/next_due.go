@@ -29,11 +29,11 @@ func (f *firstDueFinder) lowerStartTo(at int64) {
 	f.from = min(f.from, at)
 }
 
-// observe moves the start of the next search back if a committed batch has replaced the state, or
-// added an earlier time to the due index.
+// observe keeps the search for the earliest due time from starting too late. It moves the start back if
+// a committed batch has replaced the state, or added an earlier time to the due index.
 func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 	switch {
-	case eff.Restored || eff.Loaded:
+	case eff.Restored || eff.Loaded: // from a snapshot or a backup
 		f.reset()
 	case eff.Due != 0:
 		f.lowerStartTo(eff.Due)

@@ -191,7 +191,9 @@ func (p *Planner) collect() ([]item, error) {
 	now := p.now()
 	until := now + int64(p.cfg.LookAhead)
 	from, released, needsBarrier := p.agenda.startScan(now)
-	nextScanFrom, firstUnplanned := until+1, int64(maxTime) // if the scan reaches the end of the index
+	// Where the next pass starts to read, and the due time for which the planner wakes up next. These
+	// values hold if the scan reaches the end of the index.
+	nextScanFrom, firstUnplanned := until+1, int64(maxTime)
 	var work []item
 	err := p.cfg.View(func(r *store.Reader) error {
 		for _, e := range released {

@@ -116,8 +116,8 @@ func (j *janitor) sweep(ctx context.Context, now time.Time) error {
 	return nil
 }
 
-// propose commits the first n commands of work, and returns the others. It appends those that have
-// to be repeated: a Prune that has reached its limit, and a Delete that has left executions.
+// propose commits the first n commands of work, and returns the others. One command does limited work,
+// so it appends those that have to be repeated.
 func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) ([]*raftfsm.Command, error) {
 	results, err := j.cfg.Propose(ctx, work[:n])
 	if err != nil {
@@ -125,13 +125,22 @@ func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) (
 	}
 	rest := work[n:]
 	for i, res := range results {
-		// Count is what a Prune has removed, or what a Delete has left. For a Delete, pruneLimit is 0.
-		pruneLimit := uint64(work[i].GetPrune().GetLimit())
-		if res.Count > 0 && res.Count >= pruneLimit {
+		if hasWorkLeft(work[i], res) {
 			rest = append(rest, work[i])
 		}
 	}
 	return rest, nil
+}
+
+// hasWorkLeft reports whether a command that removes old records (Prune) or deletes a job has to be
+// sent again, because it may have done only a part of that.
+func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
+	if prune := cmd.GetPrune(); prune != nil {
+		removed := res.Count
+		return removed > 0 && removed >= uint64(prune.Limit)
+	}
+	executionsLeft := res.Count
+	return executionsLeft > 0
 }
 
 // findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
@@ -174,9 +183,9 @@ func (j *janitor) findJobsToPrune(withEnds map[string]bool, now int64) ([]*raftf
 	return work, err
 }
 
-// pruneCommand returns the command that removes old records of a job. It returns nil if the job
-// keeps to its limits for the number and the age of records, with some slack. For a deleted job with
-// unfinished executions, it returns the command that ends them: whoever deleted it may be gone.
+// pruneCommand returns the command that cleans up after a job, nil if none is needed. Normally that
+// removes old records. For a deleted job with unfinished executions it repeats the Delete, which ends
+// them: the node that began the deletion may be gone.
 func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now int64) (*raftfsm.Command, error) {
 	if job == nil {
 		return nil, nil
@@ -189,8 +198,14 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}
-	age, count := j.limitsOf(job)
-	before := int64(0) // records that ended earlier are too old
+	return j.pruneIfOverLimits(r, id, job, st, now)
+}
+
+// pruneIfOverLimits returns the command that removes old records and versions of a job. It returns
+// nil if the job keeps to its limits for their number and age, with some slack.
+func (j *janitor) pruneIfOverLimits(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Command, error) {
+	age, count := j.limitsOf(job) // 0: no limit
+	before := int64(0)            // records that ended earlier are too old
 	if age > 0 {
 		before = now - age
 	}
@@ -201,7 +216,8 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		}
 		count += ahead // records of future due times are kept in addition
 	}
-	if job.Deleted && now-job.UpdatedAt < rememberFor { // a new Put must still see that the job has existed
+	// Keep a recent deletion: if the job is added again, that shows which due times it has had already.
+	if job.Deleted && now-job.UpdatedAt < rememberFor {
 		before = min(before, job.UpdatedAt)
 	}
 	tooMany := hasTooManyRecords(st, age, count)
@@ -211,7 +227,8 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 	}
 	// A deleted job without records is removed itself, once the deletion is old enough.
 	onlyTombstone := job.Deleted && st.Rows == 0 && before > job.UpdatedAt
-	prune := &raftfsm.Prune{Job: id, Before: before, Keep: count, Limit: 500}
+	const recordsPerCommand = 500
+	prune := &raftfsm.Prune{Job: id, Before: before, Keep: count, Limit: recordsPerCommand}
 	oldVersions, err := j.limitVersions(r, job, st, prune, now)
 	needed := tooMany || tooOld || onlyTombstone || oldVersions
 	if err != nil || !needed {
@@ -223,7 +240,7 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
 // The slack lets one command remove many records. A limit of 0 means none.
 func hasTooManyRecords(st *store.Schedule, maxAge int64, maxCount uint64) bool {
-	ended := st.Rows - min(st.Rows, store.Unfinished(st))
+	ended := st.Rows - min(st.Rows, store.Unfinished(st)) // Rows counts all records; min prevents an underflow
 	if maxAge > 0 {
 		ended -= min(ended, st.Keyed) // triggers with an idempotency key are removed by age only
 	}
@@ -320,7 +337,7 @@ func isOldestVersionRemovable(r *store.Reader, id string, st *store.Schedule, ma
 // Without these records the due times would run again. They are kept in addition to the configured
 // number.
 func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n uint64, err error) {
-	if st.LastDue <= now+clockSlack {
+	if st.LastDue <= now+clockSlack { // even the newest record is not in the future
 		return 0, nil
 	}
 	err = r.ExecutionKeys(id, store.KeyFloor(now+1), func(string) bool {
@@ -334,14 +351,13 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 // a Prune remembers where the others begin.
 const skippedMax = 1_000
 
-// hasOlderThan reports whether a job has a record that ended before a time, apart from the keys in
-// exempt. It looks at the oldest record of the ledger. It skips unfinished executions, and triggers
-// that have their own index by end (x.Kept); those are checked afterwards.
+// hasOlderThan reports whether a job has an execution that ended before a time, apart from the keys in
+// exempt. The oldest ended one decides. The search for it starts at a stored bookmark, st.LedgerFrom.
 //
-// It also reports true after skippedMax skipped records. From feature level 4 on, the Prune that
-// follows moves st.LedgerFrom past them, which keeps the next look short.
+// From feature level 4 on, it also reports true if it had to skip skippedMax records. The caller then
+// sends a Prune command, which moves the bookmark past them and so keeps the next search short.
 func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
-	if before == 0 {
+	if before == 0 { // no limit on the age
 		return false, nil
 	}
 	skipped := 0
@@ -349,7 +365,8 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, e
 		if slices.Contains(exempt, exec) {
 			return true, nil
 		}
-		if x.Status == store.Status_STATUS_PENDING || x.Kept {
+		unfinished, inTriggerIndex := x.Status == store.Status_STATUS_PENDING, x.Kept
+		if unfinished || inTriggerIndex { // hasOldTrigger checks the latter, below
 			skipped++
 			found = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
 			return !found, nil
@@ -363,18 +380,22 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, e
 	return hasOldTrigger(r, id, st, exempt, before)
 }
 
-// hasOldTrigger reports whether retention has work among a job's triggers that ended before a time.
-// It reads the two indexes that order triggers by their end: one for those with an idempotency key,
-// and one for those that named a time. The records in exempt stay, but their idempotency keys expire.
+// hasOldTrigger reports whether there is something to remove among a job's triggered executions that
+// ended before a time. Two indexes list them by their end, oldest first. The records in exempt are never
+// removed.
 func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
-	for index, entries := range map[store.KeptKind]uint64{store.KeptForKey: st.Keyed, store.KeptByEnd: st.Timed} {
+	indexSizes := map[store.KeptKind]uint64{
+		store.KeptForKey: st.Keyed, // triggers with an idempotency key
+		store.KeptByEnd:  st.Timed, // triggers that were made for a given time
+	}
+	for index, entries := range indexSizes {
 		if entries == 0 || found || err != nil {
 			continue
 		}
 		err = r.Kept(id, index, func(t store.TriggerEntry) (more bool, err error) {
 			isOld := t.At < before
 			found = isOld
-			if isOld && slices.Contains(exempt, t.Exec) {
+			if isOld && slices.Contains(exempt, t.Exec) { // the record stays, but its idempotency key has to expire
 				found, err = hasItsKey(r, id, t.Exec)
 			}
 			return isOld && !found, err

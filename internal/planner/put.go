@@ -33,10 +33,13 @@ type AfterPut struct {
 	CommandID []byte
 }
 
-// AfterPut decides when a job is due after a Put, and which missed due times still count. An edit
-// that keeps the schedule also keeps the next due time and the missed ones. With another schedule, a
-// missed due time counts only if the old and the new schedule have it. If none counts, the job is
-// next due by the new schedule, from now on. ErrPassed means that this has no due time left.
+// AfterPut decides when a job is next due after it is created or edited (a Put). def is the new
+// definition, and old the job before. In the result, Passed is the range of missed due times that are
+// recorded and do not run.
+//
+// An edit that keeps the schedule also keeps the next due time and the missed ones. With another
+// schedule, a missed due time may run only if both schedules have it. If none may, the job is next due
+// by the new schedule, from now on. ErrPassed means that this has no due time left.
 //
 // If startOver is set, a job that was removed because it had finished begins again.
 func (d *DueTimes) AfterPut(job string, def *store.Definition, old Standing, startOver bool, now time.Time) (AfterPut, error) {
@@ -86,21 +89,34 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 	return err == nil && schedule.SameDue(job, before, after)
 }
 
-// whyMissedAreDropped returns why an edit drops a job's missed due times, or REASON_NONE if they may still
-// run. It drops them if the job has reached MaxRuns.
-//
-// Below feature level 3, an edit resets the count of late runs (CaughtUp). So there it also drops
-// them if a catch-up has had all the late runs that the misfire policy allows.
+// whyMissedAreDropped decides whether an edit drops a job's missed due times because no run is left for
+// them. It returns the reason to record, or REASON_NONE if they may still run. def is the new
+// definition, and old the job before the edit.
 func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old Standing, now time.Time) store.Reason {
 	st := old.Schedule
+	hasMissed := old.Due() != 0 && old.Due() <= now.UnixNano()
+	if !hasMissed {
+		return store.Reason_REASON_NONE
+	}
+	if def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns) {
+		return store.Reason_REASON_EDIT // the general reason: they had passed when the job was edited
+	}
+	// Below feature level 3, an edit resets the count of late runs (CaughtUp). A job that is catching
+	// up could then run more of them than its misfire policy allows.
+	forgetsLateRuns := st.CatchingUp && st.CaughtUp > 0 && d.Level() < raftfsm.Level3
+	if forgetsLateRuns {
+		return whyNoMoreLateRuns(def, int64(st.CaughtUp))
+	}
+	return store.Reason_REASON_NONE
+}
+
+// whyNoMoreLateRuns is for a job that has already run lateRuns missed due times, at least one. If its
+// misfire policy allows no more, it returns the reason to record for the rest, otherwise REASON_NONE.
+func whyNoMoreLateRuns(def *store.Definition, lateRuns int64) store.Reason {
 	switch {
-	case old.Due() == 0 || old.Due() > now.UnixNano(): // nothing was missed
-	case def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns):
-		return store.Reason_REASON_EDIT
-	case !st.CatchingUp || st.CaughtUp == 0 || d.Level() >= raftfsm.Level3: // no catch-up would restart
-	case def.Misfire == store.Misfire_MISFIRE_EARLIEST:
+	case def.Misfire == store.Misfire_MISFIRE_EARLIEST: // allows only one
 		return store.Reason_REASON_CATCH_UP
-	case def.Misfire == store.Misfire_MISFIRE_ALL && int64(st.CaughtUp) >= def.CatchUpMax:
+	case def.Misfire == store.Misfire_MISFIRE_ALL && lateRuns >= def.CatchUpMax:
 		return store.Reason_REASON_CATCH_UP_MAX
 	}
 	return store.Reason_REASON_NONE
@@ -138,21 +154,23 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 	return d.keepSharedDueTimes(job, sched, old, now)
 }
 
-// StartsSoon reports whether an execution was committed ahead of its due time, and how soon it
-// starts. It is for jobs with a fixed delay (After). Such an execution keeps its due time under the
-// new definition.
+// StartsSoon is for an edit, to def, that keeps a job's fixed delay between runs (After). It reports
+// whether the next execution is already committed but not yet due, and how soon it starts. The edit then
+// keeps that due time, and does not begin the delay again.
 func (old Standing) StartsSoon(def *store.Definition, now time.Time) (in time.Duration, soon bool) {
 	sameDelay := def.FixedDelay > 0 && old.Job.GetDefinition().GetFixedDelay() == def.FixedDelay
 	// Such a job has no next due time until its execution ends.
-	soon = sameDelay && old.Due() == 0 && old.Schedule.Active > 0 && old.Schedule.LastDue > now.UnixNano()
+	awaitsEnd := sameDelay && old.Due() == 0 && old.Schedule.Active > 0
+	soon = awaitsEnd && old.Schedule.LastDue > now.UnixNano() // LastDue is that execution's due time
 	return time.Duration(old.Schedule.LastDue - now.UnixNano()), soon
 }
 
-// keepSharedDueTimes keeps the missed due times of an edited job, from the first one on that the
-// new schedule has, too. The planner skips later ones that the new schedule does not have.
+// keepSharedDueTimes handles a job that gets a new schedule, sched, while it has missed due times. Only
+// those that both schedules have may still run, so the first of them becomes the next due time. ok is
+// false if there is none, or the former schedule cannot be read.
 func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old Standing, now time.Time) (out AfterPut, ok bool) {
 	if old.Job.Definition.FixedDelay > 0 || old.Job.Definition.Schedule == "" {
-		return out, false
+		return out, false // the job had no series of due times to compare
 	}
 	former, err := d.scheduleAcrossEditsOf(job, old, now)
 	if err != nil {
@@ -160,7 +178,8 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 	}
 	old.acrossEdits = former // so that Passed does not compute it again
 	// Find the first missed due time that both schedules have.
-	firstShared, ok := sched.Replacing(former, now).NextCounting(time.Unix(0, old.Due()-1))
+	beforeFirstMissed := time.Unix(0, old.Due()-1)
+	firstShared, ok := sched.Replacing(former, now).NextCounting(beforeFirstMissed)
 	if !ok || firstShared.After(now) {
 		return out, false
 	}

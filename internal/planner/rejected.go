@@ -19,19 +19,19 @@ func (p *Planner) holdRefused(work []item, results []*raftfsm.Result) {
 	for i, res := range results {
 		entry := work[i].entry
 		switch {
-		case work[i].isBarrier():
-		case res.Code == raftfsm.Code_CODE_STALE && entry.Kind == store.DueResume: // the job was edited at the same time
+		case work[i].isBarrier(): // belongs to no due entry, so there is nothing to plan again
+		case res.Code == raftfsm.Code_CODE_STALE && entry.Kind == store.DueResume: // the job was edited just as its pause ended
 			p.agenda.hold(entry, now+int64(busyDelay))
 		case res.Code == raftfsm.Code_CODE_BUSY:
 			p.agenda.hold(entry, max(entry.At, now+int64(busyDelay)))
 		case res.Code == raftfsm.Code_CODE_REJECTED:
 			p.agenda.hold(entry, now+unplannableDelay)
-			if p.agenda.reject(entry, res.Text) {
+			if isNew := p.agenda.reject(entry, res.Text); isNew {
 				p.cfg.Logger.Error("chronos: execution cannot be started; trying again every minute",
 					"job", entry.Job, "execution", publicID(entry), "reason", res.Text)
 			}
 		default:
-			p.agenda.accept(entry)
+			p.agenda.accept(entry) // forgets an earlier rejection
 		}
 	}
 }

@@ -24,6 +24,9 @@ var noSchedule = &store.Schedule{}
 
 // ReadStanding reads a job and the state of its schedule. A job that does not exist, or was
 // deleted, has an empty Standing.
+//
+// It also notes which of the coming due times already have a record, so that an edit or a resume does
+// not record them again.
 func ReadStanding(r *store.Reader, job string) (out Standing, err error) {
 	out.Schedule = noSchedule
 	rec, err := r.Job(job)
@@ -104,8 +107,8 @@ func (d *DueTimes) passedUpTo(limit uint64, job string, old Standing, now time.T
 	return old.withoutRecorded(span, sched)
 }
 
-// withoutRecorded removes from a span the due times that already have a record. It returns nil if
-// none is left.
+// withoutRecorded takes the due times that already have a record out of a range of missed ones (span),
+// so that none is counted twice. It returns nil if none is left.
 func (old Standing) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule) *raftfsm.Span {
 	if len(old.recorded) == 0 {
 		return span
@@ -147,9 +150,9 @@ func (d *DueTimes) scheduleAcrossEditsOf(job string, old Standing, now time.Time
 	return sched, err
 }
 
-// AfterRestore returns what a restore has to write for a job: a span for the due times that have
-// passed since the backup was made, and the next due time. That is 0 if there is none, and for a
-// job with a fixed delay, which counts from now. r reads the backup.
+// AfterRestore returns what a restore has to write for a job: the range (span) of due times that have
+// passed since the backup was made and do not run, and the next due time. That is 0 if there is none,
+// and for a job with a fixed delay, which counts from now. r reads the backup.
 func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st *store.Schedule, now time.Time) (*raftfsm.Span, int64, error) {
 	old := Standing{Job: rec, Schedule: st}
 	var err error
@@ -168,7 +171,8 @@ func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st 
 	if old.acrossEdits, err = scheduleAcrossEdits(r, d.Schedules, job, rec, old.Due(), now.UnixNano()); err != nil {
 		return nil, 0, err
 	}
-	span := d.passedUpTo(math.MaxUint64, job, old, now, store.Reason_REASON_RESTORE)
+	const countAll = math.MaxUint64
+	span := d.passedUpTo(countAll, job, old, now, store.Reason_REASON_RESTORE)
 	if next, ok := sched.Next(now); ok {
 		return span, next.UnixNano(), nil
 	}

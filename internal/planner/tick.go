@@ -65,9 +65,11 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 	if err != nil {
 		return nil, &scheduleError{def.Schedule, err}
 	}
-	if !sched.Is(schedule.KindAfter) && !sched.Due(time.Unix(0, due)) {
-		// The schedule no longer has this due time, so the time-zone data has changed. The job is due
-		// by this clock, so later times that a fast clock has left in the state do not count.
+	fixedDelay := sched.Is(schedule.KindAfter) // can be due at any time
+	if !fixedDelay && !sched.Due(time.Unix(0, due)) {
+		// The schedule no longer has this due time, so the time-zone data has changed. Move the job on
+		// from the latest time that it has reached. A time beyond both now and due does not count:
+		// only a fast clock can have stored it.
 		reached := min(accountedUntil(r, job, st), max(now, due))
 		return fireToMove(sched, e.Job, job, st, reached, now), nil
 	}
@@ -94,8 +96,9 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 	due := st.NextDue
 	fire = emptyFire(id, job, st)
 	late := now-due > misfireAfter || st.CatchingUp
+	fixedDelay, fixedDates := sched.Is(schedule.KindAfter), sched.Is(schedule.KindAt)
 	firstValid := due
-	if late && !sched.Is(schedule.KindAfter) && !sched.Is(schedule.KindAt) {
+	if late && !fixedDelay && !fixedDates {
 		if firstValid, err = firstValidDue(r, id, st, now); err != nil {
 			return nil, err
 		}
@@ -104,16 +107,17 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 	switch {
 	case firstValid > due: // a wrong clock has set the due time: move on and run nothing
 		fire.NextDue = nextAfter(sched, firstValid-1) // at or after firstValid
-		fire.Spans = []*raftfsm.Span{emptySpan(due)}  // adds no record; keeps an edit from withdrawing existing ones
-	case sched.Is(schedule.KindAfter): // no next due time: the end of the execution sets it
+		// This range adds no record. It only keeps an edit from withdrawing executions that have come due.
+		fire.Spans = []*raftfsm.Span{emptySpan(due)}
+	case fixedDelay: // no next due time: the end of the execution sets it
 		at, err := firstWithoutRecord(r, id, st, due)
 		if err != nil {
 			return nil, err
 		}
 		fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
-	case !editedSinceDue && (!late || sched.Is(schedule.KindAt)):
+	case !editedSinceDue && (!late || fixedDates):
 		fireOnTime(fire, id, sched, due)
-	default:
+	default: // missed, or edited since: decide for each due time up to now
 		recorded, err := dueTimesWithRecord(r, sched, id, st, due, now)
 		if err != nil {
 			return nil, err
@@ -148,14 +152,11 @@ type recordedDueTimes map[int64]bool
 // back to the time of the edit. Executions that were fired ahead of that, and have begun, stay.
 const committedAheadMax = int64(5 * time.Second)
 
-// dueTimesWithRecordAhead returns the due times from first on that already have a record. An edit
-// has set the schedule back, but executions that were committed ahead of their due time have begun.
-// They must not be recorded as missed, too.
-//
-// If the schedule has never been further there are none, so a long outage of many jobs needs no
-// look at their ledgers.
+// dueTimesWithRecordAhead returns the due times from first on that already have a record, so that they
+// are not recorded as missed, too. That happens when an edit moves the schedule back to first, but
+// executions that were committed ahead of their due time have begun.
 func dueTimesWithRecordAhead(r *store.Reader, job string, st *store.Schedule, first int64) (recordedDueTimes, error) {
-	if st.LastDue < first {
+	if st.LastDue < first { // no record is that late; saves a scan for each job after an outage
 		return nil, nil
 	}
 	var out recordedDueTimes
