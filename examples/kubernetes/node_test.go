@@ -3,6 +3,7 @@ package main
 import (
 	"context"
 	"errors"
+	"fmt"
 	"io"
 	"net"
 	"net/http"
@@ -14,12 +15,39 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // dns is what the headless service does: the address of each pod by its name.
 type dns struct {
 	mu    sync.Mutex
 	addrs map[string]string
+
+	pipes *pipenet.Network // instead of TCP, for a simulated clock
+	ports int              // how many addresses of pipes were handed out
+}
+
+// listen returns a listener and its address, which is a new one.
+func (d *dns) listen(t *testing.T) (net.Listener, string) {
+	t.Helper()
+	if d.pipes != nil {
+		d.ports++
+		addr := fmt.Sprint("pod:", d.ports)
+		return d.pipes.Listen(addr), addr
+	}
+	l, err := net.Listen("tcp", "127.0.0.1:0")
+	if err != nil {
+		t.Fatal(err)
+	}
+	return l, l.Addr().String()
+}
+
+// connect dials an address that listen has returned.
+func (d *dns) connect(ctx context.Context, network, addr string) (net.Conn, error) {
+	if d.pipes != nil {
+		return d.pipes.Dialer("client")(ctx, addr)
+	}
+	return (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, network, addr)
 }
 
 func (d *dns) set(name, addr string) {
@@ -52,34 +80,30 @@ func (d *dns) dial(ctx context.Context, network, addr string) (net.Conn, error) 
 	if !ok {
 		return nil, &net.DNSError{Err: "no such host", Name: addr, IsNotFound: true}
 	}
-	return (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, network, real)
+	return d.connect(ctx, network, real)
 }
 
 // pod is a pod that runs.
 type pod struct {
 	*node
-	url  string
-	stop func()
-	done chan error
+	url    string
+	client *http.Client
+	stop   func()
+	done   chan error
 }
 
 func start(t *testing.T, d *dns, c config) *pod {
 	t.Helper()
-	listen := func() net.Listener {
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
-		return l
-	}
-	web, port := listen(), listen()
+	web, webAddr := d.listen(t)
+	port, portAddr := d.listen(t)
 	for _, p := range c.peers {
 		if p.Node == c.name {
-			d.set(p.Addr, port.Addr().String())
+			d.set(p.Addr, portAddr)
 		}
 	}
 	ctx, stop := context.WithCancel(t.Context())
-	p := &pod{node: &node{config: c, dial: d.dial, lookup: d.lookup}, url: "http://" + web.Addr().String(), stop: stop, done: make(chan error, 1)}
+	p := &pod{node: &node{config: c, dial: d.dial, lookup: d.lookup}, url: "http://" + webAddr, stop: stop, done: make(chan error, 1)}
+	p.client = &http.Client{Transport: &http.Transport{DialContext: d.connect}}
 	go func() { p.done <- p.run(ctx, web, port) }()
 	return p
 }
@@ -92,7 +116,7 @@ func (p *pod) ask(t *testing.T, path string) (int, string) {
 		t.Fatal(err)
 	}
 	req.Close = true
-	resp, err := http.DefaultClient.Do(req)
+	resp, err := p.client.Do(req)
 	if err != nil {
 		t.Fatal(err)
 	}

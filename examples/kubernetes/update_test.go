@@ -4,11 +4,13 @@ import (
 	"context"
 	"net/http"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/pipenet"
 )
 
 // controller takes the steps that Kubernetes documents for a StatefulSet.
@@ -25,7 +27,7 @@ type controller struct {
 }
 
 func newController(t *testing.T, m *manifests) *controller {
-	c := &controller{t: t, dns: &dns{addrs: map[string]string{}}, configs: configsOf(t, m), ordered: m.set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement}
+	c := &controller{t: t, dns: &dns{addrs: map[string]string{}, pipes: &pipenet.Network{}}, configs: configsOf(t, m), ordered: m.set.Spec.PodManagementPolicy != appsv1.ParallelPodManagement}
 	c.pods, c.has, c.crashed = make([]*pod, len(c.configs)), make([]int, len(c.configs)), make([]bool, len(c.configs))
 	return c
 }
@@ -34,6 +36,7 @@ func (c *controller) ready(i int) bool {
 	if c.pods[i] == nil || c.crashed[i] {
 		return false
 	}
+	synctest.Wait() // for the messages on their way, such as that of a new leader
 	code, _ := c.pods[i].ask(c.t, "/readyz")
 	return code == http.StatusOK
 }
@@ -96,7 +99,10 @@ func (c *controller) until(check func()) {
 }
 
 // An update that begins while a pod is down waits for it: the others keep the majority.
-func TestUpdateWhileAPodIsDown(t *testing.T) {
+// The clock is simulated: on the real one, a busy machine causes elections, in which no pod is ready.
+func TestUpdateWhileAPodIsDown(t *testing.T) { synctest.Test(t, updateWhileAPodIsDown) }
+
+func updateWhileAPodIsDown(t *testing.T) {
 	c := newController(t, read(t))
 	c.until(func() {}) // one pod after the other, from nothing
 
