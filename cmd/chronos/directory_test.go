@@ -6,6 +6,7 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"io/fs"
+	"net"
 	"net/http"
 	"net/http/httptest"
 	"os"
@@ -85,16 +86,41 @@ func fingerprint(t *testing.T, dir string) string {
 	return all.String()
 }
 
+// newReceiver starts a server for webhooks. connections counts those that were opened so far, also
+// if the server had not accepted them yet.
+func newReceiver(t *testing.T) (url string, connections func() int64) {
+	var accepted atomic.Int64
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) {}))
+	server.Config.SetKeepAlivesEnabled(false)
+	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
+		if state == http.StateNew {
+			accepted.Add(1)
+		}
+	}
+	server.Start()
+	t.Cleanup(server.Close)
+	return server.URL, func() int64 {
+		req, err := http.NewRequestWithContext(t.Context(), http.MethodGet, server.URL, nil)
+		if err != nil {
+			t.Fatal(err)
+		}
+		resp, err := server.Client().Do(req) // is accepted after all earlier connections
+		if err != nil {
+			t.Fatal(err)
+		}
+		_ = resp.Body.Close()
+		return accepted.Add(-1) // without this one
+	}
+}
+
 // A directory is refused while its program runs. After the program was killed, its jobs are shown.
 // That changes no byte of it, sends no webhook and leaves no copy.
 func TestDirectory(t *testing.T) {
-	var pings atomic.Int64
-	receiver := httptest.NewServer(http.HandlerFunc(func(http.ResponseWriter, *http.Request) { pings.Add(1) }))
-	defer receiver.Close()
+	url, connections := newReceiver(t)
 	dir, temporary := t.TempDir(), t.TempDir()
 	t.Setenv("TMPDIR", temporary)
 	child := exec.CommandContext(t.Context(), os.Args[0])
-	child.Env = append(os.Environ(), "CHRONOS_TEST_DIR="+dir, "CHRONOS_TEST_URL="+receiver.URL)
+	child.Env = append(os.Environ(), "CHRONOS_TEST_DIR="+dir, "CHRONOS_TEST_URL="+url)
 	lines, err := child.StdoutPipe()
 	if err != nil {
 		t.Fatal(err)
@@ -114,7 +140,7 @@ func TestDirectory(t *testing.T) {
 	}
 	_ = child.Wait() // it was killed
 
-	before, sent := fingerprint(t, dir), pings.Load()
+	before, sent := fingerprint(t, dir), connections()
 	for line, has := range map[string]string{
 		"jobs":                                   "ping",
 		"runs import --json":                     `"status":"pending"`,
@@ -142,8 +168,8 @@ func TestDirectory(t *testing.T) {
 	if after := fingerprint(t, dir); after != before {
 		t.Errorf("the directory was\n%s\nand is\n%s", before, after)
 	}
-	if n := pings.Load() - sent; n != 0 {
-		t.Errorf("%d webhooks were sent", n)
+	if n := connections() - sent; n != 0 {
+		t.Errorf("%d connections were opened for webhooks", n)
 	}
 	if left, err := os.ReadDir(temporary); err != nil || len(left) > 0 {
 		t.Errorf("left behind: %v %v", left, err)
