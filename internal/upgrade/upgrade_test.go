@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"math/rand/v2"
 	"net"
 	"os"
 	"os/exec"
@@ -69,6 +70,7 @@ type line struct {
 	Err    string
 	Job    string
 	Due    time.Time
+	At     time.Time
 	Token  uint64
 	Rows   []chronos.Execution
 	Status *struct {
@@ -94,10 +96,8 @@ type cluster struct {
 	nodes map[string]*process
 
 	mu     sync.Mutex
-	starts map[string]int // by job and due instant
-	live   map[string]int // by job
-	most   map[string]int
-	tokens map[string]uint64
+	starts map[string]int    // by job and due instant
+	events map[string][]line // starts and ends, by job
 }
 
 type process struct {
@@ -114,28 +114,39 @@ type process struct {
 }
 
 func newCluster(t *testing.T, names ...string) *cluster {
-	c := &cluster{t: t, names: names, dir: t.TempDir(), nodes: map[string]*process{}, starts: map[string]int{}, live: map[string]int{},
-		most: map[string]int{}, tokens: map[string]uint64{}}
+	c := &cluster{t: t, names: names, dir: t.TempDir(), nodes: map[string]*process{}, starts: map[string]int{}, events: map[string][]line{}}
 	for _, name := range names {
 		if len(names) == 1 {
 			break
 		}
-		l, err := net.Listen("tcp", "127.0.0.1:0")
-		if err != nil {
-			t.Fatal(err)
-		}
+		l := listenOnLowPort(t)
+		defer l.Close() // not before all nodes have a port
 		c.peers = append(c.peers, name+"="+l.Addr().String())
-		if err := l.Close(); err != nil {
-			t.Fatal(err)
-		}
 	}
 	t.Cleanup(func() {
 		for _, p := range c.nodes {
 			_ = p.cmd.Process.Kill()
 			<-p.gone
 		}
+		for job, events := range c.events {
+			c.checkOrder(job, events)
+		}
 	})
 	return c
+}
+
+// listenOnLowPort takes a port below those that the system hands out, so that no other program is
+// given it while its node is down.
+func listenOnLowPort(t *testing.T) (l net.Listener) {
+	t.Helper()
+	var err error
+	for range 100 {
+		if l, err = net.Listen("tcp", fmt.Sprint("127.0.0.1:", 20_000+rand.N(10_000))); err == nil {
+			return l
+		}
+	}
+	t.Fatal(err)
+	return nil
 }
 
 func (c *cluster) start(node, binary string) {
@@ -177,7 +188,7 @@ func (c *cluster) listen(p *process, out io.Reader) {
 		case "start":
 			c.begin(p, l)
 		case "end":
-			c.end(p, l.Job)
+			c.end(p, l)
 		case "answer":
 			p.mu.Lock()
 			p.answers[l.N] <- l
@@ -188,7 +199,7 @@ func (c *cluster) listen(p *process, out io.Reader) {
 	_ = p.log.Close()
 	for job, n := range p.held { // it was killed
 		for range n {
-			c.end(p, job)
+			c.end(p, line{Kind: "end", Job: job, At: time.Now()})
 		}
 	}
 }
@@ -197,20 +208,15 @@ func (c *cluster) begin(p *process, l line) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.starts[l.Job+l.Due.String()]++
-	c.live[l.Job]++
-	c.most[l.Job] = max(c.most[l.Job], c.live[l.Job])
+	c.events[l.Job] = append(c.events[l.Job], l)
 	p.held[l.Job]++
-	if l.Token <= c.tokens[l.Job] {
-		c.t.Errorf("%s: token %d after %d", l.Job, l.Token, c.tokens[l.Job])
-	}
-	c.tokens[l.Job] = max(c.tokens[l.Job], l.Token)
 }
 
-func (c *cluster) end(p *process, job string) {
+func (c *cluster) end(p *process, l line) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.live[job]--
-	p.held[job]--
+	c.events[l.Job] = append(c.events[l.Job], l)
+	p.held[l.Job]--
 }
 
 const patience = time.Minute
@@ -482,9 +488,24 @@ func (c *cluster) check(job string, begin, end time.Time) {
 		}
 		c.mu.Unlock()
 	}
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if c.most[job] > 1 {
-		c.t.Errorf("%s ran %d times at once", job, c.most[job])
+}
+
+// checkOrder checks that a job ran once at a time, with rising tokens. It goes by the times that the
+// processes wrote, because their outputs are read in any order. All processes must have ended.
+func (c *cluster) checkOrder(job string, events []line) {
+	slices.SortStableFunc(events, func(a, b line) int { return a.At.Compare(b.At) })
+	live, token := 0, uint64(0)
+	for _, l := range events {
+		if l.Kind == "end" {
+			live--
+			continue
+		}
+		if live++; live > 1 {
+			c.t.Errorf("%s ran %d times at once at %v", job, live, l.At)
+		}
+		if l.Token <= token {
+			c.t.Errorf("%s: token %d after %d", job, l.Token, token)
+		}
+		token = max(token, l.Token)
 	}
 }

@@ -36,6 +36,7 @@ type line struct {
 	Err    string              `json:"err,omitempty"`
 	Job    string              `json:"job,omitempty"`
 	Due    time.Time           `json:"due"`
+	At     time.Time           `json:"at"` // when the line was written
 	Token  uint64              `json:"token,omitempty"`
 	Rows   []chronos.Execution `json:"rows,omitempty"`
 	Status *chronos.NodeStatus `json:"status,omitempty"`
@@ -49,6 +50,7 @@ var out struct {
 func say(l line) {
 	out.Lock()
 	defer out.Unlock()
+	l.At = time.Now()
 	_ = out.Encode(l)
 }
 
