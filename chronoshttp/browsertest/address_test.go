@@ -51,10 +51,11 @@ func TestManyJobs(t *testing.T) {
 		t.Fatal(err)
 	}
 	go func() { _ = s.Run(context.Background()) }()
+	daily := chronos.Every(24 * time.Hour).Anchor(time.Now().Add(-time.Hour)) // not due during the test
 	jobs := make([]chronos.Job, 1000)
 	for n := 0; n < 10_000; n += len(jobs) {
 		for i := range jobs {
-			jobs[i] = chronos.Job{ID: fmt.Sprintf("job/%05d", n+i), Schedule: chronos.Every(24 * time.Hour), Handler: "broken"}
+			jobs[i] = chronos.Job{ID: fmt.Sprintf("job/%05d", n+i), Schedule: daily, Handler: "broken"}
 		}
 		if _, err := s.PutAll(t.Context(), jobs); err != nil {
 			t.Fatal(err)

@@ -5,10 +5,7 @@ import (
 	"image/color"
 	"maps"
 	"slices"
-	"strconv"
 )
-
-func itoa(n int) string { return strconv.Itoa(n) }
 
 // small draws a picture in the 256 colours that it has most of, which makes a
 // smaller file.

@@ -173,7 +173,14 @@ func (b *browser) button(name string) {
 func (b *browser) confirm() {
 	b.t.Helper()
 	b.click("#dialog-confirm")
-	b.wait("!document.querySelector('dialog').open")
+	b.dialogClosed()
+}
+
+// dialogClosed waits until the page has handled the dialog's close event, which comes a moment
+// after it has closed. The page then empties the dialog and moves the focus.
+func (b *browser) dialogClosed() {
+	b.t.Helper()
+	b.wait("!document.querySelector('dialog').open && !document.querySelector('dialog form')")
 }
 
 // set gives a field a value, as if it had been chosen or typed.

@@ -123,7 +123,7 @@ func testPause(t *testing.T, b *browser, w *world, base string) {
 	b.press(`button[aria-label="Pause mail/reminders"]`, 2500*time.Millisecond)
 	b.has("dialog", "Pause mail/reminders?")
 	b.keys(kb.Escape) // thought better of it
-	b.wait("!document.querySelector('dialog').open")
+	b.dialogClosed()
 	if j, _ := w.nodes[w.leader()].Get(t.Context(), "mail/reminders"); j.State.Paused {
 		t.Error("it was paused without a yes")
 	}
@@ -217,6 +217,7 @@ func testBackfills(t *testing.T, b *browser, w *world, base string) {
 	if err != nil || made.Created != 5 {
 		t.Fatalf("%+v, %v", made, err)
 	}
+	w.sync()
 	b.open(base, "jobs/archive")
 	b.has("main", "Backfills")
 	b.click("button[data-key='backfill " + made.ID + "']")
@@ -227,6 +228,7 @@ func testBackfills(t *testing.T, b *browser, w *world, base string) {
 	if err != nil || got.Canceled != 5 {
 		t.Errorf("%+v, %v", got, err)
 	}
+	b.run(chromedp.Navigate("about:blank")) // an open page would read the deleted job, and log a 404
 	if err := node.Delete(ctx, "archive"); err != nil {
 		t.Error(err)
 	}
@@ -277,13 +279,13 @@ func testKeyboard(t *testing.T, b *browser, base string) {
 	}
 	b.keys("typed")
 	b.keys(kb.Enter)
-	b.wait("!document.querySelector('dialog').open")
+	b.dialogClosed()
 	b.has("#list", "typed")
 	b.wait("document.activeElement.getAttribute('aria-label') === 'Resume report/hourly'") // where it was
 	b.keys(kb.Enter)
 	b.tabTo("Resume")
 	b.keys(kb.Enter)
-	b.wait("!document.querySelector('dialog').open")
+	b.dialogClosed()
 	b.lacks("#list", "typed")
 	b.tabTo("report/hourly")
 	b.keys(kb.Enter)
@@ -503,9 +505,10 @@ func testKill(t *testing.T, b *browser, w *world) {
 	b.has(".node.away", leader)
 	b.has(".node.away", "lease expired")
 	b.open(w.url(w.follower()), "jobs/mail%2Freminders")
-	done := "[...document.querySelectorAll('main table tbody tr')].filter((r) => r.innerText.includes('succeeded') && !r.innerText.includes('" + leader + "')).length"
-	before := eval[int](b, done)
-	b.wait(done + " > " + itoa(before+1)) // jobs go on, and the page goes with them
+	// The table shows only the newest rows, so their number need not grow.
+	done := "[...document.querySelectorAll('main table tbody tr')].filter((r) => r.innerText.includes('succeeded') && !r.innerText.includes('" + leader + "')).map((r) => r.querySelector('th a').href)"
+	before := eval[string](b, "JSON.stringify("+done+")")
+	b.wait(done + ".filter((link) => !" + before + ".includes(link)).length >= 2") // jobs go on, and the page goes with them
 }
 
 // TestWeekCut has more due in a week than is counted, and the page says so.
@@ -576,6 +579,7 @@ func TestReconnect(t *testing.T) {
 	b.open(server.URL+"/ops/chronos/", "jobs/none")
 	b.has("[role=alert]", "never existed")
 	b.open(server.URL+"/ops/chronos/", "jobs")
+	b.has("#live", "live") // the first event makes the page read again; without it, that takes 30 seconds
 	if err := s.Close(); err != nil {
 		t.Fatal(err)
 	}

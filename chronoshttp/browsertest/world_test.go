@@ -166,12 +166,27 @@ func (w *world) declare() {
 	check(s.Pause(chronos.WithActor(ctx, "bob"), "newsletter", "the list is being cleaned"))
 }
 
-func (w *world) leader() string {
-	for name, s := range w.nodes {
-		if s.Status().Leading {
-			return name
+// sync waits until every node has what was written so far.
+func (w *world) sync() {
+	w.t.Helper()
+	for _, s := range w.nodes {
+		if err := s.Sync(w.t.Context()); err != nil {
+			w.t.Fatal(err)
 		}
 	}
+}
+
+// leader waits until a node leads. On a busy machine, there may be an election at any time.
+func (w *world) leader() string {
+	w.t.Helper()
+	for end := time.Now().Add(patience); time.Now().Before(end); time.Sleep(10 * time.Millisecond) {
+		for name, s := range w.nodes {
+			if s.Status().Leading {
+				return name
+			}
+		}
+	}
+	w.t.Fatal("no leader")
 	return ""
 }
 
