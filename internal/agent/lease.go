@@ -19,6 +19,7 @@ type lease struct {
 
 	lastRenewal    atomic.Pointer[time.Time] // when the newest answered renewal was made
 	fenced         atomic.Bool               // the lease is lost, and the node has not joined again
+	fencing        atomic.Bool               // fence is at work, so attempts may still run
 	mustFence      atomic.Bool               // the node has to be fenced
 	wake           chan struct{}
 	opened         chan struct{}             // a node has opened a session
@@ -173,7 +174,7 @@ func (l *lease) renew() {
 		// An answer that comes after the lease has run out renews nothing.
 		if fenced := l.fenced.Load(); err == nil && (fenced || l.a.Alive()) {
 			l.noteContact(began)
-			if fenced {
+			if fenced && !l.fencing.Load() { // rejoin gives the attempts to other nodes
 				l.rejoin(began)
 			}
 		}
@@ -189,6 +190,8 @@ func (l *lease) renew() {
 // receive it soon. From now on, the node is a new incarnation: what is still assigned to the old
 // one does not start. When a leader answers again, the node rejoins.
 func (l *lease) fence() {
+	l.fencing.Store(true)
+	defer l.fencing.Store(false)
 	alreadyFenced := l.fenced.Swap(true)
 	l.a.incarnation.Store(newIncarnation())
 	if alreadyFenced {
@@ -196,9 +199,10 @@ func (l *lease) fence() {
 	}
 	now := time.Now()
 	l.fencedAt.Store(&now)
-	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.length())
 	l.a.cfg.Cluster.Fenced()
 	l.a.dispatcher.RevokeAll(ErrRevoked)
+	// This comes last, because the log of the program may be slow.
+	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.length())
 }
 
 // rejoin lets a node take part again after it lost its lease (was fenced). It opens a new session,
