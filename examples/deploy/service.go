@@ -58,8 +58,8 @@ func (s *service) run(ctx context.Context, l net.Listener) (err error) {
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	unwatch := context.AfterFunc(ctx, func() { // the signal
-		s.notYet.Store("stopping")
 		s.tell("is not ready any more, and goes on until that is known")
+		s.notYet.Store("stopping")
 		s.notice()
 		end()
 	})
@@ -87,8 +87,8 @@ func (s *service) open(ctx context.Context) (*chronos.Scheduler, error) {
 			return sched, err
 		}
 		if !told {
-			s.notYet.Store(waits)
 			s.tell(waits)
+			s.notYet.Store(waits)
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
