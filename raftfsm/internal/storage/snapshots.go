@@ -93,8 +93,10 @@ func (s *snapshotStore) keep(id string) error {
 	if err := s.removeOld(); err != nil {
 		return err
 	}
-	_, err := os.Stat(path)
-	return err
+	if _, err := os.Stat(path); err != nil {
+		return fmt.Errorf("snapshot %s is not among the newest ones: %w", id, err)
+	}
+	return nil
 }
 
 // removeOld removes all but the newest snapshots. Raft would remove them file by file, and after a
