@@ -35,7 +35,7 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 			return e.assign(job, exec, x, node)
 		}
 	}
-	if err := e.reserveStart(job, x); err != nil {
+	if err := e.reserveStart(job, x); err != nil { // while it waits, it counts against the job's rate limit
 		return err
 	}
 	e.m.waiting[queue]++
@@ -100,14 +100,14 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	sess := e.m.sessions[node]
 	sess.load++
-	if err := e.unwatchDeadline(job, exec, x); err != nil {
+	if err := e.unwatchDeadline(job, exec, x); err != nil { // its start deadline no longer applies
 		return err
 	}
 	x.DeadlineAt = 0
 	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextToken()
 	x.Class, x.Rank = "", 0 // it is in no queue any more
 	x.Version = job.live.Version
-	if err := e.setPreviousSuccess(job, exec, x); err != nil {
+	if err := e.setPreviousSuccess(job, exec, x); err != nil { // the handler may ask for it
 		return err
 	}
 	x.Attempts++
@@ -177,7 +177,8 @@ func (e *entry) releaseAttempt(job *jobState, exec string, x *store.Execution) e
 	return nil
 }
 
-// dequeue takes an execution out of its queue, and stops watching its start deadline.
+// dequeue takes an execution out of its queue, and stops watching its start deadline. Others at its
+// concurrency key may then take its turn, or the start that it had reserved under the key's rate.
 func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err

@@ -132,7 +132,8 @@ func (e *entry) removeCheckpoint(job *jobState, exec string, x *store.Execution)
 // logsKept is how many attempts of an execution keep their logs.
 const logsKept = 4
 
-// addLog keeps what the newest attempt of an execution has logged. The caller writes the execution.
+// addLog stores what the newest attempt of an execution has logged. Only the last logsKept logs stay. The
+// caller writes the execution.
 func (e *entry) addLog(job *jobState, exec string, x *store.Execution, text []byte) error {
 	if len(text) == 0 {
 		return nil

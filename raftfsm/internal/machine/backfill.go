@@ -118,7 +118,7 @@ func (job *jobState) backfillOutcomeCounter(x *store.Execution) *uint64 {
 		return &job.state.Backfills[i].Succeeded
 	case failed(x.Status):
 		return &job.state.Backfills[i].Failed
-	case canRunAgain(x.Status):
+	case canRunAgain(x.Status): // canceled or terminated
 		return &job.state.Backfills[i].Canceled
 	}
 	return &job.state.Backfills[i].Skipped

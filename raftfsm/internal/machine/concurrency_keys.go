@@ -122,8 +122,9 @@ func (e *entry) markForRecheck(key string, keyRecord *store.Places) {
 	}
 }
 
-// recheckKey notes that executions which wait at a concurrency key may be able to start now, so that
-// startQueued looks at them. Unlike markForRecheck, it reads and saves the record of the key itself.
+// recheckKey has the executions that wait at a concurrency key tried again at the end of this log entry,
+// because they may be able to start now. If the key is marked as out of rate (Blocked), it clears that
+// mark, which would prevent the try.
 func (e *entry) recheckKey(key string) error {
 	if !e.m.hasWaiters(key) {
 		return nil
@@ -132,7 +133,7 @@ func (e *entry) recheckKey(key string) error {
 	if err != nil {
 		return err
 	}
-	wasBlocked := keyRecord.Blocked // by its rate limit; markForRecheck clears that
+	wasBlocked := keyRecord.Blocked // markForRecheck clears it
 	e.markForRecheck(key, keyRecord)
 	if !wasBlocked {
 		return nil // the record is unchanged
@@ -140,13 +141,12 @@ func (e *entry) recheckKey(key string) error {
 	return e.tx.PutPlaces(key, keyRecord)
 }
 
-// fillSlots gives free slots of concurrency keys to the executions that wait for them, in queue order.
-// It looks only at keys for which something has changed (recheckKeys). If the entry reaches its limit,
-// the next entry does the rest.
+// fillSlots gives free slots of concurrency keys to the executions that wait for them, in queue order. If
+// the log entry reaches its limit, the next one does the rest.
 //
-// In the queues of all other keys, the first execution has to wait, whatever the time is: no slot is
-// free, or the record of the key says that it is too early for another start. So a restarted node may
-// look at all keys, and comes to the same result as the other nodes.
+// It looks only at keys for which something has changed (recheckKeys). That set is not stored, so a
+// restarted node looks at all keys. It still gets the same result as the other nodes: at an unchanged
+// key, the stored state allows no start, whatever the time is.
 func (e *entry) fillSlots() error {
 	for _, key := range slices.Sorted(maps.Keys(e.m.recheckKeys)) {
 		for moved := true; moved; {
@@ -227,11 +227,12 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (gate, err
 	return gateOpen, e.saveJob(job)
 }
 
-// giveSlot gives a slot and then a node to the first execution that waits at a concurrency key.
-// gateOpen means that the execution has left the queue, perhaps because it has ended.
+// giveSlot gives a slot and then a node to the first execution that waits at a concurrency key. It
+// returns gateOpen if the execution has left the queue, perhaps by ending, or else what is missing.
 //
-// If slot or rate is missing, it stays queued, even after its start deadline. A Ready command ends
-// it then: the state must not depend on when a node looks at the queue.
+// Without a slot or rate, the execution stays queued even after its start deadline, until the planner has
+// it ended. A restarted node makes extra calls here, so ending it here would make the nodes' states
+// differ.
 func (e *entry) giveSlot(job *jobState, exec string, x *store.Execution) (gate, error) {
 	if job.deletedSince(x) {
 		return gateOpen, e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)

@@ -169,7 +169,8 @@ func newSession(s *store.Session) *session {
 	return out
 }
 
-// Load returns how many attempts are assigned to an incarnation of a node.
+// Load returns how many attempts are assigned to a node. incarnation changes when the node restarts; for
+// any but the current one, Load returns 0.
 func (m *Machine) Load(node string, incarnation uint64) int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -206,8 +207,8 @@ type Backlog struct {
 }
 
 // Backlog counts the queued executions by what they wait for: first for each concurrency key, then for
-// each kind of node that they need. sessions decides whether any node could run them (Nobody). After an
-// error, only Since is missing.
+// each kind of node that they need. It sets Nobody if no node in sessions could run them. After an error,
+// the counts are valid; only the time since when they wait may be missing.
 func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, err error) {
 	counts := m.queues()
 	var queues []string // for each element of out, the queue that gives its Since

@@ -75,7 +75,8 @@ func failed(s store.Status) bool {
 	return s == store.Status_STATUS_FAILED || s == store.Status_STATUS_TIMED_OUT || s == store.Status_STATUS_LOST
 }
 
-// countOutcome notes how the newest execution of a job ended.
+// countOutcome notes how the newest execution of a job ended, and counts failures in a row. A success
+// resets that count, and the part of it from before the last resume (FailuresAtResume).
 func (e *entry) countOutcome(job *jobState, status store.Status) {
 	job.state.LastStatus, job.state.LastEnd = status, e.now
 	switch {
@@ -86,8 +87,8 @@ func (e *entry) countOutcome(job *jobState, status store.Status) {
 	}
 }
 
-// scheduleAfterDelay sets the next due time of a job with a fixed delay, which counts from
-// the end of an execution.
+// scheduleAfterDelay is called when x has ended. If the job has a fixed delay and no next due time yet,
+// it makes the job due that long from now, unless its schedule has ended.
 func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 	if job.deletedSince(x) || job.live.Definition.FixedDelay == 0 || job.state.NextDue != 0 {
 		return nil
@@ -98,7 +99,7 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 			return err
 		}
 		if job.state.Active > 0 || waits {
-			return nil // x was an extra run, such as a trigger; the delay counts from the later end
+			return nil // x was an extra run, such as a trigger; the end of the unfinished one sets the time
 		}
 	}
 	def := job.live.Definition
@@ -115,8 +116,8 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 	return e.setNextDue(job, next)
 }
 
-// scheduledRunWaits reports whether the newest run of the schedule is buffered or in the queue of
-// the job.
+// scheduledRunWaits reports whether the execution of a job's newest due time waits behind others of the
+// job, buffered or queued. A fixed delay must not begin before that execution has ended.
 func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
 	if e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return false, nil
@@ -158,8 +159,9 @@ func (e *entry) removeIfDone(job *jobState) error {
 	return e.markDeleted(job)
 }
 
-// revokeToken makes the token of an attempt void, and has its node end it. The history keeps
-// the attempt, because it may have started.
+// revokeToken tells the node of an assigned attempt that its fencing token is void, so that the node
+// stops it. The history keeps the attempt, because it may have started. Its start time is unknown, so the
+// planned one is recorded, or now if that is earlier.
 func (e *entry) revokeToken(job, exec string, x *store.Execution, reason store.Reason) {
 	if x.Wait != store.Wait_WAIT_ASSIGNED {
 		return

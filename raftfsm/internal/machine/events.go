@@ -75,6 +75,7 @@ func (e *entry) pruneEvents(c *command.PruneEvents) (*command.Result, error) {
 			return false, nil
 		}
 		old = append(old, first)
+		// The checksum lets a reader that stopped at this event verify its position.
 		removed = &store.RemovedEvents{Number: last, Check: rec.Check}
 		size += len(rec.List)
 		return len(old) < command.SweepMax && size < pruneReadMax, nil
@@ -103,7 +104,8 @@ func (e *entry) reportJob(job *jobState, c command.Change) error {
 	if e.belowLevel(command.Level4) { // older releases in the cluster do not record it
 		return nil
 	}
-	if c.Kind == command.JobPut && c.Version == 1 { // the first version says who created the job
+	// The job's own record names its creator, so an index entry is enough.
+	if c.Kind == command.JobPut && c.Version == 1 {
 		return e.tx.PutCreation(job.id, job.record.Generation)
 	}
 	actor := c.Actor

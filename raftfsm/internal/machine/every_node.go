@@ -67,15 +67,16 @@ func (e *entry) createPerNode(job *jobState, base string, newExecution func() *s
 	return keys, created, nil
 }
 
-// recordNotRun records a due time at which nothing runs, unless it has a record. base is the key of
-// the due time in the ledger.
+// recordNotRun stores x as the record of a due time at which nothing runs. base is the ledger key of that
+// due time, without a node's name. If the due time has any record, for whichever node, nothing changes.
 func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, status store.Status, reason store.Reason) error {
 	found, err := e.hasRecord(job, base, func(string, *store.Execution) bool { return true })
 	if err != nil || found {
 		return err
 	}
+	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
-	job.state.Rows++
+	job.state.Rows++ // counts the job's records
 	e.report(command.ExecutionCreated, job.id, base, x)
 	return e.writeEnd(job, base, x, status, reason)
 }

@@ -13,7 +13,9 @@ const (
 	errorKept   = 1 << 10
 )
 
-// finish records how an attempt ended. It refuses a token that is not the newest.
+// finish applies a node's report of how an attempt ended. It frees the node's capacity, stores the
+// result, and then ends the execution or schedules a retry. It refuses a fencing token that is not the
+// newest.
 func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -54,7 +56,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if err := e.afterAttempt(job, c, x); err != nil {
 		return nil, err
 	}
-	if c.PauseJob && job.exists() { // the outcome of the attempt asks for a pause
+	if c.PauseJob && job.exists() { // a webhook answered 410 (Gone), and PauseOnGone is set
 		if err := e.pauseSchedule(job, "chronos", fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
 			return nil, err
 		}
@@ -62,14 +64,16 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	return &command.Result{Status: x.Status, Changed: true}, e.saveAndReleaseJob(job)
 }
 
-// checkToken returns the answer to a report that does not come from the current holder of an
-// execution, and nil if it does. A repeated report gets the same answer as the first.
+// checkToken returns nil if a node's report has the fencing token of the execution's current attempt.
+// Otherwise it returns the answer for the node: the execution's status if the report is a repetition, or
+// else a refusal.
 func checkToken(x *store.Execution, token uint64) *command.Result {
 	if isCurrentAttempt(x, token) {
 		return nil
 	}
 	if x != nil {
 		for _, a := range x.History {
+			// Lost and terminated attempts enter the history without a report of their result.
 			if a.Token == token && a.Status != store.Status_STATUS_LOST && a.Status != store.Status_STATUS_TERMINATED {
 				return &command.Result{Status: x.Status} // this attempt has reported before
 			}
@@ -97,7 +101,7 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	case store.Status_STATUS_CANCELED:
 		return e.endExecution(job, c.Execution, x, c.Status, cancelReason(x, c.Stuck))
 	}
-	if x.Cancel {
+	if x.Cancel { // a cancel was requested, so there is no retry
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, c.Stuck))
 	}
 	if !c.Snooze { // a handler that asks to be called later has not failed
@@ -111,13 +115,14 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	return e.waitUntil(job, c.Execution, x, c.RetryAt)
 }
 
-// cancelReason returns the reason to record for a canceled execution.
+// cancelReason returns the reason to record for a canceled execution. stuck says that its handler did not
+// return after its context ended.
 func cancelReason(x *store.Execution, stuck bool) store.Reason {
 	if stuck {
 		return store.Reason_REASON_STUCK
 	}
 	if x.Reason != store.Reason_REASON_NONE {
-		return x.Reason
+		return x.Reason // requestCancel has stored it
 	}
 	return store.Reason_REASON_REQUEST
 }
@@ -142,7 +147,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 // for the overlap policy.
 func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
 	x.Wait, x.ReadyAt, x.Node, x.Incarnation = store.Wait_WAIT_INSTANT, at, "", 0
-	x.RecallAt = 0
+	x.RecallAt = 0 // no node has it, so there is nothing to recall
 	e.wakePlannerAt(at)
 	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
 		return err
@@ -164,7 +169,7 @@ func addAttempt(x *store.Execution, a *store.Attempt) {
 	}
 	if len(x.History) >= historyKept {
 		x.History = append(x.History[:1], x.History[2:]...)
-		x.Elided++
+		x.Elided++ // counts the dropped attempts
 	}
 	x.History = append(x.History, a)
 }

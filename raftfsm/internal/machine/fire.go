@@ -53,13 +53,16 @@ func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 	if job.state.Paused || job.state.NextDue != c.ExpectDue || job.state.Withdrawn != c.BaseWithdrawn {
 		return true
 	}
-	return c.ExpectDue == 0 && !e.setsFirstDue(job, c) // without a due time, there is nothing to fire
+	// A job without a due time has nothing to fire, but may get one after the clock was set back.
+	return c.ExpectDue == 0 && !e.setsFirstDue(job, c)
 }
 
-// recordSpans records the ranges of due times (spans) that a Fire does not run. From feature level 3
-// on, a span without a status corrects an existing record instead, after the clock was set back.
+// recordSpans records the ranges of due times (spans) that a Fire command does not run, such as missed
+// ones. From feature level 3 on, a span without a status shortens an earlier range instead: the clock was
+// set back, so some of its due times are still to come.
 func (e *entry) recordSpans(job *jobState, c *command.Fire) error {
-	// The spans leave out due times that have an execution, so those must not be withdrawn any more.
+	// The spans leave out due times that have an execution. If a recall withdrew such an execution
+	// later, its due time would have no record.
 	if len(c.Spans) > 0 {
 		if err := e.dropLateRecalls(job); err != nil {
 			return err
@@ -101,9 +104,11 @@ func hasRunBeforeSpan(last int64, span *command.Span, runs []*command.Run) bool 
 	return false
 }
 
-// advanceSchedule sets the next due time after a Fire, and notes how far a catch-up of missed due
-// times has come. A job with a fixed delay gets its next due time when the execution ends, unless
-// the Fire runs nothing and only moves the schedule.
+// advanceSchedule sets a job's next due time after a Fire command, or notes that none is left
+// (Exhausted). hadAllRuns says that the job has reached MaxRuns.
+//
+// A job with a fixed delay gets its next due time when its execution ends. It gets it here only if the
+// command runs nothing.
 func (e *entry) advanceSchedule(job *jobState, c *command.Fire, hadAllRuns bool) error {
 	if job.live.Definition.FixedDelay > 0 {
 		switch {
@@ -120,9 +125,9 @@ func (e *entry) advanceSchedule(job *jobState, c *command.Fire, hadAllRuns bool)
 	if hadAllRuns { // the job has reached MaxRuns
 		next = 0
 	}
-	job.state.CatchingUp = c.CatchingUp && next != 0
+	job.state.CatchingUp = c.CatchingUp && next != 0 // more missed due times are left
 	if job.state.CatchingUp {
-		job.state.CaughtUp += uint64(len(c.Runs))
+		job.state.CaughtUp += uint64(len(c.Runs)) // the planner limits how many of them run late
 	} else {
 		job.state.CaughtUp = 0
 	}
@@ -160,11 +165,12 @@ func dueNearLastEdit(job *jobState, due int64) bool {
 	return job.live.Version > 1 && due-job.live.UpdatedAt <= editWindow
 }
 
-// firedUnderOtherPlacement reports whether a due time was fired before an edit that turns
-// Placement.EveryNode on or off. The executions from before the edit then stand for it.
+// firedUnderOtherPlacement reports whether a due time has executions from before an edit that turned
+// Placement.EveryNode on or off. It must not run again then. A plain lookup misses them, because the key
+// differs: base alone, or base with a node's name for EveryNode.
 func (e *entry) firedUnderOtherPlacement(job *jobState, base string, due int64) (found bool, err error) {
 	if !dueNearLastEdit(job, due) {
-		return false, nil
+		return false, nil // no edit, or due too long after it to have been fired before it
 	}
 	return e.hasRecord(job, base, func(exec string, _ *store.Execution) bool {
 		wasPerNode := exec != base
@@ -172,8 +178,9 @@ func (e *entry) firedUnderOtherPlacement(job *jobState, base string, due int64) 
 	})
 }
 
-// hasRecord reports whether a due time has a record that matches. base is the key of the due time;
-// a job that runs on every node has one record under it for each node.
+// hasRecord reports whether a due time has a record for which matches returns true. base is the ledger
+// key of the due time. A job that runs on every node has a record for each node, whose key is base plus
+// the node's name. KeyOccurrence removes that name.
 func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, x *store.Execution) bool) (found bool, err error) {
 	err = e.tx.Executions(job.id, base, func(exec string, x *store.Execution) (bool, error) {
 		found = store.KeyOccurrence(exec) == base && matches(exec, x)
@@ -186,7 +193,8 @@ func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, 
 // paused, and the node has not yet answered whether the attempt had started.
 func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
 	base := store.ScheduledKey(due, job.live.Generation)
-	if job.live.Definition.EveryNode || dueNearLastEdit(job, due) { // there may be a record for each node
+	// There is a record for each node if the job runs on every node, or did so before a recent edit.
+	if job.live.Definition.EveryNode || dueNearLastEdit(job, due) {
 		return e.hasRecord(job, base, func(_ string, x *store.Execution) bool {
 			return x.Status == store.Status_STATUS_PENDING && x.RecallAt != 0
 		})
@@ -257,8 +265,9 @@ func (e *entry) recordRange(job *jobState, c *command.Span) error {
 	return e.recordNewRange(job, c)
 }
 
-// recordNewRange writes a new record for a range of due times that do not run. The first due time
-// is its key. If that has a record already, the range leaves it out and begins a nanosecond later.
+// recordNewRange writes one new record for a range of due times that do not run. Its key is made from the
+// first due time. If that has a record already, the range leaves it out. The state machine cannot compute
+// the next due time, so the range then begins a nanosecond later.
 func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	from, count := c.From, c.Count
 	exec := store.ScheduledKey(from, job.state.Generation)
@@ -281,9 +290,9 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 		Status: c.Status, Reason: c.Reason, CreatedAt: e.now, EndedAt: e.now,
 		RangeTo: c.To, RangeCount: count, RangeMore: c.More, // More: the count is only a lower bound
 	}
-	job.state.Rows++
+	job.state.Rows++ // counts the job's records
 	job.state.LastRange = exec
-	job.revisitInRetention(exec)
+	job.revisitInRetention(exec) // retention's scan may have passed this key already
 	e.reportRange(job.id, exec, x, count)
 	return e.tx.PutExecution(job.id, exec, x)
 }

@@ -44,7 +44,7 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 	if p := end.Parent; proto.Size(end) > endBytesMax { // each following job stores a copy, so keep it small
 		p.Output, p.Truncated, p.Error = nil, true, clip(p.Error, errorKept)
 	}
-	end.Parent.Sequence = e.nextToken()
+	end.Parent.Sequence = e.nextToken() // ends and fencing tokens share one counter
 	e.ends = append(e.ends, end)
 	return nil
 }
@@ -238,13 +238,14 @@ func (e *entry) countEndsDuringPause(job *jobState, ends []*store.Parent) error 
 // During a pause it only counts them, in x.Parents; otherwise it also stores which they were.
 func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reason) error {
 	exec, x := followKey(ends[0]), e.newFollowing(job, ends[0])
+	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
 	if reason == store.Reason_REASON_PAUSED {
 		x.Parents = uint64(len(ends))
 	} else if err := e.addCauses(job, exec, x, ends); err != nil {
 		return err
 	}
-	job.state.Rows++
+	job.state.Rows++ // counts the job's records
 	e.report(command.ExecutionCreated, job.id, exec, x)
 	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, reason)
 }

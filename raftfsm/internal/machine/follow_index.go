@@ -142,6 +142,7 @@ func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 	for _, name := range names {
 		list := x.lists[name]
 		if end.After != "" { // the last job that was notified; the lists are sorted by job
+			// With the zero byte, the search finds the first job after it.
 			next, _ := slices.BinarySearchFunc(list, end.After+"\x00", func(f *follower, after string) int { return cmp.Compare(f.job, after) })
 			list = list[next:]
 		}
@@ -231,9 +232,9 @@ func (e *entry) setFollow(job *jobState) error {
 // or deleted. Executions that ended under the rule may not be handled yet. Then its record stays,
 // marked with the sequence number of the last end that counts.
 func (e *entry) closeFollower(f *follower) error {
-	until := e.applied.Sequence
+	until := e.applied.Sequence // ends of executions are numbered; all later ones get higher numbers
 	allNotified := e.m.firstPendingEnd == 0 && len(e.ends) == 0
-	noEndSince := until == f.since
+	noEndSince := until == f.since // nothing has ended since the rule began
 	if allNotified || noEndSince {
 		e.m.followers.remove(f)
 		return e.tx.DeleteFollower(f.job, f.since)
@@ -242,16 +243,16 @@ func (e *entry) closeFollower(f *follower) error {
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
-// removeClosedFollowers removes former rules that a job runs after other jobs (Job.Follow), as many as
-// one log entry may. They were kept for executions that had ended before, and all of those are handled
-// now.
+// removeClosedFollowers deletes the Job.Follow rules (run after another job) that an edit or deletion has
+// closed. Such a rule still applies to executions that ended before, so call it only when all ends are
+// handled.
 func (e *entry) removeClosedFollowers() error {
 	for len(e.m.followers.closed) > 0 {
 		if e.notified >= notifiedMax {
 			e.eff.More = true
 			return nil
 		}
-		e.notified++
+		e.notified++ // a removal counts against the log entry's limit, like a notification
 		f := e.m.followers.closed[0]
 		e.m.followers.remove(f)
 		if err := e.tx.DeleteFollower(f.job, f.since); err != nil {
