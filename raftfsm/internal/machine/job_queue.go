@@ -75,11 +75,11 @@ func (e *entry) jobQueueNodes(job string) (out []string) {
 	return out
 }
 
-// advanceJobQueues starts the first executions in the queues of the jobs that the entry has changed, if
-// nothing runs that they have to wait for. If the entry reaches its limit, the next one goes on.
+// advanceJobQueues starts queued executions (OverlapQueue) that no longer have to wait for others of their
+// job. If the log entry reaches its work limit, the next one continues.
 //
-// In the queues of all other jobs, the first execution has to wait, whatever the time is. So a
-// restarted node may look at all queues, and comes to the same result as the other nodes.
+// It looks only at jobs that have changed (recheckJobs), because time alone frees no queue. That set is
+// not stored. A restarted node looks at all jobs with a queue, and gets the same result.
 func (e *entry) advanceJobQueues() error {
 	for _, job := range slices.Sorted(maps.Keys(e.m.recheckJobs)) {
 		for _, boundNode := range e.jobQueueNodes(job) { // a queue per node, and "" for any node
@@ -236,8 +236,9 @@ func (e *entry) listQueued(job *jobState, fits func(*store.Execution) bool) (out
 	return out, nil
 }
 
-// endJobQueuesFor ends the executions that wait in the queues of their jobs for a node that was
-// removed. It adds them to res.Count, up to SweepMax. If there may be more, it sets res.Cursor.
+// endJobQueuesFor ends the queued executions (OverlapQueue) that only a removed node could run. One
+// command handles at most SweepMax executions, including the res.Count that it has handled already. If
+// there may be more, it sets res.Cursor, which asks for another command.
 func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 	var found []sweptExecution
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingInJobQueue)) {

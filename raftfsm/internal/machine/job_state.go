@@ -55,15 +55,16 @@ func (job *jobState) makeRecordWritable() {
 	}
 }
 
-// saveJob writes the schedule state of a job, unless the job has no record.
+// saveJob writes the schedule state of a job: its next due time, pause and counters. The change may let a
+// queued execution start, so it also has the job's queues checked at the end of the log entry.
 func (e *entry) saveJob(job *jobState) error {
-	if job.record == nil {
+	if job.record == nil { // the job never existed, or retention has removed it after its deletion
 		return nil
 	}
 	if job.state.Queued > 0 {
-		e.m.recheckJobs[job.id] = true // the first in its queue may start now
+		e.m.recheckJobs[job.id] = true
 	}
-	job.dropPassedSkip()
+	job.dropPassedSkip() // a request to skip one run expires once the schedule is past that run
 	return e.tx.PutSchedule(job.id, job.state)
 }
 
@@ -213,9 +214,9 @@ func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error 
 	return e.tx.PutActive(job.id, exec, a)
 }
 
-// removeActive removes an execution from the index of active and buffered ones. While it was there,
-// retention kept the job's previous success (x.Previous), which its handler may ask for. Retention may
-// remove that once nothing else refers to it.
+// removeActive removes an execution from the index of active and buffered ones. It also drops the
+// execution's reference to the job's previous success (x.Previous). Retention keeps a referenced success,
+// because a handler may ask for it.
 func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) error {
 	if !mayHavePreviousSuccess(x) {
 		return e.tx.DeleteActive(job.id, exec)
@@ -230,7 +231,7 @@ func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) err
 			delete(e.m.references, previous)
 		}
 		if !e.isNeededSuccess(job, x.Previous) {
-			job.revisitInRetention(x.Previous)
+			job.revisitInRetention(x.Previous) // retention may have skipped it, and can remove it now
 		}
 	}
 	return e.tx.DeleteActive(job.id, exec)

@@ -178,11 +178,11 @@ func (e *entry) execute(c *command.Command) (*command.Result, error) {
 	return e.carryOutOrReject(c)
 }
 
-// carryOut carries out a command and keeps the answer for a retry.
+// carryOut applies a command, unless a restore blocks it. It keeps the answer, so that a retry of the
+// command gets the same one.
 func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
-	// A wall clock may be set back. Nothing happens twice then, because decisions are
-	// recorded and do not follow from comparing times. Deadlines and delays use the
-	// clock as it is now.
+	// The time is that of the proposer's clock, and may go backwards. Nothing runs twice then, because
+	// records say what has run. LogTime only grows, so the planner can detect such a clock.
 	e.now = c.Now
 	e.applied.LogTime = max(e.applied.LogTime, c.Now)
 	e.cmd = c
@@ -323,11 +323,13 @@ func conflict(format, job, exec string, status store.Status) *command.Result {
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, store.JoinID(job, exec), strings.ToLower(strings.TrimPrefix(status.String(), "STATUS_")))}
 }
 
-// endEntry runs after the last command of a log entry. It notifies the jobs that follow ended
-// executions (e.ends), and starts queued executions. It repeats that, because a queued execution ends
-// instead of starting if its start deadline has passed.
+// endEntry runs after the last command of a log entry. It passes the executions that have ended (e.ends)
+// to the jobs that run after them (Job.Follow), and starts queued executions. It repeats both, because a
+// queued execution past its start deadline ends instead, which adds to e.ends.
 func (e *entry) endEntry() error {
-	if e.now == 0 && e.usesLevel(command.Level4) { // all commands were repeated ones, so none has set the clock
+	// If all commands were retries, none has set e.now, so use the latest time in the log. Older releases
+	// leave it 0, and all nodes must act alike.
+	if e.now == 0 && e.usesLevel(command.Level4) {
 		e.now = e.applied.LogTime
 	}
 	for {

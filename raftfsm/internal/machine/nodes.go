@@ -60,12 +60,12 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 // has to follow. Alone it means that the next sweep begins. Job IDs hold no control characters.
 const sweepAgain = "\x01"
 
-// removeNode removes the expired session of a node that has left the cluster. First it sweeps all
-// unfinished executions, and ends or recovers those of that node. That can take several commands:
-// each returns a cursor for the next.
+// removeNode removes the expired session of a node that has left the cluster. First it sweeps (scans) all
+// unfinished executions, and ends or recovers those of that node. That can take several commands: the
+// Result.Cursor of one is the c.After of the next.
 //
-// Ending one execution can start another for the same node, behind the cursor. So a sweep that has
-// changed something marks its cursor with sweepAgain, and another sweep follows.
+// Ending one execution can start another for the same node, which the sweep has already passed. So sweeps
+// repeat until one changes nothing. The cursor's prefix sweepAgain remembers that there was a change.
 func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	sess := e.m.sessions[c.Node]
 	if sess == nil || sess.Incarnation != c.Incarnation || !sess.Expired {
@@ -73,7 +73,7 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	}
 	after, changedEarlier := strings.CutPrefix(c.After, sweepAgain)
 	changedEarlier = changedEarlier && after != "" // the mark alone begins a new sweep
-	workBefore := e.work
+	workBefore := e.work                           // grows with each execution that the log entry changes
 	res, err := e.sweepUnfinished(after, func(exec string, a *store.Active) bool {
 		return a.Node == c.Node || store.KeyTarget(exec) == c.Node // assigned or bound to the node
 	}, e.endForNode)
@@ -218,9 +218,11 @@ func (e *entry) recoverAttempt(id, exec string) error {
 	return e.saveJob(job)
 }
 
-// afterLoss decides what becomes of an execution whose node has ended. After its due time it
-// may have started. An execution that may run at most once ends as lost even before that,
-// because a clock may have been set back.
+// afterLoss decides what becomes of an execution whose node has ended. If the attempt was not due yet, it
+// does not count, and the execution is assigned again or withdrawn. Otherwise the attempt may have run: it
+// is recorded as lost, and the execution is retried or ends.
+//
+// An at-most-once execution is lost even before its due time: it may have run before a clock was set back.
 func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
 	recalledAt := x.RecallAt // when an edit or pause asked the node to give it back; 0: never
 	x.RecallAt = 0

@@ -15,13 +15,13 @@ func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) 
 	x.Version = job.live.Version
 	x.CreatedAt = e.now
 	x.Priority = def.Priority
-	job.state.Rows++
+	job.state.Rows++ // counts the records in the job's ledger
 	e.reportWithJob(job, command.ExecutionCreated, exec, x)
 	if err := e.applyOverlap(job, exec, x); err != nil {
 		return err
 	}
 	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Status == store.Status_STATUS_PENDING {
-		job.state.Runs++ // a buffered one counts, too
+		job.state.Runs++ // counts toward MaxRuns, even if it has to wait
 	}
 	return nil
 }
@@ -170,9 +170,9 @@ func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) erro
 	return nil
 }
 
-// terminateOther ends the job's other executions at once, and starts the new one. Their late results
-// will be refused. If that has started a buffered execution, the new one waits for it. If the new one
-// is bound to a node (x.Target), those bound to other nodes stay.
+// terminateOther carries out OverlapTerminateOther: it ends the job's active and buffered executions
+// without waiting for their handlers, and starts the new one, x. If x is bound to a node (x.Target), those
+// bound to other nodes stay.
 func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) error {
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
@@ -182,11 +182,12 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 		return err
 	}
 	for _, o := range others {
-		e.revokeToken(job.id, o.exec, o.x, store.Reason_REASON_OVERLAP)
+		e.revokeToken(job.id, o.exec, o.x, store.Reason_REASON_OVERLAP) // its late result is refused
 		if err := e.endExecution(job, o.exec, o.x, store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP); err != nil {
 			return err
 		}
 	}
+	// These ends may have started a waiting execution. Then x waits for that one.
 	if overlapping, err := e.countOverlapping(job, x.Target); err != nil {
 		return err
 	} else if overlapping > 0 {
@@ -300,8 +301,9 @@ func (e *entry) startOneBuffered(job *jobState, exec string) error {
 	return e.startAfterWaiting(job, exec, x)
 }
 
-// startAfterWaiting makes an execution active that has waited for others of its job. If its record
-// becomes too large, it is postponed, so that the command that ended the wait does not fail.
+// startAfterWaiting activates an execution that was buffered or queued behind others of its job. If
+// assigning it would exceed the store's size limit for a record, it is tried again later. So the command
+// that ended the wait does not fail.
 func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution) error {
 	x.Wait = store.Wait_WAIT_NONE
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node: start has it wait for its time

@@ -7,8 +7,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// pause pauses a job by a request. If the job is paused already, the request counts only if it
-// asks for another end, or if a policy of the job has paused it.
+// pause pauses a job on request, until c.Until or, with 0, until it is resumed. It also stops the timer
+// that makes a job without a success overdue (SucceedFrom). For a job that is already paused, it does
+// nothing if the end is the same and that timer is off.
 func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -17,7 +18,7 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	timerStopped := job.state.SucceedFrom == 0 // a pause by a policy lets the timer for SucceedWithin run
+	timerStopped := job.state.SucceedFrom == 0 // an automatic pause, as after a failure, lets it run
 	switch {
 	case job.state.Paused && timerStopped && job.state.PauseUntil == c.Until:
 		return &command.Result{Version: job.version()}, nil
@@ -73,9 +74,10 @@ func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
 	return nil
 }
 
-// pauseSchedule pauses a job, by a request or by a policy such as PauseOnFailure. Neither due times
-// nor waiting triggers start until it is resumed. If the job is already paused until some time, the
-// pause loses that end: somebody has to look at the job first.
+// pauseSchedule pauses a job, on request or automatically, as with PauseOnFailure. Neither due times nor
+// waiting triggers start until it is resumed, and executions created ahead of their time are recalled.
+//
+// An automatic pause makes a timed pause indefinite, because somebody has to look at the job first.
 func (e *entry) pauseSchedule(job *jobState, actor, note string) error {
 	if job.state.Paused {
 		if job.state.PauseUntil == 0 {
@@ -84,10 +86,12 @@ func (e *entry) pauseSchedule(job *jobState, actor, note string) error {
 		if err := e.replacePause(job, actor, note); err != nil {
 			return err
 		}
+		// An automatically paused job must still become overdue. The request for the timed pause has
+		// stopped that timer; for a job that was not paused, it still runs.
 		e.restartSuccessTimer(job)
 		return e.setPauseEnd(job, 0)
 	}
-	due := job.state.NextDue
+	due := job.state.NextDue // the resume records skipped due times from here on
 	if err := e.clearNextDue(job); err != nil {
 		return err
 	}
@@ -153,14 +157,15 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 }
 
 // recordPassedDueTimes records the due times that have passed without a run before a resume or an edit.
-// passed is nil if there are none. It leaves out due times that have an execution, so these executions
-// must stay, even if they are being recalled.
+// The proposer has computed that range, passed; it is nil if there are none.
 func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error {
 	if passed != nil {
 		if err := e.recordRange(job, passed); err != nil {
 			return err
 		}
 	}
+	// The range omits due times that have an execution. That execution is their only record, so an open
+	// recall must no longer withdraw it.
 	return e.dropLateRecalls(job)
 }
 
@@ -188,7 +193,9 @@ func (e *entry) clearPause(job *jobState) error {
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
-	job.state.PausedEnds = ""        // the next pause gets its own record of skipped runs after other jobs
+	// One ledger record (PausedEnds) counts the runs after other jobs that a pause skips. The next pause
+	// gets a new one.
+	job.state.PausedEnds = ""
 	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
 		job.state.FailuresAtResume = job.state.Failures
 	}

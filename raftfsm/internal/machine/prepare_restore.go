@@ -24,12 +24,14 @@ type Settled struct {
 // now that have no record yet, and the next one after now.
 type Passed func(job string, rec *store.Job, st *store.Schedule) (span *command.Span, next int64, err error)
 
-// Settle brings the state of a backup, which nothing else uses, up to a time without running anything.
-// Unfinished executions end as lost, because they probably ran after the backup was taken, and passed
-// due times are recorded as missed. The result has no unfinished execution, no due time up to now, and
-// no nodes. A state that contradicts itself is store.ErrCorrupt: the state machine relies on facts that
-// it does not check again.
+// Settle prepares a backup for a restore at the time now, without running anything. st holds the backup,
+// and nothing else may use it. Unfinished executions end as lost, because they probably ran after the
+// backup. Due times up to now are recorded as missed. The callback passed computes them, because the state
+// machine does not read schedules.
+//
+// An inconsistent backup fails with store.ErrCorrupt, because the state machine later trusts the state.
 func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (out Settled, err error) {
+	// The sequence counts fencing tokens. Only damage makes it this high, and new tokens could overflow.
 	if sequence := st.Applied().GetSequence(); sequence > sequenceMax {
 		return out, fmt.Errorf("%w: its newest token is %d", store.ErrCorrupt, sequence)
 	}
@@ -152,7 +154,9 @@ func (s *restorePreparer) jobsFrom(from string) (ids []string, next string, err 
 	return ids, next, err
 }
 
-// prepareJob ends the unfinished executions of a job, and brings its schedule up to now.
+// prepareJob prepares one job of a backup for the restore. It ends the unfinished executions, and records
+// passed triggers and due times as missed. It also registers again what prepareRestore has cleared: the
+// job's rate limit, and after which jobs it runs.
 func (s *restorePreparer) prepareJob(id string) error {
 	if err := s.checkJob(id); err != nil {
 		return err
@@ -184,7 +188,7 @@ func (s *restorePreparer) prepareJob(id string) error {
 	if err := checkLastDue(s.tx, id, job.state); err != nil {
 		return err
 	}
-	// Register the job's rate limit at its concurrency key first, because a removal unregisters it.
+	// Register the rate limit first, because removeIfDone may delete the job, which unregisters it.
 	if err := s.e.changeRate(nil, job.live.GetDefinition()); err != nil {
 		return err
 	}
@@ -262,10 +266,10 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	return true, s.commitTx()
 }
 
-// recordPassed records the due times up to now as missed, and sets the next one. A job whose
-// schedule cannot be read is paused. Otherwise all of that time would be due once it can be read.
+// recordPassed records the due times between the backup and now as missed, and sets the job's next one. A
+// job whose schedule cannot be read is paused. Otherwise they would all be due once it can be read.
 func (s *restorePreparer) recordPassed(job *jobState) error {
-	span, next, err := s.passed(job.id, job.live, job.state)
+	span, next, err := s.passed(job.id, job.live, job.state) // the missed range, and the next due time
 	if err != nil {
 		s.out.Held++ // counts the jobs that the restore pauses
 		return s.e.pauseSchedule(job, "chronos", fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
@@ -273,7 +277,7 @@ func (s *restorePreparer) recordPassed(job *jobState) error {
 	if err := s.e.clearNextDue(job); err != nil {
 		return err
 	}
-	job.state.CatchingUp, job.state.CaughtUp = false, 0
+	job.state.CatchingUp, job.state.CaughtUp = false, 0 // nothing is left to run late
 	if span != nil {
 		s.out.Missed += span.Count
 		if err := s.e.recordRange(job, span); err != nil {
@@ -292,12 +296,13 @@ type keyReader interface {
 	ExecutionKeys(job, from string, fn func(exec string) bool) error
 }
 
-// checkLastDue refuses a ledger that has a scheduled execution after the schedule's last due time.
-// fireRuns assumes that there is none, and does not look for it.
+// checkLastDue refuses a backup in which a job has a scheduled execution after st.LastDue, the last due
+// time that it has handled. fireRuns creates later executions without checking whether they exist.
 func checkLastDue(r keyReader, job string, st *store.Schedule) (err error) {
 	beyond := ""
 	readErr := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
 		due, ok := store.KeyDue(exec)
+		// Compare the key without its node. Triggers and executions of earlier generations do not match.
 		if ok && due > st.LastDue && store.KeyOccurrence(exec) == store.ScheduledKey(due, st.Generation) {
 			beyond = exec
 		}

@@ -18,9 +18,9 @@ const lookBackMax = 1_000
 // noPrevious is lower than every execution key: there is no previous success.
 const noPrevious = "0"
 
-// noteSuccess remembers a success if it was due later than the one known so far. For a job that runs
-// on every node, it remembers one for each node, and forgets those of nodes that are gone. Handlers
-// can ask for it as their previous success, from feature level 4 on.
+// noteSuccess records exec in NewestSuccesses, unless a success with a later due time is there. From that
+// list, handlers get their previous success (from feature level 4 on). It has one ledger key per target
+// node, and one for executions without a target. Keys of removed nodes are dropped.
 func (e *entry) noteSuccess(job *jobState, exec string) {
 	if e.belowLevel(command.Level4) || !job.exists() {
 		return
@@ -54,8 +54,10 @@ func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Executio
 		x.Previous = noPrevious
 		return nil
 	}
-	floor := store.KeyFloor(x.Due)                     // lower keys were due before x
-	for _, newest := range job.state.NewestSuccesses { // one per node (Target) if the job runs on every node
+	// Ledger keys sort by due time: those below floor were due before x.
+	floor := store.KeyFloor(x.Due)
+	// Try the newest success first, to save a search. A job that runs on every node has one per node.
+	for _, newest := range job.state.NewestSuccesses {
 		if store.KeyTarget(newest) == x.Target && newest < floor {
 			x.Previous = newest
 			return nil

@@ -46,9 +46,9 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	return res, err
 }
 
-// refusePut returns the answer to a Put that changes nothing, and nil if it changes the job.
-// ExpectVersion is a condition of the caller. The Base fields are what the proposer read; if they are
-// stale, it has to decide again.
+// refusePut returns the answer to a Put that is refused or changes nothing, and nil if it can be applied.
+// A conflict means that the job is not at the version that the user expects. Stale means that the proposer
+// has to try again, as when the job differs from what it has read (the Base fields).
 func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 	cur := job.version()
 	if c.HasExpect && c.ExpectVersion != cur {
@@ -92,19 +92,20 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Definition: c.Definition,
 	}
 	job.live = job.record
-	// The ledger of a deleted job with this ID stays, and so do the fields that describe it.
+	// The ledger of a deleted job with this ID stays. So keep its counts of records (Rows) and of ended
+	// triggers (Keyed, Timed), and the position of retention in it (LedgerFrom).
 	*job.state = store.Schedule{
 		Generation: job.record.Generation, Rows: job.state.Rows, Keyed: job.state.Keyed, Timed: job.state.Timed, LedgerFrom: job.state.LedgerFrom,
 	}
 	e.restartSuccessTimer(job)
-	if err := e.changeRate(nil, c.Definition); err != nil {
+	if err := e.changeRate(nil, c.Definition); err != nil { // registers its rate limit, if any
 		return err
 	}
 	if err := e.setNextDue(job, c.NextDue); err != nil {
 		return err
 	}
 	job.state.Exhausted = c.NextDue == 0 && c.Definition.Schedule != "" // a schedule without any due time left
-	if err := e.setFollow(job); err != nil {
+	if err := e.setFollow(job); err != nil {                            // records after which other jobs it runs
 		return err
 	}
 	return e.writeVersion(job, c.RollbackTo)
@@ -119,14 +120,14 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
 	old := job.record.Definition
 	job.record.Definition = c.Definition
-	if err := e.changeRate(old, c.Definition); err != nil {
+	if err := e.changeRate(old, c.Definition); err != nil { // registers a changed rate limit
 		return err
 	}
 	e.editSuccessTimer(job, old)
-	if err := e.setFollow(job); err != nil {
+	if err := e.setFollow(job); err != nil { // records after which other jobs it runs
 		return err
 	}
-	if err := e.recordPassedDueTimes(job, c.Overdue); err != nil {
+	if err := e.recordPassedDueTimes(job, c.Overdue); err != nil { // those of the old schedule
 		return err
 	}
 	if err := e.recallAhead(job); err != nil {
@@ -141,18 +142,18 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	return e.writeVersion(job, c.RollbackTo)
 }
 
-// rescheduleEdited gives an edited job the next due time that the proposer has computed. The job gets
-// none if it has reached MaxRuns, or if its fixed delay has yet to begin. A catch-up of missed due
-// times continues only if the next one has passed, too.
+// rescheduleEdited gives an edited job the next due time that the proposer has computed. The job gets none
+// if it has reached MaxRuns, or if its fixed delay has yet to begin.
 func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	next := c.NextDue
-	// With a fixed delay, the end of the active execution sets the next due time.
+	// A fixed delay begins when the active execution ends, unless the edit keeps one that has begun.
 	awaitsEnd := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsDue(c)
 	if exhausted, err := e.hadAllRuns(job); err != nil {
 		return err
 	} else if exhausted || awaitsEnd {
 		next = 0
 	}
+	// A job that is running missed due times late (CatchingUp) continues only if next has passed, too.
 	stillBehind := next != 0 && next <= e.now
 	if !stillBehind || e.belowLevel(command.Level3) { // in older releases, every edit ends a catch-up
 		job.state.CatchingUp, job.state.CaughtUp = false, 0
@@ -186,12 +187,15 @@ func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 	return job.state.Runs-uint64(len(recalled)) >= limit, err
 }
 
-// writeVersion writes the job's record, and the record of its newest version. It leaves out the
-// first version, which would only repeat the job's record, and writes that together with the
-// second.
+// writeVersion writes the job's record, and adds its definition to the history of versions. rolledBackTo
+// is the version that a rollback has restored, else 0.
+//
+// To save a write per new job, version 1 enters the history only with version 2. Until then the store
+// reads it from the job's record.
 func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
-	job.state.LedgerFrom, job.state.VersionsFrom = "", 0 // new limits: retention begins again with the oldest records
-	omitFirst := e.usesLevel(command.Level4)             // older releases in the cluster write every version
+	// The retention limits may have changed, so retention scans from the oldest records again.
+	job.state.LedgerFrom, job.state.VersionsFrom = "", 0
+	omitFirst := e.usesLevel(command.Level4) // older releases in the cluster write every version
 	if omitFirst && job.record.Version == 2 {
 		if err := e.tx.StoreFirstVersion(job.id); err != nil {
 			return err
@@ -200,7 +204,8 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
-	// Only a small first version is left out, because the first edit reserves no space for a large one.
+	// A large version 1 is written now: command.Cells allows the first edit only FirstVersionMax bytes for
+	// it.
 	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && job.record.Definition.SizeVT() <= command.FirstVersionMax {
 		return nil
 	}
@@ -309,8 +314,8 @@ func (e *entry) cancelUnfinished(job *jobState) error {
 	return nil
 }
 
-// markDeleted turns the job's record into a tombstone. Retention removes its history and
-// versions later.
+// markDeleted marks a job as deleted, in a new version, and removes all that would make it due. Its record
+// stays until retention has removed its history. The caller ends unfinished executions.
 func (e *entry) markDeleted(job *jobState) error {
 	if err := e.clearNextDue(job); err != nil {
 		return err
@@ -318,16 +323,17 @@ func (e *entry) markDeleted(job *jobState) error {
 	if err := e.setPauseEnd(job, 0); err != nil {
 		return err
 	}
-	if err := e.changeRate(job.record.Definition, nil); err != nil {
+	if err := e.changeRate(job.record.Definition, nil); err != nil { // unregisters its rate limit
 		return err
 	}
-	if err := e.recheckKey(job.record.Definition.ConcurrencyKey); err != nil { // its queued executions have to end
+	// Executions that wait at its concurrency key end when the key is checked.
+	if err := e.recheckKey(job.record.Definition.ConcurrencyKey); err != nil {
 		return err
 	}
 	job.makeRecordWritable()
 	job.record.Deleted = true
 	job.record.Version++
-	// The version before has the definition. Retention still needs its limits.
+	// Keep only the limits that retention needs. The previous version has the whole definition.
 	job.record.Definition = &store.Definition{KeepAge: job.record.Definition.KeepAge, KeepCount: job.record.Definition.KeepCount}
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
 	job.live = nil
