@@ -17,11 +17,11 @@ func Retired(def *store.Definition) bool {
 	return def.GetRemoveAfter() && def.GetSchedule() == retiredSchedule
 }
 
-// Retire returns the definition with which a job starts nothing new and is removed when
-// its last execution has ended. It keeps all that these executions need.
+// Retire returns the definition for a job that its program no longer declares. With it the job starts
+// nothing new, and is removed when its last execution has ended. It keeps all that executions need.
 func Retire(def *store.Definition) *store.Definition {
 	out := proto.CloneOf(def)
-	out.Schedule, out.FixedDelay, out.Until, out.MaxRuns = retiredSchedule, 0, 0, 0
+	out.Schedule, out.FixedDelay, out.Until, out.MaxRuns = retiredSchedule, 0, 0, 0 // never due
 	out.RemoveAfter, out.SucceedWithin, out.Follow = true, 0, nil
 	out.PauseOnFailure, out.PauseAfterFailures = false, 0 // a paused job is not removed
 	if out.Webhook != nil {
@@ -30,12 +30,14 @@ func Retire(def *store.Definition) *store.Definition {
 	return out
 }
 
-// Unpause returns the command that resumes a retired job, because a paused job is not
-// removed. It is nil if the job is not retired or not paused.
+// Unpause returns the command that resumes a paused, retired job, and nil for any other job. A job is
+// retired when its program no longer declares it. It is then removed after its last execution, but not
+// while it is paused.
 func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
 	if rec == nil || rec.Deleted || !Retired(rec.Definition) || !st.GetPaused() {
 		return nil
 	}
+	// With the Base fields, the command is refused if the job changes meanwhile.
 	body := &Resume{Job: job, BaseVersion: rec.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
 	return &Command{Now: now, Actor: "chronos", Body: &Command_Resume{Resume: body}}
 }

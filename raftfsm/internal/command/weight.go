@@ -30,20 +30,23 @@ const (
 // The store must accept an entry on top of what its transaction holds already.
 var _ = [store.MaxBytes - MaxCells*cellBytes - (1 << 20)]struct{}{}
 
-// Cells returns at most how much a command writes to the store, in cells: keys with a small record.
-// encoded is the size of the command in bytes. Log entries are packed by this number, so that each
-// fits into one transaction.
+// Cells estimates the most that a command writes to the store, in cells. A cell is one key with a small
+// record; a large record counts as several (cellsFor). encoded is the size of the command in bytes. Log
+// entries are packed by this number, so that each fits into one transaction.
+//
+// A command that ends or deletes many executions handles at most SweepMax, at cellsSwept cells each.
 func Cells(c *Command, encoded int) int {
 	n := cellsBase
 	switch b := c.Body.(type) {
 	case *Command_Barrier:
 		return 1
 	case *Command_Put:
-		n += 2*cellsFor(encoded) + cellsChange // the job and its version
+		n += 2*cellsFor(encoded) + cellsChange // the job, its version, and who changed it
 		if b.Put.GetBaseVersion() == 1 {       // the first edit also writes the record of version 1
 			n += 1 + cellsFor(FirstVersionMax) + cellsChange
 		}
 	case *Command_Fire:
+		// A span is a range of due times that do not run.
 		n += cellsPerRun*len(b.Fire.GetRuns()) + 2*len(b.Fire.GetSpans())
 	case *Command_Backfill:
 		n += cellsPerRun * len(b.Backfill.GetDue())

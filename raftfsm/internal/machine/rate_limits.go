@@ -56,16 +56,17 @@ type earliestStart struct {
 	unknown bool  // the time is not known: first, an execution that counts as started has to leave its queue
 }
 
-// nextStart finds when another attempt of a job may start under the job's rate, if it is ready at a
-// time. admitted is how many executions count as started already, because they wait only for a
-// node.
+// nextStart returns when a job's limit of RateLimit starts per RatePeriod allows an attempt that is ready
+// at the time at. The zero result means without delay. admitted counts the starts that are reserved by
+// executions which wait for a node.
 func nextStart(keyRecord *store.Places, def *store.Definition, admitted uint64, at int64) earliestStart {
 	limit, count := uint64(def.RateLimit), admitted
-	if count >= limit {
+	if count >= limit { // all starts are reserved, and nobody knows when they will happen
 		return earliestStart{unknown: true}
 	}
 	started := rateWindow(keyRecord, def.RatePeriod).GetStarted()
-	// Count back from the newest starts. Those that reach the limit have to leave the period first.
+	// Add up the groups of recent starts, newest first. The attempt has to wait until the group that
+	// reaches the limit is one period old.
 	for i := len(started) - 1; i >= 0 && started[i].Last > at-def.RatePeriod; i-- {
 		if count += started[i].Count; count >= limit {
 			return earliestStart{at: started[i].Last + def.RatePeriod}
@@ -79,10 +80,11 @@ func (e *entry) rateAllowsStart(def *store.Definition, x *store.Execution, keyRe
 	return !hasRate(def) || e.nextStart(def, x, keyRecord) == earliestStart{} // the zero value means now
 }
 
-// nextStart finds when the rate of its job lets an execution start. Executions that only wait for a
-// node have reserved a start (Admitted); that of x itself does not count.
+// nextStart returns the earliest time at which the job's rate limit lets x start. Executions that wait for
+// a node have each reserved a start (Admitted), which counts against the limit. The reservation of x
+// itself must not block x.
 func (e *entry) nextStart(def *store.Definition, x *store.Execution, keyRecord *store.Places) earliestStart {
-	e.clampFutureStarts(keyRecord)
+	e.clampFutureStarts(keyRecord) // in case a clock was set back
 	others := keyRecord.Admitted
 	if x.Admitted {
 		others--
@@ -262,8 +264,8 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 	return e.saveKeyRecord(key, keyRecord)
 }
 
-// reserveStart reserves a start under the job's rate for an execution that waits for a node. So no more
-// executions wait for a node than may start when there is one.
+// reserveStart reserves one start of the job's rate limit for an execution that waits for a node.
+// Otherwise more executions could wait than the limit lets start when a node becomes free.
 func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 	if !hasRate(job.live.Definition) {
 		return nil
@@ -298,9 +300,9 @@ func (e *entry) updateKeyOnDequeue(x *store.Execution) error {
 	return e.saveKeyRecord(x.Slot, keyRecord)
 }
 
-// changeRate notes that a job gets or loses a rate, because its definition has changed from old to
-// def. The record of a concurrency key counts starts only for rates that some job has. old or def
-// is nil if the job is created or deleted.
+// changeRate moves a job's rate limit from its definition old to def. old is nil for a new job, def for a
+// deleted one. A concurrency key counts starts in one window per rate period. Each window also counts the
+// jobs that use it (Jobs), so that an unused one can be dropped.
 func (e *entry) changeRate(old, def *store.Definition) error {
 	if hasRate(old) == hasRate(def) && old.GetConcurrencyKey() == def.GetConcurrencyKey() && old.GetRatePeriod() == def.GetRatePeriod() {
 		return nil
@@ -356,9 +358,9 @@ func openWindow(keyRecord *store.Places, period int64) *store.RateWindow {
 	return w
 }
 
-// saveKeyRecord writes the record of a concurrency key, or removes it if nothing needs it any more. A
-// rate that no job has any more keeps its window until all starts in it are too old to count,
-// because another job may get that rate.
+// saveKeyRecord writes the record of a concurrency key, or deletes it if nothing needs it. It is needed
+// while a slot is taken or a job has a rate limit at the key. After that it stays until its counted starts
+// expire (countsUntil), because they would count against a job that gets such a limit.
 func (e *entry) saveKeyRecord(key string, keyRecord *store.Places) error {
 	hasJobs, countsUntil := e.dropUnusedWindows(keyRecord)
 	switch {
@@ -376,9 +378,10 @@ func (e *entry) saveKeyRecord(key string, keyRecord *store.Places) error {
 	return e.tx.PutPlaces(key, keyRecord)
 }
 
-// dropUnusedWindows cleans up the windows in which a concurrency key counts starts, one per rate period.
-// It drops those that no job uses and whose starts are too old to count. hasJobs reports whether a job
-// uses any window. countsUntil is when the remaining unused ones can be dropped, 0 if there are none.
+// dropUnusedWindows removes the rate windows of a concurrency key that no job uses and whose starts have
+// all expired. A window holds the recent starts for one rate period; a start expires after that period.
+// hasJobs reports whether a job uses any window. countsUntil is when the last start in the unused windows
+// expires, 0 if none is left.
 func (e *entry) dropUnusedWindows(keyRecord *store.Places) (hasJobs bool, countsUntil int64) {
 	keyRecord.Windows = slices.DeleteFunc(keyRecord.Windows, func(w *store.RateWindow) bool {
 		n := len(w.Started)

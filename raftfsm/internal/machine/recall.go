@@ -5,9 +5,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// recallAhead withdraws executions that were fired ahead of their due time and have not
-// started, so that they do not start with the old definition. Only the node of an attempt
-// knows whether it has started. The node is asked, and answers with a HandBack.
+// recallAhead takes back a job's executions that were created ahead of their time, after an edit or pause.
+// One without a node is withdrawn at once, unless it is buffered. For an assigned one, only its node knows
+// whether it has started. So the node is asked, and answers with a HandBack command.
 func (e *entry) recallAhead(job *jobState) error {
 	ahead, err := e.listUnfinished(job, func(x *store.Execution) bool {
 		if x.ReadyAt <= e.now || x.RecallAt != 0 { // its time has come, or its node was asked already
@@ -57,8 +57,8 @@ func withdrawable(x *store.Execution, editedAt int64) bool {
 	return x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Attempts <= 1 && x.Failures+x.Losses == 0 && x.Due > editedAt
 }
 
-// handBack requeues an attempt that its node will not finish, because the node stops or the job was
-// edited before the attempt started.
+// handBack takes back an attempt that its node will not finish, because the node stops or answers a
+// recall. The execution then ends, is withdrawn, or is assigned again.
 func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -71,8 +71,8 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 	if res := checkToken(x, c.Token); res != nil {
 		return res, nil
 	}
-	if c.Kept {
-		x.RecallAt = 0 // it had started before the edit, and goes on
+	if c.Kept { // the recall came too late: the attempt has started, and the node keeps it
+		x.RecallAt = 0
 		return &command.Result{}, e.tx.PutExecution(c.Job, c.Execution, x)
 	}
 	if err := e.releaseAttempt(job, c.Execution, x); err != nil {
@@ -113,16 +113,17 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_LOST, store.Reason_REASON_SHUTDOWN)
 	case recalledAt != 0 && !c.Started && withdrawable(x, recalledAt):
 		return e.withdraw(job, c.Execution, x, recalledAt)
-	case recalledAt == 0 && !c.Started && withdrawable(x, e.now) && !boundToNode(x): // its node stops: the planner fires it again
+	case recalledAt == 0 && !c.Started && withdrawable(x, e.now) && !boundToNode(x):
+		// The node stops before the due time. The planner creates the execution again.
 		return e.withdraw(job, c.Execution, x, 0)
 	default:
 		return e.assignOrPostpone(job, c.Execution, x)
 	}
 }
 
-// withdraw removes an execution that was created ahead of its due time and never started. editedAt
-// is the time of the edit or pause that causes this; the new definition then decides about the due
-// time. If it is 0, the job is due at that time again.
+// withdraw undoes the creation of an execution that was committed ahead of its due time and never started.
+// It leaves no record. editedAt is the time of the edit or pause that causes this. It is 0 if the cause is
+// that the node stops; the planner then creates the execution again.
 func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedAt int64) error {
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
@@ -145,18 +146,19 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedA
 	if err := e.removeActive(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.removeAttachments(job, exec, x); err != nil { // it has none unless a clock was set back
+	// Attachments, such as a checkpoint or logs, exist only if a clock was set back.
+	if err := e.removeAttachments(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.tx.DeleteExecution(job.id, exec); err != nil {
 		return err
 	}
-	return e.continueAfterEnd(job, x)
+	return e.continueAfterEnd(job, x) // buffered executions may start now
 }
 
-// restoreDue makes a job due again at the time of an execution that was withdrawn, unless it has a
-// better due time already. editedAt is when the job was edited, 0 if it was not. A fixed delay that
-// the edit has changed counts from then.
+// restoreDue sets a job's next due time back to that of x, a withdrawn execution, so that this time is not
+// lost. The cases below are the exceptions. editedAt is the time of the edit or pause that withdrew x, 0
+// if its node stopped.
 func (e *entry) restoreDue(job *jobState, x *store.Execution, editedAt int64) error {
 	def, due := job.live.Definition, x.Due
 	switch {
@@ -173,16 +175,16 @@ func (e *entry) restoreDue(job *jobState, x *store.Execution, editedAt int64) er
 		if same, err := e.keepsDelay(job, x); err != nil {
 			return err
 		} else if !same {
-			due = editedAt + def.FixedDelay
+			due = editedAt + def.FixedDelay // a changed delay counts from the edit
 		}
 	}
-	job.state.Exhausted = false
+	job.state.Exhausted = false // the schedule has a due time again
 	return e.setNextDue(job, due)
 }
 
-// keepsDelay reports whether an execution is from an earlier version of the job with the same
-// schedule. Then the edit does not change its due time. Below feature level 3, every edit restarts a
-// fixed delay.
+// keepsDelay reports whether a job with a fixed delay was edited since x got its version, but still has
+// the same delay. Then the due time of x stays valid. The delay is part of the schedule's text, so it
+// compares those. Below feature level 3, every edit restarts the delay.
 func (e *entry) keepsDelay(job *jobState, x *store.Execution) (bool, error) {
 	if e.belowLevel(command.Level3) || x.Version == job.live.Version {
 		return false, nil

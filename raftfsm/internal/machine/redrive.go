@@ -56,16 +56,17 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, job.state.LastStatus), nil
 	case boundToNode(x) && e.m.sessions[x.Target] == nil:
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
-	case x.HasPayload && e.belowLevel(command.Level4):
+	case x.HasPayload && e.belowLevel(command.Level4): // older releases delete a payload at the end
 		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
 	}
-	if lost, err := e.lostPayload(c, x); lost || err != nil {
+	if lost, err := e.lostPayload(c, x); lost || err != nil { // it may have ended before the upgrade
 		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", c.Job, c.Execution, x.Status), err
 	}
 	return nil, nil
 }
 
-// reopenExecution makes an ended execution pending again, and removes its end from indexes and counts.
+// reopenExecution makes an ended execution pending again for a redrive, with a fresh retry budget. It
+// removes the end from indexes and counts.
 func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Execution) error {
 	if c.StartOver {
 		if err := e.removeCheckpoint(job, c.Execution, x); err != nil {
@@ -78,13 +79,15 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.unindexFailure(c.Job, c.Execution, x); err != nil {
 		return err
 	}
-	if n := job.backfillOutcomeCounter(x); n != nil {
+	if n := job.backfillOutcomeCounter(x); n != nil { // its backfill has counted how it ended
 		*n--
 	}
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
 	x.Output, x.Truncated = nil, false
 	if e.usesLevel(command.Level4) { // older releases in the cluster do not know the field
-		x.Redriven = x.Attempts // jobs that follow this one run again only after a new attempt
+		// Remember the attempts so far. Jobs that run after this one run again only after a further
+		// attempt.
+		x.Redriven = x.Attempts
 	}
 	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
 	return nil

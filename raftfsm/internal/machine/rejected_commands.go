@@ -100,12 +100,15 @@ func (e *entry) assignOrPostpone(job *jobState, exec string, x *store.Execution)
 	if !recordTooBig(err) {
 		return err
 	}
+	// Roll back the store, the entry, the job and x.
 	e.tx.Undo(before.mark)
 	*e, *e.eff = before.entry, before.eff
 	job.state.Active, job.state.LastNode, job.state.Buffer = active, lastNode, buffer
 	proto.Reset(x)
 	proto.Merge(x, original)
-	if err := e.putActive(job, exec, x); err != nil { // first, or rederive would count it for a node that it has left
+	// rederive rebuilds the counts in memory from the store. Update the index of active executions first,
+	// or x would count for a node that it has left.
+	if err := e.putActive(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.rederive(); err != nil {

@@ -94,11 +94,13 @@ func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, limit int
 	return nil, nil
 }
 
-// pruneLater ends a Prune that has reached a limit before it could remove rest. Its result asks the
-// planner to repeat the command, which then finds these records again.
+// pruneLater ends a Prune command that is full. rest holds the records that it has selected but not
+// removed. The result asks the planner for another command, which has to find them again.
 func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
-		if !one.x.Kept { // otherwise the index of ended triggers still has it
+		// Move the start of the next ledger scan back to the record. Those in the index of ended triggers
+		// (Kept) are found there.
+		if !one.x.Kept {
 			job.revisitInRetention(one.exec)
 		}
 	}
@@ -168,9 +170,9 @@ func (e *entry) removeJob(job *jobState) error {
 // time or an idempotency key of their own are in an index by their end. A key lasts as long as
 // Retention.Age says, and its record with it, however many newer ones there are.
 
-// indexForRetention makes sure that retention finds an execution that has ended. A trigger with an
-// idempotency key or a time of its own goes into an index by the time of its end. Retention finds
-// other executions in the ledger.
+// indexForRetention makes sure that retention finds an execution that has ended. Retention scans the
+// ledger for most. A trigger with an idempotency key (x.Key) or a start time (x.At) goes into a separate
+// index instead (Kept), which is sorted by the time of the end.
 func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
 	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
 		return nil
@@ -281,9 +283,8 @@ func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
 	return err
 }
 
-// selectEndedTrigger selects an ended trigger for removal. One that a handler may still ask for as the
-// job's previous success stays, but its idempotency key still expires with the age limit: a job that is
-// always triggered with that key must run again.
+// selectEndedTrigger adds an ended trigger to the records that retention removes (p). The record stays if
+// a handler may still ask for it as the job's previous success.
 func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
 	x, err := e.tx.Execution(job.id, exec)
 	if err != nil || x == nil {
@@ -293,6 +294,8 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 	case !e.isNeededSuccess(job, exec):
 		p.take(exec, x)
 	case p.before > 0:
+		// With an age limit, its idempotency key still expires. Otherwise a job that is always triggered
+		// with that key would never run again.
 		return e.removeTriggerKey(job, ledgerRecord{exec, x})
 	}
 	return nil
@@ -327,12 +330,13 @@ func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.Trigge
 	return out, nil
 }
 
-// selectOldest selects the oldest records for removal. It merges two sources by the time of the end:
-// the ledger, and byEnd, which is from the index of ended triggers. In the ledger it skips records
-// that are unfinished, still needed, or in that index (x.Kept).
+// selectOldest selects a job's oldest records for removal, as long as they are too old or too many
+// (p.wants). It scans the ledger, and merges in byEnd: ended triggers from their own index, oldest end
+// first. The scan skips records that are unfinished, in that index (x.Kept), or a success that a handler
+// may ask for.
 //
-// After skippedMax of them, it leaves the rest to the next command. Below feature level 4 it neither
-// stops early nor remembers its position, because older releases in the cluster do not.
+// After skipping skippedMax records, it leaves the rest to the next command (p.more). Below feature level
+// 4 it neither stops early nor saves its position, because all nodes must act like the older releases.
 func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEntry) error {
 	// selectUntil selects the triggers of byEnd that ended up to a time.
 	selectUntil := func(end int64) error {

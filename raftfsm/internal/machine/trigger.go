@@ -23,7 +23,7 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if first, err := e.findTriggered(job, c); first != nil || err != nil {
 		return first, err
 	}
-	startsLater := c.At != 0 && (c.At > e.now || job.state.Paused)
+	startsLater := c.At != 0 && (c.At > e.now || job.state.Paused) // without c.At, it ignores a pause
 	if startsLater {
 		return e.triggerLater(job, c)
 	}
@@ -34,7 +34,9 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if len(keys) == 0 {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is for every node, and no node is there to run it", c.Job)}, nil
 	}
-	if x == nil { // the command was repeated, and findTriggered does not see the executions of single nodes
+	// Nothing is new: this is a repeated trigger of a job that runs on every node. findTriggered misses
+	// it, because the keys of those executions include the node.
+	if x == nil {
 		x, err = e.tx.Execution(job.id, keys[0])
 		return &command.Result{Execution: keys[0], Status: x.GetStatus()}, err
 	}
@@ -207,9 +209,10 @@ func (e *entry) setNextTrigger(job *jobState, at int64) error {
 	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueTrigger, Job: job.id})
 }
 
-// firstTriggers lists the first waiting triggers of a job up to a time, at most as many as most
-// says. It remembers where they begin (triggerSearchStarts). A search from the beginning of the index
-// would pass the tombstones of all triggers that have started.
+// firstTriggers lists the earliest waiting triggers of a job whose start time is not after until. most
+// limits their number. The next search begins at the first trigger that this one finds
+// (triggerSearchStarts). That saves stepping over the deletion markers that started triggers leave in
+// Badger.
 func (e *entry) firstTriggers(job *jobState, most int, until int64) (out []store.TriggerEntry, err error) {
 	from, ok := e.m.triggerSearchStarts[job.id]
 	if !ok {
