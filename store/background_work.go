@@ -52,9 +52,9 @@ func (g *generation) pauseForFullDisk(format func() *Format) error {
 }
 
 // pauseLocked stops Badger's flushes and compactions until the next write. The caller holds g.writing.
-// Badger has no call for that, but preparing a stream writer has this effect, although it then fails
-// because there is data. With an empty memtable Badger would compact first, so pauseLocked rewrites
-// the format record before.
+// Badger has no call for that, so this prepares a stream writer, which stops them until it is canceled.
+// The preparation is meant to fail after that step, or it might compact all tables. It fails if the
+// memtable has data, so pauseLocked first rewrites the format record.
 func (g *generation) pauseLocked(format func() *Format) error {
 	if inMemory := g.logSpace == nil; inMemory || g.paused != nil || g.closed {
 		return nil
@@ -124,10 +124,11 @@ func (g *generation) resumeLocked() {
 	}
 }
 
-// watchDisk looks at the free space of the disk at intervals, because other processes may fill it.
-// The less there is, the more often it looks.
+// watchDisk starts a goroutine that pauses Badger's background work while the disk is full or the store
+// is idle. It polls the free space, because other processes may fill the disk: the less there is, the
+// more often.
 func (s *Store) watchDisk() {
-	if s.guard == nil || s.opts.NoCompaction {
+	if s.guard == nil || s.opts.NoCompaction { // no disk, or no compactions to pause
 		return
 	}
 	s.wg.Go(func() {
@@ -138,7 +139,7 @@ func (s *Store) watchDisk() {
 			case <-s.ctx.Done():
 				return
 			case <-t.C:
-			case <-s.diskFull:
+			case <-s.diskFull: // a write has found the disk full
 			}
 			t.Reset(s.checkDisk())
 		}

@@ -179,7 +179,7 @@ func (r *Reader) Loadable(fn func(key, payload []byte) error) error {
 // valid, describe no work in progress, and match the job or execution that it belongs to. Otherwise
 // it returns ErrCorrupt or ErrFormat.
 func (r *Reader) CheckLoadable(ctx context.Context) error {
-	newest := r.view.Applied.GetSequence() // no generation of a job can be higher
+	newest := r.view.Applied.GetSequence() // the counter from which jobs get their generations
 	triggers := triggerCheck{r: r}         // compares triggers with their indexes
 	var (
 		unmatched int        // jobs minus schedules: each job has one
@@ -280,15 +280,15 @@ func (r *Reader) checkChildOfParent(key []byte, last string) (string, error) {
 // versionMax limits the version of a loaded job, so that later versions do not overflow.
 const versionMax = 1 << 62
 
-// checkSettled returns an error if a record of a backup cannot be loaded into another state. An
-// execution must have ended or wait for the time of its trigger, because the other state would have no
-// index of it. A generation, which tells apart jobs that reuse an ID, must not be above newest.
-// Otherwise a later job could get the same one, and take the executions for its own.
+// checkSettled returns an error if a record of a backup describes work in progress, or has impossible
+// values. Executions must have ended or wait for their trigger's time, because no index of the others is
+// loaded. newest is the highest job generation that the backup can have given out. A higher one could be
+// given again to a recreated job, which would take the old executions for its own.
 func checkSettled(key []byte, m Message, newest uint64) error {
 	var generation uint64
 	switch m := m.(type) {
 	case *Job:
-		if m.Version > versionMax {
+		if m.Version > versionMax { // later edits could overflow it
 			return damage.Errorf("record %q: its version is %d", key, m.Version)
 		}
 		generation = m.Generation
@@ -298,7 +298,7 @@ func checkSettled(key []byte, m Message, newest uint64) error {
 		if m.Definition == nil {
 			return damage.Errorf("record %q: the version has no definition", key)
 		}
-	case *Places: // the slots of a concurrency key
+	case *Places: // no execution may hold a slot of the concurrency key, or wait for its rate
 		if m.Taken != 0 || m.Admitted != 0 || m.CheckAt != 0 {
 			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
 		}
@@ -325,12 +325,13 @@ func (t *Tx) Load(key, payload []byte) error {
 	}
 	err := t.set(key, codec.SealPayload(key, payload))
 	if err == nil {
-		t.evictAfterCommit(key)
+		t.evictAfterCommit(key) // rarely read again, so not worth caching
 	}
 	return err
 }
 
-// Unload removes up to most records that Load has written. It returns how many it has removed.
+// Unload removes what an aborted restore has loaded: all jobs and their history. One call removes up to
+// most records and returns their number, so repeat it until that is 0.
 func (t *Tx) Unload(most int) (int, error) {
 	var keys [][]byte
 	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixLater, prefixKept, prefixChanged, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {

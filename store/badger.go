@@ -36,9 +36,9 @@ const (
 )
 
 // badgerOptions returns options that use little memory. There are no caches, because Badger reads
-// uncompressed blocks from mapped files. At most two memtables wait to be written, so that a bulk
-// load becomes slower instead of larger. Compactions are large if the guard keeps enough space
-// free.
+// uncompressed blocks from mapped files. At most two memtables wait to be written, so that a bulk load
+// becomes slower instead of larger. Badger's checks for conflicts and damage are off: the store has one
+// writer at a time, and a checksum in each record.
 func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 	b := badger.DefaultOptions(dir)
 	b.InMemory = o.InMemory
@@ -64,7 +64,7 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 		b.NumCompactors = 0
 		b.NumLevelZeroTablesStall = math.MaxInt // without compactors this wait would not end
 	}
-	b.ValueThreshold = maxValue
+	b.ValueThreshold = maxValue // no record is larger, so the value log stays empty
 	b.ValueLogFileSize = valueLogFileSize
 	b.Compression = options.None
 	b.BlockCacheSize = 0
@@ -175,16 +175,16 @@ func newLogSpace(dir string) *logSpace {
 // path returns the path of Badger's memtable log with the number n.
 func (m *logSpace) path(n int) string { return filepath.Join(m.dir, fmt.Sprintf("%05d.mem", n)) }
 
-// allocateAfterWrite counts size bytes that Badger has written. If Badger has begun another log file
-// meanwhile, it allocates that file's disk space: on a full disk, a write to a mapped page without
-// space would end the process. It also makes the file's name durable.
+// allocateAfterWrite allocates disk space for each log file that Badger has begun since the last call,
+// and makes its name durable. Badger maps these files, and on a full disk a write to an unallocated page
+// would end the process. size is what was just written; the sum tells Close how much space it needs.
 func (m *logSpace) allocateAfterWrite(size int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.written += int64(size)
 	for {
 		path := m.path(m.next)
-		if _, err := os.Stat(path); err != nil {
+		if _, err := os.Stat(path); err != nil { // Badger has begun no further log
 			return nil
 		}
 		m.written = int64(size) // the new log holds at most this write

@@ -50,13 +50,14 @@ func changeKey(job string, c ChangeID) []byte { return c.append(jobPrefix(prefix
 // consecutive changes share one.
 func groupKey(c ChangeID) []byte { return (c / groupSize).append([]byte(prefixChanged)) }
 
-// PutChange writes changes/{job}/{number} and lists it. The number must be higher than all before.
+// PutChange records who edited, deleted, paused or resumed a job. It also adds the change to the index
+// of all jobs' changes. It appends there, so id must be higher than all before.
 func (t *Tx) PutChange(job string, id ChangeID, c *JobChange) error {
 	key := changeKey(job, id)
 	if err := t.Put(key, c); err != nil {
 		return err
 	}
-	t.evictAfterCommit(key)
+	t.evictAfterCommit(key) // rarely read again, so not worth caching
 	return t.listChange(job, id)
 }
 
@@ -96,8 +97,9 @@ func (t *Tx) storeCreation(job string) error {
 	return t.Put(changeKey(job, id), c)
 }
 
-// creation derives the change that created a job from the job's record; its ID is the job's
-// generation. It returns nil once the job was edited, because the record then describes the edit.
+// creation returns who created a job and when, derived from the job's record. The job's generation
+// serves as the ID, because generations and change IDs come from one counter. It returns nil once the
+// job was edited, because the record then describes the edit.
 func (r records) creation(job string) (ChangeID, *JobChange, error) {
 	v, err := r.uneditedVersion(job)
 	if err != nil || v == nil {
@@ -249,7 +251,7 @@ func (r *Reader) readListed(listed *record.ListedChange) (*JobChange, error) {
 func (r *Reader) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
 	previous := uint64(0)
 	for _, listed := range group.Changes {
-		newerThanBackup := listed.Number > r.view.Applied.GetSequence()
+		newerThanBackup := listed.Number > r.view.Applied.GetSequence() // the counter that numbers changes
 		if listed.Number <= previous || newerThanBackup || !slices.Equal(key, groupKey(ChangeID(listed.Number))) {
 			return damage.Errorf("record %q: change %d does not belong here", key, listed.Number)
 		}
@@ -261,7 +263,8 @@ func (r *Reader) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
 	return nil
 }
 
-// checkChangeListed checks that the index of a backup lists the change with a key of changes/.
+// checkChangeListed checks that a change of a job in a backup is also in the index of all jobs' changes.
+// key is changes/{job}/{number}.
 func (r *Reader) checkChangeListed(key []byte) error {
 	job, number, err := parseJobKey(prefixChanges, key)
 	if err != nil {

@@ -197,8 +197,9 @@ func cutLastLine(content []byte) (body []byte, last string, ok bool) {
 	return content[:i+1], string(text[i+1:]), true
 }
 
-// listFiles returns the names and sizes of the files in dir, sorted by name. Anything but a regular
-// file is an error.
+// listFiles returns the names and sizes of the files in dir, sorted by name, for the list that a clean
+// stop writes. Anything but a regular file is an error. So is a name with a space or newline, which are
+// the separators of that list.
 func listFiles(dir string) ([]cleanFile, error) {
 	entries, err := os.ReadDir(dir)
 	if err != nil {

@@ -172,12 +172,12 @@ func eventsKey(first uint64) []byte {
 // PutEvents writes events/{number of the first}, which does not exist yet.
 func (t *Tx) PutEvents(first uint64, e *Events) error {
 	key := eventsKey(first)
-	if err := t.assumeAbsent(key); err != nil {
+	if err := t.assumeAbsent(key); err != nil { // saves a lookup in Badger
 		return err
 	}
 	err := t.Put(key, e)
 	if err == nil {
-		t.evictAfterCommit(key)
+		t.evictAfterCommit(key) // rarely read again, so not worth caching
 	}
 	return err
 }

@@ -57,7 +57,7 @@ func (t *Tx) PutFailure(f Failure) error {
 	key := failureKey(f)
 	err := t.Put(key, empty)
 	if err == nil {
-		t.evictAfterCommit(key)
+		t.evictAfterCommit(key) // rarely read again, so not worth caching
 	}
 	return err
 }

@@ -53,8 +53,9 @@ func (t *Tx) DeleteFollower(job string, since uint64) error {
 	return t.Delete(followerKey(job, since))
 }
 
-// Followers calls fn with each record that says which jobs a job follows, in the order of job IDs. A
-// record applies to executions that end after the sequence number since.
+// Followers calls fn with each record that says which jobs a job follows (runs after), in the order of
+// job IDs. An edited job can have several: ends of executions are numbered, and a record applies to
+// those after since, up to f.Until if that is set.
 func (r records) Followers(fn func(job string, since uint64, f *Follower) (bool, error)) error {
 	return r.src.Scan([]byte(prefixFollowers), nil, func(key []byte, decode func(Message) error) (bool, error) {
 		job, _, err := parseJobKey(prefixFollowers, key)
@@ -98,7 +99,7 @@ func (t *Tx) PutParent(job, exec string, number uint64, p *Parent) error {
 	key := parentKey(job, exec, number)
 	err := t.Put(key, p)
 	if err == nil {
-		t.evictAfterCommit(key)
+		t.evictAfterCommit(key) // rarely read again, so not worth caching
 	}
 	return err
 }

@@ -44,8 +44,8 @@ func (h *JobHead) Label(key string) (value []byte) {
 	return value
 }
 
-// JobHeads calls fn with the head of each job, in the order of IDs. It is faster than Jobs, because it
-// does not decode definitions.
+// JobHeads calls fn with a few fields of each job (ID, version, whether it is deleted), in the order of
+// IDs. It is faster than Jobs, because it does not decode definitions. h is valid within fn only.
 func (r records) JobHeads(fn func(h *JobHead) error) error {
 	head := &jobHead{Job: &Job{}} // Job stays empty: it only makes head a Message
 	return r.src.Scan([]byte(prefixJobs), nil, func(key []byte, decode func(Message) error) (bool, error) {

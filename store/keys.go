@@ -184,9 +184,9 @@ func appendWaitingKey(key []byte, w WaitingEntry) []byte {
 // with it.
 const longQueue = "long:"
 
-// QueueName returns the name of the queue in which an execution waits. Its class says what it waits
-// for, such as a node with its handler. The name is the class if that fits into the entry's key, else
-// a hash of it. So one class can have two queues, because the key's length depends on the IDs.
+// QueueName returns the name of the queue in which an execution waits. That is its class, or a hash of
+// the class if the entry's key would be too long. The key also contains job and exec, so executions of
+// one class can be in either queue.
 func QueueName(class, job, exec string) string {
 	// The key is waiting/{class}\x00{rank, 8 bytes}{job}\x00{exec}.
 	if len(prefixWaiting)+len(class)+1+8+len(job)+1+len(exec) <= codec.MaxKey {
@@ -215,7 +215,7 @@ func parseWaitingKey(key []byte) (WaitingEntry, error) {
 	if !ok {
 		return WaitingEntry{}, errKey
 	}
-	rank := timeOfKey(binary.BigEndian.Uint64([]byte(rest[:8])))
+	rank := timeOfKey(binary.BigEndian.Uint64([]byte(rest[:8]))) // a time, which priority may shift
 	return WaitingEntry{Class: class, Rank: rank, Job: job, Exec: exec}, nil
 }
 
@@ -248,7 +248,7 @@ func ScheduledKey(due int64, generation uint64) string {
 // KeyGeneration returns the job's generation, which tells apart jobs that reuse an ID, from the key of
 // a scheduled execution. It returns 0 for other executions.
 func KeyGeneration(exec string) uint64 {
-	// Without its node, the key is {due time}-s{generation in base 36}.
+	// KeyOccurrence cuts off the target node, if any. That leaves {due time}-s{generation in base 36}.
 	_, rest, _ := strings.Cut(KeyOccurrence(exec), "-"+originLetter(Origin_ORIGIN_SCHEDULE))
 	generation, err := strconv.ParseUint(rest, 36, 64)
 	if err != nil {
@@ -291,7 +291,8 @@ func KeyFloor(due int64) string {
 	return timeText.EncodeToString(b[:])
 }
 
-// KeyDue returns the due time in a key, false if the text is not a key.
+// KeyDue returns the due time with which the key of an execution begins, false if the text is not such a
+// key.
 func KeyDue(key string) (int64, bool) {
 	text, _, ok := strings.Cut(key, "-")
 	if !ok || len(text) != 13 { // 8 bytes in base 32

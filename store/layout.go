@@ -44,8 +44,9 @@ func currentContent(gen string) []byte {
 	return fmt.Appendf(nil, "%s%08x\n", text, crc32.Checksum([]byte(text), codec.Castagnoli))
 }
 
-// readCurrent reads the file CURRENT, which names the generation in use: the directory with the
-// newest state. It returns "" if there is no state yet.
+// readCurrent reads the file CURRENT, which names the generation in use: the directory with the newest
+// state. It returns "" if there is no state yet. The file is one line, and must end with the checksum of
+// the text before it.
 func (l layout) readCurrent() (string, error) {
 	content, err := os.ReadFile(l.current())
 	if errors.Is(err, fs.ErrNotExist) {

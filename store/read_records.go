@@ -213,9 +213,9 @@ func (r records) Active(job, afterJob, afterExec string, fn func(job, exec strin
 	})
 }
 
-// Waiting calls fn with the executions that wait in the queue of a class, or in all queues if class is
-// empty. A class names what they wait for, such as a node with their handler. In each queue the best
-// rank comes first.
+// Waiting calls fn with the executions in the queue of a class, or in all queues if class is empty. A
+// class names what they wait for, such as a node with their handler. In each queue, the next one to
+// start comes first.
 func (r records) Waiting(class string, fn func(WaitingEntry) (bool, error)) error {
 	prefix := []byte(prefixWaiting)
 	if class != "" {
@@ -302,8 +302,8 @@ func (r *Reader) ExecutionsReverse(job, before string, fn func(exec string, x *E
 	})
 }
 
-// HeldUnder calls fn with each lock that the program has acquired and whose name begins with
-// prefix.
+// HeldUnder calls fn with each named lock whose name begins with prefix. That includes locks that are
+// void because their node's session has ended.
 func (r records) HeldUnder(prefix string, fn func(name string, h *Held)) error {
 	return r.src.Scan(heldKey(prefix), nil, func(key []byte, decode func(Message) error) (bool, error) {
 		h := &Held{}

@@ -30,9 +30,9 @@ import (
 const keyMarker = prefixMeta + "torn"
 
 // marker encodes the record in Badger that tells a start to complete the flush at applied from this
-// file. There are two redo files, and older releases know only the first. Its marker is the bare log
-// position, as they expect. That of the second also has the file's name, so an older release finds no
-// match, and rebuilds the state from the log.
+// file. Older releases know only the first of the two redo files, and expect the bare log position. The
+// second file's marker also has its name, so they find no match and rebuild the state from the log.
+// Markers are only compared as bytes; Payload merely wraps them.
 func (f *redoFile) marker(applied *Applied) ([]byte, error) {
 	if f.name == nameRedo {
 		return codec.Seal([]byte(keyMarker), applied)
@@ -93,7 +93,7 @@ func (s *Store) completeFromRedo(g *generation) error {
 		return err
 	}
 	if marker == nil {
-		g.keepOnlyRedo(nil)
+		g.keepOnlyRedo(nil) // Badger is complete, so both redo files are emptied
 		return nil
 	}
 	l, format, err := s.readMarkedRedo(g, marker)

@@ -33,8 +33,8 @@ func (g *generation) releaseTables() {
 }
 
 // beginRelease decides whether to release the memory pages of Badger's tables now: only while its
-// background work is paused, and once in releaseEvery. If so, it notes the time and returns the
-// stream writer that identifies this pause, for whilePaused. Otherwise it returns nil.
+// background work is paused, and once in releaseEvery. If not, it returns nil. Otherwise it notes the
+// time and returns a token of the current pause, by which the caller can notice that it has ended.
 func (g *generation) beginRelease() (pause *badger.StreamWriter) {
 	if !g.writing.TryLock() {
 		return nil
@@ -61,7 +61,8 @@ func (g *generation) whilePaused(pause *badger.StreamWriter, fn func()) bool {
 	return true
 }
 
-// realPath returns the absolute path of a directory without links, "" if it cannot find out.
+// realPath returns the absolute path of a directory without links, which is how Linux lists mapped
+// files. It returns "" if it cannot find out.
 func realPath(dir string) string {
 	dir, err := filepath.Abs(dir)
 	if err != nil {

@@ -259,10 +259,10 @@ func (s *Store) discard(g *generation) {
 	})
 }
 
-// checkSpaceToClose checks the free space for what Badger writes when it is closed, after a last
-// flush.
+// checkSpaceToClose returns ErrDiskFull if the disk cannot take what closing g writes: the pending
+// commits and Badger's memtables. These last writes may use the space that is otherwise kept free.
 func (s *Store) checkSpaceToClose(g *generation) error {
-	if s.guard == nil {
+	if s.guard == nil { // the store is in memory
 		return nil
 	}
 	changes, size := g.pending.Size()

@@ -380,8 +380,8 @@ func (s *Store) isLive(g *generation) bool {
 	return s.gen == g && !s.closed && s.failed.Load() == nil
 }
 
-// checkSpace returns ErrDiskFull if there is too little free space to write. It also lets watchDisk
-// know.
+// checkSpace returns ErrDiskFull if there is too little free space to write, or to allocate Badger's
+// newest log file. It then wakes watchDisk, which pauses Badger's background work on a full disk.
 func (s *Store) checkSpace(g *generation) error {
 	if s.guard == nil {
 		return nil

@@ -61,12 +61,13 @@ func (t *Tx) DeleteLater(job string, e TriggerEntry) error { return t.Delete(lat
 // NoLater promises that later/{job}/{time}{exec} does not exist, which saves a read; see NoExecution.
 func (t *Tx) NoLater(job string, e TriggerEntry) error { return t.assumeAbsent(laterKey(job, e)) }
 
-// PutKept adds an ended trigger to kept/, the index in which retention finds it by its end.
+// PutKept adds an ended trigger to kept/, the index in which retention finds it by the time of its end.
+// kind says how long retention keeps it.
 func (t *Tx) PutKept(job string, kind KeptKind, e TriggerEntry) error {
 	key := keptKey(job, kind, e)
 	err := t.Put(key, empty)
 	if err == nil {
-		t.evictAfterCommit(key)
+		t.evictAfterCommit(key) // rarely read again, so not worth caching
 	}
 	return err
 }

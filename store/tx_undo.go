@@ -15,8 +15,8 @@ type Mark struct {
 	applied appliedFields
 }
 
-// Mark returns the current point of the transaction, to which Undo can go back. It is valid until
-// Keep.
+// Mark returns a savepoint of the transaction, to which Undo can go back. It is valid until Keep makes
+// the writes so far final.
 func (t *Tx) Mark() Mark {
 	m := Mark{applied: fieldsOf(t.applied)}
 	if t.cache != nil {

@@ -113,9 +113,9 @@ type watermark struct {
 
 const nameWatermark = "APPLIED"
 
-// openWatermark opens the file APPLIED and reads the index in it: the last log entry that was flushed
-// to Badger. It ignores an index with a wrong checksum. Unless enabled is set, the watermark is
-// neither written nor compared.
+// openWatermark opens the file APPLIED and reads the index of the last log entry that was flushed to
+// Badger. A start compares it with Badger's, to notice lost writes. An index with a wrong checksum is
+// ignored. enabled is false for a store that does not sync: then nothing is written or compared.
 func openWatermark(dir string, enabled bool) (*watermark, error) {
 	f, err := os.OpenFile(filepath.Join(dir, nameWatermark), os.O_CREATE|os.O_RDWR, 0o600)
 	if err != nil {

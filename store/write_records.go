@@ -20,7 +20,8 @@ func (t *Tx) PutJob(id string, j *Job) error { return t.Put(jobKey(id), j) }
 // DeleteJob removes jobs/{id}.
 func (t *Tx) DeleteJob(id string) error { return t.Delete(jobKey(id)) }
 
-// PutVersion writes versions/{job}/{version}.
+// PutVersion writes version n of a job's definition. The record is rarely read again, so it does not
+// stay in the cache.
 func (t *Tx) PutVersion(job string, n uint64, v *Version) error {
 	key := versionKey(job, n)
 	err := t.Put(key, v)
@@ -30,14 +31,15 @@ func (t *Tx) PutVersion(job string, n uint64, v *Version) error {
 	return err
 }
 
-// StoreFirstVersion writes the records of a job's version 1 and of its creation. Until the first edit
-// the job's own record has all of that, so only an edit needs to call this, before it changes that record.
+// StoreFirstVersion copies version 1 of a job, and who created it, from the job's record to records of
+// their own. Call it before an edit overwrites the job's record. Waiting until then saves two records
+// for each job that is never edited.
 func (t *Tx) StoreFirstVersion(job string) error {
 	if err := t.storeCreation(job); err != nil {
 		return err
 	}
 	c, err := t.cell(versionKey(job, 1))
-	if err != nil || c.value != nil {
+	if err != nil || c.value != nil { // with a value, version 1 is stored already
 		return err
 	}
 	v, err := t.uneditedVersion(job)

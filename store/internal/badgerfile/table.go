@@ -13,9 +13,9 @@ import (
 	"google.golang.org/protobuf/proto"
 )
 
-// verifyTable checks every byte of an .sst file against the checksums in it. It reads block by
-// block, because Badger ends the process on some kinds of damage. The file consists of blocks,
-// index, length of the index, checksum of the index, and length of that checksum.
+// verifyTable checks every byte of an .sst file against the checksums in it. It parses the file itself,
+// because Badger ends the process on some kinds of damage. The file consists of blocks, index, length of
+// the index, checksum of the index, and length of that checksum.
 func verifyTable(path string) error {
 	f, err := os.Open(path)
 	if err != nil {

@@ -17,16 +17,15 @@ const logHeader = 20
 
 var errLogEnd = errors.New("end of log")
 
-// truncateLog cuts one of Badger's logs after its last complete entry, because a crash may have
-// left a part of another one. Badger does the same, but it trusts the lengths in the file, and
-// allocates twice what a flipped bit asks for. If the cut removes an entry that was acknowledged,
-// the watermark or the digest shows it.
+// truncateLog cuts one of Badger's logs after its last complete entry, because a crash may have left a
+// part of another one. Badger would do so too, but a damaged length can make it allocate far too much
+// memory. If the cut loses a flushed write, the start's checks of applied index and records notice it.
 func truncateLog(path string) error {
 	info, err := os.Stat(path)
 	if err != nil {
 		return err
 	}
-	if info.Size() == 0 {
+	if info.Size() == 0 { // Badger refuses to open an empty log
 		return os.Remove(path)
 	}
 	f, err := os.Open(path)

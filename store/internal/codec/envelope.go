@@ -40,7 +40,8 @@ type Message interface {
 	UnmarshalVT([]byte) error
 }
 
-// Seal encodes a record as the value of a key.
+// Seal encodes a record for storing under key. In front it puts the envelope: a version, and a checksum
+// of key and record.
 func Seal(key []byte, m Message) ([]byte, error) {
 	value := make([]byte, EnvelopeSize+m.SizeVT())
 	if _, err := m.MarshalToSizedBufferVT(value[EnvelopeSize:]); err != nil {
@@ -50,7 +51,8 @@ func Seal(key []byte, m Message) ([]byte, error) {
 	return value, nil
 }
 
-// SealPayload returns the value of a key for a record that is already encoded, in one or more parts.
+// SealPayload joins the parts of an already encoded record for storing under key. In front it puts the
+// envelope: a version, and a checksum of key and record.
 func SealPayload(key []byte, payload ...[]byte) []byte {
 	size := EnvelopeSize
 	for _, part := range payload {

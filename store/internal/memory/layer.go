@@ -70,8 +70,9 @@ func (l *Layer) Finder(prefix string) *Finder {
 	return &Finder{l.changesWithin([]byte(prefix), nil, false).Changes, len(prefix)}
 }
 
-// HasValue reports whether the layer gives a value to a key, which is passed without the prefix. The
-// key must not be lower than that of the call before.
+// HasValue reports whether the finder's sorted changes write the record with a key; a deletion does not
+// count. Pass the key without the prefix for which the finder was made. The finder only moves forward,
+// so ask for keys in ascending order.
 func (f *Finder) HasValue(key []byte) bool {
 	for ; len(f.rest) > 0; f.rest = f.rest[1:] {
 		if order := bytes.Compare(f.rest[0].Key[f.prefix:], key); order >= 0 {

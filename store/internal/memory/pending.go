@@ -218,9 +218,9 @@ func (p *Pending) IsDue() bool {
 	return reaches(p.flushFactor(), p.changes, p.bytes)
 }
 
-// flushFactor returns by how much the limits for the next flush are multiplied. It is 2 while records
-// of unfinished executions are held back from Badger: a flush before these executions end would write
-// them after all. Call it with p.mu locked.
+// flushFactor returns at how many times FlushChanges or FlushBytes the next flush starts. It is 2 if the
+// last flush kept records of unfinished executions in memory. That gives the executions time to end, so
+// that Badger never has to store those records. Call it with p.mu locked.
 func (p *Pending) flushFactor() int {
 	if p.heldBack != nil {
 		return 2
@@ -229,8 +229,9 @@ func (p *Pending) flushFactor() int {
 }
 
 // NeedsFlush reports whether the background flush has fallen so far behind that the next commit has to
-// wait for it. That is one more FlushChanges or FlushBytes than starts a flush (IsDue). It is less than
-// may be pending on a full disk (IsFull), so commits continue for a while when the disk fills up.
+// wait for it. The limits are multiples of FlushChanges or FlushBytes: a flush starts at flushFactor (1
+// or 2), and commits wait at one more. A full disk stops commits only at 4 (IsFull), so they continue
+// for a while when it fills up.
 func (p *Pending) NeedsFlush() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()

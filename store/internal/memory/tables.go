@@ -11,8 +11,9 @@ import (
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// Read reads the value of a key from Badger and checks it. It returns nil if there is none. The
-// caller may keep the slice.
+// Read reads the value of a key from Badger and checks its checksum. It returns nil if there is none.
+// The caller may keep the slice. A panic in Badger, or a memory fault in a damaged mapped file, becomes
+// ErrCorrupt.
 func Read(txn *badger.Txn, key []byte) (value []byte, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
