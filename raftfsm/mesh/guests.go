@@ -66,9 +66,9 @@ func (in *inbound) full(node string) (yes bool, oldest net.Conn) {
 	return true, have[0]
 }
 
-// admit accepts a connection after its hello. If the node has too many, its oldest one is closed:
-// after a network partition, the other end of that is probably gone. If all nodes together have too
-// many, a node without a connection is refused, so that the others keep theirs.
+// admit counts an incoming connection, once its node has said who it is. At the limit, for that node or
+// for all together, it closes the node's oldest connection: after a network partition, that one is
+// probably dead. If the node has none to close, it is refused, so that the others keep theirs.
 func (m *Mesh) admit(node string, conn net.Conn) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()

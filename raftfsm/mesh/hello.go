@@ -106,7 +106,7 @@ func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byt
 	if _, err := io.ReadFull(r, body); err != nil {
 		return 0, err
 	}
-	*epoch = Unrecovered
+	*epoch = Unrecovered // a cluster that was never recovered sends no epoch
 	var epochText string
 	hasEpoch := len(texts) < countTexts(body)
 	if hasEpoch {

@@ -306,9 +306,9 @@ func (m *Mesh) noteAddress(node, addr string) {
 	m.addrs[node] = addr
 }
 
-// Suspend disconnects the node from the others, or lets it connect again. While the mesh is
-// suspended, all connections are closed, and none is accepted or made. Suspend returns whether it
-// was suspended before.
+// Suspend takes the node off the network if off is true, for example while its disk hangs: all
+// connections are closed, and none is accepted or made. false lets it connect again. Suspend returns the
+// previous setting.
 func (m *Mesh) Suspend(off bool) (before bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -29,8 +29,9 @@ func Detach(cfg Config) (node string, err error) {
 	return r.nodeID, nil
 }
 
-// leaveCluster replaces the members of the cluster by this node, as a recovery from the loss of
-// their majority does.
+// leaveCluster makes this node the only member in its files, so that a copy of its directory opens
+// without the others. It works like a recovery from a lost majority: it writes the new list of members
+// under the next recovery number (epoch), and removes the earlier lists.
 func (r *recovery) leaveCluster() error {
 	alone := len(r.conf.Servers) == 1 && r.conf.Servers[0].ID == raft.ServerID(r.nodeID)
 	if alone || r.evidence.logAbsent {

@@ -111,11 +111,12 @@ func Open(cfg Config) (*Directory, error) {
 	return d, nil
 }
 
-// prepareLog prepares the log for Raft: it must keep the entries that snapshots need, and it has a
-// reserve of disk space for the time when the disk is full.
+// prepareLog connects the log to the snapshots, which decide how far it may be shortened. It also sets
+// disk space aside (the reserve), so that the log can still grow when the disk is full.
 func (r *recovery) prepareLog() error {
 	logs, snaps := r.logs, r.snaps
-	snaps.completed = logs.snapshotTaken
+	snaps.completed = logs.snapshotTaken // restarts the count of bytes until the next snapshot
+	// The entries after the older snapshot stay, in case the newer one is damaged.
 	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
 	logs.beforeWrite = r.cfg.BeforeWrite
 	size := r.guard.Reserve()
@@ -146,14 +147,14 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	}
 	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
 	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, completed: d.Log.snapshotTaken}
-	join, err := cfg.awaitFormation(0)
+	join, err := cfg.awaitFormation(0) // asks the peers whether a cluster exists
 	if err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
 	conf := cfg.firstConfiguration(d.Node)
 	first := &conf
 	if join {
-		first, d.Epoch = nil, "" // a node that joins receives both from the leader
+		first, d.Epoch = nil, "" // the leader sends the list of members, which also names the epoch
 	}
 	c := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
 	if err := errors.Join(c.writeTo(d.Log, first), state.SetLogID(c.logID)); err != nil {
@@ -163,8 +164,8 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	return d, nil
 }
 
-// CheckStart returns a DamageError if last, Raft's last index after its start, is lower than the last
-// entry that Open found in the log and the snapshots.
+// CheckStart returns a DamageError if Raft has started with fewer entries than Open found in the log and
+// the snapshots, so that acknowledged writes would be missing. last is Raft's last index.
 func (d *Directory) CheckStart(last uint64) error {
 	if last >= d.lastIndex {
 		return nil

@@ -63,9 +63,9 @@ type plan struct {
 	reason                string   // what needs repair, for the log; "" if nothing does
 }
 
-// coversAfter reports whether the log can continue a snapshot or state that ends at entry base: all
-// its later entries are intact, and follow base without a gap. That is also so if it has no later
-// ones, unless base is 0.
+// coversAfter reports whether the log can continue a snapshot or state that ends at entry base: its later
+// entries, if any, are intact and follow base without a gap. base 0 means that there is nothing to
+// continue, so the log must begin at entry 1.
 func (l logExtent) coversAfter(base uint64) bool {
 	if l.last <= base && base > 0 {
 		return true
@@ -80,7 +80,7 @@ func (e *evidence) choosePlan() (plan, error) {
 		return e.planWithoutLog()
 	}
 	if e.clustered && e.highestIndexSeen == 0 && e.state.err == nil {
-		return plan{}, nil // it has not received an entry from the leader yet
+		return plan{}, nil // nothing to repair: a new member that still waits for its first entry
 	}
 	state := e.state
 	ofOtherLog := state.logID != "" && state.logID != e.log.id
@@ -97,6 +97,7 @@ func (e *evidence) choosePlan() (plan, error) {
 		}
 	}
 	p, err := e.planToKeepState()
+	// A state that earlier starts have made suspect stays only if all its records pass a check.
 	p.verify = p.verify || e.state.rebuildReason != "" || e.state.verifyFirst
 	return p, err
 }
@@ -113,7 +114,8 @@ func (e *evidence) whyReplaceState() string {
 		return "it does not say which log it belongs to"
 	case state.termDiffersFromLog:
 		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", state.index, state.term)
-	case state.index < e.newestSnapshot() && e.log.hasCommand(state.index+1, e.newestSnapshot()): // Raft replays only what follows the snapshot
+	// Raft replays only what follows the snapshot, so the state would never get the commands in between.
+	case state.index < e.newestSnapshot() && e.log.hasCommand(state.index+1, e.newestSnapshot()):
 		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", state.index, e.newestSnapshot())
 	}
 	return ""
@@ -127,13 +129,12 @@ func (e *evidence) newestSnapshot() uint64 {
 	return e.snapshots[0].index
 }
 
-// planToKeepState plans to keep the state. Raft starts from the newest snapshot and replays entries that
-// the state has already, and the state machine skips them.
+// planToKeepState plans a start with the present state. Raft needs a snapshot and all entries after it.
+// Normally it has them, and the state machine skips the entries that it has applied already.
 //
-// The log may lack some of these entries, because it has lost its end or an old entry is damaged.
-// Then Raft gets a snapshot of the state to start from. That loses no acknowledged write, because
-// each is in the state before its caller gets an answer. But after a power failure the state may be
-// older, so it must have every entry that any file mentions.
+// If the log has lost or damaged entries that the state has applied, Raft gets a new snapshot of the
+// state instead. If any file mentions an entry that neither state nor log has, an acknowledged write may
+// be lost, and planToKeepState returns an error.
 func (e *evidence) planToKeepState() (plan, error) {
 	state, l := e.state, e.log
 	newest := e.newestSnapshot()
@@ -165,7 +166,7 @@ func (e *evidence) planToRebuildState(why string) (plan, error) {
 			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 			continue
 		}
-		newestEntriesLost := e.highestIndexSeen > max(e.log.last, s.index)
+		newestEntriesLost := e.highestIndexSeen > max(e.log.last, s.index) // some file mentions a later entry
 		if !e.log.coversAfter(s.index) || newestEntriesLost {
 			return plan{}, e.errUnrecoverable(why)
 		}
@@ -206,6 +207,7 @@ func (e *evidence) planWithoutLog() (plan, error) {
 	p := plan{newLog: true}
 	for _, s := range e.snapshots {
 		if s.verify() == nil {
+			// The new log takes the ID that the snapshot names. Otherwise the snapshot would be ignored.
 			p.logID, p.whyQuarantineState, p.restore = s.logID, "behind its snapshot, or damaged", true
 			p.lastIndex, p.reason = s.index, reasonNewLog
 			return p, nil

@@ -31,9 +31,9 @@ type LevelAge struct {
 	Founded bool `json:"founded,omitempty"`
 }
 
-// Until returns how long all members will have known the feature level at a later time: the stored
-// age plus the wall time since it was stored. It adds nothing if that time is negative or above
-// longestStop, which suggests a wrong clock.
+// Until returns the age at a later time: how long all members will have known the feature level by then.
+// So the time while a node was stopped counts toward the rollback period. A negative gap, or one above
+// longestStop, suggests a wrong clock and adds nothing.
 func (a LevelAge) Until(at time.Time) time.Duration {
 	elapsed := at.Round(0).Sub(a.At)
 	if elapsed < 0 || elapsed > longestStop {
@@ -62,9 +62,10 @@ func WriteLevelAge(dir string, a LevelAge) error {
 	return store.WriteDurably(filepath.Join(dir, levelAgeName), append(text, '\n'))
 }
 
-// resetLevelAgeAfterRollback removes level.json if this node last ran a release with a lower feature
-// level, or if its session cannot be read. The file says how long all members have known the level,
-// and that time must start again.
+// resetLevelAgeAfterRollback restarts the wait before a new feature level is used, by removing
+// level.json. That file says how long all members have known the level, which is wrong if this node has
+// run an older release in between. Its session, the record of its last start, shows that. If the session
+// cannot be read, the wait restarts too.
 func (r *recovery) resetLevelAgeAfterRollback() error {
 	var last *store.Session
 	err := r.state.View(func(v *store.Reader) (err error) {

@@ -226,7 +226,8 @@ func newEntryDecoder() func([]byte) (*raft.Log, error) {
 	}
 }
 
-// hasCommand reports whether entries from..to contain a command, or cannot be read.
+// hasCommand reports whether entries from..to contain a command, or cannot be read. If not, they are all
+// Raft's own, and a state that lacks them has missed no write.
 func (s *LogStore) hasCommand(from, to uint64) bool {
 	for i := from; i <= to; i++ {
 		var l raft.Log

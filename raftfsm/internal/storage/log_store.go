@@ -141,11 +141,11 @@ func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
 // StoreLog implements raft.LogStore.
 func (s *LogStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs appends entries for Raft (raft.LogStore). On a full disk it returns an error: Raft
-// steps down, and the node can lead again when there is free space.
+// StoreLogs appends entries for Raft (raft.LogStore), each with a checksum. On a full disk it returns an
+// error: Raft steps down, and the node can lead again when there is free space.
 //
-// There is one exception. After Raft has cut off the end of the log, it relies on the old end until
-// other entries are stored, and would panic. Then StoreLogs waits for free space.
+// But if Raft has just deleted the end of the log, to replace it by a new leader's entries, StoreLogs
+// waits for free space. After an error, Raft would still look for the deleted entries, and panic.
 func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	defer s.writing.begin()() // times the write, so that a hanging disk is noticed
 	if err := s.failure(); err != nil {
@@ -217,9 +217,9 @@ func (s *LogStore) write(fn func() error) error {
 	return fn()
 }
 
-// DeleteRange deletes entries for Raft (raft.LogStore). From the front, it keeps what the older of
-// the two snapshots needs. So if the newer one is damaged, the older one and the log still lead to
-// the whole state.
+// DeleteRange deletes entries for Raft (raft.LogStore): the front of the log after a snapshot, or its end
+// if a new leader has other entries. At the front it may delete less than asked. The entries after the
+// older of the two snapshots stay, so that the state can be rebuilt if the newer one is damaged.
 func (s *LogStore) DeleteRange(from, to uint64) error {
 	s.dropCachedEntries()
 	last, err := s.backend.LastIndex()

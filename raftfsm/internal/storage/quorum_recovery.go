@@ -96,7 +96,8 @@ func (r *recovery) replaceConfiguration(conf raft.Configuration) error {
 	return r.logs.replaceConfigurations(1, conf)
 }
 
-// rewriteSnapshot writes a snapshot once more, with another list of members.
+// rewriteSnapshot copies a snapshot with another list of members, for a recovery from a lost majority. It
+// fails unless the copy then counts as the newest snapshot, because Raft takes the members from that one.
 func (r *recovery) rewriteSnapshot(m *raft.SnapshotMeta, conf raft.Configuration) error {
 	_, content, err := r.snaps.Open(m.ID)
 	if err != nil {
@@ -146,7 +147,7 @@ func (r *recovery) removeEarlierEpochs() error {
 	}
 	for _, m := range list[1:] {
 		if epoch.Compare(EpochOf(m.Configuration)) != mesh.Older {
-			continue
+			continue // m is not from an earlier recovery than the newest snapshot
 		}
 		dir := filepath.Join(r.snaps.dir, m.ID)
 		// Under the name of an unfinished snapshot, the next start removes what a crash leaves.
@@ -183,7 +184,7 @@ func (r *recovery) raiseTerm(least uint64) error {
 func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Epoch) error {
 	var oldUpToSnapshot, oldAfterSnapshot bool
 	for index, entryEpoch := range r.configurations {
-		if epoch.Compare(entryEpoch) == mesh.Older {
+		if epoch.Compare(entryEpoch) == mesh.Older { // entryEpoch is the older one
 			oldUpToSnapshot = oldUpToSnapshot || index <= newest.Index
 			oldAfterSnapshot = oldAfterSnapshot || index > newest.Index
 		}
@@ -204,13 +205,13 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 	return r.crashPointForTests("log tidied")
 }
 
-// noteConfiguration reads a log entry that lists the members, and records its epoch: which recovery
-// from a lost majority it belongs to. The list becomes the current one if it comes after the newest
-// snapshot, unless a later recovery has replaced it.
+// noteConfiguration is called at a start for each log entry that lists the members, to find the current
+// list (r.conf). An entry after the newest snapshot wins, unless a recovery from a lost majority has
+// replaced its members since. Each such recovery begins a new epoch.
 func (r *recovery) noteConfiguration(l *raft.Log, snapshotIndex uint64) {
 	conf := raft.DecodeConfiguration(l.Data)
-	r.configurations[l.Index] = EpochOf(conf)
-	replaced := EpochOf(r.conf).Compare(EpochOf(conf)) == mesh.Older
+	r.configurations[l.Index] = EpochOf(conf)                        // for removeEarlierFromLog
+	replaced := EpochOf(r.conf).Compare(EpochOf(conf)) == mesh.Older // conf is older than r.conf
 	if l.Index > snapshotIndex && !replaced {
 		r.conf, r.confInFiles = conf, true
 	}
@@ -224,8 +225,9 @@ func (r *recovery) crashPointForTests(step string) error {
 	return r.cfg.AtStep(step)
 }
 
-// replaceConfigurations replaces lists of members in the log by conf, from an entry on, in one
-// transaction. It replaces only those from before the quorum recovery (epoch) that conf belongs to.
+// replaceConfigurations overwrites the old lists of members in the log with conf, from an entry on, in
+// one transaction. conf comes from a recovery from a lost majority, which begins a new epoch. Lists of an
+// earlier epoch name the lost members, and Raft must not use them again.
 func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) error {
 	last, err := s.LastIndex()
 	if err != nil {
@@ -239,7 +241,7 @@ func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) e
 			return err
 		}
 		if l.Type != raft.LogConfiguration || epoch.Compare(EpochOf(raft.DecodeConfiguration(l.Data))) != mesh.Older {
-			continue
+			continue // not a list of members, or not older than conf
 		}
 		l.Data = raft.EncodeConfiguration(conf)
 		changed = append(changed, l)

@@ -63,9 +63,9 @@ func (r *recovery) run() error {
 	return nil
 }
 
-// lockDir locks the directory, checks the free space of its disk, and counts this start. If several
-// starts in a row have crashed, damage may be the cause, so it notes that the state must be verified
-// or rebuilt.
+// lockDir locks the directory and checks the free space of its disk. It also counts this start as
+// crashed, in a file that is reset once the node has run for a minute or closes. Several crashes in a row
+// may come from damage, so it then notes that the state must be verified or rebuilt.
 func (r *recovery) lockDir() (err error) {
 	dir := r.cfg.Dir
 	if dir == "" {
@@ -156,9 +156,9 @@ func (r *recovery) readLog() (err error) {
 	return r.findLostEntries()
 }
 
-// findLostEntries notes whether raft.db has lost entries from its end. The watermark, a separate
-// file, says how far the log once reached. With TrustView the operator accepts a loss, so the
-// watermark is only opened.
+// findLostEntries notes whether raft.db has lost entries from its end. The watermark, a separate file,
+// says how far the log once reached. With TrustView the operator accepts a loss: the watermark is not
+// read, only opened for later appends.
 func (r *recovery) findLostEntries() (err error) {
 	if err := r.openWatermark(); err != nil || r.cfg.TrustView {
 		return err
@@ -190,7 +190,8 @@ func (r *recovery) openWatermark() (err error) {
 	return err
 }
 
-// walkLog reads and verifies all entries of the log, and notes which of them have lists of members.
+// walkLog reads and verifies all entries of the log. It notes for the repair plan which of them are
+// intact, and finds the cluster's current list of members (r.conf).
 func (r *recovery) walkLog() error {
 	if r.evidence.logAbsent {
 		return nil

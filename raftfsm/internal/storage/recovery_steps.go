@@ -71,9 +71,9 @@ func (r *recovery) quarantineFile(name, why string) error {
 	return errors.Join(disk.SyncDir(filepath.Dir(to)), disk.SyncDir(filepath.Dir(filepath.Join(r.cfg.Dir, name))))
 }
 
-// replaceLog makes a new raft.db. That is for a new directory, which forms or joins a cluster, or
-// because the operator has given up the old log (TrustView). The file gets its name last, so that a
-// directory with a raft.db is complete.
+// replaceLog makes a new raft.db: for a new directory, or because the operator has given up the old log
+// (TrustView). If the node forms a new cluster, entry 1 lists the members; otherwise the log is empty. It
+// is written under a temporary name and renamed last, so a crash leaves no half-made raft.db.
 func (r *recovery) replaceLog() error {
 	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
 	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
@@ -124,7 +124,8 @@ func (r *recovery) prepareForNewLog(formsCluster bool) error {
 		}
 	}
 	if formsCluster {
-		// A new cluster has no older release to go back to, so it may use its feature level without a wait.
+		// After an upgrade, a cluster waits before it uses a new feature level, so that a rollback stays
+		// possible. Founded spares a new cluster that wait: it has no release to go back to.
 		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), Founded: true}
 		if err := WriteLevelAge(r.cfg.Dir, founded); err != nil {
 			return err

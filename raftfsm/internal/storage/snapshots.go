@@ -83,8 +83,9 @@ func (s *snapshotStore) listKept() ([]*raft.SnapshotMeta, error) {
 	return all[:min(len(all), snapshotsKept)], err
 }
 
-// keep makes a new snapshot durable, and removes the old ones. It fails if the new one is among those,
-// because the log must not be shortened then.
+// keep makes a new snapshot durable, and removes all but the newest ones, by term and index. If that
+// removes the new one itself, keep fails, so that Raft does not shorten the log for a snapshot that is
+// gone.
 func (s *snapshotStore) keep(id string) error {
 	path := filepath.Join(s.dir, id)
 	if err := disk.SyncDir(path); err != nil {
@@ -190,8 +191,8 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 		}
 		good = append(good, m)
 	}
-	// A quorum recovery writes a snapshot again with other members: only the epoch shows which
-	// one is newer, because the name depends on the clock.
+	// A recovery from a lost majority copies a snapshot with other members, under the same term and
+	// index. The copy must come first, and has the higher epoch number, which counts these recoveries.
 	slices.SortStableFunc(good, func(a, b *raft.SnapshotMeta) int {
 		return cmp.Or(cmp.Compare(b.Term, a.Term), cmp.Compare(b.Index, a.Index),
 			cmp.Compare(EpochOf(b.Configuration).Number(), EpochOf(a.Configuration).Number()))
@@ -247,8 +248,9 @@ type content struct {
 	index uint64
 }
 
-// SnapshotIndex returns the last entry of a snapshot that Raft passes to the state machine. ok is
-// false if r does not come from a snapshot store of this package.
+// SnapshotIndex returns the last entry of a snapshot that Raft passes to the state machine, so that this
+// can refuse one older than its state. ok is false if r does not come from a snapshot store of this
+// package.
 func SnapshotIndex(r io.ReadCloser) (index uint64, ok bool) {
 	if w, wraps := r.(raft.ReadCloserWrapper); wraps {
 		r = w.WrappedReadCloser()
@@ -266,8 +268,8 @@ func (s *snapshotStore) verify(id string) error {
 	return r.Close()
 }
 
-// oldest returns the last entry of the oldest snapshot. It returns 0 if there are fewer than two,
-// because the log must not be shortened then.
+// oldest returns the last entry of the oldest snapshot, up to which the log may be deleted. With fewer
+// than two snapshots it returns 0: if the only one is damaged, only the whole log can rebuild the state.
 func (s *snapshotStore) oldest() uint64 {
 	all, err := s.List()
 	if err != nil || len(all) < snapshotsKept {
@@ -320,8 +322,9 @@ func (h snapshotHeader) encode() []byte {
 	return binary.BigEndian.AppendUint32(b, crc32.Checksum(b, castagnoli))
 }
 
-// readHeader reads the header that a snapshot begins with, and compares it with the snapshot's
-// meta.json.
+// readHeader reads the header that Chronos puts before a snapshot's content: magic, length, body and
+// checksum. The body has the log's ID and a copy of Raft's meta.json. That file has no checksum, so a
+// comparison with the copy reveals its damage. size is the header's length in bytes.
 func readHeader(r io.Reader, meta *raft.SnapshotMeta) (h snapshotHeader, size int, err error) {
 	head := make([]byte, len(snapshotMagic)+4)
 	if _, err := io.ReadFull(r, head); err != nil {
@@ -337,6 +340,7 @@ func readHeader(r io.Reader, meta *raft.SnapshotMeta) (h snapshotHeader, size in
 	}
 	h.body = rest[:n]
 	const fixed = 26 // bytes before the log ID: version, index, term, index of the configuration, length of the log ID
+	// Encoding the body again verifies the checksum.
 	if n < fixed || int(n) < fixed+int(h.body[fixed-1]) || !bytes.Equal(h.encode(), append(head, rest...)) {
 		return h, 0, errors.New("snapshot header is damaged")
 	}

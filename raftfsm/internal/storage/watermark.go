@@ -66,13 +66,12 @@ func newestTransaction(log io.ReaderAt) (uint64, error) {
 	return h.txid, err
 }
 
-// lostEntry returns the last entry that raft.db once had and has lost, 0 if it has lost none. It has
-// lost entries if newest, the number of its last transaction before it was opened, is lower than the
-// number in the watermark.
+// lostEntry returns the last entry that raft.db once had and has lost, 0 if it has lost none. After
+// damage, Bolt silently goes back one transaction. So entries are lost if newest, Bolt's transaction
+// number before this start, is lower than the one that the watermark file noted at the last append.
 //
-// Each opening adds a transaction, which would hide the loss from a later start. So after a loss
-// lostEntry writes the highest possible number to the watermark. It stays until entries are stored
-// again.
+// Each opening raises Bolt's number, which would hide the loss from the next start. So after a loss
+// lostEntry writes the highest possible number to the file, where it stays until the next append.
 func (w *watermark) lostEntry(newest uint64) (uint64, error) {
 	b, err := os.ReadFile(w.path)
 	if err != nil || len(b) != watermarkSize || binary.BigEndian.Uint32(b[16:]) != w.sum(b) {
@@ -85,8 +84,9 @@ func (w *watermark) lostEntry(newest uint64) (uint64, error) {
 	return last, store.WriteDurably(w.path, w.encode(math.MaxUint64, last))
 }
 
-// set notes that the newest transaction of the log has stored entries up to last. It ignores
-// errors: without the watermark, the loss of entries may not be noticed, but nothing else is wrong.
+// set writes Bolt's newest transaction number and the last stored entry to the watermark file. If a later
+// start finds a lower number in raft.db, entries were lost. set ignores errors, because they only weaken
+// that check.
 func (w *watermark) set(last uint64) {
 	newest, err := newestTransaction(w.log)
 	if err != nil {
