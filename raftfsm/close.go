@@ -96,7 +96,8 @@ func (n *Node) stopRaft() {
 		return
 	}
 	n.leadership.close()
-	// A node that was just elected may still wait for Raft to commit its first entry, the barrier.
+	// A node that was just elected may still wait for its first entry, the barrier. Without a majority,
+	// Raft answers only when the node stops leading. So wait briefly now, and again after the shutdown.
 	endsWithin(barrierWait, n.leadership.wait)
 	n.logs.StopWaiting() // for free disk space
 	down := n.raft.Shutdown()

@@ -119,7 +119,8 @@ func (n *Node) openTransport() {
 		Stream: n.layer, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
 		Timeout: transportTimeout, Logger: raftLogger(newPeerLog(n.log, true)), MsgpackUseNewTimeFormat: true,
 	})
-	// Only in a cluster can a leader find nodes in the state that may be dead and must get no attempts.
+	// After a restart of a cluster, some of its nodes may be dead. This hook lets the first leader assign
+	// no attempts to a node until it renews its lease.
 	n.leadership.holdStaleSessions = n.holdStaleSessions
 }
 

@@ -52,6 +52,7 @@ func (n *Node) checkDisk() {
 	longestWrite := n.logs.LongestWrite()
 	stopped := n.fsm.stopped() != nil // otherwise its Raft would continue to lead
 	unusable := stopped || longestWrite > n.diskTimeout()
+	// A leader also leaves for a while if a failed leadership transfer makes Raft reject every command.
 	n.mesh.Suspend(n.mustLeaveAfterStuckTransfer() || unusable)
 	if unusable == n.diskHangs || stopped {
 		return // nothing new to log

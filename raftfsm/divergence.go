@@ -49,6 +49,7 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 	if len(differing) == 0 || n.cfg.testIgnoresDivergence {
 		return
 	}
+	// One inquiry at a time is enough: the node sends checksums again with its next lease renewal.
 	if alreadyComparing := srv.comparing.Swap(true); alreadyComparing {
 		return
 	}

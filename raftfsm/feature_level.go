@@ -167,8 +167,9 @@ type rollbackClock struct {
 	unsaved chan struct{} // signals that save has something to write
 }
 
-// newRollbackClock returns the clock that measures how long all members have known a feature level.
-// It continues from the time in level.json. In memory, it begins now.
+// newRollbackClock returns the clock for the wait before a new feature level is used, during which you
+// can go back to the previous release. It continues from the time in level.json. A node in memory has no
+// files that an older release could need (neverOnOldRelease).
 func newRollbackClock(cfg *Config) *rollbackClock {
 	c := &rollbackClock{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
 	if cfg.InMemory {
@@ -195,19 +196,18 @@ func (c *rollbackClock) observe(known, used uint32) storage.LevelAge {
 				"level", known, "duration", c.period)
 		}
 	}
-	c.noteIfOldReleaseLocked(known)
+	c.noteIfOldReleaseLocked(known) // with a member on an old release, even a new cluster must wait
 	return c.measureAndRequestSaveLocked()
 }
 
-// follow copies the leader's measurement: all members have understood the feature level for the time
-// age. A leader puts a level to use only when that time reaches Config.RollbackPeriod. With the
-// copy, the wait does not begin again if this node is elected. A leader of an older release sends 0
-// for both.
+// follow copies the leader's measurement to this follower: all members have known level for the time age.
+// A leader waits until that reaches Config.RollbackPeriod before it uses the level. With the copy, the
+// wait continues if this node is elected. A leader of an older release sends 0 for both.
 func (c *rollbackClock) follow(level uint32, age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.level, c.since = level, time.Now().Add(-age)
-	c.noteIfOldReleaseLocked(level)
+	c.noteIfOldReleaseLocked(level) // with a member on an old release, even a new cluster must wait
 	c.measureAndRequestSaveLocked()
 }
 
@@ -239,8 +239,9 @@ func (c *rollbackClock) measureAndRequestSaveLocked() storage.LevelAge {
 	return a
 }
 
-// measureLocked returns how long all members have known their feature level. saved reports whether
-// level.json says about the same, or is not needed.
+// measureLocked returns how long all members have known their feature level; the cluster uses the level
+// once that reaches Config.RollbackPeriod. level.json keeps the time across restarts. saved is false if
+// that file must be written again, because a restart would continue with wrong values.
 func (c *rollbackClock) measureLocked() (a storage.LevelAge, saved bool) {
 	now := time.Now()
 	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), Founded: c.neverOnOldRelease}

@@ -74,10 +74,12 @@ func (r *rejections) lasted() time.Duration {
 	return r.last.Sub(r.first)
 }
 
-// mustLeaveAfterStuckTransfer reports whether this node must stay off the network now. After a
-// failed leadership transfer, Raft can keep leading and yet reject every command. If that lasts as
-// long as a disk may hang, the node leaves for the same time, so that the others elect a leader. The
-// call also begins and ends that absence. Only checkDisk calls it, so it needs no lock.
+// mustLeaveAfterStuckTransfer reports whether this node must stay off the network now. After a failed
+// leadership transfer, Raft can keep leading and yet reject every command. The node then disconnects, so
+// that the others elect a leader.
+//
+// diskTimeout serves for both times: how long the rejections may last, and how long the node stays away.
+// Only checkDisk calls this, at intervals, so it needs no lock.
 func (n *Node) mustLeaveAfterStuckTransfer() bool {
 	if n.rejections.lasted() > n.diskTimeout() {
 		n.rejections.noteAnswer(nil) // starts the measurement again
@@ -126,13 +128,14 @@ func (n *Node) transferLeadership() error {
 	}
 }
 
-// askRaft asks Raft a question in the background. The answer comes on the channel, at the latest
-// when the node closes.
+// askRaft makes a call to Raft in the background, so that the caller can stop waiting. The result comes
+// on the channel. Raft may never answer once it shuts down, so the wait also ends when the node closes.
 func (n *Node) askRaft(ask func() raft.Future) <-chan error {
 	out := make(chan error, 1)
 	n.tasks.Go(func() {
 		f := ask()
-		if !setShutdownChannel(f, n.closing) { // the wait cannot be ended, so it must not be a task that Close waits for
+		// If this future cannot be interrupted, wait outside n.tasks, so that Close does not hang on it.
+		if !setShutdownChannel(f, n.closing) {
 			go func() { out <- f.Error() }()
 			return
 		}

@@ -45,9 +45,9 @@ type deposed struct {
 	elected time.Time
 }
 
-// notePreviousLeader is called when this node has won an election. It notes the previous leader if
-// that fell silent, and so may be dead, but not if it transferred its leadership. justOpened reports
-// whether this node has neither led nor followed a leader since it was opened.
+// notePreviousLeader is called when this node has won an election. If the previous leader was silent for
+// a heartbeat timeout, it may be dead: it is noted as deposed, so that it receives no new attempts.
+// justOpened reports whether this node has neither led nor followed a leader since it was opened.
 func (l *leadership) notePreviousLeader() (justOpened bool) {
 	var d *deposed
 	previousLeader := l.followed.Swap(nil)
@@ -156,12 +156,10 @@ func (l *leadership) close() { close(l.closing) }
 // wait waits until the goroutines have ended. The caller limits how long.
 func (l *leadership) wait() { l.done.Wait() }
 
-// Led reports whether this process leads the cluster in a term, or has led it. Call it while
-// entries of that term are applied.
-//
-// Each term has at most one leader. So of all nodes that apply an entry, only one has led the
-// entry's term. That node does what must happen once in the cluster without being committed, such
-// as logging for operators.
+// Led reports whether this process is or was the leader of a term. All nodes apply each entry, but only
+// one has led its term. So Led picks the one node that logs an entry's events for operators. Call it
+// while entries of that term are applied: it remembers only the last term in which a call found it
+// leading.
 func (n *Node) Led(term uint64) bool {
 	if n.members.ledTerm.Load() == term {
 		return true
@@ -175,9 +173,9 @@ func (n *Node) Led(term uint64) bool {
 	return leads
 }
 
-// catchUp waits until everything that earlier leaders committed is applied. If this node is the first
-// leader that it has seen (justOpened), the whole cluster may have been down. Then it also makes all
-// nodes unschedulable until they renew their leases.
+// catchUp waits until this newly elected node has applied all that earlier leaders committed. If it has
+// seen no leader before itself (justOpened), the whole cluster may have been down, and nodes in the state
+// may be dead. So it also stops assigning attempts to each node until that renews its lease.
 func (l *leadership) catchUp(justOpened bool) error {
 	err := l.raft.Barrier(time.Second).Error()
 	if err == nil && justOpened && l.holdStaleSessions != nil {
@@ -192,8 +190,9 @@ func (l *leadership) catchUp(justOpened bool) error {
 // it accepts other commands. A node that starts opens a new session. One that was up all the time
 // is schedulable again after its next lease renewal.
 
-// holdStaleSessions makes all nodes unschedulable until they renew their lease. A new leader calls
-// it after a start, because it does not know yet which of the nodes in the state are still alive.
+// holdStaleSessions commits a Hold for each node in the state, which then receives no new attempts until
+// it renews its lease. The first leader after a start calls it, because it does not know which of these
+// nodes are still alive.
 func (n *Node) holdStaleSessions() error {
 	if n.Level() < Level2 { // older members do not know the command
 		return nil

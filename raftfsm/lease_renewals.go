@@ -26,7 +26,8 @@ type renewals struct {
 	arrived map[string]arrival
 }
 
-// noteHangUp notes that a connection from a node has ended.
+// noteHangUp notes that a connection from a node has ended. The leader takes that as a hint that the node
+// may have died (HungUp).
 func (r *renewals) noteHangUp(node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -109,7 +110,8 @@ func (r *renewals) noteArrival(node string, incarnation uint64) {
 	r.arrived[node] = arrival{incarnation, time.Now()}
 }
 
-// lastArrival returns when an incarnation's newest renewal arrived, zero if none did.
+// lastArrival returns when the newest lease renewal of an incarnation (one start) of a node arrived,
+// whether it was then accepted or not. It is zero if none did.
 func (r *renewals) lastArrival(node string, incarnation uint64) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -206,9 +208,9 @@ func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uin
 	return at, term, err
 }
 
-// Sign returns the time of the last sign of life from an incarnation (one start) of a node: its
-// newest lease renewal here, whether accepted or only arrived. It is zero if there was none, and the
-// current time for this node itself.
+// Sign returns the time of the last sign of life from an incarnation (one start) of a node: its newest
+// lease renewal here. One that is still being checked counts too, because the check can be slow. The time
+// is zero if there was none, and now for this node itself.
 func (n *Node) Sign(node string, incarnation uint64) time.Time {
 	if node == n.id {
 		return time.Now()
@@ -220,8 +222,9 @@ func (n *Node) Sign(node string, incarnation uint64) time.Time {
 	return at
 }
 
-// Deposed reports whether this node leads because the given one, the leader before it, fell silent.
-// It is false once that incarnation has renewed its lease here.
+// Deposed reports whether node is the previous leader, which this one has replaced because it fell
+// silent. It may be dead, so the caller stops assigning attempts to it at once. Deposed is false again
+// when that incarnation (one start of the node) sends a lease renewal.
 func (n *Node) Deposed(node string, incarnation uint64) bool {
 	d := n.leadership.deposed.Load()
 	if d == nil || d.node != node || !n.IsLeader() {
@@ -232,11 +235,11 @@ func (n *Node) Deposed(node string, incarnation uint64) bool {
 }
 
 // mayHoldLease reports whether a process with a node's name may still have a valid lease, as far as this
-// leader can know.
+// leader can know. Until that ends, another process must not take over the name.
 func (n *Node) mayHoldLease(node string) bool {
 	at := n.renewals.lastRenewalOfNode(node)
 	if since := n.leadership.leadsSince.Load(); since != nil && since.After(at) {
-		at = *since // the node renewed at another leader before that
+		at = *since // it may have renewed at the previous leader until then
 	}
 	return time.Since(at) < n.cfg.Cluster.lease()
 }

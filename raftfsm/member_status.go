@@ -145,8 +145,8 @@ func (n *Node) readReport(body []byte) {
 	}
 }
 
-// Behind reports whether this node lacks entries that a leader had applied more than patience ago.
-// Then it does not know what was decided since. It is false on the leader.
+// Behind reports whether this follower still lacks entries that the leader had applied more than patience
+// ago. It may then not know that a job was edited or an attempt withdrawn. It is false on the leader.
 func (n *Node) Behind(patience time.Duration) bool {
 	if n.IsLeader() {
 		return false
@@ -154,6 +154,8 @@ func (n *Node) Behind(patience time.Duration) bool {
 	n.members.mu.Lock()
 	answers := n.members.answers // of the leader, to this node's last two lease renewals
 	n.members.mu.Unlock()
+	// Each answer says how far the leader had applied the log. The newest alone may be too recent to
+	// count.
 	for _, a := range answers {
 		if time.Since(a.at) > patience && !n.fsm.applied.reached(a.applied) {
 			return true

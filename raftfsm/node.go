@@ -345,9 +345,9 @@ func (n *Node) markStateForRebuild(err error) {
 	storage.RebuildState(n.cfg.Dir, err)
 }
 
-// maintain does the background work of an open node. It takes a snapshot when the log is long. It
-// notes when the start has succeeded, when damage was found, and how long all members have known a
-// feature level.
+// maintain does the background work of an open node. It takes a snapshot when the log is long. It also
+// writes to disk what the next start must know: that this start has succeeded, that the state is damaged,
+// and how long the cluster has waited to use a new feature level (rollbackClock).
 func (n *Node) maintain() {
 	healthy := time.NewTimer(healthyAfter)
 	defer healthy.Stop()

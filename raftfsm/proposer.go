@@ -359,9 +359,10 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	return results, nil
 }
 
-// watchForward ends the wait for a batch that another node commits. It does so when the proposer
-// closes, or when the batch cannot be applied here because the disk is full. In that case it sends
-// the error to full. A batch that may use reserved space (onReserve) ignores a full disk.
+// watchForward runs while a follower waits for a batch that it has sent to the leader, and ends that wait
+// with cancel if the proposer aborts. It also does so if this node's disk is full, because the batch
+// cannot be applied here; the error then goes to full. A batch that may use reserved space (onReserve)
+// ignores a full disk.
 func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, onReserve bool, full chan<- error) {
 	defer cancel()
 	ticker := time.NewTicker(fullDiskWait)
@@ -411,7 +412,8 @@ func (p *proposer) applyAndWait(entry []byte, onReserve bool) (raft.ApplyFuture,
 		p.unanswered.Add(-1)
 		done <- f
 	})
-	// A timeout leads to a retry, which adds to the log. With many unanswered entries, keep waiting.
+	// After a timeout the caller proposes the entry again. If Raft owes many answers already, more copies
+	// would only fill the log, so this call waits without a limit.
 	begun, mayTimeOut := time.Now(), p.unanswered.Load() <= unansweredMax
 	timer := time.NewTimer(min(fullDiskWait, p.timeout))
 	defer timer.Stop()

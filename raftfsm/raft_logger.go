@@ -76,8 +76,8 @@ func (s *raftLogSink) Accept(name string, level hclog.Level, msg string, args ..
 	s.log.Log(context.Background(), to, "chronos: "+name+": "+msg, args...)
 }
 
-// aboutFullDisk reports whether a message is about a write that found no free space. The disk guard
-// of the node with that disk logs it already. Raft passes errors on as text.
+// aboutFullDisk reports whether the arguments of a Raft log message contain an error about a full disk.
+// The node with that disk logs it already.
 func aboutFullDisk(args []any) bool {
 	for _, a := range args {
 		if err, ok := a.(error); ok && store.DiskFull(err) {

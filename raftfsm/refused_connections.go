@@ -41,8 +41,9 @@ type refusalStreak struct {
 	from, to    time.Time
 }
 
-// note records the result of an attempt to connect to a node. It returns for how long all attempts
-// have been refused. Another result, another incarnation or a long gap ends such a streak.
+// note records the result of a dial to a node, which started at began. It returns for how long all dials
+// have been refused, the leader's evidence that the process is dead. Another result, a restart of the
+// node (incarnation) or a long gap between dials ends the streak.
 func (r *refusalStreaks) note(node string, incarnation uint64, c Contact, began time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
@@ -68,9 +69,9 @@ func (r *refusalStreaks) note(node string, incarnation uint64, c Contact, began 
 // an election, so that a new leader need not wait for refusals of the old one from the beginning.
 const probePeriod = 3 * time.Second
 
-// probe is called when a node's last connection to this one has ended. For a few seconds it keeps
-// trying to connect. TryContact notes the refusals, from which the leader learns that the node is
-// dead (FastTakeover).
+// probe is called when a node's last connection to this one has ended. For a few seconds it keeps trying
+// to connect, and TryContact notes the refusals. The leader asks for these: they show that the process is
+// dead, before its lease expires (option FastTakeover).
 func (n *Node) probe(node string) {
 	if !n.cfg.Cluster.FastTakeover || !n.server.isOpen() {
 		return

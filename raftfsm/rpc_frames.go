@@ -133,9 +133,9 @@ func decodeResults(b []byte) (results []*Result, index uint64, err error) {
 // this size.
 const forwardedCellsMax = 2 * command.MaxCells
 
-// decodeCommands reads and checks the commands that another node wants to commit. It refuses a
-// feature level above the given one, which is the highest that this node knows. Such a command
-// would stop this node, and all like it, at every start.
+// decodeCommands reads and checks the commands that another node wants this leader to commit. level is
+// the highest feature level that this node knows. It refuses a command that raises the cluster above
+// that: once in the log, it would stop this node at every start.
 func decodeCommands(body []byte, level uint32) (*request, error) {
 	batch := &command.Batch{}
 	if err := proto.Unmarshal(body, batch); err != nil {

@@ -142,7 +142,8 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	}
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
-	// A barrier is an empty command. Committing it proves that this node's list of members is current.
+	// Raft's list of members may be outdated, or contain an uncommitted change. So read it before and
+	// after committing a barrier, an empty command, and trust it only if both agree.
 	_, wasMember := srv.node.membership(from)
 	if _, err := srv.node.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
 		return stageUnknown // its configuration may be outdated
@@ -181,9 +182,9 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 	return replyDone, nil
 }
 
-// renewLease renews the lease of the node that asks, if this one leads. body has the node's
-// incarnation and, from feature level 2 on, checksums of its state. The answer is a Report about all
-// members.
+// renewLease renews the lease of the node that asks, if that is a member and this one leads. body has the
+// node's incarnation (which start of it this is) and, from feature level 2 on, checksums of its state.
+// These show whether it has diverged. The answer is a Report about all members.
 func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []byte) {
 	beat := &Beat{}
 	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], beat) != nil {

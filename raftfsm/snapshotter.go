@@ -44,13 +44,14 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	if err := f.stopped(); err != nil {
 		return stoppedBy(err)
 	}
+	// Snapshots can arrive out of order. Going back to an older state would start executions twice.
 	if index, ok := storage.SnapshotIndex(r); ok && index < f.st.Index() {
 		return fmt.Errorf("%w: the snapshot is of entry %d, the state of %d", errStale, index, f.st.Index())
 	}
 	if err := f.st.Restore(r); err != nil {
 		return err
 	}
-	if err := f.machine.CheckLevel(); err != nil {
+	if err := f.machine.CheckLevel(); err != nil { // the snapshot may need a newer release
 		f.stop(err)
 		return err
 	}

@@ -75,8 +75,9 @@ func (n *Node) Load(node string, incarnation uint64) int {
 // capacity on a node that can run them.
 type Backlog = machine.Backlog
 
-// Backlog lists the waiting executions, given the sessions of the nodes: first by concurrency key,
-// then by what a node needs to run them.
+// Backlog counts the waiting executions by what they wait for: a slot of a concurrency key, or a node
+// that can run them. sessions describes the nodes, and shows whether such a node exists. An error is only
+// logged, because the counts are complete without the failed read.
 func (n *Node) Backlog(sessions map[string]*store.Session) []Backlog {
 	out, err := n.fsm.machine.Backlog(sessions)
 	if err != nil {
