@@ -22,8 +22,9 @@ var (
 // assigned a moment before.
 const startAheadMax = time.Minute
 
-// applyEffects does what a committed batch of the log asks of this node: it starts, withdraws, cancels
-// and revokes attempts.
+// applyEffects passes to the dispatcher what a committed batch asks of this node: to start, withdraw,
+// cancel or revoke attempts. A canceled attempt stops and reports its result. A revoked one stops and
+// reports nothing, because it no longer belongs to this node.
 func (a *Agent) applyEffects(eff *raftfsm.Effects) {
 	a.assign(eff)
 	for _, h := range eff.Recalled {
@@ -91,9 +92,9 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment) *dispatch.Attempt {
 	return out
 }
 
-// startAt returns when the dispatcher starts an attempt. A start far ahead comes from a clock that
-// ran ahead: the leader's, or this node's before it was corrected. Such an attempt starts at once,
-// because its job would wait for it until then.
+// startAt returns when the dispatcher starts an attempt: normally at readyAt. Attempts are assigned
+// only shortly before their start, so a readyAt far ahead comes from a wrong clock. Such an attempt
+// starts at once, or it would keep its job busy until then.
 func (a *Agent) startAt(readyAt int64) time.Time {
 	at := timeOf(readyAt)
 	if now := a.cfg.Now(); at.Sub(now) > startAheadMax {

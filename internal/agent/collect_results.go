@@ -20,9 +20,9 @@ const (
 	worthWaitingFor = 128
 )
 
-// collect waits a few milliseconds for more results, because a log entry costs as much as many
-// results in it. It follows a commit, and waits only under load: while results keep coming. It does
-// not wait while something else waits for the queued commands.
+// collect waits a few milliseconds between two commits, so that more results share the cost of one log
+// entry. It stops waiting when flush is called, the queue stops growing, or few more results are
+// expected. It also stops if other executions may be waiting for a queued command.
 func (r *results) collect() {
 	if !r.collects { // time stands still, as under testing/synctest
 		return

@@ -115,9 +115,9 @@ func (l *lease) mayStart(at *dispatch.Attempt) bool {
 	return true
 }
 
-// isOutdated reports whether the job of an attempt was edited after the attempt was assigned.
-// Normally the log withdraws such an attempt in time. Only if the attempt starts late, this node
-// may not have read that yet.
+// isOutdated reports whether the job of an attempt was edited after the attempt was assigned. Normally
+// a recall withdraws such an attempt in time, so only late attempts are checked. A delay as long as the
+// gap between two lease renewals suggests that this node stood still, and may not have seen the recall.
 func (l *lease) isOutdated(at *dispatch.Attempt) bool {
 	if onTime := time.Since(at.StartAt) < l.length()/leader.RenewalsPerLease; onTime {
 		return false
@@ -160,8 +160,9 @@ func (l *lease) watchExpiry() {
 	}
 }
 
-// renew renews the lease at regular intervals. If the node has lost its lease (it is fenced), the
-// first answer of a leader lets it rejoin.
+// renew renews the lease at regular intervals. If the node has lost its lease (it is fenced), an answer
+// of a leader lets it rejoin. It does not rejoin while it is still canceling its attempts (fencing),
+// because other nodes may then receive them.
 func (l *lease) renew() {
 	every := l.length() / leader.RenewalsPerLease
 	tick := time.NewTicker(every)
@@ -174,7 +175,7 @@ func (l *lease) renew() {
 		// An answer that comes after the lease has run out renews nothing.
 		if fenced := l.fenced.Load(); err == nil && (fenced || l.a.Alive()) {
 			l.noteContact(began)
-			if fenced && !l.fencing.Load() { // rejoin gives the attempts to other nodes
+			if fenced && !l.fencing.Load() {
 				l.rejoin(began)
 			}
 		}
@@ -186,9 +187,10 @@ func (l *lease) renew() {
 	}
 }
 
-// fence cancels everything that this node runs, because its lease is lost and other nodes may
-// receive it soon. From now on, the node is a new incarnation: what is still assigned to the old
-// one does not start. When a leader answers again, the node rejoins.
+// fence cancels all attempts on this node, because its lease is lost and other nodes may receive them
+// soon. The node takes a new incarnation (session ID), so that nothing starts that is assigned to the
+// old one. It does so even if it is fenced already, because a try to rejoin may have opened a session
+// since.
 func (l *lease) fence() {
 	l.fencing.Store(true)
 	defer l.fencing.Store(false)
@@ -206,8 +208,9 @@ func (l *lease) fence() {
 }
 
 // rejoin lets a node take part again after it lost its lease (was fenced). It opens a new session,
-// recovers the attempts of its earlier ones, and accepts attempts if Run runs. All of that must
-// happen before the answered renewal expires (began is when it was made).
+// recovers the attempts of earlier ones, and announces how many attempts it takes. began is when it
+// sent the renewal that a leader has just answered. The new lease counts from then, and limits the time
+// for all steps.
 func (l *lease) rejoin(began time.Time) {
 	ctx, cancel := context.WithDeadline(l.a.ctx, began.Add(l.holderLimit()))
 	defer cancel()

@@ -90,8 +90,8 @@ func (r *results) wallTime(t time.Time) time.Time {
 	return t.Add(testhook.Ahead(r.a.log))
 }
 
-// attemptAttrs returns the log fields of an attempt. The number of the attempt is among them only
-// if it is the newest one of its execution.
+// attemptAttrs returns the log fields of an attempt. It reads the attempt's number from the execution's
+// record, and leaves it out if the record has another fencing token by now.
 func (r *results) attemptAttrs(res dispatch.Result) []any {
 	attrs := []any{"job", res.Job, "execution", res.ID, "token", res.Token}
 	job, exec, _ := store.SplitID(res.ID)
@@ -108,8 +108,8 @@ func (r *results) attemptAttrs(res dispatch.Result) []any {
 	return attrs
 }
 
-// finishCommand returns the command that commits the result of an attempt. If a retry follows,
-// RetryAt says when.
+// finishCommand returns the command that commits the result of an attempt. It always sets RetryAt: the
+// state machine decides whether a retry follows, but cannot draw the random delay itself.
 func finishCommand(job, exec string, res dispatch.Result, now time.Time) *raftfsm.Finish {
 	state, _ := res.Tag.(*attemptState)
 	if state == nil {
@@ -179,7 +179,7 @@ func (r *results) commitQueued() {
 		case <-r.wake:
 		}
 		for {
-			r.letHandlersStart()
+			r.letHandlersStart() // due handlers get the processor first
 			batch := r.nextBatch()
 			if len(batch) == 0 {
 				break
@@ -187,7 +187,7 @@ func (r *results) commitQueued() {
 			if !r.commit(batch) {
 				return
 			}
-			r.collect()
+			r.collect() // under load, wait briefly for a larger batch
 		}
 	}
 }

@@ -73,9 +73,9 @@ func (t *StopTimer) NoteClose() {
 	t.closeCalled = true
 }
 
-// CloseTimeout returns how long Close may take to close the files: what the drain has left of the
-// time for a whole stop. If too little is left to meet that limit, or there was no drain, Close gets
-// closeMax.
+// CloseTimeout returns how long Close may take to close the files. Drain and Close together aim to end
+// within stopMax, before Docker kills the process, so Close gets what the drain has left. If that is
+// too little to meet the aim, or there was no drain, Close gets its full time, closeMax.
 func (t *StopTimer) CloseTimeout() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -240,10 +240,10 @@ func accountedUntil(r *store.Reader, job *store.Job, st *store.Schedule) int64 {
 	return max(st.LastDue, job.UpdatedAt, r.Applied().GetLogTime())
 }
 
-// fireToMove returns a Fire that runs nothing, and corrects a job's next due time after the time-zone
-// data has changed; nil if that time is still right. The new one lies after now and after reached,
-// the latest time that the job has come to. Due times that only the new data has, and that have
-// passed by now, are recorded as missed.
+// fireToMove returns a Fire that runs nothing and only corrects a job's next due time after the
+// time-zone data has changed. It returns nil if the schedule still has that time, and no earlier one to
+// come. Due times up to reached count as handled, so the new one lies after both reached and now.
+// Passed due times that only the new data has are recorded as missed.
 func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, reached, now int64) *raftfsm.Fire {
 	next := nextAfter(sched, max(reached, now))
 	hasEarlier := next != 0 && next < st.NextDue
@@ -261,8 +261,8 @@ func fireToMove(sched *schedule.Schedule, id string, job *store.Job, st *store.S
 // missedByZoneChange returns the range of due times that have passed without a record, because only
 // new time-zone data gives them to the job. It returns nil if there are none.
 func missedByZoneChange(sched *schedule.Schedule, job *store.Job, st *store.Schedule, now int64) *raftfsm.Span {
-	// Nothing counts as missed from before the last edit, unless that edit has kept a missed due time.
-	// Then st.NextDue lies before the edit, and the count begins there.
+	// Count from the last edit, because the job may have had another schedule before. If the edit has
+	// kept an earlier missed due time as NextDue, count from there; the -1 includes it.
 	countAfter := min(job.UpdatedAt, st.NextDue-1)
 	firstMissed := nextAfter(sched, max(st.LastDue, countAfter)) // up to LastDue, all are recorded
 	if firstMissed == 0 || firstMissed > now {

@@ -48,9 +48,9 @@ func (m *missedRecorder) addSkipped(due int64, why store.Reason) {
 	m.open.Count++
 }
 
-// reuseSpan keeps a Fire small. If it has too many spans (ranges of missed due times), reuseSpan
-// takes out an earlier one with the same reason, for the caller to extend and add again. Otherwise
-// it returns nil, and the caller begins a new span.
+// reuseSpan limits the number of spans (ranges of missed due times) in a Fire. At the limit, it takes
+// out an earlier span with the same reason, for the caller to extend and add again. Ranges then
+// overlap, but each due time is counted once. If it returns nil, the caller begins a new span.
 func (m *missedRecorder) reuseSpan(why store.Reason) *raftfsm.Span {
 	if len(m.fire.Spans) < m.spanLimit {
 		return nil
@@ -128,12 +128,11 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 	fire.CatchingUp = moreMissed
 }
 
-// emptySpan returns a range of zero missed due times, which adds no record. It is for a Fire that
-// moves the schedule past an existing execution.
+// emptySpan returns a range of zero missed due times. It adds no record, and is only a signal: if a
+// Fire has any span, the state machine drops the job's open recalls of executions that have come due.
 //
-// An edit may be withdrawing that execution, which would leave its due time without a record. Any
-// span in a Fire prevents that: the state machine then stops withdrawing executions that have come
-// due.
+// A Fire needs that when it passes over a due time that already has an execution. If a recall withdrew
+// that execution later, the due time would have no record.
 func emptySpan(due int64) *raftfsm.Span {
 	return &raftfsm.Span{From: due, To: due, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}
 }

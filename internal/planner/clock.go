@@ -106,8 +106,9 @@ func (c *clock) wasSetBack(now int64) bool {
 	return setBack
 }
 
-// noteUsed notes a reading of the wall clock with which the planner fires a job. So wasSetBack also
-// notices a clock that jumps ahead and back between two of its calls.
+// noteUsed remembers how far ahead the wall clock was when the planner fired a job. Without it, the
+// periodic check (wasSetBack) would miss a clock that jumps ahead, fires jobs, and jumps back between
+// two checks.
 func (c *clock) noteUsed(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -167,9 +168,9 @@ func (c *clock) queueCommand(cmd *raftfsm.Command) {
 	}
 }
 
-// setDeadlines replaces the corrected start deadlines. A clock that ran ahead has stored them too
-// late, so the right times are kept in memory. A deadline that was known before never becomes later.
-// more says that the state may have others to correct.
+// setDeadlines replaces the in-memory corrections of start deadlines that a fast clock has stored too
+// late. Each search computes them from the current time, so a known deadline keeps its earlier value;
+// otherwise it might never pass. more asks for another search.
 func (c *clock) setDeadlines(starts []deadline, more bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -192,8 +193,8 @@ func (c *clock) takePassedDeadlines(now int64, level3 bool) (out []*raftfsm.Comm
 	for entry, at := range c.deadlines {
 		if at < now {
 			cmd := deadline{entry, at}.command()
-			// The command's time is just after the stored deadline, because below feature level 3 the
-			// state machine compares the two. From level 3 on, it can be the true time.
+			// cmd.Now pretends that the stored deadline has passed, because below feature level 3 the
+			// state machine checks that. From level 3 on, it accepts the true time.
 			if level3 {
 				cmd.Now = now
 			}
@@ -288,18 +289,18 @@ func (c *clock) takeChanges() (back *stepBack, jobs map[string]bool) {
 	return back, jobs
 }
 
-// mayMoveBack reports whether the next due time of a job may move back to a time before the newest
-// one in the log. Either the clock was wrong when the log got that time, and the job has to move;
-// or the clock is wrong now, and the job has to stay.
+// mayMoveBack decides which clock to trust for a job when the log has later times than now. True means
+// that the former clock ran ahead, so the job's next due time may move back. False means that the
+// present clock may be behind.
 //
-// If this process has seen the clock go back, that was a correction. Otherwise the clock is trusted,
-// unless it shows a time before the job's creation and one of two signs speaks against it.
+// The present clock is doubted only if this process has not seen it being corrected (witnessed), and it
+// shows a time before the job's creation.
 func (b *stepBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
 	createdAhead := job.CreatedAt - now
 	if b.witnessed || createdAhead <= clockSlack {
 		return true
 	}
-	// By this clock the job was created in the future, so this clock or the former one is wrong.
+	// Even then it is trusted, unless one of these two signs speaks against it.
 	timeOnFormerClock := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
 	mayShowLocalTime := createdAhead <= zoneSlack      // this clock may be off by a time zone
 	formerClockLasted := timeOnFormerClock >= longLife // a wrong clock would have been noticed sooner

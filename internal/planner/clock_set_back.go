@@ -44,7 +44,7 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 		}
 		return nil
 	}
-	next, err := nextNotRun(r, sched, id, st, back.since)
+	next, err := nextNotRun(r, sched, id, st, back.since) // since: about when the clock was corrected
 	if err != nil || next == 0 {
 		return nil // planFire reports what cannot be read
 	}
@@ -56,9 +56,9 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 	return append(out, p.correctMissedRecords(r, id, job, st, sched, back.since, next, now)...)
 }
 
-// correctFixedDelay corrects the next due time of a job with a fixed delay, if its last execution ended
-// while the clock ran ahead. The new time lies between now and one delay from now. It returns 0 if
-// there is nothing to correct.
+// correctFixedDelay returns a new next due time for a job that is due a fixed delay after each
+// execution ends; 0 if it needs none. If the last one ended while the clock ran ahead, the job would
+// wait too long. The new time is at most one delay from now. Errors up to clockSlack are ignored.
 func (b *stepBack) correctFixedDelay(def *store.Definition, st *store.Schedule, now int64) int64 {
 	scheduleEndedByFastClock := st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack
 	switch {
@@ -116,8 +116,8 @@ func isPausedForMove(st *store.Schedule) bool {
 	return st.Paused && st.PauseActor == plannerActor && st.PauseNote == moveNote
 }
 
-// finishMove returns the command that resumes a job which an earlier planner has paused only to give
-// it another due time. The schedule continues from now.
+// finishMove completes an interrupted moveByPause, which changes a job's due time by pausing and
+// resuming it. It returns the missing Resume command. The schedule continues from now.
 func finishMove(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
 	next := nextAfter(sched, now)
 	if delay := job.Definition.FixedDelay; delay > 0 {
@@ -281,10 +281,13 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 	return out
 }
 
-// findWrongRecords finds the records of a job which say that due times after since did not run,
-// although those are still to come. One record may cover a range, from Due to RangeTo. For each it
-// returns a span: the range that is to replace it. It also returns the due times that have a
-// right record of their own, because a shortened range must not count them.
+// findWrongRecords finds the records in which a clock that ran ahead says that future due times did not
+// run. since is the time by the corrected clock. A record covers one due time, or a range from Due to
+// RangeTo.
+//
+// It returns one correction (span) for each: From names the record, and To is its new end, or 0 to
+// remove it. The map has the due times with a right record of their own, which a shortened range must
+// not count.
 func findWrongRecords(r *store.Reader, id string, st *store.Schedule, since int64) ([]*raftfsm.Span, map[int64]bool, error) {
 	var spans []*raftfsm.Span
 	hasOwnRecord := map[int64]bool{}
@@ -292,7 +295,7 @@ func findWrongRecords(r *store.Reader, id string, st *store.Schedule, since int6
 		switch last := max(x.Due, x.RangeTo); {
 		case last <= since || hasRun(x): // the record is right
 			hasOwnRecord[x.Due] = x.RangeTo == 0 // not a range of due times
-		case x.Due > since: // all of it is still to come: a span without due times removes it
+		case x.Due > since: // all of it is still to come: remove it
 			spans = append(spans, &raftfsm.Span{From: x.Due})
 		default: // a part is still to come: shorten it
 			spans = append(spans, &raftfsm.Span{From: x.Due, To: since})

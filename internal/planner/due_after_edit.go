@@ -69,9 +69,9 @@ func scheduleEditsSince(r *store.Reader, schedules *schedule.Cache, id string, j
 	return edits, nil
 }
 
-// latestSharedDue is for a job whose misfire policy runs only the latest missed due time, and whose
-// schedule was edited after it missed due. It returns the last time up to now that both the old and the
-// new schedule have. For any other job it returns 0.
+// latestSharedDue picks the due time to run for the misfire policy "latest", if the schedule was edited
+// after the job missed due. sched then combines the old and the new schedule, and the result is the
+// last time up to now that both have. It returns 0 for other policies, and without such an edit.
 func latestSharedDue(sched *schedule.Schedule, def *store.Definition, due, now int64) int64 {
 	editedSinceDue := sched.Replaces()
 	if !editedSinceDue || def.Misfire != store.Misfire_MISFIRE_LATEST {
@@ -84,9 +84,10 @@ func latestSharedDue(sched *schedule.Schedule, def *store.Definition, due, now i
 	return last.UnixNano()
 }
 
-// runsLateAfterEdit reports whether a passed due time runs although the schedule was edited since, and
-// the reason to record if not. A time that the new schedule lacks never runs. One that has passed just
-// now, or is a fixed date (At), always runs. Otherwise the misfire policy's decision stands.
+// runsLateAfterEdit adjusts the misfire policy's decision (policyRuns, policyReason) on a due time that
+// passed before the schedule was edited. A time that the new schedule lacks never runs. Otherwise it
+// also runs against the policy if it is not late enough to count as missed, or is a fixed date (At).
+// The reason is recorded only if it does not run.
 func runsLateAfterEdit(sched *schedule.Schedule, st *store.Schedule, due, now int64, policyReason store.Reason, policyRuns bool) (store.Reason, bool) {
 	removedByEdit := !sched.Counts(time.Unix(0, due))
 	if removedByEdit {

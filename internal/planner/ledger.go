@@ -55,10 +55,10 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 	return next, err
 }
 
-// dueTimesWithRecord returns the due times from first up to now that have a record although the
-// schedule has not reached them: the schedule was moved back after an edit, or after the clock was
-// set back. The value is false for those that may still run, because a clock that ran ahead has
-// recorded them as missed.
+// dueTimesWithRecord returns the due times from first up to now that already have a record, so that a
+// catch-up does not repeat them. They exist if an edit or a clock correction has moved the schedule
+// back. True means that the record stays. False means that a clock that ran ahead has recorded the time
+// as missed, so it may still run.
 func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
 	movedBackBy := st.LastDue - first     // LastDue is the newest due time on record
 	if movedBackBy <= committedAheadMax { // as little as an edit causes: a short scan is enough
@@ -99,9 +99,9 @@ func firstValidDue(r *store.Reader, job string, st *store.Schedule, now int64) (
 	return st.NextDue, nil
 }
 
-// skipRemovedHistory returns where a schedule continues that was moved far back: at its next due time,
-// but not before the job's oldest record. Earlier due times are done. Retention may have removed
-// their records, so nothing else would keep them from running again.
+// skipRemovedHistory returns where a job begins to catch up after a clock that was behind has set its
+// next due time far back. That is never before the job's oldest record. Only a record keeps a due time
+// from running twice, and retention may have removed the earlier ones.
 func skipRemovedHistory(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
 	oldest := int64(0) // due time of the oldest record, apart from those of a clock that ran ahead
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {

@@ -40,9 +40,9 @@ func (j *janitor) removeOldEvents(ctx context.Context) error {
 // pruneEventsMax is how many records of events one command removes.
 const pruneEventsMax = 500
 
-// lastOldEvent returns the number of an event up to which all can be removed, 0 if none can. Events
-// are removed if they are older than before, or too many for the size of the state. There may be
-// more: it reads only as many as one command removes.
+// lastOldEvent returns the number of the last event that the next command can remove, 0 if there is
+// none. An event is removed if it is older than before, or too many newer ones exist. That limit grows
+// with the number of other records, so that events reach back about as far as the executions on record.
 func (j *janitor) lastOldEvent(before int64) (through uint64, err error) {
 	err = j.cfg.View(func(r *store.Reader) error {
 		removed, err := r.RemovedEvents()

@@ -132,8 +132,9 @@ func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) (
 	return rest, nil
 }
 
-// hasWorkLeft reports whether a command that removes old records (Prune) or deletes a job has to be
-// sent again, because it may have done only a part of that.
+// hasWorkLeft reports whether a Prune or Delete command has to be sent again, because each does limited
+// work. A Prune reports how many old records it removed; at its limit, more may remain. A Delete
+// reports how many executions of its job are left.
 func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
 	if prune := cmd.GetPrune(); prune != nil {
 		removed := res.Count
@@ -305,7 +306,7 @@ func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Sched
 	if r.Applied().GetLevel() < raftfsm.Level4 || raftfsm.TooBusyForVersions(st) {
 		return false, nil
 	}
-	before := now - rememberFor
+	before := now - rememberFor // only versions that were replaced earlier may be removed
 	for _, due := range []int64{st.NextDue, st.PausedDue} {
 		if due != 0 {
 			before = min(before, due)
@@ -318,8 +319,9 @@ func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Sched
 	return found, err
 }
 
-// isOldestVersionRemovable reports whether the oldest stored version of a job has a number up to
-// maxNumber, and was replaced before a time. It was replaced when the second oldest was made.
+// isOldestVersionRemovable reports whether retention can remove at least one version of a job. The
+// oldest decides: its number must be at most maxNumber, and the second oldest must have replaced it
+// earlier than before.
 func isOldestVersionRemovable(r *store.Reader, id string, st *store.Schedule, maxNumber uint64, before int64) (removable bool, err error) {
 	oldest := uint64(0)
 	err = r.Versions(id, st.VersionsFrom, func(n uint64, v *store.Version) (more bool, _ error) {
@@ -351,11 +353,13 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 // a Prune remembers where the others begin.
 const skippedMax = 1_000
 
-// hasOlderThan reports whether a job has an execution that ended before a time, apart from the keys in
-// exempt. The oldest ended one decides. The search for it starts at a stored bookmark, st.LedgerFrom.
+// hasOlderThan reports whether a job has an execution that ended before a time, apart from those in
+// exempt. It reads the records oldest first, and the first ended one decides. Triggers that have an
+// index of their own (Kept) are skipped, and checked in that index.
 //
-// From feature level 4 on, it also reports true if it had to skip skippedMax records. The caller then
-// sends a Prune command, which moves the bookmark past them and so keeps the next search short.
+// The search starts at a bookmark, st.LedgerFrom. From feature level 4 on, skipping skippedMax records
+// also gives true: the caller then sends a Prune, which moves the bookmark and shortens the next
+// search.
 func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
 	if before == 0 { // no limit on the age
 		return false, nil
@@ -366,7 +370,7 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, e
 			return true, nil
 		}
 		unfinished, inTriggerIndex := x.Status == store.Status_STATUS_PENDING, x.Kept
-		if unfinished || inTriggerIndex { // hasOldTrigger checks the latter, below
+		if unfinished || inTriggerIndex {
 			skipped++
 			found = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
 			return !found, nil
@@ -380,9 +384,9 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, e
 	return hasOldTrigger(r, id, st, exempt, before)
 }
 
-// hasOldTrigger reports whether there is something to remove among a job's triggered executions that
-// ended before a time. Two indexes list them by their end, oldest first. The records in exempt are never
-// removed.
+// hasOldTrigger reports whether retention can remove a triggered execution that ended before a time, or
+// its idempotency key. It reads the two indexes that list a job's triggers by their end, oldest first.
+// exempt names the job's newest successes, whose records stay at any age.
 func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
 	indexSizes := map[store.KeptKind]uint64{
 		store.KeptForKey: st.Keyed, // triggers with an idempotency key
@@ -404,7 +408,8 @@ func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []stri
 	return found, err
 }
 
-// hasItsKey reports whether the idempotency key of a trigger still refers to it.
+// hasItsKey reports whether the execution exec of job id was triggered with an idempotency key that
+// still refers to it. Retention then has that key to remove, even if the record stays.
 func hasItsKey(r *store.Reader, id, exec string) (bool, error) {
 	x, err := r.Execution(id, exec)
 	if err != nil || x.GetKey() == "" {

@@ -89,9 +89,9 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 	return err == nil && schedule.SameDue(job, before, after)
 }
 
-// whyMissedAreDropped decides whether an edit drops a job's missed due times because no run is left for
-// them. It returns the reason to record, or REASON_NONE if they may still run. def is the new
-// definition, and old the job before the edit.
+// whyMissedAreDropped decides whether an edit drops a job's missed due times, because the job has used
+// up its MaxRuns or the late runs that its misfire policy allows. It returns the reason to record, or
+// REASON_NONE if they may still run. def is the new definition, and old the job before the edit.
 func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old Standing, now time.Time) store.Reason {
 	st := old.Schedule
 	hasMissed := old.Due() != 0 && old.Due() <= now.UnixNano()
@@ -141,7 +141,7 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 		next, ok := sched.Next(delayBegan) // due again, unless the new From or Until excludes it
 		return AfterPut{Next: next.UnixNano()}, ok
 	case due > now.UnixNano():
-		return AfterPut{}, false // nothing was missed
+		return AfterPut{}, false // nothing was missed, so counting from now loses nothing
 	case sameSchedule:
 		if sched.Due(time.Unix(0, due)) {
 			return AfterPut{Next: due}, true
@@ -253,8 +253,9 @@ func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now tim
 	return due, id, err
 }
 
-// wasDueAt reports whether a version of a job was due at a time, and had not been replaced by then.
-// It reads the versions oldest first, and also returns the number of the last one that it has read.
+// wasDueAt reports whether the version of a job that was in force at a time was due then. A job that is
+// added again must not repeat such a due time. If due is false, newest is the number of the job's
+// newest version, or 0 if it has none.
 func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newest uint64, due bool, err error) {
 	err = r.Versions(job, 0, func(n uint64, v *store.Version) (bool, error) {
 		newest = n

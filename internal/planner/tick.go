@@ -133,7 +133,8 @@ func emptyFire(id string, job *store.Job, st *store.Schedule) *raftfsm.Fire {
 	return &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
 }
 
-// fireOnTime adds one due time to a Fire. The start is later than that by the job's jitter.
+// fireOnTime makes a Fire run one due time and move the schedule to the next. The job's jitter (Offset)
+// delays the start, but never as far as that next due time.
 func fireOnTime(fire *raftfsm.Fire, job string, sched *schedule.Schedule, due int64) {
 	at := time.Unix(0, due)
 	next, ok := sched.Next(at)
