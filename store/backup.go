@@ -102,6 +102,8 @@ func newLoadable(key []byte) Message {
 		return &Execution{}
 	case name == prefixFollowers && inJob && afterJob == 8:
 		return &Follower{}
+	case name == prefixBackfills && inJob && afterJob == 8:
+		return &BackfillCount{}
 	case name == prefixParents && inJob:
 		return &Parent{}
 	case name == prefixCheckpoints && inJob:
@@ -298,6 +300,10 @@ func checkSettled(key []byte, m Message, newest uint64) error {
 		if m.Definition == nil {
 			return damage.Errorf("record %q: the version has no definition", key)
 		}
+	case *BackfillCount:
+		if n, _ := numberAtEnd(key); n != m.Number || n > newest {
+			return damage.Errorf("record %q: the backfill has the number %d", key, m.Number)
+		}
 	case *Places: // no execution may hold a slot of the concurrency key, or wait for its rate
 		if m.Taken != 0 || m.Admitted != 0 || m.CheckAt != 0 {
 			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
@@ -334,7 +340,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // most records and returns their number, so repeat it until that is 0.
 func (t *Tx) Unload(most int) (int, error) {
 	var keys [][]byte
-	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixLater, prefixKept, prefixChanged, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
+	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixLater, prefixKept, prefixBackfills, prefixChanged, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
 		err := t.Scan([]byte(prefix), nil, func(key []byte, _ func(Message) error) (bool, error) {
 			if len(keys) < most {
 				keys = append(keys, bytes.Clone(key))

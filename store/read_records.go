@@ -351,8 +351,3 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 func Unfinished(st *Schedule) uint64 {
 	return st.GetActive() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetTriggers()
 }
-
-// UnfinishedOf returns how many executions of a backfill have not ended.
-func UnfinishedOf(c *BackfillCount) uint64 {
-	return c.GetCreated() - c.GetSucceeded() - c.GetFailed() - c.GetCanceled() - c.GetSkipped()
-}

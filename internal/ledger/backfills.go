@@ -14,8 +14,8 @@ type Backfill struct {
 
 // Backfills lists the backfills that a job counts, newest first.
 func Backfills(r *store.Reader, job string) ([]Backfill, error) {
-	st, err := r.Schedule(job)
-	if err != nil || len(st.GetBackfills()) == 0 {
+	counts, err := r.Backfills(job)
+	if err != nil || len(counts) == 0 {
 		return nil, err
 	}
 	running := map[string]int{}
@@ -26,7 +26,7 @@ func Backfills(r *store.Reader, job string) ([]Backfill, error) {
 		return true, nil
 	})
 	var out []Backfill
-	for _, count := range slices.Backward(st.Backfills) {
+	for _, count := range slices.Backward(counts) {
 		left := int(store.UnfinishedOf(count))
 		runs := min(running[count.Id], left)
 		out = append(out, Backfill{Count: count, Running: runs, Waiting: left - runs})
@@ -36,8 +36,8 @@ func Backfills(r *store.Reader, job string) ([]Backfill, error) {
 
 // IsCanceled reports whether a backfill was canceled.
 func IsCanceled(r *store.Reader, job, id string) (bool, error) {
-	st, err := r.Schedule(job)
-	return slices.ContainsFunc(st.GetBackfills(), func(c *store.BackfillCount) bool { return c.Id == id && c.Closed }), err
+	counts, err := r.Backfills(job)
+	return slices.ContainsFunc(counts, func(c *store.BackfillCount) bool { return c.Id == id && c.Closed }), err
 }
 
 // NotBackfilled returns the due times, of some in order, for which a backfill has no execution yet.

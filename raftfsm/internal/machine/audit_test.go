@@ -220,7 +220,11 @@ func (a *auditor) job(id string) error {
 			return fmt.Errorf("is idle on %q, and others wait for their turn", target)
 		}
 	}
-	for _, b := range st.Backfills {
+	backfills, err := a.r.Backfills(id)
+	if err != nil {
+		return err
+	}
+	for _, b := range backfills {
 		if n := store.UnfinishedOf(b); n != c.backfilled[b.Number] {
 			return fmt.Errorf("counts %d unfinished executions of backfill %s, has %d", n, b.Id, c.backfilled[b.Number])
 		}

@@ -8,11 +8,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// The record of a job's schedule counts how the executions of its newest backfills end. So their
+// Each of a job's newest backfills has a record that counts how its executions end. So their
 // progress is known without reading each execution, also after retention has removed some.
 
-// backfillsKept is how many backfills of a job are counted. Each makes the record of its schedule
-// about a hundred bytes larger.
+// backfillsKept is how many backfills of a job are counted.
 const backfillsKept = 20
 
 // backfill creates executions for due times of the past, for example those before the job existed.
@@ -25,7 +24,10 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	progress := e.openBackfillProgress(job, c) // nil if the progress is not recorded
+	progress, err := e.openBackfillProgress(job, c) // nil if the progress is not recorded
+	if err != nil {
+		return nil, err
+	}
 	if progress.GetClosed() {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("this backfill of job %q was canceled; use another key", c.Job)}, nil
 	}
@@ -54,7 +56,9 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 		total += created
 	}
 	if progress != nil {
-		job.noteCreated(progress, c.Due, total)
+		if err := e.noteCreated(job, progress.Number, c.Due, total); err != nil {
+			return nil, err
+		}
 	}
 	return &command.Result{Count: total, Changed: total > 0}, e.saveJob(job)
 }
@@ -62,66 +66,94 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 // openBackfillProgress returns the record that counts how the executions of a backfill end, and creates
 // it if needed. It returns nil if the command needs none, or if older releases in the cluster do not
 // know such records.
-func (e *entry) openBackfillProgress(job *jobState, c *command.Backfill) *store.BackfillCount {
+func (e *entry) openBackfillProgress(job *jobState, c *command.Backfill) (*store.BackfillCount, error) {
 	if !c.Counted || len(c.Due) == 0 || e.belowLevel(command.Level4) {
-		return nil
+		return nil, nil
 	}
-	if progress := job.backfillProgress(c.Id); progress != nil {
-		return progress
+	if progress, err := e.backfillProgress(job, c.Id); progress != nil || err != nil {
+		return progress, err
 	}
 	progress := &store.BackfillCount{Number: e.nextToken(), Id: c.Id, At: e.now, Actor: e.cmd.Actor, First: c.Due[0], Last: c.Due[0]}
-	job.state.Backfills = append(job.state.Backfills, progress)
-	return progress
+	return progress, e.tx.PutBackfill(job.id, progress)
 }
 
 // backfillProgress returns the record that counts how the executions of a backfill end, nil if there is
 // none.
-func (job *jobState) backfillProgress(id string) *store.BackfillCount {
-	for _, progress := range job.state.Backfills {
-		if progress.Id == id {
-			return progress
+func (e *entry) backfillProgress(job *jobState, id string) (*store.BackfillCount, error) {
+	all, err := e.tx.Backfills(job.id)
+	i := slices.IndexFunc(all, func(c *store.BackfillCount) bool { return c.Id == id })
+	if err != nil || i < 0 {
+		return nil, err
+	}
+	return all[i], nil
+}
+
+// noteCreated adds n new executions to the progress record of their backfill, and drops a record that
+// is still empty. It reads the record again, because the overlap policy may have ended some of them.
+func (e *entry) noteCreated(job *jobState, number uint64, due []int64, n uint64) error {
+	progress, err := e.tx.Backfill(job.id, number)
+	if err != nil {
+		return err
+	}
+	isNew := progress.Created == 0
+	if isNew && n == 0 {
+		return e.tx.DeleteBackfill(job.id, number)
+	}
+	progress.Created += n
+	progress.First, progress.Last = min(progress.First, slices.Min(due)), max(progress.Last, slices.Max(due))
+	if err := e.tx.PutBackfill(job.id, progress); err != nil || !isNew {
+		return err
+	}
+	return e.limitBackfills(job)
+}
+
+// limitBackfills drops a progress record if a job has more than backfillsKept: the oldest of a
+// complete backfill, or else the oldest.
+func (e *entry) limitBackfills(job *jobState) error {
+	all, err := e.tx.Backfills(job.id)
+	if err != nil || len(all) <= backfillsKept {
+		return err
+	}
+	isComplete := func(c *store.BackfillCount) bool { return store.UnfinishedOf(c) == 0 }
+	oldest := max(0, slices.IndexFunc(all[:backfillsKept], isComplete))
+	return e.tx.DeleteBackfill(job.id, all[oldest].Number)
+}
+
+// forgetBackfills removes the progress records of a deleted job.
+func (e *entry) forgetBackfills(job *jobState) error {
+	all, err := e.tx.Backfills(job.id)
+	if err != nil {
+		return err
+	}
+	for _, progress := range all {
+		if err := e.tx.DeleteBackfill(job.id, progress.Number); err != nil {
+			return err
 		}
 	}
 	return nil
 }
 
-// noteCreated adds n new executions to the progress record of their backfill, and drops a record that
-// is still empty. A job keeps backfillsKept such records. Beyond that, it drops the oldest of a
-// complete backfill, or else the oldest.
-func (job *jobState) noteCreated(progress *store.BackfillCount, due []int64, n uint64) {
-	progress.Created += n
-	progress.First, progress.Last = min(progress.First, slices.Min(due)), max(progress.Last, slices.Max(due))
-	remove := -1
-	switch {
-	case progress.Created == 0:
-		remove = slices.Index(job.state.Backfills, progress)
-	case len(job.state.Backfills) > backfillsKept:
-		isComplete := func(c *store.BackfillCount) bool { return store.UnfinishedOf(c) == 0 }
-		remove = max(0, slices.IndexFunc(job.state.Backfills[:backfillsKept], isComplete))
-	}
-	if remove >= 0 {
-		job.state.Backfills = slices.Delete(job.state.Backfills, remove, remove+1)
-	}
-}
-
-// backfillOutcomeCounter returns the counter of an execution's backfill for the status with which the
-// execution ended. It returns nil if no backfill counts the execution.
-func (job *jobState) backfillOutcomeCounter(x *store.Execution) *uint64 {
+// countInBackfill counts how an execution has ended in the progress of its backfill, if it has one.
+// change is +1, or -1 to take that back.
+func (e *entry) countInBackfill(job *jobState, x *store.Execution, change int64) error {
 	if x.Backfill == 0 {
 		return nil
 	}
-	i := slices.IndexFunc(job.state.Backfills, func(c *store.BackfillCount) bool { return c.Number == x.Backfill })
-	switch {
-	case i < 0:
-		return nil
-	case x.Status == store.Status_STATUS_SUCCEEDED:
-		return &job.state.Backfills[i].Succeeded
-	case failed(x.Status):
-		return &job.state.Backfills[i].Failed
-	case canRunAgain(x.Status): // canceled or terminated
-		return &job.state.Backfills[i].Canceled
+	progress, err := e.tx.Backfill(job.id, x.Backfill)
+	if err != nil || progress == nil { // nil: newer backfills have replaced it
+		return err
 	}
-	return &job.state.Backfills[i].Skipped
+	counter := &progress.Skipped
+	switch {
+	case x.Status == store.Status_STATUS_SUCCEEDED:
+		counter = &progress.Succeeded
+	case failed(x.Status):
+		counter = &progress.Failed
+	case canRunAgain(x.Status): // canceled or terminated
+		counter = &progress.Canceled
+	}
+	*counter = uint64(int64(*counter) + change)
+	return e.tx.PutBackfill(job.id, progress)
 }
 
 // cancelBackfill cancels the next executions of a backfill, as many as one entry may, and keeps the
@@ -135,27 +167,41 @@ func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, erro
 	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	progress := job.backfillProgress(c.Id)
+	progress, err := e.backfillProgress(job, c.Id)
+	if err != nil {
+		return nil, err
+	}
 	if progress == nil {
 		return notFound("backfill", c.Id), nil
 	}
 	progress.Closed = true
+	if err := e.tx.PutBackfill(job.id, progress); err != nil {
+		return nil, err
+	}
 	found, next, err := e.listBackfilled(job, progress, c.From)
 	if err != nil {
 		return nil, err
 	}
-	res := &command.Result{Changed: true, Cursor: next}
+	canceled, err := e.cancelBackfilled(job, found, c.Started)
+	if err != nil {
+		return nil, err
+	}
+	return &command.Result{Changed: true, Cursor: next, Count: canceled}, e.saveJob(job)
+}
+
+// cancelBackfilled cancels the executions with the given keys, and returns how many these were.
+func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool) (canceled uint64, err error) {
 	// Buffered executions may start after these ends. continueAfterEnd sees to that, and needs one of
 	// the ended executions. One that is bound to a node is preferred: it frees that node even while the
 	// job is active on others.
 	var ended *store.Execution
-	for _, exec := range found {
+	for _, exec := range keys {
 		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
 		endedOrCanceled := x.Status != store.Status_STATUS_PENDING || x.Cancel
-		mayFinish := x.Attempts > 0 && !c.Started // c.Started: also cancel those that have started
+		mayFinish := x.Attempts > 0 && !alsoStarted
 		if endedOrCanceled || mayFinish {
 			continue
 		}
@@ -168,16 +214,16 @@ func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, erro
 			}
 		}
 		if err != nil {
-			return nil, err
+			return 0, err
 		}
-		res.Count++
+		canceled++
 	}
 	if ended != nil { // once for all, because it reads the whole buffer
 		if err := e.continueAfterEnd(job, ended); err != nil {
-			return nil, err
+			return 0, err
 		}
 	}
-	return res, e.saveJob(job)
+	return canceled, nil
 }
 
 // listBackfilled lists the keys of unfinished executions of a backfill, beginning at from. It

@@ -90,13 +90,48 @@ func TestCancelLargeBackfill(t *testing.T) {
 		}
 		canceled, from = canceled+res.Count, res.Cursor
 	}
-	if _, st := s.state("j"); canceled != n-1 || st.Backfills[0].Canceled != n-1 || store.UnfinishedOf(st.Backfills[0]) != 1 {
-		t.Errorf("canceled %d in %d entries: %v", canceled, entries, st.Backfills)
+	if all := s.backfillsOf("j"); canceled != n-1 || all[0].Canceled != n-1 || store.UnfinishedOf(all[0]) != 1 {
+		t.Errorf("canceled %d in %d entries: %v", canceled, entries, all)
 	}
 	if res := backfill(n); res.Code != command.Code_CODE_CONFLICT {
 		t.Errorf("the canceled backfill goes on: %v", res)
 	}
 	if err := s.audit(); err != nil {
 		t.Fatal(err)
+	}
+}
+
+func (s *scenario) backfillsOf(job string) (all []*store.BackfillCount) {
+	err := s.f.st.View(func(r *store.Reader) (err error) {
+		all, err = r.Backfills(job)
+		return err
+	})
+	if err != nil {
+		s.t.Fatal(err)
+	}
+	return all
+}
+
+func TestBackfillsEndWithTheirJob(t *testing.T) {
+	for _, putAgain := range []bool{false, true} {
+		s := newScenario(t, 1)
+		s.entry(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
+		last := &command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{Job: "j", Definition: &store.Definition{Handler: "h"}}}}
+		s.entry(last)
+		for i := range backfillsKept + 2 {
+			body := &command.Backfill{Job: "j", Id: fmt.Sprint(i), Due: []int64{s.now - second}, Counted: true}
+			s.entry(&command.Command{Now: s.now, Body: &command.Command_Backfill{Backfill: body}})
+		}
+		if all := s.backfillsOf("j"); len(all) != backfillsKept || all[0].Id != "0" {
+			t.Fatalf("the unfinished backfill and the newest ones must stay: %v", all)
+		}
+		s.entry(&command.Command{Now: s.now, Body: &command.Command_Delete{Delete: &command.Delete{Job: "j"}}})
+		if !putAgain {
+			last = &command.Command{Now: s.now + minute, Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Before: s.now + second}}}
+		}
+		s.entry(last)
+		if all := s.backfillsOf("j"); len(all) > 0 {
+			t.Errorf("put again: %v; %d backfills are left", putAgain, len(all))
+		}
 	}
 }

@@ -186,8 +186,8 @@ func heldAttempt(job, exec string, x *store.Execution, reason store.Reason) comm
 // in no queue and on no node.
 func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	x.Status, x.Reason, x.Wait, x.EndedAt, x.DeadlineAt = status, reason, store.Wait_WAIT_NONE, e.now, 0
-	if n := job.backfillOutcomeCounter(x); n != nil {
-		*n++
+	if err := e.countInBackfill(job, x, +1); err != nil {
+		return err
 	}
 	if err := e.removeUnneededAttachments(job, exec, x); err != nil {
 		return err

@@ -86,6 +86,9 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 	last := uint64(0)
 	if job.record != nil {
 		last = job.record.Version
+		if err := e.forgetBackfills(job); err != nil {
+			return err
+		}
 	}
 	job.record = &store.Job{
 		Generation: e.nextToken(), Version: last + 1, CreatedAt: e.now, UpdatedAt: e.now,

@@ -79,8 +79,8 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if err := e.unindexFailure(c.Job, c.Execution, x); err != nil {
 		return err
 	}
-	if n := job.backfillOutcomeCounter(x); n != nil { // its backfill has counted how it ended
-		*n--
+	if err := e.countInBackfill(job, x, -1); err != nil { // its backfill has counted how it ended
+		return err
 	}
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
 	x.Output, x.Truncated = nil, false

@@ -159,6 +159,9 @@ func (e *entry) removeJob(job *jobState) error {
 			return err
 		}
 	}
+	if err := e.forgetBackfills(job); err != nil {
+		return err
+	}
 	if err := e.tx.DeleteSchedule(job.id); err != nil {
 		return err
 	}

@@ -1551,22 +1551,21 @@ type Schedule struct {
 	LastNode    string                 `protobuf:"bytes,23,opt,name=last_node,json=lastNode,proto3" json:"last_node,omitempty"`           // node that a sticky job was last assigned to
 	SucceedFrom int64                  `protobuf:"varint,24,opt,name=succeed_from,json=succeedFrom,proto3" json:"succeed_from,omitempty"` // start of succeed_within, unless a success is later; 0 = it does not apply
 	// From feature level 4 on.
-	Triggers         uint64           `protobuf:"varint,25,opt,name=triggers,proto3" json:"triggers,omitempty"`                                           // triggers that wait for their time
-	NextTrigger      int64            `protobuf:"varint,26,opt,name=next_trigger,json=nextTrigger,proto3" json:"next_trigger,omitempty"`                  // time of the first of them, in the due index; 0 = none, or the job is paused
-	Queued           uint64           `protobuf:"varint,27,opt,name=queued,proto3" json:"queued,omitempty"`                                               // executions that wait for their turn in the queue of the job, without the buffer
-	PauseUntil       int64            `protobuf:"varint,28,opt,name=pause_until,json=pauseUntil,proto3" json:"pause_until,omitempty"`                     // when the planner resumes the job; 0 = never
-	SkipDue          int64            `protobuf:"varint,29,opt,name=skip_due,json=skipDue,proto3" json:"skip_due,omitempty"`                              // this due time is skipped, because a caller asked for it; 0 = none
-	Collecting       string           `protobuf:"bytes,30,opt,name=collecting,proto3" json:"collecting,omitempty"`                                        // execution key of the follower that new ends join until it starts
-	PausedEnds       string           `protobuf:"bytes,31,opt,name=paused_ends,json=pausedEnds,proto3" json:"paused_ends,omitempty"`                      // execution key of the record that counts ends during this pause
-	FailuresAtResume uint32           `protobuf:"varint,36,opt,name=failures_at_resume,json=failuresAtResume,proto3" json:"failures_at_resume,omitempty"` // failures in a row when the job was resumed: they do not pause it again
-	Keyed            uint64           `protobuf:"varint,38,opt,name=keyed,proto3" json:"keyed,omitempty"`                                                 // ended triggers with an idempotency key: kept/{job}/{KeptForKey}
-	Timed            uint64           `protobuf:"varint,39,opt,name=timed,proto3" json:"timed,omitempty"`                                                 // ended triggers that had a time of their own: kept/{job}/{KeptByEnd}
-	LedgerFrom       string           `protobuf:"bytes,40,opt,name=ledger_from,json=ledgerFrom,proto3" json:"ledger_from,omitempty"`                      // records before this one are unfinished or in kept/: retention need not look at them
-	SkipActor        string           `protobuf:"bytes,37,opt,name=skip_actor,json=skipActor,proto3" json:"skip_actor,omitempty"`                         // who asked to skip skip_due
-	NewestSuccesses  []string         `protobuf:"bytes,60,rep,name=newest_successes,json=newestSuccesses,proto3" json:"newest_successes,omitempty"`       // execution keys of the successes that were due last: one for each node if the job runs on every node
-	LastRange        string           `protobuf:"bytes,19,opt,name=last_range,json=lastRange,proto3" json:"last_range,omitempty"`                         // execution key of the newest range record, which the next one may extend
-	Backfills        []*BackfillCount `protobuf:"bytes,70,rep,name=backfills,proto3" json:"backfills,omitempty"`                                          // the newest ones, oldest first
-	VersionsFrom     uint64           `protobuf:"varint,71,opt,name=versions_from,json=versionsFrom,proto3" json:"versions_from,omitempty"`               // versions before this one are needed: retention need not look at them
+	Triggers         uint64   `protobuf:"varint,25,opt,name=triggers,proto3" json:"triggers,omitempty"`                                           // triggers that wait for their time
+	NextTrigger      int64    `protobuf:"varint,26,opt,name=next_trigger,json=nextTrigger,proto3" json:"next_trigger,omitempty"`                  // time of the first of them, in the due index; 0 = none, or the job is paused
+	Queued           uint64   `protobuf:"varint,27,opt,name=queued,proto3" json:"queued,omitempty"`                                               // executions that wait for their turn in the queue of the job, without the buffer
+	PauseUntil       int64    `protobuf:"varint,28,opt,name=pause_until,json=pauseUntil,proto3" json:"pause_until,omitempty"`                     // when the planner resumes the job; 0 = never
+	SkipDue          int64    `protobuf:"varint,29,opt,name=skip_due,json=skipDue,proto3" json:"skip_due,omitempty"`                              // this due time is skipped, because a caller asked for it; 0 = none
+	Collecting       string   `protobuf:"bytes,30,opt,name=collecting,proto3" json:"collecting,omitempty"`                                        // execution key of the follower that new ends join until it starts
+	PausedEnds       string   `protobuf:"bytes,31,opt,name=paused_ends,json=pausedEnds,proto3" json:"paused_ends,omitempty"`                      // execution key of the record that counts ends during this pause
+	FailuresAtResume uint32   `protobuf:"varint,36,opt,name=failures_at_resume,json=failuresAtResume,proto3" json:"failures_at_resume,omitempty"` // failures in a row when the job was resumed: they do not pause it again
+	Keyed            uint64   `protobuf:"varint,38,opt,name=keyed,proto3" json:"keyed,omitempty"`                                                 // ended triggers with an idempotency key: kept/{job}/{KeptForKey}
+	Timed            uint64   `protobuf:"varint,39,opt,name=timed,proto3" json:"timed,omitempty"`                                                 // ended triggers that had a time of their own: kept/{job}/{KeptByEnd}
+	LedgerFrom       string   `protobuf:"bytes,40,opt,name=ledger_from,json=ledgerFrom,proto3" json:"ledger_from,omitempty"`                      // records before this one are unfinished or in kept/: retention need not look at them
+	SkipActor        string   `protobuf:"bytes,37,opt,name=skip_actor,json=skipActor,proto3" json:"skip_actor,omitempty"`                         // who asked to skip skip_due
+	NewestSuccesses  []string `protobuf:"bytes,60,rep,name=newest_successes,json=newestSuccesses,proto3" json:"newest_successes,omitempty"`       // execution keys of the successes that were due last: one for each node if the job runs on every node
+	LastRange        string   `protobuf:"bytes,19,opt,name=last_range,json=lastRange,proto3" json:"last_range,omitempty"`                         // execution key of the newest range record, which the next one may extend
+	VersionsFrom     uint64   `protobuf:"varint,71,opt,name=versions_from,json=versionsFrom,proto3" json:"versions_from,omitempty"`               // versions before this one are needed: retention need not look at them
 	unknownFields    protoimpl.UnknownFields
 	sizeCache        protoimpl.SizeCache
 }
@@ -1853,13 +1852,6 @@ func (x *Schedule) GetLastRange() string {
 	return ""
 }
 
-func (x *Schedule) GetBackfills() []*BackfillCount {
-	if x != nil {
-		return x.Backfills
-	}
-	return nil
-}
-
 func (x *Schedule) GetVersionsFrom() uint64 {
 	if x != nil {
 		return x.VersionsFrom
@@ -1867,7 +1859,8 @@ func (x *Schedule) GetVersionsFrom() uint64 {
 	return 0
 }
 
-// BackfillCount counts what became of the executions that a backfill created. From feature level 4 on.
+// BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
+// created. From feature level 4 on.
 type BackfillCount struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Number        uint64                 `protobuf:"varint,1,opt,name=number,proto3" json:"number,omitempty"` // by which its executions refer to it
@@ -4588,7 +4581,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xb7\t\n" +
+	"definition\"\xfe\b\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4640,9 +4633,8 @@ const file_store_record_proto_rawDesc = "" +
 	"skip_actor\x18% \x01(\tR\tskipActor\x12)\n" +
 	"\x10newest_successes\x18< \x03(\tR\x0fnewestSuccesses\x12\x1d\n" +
 	"\n" +
-	"last_range\x18\x13 \x01(\tR\tlastRange\x12=\n" +
-	"\tbackfills\x18F \x03(\v2\x1f.chronos.store.v1.BackfillCountR\tbackfills\x12#\n" +
-	"\rversions_from\x18G \x01(\x04R\fversionsFrom\"\xa5\x02\n" +
+	"last_range\x18\x13 \x01(\tR\tlastRange\x12#\n" +
+	"\rversions_from\x18G \x01(\x04R\fversionsFromJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -5031,33 +5023,32 @@ var file_store_record_proto_depIdxs = []int32{
 	9,  // 13: chronos.store.v1.Job.definition:type_name -> chronos.store.v1.Definition
 	9,  // 14: chronos.store.v1.Version.definition:type_name -> chronos.store.v1.Definition
 	4,  // 15: chronos.store.v1.Schedule.last_status:type_name -> chronos.store.v1.Status
-	18, // 16: chronos.store.v1.Schedule.backfills:type_name -> chronos.store.v1.BackfillCount
-	6,  // 17: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
-	4,  // 18: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
-	5,  // 19: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
-	7,  // 20: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	20, // 21: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
-	1,  // 22: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	22, // 23: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
-	4,  // 24: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
-	5,  // 25: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	24, // 26: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	27, // 27: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
-	8,  // 28: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	33, // 29: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	34, // 30: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
-	10, // 31: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	37, // 32: chronos.store.v1.End.parent:type_name -> chronos.store.v1.Parent
-	11, // 33: chronos.store.v1.End.labels:type_name -> chronos.store.v1.Label
-	4,  // 34: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
-	5,  // 35: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	11, // 36: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	45, // 37: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	38, // [38:38] is the sub-list for method output_type
-	38, // [38:38] is the sub-list for method input_type
-	38, // [38:38] is the sub-list for extension type_name
-	38, // [38:38] is the sub-list for extension extendee
-	0,  // [0:38] is the sub-list for field type_name
+	6,  // 16: chronos.store.v1.Execution.origin:type_name -> chronos.store.v1.Origin
+	4,  // 17: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
+	5,  // 18: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
+	7,  // 19: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
+	20, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	1,  // 21: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
+	22, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	4,  // 23: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
+	5,  // 24: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
+	24, // 25: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	27, // 26: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	8,  // 27: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
+	33, // 28: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	34, // 29: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	10, // 30: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
+	37, // 31: chronos.store.v1.End.parent:type_name -> chronos.store.v1.Parent
+	11, // 32: chronos.store.v1.End.labels:type_name -> chronos.store.v1.Label
+	4,  // 33: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
+	5,  // 34: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
+	11, // 35: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	45, // 36: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	37, // [37:37] is the sub-list for method output_type
+	37, // [37:37] is the sub-list for method input_type
+	37, // [37:37] is the sub-list for extension type_name
+	37, // [37:37] is the sub-list for extension extendee
+	0,  // [0:37] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }

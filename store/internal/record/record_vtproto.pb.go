@@ -962,20 +962,6 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xb8
 	}
-	if len(m.Backfills) > 0 {
-		for iNdEx := len(m.Backfills) - 1; iNdEx >= 0; iNdEx-- {
-			size, err := m.Backfills[iNdEx].MarshalToSizedBufferVT(dAtA[:i])
-			if err != nil {
-				return 0, err
-			}
-			i -= size
-			i = protohelpers.EncodeVarint(dAtA, i, uint64(size))
-			i--
-			dAtA[i] = 0x4
-			i--
-			dAtA[i] = 0xb2
-		}
-	}
 	if len(m.NewestSuccesses) > 0 {
 		for iNdEx := len(m.NewestSuccesses) - 1; iNdEx >= 0; iNdEx-- {
 			i -= len(m.NewestSuccesses[iNdEx])
@@ -3989,12 +3975,6 @@ func (m *Schedule) SizeVT() (n int) {
 	if len(m.NewestSuccesses) > 0 {
 		for _, s := range m.NewestSuccesses {
 			l = len(s)
-			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
-		}
-	}
-	if len(m.Backfills) > 0 {
-		for _, e := range m.Backfills {
-			l = e.SizeVT()
 			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
@@ -8274,40 +8254,6 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				return io.ErrUnexpectedEOF
 			}
 			m.NewestSuccesses = append(m.NewestSuccesses, string(dAtA[iNdEx:postIndex]))
-			iNdEx = postIndex
-		case 70:
-			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Backfills", wireType)
-			}
-			var msglen int
-			for shift := uint(0); ; shift += 7 {
-				if shift >= 64 {
-					return protohelpers.ErrIntOverflow
-				}
-				if iNdEx >= l {
-					return io.ErrUnexpectedEOF
-				}
-				b := dAtA[iNdEx]
-				iNdEx++
-				msglen |= int(b&0x7F) << shift
-				if b < 0x80 {
-					break
-				}
-			}
-			if msglen < 0 {
-				return protohelpers.ErrInvalidLength
-			}
-			postIndex := iNdEx + msglen
-			if postIndex < 0 {
-				return protohelpers.ErrInvalidLength
-			}
-			if postIndex > l {
-				return io.ErrUnexpectedEOF
-			}
-			m.Backfills = append(m.Backfills, &BackfillCount{})
-			if err := m.Backfills[len(m.Backfills)-1].UnmarshalVT(dAtA[iNdEx:postIndex]); err != nil {
-				return err
-			}
 			iNdEx = postIndex
 		case 71:
 			if wireType != 0 {
