@@ -24,8 +24,6 @@ const (
 // becomes the attempt's output, without secrets.
 func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 	w := a.Webhook
-	ctx, cancel := context.WithCancel(ctx)
-	defer cancel()
 	if a.LoadPayload != nil {
 		payload, err := a.LoadPayload(ctx)
 		if err != nil {
@@ -57,7 +55,7 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 	if w.MaxResponse > 0 {
 		limit = min(limit, w.MaxResponse)
 	}
-	body, truncated, err := readBody(resp.Body, limit, cancel)
+	body, truncated, err := readBody(resp.Body, limit)
 	text := w.redactor().text(body, truncated)
 	a.output.set([]byte(text[:min(len(text), limit)]), truncated || len(text) > limit)
 	r := w.evaluate(resp, time.Now())
@@ -69,8 +67,8 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 
 // readBody returns at most limit bytes of a response. It then reads up to maxDiscard more
 // bytes, for up to discardTime, because a response that breaks off shows that the receiver did
-// not finish. When that time has passed, it calls cancel, which must end the request.
-func readBody(body io.Reader, limit int, cancel context.CancelFunc) (text string, truncated bool, err error) {
+// not finish. When that time has passed, it closes the body, which ends the request.
+func readBody(body io.ReadCloser, limit int) (text string, truncated bool, err error) {
 	b, err := io.ReadAll(io.LimitReader(body, int64(limit)+1))
 	if err != nil || len(b) <= limit {
 		return string(b[:min(len(b), limit)]), err != nil, err
@@ -78,7 +76,7 @@ func readBody(body io.Reader, limit int, cancel context.CancelFunc) (text string
 	var enough atomic.Bool
 	timer := time.AfterFunc(discardTime, func() {
 		enough.Store(true)
-		cancel()
+		_ = body.Close()
 	})
 	defer timer.Stop()
 	if _, err = io.CopyN(io.Discard, body, maxDiscard); errors.Is(err, io.EOF) || enough.Load() {
