@@ -9,6 +9,7 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"strings"
+	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -20,10 +21,16 @@ const (
 	discardTime = 10 * time.Second
 )
 
-// sendWebhook sends the request of a webhook and reads the response. The body of the response
-// becomes the attempt's output, without secrets.
+// sendWebhook sends the request of a webhook and reads the response.
 func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 	w := a.Webhook
+	// abort ends a response that does not end. The bodies of net/http may be closed during a read. Other
+	// transports need a context for that, which costs each request time.
+	var abort context.CancelFunc
+	if transportOf(d.client) == nil {
+		ctx, abort = context.WithCancel(ctx)
+		defer abort()
+	}
 	if a.LoadPayload != nil {
 		payload, err := a.LoadPayload(ctx)
 		if err != nil {
@@ -47,7 +54,17 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 	if err != nil {
 		return returned{err: sendError(req, err)}
 	}
-	defer resp.Body.Close()
+	closeBody := sync.OnceFunc(func() { _ = resp.Body.Close() })
+	defer closeBody()
+	if abort == nil {
+		abort = closeBody
+	}
+	return d.readResponse(a, resp, abort)
+}
+
+// readResponse makes the body of a response the attempt's output, without secrets, and judges the response.
+func (d *Dispatcher) readResponse(a *Attempt, resp *http.Response, abort func()) returned {
+	w := a.Webhook
 	if resp.Body == http.NoBody {
 		return w.evaluate(resp, time.Now())
 	}
@@ -55,7 +72,7 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 	if w.MaxResponse > 0 {
 		limit = min(limit, w.MaxResponse)
 	}
-	body, truncated, err := readBody(resp.Body, limit)
+	body, truncated, err := readBody(resp.Body, limit, abort)
 	text := w.redactor().text(body, truncated)
 	a.output.set([]byte(text[:min(len(text), limit)]), truncated || len(text) > limit)
 	r := w.evaluate(resp, time.Now())
@@ -67,8 +84,8 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 
 // readBody returns at most limit bytes of a response. It then reads up to maxDiscard more
 // bytes, for up to discardTime, because a response that breaks off shows that the receiver did
-// not finish. When that time has passed, it closes the body, which ends the request.
-func readBody(body io.ReadCloser, limit int) (text string, truncated bool, err error) {
+// not finish. When that time has passed, it calls abort, which must end the request.
+func readBody(body io.Reader, limit int, abort func()) (text string, truncated bool, err error) {
 	b, err := io.ReadAll(io.LimitReader(body, int64(limit)+1))
 	if err != nil || len(b) <= limit {
 		return string(b[:min(len(b), limit)]), err != nil, err
@@ -76,7 +93,7 @@ func readBody(body io.ReadCloser, limit int) (text string, truncated bool, err e
 	var enough atomic.Bool
 	timer := time.AfterFunc(discardTime, func() {
 		enough.Store(true)
-		_ = body.Close()
+		abort()
 	})
 	defer timer.Stop()
 	if _, err = io.CopyN(io.Discard, body, maxDiscard); errors.Is(err, io.EOF) || enough.Load() {
