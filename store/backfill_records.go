@@ -1,6 +1,10 @@
 package store
 
-import "encoding/binary"
+import (
+	"encoding/binary"
+
+	"github.com/chronos-go/chronos/store/internal/damage"
+)
 
 // backfillKey returns the key backfills/{job}/{number}.
 func backfillKey(job string, number uint64) []byte {
@@ -35,4 +39,18 @@ func (r records) Backfills(job string) (all []*BackfillCount, err error) {
 // UnfinishedOf returns how many executions of a backfill have not ended.
 func UnfinishedOf(c *BackfillCount) uint64 {
 	return c.GetCreated() - c.GetSucceeded() - c.GetFailed() - c.GetCanceled() - c.GetSkipped()
+}
+
+// checkJobOfBackfill checks that the job in a key of backfills/ exists. Otherwise a later job with its
+// ID would inherit the record from a backup.
+func (r *Reader) checkJobOfBackfill(key []byte) error {
+	id, _, err := parseJobKey(prefixBackfills, key)
+	if err != nil {
+		return err
+	}
+	job, err := r.Job(id)
+	if err == nil && job == nil {
+		return damage.Errorf("record %q: there is no such job", key)
+	}
+	return err
 }

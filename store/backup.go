@@ -214,6 +214,8 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 			err = r.checkExecutionHas(prefixPayloads, key, (*Execution).GetHasPayload)
 		case *Parent:
 			lastChild, err = r.checkChildOfParent(key, lastChild)
+		case *BackfillCount:
+			err = r.checkJobOfBackfill(key)
 		case *JobChange:
 			err = r.checkChangeListed(key)
 		case *record.ChangeGroup:

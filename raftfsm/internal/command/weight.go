@@ -4,7 +4,7 @@ import "github.com/chronos-go/chronos/store"
 
 // The store applies an entry in one transaction, so what it may write is bounded before it is
 // proposed. The unit is a cell: one key with a small record. The weights include the queued
-// executions that an entry starts. Only the index of changes can exceed them, with long job IDs; the
+// executions that an entry starts. The index of changes and the counts of backfills can exceed them; the
 // store then flushes the commit in parts.
 const (
 	MaxCells = 6_000     // cells that one entry may write

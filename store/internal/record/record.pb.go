@@ -2046,7 +2046,7 @@ type Execution struct {
 	HasCheckpoint bool      `protobuf:"varint,60,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"` // checkpoints/{job}/{exec} says how far its attempts have come
 	Progress      *Progress `protobuf:"bytes,62,opt,name=progress,proto3" json:"progress,omitempty"`
 	HasLogs       bool      `protobuf:"varint,63,opt,name=has_logs,json=hasLogs,proto3" json:"has_logs,omitempty"` // logs/{job}/{exec} has what its attempts have logged
-	Backfill      uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`              // number of the backfill that counts it, in the schedule of its job; 0 = none
+	Backfill      uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`              // number of the backfill that counts it; 0 = none
 	Previous      string    `protobuf:"bytes,61,opt,name=previous,proto3" json:"previous,omitempty"`               // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
