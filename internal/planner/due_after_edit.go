@@ -66,7 +66,7 @@ func scheduleEditsSince(r *store.Reader, schedules *schedule.Cache, id string, j
 		}
 		replacedAt = v.At
 	}
-	return edits, nil
+	return edits, nil //nolint:nilerr // a former schedule that is not valid only ends the list
 }
 
 // latestSharedDue picks the due time to run for the misfire policy "latest", if the schedule was edited
