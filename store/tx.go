@@ -124,8 +124,8 @@ func (t *Tx) Job(id string) (*Job, error) {
 	return c.job, nil
 }
 
-// Schedule reads schedule/{job}, nil if there is none. The caller may change the record.
-func (t *Tx) Schedule(job string) (*Schedule, error) {
+// TakeSchedule reads schedule/{job}, nil if there is none. The caller may change the record.
+func (t *Tx) TakeSchedule(job string) (*Schedule, error) {
 	key := scheduleKey(job)
 	c, err := t.cell(key)
 	if err != nil {

@@ -139,7 +139,7 @@ func TestReuseSchedule(t *testing.T) {
 		"a deletion":  {func(tx *Tx, _ Mark) error { return tx.DeleteSchedule("j") }, 0},
 		"an undo":     {func(tx *Tx, m Mark) error { tx.Undo(m); return nil }, 1},
 		"a reader that changes it": {func(tx *Tx, _ Mark) error {
-			read, err := tx.Schedule("j")
+			read, err := tx.TakeSchedule("j")
 			read.Runs = 9
 			return err
 		}, 2},
@@ -151,7 +151,7 @@ func TestReuseSchedule(t *testing.T) {
 		if err := errors.Join(err, c.then(tx, before)); err != nil {
 			t.Fatal(err)
 		}
-		if got, err := tx.Schedule("j"); err != nil || got.GetRuns() != c.want {
+		if got, err := tx.TakeSchedule("j"); err != nil || got.GetRuns() != c.want {
 			t.Errorf("after %s: %v, %v; want %d runs", name, got, err, c.want)
 		}
 		tx.Discard()

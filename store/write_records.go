@@ -56,7 +56,7 @@ func (t *Tx) DeleteVersion(job string, n uint64) error { return t.Delete(version
 func (t *Tx) PutSchedule(job string, s *Schedule) error { return t.Put(scheduleKey(job), s) }
 
 // ReuseSchedule takes over the record that the caller has just written with PutSchedule. The caller
-// must not use it any more. If the next call of Schedule is for the same job, it returns this record
+// must not use it any more. If the next call of TakeSchedule is for the same job, it returns this record
 // instead of decoding it again.
 func (t *Tx) ReuseSchedule(job string, s *Schedule) {
 	if t.endErr == nil {

@@ -30,7 +30,7 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 	if rec == nil { // then there is no schedule either: removeJob removes it first
 		return &jobState{id: id, state: &store.Schedule{}}, e.tx.NoSchedule(id) // saves the store a later lookup
 	}
-	st, err := e.tx.Schedule(id)
+	st, err := e.tx.TakeSchedule(id)
 	if err != nil {
 		return nil, err
 	}
