@@ -26,7 +26,7 @@ func newLedger(out io.Writer) *ledger {
 	return &ledger{out: out, tokens: map[string]uint64{}, began: make(chan string, 100)}
 }
 
-// write refuses who is not the newest.
+// write refuses a token that is lower than one it has seen.
 func (l *ledger) write(node string, token uint64) error {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -40,16 +40,17 @@ func (l *ledger) write(node string, token uint64) error {
 // work writes until the lock is lost.
 func (l *ledger) work(ctx context.Context, node string, token uint64) {
 	l.tell(node, token, "leads", fmt.Sprintf("leads, with token %d", token))
-	l.began <- node
-	for l.write(node, token) == nil {
+	err := l.write(node, token)
+	l.began <- node // only from this write on does the ledger refuse older tokens
+	for err == nil {
 		select {
 		case <-time.After(50 * time.Millisecond):
-			continue
+			err = l.write(node, token)
 		case <-ctx.Done():
+			err = context.Cause(ctx)
 		}
-		break
 	}
-	l.tell(node, token, "stops", fmt.Sprintf("stops: %v", context.Cause(ctx)))
+	l.tell(node, token, "stops", fmt.Sprintf("stops: %v", err))
 }
 
 func (l *ledger) tell(node string, token uint64, event, text string) {

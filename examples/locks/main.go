@@ -59,11 +59,11 @@ func show(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 	fmt.Fprintf(out, "-- Somebody comes with the token of %s, as if it had slept all the time:\n", first)
-	if err := books.write(first, books.token(first)); !errors.Is(err, errStale) {
-		return fmt.Errorf("the ledger took an old token, which is lower than that of %s: %w", second, err)
-	} else {
-		fmt.Fprintf(out, "  refused: %v\n", err)
+	refusal := books.write(first, books.token(first))
+	if !errors.Is(refusal, errStale) {
+		return fmt.Errorf("the ledger took an old token, which is lower than that of %s", second)
 	}
+	fmt.Fprintf(out, "  refused: %v\n", refusal)
 	t.node(first).cable.cut(false)
 
 	fmt.Fprintf(out, "-- %s is closed: it gives the lock back, and another node has it at once.\n", second)
