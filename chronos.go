@@ -242,9 +242,9 @@ func (s *Scheduler) makeParts() {
 			return s.node.Propose(ctx, c)
 		},
 		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
-		Retention: planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
-		Steady:    testhook.ProcessOf(s.log) != nil, // a simulated clock never jumps
-		DiskFull:  func() bool { return s.node.DiskFull() },
+		Retention:      planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
+		SimulatedClock: testhook.ProcessOf(s.log) != nil, // a simulated clock never jumps
+		DiskFull:       func() bool { return s.node.DiskFull() },
 	})
 	s.agent = agent.New(s.agentConfig())
 	s.dispatcher = s.agent.Dispatcher()

@@ -284,7 +284,7 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
 	}
 	if p := testhook.ProcessOf(s.log); p != nil { // a test simulates this process
-		testhook.Rest(&cfg) // no compactions, syncs or short timeouts
+		testhook.ReduceBackgroundWork(&cfg) // no compactions, syncs or short timeouts
 		p.OnKill(s.dispatcher.Close)
 	}
 	if testhook.Raft != nil {
@@ -310,7 +310,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 		Dispatch: dispatch.Config{
 			Grace: o.StuckAfter, MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.around(),
 		},
-		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, Verdict: resultError, SweepRestore: s.backups.RemoveAborted,
+		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError, SweepRestore: s.backups.RemoveAborted,
 		OriginName: func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
@@ -364,7 +364,7 @@ func (s *Scheduler) backupConfig() backup.Config {
 	cfg := backup.Config{
 		Node: s.node, Name: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, DueTimes: &s.dueTimes,
 		Now: s.now, Incarnation: s.agent.Incarnation, NewID: commandID, Propose: s.propose, Sync: s.Sync, RequireLevel: s.requireLevel,
-		Translate: translate, Verdict: resultError, ErrConflict: ErrConflict, ErrNoLeader: ErrNoLeader,
+		Translate: translate, ResultError: resultError, ErrConflict: ErrConflict, ErrNoLeader: ErrNoLeader,
 	}
 	if o.Cluster != nil {
 		cfg.ClusterID = o.Cluster.ID
@@ -442,6 +442,6 @@ func (s *Scheduler) locksConfig() locks.Config {
 	return locks.Config{
 		Node: s.node, Name: s.options.Node, InCluster: s.options.Cluster != nil, Logger: s.log,
 		Now: s.now, Incarnation: s.agent.Incarnation, Closed: s.closed, Propose: s.propose, Commit: s.agent.Commit,
-		Verdict: resultError, ErrConflict: ErrConflict, ErrFenced: ErrFenced, ErrUncertain: ErrUncertain,
+		ResultError: resultError, ErrConflict: ErrConflict, ErrFenced: ErrFenced, ErrUncertain: ErrUncertain,
 	}
 }

@@ -190,7 +190,7 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err := s.checkList(ctx, &list, jobs, o.AllowEmpty); err != nil {
 		return Declared{}, err
 	}
-	list.Put = func(ctx context.Context, i int, old planner.Standing) (*raftfsm.Command, error) {
+	list.Put = func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.putOwned(ctx, &jobs[i], owner, old)
 	}
 	s.setAdoptAndRemove(&list, o)
@@ -284,7 +284,7 @@ func (s *Scheduler) checkListed(list *declare.List, i int, job *Job) error {
 
 // putOwned returns the command that puts a job with its owner's label. It returns nil if the
 // stored job is the same.
-func (s *Scheduler) putOwned(ctx context.Context, job *Job, owner string, old planner.Standing) (*raftfsm.Command, error) {
+func (s *Scheduler) putOwned(ctx context.Context, job *Job, owner string, old planner.StoredJob) (*raftfsm.Command, error) {
 	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
@@ -353,7 +353,7 @@ func (s *Scheduler) retryWhileLeaderless(ctx context.Context, do func() error) e
 func (s *Scheduler) declarerConfig() declare.Config {
 	return declare.Config{
 		Node: s.options.Node, Incarnation: func() uint64 { return s.agent.Incarnation() }, Logger: s.log, Now: s.now,
-		View: s.view, Propose: s.proposeAll, Verdict: resultError, Commits: &s.commits, DueTimes: &s.dueTimes,
+		View: s.view, Propose: s.proposeAll, ResultError: resultError, Commits: &s.commits, DueTimes: &s.dueTimes,
 		Sync: s.syncInCluster, Retry: s.retryWhileLeaderless,
 		Lock: func(ctx context.Context, name string) (*declare.Lock, error) {
 			l, err := s.Lock(ctx, name)

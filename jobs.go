@@ -141,8 +141,8 @@ func (s *Scheduler) deleteCommand(ctx context.Context, id string) (*raftfsm.Comm
 	now := s.now()
 	body := &raftfsm.Delete{
 		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(),
-		BaseWithdrawn: old.Schedule.Withdrawn, // counts withdrawn executions, whose due times have lost their records
-		Overdue:       s.dueTimes.Passed(id, old, now, store.Reason_REASON_DELETED),
+		BaseWithdrawn: old.State.Withdrawn, // counts withdrawn executions, whose due times have lost their records
+		Overdue:       s.dueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED),
 	}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}, nil
 }
@@ -352,9 +352,9 @@ func (s *Scheduler) propose(ctx context.Context, c *raftfsm.Command) (*raftfsm.R
 }
 
 // readJob reads the current definition and schedule state of a job.
-func (s *Scheduler) readJob(job string) (out planner.Standing, err error) {
+func (s *Scheduler) readJob(job string) (out planner.StoredJob, err error) {
 	err = s.view(func(r *store.Reader) (err error) {
-		out, err = planner.ReadStanding(r, job)
+		out, err = planner.ReadStoredJob(r, job)
 		return err
 	})
 	return out, err
@@ -384,11 +384,11 @@ func (s *Scheduler) view(fn func(*store.Reader) error) error {
 // commitOne changes one job and returns it as stored. command makes the change from the job's
 // current state, and is called again if the job changes meanwhile. If there is nothing to do,
 // commitOne returns the zero Job.
-func (s *Scheduler) commitOne(ctx context.Context, id string, command func(planner.Standing) (*raftfsm.Command, error)) (stored Job, err error) {
+func (s *Scheduler) commitOne(ctx context.Context, id string, command func(planner.StoredJob) (*raftfsm.Command, error)) (stored Job, err error) {
 	err = s.commits.Each(ctx, commit.Changes{
 		Jobs:    1,
 		ID:      func(int) string { return id },
-		Command: func(_ int, old planner.Standing) (*raftfsm.Command, error) { return command(old) },
+		Command: func(_ int, old planner.StoredJob) (*raftfsm.Command, error) { return command(old) },
 		Done: func(_ int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error {
 			if err = cmp.Or(err, resultError(res)); err == nil && cmd != nil {
 				stored = s.jobAfterPut(cmd, res)

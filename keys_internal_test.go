@@ -26,7 +26,7 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutChange":     func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
 		"PutCheckpoint": func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
 		"PutEnd": func(tx *store.Tx) error {
-			return tx.PutEnd(&store.End{Parent: &store.Parent{Sequence: math.MaxUint64}})
+			return tx.PutFollowNotice(&store.FollowNotice{Parent: &store.Parent{Sequence: math.MaxUint64}})
 		},
 		"PutFollower":      func(tx *store.Tx) error { return tx.PutFollower(id, math.MaxUint64, &store.Follower{}) },
 		"PutLogs":          func(tx *store.Tx) error { return tx.PutLogs(id, exec, &store.Logs{}) },
@@ -41,9 +41,11 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutFailureIndex": func(tx *store.Tx) error { return tx.PutFailureIndex(&store.FailureIndex{}) },
 		"PutHeld":         func(tx *store.Tx) error { return tx.PutHeld(lock, &store.Held{}) },
 		"PutJob":          func(tx *store.Tx) error { return tx.PutJob(id, &store.Job{}) },
-		"PutLater":        func(tx *store.Tx) error { return tx.PutLater(id, store.TriggerEntry{At: math.MaxInt64, Exec: exec}) },
+		"PutLater": func(tx *store.Tx) error {
+			return tx.PutWaitingTrigger(id, store.TriggerEntry{At: math.MaxInt64, Exec: exec})
+		},
 		"PutKept": func(tx *store.Tx) error {
-			return tx.PutKept(id, store.KeptForKey, store.TriggerEntry{At: math.MaxInt64, Exec: exec})
+			return tx.PutEndedTrigger(id, store.KeyedTrigger, store.TriggerEntry{At: math.MaxInt64, Exec: exec})
 		},
 		"PutLoading":    func(tx *store.Tx) error { return tx.PutLoading(&store.Loading{}) },
 		"PutLock":       func(tx *store.Tx) error { return tx.PutLock(store.TargetKey(id, node), &store.Lock{}) },

@@ -30,7 +30,7 @@ func (s *Scheduler) Get(ctx context.Context, id string) (Job, error) {
 	if old.Job == nil {
 		return Job{}, noJob(id)
 	}
-	return s.jobWithState(id, old.Job, old.Schedule), nil
+	return s.jobWithState(id, old.Job, old.State), nil
 }
 
 // jobWithState converts a stored job, with its version and state.
@@ -439,7 +439,7 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 	out.PausedUntil, out.SkipDue = timeFrom(st.PauseUntil), timeFrom(st.SkipDue)
 	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
 	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active), len(st.Buffer)+int(st.Queued)
-	out.Triggers, out.NextTrigger = int(st.Triggers), timeFrom(st.NextTrigger)
+	out.Triggers, out.NextTrigger = int(st.WaitingTriggers), timeFrom(st.NextTrigger)
 	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
 	out.LastEnd, out.LastSuccess = timeFrom(st.LastEnd), timeFrom(st.LastSuccess)
 	out.SucceedBy = timeFrom(raftfsm.SucceedBy(rec.Definition, st))

@@ -51,7 +51,7 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.requireJobLevel(ctx, &job); err != nil {
 		return Job{}, err
 	}
-	stored, err := s.commitOne(ctx, job.ID, func(old planner.Standing) (*raftfsm.Command, error) { return s.putJobCommand(ctx, &job, old) })
+	stored, err := s.commitOne(ctx, job.ID, func(old planner.StoredJob) (*raftfsm.Command, error) { return s.putJobCommand(ctx, &job, old) })
 	if err == nil && stored.ID == "" { // nothing was stored, because no due time is left
 		stored = s.exhaustedJob(job)
 	}
@@ -95,7 +95,7 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 	stored = s.jobFrom(job.ID, put.Definition)
 	stored.Version, stored.Note = put.BaseVersion, job.Note
 	if old.Job != nil {
-		stored.State = stateFrom(old.Job, old.Schedule, s.now())
+		stored.State = stateFrom(old.Job, old.State, s.now())
 	}
 	return stored, old.Job == nil || !proto.Equal(old.Job.Definition, put.Definition), nil
 }
@@ -119,7 +119,7 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 	err = s.commits.Each(ctx, commit.Changes{
 		Jobs: len(jobs),
 		ID:   func(i int) string { return jobs[i].ID },
-		Command: func(i int, old planner.Standing) (*raftfsm.Command, error) {
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			return s.putJobCommand(ctx, &jobs[i], old)
 		},
 		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
@@ -200,11 +200,11 @@ func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Jo
 	if err := s.syncInCluster(ctx); err != nil {
 		return Job{}, err
 	}
-	return s.commitOne(ctx, id, func(old planner.Standing) (*raftfsm.Command, error) { return s.rollbackCommand(ctx, id, version, old) })
+	return s.commitOne(ctx, id, func(old planner.StoredJob) (*raftfsm.Command, error) { return s.rollbackCommand(ctx, id, version, old) })
 }
 
 // rollbackCommand makes the command that restores an earlier definition.
-func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint64, old planner.Standing) (*raftfsm.Command, error) {
+func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint64, old planner.StoredJob) (*raftfsm.Command, error) {
 	if old.Job == nil {
 		return nil, fmt.Errorf("%w: job %q does not exist; Put it, Versions still shows its definitions", ErrNotFound, id)
 	}
@@ -228,7 +228,7 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint
 }
 
 // putJobCommand makes the command that puts a valid job in place of what is stored.
-func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Standing) (*raftfsm.Command, error) {
+func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
 	def, err := job.definitionReplacing(old.Job.GetDefinition())
 	if err != nil {
 		return nil, err
@@ -238,7 +238,7 @@ func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Sta
 
 // putCommand makes the command that gives a job a definition. old is the job as this node has read it.
 // putCommand returns nil if the job does not exist and would have nothing left to do.
-func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.Standing) (*raftfsm.Command, error) {
+func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
 	actor, err := actorOf(ctx)
 	if err != nil {
 		return nil, err
@@ -263,7 +263,7 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 		return nil, nil
 	}
 	put.NextDue = due.Next
-	put.Overdue = due.Passed // missed due times that are recorded, and do not run
+	put.Overdue = due.Missed // missed due times that are recorded, and do not run
 	cmd.Id = due.CommandID   // set if several nodes may put this job at once, so that it is created only once
 	return cmd, nil
 }
@@ -271,8 +271,8 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 // newPut returns a Put with its conditions. The Base fields say what this node has read: version, next
 // due time, and number of withdrawn executions. By them the state machine recognizes an outdated
 // command. ExpectVersion is the version that the caller demands, 0 for a job that must not exist.
-func newPut(job *Job, def *store.Definition, old planner.Standing) *raftfsm.Put {
-	put := &raftfsm.Put{Job: job.ID, Definition: def, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.Schedule.Withdrawn}
+func newPut(job *Job, def *store.Definition, old planner.StoredJob) *raftfsm.Put {
+	put := &raftfsm.Put{Job: job.ID, Definition: def, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.State.Withdrawn}
 	if job.Version != 0 {
 		put.HasExpect = true
 		if job.Version != MustNotExist {
@@ -285,7 +285,7 @@ func newPut(job *Job, def *store.Definition, old planner.Standing) *raftfsm.Put 
 // dueAfterPut decides when a job is due after it was put. A job that has had its last run does not run
 // again if its owner declares it, because that happens at every start. A plain Put, or one with a
 // Version, runs it again.
-func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Standing, now time.Time) (planner.AfterPut, error) {
+func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.StoredJob, now time.Time) (planner.DueAfterPut, error) {
 	mayRunAgain := job.Version != 0 || declare.OwnerOf(def) == ""
 	due, err := s.dueTimes.AfterPut(job.ID, def, old, mayRunAgain, now)
 	if errors.Is(err, planner.ErrPassed) {
@@ -300,7 +300,7 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sta
 // awaitImminentExecution delays the edit of a job with a fixed delay (After) by up to a second, if an
 // execution is about to start. Below feature level 3, the edit would withdraw that execution, and the
 // whole delay would begin again.
-func (s *Scheduler) awaitImminentExecution(ctx context.Context, def *store.Definition, old planner.Standing) error {
+func (s *Scheduler) awaitImminentExecution(ctx context.Context, def *store.Definition, old planner.StoredJob) error {
 	in, soon := old.StartsSoon(def, s.now())
 	if s.node.Level() >= raftfsm.Level3 || !soon {
 		return nil
@@ -318,7 +318,7 @@ func (s *Scheduler) awaitImminentExecution(ctx context.Context, def *store.Defin
 func (s *Scheduler) jobAfterPut(cmd *raftfsm.Command, res *raftfsm.Result) Job {
 	put := cmd.GetPut()
 	if current, err := s.readJob(put.Job); err == nil && current.Job.GetVersion() == res.Version {
-		return s.jobWithState(put.Job, current.Job, current.Schedule)
+		return s.jobWithState(put.Job, current.Job, current.State)
 	}
 	job := s.jobFrom(put.Job, put.Definition)
 	job.Version, job.Note = res.Version, cmd.Note

@@ -107,7 +107,7 @@ func (n *Node) RaiseDue(ctx context.Context) error {
 	switch {
 	case unannounced || known <= inUse: // a new member's level is unknown, or there is no higher one
 		return nil
-	case age.Founded && inUse < Level2: // a new directory whose level was never raised
+	case age.NeverOnOldRelease && inUse < Level2: // a new directory whose level was never raised
 		return n.raiseTo(ctx, known, slog.LevelDebug, "the directory is new") // so there is no release to go back to
 	case age.Age >= n.cfg.RollbackPeriod:
 		return n.RaiseTo(ctx, known, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
@@ -179,7 +179,7 @@ func newRollbackClock(cfg *Config) *rollbackClock {
 	c.dir = cfg.Dir
 	c.inFile = storage.ReadLevelAge(c.dir)
 	now := time.Now()
-	c.level, c.since, c.neverOnOldRelease = c.inFile.Level, now.Add(-c.inFile.Until(now)), c.inFile.Founded
+	c.level, c.since, c.neverOnOldRelease = c.inFile.Level, now.Add(-c.inFile.Until(now)), c.inFile.NeverOnOldRelease
 	return c
 }
 
@@ -244,10 +244,10 @@ func (c *rollbackClock) measureAndRequestSaveLocked() storage.LevelAge {
 // that file must be written again, because a restart would continue with wrong values.
 func (c *rollbackClock) measureLocked() (a storage.LevelAge, saved bool) {
 	now := time.Now()
-	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), Founded: c.neverOnOldRelease}
+	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), NeverOnOldRelease: c.neverOnOldRelease}
 	drift := c.inFile.Until(now) - a.Age // how wrong the age would be after a restart now
 	inMemory := c.dir == ""
-	fileAgrees := a.Level == c.inFile.Level && a.Founded == c.inFile.Founded && drift.Abs() < rollbackDrift
+	fileAgrees := a.Level == c.inFile.Level && a.NeverOnOldRelease == c.inFile.NeverOnOldRelease && drift.Abs() < rollbackDrift
 	return a, inMemory || fileAgrees
 }
 

@@ -103,7 +103,7 @@ func (n *Node) membersReport() *Report {
 	applied := n.st.Index()
 	// An upgrade takes effect once all members have supported its feature level for long enough.
 	age := n.rollbackClock.age()
-	out := &Report{Applied: applied, Level: age.Level, LevelKnown: int64(age.Age)}
+	out := &Report{Applied: applied, Level: age.Level, LevelSupportedFor: int64(age.Age)}
 	for _, node := range slices.Sorted(maps.Keys(n.Voters())) {
 		member := &Heard{Node: node, Applied: applied}
 		if node != n.id {
@@ -141,7 +141,7 @@ func (n *Node) readReport(body []byte) {
 	// possible. Note how long it has waited, to continue from there if this node is elected.
 	upgradePending := n.Level() < n.cfg.level()
 	if upgradePending {
-		n.rollbackClock.follow(r.Level, time.Duration(r.LevelKnown))
+		n.rollbackClock.follow(r.Level, time.Duration(r.LevelSupportedFor))
 	}
 }
 

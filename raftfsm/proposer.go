@@ -232,7 +232,7 @@ func (p *proposer) pack() ([]*request, bool) {
 	for {
 		select {
 		case r := <-p.queue:
-			if size+len(r.body) > command.MaxBytes || weight+r.weight > command.MaxCells {
+			if size+len(r.body) > command.MaxBytes || weight+r.weight > command.MaxWeight {
 				p.leftOver = r
 				return batch, true
 			}

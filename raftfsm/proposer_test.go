@@ -154,7 +154,7 @@ func TestProposerLimits(t *testing.T) {
 	defer f.end(p)
 	for name, cmds := range map[string][]*Command{
 		"bytes":  {noted("", command.MaxBytes)},
-		"weight": {{Body: &Command_Backfill{Backfill: &Backfill{Due: make([]int64, command.MaxCells)}}}},
+		"weight": {{Body: &Command_Backfill{Backfill: &Backfill{Due: make([]int64, command.MaxWeight)}}}},
 		"second": {noted("", 1), noted("", command.MaxBytes)},
 	} {
 		if _, err := p.propose(t.Context(), cmds); !errors.Is(err, ErrTooLarge) {

@@ -14,7 +14,7 @@ type request struct {
 	ctx          context.Context
 	body         []byte
 	commandCount int // commands in body
-	weight       int // how many records they may write (command.Cells)
+	weight       int // how many records they may write (command.Weight)
 	state        atomic.Int32
 	mayBeInLog   atomic.Bool // proposed at least once, with unknown outcome
 	done         chan answer
@@ -46,14 +46,14 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 			return nil, fmt.Errorf("command %d: %w", i, err)
 		}
 		buffer = body
-		weight := command.Cells(logged, len(body)) // how many records it may write
-		if len(body) > command.MaxBytes || weight > command.MaxCells {
+		weight := command.Weight(logged, len(body)) // how many records it may write
+		if len(body) > command.MaxBytes || weight > command.MaxWeight {
 			return nil, fmt.Errorf("%w: command %d (%T) has %d bytes of at most %d, and touches up to %d cells of at most %d: split it",
-				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxCells)
+				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxWeight)
 		}
-		if cur == nil || len(cur.body)+len(body) > command.MaxBytes || cur.weight+weight > command.MaxCells {
-			expected := min(len(cmds)-i, command.MaxCells/weight) * len(body) // if the next commands are like this one
-			capacity := min(expected+expected/8, command.MaxBytes)            // with a margin, to avoid a reallocation
+		if cur == nil || len(cur.body)+len(body) > command.MaxBytes || cur.weight+weight > command.MaxWeight {
+			expected := min(len(cmds)-i, command.MaxWeight/weight) * len(body) // if the next commands are like this one
+			capacity := min(expected+expected/8, command.MaxBytes)             // with a margin, to avoid a reallocation
 			cur = &request{done: make(chan answer, 1), body: make([]byte, 0, capacity)}
 			out = append(out, cur)
 		}

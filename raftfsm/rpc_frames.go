@@ -128,10 +128,10 @@ func decodeResults(b []byte) (results []*Result, index uint64, err error) {
 	return results, index, nil
 }
 
-// forwardedCellsMax limits the weight of a request from another node. It is above command.MaxCells,
+// maxForwardedWeight limits the weight of a request from another node. It is above command.MaxWeight,
 // because another release may give the same commands a lower weight. The store accepts an entry of
 // this size.
-const forwardedCellsMax = 2 * command.MaxCells
+const maxForwardedWeight = 2 * command.MaxWeight
 
 // decodeCommands reads and checks the commands that another node wants this leader to commit. level is
 // the highest feature level that this node knows. It refuses a command that raises the cluster above
@@ -149,14 +149,14 @@ func decodeCommands(body []byte, level uint32) (*request, error) {
 		if err := command.CheckLevel(c.GetRaise().GetLevel(), level); err != nil {
 			return nil, err
 		}
-		r.weight += command.Cells(c, proto.Size(c)) // how many records it may write
+		r.weight += command.Weight(c, proto.Size(c)) // how many records it may write
 	}
-	// The limit is above MaxCells, because the sender's release may count fewer records for the same
+	// The limit is above MaxWeight, because the sender's release may count fewer records for the same
 	// commands.
-	needsSplitting := r.weight > forwardedCellsMax && r.commandCount > 1
+	needsSplitting := r.weight > maxForwardedWeight && r.commandCount > 1
 	if r.commandCount == 0 || len(body) > command.MaxBytes || needsSplitting {
 		return nil, fmt.Errorf("%w: %d commands of %d bytes", ErrTooLarge, r.commandCount, len(body))
 	}
-	r.weight = min(r.weight, command.MaxCells) // at MaxCells it gets an entry of its own
+	r.weight = min(r.weight, command.MaxWeight) // at MaxWeight it gets an entry of its own
 	return r, nil
 }

@@ -71,7 +71,7 @@ func TestWireRefuses(t *testing.T) {
 	}
 }
 
-// A member of an earlier release packs as many commands as weigh command.MaxCells by its own rules. This
+// A member of an earlier release packs as many commands as weigh command.MaxWeight by its own rules. This
 // node accepts them, though they weigh more here, and commits them in an entry of their own.
 func TestDecodeCommandsOfEarlierRelease(t *testing.T) {
 	var body []byte
@@ -84,7 +84,7 @@ func TestDecodeCommandsOfEarlierRelease(t *testing.T) {
 		body = append(body, one...)
 	}
 	r, err := decodeCommands(body, command.Level)
-	if err != nil || r.weight != command.MaxCells {
+	if err != nil || r.weight != command.MaxWeight {
 		t.Fatalf("weight %d, %v", r.weight, err)
 	}
 	for range 2 {

@@ -118,7 +118,7 @@ func newLoadable(key []byte) Message {
 		return &Payload{}
 	case name == prefixPlaces && len(rest) > 0:
 		return &Places{} // the slots of a concurrency key
-	case (name == prefixTriggers || name == prefixLater || name == prefixKept) && inJob, name == prefixDue && isJobDueKey(key):
+	case (name == prefixTriggers || name == prefixWaitingTriggers || name == prefixEndedTriggers) && inJob, name == prefixDue && isJobDueKey(key):
 		return &Reference{} // an entry of an index
 	}
 	return nil
@@ -275,7 +275,7 @@ func (r *Reader) checkChildOfParent(key []byte, last string) (string, error) {
 		return child, nil
 	}
 	x, err := r.Execution(job, exec)
-	if err == nil && x.GetParents() == 0 {
+	if err == nil && x.GetParentCount() == 0 {
 		err = damage.Errorf("record %q: no execution %s follows it", key, child)
 	}
 	return child, err
@@ -307,7 +307,7 @@ func checkSettled(key []byte, m Message, newest uint64) error {
 			return damage.Errorf("record %q: the backfill has the number %d", key, m.Number)
 		}
 	case *Places: // no execution may hold a slot of the concurrency key, or wait for its rate
-		if m.Taken != 0 || m.Admitted != 0 || m.CheckAt != 0 {
+		if m.Taken != 0 || m.ReservedStarts != 0 || m.CheckAt != 0 {
 			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
 		}
 	case *Execution:
@@ -342,7 +342,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // most records and returns their number, so repeat it until that is 0.
 func (t *Tx) Unload(most int) (int, error) {
 	var keys [][]byte
-	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixLater, prefixKept, prefixBackfills, prefixChanged, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
+	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChanged, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
 		err := t.Scan([]byte(prefix), nil, func(key []byte, _ func(Message) error) (bool, error) {
 			if len(keys) < most {
 				keys = append(keys, bytes.Clone(key))

@@ -74,19 +74,19 @@ func (r records) Followers(fn func(job string, since uint64, f *Follower) (bool,
 	})
 }
 
-// PutEnd writes ends/{sequence}: an ended execution that must still be passed to the jobs that follow
+// PutFollowNotice writes ends/{sequence}: an ended execution that must still be passed to the jobs that follow
 // it.
-func (t *Tx) PutEnd(e *End) error { return t.Put(endKey(e.Parent.GetSequence()), e) }
+func (t *Tx) PutFollowNotice(e *FollowNotice) error { return t.Put(endKey(e.Parent.GetSequence()), e) }
 
-// DeleteEnd removes ends/{sequence}: an ended execution that waited to be passed to the jobs that
+// DeleteFollowNotice removes ends/{sequence}: an ended execution that waited to be passed to the jobs that
 // follow it.
-func (t *Tx) DeleteEnd(sequence uint64) error { return t.Delete(endKey(sequence)) }
+func (t *Tx) DeleteFollowNotice(sequence uint64) error { return t.Delete(endKey(sequence)) }
 
-// Ends calls fn with the ended executions that have not yet been passed to all jobs that follow them.
+// FollowNotices calls fn with the ended executions that have not yet been passed to all jobs that follow them.
 // It goes from the oldest to the newest, starting at the sequence number from.
-func (r records) Ends(from uint64, fn func(e *End) (bool, error)) error {
+func (r records) FollowNotices(from uint64, fn func(e *FollowNotice) (bool, error)) error {
 	return r.src.Scan([]byte(prefixEnds), endKey(from), func(_ []byte, decode func(Message) error) (bool, error) {
-		e := &End{}
+		e := &FollowNotice{}
 		if err := decode(e); err != nil {
 			return false, err
 		}

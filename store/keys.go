@@ -16,35 +16,35 @@ import (
 // Key prefixes. A zero byte ends a job ID, which contains none. The parts after it have a fixed
 // width or come last, so that keys sort as their parts do.
 const (
-	prefixJobs        = "jobs/"        // jobs
-	prefixVersions    = "versions/"    // definitions that jobs have had
-	prefixSchedule    = "schedule/"    // how far each job has come
-	prefixExecutions  = "executions/"  // the ledger
-	prefixLocks       = "locks/"       // jobs whose running attempt excludes others
-	prefixHeld        = "held/"        // locks that the program has acquired
-	prefixPlaces      = "places/"      // slots and rates of concurrency keys
-	prefixDue         = "due/"         // index of what is due, by time
-	prefixActive      = "active/"      // index of unfinished executions, by job
-	prefixWaiting     = "waiting/"     // queues of executions
-	prefixNodes       = "nodes/"       // sessions of nodes
-	prefixResults     = "results/"     // answers to commands, for repeated ones
-	prefixTriggers    = "keys/"        // idempotency keys of triggers
-	prefixPayloads    = "payloads/"    // payloads of triggers
-	prefixLoading     = "loading/"     // exists while a backup is restored
-	prefixFollowers   = "followers/"   // who follows whom
-	prefixEnds        = "ends/"        // ends that not all followers know yet
-	prefixParents     = "parents/"     // ends that an execution follows
-	prefixLogs        = "logs/"        // what attempts have logged
-	prefixCheckpoints = "checkpoints/" // how far executions have come
-	prefixLater       = "later/"       // index of triggers that wait for their time
-	prefixKept        = "kept/"        // index of ended triggers, by their end
-	prefixFailures    = "failures/"    // index of executions without success, by status
-	prefixIndexes     = "indexes/"     // how far the index of failures has come, and which events are gone
-	prefixChanges     = "changes/"     // who changed a job, by job
-	prefixChanged     = "changed/"     // index of these changes, newest of all jobs last
-	prefixBackfills   = "backfills/"   // how far backfills have come
-	prefixEvents      = "events/"      // what log entries have changed, by number
-	prefixMeta        = "meta/"        // records of the store itself
+	prefixJobs            = "jobs/"        // jobs
+	prefixVersions        = "versions/"    // definitions that jobs have had
+	prefixSchedule        = "schedule/"    // how far each job has come
+	prefixExecutions      = "executions/"  // the ledger
+	prefixLocks           = "locks/"       // jobs whose running attempt excludes others
+	prefixHeld            = "held/"        // locks that the program has acquired
+	prefixPlaces          = "places/"      // slots and rates of concurrency keys
+	prefixDue             = "due/"         // index of what is due, by time
+	prefixActive          = "active/"      // index of unfinished executions, by job
+	prefixWaiting         = "waiting/"     // queues of executions
+	prefixNodes           = "nodes/"       // sessions of nodes
+	prefixResults         = "results/"     // answers to commands, for repeated ones
+	prefixTriggers        = "keys/"        // idempotency keys of triggers
+	prefixPayloads        = "payloads/"    // payloads of triggers
+	prefixLoading         = "loading/"     // exists while a backup is restored
+	prefixFollowers       = "followers/"   // who follows whom
+	prefixEnds            = "ends/"        // ends that not all followers know yet
+	prefixParents         = "parents/"     // ends that an execution follows
+	prefixLogs            = "logs/"        // what attempts have logged
+	prefixCheckpoints     = "checkpoints/" // how far executions have come
+	prefixWaitingTriggers = "later/"       // index of triggers that wait for their time
+	prefixEndedTriggers   = "kept/"        // index of ended triggers, by their end
+	prefixFailures        = "failures/"    // index of executions without success, by status
+	prefixIndexes         = "indexes/"     // how far the index of failures has come, and which events are gone
+	prefixChanges         = "changes/"     // who changed a job, by job
+	prefixChanged         = "changed/"     // index of these changes, newest of all jobs last
+	prefixBackfills       = "backfills/"   // how far backfills have come
+	prefixEvents          = "events/"      // what log entries have changed, by number
+	prefixMeta            = "meta/"        // records of the store itself
 )
 
 // keyLoading is the key of the only record below loading/.

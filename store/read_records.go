@@ -93,9 +93,9 @@ func (r records) Places(key string) (*Places, error) {
 	return read[Places](r.src, placesKey(key))
 }
 
-// AllPlaces calls fn with the record of each concurrency key, which counts its slots (places), from a
+// ConcurrencyKeys calls fn with the record of each concurrency key, which counts its slots (places), from a
 // key on.
-func (r records) AllPlaces(from string, fn func(key string, p *Places) (bool, error)) error {
+func (r records) ConcurrencyKeys(from string, fn func(key string, p *Places) (bool, error)) error {
 	return r.src.Scan([]byte(prefixPlaces), placesKey(from), func(key []byte, decode func(Message) error) (bool, error) {
 		p := &Places{}
 		if err := decode(p); err != nil {
@@ -349,5 +349,5 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 // Unfinished returns how many executions of a job have not ended: those that run or may start, those
 // in its buffer and its queue, and triggers that wait for their time.
 func Unfinished(st *Schedule) uint64 {
-	return st.GetActive() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetTriggers()
+	return st.GetActive() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetWaitingTriggers()
 }

@@ -67,9 +67,9 @@ type (
 	Follow = record.Follow
 	// Follower is the record followers/{job}/{since}: whom a job follows.
 	Follower = record.Follower
-	// End is the record ends/{sequence number}: an execution that has ended, and that some of its
+	// FollowNotice is the record ends/{sequence number}: an execution that has ended, and that some of its
 	// followers do not know yet.
-	End = record.End
+	FollowNotice = record.FollowNotice
 	// Parent is the record parents/{job}/{exec}/{number}: the end of an execution that another one
 	// follows.
 	Parent = record.Parent

@@ -10,22 +10,22 @@ import (
 // The indexes of triggers: later/ has those that wait for their time, and kept/ those that have ended
 // and that retention finds by their end. Their due time is that of the call, which can be long before.
 
-// KeptKind says how long retention keeps an ended trigger.
-type KeptKind byte
+// EndedTriggerKind says how long retention keeps an ended trigger.
+type EndedTriggerKind byte
 
 // The kinds of ended triggers.
 const (
-	KeptForKey KeptKind = 1 // it has an idempotency key, which lasts as long as Retention.Age
-	KeptByEnd  KeptKind = 2 // it had a time of its own
+	KeyedTrigger EndedTriggerKind = 1 // it has an idempotency key, which lasts as long as Retention.Age
+	TimedTrigger EndedTriggerKind = 2 // it had a time of its own
 )
 
-// KeptKindOf returns under which kind an ended trigger is indexed for retention. That depends on
+// EndedTriggerKindOf returns under which kind an ended trigger is indexed for retention. That depends on
 // whether it has an idempotency key.
-func KeptKindOf(x *Execution) KeptKind {
+func EndedTriggerKindOf(x *Execution) EndedTriggerKind {
 	if x.Key != "" {
-		return KeptForKey
+		return KeyedTrigger
 	}
-	return KeptByEnd
+	return TimedTrigger
 }
 
 // TriggerEntry is an entry of one of these indexes.
@@ -39,32 +39,40 @@ func timedKey(prefix []byte, t TriggerEntry) []byte {
 	return append(binary.BigEndian.AppendUint64(prefix, orderedTime(t.At)), t.Exec...)
 }
 
-// laterKey returns the key later/{job}/{time}{exec}, for a trigger that waits for its time.
-func laterKey(job string, t TriggerEntry) []byte { return timedKey(jobPrefix(prefixLater, job), t) }
-
-// keptPrefix returns kept/{job}/{kind}, below which retention finds a job's ended triggers.
-func keptPrefix(job string, kind KeptKind) []byte {
-	return append(jobPrefix(prefixKept, job), byte(kind))
+// waitingTriggerKey returns the key later/{job}/{time}{exec}, for a trigger that waits for its time.
+func waitingTriggerKey(job string, t TriggerEntry) []byte {
+	return timedKey(jobPrefix(prefixWaitingTriggers, job), t)
 }
 
-// keptKey returns the key kept/{job}/{kind}{end}{exec}, for an ended trigger.
-func keptKey(job string, kind KeptKind, t TriggerEntry) []byte {
-	return timedKey(keptPrefix(job, kind), t)
+// endedTriggerPrefix returns kept/{job}/{kind}, below which retention finds a job's ended triggers.
+func endedTriggerPrefix(job string, kind EndedTriggerKind) []byte {
+	return append(jobPrefix(prefixEndedTriggers, job), byte(kind))
 }
 
-// PutLater adds a trigger to later/, the index of those that wait for their time.
-func (t *Tx) PutLater(job string, e TriggerEntry) error { return t.Put(laterKey(job, e), empty) }
+// endedTriggerKey returns the key kept/{job}/{kind}{end}{exec}, for an ended trigger.
+func endedTriggerKey(job string, kind EndedTriggerKind, t TriggerEntry) []byte {
+	return timedKey(endedTriggerPrefix(job, kind), t)
+}
 
-// DeleteLater removes a trigger from later/, the index of those that wait for their time.
-func (t *Tx) DeleteLater(job string, e TriggerEntry) error { return t.Delete(laterKey(job, e)) }
+// PutWaitingTrigger adds a trigger to later/, the index of those that wait for their time.
+func (t *Tx) PutWaitingTrigger(job string, e TriggerEntry) error {
+	return t.Put(waitingTriggerKey(job, e), empty)
+}
 
-// NoLater promises that later/{job}/{time}{exec} does not exist, which saves a read; see NoExecution.
-func (t *Tx) NoLater(job string, e TriggerEntry) error { return t.assumeAbsent(laterKey(job, e)) }
+// DeleteWaitingTrigger removes a trigger from later/, the index of those that wait for their time.
+func (t *Tx) DeleteWaitingTrigger(job string, e TriggerEntry) error {
+	return t.Delete(waitingTriggerKey(job, e))
+}
 
-// PutKept adds an ended trigger to kept/, the index in which retention finds it by the time of its end.
+// AssumeNoWaitingTrigger promises that later/{job}/{time}{exec} does not exist, which saves a read; see NoExecution.
+func (t *Tx) AssumeNoWaitingTrigger(job string, e TriggerEntry) error {
+	return t.assumeAbsent(waitingTriggerKey(job, e))
+}
+
+// PutEndedTrigger adds an ended trigger to kept/, the index in which retention finds it by the time of its end.
 // kind says how long retention keeps it.
-func (t *Tx) PutKept(job string, kind KeptKind, e TriggerEntry) error {
-	key := keptKey(job, kind, e)
+func (t *Tx) PutEndedTrigger(job string, kind EndedTriggerKind, e TriggerEntry) error {
+	key := endedTriggerKey(job, kind, e)
 	err := t.Put(key, empty)
 	if err == nil {
 		t.evictAfterCommit(key) // rarely read again, so not worth caching
@@ -72,20 +80,20 @@ func (t *Tx) PutKept(job string, kind KeptKind, e TriggerEntry) error {
 	return err
 }
 
-// DeleteKept removes an ended trigger from kept/, the index in which retention finds it.
-func (t *Tx) DeleteKept(job string, kind KeptKind, e TriggerEntry) error {
-	return t.Delete(keptKey(job, kind, e))
+// DeleteEndedTrigger removes an ended trigger from kept/, the index in which retention finds it.
+func (t *Tx) DeleteEndedTrigger(job string, kind EndedTriggerKind, e TriggerEntry) error {
+	return t.Delete(endedTriggerKey(job, kind, e))
 }
 
-// Later calls fn with the triggers of a job that wait for their time, first the one that starts first.
+// WaitingTriggers calls fn with the triggers of a job that wait for their time, first the one that starts first.
 // It begins at from, or at the next one if that does not exist.
-func (r records) Later(job string, from TriggerEntry, fn func(TriggerEntry) (bool, error)) error {
-	return r.scanTriggers(jobPrefix(prefixLater, job), laterKey(job, from), fn)
+func (r records) WaitingTriggers(job string, from TriggerEntry, fn func(TriggerEntry) (bool, error)) error {
+	return r.scanTriggers(jobPrefix(prefixWaitingTriggers, job), waitingTriggerKey(job, from), fn)
 }
 
-// Kept calls fn with the ended triggers of a kind, first the one that ended first.
-func (r records) Kept(job string, kind KeptKind, fn func(TriggerEntry) (bool, error)) error {
-	return r.scanTriggers(keptPrefix(job, kind), nil, fn)
+// EndedTriggers calls fn with the ended triggers of a kind, first the one that ended first.
+func (r records) EndedTriggers(job string, kind EndedTriggerKind, fn func(TriggerEntry) (bool, error)) error {
+	return r.scanTriggers(endedTriggerPrefix(job, kind), nil, fn)
 }
 
 // scanTriggers calls fn with the index entries {prefix}{time}{exec}, earliest first, starting at the
@@ -115,13 +123,13 @@ func (c *triggerCheck) add(key []byte, m Message) error {
 		if x.Wait == Wait_WAIT_TRIGGER {
 			c.waiting++
 		}
-		if x.Kept { // it says that kept/ lists it
+		if x.InEndedTriggers { // it says that kept/ lists it
 			c.ended++
 		}
 		return nil
 	}
 	segment := string(segmentOf(key))
-	if segment != prefixLater && segment != prefixKept && segment != prefixPayloads {
+	if segment != prefixWaitingTriggers && segment != prefixEndedTriggers && segment != prefixPayloads {
 		return nil
 	}
 	return c.matchExecution(segment, key)
@@ -136,7 +144,7 @@ func (c *triggerCheck) matchExecution(segment string, key []byte) error {
 		return err
 	}
 	// Between job and exec, later/ has a time (8 bytes), kept/ a kind and a time, and a payload nothing.
-	execAt := map[string]int{prefixLater: 8, prefixKept: 9}[segment]
+	execAt := map[string]int{prefixWaitingTriggers: 8, prefixEndedTriggers: 9}[segment]
 	if len(rest) <= execAt {
 		return errKey
 	}
@@ -147,12 +155,12 @@ func (c *triggerCheck) matchExecution(segment string, key []byte) error {
 	}
 	var matches bool
 	switch segment {
-	case prefixLater:
+	case prefixWaitingTriggers:
 		c.waiting--
-		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, laterKey(job, TriggerEntry{x.ReadyAt, exec}))
-	case prefixKept:
+		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, waitingTriggerKey(job, TriggerEntry{x.ReadyAt, exec}))
+	case prefixEndedTriggers:
 		c.ended--
-		matches = x.GetKept() && bytes.Equal(key, keptKey(job, KeptKindOf(x), TriggerEntry{x.EndedAt, exec}))
+		matches = x.GetInEndedTriggers() && bytes.Equal(key, endedTriggerKey(job, EndedTriggerKindOf(x), TriggerEntry{x.EndedAt, exec}))
 	default:
 		matches = x.GetHasPayload()
 	}

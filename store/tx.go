@@ -80,7 +80,7 @@ const (
 
 // cell returns what the transaction knows of a record: its committed value and the new one. The
 // first time, it reads the committed value, unless the cache has it from an earlier transaction.
-func (t *Tx) cell(key []byte) (*cell, error) {
+func (t *Tx) cell(key []byte) (*cachedRecord, error) {
 	if t.endErr != nil {
 		return nil, t.endErr
 	}
@@ -244,7 +244,7 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 
 // runOf converts the transaction's own writes to the form in which a scan merges them with the
 // committed state.
-func runOf(cells []*cell) memory.Run {
+func runOf(cells []*cachedRecord) memory.Run {
 	r := memory.Run{Changes: make([]memory.Change, len(cells))}
 	for i, c := range cells {
 		r.Changes[i] = memory.Change{Key: c.key(), Value: c.value}
@@ -333,7 +333,7 @@ func (t *Tx) collectChanges(next *Applied) []memory.Change {
 
 // addToDigest updates the digest and the number of records in next for one changed record. The digest
 // is the sum of the hashes of all records.
-func addToDigest(c *cell, next *Applied) {
+func addToDigest(c *cachedRecord, next *Applied) {
 	if c.committed != nil {
 		next.Digest -= codec.Hash(c.key(), c.committed)
 		next.Records--

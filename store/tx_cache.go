@@ -7,8 +7,8 @@ import (
 	"unsafe"
 )
 
-// cell is one key that a transaction has touched.
-type cell struct {
+// cachedRecord is one key that a transaction has touched.
+type cachedRecord struct {
 	name      string // the key
 	segment   *segment
 	committed []byte // value before this transaction, nil if there is none
@@ -19,16 +19,16 @@ type cell struct {
 }
 
 // key returns the cell's name as bytes, which must not be changed.
-func (c *cell) key() []byte { return unsafe.Slice(unsafe.StringData(c.name), len(c.name)) }
+func (c *cachedRecord) key() []byte { return unsafe.Slice(unsafe.StringData(c.name), len(c.name)) }
 
 // changed reports whether the transaction has created, deleted or altered the record.
-func (c *cell) changed() bool {
+func (c *cachedRecord) changed() bool {
 	return (c.committed == nil) != (c.value == nil) || !bytes.Equal(c.committed, c.value)
 }
 
 // cost estimates the memory of a cached record in bytes: key, value, a fixed overhead, and the decoded
 // job if it has one.
-func (c *cell) cost() int {
+func (c *cachedRecord) cost() int {
 	const overhead, decodedGrowth = 200, 4
 	n := len(c.name) + len(c.value) + overhead
 	if c.job != nil {
@@ -41,10 +41,10 @@ func (c *cell) cost() int {
 // does not go through the cells of the others.
 type segment struct {
 	name          string
-	recent, older map[string]*cell // last used since the last rotation, and before it
-	dirtySorted   []*cell          // written by this transaction, by key
-	dirtyUnsorted []*cell          // written, too, and not sorted yet
-	cachesAbsence bool             // keep cells without a value: missing locks are read again and again
+	recent, older map[string]*cachedRecord // last used since the last rotation, and before it
+	dirtySorted   []*cachedRecord          // written by this transaction, by key
+	dirtyUnsorted []*cachedRecord          // written, too, and not sorted yet
+	cachesAbsence bool                     // keep cells without a value: missing locks are read again and again
 }
 
 // txCache holds the records that a transaction has read or written. It outlives the transaction,
@@ -55,7 +55,7 @@ type segment struct {
 type txCache struct {
 	segments   map[string]*segment
 	byLetter   [256]*segment // for each first letter the segment used last, which is faster than the map
-	last       *cell         // found or added last, because several calls in a row are often about one record
+	last       *cachedRecord // found or added last, because several calls in a row are often about one record
 	size       int           // bytes of the cells used since the last rotation
 	rotateSize int           // the size above which the cache rotates
 	undo       []undoEntry
@@ -64,7 +64,7 @@ type txCache struct {
 
 // decodedSchedule is the current value of a cell in decoded form.
 type decodedSchedule struct {
-	cell   *cell
+	cell   *cachedRecord
 	record *Schedule
 }
 
@@ -97,7 +97,7 @@ func (tc *txCache) segment(key []byte) *segment {
 	s := tc.segments[string(name)]
 	if s == nil {
 		// Missing locks are read again and again, so for locks the cache also remembers absence.
-		s = &segment{name: string(name), recent: map[string]*cell{}, cachesAbsence: string(name) == prefixLocks}
+		s = &segment{name: string(name), recent: map[string]*cachedRecord{}, cachesAbsence: string(name) == prefixLocks}
 		tc.segments[s.name] = s
 	}
 	tc.byLetter[letter] = s
@@ -106,7 +106,7 @@ func (tc *txCache) segment(key []byte) *segment {
 
 // find returns the cached record of a key, nil if there is none. The record then counts as recently
 // used, so that it stays in the cache.
-func (tc *txCache) find(key []byte) *cell {
+func (tc *txCache) find(key []byte) *cachedRecord {
 	if c := tc.last; c != nil && c.name == string(key) {
 		return c
 	}
@@ -124,8 +124,8 @@ func (tc *txCache) find(key []byte) *cell {
 }
 
 // remember adds a key with its committed value.
-func (tc *txCache) remember(key, value []byte) *cell {
-	c := &cell{name: string(key), segment: tc.segment(key), committed: value, value: value}
+func (tc *txCache) remember(key, value []byte) *cachedRecord {
+	c := &cachedRecord{name: string(key), segment: tc.segment(key), committed: value, value: value}
 	tc.addToRecent(c)
 	tc.last = c
 	return c
@@ -133,7 +133,7 @@ func (tc *txCache) remember(key, value []byte) *cell {
 
 // addToRecent counts a record as recently used, so that it stays when the cache next drops unused
 // ones.
-func (tc *txCache) addToRecent(c *cell) {
+func (tc *txCache) addToRecent(c *cachedRecord) {
 	c.segment.recent[c.name] = c
 	tc.size += c.cost()
 }
@@ -156,7 +156,7 @@ func (tc *txCache) end(committed bool) {
 // endWrites keeps or reverts what a transaction has written to cached records, and clears the list. s is
 // the part of the cache that holds their kind of record. Records that are not worth their memory leave
 // the cache.
-func (tc *txCache) endWrites(s *segment, written []*cell, keepWrites bool) {
+func (tc *txCache) endWrites(s *segment, written []*cachedRecord, keepWrites bool) {
 	for _, c := range written {
 		if keepWrites {
 			c.committed = c.value
@@ -180,13 +180,13 @@ func (tc *txCache) endWrites(s *segment, written []*cell, keepWrites bool) {
 func (tc *txCache) rotate() {
 	tc.size = 0
 	for _, s := range tc.segments {
-		s.older, s.recent = s.recent, map[string]*cell{}
+		s.older, s.recent = s.recent, map[string]*cachedRecord{}
 	}
 }
 
 // change sets the value of a cached record in this transaction. job is the decoded value, or nil. A
 // schedule that was decoded from the previous value is dropped.
-func (tc *txCache) change(c *cell, value []byte, job *Job) {
+func (tc *txCache) change(c *cachedRecord, value []byte, job *Job) {
 	if tc.schedule.cell == c {
 		tc.schedule = decodedSchedule{}
 	}
@@ -196,19 +196,19 @@ func (tc *txCache) change(c *cell, value []byte, job *Job) {
 }
 
 // markDirty marks a cached record as written by this transaction.
-func (c *cell) markDirty() {
+func (c *cachedRecord) markDirty() {
 	if !c.dirty {
 		c.dirty = true
 		c.segment.dirtyUnsorted = append(c.segment.dirtyUnsorted, c)
 	}
 }
 
-func byKey(a, b *cell) int { return strings.Compare(a.name, b.name) }
+func byKey(a, b *cachedRecord) int { return strings.Compare(a.name, b.name) }
 
 // dirtyByKey returns the records that the transaction has written, by key. It sorts only those that
 // are new since the last call, and merges them in from the back. So a transaction can scan after every
 // write.
-func (s *segment) dirtyByKey() []*cell {
+func (s *segment) dirtyByKey() []*cachedRecord {
 	if len(s.dirtyUnsorted) == 0 {
 		return s.dirtySorted
 	}
@@ -230,8 +230,8 @@ func (s *segment) dirtyByKey() []*cell {
 
 // dirtyWithPrefix returns the records with a prefix that the transaction has written, by key, from
 // start on. The cache has one segment for each kind of record.
-func (tc *txCache) dirtyWithPrefix(prefix, start []byte) []*cell {
-	var all []*cell
+func (tc *txCache) dirtyWithPrefix(prefix, start []byte) []*cachedRecord {
+	var all []*cachedRecord
 	if name := segmentOf(prefix); len(name) > 0 {
 		if s := tc.segments[string(name)]; s != nil {
 			all = s.dirtyByKey()
@@ -242,7 +242,7 @@ func (tc *txCache) dirtyWithPrefix(prefix, start []byte) []*cell {
 		}
 		slices.SortFunc(all, byKey)
 	}
-	from, _ := slices.BinarySearchFunc(all, start, func(c *cell, k []byte) int { return bytes.Compare(c.key(), k) })
+	from, _ := slices.BinarySearchFunc(all, start, func(c *cachedRecord, k []byte) int { return bytes.Compare(c.key(), k) })
 	all = all[from:]
 	n := 0
 	for n < len(all) && bytes.HasPrefix(all[n].key(), prefix) {

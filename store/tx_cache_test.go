@@ -101,7 +101,7 @@ func TestOverlayMemory(t *testing.T) {
 
 func remembered(o *txCache) (bytes int) {
 	for _, s := range o.segments {
-		for _, m := range []map[string]*cell{s.recent, s.older} {
+		for _, m := range []map[string]*cachedRecord{s.recent, s.older} {
 			for _, c := range m {
 				bytes += len(c.key()) + len(c.value) + 200
 			}
@@ -176,7 +176,7 @@ func TestCreatedJobsLeaveCache(t *testing.T) {
 	change(t, s, func(tx *Tx) error {
 		due := DueEntry{At: 7, Kind: DueTick, Job: "j"}
 		err := errors.Join(tx.PutJob("j", &Job{Version: 1}), tx.PutSchedule("j", st), tx.PutDue(due))
-		tx.NotNeeded("j", st)
+		tx.EvictNewJob("j", st)
 		return err
 	})
 	payload, err := (&Job{Version: 2}).MarshalVT()

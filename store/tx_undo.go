@@ -3,7 +3,7 @@ package store
 // undoEntry is the value of a cell before a write. The transactions of a store reuse one list of
 // them.
 type undoEntry struct {
-	cell  *cell
+	cell  *cachedRecord
 	value []byte
 	job   *Job
 	evict bool

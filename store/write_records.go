@@ -107,10 +107,10 @@ func (t *Tx) NoVersion(job string, n uint64) error { return t.assumeAbsent(versi
 // NoWaiting promises that no queue has an entry, which saves a read; see NoExecution.
 func (t *Tx) NoWaiting(w WaitingEntry) error { return t.assumeAbsent(appendWaitingKey(t.keyBuffer, w)) }
 
-// NotNeeded keeps the records of a new job out of the transaction cache after the commit. Call it if
+// EvictNewJob keeps the records of a new job out of the transaction cache after the commit. Call it if
 // the job is not due soon. Otherwise creating many jobs fills the cache with records that nobody
 // reads.
-func (t *Tx) NotNeeded(job string, s *Schedule) {
+func (t *Tx) EvictNewJob(job string, s *Schedule) {
 	t.evictAfterCommit(jobKey(job))
 	t.evictAfterCommit(scheduleKey(job))
 	if s.NextDue != 0 {

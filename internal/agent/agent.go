@@ -37,8 +37,8 @@ type Config struct {
 	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
 	// EnableLevel enables a feature level for a call that works only then, if all members know it.
 	EnableLevel func(ctx context.Context, level uint32, call string)
-	// Verdict returns the error for a result that is not CODE_OK.
-	Verdict func(*raftfsm.Result) error
+	// ResultError returns the error for a result that is not CODE_OK.
+	ResultError func(*raftfsm.Result) error
 	// SweepRestore removes what an aborted restore has left.
 	SweepRestore func(context.Context) error
 	// OriginName and LabelMap convert what handlers see of a record.

@@ -77,15 +77,15 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment) *dispatch.Attempt {
 		ID: store.JoinID(as.Job, as.Exec), Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
 		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,
 		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Origin: a.cfg.OriginName(x.Origin),
-		At: timeOf(x.At), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.Parents),
+		At: timeOf(x.TriggerTime), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
 		Payload: as.Payload, Handler: def.Handler, Timeout: time.Duration(def.Timeout),
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
-		HasCheckpoint: x.HasCheckpoint, Previous: x.Previous,
+		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,
 		Tag: &attemptState{failures: int(x.Failures), retry: def.Retry},
 	}
 	if def.Webhook != nil {
 		out.Webhook = WebhookFrom(def.Webhook)
-		if x.Parents > 0 && len(out.Payload) == 0 { // it follows other executions: the body is made from them
+		if x.ParentCount > 0 && len(out.Payload) == 0 { // it follows other executions: the body is made from them
 			out.LoadPayload = func(ctx context.Context) ([]byte, error) { return a.cfg.ParentsPayload(ctx, out.ID, out.Parents) }
 		}
 	}

@@ -19,7 +19,7 @@ func agentWithLoad(t *testing.T, attempts, capacity int) *Agent {
 	t.Helper()
 	log := slog.New(slog.DiscardHandler)
 	cfg := raftfsm.Config{ID: "node", InMemory: true, Logger: log}
-	testhook.Rest(&cfg)
+	testhook.ReduceBackgroundWork(&cfg)
 	node, err := raftfsm.OpenNode(cfg)
 	if err != nil {
 		t.Fatal(err)

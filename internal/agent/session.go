@@ -126,7 +126,7 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 	case res.Code == raftfsm.Code_CODE_FENCED && a.lease != nil:
 		a.lease.requestFence() // the next renewal takes the node in again
 	case res.Code == raftfsm.Code_CODE_INVALID:
-		return a.cfg.Verdict(res)
+		return a.cfg.ResultError(res)
 	}
 	return nil
 }

@@ -36,9 +36,9 @@ type Config struct {
 	// RequireLevel enables the feature level that a call needs, or fails.
 	RequireLevel func(ctx context.Context, level uint32, call string) error
 
-	// Translate and Verdict return the public error for an internal one, and for a refused command.
+	// Translate and ResultError return the public error for an internal one, and for a refused command.
 	Translate                func(error) error
-	Verdict                  func(*raftfsm.Result) error
+	ResultError              func(*raftfsm.Result) error
 	ErrConflict, ErrNoLeader error
 }
 

@@ -223,7 +223,7 @@ func (l *loader) send(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := l.m.Verdict(res); errors.Is(err, l.m.ErrConflict) && l.body.Part == 0 {
+		if err := l.m.ResultError(res); errors.Is(err, l.m.ErrConflict) && l.body.Part == 0 {
 			return fmt.Errorf("%w; until Restore returns, no other node may call Declare, Put or Restore: "+
 				"start again, with new directories on all nodes", err)
 		} else if err != nil {

@@ -36,7 +36,7 @@ type Changes struct {
 	ID   func(i int) string
 	// Command returns the command for a job in its current state, nil if there is nothing to do. It
 	// is called again if the job changes before the command is applied.
-	Command func(i int, old planner.Standing) (*raftfsm.Command, error)
+	Command func(i int, old planner.StoredJob) (*raftfsm.Command, error)
 	// Done is called once for each job, unless Each fails. It receives the error of Command, or the
 	// command and its result. Both are nil if there was nothing to do. After an error of Done, no
 	// further commands are proposed.
@@ -92,10 +92,10 @@ type proposal struct {
 // change them. A job without a command is done at once.
 func (c *Committer) prepareBatch(ctx context.Context, all *Changes, from, to int) (*proposal, error) {
 	p := &proposal{Committer: c, ctx: ctx, of: all, ended: make(chan struct{})}
-	old := make([]planner.Standing, to-from)
+	old := make([]planner.StoredJob, to-from)
 	err := c.View(func(r *store.Reader) (err error) {
 		for i := range old {
-			if old[i], err = planner.ReadStanding(r, all.ID(from+i)); err != nil {
+			if old[i], err = planner.ReadStoredJob(r, all.ID(from+i)); err != nil {
 				return err
 			}
 		}
@@ -175,9 +175,9 @@ func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
 		if err := p.finishDeletion(p.of.ID(i), res); err != nil {
 			return err
 		}
-		var old planner.Standing
+		var old planner.StoredJob
 		err := p.View(func(r *store.Reader) (err error) {
-			old, err = planner.ReadStanding(r, p.of.ID(i))
+			old, err = planner.ReadStoredJob(r, p.of.ID(i))
 			return err
 		})
 		if err != nil {

@@ -100,10 +100,10 @@ func (d *declaration) putJobs(ctx context.Context) error {
 	err := d.Commits.Each(ctx, commit.Changes{
 		Jobs:    len(d.Jobs),
 		ID:      func(i int) string { return d.Jobs[i] },
-		Command: func(i int, old planner.Standing) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
 		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
 			if err == nil {
-				err = d.Verdict(res)
+				err = d.ResultError(res)
 			}
 			d.steps[i].done, d.steps[i].err = true, err
 			return nil
@@ -126,7 +126,7 @@ func (d *declaration) putJobs(ctx context.Context) error {
 
 // putCommand returns the command that adds or changes a job, nil if the job is as it is declared.
 // It also notes which of that it is.
-func (d *declaration) putCommand(ctx context.Context, i int, old planner.Standing) (*raftfsm.Command, error) {
+func (d *declaration) putCommand(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
 	if !d.mayChange(d.Jobs[i], old.Job) {
 		return nil, d.Taken(Owned{d.Jobs[i], OwnerOf(old.Job.Definition)})
 	}
@@ -156,12 +156,12 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	id := func(i int) string { return d.obsolete[i].id }
 	err := d.Commits.Each(ctx, commit.Changes{
 		Jobs: len(d.obsolete), ID: id,
-		Command: func(i int, old planner.Standing) (*raftfsm.Command, error) {
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			if old.Job == nil || old.Job.Version != d.obsolete[i].version {
 				return nil, nil // somebody has removed it, or declared it again
 			}
-			paused = paused || old.Schedule.Paused
-			if old.Schedule.Paused || store.Unfinished(old.Schedule) > 0 {
+			paused = paused || old.State.Paused
+			if old.State.Paused || store.Unfinished(old.State) > 0 {
 				d.watchRetiring(id(i))
 			}
 			if raftfsm.Retired(old.Job.Definition) {
@@ -172,7 +172,7 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 		},
 		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
 			if err == nil {
-				err = d.Verdict(res)
+				err = d.ResultError(res)
 			}
 			if err != nil {
 				failed = append(failed, fmt.Errorf("job %q: %w", id(i), err))
@@ -187,8 +187,8 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	}
 	return d.Commits.Each(ctx, commit.Changes{ // a pause would keep them
 		Jobs: len(d.obsolete), ID: id,
-		Command: func(i int, old planner.Standing) (*raftfsm.Command, error) {
-			return raftfsm.Unpause(id(i), old.Job, old.Schedule, d.Now().UnixNano()), nil
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+			return raftfsm.Unpause(id(i), old.Job, old.State, d.Now().UnixNano()), nil
 		},
 		Done: func(int, *raftfsm.Command, *raftfsm.Result, error) error { return nil },
 	})
@@ -196,12 +196,12 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 
 // retire returns the command after which a job starts nothing new, and is removed when its
 // executions have ended. Like a deletion, it records due times that have passed without a fire.
-func (d *declaration) retire(id string, old planner.Standing) *raftfsm.Command {
+func (d *declaration) retire(id string, old planner.StoredJob) *raftfsm.Command {
 	now := d.Now()
 	put := &raftfsm.Put{
 		Job: id, Definition: raftfsm.Retire(old.Job.Definition),
-		BaseVersion: old.Job.Version, BaseDue: old.Due(), BaseWithdrawn: old.Schedule.Withdrawn,
-		Overdue: d.DueTimes.Passed(id, old, now, store.Reason_REASON_DELETED),
+		BaseVersion: old.Job.Version, BaseDue: old.Due(), BaseWithdrawn: old.State.Withdrawn,
+		Overdue: d.DueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED),
 	}
 	note := fmt.Sprintf("%s no longer declares it", d.Owner)
 	return &raftfsm.Command{Now: now.UnixNano(), Actor: d.Actor, Note: note, Body: &raftfsm.Command_Put{Put: put}}

@@ -36,7 +36,7 @@ type Config struct {
 	Now         func() time.Time
 	View        func(func(*store.Reader) error) error
 	Propose     func(context.Context, []*raftfsm.Command) ([]*raftfsm.Result, error)
-	Verdict     func(*raftfsm.Result) error // returns the error for a result, nil for success
+	ResultError func(*raftfsm.Result) error // returns the error for a result, nil for success
 	Commits     *commit.Committer
 	DueTimes    *planner.DueTimes
 	// Sync returns when this node has applied what was acknowledged before.
@@ -78,7 +78,7 @@ type List struct {
 	Revision uint64
 
 	// Put returns the command that gives a job its definition, nil if the job already has it.
-	Put func(ctx context.Context, i int, old planner.Standing) (*raftfsm.Command, error)
+	Put func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error)
 	// Adopt decides whether a job of another owner, or of none, becomes this one's; exists is
 	// false if it was deleted meanwhile. Nil: only a job without an owner does.
 	Adopt func(ctx context.Context, job string) (adopt, exists bool, err error)

@@ -100,13 +100,13 @@ func (l *retiring) end() bool {
 // node has the handler for what is left of the job, it deletes the job with its executions. It
 // reports whether the job was removed, or is declared again.
 func (d *Declarer) finishRetiring(id string) (removed bool, err error) {
-	var old planner.Standing
+	var old planner.StoredJob
 	nodes, timed := map[string]*store.Session{}, false
 	err = d.View(func(r *store.Reader) (err error) {
-		if old, err = planner.ReadStanding(r, id); err != nil {
+		if old, err = planner.ReadStoredJob(r, id); err != nil {
 			return err
 		}
-		if timed, err = hasTimedTriggers(r, id, old.Schedule); err != nil {
+		if timed, err = hasTimedTriggers(r, id, old.State); err != nil {
 			return err
 		}
 		return r.Sessions(func(node string, sess *store.Session) (bool, error) {
@@ -117,7 +117,7 @@ func (d *Declarer) finishRetiring(id string) (removed bool, err error) {
 	if err != nil || !raftfsm.Retired(old.Job.GetDefinition()) {
 		return err == nil, err
 	}
-	if cmd := raftfsm.Unpause(id, old.Job, old.Schedule, d.Now().UnixNano()); cmd != nil {
+	if cmd := raftfsm.Unpause(id, old.Job, old.State, d.Now().UnixNano()); cmd != nil {
 		_, err := d.Propose(context.Background(), []*raftfsm.Command{cmd})
 		return false, err
 	}
@@ -139,12 +139,12 @@ func (d *Declarer) finishRetiring(id string) (removed bool, err error) {
 
 // hasTimedTriggers reports whether a job has triggers with a time of their own that have not ended.
 func hasTimedTriggers(r *store.Reader, id string, st *store.Schedule) (found bool, err error) {
-	if st.Triggers > 0 || st.Queued > 0 {
+	if st.WaitingTriggers > 0 || st.Queued > 0 {
 		return true, nil
 	}
 	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		x, err := r.Execution(id, exec)
-		found = x.GetAt() != 0
+		found = x.GetTriggerTime() != 0
 		return !found, err
 	})
 	return found, err

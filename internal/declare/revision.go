@@ -93,7 +93,7 @@ func (d *Declarer) noteRevision(ctx context.Context, owner string, revision uint
 	if err != nil {
 		return err
 	}
-	return d.Verdict(results[1])
+	return d.ResultError(results[1])
 }
 
 func noteName(owner string) string { return "chronos.revision/" + digest(owner) }

@@ -29,8 +29,8 @@ type Config struct {
 	// Commit proposes a command in the background until it is committed.
 	Commit func(*raftfsm.Command)
 
-	// Verdict returns the public error for a refused command.
-	Verdict                              func(*raftfsm.Result) error
+	// ResultError returns the public error for a refused command.
+	ResultError                          func(*raftfsm.Result) error
 	ErrConflict, ErrFenced, ErrUncertain error
 }
 
@@ -70,7 +70,7 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		m.Commit(cmd) // repeats it until it is committed
 		return err
 	}
-	return m.Verdict(res)
+	return m.ResultError(res)
 }
 
 // TryLock takes a lock if it is free. The request continues in the background when ctx ends,
@@ -117,7 +117,7 @@ func (m *Manager) acquire(name string) acquired {
 	case res.Code == raftfsm.Code_CODE_BUSY:
 		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", m.ErrConflict, name, res.Text)}
 	case res.Code != raftfsm.Code_CODE_OK:
-		return acquired{err: m.Verdict(res)}
+		return acquired{err: m.ResultError(res)}
 	}
 	l := &Lock{Name: name, Token: res.Token, m: m}
 	l.Context, l.cancel = context.WithCancelCause(context.Background())

@@ -29,7 +29,7 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 	defer tasks.Wait()
 	tasks.Go(func() { p.watchClock(ctx) })
 	every := zoneCheckEvery
-	if p.cfg.Steady { // simulated time: the data stays the same
+	if p.cfg.SimulatedClock { // simulated time: the data stays the same
 		every = zoneCheckEverySteady
 	}
 	for scansLeft := 1; ; {
@@ -72,7 +72,7 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 // adjustAllJobs moves each job whose next due time is wrong, because the clock was set back (back)
 // or time-zone data has changed. again means that another look is needed, because the clock is not
 // set yet or a job was changed meanwhile.
-func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool, err error) {
+func (p *Planner) adjustAllJobs(ctx context.Context, back *clockSetBack) (again bool, err error) {
 	if back == nil { // this process has seen no step, but the log may show one
 		var clockUnset bool
 		if back, clockUnset, err = p.compareWithLog(p.now()); err != nil || clockUnset {
@@ -100,7 +100,7 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *stepBack) (again bool
 
 // moveMisplacedJobs goes through all jobs, some at a time, and corrects their next due times. back is
 // nil unless the clock was set back. again means that a job was changed meanwhile, and needs another look.
-func (p *Planner) moveMisplacedJobs(ctx context.Context, back *stepBack) (moved int, again bool, err error) {
+func (p *Planner) moveMisplacedJobs(ctx context.Context, back *clockSetBack) (moved int, again bool, err error) {
 	for from := ""; ; {
 		work, next, err := p.findMisplaced(from, p.now(), back)
 		if err != nil {
@@ -178,7 +178,7 @@ func (p *Planner) adjustJobs(ctx context.Context, jobs map[string]bool) (again b
 
 // findMisplaced looks at some jobs, starting at the ID from. It returns the commands for each whose
 // next due time does not match its schedule, and the ID at which to continue.
-func (p *Planner) findMisplaced(from string, now int64, back *stepBack) (work []*raftfsm.Command, next string, err error) {
+func (p *Planner) findMisplaced(from string, now int64, back *clockSetBack) (work []*raftfsm.Command, next string, err error) {
 	n := 0
 	err = p.cfg.View(func(r *store.Reader) error {
 		return r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
@@ -197,7 +197,7 @@ func (p *Planner) findMisplaced(from string, now int64, back *stepBack) (work []
 // commandsToMove returns the commands that correct a job's next due time after the time-zone data has
 // changed or the clock was set back; none if it is right. back is nil unless the clock was set back.
 // Jobs that cannot be read, or are about to fire, are left to planFire.
-func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*store.Job, error), now int64, back *stepBack) []*raftfsm.Command {
+func (p *Planner) commandsToMove(r *store.Reader, id string, decode func() (*store.Job, error), now int64, back *clockSetBack) []*raftfsm.Command {
 	job, err := decode()
 	if err != nil || job == nil || job.Deleted || job.Definition.Schedule == "" {
 		return nil

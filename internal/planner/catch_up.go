@@ -97,7 +97,7 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 		}
 		isLatest := due == latest || latest == 0 && !moreMissed
 		why, run := runsLate(def, due, now, lateRuns, isLatest)
-		if sched.Replaces() { // the schedule was edited while due times were missed
+		if sched.HasFormer() { // the schedule was edited while due times were missed
 			why, run = runsLateAfterEdit(sched, st, due, now, why, run)
 		}
 		recordStays, recorded := records[due]

@@ -38,7 +38,7 @@ type clock struct {
 	maxOffset     int64           // the most that the wall clock was ahead of the elapsed time
 	lastWall      int64           // what the wall clock showed at the last look
 	lookedAt      time.Time       // when that was
-	pendingStep   *stepBack       // not processed yet
+	pendingStep   *clockSetBack   // not processed yet
 	changedAhead  map[string]bool // jobs that were changed by a clock that is ahead
 	changed       chan struct{}
 	commands      chan *raftfsm.Command    // to be committed soon
@@ -73,8 +73,8 @@ func (c *Config) time() time.Time {
 
 func (p *Planner) now() int64 { return p.cfg.time().UnixNano() }
 
-// stepBack describes by how much the clock was set back.
-type stepBack struct {
+// clockSetBack describes by how much the clock was set back.
+type clockSetBack struct {
 	since     int64 // a time by the corrected clock, not later than the correction
 	by        int64 // how far
 	witnessed bool  // this process has seen it; otherwise the log has later times than the clock
@@ -95,7 +95,7 @@ func (c *clock) wasSetBack(now int64) bool {
 	setBack := !firstLook && c.maxOffset-offset > clockSlack
 	if setBack {
 		// It happened at some time after the last look. Wake the goroutine that corrects the jobs.
-		c.pendingStep = &stepBack{since: now - sinceLastLook, by: c.maxOffset - offset, witnessed: true}
+		c.pendingStep = &clockSetBack{since: now - sinceLastLook, by: c.maxOffset - offset, witnessed: true}
 		c.wake()
 	}
 	// Keep the highest offset since the last report, so that several small steps back add up.
@@ -136,7 +136,7 @@ func (c *clock) noteFutureChanges(eff *raftfsm.Effects, now int64) {
 
 // retryLater keeps a backward step of the clock for another try, after the jobs could not be adjusted to
 // it. A newer step takes precedence.
-func (c *clock) retryLater(back *stepBack) {
+func (c *clock) retryLater(back *clockSetBack) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.pendingStep == nil {
@@ -220,7 +220,7 @@ func (p *Planner) usesLevel3() (yes bool) {
 // start deadlines that have passed, and for due times that were recorded as missed.
 func (p *Planner) watchClock(ctx context.Context) {
 	every := clockEvery
-	if p.cfg.Steady { // simulated time, which nobody sets
+	if p.cfg.SimulatedClock { // simulated time, which nobody sets
 		every = zoneCheckEverySteady
 	}
 	tick := time.NewTicker(every)
@@ -281,7 +281,7 @@ func (c *clock) wake() {
 
 // takeChanges returns by how much the clock was set back and which jobs were changed by a clock that is
 // ahead, and clears both.
-func (c *clock) takeChanges() (back *stepBack, jobs map[string]bool) {
+func (c *clock) takeChanges() (back *clockSetBack, jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	back, jobs = c.pendingStep, c.changedAhead
@@ -295,7 +295,7 @@ func (c *clock) takeChanges() (back *stepBack, jobs map[string]bool) {
 //
 // The present clock is doubted only if this process has not seen it being corrected (witnessed), and it
 // shows a time before the job's creation.
-func (b *stepBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
+func (b *clockSetBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
 	createdAhead := job.CreatedAt - now
 	if b.witnessed || createdAhead <= clockSlack {
 		return true

@@ -17,12 +17,12 @@ import (
 // compareWithLog compares the clock with the newest time in the log when a planner starts, because
 // another planner may have used a clock that ran ahead. back is by how much, nil if it did not.
 // isUnset means that this machine's clock has not been set yet.
-func (p *Planner) compareWithLog(now int64) (back *stepBack, isUnset bool, err error) {
+func (p *Planner) compareWithLog(now int64) (back *clockSetBack, isUnset bool, err error) {
 	err = p.cfg.View(func(r *store.Reader) error {
 		logTime := r.Applied().GetLogTime()
 		isUnset = p.logIfUnset(r, now)
 		if logTime > now+clockSlack {
-			back = &stepBack{since: now, by: logTime - now}
+			back = &clockSetBack{since: now, by: logTime - now}
 		}
 		return nil
 	})
@@ -33,7 +33,7 @@ func (p *Planner) compareWithLog(now int64) (back *stepBack, isUnset bool, err e
 // has moved the schedule on to a due time that is too late. moveBack returns the commands that move
 // it to the first due time that has not run, and that remove the records which call future due
 // times missed.
-func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, back *stepBack, now int64) (out []*raftfsm.Command) {
+func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, back *clockSetBack, now int64) (out []*raftfsm.Command) {
 	def := job.Definition
 	if def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns) {
 		return nil
@@ -59,10 +59,10 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 // correctFixedDelay returns a new next due time for a job that is due a fixed delay after each
 // execution ends; 0 if it needs none. If the last one ended while the clock ran ahead, the job would
 // wait too long. The new time is at most one delay from now. Errors up to clockSlack are ignored.
-func (b *stepBack) correctFixedDelay(def *store.Definition, st *store.Schedule, now int64) int64 {
+func (b *clockSetBack) correctFixedDelay(def *store.Definition, st *store.Schedule, now int64) int64 {
 	scheduleEndedByFastClock := st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack
 	switch {
-	case store.Unfinished(st) > st.Triggers: // triggers that wait for their time do not count
+	case store.Unfinished(st) > st.WaitingTriggers: // triggers that wait for their time do not count
 		return 0 // an execution is unfinished, and its end sets the due time
 	case st.NextDue > now+def.FixedDelay+clockSlack: // more than a whole delay away
 		corrected := st.NextDue - b.by // moved back as far as the clock
@@ -131,7 +131,7 @@ func finishMove(id string, job *store.Job, st *store.Schedule, sched *schedule.S
 //
 // Only unfinished executions that were created ahead of the clock are affected. While there are
 // any, watchClock calls this again, because they may begin further waits.
-func (p *Planner) shortenWaits(back *stepBack, now int64) error {
+func (p *Planner) shortenWaits(back *clockSetBack, now int64) error {
 	var deadlines []deadline
 	createdAhead := false
 	err := p.cfg.View(func(r *store.Reader) (err error) {
@@ -354,7 +354,7 @@ func (p *Planner) recheckRates(ctx context.Context, now int64) error {
 		work = work[:0]
 		err := p.cfg.View(func(r *store.Reader) error {
 			// Places is the state of one concurrency key. At CheckAt, its rate limit may let more executions start.
-			return r.AllPlaces(from, func(key string, keyState *store.Places) (bool, error) {
+			return r.ConcurrencyKeys(from, func(key string, keyState *store.Places) (bool, error) {
 				from = key + "\x00" // the next batch begins after this key
 				if keyState.CheckAt > now+clockSlack {
 					work = append(work, &raftfsm.Command{Now: now, Body: &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: key, At: keyState.CheckAt}}})

@@ -32,7 +32,7 @@ func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, 
 		if i > 0 {
 			next = edits[i-1].former
 		}
-		out = next.Replacing(out, time.Unix(0, edits[i].at))
+		out = next.WithFormer(out, time.Unix(0, edits[i].at))
 	}
 	return out, nil
 }
@@ -73,7 +73,7 @@ func scheduleEditsSince(r *store.Reader, schedules *schedule.Cache, id string, j
 // after the job missed due. sched then combines the old and the new schedule, and the result is the
 // last time up to now that both have. It returns 0 for other policies, and without such an edit.
 func latestSharedDue(sched *schedule.Schedule, def *store.Definition, due, now int64) int64 {
-	editedSinceDue := sched.Replaces()
+	editedSinceDue := sched.HasFormer()
 	if !editedSinceDue || def.Misfire != store.Misfire_MISFIRE_LATEST {
 		return 0
 	}

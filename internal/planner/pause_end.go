@@ -9,13 +9,13 @@ import (
 
 // Resume returns the command that resumes a paused job. It accounts for the due times of the pause,
 // and sets the next one. The error is about a schedule that cannot be read.
-func (d *DueTimes) Resume(job string, old Standing, now time.Time) (*raftfsm.Resume, error) {
-	st, def := old.Schedule, old.Job.Definition
+func (d *DueTimes) Resume(job string, old StoredJob, now time.Time) (*raftfsm.Resume, error) {
+	st, def := old.State, old.Job.Definition
 	// The Base fields say what this was computed from. The state machine refuses the command if
 	// the job was edited, its due time has moved, or an execution was withdrawn meanwhile.
 	out := &raftfsm.Resume{Job: job, BaseVersion: old.Job.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
 	if st.Paused {
-		out.Paused = d.Passed(job, old, now, store.Reason_REASON_PAUSED)
+		out.Paused = d.UnrecordedUpTo(job, old, now, store.Reason_REASON_PAUSED)
 	}
 	if def.Schedule == "" || st.PausedDue == 0 { // no due time was ahead when the pause began
 		return out, nil
@@ -34,13 +34,13 @@ func (d *DueTimes) Resume(job string, old Standing, now time.Time) (*raftfsm.Res
 // if the pause has another end by now. If the job cannot be read now, or its schedule is invalid,
 // it also returns nil, and tries again later.
 func (p *Planner) endPause(r *store.Reader, e store.DueEntry, now int64) *raftfsm.Command {
-	old, err := ReadStanding(r, e.Job)
+	old, err := ReadStoredJob(r, e.Job)
 	if err != nil {
 		p.agenda.hold(e, now+int64(retryDelay)) // the store cannot read it now
 		p.logRetry(err)
 		return nil
 	}
-	if old.Job == nil || !old.Schedule.Paused || old.Schedule.PauseUntil != e.At {
+	if old.Job == nil || !old.State.Paused || old.State.PauseUntil != e.At {
 		return nil
 	}
 	// Resume has to read the same state as this pass, so its View reuses r.

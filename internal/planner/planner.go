@@ -34,10 +34,10 @@ type Config struct {
 	Schedules *schedule.Cache
 	LookAhead time.Duration
 	Retention Retention // of jobs that set none of their own
-	// Steady means that nothing but time moves the clock, and that the time-zone data stays the
+	// SimulatedClock means that nothing but time moves the clock, and that the time-zone data stays the
 	// same. Then the planner checks both rarely, and also runs retention rarely. It is for
 	// simulated years, which would spend most of their time on these checks.
-	Steady bool
+	SimulatedClock bool
 	// DiskFull reports whether only jobs with RunOnFullDisk can start. Nil: they all can.
 	DiskFull func() bool
 	Logger   *slog.Logger
@@ -145,7 +145,7 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func (p *Planner) idleTime() time.Duration {
 	_, wakeAt := p.agenda.nextTimes(int64(p.cfg.LookAhead))
 	now, longest := p.now(), sleepMax
-	if p.cfg.Steady { // simulated time, which nobody sets
+	if p.cfg.SimulatedClock { // simulated time, which nobody sets
 		longest = sleepMaxSteady
 	}
 	if wakeAt > now+longest {

@@ -72,7 +72,7 @@ func (j *janitor) run(ctx context.Context) {
 	j.setRunning(true)
 	defer j.setRunning(false)
 	every := sweepEvery
-	if j.cfg.Steady { // simulated years would spend most of their time here
+	if j.cfg.SimulatedClock { // simulated years would spend most of their time here
 		every = sweepEverySteady
 	}
 	for sleep(ctx, every) {
@@ -243,7 +243,7 @@ func (j *janitor) pruneIfOverLimits(r *store.Reader, id string, job *store.Job, 
 func hasTooManyRecords(st *store.Schedule, maxAge int64, maxCount uint64) bool {
 	ended := st.Rows - min(st.Rows, store.Unfinished(st)) // Rows counts all records; min prevents an underflow
 	if maxAge > 0 {
-		ended -= min(ended, st.Keyed) // triggers with an idempotency key are removed by age only
+		ended -= min(ended, st.EndedKeyedTriggers) // triggers with an idempotency key are removed by age only
 	}
 	slack := max(maxCount/slackShare, slackMin)
 	return maxCount > 0 && ended > maxCount+slack
@@ -324,7 +324,7 @@ func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Sched
 // earlier than before.
 func isOldestVersionRemovable(r *store.Reader, id string, st *store.Schedule, maxNumber uint64, before int64) (removable bool, err error) {
 	oldest := uint64(0)
-	err = r.Versions(id, st.VersionsFrom, func(n uint64, v *store.Version) (more bool, _ error) {
+	err = r.Versions(id, st.PruneVersionsFrom, func(n uint64, v *store.Version) (more bool, _ error) {
 		if oldest == 0 {
 			oldest = n
 			return oldest <= maxNumber, nil
@@ -365,11 +365,11 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, e
 		return false, nil
 	}
 	skipped := 0
-	err = r.Executions(id, st.LedgerFrom, func(exec string, x *store.Execution) (bool, error) {
+	err = r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
 		if slices.Contains(exempt, exec) {
 			return true, nil
 		}
-		unfinished, inTriggerIndex := x.Status == store.Status_STATUS_PENDING, x.Kept
+		unfinished, inTriggerIndex := x.Status == store.Status_STATUS_PENDING, x.InEndedTriggers
 		if unfinished || inTriggerIndex {
 			skipped++
 			found = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
@@ -388,15 +388,15 @@ func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, e
 // its idempotency key. It reads the two indexes that list a job's triggers by their end, oldest first.
 // exempt names the job's newest successes, whose records stay at any age.
 func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
-	indexSizes := map[store.KeptKind]uint64{
-		store.KeptForKey: st.Keyed, // triggers with an idempotency key
-		store.KeptByEnd:  st.Timed, // triggers that were made for a given time
+	indexSizes := map[store.EndedTriggerKind]uint64{
+		store.KeyedTrigger: st.EndedKeyedTriggers, // triggers with an idempotency key
+		store.TimedTrigger: st.EndedTimedTriggers, // triggers that were made for a given time
 	}
 	for index, entries := range indexSizes {
 		if entries == 0 || found || err != nil {
 			continue
 		}
-		err = r.Kept(id, index, func(t store.TriggerEntry) (more bool, err error) {
+		err = r.EndedTriggers(id, index, func(t store.TriggerEntry) (more bool, err error) {
 			isOld := t.At < before
 			found = isOld
 			if isOld && slices.Contains(exempt, t.Exec) { // the record stays, but its idempotency key has to expire

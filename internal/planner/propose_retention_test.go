@@ -23,7 +23,7 @@ func TestSweepFinishesDeletion(t *testing.T) {
 	for job, deleted := range map[string]bool{"deleted": true, "other": false} {
 		err = errors.Join(err,
 			tx.PutJob(job, &store.Job{Generation: 1, Version: 2, Deleted: deleted, UpdatedAt: now.UnixNano(), Definition: &store.Definition{}}),
-			tx.PutSchedule(job, &store.Schedule{Generation: 1, Triggers: 3}))
+			tx.PutSchedule(job, &store.Schedule{Generation: 1, WaitingTriggers: 3}))
 	}
 	if err = errors.Join(err, tx.Commit()); err != nil {
 		t.Fatal(err)

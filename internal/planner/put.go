@@ -18,13 +18,13 @@ const latePutMax = 15 * time.Minute
 // ErrPassed means that all due times of a schedule have passed.
 var ErrPassed = errors.New("all due times have passed")
 
-// AfterPut describes the due times of a job after a Put.
-type AfterPut struct {
+// DueAfterPut describes the due times of a job after a Put.
+type DueAfterPut struct {
 	// Next is when the job is due next, 0 if never. If it has passed, it was missed: the planner
 	// applies the misfire policy to it and to later due times.
 	Next int64
-	// Passed are missed due times that do not count any more.
-	Passed *raftfsm.Span
+	// Missed are missed due times that do not count any more.
+	Missed *raftfsm.Span
 	// Ended means that the job does not exist, and has nothing left to do.
 	Ended bool
 	// CommandID is the ID for the command of the Put. All nodes of a cluster may put the same new
@@ -42,16 +42,16 @@ type AfterPut struct {
 // by the new schedule, from now on. ErrPassed means that this has no due time left.
 //
 // If startOver is set, a job that was removed because it had finished begins again.
-func (d *DueTimes) AfterPut(job string, def *store.Definition, old Standing, startOver bool, now time.Time) (AfterPut, error) {
+func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	if old.Job == nil {
 		return d.afterFirstPut(job, def, startOver, now)
 	}
 	if def.Schedule == "" {
-		return AfterPut{Passed: d.Passed(job, old, now, store.Reason_REASON_EDIT)}, nil
+		return DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, store.Reason_REASON_EDIT)}, nil
 	}
 	sched, err := d.Schedules.Get(def.Schedule, job)
 	if err != nil {
-		return AfterPut{}, err
+		return DueAfterPut{}, err
 	}
 	sameSchedule := d.sameDueTimes(job, old.Job.Definition, def)
 	whyDropped := d.whyMissedAreDropped(def, old, now)
@@ -61,13 +61,13 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old Standing, sta
 		}
 		whyDropped = store.Reason_REASON_EDIT
 	}
-	out := AfterPut{Passed: d.Passed(job, old, now, whyDropped)}
+	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, whyDropped)}
 	if next, ok := sched.Next(now); ok {
 		out.Next = next.UnixNano()
 	} else if !sameSchedule {
 		// The new schedule has no due time left. Only a job that is removed at its end may have that.
 		if !def.RemoveAfter {
-			return AfterPut{}, ErrPassed
+			return DueAfterPut{}, ErrPassed
 		}
 		if sched.Is(schedule.KindAt) { // a date that has just passed still runs
 			out.Next, _, err = d.missedBeforePut(job, sched, now)
@@ -92,8 +92,8 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 // whyMissedAreDropped decides whether an edit drops a job's missed due times, because the job has used
 // up its MaxRuns or the late runs that its misfire policy allows. It returns the reason to record, or
 // REASON_NONE if they may still run. def is the new definition, and old the job before the edit.
-func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old Standing, now time.Time) store.Reason {
-	st := old.Schedule
+func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old StoredJob, now time.Time) store.Reason {
+	st := old.State
 	hasMissed := old.Due() != 0 && old.Due() <= now.UnixNano()
 	if !hasMissed {
 		return store.Reason_REASON_NONE
@@ -125,31 +125,31 @@ func whyNoMoreLateRuns(def *store.Definition, lateRuns int64) store.Reason {
 // keepDueTimes keeps the next due time of an edited job, and the missed ones: all if the schedule
 // is the same, else those that both schedules have. It reports false if there is nothing to keep.
 // The job is then due by its new schedule, from now on.
-func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedule.Schedule, old Standing, sameSchedule bool, now time.Time) (AfterPut, bool) {
+func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedule.Schedule, old StoredJob, sameSchedule bool, now time.Time) (DueAfterPut, bool) {
 	due := old.Due()
 	if _, soon := old.StartsSoon(def, now); soon { // the edit withdraws that execution, so its due time is the next one
-		due = old.Schedule.LastDue
+		due = old.State.LastDue
 	}
 	switch {
 	case due == 0:
-		return AfterPut{}, false
+		return DueAfterPut{}, false
 	case def.FixedDelay > 0:
 		if def.FixedDelay != old.Job.Definition.FixedDelay {
-			return AfterPut{}, false
+			return DueAfterPut{}, false
 		}
 		delayBegan := time.Unix(0, due-def.FixedDelay)
 		next, ok := sched.Next(delayBegan) // due again, unless the new From or Until excludes it
-		return AfterPut{Next: next.UnixNano()}, ok
+		return DueAfterPut{Next: next.UnixNano()}, ok
 	case due > now.UnixNano():
-		return AfterPut{}, false // nothing was missed, so counting from now loses nothing
+		return DueAfterPut{}, false // nothing was missed, so counting from now loses nothing
 	case sameSchedule:
 		if sched.Due(time.Unix(0, due)) {
-			return AfterPut{Next: due}, true
+			return DueAfterPut{Next: due}, true
 		}
 		next, ok := sched.Next(time.Unix(0, due)) // new time-zone data has moved the due time
-		return AfterPut{Next: next.UnixNano()}, ok
-	case old.Schedule.Paused:
-		return AfterPut{}, false // the due times of a pause never run late
+		return DueAfterPut{Next: next.UnixNano()}, ok
+	case old.State.Paused:
+		return DueAfterPut{}, false // the due times of a pause never run late
 	}
 	return d.keepSharedDueTimes(job, sched, old, now)
 }
@@ -157,18 +157,18 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 // StartsSoon is for an edit, to def, that keeps a job's fixed delay between runs (After). It reports
 // whether the next execution is already committed but not yet due, and how soon it starts. The edit then
 // keeps that due time, and does not begin the delay again.
-func (old Standing) StartsSoon(def *store.Definition, now time.Time) (in time.Duration, soon bool) {
+func (old StoredJob) StartsSoon(def *store.Definition, now time.Time) (in time.Duration, soon bool) {
 	sameDelay := def.FixedDelay > 0 && old.Job.GetDefinition().GetFixedDelay() == def.FixedDelay
 	// Such a job has no next due time until its execution ends.
-	awaitsEnd := sameDelay && old.Due() == 0 && old.Schedule.Active > 0
-	soon = awaitsEnd && old.Schedule.LastDue > now.UnixNano() // LastDue is that execution's due time
-	return time.Duration(old.Schedule.LastDue - now.UnixNano()), soon
+	awaitsEnd := sameDelay && old.Due() == 0 && old.State.Active > 0
+	soon = awaitsEnd && old.State.LastDue > now.UnixNano() // LastDue is that execution's due time
+	return time.Duration(old.State.LastDue - now.UnixNano()), soon
 }
 
 // keepSharedDueTimes handles a job that gets a new schedule, sched, while it has missed due times. Only
 // those that both schedules have may still run, so the first of them becomes the next due time. ok is
 // false if there is none, or the former schedule cannot be read.
-func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old Standing, now time.Time) (out AfterPut, ok bool) {
+func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old StoredJob, now time.Time) (out DueAfterPut, ok bool) {
 	if old.Job.Definition.FixedDelay > 0 || old.Job.Definition.Schedule == "" {
 		return out, false // the job had no series of due times to compare
 	}
@@ -179,12 +179,12 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 	old.acrossEdits = former // so that Passed does not compute it again
 	// Find the first missed due time that both schedules have.
 	beforeFirstMissed := time.Unix(0, old.Due()-1)
-	firstShared, ok := sched.Replacing(former, now).NextCounting(beforeFirstMissed)
+	firstShared, ok := sched.WithFormer(former, now).NextInBoth(beforeFirstMissed)
 	if !ok || firstShared.After(now) {
 		return out, false
 	}
-	dropped := d.Passed(job, old, firstShared.Add(-1), store.Reason_REASON_EDIT) // earlier ones are recorded as missed
-	return AfterPut{Next: firstShared.UnixNano(), Passed: dropped}, true
+	dropped := d.UnrecordedUpTo(job, old, firstShared.Add(-1), store.Reason_REASON_EDIT) // earlier ones are recorded as missed
+	return DueAfterPut{Next: firstShared.UnixNano(), Missed: dropped}, true
 }
 
 // afterFirstPut decides when a job is due that does not exist yet. A due time that has passed
@@ -195,7 +195,7 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 //   - No earlier version of the job was there to run then.
 //
 // A job that was removed after its last allowed run stays ended, unless startOver is set.
-func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bool, now time.Time) (out AfterPut, err error) {
+func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bool, now time.Time) (out DueAfterPut, err error) {
 	if def.Schedule == "" {
 		return out, nil
 	}

@@ -22,11 +22,11 @@ func TestPassedWithoutRecorded(t *testing.T) {
 		{recordedDueTimes{40 * sec: true, 30 * sec: true}, 10, 20, 2},
 		{recordedDueTimes{10 * sec: true, 20 * sec: true, 30 * sec: true, 40 * sec: true}, 0, 0, 0},
 	} {
-		old := Standing{
-			Job: &store.Job{Definition: &store.Definition{Schedule: "@every 10s"}}, Schedule: &store.Schedule{NextDue: 10 * sec}, recorded: c.ahead,
+		old := StoredJob{
+			Job: &store.Job{Definition: &store.Definition{Schedule: "@every 10s"}}, State: &store.Schedule{NextDue: 10 * sec}, recorded: c.ahead,
 		}
 		due := DueTimes{Schedules: new(schedule.Cache)}
-		span := due.Passed("job", old, time.Unix(45, 0), store.Reason_REASON_EDIT)
+		span := due.UnrecordedUpTo("job", old, time.Unix(45, 0), store.Reason_REASON_EDIT)
 		if span.GetFrom() != c.from*sec || span.GetTo() != c.to*sec || int64(span.GetCount()) != c.count {
 			t.Errorf("ahead %v: got %v, want %d from %d to %d", c.ahead, span, c.count, c.from, c.to)
 		}

@@ -103,7 +103,7 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 			return nil, err
 		}
 	}
-	editedSinceDue := sched.Replaces()
+	editedSinceDue := sched.HasFormer()
 	switch {
 	case firstValid > due: // a wrong clock has set the due time: move on and run nothing
 		fire.NextDue = nextAfter(sched, firstValid-1) // at or after firstValid

@@ -9,15 +9,15 @@ import (
 // sharing none.
 const sharedSteps = 100_000
 
-// Replacing returns s as the schedule of a job that had a former one up to and including until. Up
+// WithFormer returns s as the schedule of a job that had a former one up to and including until. Up
 // to then, the result is due when the former one is. Of these due times, only those count that s
 // has, too.
-func (s *Schedule) Replacing(former *Schedule, until time.Time) *Schedule {
+func (s *Schedule) WithFormer(former *Schedule, until time.Time) *Schedule {
 	return &Schedule{rules: s.rules, former: former, until: until.UnixNano()}
 }
 
-// Replaces reports whether the schedule has replaced another one; see Replacing.
-func (s *Schedule) Replaces() bool { return s.former != nil }
+// HasFormer reports whether the schedule has replaced another one; see WithFormer.
+func (s *Schedule) HasFormer() bool { return s.former != nil }
 
 // Counts reports whether a due time of the schedule counts. All of them do, unless the schedule has
 // replaced another one.
@@ -32,14 +32,14 @@ func (s *Schedule) nextReplacing(low int64) int64 {
 	return s.nextOwn(s.until)
 }
 
-// NextCounting is like Next, but skips due times that do not count.
-func (s *Schedule) NextCounting(after time.Time) (time.Time, bool) {
+// NextInBoth is like Next, but skips due times that do not count.
+func (s *Schedule) NextInBoth(after time.Time) (time.Time, bool) {
 	next := s.nextCounting(unixNano(after))
 	return time.Unix(0, next).UTC(), next != never
 }
 
 // nextCounting returns the first due time after low that counts, or never. After an edit, due times
-// before it count only if the former schedule has them, too (Replacing).
+// before it count only if the former schedule has them, too (WithFormer).
 func (s *Schedule) nextCounting(low int64) int64 {
 	if s.former == nil || low >= s.until {
 		return s.nextOwn(low)

@@ -12,7 +12,7 @@ import (
 type Schedule struct {
 	rules []rule
 
-	former *Schedule // see Replacing
+	former *Schedule // see WithFormer
 	until  int64
 }
 

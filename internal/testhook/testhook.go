@@ -43,7 +43,7 @@ func (p *Process) OnKill(kill func()) { p.kill = kill }
 // off by the test.
 func (p *Process) Kill() { p.kill() }
 
-// Rest adjusts a node to a steady clock.
-func Rest(c *raftfsm.Config) {
+// ReduceBackgroundWork adjusts a node to a steady clock.
+func ReduceBackgroundWork(c *raftfsm.Config) {
 	c.NoCompaction, c.NoSync, c.SingleTimeout = true, true, 24*time.Hour
 }

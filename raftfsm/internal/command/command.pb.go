@@ -3643,14 +3643,14 @@ func (x *Beat) GetMarks() []*Mark {
 
 // Report is the leader's answer to a Beat: the status of the members.
 type Report struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Nodes         []*Heard               `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
-	Odd           *Mark                  `protobuf:"bytes,2,opt,name=odd,proto3" json:"odd,omitempty"`                                  // what a majority has there; a node with another checksum stops
-	Applied       uint64                 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`                         // by the leader
-	Level         uint32                 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`                             // feature level that all members know
-	LevelKnown    int64                  `protobuf:"varint,5,opt,name=level_known,json=levelKnown,proto3" json:"level_known,omitempty"` // for how long they have known it, in nanoseconds
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state             protoimpl.MessageState `protogen:"open.v1"`
+	Nodes             []*Heard               `protobuf:"bytes,1,rep,name=nodes,proto3" json:"nodes,omitempty"`
+	Odd               *Mark                  `protobuf:"bytes,2,opt,name=odd,proto3" json:"odd,omitempty"`                                                         // what a majority has there; a node with another checksum stops
+	Applied           uint64                 `protobuf:"varint,3,opt,name=applied,proto3" json:"applied,omitempty"`                                                // by the leader
+	Level             uint32                 `protobuf:"varint,4,opt,name=level,proto3" json:"level,omitempty"`                                                    // feature level that all members know
+	LevelSupportedFor int64                  `protobuf:"varint,5,opt,name=level_supported_for,json=levelSupportedFor,proto3" json:"level_supported_for,omitempty"` // for how long they have known it, in nanoseconds
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Report) Reset() {
@@ -3711,9 +3711,9 @@ func (x *Report) GetLevel() uint32 {
 	return 0
 }
 
-func (x *Report) GetLevelKnown() int64 {
+func (x *Report) GetLevelSupportedFor() int64 {
 	if x != nil {
-		return x.LevelKnown
+		return x.LevelSupportedFor
 	}
 	return 0
 }
@@ -4091,14 +4091,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x05index\x18\x01 \x01(\x04R\x05index\x12\x10\n" +
 	"\x03sum\x18\x02 \x01(\x04R\x03sum\"6\n" +
 	"\x04Beat\x12.\n" +
-	"\x05marks\x18\x01 \x03(\v2\x18.chronos.raftfsm.v1.MarkR\x05marks\"\xb6\x01\n" +
+	"\x05marks\x18\x01 \x03(\v2\x18.chronos.raftfsm.v1.MarkR\x05marks\"\xc5\x01\n" +
 	"\x06Report\x12/\n" +
 	"\x05nodes\x18\x01 \x03(\v2\x19.chronos.raftfsm.v1.HeardR\x05nodes\x12*\n" +
 	"\x03odd\x18\x02 \x01(\v2\x18.chronos.raftfsm.v1.MarkR\x03odd\x12\x18\n" +
 	"\aapplied\x18\x03 \x01(\x04R\aapplied\x12\x14\n" +
-	"\x05level\x18\x04 \x01(\rR\x05level\x12\x1f\n" +
-	"\vlevel_known\x18\x05 \x01(\x03R\n" +
-	"levelKnown\"\x95\x01\n" +
+	"\x05level\x18\x04 \x01(\rR\x05level\x12.\n" +
+	"\x13level_supported_for\x18\x05 \x01(\x03R\x11levelSupportedFor\"\x95\x01\n" +
 	"\x05Heard\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12\x18\n" +
 	"\aapplied\x18\x02 \x01(\x04R\aapplied\x12\x16\n" +

@@ -8317,9 +8317,9 @@ func (m *Report) UnmarshalVT(dAtA []byte) error {
 			}
 		case 5:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field LevelKnown", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field LevelSupportedFor", wireType)
 			}
-			m.LevelKnown = 0
+			m.LevelSupportedFor = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -8329,7 +8329,7 @@ func (m *Report) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.LevelKnown |= int64(b&0x7F) << shift
+				m.LevelSupportedFor |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}

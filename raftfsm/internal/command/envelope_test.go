@@ -187,7 +187,7 @@ func FuzzDecode(f *testing.F) {
 		}
 		_ = Validate(b)
 		for _, c := range b.Commands {
-			if w := Cells(c, proto.Size(c)); w <= 0 {
+			if w := Weight(c, proto.Size(c)); w <= 0 {
 				t.Fatalf("weight %d", w)
 			}
 		}

@@ -7,16 +7,16 @@ import "github.com/chronos-go/chronos/store"
 // executions that an entry starts. The index of changes and the counts of backfills can exceed them; the
 // store then flushes the commit in parts.
 const (
-	MaxCells = 6_000     // cells that one entry may write
-	MaxBytes = 500 << 10 // size of its commands, below the 512 KiB that Raft suggests
+	MaxWeight = 6_000     // cells that one entry may write
+	MaxBytes  = 500 << 10 // size of its commands, below the 512 KiB that Raft suggests
 
-	// SweepMax bounds the executions or records that one command ends or deletes, so that
+	// MaxEndedPerCommand bounds the executions or records that one command ends or deletes, so that
 	// other entries get their turn in between.
-	SweepMax = 500
+	MaxEndedPerCommand = 500
 
-	// FirstVersionMax is the size of the largest definition whose first version has no record until
+	// MaxImplicitVersionSize is the size of the largest definition whose first version has no record until
 	// the first edit. That edit writes it, too, and no command says how large it is.
-	FirstVersionMax = 512
+	MaxImplicitVersionSize = 512
 
 	cellBytes   = 192
 	cellsBase   = 5 // schedule, due index (off and on), job, answer
@@ -28,14 +28,14 @@ const (
 )
 
 // The store must accept an entry on top of what its transaction holds already.
-var _ = [store.MaxBytes - MaxCells*cellBytes - (1 << 20)]struct{}{}
+var _ = [store.MaxBytes - MaxWeight*cellBytes - (1 << 20)]struct{}{}
 
-// Cells estimates the most that a command writes to the store, in cells. A cell is one key with a small
+// Weight estimates the most that a command writes to the store, in cells. A cell is one key with a small
 // record; a large record counts as several (cellsFor). encoded is the size of the command in bytes. Log
 // entries are packed by this number, so that each fits into one transaction.
 //
-// A command that ends or deletes many executions handles at most SweepMax, at cellsSwept cells each.
-func Cells(c *Command, encoded int) int {
+// A command that ends or deletes many executions handles at most MaxEndedPerCommand, at cellsSwept cells each.
+func Weight(c *Command, encoded int) int {
 	n := cellsBase
 	switch b := c.Body.(type) {
 	case *Command_Barrier:
@@ -43,7 +43,7 @@ func Cells(c *Command, encoded int) int {
 	case *Command_Put:
 		n += 2*cellsFor(encoded) + cellsChange // the job, its version, and who changed it
 		if b.Put.GetBaseVersion() == 1 {       // the first edit also writes the record of version 1
-			n += 1 + cellsFor(FirstVersionMax) + cellsChange
+			n += 1 + cellsFor(MaxImplicitVersionSize) + cellsChange
 		}
 	case *Command_Fire:
 		// A span is a range of due times that do not run.
@@ -55,23 +55,23 @@ func Cells(c *Command, encoded int) int {
 			n += 1 + cellsFor(len(rec.Key)+len(rec.Payload))
 		}
 	case *Command_Unload, *Command_PruneEvents:
-		n += SweepMax
+		n += MaxEndedPerCommand
 	case *Command_IndexFailures:
-		n += cellsSwept * SweepMax // with the longest keys
+		n += cellsSwept * MaxEndedPerCommand // with the longest keys
 	case *Command_Delete:
-		n += cellsSwept*SweepMax + cellsChange
+		n += cellsSwept*MaxEndedPerCommand + cellsChange
 	case *Command_CancelBackfill:
-		n += cellsSwept * SweepMax
+		n += cellsSwept * MaxEndedPerCommand
 	case *Command_Expire:
-		n += cellsSwept * SweepMax
+		n += cellsSwept * MaxEndedPerCommand
 	case *Command_Forget:
-		n += cellsSwept * SweepMax
+		n += cellsSwept * MaxEndedPerCommand
 	case *Command_Resolve:
 		n += cellsSwept * sweptAtMost(b.Resolve.GetLimit())
 	case *Command_Prune:
 		n += cellsSwept * sweptAtMost(b.Prune.GetLimit())
 		if b.Prune.GetKeepVersions() > 0 { // it also deletes old versions
-			n += SweepMax
+			n += MaxEndedPerCommand
 		}
 	default:
 		n += cellsPerRun + cellsFor(encoded)
@@ -92,10 +92,10 @@ func TooBusyForVersions(st *store.Schedule) bool {
 }
 
 // sweptAtMost returns how many executions a command with this limit ends or deletes at most. A limit
-// of 0 means SweepMax.
+// of 0 means MaxEndedPerCommand.
 func sweptAtMost(limit uint32) int {
-	if limit == 0 || limit > SweepMax {
-		return SweepMax
+	if limit == 0 || limit > MaxEndedPerCommand {
+		return MaxEndedPerCommand
 	}
 	return int(limit)
 }

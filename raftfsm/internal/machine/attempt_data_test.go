@@ -54,7 +54,7 @@ func TestPruneManyPayloads(t *testing.T) {
 	for left := uint64(failed); left > 0; {
 		res := s.entry(&command.Command{Now: s.now, Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Before: s.now}}})[0]
 		_, st := s.state("j")
-		if removed := left - st.Rows; removed != attachmentsMax || st.Rows > 0 && res.Count < command.SweepMax {
+		if removed := left - st.Rows; removed != attachmentsMax || st.Rows > 0 && res.Count < command.MaxEndedPerCommand {
 			t.Fatalf("an entry removed %d records and left %d, and answered with %v", removed, st.Rows, res)
 		}
 		left = st.Rows
@@ -219,7 +219,7 @@ func TestLogsOfManyAttemptsFit(t *testing.T) {
 			t.Fatal(err)
 		}
 		_, size := tx.Size()
-		if many := command.MaxCells / command.Cells(c, len(data)); size < 48<<10 || many*size > store.MaxBytes {
+		if many := command.MaxWeight / command.Weight(c, len(data)); size < 48<<10 || many*size > store.MaxBytes {
 			t.Errorf("an entry takes %d such reports, which write %d KiB", many, many*size>>10)
 		}
 	}

@@ -198,9 +198,9 @@ func (a *auditor) job(id string) error {
 		return fmt.Errorf("counts %d unfinished executions, has %d", st.Active, c.active)
 	case len(st.Buffer) != c.buffered:
 		return fmt.Errorf("has %d in its buffer, %d rows say so", len(st.Buffer), c.buffered)
-	case st.Triggers != c.triggers || st.Keyed != c.keyed || st.Timed != c.timed:
-		return fmt.Errorf("counts %d, %d and %d triggers, has %d, %d and %d", st.Triggers, st.Keyed, st.Timed, c.triggers, c.keyed, c.timed)
-	case rec.Deleted || st.Paused || st.Triggers == 0:
+	case st.WaitingTriggers != c.triggers || st.EndedKeyedTriggers != c.keyed || st.EndedTimedTriggers != c.timed:
+		return fmt.Errorf("counts %d, %d and %d triggers, has %d, %d and %d", st.WaitingTriggers, st.EndedKeyedTriggers, st.EndedTimedTriggers, c.triggers, c.keyed, c.timed)
+	case rec.Deleted || st.Paused || st.WaitingTriggers == 0:
 		if st.NextTrigger != 0 {
 			return fmt.Errorf("has a next trigger though deleted, paused or without one")
 		}
@@ -248,13 +248,13 @@ func (a *auditor) job(id string) error {
 
 // triggers takes away what the indexes of a job's triggers hold.
 func (a *auditor) triggers(id string) error {
-	err := a.r.Later(id, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
+	err := a.r.WaitingTriggers(id, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
 		a.want[fmt.Sprintf("later %s %d %s", id, t.At, t.Exec)]--
 		return true, nil
 	})
-	for _, kind := range []store.KeptKind{store.KeptForKey, store.KeptByEnd} {
+	for _, kind := range []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger} {
 		if err == nil {
-			err = a.r.Kept(id, kind, func(t store.TriggerEntry) (bool, error) {
+			err = a.r.EndedTriggers(id, kind, func(t store.TriggerEntry) (bool, error) {
 				a.want[fmt.Sprintf("kept %s %d %d %s", id, kind, t.At, t.Exec)]--
 				return true, nil
 			})
@@ -284,7 +284,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if x.Slot != "" {
 		a.slots[x.Slot]++
 	}
-	if x.Admitted {
+	if x.StartReserved {
 		a.admitted[x.Slot]++
 	}
 	if err := a.parents(id, exec, x); err != nil {
@@ -296,15 +296,15 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Generation == c.st.Generation && max(x.Due, x.RangeTo) > c.st.LastDue {
 		return fmt.Errorf("%s is beyond the newest instant %d", exec, c.st.LastDue)
 	}
-	if x.Kept {
-		a.want[fmt.Sprintf("kept %s %d %d %s", id, store.KeptKindOf(x), x.EndedAt, exec)]++
-		if store.KeptKindOf(x) == store.KeptForKey {
+	if x.InEndedTriggers {
+		a.want[fmt.Sprintf("kept %s %d %d %s", id, store.EndedTriggerKindOf(x), x.EndedAt, exec)]++
+		if store.EndedTriggerKindOf(x) == store.KeyedTrigger {
 			c.keyed++
 		} else {
 			c.timed++
 		}
-	} else if exec < c.st.LedgerFrom && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
-		return fmt.Errorf("%s is before %s, and retention does not find it", exec, c.st.LedgerFrom)
+	} else if exec < c.st.PruneFrom && !slices.Contains(c.st.NewestSuccesses, exec) && a.known[ledgerKey{id, exec}] == 0 && x.Status != store.Status_STATUS_PENDING {
+		return fmt.Errorf("%s is before %s, and retention does not find it", exec, c.st.PruneFrom)
 	}
 	if err := a.failure(id, exec, x); err != nil {
 		return err
@@ -319,7 +319,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		return nil
 	}
 	c.backfilled[x.Backfill]++
-	if v, err := a.r.Version(id, x.Version); err != nil || v == nil && x.Attempts > x.Redriven { // a redriven one starts with the newest
+	if v, err := a.r.Version(id, x.Version); err != nil || v == nil && x.Attempts > x.AttemptsBeforeRedrive { // a redriven one starts with the newest
 		return fmt.Errorf("%s has used version %d, which is gone (%v)", exec, x.Version, err)
 	}
 	if rec.Deleted {
@@ -343,7 +343,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	}
 	previous := ""
 	if mayHavePreviousSuccess(x) {
-		previous = x.Previous
+		previous = x.PreviousSuccessUpTo
 		a.references[ledgerKey{id, previous}]++
 	}
 	a.want[fmt.Sprintf("active %s %s %s %d %s", id, exec, x.Node, x.Incarnation, previous)]++
@@ -430,7 +430,7 @@ func (a *auditor) indexes() error {
 		return err
 	}
 	err = a.r.Active("", "", "", func(job, exec string, x *store.Active) (bool, error) {
-		a.want[fmt.Sprintf("active %s %s %s %d %s", job, exec, x.Node, x.Incarnation, x.Previous)]--
+		a.want[fmt.Sprintf("active %s %s %s %d %s", job, exec, x.Node, x.Incarnation, x.PreviousSuccessUpTo)]--
 		return true, nil
 	})
 	if err != nil {

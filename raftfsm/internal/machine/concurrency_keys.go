@@ -116,7 +116,7 @@ func (e *entry) releaseSlot(x *store.Execution) error {
 // markForRecheck notes that executions which wait at a concurrency key may be able to start now.
 // startQueued looks at them at the end of the log entry. The caller saves keyRecord.
 func (e *entry) markForRecheck(key string, keyRecord *store.Places) {
-	keyRecord.Blocked = false // the rate has to be checked again, too
+	keyRecord.RateExceeded = false // the rate has to be checked again, too
 	if e.m.hasWaiters(key) {
 		e.m.recheckKeys[key] = true
 	}
@@ -133,7 +133,7 @@ func (e *entry) recheckKey(key string) error {
 	if err != nil {
 		return err
 	}
-	wasBlocked := keyRecord.Blocked // markForRecheck clears it
+	wasBlocked := keyRecord.RateExceeded // markForRecheck clears it
 	e.markForRecheck(key, keyRecord)
 	if !wasBlocked {
 		return nil // the record is unchanged
@@ -168,8 +168,8 @@ func (e *entry) fillSlots() error {
 // A key has two queues, for slots and for the rate, and it tries the first of each. moved reports
 // whether an execution has left its queue.
 func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
-	keyRecord, err := e.tx.Places(key)        // the key's taken slots and recent starts
-	if err != nil || keyRecord.GetBlocked() { // blocked: the rate is used up until a CheckRate command comes
+	keyRecord, err := e.tx.Places(key)             // the key's taken slots and recent starts
+	if err != nil || keyRecord.GetRateExceeded() { // blocked: the rate is used up until a CheckRate command comes
 		return false, err
 	}
 	heads, err := e.firstAtKey(key)

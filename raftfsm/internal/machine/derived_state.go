@@ -38,7 +38,7 @@ type records interface {
 	Waiting(queue string, fn func(store.WaitingEntry) (bool, error)) error
 	Execution(job, exec string) (*store.Execution, error)
 	Followers(fn func(job string, since uint64, f *store.Follower) (bool, error)) error
-	Ends(from uint64, fn func(*store.End) (bool, error)) error
+	FollowNotices(from uint64, fn func(*store.FollowNotice) (bool, error)) error
 }
 
 // Reload reads what is kept in memory from the store, after opening and after a restore.
@@ -90,8 +90,8 @@ func derive(r records) (d derived, err error) {
 		return d, err
 	}
 	err = r.Active("", "", "", func(job, _ string, a *store.Active) (bool, error) {
-		if a.Previous != "" { // retention must keep the previous success of this execution
-			d.references[ledgerKey{job, a.Previous}]++
+		if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
+			d.references[ledgerKey{job, a.PreviousSuccessUpTo}]++
 		}
 		if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
 			s.load++ // the node holds this attempt

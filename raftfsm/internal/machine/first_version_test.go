@@ -32,7 +32,7 @@ func versionsOf(t *testing.T, st *store.Store, job string) (out []*store.Version
 // TestFirstVersion: a job has the same versions at every feature level, and after each step. From level
 // 4 on, version 1 has no record of its own until the job is edited or deleted.
 func TestFirstVersion(t *testing.T) {
-	large := bytes.Repeat([]byte("p"), command.FirstVersionMax)
+	large := bytes.Repeat([]byte("p"), command.MaxImplicitVersionSize)
 	for name, payload := range map[string][]byte{"small": []byte("p"), "large": large} {
 		for _, end := range []string{"edit", "delete"} {
 			t.Run(name+" "+end, func(t *testing.T) {

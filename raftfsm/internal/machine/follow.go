@@ -25,7 +25,7 @@ const endBytesMax = store.MaxRecord / 2
 // queueForFollowers queues the end of an execution for the jobs that follow it (Job.Follow), if there are
 // any. An execution that never ran does not count. After a redrive it counts again.
 func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution) error {
-	hasRun := x.Attempts > x.Redriven // attempts before the last redrive do not count
+	hasRun := x.Attempts > x.AttemptsBeforeRedrive // attempts before the last redrive do not count
 	if len(e.m.followers.current) == 0 || !hasRun {
 		return nil
 	}
@@ -34,7 +34,7 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 		return err
 	}
 	// The end gets the next sequence number, but uses it up only if some job follows it.
-	end := &store.End{Labels: labels, Parent: &store.Parent{
+	end := &store.FollowNotice{Labels: labels, Parent: &store.Parent{
 		Job: job.id, Execution: exec, Status: x.Status, Reason: x.Reason, Error: x.Error, Output: x.Output, Truncated: x.Truncated,
 		EndedAt: x.EndedAt, Depth: x.Depth, Sequence: e.applied.Sequence + 1,
 	}}
@@ -91,10 +91,10 @@ func (e *entry) notifyFollowers() error {
 // the log entry reaches its limit. Ends that earlier entries have left in the store come first.
 func (t *notification) collect() error {
 	e := t.e
-	var done []uint64             // sequence numbers of stored ends whose followers were all found
-	var rest []*store.End         // left to the next entry
-	if e.m.firstPendingEnd != 0 { // earlier entries have left ends
-		err := e.tx.Ends(e.m.firstPendingEnd, func(end *store.End) (bool, error) {
+	var done []uint64              // sequence numbers of stored ends whose followers were all found
+	var rest []*store.FollowNotice // left to the next entry
+	if e.m.firstPendingEnd != 0 {  // earlier entries have left ends
+		err := e.tx.FollowNotices(e.m.firstPendingEnd, func(end *store.FollowNotice) (bool, error) {
 			if !t.notifyAll(end) {
 				rest = append(rest, end)
 				return false, nil
@@ -118,15 +118,15 @@ func (t *notification) collect() error {
 // savePendingEnds updates the stored list of ended executions that other jobs still have to run after
 // (Job.Follow). It deletes those with the sequence numbers in done, and stores rest for the next log
 // entry.
-func (e *entry) savePendingEnds(done []uint64, rest []*store.End) error {
+func (e *entry) savePendingEnds(done []uint64, rest []*store.FollowNotice) error {
 	e.m.firstPendingEnd = 0
 	for _, sequence := range done {
-		if err := e.tx.DeleteEnd(sequence); err != nil {
+		if err := e.tx.DeleteFollowNotice(sequence); err != nil {
 			return err
 		}
 	}
 	for _, end := range rest {
-		if err := e.tx.PutEnd(end); recordTooBig(err) {
+		if err := e.tx.PutFollowNotice(end); recordTooBig(err) {
 			continue // the end is dropped; only a job that bypassed validation has so many labels
 		} else if err != nil {
 			return err
@@ -141,7 +141,7 @@ func (e *entry) savePendingEnds(done []uint64, rest []*store.End) error {
 
 // notifyAll notes the end of an execution for each job that runs after it (a follower). notifyFollowers
 // creates their executions later. It returns false if the log entry reached its limit first.
-func (t *notification) notifyAll(end *store.End) bool {
+func (t *notification) notifyAll(end *store.FollowNotice) bool {
 	if t.atLimit() {
 		return false
 	}
@@ -157,7 +157,7 @@ func (t *notification) notifyAll(end *store.End) bool {
 		t.endsByFollower[f] = append(t.endsByFollower[f], end.Parent)
 		t.e.notified++
 		t.e.notifiedBytes += size
-		end.After = f.job // where the next entry continues
+		end.LastNotified = f.job // where the next entry continues
 		return true
 	})
 }
@@ -219,19 +219,19 @@ func (e *entry) runFollower(f *follower, ends []*store.Parent) error {
 // field Parents.
 func (e *entry) countEndsDuringPause(job *jobState, ends []*store.Parent) error {
 	var x *store.Execution
-	if job.state.PausedEnds != "" { // the key of that record
+	if job.state.SkippedFollowRun != "" { // the key of that record
 		var err error
-		if x, err = e.tx.Execution(job.id, job.state.PausedEnds); err != nil {
+		if x, err = e.tx.Execution(job.id, job.state.SkippedFollowRun); err != nil {
 			return err
 		}
 	}
 	if x == nil {
-		job.state.PausedEnds = followKey(ends[0])
+		job.state.SkippedFollowRun = followKey(ends[0])
 		return e.skipEnds(job, ends, store.Reason_REASON_PAUSED)
 	}
-	x.Parents, x.EndedAt = x.Parents+uint64(len(ends)), e.now
-	e.reportRange(job.id, job.state.PausedEnds, x, uint64(len(ends)))
-	return e.tx.PutExecution(job.id, job.state.PausedEnds, x)
+	x.ParentCount, x.EndedAt = x.ParentCount+uint64(len(ends)), e.now
+	e.reportRange(job.id, job.state.SkippedFollowRun, x, uint64(len(ends)))
+	return e.tx.PutExecution(job.id, job.state.SkippedFollowRun, x)
 }
 
 // skipEnds records that a job does not run after these ended executions of other jobs (Job.Follow).
@@ -241,7 +241,7 @@ func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reaso
 	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
 	if reason == store.Reason_REASON_PAUSED {
-		x.Parents = uint64(len(ends))
+		x.ParentCount = uint64(len(ends))
 	} else if err := e.addCauses(job, exec, x, ends); err != nil {
 		return err
 	}
@@ -253,7 +253,7 @@ func (e *entry) skipEnds(job *jobState, ends []*store.Parent, reason store.Reaso
 // followOnce has a job run once after all of these ended executions of other jobs (Job.Follow). If its
 // execution for earlier ones (Collecting) has not started, they are added to the causes of that one.
 func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
-	if exec := job.state.Collecting; exec != "" {
+	if exec := job.state.UnstartedFollowRun; exec != "" {
 		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return err
@@ -265,7 +265,7 @@ func (e *entry) followOnce(job *jobState, ends []*store.Parent) error {
 			return e.tx.PutExecution(job.id, exec, x)
 		}
 	}
-	job.state.Collecting = followKey(ends[0])
+	job.state.UnstartedFollowRun = followKey(ends[0])
 	return e.createFollowing(job, ends, e.newFollowing(job, ends[0]))
 }
 
@@ -316,9 +316,9 @@ func followKey(first *store.Parent) string {
 // of the longest chain that led to x; its limit stops cycles. The caller saves x.
 func (e *entry) addCauses(job *jobState, exec string, x *store.Execution, ends []*store.Parent) error {
 	for _, ended := range ends {
-		x.Parents++
+		x.ParentCount++
 		x.Depth = max(x.Depth, ended.Depth+1)
-		if err := e.tx.PutParent(job.id, exec, x.Parents, ended); err != nil {
+		if err := e.tx.PutParent(job.id, exec, x.ParentCount, ended); err != nil {
 			return err
 		}
 	}
@@ -330,15 +330,15 @@ func (e *entry) addCauses(job *jobState, exec string, x *store.Execution, ends [
 // newest, and reports whether none is left. budget is how many may still be removed.
 func (e *entry) removeCauses(job *jobState, one ledgerRecord, budget *int) (all bool, err error) {
 	x := one.x
-	if x.Parents == 0 || x.Reason == store.Reason_REASON_PAUSED { // during a pause, causes are counted but not stored
+	if x.ParentCount == 0 || x.Reason == store.Reason_REASON_PAUSED { // during a pause, causes are counted but not stored
 		return true, nil
 	}
-	for ; x.Parents > 0; x.Parents-- {
+	for ; x.ParentCount > 0; x.ParentCount-- {
 		if *budget == 0 {
 			return false, e.tx.PutExecution(job.id, one.exec, x)
 		}
 		*budget--
-		if err := e.tx.DeleteParent(job.id, one.exec, x.Parents); err != nil {
+		if err := e.tx.DeleteParent(job.id, one.exec, x.ParentCount); err != nil {
 			return false, err
 		}
 	}

@@ -108,7 +108,7 @@ func removeFollower(list []*follower, f *follower) []*follower {
 // each calls fn with the jobs that run after an ended execution (its followers), sorted by job, until
 // fn returns false. It begins after end.After, the last one that was notified. It reports whether fn
 // has seen all of them.
-func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool) {
+func (x *followerIndex) each(end *store.FollowNotice, fn func(*follower) bool) (all bool) {
 	lists := x.listsOf(end) // candidates, by the ID and the labels of the job that has ended
 	var last *follower
 	for {
@@ -134,16 +134,16 @@ func (x *followerIndex) each(end *store.End, fn func(*follower) bool) (all bool)
 // listsOf returns the lists that can hold the jobs that run after an ended execution (its followers):
 // that of its job, and one for each of the job's labels. It leaves out followers that were notified
 // already.
-func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
+func (x *followerIndex) listsOf(end *store.FollowNotice) (out [][]*follower) {
 	names := []followed{{job: end.Parent.Job}}
 	for _, l := range end.Labels {
 		names = append(names, followed{label: l.Key, value: l.Value})
 	}
 	for _, name := range names {
 		list := x.lists[name]
-		if end.After != "" { // the last job that was notified; the lists are sorted by job
+		if end.LastNotified != "" { // the last job that was notified; the lists are sorted by job
 			// With the zero byte, the search finds the first job after it.
-			next, _ := slices.BinarySearchFunc(list, end.After+"\x00", func(f *follower, after string) int { return cmp.Compare(f.job, after) })
+			next, _ := slices.BinarySearchFunc(list, end.LastNotified+"\x00", func(f *follower, after string) int { return cmp.Compare(f.job, after) })
 			list = list[next:]
 		}
 		if len(list) > 0 {
@@ -156,7 +156,7 @@ func (x *followerIndex) listsOf(end *store.End) (out [][]*follower) {
 // follows reports whether the job f has to run after an ended execution. That must have ended while f
 // was following, with the status that f waits for. It must be of another job, which f names or selects
 // by labels.
-func (f *follower) follows(end *store.End) bool {
+func (f *follower) follows(end *store.FollowNotice) bool {
 	ended := end.Parent
 	whileFollowing := ended.Sequence > f.since && (f.Until == 0 || ended.Sequence <= f.Until) // ends are numbered in order
 	if !whileFollowing || ended.Job == f.job || !endsAs(ended.Status, f.Follow.GetEnding()) {
@@ -196,7 +196,7 @@ func (d *derived) readFollowers(r records) error {
 	if err != nil {
 		return err
 	}
-	return r.Ends(0, func(end *store.End) (bool, error) {
+	return r.FollowNotices(0, func(end *store.FollowNotice) (bool, error) {
 		d.firstPendingEnd = end.Parent.GetSequence()
 		return false, nil
 	})
@@ -263,7 +263,7 @@ func (e *entry) removeClosedFollowers() error {
 }
 
 // isFollowed reports whether any job follows the end of an execution.
-func (x *followerIndex) isFollowed(end *store.End) (found bool) {
+func (x *followerIndex) isFollowed(end *store.FollowNotice) (found bool) {
 	x.each(end, func(*follower) bool {
 		found = true
 		return false

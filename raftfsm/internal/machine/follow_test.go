@@ -48,13 +48,13 @@ func (a *auditor) parents(job, exec string, x *store.Execution) error {
 		return err
 	}
 	if x.Reason == store.Reason_REASON_PAUSED && x.Origin == store.Origin_ORIGIN_FOLLOW {
-		if n != 0 || x.Parents == 0 {
-			return fmt.Errorf("%s counts %d ends of a pause, and has %d", exec, x.Parents, n)
+		if n != 0 || x.ParentCount == 0 {
+			return fmt.Errorf("%s counts %d ends of a pause, and has %d", exec, x.ParentCount, n)
 		}
 		return nil
 	}
-	if n != x.Parents || (n > 0) != (x.Origin == store.Origin_ORIGIN_FOLLOW) || depth > x.Depth { // some may have been removed
-		return fmt.Errorf("%s (%v) has %d parents of depth %d, and says %d of %d", exec, x.Origin, n, depth, x.Parents, x.Depth)
+	if n != x.ParentCount || (n > 0) != (x.Origin == store.Origin_ORIGIN_FOLLOW) || depth > x.Depth { // some may have been removed
+		return fmt.Errorf("%s (%v) has %d parents of depth %d, and says %d of %d", exec, x.Origin, n, depth, x.ParentCount, x.Depth)
 	}
 	return nil
 }
@@ -120,13 +120,13 @@ func (l *ledgerOfEnds) step(c *command.Command) {
 	}
 	for _, ended := range s.last.Changes {
 		x := ended.Execution
-		if ended.Kind != command.ExecutionEnded || x.Attempts <= x.Redriven {
+		if ended.Kind != command.ExecutionEnded || x.Attempts <= x.AttemptsBeforeRedrive {
 			continue
 		}
 		for id, rec := range defs {
 			f := &follower{job: id, Follower: &store.Follower{Follow: rec.Definition.Follow}}
 			parent := &store.Parent{Job: ended.Job, Status: x.Status, Sequence: 1}
-			if f.Follow != nil && f.follows(&store.End{Parent: parent, Labels: defs[ended.Job].GetDefinition().GetLabels()}) {
+			if f.Follow != nil && f.follows(&store.FollowNotice{Parent: parent, Labels: defs[ended.Job].GetDefinition().GetLabels()}) {
 				l.want[rec.Generation]++
 				l.ends++
 			}
@@ -149,7 +149,7 @@ func (l *ledgerOfEnds) check() error {
 		err := s.f.st.View(func(r *store.Reader) error {
 			return r.Executions(id, "", func(exec string, x *store.Execution) (bool, error) {
 				if x.Generation == rec.Generation {
-					total += int(x.Parents)
+					total += int(x.ParentCount)
 				}
 				return true, r.Parents(id, exec, 0, func(_ uint64, p *store.Parent) (bool, error) {
 					if seen[p.Sequence] {

@@ -46,9 +46,9 @@ func proposable(b *command.Batch) bool {
 		if command.CheckLevel(c.GetRaise().GetLevel(), command.Level) != nil {
 			return false
 		}
-		cells += command.Cells(c, proto.Size(c))
+		cells += command.Weight(c, proto.Size(c))
 	}
-	return command.Validate(b) == nil && (len(b.Commands) == 1 || len(b.Commands) > 1 && cells <= command.MaxCells)
+	return command.Validate(b) == nil && (len(b.Commands) == 1 || len(b.Commands) > 1 && cells <= command.MaxWeight)
 }
 
 // FuzzApply: whatever passes for commands, and another node with a certificate may

@@ -237,12 +237,12 @@ func (e *entry) listQueued(job *jobState, fits func(*store.Execution) bool) (out
 }
 
 // endJobQueuesFor ends the queued executions (OverlapQueue) that only a removed node could run. One
-// command handles at most SweepMax executions, including the res.Count that it has handled already. If
+// command handles at most MaxEndedPerCommand executions, including the res.Count that it has handled already. If
 // there may be more, it sets res.Cursor, which asks for another command.
 func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 	var found []sweptExecution
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingInJobQueue)) {
-		budget := command.SweepMax - int(res.Count) - len(found)
+		budget := command.MaxEndedPerCommand - int(res.Count) - len(found)
 		if store.KeyTarget(queue) != node || budget <= 0 { // a queue's name includes the node that it is for
 			continue
 		}

@@ -206,9 +206,9 @@ func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error 
 		if err != nil {
 			return err
 		}
-		a.Previous = x.Previous
-		if old.GetPrevious() == "" { // each execution counts once
-			e.m.references[ledgerKey{job.id, x.Previous}]++
+		a.PreviousSuccessUpTo = x.PreviousSuccessUpTo
+		if old.GetPreviousSuccessUpTo() == "" { // each execution counts once
+			e.m.references[ledgerKey{job.id, x.PreviousSuccessUpTo}]++
 		}
 	}
 	return e.tx.PutActive(job.id, exec, a)
@@ -225,13 +225,13 @@ func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) err
 	if err != nil {
 		return err
 	}
-	if old.GetPrevious() != "" { // putActive has counted this reference
-		previous := ledgerKey{job.id, x.Previous}
+	if old.GetPreviousSuccessUpTo() != "" { // putActive has counted this reference
+		previous := ledgerKey{job.id, x.PreviousSuccessUpTo}
 		if e.m.references[previous]--; e.m.references[previous] == 0 {
 			delete(e.m.references, previous)
 		}
-		if !e.isNeededSuccess(job, x.Previous) {
-			job.revisitInRetention(x.Previous) // retention may have skipped it, and can remove it now
+		if !e.isNeededSuccess(job, x.PreviousSuccessUpTo) {
+			job.revisitInRetention(x.PreviousSuccessUpTo) // retention may have skipped it, and can remove it now
 		}
 	}
 	return e.tx.DeleteActive(job.id, exec)

@@ -134,8 +134,8 @@ type entry struct {
 
 	lookedBack int // records that setPreviousSuccess has read
 
-	ends          []*store.End // ends of this entry that their followers do not know yet
-	notified      int          // notifications of followers, and other small steps for them
+	ends          []*store.FollowNotice // ends of this entry that their followers do not know yet
+	notified      int                   // notifications of followers, and other small steps for them
 	notifiedBytes int
 }
 

@@ -95,7 +95,7 @@ func overlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	if def.HasTriggerOverlap {
 		overlap = def.TriggerOverlap
 	}
-	if x.At != 0 && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
+	if x.TriggerTime != 0 && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 		return store.Overlap_OVERLAP_QUEUE
 	}
 	return overlap
@@ -113,7 +113,7 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	}
 	// One command starts many triggers that name a start time (x.At). If the record of one becomes too
 	// large, that one is postponed, so that the command does not fail for all.
-	if x.At != 0 {
+	if x.TriggerTime != 0 {
 		return e.assignOrPostpone(job, exec, x)
 	}
 	return e.assignOrQueue(job, exec, x)

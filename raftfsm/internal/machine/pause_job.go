@@ -195,7 +195,7 @@ func (e *entry) clearPause(job *jobState) error {
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
 	// One ledger record (PausedEnds) counts the runs after other jobs that a pause skips. The next pause
 	// gets a new one.
-	job.state.PausedEnds = ""
+	job.state.SkippedFollowRun = ""
 	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
 		job.state.FailuresAtResume = job.state.Failures
 	}

@@ -230,7 +230,7 @@ func (s *restorePreparer) checkJob(id string) error {
 // more reports whether it has to be called again.
 func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	job, err := s.e.loadJob(id)
-	if err != nil || job.countUnfinished() == job.state.Triggers { // waiting triggers are left to prepareTriggers
+	if err != nil || job.countUnfinished() == job.state.WaitingTriggers { // waiting triggers are left to prepareTriggers
 		return false, err
 	}
 	some, err := s.e.listSomeUnfinished(job, s.e.countWorkIfFits)
@@ -347,25 +347,25 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 	if err != nil {
 		return err
 	}
-	before := job.state.Triggers
-	job.state.Triggers, job.state.Keyed, job.state.Timed = 0, 0, 0
+	before := job.state.WaitingTriggers
+	job.state.WaitingTriggers, job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers = 0, 0, 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
 		return func(store.TriggerEntry) (bool, error) {
 			*n++
 			return true, nil
 		}
 	}
-	if err := s.tx.Later(id, store.TriggerEntry{At: s.now + 1}, count(&job.state.Triggers)); err != nil {
+	if err := s.tx.WaitingTriggers(id, store.TriggerEntry{At: s.now + 1}, count(&job.state.WaitingTriggers)); err != nil {
 		return err
 	}
-	if job.state.Triggers != before {
-		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, before, job.state.Triggers)
+	if job.state.WaitingTriggers != before {
+		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, before, job.state.WaitingTriggers)
 	}
 	// Ended triggers are in two indexes: those with an idempotency key, and those with only a start time.
-	if err := s.tx.Kept(id, store.KeptForKey, count(&job.state.Keyed)); err != nil {
+	if err := s.tx.EndedTriggers(id, store.KeyedTrigger, count(&job.state.EndedKeyedTriggers)); err != nil {
 		return err
 	}
-	if err := s.tx.Kept(id, store.KeptByEnd, count(&job.state.Timed)); err != nil {
+	if err := s.tx.EndedTriggers(id, store.TimedTrigger, count(&job.state.EndedTimedTriggers)); err != nil {
 		return err
 	}
 	if err := s.e.scheduleFirstTrigger(job); err != nil {
@@ -378,7 +378,7 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 // deleted, as many as one transaction may. It reports whether there may be more.
 func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 	job, err := s.e.loadJob(id)
-	if err != nil || job.state.Triggers == 0 {
+	if err != nil || job.state.WaitingTriggers == 0 {
 		return false, err
 	}
 	passed, err := s.e.listTriggers(job, func(x *store.Execution) bool {
@@ -442,7 +442,7 @@ func (s *restorePreparer) restoreFollower(job *jobState) error {
 func (s *restorePreparer) forgetRates() error {
 	for from := ""; ; {
 		some := map[string]*store.Places{}
-		err := s.tx.AllPlaces(from, func(key string, keyRecord *store.Places) (bool, error) {
+		err := s.tx.ConcurrencyKeys(from, func(key string, keyRecord *store.Places) (bool, error) {
 			some[key], from = keyRecord, key+"\x00" // the next batch begins just after this key
 			return len(some) < workMax, nil
 		})
@@ -454,7 +454,7 @@ func (s *restorePreparer) forgetRates() error {
 			if err := s.e.setRateTimer(key, keyRecord, noTimer); err != nil {
 				return err
 			}
-			keyRecord.Windows, keyRecord.Blocked = nil, false
+			keyRecord.Windows, keyRecord.RateExceeded = nil, false
 			if err := s.e.saveKeyRecord(key, keyRecord); err != nil {
 				return err
 			}

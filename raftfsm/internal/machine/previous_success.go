@@ -47,11 +47,11 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 // handler can ask for. It does so only at the first assignment, so that all attempts get the same.
 // Releases below feature level 4 do not know the field.
 func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) error {
-	if e.belowLevel(command.Level4) || x.Attempts > 0 || x.Previous != "" {
+	if e.belowLevel(command.Level4) || x.Attempts > 0 || x.PreviousSuccessUpTo != "" {
 		return nil
 	}
 	if job.state.LastSuccess == 0 {
-		x.Previous = noPrevious
+		x.PreviousSuccessUpTo = noPrevious
 		return nil
 	}
 	// Ledger keys sort by due time: those below floor were due before x.
@@ -59,7 +59,7 @@ func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Executio
 	// Try the newest success first, to save a search. A job that runs on every node has one per node.
 	for _, newest := range job.state.NewestSuccesses {
 		if store.KeyTarget(newest) == x.Target && newest < floor {
-			x.Previous = newest
+			x.PreviousSuccessUpTo = newest
 			return nil
 		}
 	}
@@ -71,19 +71,19 @@ func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Executio
 // the log entry has read too many records, x.Previous is where the search stopped, and the node
 // continues from there.
 func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, floor string) error {
-	x.Previous = floor
+	x.PreviousSuccessUpTo = floor
 	if e.lookedBack >= lookBackMax {
 		return nil
 	}
 	found := false
 	err := e.tx.ExecutionsBefore(job.id, floor, func(exec string, old *store.Execution) (bool, error) {
 		e.lookedBack++
-		x.Previous = exec
+		x.PreviousSuccessUpTo = exec
 		found = IsSuccessOf(old, x.Generation, x.Target)
 		return !found && e.lookedBack < lookBackMax, nil
 	})
 	if !found && e.lookedBack < lookBackMax {
-		x.Previous = noPrevious
+		x.PreviousSuccessUpTo = noPrevious
 	}
 	return err
 }
@@ -107,5 +107,5 @@ func (e *entry) isNeededSuccess(job *jobState, exec string) bool {
 // previous success of the job is. It does not before the first assignment, or if there is known to be
 // none.
 func mayHavePreviousSuccess(x *store.Execution) bool {
-	return x.Previous != "" && x.Previous != noPrevious
+	return x.PreviousSuccessUpTo != "" && x.PreviousSuccessUpTo != noPrevious
 }

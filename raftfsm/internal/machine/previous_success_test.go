@@ -28,9 +28,9 @@ func (a *auditor) successes(id string, rec *store.Job, st *store.Schedule) error
 		if known != "" && exec > known && IsSuccessOf(x, rec.Generation, store.KeyTarget(exec)) {
 			return false, fmt.Errorf("%s is a success after the newest one, %s", exec, known)
 		}
-		if x.Status == store.Status_STATUS_PENDING && x.Redriven == 0 && strings.Contains(x.Previous, "-") {
-			if old, err := a.r.Execution(id, x.Previous); err != nil || old == nil {
-				return false, fmt.Errorf("%s refers to %s, which is not there: %v", exec, x.Previous, err)
+		if x.Status == store.Status_STATUS_PENDING && x.AttemptsBeforeRedrive == 0 && strings.Contains(x.PreviousSuccessUpTo, "-") {
+			if old, err := a.r.Execution(id, x.PreviousSuccessUpTo); err != nil || old == nil {
+				return false, fmt.Errorf("%s refers to %s, which is not there: %v", exec, x.PreviousSuccessUpTo, err)
 			}
 		}
 		return true, nil
@@ -56,8 +56,8 @@ func TestPreviousSuccessIsFixed(t *testing.T) {
 		t.Helper()
 		do(1_000, &command.Command{Body: &command.Command_Backfill{Backfill: &command.Backfill{Job: "j", Id: "b", Due: []int64{at(due)}}}})
 		got := s.last.Assigned[0]
-		if got.Execution.Previous != want {
-			t.Errorf("due %d: the previous success is %q, want %q", due, got.Execution.Previous, want)
+		if got.Execution.PreviousSuccessUpTo != want {
+			t.Errorf("due %d: the previous success is %q, want %q", due, got.Execution.PreviousSuccessUpTo, want)
 		}
 		do(1_001, &command.Command{Body: &command.Command_Finish{Finish: &command.Finish{Job: "j", Execution: got.Exec, Token: got.Execution.Token, Status: status, Started: at(1_000)}}})
 		return got.Exec
@@ -129,11 +129,11 @@ func TestSuccessIsRemovedAfterReference(t *testing.T) {
 	s.trigger(1, "", now)
 	s.finish()
 	s.now += second
-	if left, _ := s.prune(s.now, 0); len(left) != 2 || !left[running.Execution.Previous] {
+	if left, _ := s.prune(s.now, 0); len(left) != 2 || !left[running.Execution.PreviousSuccessUpTo] {
 		t.Errorf("while %s runs, %v are left", running.Exec, left)
 	}
-	if _, st := s.state("job-0"); st.LedgerFrom <= running.Exec {
-		t.Errorf("retention looks from %q on: it has passed nothing", st.LedgerFrom)
+	if _, st := s.state("job-0"); st.PruneFrom <= running.Exec {
+		t.Errorf("retention looks from %q on: it has passed nothing", st.PruneFrom)
 	}
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Finish{Finish: &command.Finish{
 		Job: running.Job, Execution: running.Exec, Token: running.Execution.Token, Status: store.Status_STATUS_FAILED, Started: s.now,

@@ -41,7 +41,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	}
 	err = e.saveJob(job)
 	if isNew && err == nil {
-		e.tx.NotNeeded(job.id, job.state) // keeps many new jobs out of the cache
+		e.tx.EvictNewJob(job.id, job.state) // keeps many new jobs out of the cache
 	}
 	return res, err
 }
@@ -98,7 +98,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 	// The ledger of a deleted job with this ID stays. So keep its counts of records (Rows) and of ended
 	// triggers (Keyed, Timed), and the position of retention in it (LedgerFrom).
 	*job.state = store.Schedule{
-		Generation: job.record.Generation, Rows: job.state.Rows, Keyed: job.state.Keyed, Timed: job.state.Timed, LedgerFrom: job.state.LedgerFrom,
+		Generation: job.record.Generation, Rows: job.state.Rows, EndedKeyedTriggers: job.state.EndedKeyedTriggers, EndedTimedTriggers: job.state.EndedTimedTriggers, PruneFrom: job.state.PruneFrom,
 	}
 	e.restartSuccessTimer(job)
 	if err := e.changeRate(nil, c.Definition); err != nil { // registers its rate limit, if any
@@ -197,7 +197,7 @@ func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 // reads it from the job's record.
 func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	// The retention limits may have changed, so retention scans from the oldest records again.
-	job.state.LedgerFrom, job.state.VersionsFrom = "", 0
+	job.state.PruneFrom, job.state.PruneVersionsFrom = "", 0
 	omitFirst := e.usesLevel(command.Level4) // older releases in the cluster write every version
 	if omitFirst && job.record.Version == 2 {
 		if err := e.tx.StoreFirstVersion(job.id); err != nil {
@@ -207,9 +207,9 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
-	// A large version 1 is written now: command.Cells allows the first edit only FirstVersionMax bytes for
+	// A large version 1 is written now: command.Cells allows the first edit only MaxImplicitVersionSize bytes for
 	// it.
-	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && job.record.Definition.SizeVT() <= command.FirstVersionMax {
+	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize {
 		return nil
 	}
 	// This saves the store a lookup. The version is new: versions only grow, and removeJob removes
@@ -271,7 +271,7 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	if job.exists() && c.BaseVersion != 0 && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) { // c.Overdue is from an older state
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	if n := job.state.Triggers; job.exists() && n > 0 && !c.DropTriggers {
+	if n := job.state.WaitingTriggers; job.exists() && n > 0 && !c.DropTriggers {
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, n)
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: job.version(), Count: n, Text: text}, nil
 	}

@@ -85,8 +85,8 @@ func (e *entry) rateAllowsStart(def *store.Definition, x *store.Execution, keyRe
 // itself must not block x.
 func (e *entry) nextStart(def *store.Definition, x *store.Execution, keyRecord *store.Places) earliestStart {
 	e.clampFutureStarts(keyRecord) // in case a clock was set back
-	others := keyRecord.Admitted
-	if x.Admitted {
+	others := keyRecord.ReservedStarts
+	if x.StartReserved {
 		others--
 	}
 	return nextStart(keyRecord, def, others, e.startTime(x))
@@ -132,7 +132,7 @@ func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) err
 	if next.unknown { // executions that wait for a node have reserved all starts; updateKeyOnDequeue checks again
 		return nil
 	}
-	keyRecord.Blocked = true
+	keyRecord.RateExceeded = true
 	if err := e.setRateTimer(key, keyRecord, next.at); err != nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
 // countStartForRate counts an attempt that is assigned now, for the rates of its job's concurrency key. It
 // also forgets starts that are too old to count.
 func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
-	x.CountedAt = 0
+	x.RateCountedAt = 0
 	key := job.live.Definition.ConcurrencyKey
 	if key == "" {
 		return nil
@@ -209,10 +209,10 @@ func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
 		return err
 	}
 	e.clampFutureStarts(keyRecord)
-	x.CountedAt = e.startTime(x) // lets uncountStartForRate find this start
+	x.RateCountedAt = e.startTime(x) // lets uncountStartForRate find this start
 	for _, w := range keyRecord.Windows {
 		w.Started = slices.DeleteFunc(w.Started, func(part *store.Started) bool { return part.Last <= e.now-w.Period })
-		addStart(w, x.CountedAt)
+		addStart(w, x.RateCountedAt)
 	}
 	return e.saveKeyRecord(key, keyRecord)
 }
@@ -240,8 +240,8 @@ func addStart(w *store.RateWindow, at int64) {
 // uncountStartForRate gives a start back to the rates of a concurrency key, because the attempt was assigned
 // and never started.
 func (e *entry) uncountStartForRate(x *store.Execution) error {
-	at, key := x.CountedAt, x.Slot
-	x.CountedAt = 0
+	at, key := x.RateCountedAt, x.Slot
+	x.RateCountedAt = 0
 	if at == 0 || key == "" {
 		return nil
 	}
@@ -274,8 +274,8 @@ func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 	if err != nil {
 		return err
 	}
-	x.Admitted = true // marks the reservation, which updateKeyOnDequeue gives back
-	keyRecord.Admitted++
+	x.StartReserved = true // marks the reservation, which updateKeyOnDequeue gives back
+	keyRecord.ReservedStarts++
 	return e.tx.PutPlaces(x.Slot, keyRecord)
 }
 
@@ -287,15 +287,15 @@ func (e *entry) updateKeyOnDequeue(x *store.Execution) error {
 		_, key, _ := strings.Cut(x.Class, ":") // x.Class is the queue's name: a prefix, a colon and the key
 		return e.recheckKey(key)
 	}
-	if !x.Admitted { // it has reserved no start
+	if !x.StartReserved { // it has reserved no start
 		return nil
 	}
-	x.Admitted = false
+	x.StartReserved = false
 	keyRecord, err := e.tx.Places(x.Slot) // x.Slot names its concurrency key
 	if err != nil {
 		return err
 	}
-	keyRecord.Admitted--
+	keyRecord.ReservedStarts--
 	e.markForRecheck(x.Slot, keyRecord)
 	return e.saveKeyRecord(x.Slot, keyRecord)
 }

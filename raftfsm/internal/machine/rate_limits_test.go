@@ -255,7 +255,7 @@ func TestKeyIsFreeWhenItsLastWaiterLeaves(t *testing.T) {
 		r.entry(&command.Command{Now: r.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "a", Execution: r.last.Changes[0].Exec}}})
 		err := r.f.st.View(func(rd *store.Reader) error {
 			p, err := rd.Places(key)
-			if p.GetBlocked() {
+			if p.GetRateExceeded() {
 				t.Errorf("key %q is still blocked: %v", key, p)
 			}
 			return err

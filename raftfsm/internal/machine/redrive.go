@@ -19,7 +19,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	tooEarly := x.GetAt() > e.now // a canceled trigger whose start time is still ahead: it waits for that again
+	tooEarly := x.GetTriggerTime() > e.now // a canceled trigger whose start time is still ahead: it waits for that again
 	if res, err := e.refuseRedrive(job, c, x, overlapping > 0 && !tooEarly); res != nil || err != nil {
 		return res, err
 	}
@@ -28,7 +28,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	}
 	switch {
 	case tooEarly:
-		x.ReadyAt = x.At
+		x.ReadyAt = x.TriggerTime
 		err = e.awaitTime(job, c.Execution, x)
 	case overlapping > 0 && usesJobQueue(job.live.Definition, x):
 		err = e.enterJobQueue(job, c.Execution, x)
@@ -87,7 +87,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 	if e.usesLevel(command.Level4) { // older releases in the cluster do not know the field
 		// Remember the attempts so far. Jobs that run after this one run again only after a further
 		// attempt.
-		x.Redriven = x.Attempts
+		x.AttemptsBeforeRedrive = x.Attempts
 	}
 	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
 	return nil

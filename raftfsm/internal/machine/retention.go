@@ -11,7 +11,7 @@ import (
 
 // pruneAgain is the Result.Count of a Prune that may have left something to remove. The planner then
 // sends the command again. Any lower count is the number of ledger records removed.
-const pruneAgain = command.SweepMax
+const pruneAgain = command.MaxEndedPerCommand
 
 // prune applies the retention limits to a job. It removes the oldest ledger records, versions of the
 // definition, and records of who changed the job. One command removes only so many; Result.Count is
@@ -25,7 +25,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if job.record == nil {
 		return notFound("job", c.Job), nil
 	}
-	limit := command.SweepMax
+	limit := command.MaxEndedPerCommand
 	if c.Limit > 0 {
 		limit = min(limit, int(c.Limit))
 	}
@@ -65,7 +65,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 // changeExpired reports whether a record of who changed a job is past the age limit (c.Before). Without
 // such a limit, it expires with the version of the definition that it refers to.
 func changeExpired(job *jobState, c *command.Prune, change *store.JobChange) bool {
-	versionRemoved := c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.VersionsFrom
+	versionRemoved := c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.PruneVersionsFrom
 	return change.At < c.Before || versionRemoved
 }
 
@@ -100,7 +100,7 @@ func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result,
 	for _, one := range rest {
 		// Move the start of the next ledger scan back to the record. Those in the index of ended triggers
 		// (Kept) are found there.
-		if !one.x.Kept {
+		if !one.x.InEndedTriggers {
 			job.revisitInRetention(one.exec)
 		}
 	}
@@ -146,13 +146,13 @@ func (e *entry) removeJob(job *jobState) error {
 	var versions []uint64
 	err := e.tx.Versions(job.id, 0, func(n uint64, _ *store.Version) (bool, error) {
 		versions = append(versions, n)
-		return len(versions) <= command.SweepMax, nil
+		return len(versions) <= command.MaxEndedPerCommand, nil
 	})
 	if err != nil {
 		return err
 	}
 	for i, n := range versions {
-		if i == command.SweepMax { // more are left, for the next command
+		if i == command.MaxEndedPerCommand { // more are left, for the next command
 			return e.saveJob(job)
 		}
 		if err := e.tx.DeleteVersion(job.id, n); err != nil {
@@ -180,39 +180,39 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
 		return nil
 	}
-	if x.Key == "" && x.At == 0 {
+	if x.Key == "" && x.TriggerTime == 0 {
 		job.revisitInRetention(exec) // its scan may have skipped the record while that was unfinished
 		return nil
 	}
-	x.Kept = true // marks it as being in that index
+	x.InEndedTriggers = true // marks it as being in that index
 	*job.endedTriggerCounter(x)++
-	return e.tx.PutKept(job.id, store.KeptKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	return e.tx.PutEndedTrigger(job.id, store.EndedTriggerKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
 // unindexEndedTrigger removes a trigger from the index of ended triggers, if it is there.
 func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Execution) error {
-	if !x.Kept {
+	if !x.InEndedTriggers {
 		return nil
 	}
-	x.Kept = false
+	x.InEndedTriggers = false
 	*job.endedTriggerCounter(x)--
-	return e.tx.DeleteKept(job.id, store.KeptKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	return e.tx.DeleteEndedTrigger(job.id, store.EndedTriggerKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
 // endedTriggerCounter returns the job's counter for ended triggers like this one: those with an
 // idempotency key, or those with only a time of their own.
 func (job *jobState) endedTriggerCounter(x *store.Execution) *uint64 {
-	if store.KeptKindOf(x) == store.KeptForKey {
-		return &job.state.Keyed
+	if store.EndedTriggerKindOf(x) == store.KeyedTrigger {
+		return &job.state.EndedKeyedTriggers
 	}
-	return &job.state.Timed
+	return &job.state.EndedTimedTriggers
 }
 
 // revisitInRetention moves the start of retention's next scan back to a record, if it would skip that
 // record.
 func (job *jobState) revisitInRetention(exec string) {
-	if exec < job.state.LedgerFrom {
-		job.state.LedgerFrom = exec
+	if exec < job.state.PruneFrom {
+		job.state.PruneFrom = exec
 	}
 }
 
@@ -252,7 +252,7 @@ func (e *entry) selectForRemoval(job *jobState, c *command.Prune, limit int) (*p
 	}
 	ended := job.state.Rows - min(job.state.Rows, job.countUnfinished())
 	if c.Before > 0 { // triggers with an idempotency key then expire by age only, and do not count
-		ended -= min(ended, job.state.Keyed)
+		ended -= min(ended, job.state.EndedKeyedTriggers)
 	}
 	if c.Keep > 0 && ended > c.Keep {
 		p.excess = ended - c.Keep
@@ -267,11 +267,11 @@ func (e *entry) selectForRemoval(job *jobState, c *command.Prune, limit int) (*p
 // selectExpiredKeys selects for removal the triggers with an idempotency key that ended before the age
 // limit.
 func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
-	if job.state.Keyed == 0 || p.before == 0 { // no such triggers, or no age limit
+	if job.state.EndedKeyedTriggers == 0 || p.before == 0 { // no such triggers, or no age limit
 		return nil
 	}
 	var old []string
-	err := e.tx.Kept(job.id, store.KeptForKey, func(t store.TriggerEntry) (bool, error) { // oldest end first
+	err := e.tx.EndedTriggers(job.id, store.KeyedTrigger, func(t store.TriggerEntry) (bool, error) { // oldest end first
 		if t.At >= p.before || len(old) == p.limit {
 			return false, nil
 		}
@@ -309,16 +309,16 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 // them.
 func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.TriggerEntry, err error) {
 	// Ended triggers are in two indexes (Kept). The counts save the search of an empty one.
-	countByKind := map[store.KeptKind]uint64{store.KeptByEnd: job.state.Timed} // those with a start time and no key
+	countByKind := map[store.EndedTriggerKind]uint64{store.TimedTrigger: job.state.EndedTimedTriggers} // those with a start time and no key
 	if noAgeLimit := p.before == 0; noAgeLimit {
-		countByKind[store.KeptForKey] = job.state.Keyed
+		countByKind[store.KeyedTrigger] = job.state.EndedKeyedTriggers
 	}
-	for _, kind := range []store.KeptKind{store.KeptForKey, store.KeptByEnd} {
+	for _, kind := range []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger} {
 		if countByKind[kind] == 0 {
 			continue
 		}
 		n := 0
-		err := e.tx.Kept(job.id, kind, func(t store.TriggerEntry) (bool, error) {
+		err := e.tx.EndedTriggers(job.id, kind, func(t store.TriggerEntry) (bool, error) {
 			if n++; n > p.limit || !p.wants(t.At) {
 				return false, nil
 			}
@@ -351,9 +351,9 @@ func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEnt
 		return nil
 	}
 	skipped, lastSeen := 0, ""
-	err := e.tx.Executions(job.id, job.state.LedgerFrom, func(exec string, x *store.Execution) (bool, error) {
+	err := e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
 		lastSeen = exec
-		if x.Status == store.Status_STATUS_PENDING || x.Kept || e.isNeededSuccess(job, exec) {
+		if x.Status == store.Status_STATUS_PENDING || x.InEndedTriggers || e.isNeededSuccess(job, exec) {
 			skipped++
 			p.more = skipped >= skippedMax && e.usesLevel(command.Level4)
 			return !p.more, nil
@@ -368,7 +368,7 @@ func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEnt
 		return err
 	}
 	if skipped >= skippedWorthSaving && e.usesLevel(command.Level4) {
-		job.state.LedgerFrom = lastSeen // the next command need not skip these records again
+		job.state.PruneFrom = lastSeen // the next command need not skip these records again
 	}
 	if p.more {
 		return nil
@@ -393,7 +393,7 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 	lastRemovable, previous := job.live.Version-c.KeepVersions, uint64(0)
 	var old []uint64
 	// Each step decides about the previous version, because only its successor says when it was replaced.
-	err = e.tx.Versions(job.id, job.state.VersionsFrom, func(n uint64, v *store.Version) (bool, error) {
+	err = e.tx.Versions(job.id, job.state.PruneVersionsFrom, func(n uint64, v *store.Version) (bool, error) {
 		if previous != 0 {
 			if v.At >= c.ReplacedBefore { // the previous one was in force too recently
 				return false, nil
@@ -402,8 +402,8 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 				old = append(old, previous)
 			}
 		}
-		previous, job.state.VersionsFrom = n, n // the next command continues here
-		more = len(old) == command.SweepMax
+		previous, job.state.PruneVersionsFrom = n, n // the next command continues here
+		more = len(old) == command.MaxEndedPerCommand
 		return !more && n <= lastRemovable, nil
 	})
 	for _, n := range old {

@@ -37,19 +37,19 @@ func TestForgetManyVersions(t *testing.T) {
 		rec, _ := s.state("j")
 		return rec == nil
 	}
-	for range command.SweepMax + 10 {
+	for range command.MaxEndedPerCommand + 10 {
 		put()
 	}
 	remove()
 	if prune() {
 		t.Fatal("one entry took all versions away")
 	}
-	if n := put(); n != command.SweepMax+12 { // the deletion is one, too
+	if n := put(); n != command.MaxEndedPerCommand+12 { // the deletion is one, too
 		t.Errorf("put between two steps is version %d", n)
 	}
 	remove()
 	for !prune() {
-		if len(s.logs) > 2*command.SweepMax {
+		if len(s.logs) > 2*command.MaxEndedPerCommand {
 			t.Fatal("it is never forgotten")
 		}
 	}
@@ -76,8 +76,8 @@ func TestPruneFindsTheRestAgain(t *testing.T) {
 			&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "job-0", Execution: exec, Terminate: true}}})
 	}
 	left, steps := s.prune(s.now+1, 0)
-	if _, st := s.state("job-0"); len(left) != 0 || steps < 4 || st.LedgerFrom == "" {
-		t.Errorf("%d ended records are left after %d steps; the next one looks from %q", len(left), steps, st.LedgerFrom)
+	if _, st := s.state("job-0"); len(left) != 0 || steps < 4 || st.PruneFrom == "" {
+		t.Errorf("%d ended records are left after %d steps; the next one looks from %q", len(left), steps, st.PruneFrom)
 	}
 	if err := s.audit(); err != nil {
 		t.Error(err)
@@ -239,8 +239,8 @@ func TestRetentionPassesWaitingTriggersOnce(t *testing.T) {
 	s.trigger(300, "", func() int64 { return 0 })
 	s.finish()
 	left, steps := s.prune(0, 100)
-	if _, st := s.state("job-0"); len(left) != 100 || steps < 3 || st.LedgerFrom == "" || st.Triggers != 12_000 {
-		t.Errorf("%d records left after %d steps, the next look begins at %q, %d triggers wait", len(left), steps, st.LedgerFrom, st.Triggers)
+	if _, st := s.state("job-0"); len(left) != 100 || steps < 3 || st.PruneFrom == "" || st.WaitingTriggers != 12_000 {
+		t.Errorf("%d records left after %d steps, the next look begins at %q, %d triggers wait", len(left), steps, st.PruneFrom, st.WaitingTriggers)
 	}
 	s.trigger(50, "", func() int64 { return 0 })
 	s.finish()
@@ -270,7 +270,7 @@ func TestPruneLooksAtAllBelowLevel4(t *testing.T) {
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: last}}})
 	s.now++
 	res := s.entry(&command.Command{Now: s.now, Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Before: s.now}}})[0]
-	if _, st := s.state("j"); res.Count != 1 || st.Rows != skippedMax+499 || st.LedgerFrom != "" {
-		t.Errorf("a Prune answers with %v, and leaves %d records; the next one looks from %q", res, st.Rows, st.LedgerFrom)
+	if _, st := s.state("j"); res.Count != 1 || st.Rows != skippedMax+499 || st.PruneFrom != "" {
+		t.Errorf("a Prune answers with %v, and leaves %d records; the next one looks from %q", res, st.Rows, st.PruneFrom)
 	}
 }

@@ -49,17 +49,17 @@ func (s *scenario) placeRate(def *store.Definition) {
 
 // mayAwaitRate reports whether the first execution at a key may wait although a slot is free.
 func mayAwaitRate(p *store.Places, others int, def *store.Definition) bool {
-	return p.GetBlocked() || others > 0 || hasRate(def) && p.GetAdmitted() >= uint64(def.RateLimit)
+	return p.GetRateExceeded() || others > 0 || hasRate(def) && p.GetReservedStarts() >= uint64(def.RateLimit)
 }
 
 // rates holds what the record of a key counts for its rates against the rows and the jobs.
 func (a *auditor) rates(key string, p *store.Places) error {
-	if p.GetAdmitted() != a.admitted[key] {
-		return fmt.Errorf("%d executions count as started, the record says %d", a.admitted[key], p.GetAdmitted())
+	if p.GetReservedStarts() != a.admitted[key] {
+		return fmt.Errorf("%d executions count as started, the record says %d", a.admitted[key], p.GetReservedStarts())
 	}
 	if p.GetCheckAt() != 0 {
 		a.want[fmt.Sprintf("due %d %d %s %s", p.CheckAt, store.DueRate, "", key)]++
-	} else if p.GetBlocked() {
+	} else if p.GetRateExceeded() {
 		return errors.New("it is blocked, and nobody looks at it again")
 	}
 	for _, w := range p.GetWindows() {

@@ -328,8 +328,8 @@ func (p *player) show(job string) {
 		if st.SkipDue != 0 {
 			fmt.Fprintf(&p.out, "  skips %s\n", short(st.SkipDue))
 		}
-		if st.Triggers > 0 {
-			fmt.Fprintf(&p.out, "  %d triggers wait, the next one is looked at %s\n", st.Triggers, short(st.NextTrigger))
+		if st.WaitingTriggers > 0 {
+			fmt.Fprintf(&p.out, "  %d triggers wait, the next one is looked at %s\n", st.WaitingTriggers, short(st.NextTrigger))
 		}
 		if st.CatchingUp {
 			fmt.Fprintf(&p.out, "  catching up, %d so far\n", st.CaughtUp)
@@ -343,8 +343,8 @@ func (p *player) show(job string) {
 		}
 		return r.Executions(job, "", func(exec string, x *store.Execution) (bool, error) {
 			fmt.Fprintf(&p.out, "  due %s: %s, attempts %d\n", short(x.Due), outcomeText(x), x.Attempts)
-			if x.Parents > 0 {
-				fmt.Fprintf(&p.out, "    follows %d ends, depth %d\n", x.Parents, x.Depth)
+			if x.ParentCount > 0 {
+				fmt.Fprintf(&p.out, "    follows %d ends, depth %d\n", x.ParentCount, x.Depth)
 			}
 			return true, r.Parents(job, exec, 0, func(_ uint64, one *store.Parent) (bool, error) {
 				fmt.Fprintf(&p.out, "    %s %s at %s, end %d\n", one.Job, outcomeText(&store.Execution{Status: one.Status, Reason: one.Reason}), short(one.EndedAt), one.Sequence)

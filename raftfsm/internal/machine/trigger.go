@@ -75,7 +75,7 @@ func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []strin
 // newTriggered returns the execution of a trigger.
 func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution {
 	return &store.Execution{
-		Generation: job.live.Generation, Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), At: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
+		Generation: job.live.Generation, Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
 		HasPayload: c.HasPayload, HasOverlap: c.HasOverlap, Overlap: c.Overlap,
 		Key: c.Key, Actor: e.cmd.Actor, Note: e.cmd.Note,
 	}
@@ -137,16 +137,16 @@ func triggerEntry(exec string, x *store.Execution) store.TriggerEntry {
 func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error {
 	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = store.Wait_WAIT_TRIGGER, "", 0, 0
 	t := triggerEntry(exec, x)
-	job.state.Triggers++
+	job.state.WaitingTriggers++
 	front, ok := e.m.triggerSearchStarts[job.id] // where searches of the index begin
 	beforeFront := ok && cmp.Or(cmp.Compare(t.At, front.At), strings.Compare(t.Exec, front.Exec)) < 0
-	if job.state.Triggers == 1 || beforeFront { // searches have to start at this one
+	if job.state.WaitingTriggers == 1 || beforeFront { // searches have to start at this one
 		e.m.triggerSearchStarts[job.id] = t
 	}
-	if err := e.tx.NoLater(job.id, t); err != nil { // the entry is new, which saves the store a lookup
+	if err := e.tx.AssumeNoWaitingTrigger(job.id, t); err != nil { // the entry is new, which saves the store a lookup
 		return err
 	}
-	if err := e.tx.PutLater(job.id, t); err != nil {
+	if err := e.tx.PutWaitingTrigger(job.id, t); err != nil {
 		return err
 	}
 	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
@@ -162,10 +162,10 @@ func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error 
 // unindexWaitingTrigger takes a trigger out of the index of those that wait for their time. The
 // caller sets the time of the next one.
 func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
-	if job.state.Triggers--; job.state.Triggers == 0 {
+	if job.state.WaitingTriggers--; job.state.WaitingTriggers == 0 {
 		delete(e.m.triggerSearchStarts, job.id)
 	}
-	return e.tx.DeleteLater(job.id, triggerEntry(exec, x))
+	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
 }
 
 // stopAwaitingTime removes a trigger from those that wait for their time. If it was the first, the
@@ -180,7 +180,7 @@ func (e *entry) stopAwaitingTime(job *jobState, exec string, x *store.Execution)
 // scheduleFirstTrigger has the planner start the first waiting trigger of a job when its time has come,
 // unless the job is paused.
 func (e *entry) scheduleFirstTrigger(job *jobState) error {
-	if !job.exists() || job.state.Paused || job.state.Triggers == 0 {
+	if !job.exists() || job.state.Paused || job.state.WaitingTriggers == 0 {
 		return e.setNextTrigger(job, 0)
 	}
 	first, err := e.firstTriggers(job, 1, math.MaxInt64)
@@ -188,7 +188,7 @@ func (e *entry) scheduleFirstTrigger(job *jobState) error {
 		return err
 	}
 	if len(first) == 0 {
-		return fmt.Errorf("the first of %d waiting triggers of job %s %w", job.state.Triggers, job.id, errNoRecord)
+		return fmt.Errorf("the first of %d waiting triggers of job %s %w", job.state.WaitingTriggers, job.id, errNoRecord)
 	}
 	return e.setNextTrigger(job, first[0].At)
 }
@@ -219,7 +219,7 @@ func (e *entry) firstTriggers(job *jobState, most int, until int64) (out []store
 		from.At = math.MinInt64
 	}
 	first := true
-	err = e.tx.Later(job.id, from, func(t store.TriggerEntry) (bool, error) {
+	err = e.tx.WaitingTriggers(job.id, from, func(t store.TriggerEntry) (bool, error) {
 		if first {
 			e.m.triggerSearchStarts[job.id], first = t, false
 		}
@@ -242,7 +242,7 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if !job.exists() || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now { // ExpectAt: the earliest start time that the planner saw
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	due, err := e.firstTriggers(job, command.SweepMax, e.now)
+	due, err := e.firstTriggers(job, command.MaxEndedPerCommand, e.now)
 	if err != nil {
 		return nil, err
 	}
@@ -310,7 +310,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 	copyTrigger := func() *store.Execution {
 		e.countWork(x)
 		return &store.Execution{
-			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, At: x.At, Origin: x.Origin, HasPayload: x.HasPayload,
+			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, TriggerTime: x.TriggerTime, Origin: x.Origin, HasPayload: x.HasPayload,
 			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, Actor: x.Actor, Note: x.Note,
 		}
 	}
@@ -366,7 +366,7 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
-	x.At, x.ReadyAt = c.At, c.At
+	x.TriggerTime, x.ReadyAt = c.At, c.At
 	if err := e.awaitTime(job, c.Execution, x); err != nil {
 		return nil, err
 	}
@@ -376,7 +376,7 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 // listTriggers lists the triggers of a job that wait for their start time, earliest first, until fits
 // returns false. It lists at most as many as one log entry may change.
 func (e *entry) listTriggers(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	if job.state.Triggers == 0 {
+	if job.state.WaitingTriggers == 0 {
 		return nil, nil
 	}
 	first, err := e.firstTriggers(job, workMax, math.MaxInt64)

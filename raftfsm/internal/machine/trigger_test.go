@@ -86,7 +86,7 @@ func TestDeletePayloadsInSteps(t *testing.T) {
 func (a *auditor) triggerSearchStarts(f *applier) error {
 	for job, front := range f.triggerSearchStarts {
 		found := 0
-		err := a.r.Later(job, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
+		err := a.r.WaitingTriggers(job, store.TriggerEntry{At: -1 << 63}, func(t store.TriggerEntry) (bool, error) {
 			if found++; cmp.Or(cmp.Compare(t.At, front.At), cmp.Compare(t.Exec, front.Exec)) < 0 {
 				return false, fmt.Errorf("%v waits before %v, where the triggers of %s begin", t, front, job)
 			}

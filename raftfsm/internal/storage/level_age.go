@@ -27,8 +27,8 @@ type LevelAge struct {
 	Level uint32        `json:"level"`
 	Age   time.Duration `json:"age"` // in nanoseconds
 	At    time.Time     `json:"at"`  // when that was so
-	// Founded reports whether no older program can have seen the directory.
-	Founded bool `json:"founded,omitempty"`
+	// NeverOnOldRelease reports whether no older program can have seen the directory.
+	NeverOnOldRelease bool `json:"founded,omitempty"`
 }
 
 // Until returns the age at a later time: how long all members will have known the feature level by then.

@@ -125,8 +125,8 @@ func (r *recovery) prepareForNewLog(formsCluster bool) error {
 	}
 	if formsCluster {
 		// After an upgrade, a cluster waits before it uses a new feature level, so that a rollback stays
-		// possible. Founded spares a new cluster that wait: it has no release to go back to.
-		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), Founded: true}
+		// possible. NeverOnOldRelease spares a new cluster that wait: it has no release to go back to.
+		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), NeverOnOldRelease: true}
 		if err := WriteLevelAge(r.cfg.Dir, founded); err != nil {
 			return err
 		}

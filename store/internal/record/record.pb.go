@@ -1551,23 +1551,23 @@ type Schedule struct {
 	LastNode    string                 `protobuf:"bytes,23,opt,name=last_node,json=lastNode,proto3" json:"last_node,omitempty"`           // node that a sticky job was last assigned to
 	SucceedFrom int64                  `protobuf:"varint,24,opt,name=succeed_from,json=succeedFrom,proto3" json:"succeed_from,omitempty"` // start of succeed_within, unless a success is later; 0 = it does not apply
 	// From feature level 4 on.
-	Triggers         uint64   `protobuf:"varint,25,opt,name=triggers,proto3" json:"triggers,omitempty"`                                           // triggers that wait for their time
-	NextTrigger      int64    `protobuf:"varint,26,opt,name=next_trigger,json=nextTrigger,proto3" json:"next_trigger,omitempty"`                  // time of the first of them, in the due index; 0 = none, or the job is paused
-	Queued           uint64   `protobuf:"varint,27,opt,name=queued,proto3" json:"queued,omitempty"`                                               // executions that wait for their turn in the queue of the job, without the buffer
-	PauseUntil       int64    `protobuf:"varint,28,opt,name=pause_until,json=pauseUntil,proto3" json:"pause_until,omitempty"`                     // when the planner resumes the job; 0 = never
-	SkipDue          int64    `protobuf:"varint,29,opt,name=skip_due,json=skipDue,proto3" json:"skip_due,omitempty"`                              // this due time is skipped, because a caller asked for it; 0 = none
-	Collecting       string   `protobuf:"bytes,30,opt,name=collecting,proto3" json:"collecting,omitempty"`                                        // execution key of the follower that new ends join until it starts
-	PausedEnds       string   `protobuf:"bytes,31,opt,name=paused_ends,json=pausedEnds,proto3" json:"paused_ends,omitempty"`                      // execution key of the record that counts ends during this pause
-	FailuresAtResume uint32   `protobuf:"varint,36,opt,name=failures_at_resume,json=failuresAtResume,proto3" json:"failures_at_resume,omitempty"` // failures in a row when the job was resumed: they do not pause it again
-	Keyed            uint64   `protobuf:"varint,38,opt,name=keyed,proto3" json:"keyed,omitempty"`                                                 // ended triggers with an idempotency key: kept/{job}/{KeptForKey}
-	Timed            uint64   `protobuf:"varint,39,opt,name=timed,proto3" json:"timed,omitempty"`                                                 // ended triggers that had a time of their own: kept/{job}/{KeptByEnd}
-	LedgerFrom       string   `protobuf:"bytes,40,opt,name=ledger_from,json=ledgerFrom,proto3" json:"ledger_from,omitempty"`                      // records before this one are unfinished or in kept/: retention need not look at them
-	SkipActor        string   `protobuf:"bytes,37,opt,name=skip_actor,json=skipActor,proto3" json:"skip_actor,omitempty"`                         // who asked to skip skip_due
-	NewestSuccesses  []string `protobuf:"bytes,60,rep,name=newest_successes,json=newestSuccesses,proto3" json:"newest_successes,omitempty"`       // execution keys of the successes that were due last: one for each node if the job runs on every node
-	LastRange        string   `protobuf:"bytes,19,opt,name=last_range,json=lastRange,proto3" json:"last_range,omitempty"`                         // execution key of the newest range record, which the next one may extend
-	VersionsFrom     uint64   `protobuf:"varint,71,opt,name=versions_from,json=versionsFrom,proto3" json:"versions_from,omitempty"`               // versions before this one are needed: retention need not look at them
-	unknownFields    protoimpl.UnknownFields
-	sizeCache        protoimpl.SizeCache
+	WaitingTriggers    uint64   `protobuf:"varint,25,opt,name=waiting_triggers,json=waitingTriggers,proto3" json:"waiting_triggers,omitempty"`            // triggers that wait for their time
+	NextTrigger        int64    `protobuf:"varint,26,opt,name=next_trigger,json=nextTrigger,proto3" json:"next_trigger,omitempty"`                        // time of the first of them, in the due index; 0 = none, or the job is paused
+	Queued             uint64   `protobuf:"varint,27,opt,name=queued,proto3" json:"queued,omitempty"`                                                     // executions that wait for their turn in the queue of the job, without the buffer
+	PauseUntil         int64    `protobuf:"varint,28,opt,name=pause_until,json=pauseUntil,proto3" json:"pause_until,omitempty"`                           // when the planner resumes the job; 0 = never
+	SkipDue            int64    `protobuf:"varint,29,opt,name=skip_due,json=skipDue,proto3" json:"skip_due,omitempty"`                                    // this due time is skipped, because a caller asked for it; 0 = none
+	UnstartedFollowRun string   `protobuf:"bytes,30,opt,name=unstarted_follow_run,json=unstartedFollowRun,proto3" json:"unstarted_follow_run,omitempty"`  // execution key of the follower that new ends join until it starts
+	SkippedFollowRun   string   `protobuf:"bytes,31,opt,name=skipped_follow_run,json=skippedFollowRun,proto3" json:"skipped_follow_run,omitempty"`        // execution key of the record that counts ends during this pause
+	FailuresAtResume   uint32   `protobuf:"varint,36,opt,name=failures_at_resume,json=failuresAtResume,proto3" json:"failures_at_resume,omitempty"`       // failures in a row when the job was resumed: they do not pause it again
+	EndedKeyedTriggers uint64   `protobuf:"varint,38,opt,name=ended_keyed_triggers,json=endedKeyedTriggers,proto3" json:"ended_keyed_triggers,omitempty"` // ended triggers with an idempotency key: kept/{job}/{KeyedTrigger}
+	EndedTimedTriggers uint64   `protobuf:"varint,39,opt,name=ended_timed_triggers,json=endedTimedTriggers,proto3" json:"ended_timed_triggers,omitempty"` // ended triggers that had a time of their own: kept/{job}/{TimedTrigger}
+	PruneFrom          string   `protobuf:"bytes,40,opt,name=prune_from,json=pruneFrom,proto3" json:"prune_from,omitempty"`                               // records before this one are unfinished or in kept/: retention need not look at them
+	SkipActor          string   `protobuf:"bytes,37,opt,name=skip_actor,json=skipActor,proto3" json:"skip_actor,omitempty"`                               // who asked to skip skip_due
+	NewestSuccesses    []string `protobuf:"bytes,60,rep,name=newest_successes,json=newestSuccesses,proto3" json:"newest_successes,omitempty"`             // execution keys of the successes that were due last: one for each node if the job runs on every node
+	LastRange          string   `protobuf:"bytes,19,opt,name=last_range,json=lastRange,proto3" json:"last_range,omitempty"`                               // execution key of the newest range record, which the next one may extend
+	PruneVersionsFrom  uint64   `protobuf:"varint,71,opt,name=prune_versions_from,json=pruneVersionsFrom,proto3" json:"prune_versions_from,omitempty"`    // versions before this one are needed: retention need not look at them
+	unknownFields      protoimpl.UnknownFields
+	sizeCache          protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -1754,9 +1754,9 @@ func (x *Schedule) GetSucceedFrom() int64 {
 	return 0
 }
 
-func (x *Schedule) GetTriggers() uint64 {
+func (x *Schedule) GetWaitingTriggers() uint64 {
 	if x != nil {
-		return x.Triggers
+		return x.WaitingTriggers
 	}
 	return 0
 }
@@ -1789,16 +1789,16 @@ func (x *Schedule) GetSkipDue() int64 {
 	return 0
 }
 
-func (x *Schedule) GetCollecting() string {
+func (x *Schedule) GetUnstartedFollowRun() string {
 	if x != nil {
-		return x.Collecting
+		return x.UnstartedFollowRun
 	}
 	return ""
 }
 
-func (x *Schedule) GetPausedEnds() string {
+func (x *Schedule) GetSkippedFollowRun() string {
 	if x != nil {
-		return x.PausedEnds
+		return x.SkippedFollowRun
 	}
 	return ""
 }
@@ -1810,23 +1810,23 @@ func (x *Schedule) GetFailuresAtResume() uint32 {
 	return 0
 }
 
-func (x *Schedule) GetKeyed() uint64 {
+func (x *Schedule) GetEndedKeyedTriggers() uint64 {
 	if x != nil {
-		return x.Keyed
+		return x.EndedKeyedTriggers
 	}
 	return 0
 }
 
-func (x *Schedule) GetTimed() uint64 {
+func (x *Schedule) GetEndedTimedTriggers() uint64 {
 	if x != nil {
-		return x.Timed
+		return x.EndedTimedTriggers
 	}
 	return 0
 }
 
-func (x *Schedule) GetLedgerFrom() string {
+func (x *Schedule) GetPruneFrom() string {
 	if x != nil {
-		return x.LedgerFrom
+		return x.PruneFrom
 	}
 	return ""
 }
@@ -1852,9 +1852,9 @@ func (x *Schedule) GetLastRange() string {
 	return ""
 }
 
-func (x *Schedule) GetVersionsFrom() uint64 {
+func (x *Schedule) GetPruneVersionsFrom() uint64 {
 	if x != nil {
-		return x.VersionsFrom
+		return x.PruneVersionsFrom
 	}
 	return 0
 }
@@ -2036,20 +2036,20 @@ type Execution struct {
 	Slot        string                 `protobuf:"bytes,39,opt,name=slot,proto3" json:"slot,omitempty"`                                // concurrency key of which it holds a slot
 	Target      string                 `protobuf:"bytes,40,opt,name=target,proto3" json:"target,omitempty"`                            // the node that it is for; "" = any
 	// From feature level 4 on.
-	Depth         int32     `protobuf:"varint,41,opt,name=depth,proto3" json:"depth,omitempty"`                                      // how many executions led to this one by following each other
-	Parents       uint64    `protobuf:"varint,42,opt,name=parents,proto3" json:"parents,omitempty"`                                  // ends that it stands for: records parents/{job}/{exec}/{number}, unless they were during a pause
-	Redriven      int32     `protobuf:"varint,43,opt,name=redriven,proto3" json:"redriven,omitempty"`                                // attempts made before it was run again, which have had their end
-	At            int64     `protobuf:"varint,44,opt,name=at,proto3" json:"at,omitempty"`                                            // time that a trigger named; 0 = it did not
-	Kept          bool      `protobuf:"varint,45,opt,name=kept,proto3" json:"kept,omitempty"`                                        // the record is in kept/
-	CountedAt     int64     `protobuf:"varint,50,opt,name=counted_at,json=countedAt,proto3" json:"counted_at,omitempty"`             // start of its newest attempt, if that counts against the rates of its concurrency key
-	Admitted      bool      `protobuf:"varint,51,opt,name=admitted,proto3" json:"admitted,omitempty"`                                // it counts in places.admitted while it waits for a node with free capacity
-	HasCheckpoint bool      `protobuf:"varint,60,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"` // checkpoints/{job}/{exec} says how far its attempts have come
-	Progress      *Progress `protobuf:"bytes,62,opt,name=progress,proto3" json:"progress,omitempty"`
-	HasLogs       bool      `protobuf:"varint,63,opt,name=has_logs,json=hasLogs,proto3" json:"has_logs,omitempty"` // logs/{job}/{exec} has what its attempts have logged
-	Backfill      uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`              // number of the backfill that counts it; 0 = none
-	Previous      string    `protobuf:"bytes,61,opt,name=previous,proto3" json:"previous,omitempty"`               // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Depth                 int32     `protobuf:"varint,41,opt,name=depth,proto3" json:"depth,omitempty"`                                                                // how many executions led to this one by following each other
+	ParentCount           uint64    `protobuf:"varint,42,opt,name=parent_count,json=parentCount,proto3" json:"parent_count,omitempty"`                                 // ends that it stands for: records parents/{job}/{exec}/{number}, unless they were during a pause
+	AttemptsBeforeRedrive int32     `protobuf:"varint,43,opt,name=attempts_before_redrive,json=attemptsBeforeRedrive,proto3" json:"attempts_before_redrive,omitempty"` // attempts made before it was run again, which have had their end
+	TriggerTime           int64     `protobuf:"varint,44,opt,name=trigger_time,json=triggerTime,proto3" json:"trigger_time,omitempty"`                                 // time that a trigger named; 0 = it did not
+	InEndedTriggers       bool      `protobuf:"varint,45,opt,name=in_ended_triggers,json=inEndedTriggers,proto3" json:"in_ended_triggers,omitempty"`                   // the record is in kept/
+	RateCountedAt         int64     `protobuf:"varint,50,opt,name=rate_counted_at,json=rateCountedAt,proto3" json:"rate_counted_at,omitempty"`                         // start of its newest attempt, if that counts against the rates of its concurrency key
+	StartReserved         bool      `protobuf:"varint,51,opt,name=start_reserved,json=startReserved,proto3" json:"start_reserved,omitempty"`                           // it counts in places.reserved_starts while it waits for a node with free capacity
+	HasCheckpoint         bool      `protobuf:"varint,60,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"`                           // checkpoints/{job}/{exec} says how far its attempts have come
+	Progress              *Progress `protobuf:"bytes,62,opt,name=progress,proto3" json:"progress,omitempty"`
+	HasLogs               bool      `protobuf:"varint,63,opt,name=has_logs,json=hasLogs,proto3" json:"has_logs,omitempty"`                                        // logs/{job}/{exec} has what its attempts have logged
+	Backfill              uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`                                                     // number of the backfill that counts it; 0 = none
+	PreviousSuccessUpTo   string    `protobuf:"bytes,61,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
+	unknownFields         protoimpl.UnknownFields
+	sizeCache             protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -2362,44 +2362,44 @@ func (x *Execution) GetDepth() int32 {
 	return 0
 }
 
-func (x *Execution) GetParents() uint64 {
+func (x *Execution) GetParentCount() uint64 {
 	if x != nil {
-		return x.Parents
+		return x.ParentCount
 	}
 	return 0
 }
 
-func (x *Execution) GetRedriven() int32 {
+func (x *Execution) GetAttemptsBeforeRedrive() int32 {
 	if x != nil {
-		return x.Redriven
+		return x.AttemptsBeforeRedrive
 	}
 	return 0
 }
 
-func (x *Execution) GetAt() int64 {
+func (x *Execution) GetTriggerTime() int64 {
 	if x != nil {
-		return x.At
+		return x.TriggerTime
 	}
 	return 0
 }
 
-func (x *Execution) GetKept() bool {
+func (x *Execution) GetInEndedTriggers() bool {
 	if x != nil {
-		return x.Kept
+		return x.InEndedTriggers
 	}
 	return false
 }
 
-func (x *Execution) GetCountedAt() int64 {
+func (x *Execution) GetRateCountedAt() int64 {
 	if x != nil {
-		return x.CountedAt
+		return x.RateCountedAt
 	}
 	return 0
 }
 
-func (x *Execution) GetAdmitted() bool {
+func (x *Execution) GetStartReserved() bool {
 	if x != nil {
-		return x.Admitted
+		return x.StartReserved
 	}
 	return false
 }
@@ -2432,9 +2432,9 @@ func (x *Execution) GetBackfill() uint64 {
 	return 0
 }
 
-func (x *Execution) GetPrevious() string {
+func (x *Execution) GetPreviousSuccessUpTo() string {
 	if x != nil {
-		return x.Previous
+		return x.PreviousSuccessUpTo
 	}
 	return ""
 }
@@ -3221,12 +3221,12 @@ type Places struct {
 	state protoimpl.MessageState `protogen:"open.v1"`
 	Taken uint64                 `protobuf:"varint,1,opt,name=taken,proto3" json:"taken,omitempty"`
 	// From feature level 4 on.
-	Windows       []*RateWindow `protobuf:"bytes,2,rep,name=windows,proto3" json:"windows,omitempty"`                 // one for each period of a job's rate, sorted by period
-	CheckAt       int64         `protobuf:"varint,3,opt,name=check_at,json=checkAt,proto3" json:"check_at,omitempty"` // entry in the due index: the key is looked at again then; 0 = none
-	Blocked       bool          `protobuf:"varint,4,opt,name=blocked,proto3" json:"blocked,omitempty"`                // by its rate, the first execution in the queue has to wait until check_at
-	Admitted      uint64        `protobuf:"varint,5,opt,name=admitted,proto3" json:"admitted,omitempty"`              // executions that count as started already, and wait for a node with free capacity
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	Windows        []*RateWindow `protobuf:"bytes,2,rep,name=windows,proto3" json:"windows,omitempty"`                                      // one for each period of a job's rate, sorted by period
+	CheckAt        int64         `protobuf:"varint,3,opt,name=check_at,json=checkAt,proto3" json:"check_at,omitempty"`                      // entry in the due index: the key is looked at again then; 0 = none
+	RateExceeded   bool          `protobuf:"varint,4,opt,name=rate_exceeded,json=rateExceeded,proto3" json:"rate_exceeded,omitempty"`       // by its rate, the first execution in the queue has to wait until check_at
+	ReservedStarts uint64        `protobuf:"varint,5,opt,name=reserved_starts,json=reservedStarts,proto3" json:"reserved_starts,omitempty"` // executions that count as started already, and wait for a node with free capacity
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Places) Reset() {
@@ -3280,16 +3280,16 @@ func (x *Places) GetCheckAt() int64 {
 	return 0
 }
 
-func (x *Places) GetBlocked() bool {
+func (x *Places) GetRateExceeded() bool {
 	if x != nil {
-		return x.Blocked
+		return x.RateExceeded
 	}
 	return false
 }
 
-func (x *Places) GetAdmitted() uint64 {
+func (x *Places) GetReservedStarts() uint64 {
 	if x != nil {
-		return x.Admitted
+		return x.ReservedStarts
 	}
 	return 0
 }
@@ -3471,31 +3471,31 @@ func (x *Follower) GetUntil() uint64 {
 	return 0
 }
 
-// End is the record ends/{sequence number}: an execution that has ended, and that some of its
+// FollowNotice is the record ends/{sequence number}: an execution that has ended, and that some of its
 // followers do not know yet.
-type End struct {
+type FollowNotice struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Parent        *Parent                `protobuf:"bytes,1,opt,name=parent,proto3" json:"parent,omitempty"`
-	Labels        []*Label               `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty"` // of its job, sorted by key
-	After         string                 `protobuf:"bytes,3,opt,name=after,proto3" json:"after,omitempty"`   // the last follower that has been told
+	Labels        []*Label               `protobuf:"bytes,2,rep,name=labels,proto3" json:"labels,omitempty"`                                 // of its job, sorted by key
+	LastNotified  string                 `protobuf:"bytes,3,opt,name=last_notified,json=lastNotified,proto3" json:"last_notified,omitempty"` // the last follower that has been told
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
-func (x *End) Reset() {
-	*x = End{}
+func (x *FollowNotice) Reset() {
+	*x = FollowNotice{}
 	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
 
-func (x *End) String() string {
+func (x *FollowNotice) String() string {
 	return protoimpl.X.MessageStringOf(x)
 }
 
-func (*End) ProtoMessage() {}
+func (*FollowNotice) ProtoMessage() {}
 
-func (x *End) ProtoReflect() protoreflect.Message {
+func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
@@ -3507,28 +3507,28 @@ func (x *End) ProtoReflect() protoreflect.Message {
 	return mi.MessageOf(x)
 }
 
-// Deprecated: Use End.ProtoReflect.Descriptor instead.
-func (*End) Descriptor() ([]byte, []int) {
+// Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
+func (*FollowNotice) Descriptor() ([]byte, []int) {
 	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
-func (x *End) GetParent() *Parent {
+func (x *FollowNotice) GetParent() *Parent {
 	if x != nil {
 		return x.Parent
 	}
 	return nil
 }
 
-func (x *End) GetLabels() []*Label {
+func (x *FollowNotice) GetLabels() []*Label {
 	if x != nil {
 		return x.Labels
 	}
 	return nil
 }
 
-func (x *End) GetAfter() string {
+func (x *FollowNotice) GetLastNotified() string {
 	if x != nil {
-		return x.After
+		return x.LastNotified
 	}
 	return ""
 }
@@ -3801,13 +3801,13 @@ func (x *Held) GetAt() int64 {
 // Active is the record active/{job}/{exec}. Every unfinished execution has one, except those in the
 // queue of a job and triggers that wait for their time.
 type Active struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Node          string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
-	Incarnation   uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
-	Token         uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
-	Previous      string                 `protobuf:"bytes,4,opt,name=previous,proto3" json:"previous,omitempty"` // as in the execution; "" = not fixed, or there is none
-	unknownFields protoimpl.UnknownFields
-	sizeCache     protoimpl.SizeCache
+	state               protoimpl.MessageState `protogen:"open.v1"`
+	Node                string                 `protobuf:"bytes,1,opt,name=node,proto3" json:"node,omitempty"`
+	Incarnation         uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
+	Token               uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
+	PreviousSuccessUpTo string                 `protobuf:"bytes,4,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // as in the execution; "" = not fixed, or there is none
+	unknownFields       protoimpl.UnknownFields
+	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Active) Reset() {
@@ -3861,9 +3861,9 @@ func (x *Active) GetToken() uint64 {
 	return 0
 }
 
-func (x *Active) GetPrevious() string {
+func (x *Active) GetPreviousSuccessUpTo() string {
 	if x != nil {
-		return x.Previous
+		return x.PreviousSuccessUpTo
 	}
 	return ""
 }
@@ -4581,7 +4581,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xfe\b\n" +
+	"definition\"\xed\t\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4612,29 +4612,26 @@ const file_store_record_proto_rawDesc = "" +
 	"catchingUp\x12\x1c\n" +
 	"\twithdrawn\x18\x16 \x01(\x04R\twithdrawn\x12\x1b\n" +
 	"\tlast_node\x18\x17 \x01(\tR\blastNode\x12!\n" +
-	"\fsucceed_from\x18\x18 \x01(\x03R\vsucceedFrom\x12\x1a\n" +
-	"\btriggers\x18\x19 \x01(\x04R\btriggers\x12!\n" +
+	"\fsucceed_from\x18\x18 \x01(\x03R\vsucceedFrom\x12)\n" +
+	"\x10waiting_triggers\x18\x19 \x01(\x04R\x0fwaitingTriggers\x12!\n" +
 	"\fnext_trigger\x18\x1a \x01(\x03R\vnextTrigger\x12\x16\n" +
 	"\x06queued\x18\x1b \x01(\x04R\x06queued\x12\x1f\n" +
 	"\vpause_until\x18\x1c \x01(\x03R\n" +
 	"pauseUntil\x12\x19\n" +
-	"\bskip_due\x18\x1d \x01(\x03R\askipDue\x12\x1e\n" +
+	"\bskip_due\x18\x1d \x01(\x03R\askipDue\x120\n" +
+	"\x14unstarted_follow_run\x18\x1e \x01(\tR\x12unstartedFollowRun\x12,\n" +
+	"\x12skipped_follow_run\x18\x1f \x01(\tR\x10skippedFollowRun\x12,\n" +
+	"\x12failures_at_resume\x18$ \x01(\rR\x10failuresAtResume\x120\n" +
+	"\x14ended_keyed_triggers\x18& \x01(\x04R\x12endedKeyedTriggers\x120\n" +
+	"\x14ended_timed_triggers\x18' \x01(\x04R\x12endedTimedTriggers\x12\x1d\n" +
 	"\n" +
-	"collecting\x18\x1e \x01(\tR\n" +
-	"collecting\x12\x1f\n" +
-	"\vpaused_ends\x18\x1f \x01(\tR\n" +
-	"pausedEnds\x12,\n" +
-	"\x12failures_at_resume\x18$ \x01(\rR\x10failuresAtResume\x12\x14\n" +
-	"\x05keyed\x18& \x01(\x04R\x05keyed\x12\x14\n" +
-	"\x05timed\x18' \x01(\x04R\x05timed\x12\x1f\n" +
-	"\vledger_from\x18( \x01(\tR\n" +
-	"ledgerFrom\x12\x1d\n" +
+	"prune_from\x18( \x01(\tR\tpruneFrom\x12\x1d\n" +
 	"\n" +
 	"skip_actor\x18% \x01(\tR\tskipActor\x12)\n" +
 	"\x10newest_successes\x18< \x03(\tR\x0fnewestSuccesses\x12\x1d\n" +
 	"\n" +
-	"last_range\x18\x13 \x01(\tR\tlastRange\x12#\n" +
-	"\rversions_from\x18G \x01(\x04R\fversionsFromJ\x04\bF\x10G\"\xa5\x02\n" +
+	"last_range\x18\x13 \x01(\tR\tlastRange\x12.\n" +
+	"\x13prune_versions_from\x18G \x01(\x04R\x11pruneVersionsFromJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -4648,7 +4645,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xf7\v\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xf4\f\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4699,19 +4696,18 @@ const file_store_record_proto_rawDesc = "" +
 	"deadlineAt\x12\x12\n" +
 	"\x04slot\x18' \x01(\tR\x04slot\x12\x16\n" +
 	"\x06target\x18( \x01(\tR\x06target\x12\x14\n" +
-	"\x05depth\x18) \x01(\x05R\x05depth\x12\x18\n" +
-	"\aparents\x18* \x01(\x04R\aparents\x12\x1a\n" +
-	"\bredriven\x18+ \x01(\x05R\bredriven\x12\x0e\n" +
-	"\x02at\x18, \x01(\x03R\x02at\x12\x12\n" +
-	"\x04kept\x18- \x01(\bR\x04kept\x12\x1d\n" +
-	"\n" +
-	"counted_at\x182 \x01(\x03R\tcountedAt\x12\x1a\n" +
-	"\badmitted\x183 \x01(\bR\badmitted\x12%\n" +
+	"\x05depth\x18) \x01(\x05R\x05depth\x12!\n" +
+	"\fparent_count\x18* \x01(\x04R\vparentCount\x126\n" +
+	"\x17attempts_before_redrive\x18+ \x01(\x05R\x15attemptsBeforeRedrive\x12!\n" +
+	"\ftrigger_time\x18, \x01(\x03R\vtriggerTime\x12*\n" +
+	"\x11in_ended_triggers\x18- \x01(\bR\x0finEndedTriggers\x12&\n" +
+	"\x0frate_counted_at\x182 \x01(\x03R\rrateCountedAt\x12%\n" +
+	"\x0estart_reserved\x183 \x01(\bR\rstartReserved\x12%\n" +
 	"\x0ehas_checkpoint\x18< \x01(\bR\rhasCheckpoint\x126\n" +
 	"\bprogress\x18> \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12\x19\n" +
 	"\bhas_logs\x18? \x01(\bR\ahasLogs\x12\x1a\n" +
-	"\bbackfill\x18F \x01(\x04R\bbackfill\x12\x1a\n" +
-	"\bprevious\x18= \x01(\tR\bprevious\"\xdc\x02\n" +
+	"\bbackfill\x18F \x01(\x04R\bbackfill\x123\n" +
+	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\"\xdc\x02\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
@@ -4768,13 +4764,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\fFailureIndex\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x1a\n" +
-	"\bcomplete\x18\x03 \x01(\bR\bcomplete\"\xa7\x01\n" +
+	"\bcomplete\x18\x03 \x01(\bR\bcomplete\"\xbf\x01\n" +
 	"\x06Places\x12\x14\n" +
 	"\x05taken\x18\x01 \x01(\x04R\x05taken\x126\n" +
 	"\awindows\x18\x02 \x03(\v2\x1c.chronos.store.v1.RateWindowR\awindows\x12\x19\n" +
-	"\bcheck_at\x18\x03 \x01(\x03R\acheckAt\x12\x18\n" +
-	"\ablocked\x18\x04 \x01(\bR\ablocked\x12\x1a\n" +
-	"\badmitted\x18\x05 \x01(\x04R\badmitted\"m\n" +
+	"\bcheck_at\x18\x03 \x01(\x03R\acheckAt\x12#\n" +
+	"\rrate_exceeded\x18\x04 \x01(\bR\frateExceeded\x12'\n" +
+	"\x0freserved_starts\x18\x05 \x01(\x04R\x0ereservedStarts\"m\n" +
 	"\n" +
 	"RateWindow\x12\x16\n" +
 	"\x06period\x18\x01 \x01(\x03R\x06period\x12\x12\n" +
@@ -4788,11 +4784,11 @@ const file_store_record_proto_rawDesc = "" +
 	"generation\x18\x01 \x01(\x04R\n" +
 	"generation\x120\n" +
 	"\x06follow\x18\x02 \x01(\v2\x18.chronos.store.v1.FollowR\x06follow\x12\x14\n" +
-	"\x05until\x18\x03 \x01(\x04R\x05until\"~\n" +
-	"\x03End\x120\n" +
+	"\x05until\x18\x03 \x01(\x04R\x05until\"\x96\x01\n" +
+	"\fFollowNotice\x120\n" +
 	"\x06parent\x18\x01 \x01(\v2\x18.chronos.store.v1.ParentR\x06parent\x12/\n" +
-	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x12\x14\n" +
-	"\x05after\x18\x03 \x01(\tR\x05after\"\xb5\x02\n" +
+	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x12#\n" +
+	"\rlast_notified\x18\x03 \x01(\tR\flastNotified\"\xb5\x02\n" +
 	"\x06Parent\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x120\n" +
@@ -4815,12 +4811,12 @@ const file_store_record_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06holder\x18\x04 \x01(\tR\x06holder\x12\x0e\n" +
-	"\x02at\x18\x05 \x01(\x03R\x02at\"p\n" +
+	"\x02at\x18\x05 \x01(\x03R\x02at\"\x89\x01\n" +
 	"\x06Active\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
-	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x1a\n" +
-	"\bprevious\x18\x04 \x01(\tR\bprevious\"\x82\x02\n" +
+	"\x05token\x18\x03 \x01(\x04R\x05token\x123\n" +
+	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\"\x82\x02\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -4992,7 +4988,7 @@ var file_store_record_proto_goTypes = []any{
 	(*RateWindow)(nil),    // 33: chronos.store.v1.RateWindow
 	(*Started)(nil),       // 34: chronos.store.v1.Started
 	(*Follower)(nil),      // 35: chronos.store.v1.Follower
-	(*End)(nil),           // 36: chronos.store.v1.End
+	(*FollowNotice)(nil),  // 36: chronos.store.v1.FollowNotice
 	(*Parent)(nil),        // 37: chronos.store.v1.Parent
 	(*Lock)(nil),          // 38: chronos.store.v1.Lock
 	(*Held)(nil),          // 39: chronos.store.v1.Held
@@ -5038,8 +5034,8 @@ var file_store_record_proto_depIdxs = []int32{
 	33, // 28: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
 	34, // 29: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
 	10, // 30: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	37, // 31: chronos.store.v1.End.parent:type_name -> chronos.store.v1.Parent
-	11, // 32: chronos.store.v1.End.labels:type_name -> chronos.store.v1.Label
+	37, // 31: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	11, // 32: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
 	4,  // 33: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
 	5,  // 34: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
 	11, // 35: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label

@@ -955,8 +955,8 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.VersionsFrom != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.VersionsFrom))
+	if m.PruneVersionsFrom != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.PruneVersionsFrom))
 		i--
 		dAtA[i] = 0x4
 		i--
@@ -973,24 +973,24 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 			dAtA[i] = 0xe2
 		}
 	}
-	if len(m.LedgerFrom) > 0 {
-		i -= len(m.LedgerFrom)
-		copy(dAtA[i:], m.LedgerFrom)
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.LedgerFrom)))
+	if len(m.PruneFrom) > 0 {
+		i -= len(m.PruneFrom)
+		copy(dAtA[i:], m.PruneFrom)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.PruneFrom)))
 		i--
 		dAtA[i] = 0x2
 		i--
 		dAtA[i] = 0xc2
 	}
-	if m.Timed != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Timed))
+	if m.EndedTimedTriggers != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EndedTimedTriggers))
 		i--
 		dAtA[i] = 0x2
 		i--
 		dAtA[i] = 0xb8
 	}
-	if m.Keyed != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Keyed))
+	if m.EndedKeyedTriggers != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.EndedKeyedTriggers))
 		i--
 		dAtA[i] = 0x2
 		i--
@@ -1012,19 +1012,19 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xa0
 	}
-	if len(m.PausedEnds) > 0 {
-		i -= len(m.PausedEnds)
-		copy(dAtA[i:], m.PausedEnds)
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.PausedEnds)))
+	if len(m.SkippedFollowRun) > 0 {
+		i -= len(m.SkippedFollowRun)
+		copy(dAtA[i:], m.SkippedFollowRun)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.SkippedFollowRun)))
 		i--
 		dAtA[i] = 0x1
 		i--
 		dAtA[i] = 0xfa
 	}
-	if len(m.Collecting) > 0 {
-		i -= len(m.Collecting)
-		copy(dAtA[i:], m.Collecting)
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Collecting)))
+	if len(m.UnstartedFollowRun) > 0 {
+		i -= len(m.UnstartedFollowRun)
+		copy(dAtA[i:], m.UnstartedFollowRun)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.UnstartedFollowRun)))
 		i--
 		dAtA[i] = 0x1
 		i--
@@ -1058,8 +1058,8 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xd0
 	}
-	if m.Triggers != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Triggers))
+	if m.WaitingTriggers != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.WaitingTriggers))
 		i--
 		dAtA[i] = 0x1
 		i--
@@ -1391,10 +1391,10 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xf2
 	}
-	if len(m.Previous) > 0 {
-		i -= len(m.Previous)
-		copy(dAtA[i:], m.Previous)
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Previous)))
+	if len(m.PreviousSuccessUpTo) > 0 {
+		i -= len(m.PreviousSuccessUpTo)
+		copy(dAtA[i:], m.PreviousSuccessUpTo)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.PreviousSuccessUpTo)))
 		i--
 		dAtA[i] = 0x3
 		i--
@@ -1412,9 +1412,9 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xe0
 	}
-	if m.Admitted {
+	if m.StartReserved {
 		i--
-		if m.Admitted {
+		if m.StartReserved {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -1424,16 +1424,16 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0x98
 	}
-	if m.CountedAt != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.CountedAt))
+	if m.RateCountedAt != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.RateCountedAt))
 		i--
 		dAtA[i] = 0x3
 		i--
 		dAtA[i] = 0x90
 	}
-	if m.Kept {
+	if m.InEndedTriggers {
 		i--
-		if m.Kept {
+		if m.InEndedTriggers {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -1443,22 +1443,22 @@ func (m *Execution) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xe8
 	}
-	if m.At != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.At))
+	if m.TriggerTime != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.TriggerTime))
 		i--
 		dAtA[i] = 0x2
 		i--
 		dAtA[i] = 0xe0
 	}
-	if m.Redriven != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Redriven))
+	if m.AttemptsBeforeRedrive != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.AttemptsBeforeRedrive))
 		i--
 		dAtA[i] = 0x2
 		i--
 		dAtA[i] = 0xd8
 	}
-	if m.Parents != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Parents))
+	if m.ParentCount != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ParentCount))
 		i--
 		dAtA[i] = 0x2
 		i--
@@ -2448,14 +2448,14 @@ func (m *Places) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if m.Admitted != 0 {
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.Admitted))
+	if m.ReservedStarts != 0 {
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(m.ReservedStarts))
 		i--
 		dAtA[i] = 0x28
 	}
-	if m.Blocked {
+	if m.RateExceeded {
 		i--
-		if m.Blocked {
+		if m.RateExceeded {
 			dAtA[i] = 1
 		} else {
 			dAtA[i] = 0
@@ -2639,7 +2639,7 @@ func (m *Follower) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	return len(dAtA) - i, nil
 }
 
-func (m *End) MarshalVT() (dAtA []byte, err error) {
+func (m *FollowNotice) MarshalVT() (dAtA []byte, err error) {
 	if m == nil {
 		return nil, nil
 	}
@@ -2652,12 +2652,12 @@ func (m *End) MarshalVT() (dAtA []byte, err error) {
 	return dAtA[:n], nil
 }
 
-func (m *End) MarshalToVT(dAtA []byte) (int, error) {
+func (m *FollowNotice) MarshalToVT(dAtA []byte) (int, error) {
 	size := m.SizeVT()
 	return m.MarshalToSizedBufferVT(dAtA[:size])
 }
 
-func (m *End) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
+func (m *FollowNotice) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 	if m == nil {
 		return 0, nil
 	}
@@ -2669,10 +2669,10 @@ func (m *End) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if len(m.After) > 0 {
-		i -= len(m.After)
-		copy(dAtA[i:], m.After)
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.After)))
+	if len(m.LastNotified) > 0 {
+		i -= len(m.LastNotified)
+		copy(dAtA[i:], m.LastNotified)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.LastNotified)))
 		i--
 		dAtA[i] = 0x1a
 	}
@@ -2946,10 +2946,10 @@ func (m *Active) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i -= len(m.unknownFields)
 		copy(dAtA[i:], m.unknownFields)
 	}
-	if len(m.Previous) > 0 {
-		i -= len(m.Previous)
-		copy(dAtA[i:], m.Previous)
-		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.Previous)))
+	if len(m.PreviousSuccessUpTo) > 0 {
+		i -= len(m.PreviousSuccessUpTo)
+		copy(dAtA[i:], m.PreviousSuccessUpTo)
+		i = protohelpers.EncodeVarint(dAtA, i, uint64(len(m.PreviousSuccessUpTo)))
 		i--
 		dAtA[i] = 0x22
 	}
@@ -3932,8 +3932,8 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.SucceedFrom != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.SucceedFrom))
 	}
-	if m.Triggers != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.Triggers))
+	if m.WaitingTriggers != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.WaitingTriggers))
 	}
 	if m.NextTrigger != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.NextTrigger))
@@ -3947,11 +3947,11 @@ func (m *Schedule) SizeVT() (n int) {
 	if m.SkipDue != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.SkipDue))
 	}
-	l = len(m.Collecting)
+	l = len(m.UnstartedFollowRun)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
-	l = len(m.PausedEnds)
+	l = len(m.SkippedFollowRun)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
@@ -3962,13 +3962,13 @@ func (m *Schedule) SizeVT() (n int) {
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
-	if m.Keyed != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.Keyed))
+	if m.EndedKeyedTriggers != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.EndedKeyedTriggers))
 	}
-	if m.Timed != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.Timed))
+	if m.EndedTimedTriggers != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.EndedTimedTriggers))
 	}
-	l = len(m.LedgerFrom)
+	l = len(m.PruneFrom)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
@@ -3978,8 +3978,8 @@ func (m *Schedule) SizeVT() (n int) {
 			n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
-	if m.VersionsFrom != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.VersionsFrom))
+	if m.PruneVersionsFrom != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.PruneVersionsFrom))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4171,28 +4171,28 @@ func (m *Execution) SizeVT() (n int) {
 	if m.Depth != 0 {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.Depth))
 	}
-	if m.Parents != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.Parents))
+	if m.ParentCount != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.ParentCount))
 	}
-	if m.Redriven != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.Redriven))
+	if m.AttemptsBeforeRedrive != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.AttemptsBeforeRedrive))
 	}
-	if m.At != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.At))
+	if m.TriggerTime != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.TriggerTime))
 	}
-	if m.Kept {
+	if m.InEndedTriggers {
 		n += 3
 	}
-	if m.CountedAt != 0 {
-		n += 2 + protohelpers.SizeOfVarint(uint64(m.CountedAt))
+	if m.RateCountedAt != 0 {
+		n += 2 + protohelpers.SizeOfVarint(uint64(m.RateCountedAt))
 	}
-	if m.Admitted {
+	if m.StartReserved {
 		n += 3
 	}
 	if m.HasCheckpoint {
 		n += 3
 	}
-	l = len(m.Previous)
+	l = len(m.PreviousSuccessUpTo)
 	if l > 0 {
 		n += 2 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
@@ -4489,11 +4489,11 @@ func (m *Places) SizeVT() (n int) {
 	if m.CheckAt != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.CheckAt))
 	}
-	if m.Blocked {
+	if m.RateExceeded {
 		n += 2
 	}
-	if m.Admitted != 0 {
-		n += 1 + protohelpers.SizeOfVarint(uint64(m.Admitted))
+	if m.ReservedStarts != 0 {
+		n += 1 + protohelpers.SizeOfVarint(uint64(m.ReservedStarts))
 	}
 	n += len(m.unknownFields)
 	return n
@@ -4557,7 +4557,7 @@ func (m *Follower) SizeVT() (n int) {
 	return n
 }
 
-func (m *End) SizeVT() (n int) {
+func (m *FollowNotice) SizeVT() (n int) {
 	if m == nil {
 		return 0
 	}
@@ -4573,7 +4573,7 @@ func (m *End) SizeVT() (n int) {
 			n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 		}
 	}
-	l = len(m.After)
+	l = len(m.LastNotified)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
@@ -4692,7 +4692,7 @@ func (m *Active) SizeVT() (n int) {
 	if m.Token != 0 {
 		n += 1 + protohelpers.SizeOfVarint(uint64(m.Token))
 	}
-	l = len(m.Previous)
+	l = len(m.PreviousSuccessUpTo)
 	if l > 0 {
 		n += 1 + l + protohelpers.SizeOfVarint(uint64(l))
 	}
@@ -7945,9 +7945,9 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			}
 		case 25:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Triggers", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field WaitingTriggers", wireType)
 			}
-			m.Triggers = 0
+			m.WaitingTriggers = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -7957,7 +7957,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Triggers |= uint64(b&0x7F) << shift
+				m.WaitingTriggers |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -8040,7 +8040,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			}
 		case 30:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Collecting", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field UnstartedFollowRun", wireType)
 			}
 			var stringLen uint64
 			for shift := uint(0); ; shift += 7 {
@@ -8068,11 +8068,11 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.Collecting = string(dAtA[iNdEx:postIndex])
+			m.UnstartedFollowRun = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		case 31:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field PausedEnds", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field SkippedFollowRun", wireType)
 			}
 			var stringLen uint64
 			for shift := uint(0); ; shift += 7 {
@@ -8100,7 +8100,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.PausedEnds = string(dAtA[iNdEx:postIndex])
+			m.SkippedFollowRun = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		case 36:
 			if wireType != 0 {
@@ -8155,9 +8155,9 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			iNdEx = postIndex
 		case 38:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Keyed", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field EndedKeyedTriggers", wireType)
 			}
-			m.Keyed = 0
+			m.EndedKeyedTriggers = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -8167,16 +8167,16 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Keyed |= uint64(b&0x7F) << shift
+				m.EndedKeyedTriggers |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 39:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Timed", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field EndedTimedTriggers", wireType)
 			}
-			m.Timed = 0
+			m.EndedTimedTriggers = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -8186,14 +8186,14 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Timed |= uint64(b&0x7F) << shift
+				m.EndedTimedTriggers |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 40:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field LedgerFrom", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field PruneFrom", wireType)
 			}
 			var stringLen uint64
 			for shift := uint(0); ; shift += 7 {
@@ -8221,7 +8221,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.LedgerFrom = string(dAtA[iNdEx:postIndex])
+			m.PruneFrom = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		case 60:
 			if wireType != 2 {
@@ -8257,9 +8257,9 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 			iNdEx = postIndex
 		case 71:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field VersionsFrom", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field PruneVersionsFrom", wireType)
 			}
-			m.VersionsFrom = 0
+			m.PruneVersionsFrom = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -8269,7 +8269,7 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.VersionsFrom |= uint64(b&0x7F) << shift
+				m.PruneVersionsFrom |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -9532,9 +9532,9 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 			}
 		case 42:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Parents", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field ParentCount", wireType)
 			}
-			m.Parents = 0
+			m.ParentCount = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -9544,16 +9544,16 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Parents |= uint64(b&0x7F) << shift
+				m.ParentCount |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 43:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Redriven", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field AttemptsBeforeRedrive", wireType)
 			}
-			m.Redriven = 0
+			m.AttemptsBeforeRedrive = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -9563,16 +9563,16 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Redriven |= int32(b&0x7F) << shift
+				m.AttemptsBeforeRedrive |= int32(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 44:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field At", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field TriggerTime", wireType)
 			}
-			m.At = 0
+			m.TriggerTime = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -9582,14 +9582,14 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.At |= int64(b&0x7F) << shift
+				m.TriggerTime |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 45:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Kept", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field InEndedTriggers", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -9606,12 +9606,12 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.Kept = bool(v != 0)
+			m.InEndedTriggers = bool(v != 0)
 		case 50:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field CountedAt", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field RateCountedAt", wireType)
 			}
-			m.CountedAt = 0
+			m.RateCountedAt = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -9621,14 +9621,14 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.CountedAt |= int64(b&0x7F) << shift
+				m.RateCountedAt |= int64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
 			}
 		case 51:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Admitted", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field StartReserved", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -9645,7 +9645,7 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.Admitted = bool(v != 0)
+			m.StartReserved = bool(v != 0)
 		case 60:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field HasCheckpoint", wireType)
@@ -9668,7 +9668,7 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 			m.HasCheckpoint = bool(v != 0)
 		case 61:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Previous", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field PreviousSuccessUpTo", wireType)
 			}
 			var stringLen uint64
 			for shift := uint(0); ; shift += 7 {
@@ -9696,7 +9696,7 @@ func (m *Execution) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.Previous = string(dAtA[iNdEx:postIndex])
+			m.PreviousSuccessUpTo = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		case 62:
 			if wireType != 2 {
@@ -11467,7 +11467,7 @@ func (m *Places) UnmarshalVT(dAtA []byte) error {
 			}
 		case 4:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Blocked", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field RateExceeded", wireType)
 			}
 			var v int
 			for shift := uint(0); ; shift += 7 {
@@ -11484,12 +11484,12 @@ func (m *Places) UnmarshalVT(dAtA []byte) error {
 					break
 				}
 			}
-			m.Blocked = bool(v != 0)
+			m.RateExceeded = bool(v != 0)
 		case 5:
 			if wireType != 0 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Admitted", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field ReservedStarts", wireType)
 			}
-			m.Admitted = 0
+			m.ReservedStarts = 0
 			for shift := uint(0); ; shift += 7 {
 				if shift >= 64 {
 					return protohelpers.ErrIntOverflow
@@ -11499,7 +11499,7 @@ func (m *Places) UnmarshalVT(dAtA []byte) error {
 				}
 				b := dAtA[iNdEx]
 				iNdEx++
-				m.Admitted |= uint64(b&0x7F) << shift
+				m.ReservedStarts |= uint64(b&0x7F) << shift
 				if b < 0x80 {
 					break
 				}
@@ -11863,7 +11863,7 @@ func (m *Follower) UnmarshalVT(dAtA []byte) error {
 	}
 	return nil
 }
-func (m *End) UnmarshalVT(dAtA []byte) error {
+func (m *FollowNotice) UnmarshalVT(dAtA []byte) error {
 	l := len(dAtA)
 	iNdEx := 0
 	for iNdEx < l {
@@ -11886,10 +11886,10 @@ func (m *End) UnmarshalVT(dAtA []byte) error {
 		fieldNum := int32(wire >> 3)
 		wireType := int(wire & 0x7)
 		if wireType == 4 {
-			return fmt.Errorf("proto: End: wiretype end group for non-group")
+			return fmt.Errorf("proto: FollowNotice: wiretype end group for non-group")
 		}
 		if fieldNum <= 0 {
-			return fmt.Errorf("proto: End: illegal tag %d (wire type %d)", fieldNum, wire)
+			return fmt.Errorf("proto: FollowNotice: illegal tag %d (wire type %d)", fieldNum, wire)
 		}
 		switch fieldNum {
 		case 1:
@@ -11964,7 +11964,7 @@ func (m *End) UnmarshalVT(dAtA []byte) error {
 			iNdEx = postIndex
 		case 3:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field After", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field LastNotified", wireType)
 			}
 			var stringLen uint64
 			for shift := uint(0); ; shift += 7 {
@@ -11992,7 +11992,7 @@ func (m *End) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.After = string(dAtA[iNdEx:postIndex])
+			m.LastNotified = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		default:
 			iNdEx = preIndex
@@ -12738,7 +12738,7 @@ func (m *Active) UnmarshalVT(dAtA []byte) error {
 			}
 		case 4:
 			if wireType != 2 {
-				return fmt.Errorf("proto: wrong wireType = %d for field Previous", wireType)
+				return fmt.Errorf("proto: wrong wireType = %d for field PreviousSuccessUpTo", wireType)
 			}
 			var stringLen uint64
 			for shift := uint(0); ; shift += 7 {
@@ -12766,7 +12766,7 @@ func (m *Active) UnmarshalVT(dAtA []byte) error {
 			if postIndex > l {
 				return io.ErrUnexpectedEOF
 			}
-			m.Previous = string(dAtA[iNdEx:postIndex])
+			m.PreviousSuccessUpTo = string(dAtA[iNdEx:postIndex])
 			iNdEx = postIndex
 		default:
 			iNdEx = preIndex

@@ -9,11 +9,11 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Standing is a job and the state of its schedule, as read by a call that is about to change the
+// StoredJob is a job and the state of its schedule, as read by a call that is about to change the
 // job.
-type Standing struct {
-	Job      *store.Job      // nil if there is none now
-	Schedule *store.Schedule // never nil; do not change it
+type StoredJob struct {
+	Job   *store.Job      // nil if there is none now
+	State *store.Schedule // never nil; do not change it
 
 	recorded    recordedDueTimes   // due times from Due on that already have a record
 	acrossEdits *schedule.Schedule // what scheduleAcrossEdits returns; nil: it was not called yet
@@ -22,13 +22,13 @@ type Standing struct {
 // noSchedule is shared by all jobs that do not exist, because the record is large.
 var noSchedule = &store.Schedule{}
 
-// ReadStanding reads a job and the state of its schedule. A job that does not exist, or was
-// deleted, has an empty Standing.
+// ReadStoredJob reads a job and the state of its schedule. A job that does not exist, or was
+// deleted, has an empty StoredJob.
 //
 // It also notes which of the coming due times already have a record, so that an edit or a resume does
 // not record them again.
-func ReadStanding(r *store.Reader, job string) (out Standing, err error) {
-	out.Schedule = noSchedule
+func ReadStoredJob(r *store.Reader, job string) (out StoredJob, err error) {
+	out.State = noSchedule
 	rec, err := r.Job(job)
 	if err != nil || rec == nil || rec.Deleted {
 		return out, err
@@ -38,7 +38,7 @@ func ReadStanding(r *store.Reader, job string) (out Standing, err error) {
 	if err != nil || st == nil {
 		return out, err
 	}
-	out.Schedule = st
+	out.State = st
 	if due := out.Due(); due != 0 {
 		out.recorded, err = dueTimesWithRecordAhead(r, job, st, due)
 	}
@@ -47,14 +47,14 @@ func ReadStanding(r *store.Reader, job string) (out Standing, err error) {
 
 // Due returns the next due time of the schedule, or the one at which a pause has stopped it; 0 if
 // there is none.
-func (old Standing) Due() int64 {
+func (old StoredJob) Due() int64 {
 	switch {
 	case old.Job == nil:
 		return 0
-	case old.Schedule.Paused:
-		return old.Schedule.PausedDue
+	case old.State.Paused:
+		return old.State.PausedDue
 	}
-	return old.Schedule.NextDue
+	return old.State.NextDue
 }
 
 // DueTimes decides which due times of a job count when it is put, paused, resumed, deleted or
@@ -69,23 +69,23 @@ type DueTimes struct {
 // recorded as "at least so many".
 const passedMax = 1_000_000
 
-// Passed returns a span, one record for a range of due times, for those that have passed by now
+// UnrecordedUpTo returns a span, one record for a range of due times, for those that have passed by now
 // without a fire. It returns nil if there are none. They are skipped if the job is paused, else
 // missed for the reason why.
-func (d *DueTimes) Passed(job string, old Standing, now time.Time, why store.Reason) *raftfsm.Span {
+func (d *DueTimes) UnrecordedUpTo(job string, old StoredJob, now time.Time, why store.Reason) *raftfsm.Span {
 	return d.passedUpTo(passedMax, job, old, now, why)
 }
 
 // passedUpTo returns a span, one record for a range of due times, for those that have passed by now
 // without a fire; nil if there are none. It counts at most limit of them. old is the job before the
 // caller changes it.
-func (d *DueTimes) passedUpTo(limit uint64, job string, old Standing, now time.Time, why store.Reason) *raftfsm.Span {
+func (d *DueTimes) passedUpTo(limit uint64, job string, old StoredJob, now time.Time, why store.Reason) *raftfsm.Span {
 	first := old.Due()
 	if first == 0 || first > now.UnixNano() {
 		return nil
 	}
 	span := &raftfsm.Span{From: first, To: first, Count: 1, Status: store.Status_STATUS_MISSED, Reason: why}
-	if old.Schedule.Paused {
+	if old.State.Paused {
 		span.Status, span.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED
 	}
 	def := old.Job.Definition
@@ -109,7 +109,7 @@ func (d *DueTimes) passedUpTo(limit uint64, job string, old Standing, now time.T
 
 // withoutRecorded takes the due times that already have a record out of a range of missed ones (span),
 // so that none is counted twice. It returns nil if none is left.
-func (old Standing) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule) *raftfsm.Span {
+func (old StoredJob) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule) *raftfsm.Span {
 	if len(old.recorded) == 0 {
 		return span
 	}
@@ -135,7 +135,7 @@ func (old Standing) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule
 // scheduleAcrossEditsOf returns the schedule that says which missed due times of a job still count. That
 // is the job's own, unless the job was edited after it missed one. Only then are its earlier versions
 // read.
-func (d *DueTimes) scheduleAcrossEditsOf(job string, old Standing, now time.Time) (*schedule.Schedule, error) {
+func (d *DueTimes) scheduleAcrossEditsOf(job string, old StoredJob, now time.Time) (*schedule.Schedule, error) {
 	if old.acrossEdits != nil { // computed before
 		return old.acrossEdits, nil
 	}
@@ -154,14 +154,14 @@ func (d *DueTimes) scheduleAcrossEditsOf(job string, old Standing, now time.Time
 // passed since the backup was made and do not run, and the next due time. That is 0 if there is none,
 // and for a job with a fixed delay, which counts from now. r reads the backup.
 func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st *store.Schedule, now time.Time) (*raftfsm.Span, int64, error) {
-	old := Standing{Job: rec, Schedule: st}
+	old := StoredJob{Job: rec, State: st}
 	var err error
 	if old.recorded, err = dueTimesWithRecordAhead(r, job, st, old.Due()); err != nil {
 		return nil, 0, err
 	}
 	def := rec.Definition
 	if def.FixedDelay > 0 || def.Schedule == "" {
-		return d.Passed(job, old, now, store.Reason_REASON_RESTORE), 0, nil
+		return d.UnrecordedUpTo(job, old, now, store.Reason_REASON_RESTORE), 0, nil
 	}
 	sched, err := d.Schedules.Get(def.Schedule, job)
 	if err != nil {
