@@ -35,7 +35,7 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is for every node, and no node is there to run it", c.Job)}, nil
 	}
 	// Nothing is new: this is a repeated trigger of a job that runs on every node. findTriggered misses
-	// it, because the keys of those executions include the node.
+	// it below feature level 4, because the keys of those executions include the node.
 	if x == nil {
 		x, err = e.tx.Execution(job.id, keys[0])
 		return &command.Result{Execution: keys[0], Status: x.GetStatus()}, err
@@ -118,10 +118,29 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 		}
 	}
 	x, err := e.tx.Execution(job.id, exec)
-	if err != nil || x == nil || x.Generation != job.live.Generation { // one of a deleted job with the same ID does not count
+	if err != nil {
 		return nil, err
 	}
+	if x == nil || x.Generation != job.live.Generation { // one of a deleted job with the same ID does not count
+		return e.findTriggeredPerNode(job, c.Execution)
+	}
 	return &command.Result{Execution: exec, Status: x.Status}, nil
+}
+
+// findTriggeredPerNode is findTriggered for executions whose keys are base plus the name of a node. The
+// nodes may have changed since the trigger, and an edit may have turned EveryNode off.
+func (e *entry) findTriggeredPerNode(job *jobState, base string) (first *command.Result, err error) {
+	mayBePerNode := job.live.Definition.EveryNode || dueNearLastEdit(job, e.cmd.Now)
+	if !mayBePerNode || e.belowLevel(command.Level4) { // older releases in the cluster do not check this
+		return nil, nil
+	}
+	_, err = e.hasRecord(job, base, func(exec string, x *store.Execution) bool {
+		if x.Generation == job.live.Generation {
+			first = &command.Result{Execution: exec, Status: x.Status}
+		}
+		return first != nil
+	})
+	return first, err
 }
 
 // A trigger can name the time at which it starts. Until then it is not active, and is only in an

@@ -143,3 +143,37 @@ func TestRepeatedTriggerForEveryNode(t *testing.T) {
 		t.Errorf("%d records, and %d attempts were assigned again", st.Rows, len(r.last.Assigned))
 	}
 }
+
+// A repeated trigger gets its first execution, whatever has changed since. Older releases run it on a
+// node that has joined, so below feature level 4 this one does, too.
+func TestRepeatedTriggerAfterChange(t *testing.T) {
+	join := announced("a", 9, "h")
+	edit := &command.Command{Body: &command.Command_Put{Put: &command.Put{Job: "j", BaseVersion: 1, Definition: &store.Definition{Handler: "h"}}}}
+	for name, tc := range map[string]struct {
+		level   uint32
+		change  *command.Command
+		node    string // in the answer
+		records uint64
+	}{
+		"a node joins":            {command.Level4, join, "b", 1},
+		"a node joins at level 2": {command.Level2, join, "a", 2},
+		"EveryNode is turned off": {command.Level4, edit, "b", 1},
+	} {
+		t.Run(name, func(t *testing.T) {
+			s := newScenario(t, 1)
+			s.entry(announced("b", 9, "h"), &command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: tc.level}}})
+			s.putNow("j", &store.Definition{Handler: "h", EveryNode: true})
+			exec := store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, "1")
+			trigger := &command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "j", Execution: exec}}}
+			s.entry(trigger)
+			s.finishAll("j")
+			if res := s.entry(&command.Command{Now: s.now, Body: tc.change.Body})[0]; res.Code != command.Code_CODE_OK {
+				t.Fatal(res)
+			}
+			res := s.entry(trigger)[0]
+			if _, st := s.state("j"); st.Rows != tc.records || res.Execution != store.TargetKey(exec, tc.node) {
+				t.Errorf("%d records and the answer %v, want %d and node %s", st.Rows, res, tc.records, tc.node)
+			}
+		})
+	}
+}
