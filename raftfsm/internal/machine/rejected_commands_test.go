@@ -276,3 +276,22 @@ func TestAnswersOfAnyLength(t *testing.T) {
 	}
 	sameState(t, "restarts", dump(t, s.f.st), dump(t, replayRestarting(t, memoryStore(t), s.logs)))
 }
+
+// An execution that is too large to assign stays active while it is postponed, so a buffered one waits.
+// If it has missed its start deadline instead, the buffered one starts.
+func TestBufferBehindFullRecord(t *testing.T) {
+	for wait, wantStarted := range map[int64]int{second: 0, 7 * second: 1} {
+		s := newScenario(t, 1)
+		s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_BUFFER_ONE, StartDeadline: 10 * second})
+		s.fullRow("j", s.now)
+		s.now += 5 * second
+		s.triggerNow("j", "buffered")
+		s.entry(&command.Command{Now: s.now + wait, Body: announced(strings.Repeat("n", 128), 9, "h").Body})
+		if _, st := s.state("j"); len(s.live) != wantStarted || len(st.Buffer) != 1-wantStarted {
+			t.Errorf("after %d s, %d have started and %d are buffered", wait/second, len(s.live), len(st.Buffer))
+		}
+		if err := s.audit(); err != nil {
+			t.Error(err)
+		}
+	}
+}
