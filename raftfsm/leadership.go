@@ -83,9 +83,10 @@ func (l *leadership) watchRaft() {
 	var retry <-chan time.Time   // when to repeat a barrier that has failed
 	var tooSlow <-chan time.Time // when the barrier has taken too long
 	elected := false
+	outdated := false   // the barrier under way is from an earlier term, so it misses what others have committed since
 	justOpened := false // this node has seen no leader before itself; catchUp then has more to do
 	startBarrier := func() {
-		caughtUp, retry = make(chan error, 1), nil
+		caughtUp, retry, outdated = make(chan error, 1), nil, false
 		done := caughtUp
 		justOpened := justOpened
 		l.done.Go(func() { done <- l.catchUp(justOpened) })
@@ -93,7 +94,7 @@ func (l *leadership) watchRaft() {
 	for {
 		select {
 		case won := <-l.notify:
-			elected, tooSlow = won, nil
+			elected, tooSlow, outdated = won, nil, true
 			if !won {
 				l.setLeads(false)
 				continue
@@ -113,6 +114,8 @@ func (l *leadership) watchRaft() {
 				l.answered(err) // detects a stuck leadership transfer
 			}
 			switch {
+			case outdated && elected:
+				startBarrier()
 			case err == nil && elected:
 				l.setLeads(true)
 			case elected:
