@@ -32,6 +32,9 @@ func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 	}
 	begun := time.Now().Add(-waited)
 	defer func() { n.waitedAtStart = time.Since(begun) }()
+	warnOnce := sync.OnceFunc(func() {
+		n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
+	})
 	for {
 		answers := map[stage]int{}
 		for _, reply := range n.askPeers(askStage, nil) {
@@ -40,6 +43,7 @@ func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 		others := len(n.cfg.Cluster.Peers) - 1
 		switch {
 		case answers[stageMember] > 0: // the cluster knows this node, so it has lost its disk
+			warnOnce()
 			if err = n.removeSelf(); err == nil {
 				return true, nil
 			}
@@ -64,7 +68,6 @@ func (n *Node) awaitFormation(waited time.Duration) (join bool, err error) {
 // was, so that it can join again with an empty one. The cluster refuses while another process has
 // the same node name.
 func (n *Node) removeSelf() error {
-	n.log.Warn("chronos: the directory of a known member is empty; removing the member so that it can join again", "node", n.cfg.ID)
 	var refused error
 	for _, reply := range n.askPeers(askLeave, []byte(n.cfg.ID)) {
 		switch reply.code {
@@ -259,7 +262,7 @@ func (n *Node) addMember(node string, vote bool) error {
 
 // Remove removes a member from the cluster permanently. Its attempts are recovered when its lease
 // expires, or at once if the member is down already. While there is no leader, Remove tries again
-// until ctx ends.
+// until ctx ends or the node closes.
 func (n *Node) Remove(ctx context.Context, node string) error {
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		err := n.removeOnce(ctx, node)
@@ -270,6 +273,8 @@ func (n *Node) Remove(ctx context.Context, node string) error {
 		case <-time.After(wait):
 		case <-ctx.Done():
 			return errors.Join(err, ctx.Err())
+		case <-n.closing:
+			return ErrClosed
 		}
 	}
 }
@@ -297,6 +302,8 @@ func (n *Node) removeOnce(ctx context.Context, node string) error {
 		return nil
 	case f.code == replyRefused:
 		return errors.New(string(f.body))
+	case len(f.body) > 0: // the leader has tried, and says why it failed
+		return fmt.Errorf("%w: node %q answered: %s", ErrNoLeader, leader, f.body)
 	}
 	return ErrNoLeader
 }

@@ -1,0 +1,68 @@
+package raftfsm
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"path/filepath"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+)
+
+// The only voter cannot transfer leadership, so it cannot be removed. A follower learns why.
+func TestRemoveReportsTheLeadersError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t, "a")
+		c.start("a")
+		defer c.close()
+		c.names, c.addrs["w"], c.worker = []string{"a", "w"}, "addr-w", "w"
+		c.start("w")
+		ctx, cancel := context.WithTimeout(t.Context(), time.Second+time.Microsecond) // ends between two tries
+		defer cancel()
+		if err := c.nodes["w"].Remove(ctx, "a"); !errors.Is(err, ErrNoLeader) || !strings.Contains(err.Error(), "leadership transfer") {
+			t.Errorf("got %v, want ErrNoLeader with the leader's reason", err)
+		}
+	})
+}
+
+func TestRemoveEndsOnAClosedNode(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t, "a", "b", "c")
+		c.start("a", "b", "c")
+		leader := c.leader()
+		follower := c.nodes[c.other(leader)]
+		c.close()
+		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
+		defer cancel()
+		if err := follower.Remove(ctx, leader); !errors.Is(err, ErrClosed) || ctx.Err() != nil {
+			t.Errorf("got %v, want ErrClosed before the context ends", err)
+		}
+	})
+}
+
+// The leader refuses to remove a member while its lease lasts, so the node asks many times.
+func TestEmptyDirectoryWarnsOnce(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		c := newTrio(t, "a", "b", "c")
+		c.start("a", "b", "c")
+		defer c.close()
+		name := c.other(c.leader())
+		if err := c.nodes[name].Beat(t.Context(), 1); err != nil {
+			t.Fatal(err)
+		}
+		c.stop(name)
+		var logged strings.Builder
+		c.dirs[name] = filepath.Join(c.dir, "wiped")
+		c.change = func(cfg *Config) {
+			cfg.Logger, cfg.StartTimeout = slog.New(slog.NewTextHandler(&logged, nil)), time.Minute
+		}
+		c.start(name)
+		c.close()
+		synctest.Wait()
+		if got := strings.Count(logged.String(), "known member is empty"); got != 1 {
+			t.Errorf("%d warnings, want 1", got)
+		}
+	})
+}
