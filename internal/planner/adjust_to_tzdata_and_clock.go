@@ -50,17 +50,20 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 				p.clock.retryLater(setBack)
 				wait = min(wait, adjustRetry)
 			case incomplete:
+				p.clock.retryLater(setBack.repeat())
 				wait = min(wait, adjustRetry)
 			default:
 				scansLeft--
 			}
 		}
-		// Correct the jobs that a node with a fast clock has changed. Their list is used up, so if
-		// that does not succeed, a scan of all jobs follows.
+		// Correct the jobs that a node with a fast clock has changed. If that does not succeed, a scan
+		// of all jobs follows. A scan may doubt this clock (mayMoveBack), so their list is kept, too.
 		if incomplete, err := p.adjustJobs(ctx, changedAhead); err != nil && ctx.Err() == nil {
 			p.logRetry(err)
+			p.clock.retryJobsLater(changedAhead)
 			scansLeft = max(scansLeft, 1)
 		} else if incomplete {
+			p.clock.retryJobsLater(changedAhead)
 			scansLeft, wait = max(scansLeft, 1), min(wait, adjustRetry)
 		}
 		if !p.clock.waitForChange(ctx, wait) {
@@ -78,6 +81,8 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *clockSetBack) (again 
 		if back, clockUnset, err = p.compareWithLog(p.now()); err != nil || clockUnset {
 			return clockUnset, err
 		}
+	} else if back.repeated { // jobs that were put or resumed since the first look must not move into the past
+		back.since = p.now()
 	}
 	if back != nil { // retries, start deadlines and rate limits also wait for times by the wrong clock
 		if err := p.shortenWaits(back, p.now()); err != nil {
@@ -91,7 +96,7 @@ func (p *Planner) adjustAllJobs(ctx context.Context, back *clockSetBack) (again 
 	if err != nil {
 		return false, err
 	}
-	if back != nil && (back.witnessed || moved > 0) { // this process saw the step itself, or it affected a job
+	if back != nil && (back.witnessed && !back.repeated || moved > 0) { // this process has just seen the step, or it affected a job
 		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
 			"duration", time.Duration(back.by).Round(time.Second), "count", moved)
 	}

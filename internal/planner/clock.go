@@ -2,6 +2,7 @@ package planner
 
 import (
 	"context"
+	"maps"
 	"sync"
 	"time"
 
@@ -78,6 +79,15 @@ type clockSetBack struct {
 	since     int64 // a time by the corrected clock, not later than the correction
 	by        int64 // how far
 	witnessed bool  // this process has seen it; otherwise the log has later times than the clock
+	repeated  bool  // all jobs were looked at for it already; since is then the time of the newest look
+}
+
+// repeat returns the step for another look at the jobs, nil if b is nil.
+func (b *stepBack) repeat() *stepBack {
+	if b == nil {
+		return nil
+	}
+	return &stepBack{by: b.by, witnessed: b.witnessed, repeated: true}
 }
 
 func newClock() *clock {
@@ -142,6 +152,13 @@ func (c *clock) retryLater(back *clockSetBack) {
 	if c.pendingStep == nil {
 		c.pendingStep = back
 	}
+}
+
+// retryJobsLater keeps jobs that were changed by a clock that is ahead for another try.
+func (c *clock) retryJobsLater(jobs map[string]bool) {
+	c.mu.Lock()
+	defer c.mu.Unlock()
+	maps.Copy(c.changedAhead, jobs)
 }
 
 // waitForChange waits until the clock was set back or a job was changed by a clock that is ahead,

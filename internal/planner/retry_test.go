@@ -1,0 +1,104 @@
+package planner
+
+import (
+	"context"
+	"errors"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// storeAhead returns a store with a job that a clock has created which was an hour ahead.
+func storeAhead(t *testing.T) *store.Store {
+	t.Helper()
+	st, err := store.Open(store.Options{InMemory: true, NoCompaction: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = st.Close() })
+	ahead := time.Now().Add(time.Hour).UnixNano()
+	tx := st.Begin()
+	tx.Applied().Index, tx.Applied().LogTime = 1, ahead
+	err = errors.Join(
+		tx.PutJob("j", &store.Job{Generation: 1, Version: 1, CreatedAt: ahead, UpdatedAt: ahead, Definition: &store.Definition{Schedule: "@every 3s", Handler: "h"}}),
+		tx.PutSchedule("j", &store.Schedule{Generation: 1, NextDue: ahead + 3*sec}),
+		tx.Commit(),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	return st
+}
+
+// The first move of a job is refused, as after an edit. The log alone does not prove that this clock
+// is right, so the planner has to remember why it trusts it.
+func TestRefusedMoveIsRepeated(t *testing.T) {
+	for name, notice := range map[string]func(*clock){
+		"clock set back": func(c *clock) {
+			c.wasSetBack(time.Now().Add(time.Hour).UnixNano())
+			c.wasSetBack(time.Now().UnixNano())
+		},
+		"other clock ahead": func(c *clock) { c.changedAhead["j"] = true },
+	} {
+		t.Run(name, func(t *testing.T) {
+			synctest.Test(t, func(t *testing.T) { checkMoveIsRepeated(t, notice) })
+		})
+	}
+}
+
+func checkMoveIsRepeated(t *testing.T, notice func(*clock)) {
+	const refusals = 3
+	var logged strings.Builder
+	moves := 0
+	p := New(Config{
+		View: storeAhead(t).View, Schedules: new(schedule.Cache), Logger: slog.New(slog.NewTextHandler(&logged, nil)),
+		Propose: func(_ context.Context, cmds []*raftfsm.Command) ([]*raftfsm.Result, error) {
+			if in := time.Until(time.Unix(0, cmds[0].GetFire().GetNextDue())); in < 0 || in > 3*time.Second {
+				t.Errorf("move %d makes the job due in %v", moves, in)
+			}
+			if moves++; moves <= refusals {
+				return []*raftfsm.Result{{Code: raftfsm.Code_CODE_STALE}}, nil
+			}
+			return []*raftfsm.Result{{Code: raftfsm.Code_CODE_OK}}, nil
+		},
+	})
+	notice(p.clock)
+	ctx, stop := context.WithTimeout(t.Context(), 5*time.Minute)
+	defer stop()
+	p.adjustDueTimes(ctx)
+	if moves != refusals+1 {
+		t.Errorf("%d moves were proposed, want %d", moves, refusals+1)
+	}
+	if strings.Count(logged.String(), "count=0") > 1 {
+		t.Errorf("each try warns:\n%s", &logged)
+	}
+}
+
+// The state machine asks only once for a barrier, so a pass that cannot read leaves it to the next.
+func TestBarrierAfterFailedRead(t *testing.T) {
+	var readErr error
+	var proposed []*raftfsm.Command
+	p := New(Config{
+		Logger: slog.New(slog.DiscardHandler),
+		View:   func(func(*store.Reader) error) error { return readErr },
+		Propose: func(_ context.Context, cmds []*raftfsm.Command) ([]*raftfsm.Result, error) {
+			proposed = append(proposed, cmds...)
+			return []*raftfsm.Result{{Code: raftfsm.Code_CODE_OK}}, nil
+		},
+	})
+	p.Observe(&raftfsm.Effects{More: true})
+	for _, readErr = range []error{errors.New("unreadable"), nil, nil} {
+		if err := p.pass(t.Context()); !errors.Is(err, readErr) {
+			t.Fatalf("got %v, want %v", err, readErr)
+		}
+	}
+	if len(proposed) != 1 || proposed[0].GetBarrier() == nil {
+		t.Errorf("proposed %v, want one barrier", proposed)
+	}
+}
