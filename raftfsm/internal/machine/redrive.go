@@ -23,6 +23,9 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if res, err := e.refuseRedrive(job, c, x, overlapping > 0 && !tooEarly); res != nil || err != nil {
 		return res, err
 	}
+	if !tooEarly && hasNoNodesYet(job.live.Definition, x) {
+		return e.redriveOnEachNode(job, c, x)
+	}
 	if err := e.reopenExecution(job, c, x); err != nil {
 		return nil, err
 	}
@@ -40,6 +43,28 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+}
+
+// hasNoNodesYet reports whether x is a trigger with a start time that ended before it was copied for
+// each node. Such triggers exist from feature level 4 on.
+func hasNoNodesYet(def *store.Definition, x *store.Execution) bool {
+	return def.EveryNode && x.At != 0 && x.Attempts == 0 && !boundToNode(x)
+}
+
+// redriveOnEachNode replaces a canceled trigger whose time has passed by one copy for each node. The
+// answer names the first copy. Without a node it refuses, because a missed trigger cannot run again.
+func (e *entry) redriveOnEachNode(job *jobState, c *command.Redrive, x *store.Execution) (*command.Result, error) {
+	nodes := e.eligibleNodes(job.live.Definition)
+	if len(nodes) == 0 {
+		return conflict("execution %s is for every node, and no node is there to run it (%s)", c.Job, c.Execution, x.Status), nil
+	}
+	if err := e.reopenExecution(job, c, x); err != nil {
+		return nil, err
+	}
+	if err := e.startOnEachNode(job, c.Execution, x); err != nil {
+		return nil, err
+	}
+	return &command.Result{Execution: store.TargetKey(c.Execution, nodes[0]), Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
 // refuseRedrive returns why an execution cannot run again, or nil if it can. wouldOverlap says that it
