@@ -282,7 +282,8 @@ func (s *Scheduler) cancel(ctx context.Context, id string, terminate bool) error
 // ID. It continues from the execution's checkpoint, if there is one (Checkpoint). It uses
 // the payload of a trigger again, if the execution ended at feature level 4 or later; at a lower
 // level such a payload is not kept, and Redrive refuses. A trigger that was canceled before its time
-// waits for that time again.
+// waits for that time again. If the time has passed and the job runs on every node, each node gets an
+// execution in its place, and Redrive returns the first.
 func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 	return s.RedriveWith(ctx, id, RedriveOptions{})
 }
@@ -340,10 +341,11 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 		}
 	}
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
-	if _, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}); err != nil {
+	res, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}})
+	if err != nil {
 		return Execution{}, err
 	}
-	return s.Execution(ctx, id)
+	return s.Execution(ctx, store.JoinID(job, res.Execution))
 }
 
 // AttemptLog is what an attempt has logged.

@@ -116,7 +116,10 @@ func redriveExecution(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	_, err := c.sched().RedriveWith(c.ctx, c.id, chronos.RedriveOptions{StartOver: body.StartOver})
+	x, err := c.sched().RedriveWith(c.ctx, c.id, chronos.RedriveOptions{StartOver: body.StartOver})
+	if err == nil {
+		c.id = x.ID // a trigger for every node is replaced by one execution for each
+	}
 	return c.ended(err)
 }
 

@@ -424,3 +424,19 @@ func TestClosedScheduler(t *testing.T) {
 		r.get(base + "/cluster").want(http.StatusOK)
 	})
 }
+
+// A late redrive replaces a trigger for every node, so the answer has another ID.
+func TestRedriveOnEveryNode(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "all", Handler: "fails", Placement: chronos.Placement{EveryNode: true}})
+		x, err := r.s.Trigger(t.Context(), "all", chronos.TriggerRequest{At: time.Now().Add(time.Second)})
+		if err != nil {
+			t.Fatal(err)
+		}
+		path := base + "/executions/" + url.PathEscape(x.ID)
+		r.call("POST", path+":cancel", nil).want(http.StatusOK)
+		r.pass(time.Minute)
+		got := decode[executionJSON](r.call("POST", path+":redrive", nil).want(http.StatusOK))
+		equal(t, "ID", got.ID, x.ID+"@"+got.Node)
+	})
+}

@@ -83,11 +83,11 @@ type clockSetBack struct {
 }
 
 // repeat returns the step for another look at the jobs, nil if b is nil.
-func (b *stepBack) repeat() *stepBack {
+func (b *clockSetBack) repeat() *clockSetBack {
 	if b == nil {
 		return nil
 	}
-	return &stepBack{by: b.by, witnessed: b.witnessed, repeated: true}
+	return &clockSetBack{by: b.by, witnessed: b.witnessed, repeated: true}
 }
 
 func newClock() *clock {

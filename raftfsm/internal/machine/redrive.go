@@ -48,7 +48,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 // hasNoNodesYet reports whether x is a trigger with a start time that ended before it was copied for
 // each node. Such triggers exist from feature level 4 on.
 func hasNoNodesYet(def *store.Definition, x *store.Execution) bool {
-	return def.EveryNode && x.At != 0 && x.Attempts == 0 && !boundToNode(x)
+	return def.EveryNode && x.TriggerTime != 0 && x.Attempts == 0 && !boundToNode(x)
 }
 
 // redriveOnEachNode replaces a canceled trigger whose time has passed by one copy for each node. The
