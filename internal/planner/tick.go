@@ -63,7 +63,10 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 	def, due := job.Definition, st.NextDue
 	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, job, due, now)
 	if err != nil {
-		return nil, &scheduleError{def.Schedule, err}
+		if _, invalid := p.cfg.Schedules.Get(def.Schedule, e.Job); invalid != nil {
+			return nil, &scheduleError{def.Schedule, invalid}
+		}
+		return nil, err // the store cannot read a former version now
 	}
 	fixedDelay := sched.Is(schedule.KindAfter) // can be due at any time
 	if !fixedDelay && !sched.Due(time.Unix(0, due)) {

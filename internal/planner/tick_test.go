@@ -195,3 +195,31 @@ func TestAgenda(t *testing.T) {
 		t.Fatal("an edited job is still held for the old definition")
 	}
 }
+
+// A former version that the store cannot read does not make the job's schedule invalid.
+func TestUnreadableVersion(t *testing.T) {
+	p := New(Config{Schedules: new(schedule.Cache), LookAhead: time.Second, Logger: slog.New(slog.DiscardHandler)})
+	st, err := store.Open(store.Options{InMemory: true, NoCompaction: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	t.Cleanup(func() { _ = st.Close() })
+	tx := st.Begin()
+	err = errors.Join(
+		tx.PutJob("j", &store.Job{Generation: 1, Version: 2, UpdatedAt: 11 * sec, Definition: &store.Definition{Schedule: "@every 10s", Handler: "h"}}),
+		tx.PutSchedule("j", &store.Schedule{Generation: 1, NextDue: 10 * sec}),
+		tx.Load([]byte("versions/j\x00\x00\x00\x00\x00\x00\x00\x00\x01"), []byte{0xff}),
+		tx.Commit(),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	err = st.View(func(r *store.Reader) error {
+		_, _, err := p.planFire(r, store.DueEntry{At: 10 * sec, Kind: store.DueTick, Job: "j"}, 12*sec)
+		return err
+	})
+	var invalid *scheduleError
+	if err == nil || errors.As(err, &invalid) {
+		t.Errorf("got %v, want the error of the store", err)
+	}
+}
