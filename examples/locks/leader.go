@@ -8,11 +8,11 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// lead does work whenever this node has a lock, and waits for the lock otherwise,
-// until ctx ends or the scheduler is closed. The context of work ends when the
-// lock is lost: before another node may have it, as far as work heeds it. Against
-// what comes too late all the same there is the token, which is higher from
-// holder to holder: a resource that keeps the highest one refuses the others.
+// lead calls work whenever this node has a lock, and waits for the lock otherwise. It returns when ctx
+// ends or the scheduler is closed. Let it return before you call Close, which releases the lock at once.
+//
+// The context of work ends before another node can get the lock. Work may notice that too late, so it
+// also gets a token that grows with each holder. A resource keeps the highest, and refuses the others.
 func lead(ctx context.Context, s *chronos.Scheduler, name string, work func(ctx context.Context, node string, token uint64)) error {
 	for {
 		lock, err := s.Lock(ctx, name)

@@ -45,7 +45,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	defer func() { err = errors.Join(err, t.close()) }()
 	books := newLedger(out)
 	for _, n := range t {
-		n.leading.Go(func() { n.led = lead(context.WithoutCancel(ctx), n.s, "books", books.work) }) // until the node is closed
+		n.start(ctx, books)
 	}
 	first, err := books.next(ctx)
 	if err != nil {

@@ -3,6 +3,7 @@ package main
 import (
 	"bytes"
 	"context"
+	"errors"
 	"io"
 	"os"
 	"regexp"
@@ -29,10 +30,10 @@ func TestShow(t *testing.T) {
 -- Somebody .*
   refused: there was a higher token: (\w) came with \d+ after \d+
 -- (\w) is closed: .*
-  (\w) stops: chronos: closed
+  (\w) stops: context canceled
   (\w) leads, with token \d+
 -- All are closed.
-  (\w) stops: chronos: closed
+  (\w) stops: context canceled
 `)
 	m := want.FindStringSubmatch(out.String())
 	if m == nil {
@@ -47,13 +48,12 @@ func TestShow(t *testing.T) {
 	}
 }
 
-// Whatever becomes of the node that leads, it stops before another one begins,
+// If the node that leads fails, it stops before another one begins,
 // and whoever begins has a higher token.
 func TestFailOver(t *testing.T) {
 	for name, fail := range map[string]func(*chronostest.Kit, string){
 		"cut off": (*chronostest.Kit).CutOff,
 		"killed":  (*chronostest.Kit).Kill,
-		"stopped": (*chronostest.Kit).Stop,
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -91,6 +91,28 @@ func TestFailOver(t *testing.T) {
 			})
 		})
 	}
+}
+
+// Close releases the lock without waiting for the work, whose context has ended by then.
+func TestCloseWhileLeading(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		k := chronostest.New(t, chronostest.Options{Nodes: 3, Declare: func(*chronos.Scheduler) error { return nil }})
+		working, ended := make(chan context.Context, 1), make(chan error, 1)
+		go func() {
+			ended <- lead(t.Context(), k.Node("node-1"), "books", func(ctx context.Context, _ string, _ uint64) {
+				working <- ctx
+				<-ctx.Done()
+			})
+		}()
+		ctx := <-working
+		k.Stop("node-1")
+		if err := <-ended; err != nil || !errors.Is(context.Cause(ctx), chronos.ErrClosed) {
+			t.Errorf("lead returned %v, and the work ended with %v", err, context.Cause(ctx))
+		}
+		if _, err := k.Node("node-2").TryLock(t.Context(), "books"); err != nil {
+			t.Error(err)
+		}
+	})
 }
 
 // The context of the host ends it, too, and the lock is free then.

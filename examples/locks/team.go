@@ -18,7 +18,8 @@ type node struct {
 	cable   *cable
 	s       *chronos.Scheduler
 	leading sync.WaitGroup
-	led     error // how lead ended
+	resign  context.CancelFunc // ends lead; nil before start
+	led     error              // how lead ended
 }
 
 type team []*node
@@ -70,14 +71,23 @@ func (t team) close() error {
 	return errors.Join(errs...)
 }
 
-// close may be called more than once.
+// start lets the node work whenever it has the lock, until it is closed.
+func (n *node) start(ctx context.Context, books *ledger) {
+	ctx, n.resign = context.WithCancel(context.WithoutCancel(ctx))
+	n.leading.Go(func() { n.led = lead(ctx, n.s, "books", books.work) })
+}
+
+// close ends the work first, because Close releases the lock without waiting for its holder. It may
+// be called more than once.
 func (n *node) close() error {
 	if n.s == nil {
 		return n.cable.Close()
 	}
-	err := n.s.Close()
+	if n.resign != nil {
+		n.resign()
+	}
 	n.leading.Wait()
-	return errors.Join(err, n.led)
+	return errors.Join(n.led, n.s.Close())
 }
 
 // cable is what connects a node to the others. It can be cut.
