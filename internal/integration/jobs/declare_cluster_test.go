@@ -166,8 +166,8 @@ func cutShort(r *rig.Node, jobs []chronos.Job) bool {
 	if err == nil {
 		return false
 	}
-	if !errors.Is(err, context.Canceled) || len(d.Added) == len(jobs) || len(d.Removed) > 0 {
+	if !errors.Is(err, context.Canceled) || len(d.Added) < len(jobs) && len(d.Removed) > 0 { // it removes only after it has put all
 		r.T.Fatalf("%v, %v", d, err)
 	}
-	return true
+	return len(d.Added) < len(jobs)
 }
