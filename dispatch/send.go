@@ -119,7 +119,7 @@ func (s *signer) RoundTrip(req *http.Request) (*http.Response, error) {
 	}
 	header := req.Header.Clone()
 	trace := &httptrace.ClientTrace{GotConn: func(httptrace.GotConnInfo) {
-		_ = s.webhook.sign(header, s.attempt, time.Now()) // cannot fail: the request was signed before
+		_ = s.webhook.sign(newOwnHeaders(header), s.attempt, time.Now()) // cannot fail: the request was signed before
 	}}
 	req = req.WithContext(httptrace.WithClientTrace(req.Context(), trace))
 	req.Header = header

@@ -8,6 +8,7 @@ import (
 	"log/slog"
 	"net/http"
 	"net/url"
+	"slices"
 	"strconv"
 	"strings"
 	"time"
@@ -23,7 +24,7 @@ const (
 
 	headerIdempotency = "Idempotency-Key"
 
-	ownHeaders = 11 // how many headers Chronos sets at most
+	maxOwnHeaders = 11 // how many headers Chronos sets at most
 )
 
 // Webhook is an HTTP request in place of a handler. Call Validate before you store one: a
@@ -86,11 +87,12 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 	if err != nil {
 		return nil, errors.New("the webhook's URL or method is not valid")
 	}
-	h := make(http.Header, ownHeaders+len(w.Headers)+len(w.SecretHeaders))
+	h := make(http.Header, maxOwnHeaders+len(w.Headers)+len(w.SecretHeaders))
 	req.Header = h
-	h.Set("User-Agent", userAgent)
+	own := newOwnHeaders(h)
+	own.set("User-Agent", userAgent)
 	if len(a.Payload) > 0 {
-		h.Set("Content-Type", contentType)
+		own.set("Content-Type", contentType)
 	}
 	for name, value := range w.Headers {
 		h.Set(name, value)
@@ -100,22 +102,37 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 	}
 	w.addFromAround(h, a.header)
 	if w.ContentType != "" {
-		h.Set("Content-Type", w.ContentType)
+		own.set("Content-Type", w.ContentType)
 	}
 	switch {
 	case w.basic():
 		req.SetBasicAuth(w.BasicUser, w.BasicPassword)
 	case w.Bearer != "":
-		h.Set("Authorization", "Bearer "+w.Bearer)
+		own.set("Authorization", "Bearer "+w.Bearer)
 	}
-	h.Set("Chronos-Job", headerValue(a.Job))
-	h.Set("Chronos-Attempt", strconv.Itoa(a.Number))
-	h.Set("Chronos-Due", a.Due.UTC().Format(time.RFC3339Nano))
-	h.Set("Chronos-Fencing-Token", strconv.FormatUint(a.Token, 10))
+	own.set("Chronos-Job", headerValue(a.Job))
+	own.set("Chronos-Attempt", strconv.Itoa(a.Number))
+	own.set("Chronos-Due", a.Due.UTC().Format(time.RFC3339Nano))
+	own.set("Chronos-Fencing-Token", strconv.FormatUint(a.Token, 10))
 	if _, ok := h[headerIdempotency]; !ok && !a.AtMostOnce {
 		h[headerIdempotency] = []string{} // is not sent; it allows net/http to repeat a request if the receiver had just closed the connection
 	}
-	return req, w.sign(h, a, now)
+	return req, w.sign(own, a, now)
+}
+
+// ownHeaders sets headers whose names are canonical already. Their values share one allocation.
+type ownHeaders struct {
+	header http.Header
+	values []string
+}
+
+func newOwnHeaders(h http.Header) *ownHeaders {
+	return &ownHeaders{h, make([]string, 0, maxOwnHeaders)}
+}
+
+func (o *ownHeaders) set(name, value string) {
+	o.values = append(o.values, value)
+	o.header[name] = slices.Clip(o.values[len(o.values)-1:])
 }
 
 // addFromAround adds the headers that Config.Around has set, if the webhook itself could have them.
@@ -136,9 +153,9 @@ func (w *Webhook) addFromAround(h, added http.Header) {
 
 // sign sets the headers that the Standard Webhooks specification defines: ID, timestamp, and a
 // signature for each secret. Without secrets there is no signature.
-func (w *Webhook) sign(h http.Header, a *Attempt, now time.Time) error {
-	h.Set(headerID, headerValue(a.ID))
-	h.Set(headerTimestamp, strconv.FormatInt(now.Unix(), 10))
+func (w *Webhook) sign(h *ownHeaders, a *Attempt, now time.Time) error {
+	h.set(headerID, headerValue(a.ID))
+	h.set(headerTimestamp, strconv.FormatInt(now.Unix(), 10))
 	signatures := make([]string, 0, len(w.Secrets))
 	for _, secret := range w.Secrets {
 		s, err := Sign(secret, a.ID, now, a.Payload)
@@ -148,7 +165,7 @@ func (w *Webhook) sign(h http.Header, a *Attempt, now time.Time) error {
 		signatures = append(signatures, s)
 	}
 	if len(signatures) > 0 {
-		h.Set(headerSignature, strings.Join(signatures, " "))
+		h.set(headerSignature, strings.Join(signatures, " "))
 	}
 	return nil
 }

@@ -58,20 +58,22 @@ func (a *Agent) assign(eff *raftfsm.Effects) {
 		revoked[h.Token] = true
 	}
 	var mine []*dispatch.Attempt
+	webhooks := map[*store.Webhook]*dispatch.Webhook{}
 	for _, as := range eff.Assigned {
 		x := as.Execution
 		if x.Node != a.cfg.Name || x.Incarnation != a.Incarnation() || revoked[x.Token] {
 			continue
 		}
-		mine = append(mine, a.attemptFrom(as))
+		mine = append(mine, a.attemptFrom(as, webhooks))
 	}
 	if len(mine) > 0 {
 		a.dispatcher.Assign(mine)
 	}
 }
 
-// attemptFrom converts an assignment of the log to an attempt for the dispatcher.
-func (a *Agent) attemptFrom(as raftfsm.Assignment) *dispatch.Attempt {
+// attemptFrom converts an assignment of the log to an attempt for the dispatcher. webhooks has those that
+// are converted already, so that the attempts of a job share one.
+func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*dispatch.Webhook) *dispatch.Attempt {
 	x, def := as.Execution, as.Record.Definition
 	out := &dispatch.Attempt{
 		ID: store.JoinID(as.Job, as.Exec), Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
@@ -84,7 +86,10 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment) *dispatch.Attempt {
 		Tag: &attemptState{failures: int(x.Failures), retry: def.Retry},
 	}
 	if def.Webhook != nil {
-		out.Webhook = WebhookFrom(def.Webhook)
+		if webhooks[def.Webhook] == nil {
+			webhooks[def.Webhook] = WebhookFrom(def.Webhook)
+		}
+		out.Webhook = webhooks[def.Webhook]
 		if x.ParentCount > 0 && len(out.Payload) == 0 { // it follows other executions: the body is made from them
 			out.LoadPayload = func(ctx context.Context) ([]byte, error) { return a.cfg.ParentsPayload(ctx, out.ID, out.Parents) }
 		}
