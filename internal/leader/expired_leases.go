@@ -22,58 +22,71 @@ type expiredLeases struct {
 // expireLeases ends the sessions of nodes that have not renewed their lease, and lets other nodes
 // have their attempts. It also continues where an earlier leader did not complete that.
 func (l *leader) expireLeases(expired *expiredLeases, sessions map[string]*store.Session) {
-	_, term, err := l.Node.LastBeat(l.Name, 0) // only for the Raft term
-	if err != nil {
-		return // this node no longer leads
-	}
-	if expired.unrecovered == nil || expired.term != term { // newly elected
-		expired.unrecovered, err = l.nodesWithAttempts(sessions)
-		expired.readFailures.note(l.ctx, l.Logger, err, "chronos: cannot read the attempts of dead nodes; retrying", "")
-		if err != nil {
-			expired.unrecovered = nil
-			return
-		}
-		expired.term = term
+	term, leads := l.currentTerm()
+	if !leads || !l.loadUnrecovered(expired, sessions, term) {
+		return
 	}
 	for node, sess := range sessions {
 		if node == l.Name {
 			continue
 		}
-		// A node stays in unrecovered until expireLease succeeds. If it starts again before that (a new
-		// incarnation), it recovers its attempts itself.
-		recovering := expired.unrecovered[node] == sess.Incarnation
-		if !recovering {
-			delete(expired.unrecovered, node)
-			if sess.Expired || !l.hasExpired(node, sess, term) {
-				continue
-			}
-			expired.unrecovered[node] = sess.Incarnation
+		// A node that has started again has a new incarnation, and recovers its attempts itself.
+		recoveryPending := expired.unrecovered[node] == sess.Incarnation
+		delete(expired.unrecovered, node)
+		if !recoveryPending && !l.detectLostLease(node, sess, term) {
+			continue
 		}
 		err := l.expireLease(node, sess.Incarnation, term)
-		if err == nil {
-			delete(expired.unrecovered, node)
+		if err != nil { // the next call tries again
+			expired.unrecovered[node] = sess.Incarnation
 		}
 		expired.expireFailures.note(l.ctx, l.Logger, err, "chronos: cannot end the lease of a dead node; retrying", node)
 	}
 }
 
-// hasExpired reports whether a node has lost its lease: it is known to be dead, or has not renewed the
-// lease for as long as that lasts. Only silence counts that this node has observed as the leader, in
-// this term.
-func (l *leader) hasExpired(node string, sess *store.Session, term uint64) bool {
+// currentTerm returns the Raft term in which this node leads, false if it does not lead.
+func (l *leader) currentTerm() (term uint64, leads bool) {
+	const anyIncarnation = 0
+	_, term, err := l.Node.LastBeat(l.Name, anyIncarnation) // returns the term with each renewal time, and fails on a follower
+	return term, err == nil
+}
+
+// loadUnrecovered reads, once in each term, the dead nodes whose attempts an earlier leader has not
+// recovered. It reports whether expired.unrecovered is ready for use.
+func (l *leader) loadUnrecovered(expired *expiredLeases, sessions map[string]*store.Session, term uint64) bool {
+	if loaded := expired.unrecovered != nil && expired.term == term; loaded {
+		return true
+	}
+	nodes, err := l.nodesWithAttempts(sessions)
+	expired.readFailures.note(l.ctx, l.Logger, err, "chronos: cannot read the attempts of dead nodes; retrying", "")
+	if err != nil {
+		expired.unrecovered = nil
+		return false
+	}
+	expired.unrecovered, expired.term = nodes, term
+	return true
+}
+
+// detectLostLease reports whether a node has newly lost its lease, and logs that. The node is known to be
+// dead, or has not renewed the lease in time. Only silence counts that this node has observed as the
+// leader, in this term.
+func (l *leader) detectLostLease(node string, sess *store.Session, term uint64) bool {
+	if sess.Expired { // not new
+		return false
+	}
 	renewed, currentTerm, err := l.Node.LastBeat(node, sess.Incarnation)
 	if err != nil || currentTerm != term {
 		return false
 	}
 	if l.isKnownDead(node, sess.Incarnation) {
-		return true
+		return true // findDeadNodes has logged it
 	}
 	if time.Since(renewed) < l.Lease {
 		return false
 	}
 	level := slog.LevelWarn
-	if sess.Capacity == 0 {
-		level = slog.LevelInfo // it had stopped in order
+	if takesNoAttempts(sess) {
+		level = slog.LevelInfo // expected after a clean stop
 	}
 	l.Logger.Log(l.ctx, level, "chronos: node lease expired; recovering its attempts", "node", node)
 	return true

@@ -37,8 +37,8 @@ type Config struct {
 // RenewalsPerLease is how many times a node renews its lease within the length of one lease.
 const RenewalsPerLease = 10
 
-// looksPerLease is how many times the leader looks at the nodes within the length of one lease.
-const looksPerLease = 2 * RenewalsPerLease
+// checksPerLease is how many times the leader looks at the nodes within the length of one lease.
+const checksPerLease = 2 * RenewalsPerLease
 
 // leader does the duties of one node.
 type leader struct {
@@ -61,8 +61,8 @@ func Run(ctx context.Context, cfg Config) {
 	l.lead()
 }
 
-// lookEvery returns how often the leader checks the leases of the nodes.
-func (l *leader) lookEvery() time.Duration { return l.Lease / looksPerLease }
+// checkInterval returns how often the leader checks the leases of the nodes.
+func (l *leader) checkInterval() time.Duration { return l.Lease / checksPerLease }
 
 // lead does the leader's duties while this node leads: it looks after silent, dead and removed
 // nodes, raises the feature level, and tidies up after aborted restores. It plans only while some
@@ -73,14 +73,14 @@ func (l *leader) lead() {
 	var renewals renewalMonitor
 	var expired expiredLeases
 	var sweepFailures, forgetFailures retryLog
-	tick := time.NewTicker(l.lookEvery())
+	tick := time.NewTicker(l.checkInterval())
 	defer tick.Stop()
 	for {
 		leads := l.Node.IsLeader()
 		var sessions map[string]*store.Session
 		if leads {
 			sessions = l.Sessions()
-			l.holdSilentNodes(&renewals, sessions) // before anything is planned
+			l.updateUnschedulable(&renewals, sessions) // before anything is planned
 		}
 		if anyNodeRuns(sessions) {
 			plan.start(l.ctx)
@@ -114,6 +114,9 @@ func anyNodeRuns(sessions map[string]*store.Session) bool {
 	return false
 }
 
+// takesNoAttempts reports whether a node has announced that it runs no jobs, as it does at a clean stop.
+func takesNoAttempts(sess *store.Session) bool { return sess.Capacity == 0 }
+
 // inSteps commits a command that does a limited part of its work. It repeats the command from where
 // the last one stopped, until all is done or it is refused.
 func (l *leader) inSteps(step func(after string) *raftfsm.Command) error {
@@ -130,26 +133,26 @@ func (l *leader) inSteps(step func(after string) *raftfsm.Command) error {
 
 // planning is the planner while it runs in a goroutine of its own.
 type planning struct {
-	run  func(context.Context)
-	end  context.CancelFunc // nil while it does not run
-	done sync.WaitGroup
+	run    func(context.Context)
+	cancel context.CancelFunc // nil while it does not run
+	done   sync.WaitGroup
 }
 
 // start runs the planner in a goroutine, unless it runs already.
 func (p *planning) start(ctx context.Context) {
-	if p.end != nil {
+	if p.cancel != nil {
 		return
 	}
-	ctx, p.end = context.WithCancel(ctx)
+	ctx, p.cancel = context.WithCancel(ctx)
 	p.done.Go(func() { p.run(ctx) })
 }
 
 // stop ends the planner, if it runs, and waits for it.
 func (p *planning) stop() {
-	if p.end == nil {
+	if p.cancel == nil {
 		return
 	}
-	p.end()
+	p.cancel()
 	p.done.Wait()
-	p.end = nil
+	p.cancel = nil
 }

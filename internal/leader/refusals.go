@@ -15,6 +15,9 @@ import (
 // attempt, and nobody may get another answer.
 const refusalPeriod = time.Second
 
+// refusalValidFor is how long the report of a voter that it was refused counts.
+const refusalValidFor = raftfsm.ContactGap
+
 // deadNodes are incarnations that are known to be dead before their lease expires.
 type deadNodes struct {
 	found chan struct{} // receives a value after a node was added
@@ -83,7 +86,7 @@ func (l *leader) findDeadNodes() {
 				s = &suspect{incarnation: sess.Incarnation, refused: map[string]refusal{}}
 				suspects[node] = s
 			}
-			trying.Go(func() { l.contact(node, s) })
+			trying.Go(func() { l.probeFromAllVoters(node, s) })
 		}
 		trying.Wait()
 		for node, s := range suspects {
@@ -98,7 +101,7 @@ func (l *leader) findDeadNodes() {
 // mayBeDead reports whether it is worth a try to connect to a node: it runs jobs and has not
 // announced that it stops, and its connections have ended or a renewal of its lease is missing.
 func (l *leader) mayBeDead(node string, sess *store.Session) bool {
-	if node == l.Name || sess.Expired || sess.Capacity == 0 {
+	if node == l.Name || sess.Expired || takesNoAttempts(sess) {
 		return false
 	}
 	heard, _, err := l.Node.LastSign(node, sess.Incarnation)
@@ -109,19 +112,19 @@ func (l *leader) mayBeDead(node string, sess *store.Session) bool {
 	return l.Node.HungUp(node, sess.Incarnation) || time.Since(heard) > overdueAfter
 }
 
-// contact has all voters connect to a node that may be dead, and notes who was refused. A refusal
-// counts only for ContactGap, so the round has to end well before that.
-func (l *leader) contact(node string, s *suspect) {
-	ctx, cancel := context.WithTimeout(l.ctx, raftfsm.ContactGap/2)
+// probeFromAllVoters has all voters connect to a node that may be dead, and notes who was refused. The
+// round has to end while its first refusals are still valid.
+func (l *leader) probeFromAllVoters(node string, s *suspect) {
+	ctx, cancel := context.WithTimeout(l.ctx, refusalValidFor/2)
 	defer cancel()
 	var asked sync.WaitGroup
-	for voter, votes := range l.Node.Voters() {
-		if !votes || voter == node {
+	for voter, hasVote := range l.Node.Voters() {
+		if !hasVote || voter == node {
 			continue
 		}
 		asked.Go(func() {
-			c, refused := l.Node.AskContact(ctx, voter, node, s.incarnation)
-			s.note(voter, c, refused, time.Now())
+			outcome, refusedFor := l.Node.AskContact(ctx, voter, node, s.incarnation)
+			s.note(voter, outcome, refusedFor, time.Now())
 		})
 	}
 	asked.Wait()
@@ -142,17 +145,17 @@ type refusal struct {
 	length time.Duration
 }
 
-// note records the outcome c of a voter's attempt to connect to the suspect. refused is for how long
+// note records the outcome of a voter's attempt to connect to the suspect. refusedFor is how long
 // all attempts of that voter have been refused.
-func (s *suspect) note(voter string, c raftfsm.Contact, refused time.Duration, now time.Time) {
+func (s *suspect) note(voter string, outcome raftfsm.Contact, refusedFor time.Duration, now time.Time) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	delete(s.refused, voter)
-	switch c {
+	switch outcome {
 	case raftfsm.ContactMade:
 		s.lastReached = now
 	case raftfsm.ContactRefused:
-		s.refused[voter] = refusal{now, refused}
+		s.refused[voter] = refusal{now, refusedFor}
 	}
 }
 
@@ -173,7 +176,7 @@ func (s *suspect) isDead(leader string, voters map[string]bool, now time.Time) b
 		}
 		votes++
 		said, ok := s.refused[voter]
-		if !ok || now.Sub(said.at) > raftfsm.ContactGap { // no recent refusal
+		if !ok || now.Sub(said.at) > refusalValidFor { // no recent refusal
 			continue
 		}
 		if said.length < refusalPeriod {

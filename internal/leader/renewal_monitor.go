@@ -18,10 +18,10 @@ import (
 // A node is released with its next renewal, unless it was held before. A node whose renewals keep
 // coming late has to renew steadily for some time first (holdBackoff).
 type renewalMonitor struct {
-	looked         time.Time // when the leader last looked
+	lastCheck      time.Time
 	listeningSince time.Time // renewals may be missing until then because this node did not listen
-	nodes          map[string]*holdBackoff
-	away           map[string]time.Time // since when a node is held, or its lease has expired
+	backoffs       map[string]*holdBackoff
+	absentSince    map[string]time.Time // since when a node is held, or its lease has expired
 	commitFailures retryLog
 }
 
@@ -41,34 +41,46 @@ const (
 	probationLeasesMax = 12
 )
 
-// holdSilentNodes makes nodes that miss lease renewals unschedulable (held), so that due jobs start
+// updateUnschedulable makes nodes that miss lease renewals unschedulable (held), so that due jobs start
 // on others. It releases them when they renew again.
-func (l *leader) holdSilentNodes(m *renewalMonitor, sessions map[string]*store.Session) {
+func (l *leader) updateUnschedulable(m *renewalMonitor, sessions map[string]*store.Session) {
 	now := time.Now()
-	if now.Sub(m.looked) > 2*l.lookEvery() {
+	if now.Sub(m.lastCheck) > 2*l.checkInterval() {
 		m.listeningSince = now // this node stood still or did not lead, so earlier silence does not count
 	}
-	m.looked = now
+	m.lastCheck = now
 	if l.Node.Level() < raftfsm.Level2 { // older members do not know the Hold command
 		return
 	}
-	maps.DeleteFunc(m.nodes, func(node string, _ *holdBackoff) bool { return sessions[node] == nil })
-	maps.DeleteFunc(m.away, func(node string, _ time.Time) bool { return sessions[node] == nil })
+	maps.DeleteFunc(m.backoffs, func(node string, _ *holdBackoff) bool { return sessions[node] == nil })
+	maps.DeleteFunc(m.absentSince, func(node string, _ time.Time) bool { return sessions[node] == nil })
 	var cmds []*raftfsm.Command
 	for _, node := range slices.Sorted(maps.Keys(sessions)) {
 		sess := sessions[node]
-		l.logReturn(m, node, sess, now)
-		term, wantHeld, err := l.mustHold(m, node, sess, now)
-		needless := sess.Expired || wantHeld && sess.Capacity == 0 // it receives no attempts anyway
-		if err != nil || wantHeld == sess.Held || needless {
-			continue
+		l.logIfNodeIsBack(m, node, sess, now)
+		if cmd := l.holdOrReleaseCommand(m, node, sess, now); cmd != nil {
+			cmds = append(cmds, cmd)
 		}
-		body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: wantHeld}
-		cmds = append(cmds, &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Hold{Hold: body}})
 	}
 	if len(cmds) > 0 {
 		l.commitHolds(m, cmds)
 	}
+}
+
+// holdOrReleaseCommand returns the command that makes a node unschedulable (held) or releases it, nil if
+// nothing has to change.
+func (l *leader) holdOrReleaseCommand(m *renewalMonitor, node string, sess *store.Session, now time.Time) *raftfsm.Command {
+	silentSince, term, err := l.silentSince(m, node, sess)
+	if err != nil {
+		return nil // this node no longer leads
+	}
+	wantHeld := l.decideUnschedulable(m.backoffOf(node), node, sess, silentSince, now)
+	needless := sess.Expired || wantHeld && takesNoAttempts(sess) // it receives no attempts anyway
+	if wantHeld == sess.Held || needless {
+		return nil
+	}
+	body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: wantHeld}
+	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Hold{Hold: body}}
 }
 
 // commitHolds commits commands that make nodes unschedulable (held) or release them, and logs each node
@@ -85,54 +97,66 @@ func (l *leader) commitHolds(m *renewalMonitor, cmds []*raftfsm.Command) {
 	}
 }
 
-// logReturn logs that a node renews its lease again, after it was unschedulable (held) or its lease
+// logIfNodeIsBack logs that a node renews its lease again, after it was unschedulable (held) or its lease
 // had expired. It does so even if another leader has logged the node's absence.
-func (l *leader) logReturn(m *renewalMonitor, node string, sess *store.Session, now time.Time) {
-	since, wasAway := m.away[node]
+func (l *leader) logIfNodeIsBack(m *renewalMonitor, node string, sess *store.Session, now time.Time) {
+	since, wasAway := m.absentSince[node]
 	switch away := sess.Held || sess.Expired; {
 	case away && !wasAway:
-		if m.away == nil {
-			m.away = map[string]time.Time{}
+		if m.absentSince == nil {
+			m.absentSince = map[string]time.Time{}
 		}
-		m.away[node] = now
+		m.absentSince[node] = now
 	case !away && wasAway:
-		delete(m.away, node)
+		delete(m.absentSince, node)
 		l.Logger.Info("chronos: node renews its lease again; assigning it attempts", "node", node, "duration", now.Sub(since).Round(time.Millisecond))
 	}
 }
 
-// mustHold reports whether a node has to be unschedulable, because it misses lease renewals or was
-// replaced as leader. It also returns in which term that was found.
-func (l *leader) mustHold(m *renewalMonitor, node string, sess *store.Session, now time.Time) (term uint64, held bool, err error) {
-	heard, term, err := l.Node.LastSign(node, sess.Incarnation) // its last sign of life
+// silentSince returns from when the silence of a node counts, and this leader's Raft term. The time in
+// which this leader did not listen does not count against a node. But it does not release one that is
+// unschedulable already: that takes a renewal that has really arrived.
+func (l *leader) silentSince(m *renewalMonitor, node string, sess *store.Session) (since time.Time, term uint64, err error) {
+	lastRenewalOrElection, term, err := l.Node.LastSign(node, sess.Incarnation)
 	if err != nil {
-		return 0, false, err
+		return time.Time{}, 0, err
 	}
-	if m.listeningSince.After(heard) { // silence counts only while this leader listened
-		heard = m.listeningSince
+	if unschedulable := sess.Held; unschedulable {
+		lastRenewal := l.Node.Sign(node, sess.Incarnation)
+		return lastRenewal, term, nil
 	}
-	if sess.Held { // unschedulable already: only a renewal that really arrived releases it
-		heard = l.Node.Sign(node, sess.Incarnation)
+	if m.listeningSince.After(lastRenewalOrElection) {
+		return m.listeningSince, term, nil
 	}
-	b := m.backoffOf(node)
+	return lastRenewalOrElection, term, nil
+}
+
+// decideUnschedulable reports whether a node must receive no new attempts, because it misses lease
+// renewals or was replaced as leader. It notes the finding in the node's backoff.
+func (l *leader) decideUnschedulable(backoff *holdBackoff, node string, sess *store.Session, silentSince, now time.Time) bool {
 	if l.Node.Deposed(node, sess.Incarnation) { // it led before, and has been silent since the election
-		b.holdDeposed(now)
-		return term, true, nil
+		backoff.holdDeposed(now)
+		return true
 	}
-	silenceMax := l.Lease * missedHalfRenewals / 2 / RenewalsPerLease // two and a half times the gap between renewals
-	silent := now.Sub(heard) > silenceMax
-	return term, b.mustHold(now, silent, sess.Held, l.Lease), nil
+	silent := now.Sub(silentSince) > l.toleratedSilence()
+	return backoff.update(now, silent, sess.Held, l.Lease)
+}
+
+// toleratedSilence returns how long a node may be silent and still receive attempts: two and a half
+// times the gap between renewals, which is 1.25 s with a lease of 5 s.
+func (l *leader) toleratedSilence() time.Duration {
+	return l.Lease * missedHalfRenewals / 2 / RenewalsPerLease
 }
 
 // backoffOf returns the history of a node's missed renewals, and creates it at the first call.
 func (m *renewalMonitor) backoffOf(node string) *holdBackoff {
-	b := m.nodes[node]
+	b := m.backoffs[node]
 	if b == nil {
 		b = &holdBackoff{}
-		if m.nodes == nil {
-			m.nodes = map[string]*holdBackoff{}
+		if m.backoffs == nil {
+			m.backoffs = map[string]*holdBackoff{}
 		}
-		m.nodes[node] = b
+		m.backoffs[node] = b
 	}
 	return b
 }
@@ -142,29 +166,39 @@ func (m *renewalMonitor) backoffOf(node string) *holdBackoff {
 // missed.
 func (b *holdBackoff) holdDeposed(now time.Time) { b.lastHeld, b.renewingSince = now, time.Time{} }
 
-// mustHold reports whether a node has to be unschedulable now. silent says that it misses renewals,
-// and held that it is unschedulable already. It also counts these holds: the more a node has had,
-// the longer it has to renew steadily (its probation) before it is released.
-func (b *holdBackoff) mustHold(now time.Time, silent, held bool, lease time.Duration) bool {
-	silentSinceLastHold := b.renewingSince.IsZero() && !b.lastHeld.IsZero()
-	switch {
-	case silent && !held && silentSinceLastHold:
-		return true // this hold is counted already; its command is not committed yet
-	case silent && !held: // a new hold
-		if now.Sub(b.lastHeld) > 2*probationLeasesMax*lease {
-			b.holds = 0 // the last time is long ago
+// update notes whether a node is silent (misses lease renewals), and decides whether it has to be
+// unschedulable (held). A silent node has to. A held one stays so until it has renewed without a gap
+// for its probation, which grows with each hold.
+func (b *holdBackoff) update(now time.Time, silent, isHeld bool, lease time.Duration) (wantHeld bool) {
+	if silent {
+		if !isHeld && !b.silenceIsCounted() {
+			b.countHold(now, lease)
 		}
-		b.holds++
-		b.lastHeld, b.renewingSince = now, time.Time{}
-		return true
-	case silent: // held already: its probation starts over
-		b.renewingSince = time.Time{}
+		b.renewingSince = time.Time{} // the probation starts over
 		return true
 	}
 	if b.renewingSince.IsZero() {
 		b.renewingSince = now
 	}
-	return held && now.Sub(b.renewingSince) < b.probation(lease)
+	return isHeld && now.Sub(b.renewingSince) < b.probation(lease)
+}
+
+// silenceIsCounted reports whether the leader has already decided to make the node unschedulable (held)
+// for its present silence. It may see the same silence again before that decision is committed.
+func (b *holdBackoff) silenceIsCounted() bool {
+	wasEverHeld, renewsAgain := !b.lastHeld.IsZero(), !b.renewingSince.IsZero()
+	return wasEverHeld && !renewsAgain
+}
+
+// countHold counts that a node becomes unschedulable (held). If the last time was long ago, the count
+// starts over.
+func (b *holdBackoff) countHold(now time.Time, lease time.Duration) {
+	longestProbation := probationLeasesMax * lease
+	if now.Sub(b.lastHeld) > 2*longestProbation {
+		b.holds = 0
+	}
+	b.holds++
+	b.lastHeld = now
 }
 
 // probation returns how long an unschedulable (held) node has to renew its lease without a gap before

@@ -11,9 +11,9 @@ import (
 func look(b *holdBackoff, d time.Duration, heard func(at time.Duration) time.Duration) (holds int, back time.Duration, held bool) {
 	const lease = 5 * time.Second
 	begun := time.Now()
-	for at := time.Duration(0); at < d; at += lease / looksPerLease {
+	for at := time.Duration(0); at < d; at += lease / checksPerLease {
 		silent := at-heard(at) > lease*missedHalfRenewals/2/RenewalsPerLease
-		now := b.mustHold(begun.Add(at), silent, held, lease)
+		now := b.update(begun.Add(at), silent, held, lease)
 		if now && !held {
 			holds++
 		}

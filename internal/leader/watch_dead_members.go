@@ -30,16 +30,16 @@ func (l *leader) removeDeadMembers() {
 	}
 }
 
-// forgetRemovedNodes deletes the sessions of nodes that are no longer members, once their attempts
-// are recovered. Where each process has a new random name, sessions would accumulate.
+// forgetRemovedNodes deletes the sessions of nodes that are no longer members, once their lease
+// has expired. Where each process has a new random name, sessions would accumulate.
 func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session, failures *retryLog) {
-	members := l.Node.Voters() // also those without a vote
+	hasVoteByMember := l.Node.Voters()
 	// A list without this node is not reliable. Below level 2, members do not know the Forget command.
-	if _, known := members[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
+	if _, known := hasVoteByMember[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
 		return
 	}
 	for node, sess := range sessions {
-		if _, member := members[node]; member || !sess.Expired {
+		if _, member := hasVoteByMember[node]; member || !sess.Expired {
 			continue
 		}
 		err := l.forgetNode(node, sess.Incarnation)
