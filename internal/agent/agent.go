@@ -82,8 +82,8 @@ type Agent struct {
 	end  context.CancelFunc
 	done sync.WaitGroup
 
-	announcing chan struct{} // one announcement at a time
-	capacity   int64         // as last announced, or to be when the node takes part again
+	sessionLock chan struct{} // see withSessionLock
+	capacity    int64         // as last announced, or to be when the node takes part again
 
 	mu              sync.Mutex
 	endAnnouncement func() // ends what announceStop has begun
@@ -93,7 +93,8 @@ type Agent struct {
 
 // New returns an Agent with its dispatcher.
 func New(cfg Config) *Agent {
-	a := &Agent{cfg: cfg, log: cfg.Logger, announcing: make(chan struct{}, 1)}
+	a := &Agent{cfg: cfg, log: cfg.Logger}
+	a.sessionLock = make(chan struct{}, 1) // a channel, so that a context can end the wait for it
 	a.ctx, a.end = context.WithCancel(context.Background())
 	a.incarnation.Store(newIncarnation())
 	a.results = newResults(a)
@@ -101,7 +102,8 @@ func New(cfg Config) *Agent {
 	cfg.Dispatch.Report = a.results.report
 	if cfg.Cluster != nil {
 		a.lease = newLease(a)
-		cfg.Dispatch.MayStart, cfg.Dispatch.Wait = a.lease.mayStart, a.Behind
+		cfg.Dispatch.MayStart = a.lease.mayStart
+		cfg.Dispatch.Wait = a.Behind // due attempts wait while this node's state lags the leader's
 	}
 	a.dispatcher = dispatch.New(cfg.Dispatch)
 	return a

@@ -9,10 +9,10 @@ import (
 )
 
 const (
-	// collectStep is how often collect looks whether results may wait longer, and collectMax how
-	// long they wait at most.
-	collectStep = time.Millisecond
-	collectMax  = 4 * time.Millisecond
+	// batchWaitStep is how often waitForLargerBatch looks at the queue, and batchWaitMax how long it
+	// waits at most.
+	batchWaitStep = time.Millisecond
+	batchWaitMax  = 4 * time.Millisecond
 	// largeBatch is the size from which a larger batch saves little.
 	largeBatch = 256
 	// worthWaitingFor is how many further attempts the node must have, so that waiting pays. With
@@ -20,21 +20,23 @@ const (
 	worthWaitingFor = 128
 )
 
-// collect waits a few milliseconds between two commits, so that more results share the cost of one log
-// entry. It stops waiting when flush is called, the queue stops growing, or few more results are
-// expected. It also stops if other executions may be waiting for a queued command.
-func (r *results) collect() {
-	if !r.collects { // time stands still, as under testing/synctest
+// waitForLargerBatch delays the next commit by a few milliseconds while results keep arriving, so that
+// more of them share the cost of one log entry.
+func (r *results) waitForLargerBatch() {
+	if !r.clockAdvances { // tests with a fake clock expect results without advancing it
 		return
 	}
-	for lastLen, began := 0, time.Now(); time.Since(began) < collectMax; time.Sleep(collectStep) {
+	previousLen := 0
+	for began := time.Now(); time.Since(began) < batchWaitMax; {
 		r.mu.Lock()
 		queue, flushing := r.queue, len(r.flushWaiters) > 0
 		r.mu.Unlock()
-		if flushing || len(queue) == lastLen || !r.expectsMore(len(queue)) || r.awaited(queue) {
+		stoppedGrowing := len(queue) == previousLen
+		if flushing || stoppedGrowing || !r.expectsMore(len(queue)) || r.mayBlockExecutions(queue) {
 			return
 		}
-		lastLen = len(queue)
+		previousLen = len(queue)
+		time.Sleep(batchWaitStep)
 	}
 }
 
@@ -49,25 +51,25 @@ func (r *results) expectsMore(queued int) bool {
 	return stillToCome >= worthWaitingFor && assigned < r.a.cfg.Concurrency
 }
 
-// awaited reports whether something may wait for one of the commands. That is always so for other
-// commands than results: they release a lock or requeue an attempt.
-func (r *results) awaited(cmds []*raftfsm.Command) (yes bool) {
+// mayBlockExecutions reports whether other executions may be unable to start until these commands are
+// committed. If so, the commit must not wait for a larger batch. It is true if the state cannot be read.
+func (r *results) mayBlockExecutions(cmds []*raftfsm.Command) (blocks bool) {
 	jobs := map[string]bool{}
 	for _, c := range cmds {
 		if c.GetFinish() == nil {
-			return true
+			return true // not a result: it releases a lock or requeues an attempt
 		}
 		jobs[c.GetFinish().Job] = true
 	}
 	err := r.a.node.Store().View(func(view *store.Reader) (err error) {
 		for job := range jobs {
-			if yes, err = holdsUpOthers(view, job); yes || err != nil {
+			if blocks, err = holdsUpOthers(view, job); blocks || err != nil {
 				break
 			}
 		}
 		return err
 	})
-	return yes || err != nil
+	return blocks || err != nil
 }
 
 // holdsUpOthers reports whether executions may wait for the end of a job's attempt: for the job's
@@ -80,7 +82,7 @@ func holdsUpOthers(view *store.Reader, job string) (bool, error) {
 
 // clockRuns reports whether time passes while the program computes. Under testing/synctest it does
 // not. Results must not wait there, because tests expect them when all goroutines are blocked. A
-// very coarse clock may seem to stand still, too; its timers would be too coarse for collect.
+// very coarse clock may seem to stand still, too; its timers would be too coarse for such a wait.
 func clockRuns() bool {
 	began := time.Now()
 	for range 1_000 {

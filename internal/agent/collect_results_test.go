@@ -75,15 +75,15 @@ func addResults(job string, n int) func(*results) {
 	}
 }
 
-// timeCollect returns how long collect waits. It calls first before, and then within each step.
-func timeCollect(r *results, first, then func(*results)) time.Duration {
+// timeBatchWait returns how long waitForLargerBatch waits. It calls first before, and then within each step.
+func timeBatchWait(r *results, first, then func(*results)) time.Duration {
 	first(r)
 	began, took := time.Now(), make(chan time.Duration)
 	go func() {
-		r.collect()
+		r.waitForLargerBatch()
 		took <- time.Since(began)
 	}()
-	for wait := collectStep / 2; ; wait = collectStep {
+	for wait := batchWaitStep / 2; ; wait = batchWaitStep {
 		select {
 		case d := <-took:
 			return d
@@ -107,25 +107,25 @@ func TestCollect(t *testing.T) {
 		first, then        func(*results)
 		want               time.Duration
 	}{
-		"results keep coming":          {500, 1000, one, one, collectMax},
+		"results keep coming":          {500, 1000, one, one, batchWaitMax},
 		"none came during the commit":  {500, 1000, none, one, 0},
-		"no more come":                 {500, 1000, one, none, collectStep},
-		"enough have come":             {500, 1000, one, addResults("plain", largeBatch/2), 2 * collectStep},
+		"no more come":                 {500, 1000, one, none, batchWaitStep},
+		"enough have come":             {500, 1000, one, addResults("plain", largeBatch/2), 2 * batchWaitStep},
 		"few attempts run":             {64, 1000, one, one, 0},
 		"executions wait for capacity": {500, 400, one, one, 0},
 		"one waits for a slot":         {500, 1000, addResults("keyed", 1), one, 0},
 		"one waits for the job's lock": {500, 1000, addResults("buffered", 1), one, 0},
 		"one waits for its turn":       {500, 1000, addResults("queued", 1), one, 0},
-		"an awaited result comes":      {500, 1000, one, addResults("buffered", 1), collectStep},
+		"an awaited result comes":      {500, 1000, one, addResults("buffered", 1), batchWaitStep},
 		"an attempt is requeued":       {500, 1000, requeue, one, 0},
-		"the node stops":               {500, 1000, one, flush, collectStep},
+		"the node stops":               {500, 1000, one, flush, batchWaitStep},
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				a := agentWithLoad(t, c.attempts, c.capacity)
 				defer a.Stop()
-				a.results.collects = true
-				if got := timeCollect(a.results, c.first, c.then); got != c.want {
+				a.results.clockAdvances = true
+				if got := timeBatchWait(a.results, c.first, c.then); got != c.want {
 					t.Errorf("waited %v, want %v", got, c.want)
 				}
 			})
@@ -135,12 +135,12 @@ func TestCollect(t *testing.T) {
 
 // A result that comes during a commit waits for others, but not in the tests of a program.
 func TestResultsDoNotWaitInVirtualTime(t *testing.T) {
-	for forced, want := range map[bool]time.Duration{false: 0, true: collectStep} {
+	for forced, want := range map[bool]time.Duration{false: 0, true: batchWaitStep} {
 		synctest.Test(t, func(t *testing.T) {
 			a := agentWithLoad(t, 500, 1000)
 			defer a.Stop()
 			if forced {
-				a.results.collects = true
+				a.results.clockAdvances = true
 			}
 			commits := make(chan time.Time, 2)
 			a.cfg.Now = func() time.Time { // each commit calls it once

@@ -21,19 +21,18 @@ const (
 	announceWaitMax = 500 * time.Millisecond
 )
 
-// Drain starts nothing new and lets running attempts finish, for DrainTimeout after begun
-// (negative: without a limit) or until forced ends. Then it commits the remaining results; time
-// that the attempts did not need is added to the time for that. In a cluster it then stays while
-// others need its vote.
-func (a *Agent) Drain(forced context.Context, begun time.Time) error {
+// Drain stops this node's work gracefully. It starts nothing new, lets running attempts finish, and
+// commits their results. The attempts have until DrainTimeout after begun, or until abort ends. In a
+// cluster, Drain then waits while other nodes need this one's vote to commit their results.
+func (a *Agent) Drain(abort context.Context, begun time.Time) error {
 	announced := a.announceStop()            // closed once the log says that this node takes no more attempts
 	closedWithin(announced, announceWaitMax) // wait briefly, or requeued attempts could come back here
-	drainErr := a.letFinish(forced, begun)
+	drainErr := a.letFinish(abort, begun)
 
 	deadline := a.resultsDeadline(begun)
 	inCluster := a.lease != nil
-	if inCluster && !isClosed(announced) {
-		deadline = time.Now().Add(commitTimeout) // no leader answers, so results wait in vain, too
+	if leaderUnreachable := inCluster && !isClosed(announced); leaderUnreachable {
+		deadline = time.Now().Add(commitTimeout) // try only briefly
 	}
 	ctx, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
@@ -43,38 +42,44 @@ func (a *Agent) Drain(forced context.Context, begun time.Time) error {
 	if !inCluster {
 		return drainErr
 	}
-	onlyStopping := false
-	if a.cfg.DrainTimeout < 0 { // without a deadline, a wait for nodes that keep running might never end
-		ctx, onlyStopping = forced, true
+	if a.drainsWithoutLimit() {
+		a.stayForQuorum(abort, stoppingPeers) // a peer that keeps running may never be idle
+	} else {
+		a.stayForQuorum(ctx, allPeers)
 	}
-	a.awaitPeers(ctx, onlyStopping)
 	if !isClosed(announced) {
 		a.log.Info("chronos: cannot announce that this node stops; it may be assigned attempts until its lease expires")
 	}
 	return drainErr
 }
 
+// drainsWithoutLimit reports whether a stop waits for running attempts however long they take.
+func (a *Agent) drainsWithoutLimit() bool { return a.cfg.DrainTimeout < 0 }
+
 // resultsDeadline returns until when a stop that began at begun waits for its results to be committed.
 // If the attempts have finished early, the results also get the rest of DrainTimeout.
 func (a *Agent) resultsDeadline(begun time.Time) time.Time {
-	commitTime := commitTimeout
-	if limit := a.cfg.DrainTimeout; limit < 0 || limit > DefaultDrainTimeout {
-		commitTime = longCommitTimeout // a program that waits long for its jobs does not want them repeated
+	if a.drainsWithoutLimit() {
+		return time.Now().Add(longCommitTimeout)
 	}
-	return latest(time.Now(), begun.Add(a.cfg.DrainTimeout)).Add(commitTime)
+	drainEnd := latest(time.Now(), begun.Add(a.cfg.DrainTimeout))
+	if a.cfg.DrainTimeout > DefaultDrainTimeout {
+		return drainEnd.Add(longCommitTimeout) // a program that waits long for its jobs does not want them repeated
+	}
+	return drainEnd.Add(commitTimeout)
 }
 
 // isClosed reports whether a channel is closed now.
 func isClosed(done <-chan struct{}) bool { return closedWithin(done, 0) }
 
-// letFinish waits for the running handlers, for at most DrainTimeout after begun.
-func (a *Agent) letFinish(forced context.Context, begun time.Time) error {
-	if limit := a.cfg.DrainTimeout; limit >= 0 {
-		ctx, cancel := context.WithDeadline(forced, begun.Add(limit))
-		defer cancel()
-		return a.dispatcher.Drain(ctx)
+// letFinish waits for the running handlers, until DrainTimeout after begun or until abort ends.
+func (a *Agent) letFinish(abort context.Context, begun time.Time) error {
+	if a.drainsWithoutLimit() {
+		return a.dispatcher.Drain(abort)
 	}
-	return a.dispatcher.Drain(forced)
+	ctx, cancel := context.WithDeadline(abort, begun.Add(a.cfg.DrainTimeout))
+	defer cancel()
+	return a.dispatcher.Drain(ctx)
 }
 
 // announceStop commits that this node takes no more attempts, and retries until that succeeds. Then

@@ -13,35 +13,47 @@ const (
 	peersLearnDelay = 250 * time.Millisecond
 )
 
-// awaitPeers keeps this node in the cluster while others need its vote. When several nodes stop at
-// once, the results of the last ones need a majority. If onlyStopping is true, it waits only for
-// nodes that stop, too. The others may never be idle.
-func (a *Agent) awaitPeers(ctx context.Context, onlyStopping bool) {
-	for waited := false; a.Alive(); waited = true {
-		needed, pause := a.neededByPeers(onlyStopping), peersCheckEvery
-		if !needed {
-			if !waited {
-				return
+// peerGroup says for which other nodes a stopping node waits.
+type peerGroup int
+
+const (
+	allPeers peerGroup = iota
+	stoppingPeers
+)
+
+// stayForQuorum delays this node's stop while the given peers need its vote. When several nodes stop
+// at once, the last ones still need a majority to commit their results.
+func (a *Agent) stayForQuorum(ctx context.Context, peers peerGroup) {
+	wasNeeded := false
+	for a.Alive() {
+		if !a.neededBy(peers) {
+			if wasNeeded {
+				a.sleep(ctx, peersLearnDelay) // until they have learned that their results are committed
 			}
-			pause = peersLearnDelay // one last wait, until they know that their results are committed
-		}
-		select {
-		case <-time.After(pause):
-		case <-ctx.Done():
-			return
-		case <-a.node.Stopped():
 			return
 		}
-		if !needed {
+		wasNeeded = true
+		if interrupted := a.sleep(ctx, peersCheckEvery); interrupted {
 			return
 		}
 	}
 }
 
-// neededByPeers reports whether another node runs attempts whose results could not be committed
-// without this node, because too few voters stay. With onlyStopping, only the attempts of nodes that
-// are stopping count.
-func (a *Agent) neededByPeers(onlyStopping bool) bool {
+// sleep waits for d, unless ctx ends or the node stops first.
+func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
+	select {
+	case <-time.After(d):
+		return false
+	case <-ctx.Done():
+		return true
+	case <-a.node.Stopped():
+		return true
+	}
+}
+
+// neededBy reports whether one of the given peers runs attempts whose results could not be committed
+// without this node, because too few voters stay.
+func (a *Agent) neededBy(peers peerGroup) bool {
 	voters := a.node.Voters()
 	if !voters[a.cfg.Name] {
 		return false
@@ -59,7 +71,7 @@ func (a *Agent) neededByPeers(onlyStopping bool) bool {
 		if voters[node] && sess.Capacity > 0 {
 			staying++
 		}
-		if stopping := sess.Capacity == 0; stopping || !onlyStopping {
+		if stopping := sess.Capacity == 0; stopping || peers == allPeers {
 			busy = busy || a.node.Load(node, sess.Incarnation) > 0
 		}
 	}

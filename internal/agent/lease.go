@@ -17,15 +17,15 @@ import (
 type lease struct {
 	a *Agent
 
-	lastRenewal    atomic.Pointer[time.Time] // when the newest answered renewal was made
-	fenced         atomic.Bool               // the lease is lost, and the node has not joined again
-	fencing        atomic.Bool               // fence is at work, so attempts may still run
-	mustFence      atomic.Bool               // the node has to be fenced
-	wake           chan struct{}
-	opened         chan struct{}             // a node has opened a session
-	labelsDue      chan struct{}             // this node's labels must be announced
-	fencedAt       atomic.Pointer[time.Time] // when it was fenced
-	rejoinFailures lasting.Condition         // it cannot join again
+	lastRenewal       atomic.Pointer[time.Time] // when the newest answered renewal was made
+	fenced            atomic.Bool               // the lease is lost, and the node has not joined again
+	cancelingAttempts atomic.Bool               // fence is at work, so attempts may still run
+	mustFence         atomic.Bool               // the node has to be fenced
+	wake              chan struct{}
+	opened            chan struct{}             // a node has opened a session
+	labelsDue         chan struct{}             // this node's labels must be announced
+	fencedAt          atomic.Pointer[time.Time] // when it was fenced
+	rejoinFailures    lasting.Condition         // it cannot join again
 }
 
 const (
@@ -148,7 +148,7 @@ func (l *lease) watchExpiry() {
 	defer tick.Stop()
 	for {
 		requested := l.mustFence.Swap(false)
-		if requested || !l.fenced.Load() && !l.a.Alive() { // or the lease has just run out
+		if requested || l.expiredUnnoticed() {
 			l.fence()
 		}
 		select {
@@ -160,9 +160,11 @@ func (l *lease) watchExpiry() {
 	}
 }
 
-// renew renews the lease at regular intervals. If the node has lost its lease (it is fenced), an answer
-// of a leader lets it rejoin. It does not rejoin while it is still canceling its attempts (fencing),
-// because other nodes may then receive them.
+// expiredUnnoticed reports whether the lease has run out, and fence has not canceled this node's
+// attempts yet.
+func (l *lease) expiredUnnoticed() bool { return !l.fenced.Load() && !l.a.Alive() }
+
+// renew sends a lease renewal (Beat) to the leader at regular intervals, until the agent stops.
 func (l *lease) renew() {
 	every := l.length() / leader.RenewalsPerLease
 	tick := time.NewTicker(every)
@@ -172,12 +174,8 @@ func (l *lease) renew() {
 		ctx, cancel := context.WithTimeout(l.a.ctx, every)
 		err := l.a.node.Beat(ctx, l.a.Incarnation())
 		cancel()
-		// An answer that comes after the lease has run out renews nothing.
-		if fenced := l.fenced.Load(); err == nil && (fenced || l.a.Alive()) {
-			l.noteContact(began)
-			if fenced && !l.fencing.Load() {
-				l.rejoin(began)
-			}
+		if err == nil {
+			l.extendOrRejoin(began)
 		}
 		select {
 		case <-tick.C:
@@ -187,13 +185,30 @@ func (l *lease) renew() {
 	}
 }
 
+// extendOrRejoin is called when a leader has accepted a renewal that was sent at sentAt. A valid lease
+// counts from then. A node that has lost its lease rejoins the cluster, but only after it has canceled
+// its attempts, because other nodes then receive them.
+func (l *lease) extendOrRejoin(sentAt time.Time) {
+	switch leaseLost := l.fenced.Load(); {
+	case leaseLost:
+		l.noteContact(sentAt)
+		if !l.cancelingAttempts.Load() {
+			l.rejoin(sentAt)
+		}
+	case l.a.Alive():
+		l.noteContact(sentAt)
+	default:
+		// Too late: the lease has just run out, and watchExpiry is about to mark it as lost.
+	}
+}
+
 // fence cancels all attempts on this node, because its lease is lost and other nodes may receive them
 // soon. The node takes a new incarnation (session ID), so that nothing starts that is assigned to the
 // old one. It does so even if it is fenced already, because a try to rejoin may have opened a session
 // since.
 func (l *lease) fence() {
-	l.fencing.Store(true)
-	defer l.fencing.Store(false)
+	l.cancelingAttempts.Store(true) // keeps the node from rejoining meanwhile
+	defer l.cancelingAttempts.Store(false)
 	alreadyFenced := l.fenced.Swap(true)
 	l.a.incarnation.Store(newIncarnation())
 	if alreadyFenced {
@@ -201,7 +216,8 @@ func (l *lease) fence() {
 	}
 	now := time.Now()
 	l.fencedAt.Store(&now)
-	l.a.cfg.Cluster.Fenced()
+	notifyLeaseLost := l.a.cfg.Cluster.Fenced
+	notifyLeaseLost()
 	l.a.dispatcher.RevokeAll(ErrRevoked)
 	// This comes last, because the log of the program may be slow.
 	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.length())
@@ -218,7 +234,7 @@ func (l *lease) rejoin(began time.Time) {
 		l.rejoinFailures.Warn(l.a.log, "chronos: cannot rejoin the cluster; retrying", "error", err)
 		return
 	}
-	err := l.a.inTurn(ctx, func() error {
+	err := l.a.withSessionLock(ctx, func() error {
 		l.fenced.Store(false) // what is assigned from now on may start
 		return l.a.announce(ctx)
 	})
@@ -279,5 +295,5 @@ func (l *lease) announceLabels() {
 func (l *lease) announceOnce() error {
 	ctx, cancel := context.WithTimeout(l.a.ctx, l.length())
 	defer cancel()
-	return l.a.inTurn(ctx, func() error { return l.a.announce(ctx) })
+	return l.a.withSessionLock(ctx, func() error { return l.a.announce(ctx) })
 }

@@ -1,29 +1,18 @@
 package agent
 
 import (
+	"maps"
+
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
 
 // effectsFromState returns what this node has to start, cancel and revoke so that it runs what the
-// state says. It is for a node that has received the state as a whole, and so has not seen the log
-// entries that led to it. If the state cannot be read, the node cancels all that it runs.
+// state says. It is for a node that has received a snapshot, and so has not seen the log entries that
+// led to it. If the state cannot be read, the node cancels all that it runs.
 func (a *Agent) effectsFromState() *raftfsm.Effects {
 	running := a.dispatcher.Live()
-	eff := &raftfsm.Effects{}
-	err := a.node.Store().View(func(r *store.Reader) error {
-		return r.Active("", "", "", func(job, exec string, x *store.Active) (bool, error) {
-			if x.Node != a.cfg.Name || x.Incarnation != a.Incarnation() {
-				return true, nil
-			}
-			found, err := raftfsm.ReadAssignment(r, job, exec)
-			if err != nil || found == nil {
-				return true, err
-			}
-			compareAttempt(eff, *found, running)
-			return true, nil
-		})
-	})
+	assigned, err := a.readAssignments()
 	if err != nil {
 		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err)
 		if a.lease != nil {
@@ -31,30 +20,52 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 		}
 		return &raftfsm.Effects{}
 	}
-	for id, token := range running { // what is left runs here, but is no longer assigned
+	eff, noLongerAssigned := compareAttempts(assigned, running)
+	for id, token := range noLongerAssigned {
 		job, exec, _ := store.SplitID(id)
-		eff.Revoked = append(eff.Revoked, raftfsm.Holding{
-			Job: job, Exec: exec, Node: a.cfg.Name, Incarnation: a.Incarnation(), Token: token,
-		})
+		attempt := raftfsm.Holding{Job: job, Exec: exec, Node: a.cfg.Name, Incarnation: a.Incarnation(), Token: token}
+		eff.Revoked = append(eff.Revoked, attempt)
 	}
 	return eff
 }
 
-// compareAttempt adds to eff what the state asks of one attempt: to start it, unless it is running,
-// and to withdraw or cancel it. running has the fencing tokens of this node's attempts, by execution.
-// A match is removed from it, so that the caller can revoke the rest.
-func compareAttempt(eff *raftfsm.Effects, as raftfsm.Assignment, running map[string]uint64) {
-	x, id := as.Execution, store.JoinID(as.Job, as.Exec)
-	if running[id] == x.Token {
-		delete(running, id)
-	} else {
-		eff.Assigned = append(eff.Assigned, as)
+// readAssignments returns the attempts that the state assigns to this node's current session.
+func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, err error) {
+	const allJobs, fromStart = "", ""
+	err = a.node.Store().View(func(r *store.Reader) error {
+		return r.Active(allJobs, fromStart, fromStart, func(job, exec string, x *store.Active) (more bool, err error) {
+			if x.Node != a.cfg.Name || x.Incarnation != a.Incarnation() {
+				return true, nil
+			}
+			found, err := raftfsm.ReadAssignment(r, job, exec)
+			if found != nil {
+				assigned = append(assigned, *found)
+			}
+			return true, err
+		})
+	})
+	return assigned, err
+}
+
+// compareAttempts compares the attempts that are assigned to this node with those that it runs. eff
+// says which of the assigned ones to start, withdraw (recall) or cancel. Both maps have the fencing
+// tokens of attempts, by execution ID.
+func compareAttempts(assigned []raftfsm.Assignment, running map[string]uint64) (eff *raftfsm.Effects, noLongerAssigned map[string]uint64) {
+	eff, noLongerAssigned = &raftfsm.Effects{}, maps.Clone(running)
+	for _, as := range assigned {
+		x, id := as.Execution, store.JoinID(as.Job, as.Exec)
+		if runsAlready := running[id] == x.Token; runsAlready {
+			delete(noLongerAssigned, id)
+		} else {
+			eff.Assigned = append(eff.Assigned, as)
+		}
+		attempt := raftfsm.Holding{Job: as.Job, Exec: as.Exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token}
+		if x.RecallAt != 0 {
+			eff.Recalled = append(eff.Recalled, attempt)
+		}
+		if x.Cancel {
+			eff.Canceled = append(eff.Canceled, attempt)
+		}
 	}
-	attempt := raftfsm.Holding{Job: as.Job, Exec: as.Exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token}
-	if x.RecallAt != 0 {
-		eff.Recalled = append(eff.Recalled, attempt)
-	}
-	if x.Cancel {
-		eff.Canceled = append(eff.Canceled, attempt)
-	}
+	return eff, noLongerAssigned
 }

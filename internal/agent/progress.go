@@ -14,20 +14,21 @@ const progressEvery = 3 * time.Second
 
 // progress is how far an attempt has come.
 type progress struct {
-	mu     sync.Mutex
-	newest store.Progress
-	isSet  bool // the handler has reported something
-	isNew  bool // it has to be committed
+	mu           sync.Mutex
+	newest       store.Progress
+	everReported bool
+	awaitsCommit bool
 }
 
-// set notes the newest values. It reports whether they are the first since values were last taken for
-// a commit; the caller then queues the attempt for the next one.
-func (p *progress) set(done, total int64) (first bool) {
+// set stores the newest values. mustQueue tells the caller to queue the attempt for the next commit
+// of progress; it is false if the attempt is queued already.
+func (p *progress) set(done, total int64) (mustQueue bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	first = !p.isNew
-	p.newest.Done, p.newest.Total, p.isSet, p.isNew = done, total, true, true
-	return first
+	alreadyQueued := p.awaitsCommit
+	p.newest.Done, p.newest.Total = done, total
+	p.everReported, p.awaitsCommit = true, true
+	return !alreadyQueued
 }
 
 // addProgressAndLog adds to the result of an attempt how far it had come, and what it has logged.
@@ -45,7 +46,7 @@ func (a *Agent) addProgressAndLog(finish *raftfsm.Finish, res dispatch.Result) {
 func (p *progress) takeLast(now int64) *store.Progress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.isSet {
+	if !p.everReported {
 		return nil
 	}
 	return p.takeLocked(now)
@@ -55,7 +56,7 @@ func (p *progress) takeLast(now int64) *store.Progress {
 func (p *progress) takeNew(now int64) *store.Progress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.isNew {
+	if !p.awaitsCommit {
 		return nil
 	}
 	return p.takeLocked(now)
@@ -64,8 +65,8 @@ func (p *progress) takeNew(now int64) *store.Progress {
 // takeLocked returns a copy of the newest values. New ones get the time now, and no longer count as
 // new. The caller holds p.mu.
 func (p *progress) takeLocked(now int64) *store.Progress {
-	if p.isNew {
-		p.newest.At, p.isNew = now, false
+	if p.awaitsCommit {
+		p.newest.At, p.awaitsCommit = now, false
 	}
 	return &store.Progress{Done: p.newest.Done, Total: p.newest.Total, At: p.newest.At}
 }
@@ -80,13 +81,19 @@ type progressReports struct {
 	attempts []*dispatch.Attempt // with new values
 }
 
-// ReportProgress notes how far an attempt has come.
+// ReportProgress notes how far an attempt has come. The values are committed in the background.
 func (a *Agent) ReportProgress(at *dispatch.Attempt, done, total int64) {
-	state, ok := at.Tag.(*attemptState)
-	if !ok || !state.progress.set(done, total) { // false: it is queued already
+	state, ok := at.Tag.(*attemptState) // the agent attaches it to each attempt that it dispatches
+	if !ok {
 		return
 	}
-	r := a.progress
+	if mustQueue := state.progress.set(done, total); mustQueue {
+		a.progress.enqueue(at)
+	}
+}
+
+// enqueue adds an attempt to the next commit of progress, and wakes the goroutine that commits.
+func (r *progressReports) enqueue(at *dispatch.Attempt) {
 	r.mu.Lock()
 	r.attempts = append(r.attempts, at)
 	r.mu.Unlock()

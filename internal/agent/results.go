@@ -17,9 +17,9 @@ import (
 // refuses a result. A result that cannot be committed yet stays queued. If the process ends before
 // it is committed, the next start finds the attempt unfinished.
 type results struct {
-	a        *Agent
-	wake     chan struct{}
-	collects bool // results may wait for each other; see collect
+	a             *Agent
+	wake          chan struct{}
+	clockAdvances bool // false under testing/synctest; see clockRuns
 
 	mu           sync.Mutex
 	queue        []*raftfsm.Command
@@ -48,7 +48,7 @@ const (
 )
 
 func newResults(a *Agent) *results {
-	return &results{a: a, wake: make(chan struct{}, 1), collects: clockRuns(), commitFailures: lasting.Condition{Patience: stalledAfter}}
+	return &results{a: a, wake: make(chan struct{}, 1), clockAdvances: clockRuns(), commitFailures: lasting.Condition{Patience: stalledAfter}}
 }
 
 // report receives the result of an attempt from the dispatcher, and queues the command that commits
@@ -187,7 +187,7 @@ func (r *results) commitQueued() {
 			if !r.commit(batch) {
 				return
 			}
-			r.collect() // under load, wait briefly for a larger batch
+			r.waitForLargerBatch()
 		}
 	}
 }

@@ -33,15 +33,25 @@ func (a *Agent) Join(ctx context.Context) error {
 	}
 }
 
-// recoverAttempts ends or repeats the attempts that this node has left when it last stopped or lost
-// its lease. It first opens a new session with capacity 0, so that the log refuses what the old
-// attempts still report. Finally it removes what an aborted restore has left.
+// recoverAttempts cleans up what this node has left when it last stopped or lost its lease: its
+// attempts, and the data of an aborted restore. It first opens a new session, because from then on the
+// log refuses results from earlier ones.
 func (a *Agent) recoverAttempts(ctx context.Context) error {
-	if err := a.inTurn(ctx, func() error { return a.openSession(ctx, a.Incarnation(), 0) }); err != nil {
+	const noCapacity = 0 // the node takes no new attempts yet
+	if err := a.withSessionLock(ctx, func() error { return a.openSession(ctx, a.Incarnation(), noCapacity) }); err != nil {
 		return err
 	}
-	for after := ""; ; {
-		body := &raftfsm.Resolve{Node: a.cfg.Name, Incarnation: a.Incarnation(), After: after}
+	if err := a.endOrRetryOldAttempts(ctx); err != nil {
+		return err
+	}
+	return a.cfg.SweepRestore(ctx)
+}
+
+// endOrRetryOldAttempts lets the state machine end or retry the attempts of this node's earlier
+// sessions. Each Resolve command handles one page of them.
+func (a *Agent) endOrRetryOldAttempts(ctx context.Context) error {
+	for cursor := ""; ; {
+		body := &raftfsm.Resolve{Node: a.cfg.Name, Incarnation: a.Incarnation(), After: cursor}
 		res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Resolve{Resolve: body}})
 		if err != nil {
 			return err
@@ -49,8 +59,8 @@ func (a *Agent) recoverAttempts(ctx context.Context) error {
 		if res.Count > 0 {
 			a.log.Info("chronos: recovered attempts of an earlier process", "count", res.Count)
 		}
-		if after = res.Cursor; after == "" {
-			return a.cfg.SweepRestore(ctx)
+		if cursor = res.Cursor; cursor == "" {
+			return nil
 		}
 	}
 }
@@ -65,7 +75,7 @@ func (a *Agent) Accept(ctx context.Context) error {
 
 // setCapacity commits how many attempts this node takes at a time.
 func (a *Agent) setCapacity(ctx context.Context, n int64) error {
-	return a.inTurn(ctx, func() error {
+	return a.withSessionLock(ctx, func() error {
 		a.capacity = n
 		return a.announce(ctx)
 	})
@@ -75,7 +85,7 @@ func (a *Agent) setCapacity(ctx context.Context, n int64) error {
 func (a *Agent) AnnounceHandlers() error {
 	ctx, cancel := context.WithTimeout(context.Background(), announceTimeout)
 	defer cancel()
-	return a.inTurn(ctx, func() error {
+	return a.withSessionLock(ctx, func() error {
 		if a.capacity == 0 { // not running: Accept commits them later
 			return nil
 		}
@@ -83,15 +93,15 @@ func (a *Agent) AnnounceHandlers() error {
 	})
 }
 
-// inTurn calls announce, which commits this node's session, after the previous such call has
+// withSessionLock calls announce, which commits this node's session, after the previous such call has
 // returned. So an older version of the session never comes last in the log.
-func (a *Agent) inTurn(ctx context.Context, announce func() error) error {
+func (a *Agent) withSessionLock(ctx context.Context, announce func() error) error {
 	select {
-	case a.announcing <- struct{}{}:
+	case a.sessionLock <- struct{}{}:
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	defer func() { <-a.announcing }()
+	defer func() { <-a.sessionLock }()
 	return announce()
 }
 
@@ -115,16 +125,18 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 	if a.cfg.Cluster != nil {
 		body.Addr = a.cfg.Cluster.Addr
 	}
-	body.Features = a.node.Knows()        // the highest feature level of this program
+	highestSupportedLevel := a.node.Knows()
+	body.Features = highestSupportedLevel
 	if a.node.Level() >= raftfsm.Level2 { // older members do not know labels
 		body.Labels = a.cfg.Labels
 	}
 	res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: body}})
+	inCluster := a.lease != nil
 	switch {
 	case err != nil:
 		return err
-	case res.Code == raftfsm.Code_CODE_FENCED && a.lease != nil:
-		a.lease.requestFence() // the next renewal takes the node in again
+	case res.Code == raftfsm.Code_CODE_FENCED && inCluster: // only there do sessions expire
+		a.lease.requestFence() // not an error: the node rejoins by itself at its next renewal
 	case res.Code == raftfsm.Code_CODE_INVALID:
 		return a.cfg.ResultError(res)
 	}
