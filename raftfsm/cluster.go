@@ -53,15 +53,15 @@ const (
 	leaseDefault     = 5 * time.Second
 )
 
-// check returns an error if the options of node id are incomplete or contradict each other. It
-// refuses trustView (Config.TrustView), which would start a new log from this node's state alone.
-func (c *Cluster) check(id string, trustView bool) error {
+// checkCluster returns an error if the options of a cluster member are incomplete or contradict each
+// other. It refuses TrustView, which would start a new log from this node's state alone.
+func (c *Config) checkCluster() error {
 	switch {
-	case c.ID == "" || c.Listener == nil || c.Dial == nil:
+	case c.Cluster.ID == "" || c.Cluster.Listener == nil || c.Cluster.Dial == nil:
 		return errors.New("Cluster.ID, Listener and Dial are required")
-	case !slices.ContainsFunc(c.Peers, func(p Peer) bool { return p.ID == id }):
-		return fmt.Errorf("node %q is not among its peers", id)
-	case trustView:
+	case !slices.ContainsFunc(c.Cluster.Peers, func(p Peer) bool { return p.ID == c.ID }):
+		return fmt.Errorf("node %q is not among its peers", c.ID)
+	case c.TrustView:
 		return errors.New("TrustView is for a node that has no peers: what this one lost, the others have")
 	}
 	return nil
@@ -88,20 +88,22 @@ func (c *Cluster) configuration() (conf raft.Configuration) {
 // there is a cluster already.
 func (n *Node) openMesh() error {
 	c := n.cfg.Cluster
-	if err := c.check(n.cfg.ID, n.cfg.TrustView); err != nil {
+	if err := n.cfg.checkCluster(); err != nil {
 		return err
 	}
 	addrs := map[string]string{}
 	for _, p := range c.Peers {
 		addrs[p.ID] = p.Addr
 	}
-	n.layer = newStreamLayer(n.cfg.ID)
+	n.raftStreams = newStreamLayer(n.cfg.ID)
 	n.server = newRPCServer(n)
+	handlers := map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.raftStreams.passToRaft, mesh.Commands: n.server.serve}
 	n.mesh = mesh.New(mesh.Config{
 		Cluster: c.ID, Node: n.cfg.ID, Listener: c.Listener, Dial: c.Dial, Peers: addrs, Logger: n.log,
-		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch, OnLeave: n.probe,
-	}, map[mesh.Kind]func(string, net.Conn){mesh.Raft: n.layer.take, mesh.Commands: n.server.serve})
-	n.layer.mesh = n.mesh
+		Epoch: n.epoch.current, OnEpoch: n.foundOtherEpoch,
+		OnLeave: n.probeForDeadProcess, // when a node disconnects
+	}, handlers)
+	n.raftStreams.mesh = n.mesh
 	// Separate connections, so that lease renewals do not wait behind large commands.
 	n.commandClient, n.controlClient = newRPCClient(n.mesh), newRPCClient(n.mesh)
 	n.mesh.Start()
@@ -116,12 +118,9 @@ func (n *Node) openTransport() {
 		return
 	}
 	n.trans = raft.NewNetworkTransportWithConfig(&raft.NetworkTransportConfig{
-		Stream: n.layer, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
-		Timeout: transportTimeout, Logger: raftLogger(newPeerLog(n.log, true)), MsgpackUseNewTimeFormat: true,
+		Stream: n.raftStreams, ServerAddressProvider: serverNames{}, MaxPool: 3, MaxRPCsInFlight: 1, // no pipelining: raft #612
+		Timeout: transportTimeout, Logger: raftLogger(allErrorsAsWarnings(n.log)), MsgpackUseNewTimeFormat: true,
 	})
-	// After a restart of a cluster, some of its nodes may be dead. This hook lets the first leader assign
-	// no attempts to a node until it renews its lease.
-	n.leadership.holdStaleSessions = n.holdStaleSessions
 }
 
 // closeConnections closes the connections to other nodes. Raft must be shutting down.
@@ -134,7 +133,7 @@ func (n *Node) closeConnections() {
 		_ = t.Close()
 	}
 	if n.mesh != nil {
-		n.layer.close()
+		n.raftStreams.close()
 		n.commandClient.close()
 		n.controlClient.close()
 		_ = n.mesh.Close()

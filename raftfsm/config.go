@@ -141,16 +141,16 @@ func (c Config) withDefaults() Config {
 func (n *Node) storageConfig() storage.Config {
 	c := &n.cfg
 	out := storage.Config{
-		Dir: c.Dir, Node: c.ID, TrustView: c.TrustView, LockTimeout: c.LockTimeout, Level: c.level(),
+		Dir: c.Dir, Node: c.ID, AcceptLostWrites: c.TrustView, LockTimeout: c.LockTimeout, Level: c.supportedLevel(),
 		SnapshotBytes: c.SnapshotBytes, Guard: c.Guard,
 		Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
 		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync,
-		BeforeWrite: c.LogWrite, AtStep: c.atStep,
+		BeforeLogWrite: c.LogWrite, AtStep: c.atStep, // hooks for tests
 	}
 	if c.Cluster != nil {
 		out.Cluster = &storage.Cluster{
 			ID: c.Cluster.ID, LogID: c.Cluster.logID(), Worker: c.Cluster.Worker, Configuration: c.Cluster.configuration(),
-			MayForm: n.awaitFormation, Answers: n.isRunning, Learn: n.learnAddress,
+			AwaitFormation: n.awaitFormation, IsPeerRunning: n.isRunning, LearnAddress: n.learnAddress,
 		}
 	}
 	return out
@@ -177,7 +177,7 @@ func (c *Config) raftConfig(id string, notify chan<- bool) *raft.Config {
 	// of the two snapshots needs. TrailingLogs only prevents that a compaction empties the log.
 	rc.TrailingLogs = trailingLogs
 	rc.NotifyCh = notify
-	rc.Logger = raftLogger(newPeerLog(c.Logger, false))
+	rc.Logger = raftLogger(peerErrorsAsWarnings(c.Logger))
 	rc.NoLegacyTelemetry = true
 	return rc
 }

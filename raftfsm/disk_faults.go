@@ -1,6 +1,7 @@
 package raftfsm
 
 import (
+	"slices"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -24,9 +25,9 @@ func (n *Node) diskTimeout() time.Duration {
 	return max(diskTimeoutHeartbeats*n.cfg.Cluster.heartbeat(), diskTimeoutMin)
 }
 
-// watchDisk calls checkDisk at intervals until the node closes. It must not wait for anything that
-// can hang with the disk.
-func (n *Node) watchDisk() {
+// watchHealth calls suspendIfUnhealthy at intervals until the node closes. It must not wait for
+// anything that can hang with the disk.
+func (n *Node) watchHealth() {
 	ticker := time.NewTicker(diskCheckInterval)
 	defer ticker.Stop()
 	stopped := n.fsm.stopCh
@@ -38,27 +39,34 @@ func (n *Node) watchDisk() {
 		case <-n.closing:
 			return
 		}
-		n.checkDisk()
+		n.suspendIfUnhealthy()
 	}
 }
 
-// checkDisk takes the node off the network while its log disk does not respond, and brings it back
-// afterwards. Otherwise such a node would continue to lead, and nothing could be committed. A node
-// whose state machine has stopped leaves for the same reason.
-func (n *Node) checkDisk() {
+// suspendIfUnhealthy keeps the node off the network while it cannot commit: its state machine has
+// stopped, its log disk hangs, or a leadership transfer is stuck. Otherwise it would continue to send
+// heartbeats, and the others would elect no new leader.
+func (n *Node) suspendIfUnhealthy() {
 	if n.mesh == nil {
 		return
 	}
 	longestWrite := n.logs.LongestWrite()
-	stopped := n.fsm.stopped() != nil // otherwise its Raft would continue to lead
-	unusable := stopped || longestWrite > n.diskTimeout()
-	// A leader also leaves for a while if a failed leadership transfer makes Raft reject every command.
-	n.mesh.Suspend(n.mustLeaveAfterStuckTransfer() || unusable)
-	if unusable == n.diskHangs || stopped {
-		return // nothing new to log
+	diskHangs := longestWrite > n.diskTimeout()
+	stopped := n.fsm.stopped() != nil
+	transferStuck := n.updateOffNetworkPeriod()
+	n.mesh.Suspend(stopped || diskHangs || transferStuck)
+	if !stopped { // a stopped node does not rejoin, whatever its disk does
+		n.logDiskChange(diskHangs, longestWrite)
 	}
-	n.diskHangs = unusable
-	if unusable {
+}
+
+// logDiskChange logs once when the log disk begins to hang, and once when it responds again.
+func (n *Node) logDiskChange(hangs bool, longestWrite time.Duration) {
+	if hangs == n.diskHangs {
+		return
+	}
+	n.diskHangs = hangs
+	if hangs {
 		n.log.Error("chronos: log disk not responding; leaving cluster until it recovers", "duration", longestWrite)
 	} else {
 		n.log.Warn("chronos: log disk responds again; rejoining the cluster")
@@ -70,20 +78,21 @@ func (n *Node) checkDisk() {
 // raft.db (logReserve); the state keeps what they change in memory, because Badger must not
 // write. When the reserve is used up, they are refused as well, until there is free space.
 
-// need says what a command is for, as far as a full disk is concerned.
-type need uint8
+// reserveShare says how much of the reserve a command may use on a full disk.
+type reserveShare uint8
 
 const (
-	needsSpace   need      = iota // it waits for free space
-	endsAttempt                   // it reports how an attempt ended that had begun before
-	runsOnFull                    // it is of a job with RunOnFullDisk, or of a node that starts or stops
-	reserveEntry = 2 << 20        // bytes of the reserve that one more log entry needs
+	noReserve    reserveShare = iota // it waits for free space
+	halfReserve                      // it reports how an attempt ended that had begun before
+	wholeReserve                     // it is of a job with RunOnFullDisk, or of a node that starts or stops
 )
 
+// reserveEntry is how many bytes of the reserve one more log entry needs.
+const reserveEntry = 2 << 20
+
 // mayUseReserve reports whether encoded commands may be committed although the disk is full. They
-// then use the reserve: disk space that was set aside for the log. That is for jobs with
-// RunOnFullDisk, and for nodes that start or stop. As long as half of the reserve is left, it is also
-// for the ends of running attempts.
+// then use the reserve: disk space that was set aside for the log. Each kind of command may use none,
+// half or all of it.
 func (n *Node) mayUseReserve(body []byte) bool {
 	if n.guard == nil {
 		return false
@@ -97,33 +106,38 @@ func (n *Node) mayUseReserve(body []byte) bool {
 	if err := proto.Unmarshal(body, batch); err != nil {
 		return false
 	}
-	anyNeedsSpace, anyEndsAttempt, anyRunsOnFull := false, false, false
-	err := n.st.View(func(r *store.Reader) error {
-		for _, c := range batch.Commands {
-			need, err := spaceNeed(r, c)
+	shares, err := n.reserveShares(batch.Commands)
+	switch {
+	case err != nil || slices.Contains(shares, noReserve): // one such command makes all wait
+		return false
+	case slices.Contains(shares, halfReserve) && !slices.Contains(shares, wholeReserve):
+		return left >= size/2 // the second half is kept for jobs with RunOnFullDisk
+	}
+	return true
+}
+
+// reserveShares returns for each command how much it may use of the space that was set aside for a
+// full disk.
+func (n *Node) reserveShares(cmds []*command.Command) (shares []reserveShare, err error) {
+	err = n.st.View(func(r *store.Reader) error {
+		for _, c := range cmds {
+			share, err := reserveShareOf(r, c)
 			if err != nil {
 				return err
 			}
-			anyNeedsSpace = anyNeedsSpace || need == needsSpace
-			anyEndsAttempt = anyEndsAttempt || need == endsAttempt
-			anyRunsOnFull = anyRunsOnFull || need == runsOnFull
+			shares = append(shares, share)
 		}
 		return nil
 	})
-	if err != nil || anyNeedsSpace { // one such command makes all wait
-		return false
-	}
-	onlyEndsAttempts := anyEndsAttempt && !anyRunsOnFull
-	return !onlyEndsAttempts || left >= size/2 // the second half is kept for RunOnFullDisk
+	return shares, err
 }
 
-// spaceNeed classifies a command for a full disk, on which the log can grow only into space that was
-// set aside. Most commands must wait (needsSpace). Those that jobs with RunOnFullDisk depend on may
-// use all of that space (runsOnFull). Reports that other jobs' attempts have ended may use half
-// (endsAttempt), so that the rest remains for RunOnFullDisk.
-func spaceNeed(r *store.Reader, c *command.Command) (need, error) {
+// reserveShareOf returns how much a command may use of the reserve: space that was set aside so that
+// the log can grow on a full disk. Commands that jobs with RunOnFullDisk depend on may use all of it.
+// Reports that other jobs' attempts have ended may use half. The rest must wait for free space.
+func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
 	var job string
-	forOrdinaryJob := needsSpace
+	forOrdinaryJob := noReserve
 	switch b := c.Body.(type) {
 	case *command.Command_Fire:
 		job = b.Fire.Job
@@ -134,22 +148,22 @@ func spaceNeed(r *store.Reader, c *command.Command) (need, error) {
 	case *command.Command_Cancel:
 		job = b.Cancel.Job
 	case *command.Command_Finish:
-		job, forOrdinaryJob = b.Finish.Job, endsAttempt
+		job, forOrdinaryJob = b.Finish.Job, halfReserve
 	case *command.Command_HandBack:
-		job, forOrdinaryJob = b.HandBack.Job, endsAttempt
+		job, forOrdinaryJob = b.HandBack.Job, halfReserve
 	case *command.Command_Checkpoint:
 		job = b.Checkpoint.Job
 	case *command.Command_Open, *command.Command_Resolve, *command.Command_Hold, *command.Command_Expire:
-		return runsOnFull, nil // a node starts, stops or fails
+		return wholeReserve, nil // a node starts, stops or fails
 	default:
-		return needsSpace, nil
+		return noReserve, nil
 	}
 	record, err := r.Job(job)
 	if err != nil {
-		return needsSpace, err
+		return noReserve, err
 	}
 	if record != nil && !record.Deleted && record.GetDefinition().GetRunOnFullDisk() {
-		return runsOnFull, nil
+		return wholeReserve, nil
 	}
 	return forOrdinaryJob, nil
 }

@@ -56,7 +56,7 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 	srv.tasks.Go(func() {
 		defer srv.comparing.Store(false)
 		for _, index := range differing {
-			if decided := srv.findDiverged(index); decided {
+			if decided := srv.stopDivergedMembers(index); decided {
 				return
 			}
 		}
@@ -64,24 +64,24 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 	})
 }
 
-// findDiverged asks all members for the checksum of their state after an entry, and stops those
+// stopDivergedMembers asks all members for the checksum of their state after an entry, and stops those
 // that differ from a majority. It returns false if there is no majority.
-func (srv *rpcServer) findDiverged(index uint64) (decided bool) {
+func (srv *rpcServer) stopDivergedMembers(index uint64) (decided bool) {
 	n := srv.node
-	members := n.Voters()
+	members := n.allMembers()
 	sums := srv.askChecksums(index, members)
 	majority, ok := majorityChecksum(sums, members)
 	if !ok {
 		return false
 	}
-	mark := &Mark{Index: index, Sum: majority}
+	expected := &Mark{Index: index, Sum: majority}
 	for _, node := range slices.Sorted(maps.Keys(sums)) {
 		switch {
 		case sums[node] == majority:
 		case node == n.id:
-			n.stopIfDiverged(mark)
+			n.stopIfDiverged(expected)
 		default:
-			n.members.setDiverged(n.log, node, mark) // it stops at its next lease renewal
+			n.members.setDiverged(n.log, node, expected) // it stops at its next lease renewal
 		}
 	}
 	return true
@@ -146,18 +146,18 @@ func majorityChecksum(sums map[string]uint64, members map[string]bool) (majority
 	return 0, false
 }
 
-// checksum answers another node that asks for the checksum of this node's state after an entry. body
-// is the index of the entry. replyNotLeader only means here that this node has no answer.
-func (srv *rpcServer) checksum(body []byte) (code byte, answer []byte) {
+// answerChecksum answers another node that asks for the checksum of this node's state after an entry.
+// body is the index of the entry.
+func (srv *rpcServer) answerChecksum(body []byte) (code byte, answer []byte) {
 	if len(body) != 8 {
 		return replyRefused, nil
 	}
 	if !srv.isOpen() {
-		return replyNotLeader, nil
+		return replyTryAgain, nil
 	}
 	sum, known := srv.node.fsm.checksums.sum(binary.BigEndian.Uint64(body))
 	if !known || srv.node.fsm.stopped() != nil {
-		return replyNotLeader, nil
+		return replyTryAgain, nil
 	}
 	return replyDone, binary.BigEndian.AppendUint64(nil, sum)
 }
@@ -288,9 +288,9 @@ func (c *recentChecksums) newest() []*Mark {
 	return out
 }
 
-// behind compares this node with one that has applied the log up to index. entries is how many
+// lagOf compares this node with one that has applied the log up to index. entries is how many
 // more entries this node has applied, and since is how long ago it applied the first of them.
-func (c *recentChecksums) behind(index uint64) (entries uint64, since time.Duration) {
+func (c *recentChecksums) lagOf(index uint64) (entries uint64, since time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	last := c.nth(len(c.commits) - 1)

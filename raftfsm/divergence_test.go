@@ -284,7 +284,7 @@ func TestTrail(t *testing.T) {
 		t.Errorf("newest %v", marks)
 	}
 	for _, tc := range [][2]uint64{{last, 0}, {last + 5, 0}, {last - 10, 10}, {0, last}} {
-		if entries, _ := tr.behind(tc[0]); entries != tc[1] {
+		if entries, _ := tr.lagOf(tc[0]); entries != tc[1] {
 			t.Errorf("who has applied %d is behind by %d, not by %d", tc[0], entries, tc[1])
 		}
 	}

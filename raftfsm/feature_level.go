@@ -19,12 +19,12 @@ func (n *Node) Level() uint32 { return max(n.st.Level(), LevelFirst) }
 // checkLevel returns an error if a state uses a higher feature level than this node knows. The node
 // would not apply the log as the others do.
 func (c *Config) checkLevel(a *store.Applied) error {
-	return command.CheckLevel(command.LevelOf(a), c.level())
+	return command.CheckLevel(command.LevelOf(a), c.supportedLevel())
 }
 
-// level returns the highest feature level that this node announces: MaxLevel, or that of the
-// program.
-func (c *Config) level() uint32 {
+// supportedLevel returns the highest feature level that this node announces: MaxLevel, or that of
+// the program.
+func (c *Config) supportedLevel() uint32 {
 	if c.MaxLevel != 0 {
 		return c.MaxLevel
 	}
@@ -32,19 +32,19 @@ func (c *Config) level() uint32 {
 }
 
 // Knows returns the highest feature level that this node's program knows.
-func (n *Node) Knows() uint32 { return n.cfg.level() }
+func (n *Node) Knows() uint32 { return n.cfg.supportedLevel() }
 
 // Below returns the members whose newest announced feature level is lower than level. The value for
 // each name is the announced level, 0 if the member has announced none.
 func (n *Node) Below(level uint32) (map[string]uint32, error) {
 	below := map[string]uint32{}
-	if n.cfg.level() < level {
-		below[n.id] = n.cfg.level()
+	if n.cfg.supportedLevel() < level {
+		below[n.id] = n.cfg.supportedLevel()
 	}
 	if n.cfg.Cluster == nil {
 		return below, nil
 	}
-	members := n.Voters()
+	members := n.allMembers()
 	err := n.st.View(func(r *store.Reader) error {
 		for node := range members {
 			if node == n.id {
@@ -79,7 +79,7 @@ func (n *Node) CommonLevel() (uint32, error) {
 // have not announced one, because they have just joined, and reports whether there are any
 // (unannounced).
 func (n *Node) levelKnownToAll() (known uint32, unannounced bool, err error) {
-	known = n.cfg.level()
+	known = n.cfg.supportedLevel()
 	below, err := n.Below(known)
 	for _, level := range below {
 		if level == 0 { // it has just joined
@@ -96,7 +96,7 @@ func (n *Node) levelKnownToAll() (known uint32, unannounced bool, err error) {
 // new directory does not wait. Call RaiseDue on the leader, or on a node that is alone.
 func (n *Node) RaiseDue(ctx context.Context) error {
 	inUse := n.Level()
-	if inUse >= n.cfg.level() {
+	if inUse >= n.cfg.supportedLevel() {
 		return nil
 	}
 	known, unannounced, err := n.levelKnownToAll()
@@ -167,97 +167,112 @@ type rollbackClock struct {
 	unsaved chan struct{} // signals that save has something to write
 }
 
-// newRollbackClock returns the clock for the wait before a new feature level is used, during which you
-// can go back to the previous release. It continues from the time in level.json. A node in memory has no
-// files that an older release could need (neverOnOldRelease).
+// newRollbackClock returns the clock that measures how long all members have supported a new feature
+// level. The cluster waits before it uses one, so that you can go back to the previous release. The
+// clock continues from the age in level.json.
 func newRollbackClock(cfg *Config) *rollbackClock {
 	c := &rollbackClock{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
 	if cfg.InMemory {
-		c.level, c.since, c.neverOnOldRelease = cfg.level(), time.Now(), true
+		c.level = cfg.supportedLevel()
+		c.since = time.Now()
+		c.neverOnOldRelease = true // it has no files that an older release could need
 		return c
 	}
 	c.dir = cfg.Dir
 	c.inFile = storage.ReadLevelAge(c.dir)
 	now := time.Now()
-	c.level, c.since, c.neverOnOldRelease = c.inFile.Level, now.Add(-c.inFile.Until(now)), c.inFile.NeverOnOldRelease
+	c.level = c.inFile.Level
+	c.since = now.Add(-c.inFile.AgeAt(now))
+	c.neverOnOldRelease = c.inFile.NeverOnOldRelease
 	return c
 }
 
-// observe records the highest feature level that all members understand (known), and returns for how
-// long they have. A change restarts that time. The cluster stays at its present level (used) until
-// the time reaches Config.RollbackPeriod.
-func (c *rollbackClock) observe(known, used uint32) storage.LevelAge {
+// observe records the highest feature level that all members support, and returns for how long they
+// have. A change restarts that time. The cluster stays at the level inUse until the time reaches
+// Config.RollbackPeriod.
+func (c *rollbackClock) observe(supportedByAll, inUse uint32) storage.LevelAge {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if known != c.level {
-		c.level, c.since = known, time.Now()
-		if known > used {
+	if supportedByAll != c.level {
+		c.level, c.since = supportedByAll, time.Now()
+		if supportedByAll > inUse {
 			c.log.Info("chronos: newer feature level available; you can go back to the previous release until it is in use",
-				"level", known, "duration", c.period)
+				"level", supportedByAll, "duration", c.period)
 		}
 	}
-	c.noteIfOldReleaseLocked(known) // with a member on an old release, even a new cluster must wait
-	return c.measureAndRequestSaveLocked()
+	c.noteIfOldReleaseLocked(supportedByAll)
+	age := c.measureLocked()
+	c.requestSaveLocked(age)
+	return age
 }
 
-// follow copies the leader's measurement to this follower: all members have known level for the time age.
-// A leader waits until that reaches Config.RollbackPeriod before it uses the level. With the copy, the
-// wait continues if this node is elected. A leader of an older release sends 0 for both.
-func (c *rollbackClock) follow(level uint32, age time.Duration) {
+// adoptLeaderAge copies from the leader how long all members have supported a feature level. The cluster
+// uses the level when that age reaches Config.RollbackPeriod. With the copy, the wait continues if this
+// node is elected. A leader of an older release sends 0 for both values.
+func (c *rollbackClock) adoptLeaderAge(level uint32, age time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.level, c.since = level, time.Now().Add(-age)
-	c.noteIfOldReleaseLocked(level) // with a member on an old release, even a new cluster must wait
-	c.measureAndRequestSaveLocked()
+	c.noteIfOldReleaseLocked(level)
+	c.requestSaveLocked(c.measureLocked())
 }
 
-// noteIfOldReleaseLocked notes that a member runs an old release, if the feature level that all know
-// is below Level2. Then even a new directory waits for Config.RollbackPeriod before its level is
-// raised.
-func (c *rollbackClock) noteIfOldReleaseLocked(knownToAll uint32) {
-	c.neverOnOldRelease = c.neverOnOldRelease && knownToAll >= Level2
+// noteIfOldReleaseLocked notes whether a member runs an old release: one that supports only the first
+// feature level. A new cluster raises its level at once, unless it has had such a member. Then it waits
+// for Config.RollbackPeriod, so that you can go back to that release.
+func (c *rollbackClock) noteIfOldReleaseLocked(supportedByAll uint32) {
+	if supportedByAll < Level2 {
+		c.neverOnOldRelease = false
+	}
 }
 
 // age returns the highest feature level that all members know, and for how long they have known it.
 func (c *rollbackClock) age() storage.LevelAge {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.measureAndRequestSaveLocked()
+	age := c.measureLocked()
+	c.requestSaveLocked(age) // so that it survives a restart
+	return age
 }
 
-// measureAndRequestSaveLocked returns how long all members have known their feature level. If
-// level.json, which keeps that time across restarts, is outdated, it asks Node.maintain to write it.
-// So the caller never waits for the disk.
-func (c *rollbackClock) measureAndRequestSaveLocked() storage.LevelAge {
-	a, saved := c.measureLocked()
-	if !saved {
-		select {
-		case c.unsaved <- struct{}{}:
-		default:
-		}
-	}
-	return a
-}
-
-// measureLocked returns how long all members have known their feature level; the cluster uses the level
-// once that reaches Config.RollbackPeriod. level.json keeps the time across restarts. saved is false if
-// that file must be written again, because a restart would continue with wrong values.
-func (c *rollbackClock) measureLocked() (a storage.LevelAge, saved bool) {
+// measureLocked returns the highest feature level that all members know, and for how long they have
+// known it by now.
+func (c *rollbackClock) measureLocked() storage.LevelAge {
 	now := time.Now()
-	a = storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: now.Round(0).UTC(), NeverOnOldRelease: c.neverOnOldRelease}
-	drift := c.inFile.Until(now) - a.Age // how wrong the age would be after a restart now
-	inMemory := c.dir == ""
-	fileAgrees := a.Level == c.inFile.Level && a.NeverOnOldRelease == c.inFile.NeverOnOldRelease && drift.Abs() < rollbackDrift
-	return a, inMemory || fileAgrees
+	wallClock := now.Round(0).UTC()
+	return storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: wallClock, NeverOnOldRelease: c.neverOnOldRelease}
+}
+
+// requestSaveLocked asks a background goroutine to write level.json, if that differs from the current
+// values. So the caller never waits for the disk.
+func (c *rollbackClock) requestSaveLocked(current storage.LevelAge) {
+	if !c.fileIsOutdatedLocked(current) {
+		return
+	}
+	select {
+	case c.unsaved <- struct{}{}:
+	default:
+	}
+}
+
+// fileIsOutdatedLocked reports whether level.json must be written again, because a restart would read
+// other values from it than the current ones. The file says how long all members have known a feature level.
+func (c *rollbackClock) fileIsOutdatedLocked(current storage.LevelAge) bool {
+	if inMemory := c.dir == ""; inMemory {
+		return false
+	}
+	drift := c.inFile.AgeAt(current.At) - current.Age
+	return current.Level != c.inFile.Level || current.NeverOnOldRelease != c.inFile.NeverOnOldRelease || drift.Abs() >= rollbackDrift
 }
 
 // save writes to level.json how long all members have known their feature level, if the file is
 // outdated. So a restart does not begin the rollback period again. Only one goroutine may call it.
 func (c *rollbackClock) save() {
 	c.mu.Lock()
-	a, saved := c.measureLocked()
+	a := c.measureLocked()
+	outdated := c.fileIsOutdatedLocked(a)
 	c.mu.Unlock()
-	if saved {
+	if !outdated {
 		return
 	}
 	if err := storage.WriteLevelAge(c.dir, a); err != nil {

@@ -13,7 +13,7 @@ import (
 func TestRollbackClockWritesLater(t *testing.T) {
 	dir := t.TempDir()
 	c := newRollbackClock(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
-	c.follow(Level3, time.Hour)
+	c.adoptLeaderAge(Level3, time.Hour)
 	if a := storage.ReadLevelAge(dir); a.Level != 0 {
 		t.Errorf("written at once: %+v", a)
 	}
@@ -22,7 +22,7 @@ func TestRollbackClockWritesLater(t *testing.T) {
 	if a := storage.ReadLevelAge(dir); a.Level != Level3 || a.Age < time.Hour {
 		t.Errorf("after save: %+v", a)
 	}
-	c.follow(Level3, time.Hour)
+	c.adoptLeaderAge(Level3, time.Hour)
 	if len(c.unsaved) > 0 {
 		t.Error("signals although the file says the same")
 	}

@@ -179,10 +179,9 @@ func (f *fsm) applyEntry(tx *store.Tx, eff *Effects, l *raft.Log) (*entryResult,
 
 // progress knows how far this node has applied the log, and lets callers wait for an entry.
 type progress struct {
-	mu      sync.Mutex
-	index   uint64
-	waiting int
-	moved   chan struct{}
+	mu    sync.Mutex
+	index uint64
+	moved chan struct{} // closed by the next advance; nil if nobody has waited since the last
 }
 
 // advance notes that the log is applied up to index, and wakes the callers of wait.
@@ -190,9 +189,9 @@ func (p *progress) advance(index uint64) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	p.index = max(p.index, index)
-	if p.waiting > 0 {
+	if p.moved != nil {
 		close(p.moved)
-		p.waiting, p.moved = 0, nil
+		p.moved = nil
 	}
 }
 
@@ -214,7 +213,6 @@ func (p *progress) wait(ctx context.Context, index uint64) error {
 		if p.moved == nil {
 			p.moved = make(chan struct{})
 		}
-		p.waiting++
 		moved := p.moved
 		p.mu.Unlock()
 		select {

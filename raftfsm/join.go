@@ -151,21 +151,22 @@ func (n *Node) wasRemoved() bool {
 }
 
 // nextJoinStep takes the next step to become a member: to be added without a vote, to catch up, and
-// to get a vote. It returns nil when the node is a member and its state is up to date.
+// to get a vote. It returns nil when the node is a member and its state is up to date, and
+// errJoining if a step has succeeded and the caller must call again.
 func (n *Node) nextJoinStep(ctx context.Context) error {
 	suffrage, member := n.membership(n.id)
 	if !member && !n.joining {
 		return ErrRemoved
 	}
 	if !member {
-		return n.askToJoin(false)
+		return cmp.Or(n.askToJoin(joinWithoutVote), errJoining)
 	}
 	// A barrier is an empty command. When it is applied here, so are all earlier entries.
 	if _, err := n.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
 		return err
 	}
 	if suffrage != raft.Voter && !n.cfg.Cluster.Worker {
-		return n.askToJoin(true) // it has caught up
+		return cmp.Or(n.askToJoin(joinWithVote), errJoining) // it has caught up
 	}
 	return nil
 }
@@ -200,17 +201,18 @@ func (n *Node) removedError() error {
 	return fmt.Errorf("%w: start node %q with an empty directory to join again", ErrRemoved, n.id)
 }
 
-// askToJoin asks the cluster to add this node without a vote or, if vote is set, to give it one. It
-// never returns nil: errJoining means that the cluster has agreed, and nextJoinStep has to be
-// called again.
-func (n *Node) askToJoin(vote bool) error {
-	flag := byte(0)
-	if vote {
-		flag = 1
-	}
-	for _, reply := range n.askPeers(askJoin, []byte{flag}) {
+// The body of the question askJoin.
+const (
+	joinWithoutVote byte = 0
+	joinWithVote    byte = 1
+)
+
+// askToJoin asks the cluster to add this node (joinWithoutVote), or to give it a vote (joinWithVote).
+// It asks all peers, because it may not know which one leads.
+func (n *Node) askToJoin(role byte) error {
+	for _, reply := range n.askPeers(askJoin, []byte{role}) {
 		if reply.code == replyDone {
-			return errJoining // the new list of members has yet to arrive here
+			return nil
 		}
 	}
 	return fmt.Errorf("%w: no leader took it in", ErrNoLeader)
@@ -231,7 +233,10 @@ func (n *Node) membership(node string) (raft.ServerSuffrage, bool) {
 }
 
 // Voters returns the names of all members. The value is true for those that vote.
-func (n *Node) Voters() map[string]bool {
+func (n *Node) Voters() map[string]bool { return n.allMembers() }
+
+// allMembers returns for each member in Raft's configuration whether it votes.
+func (n *Node) allMembers() map[string]bool {
 	out := map[string]bool{}
 	f := n.raft.GetConfiguration()
 	if f.Error() != nil {

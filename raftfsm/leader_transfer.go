@@ -42,50 +42,60 @@ func (t *transfers) begin(term uint64) error {
 	return nil
 }
 
-// rejections measures for how long Raft has rejected every command because of a transfer.
-type rejections struct {
-	mu          sync.Mutex
-	first, last time.Time
+// stuckTransfer measures for how long Raft has rejected every command because of a transfer.
+type stuckTransfer struct {
+	mu                            sync.Mutex
+	firstRejection, lastRejection time.Time
 }
 
-// noteAnswer notes Raft's answer to a command. It measures for how long Raft has rejected every
+// noteRaftAnswer notes Raft's answer to a command. It measures for how long Raft has rejected every
 // command because of a leadership transfer. Any other answer ends that.
-func (r *rejections) noteAnswer(err error) {
-	r.mu.Lock()
-	defer r.mu.Unlock()
+func (s *stuckTransfer) noteRaftAnswer(err error) {
+	s.mu.Lock()
+	defer s.mu.Unlock()
 	if !errors.Is(err, raft.ErrLeadershipTransferInProgress) {
-		r.first = time.Time{}
+		s.firstRejection = time.Time{}
 		return
 	}
-	r.last = time.Now()
-	if r.first.IsZero() {
-		r.first = r.last
+	s.lastRejection = time.Now()
+	if s.firstRejection.IsZero() {
+		s.firstRejection = s.lastRejection
 	}
 }
 
 // lasted returns for how long Raft has rejected every command because of a leadership transfer, up to
 // its newest answer. It returns 0 if that answer was not such a rejection.
-func (r *rejections) lasted() time.Duration {
-	r.mu.Lock()
-	defer r.mu.Unlock()
-	if r.first.IsZero() {
+func (s *stuckTransfer) lasted() time.Duration {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	if s.firstRejection.IsZero() {
 		return 0
 	}
-	return r.last.Sub(r.first)
+	return s.lastRejection.Sub(s.firstRejection)
 }
 
-// mustLeaveAfterStuckTransfer reports whether this node must stay off the network now. After a failed
-// leadership transfer, Raft can keep leading and yet reject every command. The node then disconnects, so
-// that the others elect a leader.
+// reset restarts the measurement of how long Raft has rejected every command.
+func (s *stuckTransfer) reset() {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	s.firstRejection = time.Time{}
+}
+
+// stuckTransferTimeout returns how long a leadership transfer may make Raft reject every command. That
+// stalls the cluster as a hanging disk does, so the limit is the same.
+func (n *Node) stuckTransferTimeout() time.Duration { return n.diskTimeout() }
+
+// updateOffNetworkPeriod begins or ends a period in which this node must stay off the network, and
+// reports whether it is in one now. After a failed leadership transfer, Raft can keep leading and yet
+// reject every command. The node then disconnects for a while, so that the others elect a leader.
 //
-// diskTimeout serves for both times: how long the rejections may last, and how long the node stays away.
-// Only checkDisk calls this, at intervals, so it needs no lock.
-func (n *Node) mustLeaveAfterStuckTransfer() bool {
-	if n.rejections.lasted() > n.diskTimeout() {
-		n.rejections.noteAnswer(nil) // starts the measurement again
-		n.offNetworkUntil = time.Now().Add(n.diskTimeout())
+// Only one goroutine calls it, at intervals.
+func (n *Node) updateOffNetworkPeriod() (offNetwork bool) {
+	if timeout := n.stuckTransferTimeout(); n.stuckTransfer.lasted() > timeout {
+		n.stuckTransfer.reset()
+		n.offNetworkUntil = time.Now().Add(timeout)
 		n.log.Warn("chronos: Raft rejects every command after a leadership transfer; leaving the cluster until another node leads",
-			"duration", n.diskTimeout())
+			"duration", timeout)
 	}
 	if n.offNetworkUntil.IsZero() {
 		return false

@@ -22,16 +22,16 @@ type leadership struct {
 	changes          chan bool // newest change, for the reader of LeaderCh
 	readyWithin      time.Duration
 	transferIfBehind func() // called if this node was elected and does not lead within readyWithin; may be nil
-	// holdStaleSessions is called before this node leads, if it has neither led nor followed a leader
+	// markNodesUnschedulable is called before this node leads, if it has neither led nor followed a leader
 	// since it was opened. It may be nil.
-	holdStaleSessions func() error
-	// answered is called with Raft's answer to each barrier. It may be nil.
-	answered   func(error)
-	leads      atomic.Bool
-	leadsSince atomic.Pointer[time.Time] // when it last began to lead
+	markNodesUnschedulable func() error
+	// onBarrierResult is called with Raft's answer to each barrier. It may be nil.
+	onBarrierResult func(error)
+	leads           atomic.Bool
+	leadsSince      atomic.Pointer[time.Time] // when it last began to lead
 
-	followed atomic.Pointer[string]  // leader that this node last sent a lease renewal to, since it led itself
-	deposed  atomic.Pointer[deposed] // leader that fell silent before the newest election; nil if none is known
+	followed          atomic.Pointer[string]            // leader that this node last sent a lease renewal to, since it led itself
+	silentPredecessor atomic.Pointer[silentPredecessor] // leader that fell silent before the newest election; nil if none is known
 
 	ready     chan struct{} // closed when this node leads for the first time
 	readyOnce sync.Once
@@ -39,25 +39,25 @@ type leadership struct {
 	done      sync.WaitGroup
 }
 
-// deposed is a leader that fell silent, so that this node was elected.
-type deposed struct {
+// silentPredecessor is a leader that fell silent, so that this node was elected.
+type silentPredecessor struct {
 	node    string
 	elected time.Time
 }
 
-// notePreviousLeader is called when this node has won an election. If the previous leader was silent for
-// a heartbeat timeout, it may be dead: it is noted as deposed, so that it receives no new attempts.
-// justOpened reports whether this node has neither led nor followed a leader since it was opened.
-func (l *leadership) notePreviousLeader() (justOpened bool) {
-	var d *deposed
-	previousLeader := l.followed.Swap(nil)
+// noteIfSilent is called when this node has won an election. If the previous leader was silent for a
+// heartbeat timeout, it may be dead, and is noted so that it receives no new attempts. previousLeader is
+// nil if this node has followed none.
+func (l *leadership) noteIfSilent(previousLeader *string) {
+	var silent *silentPredecessor
 	if previousLeader != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
-		d = &deposed{*previousLeader, time.Now()}
+		silent = &silentPredecessor{node: *previousLeader, elected: time.Now()}
 	}
-	l.deposed.Store(d)
-	neverLed := l.leadsSince.Load() == nil
-	return previousLeader == nil && neverLed
+	l.silentPredecessor.Store(silent)
 }
+
+// hasLed reports whether this node has been the leader at any time since it was opened.
+func (l *leadership) hasLed() bool { return l.leadsSince.Load() != nil }
 
 func newLeadership(log *slog.Logger) *leadership {
 	return &leadership{
@@ -79,42 +79,44 @@ func (l *leadership) start(r *raft.Raft) {
 // earlier leaders committed. So the node commits a barrier, an empty entry, and leads when that is
 // applied. If that takes too long, it lets another node lead. watchRaft runs until close.
 func (l *leadership) watchRaft() {
-	var caughtUp chan error      // answers of the barrier under way
+	var barrierResult chan error // nil while no barrier is under way
 	var retry <-chan time.Time   // when to repeat a barrier that has failed
 	var tooSlow <-chan time.Time // when the barrier has taken too long
 	elected := false
-	outdated := false   // the barrier under way is from an earlier term, so it misses what others have committed since
-	justOpened := false // this node has seen no leader before itself; catchUp then has more to do
+	barrierOutdated := false         // the barrier under way is from an earlier term, so it misses what others have committed since
+	clusterMayHaveRestarted := false // this node has seen no leader before itself
 	startBarrier := func() {
-		caughtUp, retry, outdated = make(chan error, 1), nil, false
-		done := caughtUp
-		justOpened := justOpened
-		l.done.Go(func() { done <- l.catchUp(justOpened) })
+		barrierResult, retry, barrierOutdated = make(chan error, 1), nil, false
+		done := barrierResult
+		clusterMayHaveRestarted := clusterMayHaveRestarted
+		l.done.Go(func() { done <- l.catchUp(clusterMayHaveRestarted) })
 	}
 	for {
 		select {
 		case won := <-l.notify:
-			elected, tooSlow, outdated = won, nil, true
+			elected, tooSlow, barrierOutdated = won, nil, true
 			if !won {
 				l.setLeads(false)
 				continue
 			}
-			justOpened = l.notePreviousLeader()
+			previousLeader := l.followed.Swap(nil)
+			l.noteIfSilent(previousLeader)
+			clusterMayHaveRestarted = previousLeader == nil && !l.hasLed()
 			tooSlow = time.After(l.readyWithin)
-			if caughtUp == nil { // one barrier at a time
+			if barrierResult == nil { // one barrier at a time
 				startBarrier()
 			}
 		case <-tooSlow:
 			if elected && !l.leads.Load() && l.transferIfBehind != nil {
 				l.done.Go(l.transferIfBehind)
 			}
-		case err := <-caughtUp:
-			caughtUp = nil
-			if l.answered != nil {
-				l.answered(err) // detects a stuck leadership transfer
+		case err := <-barrierResult:
+			barrierResult = nil
+			if l.onBarrierResult != nil {
+				l.onBarrierResult(err)
 			}
 			switch {
-			case outdated && elected:
+			case barrierOutdated && elected:
 				startBarrier()
 			case err == nil && elected:
 				l.setLeads(true)
@@ -176,13 +178,13 @@ func (n *Node) Led(term uint64) bool {
 	return leads
 }
 
-// catchUp waits until this newly elected node has applied all that earlier leaders committed. If it has
-// seen no leader before itself (justOpened), the whole cluster may have been down, and nodes in the state
-// may be dead. So it also stops assigning attempts to each node until that renews its lease.
-func (l *leadership) catchUp(justOpened bool) error {
+// catchUp waits until this newly elected node has applied all that earlier leaders committed. After a
+// restart of the whole cluster, nodes in the state may be dead. So it then also stops assigning attempts
+// to each node until that renews its lease.
+func (l *leadership) catchUp(clusterMayHaveRestarted bool) error {
 	err := l.raft.Barrier(time.Second).Error()
-	if err == nil && justOpened && l.holdStaleSessions != nil {
-		err = l.holdStaleSessions()
+	if err == nil && clusterMayHaveRestarted && l.markNodesUnschedulable != nil {
+		err = l.markNodesUnschedulable()
 	}
 	return err
 }
@@ -193,10 +195,10 @@ func (l *leadership) catchUp(justOpened bool) error {
 // it accepts other commands. A node that starts opens a new session. One that was up all the time
 // is schedulable again after its next lease renewal.
 
-// holdStaleSessions commits a Hold for each node in the state, which then receives no new attempts until
-// it renews its lease. The first leader after a start calls it, because it does not know which of these
-// nodes are still alive.
-func (n *Node) holdStaleSessions() error {
+// markNodesUnschedulable commits a Hold for each node in the state, which then receives no new attempts
+// until it renews its lease. The first leader after a start calls it, because it does not know which of
+// these nodes are still alive.
+func (n *Node) markNodesUnschedulable() error {
 	if n.Level() < Level2 { // older members do not know the command
 		return nil
 	}

@@ -197,15 +197,16 @@ func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uin
 	return at, term, nil
 }
 
-// LastSign returns when this leader last had a sign of life from a node's incarnation, and the
-// leader's term. Unlike LastBeat, it also counts lease renewals that have arrived and are not checked
-// yet. So it shows whether a node is silent, not whether its lease is valid.
+// LastSign returns since when a node's incarnation (one start of it) has been silent, and this leader's
+// term. That is when its newest lease renewal arrived, even one that is still being checked. So it does
+// not show whether the lease is valid: use LastBeat for that.
 func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uint64, err error) {
-	at, term, err = n.LastBeat(node, incarnation)
-	if sign := n.Sign(node, incarnation); err == nil && sign.After(at) {
-		at = sign
+	lastAccepted, term, err := n.LastBeat(node, incarnation)
+	lastArrived := n.Sign(node, incarnation)
+	if err == nil && lastArrived.After(lastAccepted) {
+		return lastArrived, term, nil
 	}
-	return at, term, err
+	return lastAccepted, term, err
 }
 
 // Sign returns the time of the last sign of life from an incarnation (one start) of a node: its newest
@@ -226,7 +227,7 @@ func (n *Node) Sign(node string, incarnation uint64) time.Time {
 // silent. It may be dead, so the caller stops assigning attempts to it at once. Deposed is false again
 // when that incarnation (one start of the node) sends a lease renewal.
 func (n *Node) Deposed(node string, incarnation uint64) bool {
-	d := n.leadership.deposed.Load()
+	d := n.leadership.silentPredecessor.Load()
 	if d == nil || d.node != node || !n.IsLeader() {
 		return false
 	}

@@ -69,15 +69,16 @@ func Retired(def *store.Definition) bool { return command.Retired(def) }
 // its last execution has ended.
 func Retire(def *store.Definition) *store.Definition { return command.Retire(def) }
 
-// Unpause returns the command that resumes a retired job: one that starts nothing new, and is
+// Unpause returns an ordinary Resume command for a retired job: one that starts nothing new, and is
 // removed when its last execution has ended. A pause would prevent that removal. The command is nil
 // if the job is not retired or not paused.
 func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
-	c := command.Unpause(job, rec, st, now)
-	if c == nil {
+	internal := command.Unpause(job, rec, st, now)
+	if internal == nil {
 		return nil
 	}
-	return &Command{Now: c.Now, Actor: c.Actor, Body: &Command_Resume{Resume: c.GetResume()}}
+	// The exported Command is a different Go type with the same fields.
+	return &Command{Now: internal.Now, Actor: internal.Actor, Body: &Command_Resume{Resume: internal.GetResume()}}
 }
 
 // SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0

@@ -88,9 +88,9 @@ func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *Mark
 	}
 }
 
-// majorityMark returns the checksum of the state that a majority has, if the node was found to have
-// another one, and nil otherwise. The leader sends it to the node, which then stops.
-func (m *memberStatus) majorityMark(node string) *Mark {
+// majorityChecksumIfDiverged returns the checksum of the state that a majority has, if the node was
+// found to have another one, and nil otherwise. The leader sends it to the node, which then stops.
+func (m *memberStatus) majorityChecksumIfDiverged(node string) *Mark {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.nodeLocked(node).majority
@@ -104,21 +104,46 @@ func (n *Node) membersReport() *Report {
 	// An upgrade takes effect once all members have supported its feature level for long enough.
 	age := n.rollbackClock.age()
 	out := &Report{Applied: applied, Level: age.Level, LevelSupportedFor: int64(age.Age)}
-	for _, node := range slices.Sorted(maps.Keys(n.Voters())) {
-		member := &Heard{Node: node, Applied: applied}
-		if node != n.id {
-			n.members.mu.Lock()
-			s := *n.members.nodeLocked(node)
-			n.members.mu.Unlock()
-			member.Applied, member.Differs, member.Silent = s.applied, s.diverged, -1 // -1: never heard from
-			if at := n.renewals.lastRenewalOfNode(node); !at.IsZero() {
-				behind, delay := n.fsm.checksums.behind(s.applied) // its lag, in log entries and in time
-				member.Silent, member.Behind, member.Delay = int64(time.Since(at)), behind, int64(delay)
-			}
+	for _, node := range slices.Sorted(maps.Keys(n.allMembers())) {
+		if node == n.id {
+			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied})
+		} else {
+			out.Nodes = append(out.Nodes, n.followerReport(node))
 		}
-		out.Nodes = append(out.Nodes, member)
 	}
 	return out
+}
+
+// memberReport is the part of a Report that is about one member.
+type memberReport = Heard
+
+// neverHeard is the value of memberReport.Silent for a member that has sent this leader no lease renewal.
+const neverHeard = -1
+
+// followerReport returns what this leader knows about a follower from its lease renewals: how far it
+// lags, whether its state has diverged, and how long it has been silent.
+func (n *Node) followerReport(node string) *memberReport {
+	n.members.mu.Lock()
+	status := *n.members.nodeLocked(node)
+	n.members.mu.Unlock()
+	report := &memberReport{Node: node, Applied: status.applied, Differs: status.diverged, Silent: neverHeard}
+	if renewed := n.renewals.lastRenewalOfNode(node); !renewed.IsZero() {
+		recentCommits := n.fsm.checksums // it also has the time of each commit
+		entries, delay := recentCommits.lagOf(status.applied)
+		report.Behind, report.Delay = entries, int64(delay)
+		report.Silent = int64(time.Since(renewed))
+	}
+	return report
+}
+
+// setReport stores the leader's newest report. It also keeps how far the leader had applied the log
+// at its last two reports, which shows Node.Behind whether this node keeps up.
+func (m *memberStatus) setReport(r *Report) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	m.report, m.reportedAt = r, time.Now()
+	m.answers[0] = m.answers[1]
+	m.answers[1] = leaderAnswer{at: m.reportedAt, applied: r.Applied}
 }
 
 // readReport reads the report about the members that the leader has sent with its answer to a lease
@@ -129,19 +154,14 @@ func (n *Node) readReport(body []byte) {
 		n.log.Warn("chronos: cannot read the leader's answer to a lease renewal", "error", err)
 		return
 	}
-	n.members.mu.Lock()
-	n.members.report, n.members.reportedAt = r, time.Now()
-	// Behind needs the last two answers to see whether this node keeps up with the leader.
-	n.members.answers = [2]leaderAnswer{n.members.answers[1], {n.members.reportedAt, r.Applied}}
-	n.members.mu.Unlock()
-	if r.Odd != nil { // the majority's checksum, sent only to a node that has another one
-		n.stopIfDiverged(r.Odd)
+	n.members.setReport(r)
+	if majorityChecksum := r.Odd; majorityChecksum != nil { // sent only to a node that has another one
+		n.stopIfDiverged(majorityChecksum)
 	}
 	// After an upgrade, the leader waits before it raises the feature level, so that a rollback stays
 	// possible. Note how long it has waited, to continue from there if this node is elected.
-	upgradePending := n.Level() < n.cfg.level()
-	if upgradePending {
-		n.rollbackClock.follow(r.Level, time.Duration(r.LevelSupportedFor))
+	if levelInUse := n.Level(); levelInUse < n.cfg.supportedLevel() {
+		n.rollbackClock.adoptLeaderAge(r.Level, time.Duration(r.LevelSupportedFor))
 	}
 }
 
@@ -178,7 +198,7 @@ type Member struct {
 // Members returns the status of all members by name.
 func (n *Node) Members() map[string]Member {
 	out := map[string]Member{}
-	for node, voter := range n.Voters() {
+	for node, voter := range n.allMembers() {
 		out[node] = Member{Voter: voter}
 	}
 	n.members.mu.Lock()
@@ -193,7 +213,7 @@ func (n *Node) Members() map[string]Member {
 			continue
 		}
 		m.Applied, m.Behind, m.Delay, m.Differs = h.Applied, h.Behind, time.Duration(h.Delay), h.Differs
-		if h.Silent >= 0 { // time since its last lease renewal; -1 if there was none
+		if h.Silent >= 0 { // time since its last lease renewal; negative if there was none
 			m.Heard = at.Add(-time.Duration(h.Silent))
 		}
 		out[h.Node] = m

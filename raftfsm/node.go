@@ -37,7 +37,7 @@ type Node struct {
 
 	// For a node that is one of several:
 	mesh          *mesh.Mesh
-	layer         *streamLayer
+	raftStreams   *streamLayer
 	commandClient *rpcClient // for commands
 	controlClient *rpcClient // for lease renewals and questions, which must not wait for commands
 	server        *rpcServer
@@ -53,9 +53,9 @@ type Node struct {
 	rollbackClock *rollbackClock
 
 	transfers       transfers
-	rejections      rejections // of commands, because of a transfer
-	offNetworkUntil time.Time  // this node is off the network until then, if not zero; see mustLeaveAfterStuckTransfer
-	diskHangs       bool       // the log's disk does not answer, as was logged last
+	stuckTransfer   stuckTransfer
+	offNetworkUntil time.Time // this node is off the network until then, if not zero; see updateOffNetworkPeriod
+	diskHangs       bool      // the log's disk does not answer, as was logged last
 
 	isOpen        atomic.Bool // from the end of OpenNode until Close
 	rebuildMarked atomic.Bool // the next start rebuilds the state
@@ -100,7 +100,7 @@ func OpenNode(cfg Config) (*Node, error) {
 	}
 	n.tasks.Go(n.maintain)
 	if n.mesh != nil {
-		n.tasks.Go(n.watchDisk)
+		n.tasks.Go(n.watchHealth)
 		n.tasks.Go(n.watchRemoval)
 	}
 	return n, nil
@@ -126,7 +126,7 @@ func (n *Node) openFiles() (err error) {
 // state needs it. NewRaft panics on some damage, which becomes an error.
 func (n *Node) startRaft() error {
 	n.openTransport()
-	n.fsm = newFSM(n.st, n.cfg.level(), n.reportApplied, n.log)
+	n.fsm = newFSM(n.st, n.cfg.supportedLevel(), n.reportApplied, n.log)
 	if err := n.cfg.checkLevel(n.st.Applied()); err != nil {
 		return err
 	}
@@ -146,7 +146,7 @@ func (n *Node) startRaft() error {
 	}
 	n.joining = n.raft.LastIndex() == 0 // with an empty log, a leader has yet to add this node
 	n.logs.RaftRuns(n.fsm.stop)         // from now on, a failure of the log stops the node
-	n.startLeadership(rc.HeartbeatTimeout)
+	n.watchElections(rc.HeartbeatTimeout)
 	n.startProposer()
 	if n.server != nil {
 		n.startServingPeers()
@@ -174,7 +174,7 @@ func (n *Node) startServingPeers() {
 func (n *Node) startProposer() {
 	n.proposer = newProposer(&proposer{
 		apply:          n.raft.Apply,
-		answered:       n.rejections.noteAnswer,
+		onRaftAnswer:   n.stuckTransfer.noteRaftAnswer,
 		checkFreeSpace: n.checkSpace,
 		mayUseReserve:  n.mayUseReserve,
 		fsm:            n.fsm,
@@ -184,13 +184,15 @@ func (n *Node) startProposer() {
 	})
 }
 
-// startLeadership begins to follow Raft's elections. In a cluster, an elected node has a limited
+// watchElections begins to follow Raft's elections. In a cluster, an elected node has a limited
 // time to apply the log. If it is still far behind then, it lets another node lead.
-func (n *Node) startLeadership(heartbeatTimeout time.Duration) {
+func (n *Node) watchElections(heartbeatTimeout time.Duration) {
 	if n.cfg.Cluster != nil {
-		n.leadership.readyWithin, n.leadership.transferIfBehind = max(catchUpMin, heartbeatTimeout), n.transferIfBehind
+		n.leadership.readyWithin = max(catchUpMin, heartbeatTimeout)
+		n.leadership.transferIfBehind = n.transferIfBehind
+		n.leadership.markNodesUnschedulable = n.markNodesUnschedulable // after a restart of the cluster, some may be dead
 	}
-	n.leadership.answered = n.rejections.noteAnswer // detects a stuck leadership transfer
+	n.leadership.onBarrierResult = n.stuckTransfer.noteRaftAnswer // notices if a failed leadership transfer blocks Raft
 	n.leadership.start(n.raft)
 }
 

@@ -25,7 +25,7 @@ import (
 // without are idempotent.
 type proposer struct {
 	apply          func(data []byte, timeout time.Duration) raft.ApplyFuture
-	answered       func(error)  // called with Raft's answer to each entry; may be nil
+	onRaftAnswer   func(error)  // called with Raft's answer to each entry; may be nil
 	checkFreeSpace func() error // returns an error while the disk is full; may be nil
 	// mayUseReserve reports whether commands may be committed on a full disk. If it is nil, none may.
 	mayUseReserve func(body []byte) bool
@@ -41,14 +41,14 @@ type proposer struct {
 	leftOver    *request              // did not fit into the last entry; guarded by packing
 	diskFullErr atomic.Pointer[error] // from the newest check; nil if there was free space
 
-	closing    chan struct{} // no new requests
-	abort      chan struct{} // no more waiting
-	ended      chan struct{} // the lanes have ended
-	once       sync.Once
-	abortOnce  sync.Once
-	lanes      sync.WaitGroup
-	raftCalls  sync.WaitGroup // futures that Raft still owes an answer
-	unanswered atomic.Int64
+	closing       chan struct{} // no new requests
+	abort         chan struct{} // no more waiting
+	ended         chan struct{} // the lanes have ended
+	once          sync.Once
+	abortOnce     sync.Once
+	tasks         sync.WaitGroup // the lanes, and the goroutines that they start
+	raftCalls     sync.WaitGroup // futures that Raft still owes an answer
+	pendingInRaft atomic.Int64
 }
 
 // stopper is the state machine as the proposer sees it.
@@ -60,14 +60,14 @@ type stopper interface {
 const (
 	lanes      = 2
 	queueDepth = 1024
-	// unansweredMax is how many entries Raft may owe an answer before a lane waits for its own, instead
+	// pendingInRaftMax is how many entries Raft may owe an answer before a lane waits for its own, instead
 	// of proposing it again. Each retry adds to the log.
-	unansweredMax = 8
-	retryMin      = 5 * time.Millisecond
-	retryMax      = 250 * time.Millisecond
-	// fullDiskWait is how long an entry may take on a full disk before its callers get an error.
-	// The disk is checked at this interval.
-	fullDiskWait = 100 * time.Millisecond
+	pendingInRaftMax = 8
+	retryMin         = 5 * time.Millisecond
+	retryMax         = 250 * time.Millisecond
+	// diskPollInterval is how often the disk is checked while an entry waits. If it is full, the
+	// callers get an error.
+	diskPollInterval = 100 * time.Millisecond
 )
 
 var errNoAnswer = errors.New("no answer from Raft in time")
@@ -81,10 +81,10 @@ func newProposer(p *proposer) *proposer {
 	p.abort = make(chan struct{})
 	p.ended = make(chan struct{})
 	for range lanes {
-		p.lanes.Go(p.commitBatches)
+		p.tasks.Go(p.commitBatches)
 	}
 	go func() {
-		p.lanes.Wait()
+		p.tasks.Wait()
 		close(p.ended)
 	}()
 	return p
@@ -335,12 +335,12 @@ func (p *proposer) resultsOf(f raft.ApplyFuture, batch []*request, commandCount 
 func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCount int, onReserve bool) ([]*Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
-	full := make(chan error, 1)
-	p.lanes.Go(func() { p.watchForward(ctx, cancel, onReserve, full) })
+	diskFull := make(chan error, 1)
+	p.tasks.Go(func() { p.cancelOnFullDiskOrAbort(ctx, cancel, onReserve, diskFull) })
 	results, index, err := p.forward(ctx, bytes.Join(bodies, nil))
 	if err != nil {
 		select {
-		case err := <-full:
+		case err := <-diskFull: // that is why forward was canceled
 			return nil, p.explainFailure(batch, err)
 		default:
 		}
@@ -349,7 +349,7 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	case errors.Is(err, store.ErrDiskFull):
 		return nil, err // the leader refused them
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
-		return nil, errNoAnswer // committed, but not applied here in time
+		return nil, errNoAnswer // forward stopped waiting for this node to apply the batch; the caller may retry
 	case err != nil:
 		return nil, p.explainFailure(batch, err)
 	case len(results) != commandCount:
@@ -359,19 +359,18 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	return results, nil
 }
 
-// watchForward runs while a follower waits for a batch that it has sent to the leader, and ends that wait
-// with cancel if the proposer aborts. It also does so if this node's disk is full, because the batch
-// cannot be applied here; the error then goes to full. A batch that may use reserved space (onReserve)
-// ignores a full disk.
-func (p *proposer) watchForward(ctx context.Context, cancel context.CancelFunc, onReserve bool, full chan<- error) {
+// cancelOnFullDiskOrAbort ends a follower's wait for a batch that it has sent to the leader, if the
+// proposer aborts or a full disk keeps this node from applying it. The disk's error goes to diskFull. A
+// batch that may use reserved space (onReserve) ignores a full disk.
+func (p *proposer) cancelOnFullDiskOrAbort(ctx context.Context, cancel context.CancelFunc, onReserve bool, diskFull chan<- error) {
 	defer cancel()
-	ticker := time.NewTicker(fullDiskWait)
+	ticker := time.NewTicker(diskPollInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
 			if err := p.checkSpace(); err != nil && !onReserve {
-				full <- err
+				diskFull <- err
 				return
 			}
 		case <-p.abort:
@@ -405,38 +404,39 @@ func (p *proposer) explainFailure(batch []*request, err error) error {
 // that was set aside for the log (onReserve).
 func (p *proposer) applyAndWait(entry []byte, onReserve bool) (raft.ApplyFuture, error) {
 	done := make(chan raft.ApplyFuture, 1)
-	p.unanswered.Add(1)
+	p.pendingInRaft.Add(1)
 	p.raftCalls.Go(func() {
 		f := p.apply(entry, p.timeout)
 		_ = f.Error() // blocks until Raft answers
-		p.unanswered.Add(-1)
+		p.pendingInRaft.Add(-1)
 		done <- f
 	})
 	// After a timeout the caller proposes the entry again. If Raft owes many answers already, more copies
 	// would only fill the log, so this call waits without a limit.
-	begun, mayTimeOut := time.Now(), p.unanswered.Load() <= unansweredMax
-	timer := time.NewTimer(min(fullDiskWait, p.timeout))
-	defer timer.Stop()
+	begun, mayTimeOut := time.Now(), p.pendingInRaft.Load() <= pendingInRaftMax
+	poll := time.NewTimer(min(diskPollInterval, p.timeout))
+	defer poll.Stop()
 	for {
 		select {
 		case f := <-done:
 			err := f.Error()
-			if p.answered != nil {
-				p.answered(err) // detects a stuck leadership transfer
+			if p.onRaftAnswer != nil {
+				p.onRaftAnswer(err)
 			}
 			return f, err
-		case <-timer.C: // fires at short intervals, to check both the disk and the time limit
+		case <-poll.C: // checks the disk, then the time limit
 			if err := p.checkSpace(); err != nil && !onReserve {
 				return nil, err
 			}
-			left := p.timeout - time.Since(begun)
-			if mayTimeOut && left <= 0 {
-				return nil, errNoAnswer
+			nextPoll := diskPollInterval
+			if mayTimeOut {
+				left := p.timeout - time.Since(begun)
+				if left <= 0 {
+					return nil, errNoAnswer
+				}
+				nextPoll = min(nextPoll, left)
 			}
-			if !mayTimeOut {
-				left = fullDiskWait
-			}
-			timer.Reset(min(fullDiskWait, left))
+			poll.Reset(nextPoll)
 		case <-p.abort:
 			return nil, ErrClosed
 		}

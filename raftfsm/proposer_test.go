@@ -286,7 +286,7 @@ func TestProposerForgottenFuture(t *testing.T) {
 		if _, err := p.propose(ctx, []*Command{noted("", 0)}); !errors.Is(err, context.DeadlineExceeded) || !errors.Is(err, ErrUncertain) {
 			t.Errorf("got %v", err)
 		}
-		if len(f.seen()) > unansweredMax+lanes {
+		if len(f.seen()) > pendingInRaftMax+lanes {
 			t.Errorf("%d attempts: each one grows the log", len(f.seen()))
 		}
 		start := time.Now()
@@ -424,7 +424,7 @@ func fullUnderLoad(t *testing.T, with func(*fakeRaft, *proposer)) {
 	call := func() {
 		begun := time.Now()
 		_, err := p.propose(t.Context(), []*Command{noted("", 200<<10)})
-		if !errors.Is(err, store.ErrDiskFull) || time.Since(begun) > time.Second+2*fullDiskWait {
+		if !errors.Is(err, store.ErrDiskFull) || time.Since(begun) > time.Second+2*diskPollInterval {
 			t.Errorf("%v after %v", err, time.Since(begun))
 		}
 		if errors.Is(err, ErrUncertain) {

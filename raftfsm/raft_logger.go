@@ -94,10 +94,16 @@ type peerHandler struct {
 	allAboutPeers bool // all messages are about connections
 }
 
-// newPeerLog returns a logger that lowers Raft's errors about other nodes to warnings, because Raft
-// tries again by itself. With allAboutPeers, it lowers every error.
-func newPeerLog(log *slog.Logger, allAboutPeers bool) *slog.Logger {
-	return slog.New(peerHandler{log.Handler(), allAboutPeers})
+// peerErrorsAsWarnings returns a logger that lowers Raft's errors about other nodes to warnings,
+// because Raft tries again by itself.
+func peerErrorsAsWarnings(log *slog.Logger) *slog.Logger {
+	return slog.New(peerHandler{Handler: log.Handler()})
+}
+
+// allErrorsAsWarnings returns a logger for Raft's transport. All its errors are about connections to
+// other nodes, which Raft tries again by itself.
+func allErrorsAsWarnings(log *slog.Logger) *slog.Logger {
+	return slog.New(peerHandler{Handler: log.Handler(), allAboutPeers: true})
 }
 
 // Handle implements slog.Handler. It lowers errors about other nodes to warnings, because Raft tries

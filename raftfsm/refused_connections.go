@@ -69,10 +69,10 @@ func (r *refusalStreaks) note(node string, incarnation uint64, c Contact, began 
 // an election, so that a new leader need not wait for refusals of the old one from the beginning.
 const probePeriod = 3 * time.Second
 
-// probe is called when a node's last connection to this one has ended. For a few seconds it keeps trying
-// to connect, and TryContact notes the refusals. The leader asks for these: they show that the process is
-// dead, before its lease expires (option FastTakeover).
-func (n *Node) probe(node string) {
+// probeForDeadProcess is called when a node's last connection to this one has ended. For a few seconds
+// it keeps trying to connect, and TryContact notes the refusals. The leader asks for these: they show
+// that the process is dead, before its lease expires (option FastTakeover).
+func (n *Node) probeForDeadProcess(node string) {
 	if !n.cfg.Cluster.FastTakeover || !n.server.isOpen() {
 		return
 	}

@@ -196,7 +196,7 @@ func (client *rpcClient) commit(ctx context.Context, node string, body []byte) (
 	switch f.code {
 	case replyDone:
 		return decodeResults(f.body)
-	case replyNotLeader:
+	case replyTryAgain:
 		return nil, 0, raft.ErrNotLeader
 	case replyDiskFull:
 		return nil, 0, fmt.Errorf("%w: on the leader %q: %s", store.ErrDiskFull, node, f.body)

@@ -44,7 +44,7 @@ const (
 // Kinds of answers.
 const (
 	replyDone      byte = 1 + iota // committed; the results follow
-	replyNotLeader                 // not committed: ask the leader, once more
+	replyTryAgain                  // not done, mostly because this node does not lead: ask again
 	replyUncertain                 // perhaps committed, or later
 	replyDiskFull                  // not committed: the leader's disk is full
 	replyRefused                   // not committed, and never will be: the text says why

@@ -99,7 +99,7 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 	case askRenewLease:
 		return srv.renewLease(from, f.body)
 	case askChecksum:
-		return srv.checksum(f.body)
+		return srv.answerChecksum(f.body)
 	case askContact:
 		return srv.tryContact(ctx, f.body)
 	case askJoin, askLeave, askRemove:
@@ -161,12 +161,12 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 // changeMembers adds or removes a member for a node that asks for it, if this node leads.
 func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []byte) {
 	if !srv.leads() {
-		return replyNotLeader, nil
+		return replyTryAgain, nil
 	}
 	var err error
 	switch f.code {
 	case askJoin:
-		wantsVote := len(f.body) == 1 && f.body[0] == 1
+		wantsVote := len(f.body) == 1 && f.body[0] == joinWithVote
 		err = srv.node.addMember(from, wantsVote)
 	case askLeave: // the node has lost its disk, and wants to join again
 		if srv.node.mayHoldLease(from) {
@@ -177,7 +177,7 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 		err = srv.node.removeOnce(context.Background(), string(f.body))
 	}
 	if err != nil {
-		return replyNotLeader, []byte(err.Error()) // whatever the cause: this code makes the node ask again
+		return replyTryAgain, []byte(err.Error())
 	}
 	return replyDone, nil
 }
@@ -186,15 +186,15 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 // node's incarnation (which start of it this is) and, from feature level 2 on, checksums of its state.
 // These show whether it has diverged. The answer is a Report about all members.
 func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []byte) {
-	beat := &Beat{}
-	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], beat) != nil {
+	checksums := &Beat{}
+	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], checksums) != nil {
 		return replyRefused, nil
 	}
 	if !srv.leads() {
-		return replyNotLeader, nil
+		return replyTryAgain, nil
 	}
 	if _, member := srv.node.membership(from); !member {
-		return replyNotLeader, nil
+		return replyTryAgain, nil
 	}
 	incarnation := binary.BigEndian.Uint64(body)
 	srv.node.renewals.noteArrival(from, incarnation) // so that the node does not seem silent during the next check
@@ -202,9 +202,9 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 		return replyRefused, []byte("that session has ended")
 	}
 	srv.node.renewals.renew(from, incarnation)
-	srv.compareChecksums(from, beat.Marks)
+	srv.compareChecksums(from, checksums.Marks)
 	report := srv.node.membersReport()
-	report.Odd = srv.node.members.majorityMark(from) // set only if the node has diverged, and must stop
+	report.Odd = srv.node.members.majorityChecksumIfDiverged(from) // if not nil, it tells the node to stop
 	answer, err := proto.Marshal(report)
 	if err != nil {
 		answer = nil // the lease is renewed even without a report
@@ -215,9 +215,9 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 // commit commits the commands of another node, if this one leads. The answer has their results.
 func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answer []byte) {
 	if !srv.leads() {
-		return replyNotLeader, nil
+		return replyTryAgain, nil
 	}
-	r, err := decodeCommands(body, srv.node.cfg.level())
+	r, err := decodeCommands(body, srv.node.cfg.supportedLevel())
 	if err != nil {
 		return replyRefused, []byte(err.Error())
 	}
@@ -236,5 +236,5 @@ func (srv *rpcServer) commit(ctx context.Context, body []byte) (code byte, answe
 	case errors.Is(err, store.ErrDiskFull):
 		return replyDiskFull, []byte(err.Error())
 	}
-	return replyNotLeader, []byte(err.Error()) // not committed: this code makes the node try again
+	return replyTryAgain, []byte(err.Error()) // certainly not committed
 }

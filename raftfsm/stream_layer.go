@@ -24,8 +24,8 @@ func newStreamLayer(self string) *streamLayer {
 	return &streamLayer{self: self, in: make(chan net.Conn), done: make(chan struct{})}
 }
 
-// take passes an incoming connection to Raft, which must close it.
-func (l *streamLayer) take(_ string, conn net.Conn) {
+// passToRaft passes an incoming connection to Raft, which must close it.
+func (l *streamLayer) passToRaft(_ string, conn net.Conn) {
 	select {
 	case l.in <- conn:
 	case <-l.done:

@@ -86,54 +86,68 @@ func encodeFrame(code byte, texts ...string) ([]byte, error) {
 	return append(b, body...), nil
 }
 
-// readFrame reads the first message on a connection, a hello, or the answer to it. It fills texts in
-// order, and returns the code: the kind of connection, or the verdict. If the message has one more
-// text, that is the sender's epoch, which names its cluster's newest recovery from a lost majority.
-// It reads no byte after the message.
-func readFrame(r io.Reader, limit int, epoch *Epoch, texts ...*string) (code byte, err error) {
-	var head [headSize]byte
-	if _, err := io.ReadFull(r, head[:]); err != nil {
-		return 0, err
-	}
-	size := int(binary.BigEndian.Uint16(head[headSize-2:]))
-	if string(head[:len(magic)]) != magic || size > limit {
-		return 0, errProtocol
-	}
-	if v := head[len(magic)]; v != version {
-		return 0, fmt.Errorf("%w: protocol version %d, this node speaks %d", errProtocol, v, version)
-	}
-	body := make([]byte, size)
-	if _, err := io.ReadFull(r, body); err != nil {
-		return 0, err
-	}
-	*epoch = Unrecovered // a cluster that was never recovered sends no epoch
-	var epochText string
-	hasEpoch := len(texts) < countTexts(body)
-	if hasEpoch {
-		texts = append(texts, &epochText)
-	}
-	for _, to := range texts {
-		if len(body) == 0 || len(body) < 1+int(body[0]) { // a text begins with its length
-			return 0, errProtocol
-		}
-		n := 1 + int(body[0])
-		*to, body = string(body[1:n]), body[n:]
-	}
-	if len(body) > 0 || Epoch(epochText) == Unrecovered { // extra bytes, or the default epoch, which is never sent
-		return 0, errProtocol
-	}
-	if hasEpoch {
-		*epoch = Epoch(epochText)
-	}
-	return head[len(magic)+1], nil
+// frame is a decoded hello, or the answer to it.
+type frame struct {
+	code  byte     // the kind of connection, or the verdict
+	texts []string // without the epoch
+	epoch Epoch
 }
 
-// countTexts returns how many texts a body has. Each begins with one byte for its length.
-func countTexts(body []byte) (n int) {
-	for ; len(body) > 0; n++ {
-		body = body[min(len(body), 1+int(body[0])):]
+// readFrame reads a handshake message that has textCount texts. One more may follow: the sender's
+// epoch, which a cluster has only after it was recovered from a lost majority.
+func readFrame(r io.Reader, limit, textCount int) (frame, error) {
+	code, body, err := readCodeAndBody(r, limit)
+	if err != nil {
+		return frame{}, err
 	}
-	return n
+	texts, err := splitTexts(body)
+	if err != nil {
+		return frame{}, err
+	}
+	switch len(texts) {
+	case textCount:
+		return frame{code, texts, Unrecovered}, nil
+	case textCount + 1:
+		epoch := Epoch(texts[textCount])
+		if epoch == Unrecovered {
+			return frame{}, errProtocol // a sender must leave out this default
+		}
+		return frame{code, texts[:textCount], epoch}, nil
+	}
+	return frame{}, errProtocol
+}
+
+// readCodeAndBody reads one handshake message, and no byte after it: magic, version, code, size of
+// the body (at most limit), body. The code is the kind of connection or, in an answer, the verdict.
+func readCodeAndBody(r io.Reader, limit int) (code byte, body []byte, err error) {
+	const versionAt, codeAt, sizeAt = len(magic), len(magic) + 1, len(magic) + 2
+	var head [headSize]byte
+	if _, err := io.ReadFull(r, head[:]); err != nil {
+		return 0, nil, err
+	}
+	size := int(binary.BigEndian.Uint16(head[sizeAt:]))
+	if string(head[:len(magic)]) != magic || size > limit {
+		return 0, nil, errProtocol
+	}
+	if v := head[versionAt]; v != version {
+		return 0, nil, fmt.Errorf("%w: protocol version %d, this node speaks %d", errProtocol, v, version)
+	}
+	body = make([]byte, size)
+	_, err = io.ReadFull(r, body)
+	return head[codeAt], body, err
+}
+
+// splitTexts returns the texts in the body of a message. Each begins with one byte for its length.
+func splitTexts(body []byte) (texts []string, err error) {
+	for len(body) > 0 {
+		end := 1 + int(body[0])
+		if end > len(body) {
+			return nil, errProtocol
+		}
+		texts = append(texts, string(body[1:end]))
+		body = body[end:]
+	}
+	return texts, nil
 }
 
 // withEpoch appends the epoch, which names the cluster's newest recovery from a lost majority, to the
@@ -151,20 +165,25 @@ func (h hello) encode() ([]byte, error) {
 
 // readHello reads the first message on a connection, in which the other node says who it is and what
 // the connection is for.
-func readHello(r io.Reader) (h hello, err error) {
-	code, err := readFrame(r, maxHello, &h.epoch, &h.cluster, &h.node, &h.addr)
-	h.kind = Kind(code)
-	return h, err
+func readHello(r io.Reader) (hello, error) {
+	const textCount = 3
+	f, err := readFrame(r, maxHello, textCount)
+	if err != nil {
+		return hello{}, err
+	}
+	return hello{kind: Kind(f.code), cluster: f.texts[0], node: f.texts[1], addr: f.texts[2], epoch: f.epoch}, nil
 }
 
 // readAnswer reads the answer to a hello: the name and epoch of the node at the other end. It
 // returns an error if that refuses the connection.
 func readAnswer(r io.Reader) (node string, epoch Epoch, err error) {
-	code, err := readFrame(r, answerLimit, &epoch, &node)
+	const textCount = 1
+	f, err := readFrame(r, answerLimit, textCount)
 	if err != nil {
 		return "", "", err
 	}
-	switch verdict(code) {
+	node, epoch = f.texts[0], f.epoch
+	switch verdict(f.code) {
 	case welcome:
 		return node, epoch, nil
 	case wrongCluster:
@@ -174,5 +193,5 @@ func readAnswer(r io.Reader) (node string, epoch Epoch, err error) {
 	case notYet:
 		return node, epoch, ErrNotYet
 	}
-	return node, epoch, fmt.Errorf("%w (verdict %d of %q)", errProtocol, code, node)
+	return node, epoch, fmt.Errorf("%w (verdict %d of %q)", errProtocol, f.code, node)
 }

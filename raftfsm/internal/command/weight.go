@@ -18,69 +18,76 @@ const (
 	// the first edit. That edit writes it, too, and no command says how large it is.
 	MaxImplicitVersionSize = 512
 
-	cellBytes   = 192
-	cellsBase   = 5 // schedule, due index (off and on), job, answer
-	cellsPerRun = 5 // execution, active, due or waiting, lock, deadline
-	cellsChange = 2 // the record of a job's change, and its entry in the index
-	cellsSwept  = 6 // of an execution that a command ends or deletes
+	cellBytes              = 192
+	cellsPerCommand        = 5 // schedule, due index (off and on), job, answer
+	cellsPerRun            = 5 // execution, active, due or waiting, lock, deadline
+	cellsPerSpan           = 2 // of a range of due times that do not run
+	cellsPerJobChange      = 2 // the record of a job's change, and its entry in the index
+	cellsPerEndedExecution = 6 // of an execution that a command ends, deletes or indexes, with the longest keys
+	cellsPerDeletedKey     = 1
 
-	earlierLogs = 52 << 10 // what the attempts before have logged; it is written again with each new log
+	earlierLogsBytes = 52 << 10 // what the attempts before have logged; it is written again with each new log
 )
 
 // The store must accept an entry on top of what its transaction holds already.
 var _ = [store.MaxBytes - MaxWeight*cellBytes - (1 << 20)]struct{}{}
 
-// Weight estimates the most that a command writes to the store, in cells. A cell is one key with a small
-// record; a large record counts as several (cellsFor). encoded is the size of the command in bytes. Log
-// entries are packed by this number, so that each fits into one transaction.
-//
-// A command that ends or deletes many executions handles at most MaxEndedPerCommand, at cellsSwept cells each.
-func Weight(c *Command, encoded int) int {
-	n := cellsBase
+// Weight estimates the most that a command writes to the store. Log entries are packed by it, so that
+// each fits into one transaction. The unit is a cell: one key with a small record.
+func Weight(c *Command, commandBytes int) int {
+	n := cellsPerCommand
 	switch b := c.Body.(type) {
 	case *Command_Barrier:
 		return 1
 	case *Command_Put:
-		n += 2*cellsFor(encoded) + cellsChange // the job, its version, and who changed it
-		if b.Put.GetBaseVersion() == 1 {       // the first edit also writes the record of version 1
-			n += 1 + cellsFor(MaxImplicitVersionSize) + cellsChange
-		}
+		n += putWeight(b.Put, commandBytes)
 	case *Command_Fire:
 		// A span is a range of due times that do not run.
-		n += cellsPerRun*len(b.Fire.GetRuns()) + 2*len(b.Fire.GetSpans())
+		n += cellsPerRun*len(b.Fire.GetRuns()) + cellsPerSpan*len(b.Fire.GetSpans())
 	case *Command_Backfill:
 		n += cellsPerRun * len(b.Backfill.GetDue())
 	case *Command_Load:
 		for _, rec := range b.Load.GetRecords() {
-			n += 1 + cellsFor(len(rec.Key)+len(rec.Payload))
+			n += cellsForRecord(len(rec.Key) + len(rec.Payload))
 		}
 	case *Command_Unload, *Command_PruneEvents:
-		n += MaxEndedPerCommand
-	case *Command_IndexFailures:
-		n += cellsSwept * MaxEndedPerCommand // with the longest keys
+		n += cellsPerDeletedKey * MaxEndedPerCommand
+	case *Command_CancelBackfill, *Command_Expire, *Command_Forget, *Command_IndexFailures:
+		n += cellsPerEndedExecution * MaxEndedPerCommand
 	case *Command_Delete:
-		n += cellsSwept*MaxEndedPerCommand + cellsChange
-	case *Command_CancelBackfill:
-		n += cellsSwept * MaxEndedPerCommand
-	case *Command_Expire:
-		n += cellsSwept * MaxEndedPerCommand
-	case *Command_Forget:
-		n += cellsSwept * MaxEndedPerCommand
+		n += cellsPerEndedExecution*MaxEndedPerCommand + cellsPerJobChange
 	case *Command_Resolve:
-		n += cellsSwept * sweptAtMost(b.Resolve.GetLimit())
+		n += cellsPerEndedExecution * endedAtMost(b.Resolve.GetLimit())
 	case *Command_Prune:
-		n += cellsSwept * sweptAtMost(b.Prune.GetLimit())
-		if b.Prune.GetKeepVersions() > 0 { // it also deletes old versions
-			n += MaxEndedPerCommand
+		n += cellsPerEndedExecution * endedAtMost(b.Prune.GetLimit())
+		if deletesOldVersions := b.Prune.GetKeepVersions() > 0; deletesOldVersions {
+			n += cellsPerDeletedKey * MaxEndedPerCommand
+		}
+	case *Command_Finish, *Command_HandBack:
+		n += cellsPerRun + cellsForBytes(commandBytes)
+		if len(c.GetFinish().GetLog()) > 0 || len(c.GetHandBack().GetLog()) > 0 {
+			n += cellsForBytes(earlierLogsBytes) // the logs of earlier attempts are written again
 		}
 	default:
-		n += cellsPerRun + cellsFor(encoded)
-		if len(c.GetFinish().GetLog())+len(c.GetHandBack().GetLog()) > 0 { // the logs of earlier attempts are written again
-			n += cellsFor(earlierLogs)
-		}
+		n += cellsPerRun + cellsForBytes(commandBytes)
 	}
 	return n
 }
+
+// putWeight estimates what creating or editing a job writes, in cells: keys with a small record. A
+// small job gets the history record of its version 1 only at its first edit.
+func putWeight(put *Put, commandBytes int) int {
+	const definitionCopies = 2 // in the job, and in its history of versions
+	n := definitionCopies*cellsForBytes(commandBytes) + cellsPerJobChange
+	if isFirstEdit := put.GetBaseVersion() == 1; isFirstEdit {
+		n += cellsForRecord(MaxImplicitVersionSize) + cellsPerJobChange
+	}
+	return n
+}
+
+// cellsForRecord returns how much one record counts toward the limit on a log entry's writes: one cell
+// (the unit of that limit) for its key, and more for its size.
+func cellsForRecord(bytes int) int { return 1 + cellsForBytes(bytes) }
 
 // busyMax is how many unfinished executions of a job one entry looks at, to keep the versions they have used.
 const busyMax = 5_000
@@ -91,15 +98,15 @@ func TooBusyForVersions(st *store.Schedule) bool {
 	return st.GetActive()+uint64(len(st.GetBuffer())) > busyMax
 }
 
-// sweptAtMost returns how many executions a command with this limit ends or deletes at most. A limit
+// endedAtMost returns how many executions a command with this limit ends or deletes at most. A limit
 // of 0 means MaxEndedPerCommand.
-func sweptAtMost(limit uint32) int {
+func endedAtMost(limit uint32) int {
 	if limit == 0 || limit > MaxEndedPerCommand {
 		return MaxEndedPerCommand
 	}
 	return int(limit)
 }
 
-// cellsFor returns how many cells a record of this size counts as, rounded up. A cell is one key with
-// a small record, the unit in which the writes of a log entry are limited.
-func cellsFor(bytes int) int { return (bytes + cellBytes - 1) / cellBytes }
+// cellsForBytes converts a size to cells, rounded up. A cell is one key with a small record, the unit
+// in which the writes of a log entry are limited.
+func cellsForBytes(bytes int) int { return (bytes + cellBytes - 1) / cellBytes }

@@ -16,14 +16,15 @@ func Detach(cfg Config) (node string, err error) {
 	if _, err := os.Stat(filepath.Join(cfg.Dir, logName)); err != nil {
 		return "", err
 	}
-	r := &recovery{cfg: &cfg, log: cfg.Logger}
+	r := newRecovery(&cfg)
 	defer func() { err = errors.Join(err, r.release()) }()
-	for _, step := range []func() error{r.lockDir, r.readLog, r.readSnapshots, r.walkLog, r.leaveCluster} {
+	steps := []func() error{r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.readLog, r.readSnapshots, r.walkLog, r.leaveCluster}
+	for _, step := range steps {
 		if err := step(); err != nil {
 			return "", err
 		}
 	}
-	if r.evidence.logAbsent {
+	if r.evidence.noUsableLog {
 		return "", fs.ErrNotExist
 	}
 	return r.nodeID, nil
@@ -34,13 +35,13 @@ func Detach(cfg Config) (node string, err error) {
 // under the next recovery number (epoch), and removes the earlier lists.
 func (r *recovery) leaveCluster() error {
 	alone := len(r.conf.Servers) == 1 && r.conf.Servers[0].ID == raft.ServerID(r.nodeID)
-	if alone || r.evidence.logAbsent {
+	if alone || r.evidence.noUsableLog {
 		return nil
 	}
 	conf := memberList{{Node: r.nodeID}}.configuration(EpochOf(r.conf).Number() + 1)
 	if err := r.replaceConfiguration(conf); err != nil {
 		return err
 	}
-	r.conf, r.confInFiles = conf, true
+	r.conf, r.membersKnown = conf, true
 	return r.removeEarlierEpochs()
 }

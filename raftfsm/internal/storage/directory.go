@@ -23,8 +23,9 @@ type Config struct {
 	Node string
 	// Cluster is nil for a node that is alone.
 	Cluster *Cluster
-	// TrustView lets Open start a new log from the state if raft.db is missing or damaged.
-	TrustView bool
+	// AcceptLostWrites lets Open start a new log from the state if raft.db is missing or damaged.
+	// Operators know it as TrustView.
+	AcceptLostWrites bool
 	// LockTimeout is how long to wait for another process to release Dir.
 	LockTimeout time.Duration
 	// Level is the highest feature level that this program knows.
@@ -44,9 +45,9 @@ type Config struct {
 	NoCompaction bool
 	NoSync       bool
 
-	// BeforeWrite is called before entries are written to the log, once the directory is open. If
+	// BeforeLogWrite is called before entries are written to the log, once the directory is open. If
 	// it returns an error, the write fails with it. For tests.
-	BeforeWrite func() error
+	BeforeLogWrite func() error
 	// AtStep is called between the steps of a quorum recovery. For tests, which end the
 	// process there.
 	AtStep func(step string) error
@@ -59,14 +60,14 @@ type Cluster struct {
 	Worker bool
 	// Configuration lists the members of a new cluster.
 	Configuration raft.Configuration
-	// MayForm is called for a new directory, and returns when the node may begin. join reports
+	// AwaitFormation is called for a new directory, and returns when the node may begin. join reports
 	// whether it joins an existing cluster instead of forming one with the other nodes. waited is
 	// how long Open has waited already.
-	MayForm func(waited time.Duration) (join bool, err error)
-	// Answers reports whether a process of that node runs and has state.
-	Answers func(node string) bool
-	// Learn records the address of a node.
-	Learn func(node, addr string)
+	AwaitFormation func(waited time.Duration) (join bool, err error)
+	// IsPeerRunning reports whether a process of that node runs and has state.
+	IsPeerRunning func(node string) bool
+	// LearnAddress records the address of a node.
+	LearnAddress func(node, addr string)
 }
 
 // Directory holds what Raft needs: open files, or their replacement in memory.
@@ -93,7 +94,7 @@ type Directory struct {
 // Open opens the directory of a node, and repairs it where that loses no acknowledged write.
 // Otherwise it returns a DamageError.
 func Open(cfg Config) (*Directory, error) {
-	r := &recovery{cfg: &cfg, log: cfg.Logger}
+	r := newRecovery(&cfg)
 	err := r.run()
 	if err == nil {
 		err = r.prepareLog()
@@ -103,9 +104,9 @@ func Open(cfg Config) (*Directory, error) {
 	}
 	d := &Directory{
 		Node: r.nodeID, State: r.state, Log: r.logs, Snapshots: r.snaps, Guard: r.guard, lock: r.lock,
-		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waited, path: cfg.Dir, lastIndex: r.plan.lastIndex,
+		RestoreSnapshot: r.plan.restore, Recovered: r.plan.reason, Waited: r.waitedForLock, path: cfg.Dir, lastIndex: r.plan.lastIndex,
 	}
-	if r.confInFiles {
+	if r.membersKnown {
 		d.Epoch = EpochOf(r.conf)
 	}
 	return d, nil
@@ -115,10 +116,10 @@ func Open(cfg Config) (*Directory, error) {
 // disk space aside (the reserve), so that the log can still grow when the disk is full.
 func (r *recovery) prepareLog() error {
 	logs, snaps := r.logs, r.snaps
-	snaps.completed = logs.snapshotTaken // restarts the count of bytes until the next snapshot
+	snaps.onSnapshotTaken = logs.snapshotTaken // restarts the count of bytes until the next snapshot
 	// The entries after the older snapshot stay, in case the newer one is damaged.
 	logs.keepFrom = func() uint64 { return snaps.oldest() + 1 }
-	logs.beforeWrite = r.cfg.BeforeWrite
+	logs.beforeWrite = r.cfg.BeforeLogWrite
 	size := r.guard.Reserve()
 	if size <= 0 {
 		return nil
@@ -146,7 +147,7 @@ func OpenMemory(cfg Config) (*Directory, error) {
 		d.Node = randomID()
 	}
 	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
-	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, completed: d.Log.snapshotTaken}
+	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, onSnapshotTaken: d.Log.snapshotTaken}
 	join, err := cfg.awaitFormation(0) // asks the peers whether a cluster exists
 	if err != nil {
 		return nil, errors.Join(err, state.Close())
@@ -160,7 +161,7 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	if err := errors.Join(c.writeTo(d.Log, first), state.SetLogID(c.logID)); err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
-	d.Log.beforeWrite = cfg.BeforeWrite
+	d.Log.beforeWrite = cfg.BeforeLogWrite
 	return d, nil
 }
 
@@ -194,7 +195,7 @@ func (c *Config) awaitFormation(waited time.Duration) (join bool, err error) {
 	if c.Cluster == nil {
 		return false, nil
 	}
-	return c.Cluster.MayForm(waited)
+	return c.Cluster.AwaitFormation(waited)
 }
 
 // firstConfiguration lists the members that a new directory begins with.

@@ -43,6 +43,10 @@ func EpochOf(conf raft.Configuration) (e mesh.Epoch) {
 	return e
 }
 
+// isEarlierEpoch reports whether a cluster had been recovered from a lost majority fewer times in epoch
+// e than in the other. It is false if one of them is unknown.
+func isEarlierEpoch(e, than mesh.Epoch) bool { return than.Compare(e) == mesh.Older }
+
 // memberList is the content of a peers file.
 type memberList []listedMember
 

@@ -17,6 +17,12 @@ import (
 // or has passed the verification.
 type failedStarts struct{ path string }
 
+// startsRecord is the content of the file of failedStarts.
+type startsRecord struct {
+	crashes       int    // in a row
+	rebuildReason string // why the state must be rebuilt; "" if it need not be
+}
+
 const (
 	startsTolerated = 2
 	checksTolerated = 3
@@ -61,10 +67,10 @@ func (s failedStarts) countStart(before int, rebuild bool) error {
 	return s.write(fmt.Sprintf("%d\n", before+1))
 }
 
-// uncountStart writes back what read returned before this start was counted. A start that returns an
-// error has not crashed, so it does not count.
-func (s failedStarts) uncountStart(before int, rebuildReason string) {
-	_ = s.write(strings.TrimSpace(fmt.Sprintf("%d %s", before, rebuildReason)) + "\n")
+// restore writes an earlier content back to the file that counts crashed starts: "<count>", or
+// "<count> <reason>".
+func (s failedStarts) restore(earlier startsRecord) {
+	_ = s.write(strings.TrimSpace(fmt.Sprintf("%d %s", earlier.crashes, earlier.rebuildReason)) + "\n")
 }
 
 // clear resets the count of failed starts. It removes the file, or writes 0 if it cannot.

@@ -9,13 +9,13 @@ import (
 // not, the state may have what the log has lost.
 type evidence struct {
 	dir              string
-	logAbsent        bool       // there is no raft.db, or none that can be used
+	noUsableLog      bool       // there is no raft.db, or none that can be used
 	log              logExtent  // what raft.db holds
 	snapshots        []snapshot // newest first
 	state            stateFound
 	highestIndexSeen uint64 // highest entry that any file mentions
 	lostIndex        uint64 // last entry that raft.db once had and has lost; 0 if it has lost none
-	trustView        bool   // see Config.TrustView
+	acceptLostWrites bool   // see Config.AcceptLostWrites
 	clustered        bool   // the node is a cluster member, so its log may be empty until the leader sends entries
 }
 
@@ -45,7 +45,7 @@ type stateFound struct {
 	term               uint64
 	termDiffersFromLog bool   // the log has another term at index
 	rebuildReason      string // why it must be rebuilt, if that is possible
-	verifyFirst        bool   // it stays only if all of it is verified
+	crashLoop          bool   // several starts in a row crashed, so it stays only if all of it is verified
 	missing            bool   // there was no state/ at all
 }
 
@@ -56,7 +56,7 @@ type plan struct {
 	whyQuarantineState    string   // why the state is moved to quarantine; "" if it stays
 	restore               bool     // Raft restores its newest snapshot
 	verify                bool     // verify the state before it is used
-	snapshotState         bool     // write a snapshot of the state and let Raft start there
+	needsSnapshotOfState  bool     // write a snapshot of the state and let Raft start there
 	snapshotsToQuarantine []string // damaged ones, or those of a log that is replaced
 	logID                 string   // of the new log; "" for a new one
 	lastIndex             uint64   // entry that Raft must have after its start
@@ -76,7 +76,7 @@ func (l logExtent) coversAfter(base uint64) bool {
 // choosePlan decides how to make the directory usable: keep the state, rebuild it from snapshot and
 // log, or begin with an empty one. It only decides, and changes nothing.
 func (e *evidence) choosePlan() (plan, error) {
-	if e.logAbsent {
+	if e.noUsableLog {
 		return e.planWithoutLog()
 	}
 	if e.clustered && e.highestIndexSeen == 0 && e.state.err == nil {
@@ -98,7 +98,7 @@ func (e *evidence) choosePlan() (plan, error) {
 	}
 	p, err := e.planToKeepState()
 	// A state that earlier starts have made suspect stays only if all its records pass a check.
-	p.verify = p.verify || e.state.rebuildReason != "" || e.state.verifyFirst
+	p.verify = p.verify || e.state.rebuildReason != "" || e.state.crashLoop
 	return p, err
 }
 
@@ -148,7 +148,7 @@ func (e *evidence) planToKeepState() (plan, error) {
 		if state.index <= l.last {
 			why = "raft.db: " + l.reason
 		}
-		return plan{snapshotState: true, verify: true, lastIndex: max(l.last, state.index), reason: why}, nil
+		return plan{needsSnapshotOfState: true, verify: true, lastIndex: max(l.last, state.index), reason: why}, nil
 	}
 	return plan{}, e.errUnrecoverable(l.reason)
 }
@@ -189,16 +189,16 @@ func (e *evidence) hasHistory() bool {
 
 // planWithoutLog returns the plan for a directory without a usable raft.db. A new directory gets
 // one. In any other, acknowledged writes may be missing, so the operator must accept that loss
-// (TrustView). The new log then starts from the state, or else from the newest intact snapshot.
+// (AcceptLostWrites). The new log then starts from the state, or else from the newest intact snapshot.
 func (e *evidence) planWithoutLog() (plan, error) {
 	if e.highestIndexSeen == 0 && e.state.err == nil {
 		return plan{fresh: true, newLog: true}, nil
 	}
-	if !e.trustView {
+	if !e.acceptLostWrites {
 		return plan{}, &DamageError{Path: e.dir + "/raft.db", Reason: "missing or unusable, but the directory is not a new one", Remedy: remedyNoLog}
 	}
 	if e.whyStateUnusable() == "" && e.state.index >= e.newestSnapshot() {
-		p := plan{newLog: true, snapshotState: true, verify: true, lastIndex: e.state.index, reason: reasonNewLog}
+		p := plan{newLog: true, needsSnapshotOfState: true, verify: true, lastIndex: e.state.index, reason: reasonNewLog}
 		for _, s := range e.snapshots { // even intact ones, because they belong to the old log
 			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 		}

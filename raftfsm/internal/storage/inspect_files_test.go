@@ -58,7 +58,7 @@ func TestDecide(t *testing.T) {
 		e    evidence
 		want string
 	}{
-		{"new directory", evidence{logAbsent: true}, fresh},
+		{"new directory", evidence{noUsableLog: true}, fresh},
 		{"clean, no snapshot", evidence{log: extent(1, 50, 1), state: viewAt(50)}, keep},
 		{"clean, view lags behind the log", evidence{log: extent(1, 50, 1), state: viewAt(20)}, keep},
 		{"clean, two snapshots", evidence{log: extent(21, 50, 21), state: viewAt(50), snapshots: []snapshot{snap(40), snap(20)}}, keep},
@@ -96,13 +96,13 @@ func TestDecide(t *testing.T) {
 		{"damaged entry that the view lacks", evidence{log: extent(1, 50, 46), state: viewAt(40)}, refuse},
 		{"damaged entry before the snapshot", evidence{log: extent(1, 50, 31), state: viewAt(45), snapshots: []snapshot{snap(40)}}, keep},
 		{"snapshots gone, log shortened, view whole", evidence{log: extent(21, 50, 21), state: viewAt(50)}, adopt},
-		{"raft.db gone", evidence{logAbsent: true, state: viewAt(50), highestIndexSeen: 50}, refuse},
-		{"raft.db and state gone, snapshot there", evidence{logAbsent: true, snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, refuse},
-		{"raft.db gone, state damaged", evidence{logAbsent: true, state: damagedView}, refuse},
-		{"raft.db gone, view trusted", evidence{logAbsent: true, trustView: true, state: viewAt(50), highestIndexSeen: 50}, renew},
-		{"raft.db gone, view trusted but damaged, snapshot", evidence{logAbsent: true, trustView: true, state: damagedView, snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, renewS},
-		{"raft.db gone, view trusted but older than the snapshot", evidence{logAbsent: true, trustView: true, state: viewAt(30), snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, renewS},
-		{"raft.db gone, view trusted but damaged", evidence{logAbsent: true, trustView: true, state: damagedView, snapshots: []snapshot{badSnap(40)}, highestIndexSeen: 40}, refuse},
+		{"raft.db gone", evidence{noUsableLog: true, state: viewAt(50), highestIndexSeen: 50}, refuse},
+		{"raft.db and state gone, snapshot there", evidence{noUsableLog: true, snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, refuse},
+		{"raft.db gone, state damaged", evidence{noUsableLog: true, state: damagedView}, refuse},
+		{"raft.db gone, view trusted", evidence{noUsableLog: true, acceptLostWrites: true, state: viewAt(50), highestIndexSeen: 50}, renew},
+		{"raft.db gone, view trusted but damaged, snapshot", evidence{noUsableLog: true, acceptLostWrites: true, state: damagedView, snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, renewS},
+		{"raft.db gone, view trusted but older than the snapshot", evidence{noUsableLog: true, acceptLostWrites: true, state: viewAt(30), snapshots: []snapshot{snap(40)}, highestIndexSeen: 40}, renewS},
+		{"raft.db gone, view trusted but damaged", evidence{noUsableLog: true, acceptLostWrites: true, state: damagedView, snapshots: []snapshot{badSnap(40)}, highestIndexSeen: 40}, refuse},
 	} {
 		t.Run(c.name, func(t *testing.T) {
 			c.e.highestIndexSeen = max(c.e.highestIndexSeen, c.e.log.last, c.e.newestSnapshot())
@@ -116,7 +116,7 @@ func TestDecide(t *testing.T) {
 			if err == nil && !p.fresh && p.lastIndex < c.e.highestIndexSeen {
 				t.Errorf("expects entry %d of %d", p.lastIndex, c.e.highestIndexSeen)
 			}
-			if p.snapshotState && !p.verify {
+			if p.needsSnapshotOfState && !p.verify {
 				t.Error("takes the view for the truth without verifying it")
 			}
 		})
@@ -129,11 +129,11 @@ func nameOf(p plan, err error, v stateFound) string {
 		return "refuse"
 	case p.fresh:
 		return "fresh"
-	case p.newLog && p.snapshotState:
+	case p.newLog && p.needsSnapshotOfState:
 		return "new log from the view"
 	case p.newLog && p.restore:
 		return "new log from the snapshot"
-	case p.snapshotState:
+	case p.needsSnapshotOfState:
 		return "give Raft a snapshot of the view"
 	case p.restore:
 		return "restore and replay"

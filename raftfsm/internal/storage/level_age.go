@@ -31,11 +31,11 @@ type LevelAge struct {
 	NeverOnOldRelease bool `json:"founded,omitempty"`
 }
 
-// Until returns the age at a later time: how long all members will have known the feature level by then.
-// So the time while a node was stopped counts toward the rollback period. A negative gap, or one above
-// longestStop, suggests a wrong clock and adds nothing.
-func (a LevelAge) Until(at time.Time) time.Duration {
-	elapsed := at.Round(0).Sub(a.At)
+// AgeAt returns the age at a later time: the stored age plus the time since it was measured. A negative
+// gap, or one above longestStop, suggests a wrong clock and adds nothing.
+func (a LevelAge) AgeAt(t time.Time) time.Duration {
+	wallClock := t.Round(0) // without the monotonic reading
+	elapsed := wallClock.Sub(a.At)
 	if elapsed < 0 || elapsed > longestStop {
 		elapsed = 0
 	}

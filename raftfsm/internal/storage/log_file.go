@@ -129,7 +129,7 @@ func openLog(dir string, noSync bool, snapshotBytes int64) (*LogStore, error) {
 		return nil, fmt.Errorf("open %s: %w", path, err)
 	}
 	l := newLogStore(b, path, snapshotBytes)
-	l.transactionBeforeOpen = found
+	l.boltTxIDBeforeOpen = found
 	return l, nil
 }
 
@@ -166,12 +166,12 @@ func (s *LogStore) identity() (logID, nodeID string, err error) {
 // which entries are there, and from where on they are intact. It does not use Bolt and the decoder
 // of raft-boltdb, which are slow.
 //
-// It keeps the entries after base in memory until EndStart, because Raft reads them again when it
-// starts.
-func (s *LogStore) readAll(base uint64, visit func(*raft.Log)) (logExtent, error) {
+// Raft reads the entries after cacheAfter again when it starts. So readAll caches those of them that
+// are within the first startCacheBytes of the log.
+func (s *LogStore) readAll(cacheAfter uint64, visit func(*raft.Log)) (logExtent, error) {
 	var e logExtent
-	kept := map[uint64]*raft.Log{}
-	size := 0
+	cache := map[uint64]*raft.Log{}
+	bytesRead := 0
 	decode := newEntryDecoder()
 	err := readBoltFile(s.path, func(key, value []byte) {
 		i := binary.BigEndian.Uint64(key)
@@ -194,18 +194,17 @@ func (s *LogStore) readAll(base uint64, visit func(*raft.Log)) (logExtent, error
 		}
 		e.term = l.Term
 		visit(l)
-		size += len(l.Data)
-		if i > base && size < keptBytes {
-			kept[i] = l
+		bytesRead += len(l.Data)
+		if i > cacheAfter && bytesRead < startCacheBytes {
+			cache[i] = l
 		}
 	})
-	e.hasCommand = s.hasCommand
-	s.cachedAtStart.Store(&kept)
+	s.cachedAtStart.Store(&cache)
 	return e, err
 }
 
-// keptBytes bounds the entries that are kept in memory while the node opens.
-const keptBytes = 64 << 20
+// startCacheBytes bounds the entries that are kept in memory while the node opens.
+const startCacheBytes = 64 << 20
 
 // newEntryDecoder returns a function that reads entries as raft-boltdb writes them.
 func newEntryDecoder() func([]byte) (*raft.Log, error) {

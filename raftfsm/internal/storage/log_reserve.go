@@ -45,9 +45,9 @@ func (r *logReserve) fill() {
 	}
 }
 
-// appended counts bytes that were appended to the log. It reports whether they have used a sixteenth
-// of the reserve, so that it is time to call fill.
-func (r *logReserve) appended(bytes int64) bool {
+// countAppended counts bytes that were appended to the log. A refill is due when they have used a
+// sixteenth of the reserve.
+func (r *logReserve) countAppended(bytes int64) (refillDue bool) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.written += bytes

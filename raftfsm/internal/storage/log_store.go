@@ -54,16 +54,17 @@ type LogStore struct {
 	writeLock chan struct{} // held during a write; a channel, because simulated time must go on meanwhile
 	watermark *watermark    // nil in memory and with NoSync
 
-	beforeWrite func() error // see Config.BeforeWrite
+	beforeWrite func() error // see Config.BeforeLogWrite
 
 	reserve  *logReserve // nil: there is none
 	diskFull func() bool // set with reserve
 
-	transactionBeforeOpen uint64 // newest transaction in the file, before it was opened
+	boltTxIDBeforeOpen uint64 // newest transaction in the file, before it was opened
 
 	cachedAtStart atomic.Pointer[map[uint64]*raft.Log] // read already, while the node opens
 
-	cutFrom atomic.Uint64 // Raft has cut off the end of the log from here, and has not stored another end yet; 0: it has
+	// appendMustSucceed is set from when Raft has deleted the end of the log until it has stored another.
+	appendMustSucceed atomic.Bool
 
 	writing stopwatch // operations that Raft's main loop waits for
 
@@ -116,8 +117,8 @@ func (s *LogStore) LastIndex() (uint64, error) { return s.backend.LastIndex() }
 // GetLog reads an entry for Raft (raft.LogStore). If it is damaged, the node stops: Raft would
 // apply a wrong entry, or panic.
 func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
-	if kept := s.cachedAtStart.Load(); kept != nil && (*kept)[index] != nil {
-		*l = *(*kept)[index]
+	if cache := s.cachedAtStart.Load(); cache != nil && (*cache)[index] != nil {
+		*l = *(*cache)[index]
 		return nil
 	}
 	var got raft.Log
@@ -151,7 +152,7 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
-	if kept := s.cachedAtStart.Load(); kept != nil && len(logs) > 0 && (*kept)[logs[0].Index] != nil {
+	if cache := s.cachedAtStart.Load(); cache != nil && len(logs) > 0 && (*cache)[logs[0].Index] != nil {
 		s.dropCachedEntries() // Raft replaces some of them
 	}
 	checksummed := make([]*raft.Log, len(logs))
@@ -166,14 +167,14 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 			break
 		}
 		err = s.writeError("append to the log", err)
-		if endWasCut := s.cutFrom.Load() != 0; !endWasCut {
+		if !s.appendMustSucceed.Load() {
 			return err
 		}
 		if err := s.awaitSpace(err); err != nil {
 			return s.stopNode(err)
 		}
 	}
-	s.cutFrom.Store(0)
+	s.appendMustSucceed.Store(false)
 	s.noteGrowth(size)
 	return nil
 }
@@ -181,8 +182,10 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 // noteGrowth is called when the log has grown by size bytes. It refills the space that is set aside
 // for a full disk, and signals when a snapshot is due.
 func (s *LogStore) noteGrowth(size int64) {
-	if s.reserve != nil && s.reserve.appended(size) && !s.diskFull() {
-		s.reserve.fill()
+	if s.reserve != nil {
+		if refillDue := s.reserve.countAppended(size); refillDue && !s.diskFull() {
+			s.reserve.fill()
+		}
 	}
 	if s.sinceSnapshot.Add(size) > s.snapshotBytes && s.snapshotBytes > 0 {
 		select {
@@ -235,9 +238,10 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	if err := s.write(func() error { return s.backend.DeleteRange(from, to) }); err != nil {
 		return s.writeError("shorten the log", err)
 	}
-	if to >= last {
-		// The end is cut off. Raft would panic if the next append failed, so that must wait for free space.
-		s.cutFrom.Store(from)
+	if deletedEnd := to >= last; deletedEnd {
+		// Raft appends the new leader's entries next, and would panic if that failed.
+		hadEntries := from > 0
+		s.appendMustSucceed.Store(hadEntries)
 	}
 	return nil
 }

@@ -14,8 +14,8 @@ import (
 type memorySnapshots struct {
 	// keepContent is set in a cluster, where members that are behind need the content. For a single
 	// node, a snapshot only lets Raft shorten the log.
-	keepContent bool
-	completed   func()
+	keepContent     bool
+	onSnapshotTaken func()
 
 	mu     sync.Mutex
 	newest *memorySnapshot // nil if there is none
@@ -76,6 +76,6 @@ func (s *memorySnapshot) Close() error {
 		m.newest = s
 	}
 	m.mu.Unlock()
-	m.completed()
+	m.onSnapshotTaken()
 	return nil
 }

@@ -83,7 +83,7 @@ func (r *recovery) checkPeers(list memberList) error {
 	if r.cfg.Cluster == nil {
 		return errors.New("is for a node of a cluster: set Options.Cluster, or move the file away")
 	}
-	if r.evidence.logAbsent {
+	if r.evidence.noUsableLog {
 		return errors.New("this directory holds no state: the file is for nodes that survived; others join with an empty directory, without it")
 	}
 	seen, voters := map[string]bool{}, 0

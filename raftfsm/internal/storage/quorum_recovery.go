@@ -46,17 +46,17 @@ func (r *recovery) followPeersFile() error {
 		return nil
 	}
 	path := filepath.Join(r.cfg.Dir, PeersFile)
-	if !r.confInFiles {
+	if !r.membersKnown {
 		return &PeersError{Path: path, Reason: "this node has not become a member yet: it joins with an empty directory, without the file"}
 	}
 	for _, m := range r.newMembers {
-		r.cfg.Cluster.Learn(m.Node, m.Addr)
+		r.cfg.Cluster.LearnAddress(m.Node, m.Addr)
 	}
 	if r.newMembers.isInForce(r.conf) {
 		return nil // an earlier start did this
 	}
 	for _, s := range r.conf.Servers {
-		if !r.newMembers.contains(string(s.ID)) && r.cfg.Cluster.Answers(string(s.ID)) {
+		if !r.newMembers.contains(string(s.ID)) && r.cfg.Cluster.IsPeerRunning(string(s.ID)) {
 			return &PeersError{Path: path, Reason: fmt.Sprintf("node %q, which it leaves out, is there and answers: stop it, and keep it from starting again", s.ID)}
 		}
 	}
@@ -125,14 +125,14 @@ func (r *recovery) rewriteSnapshot(m *raft.SnapshotMeta, conf raft.Configuration
 	return err
 }
 
-// removeEarlierEpochs completes the recovery of a cluster that has lost its majority. It removes
-// the old lists of members from log and snapshots. Otherwise a damaged snapshot, or a follower that
-// catches up, could bring the old members back.
+// removeEarlierEpochs completes the recovery of a cluster that has lost its majority; each such recovery
+// begins an epoch. It leaves behind the Raft terms and the lists of members of earlier epochs. Otherwise
+// a damaged snapshot, or a follower that catches up, could bring the old members back.
 func (r *recovery) removeEarlierEpochs() error {
-	if r.logs == nil || !r.confInFiles {
-		return nil
+	if r.logs == nil || !r.membersKnown {
+		return nil // the node has yet to join, so its files list no members
 	}
-	// Each recovery (epoch) has its own range of Raft terms, so old and new leaders never share one.
+	// Each epoch has its own range of Raft terms, so old and new leaders never share one.
 	if err := r.raiseTerm(firstTermOf(EpochOf(r.conf))); err != nil {
 		return diskError(err)
 	}
@@ -145,9 +145,15 @@ func (r *recovery) removeEarlierEpochs() error {
 	if err := r.removeEarlierFromLog(newest, epoch); err != nil {
 		return diskError(err)
 	}
-	for _, m := range list[1:] {
-		if epoch.Compare(EpochOf(m.Configuration)) != mesh.Older {
-			continue // m is not from an earlier recovery than the newest snapshot
+	return r.removeEarlierSnapshots(list[1:], epoch)
+}
+
+// removeEarlierSnapshots deletes those of the snapshots that are from before a recovery from a lost
+// majority (epoch), because they list the lost members.
+func (r *recovery) removeEarlierSnapshots(snapshots []*raft.SnapshotMeta, epoch mesh.Epoch) error {
+	for _, m := range snapshots {
+		if !isEarlierEpoch(EpochOf(m.Configuration), epoch) {
+			continue
 		}
 		dir := filepath.Join(r.snaps.dir, m.ID)
 		// Under the name of an unfinished snapshot, the next start removes what a crash leaves.
@@ -183,8 +189,8 @@ func (r *recovery) raiseTerm(least uint64) error {
 // result.
 func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Epoch) error {
 	var oldUpToSnapshot, oldAfterSnapshot bool
-	for index, entryEpoch := range r.configurations {
-		if epoch.Compare(entryEpoch) == mesh.Older { // entryEpoch is the older one
+	for index, entryEpoch := range r.epochByIndex {
+		if isEarlierEpoch(entryEpoch, epoch) {
 			oldUpToSnapshot = oldUpToSnapshot || index <= newest.Index
 			oldAfterSnapshot = oldAfterSnapshot || index > newest.Index
 		}
@@ -210,10 +216,10 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 // replaced its members since. Each such recovery begins a new epoch.
 func (r *recovery) noteConfiguration(l *raft.Log, snapshotIndex uint64) {
 	conf := raft.DecodeConfiguration(l.Data)
-	r.configurations[l.Index] = EpochOf(conf)                        // for removeEarlierFromLog
-	replaced := EpochOf(r.conf).Compare(EpochOf(conf)) == mesh.Older // conf is older than r.conf
+	r.epochByIndex[l.Index] = EpochOf(conf) // for removeEarlierFromLog
+	replaced := isEarlierEpoch(EpochOf(conf), EpochOf(r.conf))
 	if l.Index > snapshotIndex && !replaced {
-		r.conf, r.confInFiles = conf, true
+		r.conf, r.membersKnown = conf, true
 	}
 }
 
@@ -240,8 +246,8 @@ func (s *LogStore) replaceConfigurations(from uint64, conf raft.Configuration) e
 		if err := s.GetLog(i, l); err != nil {
 			return err
 		}
-		if l.Type != raft.LogConfiguration || epoch.Compare(EpochOf(raft.DecodeConfiguration(l.Data))) != mesh.Older {
-			continue // not a list of members, or not older than conf
+		if l.Type != raft.LogConfiguration || !isEarlierEpoch(EpochOf(raft.DecodeConfiguration(l.Data)), epoch) {
+			continue
 		}
 		l.Data = raft.EncodeConfiguration(conf)
 		changed = append(changed, l)

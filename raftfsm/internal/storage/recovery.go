@@ -23,35 +23,41 @@ type recovery struct {
 	cfg *Config
 	log *slog.Logger
 
-	lock   *store.DirLock
-	guard  *store.Guard
-	starts failedStarts
-	waited time.Duration // for another process to release the directory
-	snaps  *snapshotStore
-	logs   *LogStore
-	state  *store.Store
+	lock          *store.DirLock
+	guard         *store.Guard
+	startsFile    failedStarts
+	waitedForLock time.Duration
+	snaps         *snapshotStore
+	logs          *LogStore
+	state         *store.Store
 
 	evidence evidence
 	conf     raft.Configuration // the newest that a file has
-	// confInFiles reports whether a file has one. If not, conf is that of a new directory.
-	confInFiles    bool
-	configurations map[uint64]mesh.Epoch // epochs of those in the log, by entry
-	newMembers     memberList            // from the peers file; nil without one
-	logID          string
-	nodeID         string
-	failedStarts   int
-	startCounted   bool  // this start is counted in starts
-	logDamage      error // why raft.db is unusable, if TrustView allows a new one
-	plan           plan
+	// membersKnown reports whether a file has one. If not, conf is that of a new directory.
+	membersKnown  bool
+	epochByIndex  map[uint64]mesh.Epoch // epochs of those in the log, by entry
+	newMembers    memberList            // from the peers file; nil without one
+	logID         string
+	nodeID        string
+	earlierStarts startsRecord // what startsFile said before this start
+	startCounted  bool         // this start is counted in startsFile
+	logDamage     error        // why raft.db is unusable, if AcceptLostWrites allows a new one
+	plan          plan
+}
+
+// newRecovery prepares to open the directory of cfg. It reads no file yet.
+func newRecovery(cfg *Config) *recovery {
+	return &recovery{
+		cfg: cfg, log: cfg.Logger,
+		evidence: evidence{dir: cfg.Dir, acceptLostWrites: cfg.AcceptLostWrites, clustered: cfg.Cluster != nil},
+	}
 }
 
 // run does all that is necessary before Raft can start from the directory: it reads the files,
 // decides what to repair, and repairs it.
 func (r *recovery) run() error {
-	if err := r.lockDir(); err != nil {
-		return err
-	}
 	steps := []func() error{
+		r.lockDir, r.openDiskGuard, r.detectCrashLoop,
 		r.quarantineDiverged, r.readLog, r.readPeers, r.readSnapshots, r.walkLog, r.readState, r.choosePlan, r.carryOutPlan, r.bindStateToLog,
 		r.resetLevelAgeAfterRollback, r.followPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
 	}
@@ -63,33 +69,40 @@ func (r *recovery) run() error {
 	return nil
 }
 
-// lockDir locks the directory and checks the free space of its disk. It also counts this start as
-// crashed, in a file that is reset once the node has run for a minute or closes. Several crashes in a row
-// may come from damage, so it then notes that the state must be verified or rebuilt.
+// lockDir locks the directory. It waits up to LockTimeout for another process to release it.
 func (r *recovery) lockDir() (err error) {
-	dir := r.cfg.Dir
-	if dir == "" {
+	if r.cfg.Dir == "" {
 		return errors.New("Config.Dir is empty")
 	}
 	begun := time.Now()
-	if r.lock, err = store.AwaitDir(dir, r.cfg.LockTimeout, r.log); err != nil {
+	if r.lock, err = store.AwaitDir(r.cfg.Dir, r.cfg.LockTimeout, r.log); err != nil {
 		return err
 	}
-	r.waited = time.Since(begun)
+	r.waitedForLock = time.Since(begun)
+	return nil
+}
+
+// openDiskGuard creates the guard that measures the free space of the disk. It fails if the disk is full.
+func (r *recovery) openDiskGuard() (err error) {
 	r.cfg.Guard.Logger = cmp.Or(r.cfg.Guard.Logger, r.log)
-	if r.guard, err = store.NewGuard(dir, r.cfg.Guard); err != nil {
+	if r.guard, err = store.NewGuard(r.cfg.Dir, r.cfg.Guard); err != nil {
 		return err
 	}
-	if err := r.guard.Check(); err != nil {
-		return err
-	}
-	r.starts = failedStartsIn(dir)
-	r.failedStarts, r.evidence.state.rebuildReason = r.starts.read()
-	rebuild := r.evidence.state.rebuildReason != ""
-	r.evidence.state.verifyFirst = r.failedStarts >= startsTolerated && !rebuild
-	r.evidence.dir, r.evidence.trustView, r.evidence.clustered = dir, r.cfg.TrustView, r.cfg.Cluster != nil
+	return r.guard.Check()
+}
+
+// detectCrashLoop notes for the repair plan whether several starts in a row have crashed, or an earlier
+// process has asked to rebuild the state. It counts this start as crashed in advance; the count is reset
+// once the node has run for a minute or closes.
+func (r *recovery) detectCrashLoop() error {
+	r.startsFile = failedStartsIn(r.cfg.Dir)
+	crashes, rebuildReason := r.startsFile.read()
+	r.earlierStarts = startsRecord{crashes, rebuildReason}
+	mustRebuild := rebuildReason != ""
+	r.evidence.state.rebuildReason = rebuildReason
+	r.evidence.state.crashLoop = crashes >= startsTolerated && !mustRebuild // a rebuild needs no verification
 	r.startCounted = true
-	return r.starts.countStart(r.failedStarts, rebuild)
+	return r.startsFile.countStart(crashes, mustRebuild)
 }
 
 // readSnapshots lists the snapshots. It notes the newest list of members in them, and up to which
@@ -98,7 +111,7 @@ func (r *recovery) readSnapshots() (err error) {
 	if r.snaps, err = openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil {
 		return err
 	}
-	if !r.evidence.logAbsent {
+	if !r.evidence.noUsableLog {
 		r.snaps.logID = r.logID
 	}
 	list, err := r.snaps.List()
@@ -114,7 +127,7 @@ func (r *recovery) readSnapshots() (err error) {
 		})
 	}
 	if len(list) > 0 {
-		r.conf, r.confInFiles = list[0].Configuration, true
+		r.conf, r.membersKnown = list[0].Configuration, true
 	}
 	names, err := r.snaps.allNames()
 	for _, name := range names {
@@ -129,8 +142,7 @@ func (r *recovery) readSnapshots() (err error) {
 }
 
 // readLog opens raft.db, and checks that it belongs to this node and cluster and has lost no entry.
-// With TrustView, the operator accepts a loss: a damaged log counts as absent, and lost entries are
-// ignored.
+// With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
 func (r *recovery) readLog() (err error) {
 	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes)
 	if err == nil {
@@ -138,12 +150,10 @@ func (r *recovery) readLog() (err error) {
 	}
 	switch {
 	case errors.Is(err, fs.ErrNotExist):
-		r.evidence.logAbsent = true
+		r.evidence.noUsableLog = true
 		return nil
-	case err != nil && r.cfg.TrustView && errors.Is(err, store.ErrCorrupt):
-		r.logDamage = err
-		r.evidence.logAbsent = true
-		return r.closeLog()
+	case err != nil && r.cfg.AcceptLostWrites && errors.Is(err, store.ErrCorrupt):
+		return r.abandonLog(err)
 	case err != nil:
 		return err
 	}
@@ -156,17 +166,18 @@ func (r *recovery) readLog() (err error) {
 	return r.findLostEntries()
 }
 
-// findLostEntries notes whether raft.db has lost entries from its end. The watermark, a separate file,
-// says how far the log once reached. With TrustView the operator accepts a loss: the watermark is not
-// read, only opened for later appends.
-func (r *recovery) findLostEntries() (err error) {
-	if err := r.openWatermark(); err != nil || r.cfg.TrustView {
+// findLostEntries notes whether raft.db has lost entries from its end. It opens the watermark, a
+// separate file that says how far the log once reached, and compares the two.
+func (r *recovery) findLostEntries() error {
+	if err := r.openWatermark(); err != nil {
 		return err
 	}
-	if r.logs.watermark != nil {
-		r.evidence.lostIndex, err = r.logs.watermark.lostEntry(r.logs.transactionBeforeOpen)
+	if r.cfg.AcceptLostWrites || r.cfg.NoSync { // both allow such a loss
+		return nil
 	}
-	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, r.evidence.lostIndex)
+	lost, err := r.logs.watermark.highestLostIndex(r.logs.boltTxIDBeforeOpen)
+	r.evidence.lostIndex = lost
+	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, lost)
 	return diskError(err)
 }
 
@@ -193,11 +204,11 @@ func (r *recovery) openWatermark() (err error) {
 // walkLog reads and verifies all entries of the log. It notes for the repair plan which of them are
 // intact, and finds the cluster's current list of members (r.conf).
 func (r *recovery) walkLog() error {
-	if r.evidence.logAbsent {
+	if r.evidence.noUsableLog {
 		return nil
 	}
 	newest := r.evidence.newestSnapshot()
-	r.configurations = map[uint64]mesh.Epoch{}
+	r.epochByIndex = map[uint64]mesh.Epoch{}
 	extent, err := r.logs.readAll(newest, func(l *raft.Log) {
 		if l.Type == raft.LogConfiguration {
 			r.noteConfiguration(l, newest)
@@ -213,9 +224,17 @@ func (r *recovery) walkLog() error {
 		r.conf = r.cfg.firstConfiguration(r.nodeID)
 	}
 	extent.id = r.logID
+	extent.hasCommand = r.logs.hasCommand // lets the plan look at entries later
 	r.evidence.log = extent
 	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, extent.last)
 	return nil
+}
+
+// abandonLog closes a damaged raft.db, and marks it to be replaced by a new one.
+func (r *recovery) abandonLog(damage error) error {
+	r.logDamage = damage
+	r.evidence.noUsableLog = true
+	return r.closeLog()
 }
 
 // closeLog closes raft.db, if it is open.
@@ -244,7 +263,7 @@ func (r *recovery) readState() error {
 	}
 	applied := r.state.Applied()
 	state.index, state.term, state.logID = applied.GetIndex(), applied.GetTerm(), r.state.LogID()
-	if r.evidence.logAbsent || state.logID == r.logID { // an index of another log says nothing about this one
+	if r.evidence.noUsableLog || state.logID == r.logID { // an index of another log says nothing about this one
 		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, state.index)
 	}
 	if r.logs == nil {
@@ -266,14 +285,12 @@ func (r *recovery) openState() (err error) {
 	return err
 }
 
-// choosePlan decides how to make the directory usable, and verifies the state first where needed. If
-// no plan works with the present log and the operator accepts a loss of writes (TrustView), it plans
-// a new log.
+// choosePlan decides how to make the directory usable. If no plan works with the present log and the
+// operator accepts lost writes, it plans again without that log.
 func (r *recovery) choosePlan() (err error) {
 	r.plan, err = r.evidence.choosePlan()
-	if err != nil && r.cfg.TrustView && !r.evidence.logAbsent {
-		r.logDamage, r.evidence.logAbsent = err, true
-		if err := r.closeLog(); err != nil {
+	if err != nil && r.cfg.AcceptLostWrites && !r.evidence.noUsableLog {
+		if err := r.abandonLog(err); err != nil {
 			return err
 		}
 		r.plan, err = r.evidence.choosePlan()
@@ -283,14 +300,22 @@ func (r *recovery) choosePlan() (err error) {
 	}
 	if r.plan.reason != "" {
 		r.log.Warn("chronos: repairing the directory", "path", r.cfg.Dir, "reason", r.plan.reason,
-			"rebuild", !r.plan.snapshotState, "snapshot", r.evidence.newestSnapshot(), "log", r.evidence.log.last)
+			"rebuild", !r.plan.needsSnapshotOfState, "snapshot", r.evidence.newestSnapshot(), "log", r.evidence.log.last)
 	}
-	if r.plan.verify {
-		return r.verifyState()
-	}
-	// Crashed starts have made the state suspect, but it is empty or will be rebuilt: that settles it.
-	if r.evidence.state.verifyFirst {
-		return r.forgetFailedStarts()
+	return r.verifyStateIfPlanned()
+}
+
+// verifyStateIfPlanned verifies the state if the repair plan asks for that. After a crash loop, every
+// plan does so unless it begins with an empty state.
+func (r *recovery) verifyStateIfPlanned() error {
+	crashLoop := r.evidence.state.crashLoop
+	switch {
+	case r.plan.verify && crashLoop:
+		return r.verifyStateAfterCrashLoop()
+	case r.plan.verify:
+		return r.verifyIrreplaceableState()
+	case crashLoop:
+		return r.forgetFailedStarts() // the state that may have caused them is not used
 	}
 	return nil
 }
@@ -298,32 +323,33 @@ func (r *recovery) choosePlan() (err error) {
 // forgetFailedStarts drops the count of earlier starts that crashed, once the state is known to be
 // sound. Only this start remains counted.
 func (r *recovery) forgetFailedStarts() error {
-	r.failedStarts = 0
-	return r.starts.countStart(0, false)
+	r.earlierStarts.crashes = 0
+	return r.startsFile.countStart(0, false)
 }
 
-// verifyState reads all records of the state and checks them. There are three reasons to do so:
-//
-//   - Several processes ended soon after they had opened this directory (verifyFirst), and damage may
-//     be the cause. If the state is intact, the count of these starts begins again at 0. If it is
-//     damaged, verifyState chooses another plan, which rebuilds it.
-//   - An earlier process suspected damage, and the state cannot be rebuilt.
-//   - The log lacks entries that the state has.
-//
-// In the last two cases nothing can replace a damaged state, so verifyState returns an error.
-func (r *recovery) verifyState() error {
-	state := &r.evidence.state
-	if state.verifyFirst {
-		r.log.Info("chronos: earlier processes ended soon after their start; verifying the state", "path", r.cfg.Dir, "count", r.failedStarts)
-	}
+// verifyStateAfterCrashLoop checks all records of the state, because damage may be why several starts in
+// a row have crashed. If it finds damage, it chooses a new repair plan, which rebuilds the state.
+func (r *recovery) verifyStateAfterCrashLoop() error {
+	r.log.Info("chronos: earlier processes ended soon after their start; verifying the state", "path", r.cfg.Dir, "count", r.earlierStarts.crashes)
 	err := r.state.Verify(context.Background())
 	switch {
-	case err == nil && state.verifyFirst:
+	case err == nil:
 		return r.forgetFailedStarts()
-	case errors.Is(err, store.ErrCorrupt) && state.verifyFirst && !r.plan.snapshotState:
-		state.err, state.verifyFirst = err, false
-		return r.choosePlan()
-	case errors.Is(err, store.ErrCorrupt):
+	case !errors.Is(err, store.ErrCorrupt):
+		return err
+	case r.plan.needsSnapshotOfState: // the log lacks entries that the state has, so it cannot rebuild it
+		return r.evidence.errUnrecoverable(err.Error())
+	}
+	r.evidence.state.err = err
+	r.evidence.state.crashLoop = false // its cause is found
+	return r.choosePlan()
+}
+
+// verifyIrreplaceableState checks all records of a state that log and snapshots cannot rebuild. So any
+// damage is unrecoverable.
+func (r *recovery) verifyIrreplaceableState() error {
+	err := r.state.Verify(context.Background())
+	if errors.Is(err, store.ErrCorrupt) {
 		return r.evidence.errUnrecoverable(err.Error())
 	}
 	return err

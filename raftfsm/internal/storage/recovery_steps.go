@@ -7,6 +7,8 @@ import (
 	"path/filepath"
 	"time"
 
+	"github.com/hashicorp/raft"
+
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store"
 )
@@ -29,7 +31,7 @@ func (r *recovery) carryOutPlan() error {
 	if p.newLog {
 		return r.replaceLog()
 	}
-	if p.snapshotState {
+	if p.needsSnapshotOfState {
 		return r.writeSnapshotOfState(r.evidence.state.term)
 	}
 	return nil
@@ -71,30 +73,30 @@ func (r *recovery) quarantineFile(name, why string) error {
 	return errors.Join(disk.SyncDir(filepath.Dir(to)), disk.SyncDir(filepath.Dir(filepath.Join(r.cfg.Dir, name))))
 }
 
-// replaceLog makes a new raft.db: for a new directory, or because the operator has given up the old log
-// (TrustView). If the node forms a new cluster, entry 1 lists the members; otherwise the log is empty. It
+// replaceLog makes a new raft.db: for a new directory, or because the operator has given up the old log.
+// If the node forms a new cluster, entry 1 lists the members; otherwise the log is empty. It
 // is written under a temporary name and renamed last, so a crash leaves no half-made raft.db.
 func (r *recovery) replaceLog() error {
 	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
 	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
 	r.snaps.logID = r.logID
 	r.conf = r.cfg.firstConfiguration(r.nodeID)
-	join, err := r.cfg.awaitFormation(r.waited) // asks the peers whether a cluster exists
+	clusterExists, err := r.cfg.awaitFormation(r.waitedForLock) // asks the peers; the wait for the lock counts toward the timeout
 	if err != nil {
 		return err
 	}
 	draft := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
-	formsCluster := r.plan.fresh && !join
-	firstMembers := &r.conf
-	if !formsCluster {
-		firstMembers = nil // they come from the leader, or from a snapshot
+	formsCluster := r.plan.fresh && !clusterExists
+	var firstMembers *raft.Configuration // nil: they come from the leader, or from a snapshot
+	if formsCluster {
+		firstMembers = &r.conf
 	}
-	r.confInFiles = formsCluster
+	r.membersKnown = firstMembers != nil
 	draft.term = r.evidence.highestTerm()
 	if err := draft.write(firstMembers); err != nil {
 		return err
 	}
-	if err := r.prepareForNewLog(formsCluster); err != nil {
+	if err := r.matchFilesToNewLog(formsCluster); err != nil {
 		return err
 	}
 	if err := draft.rename(); err != nil {
@@ -107,10 +109,10 @@ func (r *recovery) replaceLog() error {
 	return r.openWatermark() // the file by which a later start notices lost entries
 }
 
-// prepareForNewLog makes the other files fit a new raft.db, before that gets its name. It snapshots
+// matchFilesToNewLog makes the other files fit a new raft.db, before that gets its name. It snapshots
 // a state that is kept, records the new log's ID in the state, and moves a damaged log away.
-func (r *recovery) prepareForNewLog(formsCluster bool) error {
-	if r.plan.snapshotState {
+func (r *recovery) matchFilesToNewLog(formsCluster bool) error {
+	if r.plan.needsSnapshotOfState {
 		if err := r.writeSnapshotOfState(r.evidence.state.term); err != nil {
 			return err
 		}
@@ -148,7 +150,7 @@ func (e *evidence) highestTerm() uint64 {
 // entries up to there from the log.
 func (r *recovery) writeSnapshotOfState(term uint64) error {
 	index := r.evidence.state.index
-	if r.cfg.Cluster != nil && !r.confInFiles {
+	if r.cfg.Cluster != nil && !r.membersKnown {
 		return &DamageError{Path: r.cfg.Dir, Reason: "no file lists the members of the cluster", Remedy: remedyRejoin}
 	}
 	sink, err := r.snaps.create(index, max(term, 1), r.conf)
@@ -190,7 +192,7 @@ func (r *recovery) bindStateToLog() error {
 func (r *recovery) release() error {
 	err := errors.Join(r.closeState(), r.closeLog())
 	if r.startCounted {
-		r.starts.uncountStart(r.failedStarts, r.evidence.state.rebuildReason)
+		r.startsFile.restore(r.earlierStarts)
 	}
 	if r.lock != nil {
 		r.lock.Unlock()

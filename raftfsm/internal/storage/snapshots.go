@@ -38,11 +38,11 @@ const (
 // it skip entries silently. The header repeats them with a checksum, and a snapshot whose header
 // and JSON file differ is not listed. The header also says which log the snapshot belongs to.
 type snapshotStore struct {
-	files     *raft.FileSnapshotStore
-	dir       string
-	log       *slog.Logger
-	logID     string // of the log in raft.db; "" while that is unknown
-	completed func() // called when a snapshot is complete
+	files           *raft.FileSnapshotStore
+	dir             string
+	log             *slog.Logger
+	logID           string // of the log in raft.db; "" while that is unknown
+	onSnapshotTaken func()
 
 	listing sync.RWMutex // no snapshot disappears while List reads it
 }
@@ -53,7 +53,7 @@ func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapsho
 	if err != nil {
 		return nil, err
 	}
-	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, completed: func() {}}
+	s := &snapshotStore{files: files, dir: filepath.Join(dir, snapshotDir), log: log, onSnapshotTaken: func() {}}
 	// Snapshots contain secrets of webhooks, and Raft makes them readable for everybody.
 	if err := os.Chmod(s.dir, 0o700); err != nil {
 		return nil, err
@@ -83,10 +83,10 @@ func (s *snapshotStore) listKept() ([]*raft.SnapshotMeta, error) {
 	return all[:min(len(all), snapshotsKept)], err
 }
 
-// keep makes a new snapshot durable, and removes all but the newest ones, by term and index. If that
-// removes the new one itself, keep fails, so that Raft does not shorten the log for a snapshot that is
-// gone.
-func (s *snapshotStore) keep(id string) error {
+// syncAndRemoveOld makes the folder of a new snapshot durable, and removes all but the newest snapshots,
+// by term and index. It fails if that removes the new one itself, so that Raft does not shorten the log
+// for a snapshot that is gone.
+func (s *snapshotStore) syncAndRemoveOld(id string) error {
 	path := filepath.Join(s.dir, id)
 	if err := disk.SyncDir(path); err != nil {
 		return err
@@ -163,10 +163,10 @@ func (s *snapshotSink) Close() error {
 	if err := s.SnapshotSink.Close(); err != nil {
 		return err
 	}
-	if err := s.store.keep(s.ID()); err != nil {
+	if err := s.store.syncAndRemoveOld(s.ID()); err != nil {
 		return err
 	}
-	s.store.completed()
+	s.store.onSnapshotTaken()
 	return nil
 }
 
@@ -330,23 +330,37 @@ func readHeader(r io.Reader, meta *raft.SnapshotMeta) (h snapshotHeader, size in
 	if _, err := io.ReadFull(r, head); err != nil {
 		return h, 0, fmt.Errorf("snapshot header: %w", err)
 	}
-	n := binary.BigEndian.Uint32(head[len(snapshotMagic):])
-	if string(head[:len(snapshotMagic)]) != snapshotMagic || n > headerLimit {
+	bodySize := binary.BigEndian.Uint32(head[len(snapshotMagic):])
+	if string(head[:len(snapshotMagic)]) != snapshotMagic || bodySize > headerLimit {
 		return h, 0, errors.New("no snapshot header")
 	}
-	rest := make([]byte, n+4)
+	rest := make([]byte, bodySize+checksumSize)
 	if _, err := io.ReadFull(r, rest); err != nil {
 		return h, 0, fmt.Errorf("snapshot header: %w", err)
 	}
-	h.body = rest[:n]
-	const fixed = 26 // bytes before the log ID: version, index, term, index of the configuration, length of the log ID
-	// Encoding the body again verifies the checksum.
-	if n < fixed || int(n) < fixed+int(h.body[fixed-1]) || !bytes.Equal(h.encode(), append(head, rest...)) {
+	h.body = rest[:bodySize]
+	checksumMatches := bytes.Equal(h.encode(), append(head, rest...)) // encode computes the checksum
+	logID, ok := parseLogID(h.body)
+	if !checksumMatches || !ok {
 		return h, 0, errors.New("snapshot header is damaged")
 	}
-	h.logID = string(h.body[fixed : fixed+int(h.body[fixed-1])])
+	h.logID = logID
 	if !bytes.Equal(newHeader(h.logID, meta).body, h.body) {
 		return h, 0, errors.New("snapshot header and meta.json differ")
 	}
 	return h, len(head) + len(rest), nil
+}
+
+// parseLogID returns the log ID in the body of a snapshot header, where it follows one byte for its
+// length. ok is false if the body is too short.
+func parseLogID(body []byte) (logID string, ok bool) {
+	const lengthAt = 1 + 8 + 8 + 8 // after version, index, term and index of the configuration
+	if len(body) <= lengthAt {
+		return "", false
+	}
+	length, rest := int(body[lengthAt]), body[lengthAt+1:]
+	if len(rest) < length {
+		return "", false
+	}
+	return string(rest[:length]), true
 }

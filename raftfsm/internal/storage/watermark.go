@@ -30,7 +30,7 @@ import (
 //     none.
 //   - It belongs to one log of one node, and is removed before a new raft.db is made.
 //   - If the state or a snapshot has the lost entries, the node continues with these.
-//   - TrustView ignores it.
+//   - AcceptLostWrites ignores it.
 type watermark struct {
 	path  string
 	owner []byte // log and node; part of the checksum
@@ -66,13 +66,13 @@ func newestTransaction(log io.ReaderAt) (uint64, error) {
 	return h.txid, err
 }
 
-// lostEntry returns the last entry that raft.db once had and has lost, 0 if it has lost none. After
-// damage, Bolt silently goes back one transaction. So entries are lost if newest, Bolt's transaction
+// highestLostIndex returns the last entry that raft.db once had and has lost, 0 if it has lost none.
+// After damage, Bolt silently goes back one transaction. So entries are lost if newest, Bolt's transaction
 // number before this start, is lower than the one that the watermark file noted at the last append.
 //
 // Each opening raises Bolt's number, which would hide the loss from the next start. So after a loss
-// lostEntry writes the highest possible number to the file, where it stays until the next append.
-func (w *watermark) lostEntry(newest uint64) (uint64, error) {
+// the file gets the highest possible number, until the next append.
+func (w *watermark) highestLostIndex(newest uint64) (uint64, error) {
 	b, err := os.ReadFile(w.path)
 	if err != nil || len(b) != watermarkSize || binary.BigEndian.Uint32(b[16:]) != w.sum(b) {
 		return 0, nil //nolint:nilerr // a missing or damaged watermark proves no loss
