@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"maps"
 	"math"
 	"strconv"
 	"sync"
@@ -14,19 +13,19 @@ import (
 // entries it has to look at again. Idle jobs take no memory in it.
 type agenda struct {
 	mu sync.Mutex
-	// scanFrom is where the next scan starts: everything below is processed or held. Seeking from
+	// scanFrom is where the next scan starts: everything below is processed or put aside. Seeking from
 	// it skips the tombstones of earlier entries.
-	scanFrom       int64
-	nextDue        int64             // earliest due time known beyond the last scan, maxTime if none
-	held           map[string]*held  // by job, or by job, kind, execution and due time
-	freed          map[string]bool   // keys of held entries that may be looked at now
-	whyUnplannable map[string]string // by job; see Planner.Trouble
-	rejectedJobs   map[string]string // jobs of held entries whose commands were rejected, by the same key
-	needsBarrier   bool              // the state machine needs another log entry to finish its work
+	scanFrom           int64
+	nextDue            int64               // earliest due time known beyond the last scan, maxTime if none
+	putAside           map[string]*revisit // by entryKey
+	becameIdle         map[string]bool     // jobs that were put aside and are no longer busy
+	whyUnplannable     map[string]string   // by job; see Planner.Trouble
+	jobByRejectedEntry map[string]string   // by entryKey; the state machine has rejected their commands
+	needsBarrier       bool                // the state machine needs another log entry to finish its work
 }
 
-// held is a due entry that the planner has put aside until the time at.
-type held struct {
+// revisit is a due entry that the planner has put aside until the time at.
+type revisit struct {
 	entry store.DueEntry
 	at    int64
 }
@@ -41,13 +40,13 @@ func (a *agenda) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.scanFrom, a.nextDue = minTime, minTime
-	a.held, a.freed, a.whyUnplannable, a.rejectedJobs = map[string]*held{}, map[string]bool{}, map[string]string{}, map[string]string{}
+	a.putAside, a.becameIdle, a.whyUnplannable, a.jobByRejectedEntry = map[string]*revisit{}, map[string]bool{}, map[string]string{}, map[string]string{}
 }
 
-// holdKey returns the key of a due entry among those that are put aside (held). For a schedule that
+// entryKey returns the key of a due entry among those that are put aside. For a schedule that
 // is the job's ID. Other entries also need kind, execution and time, because a job can have many of
 // them.
-func holdKey(e store.DueEntry) string {
+func entryKey(e store.DueEntry) string {
 	if e.Kind == store.DueTick {
 		return e.Job
 	}
@@ -55,7 +54,7 @@ func holdKey(e store.DueEntry) string {
 }
 
 // observe updates the agenda after a committed batch, and reports whether the planner should wake up
-// now. It should in three cases: something is due earlier than known; a job that was put aside (held)
+// now. It should in three cases: something is due earlier than known; a job that was put aside
 // is no longer busy; or the state machine has left work for the next log entry.
 func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 	a.mu.Lock()
@@ -68,8 +67,8 @@ func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 		}
 	}
 	for _, job := range eff.Freed { // its last unfinished execution has ended
-		if a.held[job] != nil && a.rejectedJobs[job] == "" { // after a rejected command, it waits its full delay
-			a.freed[job] = true
+		if a.waitsUntilIdle(job) {
+			a.becameIdle[job] = true
 			wake = true
 		}
 	}
@@ -78,32 +77,42 @@ func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 		case raftfsm.JobPut, raftfsm.JobDeleted, raftfsm.JobPaused:
 			// The job has changed, so the reasons for not planning it are outdated.
 			delete(a.whyUnplannable, c.Job)
-			delete(a.held, c.Job)
-			maps.DeleteFunc(a.rejectedJobs, func(_, job string) bool { return job == c.Job })
+			delete(a.putAside, c.Job)
+			a.forgetRejections(c.Job)
 		}
 	}
-	if eff.More {
+	if eff.More { // a Barrier, an empty command, lets the state machine continue
 		a.needsBarrier, wake = true, true
 	}
 	return wake
 }
 
+// waitsUntilIdle reports whether a job is put aside, and may be planned as soon as it is idle. After a
+// rejected command, it has to wait its full delay instead. The caller holds a.mu.
+func (a *agenda) waitsUntilIdle(job string) bool {
+	key := entryKey(store.DueEntry{Kind: store.DueTick, Job: job})
+	wasRejected := a.jobByRejectedEntry[key] != ""
+	return a.putAside[key] != nil && !wasRejected
+}
+
 // startScan begins a pass over the due index. It returns where to start, and the entries that were
-// put aside (held) and whose wait is over. needsBarrier means that the state machine has left work for
+// put aside and whose wait is over. needsBarrier means that the state machine has left work for
 // the next log entry.
 func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, needsBarrier bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for key, h := range a.held {
-		if h.at <= now || a.freed[key] { // freed: its job is no longer busy
-			ready = append(ready, h.entry)
-			delete(a.held, key)
+	for key, visit := range a.putAside {
+		if visit.at <= now || a.becameIdle[key] {
+			ready = append(ready, visit.entry)
+			delete(a.putAside, key)
 		}
 	}
-	clear(a.freed)
+	clear(a.becameIdle)
 	from, needsBarrier = a.scanFrom, a.needsBarrier
-	// endScan lowers both times again, and so does an entry that is added during the scan.
-	a.scanFrom, a.nextDue, a.needsBarrier = maxTime, maxTime, false
+	a.needsBarrier = false
+	// Both times are running minimums of what this scan leaves over and what is added meanwhile.
+	const nothingYet = maxTime
+	a.scanFrom, a.nextDue = nothingYet, nothingYet
 	return from, ready, needsBarrier
 }
 
@@ -128,18 +137,18 @@ func (a *agenda) endScan(scanned, next int64) {
 // for it. It acts like a scan that has stopped there.
 func (a *agenda) rescanFrom(at int64) { a.endScan(at, at) }
 
-// hold puts a due entry aside until the time at. Scans of the due index skip it meanwhile.
-func (a *agenda) hold(e store.DueEntry, at int64) {
+// revisitAt puts a due entry aside until the time at. Scans of the due index skip it meanwhile.
+func (a *agenda) revisitAt(e store.DueEntry, at int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.held[holdKey(e)] = &held{e, at}
+	a.putAside[entryKey(e)] = &revisit{e, at}
 }
 
-// isHeld reports whether a due entry is put aside for later.
-func (a *agenda) isHeld(e store.DueEntry) bool {
+// isPutAside reports whether a due entry is put aside for later.
+func (a *agenda) isPutAside(e store.DueEntry) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.held[holdKey(e)] != nil
+	return a.putAside[entryKey(e)] != nil
 }
 
 // setTrouble notes why a job cannot be planned. It reports whether that is new.
@@ -162,7 +171,7 @@ func (a *agenda) clearTrouble(job string) {
 }
 
 // nextTimes returns the earliest due time that waits, and the earliest time at which the planner
-// has to act: before that due time by the look-ahead, or when a held entry has to be looked at.
+// has to act: before that due time by the look-ahead, or when an entry has to be revisited.
 func (a *agenda) nextTimes(lookAhead int64) (next, wakeAt int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
@@ -170,8 +179,8 @@ func (a *agenda) nextTimes(lookAhead int64) (next, wakeAt int64) {
 	if a.nextDue != maxTime {
 		wakeAt = max(a.nextDue, minTime+lookAhead) - lookAhead // max prevents an overflow
 	}
-	for _, h := range a.held {
-		next, wakeAt = min(next, h.entry.At), min(wakeAt, h.at)
+	for _, visit := range a.putAside {
+		next, wakeAt = min(next, visit.entry.At), min(wakeAt, visit.at)
 	}
 	return next, wakeAt
 }

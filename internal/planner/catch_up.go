@@ -16,6 +16,8 @@ const (
 	runsPerFireMax = 500
 	// spansMax is how many spans the first step of a catch-up has before their ranges overlap.
 	spansMax = 100
+	// oneSpanPerReason is the span limit of the later steps: a span with the same reason is always extended.
+	oneSpanPerReason = 0
 )
 
 // missedRecorder adds consecutive missed due times to a Fire. Some run late. The others are
@@ -72,69 +74,72 @@ func (m *missedRecorder) closeSpan() {
 	}
 }
 
-// catchUp adds the missed due times of a job to a Fire, the command that accounts for due times, from
-// the next one up to now. The misfire policy decides which of them run late. The others are recorded as
-// missed, in ranges (spans). If there are too many for one Fire, CatchingUp is set, and the next Fire
-// continues.
-//
-// records holds the due times that already have a record, and get no second one. The value false means
-// that a fast clock has wrongly recorded the time as missed, so it may still run.
+// catchUp adds a job's missed due times, from st.NextDue up to now, to a Fire command. The misfire policy
+// decides which of them run late. The others are recorded as missed, in ranges (spans), unless they are
+// in records already. If there are too many for one Fire, CatchingUp is set, and the next Fire continues.
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
-	if st.CatchingUp {
-		m.spanLimit = 0 // this continues an earlier Fire: keep to one span (range of due times) for each reason
+	if st.CatchingUp { // this continues an earlier Fire
+		m.spanLimit = oneSpanPerReason
 	}
 	lateRuns := int64(st.CaughtUp) // those of the earlier Fires of this catch-up
 	due := st.NextDue
-	var next, lastRecorded int64
-	var moreMissed bool
-	latest := latestSharedDue(sched, def, due, now) // 0 unless an edit decides which one is the latest
-	for n := 0; ; n++ {
-		next, moreMissed = 0, false
-		if t, ok := sched.Next(time.Unix(0, due)); ok {
-			next = t.UnixNano()
-			moreMissed = next <= now
+	scheduleWasEdited := sched.HasFormer()
+	var latestShared, lastRecorded int64
+	if scheduleWasEdited && def.Misfire == store.Misfire_MISFIRE_LATEST {
+		latestShared = latestSharedDue(sched, due, now)
+	}
+	for handled := 1; ; handled++ {
+		next, moreMissed := nextAndWhetherPassed(sched, due, now)
+		isLatest := !moreMissed
+		if latestShared != 0 { // only a time that both the old and the new schedule have can be the latest
+			isLatest = due == latestShared
 		}
-		isLatest := due == latest || latest == 0 && !moreMissed
 		why, run := runsLate(def, due, now, lateRuns, isLatest)
-		if sched.HasFormer() { // the schedule was edited while due times were missed
+		if scheduleWasEdited {
 			why, run = runsLateAfterEdit(sched, st, due, now, why, run)
 		}
-		recordStays, recorded := records[due]
-		switch {
-		case recordStays: // it has a record that stays
-			lastRecorded = due
-		case run:
+		switch record := records[due]; {
+		case run && record != finalRecord:
 			m.addRun(due)
 			lateRuns++
-		case recorded: // it does not run, and has a record already
-			lastRecorded = due
-		default:
+		case record == noRecord:
 			m.addSkipped(due, why)
+		default:
+			lastRecorded = due
 		}
-		fireIsFull := n+1 == missedPerFireMax || len(fire.Runs) >= runsPerFireMax
+		fireIsFull := handled == missedPerFireMax || len(fire.Runs) >= runsPerFireMax
 		if !moreMissed || fireIsFull {
+			fire.NextDue, fire.CatchingUp = next, moreMissed
 			break
 		}
 		due = next
 	}
 	m.closeSpan()
-	// The schedule moves past an existing record. If an edit withdrew that now, its due time would have
-	// none. Any span in the Fire, even an empty one, makes the state machine keep it.
-	if lastRecorded != 0 && len(fire.Spans) == 0 {
-		fire.Spans = []*raftfsm.Span{emptySpan(lastRecorded)}
+	if lastRecorded != 0 {
+		keepExistingExecutions(fire, lastRecorded)
 	}
-	fire.NextDue = next
-	fire.CatchingUp = moreMissed
 }
 
-// emptySpan returns a range of zero missed due times. It adds no record, and is only a signal: if a
-// Fire has any span, the state machine drops the job's open recalls of executions that have come due.
+// nextAndWhetherPassed returns the due time that follows due, 0 if there is none, and whether it has
+// passed by now.
+func nextAndWhetherPassed(sched *schedule.Schedule, due, now int64) (next int64, passed bool) {
+	t, ok := sched.Next(time.Unix(0, due))
+	if !ok {
+		return 0, false
+	}
+	return t.UnixNano(), t.UnixNano() <= now
+}
+
+// keepExistingExecutions is for a Fire that passes over a due time without recording it. If an earlier
+// edit still withdrew the execution that exists for that time, the time would have no record at all.
 //
-// A Fire needs that when it passes over a due time that already has an execution. If a recall withdrew
-// that execution later, the due time would have no record.
-func emptySpan(due int64) *raftfsm.Span {
-	return &raftfsm.Span{From: due, To: due, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}
+// The state machine gives up such withdrawals when a Fire has any span (range of missed due times). So
+// a Fire without one gets a span with Count 0, which adds no record.
+func keepExistingExecutions(fire *raftfsm.Fire, due int64) {
+	if len(fire.Spans) == 0 {
+		fire.Spans = []*raftfsm.Span{{From: due, To: due, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}}
+	}
 }
 
 // runsLate applies the misfire policy of a job to a missed due time. It reports whether the due

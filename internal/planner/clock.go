@@ -17,9 +17,9 @@ const (
 	clockSlack = int64(time.Minute)
 	// zoneSlack is the largest error of a clock that is set to local time and taken for UTC.
 	zoneSlack = int64(14 * time.Hour)
-	// longLife is how old a job must be to prove the clock wrong, if the clock shows a time before
+	// clockProvenAfter is how old a job must be to prove the clock wrong, if the clock shows a time before
 	// its creation.
-	longLife = int64(7 * 24 * time.Hour)
+	clockProvenAfter = int64(7 * 24 * time.Hour)
 )
 
 // earliestValidTime is a time before the release of this version: a clock that shows less is wrong.
@@ -34,18 +34,18 @@ func isClockUnset(now, logTime int64) bool {
 // clock notices that the planner's wall clock was set back, and that other nodes write times that
 // are ahead of it.
 type clock struct {
-	mu            sync.Mutex
-	began         time.Time       // elapsed time counts from here
-	maxOffset     int64           // the most that the wall clock was ahead of the elapsed time
-	lastWall      int64           // what the wall clock showed at the last look
-	lookedAt      time.Time       // when that was
-	pendingStep   *clockSetBack   // not processed yet
-	changedAhead  map[string]bool // jobs that were changed by a clock that is ahead
-	changed       chan struct{}
-	commands      chan *raftfsm.Command    // to be committed soon
-	deadlines     map[store.DueEntry]int64 // start deadlines that pass sooner than the state says; see shortenWaits
-	moreDeadlines bool                     // the state may have more such deadlines
-	lastLogged    map[string]time.Time     // when the log last had a message about a lasting condition
+	mu                     sync.Mutex
+	began                  time.Time     // elapsed time counts from here
+	maxOffset              int64         // the most that the wall clock was ahead of the elapsed time
+	lastWall               int64         // what the wall clock showed at the last look
+	lookedAt               time.Time     // when that was
+	pendingSetBack         *clockSetBack // not processed yet
+	jobsChangedByFastClock map[string]bool
+	changed                chan struct{}
+	backfills              chan *raftfsm.Command    // to be committed soon
+	correctedDeadlines     map[store.DueEntry]int64 // start deadlines that pass sooner than the state says; see shortenWaits
+	mustRecheckWaits       bool                     // the state may have more such deadlines
+	lastLogged             map[string]time.Time     // when the log last had a message about a lasting condition
 }
 
 // logEvery is how often the log repeats a lasting condition.
@@ -76,10 +76,10 @@ func (p *Planner) now() int64 { return p.cfg.time().UnixNano() }
 
 // clockSetBack describes by how much the clock was set back.
 type clockSetBack struct {
-	since     int64 // a time by the corrected clock, not later than the correction
-	by        int64 // how far
-	witnessed bool  // this process has seen it; otherwise the log has later times than the clock
-	repeated  bool  // all jobs were looked at for it already; since is then the time of the newest look
+	correctedNow int64 // a time by the corrected clock, not later than the correction
+	amount       int64
+	certain      bool // the present clock counts as right; false if only later times in the log suggest the step
+	repeated     bool // all jobs were looked at for it already; correctedNow is then the time of the newest look
 }
 
 // repeat returns the step for another look at the jobs, nil if b is nil.
@@ -87,11 +87,11 @@ func (b *clockSetBack) repeat() *clockSetBack {
 	if b == nil {
 		return nil
 	}
-	return &clockSetBack{by: b.by, witnessed: b.witnessed, repeated: true}
+	return &clockSetBack{amount: b.amount, certain: b.certain, repeated: true}
 }
 
 func newClock() *clock {
-	return &clock{began: time.Now(), changedAhead: map[string]bool{}, changed: make(chan struct{}, 1), commands: make(chan *raftfsm.Command, 1_000), lastLogged: map[string]time.Time{}}
+	return &clock{began: time.Now(), jobsChangedByFastClock: map[string]bool{}, changed: make(chan struct{}, 1), backfills: make(chan *raftfsm.Command, 1_000), lastLogged: map[string]time.Time{}}
 }
 
 // wasSetBack compares the wall clock with the elapsed time. It reports whether the clock was set
@@ -100,12 +100,12 @@ func (c *clock) wasSetBack(now int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	sinceLastLook := int64(time.Since(c.lookedAt))
-	offset := now - int64(time.Since(c.began)) // stays the same unless somebody sets the clock
+	offset := c.wallMinusMonotonic(now) // stays the same unless somebody sets the clock
 	firstLook := c.lastWall == 0
 	setBack := !firstLook && c.maxOffset-offset > clockSlack
 	if setBack {
 		// It happened at some time after the last look. Wake the goroutine that corrects the jobs.
-		c.pendingStep = &clockSetBack{since: now - sinceLastLook, by: c.maxOffset - offset, witnessed: true}
+		c.pendingSetBack = &clockSetBack{correctedNow: now - sinceLastLook, amount: c.maxOffset - offset, certain: true}
 		c.wake()
 	}
 	// Keep the highest offset since the last report, so that several small steps back add up.
@@ -116,21 +116,24 @@ func (c *clock) wasSetBack(now int64) bool {
 	return setBack
 }
 
-// noteUsed remembers how far ahead the wall clock was when the planner fired a job. Without it, the
+// noteReading remembers a reading of the wall clock by which the planner fires a job. Without it, the
 // periodic check (wasSetBack) would miss a clock that jumps ahead, fires jobs, and jumps back between
 // two checks.
-func (c *clock) noteUsed(now int64) {
+func (c *clock) noteReading(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.lastWall != 0 { // wasSetBack has made its first comparison
-		offset := now - int64(time.Since(c.began)) // wall clock minus elapsed time: drops if the clock is set back
-		c.maxOffset = max(c.maxOffset, offset)
+	if checksHaveBegun := c.lastWall != 0; checksHaveBegun {
+		c.maxOffset = max(c.maxOffset, c.wallMinusMonotonic(now))
 	}
 }
 
-// noteFutureChanges notes the jobs that another node has changed by a clock that is ahead of this
+// wallMinusMonotonic returns the offset between the wall clock, which shows now, and the monotonic
+// clock. Only its changes matter: it drops by an hour if somebody sets the wall clock back an hour.
+func (c *clock) wallMinusMonotonic(now int64) int64 { return now - int64(time.Since(c.began)) }
+
+// noteChangesDatedInFuture notes the jobs that another node has changed by a clock that is ahead of this
 // one. Their next due times may lie too late.
-func (c *clock) noteFutureChanges(eff *raftfsm.Effects, now int64) {
+func (c *clock) noteChangesDatedInFuture(eff *raftfsm.Effects, now int64) {
 	if eff.LogTime <= now+clockSlack {
 		return
 	}
@@ -138,7 +141,7 @@ func (c *clock) noteFutureChanges(eff *raftfsm.Effects, now int64) {
 	defer c.mu.Unlock()
 	for i := range eff.Changes {
 		if eff.Changes[i].At > now+clockSlack {
-			c.changedAhead[eff.Changes[i].Job] = true
+			c.jobsChangedByFastClock[eff.Changes[i].Job] = true
 			c.wake()
 		}
 	}
@@ -146,11 +149,11 @@ func (c *clock) noteFutureChanges(eff *raftfsm.Effects, now int64) {
 
 // retryLater keeps a backward step of the clock for another try, after the jobs could not be adjusted to
 // it. A newer step takes precedence.
-func (c *clock) retryLater(back *clockSetBack) {
+func (c *clock) retryLater(setBack *clockSetBack) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if c.pendingStep == nil {
-		c.pendingStep = back
+	if c.pendingSetBack == nil {
+		c.pendingSetBack = setBack
 	}
 }
 
@@ -158,7 +161,7 @@ func (c *clock) retryLater(back *clockSetBack) {
 func (c *clock) retryJobsLater(jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	maps.Copy(c.changedAhead, jobs)
+	maps.Copy(c.jobsChangedByFastClock, jobs)
 }
 
 // waitForChange waits until the clock was set back or a job was changed by a clock that is ahead,
@@ -176,55 +179,54 @@ func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
 	}
 }
 
-// queueCommand queues a command to be committed soon. If the queue is full, the planner makes the
+// queueBackfill queues a command to be committed soon. If the queue is full, the planner makes the
 // command again later.
-func (c *clock) queueCommand(cmd *raftfsm.Command) {
+func (c *clock) queueBackfill(cmd *raftfsm.Command) {
 	select {
-	case c.commands <- cmd:
+	case c.backfills <- cmd:
 	default:
 	}
 }
 
-// setDeadlines replaces the in-memory corrections of start deadlines that a fast clock has stored too
-// late. Each search computes them from the current time, so a known deadline keeps its earlier value;
-// otherwise it might never pass. more asks for another search.
-func (c *clock) setDeadlines(starts []deadline, more bool) {
+// setCorrectedDeadlines replaces the in-memory corrections of start deadlines that a fast clock has
+// set too far ahead. A correction never moves later: the caller computes "now plus the wait" again
+// and again, and such a deadline would never pass.
+func (c *clock) setCorrectedDeadlines(corrections []correctedDeadline, mustRecheckWaits bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	known := c.deadlines
-	c.deadlines, c.moreDeadlines = map[store.DueEntry]int64{}, more
-	for _, d := range starts {
-		if at, ok := known[d.entry]; ok {
-			d.at = min(d.at, at)
+	previous := c.correctedDeadlines
+	c.correctedDeadlines, c.mustRecheckWaits = map[store.DueEntry]int64{}, mustRecheckWaits
+	for _, d := range corrections {
+		if previousAt, ok := previous[d.entry]; ok {
+			d.at = min(d.at, previousAt)
 		}
-		c.deadlines[d.entry] = d.at
+		c.correctedDeadlines[d.entry] = d.at
 	}
 }
 
-// takePassedDeadlines returns the commands that end executions which have not started by their deadline,
-// and forgets these deadlines. It covers only those that a fast clock has stored too late, and whose
-// right times are kept in memory. more reports whether the state may have others to correct.
-func (c *clock) takePassedDeadlines(now int64, level3 bool) (out []*raftfsm.Command, more bool) {
+// takePassedDeadlines returns the commands that end executions whose corrected start deadline has
+// passed, and forgets these corrections. The stored deadlines, set by a fast clock, are still ahead.
+// mustRecheckWaits means that the state may have more deadlines to correct.
+func (c *clock) takePassedDeadlines(now int64, acceptsEarlyDeadlines bool) (out []*raftfsm.Command, mustRecheckWaits bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for entry, at := range c.deadlines {
-		if at < now {
-			cmd := deadline{entry, at}.command()
-			// cmd.Now pretends that the stored deadline has passed, because below feature level 3 the
-			// state machine checks that. From level 3 on, it accepts the true time.
-			if level3 {
-				cmd.Now = now
-			}
-			out = append(out, cmd)
-			delete(c.deadlines, entry)
+	for stored, correctedAt := range c.correctedDeadlines {
+		if correctedAt >= now {
+			continue
 		}
+		commandTime := now
+		if !acceptsEarlyDeadlines { // an older state machine has to see the stored deadline as passed
+			commandTime = stored.At + 1
+		}
+		out = append(out, deadlinePassedCommand(stored, commandTime))
+		delete(c.correctedDeadlines, stored)
 	}
-	return out, c.moreDeadlines
+	return out, c.mustRecheckWaits
 }
 
-// usesLevel3 reports whether the cluster uses feature level 3. Below it, the command that ends an
-// execution at its start deadline has to carry the time of the deadline.
-func (p *Planner) usesLevel3() (yes bool) {
+// acceptsEarlyDeadlines reports whether the state machine lets a command end an execution before its
+// stored start deadline. It does from feature level 3 on.
+func (p *Planner) acceptsEarlyDeadlines() (yes bool) {
 	err := p.cfg.View(func(r *store.Reader) error {
 		yes = r.Applied().GetLevel() >= raftfsm.Level3
 		return nil
@@ -236,14 +238,14 @@ func (p *Planner) usesLevel3() (yes bool) {
 // that waits. It also commits commands that became necessary because the clock had run ahead: for
 // start deadlines that have passed, and for due times that were recorded as missed.
 func (p *Planner) watchClock(ctx context.Context) {
-	every := clockEvery
-	if p.cfg.SimulatedClock { // simulated time, which nobody sets
-		every = zoneCheckEverySteady
+	every := clockCheckEvery
+	if p.cfg.SimulatedClock {
+		every = checkEverySimulated
 	}
 	tick := time.NewTicker(every)
 	defer tick.Stop()
-	for len(p.clock.commands) > 0 { // drop what is left from when this node planned before
-		<-p.clock.commands
+	for len(p.clock.backfills) > 0 { // drop what is left from when this node planned before
+		<-p.clock.backfills
 	}
 	for {
 		if p.clock.wasSetBack(p.now()) {
@@ -255,12 +257,12 @@ func (p *Planner) watchClock(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			var moreToCorrect bool
-			work, moreToCorrect = p.clock.takePassedDeadlines(p.now(), p.usesLevel3())
-			if moreToCorrect { // executions from the time of the fast clock may have begun new waits
-				p.shortenMoreWaits()
+			var mustRecheckWaits bool
+			work, mustRecheckWaits = p.clock.takePassedDeadlines(p.now(), p.acceptsEarlyDeadlines())
+			if mustRecheckWaits { // executions from the time of the fast clock may have begun new waits
+				p.recheckWaits()
 			}
-		case cmd := <-p.clock.commands: // a backfill for due times that were recorded as missed
+		case cmd := <-p.clock.backfills: // for due times that were recorded as missed
 			work = append(work, cmd)
 		}
 		if len(work) == 0 {
@@ -272,21 +274,21 @@ func (p *Planner) watchClock(ctx context.Context) {
 	}
 }
 
-// shortenMoreWaits looks again for attempts and deadlines that wait for a time which a wrong clock
-// has set.
-func (p *Planner) shortenMoreWaits() {
+// recheckWaits shortens the waits for retries and start deadlines that a fast clock has made too long.
+// Executions from the time of that clock can begin new waits after it was set back, so this is repeated.
+func (p *Planner) recheckWaits() {
 	now := p.now()
-	back, _, err := p.compareWithLog(now)
-	if err == nil && back != nil {
-		err = p.shortenWaits(back, now)
+	setBack, _, err := p.inferSetBackFromLog(now)
+	if err == nil && setBack != nil {
+		err = p.shortenWaits(setBack, now)
 	}
 	if err != nil {
 		p.logRetry(err)
 	}
 }
 
-// clockEvery is how often the clock is compared with the elapsed time.
-const clockEvery = 2 * time.Second
+// clockCheckEvery is how often the clock is compared with the elapsed time.
+const clockCheckEvery = 2 * time.Second
 
 // wake makes waitForChange return. It never blocks.
 func (c *clock) wake() {
@@ -298,35 +300,36 @@ func (c *clock) wake() {
 
 // takeChanges returns by how much the clock was set back and which jobs were changed by a clock that is
 // ahead, and clears both.
-func (c *clock) takeChanges() (back *clockSetBack, jobs map[string]bool) {
+func (c *clock) takeChanges() (setBack *clockSetBack, jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	back, jobs = c.pendingStep, c.changedAhead
-	c.pendingStep, c.changedAhead = nil, map[string]bool{}
-	return back, jobs
+	setBack, jobs = c.pendingSetBack, c.jobsChangedByFastClock
+	c.pendingSetBack, c.jobsChangedByFastClock = nil, map[string]bool{}
+	return setBack, jobs
 }
 
-// mayMoveBack decides which clock to trust for a job when the log has later times than now. True means
-// that the former clock ran ahead, so the job's next due time may move back. False means that the
-// present clock may be behind.
-//
-// The present clock is doubted only if this process has not seen it being corrected (witnessed), and it
-// shows a time before the job's creation.
-func (b *clockSetBack) mayMoveBack(job *store.Job, st *store.Schedule, now int64) bool {
-	createdAhead := job.CreatedAt - now
-	if b.witnessed || createdAhead <= clockSlack {
+// trustsPresentClock decides who is wrong if the log has later times than now: the former clock that
+// wrote them was fast (true), or the present one may be behind (false). Only in the first case may
+// the job's next due time move back.
+func (b *clockSetBack) trustsPresentClock(job *store.Job, st *store.Schedule, now int64) bool {
+	if b.certain {
 		return true
 	}
-	// Even then it is trusted, unless one of these two signs speaks against it.
+	untilCreation := job.CreatedAt - now
+	if untilCreation <= clockSlack {
+		return true // plausible: by the present clock, the job exists already
+	}
+	if untilCreation <= zoneSlack {
+		return false // a few hours are typical of a present clock that mistakes local time for UTC
+	}
+	// One clock is far off. If the job ran by the former one for long, somebody would have noticed.
 	timeOnFormerClock := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
-	mayShowLocalTime := createdAhead <= zoneSlack      // this clock may be off by a time zone
-	formerClockLasted := timeOnFormerClock >= longLife // a wrong clock would have been noticed sooner
-	return !mayShowLocalTime && !formerClockLasted
+	return timeOnFormerClock < clockProvenAfter
 }
 
-// logIfUnset reports whether the clock is not set yet, and logs that from time to time.
+// detectUnsetClock reports whether the clock is not set yet, and logs that from time to time.
 // A machine without a battery-backed clock starts in the distant past, until it learns the time.
-func (p *Planner) logIfUnset(r *store.Reader, now int64) bool {
+func (p *Planner) detectUnsetClock(r *store.Reader, now int64) bool {
 	if now >= earliestValidTime {
 		return false
 	}

@@ -14,46 +14,46 @@ import (
 // after now that has not run. Due times that were recorded as missed meanwhile run when they come.
 // What has run stays as it is.
 
-// compareWithLog compares the clock with the newest time in the log when a planner starts, because
-// another planner may have used a clock that ran ahead. back is by how much, nil if it did not.
-// isUnset means that this machine's clock has not been set yet.
-func (p *Planner) compareWithLog(now int64) (back *clockSetBack, isUnset bool, err error) {
+// inferSetBackFromLog detects a clock that was set back without this process seeing it: the Raft log
+// then has times that lie in the future. setBack is nil if it has none. clockUnset means that this
+// machine has not learned the time since it booted, so the comparison says nothing.
+func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, clockUnset bool, err error) {
 	err = p.cfg.View(func(r *store.Reader) error {
-		logTime := r.Applied().GetLogTime()
-		isUnset = p.logIfUnset(r, now)
-		if logTime > now+clockSlack {
-			back = &clockSetBack{since: now, by: logTime - now}
+		newestInLog := r.Applied().GetLogTime()
+		clockUnset = p.detectUnsetClock(r, now)
+		if newestInLog > now+clockSlack {
+			setBack = &clockSetBack{correctedNow: now, amount: newestInLog - now}
 		}
 		return nil
 	})
-	return back, isUnset, err
+	return setBack, clockUnset, err
 }
 
-// moveBack corrects the schedule of one job after the clock was set back. A clock that ran ahead
-// has moved the schedule on to a due time that is too late. moveBack returns the commands that move
+// rewindSchedule corrects the schedule of one job after the clock was set back. A clock that ran ahead
+// has moved the schedule on to a due time that is too late. rewindSchedule returns the commands that move
 // it to the first due time that has not run, and that remove the records which call future due
 // times missed.
-func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, back *clockSetBack, now int64) (out []*raftfsm.Command) {
+func (p *Planner) rewindSchedule(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, setBack *clockSetBack, now int64) (out []*raftfsm.Command) {
 	def := job.Definition
-	if def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns) {
+	if maxRunsUsedUp(def, st) {
 		return nil
 	}
 	if def.FixedDelay > 0 {
-		if next := back.correctFixedDelay(def, st, now); next != 0 {
-			return moveTo(r, id, job, st, next, now)
+		if next := setBack.correctFixedDelay(def, st, now); next != 0 {
+			return setNextDueCommands(r, id, job, st, next, now)
 		}
 		return nil
 	}
-	next, err := nextNotRun(r, sched, id, st, back.since) // since: about when the clock was corrected
-	if err != nil || next == 0 {
+	firstNotRun, err := nextNotRun(r, sched, id, st, setBack.correctedNow)
+	if err != nil || firstNotRun == 0 {
 		return nil // planFire reports what cannot be read
 	}
-	if st.NextDue == 0 || st.NextDue > next { // the fast clock has ended the schedule, or moved it too far
-		out = moveTo(r, id, job, st, next, now)
-	} else {
-		next = st.NextDue
+	nextDue := st.NextDue
+	if nextDue == 0 || nextDue > firstNotRun { // the fast clock has ended the schedule, or moved it too far
+		nextDue = firstNotRun
+		out = setNextDueCommands(r, id, job, st, nextDue, now)
 	}
-	return append(out, p.correctMissedRecords(r, id, job, st, sched, back.since, next, now)...)
+	return append(out, p.correctMissedRecords(r, id, job, st, sched, setBack.correctedNow, nextDue, now)...)
 }
 
 // correctFixedDelay returns a new next due time for a job that is due a fixed delay after each
@@ -61,11 +61,12 @@ func (p *Planner) moveBack(r *store.Reader, id string, job *store.Job, st *store
 // wait too long. The new time is at most one delay from now. Errors up to clockSlack are ignored.
 func (b *clockSetBack) correctFixedDelay(def *store.Definition, st *store.Schedule, now int64) int64 {
 	scheduleEndedByFastClock := st.NextDue == 0 && st.Exhausted && st.LastEnd > now+clockSlack
+	hasRunInProgress := store.Unfinished(st) > st.WaitingTriggers // triggers for a later time do not count
 	switch {
-	case store.Unfinished(st) > st.WaitingTriggers: // triggers that wait for their time do not count
-		return 0 // an execution is unfinished, and its end sets the due time
+	case hasRunInProgress:
+		return 0 // its end sets the due time
 	case st.NextDue > now+def.FixedDelay+clockSlack: // more than a whole delay away
-		corrected := st.NextDue - b.by // moved back as far as the clock
+		corrected := st.NextDue - b.amount // moved back as far as the clock
 		return min(max(corrected, now), now+def.FixedDelay)
 	case scheduleEndedByFastClock && (def.Until == 0 || now+def.FixedDelay <= def.Until):
 		return now + def.FixedDelay // only the wrong clock had passed the end of the schedule
@@ -73,10 +74,10 @@ func (b *clockSetBack) correctFixedDelay(def *store.Definition, st *store.Schedu
 	return 0
 }
 
-// moveTo returns the commands that give a job another next due time: normally one Fire that runs
+// setNextDueCommands returns the commands that give a job another next due time: normally one Fire that runs
 // nothing. Below feature level 4, a Fire cannot move a job with a fixed delay or without a due
 // time. Such a job is paused and resumed instead.
-func moveTo(r *store.Reader, id string, job *store.Job, st *store.Schedule, next, now int64) []*raftfsm.Command {
+func setNextDueCommands(r *store.Reader, id string, job *store.Job, st *store.Schedule, next, now int64) []*raftfsm.Command {
 	if r.Applied().GetLevel() < raftfsm.Level4 && (st.NextDue == 0 || job.Definition.FixedDelay > 0) {
 		return moveByPause(id, job, st, next, now)
 	}
@@ -89,7 +90,7 @@ func moveTo(r *store.Reader, id string, job *store.Job, st *store.Schedule, next
 const moveNote = "the clock was set back: the schedule goes on by the time that it shows now"
 
 // moveByPause moves a job to another due time by pausing and resuming it. If the planner stops between
-// the two commands, the next planner completes the move (finishMove). A pause that somebody asks
+// the two commands, the next planner completes the move (finishCorrection). A pause that somebody asks
 // for between them is lost.
 func moveByPause(id string, job *store.Job, st *store.Schedule, next, now int64) []*raftfsm.Command {
 	return []*raftfsm.Command{
@@ -110,15 +111,15 @@ func resumeAfterMove(id string, job *store.Job, pausedDue int64, withdrawn uint6
 	}}}
 }
 
-// isPausedForMove reports whether a planner has paused a job to give it another due time, and has
+// hasInterruptedCorrection reports whether a planner has paused a job to give it another due time, and has
 // stopped before it resumed the job.
-func isPausedForMove(st *store.Schedule) bool {
+func hasInterruptedCorrection(st *store.Schedule) bool {
 	return st.Paused && st.PauseActor == plannerActor && st.PauseNote == moveNote
 }
 
-// finishMove completes an interrupted moveByPause, which changes a job's due time by pausing and
+// finishCorrection completes an interrupted moveByPause, which changes a job's due time by pausing and
 // resuming it. It returns the missing Resume command. The schedule continues from now.
-func finishMove(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
+func finishCorrection(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
 	next := nextAfter(sched, now)
 	if delay := job.Definition.FixedDelay; delay > 0 {
 		next = now + delay
@@ -131,8 +132,8 @@ func finishMove(id string, job *store.Job, st *store.Schedule, sched *schedule.S
 //
 // Only unfinished executions that were created ahead of the clock are affected. While there are
 // any, watchClock calls this again, because they may begin further waits.
-func (p *Planner) shortenWaits(back *clockSetBack, now int64) error {
-	var deadlines []deadline
+func (p *Planner) shortenWaits(setBack *clockSetBack, now int64) error {
+	var deadlines []correctedDeadline
 	createdAhead := false
 	err := p.cfg.View(func(r *store.Reader) (err error) {
 		createdAhead, err = anyActiveCreatedAfter(r, now+clockSlack)
@@ -140,8 +141,8 @@ func (p *Planner) shortenWaits(back *clockSetBack, now int64) error {
 			return err
 		}
 		return r.Due(now+clockSlack, func(e store.DueEntry) (bool, error) {
-			isAttemptOrDeadline := e.Kind == store.DueReady || e.Kind == store.DueDeadline
-			if !isAttemptOrDeadline {
+			isRetryOrDeadline := e.Kind == store.DueReady || e.Kind == store.DueDeadline
+			if !isRetryOrDeadline {
 				return true, nil
 			}
 			x, err := r.Execution(e.Job, e.Exec)
@@ -152,21 +153,26 @@ func (p *Planner) shortenWaits(back *clockSetBack, now int64) error {
 			if waitBegan <= now+clockSlack { // the clock was right then
 				return true, nil
 			}
-			// Move the end of the wait back as far as the clock went, but never wait longer than was meant.
-			corrected, wholeWait := max(e.At-back.by, now), max(e.At-waitBegan, 0)
-			at := min(corrected, now+wholeWait)
-			if e.Kind == store.DueDeadline {
-				deadlines = append(deadlines, deadline{e, at})
-			} else if !p.agenda.isHeld(e) {
-				p.agenda.hold(e, at) // the planner takes it up then, before its stored time
+			at := setBack.correctWaitEnd(waitBegan, e.At, now)
+			if e.Kind == store.DueDeadline { // plan would wait for the stored deadline, so watchClock commits these
+				deadlines = append(deadlines, correctedDeadline{e, at})
+			} else if !p.agenda.isPutAside(e) {
+				p.agenda.revisitAt(e, at) // the retry is planned then, before its stored time
 			}
 			return true, nil
 		})
 	})
 	lookAgain := createdAhead || err != nil
-	p.clock.setDeadlines(deadlines, lookAgain)
+	p.clock.setCorrectedDeadlines(deadlines, lookAgain)
 	p.wakeUp()
 	return err
+}
+
+// correctWaitEnd returns when a wait ends that a fast clock has set to last from start to end. The end
+// moves back as far as the clock did, but lies between now and one whole wait from now.
+func (b *clockSetBack) correctWaitEnd(start, end, now int64) int64 {
+	corrected, wholeWait := max(end-b.amount, now), max(end-start, 0)
+	return min(corrected, now+wholeWait)
 }
 
 // anyActiveCreatedAfter reports whether an active execution of any job was created after a time.
@@ -190,18 +196,16 @@ func waitingSince(x *store.Execution, kind store.DueKind) int64 {
 	return x.CreatedAt
 }
 
-// deadline is a start deadline that passes earlier than the state says.
-type deadline struct {
+// correctedDeadline is a start deadline that passes earlier than the state says.
+type correctedDeadline struct {
 	entry store.DueEntry
 	at    int64
 }
 
-// command returns the command that ends an execution which has not started by the deadline. Below
-// feature level 3, the state machine compares the command's time with the stored deadline. So the
-// command carries a time just after that.
-func (d deadline) command() *raftfsm.Command {
-	return &raftfsm.Command{Now: d.entry.At + 1, Body: &raftfsm.Command_Ready{Ready: &raftfsm.Ready{
-		Job: d.entry.Job, Execution: d.entry.Exec, ReadyAt: d.entry.At, Deadline: true,
+// deadlinePassedCommand returns the command that ends an execution which has not started by its deadline.
+func deadlinePassedCommand(deadline store.DueEntry, commandTime int64) *raftfsm.Command {
+	return &raftfsm.Command{Now: commandTime, Body: &raftfsm.Command_Ready{Ready: &raftfsm.Ready{
+		Job: deadline.Job, Execution: deadline.Exec, ReadyAt: deadline.At, Deadline: true,
 	}}}
 }
 
@@ -225,7 +229,7 @@ func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Sch
 		if err != nil {
 			return nil, err
 		}
-		if x == nil || hasRun(x) {
+		if x == nil || usesUpDueTime(x) {
 			continue
 		}
 		backfilled, err := r.Execution(fire.Job, store.ExecutionKey(run.Due, store.Origin_ORIGIN_BACKFILL, body.Id))
@@ -248,61 +252,60 @@ const missedNote = "recorded as missed while the clock ran ahead"
 // correctionsPerFireMax limits how many records one Fire corrects.
 const correctionsPerFireMax = 500
 
-// correctMissedRecords returns the commands that remove wrong records of a job after the clock was
-// set back. While the clock ran ahead, due times that are still to come were recorded as missed. They
-// now run when they come. since is the time by the corrected clock, and next the job's next due time
-// after the correction.
+// correctMissedRecords returns the commands that remove or shorten the records in which a fast clock has
+// called future due times missed. setBackTo is the time to which the clock was corrected. The job's
+// next due time stays at nextDue.
 //
-// Members below level 3 do not know such a command: there, both the wrong record and that of the
-// execution stay.
-func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, since, next, now int64) []*raftfsm.Command {
-	hasFutureRecords := st.LastDue > since
+// Members below feature level 3 do not know such a command, so the wrong records stay there.
+func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, setBackTo, nextDue, commandTime int64) []*raftfsm.Command {
+	hasFutureRecords := st.LastDue > setBackTo
 	canMissDueTimes := job.Definition.FixedDelay <= 0 // with a fixed delay, a job runs however late it is
 	if r.Applied().GetLevel() < raftfsm.Level3 || !hasFutureRecords || !canMissDueTimes {
 		return nil
 	}
-	spans, hasOwnRecord, err := findWrongRecords(r, id, st, since)
+	corrections, hasOwnRecord, err := findWrongRecords(r, id, st, setBackTo)
 	if err != nil {
-		return nil // planFire reports the error
+		return nil // the records stay; planning reports a job that it cannot read
 	}
 	var out []*raftfsm.Command
 	// The corrections travel in Fires that run nothing. Each is a span, a range of due times, and
 	// replaces the record that begins at the same time.
-	for part := range slices.Chunk(spans, correctionsPerFireMax) {
+	for part := range slices.Chunk(corrections, correctionsPerFireMax) {
 		for _, span := range part {
-			if span.To != 0 { // shortened, not removed
+			if span.To != removeRecord {
 				p.recount(r, id, st, sched, span, hasOwnRecord)
 			}
 		}
 		fire := emptyFire(id, job, st)
-		fire.ExpectDue, fire.NextDue, fire.Spans = next, next, part // the schedule stays at next
-		out = append(out, &raftfsm.Command{Now: now, Body: &raftfsm.Command_Fire{Fire: fire}})
+		fire.ExpectDue, fire.NextDue, fire.Spans = nextDue, nextDue, part
+		out = append(out, &raftfsm.Command{Now: commandTime, Body: &raftfsm.Command_Fire{Fire: fire}})
 	}
 	return out
 }
 
-// findWrongRecords finds the records in which a clock that ran ahead says that future due times did not
-// run. since is the time by the corrected clock. A record covers one due time, or a range from Due to
-// RangeTo.
+// removeRecord, as the end of a span that corrects a record, removes the record.
+const removeRecord = 0
+
+// findWrongRecords finds the records in which a fast clock says that due times after correctedNow did
+// not run. A record covers one due time, or a range from Due to RangeTo.
 //
-// It returns one correction (span) for each: From names the record, and To is its new end, or 0 to
-// remove it. The map has the due times with a right record of their own, which a shortened range must
-// not count.
-func findWrongRecords(r *store.Reader, id string, st *store.Schedule, since int64) ([]*raftfsm.Span, map[int64]bool, error) {
-	var spans []*raftfsm.Span
-	hasOwnRecord := map[int64]bool{}
-	err := scheduledRecords(r, id, st.Generation, "", func(key string, x *store.Execution) bool {
-		switch last := max(x.Due, x.RangeTo); {
-		case last <= since || hasRun(x): // the record is right
-			hasOwnRecord[x.Due] = x.RangeTo == 0 // not a range of due times
-		case x.Due > since: // all of it is still to come: remove it
-			spans = append(spans, &raftfsm.Span{From: x.Due})
-		default: // a part is still to come: shorten it
-			spans = append(spans, &raftfsm.Span{From: x.Due, To: since})
+// In each correction, From names the record and To is its new end. hasOwnRecord has the due times with
+// a right record of their own, which a shortened range must not count.
+func findWrongRecords(r *store.Reader, id string, st *store.Schedule, correctedNow int64) (corrections []*raftfsm.Span, hasOwnRecord map[int64]bool, err error) {
+	hasOwnRecord = map[int64]bool{}
+	err = scheduledRecords(r, id, st.Generation, "", func(_ string, x *store.Execution) bool {
+		isRange, last := x.RangeTo != 0, max(x.Due, x.RangeTo)
+		switch {
+		case last <= correctedNow || usesUpDueTime(x): // the record is right
+			hasOwnRecord[x.Due] = !isRange
+		case x.Due > correctedNow: // all of it is still to come
+			corrections = append(corrections, &raftfsm.Span{From: x.Due, To: removeRecord})
+		default: // a part is still to come
+			corrections = append(corrections, &raftfsm.Span{From: x.Due, To: correctedNow})
 		}
 		return true
 	})
-	return spans, hasOwnRecord, err
+	return corrections, hasOwnRecord, err
 }
 
 // recount prepares the shortening of a record that covers a range of missed due times. span is the part

@@ -7,7 +7,7 @@
 //
 // Fires are committed shortly before they are due. So at the due time only a timer stands between
 // schedule and handler. For a busy job this is not possible, because it may still become free. Such
-// a job is held until it is free, or until its due time.
+// a job is put aside until it is free, or until its due time.
 //
 // # Misfires
 //

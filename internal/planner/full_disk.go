@@ -6,13 +6,13 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// fullDiskDelay is how long the planner holds a job that cannot start because the disk is full. Once
+// fullDiskDelay is how long the planner puts a job aside that cannot start because the disk is full. Once
 // there is free space, it looks at the job immediately.
 const fullDiskDelay = int64(10 * time.Second)
 
-// lookAtDisk notes whether the disk is full. Once it has free space again, the planner rereads the
+// refreshDiskFull notes whether the disk is full. Once it has free space again, the planner rereads the
 // whole due index, so that the jobs which it has put aside start at once.
-func (p *Planner) lookAtDisk() {
+func (p *Planner) refreshDiskFull() {
 	full := p.cfg.DiskFull != nil && p.cfg.DiskFull()
 	if p.diskFull && !full {
 		p.agenda.reset()

@@ -7,10 +7,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// hasRun reports whether a record is of an execution that has run, or may still run. All other
-// records only say why nothing ran at a due time. A run that somebody has skipped counts as one
-// that has run, so it stays skipped when the clock is corrected.
-func hasRun(x *store.Execution) bool {
+// usesUpDueTime reports whether a record keeps its due time from running again after the clock is set
+// back. It does if the execution has run or may still run, or if a user chose to skip it. It does not if
+// it only says why the scheduler ran nothing.
+func usesUpDueTime(x *store.Execution) bool {
 	if x.Reason == store.Reason_REASON_REQUEST { // a caller asked for this end
 		return true
 	}
@@ -47,7 +47,7 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 		return next, nil
 	}
 	err := scheduledRecords(r, job, st.Generation, store.KeyFloor(next), func(_ string, x *store.Execution) bool {
-		if x.Due == next && hasRun(x) {
+		if x.Due == next && usesUpDueTime(x) {
 			next = nextAfter(sched, next)
 		}
 		return next != 0 && x.Due <= next // records come by due time: past next, none can match
@@ -56,31 +56,39 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 }
 
 // dueTimesWithRecord returns the due times from first up to now that already have a record, so that a
-// catch-up does not repeat them. They exist if an edit or a clock correction has moved the schedule
-// back. True means that the record stays. False means that a clock that ran ahead has recorded the time
-// as missed, so it may still run.
+// catch-up does not repeat them. They exist if an edit or a clock correction has moved the schedule back.
 func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
-	movedBackBy := st.LastDue - first     // LastDue is the newest due time on record
-	if movedBackBy <= committedAheadMax { // as little as an edit causes: a short scan is enough
-		return dueTimesWithRecordAhead(r, job, st, first)
+	movedBackBy := st.LastDue - first // LastDue is the newest due time on record
+	if movedBackBy <= firedAheadMax { // as little as an edit causes: a short scan is enough
+		return dueTimesFiredAhead(r, job, st, first)
 	}
 	out := recordedDueTimes{}
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
 		endedByFastClock := x.EndedAt > now+clockSlack
-		recordStays := hasRun(x) || !endedByFastClock
-		// One record can stand for a range of due times. Note each of them between first and now.
-		due := max(x.Due, first)
-		if !sched.Due(time.Unix(0, due)) {
-			due = nextAfter(sched, due)
+		kind := finalRecord
+		if endedByFastClock && !usesUpDueTime(x) {
+			kind = wronglyMissed
 		}
-		last := min(max(x.Due, x.RangeTo), now)
-		const enoughForOneFire = 2 * missedPerFireMax
-		for ; due != 0 && due <= last && len(out) < enoughForOneFire; due = nextAfter(sched, due) {
-			out[due] = out[due] || recordStays // ranges may overlap
-		}
+		last := max(x.Due, x.RangeTo) // one record can stand for a range of due times
+		out.addRange(sched, max(x.Due, first), min(last, now), kind)
 		return x.Due <= now
 	})
 	return out, err
+}
+
+// addRange notes the kind of record for each due time of sched from first to last. Where ranges
+// overlap, a final record wins. It stops when there are more than one Fire can process.
+func (records recordedDueTimes) addRange(sched *schedule.Schedule, first, last int64, kind recordKind) {
+	due := first
+	if !sched.Due(time.Unix(0, due)) {
+		due = nextAfter(sched, due)
+	}
+	const enoughForOneFire = 2 * missedPerFireMax
+	for ; due != 0 && due <= last && len(records) < enoughForOneFire; due = nextAfter(sched, due) {
+		if records[due] != finalRecord {
+			records[due] = kind
+		}
+	}
 }
 
 // firstValidDue returns the time from which a late job's due times count. Usually that is its next
@@ -89,8 +97,8 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 func firstValidDue(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
 	// LastDue is the newest due time on record, and normally lies before NextDue.
 	movedFarBack := st.LastDue-st.NextDue > clockSlack // for example by an edit while the clock was behind
-	if movedFarBack {
-		return skipRemovedHistory(r, job, st, now)
+	if movedFarBack {                                  // due times that have run already must not run twice
+		return earliestSafeCatchUp(r, job, st, now)
 	}
 	createdByUnsetClock := st.NextDue < earliestValidTime && st.LastDue < earliestValidTime
 	if createdByUnsetClock && now >= earliestValidTime {
@@ -99,21 +107,31 @@ func firstValidDue(r *store.Reader, job string, st *store.Schedule, now int64) (
 	return st.NextDue, nil
 }
 
-// skipRemovedHistory returns where a job begins to catch up after a clock that was behind has set its
-// next due time far back. That is never before the job's oldest record. Only a record keeps a due time
-// from running twice, and retention may have removed the earlier ones.
-func skipRemovedHistory(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
-	oldest := int64(0) // due time of the oldest record, apart from those of a clock that ran ahead
-	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
-		if x.Due <= now && x.CreatedAt <= now+clockSlack {
+// earliestSafeCatchUp returns where a job may begin to catch up after its next due time was set far
+// back. That is never before the job's oldest record: only a record keeps a due time from running twice,
+// and retention may have removed the earlier ones.
+func earliestSafeCatchUp(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
+	safeFrom, err := oldestRecordedDue(r, job, st, now)
+	// Without any record, skip all that ever had one. A LastDue in the future is wrong, and sets no limit.
+	if noneLeft := safeFrom == 0; noneLeft && st.LastDue <= now {
+		safeFrom = st.LastDue + 1
+	}
+	return max(safeFrom, st.NextDue), err
+}
+
+// oldestRecordedDue returns the oldest due time up to now for which a job has a record, 0 if there is
+// none. Records that a fast clock has written do not count.
+func oldestRecordedDue(r *store.Reader, job string, st *store.Schedule, now int64) (oldest int64, err error) {
+	err = scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) (more bool) {
+		if x.Due > now {
+			return false
+		}
+		if writtenByFastClock := x.CreatedAt > now+clockSlack; !writtenByFastClock {
 			oldest = x.Due
 		}
-		return oldest == 0 && x.Due <= now
+		return oldest == 0
 	})
-	if oldest == 0 && st.LastDue <= now { // no such record is left
-		oldest = st.LastDue + 1 // just after the newest due time that ever had one
-	}
-	return max(oldest, st.NextDue), err
+	return oldest, err
 }
 
 // firstWithoutRecord returns the first time from due on that has no record. After the clock was set

@@ -12,7 +12,7 @@ import (
 // where it found the last one, because only tombstones are left before. An earlier entry that is
 // added meanwhile moves the start back.
 type firstDueFinder struct {
-	looking sync.Mutex // one look at a time
+	searchMu sync.Mutex // one search at a time
 
 	mu   sync.Mutex
 	from int64
@@ -29,11 +29,21 @@ func (f *firstDueFinder) lowerStartTo(at int64) {
 	f.from = min(f.from, at)
 }
 
+// takeStart returns where a search starts, and clears that. The next start is then the lowest time
+// passed to lowerStartTo: the result of this search, or an entry that is added while it runs.
+func (f *firstDueFinder) takeStart() int64 {
+	f.mu.Lock()
+	defer f.mu.Unlock()
+	from := f.from
+	f.from = maxTime
+	return from
+}
+
 // observe keeps the search for the earliest due time from starting too late. It moves the start back if
 // a committed batch has replaced the state, or added an earlier time to the due index.
 func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 	switch {
-	case eff.Restored || eff.Loaded: // from a snapshot or a backup
+	case replacesState(eff):
 		f.reset()
 	case eff.Due != 0:
 		f.lowerStartTo(eff.Due)
@@ -43,12 +53,9 @@ func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 // firstDue returns the earliest time in the due index, false if there is none. It remembers where
 // that is, and starts there the next time, which skips the tombstones of deleted entries.
 func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (at int64, ok bool) {
-	f.looking.Lock()
-	defer f.looking.Unlock()
-	f.mu.Lock()
-	from := f.from
-	f.from = maxTime // lowerStartTo lowers it again: below, and for entries that are added during the search
-	f.mu.Unlock()
+	f.searchMu.Lock()
+	defer f.searchMu.Unlock()
+	from := f.takeStart()
 	err := view(func(r *store.Reader) error {
 		return r.Due(from, func(e store.DueEntry) (bool, error) {
 			at, ok = e.At, true
@@ -57,7 +64,7 @@ func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (a
 	})
 	switch {
 	case err != nil:
-		f.lowerStartTo(from)
+		f.lowerStartTo(from) // the next search repeats this one
 		return 0, false
 	case ok:
 		f.lowerStartTo(at)

@@ -18,12 +18,12 @@ const eventsPerRecord = 3
 // removeOldEvents removes events that are older than Retention.Age, and those beyond the number that the
 // size of the state allows.
 func (j *janitor) removeOldEvents(ctx context.Context) error {
-	before := int64(0)
+	cutoff := int64(0)
 	if age := j.cfg.Retention.Age; age > 0 {
-		before = j.cfg.time().Add(-age).UnixNano()
+		cutoff = j.cfg.time().Add(-age).UnixNano()
 	}
 	for more := true; more; {
-		through, err := j.lastOldEvent(before)
+		through, err := j.lastOldEvent(cutoff)
 		if err != nil || through == 0 {
 			return err
 		}
@@ -40,24 +40,22 @@ func (j *janitor) removeOldEvents(ctx context.Context) error {
 // pruneEventsMax is how many records of events one command removes.
 const pruneEventsMax = 500
 
-// lastOldEvent returns the number of the last event that the next command can remove, 0 if there is
-// none. An event is removed if it is older than before, or too many newer ones exist. That limit grows
-// with the number of other records, so that events reach back about as far as the executions on record.
-func (j *janitor) lastOldEvent(before int64) (through uint64, err error) {
+// lastOldEvent returns the sequence number of the last event that the next command can remove, 0 if there
+// is none. An event is removed if it happened before cutoff, or if too many newer ones exist.
+func (j *janitor) lastOldEvent(cutoff int64) (through uint64, err error) {
 	err = j.cfg.View(func(r *store.Reader) error {
 		removed, err := r.RemovedEvents()
 		if err != nil {
 			return err
 		}
 		applied, read := r.Applied(), 0
-		otherRecords := applied.Records - min(applied.Records, applied.EventRecords)
-		countLimit := max(eventsMin, eventsPerRecord*otherRecords)
+		newestNumber, countLimit := applied.Events, maxEventsKept(applied)
 		return r.Events(removed.GetNumber()+1, func(first uint64, rec *store.Events) (bool, error) {
 			// One record has several events, and is removed as a whole. So its last event decides.
 			last := first + uint64(rec.Count) - 1
-			if newer := applied.Events - last; newer < countLimit { // not too many, so the age decides
+			if newer := newestNumber - last; newer < countLimit { // not too many, so the age decides
 				events, err := store.EventList(rec)
-				if err != nil || events[len(events)-1].At >= before {
+				if err != nil || events[len(events)-1].At >= cutoff {
 					return false, err
 				}
 			}
@@ -67,4 +65,11 @@ func (j *janitor) lastOldEvent(before int64) (through uint64, err error) {
 		})
 	})
 	return through, err
+}
+
+// maxEventsKept returns how many events retention keeps. The limit grows with the number of other
+// records in the state, so that events reach back about as far as the executions on record.
+func maxEventsKept(counts *store.Applied) uint64 {
+	otherRecords := counts.Records - min(counts.Records, counts.EventRecords) // min prevents an underflow
+	return max(eventsMin, eventsPerRecord*otherRecords)
 }

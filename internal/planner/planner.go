@@ -19,9 +19,9 @@ const (
 	batchMax = 4_000
 	// sleepMax limits a sleep, so that the planner notices a change of the wall clock.
 	sleepMax = int64(time.Second)
-	// sleepMaxSteady is the same limit for a clock that nobody changes.
-	sleepMaxSteady = int64(24 * time.Hour)
-	// unplannableDelay is how long the planner holds a job that cannot be planned.
+	// sleepMaxSimulated is the same limit for a clock that nobody changes.
+	sleepMaxSimulated = int64(24 * time.Hour)
+	// unplannableDelay is how long the planner puts a job aside that cannot be planned.
 	unplannableDelay = int64(time.Minute)
 	// retryDelay is the pause after a proposal that failed.
 	retryDelay = 100 * time.Millisecond
@@ -64,17 +64,23 @@ func New(cfg Config) *Planner {
 
 // Observe updates the plan after a batch was applied. It never blocks.
 func (p *Planner) Observe(eff *raftfsm.Effects) {
-	plansHere := p.janitor.noteEnded(eff)
-	if plansHere { // other nodes need no notes: they check all jobs when they begin to plan
-		p.clock.noteFutureChanges(eff, p.now())
+	isPlanning := p.janitor.noteEndedIfRunning(eff) // the janitor runs only on the node that plans
+	if isPlanning {                                 // other nodes need no notes: they check all jobs when they begin to plan
+		p.clock.noteChangesDatedInFuture(eff, p.now())
 	}
 	p.firstDueFinder.observe(eff)
-	if eff.Restored || eff.Loaded { // a snapshot or a backup has replaced the state
+	if replacesState(eff) {
 		p.agenda.reset()
 		p.wakeUp()
 	} else if p.agenda.observe(eff) {
 		p.wakeUp()
 	}
+}
+
+// replacesState reports whether a batch has replaced the whole state.
+func replacesState(eff *raftfsm.Effects) bool {
+	snapshotInstalled, backupRestored := eff.Restored, eff.Loaded
+	return snapshotInstalled || backupRestored
 }
 
 // wakeUp makes the planner begin a pass now.
@@ -145,8 +151,8 @@ func sleep(ctx context.Context, d time.Duration) bool {
 func (p *Planner) idleTime() time.Duration {
 	_, wakeAt := p.agenda.nextTimes(int64(p.cfg.LookAhead))
 	now, longest := p.now(), sleepMax
-	if p.cfg.SimulatedClock { // simulated time, which nobody sets
-		longest = sleepMaxSteady
+	if p.cfg.SimulatedClock {
+		longest = sleepMaxSimulated
 	}
 	if wakeAt > now+longest {
 		return time.Duration(longest)
@@ -177,26 +183,26 @@ type item struct {
 // work. Only that one answers no due entry.
 func (it item) isBarrier() bool { return it.entry.Kind == 0 }
 
-// byPriority orders work by due time. Among equal due times the highest priority comes first, and
+// byDueThenPriority orders work by due time. Among equal due times the highest priority comes first, and
 // so receives free capacity first.
-func byPriority(a, b item) int {
+func byDueThenPriority(a, b item) int {
 	return cmp.Or(cmp.Compare(a.entry.At, b.entry.At), cmp.Compare(b.priority, a.priority))
 }
 
 // collect returns the commands for all that is due within the look-ahead, earliest first. It reads
-// the due index, and the entries that were put aside (held) until now. If the state machine has left
+// the due index, and the entries that were put aside until now. If the state machine has left
 // work for the next log entry, collect adds a Barrier, an empty command.
 func (p *Planner) collect() ([]item, error) {
-	p.lookAtDisk()
+	p.refreshDiskFull()
 	now := p.now()
 	until := now + int64(p.cfg.LookAhead)
-	from, released, needsBarrier := p.agenda.startScan(now)
+	from, toRevisit, needsBarrier := p.agenda.startScan(now)
 	// Where the next pass starts to read, and the due time for which the planner wakes up next. These
-	// values hold if the scan reaches the end of the index.
+	// values apply if the scan reaches the end of the index.
 	nextScanFrom, firstUnplanned := until+1, int64(maxTime)
 	var work []item
 	err := p.cfg.View(func(r *store.Reader) error {
-		for _, e := range released {
+		for _, e := range toRevisit {
 			p.plan(r, e, now, &work)
 		}
 		return r.Due(from, func(e store.DueEntry) (bool, error) {
@@ -204,7 +210,7 @@ func (p *Planner) collect() ([]item, error) {
 				nextScanFrom, firstUnplanned = min(e.At, until+1), e.At
 				return false, nil
 			}
-			if !p.agenda.isHeld(e) {
+			if !p.agenda.isPutAside(e) {
 				p.plan(r, e, now, &work)
 			}
 			return true, nil
@@ -212,12 +218,12 @@ func (p *Planner) collect() ([]item, error) {
 	})
 	if err != nil { // the next pass repeats all of this one
 		nextScanFrom = from
-		for _, e := range released {
-			p.agenda.hold(e, now)
+		for _, e := range toRevisit {
+			p.agenda.revisitAt(e, now)
 		}
 	}
 	p.agenda.endScan(nextScanFrom, firstUnplanned)
-	slices.SortStableFunc(work, byPriority)
+	slices.SortStableFunc(work, byDueThenPriority)
 	if needsBarrier && (p.diskFull || err != nil) { // a later pass sends the Barrier
 		p.agenda.barrierStillNeeded()
 	} else if needsBarrier {
@@ -226,64 +232,75 @@ func (p *Planner) collect() ([]item, error) {
 	return work, err
 }
 
-// plan adds the command for one entry of the due index to work: a Fire for a job that is due, a
-// Ready for an execution whose next attempt may start or whose start deadline has passed. If
-// nothing can be done now, it puts the entry aside (hold), or ignores one that is outdated.
+// plan adds the command for one entry of the due index to work. If the entry has to wait, plan puts
+// it aside for a later pass.
 func (p *Planner) plan(r *store.Reader, e store.DueEntry, now int64, work *[]item) {
-	cmd, priority := &raftfsm.Command{Now: now}, int32(0)
 	if p.diskFull && !runsOnFullDisk(r, e.Job) {
-		p.agenda.hold(e, now+fullDiskDelay) // so that it does not block the jobs that do run
+		p.agenda.revisitAt(e, now+fullDiskDelay) // so that it does not block the jobs that do run
 		return
 	}
-	takesEffectAtOnce := e.Kind == store.DueResume || e.Kind == store.DueRate
-	if takesEffectAtOnce && e.At > now { // so it cannot be committed ahead
-		p.agenda.hold(e, e.At)
+	if earliest := earliestCommitTime(e); earliest > now {
+		p.agenda.revisitAt(e, earliest)
 		return
 	}
-	switch e.Kind {
-	case store.DueResume: // the end of a pause
-		if cmd = p.endPause(r, e, now); cmd == nil {
-			return
-		}
-	case store.DueRate: // the rate limit of a concurrency key, which is in e.Exec
-		cmd.Body = &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: e.Exec, At: e.At}}
-	case store.DueTick: // the next due time of the job's schedule
-		fire, prio := p.fireOrHold(r, e, now)
-		if fire == nil {
-			return
-		}
-		cmd.Body, priority = &raftfsm.Command_Fire{Fire: fire}, prio
-	case store.DueReady:
-		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At}}
-	case store.DueDeadline:
-		if e.At >= now { // the execution may still start, up to and including e.At
-			p.agenda.hold(e, e.At+1)
-			return
-		}
-		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Deadline: true}}
-	case store.DueTrigger: // a trigger that was made for a later time
-		if e.At > now { // it may still be moved or canceled
-			p.agenda.hold(e, e.At)
-			return
-		}
-		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
+	if cmd, priority := p.commandFor(r, e, now); cmd != nil {
+		*work = append(*work, item{e, cmd, priority})
 	}
-	*work = append(*work, item{e, cmd, priority})
 }
 
-// fireOrHold returns the Fire for a job that is due and the job's priority, or nil if there is nothing
-// to commit now. After an error it puts the entry aside (hold), so that other jobs continue: briefly
+// earliestCommitTime returns from when on the command for a due entry may be committed. Most are
+// committed ahead of their time, so that no disk write delays the start.
+func earliestCommitTime(e store.DueEntry) int64 {
+	switch e.Kind {
+	case store.DueResume, store.DueRate:
+		return e.At // committed ahead, it would end the pause or the rate limit too early
+	case store.DueTrigger:
+		return e.At // until then, the trigger may still be moved or canceled
+	case store.DueDeadline:
+		return e.At + 1 // the execution may still start at e.At
+	}
+	return minTime
+}
+
+// commandFor returns the command for an entry of the due index, nil if the entry is outdated or has
+// to wait. Only a Fire has a priority, that of its job.
+func (p *Planner) commandFor(r *store.Reader, e store.DueEntry, now int64) (cmd *raftfsm.Command, priority int32) {
+	cmd = &raftfsm.Command{Now: now}
+	switch e.Kind {
+	case store.DueResume:
+		return p.endPause(r, e, now), 0
+	case store.DueRate: // a rate limit may let more executions start
+		concurrencyKey := e.Exec // this kind of entry has no execution, and reuses the field
+		cmd.Body = &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: concurrencyKey, At: e.At}}
+	case store.DueTick: // the next due time of the job's schedule
+		var fire *raftfsm.Fire
+		if fire, priority = p.fireOrPutAside(r, e, now); fire == nil {
+			return nil, 0
+		}
+		cmd.Body = &raftfsm.Command_Fire{Fire: fire}
+	case store.DueReady: // the next attempt of an execution may start
+		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At}}
+	case store.DueDeadline: // an execution has not started in time
+		cmd.Body = &raftfsm.Command_Ready{Ready: &raftfsm.Ready{Job: e.Job, Execution: e.Exec, ReadyAt: e.At, Deadline: true}}
+	case store.DueTrigger: // a trigger that was made for a later time
+		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
+	}
+	return cmd, priority
+}
+
+// fireOrPutAside returns the Fire for a job that is due and the job's priority, or nil if there is nothing
+// to commit now. After an error it puts the entry aside, so that other jobs continue: briefly
 // if the store cannot be read, for longer if the job's schedule is invalid.
-func (p *Planner) fireOrHold(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.Fire, int32) {
+func (p *Planner) fireOrPutAside(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.Fire, int32) {
 	fire, priority, err := p.planFire(r, e, now)
 	var invalid *scheduleError
 	if err != nil && !errors.As(err, &invalid) {
-		p.agenda.hold(e, now+int64(retryDelay))
+		p.agenda.revisitAt(e, now+int64(retryDelay))
 		p.logRetry(err)
 		return nil, 0
 	}
 	if err != nil {
-		p.holdUnplannable(e, now, err)
+		p.putAsideUnplannable(e, now, err)
 		return nil, 0
 	}
 	if fire != nil {
@@ -292,10 +309,10 @@ func (p *Planner) fireOrHold(r *store.Reader, e store.DueEntry, now int64) (*raf
 	return fire, priority
 }
 
-// holdUnplannable keeps a job that cannot be planned away from the planner for unplannableDelay. The other
+// putAsideUnplannable keeps a job that cannot be planned away from the planner for unplannableDelay. The other
 // jobs continue, and Trouble returns this one.
-func (p *Planner) holdUnplannable(e store.DueEntry, now int64, err error) {
-	p.agenda.hold(e, now+unplannableDelay)
+func (p *Planner) putAsideUnplannable(e store.DueEntry, now int64, err error) {
+	p.agenda.revisitAt(e, now+unplannableDelay)
 	if p.agenda.setTrouble(e.Job, err.Error()) {
 		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err)
 	}
@@ -320,6 +337,6 @@ func (p *Planner) propose(ctx context.Context, work []item) error {
 		}
 		return err
 	}
-	p.holdRefused(work, results)
+	p.putAsideRefused(work, results)
 	return nil
 }

@@ -19,8 +19,8 @@ type Retention struct {
 }
 
 const (
-	sweepEvery       = time.Minute
-	sweepEverySteady = time.Hour
+	sweepEvery          = time.Minute
+	sweepEverySimulated = time.Hour
 	// changesLookedAt is how many changes of a job are looked at for an old one. The first is the oldest,
 	// unless a clock ran ahead.
 	changesLookedAt = 100
@@ -41,25 +41,25 @@ const rememberFor = int64(time.Hour)
 // janitor proposes what retention demands. It only finds the jobs and reads the clock; the state
 // machine decides which records to remove.
 type janitor struct {
-	cfg      Config
-	mu       sync.Mutex
-	withEnds map[string]bool // jobs in which something ended since the last sweep
-	scanFrom string          // where the scan of all jobs continues
-	running  bool            // run is active; otherwise withEnds stays empty
+	cfg               Config
+	mu                sync.Mutex
+	jobsWithEndedRuns map[string]bool // jobs in which something ended since the last sweep
+	scanFrom          string          // where the scan of all jobs continues
+	running           bool            // run is active; otherwise jobsWithEndedRuns stays empty
 }
 
 func newJanitor(cfg Config) *janitor {
-	return &janitor{cfg: cfg, withEnds: map[string]bool{}}
+	return &janitor{cfg: cfg, jobsWithEndedRuns: map[string]bool{}}
 }
 
-// noteEnded remembers the jobs in which an execution has ended, for the next sweep of old records. It
+// noteEndedIfRunning remembers the jobs in which an execution has ended, for the next sweep of old records. It
 // reports whether the janitor runs, which it does only on the node that plans.
-func (j *janitor) noteEnded(eff *raftfsm.Effects) bool {
+func (j *janitor) noteEndedIfRunning(eff *raftfsm.Effects) bool {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, c := range eff.Changes {
 		if j.running && c.Kind == raftfsm.ExecutionEnded {
-			j.withEnds[c.Job] = true
+			j.jobsWithEndedRuns[c.Job] = true
 		}
 	}
 	return j.running
@@ -72,8 +72,8 @@ func (j *janitor) run(ctx context.Context) {
 	j.setRunning(true)
 	defer j.setRunning(false)
 	every := sweepEvery
-	if j.cfg.SimulatedClock { // simulated years would spend most of their time here
-		every = sweepEverySteady
+	if j.cfg.SimulatedClock { // a test that skips years would spend most of its time here
+		every = sweepEverySimulated
 	}
 	for sleep(ctx, every) {
 		if err := j.sweep(ctx, j.cfg.time()); err != nil && ctx.Err() == nil {
@@ -92,44 +92,42 @@ func (j *janitor) run(ctx context.Context) {
 func (j *janitor) setRunning(on bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
-	j.running, j.withEnds = on, map[string]bool{}
+	j.running, j.jobsWithEndedRuns = on, map[string]bool{}
 }
 
 // sweep removes old records of the jobs in which something ended since the last sweep, and of some
 // others. Over time, it comes to all jobs.
 func (j *janitor) sweep(ctx context.Context, now time.Time) error {
 	j.mu.Lock()
-	withEnds := j.withEnds
-	j.withEnds = map[string]bool{}
+	jobsWithEndedRuns := j.jobsWithEndedRuns
+	j.jobsWithEndedRuns = map[string]bool{}
 	j.mu.Unlock()
 
-	work, err := j.findJobsToPrune(withEnds, now.UnixNano())
+	work, err := j.findJobsToPrune(jobsWithEndedRuns, now.UnixNano())
 	if err != nil {
 		return err
 	}
-	for len(work) > 0 {
-		n := min(len(work), 100)
-		if work, err = j.propose(ctx, work, n); err != nil {
+	return j.commitUntilDone(ctx, work)
+}
+
+// commitUntilDone commits the commands of queue in batches. One command does limited work, so it goes to
+// the end of the queue again while it has work left.
+func (j *janitor) commitUntilDone(ctx context.Context, queue []*raftfsm.Command) error {
+	const commandsPerBatch = 100
+	for len(queue) > 0 {
+		batch := queue[:min(len(queue), commandsPerBatch)]
+		results, err := j.cfg.Propose(ctx, batch)
+		if err != nil {
 			return err
+		}
+		queue = queue[len(batch):]
+		for i, res := range results {
+			if hasWorkLeft(batch[i], res) {
+				queue = append(queue, batch[i])
+			}
 		}
 	}
 	return nil
-}
-
-// propose commits the first n commands of work, and returns the others. One command does limited work,
-// so it appends those that have to be repeated.
-func (j *janitor) propose(ctx context.Context, work []*raftfsm.Command, n int) ([]*raftfsm.Command, error) {
-	results, err := j.cfg.Propose(ctx, work[:n])
-	if err != nil {
-		return nil, err
-	}
-	rest := work[n:]
-	for i, res := range results {
-		if hasWorkLeft(work[i], res) {
-			rest = append(rest, work[i])
-		}
-	}
-	return rest, nil
 }
 
 // hasWorkLeft reports whether a Prune or Delete command has to be sent again, because each does limited
@@ -145,18 +143,18 @@ func hasWorkLeft(cmd *raftfsm.Command, res *raftfsm.Result) bool {
 }
 
 // findJobsToPrune returns the commands for jobs with too many or too old records. It looks at the
-// jobs in withEnds, and at the next jobsPerScan jobs in the order of IDs.
-func (j *janitor) findJobsToPrune(withEnds map[string]bool, now int64) ([]*raftfsm.Command, error) {
+// jobs in jobsWithEndedRuns, and at the next jobsPerScan jobs in the order of IDs.
+func (j *janitor) findJobsToPrune(jobsWithEndedRuns map[string]bool, now int64) ([]*raftfsm.Command, error) {
 	var work []*raftfsm.Command
 	check := func(r *store.Reader, id string, job *store.Job) error {
-		c, err := j.pruneCommand(r, id, job, now)
+		c, err := j.cleanupCommand(r, id, job, now)
 		if c != nil {
 			work = append(work, c)
 		}
 		return err
 	}
 	err := j.cfg.View(func(r *store.Reader) error {
-		for id := range withEnds {
+		for id := range jobsWithEndedRuns {
 			job, err := r.Job(id)
 			if err != nil {
 				return err
@@ -184,10 +182,10 @@ func (j *janitor) findJobsToPrune(withEnds map[string]bool, now int64) ([]*raftf
 	return work, err
 }
 
-// pruneCommand returns the command that cleans up after a job, nil if none is needed. Normally that
+// cleanupCommand returns the command that cleans up after a job, nil if none is needed. Normally that
 // removes old records. For a deleted job with unfinished executions it repeats the Delete, which ends
 // them: the node that began the deletion may be gone.
-func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now int64) (*raftfsm.Command, error) {
+func (j *janitor) cleanupCommand(r *store.Reader, id string, job *store.Job, now int64) (*raftfsm.Command, error) {
 	if job == nil {
 		return nil, nil
 	}
@@ -199,17 +197,14 @@ func (j *janitor) pruneCommand(r *store.Reader, id string, job *store.Job, now i
 		// HasExpect without a version means "only if no such job exists", so a new job with this ID stays.
 		return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}, nil
 	}
-	return j.pruneIfOverLimits(r, id, job, st, now)
+	return j.pruneCommandIfNeeded(r, id, job, st, now)
 }
 
-// pruneIfOverLimits returns the command that removes old records and versions of a job. It returns
+// pruneCommandIfNeeded returns the command that removes old records and versions of a job. It returns
 // nil if the job keeps to its limits for their number and age, with some slack.
-func (j *janitor) pruneIfOverLimits(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Command, error) {
+func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Command, error) {
 	age, count := j.limitsOf(job) // 0: no limit
-	before := int64(0)            // records that ended earlier are too old
-	if age > 0 {
-		before = now - age
-	}
+	cutoff := retentionCutoff(job, age, now)
 	if count > 0 {
 		ahead, err := countAhead(r, id, st, now)
 		if err != nil {
@@ -217,25 +212,35 @@ func (j *janitor) pruneIfOverLimits(r *store.Reader, id string, job *store.Job, 
 		}
 		count += ahead // records of future due times are kept in addition
 	}
-	// Keep a recent deletion: if the job is added again, that shows which due times it has had already.
-	if job.Deleted && now-job.UpdatedAt < rememberFor {
-		before = min(before, job.UpdatedAt)
-	}
 	tooMany := hasTooManyRecords(st, age, count)
-	tooOld, err := j.hasOldHistory(r, id, job, st, before, now)
+	tooOld, err := j.hasOldHistory(r, id, job, st, cutoff, now)
 	if err != nil {
 		return nil, err
 	}
 	// A deleted job without records is removed itself, once the deletion is old enough.
-	onlyTombstone := job.Deleted && st.Rows == 0 && before > job.UpdatedAt
-	const recordsPerCommand = 500
-	prune := &raftfsm.Prune{Job: id, Before: before, Keep: count, Limit: recordsPerCommand}
-	oldVersions, err := j.limitVersions(r, job, st, prune, now)
-	needed := tooMany || tooOld || onlyTombstone || oldVersions
+	onlyTombstone := job.Deleted && st.Rows == 0 && job.UpdatedAt < cutoff
+	keepVersions, replacedBefore, err := j.versionLimitsIfExceeded(r, id, job, st, now)
+	tooManyVersions := keepVersions > 0
+	needed := tooMany || tooOld || onlyTombstone || tooManyVersions
 	if err != nil || !needed {
 		return nil, err
 	}
+	const recordsPerCommand = 500
+	prune := &raftfsm.Prune{Job: id, Before: cutoff, Keep: count, Limit: recordsPerCommand, KeepVersions: keepVersions, ReplacedBefore: replacedBefore}
 	return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Prune{Prune: prune}}, nil
+}
+
+// retentionCutoff returns the time before which a job's history is too old to keep, 0 without a maxAge.
+// It never lies after a recent deletion of the job, so that the deletion is kept: if the job is added
+// again, that shows which due times it has had already.
+func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
+	if maxAge > 0 {
+		cutoff = now - maxAge
+	}
+	if deletedAt := job.UpdatedAt; job.Deleted && now-deletedAt < rememberFor {
+		return min(cutoff, deletedAt)
+	}
+	return cutoff
 }
 
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
@@ -249,21 +254,22 @@ func hasTooManyRecords(st *store.Schedule, maxAge int64, maxCount uint64) bool {
 	return maxCount > 0 && ended > maxCount+slack
 }
 
-// hasOldHistory reports whether a job has a record from before a time that retention can remove: of
+// hasOldHistory reports whether a job has a record from before cutoff that retention can remove: of
 // an execution, or of who changed the job.
-func (j *janitor) hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedule, before, now int64) (bool, error) {
+func (j *janitor) hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedule, cutoff, now int64) (bool, error) {
 	exempt := st.NewestSuccesses // they stay at any age, as long as the job exists
 	if job.Deleted {
 		exempt = nil
 	}
-	if found, err := j.hasOlderThan(r, id, st, exempt, before); found || err != nil {
+	if found, err := j.executionsNeedPrune(r, id, st, exempt, cutoff); found || err != nil {
 		return found, err
 	}
-	isNew := job.Version == 1 && before <= job.CreatedAt && job.CreatedAt <= now
+	createdByFastClock := job.CreatedAt > now // then later changes can have earlier times
+	isNew := job.Version == 1 && job.CreatedAt >= cutoff && !createdByFastClock
 	if isNew { // it cannot have an older change, which saves a scan
 		return false, nil
 	}
-	return hasOldChange(r, id, before)
+	return hasOldChange(r, id, cutoff)
 }
 
 // limitsOf returns how long and how many records a job keeps; 0 sets no limit.
@@ -278,58 +284,58 @@ func (j *janitor) limitsOf(job *store.Job) (age int64, count uint64) {
 	return age, count
 }
 
-// hasOldChange reports whether a record of who changed a job is from before a time.
+// hasOldChange reports whether a record of who changed a job is from before cutoff.
 // The first record is the oldest unless a clock ran ahead, so it reads only the first few.
-func hasOldChange(r *store.Reader, id string, before int64) (found bool, err error) {
+func hasOldChange(r *store.Reader, id string, cutoff int64) (found bool, err error) {
 	read := 0
 	err = r.Changes(id, func(_ store.ChangeID, c *store.JobChange) (bool, error) {
 		read++
-		found = c.At < before
+		found = c.At < cutoff
 		return !found && read < changesLookedAt, nil
 	})
 	return found, err
 }
 
-// limitVersions reports whether a job has too many versions, and if so sets the limits for them in
-// prune. Versions stay that were in force within the last hour or since the next due time, because
-// they decide whether a missed due time still runs.
-func (j *janitor) limitVersions(r *store.Reader, job *store.Job, st *store.Schedule, prune *raftfsm.Prune, now int64) (found bool, err error) {
-	keep := j.cfg.Retention.Versions
+// versionLimitsIfExceeded returns how many versions of a job to keep, and before when the others must
+// have been replaced; zeros if none can be removed. Versions stay that were in force within the last hour
+// or since the next due time, because they decide whether a missed due time still runs.
+func (j *janitor) versionLimitsIfExceeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (keep uint64, replacedBefore int64, err error) {
+	keep = j.cfg.Retention.Versions
 	if own := job.Definition.KeepVersions; own != 0 { // negative: no limit
 		keep = uint64(max(own, 0))
 	}
 	if keep == 0 || job.Deleted || job.Version <= keep {
-		return false, nil
+		return 0, 0, nil
 	}
 	// Older members cannot remove versions. A job with very many unfinished executions has to wait,
 	// because the removal reads them all.
 	if r.Applied().GetLevel() < raftfsm.Level4 || raftfsm.TooBusyForVersions(st) {
-		return false, nil
+		return 0, 0, nil
 	}
-	before := now - rememberFor // only versions that were replaced earlier may be removed
+	replacedBefore = now - rememberFor
 	for _, due := range []int64{st.NextDue, st.PausedDue} {
 		if due != 0 {
-			before = min(before, due)
+			replacedBefore = min(replacedBefore, due)
 		}
 	}
-	found, err = isOldestVersionRemovable(r, prune.Job, st, job.Version-keep, before)
-	if found {
-		prune.KeepVersions, prune.ReplacedBefore = keep, before
+	removable, err := isOldestVersionRemovable(r, id, st, job.Version-keep, replacedBefore)
+	if err != nil || !removable {
+		return 0, 0, err
 	}
-	return found, err
+	return keep, replacedBefore, nil
 }
 
 // isOldestVersionRemovable reports whether retention can remove at least one version of a job. The
 // oldest decides: its number must be at most maxNumber, and the second oldest must have replaced it
-// earlier than before.
-func isOldestVersionRemovable(r *store.Reader, id string, st *store.Schedule, maxNumber uint64, before int64) (removable bool, err error) {
+// before cutoff.
+func isOldestVersionRemovable(r *store.Reader, id string, st *store.Schedule, maxNumber uint64, cutoff int64) (removable bool, err error) {
 	oldest := uint64(0)
 	err = r.Versions(id, st.PruneVersionsFrom, func(n uint64, v *store.Version) (more bool, _ error) {
 		if oldest == 0 {
 			oldest = n
 			return oldest <= maxNumber, nil
 		}
-		removable = v.At < before // v is the second oldest
+		removable = v.At < cutoff // v is the second oldest
 		return false, nil
 	})
 	return removable, err
@@ -349,62 +355,69 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 	return n, err
 }
 
-// skippedMax is how many records hasOlderThan skips at the beginning of a ledger. If there are more,
+// skippedMax is how many records executionsNeedPrune skips at the beginning of a ledger. If there are more,
 // a Prune remembers where the others begin.
 const skippedMax = 1_000
 
-// hasOlderThan reports whether a job has an execution that ended before a time, apart from those in
-// exempt. It reads the records oldest first, and the first ended one decides. Triggers that have an
-// index of their own (Kept) are skipped, and checked in that index.
+// executionsNeedPrune reports whether a Prune command has work to do on a job's executions. There are
+// two reasons:
 //
-// The search starts at a bookmark, st.LedgerFrom. From feature level 4 on, skipping skippedMax records
-// also gives true: the caller then sends a Prune, which moves the bookmark and shortens the next
-// search.
-func (j *janitor) hasOlderThan(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
-	if before == 0 { // no limit on the age
+//   - An execution that is not in exempt ended before cutoff. The oldest ended one decides.
+//   - The search has to skip too many records after its bookmark, st.PruneFrom. From feature level 4
+//     on, a Prune moves the bookmark forward.
+func (j *janitor) executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (bool, error) {
+	if cutoff == 0 { // no limit on the age
 		return false, nil
 	}
 	skipped := 0
-	err = r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
+	var tooOld, bookmarkStale bool
+	err := r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
 		if slices.Contains(exempt, exec) {
 			return true, nil
 		}
-		unfinished, inTriggerIndex := x.Status == store.Status_STATUS_PENDING, x.InEndedTriggers
+		unfinished, inTriggerIndex := x.Status == store.Status_STATUS_PENDING, x.InEndedTriggers // hasOldTrigger checks that index
 		if unfinished || inTriggerIndex {
 			skipped++
-			found = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
-			return !found, nil
+			bookmarkStale = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
+			return !bookmarkStale, nil
 		}
-		found = x.EndedAt < before
+		tooOld = x.EndedAt < cutoff
 		return false, nil
 	})
-	if found || err != nil {
-		return found, err
+	if needed := tooOld || bookmarkStale; needed || err != nil {
+		return needed, err
 	}
-	return hasOldTrigger(r, id, st, exempt, before)
+	return hasOldTrigger(r, id, st, exempt, cutoff)
 }
 
-// hasOldTrigger reports whether retention can remove a triggered execution that ended before a time, or
-// its idempotency key. It reads the two indexes that list a job's triggers by their end, oldest first.
-// exempt names the job's newest successes, whose records stay at any age.
-func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []string, before int64) (found bool, err error) {
-	indexSizes := map[store.EndedTriggerKind]uint64{
-		store.KeyedTrigger: st.EndedKeyedTriggers, // triggers with an idempotency key
-		store.TimedTrigger: st.EndedTimedTriggers, // triggers that were made for a given time
-	}
-	for index, entries := range indexSizes {
-		if entries == 0 || found || err != nil {
-			continue
+// hasOldTrigger reports whether retention can remove a triggered execution that ended before cutoff, or
+// its idempotency key. exempt names executions whose records stay at any age.
+func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (bool, error) {
+	if st.EndedKeyedTriggers > 0 { // triggers with an idempotency key
+		if found, err := hasOldTriggerOfKind(r, id, store.KeyedTrigger, exempt, cutoff); found || err != nil {
+			return found, err
 		}
-		err = r.EndedTriggers(id, index, func(t store.TriggerEntry) (more bool, err error) {
-			isOld := t.At < before
-			found = isOld
-			if isOld && slices.Contains(exempt, t.Exec) { // the record stays, but its idempotency key has to expire
-				found, err = hasItsKey(r, id, t.Exec)
-			}
-			return isOld && !found, err
-		})
 	}
+	if st.EndedTimedTriggers > 0 { // triggers that were made for a given time
+		return hasOldTriggerOfKind(r, id, store.TimedTrigger, exempt, cutoff)
+	}
+	return false, nil
+}
+
+// hasOldTriggerOfKind reports whether a job has a trigger of one kind that ended before cutoff, and of
+// which something can be removed. Of those in exempt, the record stays, but the idempotency key expires.
+func hasOldTriggerOfKind(r *store.Reader, id string, kind store.EndedTriggerKind, exempt []string, cutoff int64) (found bool, err error) {
+	err = r.EndedTriggers(id, kind, func(t store.TriggerEntry) (more bool, err error) {
+		if t.At >= cutoff { // they come oldest first
+			return false, nil
+		}
+		if !slices.Contains(exempt, t.Exec) {
+			found = true
+			return false, nil
+		}
+		found, err = hasItsKey(r, id, t.Exec)
+		return !found, err
+	})
 	return found, err
 }
 

@@ -34,17 +34,15 @@ type DueAfterPut struct {
 }
 
 // AfterPut decides when a job is next due after it is created or edited (a Put). def is the new
-// definition, and old the job before. In the result, Passed is the range of missed due times that are
-// recorded and do not run.
+// definition, and old the job before. If startOver is set, a job that was removed because it had finished
+// begins again.
 //
 // An edit that keeps the schedule also keeps the next due time and the missed ones. With another
-// schedule, a missed due time may run only if both schedules have it. If none may, the job is next due
-// by the new schedule, from now on. ErrPassed means that this has no due time left.
-//
-// If startOver is set, a job that was removed because it had finished begins again.
+// schedule, a missed due time may run only if both schedules have it. Otherwise the missed ones are
+// recorded, and the new schedule applies from now on. If it is never due again, the error is ErrPassed.
 func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	if old.Job == nil {
-		return d.afterFirstPut(job, def, startOver, now)
+		return d.firstDueOfNewJob(job, def, startOver, now)
 	}
 	if def.Schedule == "" {
 		return DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, store.Reason_REASON_EDIT)}, nil
@@ -55,11 +53,11 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 	}
 	sameSchedule := d.sameDueTimes(job, old.Job.Definition, def)
 	whyDropped := d.whyMissedAreDropped(def, old, now)
-	if whyDropped == store.Reason_REASON_NONE {
-		if out, ok := d.keepDueTimes(job, def, sched, old, sameSchedule, now); ok {
+	if mayKeepMissed := whyDropped == store.Reason_REASON_NONE; mayKeepMissed {
+		if out, ok := d.carryOverDueTime(job, def, sched, old, sameSchedule, now); ok {
 			return out, nil
 		}
-		whyDropped = store.Reason_REASON_EDIT
+		whyDropped = store.Reason_REASON_EDIT // none of them fits the new definition
 	}
 	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, whyDropped)}
 	if next, ok := sched.Next(now); ok {
@@ -70,7 +68,7 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 			return DueAfterPut{}, ErrPassed
 		}
 		if sched.Is(schedule.KindAt) { // a date that has just passed still runs
-			out.Next, _, err = d.missedBeforePut(job, sched, now)
+			out.Next, _, err = d.justMissedDue(job, sched, now)
 		}
 	}
 	return out, err
@@ -89,8 +87,7 @@ func (d *DueTimes) sameDueTimes(job string, a, b *store.Definition) bool {
 	return err == nil && schedule.SameDue(job, before, after)
 }
 
-// whyMissedAreDropped decides whether an edit drops a job's missed due times, because the job has used
-// up its MaxRuns or the late runs that its misfire policy allows. It returns the reason to record, or
+// whyMissedAreDropped returns the reason to record if an edit has to drop a job's missed due times,
 // REASON_NONE if they may still run. def is the new definition, and old the job before the edit.
 func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old StoredJob, now time.Time) store.Reason {
 	st := old.State
@@ -98,16 +95,21 @@ func (d *DueTimes) whyMissedAreDropped(def *store.Definition, old StoredJob, now
 	if !hasMissed {
 		return store.Reason_REASON_NONE
 	}
-	if def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns) {
-		return store.Reason_REASON_EDIT // the general reason: they had passed when the job was edited
+	if maxRunsUsedUp(def, st) {
+		return store.Reason_REASON_EDIT // MaxRuns has no reason of its own
 	}
-	// Below feature level 3, an edit resets the count of late runs (CaughtUp). A job that is catching
-	// up could then run more of them than its misfire policy allows.
-	forgetsLateRuns := st.CatchingUp && st.CaughtUp > 0 && d.Level() < raftfsm.Level3
-	if forgetsLateRuns {
-		return whyNoMoreLateRuns(def, int64(st.CaughtUp))
+	// Below feature level 3, an edit resets the count of late runs. In the middle of a catch-up, the job
+	// could then exceed the limit of its misfire policy. So that limit is applied here.
+	lateRunsSoFar := st.CaughtUp
+	if st.CatchingUp && lateRunsSoFar > 0 && d.Level() < raftfsm.Level3 {
+		return whyNoMoreLateRuns(def, int64(lateRunsSoFar))
 	}
 	return store.Reason_REASON_NONE
+}
+
+// maxRunsUsedUp reports whether a job has a limit on its runs, and has reached it.
+func maxRunsUsedUp(def *store.Definition, st *store.Schedule) bool {
+	return def.MaxRuns > 0 && st.Runs >= uint64(def.MaxRuns)
 }
 
 // whyNoMoreLateRuns is for a job that has already run lateRuns missed due times, at least one. If its
@@ -122,10 +124,10 @@ func whyNoMoreLateRuns(def *store.Definition, lateRuns int64) store.Reason {
 	return store.Reason_REASON_NONE
 }
 
-// keepDueTimes keeps the next due time of an edited job, and the missed ones: all if the schedule
-// is the same, else those that both schedules have. It reports false if there is nothing to keep.
-// The job is then due by its new schedule, from now on.
-func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedule.Schedule, old StoredJob, sameSchedule bool, now time.Time) (DueAfterPut, bool) {
+// carryOverDueTime keeps what an edited job would lose if its new schedule, sched, simply began now: a
+// fixed delay that is partly over, or missed due times that may still run. It reports false if there
+// is nothing to lose. def is the new definition, and old the job before the edit.
+func (d *DueTimes) carryOverDueTime(job string, def *store.Definition, sched *schedule.Schedule, old StoredJob, sameSchedule bool, now time.Time) (DueAfterPut, bool) {
 	due := old.Due()
 	if _, soon := old.StartsSoon(def, now); soon { // the edit withdraws that execution, so its due time is the next one
 		due = old.State.LastDue
@@ -154,15 +156,14 @@ func (d *DueTimes) keepDueTimes(job string, def *store.Definition, sched *schedu
 	return d.keepSharedDueTimes(job, sched, old, now)
 }
 
-// StartsSoon is for an edit, to def, that keeps a job's fixed delay between runs (After). It reports
-// whether the next execution is already committed but not yet due, and how soon it starts. The edit then
-// keeps that due time, and does not begin the delay again.
-func (old StoredJob) StartsSoon(def *store.Definition, now time.Time) (in time.Duration, soon bool) {
-	sameDelay := def.FixedDelay > 0 && old.Job.GetDefinition().GetFixedDelay() == def.FixedDelay
-	// Such a job has no next due time until its execution ends.
-	awaitsEnd := sameDelay && old.Due() == 0 && old.State.Active > 0
-	soon = awaitsEnd && old.State.LastDue > now.UnixNano() // LastDue is that execution's due time
-	return time.Duration(old.State.LastDue - now.UnixNano()), soon
+// StartsSoon reports whether an edit to newDef comes just before a run of a job with a fixed delay, and
+// leaves that delay unchanged. If so, the run starts after the duration in, and the edit must not
+// begin the delay again. It is false for all other kinds of schedule.
+func (stored StoredJob) StartsSoon(newDef *store.Definition, now time.Time) (in time.Duration, soon bool) {
+	keepsFixedDelay := newDef.FixedDelay > 0 && stored.Job.GetDefinition().GetFixedDelay() == newDef.FixedDelay
+	runIsCommitted := stored.State.Active > 0 && stored.Due() == 0 // only its end sets the next due time
+	runDue := stored.State.LastDue
+	return time.Duration(runDue - now.UnixNano()), keepsFixedDelay && runIsCommitted && runDue > now.UnixNano()
 }
 
 // keepSharedDueTimes handles a job that gets a new schedule, sched, while it has missed due times. Only
@@ -172,12 +173,11 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 	if old.Job.Definition.FixedDelay > 0 || old.Job.Definition.Schedule == "" {
 		return out, false // the job had no series of due times to compare
 	}
-	former, err := d.scheduleAcrossEditsOf(job, old, now)
+	former, err := d.scheduleOfMissed(job, old, now)
 	if err != nil {
 		return out, false
 	}
-	old.acrossEdits = former // so that Passed does not compute it again
-	// Find the first missed due time that both schedules have.
+	old.cachedScheduleOfMissed = former // saves UnrecordedUpTo from reading the versions again
 	beforeFirstMissed := time.Unix(0, old.Due()-1)
 	firstShared, ok := sched.WithFormer(former, now).NextInBoth(beforeFirstMissed)
 	if !ok || firstShared.After(now) {
@@ -187,15 +187,13 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 	return DueAfterPut{Next: firstShared.UnixNano(), Missed: dropped}, true
 }
 
-// afterFirstPut decides when a job is due that does not exist yet. A due time that has passed
-// counts only if all of these hold:
+// firstDueOfNewJob decides when a job is first due that does not exist yet. Normally that is the next due
+// time after now. But a deployment may be a little late: a job for 12:00 today that is put at 12:05 still
+// runs. That applies only to a date that the schedule names, or to its very last due time.
 //
-//   - It is the last due time of the schedule, or a date that the schedule names.
-//   - It is not older than latePutMax.
-//   - No earlier version of the job was there to run then.
-//
-// A job that was removed after its last allowed run stays ended, unless startOver is set.
-func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bool, now time.Time) (out DueAfterPut, err error) {
+// Ended in the result overrides Next: the job is not created, because it has nothing left to do. That
+// includes a job that was removed after its last allowed run, unless startOver is set.
+func (d *DueTimes) firstDueOfNewJob(job string, def *store.Definition, startOver bool, now time.Time) (out DueAfterPut, err error) {
 	if def.Schedule == "" {
 		return out, nil
 	}
@@ -206,7 +204,7 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bo
 	next, hasNext := sched.Next(now)
 	_, namesRecentDate := sched.LastDate(now.Add(-latePutMax), now)
 	if !hasNext || namesRecentDate {
-		if out.Next, out.CommandID, err = d.missedBeforePut(job, sched, now); err != nil || out.Next != 0 {
+		if out.Next, out.CommandID, err = d.justMissedDue(job, sched, now); err != nil || out.Next != 0 {
 			return out, err
 		}
 	}
@@ -214,7 +212,7 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bo
 	case hasNext:
 		out.Next = next.UnixNano()
 		if !startOver {
-			out.Ended, err = d.hadItsRuns(job, def)
+			out.Ended, err = d.wasRemovedAfterMaxRuns(job, def)
 		}
 	case def.RemoveAfter: // it would be removed at once
 		out.Ended = true
@@ -224,16 +222,13 @@ func (d *DueTimes) afterFirstPut(job string, def *store.Definition, startOver bo
 	return out, err
 }
 
-// missedBeforePut returns the due time that a new job has just missed because it was put a little
-// late. It returns 0 if there is none in the last latePutMax, or if an earlier version of the job was
-// due then, too: that version has run, or has recorded why not.
-//
-// id is a command ID that all nodes compute alike, so the job runs once even if all of them put it.
-// It is nil while executions of a deleted job with this name still end. The state machine refuses
-// such a Put, and would give a second one with the same ID the same answer.
-func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now time.Time) (due int64, id []byte, err error) {
+// justMissedDue returns the due time that a job has missed because it is put up to latePutMax too late,
+// 0 if there is none. It is also 0 if a former job with this ID was due then, and so has handled it.
+// With putID as the ID of the command, the job runs once even if all nodes put it.
+func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.Time) (due int64, putID []byte, err error) {
 	last, ok := sched.Last(now.Add(-latePutMax), now)
-	if !ok || sched.Is(schedule.KindAfter) {
+	fixedDelay := sched.Is(schedule.KindAfter) // counts from now, so it has missed nothing
+	if !ok || fixedDelay {
 		return 0, nil, nil
 	}
 	err = d.View(func(r *store.Reader) error {
@@ -242,41 +237,59 @@ func (d *DueTimes) missedBeforePut(job string, sched *schedule.Schedule, now tim
 			return err
 		}
 		due = last.UnixNano()
-		st, err := r.Schedule(job)
-		if err != nil || store.Unfinished(st) > 0 {
-			return err
-		}
-		sum := sha256.Sum256(fmt.Appendf(nil, "late\x00%s\x00%d\x00%d", job, due, newestVersion))
-		id = sum[:16]
-		return nil
+		putID, err = latePutCommandID(r, job, due, newestVersion)
+		return err
 	})
-	return due, id, err
+	return due, putID, err
 }
 
-// wasDueAt reports whether the version of a job that was in force at a time was due then. A job that is
-// added again must not repeat such a due time. If due is false, newest is the number of the job's
-// newest version, or 0 if it has none.
-func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newest uint64, due bool, err error) {
-	err = r.Versions(job, 0, func(n uint64, v *store.Version) (bool, error) {
-		newest = n
-		// Here, due is still about the previous version, which v has replaced at v.At.
-		previousWasInForce := v.At >= at.UnixNano()-int64(time.Minute) // with a margin, as clocks may differ
-		if due && previousWasInForce {
-			return false, nil
+// latePutCommandID returns a command ID that all nodes compute alike when they put a job just after its
+// due time. The state machine applies the first command with an ID, and repeats its answer to the others.
+//
+// The ID is nil while a deleted job of this name has unfinished executions. The Put is refused then,
+// and with a fixed ID each retry would be refused, too.
+func latePutCommandID(r *store.Reader, job string, due int64, newestVersion uint64) ([]byte, error) {
+	st, err := r.Schedule(job)
+	if err != nil || store.Unfinished(st) > 0 {
+		return nil, err
+	}
+	sum := sha256.Sum256(fmt.Appendf(nil, "late\x00%s\x00%d\x00%d", job, due, newestVersion))
+	return sum[:16], nil
+}
+
+// wasDueAt reports whether a version of a job has the due time at, and was not replaced before then. A
+// job that is added again must not repeat such a due time. If there is no such version, lastRead is
+// the number of the newest, or 0 if the job has none.
+func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (lastRead uint64, wasDue bool, err error) {
+	var candidate *store.Version // has the due time; the version after it shows when it was replaced
+	err = r.Versions(job, 0, func(n uint64, v *store.Version) (more bool, _ error) {
+		lastRead = n
+		if replacedAt := v.At; candidate != nil && replacedAt >= at.UnixNano()-clockSlack {
+			return false, nil // the candidate lasted long enough
 		}
-		due = false
-		if def := v.Definition; !v.Deleted && def.Schedule != "" && def.FixedDelay == 0 {
-			was, err := d.Schedules.Get(def.Schedule, job)
-			due = err == nil && was.Due(at)
+		candidate = nil
+		if d.versionHasDueTime(job, v, at) {
+			candidate = v
 		}
 		return true, nil
 	})
-	return newest, due, err
+	return lastRead, candidate != nil, err
 }
 
-// hadItsRuns reports whether a removed job had all its runs (MaxRuns), and was removed after them
+// versionHasDueTime reports whether at is a due time by the schedule of one version of a job. A fixed
+// delay has no due times that are known in advance.
+func (d *DueTimes) versionHasDueTime(job string, v *store.Version, at time.Time) bool {
+	def := v.Definition
+	if v.Deleted || def.Schedule == "" || def.FixedDelay != 0 {
+		return false
+	}
+	sched, err := d.Schedules.Get(def.Schedule, job)
+	return err == nil && sched.Due(at)
+}
+
+// wasRemovedAfterMaxRuns reports whether a removed job had all its runs (MaxRuns), and was removed after them
 // (RemoveAfter). Adding such a job would run it again.
-func (d *DueTimes) hadItsRuns(job string, def *store.Definition) (had bool, err error) {
+func (d *DueTimes) wasRemovedAfterMaxRuns(job string, def *store.Definition) (had bool, err error) {
 	if !def.RemoveAfter || def.MaxRuns == 0 {
 		return false, nil
 	}

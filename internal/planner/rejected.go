@@ -1,6 +1,7 @@
 package planner
 
 import (
+	"maps"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
@@ -11,21 +12,21 @@ import (
 // was asked to requeue an attempt, and has not answered yet. It may be far away, or dead.
 const busyDelay = 10 * time.Millisecond
 
-// holdRefused goes through the answers of the state machine to the commands of a pass. If a command
-// was refused, its due entry is held, and planned again later: after busyDelay if the job was busy,
+// putAsideRefused goes through the answers of the state machine to the commands of a pass. If a command
+// was refused, its due entry is put aside, and planned again later: after busyDelay if the job was busy,
 // after unplannableDelay if the command was rejected.
-func (p *Planner) holdRefused(work []item, results []*raftfsm.Result) {
+func (p *Planner) putAsideRefused(work []item, results []*raftfsm.Result) {
 	now := p.now()
 	for i, res := range results {
 		entry := work[i].entry
 		switch {
 		case work[i].isBarrier(): // belongs to no due entry, so there is nothing to plan again
 		case res.Code == raftfsm.Code_CODE_STALE && entry.Kind == store.DueResume: // the job was edited just as its pause ended
-			p.agenda.hold(entry, now+int64(busyDelay))
+			p.agenda.revisitAt(entry, now+int64(busyDelay))
 		case res.Code == raftfsm.Code_CODE_BUSY:
-			p.agenda.hold(entry, max(entry.At, now+int64(busyDelay)))
+			p.agenda.revisitAt(entry, max(entry.At, now+int64(busyDelay)))
 		case res.Code == raftfsm.Code_CODE_REJECTED:
-			p.agenda.hold(entry, now+unplannableDelay)
+			p.agenda.revisitAt(entry, now+unplannableDelay)
 			if isNew := p.agenda.reject(entry, res.Text); isNew {
 				p.cfg.Logger.Error("chronos: execution cannot be started; trying again every minute",
 					"job", entry.Job, "execution", publicID(entry), "reason", res.Text)
@@ -49,8 +50,8 @@ func publicID(e store.DueEntry) string {
 func (a *agenda) reject(e store.DueEntry, why string) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	_, known := a.rejectedJobs[holdKey(e)]
-	a.rejectedJobs[holdKey(e)] = e.Job
+	_, known := a.jobByRejectedEntry[entryKey(e)]
+	a.jobByRejectedEntry[entryKey(e)] = e.Job
 	a.whyUnplannable[e.Job] = why
 	return !known
 }
@@ -60,10 +61,10 @@ func (a *agenda) reject(e store.DueEntry, why string) bool {
 func (a *agenda) accept(e store.DueEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if _, known := a.rejectedJobs[holdKey(e)]; !known {
+	if _, known := a.jobByRejectedEntry[entryKey(e)]; !known {
 		return
 	}
-	delete(a.rejectedJobs, holdKey(e))
+	delete(a.jobByRejectedEntry, entryKey(e))
 	if !a.hasRejected(e.Job) {
 		delete(a.whyUnplannable, e.Job)
 	}
@@ -72,10 +73,15 @@ func (a *agenda) accept(e store.DueEntry) {
 // hasRejected reports whether a command for the job was rejected and has not been accepted
 // since.
 func (a *agenda) hasRejected(job string) bool {
-	for _, rejectedJob := range a.rejectedJobs {
+	for _, rejectedJob := range a.jobByRejectedEntry {
 		if rejectedJob == job {
 			return true
 		}
 	}
 	return false
+}
+
+// forgetRejections forgets all rejected commands of a job. The caller holds a.mu.
+func (a *agenda) forgetRejections(job string) {
+	maps.DeleteFunc(a.jobByRejectedEntry, func(_, rejectedJob string) bool { return rejectedJob == job })
 }

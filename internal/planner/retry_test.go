@@ -44,7 +44,7 @@ func TestRefusedMoveIsRepeated(t *testing.T) {
 			c.wasSetBack(time.Now().Add(time.Hour).UnixNano())
 			c.wasSetBack(time.Now().UnixNano())
 		},
-		"other clock ahead": func(c *clock) { c.changedAhead["j"] = true },
+		"other clock ahead": func(c *clock) { c.jobsChangedByFastClock["j"] = true },
 	} {
 		t.Run(name, func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) { checkMoveIsRepeated(t, notice) })

@@ -15,8 +15,8 @@ type StoredJob struct {
 	Job   *store.Job      // nil if there is none now
 	State *store.Schedule // never nil; do not change it
 
-	recorded    recordedDueTimes   // due times from Due on that already have a record
-	acrossEdits *schedule.Schedule // what scheduleAcrossEdits returns; nil: it was not called yet
+	recorded               recordedDueTimes   // due times from Due on that already have a record
+	cachedScheduleOfMissed *schedule.Schedule // what scheduleAcrossEdits returns; nil: it was not called yet
 }
 
 // noSchedule is shared by all jobs that do not exist, because the record is large.
@@ -40,21 +40,21 @@ func ReadStoredJob(r *store.Reader, job string) (out StoredJob, err error) {
 	}
 	out.State = st
 	if due := out.Due(); due != 0 {
-		out.recorded, err = dueTimesWithRecordAhead(r, job, st, due)
+		out.recorded, err = dueTimesFiredAhead(r, job, st, due)
 	}
 	return out, err
 }
 
 // Due returns the next due time of the schedule, or the one at which a pause has stopped it; 0 if
 // there is none.
-func (old StoredJob) Due() int64 {
+func (stored StoredJob) Due() int64 {
 	switch {
-	case old.Job == nil:
+	case stored.Job == nil:
 		return 0
-	case old.State.Paused:
-		return old.State.PausedDue
+	case stored.State.Paused:
+		return stored.State.PausedDue
 	}
-	return old.State.NextDue
+	return stored.State.NextDue
 }
 
 // DueTimes decides which due times of a job count when it is put, paused, resumed, deleted or
@@ -65,34 +65,34 @@ type DueTimes struct {
 	Level     func() uint32 // feature level in use
 }
 
-// passedMax is how many passed due times a change of a job counts one by one. More are
+// unrecordedCountMax is how many passed due times a change of a job counts one by one. More are
 // recorded as "at least so many".
-const passedMax = 1_000_000
+const unrecordedCountMax = 1_000_000
 
 // UnrecordedUpTo returns a span, one record for a range of due times, for those that have passed by now
 // without a fire. It returns nil if there are none. They are skipped if the job is paused, else
 // missed for the reason why.
-func (d *DueTimes) UnrecordedUpTo(job string, old StoredJob, now time.Time, why store.Reason) *raftfsm.Span {
-	return d.passedUpTo(passedMax, job, old, now, why)
+func (d *DueTimes) UnrecordedUpTo(job string, stored StoredJob, now time.Time, why store.Reason) *raftfsm.Span {
+	return d.unrecordedSpan(unrecordedCountMax, job, stored, now, why)
 }
 
-// passedUpTo returns a span, one record for a range of due times, for those that have passed by now
-// without a fire; nil if there are none. It counts at most limit of them. old is the job before the
+// unrecordedSpan returns a span, one record for a range of due times, for those that have passed by now
+// without a fire; nil if there are none. It counts at most maxCount of them. stored is the job before the
 // caller changes it.
-func (d *DueTimes) passedUpTo(limit uint64, job string, old StoredJob, now time.Time, why store.Reason) *raftfsm.Span {
-	first := old.Due()
+func (d *DueTimes) unrecordedSpan(maxCount uint64, job string, stored StoredJob, now time.Time, why store.Reason) *raftfsm.Span {
+	first := stored.Due()
 	if first == 0 || first > now.UnixNano() {
 		return nil
 	}
 	span := &raftfsm.Span{From: first, To: first, Count: 1, Status: store.Status_STATUS_MISSED, Reason: why}
-	if old.State.Paused {
+	if stored.State.Paused {
 		span.Status, span.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED
 	}
-	def := old.Job.Definition
+	def := stored.Job.Definition
 	if def.FixedDelay > 0 || def.Schedule == "" {
 		return span // such a job has only one due time ahead
 	}
-	sched, err := d.scheduleAcrossEditsOf(job, old, now)
+	sched, err := d.scheduleOfMissed(job, stored, now)
 	if err != nil {
 		return span // without a schedule, only the first is known
 	}
@@ -103,20 +103,20 @@ func (d *DueTimes) passedUpTo(limit uint64, job string, old StoredJob, now time.
 		}
 		span.From = next.UnixNano()
 	}
-	span.Count, span.To, span.More = countDue(sched, span.From, now.UnixNano(), limit)
-	return old.withoutRecorded(span, sched)
+	span.Count, span.To, span.More = countDue(sched, span.From, now.UnixNano(), maxCount)
+	return stored.withoutRecorded(span, sched)
 }
 
 // withoutRecorded takes the due times that already have a record out of a range of missed ones (span),
 // so that none is counted twice. It returns nil if none is left.
-func (old StoredJob) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule) *raftfsm.Span {
-	if len(old.recorded) == 0 {
+func (stored StoredJob) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedule) *raftfsm.Span {
+	if len(stored.recorded) == 0 {
 		return span
 	}
 	first, last := int64(0), int64(0)
 	for at, more := time.Unix(0, span.From), true; more && at.UnixNano() <= span.To; at, more = sched.Next(at) {
 		due := at.UnixNano()
-		if old.recorded[due] {
+		if stored.recorded[due] == finalRecord {
 			span.Count--
 			continue
 		}
@@ -132,19 +132,18 @@ func (old StoredJob) withoutRecorded(span *raftfsm.Span, sched *schedule.Schedul
 	return span
 }
 
-// scheduleAcrossEditsOf returns the schedule that says which missed due times of a job still count. That
-// is the job's own, unless the job was edited after it missed one. Only then are its earlier versions
-// read.
-func (d *DueTimes) scheduleAcrossEditsOf(job string, old StoredJob, now time.Time) (*schedule.Schedule, error) {
-	if old.acrossEdits != nil { // computed before
-		return old.acrossEdits, nil
+// scheduleOfMissed returns the schedule by which a job's missed due times are counted. That is its
+// current one, combined with the former ones if the job was edited after it missed a due time.
+func (d *DueTimes) scheduleOfMissed(job string, stored StoredJob, now time.Time) (*schedule.Schedule, error) {
+	if stored.cachedScheduleOfMissed != nil {
+		return stored.cachedScheduleOfMissed, nil
 	}
-	if old.Due() > old.Job.UpdatedAt {
-		return d.Schedules.Get(old.Job.Definition.Schedule, job)
+	if editedSinceDue := stored.Job.UpdatedAt >= stored.Due(); !editedSinceDue {
+		return d.Schedules.Get(stored.Job.Definition.Schedule, job)
 	}
 	var sched *schedule.Schedule
 	err := d.View(func(r *store.Reader) (err error) {
-		sched, err = scheduleAcrossEdits(r, d.Schedules, job, old.Job, old.Due(), now.UnixNano())
+		sched, err = scheduleAcrossEdits(r, d.Schedules, job, stored.Job, stored.Due(), now.UnixNano())
 		return err
 	})
 	return sched, err
@@ -154,25 +153,25 @@ func (d *DueTimes) scheduleAcrossEditsOf(job string, old StoredJob, now time.Tim
 // passed since the backup was made and do not run, and the next due time. That is 0 if there is none,
 // and for a job with a fixed delay, which counts from now. r reads the backup.
 func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st *store.Schedule, now time.Time) (*raftfsm.Span, int64, error) {
-	old := StoredJob{Job: rec, State: st}
+	stored := StoredJob{Job: rec, State: st}
 	var err error
-	if old.recorded, err = dueTimesWithRecordAhead(r, job, st, old.Due()); err != nil {
+	if stored.recorded, err = dueTimesFiredAhead(r, job, st, stored.Due()); err != nil {
 		return nil, 0, err
 	}
+	const countAll = math.MaxUint64
 	def := rec.Definition
 	if def.FixedDelay > 0 || def.Schedule == "" {
-		return d.UnrecordedUpTo(job, old, now, store.Reason_REASON_RESTORE), 0, nil
+		return d.unrecordedSpan(countAll, job, stored, now, store.Reason_REASON_RESTORE), 0, nil
 	}
 	sched, err := d.Schedules.Get(def.Schedule, job)
 	if err != nil {
 		return nil, 0, err
 	}
-	// Read the earlier versions from the backup now. Otherwise passedUpTo would look for them in the store.
-	if old.acrossEdits, err = scheduleAcrossEdits(r, d.Schedules, job, rec, old.Due(), now.UnixNano()); err != nil {
+	// Read the earlier versions from the backup now. Otherwise unrecordedSpan would look for them in the store.
+	if stored.cachedScheduleOfMissed, err = scheduleAcrossEdits(r, d.Schedules, job, rec, stored.Due(), now.UnixNano()); err != nil {
 		return nil, 0, err
 	}
-	const countAll = math.MaxUint64
-	span := d.passedUpTo(countAll, job, old, now, store.Reason_REASON_RESTORE)
+	span := d.unrecordedSpan(countAll, job, stored, now, store.Reason_REASON_RESTORE)
 	if next, ok := sched.Next(now); ok {
 		return span, next.UnixNano(), nil
 	}

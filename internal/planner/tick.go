@@ -18,7 +18,7 @@ const (
 // the job's priority. On time, the execution starts. Late, the misfire policy decides. If the
 // time-zone data has changed, the schedule moves and nothing runs.
 //
-// The Fire is nil if the job is not due any more, or is put aside (held) until later: the clock is
+// The Fire is nil if the job is not due any more, or is put aside until later: the clock is
 // not set, the job is busy, or another command has to be committed first.
 func (p *Planner) planFire(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.Fire, int32, error) {
 	job, err := r.Job(e.Job)
@@ -34,18 +34,18 @@ func (p *Planner) planFire(r *store.Reader, e store.DueEntry, now int64) (*raftf
 	}
 	due := st.NextDue
 	if due > now+int64(p.cfg.LookAhead) {
-		return nil, 0, nil // a held job was edited: its new entry is in the index
+		return nil, 0, nil // e is outdated: an edit has moved the due time, which has its own entry
 	}
-	p.clock.noteUsed(now) // to notice if the clock is set back from this reading
-	if p.logIfUnset(r, now) {
-		p.agenda.hold(e, now+sleepMax)
+	p.clock.noteReading(now)        // to notice if the clock is set back from this reading
+	if p.detectUnsetClock(r, now) { // the machine has not learned the time since it booted
+		p.agenda.revisitAt(e, now+sleepMax)
 		return nil, 0, nil
 	}
 	def := job.Definition
 	busy := st.Active > 0 && def.Overlap != store.Overlap_OVERLAP_ALLOW_ALL
 	skipRequested := due == st.SkipDue        // a caller has asked to skip this run
 	if due > now && (busy || skipRequested) { // either may still change, so decide at the due time
-		p.agenda.hold(store.DueEntry{At: due, Kind: store.DueTick, Job: e.Job}, due)
+		p.agenda.revisitAt(store.DueEntry{At: due, Kind: store.DueTick, Job: e.Job}, due)
 		return nil, 0, nil
 	}
 	fire, err := p.fireBySchedule(r, e, job, st, now)
@@ -70,11 +70,8 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 	}
 	fixedDelay := sched.Is(schedule.KindAfter) // can be due at any time
 	if !fixedDelay && !sched.Due(time.Unix(0, due)) {
-		// The schedule no longer has this due time, so the time-zone data has changed. Move the job on
-		// from the latest time that it has reached. A time beyond both now and due does not count:
-		// only a fast clock can have stored it.
-		reached := min(accountedUntil(r, job, st), max(now, due))
-		return fireToMove(sched, e.Job, job, st, reached, now), nil
+		// Only new time-zone data takes a stored due time out of a schedule.
+		return zoneCorrectionWhenDue(r, sched, e.Job, job, st, now), nil
 	}
 	fire, err := newFire(r, e.Job, job, st, sched, now)
 	if err != nil {
@@ -85,11 +82,19 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 		return nil, err
 	}
 	if backfill != nil {
-		p.clock.queueCommand(backfill)
-		p.agenda.hold(e, now+int64(busyDelay))
+		p.clock.queueBackfill(backfill) // watchClock commits it
+		p.agenda.revisitAt(e, now+int64(busyDelay))
 		return nil, nil
 	}
 	return fire, nil
+}
+
+// zoneCorrectionWhenDue returns the Fire for a job that is about to run at a due time which new time-zone
+// data has removed. The Fire runs nothing, and sets a next due time after all that the job has handled.
+func zoneCorrectionWhenDue(r *store.Reader, sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, now int64) *raftfsm.Fire {
+	latestPlausible := max(now, st.NextDue) // only a fast clock can have stored a later time
+	handledUpTo := min(latestTimeReached(r, job, st), latestPlausible)
+	return zoneCorrection(sched, id, job, st, handledUpTo, now)
 }
 
 // newFire returns the Fire command for a job's next due time. If that was missed, the Fire also
@@ -110,10 +115,9 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 	switch {
 	case firstValid > due: // a wrong clock has set the due time: move on and run nothing
 		fire.NextDue = nextAfter(sched, firstValid-1) // at or after firstValid
-		// This range adds no record. It only keeps an edit from withdrawing executions that have come due.
-		fire.Spans = []*raftfsm.Span{emptySpan(due)}
+		keepExistingExecutions(fire, due)
 	case fixedDelay: // no next due time: the end of the execution sets it
-		at, err := firstWithoutRecord(r, id, st, due)
+		at, err := firstWithoutRecord(r, id, st, due) // after a clock was set back, an earlier run may occupy due
 		if err != nil {
 			return nil, err
 		}
@@ -149,30 +153,38 @@ func fireOnTime(fire *raftfsm.Fire, job string, sched *schedule.Schedule, due in
 }
 
 // recordedDueTimes are due times of a job that have a record although its schedule has not reached them.
-// The value is true if the record is final, and false if the due time may still run.
-type recordedDueTimes map[int64]bool
+type recordedDueTimes map[int64]recordKind
 
-// committedAheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
+// recordKind says whether a due time has a record, and whether it may still run.
+type recordKind uint8
+
+const (
+	noRecord      recordKind = iota
+	wronglyMissed            // a fast clock has recorded it as missed, so it may still run
+	finalRecord              // it must not run again
+)
+
+// firedAheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
 // back to the time of the edit. Executions that were fired ahead of that, and have begun, stay.
-const committedAheadMax = int64(5 * time.Second)
+const firedAheadMax = int64(5 * time.Second)
 
-// dueTimesWithRecordAhead returns the due times from first on that already have a record, so that they
+// dueTimesFiredAhead returns the due times from first on that already have a record, so that they
 // are not recorded as missed, too. That happens when an edit moves the schedule back to first, but
 // executions that were committed ahead of their due time have begun.
-func dueTimesWithRecordAhead(r *store.Reader, job string, st *store.Schedule, first int64) (recordedDueTimes, error) {
+func dueTimesFiredAhead(r *store.Reader, job string, st *store.Schedule, first int64) (recordedDueTimes, error) {
 	if st.LastDue < first { // no record is that late; saves a scan for each job after an outage
 		return nil, nil
 	}
 	var out recordedDueTimes
 	err := r.Executions(job, store.KeyFloor(first), func(key string, x *store.Execution) (bool, error) {
-		if x.Due > first+committedAheadMax { // nothing is committed that far ahead
+		if x.Due > first+firedAheadMax { // nothing is committed that far ahead
 			return false, nil
 		}
 		if isScheduled(key, x, st.Generation) {
 			if out == nil {
 				out = recordedDueTimes{}
 			}
-			out[x.Due] = true
+			out[x.Due] = finalRecord
 		}
 		return true, nil
 	})

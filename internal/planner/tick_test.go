@@ -127,7 +127,7 @@ func TestCount(t *testing.T) {
 // TestTroubleEnds: a job that can be planned again is no longer named.
 func TestTroubleEnds(t *testing.T) {
 	p := New(Config{Schedules: new(schedule.Cache), LookAhead: time.Second, Logger: slog.New(slog.DiscardHandler)})
-	p.holdUnplannable(store.DueEntry{Kind: store.DueTick, Job: "j"}, 0, errors.New("unreadable"))
+	p.putAsideUnplannable(store.DueEntry{Kind: store.DueTick, Job: "j"}, 0, errors.New("unreadable"))
 	if len(p.Trouble()) != 1 {
 		t.Fatal("a job that cannot be planned is not named")
 	}
@@ -176,7 +176,7 @@ func TestAgenda(t *testing.T) {
 	}
 
 	tick := store.DueEntry{At: 150, Kind: store.DueTick, Job: "j"}
-	a.hold(tick, 150)
+	a.revisitAt(tick, 150)
 	if _, act := a.nextTimes(10); act != 150 {
 		t.Fatalf("a held entry is to be looked at at %d, not at 150", act)
 	}
@@ -189,9 +189,9 @@ func TestAgenda(t *testing.T) {
 	if _, ready, _ := a.startScan(100); len(ready) != 1 || ready[0] != tick {
 		t.Fatalf("a job that became free does not come up: %v", ready)
 	}
-	a.hold(tick, 150)
+	a.revisitAt(tick, 150)
 	a.observe(&raftfsm.Effects{Changes: []raftfsm.Change{{Kind: raftfsm.JobPut, Job: "j"}}})
-	if a.isHeld(tick) {
+	if a.isPutAside(tick) {
 		t.Fatal("an edited job is still held for the old definition")
 	}
 }
