@@ -130,22 +130,14 @@ func (o Options) withDefaults() (Options, error) {
 	if err := checkLabels("Options.Labels", o.Labels); err != nil {
 		return o, err
 	}
-	for _, n := range []struct {
-		field string
-		v     int64
-	}{
-		{"Options.Concurrency", int64(o.Concurrency)}, {"Options.DrainTimeout", int64(max(o.DrainTimeout, 0))}, // a negative one means no limit
-		{"Options.StuckAfter", int64(o.StuckAfter)}, {"Options.MaxOutput", int64(o.MaxOutput)},
-	} {
-		if n.v < 0 {
-			return o, invalid(n.field, "is negative")
-		}
-		if n.v > int64(maxDuration) {
-			return o, invalid(n.field, "is above %v", maxDuration)
-		}
-	}
-	if o.LockTimeout > maxDuration {
-		return o, invalid("Options.LockTimeout", "is above %v", maxDuration)
+	if err := cmp.Or(
+		checkAmount("Options.Concurrency", o.Concurrency),
+		checkNoOverflow("Options.DrainTimeout", o.DrainTimeout), // a negative one means no limit
+		checkAmount("Options.StuckAfter", o.StuckAfter),
+		checkAmount("Options.MaxOutput", o.MaxOutput),
+		checkNoOverflow("Options.LockTimeout", o.LockTimeout),
+	); err != nil {
+		return o, err
 	}
 	if o.MaxOutput > maxOutputLimit {
 		return o, invalid("Options.MaxOutput", "%d is above %d", o.MaxOutput, maxOutputLimit)
@@ -233,37 +225,38 @@ func (s *Scheduler) makeParts() {
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
 	s.commits = commit.Committer{View: s.view, Propose: s.proposeAll, Now: s.now, NewID: commandID}
 	s.declarer = declare.New(s.declarerConfig())
-	view := func(fn func(*store.Reader) error) error { return s.node.Store().View(fn) }
-	leads := func() bool { return s.node.IsLeader() }
+	s.planner = planner.New(s.plannerConfig())
+	s.agent = agent.New(s.agentConfig())
+	s.dispatcher = s.agent.Dispatcher()
+	s.eventLog = eventlog.New(s.eventLogConfig())
+	s.overdueJobs = overdue.New(s.overdueConfig())
+}
+
+// plannerConfig connects the planner, which decides what is due, with the scheduler.
+func (s *Scheduler) plannerConfig() planner.Config {
 	retention := s.options.Retention
-	s.planner = planner.New(planner.Config{
-		View: view,
+	inSimulation := testhook.ProcessOf(s.log) != nil // a test marks a simulated process by its logger
+	return planner.Config{
+		View: s.viewStore,
 		Propose: func(ctx context.Context, c []*raftfsm.Command) ([]*raftfsm.Result, error) {
 			return s.node.Propose(ctx, c)
 		},
 		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
 		Retention:      planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
-		SimulatedClock: testhook.ProcessOf(s.log) != nil, // a simulated clock never jumps
+		SimulatedClock: inSimulation,
 		DiskFull:       func() bool { return s.node.DiskFull() },
-	})
-	s.agent = agent.New(s.agentConfig())
-	s.dispatcher = s.agent.Dispatcher()
-	s.eventLog = eventlog.New(eventlog.Config{
-		Logger: s.log, Leads: leads, Alone: s.options.Cluster == nil,
-		Led:     func() bool { return s.node.Led(s.node.Store().Applied().GetTerm()) }, // true on one node, which logs for all
-		Missing: s.missing,                                                             // handlers and labels that no node has
-	})
-	watch := overdue.Config{
-		View: view, Leads: leads, Now: s.now, Logger: s.log, EventLog: s.eventLog, Dir: s.options.Dir, Listeners: s.hub.overdueListeners(),
 	}
-	if c := s.options.Cluster; c != nil {
-		watch.Lease = c.Lease // without contact to the leader, a node cannot tell what is overdue
-		watch.Contact = func() overdue.Contact {
-			a := s.agent
-			return overdue.Contact{Alive: a.Alive(), Behind: a.Behind(), Removed: a.Removed(), Last: a.LastContact()}
-		}
+}
+
+// applyTestHooks lets tests adjust the Raft node. Outside tests it does nothing.
+func (s *Scheduler) applyTestHooks(cfg *raftfsm.Config) {
+	if p := testhook.ProcessOf(s.log); p != nil { // a test marks a simulated process by its logger
+		testhook.ReduceBackgroundWork(cfg) // no compactions, syncs or short timeouts
+		p.OnKill(s.dispatcher.Close)
 	}
-	s.overdueJobs = overdue.New(watch)
+	if testhook.Raft != nil {
+		testhook.Raft(cfg)
+	}
 }
 
 // applied passes a committed batch to the components of this node. It runs in the state
@@ -296,8 +289,9 @@ func (s *Scheduler) now() time.Time {
 // space, to release the directory. If the disk did not answer in time, another call waits for
 // it again.
 func (s *Scheduler) Close() error {
-	if s.options.DrainTimeout < 0 {
-		s.stopTimer.NoteClose() // the drain has no limit, but a second or late Close interrupts it
+	if drainIsUnlimited := s.options.DrainTimeout < 0; drainIsUnlimited {
+		// Interrupts the drain if this is the second Close, or if the drain began long ago.
+		s.stopTimer.NoteClose()
 	}
 	s.closeMu.Lock()
 	defer s.closeMu.Unlock()

@@ -14,7 +14,6 @@ import (
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/backup"
 	"github.com/chronos-go/chronos/internal/locks"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -147,8 +146,8 @@ func (c Cluster) checkPeers(node string) error {
 	return nil
 }
 
-// addr returns the address at which the other nodes reach this one.
-func (c *Cluster) addr(node string) string {
+// peerAddr returns the address of a node in Peers, or "" if it is not listed.
+func (c *Cluster) peerAddr(node string) string {
 	for _, p := range c.Peers {
 		if p.Node == node {
 			return p.Addr
@@ -266,13 +265,14 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	return translate(s.node.Remove(ctx, node))
 }
 
-// nodeConfig derives the configuration of the log from the options.
+// nodeConfig derives the configuration of the Raft node from the options. With FastTakeover it also
+// sets s.heldListener, which keeps the port open after that node has closed.
 func (s *Scheduler) nodeConfig() raftfsm.Config {
 	o := &s.options
 	cfg := raftfsm.Config{
 		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied,
 		TrustView: o.TrustView, LockTimeout: o.LockTimeout,
-		Busy: s.dispatcher.Rush, // flushes wait while many attempts start
+		Busy: s.dispatcher.Rush, // reports that many attempts are about to start, so flushes wait
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
@@ -283,13 +283,7 @@ func (s *Scheduler) nodeConfig() raftfsm.Config {
 		}
 		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
 	}
-	if p := testhook.ProcessOf(s.log); p != nil { // a test simulates this process
-		testhook.ReduceBackgroundWork(&cfg) // no compactions, syncs or short timeouts
-		p.OnKill(s.dispatcher.Close)
-	}
-	if testhook.Raft != nil {
-		testhook.Raft(&cfg)
-	}
+	s.applyTestHooks(&cfg)
 	return cfg
 }
 
@@ -308,15 +302,17 @@ func (s *Scheduler) agentConfig() agent.Config {
 	cfg := agent.Config{
 		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, DrainTimeout: o.DrainTimeout, Logger: s.log,
 		Dispatch: dispatch.Config{
-			Grace: o.StuckAfter, MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.around(),
+			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),
+			Grace: o.StuckAfter, // how long a canceled handler may take to return
 		},
-		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError, SweepRestore: s.backups.RemoveAborted,
-		OriginName: func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
+		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
+		SweepRestore: s.backups.RemoveAborted, // removes what an aborted restore has loaded
+		OriginName:   func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
-			Addr: c.addr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
+			Addr: c.peerAddr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
 			Plan: s.planner.Run, Fenced: func() { s.locks.LoseAll(ErrFenced) }, // named locks end with the node's lease
 		}
 	}

@@ -178,24 +178,27 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err := s.begin(ctx); err != nil {
 		return Declared{}, err
 	}
-	// Revision numbers the releases of your program. While a live node has declared a higher one, this list
-	// is kept instead of applied.
 	if s.options.Cluster == nil {
 		o.Revision = 0 // there is no other node to compare with
 	}
 	if o.Revision > 0 {
-		jobs = slices.Clone(jobs) // it may be applied later, when no higher revision is left
+		// While a node runs a newer release of the program (a higher Revision), the declarer
+		// postpones this list. So it may read jobs after this call has returned.
+		jobs = slices.Clone(jobs)
 	}
-	list := declare.List{Owner: owner, Revision: o.Revision, Jobs: make([]string, len(jobs)), Index: make(map[string]int, len(jobs))}
-	if err := s.checkList(ctx, &list, jobs, o.AllowEmpty); err != nil {
+	list, err := s.buildList(ctx, owner, jobs, o)
+	if err != nil {
+		return Declared{}, err
+	}
+	if err := s.requireJobLevels(ctx, jobs); err != nil {
 		return Declared{}, err
 	}
 	list.Put = func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.putOwned(ctx, &jobs[i], owner, old)
 	}
-	s.setAdoptAndRemove(&list, o)
-	list.Foreign, list.Taken, list.Failed = ownerErrorFor(owner), jobTakenError, failedJobsError // these make the public errors
-	out, err := s.declarer.Declare(ctx, list)
+	s.setAdoptAndRemove(list, o)
+	setErrorConstructors(list)
+	out, err := s.declarer.Declare(ctx, *list)
 	return Declared(out), err
 }
 
@@ -223,32 +226,49 @@ func (s *Scheduler) setAdoptAndRemove(list *declare.List, o DeclareOptions) {
 	}
 }
 
-// checkList checks all jobs of a Declare before anything is changed, and fills in the actor and the
-// job IDs of list. If all are valid, it enables the feature level that they need.
-func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Job, allowEmpty bool) (err error) {
-	if list.Owner == "" {
-		return invalid("owner", "is required: the name of the program or the file that declares the jobs; it stays the same over releases")
+// setErrorConstructors gives the declarer the functions that make this package's errors.
+func setErrorConstructors(list *declare.List) {
+	list.Foreign = ownerErrorFor(list.Owner) // jobs belong to other owners
+	list.Taken = jobTakenError               // another owner has put a job during the call
+	list.Failed = failedJobsError            // jobs could not be put
+}
+
+// buildList validates the arguments of a Declare, and returns them as a list for the declarer.
+func (s *Scheduler) buildList(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (*declare.List, error) {
+	if owner == "" {
+		return nil, invalid("owner", "is required: the name of the program or the file that declares the jobs; it stays the same over releases")
 	}
-	if err := checkText("owner", list.Owner, maxLabelValue); err != nil {
-		return err
+	if err := checkText("owner", owner, maxLabelValue); err != nil {
+		return nil, err
 	}
-	if list.Actor, err = actorOf(ctx); err != nil {
-		return err
+	actor, err := actorOf(ctx)
+	if err != nil {
+		return nil, err
 	}
-	if len(jobs) == 0 && !allowEmpty {
-		return invalid("jobs", "is empty, which would remove all jobs of owner %q; set DeclareOptions.AllowEmpty if you mean that", list.Owner)
+	if len(jobs) == 0 && !o.AllowEmpty {
+		return nil, invalid("jobs", "is empty, which would remove all jobs of owner %q; set DeclareOptions.AllowEmpty if you mean that", owner)
 	}
-	if slices.ContainsFunc(jobs, func(j Job) bool { return j.Webhook != nil && j.Webhook.keepsSecrets() }) {
-		// A webhook refers to stored secrets, which another node may have written a moment ago.
+	if slices.ContainsFunc(jobs, func(j Job) bool { return j.Webhook != nil && j.Webhook.refersToStoredSecrets() }) {
+		// Catch up, because another node may have stored the secrets a moment ago.
 		if err := s.retryWhileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
-			return err
+			return nil, err
 		}
 	}
+	list := &declare.List{Owner: owner, Actor: actor, Revision: o.Revision}
+	if err := s.fillList(list, jobs); err != nil {
+		return nil, err
+	}
+	return list, nil
+}
+
+// fillList validates jobs and enters their IDs in list. Its error names all jobs that are not valid.
+func (s *Scheduler) fillList(list *declare.List, jobs []Job) error {
+	list.Jobs, list.Index = make([]string, len(jobs)), make(map[string]int, len(jobs))
 	var bad []JobError
 	others := byID(jobs)
 	for i := range jobs {
 		list.Jobs[i] = jobs[i].ID
-		err := s.checkListed(list, i, &jobs[i])
+		err := s.indexAndValidate(list, i, &jobs[i])
 		if err == nil {
 			err = s.checkFollowCycle(&jobs[i], others)
 		}
@@ -259,6 +279,12 @@ func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Jo
 	if len(bad) > 0 {
 		return &DeclareError{Jobs: bad}
 	}
+	return nil
+}
+
+// requireJobLevels enables the feature levels that jobs need. It fails if a member of the cluster does
+// not support them.
+func (s *Scheduler) requireJobLevels(ctx context.Context, jobs []Job) error {
 	for i := range jobs {
 		if err := s.requireJobLevel(ctx, &jobs[i]); err != nil {
 			return fmt.Errorf("job %s: %w", jobs[i].ID, err)
@@ -267,8 +293,8 @@ func (s *Scheduler) checkList(ctx context.Context, list *declare.List, jobs []Jo
 	return nil
 }
 
-// checkListed checks one job of a list, and notes its position.
-func (s *Scheduler) checkListed(list *declare.List, i int, job *Job) error {
+// indexAndValidate notes in list.Index that job has position i, and validates the job.
+func (s *Scheduler) indexAndValidate(list *declare.List, i int, job *Job) error {
 	if err := checkID("Job.ID", job.ID); err != nil {
 		return err
 	}

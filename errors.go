@@ -103,15 +103,15 @@ func translate(err error) error {
 
 // publicError adds a public error to an error of an internal package.
 type publicError struct {
-	public, cause error
-	sameWords     bool // the text of cause may begin with the words of public
+	public, cause      error
+	omitRepeatedPrefix bool
 }
 
-// Error puts the public error's text before that of the cause, unless the cause begins with the same
-// words.
+// Error returns "{public}: {cause}". With omitRepeatedPrefix, "chronos: X: X: details" is shortened to
+// "chronos: X: details".
 func (e *publicError) Error() string {
 	text := "chronos: " + e.cause.Error()
-	if e.sameWords && strings.HasPrefix(text, e.public.Error()) {
+	if e.omitRepeatedPrefix && strings.HasPrefix(text, e.public.Error()) {
 		return text
 	}
 	return e.public.Error() + ": " + e.cause.Error()
@@ -124,7 +124,7 @@ func toPublic(err error) error {
 	if peers := (*raftfsm.PeersError)(nil); errors.As(err, &peers) {
 		return invalid(peers.Path, "%s", peers.Reason)
 	}
-	for _, pair := range []struct{ inner, outer error }{
+	for _, pair := range []struct{ internal, public error }{
 		{store.ErrDiskFull, ErrDiskFull},
 		{store.ErrLocked, ErrLocked},
 		{store.ErrCorrupt, ErrCorrupt},
@@ -141,8 +141,10 @@ func toPublic(err error) error {
 		{raftfsm.ErrLevel, ErrConflict},
 		{raftfsm.ErrLeftBehind, ErrConflict},
 	} {
-		if errors.Is(err, pair.inner) {
-			return &publicError{public: pair.outer, cause: err, sameWords: "chronos: "+pair.inner.Error() == pair.outer.Error()}
+		if errors.Is(err, pair.internal) {
+			// If both errors have the same text, the message says it only once.
+			sameText := pair.public.Error() == "chronos: "+pair.internal.Error()
+			return &publicError{public: pair.public, cause: err, omitRepeatedPrefix: sameText}
 		}
 	}
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
@@ -226,6 +228,22 @@ func checkText(field, text string, limit int) error {
 		if unicode.IsControl(r) && r != '\n' && r != '\t' {
 			return invalid(field, "contains the control character %U", r)
 		}
+	}
+	return nil
+}
+
+// checkAmount checks that a count or duration is neither negative nor so large that sums overflow.
+func checkAmount[T int | time.Duration](field string, v T) error {
+	if v < 0 {
+		return invalid(field, "is negative")
+	}
+	return checkNoOverflow(field, time.Duration(v))
+}
+
+// checkNoOverflow checks that d is small enough to be added to a time.
+func checkNoOverflow(field string, d time.Duration) error {
+	if d > maxDuration {
+		return invalid(field, "is above %v", maxDuration)
 	}
 	return nil
 }

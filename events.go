@@ -153,9 +153,9 @@ type eventStream struct {
 }
 
 // run sends the stored events after the cursor, and then new ones, until nobody reads any more.
+// Whenever the reader falls behind the new ones, it goes back to the stored ones.
 func (es *eventStream) run(ctx context.Context) {
-	// The cursor may come from a node that is ahead of this one. Catch up first.
-	for replay.Newest(es.s.node.Store().Applied()).Number < es.position.At.Number {
+	for es.cursorIsAheadOfNode() {
 		if err := es.s.Sync(ctx); err == nil {
 			break
 		}
@@ -166,26 +166,43 @@ func (es *eventStream) run(ctx context.Context) {
 		}
 	}
 	for es.sendStored() {
-		if !es.sendLive() { // true: it has missed events, so read them from the state again
+		if es.sendLive() == readerGone {
 			return
 		}
 	}
 }
 
-// sendLive sends events as they happen. It returns true when it has missed some, which then have to
-// be read from the state, and false when nobody reads any more.
-func (es *eventStream) sendLive() bool {
+// cursorIsAheadOfNode reports whether the reader has seen, on another node, events that this node has
+// not applied yet.
+func (es *eventStream) cursorIsAheadOfNode() bool {
+	return es.cursor().Number > replay.Newest(es.s.node.Store().Applied()).Number
+}
+
+// cursor returns the position of the last stored event that the reader has seen.
+func (es *eventStream) cursor() replay.Position { return es.position.At }
+
+// readerState says how an eventStream continues.
+type readerState uint8
+
+const (
+	readerUpToDate readerState = iota
+	readerBehind               // it has missed events, which have to be read from the state
+	readerGone                 // nobody reads any more
+)
+
+// sendLive sends events as they happen, until the reader has missed some or is gone.
+func (es *eventStream) sendLive() readerState {
 	for {
 		select {
 		case ev, open := <-es.sub.ch:
 			if !open {
-				return false
+				return readerGone
 			}
-			if inOrder, reading := es.sendIfNext(ev); !inOrder || !reading {
-				return reading
+			if state := es.sendIfNext(ev); state != readerUpToDate {
+				return state
 			}
 		case <-es.sub.missed:
-			return true
+			return readerBehind
 		}
 	}
 }
@@ -207,7 +224,7 @@ func (es *eventStream) sendStored() bool {
 			if c.Gap {
 				ev = Event{Kind: EventGap, At: es.s.now(), Cursor: ev.Cursor}
 			}
-			if !es.send(ev) {
+			if es.send(ev) == readerGone {
 				return false
 			}
 		}
@@ -215,35 +232,41 @@ func (es *eventStream) sendStored() bool {
 	return true
 }
 
-// sendIfNext sends an event that has just happened, if it is the next for this reader. Stored events
-// have consecutive numbers, and es.position is at the last one sent. If earlier events are missing, it
-// sends nothing, and inOrder is false. reading is false if nobody reads any more.
-func (es *eventStream) sendIfNext(ev Event) (inOrder, reading bool) {
-	at := replay.Parse(ev.Cursor)
+// sendIfNext sends an event that has just happened, unless the reader has seen it or lacks earlier
+// ones. Stored events have consecutive numbers from 1 on.
+func (es *eventStream) sendIfNext(ev Event) readerState {
+	pos, lastSent := replay.Parse(ev.Cursor), es.cursor().Number
 	switch {
-	case at.Number == 0: // not stored: an overdue job, or a change before feature level 4 began to store events
-		ev.Cursor = es.position.At.String() // a reader continues after the last stored one
-		if ev.Dropped > 0 && !es.send(Event{Kind: EventGap, At: ev.At, Cursor: ev.Cursor}) {
-			return false, false
-		}
-	case at.Number <= es.position.At.Number: // sendStored has sent it
-		return true, true
-	case at.Number > es.position.At.Number+1:
-		return false, true
-	default:
-		es.position.Pass(at)
+	case pos.Number == 0:
+		return es.sendUnstored(ev)
+	case pos.Number <= lastSent:
+		return readerUpToDate
+	case pos.Number > lastSent+1:
+		return readerBehind
 	}
-	ev.Dropped = 0 // this stream reports losses as EventGap
-	return true, es.send(ev)
+	es.position.Pass(pos) // advances the cursor
+	ev.Dropped = 0        // no stored event is missing
+	return es.send(ev)
 }
 
-// send waits until the reader takes an event. It returns false if the listener has ended.
-func (es *eventStream) send(ev Event) bool {
+// sendUnstored sends an event that the state does not keep, such as that of an overdue job. Such events
+// cannot be read again, so an EventGap comes first if some were dropped.
+func (es *eventStream) sendUnstored(ev Event) readerState {
+	ev.Cursor = es.cursor().String() // a reader continues after the last stored one
+	if ev.Dropped > 0 && es.send(Event{Kind: EventGap, At: ev.At, Cursor: ev.Cursor}) == readerGone {
+		return readerGone
+	}
+	ev.Dropped = 0 // the gap has reported them
+	return es.send(ev)
+}
+
+// send waits until the reader takes an event, or is gone.
+func (es *eventStream) send(ev Event) readerState {
 	select {
 	case es.out <- ev:
-		return true
+		return readerUpToDate
 	case <-es.sub.ended:
-		return false
+		return readerGone
 	}
 }
 

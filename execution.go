@@ -393,8 +393,9 @@ type Parent struct {
 	EndedAt         time.Time
 }
 
-// Parents lists the executions that another one follows, oldest first, until retention removes the
-// one that follows. An execution that was skipped with ReasonPaused only counts its parents.
+// Parents lists the executions whose ends caused execution id, oldest first: if job B follows job A,
+// the parents of an execution of B are executions of A. The list lasts until retention removes
+// execution id. It is empty if that was skipped with ReasonPaused, which stores only their number.
 func (s *Scheduler) Parents(ctx context.Context, id string) iter.Seq2[Parent, error] {
 	job, exec, err := splitExecution(id)
 	if err != nil {

@@ -89,8 +89,8 @@ type Around func(ctx context.Context, c Call) (context.Context, func(Attempt))
 // Middleware is another name for Around, as other job libraries use it.
 type Middleware = Around
 
-// around adapts the functions of Options.Around to the dispatcher.
-func (s *Scheduler) around() (out []func(context.Context, *dispatch.Attempt, http.Header) (context.Context, func(dispatch.Result))) {
+// dispatchMiddleware adapts the functions of Options.Around to the dispatcher.
+func (s *Scheduler) dispatchMiddleware() (out []func(context.Context, *dispatch.Attempt, http.Header) (context.Context, func(dispatch.Result))) {
 	for _, fn := range s.options.Around {
 		if fn == nil {
 			continue
@@ -220,8 +220,8 @@ func (s *Scheduler) newHandlerCall(ctx context.Context, a *dispatch.Attempt) (*h
 // revoked reports whether this node has lost the attempt.
 func (c *handlerCall) revoked() bool { return errors.Is(context.Cause(c.ctx), ErrRevoked) }
 
-// fencedOr returns ErrFenced if this node has lost the attempt, and else the error.
-func (c *handlerCall) fencedOr(err error) error {
+// wrapIfRevoked returns ErrFenced if this node has lost the attempt, and else the error.
+func (c *handlerCall) wrapIfRevoked(err error) error {
 	if c.revoked() {
 		return fmt.Errorf("%w: the attempt was revoked (%w)", ErrFenced, err)
 	}
@@ -281,33 +281,30 @@ func LastCheckpoint(ctx context.Context) (Saved, bool) {
 // that one that is delayed in the network cannot replace a newer one.
 func (c *handlerCall) checkpoint(ctx context.Context, data []byte) error {
 	number := c.checkpoints.Add(1)
-	ctx, cancel := c.withSaveGrace(ctx)
+	ctx, cancel := c.outliveAttemptBriefly(ctx)
 	defer cancel()
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	body := &raftfsm.Checkpoint{Job: job, Execution: exec, Token: c.attempt.Token, Number: number, Data: data}
 	for {
-		err := c.s.requireLevel(ctx, raftfsm.Level4, "Checkpoint")
+		res, err := c.s.proposeCheckpoint(ctx, body)
 		if err == nil {
-			var res *raftfsm.Result
-			if res, err = c.s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}); err == nil {
-				return resultError(res)
-			}
+			return resultError(res)
 		}
 		if !errors.Is(err, ErrNoLeader) {
-			return c.fencedOr(err)
+			return c.wrapIfRevoked(err)
 		}
 		select {
 		case <-time.After(leaderPause):
 		case <-ctx.Done():
-			return c.fencedOr(err)
+			return c.wrapIfRevoked(err)
 		}
 	}
 }
 
-// withSaveGrace returns a context that ends saveGrace after the attempt's, so that a handler can save a
+// outliveAttemptBriefly returns a context that ends saveGrace after the attempt's, so that a handler can save a
 // checkpoint when it is stopped. There is no grace if the attempt was revoked, or if only ctx has
 // ended, for example by a timeout of the handler's own.
-func (c *handlerCall) withSaveGrace(ctx context.Context) (context.Context, context.CancelFunc) {
+func (c *handlerCall) outliveAttemptBriefly(ctx context.Context) (context.Context, context.CancelFunc) {
 	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
 		if attemptEnded := c.ctx.Err() != nil; attemptEnded && !c.revoked() {

@@ -150,7 +150,7 @@ func fieldNames(of reflect.Type, path string) (out []string) {
 			inner = inner.Elem()
 		}
 		switch {
-		case path == "" && notDefined[f.Name]:
+		case path == "" && nonDefinitionFields[f.Name]:
 		case inner.Kind() == reflect.Struct && inner != reflect.TypeFor[Schedule]():
 			out = append(out, fieldNames(inner, path+f.Name+".")...)
 		default:

@@ -196,15 +196,15 @@ func (c FieldChange) String() string {
 	return c.Field + ": " + text(c.Before) + " -> " + text(c.After)
 }
 
-// notDefined are the fields of Job that are not part of its definition.
-var notDefined = map[string]bool{"ID": true, "Note": true, "Version": true, "State": true}
+// nonDefinitionFields are the fields of Job that are not part of its definition.
+var nonDefinitionFields = map[string]bool{"ID": true, "Note": true, "Version": true, "State": true}
 
 // Diff returns what changes from this definition to another one, sorted by field. Both jobs have to
 // come from reads, for example Versions, or from Check: these fill in defaults. A secret counts as a
-// change only if it is set in one of them.
+// change only if it is added or removed.
 func (j Job) Diff(other Job) []FieldChange {
 	var out []FieldChange
-	for _, c := range fields.Diff(j, other, notDefined) {
+	for _, c := range fields.Diff(j, other, nonDefinitionFields) {
 		out = append(out, FieldChange{Field: c.Path, Before: c.Before, After: c.After})
 	}
 	return out
@@ -273,4 +273,16 @@ func (j *Job) ownLabels() map[string]string {
 	out := maps.Clone(j.Labels)
 	delete(out, OwnerLabel)
 	return out
+}
+
+// nanosOr returns t in Unix nanoseconds if it is in the years 1970 to 2261, which records can store.
+// Otherwise it returns ifEarlier, as for the zero time, or ifLater.
+func nanosOr(t time.Time, ifEarlier, ifLater int64) int64 {
+	switch {
+	case t.Year() < 1970:
+		return ifEarlier
+	case t.Year() > 2261:
+		return ifLater
+	}
+	return t.UnixNano()
 }

@@ -52,6 +52,14 @@ func (s *Scheduler) commitCall(ctx context.Context, c *raftfsm.Command) (*raftfs
 	return res, resultError(res)
 }
 
+// proposeCheckpoint tries once to commit a checkpoint. All members must support checkpoints.
+func (s *Scheduler) proposeCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) (*raftfsm.Result, error) {
+	if err := s.requireLevel(ctx, raftfsm.Level4, "Checkpoint"); err != nil {
+		return nil, err
+	}
+	return s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}})
+}
+
 // Delete removes the job. Its unfinished executions end as canceled: the contexts of running
 // handlers end, and their results are refused. Its history and versions stay readable as long
 // as Retention says. A job that is later put under the same ID is a new generation, which
@@ -89,48 +97,68 @@ func (s *Scheduler) DeleteIf(ctx context.Context, id string, version uint64) err
 	return s.delete(ctx, id, DeleteOptions{Version: version})
 }
 
-// delete removes a job. One command ends only a limited number of executions, so after the job is
-// deleted, it repeats the command until none is left.
+// delete removes a job and ends its executions.
 func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) error {
 	if err := checkID("id", id); err != nil {
 		return err
 	}
-	for jobDeleted := false; ; {
-		cmd, err := s.deleteCommand(ctx, id)
+	for {
+		cmd, err := s.deleteCommand(ctx, id, o.DropTriggers)
 		if err != nil {
 			return err
 		}
 		body := cmd.GetDelete()
-		body.DropTriggers = o.DropTriggers && s.node.Level() >= raftfsm.Level4 // triggers with a time exist only from this level on
-		if jobDeleted {
-			body.HasExpect = true // expects that there is no job: one that was put again meanwhile stays
-		} else if o.Version != 0 {
-			body.HasExpect, body.ExpectVersion = true, o.Version
-		}
+		body.HasExpect, body.ExpectVersion = o.Version != 0, o.Version
 		res, err := s.commitCall(ctx, cmd)
-		if jobDeleted && (errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict)) {
-			return nil // another call has removed the rest, or the job was put again
-		}
-		if errors.Is(err, ErrConflict) && res.GetCount() > 0 { // in a refusal, Count is the number of waiting triggers
+		switch {
+		case refusedForTriggers(res, err):
 			return fmt.Errorf("%w: %s", ErrTriggersWaiting, res.Text)
+		case err != nil:
+			return err
+		case res.Code == raftfsm.Code_CODE_STALE:
+			continue // the job has changed since it was read, and nothing was done
+		case hasExecutionsLeft(res):
+			return s.endRemainingExecutions(ctx, id, o.DropTriggers)
 		}
+		return nil
+	}
+}
+
+// endRemainingExecutions repeats the Delete command for a deleted job until all its executions have
+// ended, because one command ends only a limited number.
+func (s *Scheduler) endRemainingExecutions(ctx context.Context, id string, dropTriggers bool) error {
+	const versionOfNoJob = 0
+	for {
+		cmd, err := s.deleteCommand(ctx, id, dropTriggers)
 		if err != nil {
 			return err
 		}
-		if res.Code == raftfsm.Code_CODE_STALE {
-			continue // the job has changed since it was read, and nothing was done
-		}
-		jobDeleted = true
-		if res.Count == 0 { // no execution is left
+		body := cmd.GetDelete()
+		body.HasExpect, body.ExpectVersion = true, versionOfNoJob // spares a job that was put again
+		res, err := s.commitCall(ctx, cmd)
+		switch {
+		case errors.Is(err, ErrNotFound), errors.Is(err, ErrConflict):
+			return nil // another call has removed the rest, or the job was put again
+		case err != nil:
+			return err
+		case res.Code != raftfsm.Code_CODE_STALE && !hasExecutionsLeft(res):
 			return nil
 		}
 	}
 }
 
+// refusedForTriggers reports whether a Delete was refused because triggers wait. Count is their number.
+func refusedForTriggers(res *raftfsm.Result, err error) bool {
+	return errors.Is(err, ErrConflict) && res.GetCount() > 0
+}
+
+// hasExecutionsLeft reports whether an accepted Delete has left executions for another one to end.
+func hasExecutionsLeft(res *raftfsm.Result) bool { return res.Count != 0 }
+
 // deleteCommand makes the command that deletes a job. It records due times that passed while no node
 // was running, because nothing would record them after the deletion. The Base fields say what was
 // read, so that the state machine can refuse an outdated command.
-func (s *Scheduler) deleteCommand(ctx context.Context, id string) (*raftfsm.Command, error) {
+func (s *Scheduler) deleteCommand(ctx context.Context, id string, dropTriggers bool) (*raftfsm.Command, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
 	}
@@ -143,6 +171,7 @@ func (s *Scheduler) deleteCommand(ctx context.Context, id string) (*raftfsm.Comm
 		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(),
 		BaseWithdrawn: old.State.Withdrawn, // counts withdrawn executions, whose due times have lost their records
 		Overdue:       s.dueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED),
+		DropTriggers:  dropTriggers && s.node.Level() >= raftfsm.Level4, // triggers with a time exist only from this level on
 	}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}, nil
 }
@@ -376,10 +405,13 @@ func actorOf(ctx context.Context) (string, error) {
 	return actor, checkText("actor", actor, maxActor)
 }
 
-// view calls fn with the current state.
+// view calls fn with the current state, and translates errors to those of this package.
 func (s *Scheduler) view(fn func(*store.Reader) error) error {
-	return translate(s.node.Store().View(fn))
+	return translate(s.viewStore(fn))
 }
+
+// viewStore calls fn with the current state, and returns the store's errors as they are.
+func (s *Scheduler) viewStore(fn func(*store.Reader) error) error { return s.node.Store().View(fn) }
 
 // commitOne changes one job and returns it as stored. command makes the change from the job's
 // current state, and is called again if the job changes meanwhile. If there is nothing to do,

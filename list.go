@@ -273,23 +273,15 @@ func (q Query) indexedFailures() (out []store.Status) {
 	return out
 }
 
-// bounds returns From and To in nanoseconds. A bound outside the years 1970 to 2261 cannot be
-// written so; it becomes a value that excludes all records or none.
+// bounds returns From and To in Unix nanoseconds. A zero time means no limit.
 func (q Query) bounds() (from, to int64) {
-	from, to = math.MinInt64, math.MaxInt64
-	if !q.From.IsZero() && q.From.Year() >= 1970 {
-		from = math.MaxInt64
-		if q.From.Year() < 2262 {
-			from = q.From.UnixNano()
-		}
+	const noStart, noEnd = math.MinInt64, math.MaxInt64
+	const beforeAllRecords, afterAllRecords = noStart + 1, noEnd
+	from = nanosOr(q.From, noStart, afterAllRecords)
+	if q.To.IsZero() {
+		return from, noEnd
 	}
-	if !q.To.IsZero() && q.To.Year() < 2262 {
-		to = math.MinInt64 + 1
-		if q.To.Year() >= 1970 {
-			to = q.To.UnixNano()
-		}
-	}
-	return from, to
+	return from, nanosOr(q.To, beforeAllRecords, noEnd)
 }
 
 // Version is one definition that a job had, or its deletion.

@@ -259,8 +259,8 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 	if err != nil {
 		return nil, err
 	}
-	if due.Ended && put.ExpectVersion == 0 { // a caller that demands a version must get its refusal
-		return nil, nil
+	if expectsExistingJob := put.ExpectVersion != 0; due.Ended && !expectsExistingJob {
+		return nil, nil // a new job that would never run
 	}
 	put.NextDue = due.Next
 	put.Overdue = due.Missed // missed due times that are recorded, and do not run
@@ -282,12 +282,12 @@ func newPut(job *Job, def *store.Definition, old planner.StoredJob) *raftfsm.Put
 	return put
 }
 
-// dueAfterPut decides when a job is due after it was put. A job that has had its last run does not run
-// again if its owner declares it, because that happens at every start. A plain Put, or one with a
-// Version, runs it again.
+// dueAfterPut decides when a job is due after it was put. A finished job starts over, unless it is merely
+// declared again, as at every start of its program. Only a job with RemoveAfter may have no due time left.
 func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.StoredJob, now time.Time) (planner.DueAfterPut, error) {
-	mayRunAgain := job.Version != 0 || declare.OwnerOf(def) == ""
-	due, err := s.dueTimes.AfterPut(job.ID, def, old, mayRunAgain, now)
+	isDeclared, isExplicitEdit := declare.OwnerOf(def) != "", job.Version != 0 // an edit names the version it has read
+	startOver := !isDeclared || isExplicitEdit
+	due, err := s.dueTimes.AfterPut(job.ID, def, old, startOver, now)
 	if errors.Is(err, planner.ErrPassed) {
 		err = invalid("Job.Schedule", "%s has no due time after now (%s); if the program puts it at every start, set RemoveAfter", def.Schedule, now.UTC().Format(time.RFC3339))
 	}

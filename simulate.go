@@ -11,8 +11,8 @@ import (
 	"github.com/chronos-go/chronos/internal/simulate"
 )
 
-// simulatedPast is how many past executions of each job are used for its expected duration.
-const simulatedPast = 100
+// maxSamplesPerJob is how many past executions of each job are used for its expected duration.
+const maxSamplesPerJob = 100
 
 // Simulation is what jobs would do in a period, for tests and dashboards. Its size is limited;
 // Cut says what was left out.
@@ -237,12 +237,13 @@ func checkRange(from, to time.Time) error {
 	return nil
 }
 
-// durations returns how long past executions of each job took, sorted.
+// durations returns how long past executions of each job took, sorted. It takes the first
+// maxSamplesPerJob of each job.
 func durations(past []Execution) map[string][]time.Duration {
 	out := map[string][]time.Duration{}
 	for i := range past {
 		x := &past[i]
-		if d, ok := duration(x); ok && len(out[x.Job]) < simulatedPast {
+		if d, ok := duration(x); ok && len(out[x.Job]) < maxSamplesPerJob {
 			out[x.Job] = append(out[x.Job], d)
 		}
 	}

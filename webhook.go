@@ -256,8 +256,8 @@ func webhookFrom(rec *store.Webhook) *Webhook {
 	return w
 }
 
-// keepsSecrets reports whether the webhook refers to a stored secret.
-func (w *Webhook) keepsSecrets() bool {
+// refersToStoredSecrets reports whether the webhook refers to a stored secret.
+func (w *Webhook) refersToStoredSecrets() bool {
 	if w.Bearer == SecretKept || w.BasicPassword == SecretKept {
 		return true
 	}

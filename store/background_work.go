@@ -14,15 +14,23 @@ import (
 // disk is full. It also pauses it while there is nothing to write: Badger's compactors look for
 // work twenty times a second each. That takes most of the processor time of an idle program.
 
+// backgroundPause is one period in which Badger neither writes memtables nor compacts tables.
+type backgroundPause struct {
+	blocker *badger.StreamWriter // blocks that work until it is canceled
+}
+
+// isPaused reports whether Badger's background work is paused. The caller holds g.writing.
+func (g *generation) isPaused() bool { return g.currentPause != nil }
+
 // writeToBadger runs fn, which commits to Badger. It first resumes Badger's background work, which
 // is paused while the store is idle. If that work is being stopped because the disk is full,
 // writeToBadger returns ErrDiskFull at once, because the stop can last until there is free space.
 func (g *generation) writeToBadger(fn func() error) error {
-	if g.pausing.Load() {
+	if g.pausingForFullDisk.Load() {
 		return fmt.Errorf("%w: Badger is being stopped", ErrDiskFull)
 	}
-	g.lock()
-	defer g.writing.Unlock()
+	g.lockWriting()
+	defer g.unlockWriting()
 	if g.closed {
 		return ErrClosed
 	}
@@ -31,69 +39,79 @@ func (g *generation) writeToBadger(fn func() error) error {
 	return fn()
 }
 
-// lock locks g.writing, and counts the caller in g.lockWaiters meanwhile. A flush that holds the lock
+// lockWriting locks g.writing, and counts the caller in g.lockWaiters meanwhile. A flush that holds the lock
 // sees that count, and stops pausing for other work.
-func (g *generation) lock() {
+func (g *generation) lockWriting() {
 	g.lockWaiters.Add(1)
 	defer g.lockWaiters.Add(-1)
 	g.writing.Lock()
 }
 
+func (g *generation) unlockWriting() { g.writing.Unlock() }
+
 // pauseForFullDisk stops Badger's background work until there is free space. It waits for the work
 // that is running. Reads continue.
-func (g *generation) pauseForFullDisk(format func() *Format) error {
-	g.pausing.Store(true) // writes fail meanwhile, instead of waiting for the lock
-	defer g.pausing.Store(false)
-	g.lock()
-	defer g.writing.Unlock()
-	err := g.pauseLocked(format)
-	g.diskFull.Store(g.paused != nil)
+func (s *Store) pauseForFullDisk(g *generation) error {
+	g.pausingForFullDisk.Store(true) // writes fail meanwhile, instead of waiting for the lock
+	defer g.pausingForFullDisk.Store(false)
+	g.lockWriting()
+	defer g.unlockWriting()
+	err := s.pauseLocked(g)
+	g.pausedForFullDisk.Store(g.isPaused())
 	return err
 }
 
 // pauseLocked stops Badger's flushes and compactions until the next write. The caller holds g.writing.
-// Badger has no call for that, so this prepares a stream writer, which stops them until it is canceled.
-// The preparation is meant to fail after that step, or it might compact all tables. It fails if the
-// memtable has data, so pauseLocked first rewrites the format record.
-func (g *generation) pauseLocked(format func() *Format) error {
-	if inMemory := g.logSpace == nil; inMemory || g.paused != nil || g.closed {
+func (s *Store) pauseLocked(g *generation) (err error) {
+	if !g.onDisk() || g.isPaused() || g.closed {
 		return nil
 	}
-	if err := writeMeta(g.db, format(), nil); err != nil {
+	// beginPause needs data in the memtable. Rewriting the format record is a harmless way to add some.
+	if err := writeMeta(g.db, s.format(), nil); err != nil {
 		return err
 	}
-	w := g.db.NewStreamWriter()
+	g.currentPause, err = beginPause(g.db)
+	return err
+}
+
+// beginPause stops Badger's background work. The memtable must have data.
+//
+// Badger has no call for that, so this uses PrepareIncremental, which has three steps: it stops the
+// background work, fails if the memtable has data, and may then compact all tables. Only the first step
+// is wanted, so the error of the second is expected and ignored.
+func beginPause(db *badger.DB) (*backgroundPause, error) {
+	w := db.NewStreamWriter()
 	if err := w.PrepareIncremental(); errors.Is(err, badger.ErrBlockedWrites) {
-		return err // writes are stopped already, so this has stopped nothing
+		return nil, err // the first step has failed
 	}
-	g.paused = w
-	return nil
+	return &backgroundPause{blocker: w}, nil
 }
 
 // idleAfter is how long the store writes nothing before the background work pauses. It is longer
 // than flushDelay, so that the work does not pause between two flushes.
 const idleAfter = 5 * time.Second
 
-// formatSize is an upper limit for the size of a format's record in Badger.
-const formatSize = 256
+// pauseRecordSize is an upper limit for the size of the format record, which pauseLocked writes.
+const pauseRecordSize = 256
 
 // pauseWhenIdle stops Badger's background work until the next write, if there was none for a while
 // and no compaction is due. An idle store then uses no processor time.
-func (g *generation) pauseWhenIdle(format func() *Format) error {
+func (s *Store) pauseWhenIdle(g *generation) error {
 	if !g.writing.TryLock() {
 		return nil
 	}
 	defer g.writing.Unlock()
-	if g.paused != nil || g.closed || time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
+	if g.isPaused() || g.closed || time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
 		return nil
 	}
-	if g.logSpace == nil || g.logSpace.retryAllocation() != nil {
-		return nil // in memory, or without disk space for the record that pauseLocked writes
+	// Badger can only be paused with data in its memtable, so pauseLocked writes one small record.
+	if hasDiskSpace := g.onDisk() && g.logSpace.retryAllocation() == nil; !hasDiskSpace {
+		return nil
 	}
-	if err := g.pauseLocked(format); err != nil {
+	if err := s.pauseLocked(g); err != nil {
 		return err
 	}
-	return g.allocateAfterWrite(formatSize)
+	return g.allocateAfterWrite(pauseRecordSize)
 }
 
 // hasCompactions reports whether Badger has a level to compact. It follows Badger's rule: an adjusted
@@ -104,23 +122,23 @@ func hasCompactions(levels []badger.LevelInfo) bool {
 	})
 }
 
-// resumeAfterFullDisk resumes the background work if a full disk has paused it.
+// resumeAfterFullDisk resumes Badger's background work if a full disk has paused it, or is pausing it.
 func (g *generation) resumeAfterFullDisk() {
-	if !g.diskFull.Load() && !g.pausing.Load() {
+	if !g.pausedForFullDisk.Load() && !g.pausingForFullDisk.Load() {
 		return
 	}
-	g.lock()
-	defer g.writing.Unlock()
+	g.lockWriting()
+	defer g.unlockWriting()
 	g.resumeLocked()
 }
 
 // resumeLocked restarts Badger's flushes and compactions if they are paused, by canceling the stream
 // writer that blocks them. The caller holds g.writing.
 func (g *generation) resumeLocked() {
-	if g.paused != nil {
-		g.paused.Cancel()
-		g.paused, g.lastWrite = nil, time.Now()
-		g.diskFull.Store(false)
+	if g.isPaused() {
+		g.currentPause.blocker.Cancel()
+		g.currentPause, g.lastWrite = nil, time.Now()
+		g.pausedForFullDisk.Store(false)
 	}
 }
 
@@ -170,13 +188,13 @@ func (s *Store) checkDisk() time.Duration {
 // also pauses that of an idle store, and releases the memory of its tables.
 func (s *Store) adjustBackground(g *generation, full bool) error {
 	if full {
-		return g.pauseForFullDisk(s.format)
+		return s.pauseForFullDisk(g)
 	}
 	g.resumeAfterFullDisk()
 	if !s.isLive(g) { // being restored, replaced or closed, or it has failed
 		return nil
 	}
-	err := g.pauseWhenIdle(s.format)
+	err := s.pauseWhenIdle(g)
 	g.releaseTables()
 	return err
 }

@@ -34,14 +34,14 @@ func footprints(t *testing.T, dir string) string {
 func (g *generation) hushed() bool {
 	g.writing.Lock()
 	defer g.writing.Unlock()
-	return g.paused != nil
+	return g.currentPause != nil
 }
 
 // rotated counts the .mem files that Badger has had.
 func (m *logSpace) rotated() int {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.next
+	return m.nextLogNumber
 }
 
 // TestQuiet: on a full disk Badger touches no file, whatever it still had to
@@ -168,7 +168,7 @@ func TestDoze(t *testing.T) {
 		}
 		d.free.Store(1) // the disk fills while it dozes, and has room again
 		s.checkDisk()
-		if !s.gen.hushed() || !s.gen.diskFull.Load() {
+		if !s.gen.hushed() || !s.gen.pausedForFullDisk.Load() {
 			t.Fatal("not quiet on a full disk")
 		}
 		d.free.Store(1 << 40)

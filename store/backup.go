@@ -87,39 +87,43 @@ func ReadBackup(r io.Reader) (*Backup, error) {
 // newLoadable returns an empty record of the type that belongs to a key. It returns nil for keys
 // that a backup must not bring, for example those of sessions and locks.
 func newLoadable(key []byte) Message {
-	name := string(segmentOf(key))
-	rest := key[len(name):]
-	inJob := bytes.IndexByte(rest, 0) > 0                // the key is {prefix}{job}\x00{more}
-	afterJob := len(rest) - bytes.IndexByte(rest, 0) - 1 // the length of {more}; a number has 8 bytes
+	prefix := string(segmentOf(key))
+	rest := key[len(prefix):]
+	job, item, hasItem := bytes.Cut(rest, []byte{0})
+	isJobItem := hasItem && len(job) > 0          // {prefix}{job}\x00{item}
+	isNumberedItem := isJobItem && len(item) == 8 // {item} is a uint64
+	isJobItself := len(rest) > 0 && !isJobItem    // {prefix}{job}
 	switch {
-	case name == prefixJobs && len(rest) > 0 && !inJob:
+	case prefix == prefixJobs && isJobItself:
 		return &Job{}
-	case name == prefixSchedule && len(rest) > 0 && !inJob:
+	case prefix == prefixSchedule && isJobItself:
 		return &Schedule{}
-	case name == prefixVersions && inJob && afterJob == 8:
+	case prefix == prefixVersions && isNumberedItem:
 		return &Version{}
-	case name == prefixExecutions && inJob:
+	case prefix == prefixExecutions && isJobItem:
 		return &Execution{}
-	case name == prefixFollowers && inJob && afterJob == 8:
+	case prefix == prefixFollowers && isNumberedItem:
 		return &Follower{}
-	case name == prefixBackfills && inJob && afterJob == 8:
+	case prefix == prefixBackfills && isNumberedItem:
 		return &BackfillCount{}
-	case name == prefixParents && inJob:
+	case prefix == prefixParents && isJobItem:
 		return &Parent{}
-	case name == prefixCheckpoints && inJob:
+	case prefix == prefixCheckpoints && isJobItem:
 		return &Checkpoint{}
-	case name == prefixChanges && inJob && afterJob == changeIDSize:
+	case prefix == prefixChanges && isJobItem && len(item) == changeIDSize:
 		return &JobChange{}
-	case name == prefixChanged && len(rest) == changeIDSize:
+	case prefix == prefixChangeIndex && len(rest) == changeIDSize:
 		return &record.ChangeGroup{}
-	case name == prefixLogs && inJob:
+	case prefix == prefixLogs && isJobItem:
 		return &Logs{}
-	case name == prefixPayloads && inJob:
+	case prefix == prefixPayloads && isJobItem:
 		return &Payload{}
-	case name == prefixPlaces && len(rest) > 0:
+	case prefix == prefixPlaces && len(rest) > 0:
 		return &Places{} // the slots of a concurrency key
-	case (name == prefixTriggers || name == prefixWaitingTriggers || name == prefixEndedTriggers) && inJob, name == prefixDue && isJobDueKey(key):
+	case isJobItem && (prefix == prefixTriggers || prefix == prefixWaitingTriggers || prefix == prefixEndedTriggers):
 		return &Reference{} // an entry of an index
+	case prefix == prefixDue && isJobDueKey(key):
+		return &Reference{}
 	}
 	return nil
 }
@@ -181,19 +185,22 @@ func (r *Reader) Loadable(fn func(key, payload []byte) error) error {
 // valid, describe no work in progress, and match the job or execution that it belongs to. Otherwise
 // it returns ErrCorrupt or ErrFormat.
 func (r *Reader) CheckLoadable(ctx context.Context) error {
-	newest := r.view.Applied.GetSequence() // the counter from which jobs get their generations
-	triggers := triggerCheck{r: r}         // compares triggers with their indexes
+	highestSequence := r.view.Applied.GetSequence()
+	triggers := triggerCheck{r: r} // compares triggers with their indexes
+	parents := parentCheck{r: r}
 	var (
-		unmatched int        // jobs minus schedules: each job has one
-		lastJob   checkedJob // saves reading a job again for each of its versions
-		lastChild string     // likewise for an execution and its parents: those that it follows
+		jobs, schedules int
+		lastJob         checkedJob // saves reading a job again for each of its versions
 	)
 	err := r.Loadable(func(key, payload []byte) error {
 		m, err := decodeLoaded(key, payload)
 		if err != nil {
 			return err
 		}
-		if err := checkSettled(key, m, newest); err != nil {
+		if err := checkNoWorkInProgress(key, m); err != nil {
+			return err
+		}
+		if err := checkPlausible(key, m, highestSequence); err != nil {
 			return err
 		}
 		if err := triggers.add(key, m); err != nil {
@@ -201,9 +208,9 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 		}
 		switch m := m.(type) {
 		case *Job:
-			unmatched++
+			jobs++
 		case *Schedule:
-			unmatched--
+			schedules++
 		case *Version:
 			lastJob, err = r.checkJobOfVersion(key, lastJob)
 		case *Checkpoint:
@@ -213,7 +220,7 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 		case *Payload:
 			err = r.checkExecutionHas(prefixPayloads, key, (*Execution).GetHasPayload)
 		case *Parent:
-			lastChild, err = r.checkChildOfParent(key, lastChild)
+			err = parents.checkChild(key)
 		case *BackfillCount:
 			err = r.checkJobOfBackfill(key)
 		case *JobChange:
@@ -223,7 +230,7 @@ func (r *Reader) CheckLoadable(ctx context.Context) error {
 		}
 		return cmp.Or(err, ctx.Err())
 	})
-	if err == nil && unmatched != 0 {
+	if err == nil && jobs != schedules {
 		return damage.Errorf("there are not as many jobs as records of their schedules")
 	}
 	if err == nil {
@@ -262,33 +269,61 @@ func (r *Reader) checkJobOfVersion(key []byte, last checkedJob) (checkedJob, err
 	return last, err
 }
 
-// checkChildOfParent checks a key of parents/, which names an execution (the child) that follows
-// another one. The child must exist and have parents, or retention would never remove the record. It
-// returns the child's ID. Pass that as last with the next key, so that each child is read once.
-func (r *Reader) checkChildOfParent(key []byte, last string) (string, error) {
+// parentCheck checks the Parent records of a backup, in key order.
+type parentCheck struct {
+	r           *Reader
+	lastChecked string // the ID of an execution
+}
+
+// checkChild checks the key of a Parent record. The record says what caused an execution, the child, and
+// is stored under the child's ID. The child must exist and know that it has parents, or retention would
+// never remove the record.
+func (c *parentCheck) checkChild(key []byte) error {
 	job, exec, err := parseParentKey(key)
 	if err != nil {
-		return "", fmt.Errorf("record %q: %w", key, err)
+		return fmt.Errorf("record %q: %w", key, err)
 	}
-	child := JoinID(job, exec)
-	if child == last {
-		return child, nil
+	childID := JoinID(job, exec)
+	if childID == c.lastChecked {
+		return nil
 	}
-	x, err := r.Execution(job, exec)
-	if err == nil && x.GetParentCount() == 0 {
-		err = damage.Errorf("record %q: no execution %s follows it", key, child)
+	c.lastChecked = childID
+	child, err := c.r.Execution(job, exec)
+	if err != nil {
+		return err
 	}
-	return child, err
+	if child == nil || child.ParentCount == 0 {
+		return damage.Errorf("record %q: no execution %s follows it", key, childID)
+	}
+	return nil
 }
 
 // versionMax limits the version of a loaded job, so that later versions do not overflow.
 const versionMax = 1 << 62
 
-// checkSettled returns an error if a record of a backup describes work in progress, or has impossible
-// values. Executions must have ended or wait for their trigger's time, because no index of the others is
-// loaded. newest is the highest job generation that the backup can have given out. A higher one could be
-// given again to a recreated job, which would take the old executions for its own.
-func checkSettled(key []byte, m Message, newest uint64) error {
+// checkNoWorkInProgress returns an error if a record of a backup describes work in progress. Executions
+// must have ended or wait for their trigger's time, because no index of the others is loaded.
+func checkNoWorkInProgress(key []byte, m Message) error {
+	switch m := m.(type) {
+	case *Places: // no execution may hold a slot of the concurrency key, or wait for its rate
+		if m.Taken != 0 || m.ReservedStarts != 0 || m.CheckAt != 0 {
+			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
+		}
+	case *Execution:
+		ended := m.Status > Status_STATUS_PENDING // all higher statuses are final
+		if !ended && m.Wait != Wait_WAIT_TRIGGER {
+			return damage.Errorf("record %q: the execution is unfinished, and no index knows of it", key)
+		}
+	}
+	return nil
+}
+
+// checkPlausible returns an error if a record of a backup has impossible values.
+//
+// One counter numbers both backfills and the creations of jobs (generations), and has reached
+// highestSequence. A higher number would be given out again: a recreated job, for example, would take
+// old executions for its own.
+func checkPlausible(key []byte, m Message, highestSequence uint64) error {
 	var generation uint64
 	switch m := m.(type) {
 	case *Job:
@@ -303,25 +338,18 @@ func checkSettled(key []byte, m Message, newest uint64) error {
 			return damage.Errorf("record %q: the version has no definition", key)
 		}
 	case *BackfillCount:
-		if n, _ := numberAtEnd(key); n != m.Number || n > newest {
+		if n, _ := numberAtEnd(key); n != m.Number || n > highestSequence {
 			return damage.Errorf("record %q: the backfill has the number %d", key, m.Number)
 		}
-	case *Places: // no execution may hold a slot of the concurrency key, or wait for its rate
-		if m.Taken != 0 || m.ReservedStarts != 0 || m.CheckAt != 0 {
-			return damage.Errorf("record %q: the concurrency key is in use, and nothing runs", key)
-		}
 	case *Execution:
-		if unfinished := m.Status <= Status_STATUS_PENDING; unfinished && m.Wait != Wait_WAIT_TRIGGER {
-			return damage.Errorf("record %q: the execution is unfinished, and no index knows of it", key)
-		}
 		_, exec, err := parseJobKey(prefixExecutions, key)
 		if err != nil {
 			return err
 		}
 		generation = max(m.Generation, KeyGeneration(exec))
 	}
-	if generation > newest {
-		return damage.Errorf("record %q: its generation is %d, and the newest is %d", key, generation, newest)
+	if generation > highestSequence {
+		return damage.Errorf("record %q: its generation is %d, and the newest is %d", key, generation, highestSequence)
 	}
 	return nil
 }
@@ -342,7 +370,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // most records and returns their number, so repeat it until that is 0.
 func (t *Tx) Unload(most int) (int, error) {
 	var keys [][]byte
-	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChanged, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
+	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
 		err := t.Scan([]byte(prefix), nil, func(key []byte, _ func(Message) error) (bool, error) {
 			if len(keys) < most {
 				keys = append(keys, bytes.Clone(key))

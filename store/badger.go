@@ -29,10 +29,10 @@ const (
 	// ones, so the value log stays empty.
 	maxValue         = 1 << 20
 	valueLogFileSize = 2 << 20
-	// batchBytes and batchCells are the limits of one Badger transaction: 15 % of the memtable, and
+	// batchBytes and batchRecords are the limits of one Badger transaction: 15 % of the memtable, and
 	// the nodes of a skip list that fit there.
-	batchBytes = memTableSize * 15 / 100
-	batchCells = batchBytes / 96
+	batchBytes   = memTableSize * 15 / 100
+	batchRecords = batchBytes / 96
 )
 
 // badgerOptions returns options that use little memory. There are no caches, because Badger reads
@@ -135,7 +135,7 @@ func removeAllocPool(db *badger.DB) bool {
 
 // memAllocate is the maximum size of a .mem file: Badger starts the next one after the transaction
 // that exceeds memTableSize.
-const memAllocate = memTableSize + batchBytes + batchCells*32
+const memAllocate = memTableSize + batchBytes + batchRecords*32
 
 // logSpace allocates disk blocks for the logs that Badger writes through memory maps. Badger
 // creates them sparse, and on a full disk a write to a page without a block raises a signal that
@@ -143,14 +143,15 @@ const memAllocate = memTableSize + batchBytes + batchCells*32
 type logSpace struct {
 	dir string
 
-	mu          sync.Mutex
-	next        int    // number of the next .mem file
-	unallocated string // a .mem file that could not be allocated yet
-	written     int64  // bytes in the newest .mem file
+	mu            sync.Mutex
+	nextLogNumber int    // number of the next .mem file
+	unallocated   string // a .mem file that could not be allocated yet
+	written       int64  // bytes in the newest .mem file
 }
 
 // newLogSpace allocates disk space for the logs that Badger has created when it opened. Badger maps
-// them into memory, and on a full disk a write to such a page would end the process.
+// them into memory, and on a full disk a write to such a page would end the process. It ignores
+// errors, so that a store opens on a full disk; checkSpace tries again before the first write.
 func newLogSpace(dir string) *logSpace {
 	m := &logSpace{dir: dir}
 	entries, err := os.ReadDir(dir)
@@ -160,15 +161,14 @@ func newLogSpace(dir string) *logSpace {
 	for _, e := range entries {
 		path := filepath.Join(m.dir, e.Name())
 		if digits, ok := strings.CutSuffix(e.Name(), ".mem"); ok {
-			if n, err := strconv.Atoi(digits); err == nil && n >= m.next {
-				m.next = n + 1
+			if n, err := strconv.Atoi(digits); err == nil && n >= m.nextLogNumber {
+				m.nextLogNumber = n + 1
 			}
 		} else if strings.HasSuffix(e.Name(), ".vlog") {
 			_ = disk.Allocate(path, 1<<16) // the header; there are no values in it
 		}
 	}
-	m.unallocated = m.path(m.next - 1) // the newest memtable log, to which Badger writes
-	_ = m.allocate()
+	m.tryAllocate(m.path(m.nextLogNumber - 1)) // the newest memtable log, to which Badger writes
 	return m
 }
 
@@ -183,18 +183,24 @@ func (m *logSpace) allocateAfterWrite(size int) error {
 	defer m.mu.Unlock()
 	m.written += int64(size)
 	for {
-		path := m.path(m.next)
+		path := m.path(m.nextLogNumber)
 		if _, err := os.Stat(path); err != nil { // Badger has begun no further log
 			return nil
 		}
 		m.written = int64(size) // the new log holds at most this write
-		m.next++
-		m.unallocated = path
-		_ = m.allocate() // checkSpace tries again before the next write
+		m.nextLogNumber++
+		m.tryAllocate(path)
 		if err := disk.SyncDir(m.dir); err != nil {
 			return err
 		}
 	}
+}
+
+// tryAllocate allocates disk blocks for a memtable log. On a full disk the path stays in m.unallocated,
+// for retryAllocation before the next write.
+func (m *logSpace) tryAllocate(path string) {
+	m.unallocated = path
+	_ = m.allocate()
 }
 
 // retryAllocation tries again to allocate disk blocks for Badger's newest log, if there was too little
@@ -225,7 +231,7 @@ func (m *logSpace) unwritten() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	need := m.written + m.written/4 + 1<<20 // with a margin
-	current := m.next - 1                   // each memtable has a numbered log, which exists until the memtable is written
+	current := m.nextLogNumber - 1          // each memtable has a numbered log, which exists until the memtable is written
 	if _, err := os.Stat(m.path(current - 1)); err == nil {
 		need += memTableSize
 	}

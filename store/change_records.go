@@ -48,7 +48,7 @@ func changeKey(job string, c ChangeID) []byte { return c.append(jobPrefix(prefix
 
 // groupKey returns the key changed/{group} of the index record that lists a change. groupSize
 // consecutive changes share one.
-func groupKey(c ChangeID) []byte { return (c / groupSize).append([]byte(prefixChanged)) }
+func groupKey(c ChangeID) []byte { return (c / groupSize).append([]byte(prefixChangeIndex)) }
 
 // PutChange records who edited, deleted, paused or resumed a job. It also adds the change to the index
 // of all jobs' changes. It appends there, so id must be higher than all before.
@@ -87,10 +87,11 @@ func (t *Tx) listChange(job string, id ChangeID) error {
 	return t.set(key, codec.SealPayload(key, listed, added))
 }
 
-// storeCreation writes a record of who created a job and when. Until now only the job's own record
-// says so, and the first edit is about to overwrite it.
-func (t *Tx) storeCreation(job string) error {
-	id, c, err := t.listedCreation(job)
+// saveCreationBeforeEdit copies who created a job, and when, from the job's record to its history of
+// changes, because the first edit overwrites both. It does nothing if the job was edited before, or if
+// the history does not reach back to its creation.
+func (t *Tx) saveCreationBeforeEdit(job string) error {
+	id, c, err := t.creationIfInHistory(job)
 	if err != nil || c == nil {
 		return err
 	}
@@ -108,10 +109,10 @@ func (r records) creation(job string) (ChangeID, *JobChange, error) {
 	return ChangeID(v.Generation), &JobChange{At: v.At, Changed: Changed_CHANGED_PUT, Version: 1, Actor: v.Actor, Note: v.Note}, nil
 }
 
-// listedCreation returns the change that created a job which was never edited. It returns nil if the
+// creationIfInHistory returns the change that created a job which was never edited. It returns nil if the
 // index of changes does not list it: retention has removed it, or the job is from before feature level
 // 4, which began to record changes.
-func (r records) listedCreation(job string) (ChangeID, *JobChange, error) {
+func (r records) creationIfInHistory(job string) (ChangeID, *JobChange, error) {
 	id, c, err := r.creation(job)
 	if err != nil || c == nil {
 		return 0, nil, err
@@ -148,7 +149,7 @@ func (t *Tx) DeleteChange(job string, id ChangeID) error {
 // Changes calls fn with the changes of a job, oldest first. The creation of a job that was never
 // edited has no record, and is derived from the job.
 func (r records) Changes(job string, fn func(id ChangeID, c *JobChange) (bool, error)) error {
-	first, created, err := r.listedCreation(job)
+	first, created, err := r.creationIfInHistory(job)
 	if err != nil {
 		return err
 	}
@@ -190,7 +191,7 @@ func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string
 	if loading, err := r.Loading(); err != nil || loading != nil {
 		return err // list nothing during a restore: the index may name changes that are not loaded yet
 	}
-	return r.ScanReverse([]byte(prefixChanged), groupKey(end), func(_ []byte, decode func(Message) error) (bool, error) {
+	return r.ScanReverse([]byte(prefixChangeIndex), groupKey(end), func(_ []byte, decode func(Message) error) (bool, error) {
 		group := &record.ChangeGroup{}
 		if err := decode(group); err != nil {
 			return false, err
@@ -225,7 +226,7 @@ func (r *Reader) changesOfJobBefore(job string, end ChangeID, fn func(job string
 	if err != nil || !more {
 		return err
 	}
-	id, created, err := r.listedCreation(job)
+	id, created, err := r.creationIfInHistory(job)
 	if created != nil && id < end {
 		_, err = fn(job, id, created)
 	}

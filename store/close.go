@@ -26,8 +26,8 @@ import (
 // return ErrClosed meanwhile.
 func (s *Store) Close() error {
 	s.refuseCalls()
-	s.exclusive.Lock()
-	defer s.exclusive.Unlock()
+	s.restoreOrClose.Lock()
+	defer s.restoreOrClose.Unlock()
 	g := s.live()
 	if g == nil {
 		return nil
@@ -35,17 +35,9 @@ func (s *Store) Close() error {
 	g.retire()
 	s.wg.Wait()
 	<-g.readersGone
-	if err := s.checkSpaceToClose(g); err != nil {
+	stayOpen, err := s.flushBeforeClose(g)
+	if stayOpen {
 		return err
-	}
-	err := s.lastFlush(g)
-	if errors.Is(err, ErrDiskFull) {
-		return err
-	}
-	if err == nil { // Badger has more to write out now
-		if err := s.checkSpaceToClose(g); err != nil {
-			return err
-		}
 	}
 	err = errors.Join(err, s.closeGeneration(g))
 	s.mu.Lock()
@@ -54,13 +46,19 @@ func (s *Store) Close() error {
 	return err
 }
 
-// lastFlush writes the commits that are still in memory to Badger, for Close. After a failed write it
-// does nothing.
-func (s *Store) lastFlush(g *generation) error {
-	if s.failure() == nil {
-		return s.flush(g, flushAtClose)
+// flushBeforeClose writes the commits that are still in memory to Badger, unless an earlier write has
+// failed. stayOpen is true if there is too little free space for that, or for closing Badger afterwards.
+func (s *Store) flushBeforeClose(g *generation) (stayOpen bool, err error) {
+	if err := s.checkSpaceToClose(g); err != nil {
+		return true, err
 	}
-	return nil
+	if s.failure() == nil {
+		if err := s.flush(g, flushAtClose); err != nil {
+			return errors.Is(err, ErrDiskFull), err
+		}
+	}
+	err = s.checkSpaceToClose(g) // again, because the flush has given Badger more to write out
+	return err != nil, err
 }
 
 // refuseCalls makes new calls return ErrClosed, and ends scans.
@@ -85,7 +83,7 @@ func (s *Store) live() *generation {
 // directory.
 func (s *Store) closeGeneration(g *generation) error {
 	err := s.stopGeneration(g)
-	if err == nil && s.failure() == nil && g.dir != "" {
+	if err == nil && s.failure() == nil && g.onDisk() {
 		if err := s.layout.writeClean(g.name); err != nil {
 			s.log.Warn("chronos: cannot mark this stop as clean; the next start takes longer", "path", s.layout.state, "error", err)
 		}

@@ -176,7 +176,7 @@ func TestLostRecord(t *testing.T) {
 	dir = fastDir(t)
 	im.write(t, dir)
 	heard := make(chan error, 1)
-	open(t, Options{Dir: dir, Guard: noReserve(t, dir), maxVerifiedInOpen: 1, OnCorrupt: func(err error) { heard <- err }})
+	open(t, Options{Dir: dir, Guard: noReserve(t, dir), maxRecordsVerifiedInOpen: 1, OnCorrupt: func(err error) { heard <- err }})
 	if err := <-heard; !errors.Is(err, ErrCorrupt) {
 		t.Fatal(err)
 	}

@@ -57,7 +57,7 @@ const (
 // the flush does not make them late. It stops waiting at the deadline, or as soon as it holds up
 // others: a commit that needs the flush, or a caller that needs its lock.
 func (g *generation) waitForQuiet(s *Store, quiet time.Duration, deadline time.Time) {
-	for s.opts.Busy(quiet) && time.Now().Before(deadline) && !g.pending.NeedsFlush() && g.lockWaiters.Load() == 0 {
+	for s.opts.Busy(quiet) && time.Now().Before(deadline) && !g.pending.CommitMustWait() && g.lockWaiters.Load() == 0 {
 		select {
 		case <-time.After(yieldPause):
 		case <-s.ctx.Done():
@@ -66,30 +66,35 @@ func (g *generation) waitForQuiet(s *Store, quiet time.Duration, deadline time.T
 	}
 }
 
-// flush writes the pending commits to disk. If a full disk has interrupted a flush, a first round
-// completes that one, and a second writes the newer commits. After any other failure it writes nothing,
-// because the state in Badger may be incomplete.
+// flush writes the pending commits to disk. That takes two rounds if a full disk has interrupted the
+// previous flush: one completes it, and one writes the newer commits. After any other failure flush
+// writes nothing, because the state in Badger may be incomplete.
 func (s *Store) flush(g *generation, u urgency) error {
+	untilEmpty := u == flushAtClose // otherwise a round may leave short-lived records in memory
 	return g.writeToBadger(func() error {
-		g.urgency, g.quietDeadline = u, time.Now().Add(flushPatience) // for writeParts
+		g.setFlushUrgency(u)
 		for {
 			if err := s.failure(); err != nil {
 				return err
 			}
-			layers, allPending := g.pending.Freeze()
-			if len(layers) == 0 {
+			commits, includesNewest := g.pending.TakeForFlush()
+			if len(commits) == 0 {
 				return nil
 			}
-			if err := s.flushLayers(g, layers); err != nil {
+			if err := s.flushLayers(g, commits); err != nil {
 				return err
 			}
-			// Close goes on until nothing is left: it may have continued an interrupted flush,
-			// whose plan keeps some records in memory.
-			if allPending && u != flushAtClose {
+			if includesNewest && !untilEmpty {
 				return nil
 			}
 		}
 	})
+}
+
+// setFlushUrgency notes how urgent the flush is that begins now, and until when it may wait for more
+// urgent work. The caller holds g.writing.
+func (g *generation) setFlushUrgency(u urgency) {
+	g.flushUrgency, g.quietDeadline = u, time.Now().Add(flushPatience)
 }
 
 // flushLayers writes commits to disk. Then they are no longer pending.
@@ -108,7 +113,7 @@ func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
 		return s.fail(err)
 	}
 	g.plan = nil
-	if g.watermark != nil {
+	if g.onDisk() {
 		g.watermark.set(p.all.Applied.Index) // lets a start notice if Badger has lost this flush
 	}
 	if err := g.pending.Flushed(p.heldBack); err != nil {

@@ -30,11 +30,13 @@ type flushPlan struct {
 func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 	all := memory.Merge(layers)
 	p := &flushPlan{all: all, write: all.Changes, needsRedo: isLarge(all)}
-	if g.urgency == flushAtClose || s.sinceLastCommit() >= flushDelay {
+	closing, idle := g.flushUrgency == flushAtClose, s.sinceLastCommit() >= flushDelay
+	if closing || idle {
 		return p
 	}
 	if p.needsRedo || s.opts.holdBackAlways { // holding back needs a redo file, which a large flush writes anyway
-		p.holdBack(g.pending.HeldBack())
+		except := g.pending.HeldBack() // by the previous flush: no record is held back twice
+		p.holdBackShortLived(except)
 	}
 	return p
 }
@@ -42,14 +44,14 @@ func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 // isLarge reports whether a layer exceeds what one Badger transaction takes.
 func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
 
-// holdBack saves writes to Badger: new records of unfinished executions are mostly deleted or rewritten
-// before the next flush. It moves them from p.write to p.heldBack, which stays in memory and in the
-// redo file. before is what the previous flush held back. Those records are written now, because they
+// holdBackShortLived saves writes to Badger: new records of unfinished executions are mostly deleted or
+// rewritten before the next flush. It moves them from p.write to p.heldBack, which stays in memory and in
+// the redo file. except is what the previous flush held back. Those records are written now, because they
 // have turned out to last.
-func (p *flushPlan) holdBack(before *memory.Layer) {
+func (p *flushPlan) holdBackShortLived(except *memory.Layer) {
 	all := p.all.Changes
 	isHeld, count, size := make([]bool, len(all)), 0, 0
-	isShortLived, heldBefore := shortLivedIn(p.all), before.Finder("") // "": keys with any prefix
+	isShortLived, heldBefore := shortLivedIn(p.all), except.Finder("") // "": keys with any prefix
 	for i, c := range all {
 		fits := size+c.Size() <= maxHeldBackBytes && count < maxHeldBackChanges
 		isNew := !c.Existed // Badger has no earlier value

@@ -162,7 +162,7 @@ func TestHoldBackLimit(t *testing.T) {
 		changes = append(changes, memory.Change{Key: activeKey("j", fmt.Sprintf("%02d", n)), Value: value})
 	}
 	p := &flushPlan{all: memory.NewLayer(changes, &Applied{})}
-	p.holdBack(nil)
+	p.holdBackShortLived(nil)
 	if len(p.heldBack.Changes) != 15 || len(p.write) != 5 {
 		t.Errorf("of 20 records above 1 MiB, %d are held back and %d written", len(p.heldBack.Changes), len(p.write))
 	}
@@ -289,7 +289,7 @@ func TestHeldBackCountsAsPending(t *testing.T) {
 		if grow(memory.FlushBytes); h.gen.pending.IsDue() {
 			t.Error("the next flush does not wait longer for held records")
 		}
-		if grow(2*memory.FlushBytes - 1_000); !h.gen.pending.NeedsFlush() || h.gen.pending.IsFull() {
+		if grow(2*memory.FlushBytes - 1_000); !h.gen.pending.CommitMustWait() || h.gen.pending.IsFull() {
 			t.Error("the limit for pending commits ignores held records, or leaves nothing for a full disk")
 		}
 	})

@@ -77,7 +77,7 @@ func TestFlushFollowsFailedOne(t *testing.T) {
 	var failed sync.WaitGroup
 	failed.Go(func() {
 		_ = g.writeToBadger(func() error {
-			g.pending.Freeze()
+			g.pending.TakeForFlush()
 			close(begun)
 			<-end
 			return s.fail(errors.New("fsync: input/output error"))

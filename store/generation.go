@@ -30,17 +30,17 @@ type generation struct {
 
 	storeClosing atomic.Bool // the store closes, so scans end early
 
-	writing        channelLock          // one flush, pause or close at a time
-	urgency        urgency              // of the current flush
-	quietDeadline  time.Time            // until when the current flush waits for more urgent work
-	lockWaiters    atomic.Int32         // how many callers wait for writing
-	plan           *flushPlan           // of the flush that runs, or that a full disk has interrupted
-	pausing        atomic.Bool          // pauseForFullDisk is at work
-	diskFull       atomic.Bool          // paused is set until there is free space
-	paused         *badger.StreamWriter // set while Badger's background work is paused
-	lastWrite      time.Time
-	tablesReleased time.Time // when releaseTables last released the tables
-	closed         bool      // Badger is closed
+	writing            channelLock      // one flush, pause or close at a time
+	flushUrgency       urgency          // of the current flush
+	quietDeadline      time.Time        // until when the current flush waits for more urgent work
+	lockWaiters        atomic.Int32     // how many callers wait for writing
+	plan               *flushPlan       // of the flush that runs, or that a full disk has interrupted
+	pausingForFullDisk atomic.Bool      // pauseForFullDisk is at work
+	pausedForFullDisk  atomic.Bool      // currentPause lasts until there is free space
+	currentPause       *backgroundPause // nil while Badger's background work runs
+	lastWrite          time.Time
+	tablesReleased     time.Time // when releaseTables last released the tables
+	closed             bool      // Badger is closed
 
 	mu          sync.Mutex
 	readers     int
@@ -82,15 +82,18 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	return g, nil
 }
 
+// onDisk reports whether this copy of the state has files, or is in memory only.
+func (g *generation) onDisk() bool { return g.dir != "" }
+
 // close closes Badger and the files next to it. There must be no readers left.
 func (g *generation) close() (err error) {
 	defer damage.Recover(&err)
-	g.lock()
-	defer g.writing.Unlock()
+	g.lockWriting()
+	defer g.unlockWriting()
 	g.resumeLocked() // Badger's background work may be paused
 	g.closed = true
 	g.pending.Close()
-	if onDisk := g.watermark != nil; onDisk {
+	if g.onDisk() {
 		g.watermark.close()
 		closeRedoFiles(g.redo)
 	}
@@ -100,7 +103,7 @@ func (g *generation) close() (err error) {
 // allocateAfterWrite is called after Badger has written size bytes. If Badger has begun a new log file,
 // it allocates disk space for that file. A store in memory has none.
 func (g *generation) allocateAfterWrite(size int) error {
-	if g.logSpace == nil {
+	if !g.onDisk() {
 		return nil
 	}
 	return g.logSpace.allocateAfterWrite(size)

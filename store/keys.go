@@ -41,7 +41,7 @@ const (
 	prefixFailures        = "failures/"    // index of executions without success, by status
 	prefixIndexes         = "indexes/"     // how far the index of failures has come, and which events are gone
 	prefixChanges         = "changes/"     // who changed a job, by job
-	prefixChanged         = "changed/"     // index of these changes, newest of all jobs last
+	prefixChangeIndex     = "changed/"     // index of these changes, newest of all jobs last
 	prefixBackfills       = "backfills/"   // how far backfills have come
 	prefixEvents          = "events/"      // what log entries have changed, by number
 	prefixMeta            = "meta/"        // records of the store itself

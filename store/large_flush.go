@@ -12,12 +12,12 @@ import (
 //
 // After ErrDiskFull, call it again with the same plan before anything else is written.
 func (s *Store) writeWithRedo(g *generation, p *flushPlan, format *Format) error {
-	if onDisk := g.redo != nil; onDisk && !p.redoReady {
+	if g.onDisk() && !p.redoReady {
 		f := g.spareRedo() // of the two files, the one that a crash now would not need
 		if err := s.writeRedo(g, f, p.all, format); err != nil {
 			return err
 		}
-		if err := g.moveMarker(f, p.all.Applied); err != nil { // from now on, a start applies f
+		if err := g.switchRedoFile(f, p.all.Applied); err != nil { // from now on, a start applies f
 			return err
 		}
 		p.redoReady = true
@@ -35,8 +35,8 @@ func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *F
 		f.empty()
 		return err
 	}
-	// If the file has used up the free space, keep it. The disk then counts as full, and writes are
-	// refused. Otherwise each commit would find space, and try this flush again in vain.
+	// Do not empty f if this check fails: with the freed space, each commit would try this flush again
+	// in vain.
 	return s.checkSpaceToFlush(g)
 }
 
@@ -47,7 +47,7 @@ func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
 	for rest := p.write; ; {
 		part, size := cutPart(rest)
 		rest = rest[len(part):]
-		if g.urgency == flushBackground && s.opts.Busy != nil {
+		if g.flushUrgency == flushBackground && s.opts.Busy != nil {
 			g.waitForQuiet(s, quietBeforePart, g.quietDeadline)
 		}
 		if err := s.failpoint("part"); err != nil {
@@ -68,7 +68,7 @@ func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
 // checkSpaceToFlush checks the free space before each part of a flush. The flush in Close may use the
 // space that is otherwise kept free, and Close has checked that it fits.
 func (s *Store) checkSpaceToFlush(g *generation) error {
-	if g.urgency == flushAtClose {
+	if g.flushUrgency == flushAtClose {
 		return nil
 	}
 	return s.checkSpace(g)

@@ -321,13 +321,10 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 	if t.endErr != nil {
 		return t.endErr
 	}
-	prefix, end := jobPrefix(prefixExecutions, job), executionKey(job, before)
-	own := t.cache.dirtyWithPrefix(prefix, prefix) // this transaction's writes, cut off after end
-	for len(own) > 0 && bytes.Compare(own[len(own)-1].key(), end) > 0 {
-		own = own[:len(own)-1]
-	}
+	prefix, start := jobPrefix(prefixExecutions, job), executionKey(job, before)
+	ownWrites := asSortedChanges(t.cache.dirtyUpTo(prefix, start))
 	const reverse = true
-	sc, err := t.view.Scan(prefix, end, reverse, runOf(own))
+	sc, err := t.view.Scan(prefix, start, reverse, ownWrites)
 	if err != nil {
 		return err
 	}
@@ -335,7 +332,7 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 	t.scans++ // makes writes fail during the scan
 	defer func() { t.scans-- }()
 	return sc.Each(func(key []byte, decode func(Message) error) (bool, error) {
-		if bytes.Equal(key, end) { // the scan includes its start
+		if bytes.Equal(key, start) { // the scan includes its start
 			return true, nil
 		}
 		x := &Execution{}

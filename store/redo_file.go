@@ -29,38 +29,39 @@ import (
 
 const keyMarker = prefixMeta + "torn"
 
-// marker encodes the record in Badger that tells a start to complete the flush at applied from this
-// file. Older releases know only the first of the two redo files, and expect the bare log position. The
-// second file's marker also has its name, so they find no match and rebuild the state from the log.
-// Markers are only compared as bytes; Payload merely wraps them.
-func (f *redoFile) marker(applied *Applied) ([]byte, error) {
-	if f.name == nameRedo {
-		return codec.Seal([]byte(keyMarker), applied)
+// marker returns the value that, stored in Badger, tells a start after a crash: apply this redo file to
+// reach this position in the log. Markers are never decoded, only compared as bytes.
+func (f *redoFile) marker(position *Applied) ([]byte, error) {
+	if knownToOlderReleases := f.name == nameRedo; knownToOlderReleases {
+		return codec.Seal([]byte(keyMarker), position) // the form that they expect
 	}
-	position, err := applied.MarshalVT()
+	// Adding the file's name makes an older release reject the marker and rebuild the state from the
+	// log, instead of applying the wrong file.
+	encoded, err := position.MarshalVT()
 	if err != nil {
 		return nil, err
 	}
-	return codec.Seal([]byte(keyMarker), &Payload{Data: append([]byte(f.name), position...)})
+	nameAndPosition := append([]byte(f.name), encoded...)
+	return codec.Seal([]byte(keyMarker), &Payload{Data: nameAndPosition}) // Seal takes only messages
 }
 
 // spareRedo returns the redo file that the next flush may overwrite. The other one may still be needed
 // to recover from a crash.
 func (g *generation) spareRedo() *redoFile {
-	if g.redo[0].needed {
+	if g.redo[0].mustKeep {
 		return g.redo[1]
 	}
 	return g.redo[0]
 }
 
-// moveMarker records in Badger which redo file a start after a crash must use to complete the state.
-// That record is the marker. The other file is then emptied.
-func (g *generation) moveMarker(to *redoFile, applied *Applied) error {
+// switchRedoFile records in Badger which of the two redo files a start after a crash must apply. Then it
+// empties the other one.
+func (g *generation) switchRedoFile(to *redoFile, applied *Applied) error {
 	value, err := to.marker(applied)
 	if err != nil {
 		return err
 	}
-	to.needed = true // after an error, a start may find either marker
+	to.mustKeep = true // set first, because an update that fails may still have reached the disk
 	if err := g.db.Update(func(w *badger.Txn) error { return w.Set([]byte(keyMarker), value) }); err != nil {
 		return err
 	}
@@ -72,8 +73,8 @@ func (g *generation) moveMarker(to *redoFile, applied *Applied) error {
 // others, whose space a nearly full disk needs.
 func (g *generation) keepOnlyRedo(keep *redoFile) {
 	for _, f := range g.redo {
-		f.needed = f == keep
-		if !f.needed {
+		f.mustKeep = f == keep
+		if !f.mustKeep {
 			f.empty()
 		}
 	}
@@ -82,7 +83,7 @@ func (g *generation) keepOnlyRedo(keep *redoFile) {
 // mayHaveMarker reports whether Badger may have the marker: the record which says that Badger is
 // incomplete without one of the two redo files.
 func (g *generation) mayHaveMarker() bool {
-	return g.redo != nil && (g.redo[0].needed || g.redo[1].needed)
+	return g.onDisk() && (g.redo[0].mustKeep || g.redo[1].mustKeep)
 }
 
 // completeFromRedo finishes, at a start, a flush that Badger has only in part. In that case a record
@@ -161,13 +162,13 @@ const (
 
 // redoFile is one of the two redo files. It stays open, so that a flush needs no new file descriptor.
 type redoFile struct {
-	name   string
-	file   *os.File
-	needed bool // the marker may name it, so it must not change
+	name     string
+	file     *os.File
+	mustKeep bool // the marker may name it, so it must not change
 }
 
 // openRedoFiles opens or creates both redo files, from which a start completes an interrupted flush.
-// One with content counts as needed until completeFromRedo has found out.
+// One with content is kept until completeFromRedo has found out whether it is needed.
 func openRedoFiles(dir string) (files []*redoFile, err error) {
 	for _, name := range []string{nameRedo, nameRedo2} {
 		f, err := os.OpenFile(filepath.Join(dir, name), os.O_CREATE|os.O_RDWR, 0o600)
@@ -176,7 +177,7 @@ func openRedoFiles(dir string) (files []*redoFile, err error) {
 			return nil, err
 		}
 		info, err := f.Stat()
-		files = append(files, &redoFile{name: name, file: f, needed: err != nil || info.Size() > 0})
+		files = append(files, &redoFile{name: name, file: f, mustKeep: err != nil || info.Size() > 0})
 	}
 	if err := disk.SyncDir(dir); err != nil {
 		closeRedoFiles(files)
@@ -189,7 +190,7 @@ func openRedoFiles(dir string) (files []*redoFile, err error) {
 // start after a clean stop hashes every file.
 func closeRedoFiles(files []*redoFile) {
 	for _, f := range files {
-		if !f.needed {
+		if !f.mustKeep {
 			f.empty()
 		}
 		_ = f.file.Close()
@@ -268,17 +269,22 @@ func cutChange(from []byte) (c memory.Change, rest []byte, ok bool) {
 	if !ok {
 		return memory.Change{}, nil, false
 	}
-	n, w := binary.Uvarint(rest)
-	if w <= 0 || n > uint64(len(rest)-w)+1 {
+	lengthPlusOne, width := binary.Uvarint(rest)
+	if width <= 0 {
 		return memory.Change{}, nil, false
 	}
-	// Badger may have the record, and only with Existed is a deletion written.
-	c, rest = memory.Change{Key: bytes.Clone(key), Existed: true}, rest[w:]
-	if n > 0 {
-		c.Value = append([]byte{}, rest[:n-1]...)
-		rest = rest[n-1:]
+	rest = rest[width:]
+	// The file does not say whether Badger has the record. Assume so, or a flush would skip its deletion.
+	c = memory.Change{Key: bytes.Clone(key), Existed: true}
+	if isDeletion := lengthPlusOne == 0; isDeletion {
+		return c, rest, true
 	}
-	return c, rest, true
+	length := lengthPlusOne - 1
+	if length > uint64(len(rest)) {
+		return memory.Change{}, nil, false
+	}
+	c.Value = append([]byte{}, rest[:length]...)
+	return c, rest[length:], true
 }
 
 // read reads the file. It returns ErrCorrupt if the file was not written to its end.

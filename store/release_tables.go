@@ -4,8 +4,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/dgraph-io/badger/v4"
-
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
 )
 
@@ -21,7 +19,7 @@ const releaseEvery = time.Minute
 // files. It does so only while Badger's background work is paused, because then no table is opened or
 // closed. It goes table by table, so that a write waits for one table at most.
 func (g *generation) releaseTables() {
-	pause := g.beginRelease()
+	pause := g.claimPageRelease()
 	if pause == nil {
 		return
 	}
@@ -32,29 +30,29 @@ func (g *generation) releaseTables() {
 	}
 }
 
-// beginRelease decides whether to release the memory pages of Badger's tables now: only while its
-// background work is paused, and once in releaseEvery. If not, it returns nil. Otherwise it notes the
-// time and returns a token of the current pause, by which the caller can notice that it has ended.
-func (g *generation) beginRelease() (pause *badger.StreamWriter) {
+// claimPageRelease decides whether to release the memory pages of Badger's tables now: only during a
+// pause of its background work, and once in releaseEvery. If so, it notes the time and returns that
+// pause. Otherwise it returns nil.
+func (g *generation) claimPageRelease() *backgroundPause {
 	if !g.writing.TryLock() {
 		return nil
 	}
 	defer g.writing.Unlock()
-	if g.paused == nil || g.closed || time.Since(g.tablesReleased) < releaseEvery {
+	if !g.isPaused() || g.closed || time.Since(g.tablesReleased) < releaseEvery {
 		return nil
 	}
 	g.tablesReleased = time.Now()
-	return g.paused
+	return g.currentPause
 }
 
 // whilePaused runs fn, unless the given pause of the background work has ended or a write is about
 // to end it. It reports whether fn ran.
-func (g *generation) whilePaused(pause *badger.StreamWriter, fn func()) bool {
+func (g *generation) whilePaused(pause *backgroundPause, fn func()) bool {
 	if !g.writing.TryLock() {
 		return false
 	}
 	defer g.writing.Unlock()
-	if g.paused != pause || g.closed {
+	if g.currentPause != pause || g.closed {
 		return false
 	}
 	fn()

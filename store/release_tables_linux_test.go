@@ -78,7 +78,7 @@ func TestLetGoDozing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := drowsy(t, dir, 2)
 		g := s.gen
-		if g.beginRelease() != nil {
+		if g.claimPageRelease() != nil {
 			t.Error("before it dozes")
 		}
 		readTables(t, s)
@@ -86,7 +86,7 @@ func TestLetGoDozing(t *testing.T) {
 			t.Error("that it was asked before it dozed puts off when it lets go")
 		}
 		time.Sleep(releaseEvery)
-		by := g.beginRelease()
+		by := g.claimPageRelease()
 		if by == nil || !g.whilePaused(by, func() {}) {
 			t.Fatal("does not doze")
 		}

@@ -29,8 +29,8 @@ const (
 // which is removed when they have ended. The store keeps its log ID, if it has one. There may be no
 // open transaction.
 func (s *Store) Restore(r io.Reader) error {
-	s.exclusive.Lock()
-	defer s.exclusive.Unlock()
+	s.restoreOrClose.Lock()
+	defer s.restoreOrClose.Unlock()
 	if !s.txOpen.CompareAndSwap(false, true) {
 		return errTxOpen
 	}
@@ -158,15 +158,16 @@ func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 	if err := g.writeToBadger(w.Commit); err != nil {
 		return false, err
 	}
-	if g.logSpace != nil {
+	if g.onDisk() {
 		return done, g.logSpace.allocateAfterWrite(size)
 	}
 	return done, nil
 }
 
 // reopenDurable makes a new generation durable. It closes Badger, so that everything is in files,
-// syncs these, and opens Badger again with the options of normal work.
-func (s *Store) reopenDurable(g *generation) (*generation, error) {
+// syncs these, and opens Badger again with the options of normal work. Even with an error it returns
+// the generation that is open, if any, so that the caller can close it.
+func (s *Store) reopenDurable(g *generation) (stillOpen *generation, err error) {
 	if err := s.failpoint("close"); err != nil {
 		return g, err
 	}
@@ -196,31 +197,36 @@ func (s *Store) verifyGeneration(g *generation) error {
 	return r.verify(s.ctx)
 }
 
-// makeCurrent writes the name of the new generation to the file CURRENT, so that the next start opens
-// it. If that write fails, the store accepts no more writes. After an error before it, the generation
-// is removed.
+// makeCurrent writes the name of a restored copy of the state to the file CURRENT, so that the next
+// start opens it. After an error the copy is closed.
 func (s *Store) makeCurrent(g *generation) error {
-	err := s.failpoint("current")
-	if err == nil && g.dir != "" {
-		if err = s.layout.setCurrent(g.name); err != nil {
-			// It is not known which generation a start would open.
-			err = s.fail(err)
-		}
+	if err := s.failpoint("current"); err != nil {
+		return s.abandonRestored(g, err)
 	}
-	if err == nil {
+	if !g.onDisk() {
 		return nil
 	}
-	if s.failure() != nil { // CURRENT may name g, so its files must stay
-		return errors.Join(err, s.stopGeneration(g))
+	if err := s.layout.setCurrent(g.name); err != nil {
+		err = s.fail(err) // ends all writing, because it is not known which copy a start would open
+		return s.abandonRestored(g, err)
+	}
+	return nil
+}
+
+// abandonRestored closes and removes a restored copy of the state, and returns cause. If a write of the
+// store has failed, the files stay: that write may have told the next start to open them.
+func (s *Store) abandonRestored(g *generation, cause error) error {
+	if s.failure() != nil {
+		return errors.Join(cause, s.stopGeneration(g))
 	}
 	s.discard(g)
-	return err
+	return cause
 }
 
 // replaceLive switches the store to g, the copy of the state that a restore has built, and discards
 // the old one.
 func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
-	if g.watermark != nil {
+	if g.onDisk() {
 		g.watermark.set(in.applied.Index) // lets a start notice if Badger has lost writes
 	}
 	s.mu.Lock()
@@ -275,7 +281,7 @@ func (s *Store) checkSpaceToClose(g *generation) error {
 // remove closes a generation without readers, and deletes its files.
 func (s *Store) remove(g *generation) {
 	err := s.stopGeneration(g)
-	if g.dir != "" {
+	if g.onDisk() {
 		err = errors.Join(err, os.RemoveAll(g.dir))
 	}
 	if err != nil {

@@ -46,8 +46,8 @@ type Options struct {
 	// NoCompaction runs Badger without its compactors, in tests: their ticks take most of the time
 	// of a simulated day.
 	NoCompaction bool
-	// maxVerifiedInOpen replaces the constant of that name in tests.
-	maxVerifiedInOpen uint64
+	// maxRecordsVerifiedInOpen replaces the constant of that name in tests.
+	maxRecordsVerifiedInOpen uint64
 	// largeCompactions is set if the disk has space for them.
 	largeCompactions bool
 	// memTable is the size of the memtable during a restore to disk.
@@ -75,11 +75,11 @@ type Store struct {
 	opened     time.Time
 	lastCommit atomic.Int64 // as a duration since opened, which no change of the clock affects
 
-	exclusive   sync.Mutex // one Restore or Close at a time
-	mu          sync.Mutex // guards the fields up to closed
-	gen         *generation
-	generations []*generation // every one whose Badger is open
-	closed      bool
+	restoreOrClose sync.Mutex // one Restore or Close at a time
+	mu             sync.Mutex // guards the fields up to closed
+	gen            *generation
+	generations    []*generation // every one whose Badger is open
+	closed         bool
 
 	stop      context.CancelFunc
 	ctx       context.Context
@@ -90,37 +90,51 @@ type Store struct {
 
 // Open opens the state below Dir, or creates an empty one if there is none. If a check fails it
 // returns ErrCorrupt: then call Quarantine and rebuild the state.
-func Open(o Options) (s *Store, err error) {
-	s = &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), opened: time.Now()}
-	s.opts.holdBackAlways = o.holdBackAlways || storehook.HoldBackAlways.Load() // only tests set these
-	if s.log == nil {
-		s.log = slog.New(slog.DiscardHandler)
-	}
-	if s.opts.maxVerifiedInOpen == 0 {
-		s.opts.maxVerifiedInOpen = maxVerifiedInOpen
-	}
+func Open(o Options) (*Store, error) {
+	o = o.withDefaults()
+	s := &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), opened: time.Now()}
 	s.ctx, s.stop = context.WithCancel(context.Background())
+	if err := s.open(); err != nil {
+		s.closeFailedOpen()
+		return nil, err
+	}
+	return s, nil
+}
+
+// withDefaults fills in the options that are not set.
+func (o Options) withDefaults() Options {
+	if o.Logger == nil {
+		o.Logger = slog.New(slog.DiscardHandler)
+	}
+	if o.maxRecordsVerifiedInOpen == 0 {
+		o.maxRecordsVerifiedInOpen = maxRecordsVerifiedInOpen
+	}
+	if storehook.HoldBackAlways.Load() { // how tests of other packages set this unexported option
+		o.holdBackAlways = true
+	}
+	return o
+}
+
+// open opens the state, starts the store's goroutines, and begins to verify the records. A panic on
+// damaged files becomes ErrCorrupt. After an error, call closeFailedOpen, which ends the goroutines.
+func (s *Store) open() (err error) {
 	defer func() {
 		if p := recover(); p != nil {
 			err = damage.Errorf("opening %q panicked: %v", s.layout.state, p)
 		}
-		if err != nil {
-			s.closeFailedOpen()
-			s = nil
-		}
 	}()
-	if o.InMemory {
+	if s.opts.InMemory {
 		err = s.openMemory()
 	} else {
 		err = s.openDisk()
 	}
 	if err != nil {
-		return s, err
+		return err
 	}
 	s.wg.Go(s.runFlusher)
 	s.startMaintenance()
 	s.watchDisk()
-	return s, s.verifyStart()
+	return s.verifyStart()
 }
 
 // closeFailedOpen releases what a failed Open holds.

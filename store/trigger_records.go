@@ -111,60 +111,58 @@ func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, 
 // triggerCheck checks that the indexes of triggers and the payloads in a settled state match its
 // executions.
 type triggerCheck struct {
-	r              *Reader
-	waiting, ended int // executions seen, minus their index entries seen
+	r                                *Reader
+	unindexedWaiting, unindexedEnded int // executions seen, minus their index entries seen
 }
 
-// add takes the next record of a backup. Triggers have two indexes: later/ lists those that wait for
-// their time, and kept/ those that have ended. add counts the executions that need an entry there, and
-// matchExecution subtracts the entries, so that finish notices missing ones.
+// add takes the next record of a backup. An execution that belongs in the index of waiting or of ended
+// triggers counts as unindexed until its entry comes. Index entries and payloads must match their
+// execution.
 func (c *triggerCheck) add(key []byte, m Message) error {
 	if x, ok := m.(*Execution); ok {
 		if x.Wait == Wait_WAIT_TRIGGER {
-			c.waiting++
+			c.unindexedWaiting++
 		}
-		if x.InEndedTriggers { // it says that kept/ lists it
-			c.ended++
+		if x.InEndedTriggers {
+			c.unindexedEnded++
 		}
 		return nil
 	}
-	segment := string(segmentOf(key))
-	if segment != prefixWaitingTriggers && segment != prefixEndedTriggers && segment != prefixPayloads {
-		return nil
+	const kindSize, timeSize = 1, 8 // of the fields by which an index sorts a job's triggers
+	switch string(segmentOf(key)) {
+	case prefixWaitingTriggers:
+		c.unindexedWaiting--
+		return c.matchExecution(key, timeSize, func(job, exec string, x *Execution) bool {
+			return x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, waitingTriggerKey(job, TriggerEntry{x.ReadyAt, exec}))
+		})
+	case prefixEndedTriggers:
+		c.unindexedEnded--
+		return c.matchExecution(key, kindSize+timeSize, func(job, exec string, x *Execution) bool {
+			return x.GetInEndedTriggers() && bytes.Equal(key, endedTriggerKey(job, EndedTriggerKindOf(x), TriggerEntry{x.EndedAt, exec}))
+		})
+	case prefixPayloads:
+		return c.matchExecution(key, 0, func(_, _ string, x *Execution) bool { return x.GetHasPayload() })
 	}
-	return c.matchExecution(segment, key)
+	return nil
 }
 
-// matchExecution checks that a record of a backup agrees with the execution that its key names. The
-// record is a payload, or an entry in the index of waiting (later/) or ended (kept/) triggers. An entry
-// is subtracted from those that are still expected.
-func (c *triggerCheck) matchExecution(segment string, key []byte) error {
-	job, rest, err := parseJobKey(segment, key)
+// matchExecution reads the execution that a key {prefix}{job}/{sort fields}{exec} names, and returns
+// ErrCorrupt unless matches accepts it. x is nil if the execution does not exist.
+func (c *triggerCheck) matchExecution(key []byte, sortFieldsSize int, matches func(job, exec string, x *Execution) bool) error {
+	prefix := string(segmentOf(key))
+	job, rest, err := parseJobKey(prefix, key)
 	if err != nil {
 		return err
 	}
-	// Between job and exec, later/ has a time (8 bytes), kept/ a kind and a time, and a payload nothing.
-	execAt := map[string]int{prefixWaitingTriggers: 8, prefixEndedTriggers: 9}[segment]
-	if len(rest) <= execAt {
+	if len(rest) <= sortFieldsSize {
 		return errKey
 	}
-	exec := rest[execAt:]
+	exec := rest[sortFieldsSize:]
 	x, err := c.r.Execution(job, exec)
 	if err != nil {
 		return err
 	}
-	var matches bool
-	switch segment {
-	case prefixWaitingTriggers:
-		c.waiting--
-		matches = x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, waitingTriggerKey(job, TriggerEntry{x.ReadyAt, exec}))
-	case prefixEndedTriggers:
-		c.ended--
-		matches = x.GetInEndedTriggers() && bytes.Equal(key, endedTriggerKey(job, EndedTriggerKindOf(x), TriggerEntry{x.EndedAt, exec}))
-	default:
-		matches = x.GetHasPayload()
-	}
-	if !matches {
+	if !matches(job, exec, x) {
 		return damage.Errorf("record %q: no execution %s has it", key, JoinID(job, exec))
 	}
 	return nil
@@ -173,8 +171,8 @@ func (c *triggerCheck) matchExecution(segment string, key []byte) error {
 // finish returns an error if add has seen a trigger but not its index entry. Call it after the last
 // record.
 func (c *triggerCheck) finish() error {
-	if c.waiting != 0 || c.ended != 0 {
-		return damage.Errorf("%d waiting and %d ended triggers are in no index", c.waiting, c.ended)
+	if c.unindexedWaiting != 0 || c.unindexedEnded != 0 {
+		return damage.Errorf("%d waiting and %d ended triggers are in no index", c.unindexedWaiting, c.unindexedEnded)
 	}
 	return nil
 }

@@ -23,15 +23,15 @@ var (
 // for use by one goroutine.
 type Tx struct {
 	records
-	s       *Store
-	gen     *generation
-	view    *memory.View
-	cache   *txCache
-	applied *Applied
-	cells   int   // dirty cells
-	bytes   int   // their keys and values, roughly
-	scans   int   // running scans
-	endErr  error // what calls return once the transaction has ended
+	s            *Store
+	gen          *generation
+	view         *memory.View
+	cache        *txCache
+	applied      *Applied
+	dirtyRecords int   // how many records it has written
+	bytes        int   // their keys and values, roughly
+	scans        int   // running scans
+	endErr       error // what calls return once the transaction has ended
 }
 
 // Begin starts a transaction. If that fails, each call on the transaction returns the error.
@@ -67,20 +67,20 @@ func (s *Store) Begin() *Tx {
 func (t *Tx) Applied() *Applied { return t.applied }
 
 // Size returns how much a commit would write, to be compared with MaxCells and MaxBytes.
-func (t *Tx) Size() (cells, bytes int) { return t.cells, t.bytes }
+func (t *Tx) Size() (cells, bytes int) { return t.dirtyRecords, t.bytes }
 
 // MaxCells and MaxBytes are the limits of one Badger transaction. Commit accepts more, and the
 // store writes that in parts; see large_flush.go.
 const (
-	MaxCells = batchCells - 16
+	MaxCells = batchRecords - 16
 	MaxBytes = batchBytes - 4096
 	// MaxRecord is the size of the largest encoded record that Put accepts.
 	MaxRecord = codec.MaxRecord
 )
 
-// cell returns what the transaction knows of a record: its committed value and the new one. The
+// cachedRecord returns what the transaction knows of a record: its committed value and the new one. The
 // first time, it reads the committed value, unless the cache has it from an earlier transaction.
-func (t *Tx) cell(key []byte) (*cachedRecord, error) {
+func (t *Tx) cachedRecord(key []byte) (*cachedRecord, error) {
 	if t.endErr != nil {
 		return nil, t.endErr
 	}
@@ -110,29 +110,29 @@ func (t *Tx) assumeAbsent(key []byte) error {
 // transaction: change only a copy.
 func (t *Tx) Job(id string) (*Job, error) {
 	key := jobKey(id)
-	c, err := t.cell(key)
+	c, err := t.cachedRecord(key)
 	if err != nil || c.value == nil {
 		return nil, err
 	}
-	if c.job == nil {
+	if c.decodedJob == nil {
 		j := &Job{}
 		if err := codec.Decode(key, c.value[codec.EnvelopeSize:], j); err != nil {
 			return nil, err
 		}
 		t.cache.change(c, c.value, j) // same value; keeps the decoded job for the next read
 	}
-	return c.job, nil
+	return c.decodedJob, nil
 }
 
 // TakeSchedule reads schedule/{job}, nil if there is none. The caller may change the record.
 func (t *Tx) TakeSchedule(job string) (*Schedule, error) {
 	key := scheduleKey(job)
-	c, err := t.cell(key)
+	c, err := t.cachedRecord(key)
 	if err != nil {
 		return nil, err
 	}
 	// ReuseSchedule may have left the decoded record. Only one caller gets it, because it may change it.
-	if decoded := t.cache.schedule; decoded.cell == c {
+	if decoded := t.cache.schedule; decoded.cached == c {
 		t.cache.schedule = decodedSchedule{}
 		return decoded.record, nil
 	}
@@ -141,7 +141,7 @@ func (t *Tx) TakeSchedule(job string) (*Schedule, error) {
 
 // value returns an encoded record as this transaction sees it, nil if there is none.
 func (t *Tx) value(key []byte) ([]byte, error) {
-	c, err := t.cell(key)
+	c, err := t.cachedRecord(key)
 	if err != nil {
 		return nil, err
 	}
@@ -150,7 +150,7 @@ func (t *Tx) value(key []byte) ([]byte, error) {
 
 // Get reads a record with the writes of this transaction. It returns false if there is none.
 func (t *Tx) Get(key []byte, into Message) (bool, error) {
-	c, err := t.cell(key)
+	c, err := t.cachedRecord(key)
 	if err != nil || c.value == nil {
 		return false, err
 	}
@@ -181,17 +181,17 @@ func (t *Tx) set(key, value []byte) error {
 	if err := writableKey(key); err != nil {
 		return err
 	}
-	c, err := t.cell(key) // the cached record
+	c, err := t.cachedRecord(key)
 	if err != nil {
 		return err
 	}
 	if c.dirty { // written before, so the size of the transaction includes it already
 		t.bytes += len(value) - len(c.value)
 	} else {
-		t.cells++
+		t.dirtyRecords++
 		t.bytes += len(key) + len(value) + memory.ChangeCost
 	}
-	t.cache.undo = append(t.cache.undo, undoEntry{c, c.value, c.job, c.evict})
+	t.cache.undo = append(t.cache.undo, c.undoEntry())
 	t.cache.change(c, value, nil) // nil: not decoded yet
 	c.evict = false               // a request to drop it from the cache was about the previous value
 	c.markDirty()
@@ -230,7 +230,7 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 	if bytes.Compare(from, start) > 0 {
 		start = from
 	}
-	ownWrites := runOf(t.cache.dirtyWithPrefix(prefix, start))
+	ownWrites := asSortedChanges(t.cache.dirtyWithPrefix(prefix, start))
 	const reverse = false
 	sc, err := t.view.Scan(prefix, start, reverse, ownWrites)
 	if err != nil {
@@ -242,11 +242,11 @@ func (t *Tx) Scan(prefix, from []byte, fn func(key []byte, decode func(Message) 
 	return sc.Each(fn)
 }
 
-// runOf converts the transaction's own writes to the form in which a scan merges them with the
+// asSortedChanges converts the transaction's own writes to the form in which a scan merges them with the
 // committed state.
-func runOf(cells []*cachedRecord) memory.Run {
-	r := memory.Run{Changes: make([]memory.Change, len(cells))}
-	for i, c := range cells {
+func asSortedChanges(written []*cachedRecord) memory.Run {
+	r := memory.Run{Changes: make([]memory.Change, len(written))}
+	for i, c := range written {
 		r.Changes[i] = memory.Change{Key: c.key(), Value: c.value}
 	}
 	return r
@@ -307,7 +307,7 @@ func (s *Store) flushIfTooMuch(g *generation) error {
 		}
 		return nil
 	}
-	if !g.pending.NeedsFlush() {
+	if !g.pending.CommitMustWait() {
 		return nil
 	}
 	return s.flush(g, flushAwaited)
@@ -318,7 +318,7 @@ func (s *Store) flushIfTooMuch(g *generation) error {
 func (t *Tx) collectChanges(next *Applied) []memory.Change {
 	last := t.s.applied.Load()
 	next.Digest, next.Records = last.Digest, last.Records
-	out := make([]memory.Change, 0, t.cells)
+	out := make([]memory.Change, 0, t.dirtyRecords)
 	// A segment holds the keys with one prefix, such as "jobs/", so this order sorts all keys.
 	for _, name := range slices.Sorted(maps.Keys(t.cache.segments)) {
 		for _, c := range t.cache.segments[name].dirtyByKey() {

@@ -9,16 +9,16 @@ import (
 
 // cachedRecord is one key that a transaction has touched.
 type cachedRecord struct {
-	name      string // the key
-	segment   *segment
-	committed []byte // value before this transaction, nil if there is none
-	value     []byte // value in this transaction, nil if there is none
-	job       *Job   // the decoded value of a job's record, nil until it is read
-	dirty     bool   // written by this transaction
-	evict     bool   // hardly read again: the commit drops it from the cache
+	name       string // the key
+	segment    *segment
+	committed  []byte // value before this transaction, nil if there is none
+	value      []byte // value in this transaction, nil if there is none
+	decodedJob *Job   // the decoded value of a job's record, nil until it is read
+	dirty      bool   // written by this transaction
+	evict      bool   // hardly read again: the commit drops it from the cache
 }
 
-// key returns the cell's name as bytes, which must not be changed.
+// key returns the record's name as bytes, which must not be changed.
 func (c *cachedRecord) key() []byte { return unsafe.Slice(unsafe.StringData(c.name), len(c.name)) }
 
 // changed reports whether the transaction has created, deleted or altered the record.
@@ -31,40 +31,40 @@ func (c *cachedRecord) changed() bool {
 func (c *cachedRecord) cost() int {
 	const overhead, decodedGrowth = 200, 4
 	n := len(c.name) + len(c.value) + overhead
-	if c.job != nil {
+	if c.decodedJob != nil {
 		n += decodedGrowth*len(c.value) + overhead
 	}
 	return n
 }
 
-// segment holds the cells of one kind of record, such as "due/" or "locks/". So a scan of one kind
-// does not go through the cells of the others.
+// segment holds the cached records of one kind, such as "due/" or "locks/". So a scan of one kind
+// does not go through the records of the others.
 type segment struct {
 	name          string
 	recent, older map[string]*cachedRecord // last used since the last rotation, and before it
 	dirtySorted   []*cachedRecord          // written by this transaction, by key
 	dirtyUnsorted []*cachedRecord          // written, too, and not sorted yet
-	cachesAbsence bool                     // keep cells without a value: missing locks are read again and again
+	cachesAbsence bool                     // keep records without a value: missing locks are read again and again
 }
 
 // txCache holds the records that a transaction has read or written. It outlives the transaction,
 // because the next one often reads what this one wrote: jobs that are due every second, executions
 // that end. So most reads need no table. Its size is limited: it rotates after so many bytes, and
-// drops the cells that were not used between two rotations. Executions that have ended are dropped
+// drops the records that were not used between two rotations. Executions that have ended are dropped
 // at once.
 type txCache struct {
 	segments   map[string]*segment
 	byLetter   [256]*segment // for each first letter the segment used last, which is faster than the map
 	last       *cachedRecord // found or added last, because several calls in a row are often about one record
-	size       int           // bytes of the cells used since the last rotation
+	size       int           // bytes of the records used since the last rotation
 	rotateSize int           // the size above which the cache rotates
 	undo       []undoEntry
 	schedule   decodedSchedule // see Tx.ReuseSchedule
 }
 
-// decodedSchedule is the current value of a cell in decoded form.
+// decodedSchedule is the current value of a record in decoded form.
 type decodedSchedule struct {
-	cell   *cachedRecord
+	cached *cachedRecord
 	record *Schedule
 }
 
@@ -187,11 +187,11 @@ func (tc *txCache) rotate() {
 // change sets the value of a cached record in this transaction. job is the decoded value, or nil. A
 // schedule that was decoded from the previous value is dropped.
 func (tc *txCache) change(c *cachedRecord, value []byte, job *Job) {
-	if tc.schedule.cell == c {
+	if tc.schedule.cached == c {
 		tc.schedule = decodedSchedule{}
 	}
 	tc.size -= c.cost()
-	c.value, c.job = value, job
+	c.value, c.decodedJob = value, job
 	tc.size += c.cost()
 }
 
@@ -249,4 +249,15 @@ func (tc *txCache) dirtyWithPrefix(prefix, start []byte) []*cachedRecord {
 		n++
 	}
 	return all[:n]
+}
+
+// dirtyUpTo returns the records with a prefix that the transaction has written, by key, up to and
+// including the key last.
+func (tc *txCache) dirtyUpTo(prefix, last []byte) []*cachedRecord {
+	first := prefix // no key with the prefix sorts before it
+	dirty := tc.dirtyWithPrefix(prefix, first)
+	for len(dirty) > 0 && bytes.Compare(dirty[len(dirty)-1].key(), last) > 0 {
+		dirty = dirty[:len(dirty)-1]
+	}
+	return dirty
 }

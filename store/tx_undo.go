@@ -1,12 +1,17 @@
 package store
 
-// undoEntry is the value of a cell before a write. The transactions of a store reuse one list of
+// undoEntry is the value of a record before a write. The transactions of a store reuse one list of
 // them.
 type undoEntry struct {
-	cell  *cachedRecord
-	value []byte
-	job   *Job
-	evict bool
+	cached     *cachedRecord
+	value      []byte
+	decodedJob *Job
+	evict      bool
+}
+
+// undoEntry returns what Undo needs to bring the record back to its present state.
+func (c *cachedRecord) undoEntry() undoEntry {
+	return undoEntry{cached: c, value: c.value, decodedJob: c.decodedJob, evict: c.evict}
 }
 
 // Mark is a point in a transaction that Undo goes back to.
@@ -34,10 +39,10 @@ func (t *Tx) Undo(m Mark) {
 	}
 	journal := t.cache.undo
 	for i := len(journal) - 1; i >= m.writes; i-- {
-		previous := journal[i] // a cached record (cell), and what it held before the write
-		t.bytes += len(previous.value) - len(previous.cell.value)
-		t.cache.change(previous.cell, previous.value, previous.job)
-		previous.cell.evict = previous.evict
+		previous := journal[i]
+		t.bytes += len(previous.value) - len(previous.cached.value)
+		t.cache.change(previous.cached, previous.value, previous.decodedJob)
+		previous.cached.evict = previous.evict
 	}
 	clear(journal[m.writes:])
 	t.cache.undo = journal[:m.writes]

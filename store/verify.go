@@ -12,9 +12,9 @@ import (
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// maxVerifiedInOpen is how many records Open verifies at most before it returns, after an unclean stop.
+// maxRecordsVerifiedInOpen is how many records Open verifies at most before it returns, after an unclean stop.
 // That takes about a quarter of a second. More records are verified in the background.
-const maxVerifiedInOpen = 200_000
+const maxRecordsVerifiedInOpen = 200_000
 
 // Verify reads and checks all records, and compares their digest and count with those of the newest
 // commit. It returns ErrCorrupt if they differ.
@@ -77,7 +77,7 @@ func (r *Reader) eachRecord(fn func(key, value []byte) error) error {
 // if Badger's compaction cannot create a table, it goes on without it. All files then match the list
 // of the clean stop (CLEAN), but records are missing.
 func (s *Store) verifyStart() error {
-	if s.unclean && s.applied.Load().Records <= s.opts.maxVerifiedInOpen {
+	if s.unclean && s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen {
 		return s.Verify(s.ctx)
 	}
 	if !s.opts.InMemory {

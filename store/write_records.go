@@ -35,10 +35,10 @@ func (t *Tx) PutVersion(job string, n uint64, v *Version) error {
 // their own. Call it before an edit overwrites the job's record. Waiting until then saves two records
 // for each job that is never edited.
 func (t *Tx) StoreFirstVersion(job string) error {
-	if err := t.storeCreation(job); err != nil {
+	if err := t.saveCreationBeforeEdit(job); err != nil {
 		return err
 	}
-	c, err := t.cell(versionKey(job, 1))
+	c, err := t.cachedRecord(versionKey(job, 1))
 	if err != nil || c.value != nil { // with a value, version 1 is stored already
 		return err
 	}

@@ -50,7 +50,7 @@ func (l *lastKey) find(txn *badger.Txn, prefix []byte) {
 	if err := c.begin(PrefixEnd(prefix)); err != nil {
 		return
 	}
-	if c.ok {
+	if c.inPrefix {
 		l.key = bytes.Clone(c.key)
 	}
 	l.known = true

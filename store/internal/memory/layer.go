@@ -92,20 +92,25 @@ func Merge(layers []*Layer) *Layer {
 	m, total := fillMergeHeap(make(mergeHeap, 0, len(layers)), layers) // m[0] has the lowest key
 	out := make([]Change, 0, total)
 	for len(m) > 1 {
-		// Take the changes of m[0] that come before those of all other layers. Only the first can
-		// have a key that out has already, so the rest is copied at once.
-		out = addNewer(out, &m[0].changes[0])
-		taken := m.leadOfFirst()
-		if taken > 1 {
-			out = append(withoutVanished(out), m[0].changes[1:taken]...)
-		}
-		m.dropFirst(taken)
+		n := m.countBeforeOtherLayers()
+		out = appendStretch(out, m[0].changes[:n])
+		m.dropFirst(n)
 	}
-	if len(m) == 1 {
+	if len(m) == 1 { // the rest of the last layer; only its first key can be in out already
 		out = addNewer(out, &m[0].changes[0])
-		out = append(withoutVanished(out), m[0].changes[1:]...)
+		out = append(dropLastIfVanished(out), m[0].changes[1:]...)
 	}
-	return NewLayer(withoutVanished(out), layers[len(layers)-1].Applied)
+	return NewLayer(dropLastIfVanished(out), layers[len(layers)-1].Applied)
+}
+
+// appendStretch appends consecutive changes of one layer to the sorted result of a merge. Only the first
+// can have a key that out has already, so the others are copied at once.
+func appendStretch(out, changes []Change) []Change {
+	out = addNewer(out, &changes[0])
+	if len(changes) == 1 {
+		return out // a newer layer may still change this record, so it is too early to drop it
+	}
+	return append(dropLastIfVanished(out), changes[1:]...)
 }
 
 // fillMergeHeap adds the layers that have changes to an empty heap, and orders it. It also returns the
@@ -132,12 +137,12 @@ func addNewer(out []Change, c *Change) []Change {
 		out[n-1].Value = c.Value
 		return out
 	}
-	return append(withoutVanished(out), *c)
+	return append(dropLastIfVanished(out), *c)
 }
 
-// withoutVanished removes the last change if it created and deleted a record, which leaves nothing to
+// dropLastIfVanished removes the last change if it created and deleted a record, which leaves nothing to
 // write.
-func withoutVanished(out []Change) []Change {
+func dropLastIfVanished(out []Change) []Change {
 	if n := len(out); n > 0 && out[n-1].Value == nil && !out[n-1].Existed {
 		return out[:n-1]
 	}
@@ -160,10 +165,10 @@ func (m mergeHeap) before(i, j int) bool {
 	return order < 0 || order == 0 && m[i].age < m[j].age
 }
 
-// leadOfFirst returns how many changes of the layer at the top of the heap sort before those of all
+// countBeforeOtherLayers returns how many changes of the layer at the top of the heap sort before those of all
 // other layers, at least one. Merge copies them at once. Such stretches are often long, so it doubles
 // its step and then searches in between.
-func (m mergeHeap) leadOfFirst() int {
+func (m mergeHeap) countBeforeOtherLayers() int {
 	second := 1 // the smaller child of the top
 	if len(m) > 2 && m.before(2, 1) {
 		second = 2

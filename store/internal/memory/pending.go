@@ -37,14 +37,14 @@ type Pending struct {
 	db          *badger.DB
 	readApplied func(*badger.Txn) (*record.Applied, error)
 
-	mu       sync.Mutex
-	base     *base    // nil until the first view
-	heldBack *Layer   // new records that the last flush kept out of Badger, nil if none
-	frozen   []*Layer // being written to Badger, oldest first
-	fresh    []*Layer // newer ones, oldest first
-	flushing bool     // between Freeze and Flushed
-	changes  int      // changes in fresh
-	bytes    int
+	mu            sync.Mutex
+	base          *base    // nil until the first view
+	heldBack      *Layer   // new records that the last flush kept out of Badger, nil if none
+	inFlush       []*Layer // being written to Badger, oldest first
+	awaitingFlush []*Layer // newer ones, oldest first
+	flushing      bool     // between TakeForFlush and Flushed
+	changes       int      // changes in awaitingFlush
+	bytes         int
 }
 
 // NewPending returns an empty Pending. readApplied reads the position in the log that Badger's
@@ -74,10 +74,9 @@ func (p *Pending) View() (*View, error) {
 		p.base = b
 	}
 	p.base.users++
-	v := &View{from: p, base: p.base, Applied: p.base.applied, layers: make([]*Layer, 0, len(p.fresh)+len(p.frozen)+1)}
-	// Newest first: commits that wait for a flush (fresh), those that one is writing (frozen), and the
-	// records that the last one kept out of Badger (heldBack).
-	for _, list := range [2][]*Layer{p.fresh, p.frozen} {
+	v := &View{from: p, base: p.base, Applied: p.base.applied, layers: make([]*Layer, 0, len(p.awaitingFlush)+len(p.inFlush)+1)}
+	// Newest first. The oldest are the records that the last flush kept out of Badger (heldBack).
+	for _, list := range [2][]*Layer{p.awaitingFlush, p.inFlush} {
 		for i := len(list) - 1; i >= 0; i-- {
 			v.layers = append(v.layers, list[i])
 		}
@@ -149,13 +148,13 @@ func (p *Pending) Add(l *Layer) {
 func (p *Pending) addLayer(l *Layer) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := len(p.fresh); n > 0 && len(l.Changes) == 0 { // only the applied index changes
-		top := *p.fresh[n-1] // a copy, because open views share the layer
+	if n := len(p.awaitingFlush); n > 0 && len(l.Changes) == 0 { // only the applied index changes
+		top := *p.awaitingFlush[n-1] // a copy, because open views share the layer
 		top.Applied = l.Applied
-		p.fresh[n-1] = &top
+		p.awaitingFlush[n-1] = &top
 		return
 	}
-	p.fresh = append(p.fresh, l)
+	p.awaitingFlush = append(p.awaitingFlush, l)
 	p.changes += len(l.Changes)
 	p.bytes += l.Size
 }
@@ -183,14 +182,14 @@ func (p *Pending) mergeNewest() bool {
 	merged := Merge(newest)
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	from := len(p.fresh) - mergeWidth
-	if from < 0 || !slices.Equal(p.fresh[from:], newest) { // a flush has taken them
+	from := len(p.awaitingFlush) - mergeWidth
+	if from < 0 || !slices.Equal(p.awaitingFlush[from:], newest) { // a flush has taken them
 		return false
 	}
 	p.changes += len(merged.Changes) - changes // several changes of one record have become one
 	p.bytes += merged.Size - bytes
-	clear(p.fresh[from+1:])
-	p.fresh = append(p.fresh[:from], merged)
+	clear(p.awaitingFlush[from+1:])
+	p.awaitingFlush = append(p.awaitingFlush[:from], merged)
 	return true
 }
 
@@ -205,8 +204,8 @@ func worthMerging(layers []*Layer) bool {
 func (p *Pending) newest() []*Layer {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if n := len(p.fresh); n >= mergeWidth {
-		return slices.Clone(p.fresh[n-mergeWidth:])
+	if n := len(p.awaitingFlush); n >= mergeWidth {
+		return slices.Clone(p.awaitingFlush[n-mergeWidth:])
 	}
 	return nil
 }
@@ -215,7 +214,7 @@ func (p *Pending) newest() []*Layer {
 func (p *Pending) IsDue() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return reaches(p.flushFactor(), p.changes, p.bytes)
+	return reachesFlushSizeTimes(p.flushFactor(), p.changes, p.bytes)
 }
 
 // flushFactor returns at how many times FlushChanges or FlushBytes the next flush starts. It is 2 if the
@@ -228,15 +227,13 @@ func (p *Pending) flushFactor() int {
 	return 1
 }
 
-// NeedsFlush reports whether the background flush has fallen so far behind that the next commit has to
-// wait for it. The limits are multiples of FlushChanges or FlushBytes: a flush starts at flushFactor (1
-// or 2), and commits wait at one more. A full disk stops commits only at 4 (IsFull), so they continue
-// for a while when it fills up.
-func (p *Pending) NeedsFlush() bool {
+// CommitMustWait reports whether the background flush has fallen so far behind that the next commit has
+// to wait for it: the backlog is a whole FlushChanges or FlushBytes above the size that starts a flush.
+func (p *Pending) CommitMustWait() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	changes, bytes := p.freshAndHeld()
-	return reaches(p.flushFactor()+1, changes, bytes)
+	changes, bytes := p.sizeOutsideFlush()
+	return reachesFlushSizeTimes(p.flushFactor()+1, changes, bytes)
 }
 
 // IsFull reports whether the next commit has to wait for free space on a full disk: four times
@@ -244,18 +241,18 @@ func (p *Pending) NeedsFlush() bool {
 func (p *Pending) IsFull() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	changes, bytes := p.freshAndHeld()
-	return reaches(4, changes, bytes)
+	changes, bytes := p.sizeOutsideFlush()
+	return reachesFlushSizeTimes(4, changes, bytes)
 }
 
-// reaches reports whether a size reaches a multiple of FlushChanges or FlushBytes.
-func reaches(times, changes, bytes int) bool {
+// reachesFlushSizeTimes reports whether a size reaches a multiple of FlushChanges or FlushBytes.
+func reachesFlushSizeTimes(times, changes, bytes int) bool {
 	return changes >= times*FlushChanges || bytes >= times*FlushBytes
 }
 
-// freshAndHeld returns the size of the commits that no flush has taken yet, plus the records that the
+// sizeOutsideFlush returns the size of the commits that no flush has taken yet, plus the records that the
 // last flush kept out of Badger. Call it with p.mu locked.
-func (p *Pending) freshAndHeld() (changes, bytes int) {
+func (p *Pending) sizeOutsideFlush() (changes, bytes int) {
 	if p.heldBack == nil {
 		return p.changes, p.bytes
 	}
@@ -273,28 +270,28 @@ func (p *Pending) HeldBack() *Layer {
 func (p *Pending) Size() (changes, bytes int) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	changes, bytes = p.freshAndHeld()
-	for _, l := range p.frozen { // those of a flush that has begun
+	changes, bytes = p.sizeOutsideFlush()
+	for _, l := range p.inFlush {
 		changes, bytes = changes+len(l.Changes), bytes+l.Size
 	}
 	return changes, bytes
 }
 
-// Freeze hands the pending commits (layers) to a flush, oldest first, and keeps them from being merged.
+// TakeForFlush hands the pending commits (layers) to a flush, oldest first, and keeps them from being merged.
 // If an earlier flush was interrupted, it returns the layers of that one again. all is false if newer
 // commits are then left for another flush.
-func (p *Pending) Freeze() (layers []*Layer, all bool) {
+func (p *Pending) TakeForFlush() (layers []*Layer, all bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.flushing {
-		p.frozen, p.fresh, p.changes, p.bytes = p.fresh, nil, 0, 0
+		p.inFlush, p.awaitingFlush, p.changes, p.bytes = p.awaitingFlush, nil, 0, 0
 	}
 	if p.heldBack != nil { // records that the last flush kept out of Badger
 		layers = append(layers, p.heldBack)
 	}
-	layers = append(layers, p.frozen...)
+	layers = append(layers, p.inFlush...)
 	p.flushing = len(layers) > 0
-	return layers, len(p.fresh) == 0
+	return layers, len(p.awaitingFlush) == 0
 }
 
 // Flushed removes the commits that a flush has written from memory. held has the records that it kept
@@ -310,7 +307,7 @@ func (p *Pending) Flushed(held *Layer) error {
 	if p.base != nil {
 		p.base.leave()
 	}
-	p.base, p.heldBack, p.frozen, p.flushing = b, held, nil, false
+	p.base, p.heldBack, p.inFlush, p.flushing = b, held, nil, false
 	return nil
 }
 
@@ -321,6 +318,6 @@ func (p *Pending) Close() {
 	if p.base != nil {
 		p.base.leave()
 	}
-	p.base, p.heldBack, p.frozen, p.fresh = nil, nil, nil, nil
+	p.base, p.heldBack, p.inFlush, p.awaitingFlush = nil, nil, nil, nil
 	p.flushing, p.changes, p.bytes = false, 0, 0
 }

@@ -21,11 +21,11 @@ func TestPendingKeepsLayersFew(t *testing.T) {
 			changes = []Change{{Key: fmt.Append(nil, "jobs/", n), Value: []byte("x")}}
 		}
 		p.Add(NewLayer(changes, &record.Applied{Index: n}))
-		if len(p.fresh) > 16 {
-			t.Fatalf("%d layers after %d commits", len(p.fresh), n+1)
+		if len(p.awaitingFlush) > 16 {
+			t.Fatalf("%d layers after %d commits", len(p.awaitingFlush), n+1)
 		}
 	}
-	layers, all := p.Freeze()
+	layers, all := p.TakeForFlush()
 	if l := Merge(layers); !all || len(l.Changes) != 20 || l.Applied.Index != 1_999 {
 		t.Errorf("%d changes up to index %d", len(l.Changes), l.Applied.Index)
 	}
@@ -40,9 +40,9 @@ func TestPendingCopiesFewTimes(t *testing.T) {
 	for n := range commits {
 		p.addLayer(NewLayer([]Change{{Key: fmt.Appendf(nil, "jobs/%06d", n), Value: []byte("x")}}, &record.Applied{}))
 		for p.mergeNewest() {
-			copied += len(p.fresh[len(p.fresh)-1].Changes)
+			copied += len(p.awaitingFlush[len(p.awaitingFlush)-1].Changes)
 		}
-		layers = max(layers, len(p.fresh))
+		layers = max(layers, len(p.awaitingFlush))
 	}
 	if copied != 4*commits || layers > 4*(mergeWidth-1) {
 		t.Errorf("%d commits: copied %d changes, in up to %d layers", commits, copied, layers)
@@ -66,7 +66,7 @@ func BenchmarkAdd(b *testing.B) {
 		for _, l := range commits {
 			p.Add(l)
 		}
-		layers, _ := p.Freeze()
+		layers, _ := p.TakeForFlush()
 		Merge(layers)
 	}
 }

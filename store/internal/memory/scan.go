@@ -57,10 +57,10 @@ func (l *Layer) changesWithin(prefix, start []byte, reverse bool) Run {
 // Scan reads changes in memory and records in Badger as one sequence. For each key the newest value
 // counts.
 type Scan struct {
-	runs       []Run // newest first
-	tables     *cursor
-	reverse    bool
-	fromTables bool // Key and Value are those of tables, which has to move before the next record
+	inMemory          []Run // newest first
+	badgerCursor      *cursor
+	reverse           bool
+	currentFromBadger bool // Key and Value are those of badgerCursor, which has to move before the next record
 
 	Key, Value []byte // valid until the next move
 }
@@ -72,13 +72,13 @@ func (v *View) Scan(prefix, start []byte, reverse bool, newer ...Run) (*Scan, er
 	if err != nil {
 		return nil, err
 	}
-	s := &Scan{runs: newer, tables: c, reverse: reverse}
+	s := &Scan{inMemory: newer, badgerCursor: c, reverse: reverse}
 	for i := range newer {
 		newer[i].reverse = reverse
 	}
 	for _, l := range v.layers {
 		if r := l.changesWithin(prefix, start, reverse); len(r.Changes) > 0 {
-			s.runs = append(s.runs, r)
+			s.inMemory = append(s.inMemory, r)
 		}
 	}
 	if err := c.begin(start); err != nil {
@@ -89,22 +89,22 @@ func (v *View) Scan(prefix, start []byte, reverse bool, newer ...Run) (*Scan, er
 }
 
 // Close releases the tables.
-func (s *Scan) Close() { s.tables.close() }
+func (s *Scan) Close() { s.badgerCursor.close() }
 
 // Next moves to the next record, which is then in Key and Value. It returns false at the end. It
 // skips records that a newer commit has deleted.
 func (s *Scan) Next() (bool, error) {
 	for {
-		if s.fromTables { // the previous record came from Badger's cursor, which still stands on it
-			if err := s.tables.next(); err != nil {
+		if s.currentFromBadger { // the previous record came from Badger's cursor, which still stands on it
+			if err := s.badgerCursor.next(); err != nil {
 				return false, err
 			}
-			s.fromTables = false
+			s.currentFromBadger = false
 		}
 		if !s.findNext() {
 			return false, nil
 		}
-		if err := s.passKey(); err != nil {
+		if err := s.skipCurrentKey(); err != nil {
 			return false, err
 		}
 		if s.Value != nil {
@@ -113,16 +113,17 @@ func (s *Scan) Next() (bool, error) {
 	}
 }
 
-// findNext finds the next key among the commits and Badger's tables, and its newest value.
+// findNext sets Key to the next key of the scan, from memory or Badger, and Value to its newest value.
+// It advances neither source, and returns false if both are exhausted.
 func (s *Scan) findNext() (ok bool) {
-	for i := range s.runs {
-		if c := s.runs[i].head(); c != nil && (!ok || s.before(c.Key, s.Key)) { // runs are newest first, so the newest wins a tie
+	for i := range s.inMemory {
+		if c := s.inMemory[i].head(); c != nil && (!ok || s.before(c.Key, s.Key)) { // newest first, so the newest wins a tie
 			s.Key, s.Value, ok = c.Key, c.Value, true
 		}
 	}
-	if s.tables.ok && (!ok || s.before(s.tables.key, s.Key)) {
-		s.Key, s.Value, ok = s.tables.key, s.tables.value, true
-		s.fromTables = true // not moved yet, because that would invalidate key and value
+	if s.badgerCursor.inPrefix && (!ok || s.before(s.badgerCursor.key, s.Key)) {
+		s.Key, s.Value, ok = s.badgerCursor.key, s.badgerCursor.value, true
+		s.currentFromBadger = true
 	}
 	return ok
 }
@@ -133,17 +134,17 @@ func (s *Scan) before(a, b []byte) bool {
 	return order < 0 && !s.reverse || order > 0 && s.reverse
 }
 
-// passKey moves each source of the scan past the current key, so that its older values are skipped. If
-// Key and Value point into Badger's cursor (fromTables), moving would invalidate them: Next moves that
-// cursor later.
-func (s *Scan) passKey() error {
-	for i := range s.runs {
-		if c := s.runs[i].head(); c != nil && bytes.Equal(c.Key, s.Key) {
-			s.runs[i].drop()
+// skipCurrentKey advances each source that stands on Key, so that older values of that record are
+// skipped. If Key and Value point into Badger's cursor, advancing it would invalidate them, so Next does
+// that later.
+func (s *Scan) skipCurrentKey() error {
+	for i := range s.inMemory {
+		if c := s.inMemory[i].head(); c != nil && bytes.Equal(c.Key, s.Key) {
+			s.inMemory[i].drop()
 		}
 	}
-	if !s.fromTables && s.tables.ok && bytes.Equal(s.tables.key, s.Key) {
-		return s.tables.next()
+	if !s.currentFromBadger && s.badgerCursor.inPrefix && bytes.Equal(s.badgerCursor.key, s.Key) {
+		return s.badgerCursor.next()
 	}
 	return nil
 }

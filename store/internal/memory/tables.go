@@ -36,12 +36,12 @@ func Read(txn *badger.Txn, key []byte) (value []byte, err error) {
 
 // cursor reads the records in Badger one after another and checks each one.
 type cursor struct {
-	it      *badger.Iterator
-	prefix  []byte
-	reverse bool
-	key     []byte // of the current record; valid until the next move
-	value   []byte
-	ok      bool
+	it       *badger.Iterator
+	prefix   []byte
+	reverse  bool
+	key      []byte // of the current record; valid until the next move
+	value    []byte
+	inPrefix bool
 }
 
 // newCursor returns a cursor over Badger's records with a prefix. A panic in Badger becomes ErrCorrupt.
@@ -63,9 +63,9 @@ func (c *cursor) begin(start []byte) error {
 	if err := c.seek(start); err != nil {
 		return err
 	}
-	// A reverse scan may start at the first key after the prefix. If that record exists, the cursor
-	// stands on it, outside the prefix (not ok), and has to go one step further.
-	if c.reverse && !c.ok && len(c.key) > 0 && bytes.Equal(c.key, start) {
+	// A reverse scan of the prefix "a" starts at "b". If a record has exactly that key, step over it.
+	standsOnStart := len(c.key) > 0 && bytes.Equal(c.key, start)
+	if c.reverse && standsOnStart && !c.inPrefix {
 		return c.next()
 	}
 	return nil
@@ -88,17 +88,17 @@ func (c *cursor) next() (err error) {
 	return c.load()
 }
 
-// load reads the record at the iterator's position and checks it. It clears ok after the last
+// load reads the record at the iterator's position and checks it. It clears inPrefix after the last
 // record with the prefix.
 func (c *cursor) load() error {
-	c.ok = c.it.Valid()
-	if !c.ok {
+	c.inPrefix = c.it.Valid()
+	if !c.inPrefix {
 		return nil
 	}
 	item := c.it.Item()
 	c.key = item.Key()
 	if !bytes.HasPrefix(c.key, c.prefix) {
-		c.ok = false
+		c.inPrefix = false
 		return nil
 	}
 	var err error
