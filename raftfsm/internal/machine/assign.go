@@ -28,9 +28,9 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 // queued already, the execution is queued, too. Each queue is for executions that ask the same of a
 // node, such as a handler or labels.
 func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) error {
-	needs := encodeNodeNeeds(job.live.Definition, x)
+	needs := encodeNodeNeeds(job.definition(), x)
 	queue := store.QueueName(needs, job.id, exec)
-	if e.m.waiting[queue] == 0 {
+	if e.m.waitingForNode[queue] == 0 {
 		if node := e.chooseNode(parseNodeNeeds(needs), job.preferredNode()); node != "" {
 			return e.assign(job, exec, x, node)
 		}
@@ -38,17 +38,17 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	if err := e.reserveStart(job, x); err != nil { // while it waits, it counts against the job's rate limit
 		return err
 	}
-	e.m.waiting[queue]++
+	e.m.waitingForNode[queue]++
 	if queue != needs { // the text is too long for a name, so the name is its hash
 		e.m.hashedQueues[queue] = needs
 	}
-	e.m.queued++
-	return e.enqueue(job, exec, x, needs, store.Wait_WAIT_ROOM)
+	e.m.totalWaitingForNode++
+	return e.enqueue(job, exec, x, needs, waitsForNode)
 }
 
 // preferredNode returns the node where a sticky job ran last, and "" for other jobs.
 func (job *jobState) preferredNode() string {
-	if job.live.Definition.Sticky {
+	if job.definition().Sticky {
 		return job.state.LastNode
 	}
 	return ""
@@ -58,21 +58,18 @@ func (job *jobState) preferredNode() string {
 // sorted by rank: the time from which the execution could start, made earlier by its priority. Before
 // the first attempt, the start deadline of the job applies.
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, wait store.Wait) error {
-	x.Wait, x.Class = wait, queue
-	x.Rank = max(x.ReadyAt, e.now) - int64(x.Priority)*agingStep
+	x.Wait = wait
+	rank := max(x.ReadyAt, e.now) - int64(x.Priority)*agingStep
+	setQueuePosition(x, queue, rank)
 	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
-	if x.Attempts == 0 && job.live.Definition.StartDeadline > 0 {
-		x.DeadlineAt = x.ReadyAt + job.live.Definition.StartDeadline
+	if x.Attempts == 0 && job.definition().StartDeadline > 0 {
+		x.DeadlineAt = x.ReadyAt + job.definition().StartDeadline
 		if err := e.watchDeadline(job, exec, x); err != nil {
 			return err
 		}
 	}
 	w := waitingEntry(job.id, exec, x)
-	e.m.searchStarts.include(w)               // the next search of the queue must not begin after it
-	if err := e.tx.NoWaiting(w); err != nil { // the entry is new, which saves the store a lookup
-		return err
-	}
-	if err := e.tx.PutWaiting(w); err != nil {
+	if err := e.insertIntoQueue(w); err != nil {
 		return err
 	}
 	if err := e.putActive(job, exec, x); err != nil {
@@ -81,20 +78,40 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
+// insertIntoQueue writes a new entry of a queue, and makes sure that the next search finds it.
+func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
+	e.m.searchStarts.moveBackTo(w)
+	return e.tx.insertWaiting(w)
+}
+
+// setQueuePosition notes in an execution's record in which queue it waits. Lower ranks start first.
+func setQueuePosition(x *store.Execution, queue string, rank int64) { x.Class, x.Rank = queue, rank }
+
+// clearQueuePosition notes in an execution's record that it is in no queue.
+func clearQueuePosition(x *store.Execution) { setQueuePosition(x, "", 0) }
+
+// fullQueueName returns the name of the queue that an execution waits in, such as "handler:mail". The
+// store's keys have a hash instead if the name is too long.
+func fullQueueName(x *store.Execution) string { return x.Class }
+
+// queueOf returns the name under which the queue of an entry is stored.
+func queueOf(w store.WaitingEntry) string { return w.Class }
+
 // waitingEntry is an execution's entry in the queue that it waits in.
 func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
-	return store.WaitingEntry{Class: store.QueueName(x.Class, job, exec), Rank: x.Rank, Job: job, Exec: exec}
+	queue := store.QueueName(fullQueueName(x), job, exec)
+	return store.WaitingEntry{Class: queue, Rank: x.Rank, Job: job, Exec: exec}
 }
 
 // assign gives the next attempt of an execution to a node, with a new fencing token. If the job's
 // executions must not overlap, the execution also takes the job's lock. If another one still has
 // that, which happens only after an edit, the execution is buffered instead.
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
-	exclusive := overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL
+	exclusive := overlapOf(job.definition(), x) != store.Overlap_OVERLAP_ALLOW_ALL
 	if exclusive {
-		if held, err := e.tx.Lock(lockOf(job.id, x)); err != nil {
+		if lock, err := e.tx.Lock(lockOf(job.id, x)); err != nil {
 			return err
-		} else if held != nil && held.Execution != exec {
+		} else if lock != nil && lock.Execution != exec {
 			return e.moveToBuffer(job, exec, x)
 		}
 	}
@@ -104,14 +121,14 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 		return err
 	}
 	x.DeadlineAt = 0
-	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextToken()
-	x.Class, x.Rank = "", 0 // it is in no queue any more
-	x.Version = job.live.Version
+	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextSequence()
+	clearQueuePosition(x)
+	x.Version = job.version()
 	if err := e.setPreviousSuccess(job, exec, x); err != nil { // the handler may ask for it
 		return err
 	}
 	x.Attempts++
-	if job.live.Definition.Sticky { // the job prefers the node that ran it last
+	if job.definition().Sticky { // the job prefers the node that ran it last
 		job.state.LastNode = node
 	}
 	if exclusive {
@@ -127,7 +144,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	if err != nil {
 		return err
 	}
-	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.live, Payload: payload})
+	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record, Payload: payload})
 	e.report(command.ExecutionAssigned, job.id, exec, x)
 	if err := e.putActive(job, exec, x); err != nil {
 		return err
@@ -148,7 +165,7 @@ func (e *entry) moveToBuffer(job *jobState, exec string, x *store.Execution) err
 // payloadOf returns the payload of an execution: its own, or else that of its job.
 func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byte, error) {
 	if !x.HasPayload {
-		return job.live.Definition.Payload, nil
+		return job.definition().Payload, nil
 	}
 	p, err := e.tx.Payload(job.id, exec)
 	if err != nil {
@@ -187,12 +204,17 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 		return err
 	}
 	w := waitingEntry(job.id, exec, x)
-	// w.Class is the queue's name: the text x.Class, which says what x waits for, or a hash of it.
-	e.countDequeued(x.Wait, w.Class)
-	if namedByHash := w.Class != x.Class; namedByHash {
-		x.Class = "" // too long for a queue name, so it would also waste space in the ledger
-	}
+	e.countDequeued(x.Wait, queueOf(w))
+	dropLongQueueName(x, queueOf(w))
 	return e.tx.DeleteWaiting(w)
+}
+
+// dropLongQueueName saves space in the record of an execution that has left a queue. It clears the
+// queue's name if that is so long that storedName is only its hash.
+func dropLongQueueName(x *store.Execution, storedName string) {
+	if storedName != fullQueueName(x) {
+		setQueuePosition(x, "", x.Rank)
+	}
 }
 
 // requeue moves a queued execution to the queue that its edited job calls for.
@@ -206,64 +228,64 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 // countDequeued updates the counts in memory after an execution has left a queue, and forgets a queue
 // that is empty. wait says whether it waited at a concurrency key or for a node.
 func (e *entry) countDequeued(wait store.Wait, queue string) {
-	if wait == store.Wait_WAIT_KEY {
-		counts, key := e.m.waitingForKey, strings.TrimPrefix(queue, keyQueuePrefix)
+	if wait == waitsAtKey {
+		counts, key := e.m.waitingForSlot, strings.TrimPrefix(queue, keyQueuePrefix)
 		if strings.HasPrefix(queue, rateQueuePrefix) {
 			counts, key = e.m.waitingForRate, strings.TrimPrefix(queue, rateQueuePrefix)
 		}
-		e.m.recheckKeys[key] = true // another one may be the first now
+		e.m.keysToRecheck[key] = true // another one may be the first now
 		if counts[key]--; counts[key] == 0 {
 			delete(counts, key)
 			delete(e.m.searchStarts, queue)
 		}
 		return
 	}
-	e.m.queued--
-	if e.m.waiting[queue]--; e.m.waiting[queue] == 0 {
-		delete(e.m.waiting, queue)
+	e.m.totalWaitingForNode--
+	if e.m.waitingForNode[queue]--; e.m.waitingForNode[queue] == 0 {
+		delete(e.m.waitingForNode, queue)
 		delete(e.m.searchStarts, queue)
 		delete(e.m.hashedQueues, queue)
 	}
 }
 
-// startQueued is the last step of an entry. It starts executions whose turn has come, and gives slots
-// and capacity that have become free to queued ones, until no step frees anything for the others.
+// startQueued starts all queued executions that can start, as the last step of a log entry. It loops,
+// because one step can unblock another: an execution that misses its deadline frees a slot, for example.
 func (e *entry) startQueued() error {
 	for {
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
-		if err := e.fillSlots(); err != nil {
+		if err := e.startWaitingAtKeys(); err != nil {
 			return err
 		}
-		if err := e.fillCapacity(); err != nil {
+		if err := e.startWaitingForNodes(); err != nil {
 			return err
 		}
-		nothingFreed := len(e.m.recheckKeys) == 0 && len(e.m.recheckJobs) == 0
-		if nothingFreed || e.eff.More { // with More, the next log entry continues
+		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0
+		if allChecked || e.hasLeftWork() {
 			return nil
 		}
 	}
 }
 
-// fillCapacity gives free capacity on nodes to queued executions, in the order of waiting time and
+// startWaitingForNodes gives free capacity on nodes to queued executions, in the order of waiting time and
 // priority. If the entry reaches its limit, the next entry does the rest.
-func (e *entry) fillCapacity() error {
-	if e.m.queued == 0 {
+func (e *entry) startWaitingForNodes() error {
+	if e.m.totalWaitingForNode == 0 {
 		return nil
 	}
 	heads, err := e.firstInQueues()
 	if err != nil {
 		return err
 	}
-	e.preallocateChanges(len(heads))
+	e.growEventBuffer(len(heads))
 	e.eff.Assigned = slices.Grow(e.eff.Assigned, len(heads))
 	for _, w := range heads {
 		if e.atLimit() {
-			e.eff.More = true
+			e.continueInNextEntry()
 			return nil
 		}
-		if e.chooseNode(e.m.nodeNeedsOfQueue(w.Class), "") == "" {
+		if !e.hasFreeNode(e.m.nodeNeedsOfQueue(queueOf(w))) {
 			continue // earlier ones have filled the nodes that can run it
 		}
 		postponed, err := e.tryOrPostpone(w, func() error { return e.assignQueued(w) })
@@ -271,7 +293,7 @@ func (e *entry) fillCapacity() error {
 			return err
 		}
 		if postponed { // its record grew too large; the next log entry uses the capacity for another
-			e.eff.More = true
+			e.continueInNextEntry()
 		}
 	}
 	return nil
@@ -282,7 +304,7 @@ func (e *entry) fillCapacity() error {
 // priority.
 func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 	var out []store.WaitingEntry
-	for _, queue := range slices.Sorted(maps.Keys(e.m.waiting)) {
+	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingForNode)) {
 		free := e.freeCapacity(e.m.nodeNeedsOfQueue(queue))
 		if free == 0 {
 			continue
@@ -312,16 +334,16 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	if err != nil {
 		return err
 	}
-	if x == nil || x.Wait != store.Wait_WAIT_ROOM {
+	if x == nil || x.Wait != waitsForNode {
 		return fmt.Errorf("queued execution %s:%s does not wait", w.Job, w.Exec)
 	}
-	needsWhenQueued := x.Class
+	needsWhenQueued := fullQueueName(x)
 	switch {
 	case job.deletedSince(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case e.pastStartDeadline(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	case encodeNodeNeeds(job.live.Definition, x) != needsWhenQueued:
+	case encodeNodeNeeds(job.definition(), x) != needsWhenQueued:
 		err = e.requeue(job, w.Exec, x)
 	default:
 		err = e.assignIfRateAllows(job, w.Exec, x, parseNodeNeeds(needsWhenQueued))
@@ -337,15 +359,14 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 // Each execution that leaves a queue leaves a tombstone in the tables, and a search from the
 // beginning would pass all of them.
 //
-// A front moves only to the first execution that a search has found. It cannot move when an
+// A position advances only to the first execution that a search has found. It cannot move when an
 // execution leaves, because that may let in another one with any rank.
 type searchStarts map[string]store.WaitingEntry
 
-// include notes that an execution enters a queue. If it sorts before the position at which searches of
-// that queue begin (the front), it becomes that position.
-func (f searchStarts) include(w store.WaitingEntry) {
-	if front, ok := f[w.Class]; !ok || w.Before(front) {
-		f[w.Class] = w
+// moveBackTo makes searches of w's queue begin at w, unless they begin before it already.
+func (s searchStarts) moveBackTo(w store.WaitingEntry) {
+	if start, ok := s[queueOf(w)]; !ok || w.Before(start) {
+		s[queueOf(w)] = w
 	}
 }
 

@@ -37,8 +37,8 @@ func TestFront(t *testing.T) {
 	}}})
 	s.now = t0 + 2600*ms
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Capacity: 10, Handlers: []string{"h"}}}})
-	if s.f.queued != 1 {
-		t.Fatalf("%d wait; the one that was buffered should", s.f.queued)
+	if s.f.totalWaitingForNode != 1 {
+		t.Fatalf("%d wait; the one that was buffered should", s.f.totalWaitingForNode)
 	}
 	if err := s.audit(); err != nil {
 		t.Error(err)
@@ -53,7 +53,7 @@ func TestFront(t *testing.T) {
 		t.Errorf("fronts after a restart: %v", again.searchStarts)
 	}
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Barrier{Barrier: &command.Barrier{}}})
-	if s.f.queued != 0 || len(s.last.Assigned) != 1 {
-		t.Errorf("%d wait though there is room, %d were given out", s.f.queued, len(s.last.Assigned))
+	if s.f.totalWaitingForNode != 0 || len(s.last.Assigned) != 1 {
+		t.Errorf("%d wait though there is room, %d were given out", s.f.totalWaitingForNode, len(s.last.Assigned))
 	}
 }

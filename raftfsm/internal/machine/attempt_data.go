@@ -41,8 +41,7 @@ func (e *entry) removeAttachments(job *jobState, exec string, x *store.Execution
 }
 
 // removeUnneededAttachments removes the checkpoint and the payload of an execution that has ended,
-// unless a caller may still run it again (a redrive). Below feature level 4 the payload is always
-// removed, as older releases in the cluster do. The caller writes the execution.
+// unless a caller may still run it again (a redrive). The caller writes the execution.
 func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.Execution) error {
 	redrivable := canRunAgain(x.Status) && !job.deletedSince(x)
 	if !redrivable {
@@ -50,20 +49,26 @@ func (e *entry) removeUnneededAttachments(job *jobState, exec string, x *store.E
 			return err
 		}
 	}
-	if !x.HasPayload {
+	switch {
+	case !x.HasPayload:
 		return nil
+	case e.belowLevel(command.Level4): // act like older releases: always delete it, and leave HasPayload set
+		return e.tx.DeletePayload(job.id, exec)
+	case redrivable:
+		return nil
+	default:
+		return e.removePayload(job, exec, x)
 	}
-	if e.usesLevel(command.Level4) {
-		if redrivable {
-			return nil
-		}
-		x.HasPayload = false
-		p, err := e.tx.Payload(job.id, exec)
-		if err != nil {
-			return err
-		}
-		e.removedBytes += len(p.GetData()) // counts against the limits of this log entry
+}
+
+// removePayload removes an execution's own payload. The caller writes the execution.
+func (e *entry) removePayload(job *jobState, exec string, x *store.Execution) error {
+	x.HasPayload = false
+	p, err := e.tx.Payload(job.id, exec)
+	if err != nil {
+		return err
 	}
+	e.removedBytes += len(p.GetData()) // counts against the limits of this log entry
 	return e.tx.DeletePayload(job.id, exec)
 }
 

@@ -16,7 +16,7 @@ import (
 // together: indexes and counters say exactly what the rows say.
 func (s *scenario) audit() error {
 	return s.f.st.View(func(r *store.Reader) error {
-		a := &auditor{r: r, known: s.f.references, references: map[ledgerKey]int{}, turns: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
+		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, turns: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
 		if err := a.jobs(); err != nil {
 			return err
 		}
@@ -235,7 +235,7 @@ func (a *auditor) job(id string) error {
 	if err := a.triggers(id); err != nil {
 		return err
 	}
-	if err := checkLastDue(a.r, id, st); err != nil {
+	if err := checkNoneAfterLastDue(a.r, id, st); err != nil {
 		return err
 	}
 	for _, exec := range st.Buffer {
@@ -342,7 +342,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		return nil
 	}
 	previous := ""
-	if mayHavePreviousSuccess(x) {
+	if hasPreviousSuccessKey(x) {
 		previous = x.PreviousSuccessUpTo
 		a.references[ledgerKey{id, previous}]++
 	}
@@ -393,7 +393,7 @@ func (a *auditor) gates(f *applier) error {
 		if err != nil {
 			return err
 		}
-		waits := f.waitingForKey[key] + f.waitingForRate[key]
+		waits := f.waitingForSlot[key] + f.waitingForRate[key]
 		if p.GetTaken() != a.slots[key] || waits != a.waitingForKey[key] {
 			return fmt.Errorf("key %s: %d places are taken, the record says %d; %d wait, memory says %d", key, a.slots[key], p.GetTaken(), a.waitingForKey[key], waits)
 		}
@@ -402,7 +402,7 @@ func (a *auditor) gates(f *applier) error {
 		}
 		err = a.r.Waiting(keyQueue(key), func(w store.WaitingEntry) (bool, error) {
 			rec, err := a.r.Job(w.Job)
-			if err == nil && p.GetTaken() < uint64(rec.Definition.ConcurrencyLimit) && !f.recheckKeys[key] && !mayAwaitRate(p, f.waitingForRate[key], rec.Definition) {
+			if err == nil && p.GetTaken() < uint64(rec.Definition.ConcurrencyLimit) && !f.keysToRecheck[key] && !mayAwaitRate(p, f.waitingForRate[key], rec.Definition) {
 				err = fmt.Errorf("key %s: %d of %d places are taken, and %s:%s waits", key, p.GetTaken(), rec.Definition.ConcurrencyLimit, w.Job, w.Exec)
 			}
 			return false, err
@@ -473,14 +473,14 @@ func (a *auditor) lines(f *applier) error {
 
 // memory holds what the state machine keeps in memory against the rows.
 func (a *auditor) memory(f *applier) error {
-	if f.queued != a.wait {
-		return fmt.Errorf("%d wait for room, memory says %d", a.wait, f.queued)
+	if f.totalWaitingForNode != a.wait {
+		return fmt.Errorf("%d wait for room, memory says %d", a.wait, f.totalWaitingForNode)
 	}
 	if !maps.Equal(f.waitingInJobQueue, a.turns) {
 		return fmt.Errorf("%v wait for their turn, memory says %v", a.turns, f.waitingInJobQueue)
 	}
-	if !maps.Equal(f.references, a.references) {
-		return fmt.Errorf("%v are referred to, memory says %v", a.references, f.references)
+	if !maps.Equal(f.successPins, a.references) {
+		return fmt.Errorf("%v are referred to, memory says %v", a.references, f.successPins)
 	}
 	if err := errors.Join(a.lines(f), a.triggerSearchStarts(f)); err != nil {
 		return err

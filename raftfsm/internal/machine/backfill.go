@@ -35,21 +35,20 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	for i, due := range c.Due {
 		keys[i] = store.ExecutionKey(due, store.Origin_ORIGIN_BACKFILL, c.Id)
 	}
-	if err := e.hintMissingKeys(job, c.Due, keys); err != nil {
+	if err := e.cacheAbsentKeys(job, c.Due, keys); err != nil {
 		return nil, err
 	}
-	e.preallocateChanges(len(c.Due))
+	e.growEventBuffer(len(c.Due))
 	total := uint64(0)
-	// The overlap policy may end all other executions before a new one starts. A job with RemoveAfter
-	// would then look done, and be removed.
-	job.deferRemoval = true
+	job.keepDuringCommand() // it may look finished while the overlap policy replaces its executions
 	for i, due := range c.Due {
-		_, created, err := e.createPerNode(job, keys[i], func() *store.Execution {
+		newExecution := func() *store.Execution {
 			return &store.Execution{
-				Generation: job.live.Generation, Due: due, ReadyAt: e.now, Origin: store.Origin_ORIGIN_BACKFILL, Backfill: progress.GetNumber(),
+				Generation: job.generation(), Due: due, ReadyAt: e.now, Origin: store.Origin_ORIGIN_BACKFILL, Backfill: progress.GetNumber(),
 				HasOverlap: c.HasOverlap, Overlap: c.Overlap, Actor: e.cmd.Actor, Note: e.cmd.Note,
 			}
-		}, nil)
+		}
+		_, created, err := e.createExecutions(job, keys[i], newExecution, noPayload)
 		if err != nil {
 			return nil, err
 		}
@@ -73,7 +72,7 @@ func (e *entry) openBackfillProgress(job *jobState, c *command.Backfill) (*store
 	if progress, err := e.backfillProgress(job, c.Id); progress != nil || err != nil {
 		return progress, err
 	}
-	progress := &store.BackfillCount{Number: e.nextToken(), Id: c.Id, At: e.now, Actor: e.cmd.Actor, First: c.Due[0], Last: c.Due[0]}
+	progress := &store.BackfillCount{Number: e.nextSequence(), Id: c.Id, At: e.now, Actor: e.cmd.Actor, First: c.Due[0], Last: c.Due[0]}
 	return progress, e.tx.PutBackfill(job.id, progress)
 }
 
@@ -115,8 +114,11 @@ func (e *entry) limitBackfills(job *jobState) error {
 		return err
 	}
 	isComplete := func(c *store.BackfillCount) bool { return store.UnfinishedOf(c) == 0 }
-	oldest := max(0, slices.IndexFunc(all[:backfillsKept], isComplete))
-	return e.tx.DeleteBackfill(job.id, all[oldest].Number)
+	allButNewest := all[:backfillsKept] // oldest first; each call follows one new record
+	if i := slices.IndexFunc(allButNewest, isComplete); i >= 0 {
+		return e.tx.DeleteBackfill(job.id, all[i].Number)
+	}
+	return e.tx.DeleteBackfill(job.id, all[0].Number)
 }
 
 // forgetBackfills removes the progress records of a deleted job.
@@ -189,18 +191,16 @@ func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, erro
 	return &command.Result{Changed: true, Cursor: next, Count: canceled}, e.saveJob(job)
 }
 
-// cancelBackfilled cancels the executions with the given keys, and returns how many these were.
+// cancelBackfilled cancels the executions with the given keys, and returns how many these were. Those
+// that have had an attempt may finish, unless alsoStarted is set.
 func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool) (canceled uint64, err error) {
-	// Buffered executions may start after these ends. continueAfterEnd sees to that, and needs one of
-	// the ended executions. One that is bound to a node is preferred: it frees that node even while the
-	// job is active on others.
-	var ended *store.Execution
+	anyEnded, anyBoundToNode := false, false
 	for _, exec := range keys {
 		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return 0, err
 		}
-		endedOrCanceled := x.Status != store.Status_STATUS_PENDING || x.Cancel
+		endedOrCanceled := x.Status != store.Status_STATUS_PENDING || cancelRequested(x)
 		mayFinish := x.Attempts > 0 && !alsoStarted
 		if endedOrCanceled || mayFinish {
 			continue
@@ -208,18 +208,17 @@ func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool)
 		if x.Wait == store.Wait_WAIT_ASSIGNED {
 			err = e.requestCancel(job, exec, x, store.Reason_REASON_REQUEST)
 		} else {
-			err = e.endWithoutFollowUp(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REQUEST)
-			if ended == nil || boundToNode(x) {
-				ended = x
-			}
+			err = e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REQUEST)
+			anyEnded = true
+			anyBoundToNode = anyBoundToNode || boundToNode(x)
 		}
 		if err != nil {
 			return 0, err
 		}
 		canceled++
 	}
-	if ended != nil { // once for all, because it reads the whole buffer
-		if err := e.continueAfterEnd(job, ended); err != nil {
+	if anyEnded { // once for all, because it reads the whole buffer
+		if err := e.startNextAfterEnd(job, anyBoundToNode); err != nil {
 			return 0, err
 		}
 	}
@@ -253,36 +252,53 @@ func (e *entry) listBackfilled(job *jobState, progress *store.BackfillCount, fro
 	return found, next, err
 }
 
-// For many executions, one walk over the ledger costs less than a lookup of each in all tables.
-// hintMissingKeys walks if there are at least walkMin of them, on average at most walkSpan apart. Over
-// a longer time, the walk might pass any number of records that retention has removed.
+// A scan of the ledger pays for at least scanMinKeys executions, on average at most scanMaxGap
+// apart. Over a longer time, it might pass any number of records that retention has removed.
 const (
-	walkMin  = 16
-	walkSpan = uint64(minute)
+	scanMinKeys = 16
+	scanMaxGap  = uint64(minute)
 )
 
-// hintMissingKeys only saves time. It finds in one walk over the ledger which of many keys have no
-// record, and tells the store (NoExecution), which then does not look up each. It gives up if many
-// other records lie between the keys.
-func (e *entry) hintMissingKeys(job *jobState, due []int64, keys []string) error {
-	n := len(keys)
-	if n < walkMin || job.live.Definition.EveryNode || uint64(slices.Max(due)-slices.Min(due)) > uint64(n)*walkSpan {
-		return nil // the keys are too few or too far apart, or will get the names of nodes appended
+// cacheAbsentKeys speeds up the creation of many executions. One scan of the ledger finds the keys that
+// have no record yet, so that the store need not look up each.
+func (e *entry) cacheAbsentKeys(job *jobState, due []int64, keys []string) error {
+	if job.definition().EveryNode { // its keys will get the names of nodes appended
+		return nil
+	}
+	if !scanBeatsLookups(due) {
+		return nil
 	}
 	keys = slices.Sorted(slices.Values(keys))
-	exists, firstUnread := make(map[string]bool), "" // "": the walk reached the end of the ledger
+	lastKey, readMax := keys[len(keys)-1], 2*len(keys) // a longer scan costs more than it saves
+	exists, firstUnread := make(map[string]bool), ""
 	err := e.tx.ExecutionKeys(job.id, keys[0], func(exec string) bool {
-		if exec > keys[n-1] || len(exists) == 2*n { // past the last key, or the walk no longer pays
+		if exec > lastKey || len(exists) == readMax {
 			firstUnread = exec
 			return false
 		}
 		exists[exec] = true
 		return true
 	})
+	if err != nil {
+		return err
+	}
 	for _, exec := range keys {
-		if err == nil && !exists[exec] && (firstUnread == "" || exec < firstUnread) {
-			err = e.tx.NoExecution(job.id, exec)
+		scanned := firstUnread == "" || exec < firstUnread
+		if scanned && !exists[exec] {
+			if err := e.tx.assumeNoExecution(job.id, exec); err != nil {
+				return err
+			}
 		}
 	}
-	return err
+	return nil
+}
+
+// scanBeatsLookups reports whether due times are so many and so close together that one scan of the
+// ledger costs less than a lookup of each.
+func scanBeatsLookups(due []int64) bool {
+	if len(due) < scanMinKeys {
+		return false
+	}
+	timeRange := uint64(slices.Max(due) - slices.Min(due))
+	return timeRange <= uint64(len(due))*scanMaxGap
 }

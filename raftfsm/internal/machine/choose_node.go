@@ -63,8 +63,16 @@ func (d *derived) nodeNeedsOfQueue(queue string) nodeNeeds {
 	return parseNodeNeeds(queue)
 }
 
-// parseNodeNeeds decodes what an execution needs of a node from the text that encodeNodeNeeds has made. The text
-// has the handler or the mark for webhooks first, and then a node name or labels.
+// nodeNeedsOfJob returns the handler and labels that a node must have to run a job. It reads them from
+// the name of the job's queue, so that both always agree.
+func nodeNeedsOfJob(def *store.Definition) nodeNeeds {
+	var forAnyNode *store.Execution
+	queue := encodeNodeNeeds(def, forAnyNode)
+	return parseNodeNeeds(queue)
+}
+
+// parseNodeNeeds decodes what an execution needs of a node from the text that encodeNodeNeeds has made.
+// The text has the handler or the mark for webhooks first, and then a node name or labels.
 func parseNodeNeeds(name string) nodeNeeds {
 	base, demands, more := strings.Cut(name, needsSeparator)
 	needs := nodeNeeds{webhook: base == webhookClass, handler: strings.TrimPrefix(base, handlerPrefix)}
@@ -118,6 +126,12 @@ func (e *entry) chooseNode(needs nodeNeeds, prefer string) string {
 		}
 	}
 	return best
+}
+
+// hasFreeNode reports whether some node has free capacity and meets the needs of an execution.
+func (e *entry) hasFreeNode(needs nodeNeeds) bool {
+	const noPreference = ""
+	return e.chooseNode(needs, noPreference) != ""
 }
 
 // freeCapacity returns how many more executions with these needs (handler, labels) the nodes can run

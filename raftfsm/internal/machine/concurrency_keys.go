@@ -17,34 +17,39 @@ import (
 // its next attempt may start, is in a second queue of the key. So it never waits behind one that
 // waits for its slot.
 
-// gate says whether an execution can pass its concurrency key: an attempt can start if a slot of
-// the key is free, or the execution has one, and if the key's rate allows another start. Otherwise
-// it says what is missing.
-type gate int
+// keyState is the stored record of a concurrency key: its taken slots and recent starts.
+type keyState = store.Places
+
+// keyOfSlot returns the concurrency key of which an execution has a slot, "" if it has none.
+func keyOfSlot(x *store.Execution) string { return x.Slot }
+
+// keyBlocker says what keeps an execution waiting at its concurrency key. It means nothing if it is
+// returned with an error.
+type keyBlocker int
 
 const (
-	gateOpen gate = iota
-	gateNoSlot
-	gateNoRate
+	notBlocked keyBlocker = iota
+	blockedBySlots
+	blockedByRate
 )
 
 // takeSlotOrQueue takes a slot of the job's concurrency key for an execution, and checks the key's
 // rate. If either is not available, it queues the execution at the key. passed reports whether the
 // execution can get a node now. Without a key it always can.
 func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) (passed bool, err error) {
-	def := job.live.Definition
+	def := job.definition()
 	key := def.ConcurrencyKey
-	if x.Slot != key { // it may hold a slot of the key that the job had before an edit
+	if keyOfSlot(x) != key { // it may hold a slot of the key that the job had before an edit
 		if err := e.releaseSlot(x); err != nil {
 			return false, err
 		}
 	}
-	needsNothingMore := x.Slot == key && !hasRate(def)
+	needsNothingMore := keyOfSlot(x) == key && !hasRate(def)
 	if key == "" || needsNothingMore {
 		return true, nil
 	}
 	if !e.m.hasWaiters(key) { // it must not overtake others
-		if g, err := e.tryTakeSlot(job, x); g == gateOpen || err != nil {
+		if blocker, err := e.tryTakeSlot(job, x); blocker == notBlocked || err != nil {
 			return err == nil, err
 		}
 	}
@@ -54,54 +59,63 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 // waitForKey queues an execution at its job's concurrency key. One that has a slot already waits
 // only for the key's rate, in a queue of its own.
 func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error {
-	key := job.live.Definition.ConcurrencyKey
-	queue, counts := keyQueue(key), e.m.waitingForKey
-	if x.Slot == key {
+	key := job.definition().ConcurrencyKey
+	queue, counts := keyQueue(key), e.m.waitingForSlot
+	if hasSlot := keyOfSlot(x) == key; hasSlot {
 		queue, counts = rateQueue(key), e.m.waitingForRate
 	}
 	counts[key]++
-	if err := e.recheckKey(key); err != nil { // it may be the first in the queue, and have a higher limit
+	// Jobs that share a key can have different limits, so x may be able to start where others cannot.
+	if err := e.scheduleKeyRecheck(key); err != nil {
 		return err
 	}
-	return e.enqueue(job, exec, x, queue, store.Wait_WAIT_KEY)
+	return e.enqueue(job, exec, x, queue, waitsAtKey)
 }
 
 // hasWaiters reports whether executions wait at a concurrency key.
-func (d *derived) hasWaiters(key string) bool { return d.waitingForKey[key]+d.waitingForRate[key] > 0 }
+func (d *derived) hasWaiters(key string) bool { return d.waitingForSlot[key]+d.waitingForRate[key] > 0 }
 
-// tryTakeSlot checks whether the job's concurrency key lets an execution start: it needs a slot, and
-// the key's rate must allow another attempt. If so, tryTakeSlot takes the slot, unless the execution
-// has one. Otherwise it returns what is missing.
-func (e *entry) tryTakeSlot(job *jobState, x *store.Execution) (gate, error) {
-	def := job.live.Definition
-	p, err := e.loadKeyRecord(def.ConcurrencyKey) // the key's taken slots and recent starts
+// tryTakeSlot gives an execution a slot of its job's concurrency key, if one is free and the key's rate
+// limit allows a start. Otherwise it returns which of the two blocks the execution.
+func (e *entry) tryTakeSlot(job *jobState, x *store.Execution) (keyBlocker, error) {
+	def := job.definition()
+	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
 	if err != nil {
-		return gateNoSlot, err
+		return blockedBySlots, err
 	}
-	limited := def.ConcurrencyLimit > 0 || !hasRate(def) // with a rate, 0 means any number of slots
-	if x.Slot == "" && limited && p.Taken >= uint64(def.ConcurrencyLimit) {
-		return gateNoSlot, nil
+	hasSlot := keyOfSlot(x) != "" // for example from an earlier attempt
+	if !hasSlot && allSlotsTaken(def, keyRecord) {
+		return blockedBySlots, nil
 	}
-	if !e.rateAllowsStart(def, x, p) {
-		return gateNoRate, nil
+	if !e.rateAllowsStart(def, x, keyRecord) {
+		return blockedByRate, nil
 	}
-	if x.Slot != "" { // it has a slot already, for example from an earlier attempt
-		return gateOpen, nil
+	if hasSlot {
+		return notBlocked, nil
 	}
 	x.Slot = def.ConcurrencyKey
-	p.Taken++
-	return gateOpen, e.tx.PutPlaces(x.Slot, p)
+	keyRecord.Taken++
+	return notBlocked, e.tx.putKeyState(def.ConcurrencyKey, keyRecord)
+}
+
+// allSlotsTaken reports whether a concurrency key has reached a job's ConcurrencyLimit. A valid job with
+// a key has that limit, a rate limit, or both.
+func allSlotsTaken(def *store.Definition, p *keyState) bool {
+	if onlyRateLimited := hasRate(def) && def.ConcurrencyLimit <= 0; onlyRateLimited {
+		return false
+	}
+	return p.Taken >= uint64(def.ConcurrencyLimit)
 }
 
 // releaseSlot returns the slot of a concurrency key that an execution has taken, if it has one. The
 // next execution in the key's queue can then take it.
 func (e *entry) releaseSlot(x *store.Execution) error {
-	key := x.Slot
+	key := keyOfSlot(x)
 	if key == "" {
 		return nil
 	}
 	x.Slot = ""
-	keyRecord, err := e.tx.Places(key) // the key's taken slots and recent starts
+	keyRecord, err := e.tx.keyState(key)
 	if err != nil {
 		return err
 	}
@@ -110,48 +124,47 @@ func (e *entry) releaseSlot(x *store.Execution) error {
 	}
 	keyRecord.Taken--
 	e.markForRecheck(key, keyRecord)
-	return e.saveKeyRecord(key, keyRecord)
+	return e.saveOrDropKeyState(key, keyRecord)
 }
 
 // markForRecheck notes that executions which wait at a concurrency key may be able to start now.
 // startQueued looks at them at the end of the log entry. The caller saves keyRecord.
-func (e *entry) markForRecheck(key string, keyRecord *store.Places) {
+func (e *entry) markForRecheck(key string, keyRecord *keyState) {
 	keyRecord.RateExceeded = false // the rate has to be checked again, too
 	if e.m.hasWaiters(key) {
-		e.m.recheckKeys[key] = true
+		e.m.keysToRecheck[key] = true
 	}
 }
 
-// recheckKey has the executions that wait at a concurrency key tried again at the end of this log entry,
-// because they may be able to start now. If the key is marked as out of rate (Blocked), it clears that
-// mark, which would prevent the try.
-func (e *entry) recheckKey(key string) error {
+// scheduleKeyRecheck has the executions that wait at a concurrency key tried again at the end of this
+// log entry. It clears the key's RateExceeded, which would prevent that.
+func (e *entry) scheduleKeyRecheck(key string) error {
 	if !e.m.hasWaiters(key) {
 		return nil
 	}
-	keyRecord, err := e.loadKeyRecord(key)
+	keyRecord, err := e.keyStateOrEmpty(key)
 	if err != nil {
 		return err
 	}
-	wasBlocked := keyRecord.RateExceeded // markForRecheck clears it
-	e.markForRecheck(key, keyRecord)
-	if !wasBlocked {
-		return nil // the record is unchanged
+	e.m.keysToRecheck[key] = true
+	if !keyRecord.RateExceeded {
+		return nil
 	}
-	return e.tx.PutPlaces(key, keyRecord)
+	keyRecord.RateExceeded = false
+	return e.tx.putKeyState(key, keyRecord)
 }
 
-// fillSlots gives free slots of concurrency keys to the executions that wait for them, in queue order. If
-// the log entry reaches its limit, the next one does the rest.
+// startWaitingAtKeys gives free slots of concurrency keys to the executions that wait for them, in queue
+// order. If the log entry reaches its limit, the next one does the rest.
 //
-// It looks only at keys for which something has changed (recheckKeys). That set is not stored, so a
+// It looks only at keys for which something has changed (keysToRecheck). That set is not stored, so a
 // restarted node looks at all keys. It still gets the same result as the other nodes: at an unchanged
 // key, the stored state allows no start, whatever the time is.
-func (e *entry) fillSlots() error {
-	for _, key := range slices.Sorted(maps.Keys(e.m.recheckKeys)) {
+func (e *entry) startWaitingAtKeys() error {
+	for _, key := range slices.Sorted(maps.Keys(e.m.keysToRecheck)) {
 		for moved := true; moved; {
 			if e.atLimit() {
-				e.eff.More = true
+				e.continueInNextEntry()
 				return nil
 			}
 			var err error
@@ -159,7 +172,7 @@ func (e *entry) fillSlots() error {
 				return err
 			}
 		}
-		delete(e.m.recheckKeys, key)
+		delete(e.m.keysToRecheck, key)
 	}
 	return nil
 }
@@ -168,8 +181,8 @@ func (e *entry) fillSlots() error {
 // A key has two queues, for slots and for the rate, and it tries the first of each. moved reports
 // whether an execution has left its queue.
 func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
-	keyRecord, err := e.tx.Places(key)             // the key's taken slots and recent starts
-	if err != nil || keyRecord.GetRateExceeded() { // blocked: the rate is used up until a CheckRate command comes
+	keyRecord, err := e.tx.keyState(key)
+	if err != nil || keyRecord.GetRateExceeded() { // a CheckRate command clears that when the rate allows a start
 		return false, err
 	}
 	heads, err := e.firstAtKey(key)
@@ -177,17 +190,20 @@ func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 		return false, err
 	}
 	for _, head := range heads {
-		var outcome gate
+		var blocker keyBlocker
 		postponed, err := e.tryOrPostpone(head, func() (err error) {
-			outcome, err = e.startQueuedAtKey(key, head)
+			blocker, err = e.startQueuedAtKey(key, head)
 			return err
 		})
-		if err != nil || postponed || outcome == gateOpen { // gateOpen: it has left the queue
-			return err == nil, err
+		switch {
+		case err != nil:
+			return false, err
+		case postponed, blocker == notBlocked:
+			return true, nil
+		case blocker == blockedByRate:
+			return false, nil // the next start belongs to this head; letting the second pass could starve it
 		}
-		if outcome == gateNoRate { // the other one may not go first, or it would use up the rate each time
-			return false, nil
-		}
+		// This head lacks a slot. The head of the queue for the rate has one already.
 	}
 	return false, nil
 }
@@ -208,47 +224,45 @@ func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
 
 // startQueuedAtKey reads the first execution in a queue of a concurrency key, and starts it if slots and
 // rate allow that. Otherwise it returns what is missing.
-func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (gate, error) {
+func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (keyBlocker, error) {
 	job, err := e.loadJob(head.Job)
 	if err != nil {
-		return gateNoSlot, err
+		return blockedBySlots, err
 	}
 	x, err := e.tx.Execution(head.Job, head.Exec)
 	if err != nil {
-		return gateNoSlot, err
+		return blockedBySlots, err
 	}
-	if x == nil || x.Wait != store.Wait_WAIT_KEY {
-		return gateNoSlot, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
+	if x == nil || x.Wait != waitsAtKey {
+		return blockedBySlots, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
-	if outcome, err := e.giveSlot(job, head.Exec, x); err != nil || outcome != gateOpen {
-		return outcome, err
+	if blocker, err := e.advanceFromKeyQueue(job, head.Exec, x); err != nil || blocker != notBlocked {
+		return blocker, err
 	}
 	e.countWork(x)
-	return gateOpen, e.saveJob(job)
+	return notBlocked, e.saveJob(job)
 }
 
-// giveSlot gives a slot and then a node to the first execution that waits at a concurrency key. It
-// returns gateOpen if the execution has left the queue, perhaps by ending, or else what is missing.
-//
-// Without a slot or rate, the execution stays queued even after its start deadline, until the planner has
-// it ended. A restarted node makes extra calls here, so ending it here would make the nodes' states
-// differ.
-func (e *entry) giveSlot(job *jobState, exec string, x *store.Execution) (gate, error) {
+// advanceFromKeyQueue moves the first execution that waits at a concurrency key on to a node, or ends it
+// if it must not run any more. Either way it returns notBlocked. Otherwise it returns why x stays queued.
+func (e *entry) advanceFromKeyQueue(job *jobState, exec string, x *store.Execution) (keyBlocker, error) {
 	if job.deletedSince(x) {
-		return gateOpen, e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+		return notBlocked, e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	}
-	outcome, err := e.tryTakeSlot(job, x)
-	if outcome == gateNoRate && err == nil {
-		err = e.blockUntilAllowed(job.live.Definition, x)
+	blocker, err := e.tryTakeSlot(job, x)
+	if blocker == blockedByRate && err == nil {
+		err = e.blockUntilAllowed(job.definition(), x)
 	}
-	if err != nil || outcome != gateOpen {
-		return outcome, err
+	if err != nil || blocker != notBlocked {
+		return blocker, err
 	}
+	// Check the deadline only now. A restarted node retries all keys, and the other nodes do not, so
+	// ending a blocked execution would make their states differ.
 	if e.pastStartDeadline(x) {
-		return gateOpen, e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+		return notBlocked, e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
 	if err := e.dequeue(job, exec, x); err != nil {
-		return gateOpen, err
+		return notBlocked, err
 	}
-	return gateOpen, e.findNodeOrQueue(job, exec, x)
+	return notBlocked, e.findNodeOrQueue(job, exec, x)
 }

@@ -13,21 +13,21 @@ import (
 // All of it can be read from the store.
 type derived struct {
 	sessions            map[string]*session
-	waiting             map[string]int                // executions that wait for capacity, by queue
-	queued              int                           // sum of waiting
-	waitingForKey       map[string]int                // executions that wait for a slot, by concurrency key
+	waitingForNode      map[string]int                // executions that wait for capacity, by queue
+	totalWaitingForNode int                           // over all queues
+	waitingForSlot      map[string]int                // executions that wait for a slot, by concurrency key
 	waitingForRate      map[string]int                // executions that have one, and wait for the key's rate
 	waitingInJobQueue   map[string]int                // executions in the queues of their jobs, by queue
 	triggerSearchStarts map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
-	recheckJobs         map[string]bool               // jobs whose queues startQueued has to look at
+	jobsToRecheck       map[string]bool               // jobs whose queues startQueued has to look at
 	searchStarts        searchStarts                  // of the queues for capacity and for slots
-	hashedQueues        map[string]string             // classes of the queues that are named by a hash
-	recheckKeys         map[string]bool               // concurrency keys whose queues startQueued has to look at
-	references          map[ledgerKey]int             // unfinished executions that refer to a previous success
+	hashedQueues        map[string]string             // full names of the queues that are stored under a hash
+	keysToRecheck       map[string]bool               // concurrency keys whose queues startQueued has to look at
+	successPins         map[ledgerKey]int             // unfinished executions that refer to a previous success
 	answers             answers
 	loading             *store.Loading // nil unless a restore is under way
 	followers           followerIndex
-	firstPendingEnd     uint64 // sequence number of the first end in the store, 0 if there is none
+	firstPendingNotice  uint64 // sequence number of the first end in the store, 0 if there is none
 }
 
 // records reads a store, or a store as a transaction sees it.
@@ -67,16 +67,16 @@ func (m *Machine) Reload() error {
 func derive(r records) (d derived, err error) {
 	d = derived{
 		sessions:            map[string]*session{},
-		waiting:             map[string]int{},
-		waitingForKey:       map[string]int{},
+		waitingForNode:      map[string]int{},
+		waitingForSlot:      map[string]int{},
 		waitingForRate:      map[string]int{},
 		waitingInJobQueue:   map[string]int{},
 		triggerSearchStarts: map[string]store.TriggerEntry{},
-		recheckJobs:         map[string]bool{},
+		jobsToRecheck:       map[string]bool{},
 		searchStarts:        searchStarts{},
 		hashedQueues:        map[string]string{},
-		recheckKeys:         map[string]bool{},
-		references:          map[ledgerKey]int{},
+		keysToRecheck:       map[string]bool{},
+		successPins:         map[ledgerKey]int{},
 		answers:             newAnswers(),
 	}
 	if d.loading, err = r.Loading(); err != nil {
@@ -91,7 +91,7 @@ func derive(r records) (d derived, err error) {
 	}
 	err = r.Active("", "", "", func(job, _ string, a *store.Active) (bool, error) {
 		if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
-			d.references[ledgerKey{job, a.PreviousSuccessUpTo}]++
+			d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
 		}
 		if s := d.sessions[a.Node]; s != nil && s.Incarnation == a.Incarnation {
 			s.load++ // the node holds this attempt
@@ -108,36 +108,41 @@ func derive(r records) (d derived, err error) {
 }
 
 // readQueues rebuilds what is kept in memory about the queues: how many executions wait in each, and
-// where it begins. The prefix of its name (w.Class) says what they wait for. It also has the next log
-// entry check whether they can start.
+// where it begins. The prefix of a queue's name says what they wait for. It also has the next log entry
+// check whether they can start.
 func (d *derived) readQueues(r records) error {
 	err := r.Waiting("", func(w store.WaitingEntry) (bool, error) {
-		d.searchStarts.include(w)
-		if strings.HasPrefix(w.Class, jobQueuePrefix) {
-			d.waitingInJobQueue[w.Class]++
-			d.recheckJobs[w.Job] = true
+		d.searchStarts.moveBackTo(w)
+		queue := queueOf(w)
+		if strings.HasPrefix(queue, jobQueuePrefix) {
+			d.waitingInJobQueue[queue]++
+			d.jobsToRecheck[w.Job] = true
 			return true, nil
 		}
-		if key, ok := strings.CutPrefix(w.Class, rateQueuePrefix); ok {
+		if key, ok := strings.CutPrefix(queue, rateQueuePrefix); ok {
 			d.waitingForRate[key]++
-			d.recheckKeys[key] = true
+			d.keysToRecheck[key] = true
 			return true, nil
 		}
-		if key, ok := strings.CutPrefix(w.Class, keyQueuePrefix); ok {
-			d.waitingForKey[key]++
-			d.recheckKeys[key] = true
+		if key, ok := strings.CutPrefix(queue, keyQueuePrefix); ok {
+			d.waitingForSlot[key]++
+			d.keysToRecheck[key] = true
 			return true, nil
 		}
-		d.waiting[w.Class]++ // it waits for a node with free capacity
-		d.queued++
+		d.waitingForNode[queue]++
+		d.totalWaitingForNode++
 		return true, nil
 	})
 	if err != nil {
 		return err
 	}
-	// A queue is named by what its executions ask of a node (their class), or by a hash if that is too
-	// long. Then the class is read from the first execution.
-	for queue := range d.waiting {
+	return d.readHashedQueues(r)
+}
+
+// readHashedQueues finds the full names of the queues that are stored under a hash, because the name is
+// too long for a key. Each execution in such a queue has the full name in its record.
+func (d *derived) readHashedQueues(r records) error {
+	for queue := range d.waitingForNode {
 		if !store.IsLongQueue(queue) {
 			continue
 		}
@@ -149,7 +154,7 @@ func (d *derived) readQueues(r records) error {
 		if x == nil {
 			return fmt.Errorf("queued execution %s:%s %w", first.Job, first.Exec, errNoRecord)
 		}
-		d.hashedQueues[queue] = x.Class
+		d.hashedQueues[queue] = fullQueueName(x)
 	}
 	return nil
 }
@@ -184,12 +189,12 @@ func (m *Machine) Load(node string, incarnation uint64) int {
 func (m *Machine) queues() derived {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return derived{waiting: maps.Clone(m.waiting), waitingForKey: maps.Clone(m.waitingForKey), waitingForRate: maps.Clone(m.waitingForRate), hashedQueues: maps.Clone(m.hashedQueues)}
+	return derived{waitingForNode: maps.Clone(m.waitingForNode), waitingForSlot: maps.Clone(m.waitingForSlot), waitingForRate: maps.Clone(m.waitingForRate), hashedQueues: maps.Clone(m.hashedQueues)}
 }
 
 // awaitedKeys lists the concurrency keys at which executions wait, sorted.
 func (d *derived) awaitedKeys() []string {
-	keys := slices.AppendSeq(slices.Collect(maps.Keys(d.waitingForKey)), maps.Keys(d.waitingForRate))
+	keys := slices.AppendSeq(slices.Collect(maps.Keys(d.waitingForSlot)), maps.Keys(d.waitingForRate))
 	slices.Sort(keys)
 	return slices.Compact(keys)
 }
@@ -207,38 +212,56 @@ type Backlog struct {
 }
 
 // Backlog counts the queued executions by what they wait for: first for each concurrency key, then for
-// each kind of node that they need. It sets Nobody if no node in sessions could run them. After an error,
-// the counts are valid; only the time since when they wait may be missing.
+// each kind of node that they need. After an error, the counts are valid; only Since may be missing.
 func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, err error) {
 	counts := m.queues()
-	var queues []string // for each element of out, the queue that gives its Since
+	var queues []string
+	add := func(queue string, b Backlog) { queues, out = append(queues, queue), append(out, b) }
 	for _, key := range counts.awaitedKeys() {
-		out = append(out, Backlog{Key: key, Count: counts.waitingForKey[key] + counts.waitingForRate[key]})
-		if counts.waitingForKey[key] > 0 {
-			queues = append(queues, keyQueue(key))
-		} else {
-			queues = append(queues, rateQueue(key))
-		}
+		add(counts.keyBacklog(key))
 	}
-	for _, name := range slices.Sorted(maps.Keys(counts.waiting)) {
-		needs := counts.nodeNeedsOfQueue(name)
-		b := Backlog{Node: needs.node, Count: counts.waiting[name], Nobody: true}
-		if !needs.webhook {
-			b.Handler = needs.handler
-		}
-		for _, l := range needs.labels {
-			b.Labels = append(b.Labels, &store.Label{Key: l.key, Value: l.value})
-		}
-		for node, sess := range sessions {
-			if sess.Capacity > 0 && !sess.Expired && newSession(sess).canRun(node, needs) {
-				b.Nobody = false
-			}
-		}
-		out = append(out, b)
-		queues = append(queues, name)
+	for _, queue := range slices.Sorted(maps.Keys(counts.waitingForNode)) {
+		add(queue, counts.nodeBacklog(queue, sessions))
 	}
 	return out, m.st.View(func(r *store.Reader) error { return setWaitingSince(r, queues, out) })
 }
+
+// keyBacklog counts the executions in both queues of a concurrency key. It also names the queue whose
+// waiting time is reported: that for a slot, unless it is empty.
+func (d *derived) keyBacklog(key string) (queue string, b Backlog) {
+	b = Backlog{Key: key, Count: d.waitingForSlot[key] + d.waitingForRate[key]}
+	if d.waitingForSlot[key] > 0 {
+		return keyQueue(key), b
+	}
+	return rateQueue(key), b
+}
+
+// nodeBacklog describes a queue of executions that wait for a node: how many they are, and what the
+// node must offer.
+func (d *derived) nodeBacklog(queue string, sessions map[string]*store.Session) Backlog {
+	needs := d.nodeNeedsOfQueue(queue)
+	b := Backlog{Node: needs.node, Count: d.waitingForNode[queue], Nobody: !anyNodeCanRun(sessions, needs)}
+	if !needs.webhook {
+		b.Handler = needs.handler
+	}
+	for _, l := range needs.labels {
+		b.Labels = append(b.Labels, &store.Label{Key: l.key, Value: l.value})
+	}
+	return b
+}
+
+// anyNodeCanRun reports whether some node, busy or not, meets the needs of an execution.
+func anyNodeCanRun(sessions map[string]*store.Session, needs nodeNeeds) bool {
+	for node, sess := range sessions {
+		if runsJobs(sess) && newSession(sess).canRun(node, needs) {
+			return true
+		}
+	}
+	return false
+}
+
+// runsJobs reports whether a node offers to run attempts at all, and its lease has not expired.
+func runsJobs(sess *store.Session) bool { return sess.Capacity > 0 && !sess.Expired }
 
 // setWaitingSince adds to each Backlog when its first execution could have started.
 func setWaitingSince(r *store.Reader, queues []string, out []Backlog) error {

@@ -7,7 +7,7 @@ import (
 
 // endExecution ends an execution, and starts what waited for it. The caller saves the job.
 func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	if err := e.endWithoutFollowUp(job, exec, x, status, reason); err != nil {
+	if err := e.endWithoutStartingNext(job, exec, x, status, reason); err != nil {
 		return err
 	}
 	if job.exists() && failed(status) {
@@ -15,12 +15,12 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 			return err
 		}
 	}
-	return e.continueAfterEnd(job, x)
+	return e.startNextAfterEnd(job, boundToNode(x))
 }
 
-// endWithoutFollowUp ends an execution. Unlike endExecution, it neither starts buffered ones, nor
+// endWithoutStartingNext ends an execution. Unlike endExecution, it neither starts buffered ones, nor
 // pauses or removes the job.
-func (e *entry) endWithoutFollowUp(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
+func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
 	wasActive, wasIndexed := isActive(x), inActiveIndex(x) // the index also lists buffered executions
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
@@ -42,17 +42,17 @@ func (e *entry) endWithoutFollowUp(job *jobState, exec string, x *store.Executio
 // or its node.
 func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) error {
 	switch x.Wait {
-	case store.Wait_WAIT_ROOM, store.Wait_WAIT_KEY: // for a node, or a concurrency key
+	case waitsForNode, waitsAtKey:
 		return e.dequeue(job, exec, x)
-	case store.Wait_WAIT_INSTANT: // for the time of its next attempt
+	case waitsForReadyTime:
 		return e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: job.id, Exec: exec})
-	case store.Wait_WAIT_OVERLAP:
+	case waitsInBuffer:
 		job.state.Buffer = without(job.state.Buffer, exec)
 		return e.unwatchDeadline(job, exec, x)
-	case store.Wait_WAIT_TURN: // behind other executions of its job
+	case waitsInJobQueue:
 		return e.leaveJobQueue(job, exec, x)
-	case store.Wait_WAIT_TRIGGER: // for the time that its trigger named
-		return e.stopAwaitingTime(job, exec, x)
+	case waitsForTriggerTime:
+		return e.unparkTrigger(job, exec, x)
 	case store.Wait_WAIT_ASSIGNED:
 		return e.releaseAttempt(job, exec, x)
 	default:
@@ -90,7 +90,7 @@ func (e *entry) countOutcome(job *jobState, status store.Status) {
 // scheduleAfterDelay is called when x has ended. If the job has a fixed delay and no next due time yet,
 // it makes the job due that long from now, unless its schedule has ended.
 func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
-	if job.deletedSince(x) || job.live.Definition.FixedDelay == 0 || job.state.NextDue != 0 {
+	if job.deletedSince(x) || job.definition().FixedDelay == 0 || job.state.NextDue != 0 {
 		return nil
 	}
 	if x.Origin != store.Origin_ORIGIN_SCHEDULE {
@@ -102,7 +102,12 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 			return nil // x was an extra run, such as a trigger; the end of the unfinished one sets the time
 		}
 	}
-	def := job.live.Definition
+	return e.startFixedDelay(job)
+}
+
+// startFixedDelay makes a job due one fixed delay from now, unless its schedule ends before that.
+func (e *entry) startFixedDelay(job *jobState) error {
+	def := job.definition()
 	next := e.now + def.FixedDelay
 	pastScheduleEnd := def.Until != 0 && next > def.Until
 	if pastScheduleEnd || job.reachedMaxRuns() {
@@ -122,16 +127,16 @@ func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
 	if e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return false, nil
 	}
-	return e.hasRecord(job, store.ScheduledKey(job.state.LastDue, job.live.Generation), func(_ string, x *store.Execution) bool {
-		return x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
+	return e.hasRecord(job, store.ScheduledKey(job.state.LastDue, job.generation()), func(_ string, x *store.Execution) bool {
+		return x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue
 	})
 }
 
-// continueAfterEnd starts buffered executions when another one has ended, if the overlap
-// policy allows it now. A job without further executions may be removed.
-func (e *entry) continueAfterEnd(job *jobState, x *store.Execution) error {
+// startNextAfterEnd starts the buffered executions that no longer have to wait after another one has
+// ended. wasBoundToNode says that the ended one was for a single node. An idle job may be removed.
+func (e *entry) startNextAfterEnd(job *jobState, wasBoundToNode bool) error {
 	// An execution that is bound to one node does not wait for those on other nodes.
-	if job.state.Active > 0 && !boundToNode(x) && !job.buffersPerNode() {
+	if job.state.Active > 0 && !wasBoundToNode && !job.buffersPerNode() {
 		return nil // all buffered executions still have to wait
 	}
 	if job.exists() {
@@ -149,7 +154,7 @@ func (e *entry) continueAfterEnd(job *jobState, x *store.Execution) error {
 // removeIfDone deletes a job with RemoveAfter, once it has no further due time and no unfinished
 // execution. It does nothing while a command still works on the job (deferRemoval).
 func (e *entry) removeIfDone(job *jobState) error {
-	if job.deferRemoval || !job.exists() || !job.live.Definition.RemoveAfter {
+	if job.deferRemoval || !job.exists() || !job.definition().RemoveAfter {
 		return nil
 	}
 	scheduleEnded := job.state.Exhausted && job.state.NextDue == 0
@@ -159,6 +164,13 @@ func (e *entry) removeIfDone(job *jobState) error {
 	return e.markDeleted(job)
 }
 
+// removeIfDoneAfterCommand is removeIfDone for the last step of a command, where keepDuringCommand no
+// longer applies.
+func (e *entry) removeIfDoneAfterCommand(job *jobState) error {
+	job.deferRemoval = false
+	return e.removeIfDone(job)
+}
+
 // revokeToken tells the node of an assigned attempt that its fencing token is void, so that the node
 // stops it. The history keeps the attempt, because it may have started. Its start time is unknown, so the
 // planned one is recorded, or now if that is earlier.
@@ -166,7 +178,7 @@ func (e *entry) revokeToken(job, exec string, x *store.Execution, reason store.R
 	if x.Wait != store.Wait_WAIT_ASSIGNED {
 		return
 	}
-	e.eff.Revoked = append(e.eff.Revoked, heldAttempt(job, exec, x, reason))
+	e.eff.Revoked = append(e.eff.Revoked, assignedAttempt(job, exec, x, reason))
 	if e.belowLevel(command.Level2) {
 		return // older releases in the cluster do not record the attempt
 	}
@@ -176,8 +188,8 @@ func (e *entry) revokeToken(job, exec string, x *store.Execution, reason store.R
 	})
 }
 
-// heldAttempt identifies an assigned attempt, for a request to the node that has it.
-func heldAttempt(job, exec string, x *store.Execution, reason store.Reason) command.Holding {
+// assignedAttempt identifies an assigned attempt, for a request to the node that has it.
+func assignedAttempt(job, exec string, x *store.Execution, reason store.Reason) command.Holding {
 	return command.Holding{Job: job, Exec: exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token, Reason: reason}
 }
 
@@ -227,7 +239,7 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 	}
 	startedOrEnded := x.Attempts > 0 || x.Status != store.Status_STATUS_PENDING
 	if c.UnlessStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
-		return conflict("execution %s has started or ended (%s)", c.Job, c.Execution, x.Status), nil
+		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
 	if x.Status != store.Status_STATUS_PENDING {
 		return &command.Result{Status: x.Status}, nil
@@ -249,10 +261,13 @@ func (e *entry) requestCancel(job *jobState, exec string, x *store.Execution, re
 	if x.Wait != store.Wait_WAIT_ASSIGNED {
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, reason)
 	}
-	if x.Cancel { // its node was asked already
+	if cancelRequested(x) { // its node was asked already
 		return nil
 	}
 	x.Cancel, x.Reason = true, reason
-	e.eff.Canceled = append(e.eff.Canceled, heldAttempt(job.id, exec, x, reason))
+	e.eff.Canceled = append(e.eff.Canceled, assignedAttempt(job.id, exec, x, reason))
 	return e.tx.PutExecution(job.id, exec, x)
 }
+
+// cancelRequested reports whether the node of an execution was asked to cancel it.
+func cancelRequested(x *store.Execution) bool { return x.Cancel }

@@ -92,7 +92,7 @@ func (e *entry) pruneEvents(c *command.PruneEvents) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.tx.PutRemovedEvents(removed)
 }
 
-var changedBy = map[command.ChangeKind]store.Changed{
+var storedChangeKind = map[command.ChangeKind]store.Changed{
 	command.JobPut: store.Changed_CHANGED_PUT, command.JobDeleted: store.Changed_CHANGED_DELETED,
 	command.JobPaused: store.Changed_CHANGED_PAUSED, command.JobResumed: store.Changed_CHANGED_RESUMED,
 }
@@ -104,16 +104,29 @@ func (e *entry) reportJob(job *jobState, c command.Change) error {
 	if e.belowLevel(command.Level4) { // older releases in the cluster do not record it
 		return nil
 	}
-	// The job's own record names its creator, so an index entry is enough.
-	if c.Kind == command.JobPut && c.Version == 1 {
+	return e.writeAuditRecord(job, c)
+}
+
+// reportPutOrResume reports that the current command has put or resumed a job. The report says whether the
+// job has a time limit for its next success (Limited), so that the nodes begin to watch it.
+func (e *entry) reportPutOrResume(job *jobState, c command.Change) error {
+	c.Version, c.Limited = job.version(), job.mustSucceed()
+	c.Actor, c.Note = e.cmd.Actor, e.cmd.Note
+	return e.reportJob(job, c)
+}
+
+// writeAuditRecord stores who has changed a job, and how. A creation is only listed among the changes,
+// because version 1 of the job has these details already.
+func (e *entry) writeAuditRecord(job *jobState, c command.Change) error {
+	if isCreation := c.Kind == command.JobPut && c.Version == 1; isCreation {
 		return e.tx.PutCreation(job.id, job.record.Generation)
 	}
 	actor := c.Actor
-	if c.Self { // a policy of the job made the change, not the sender of the command
+	if automatic := c.Self; automatic { // as by PauseOnFailure
 		actor = "chronos"
 	}
-	return e.tx.PutChange(c.Job, store.ChangeID(e.nextToken()), &store.JobChange{
-		At: c.At, Changed: changedBy[c.Kind], Version: c.Version, Actor: actor, Note: c.Note,
+	return e.tx.PutChange(c.Job, store.ChangeID(e.nextSequence()), &store.JobChange{
+		At: c.At, Changed: storedChangeKind[c.Kind], Version: c.Version, Actor: actor, Note: c.Note,
 	})
 }
 

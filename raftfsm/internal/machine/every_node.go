@@ -14,11 +14,11 @@ import (
 // eligibleNodes lists the nodes that get an execution of a job that runs on every node. A node that
 // missed lease renewals is among them, until its session expires.
 func (e *entry) eligibleNodes(def *store.Definition) []string {
-	needs := parseNodeNeeds(encodeNodeNeeds(def, nil))
+	needs := nodeNeedsOfJob(def)
 	var out []string
 	for _, node := range slices.Sorted(maps.Keys(e.m.sessions)) {
 		sess := e.m.sessions[node]
-		if sess.Capacity > 0 && !sess.Expired && sess.canRun(node, needs) {
+		if runsJobs(sess.Session) && sess.canRun(node, needs) {
 			out = append(out, node)
 		}
 	}
@@ -29,15 +29,19 @@ func (e *entry) eligibleNodes(def *store.Definition) []string {
 // of a job that runs on every node.
 func boundToNode(x *store.Execution) bool { return x.Target != "" }
 
-// createPerNode creates the execution for one due time or trigger, under the key base. For a job
-// that runs on every node it creates one for each node, and adds the node's name to the key. It
-// calls prepare, if not nil, before it creates one.
+// boundNodeOf returns the node that the key of an execution, or the name of a job's queue, is for. It
+// returns "" if any node may run it.
+func boundNodeOf(key string) string { return store.KeyTarget(key) }
+
+// createExecutions creates what one due time or trigger runs: usually one execution, under the key base.
+// A job that runs on every node gets one for each node, with the node's name added to the key.
+// savePayload stores the payload of each new execution.
 //
 // keys includes executions that existed already. created counts the new ones.
-func (e *entry) createPerNode(job *jobState, base string, newExecution func() *store.Execution, prepare func(exec string) error) (keys []string, created uint64, err error) {
+func (e *entry) createExecutions(job *jobState, base string, newExecution func() *store.Execution, savePayload func(exec string) error) (keys []string, created uint64, err error) {
 	targets := []string{""} // one execution, for any node
-	if job.live.Definition.EveryNode {
-		targets = e.eligibleNodes(job.live.Definition)
+	if job.definition().EveryNode {
+		targets = e.eligibleNodes(job.definition())
 	}
 	for _, target := range targets {
 		exec := store.TargetKey(base, target)
@@ -49,13 +53,11 @@ func (e *entry) createPerNode(job *jobState, base string, newExecution func() *s
 		if old != nil {
 			continue // it was created before
 		}
-		if err := e.tx.NoActive(job.id, exec); err != nil { // it is new, which saves the store a lookup
+		if err := e.tx.assumeNotActive(job.id, exec); err != nil { // it is new, which saves the store a lookup
 			return nil, 0, err
 		}
-		if prepare != nil {
-			if err := prepare(exec); err != nil {
-				return nil, 0, err
-			}
+		if err := savePayload(exec); err != nil {
+			return nil, 0, err
 		}
 		x := newExecution()
 		x.Target = target
@@ -67,6 +69,9 @@ func (e *entry) createPerNode(job *jobState, base string, newExecution func() *s
 	return keys, created, nil
 }
 
+// noPayload is the savePayload of createExecutions for executions without a payload of their own.
+func noPayload(string) error { return nil }
+
 // recordNotRun stores x as the record of a due time at which nothing runs. base is the ledger key of that
 // due time, without a node's name. If the due time has any record, for whichever node, nothing changes.
 func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, status store.Status, reason store.Reason) error {
@@ -75,7 +80,7 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 		return err
 	}
 	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
-	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.live.Version, e.now
+	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
 	job.state.Rows++ // counts the job's records
 	e.report(command.ExecutionCreated, job.id, base, x)
 	return e.writeEnd(job, base, x, status, reason)
@@ -89,14 +94,14 @@ func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error
 		return job.state.Active, nil
 	}
 	// The index also lists buffered executions, which are not active. While startBuffered runs, some of
-	// them are in job.unbuffering instead of the buffer.
+	// them are in job.takenFromBuffer instead of the buffer.
 	buffered := make(map[string]bool, len(job.state.Buffer))
 	for _, exec := range job.state.Buffer {
 		buffered[exec] = true
 	}
 	n := uint64(0)
 	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
-		if mayShareNode(boundNode, store.KeyTarget(exec)) && !buffered[exec] && !job.unbuffering[exec] {
+		if mayShareNode(boundNode, boundNodeOf(exec)) && !buffered[exec] && !job.takenFromBuffer[exec] {
 			n++
 		}
 		return true, nil
@@ -107,7 +112,7 @@ func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error
 // countBuffered counts the buffered executions that may run on boundNode, or all if that is "".
 func (job *jobState) countBuffered(boundNode string) (n int) {
 	for _, exec := range job.state.Buffer {
-		if mayShareNode(boundNode, store.KeyTarget(exec)) {
+		if mayShareNode(boundNode, boundNodeOf(exec)) {
 			n++
 		}
 	}
@@ -120,7 +125,7 @@ func mayShareNode(target, other string) bool { return target == "" || other == "
 // buffersPerNode reports whether a buffered execution is for one node. It does not wait for
 // executions on other nodes.
 func (job *jobState) buffersPerNode() bool {
-	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return store.KeyTarget(exec) != "" })
+	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return boundNodeOf(exec) != "" })
 }
 
 // lockOf names the lock that keeps a job's executions from overlapping. A job that runs on every node
@@ -136,7 +141,7 @@ func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*stor
 // is "", for any node, all of them may.
 func splitBuffer(buffer []string, boundNode string) (sameNode, rest []string) {
 	for _, exec := range buffer {
-		if mayShareNode(boundNode, store.KeyTarget(exec)) {
+		if mayShareNode(boundNode, boundNodeOf(exec)) {
 			sameNode = append(sameNode, exec)
 		} else {
 			rest = append(rest, exec)

@@ -57,7 +57,7 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 		return nil, err
 	}
 	if c.PauseJob && job.exists() { // a webhook answered 410 (Gone), and PauseOnGone is set
-		if err := e.pauseSchedule(job, "chronos", fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
+		if err := e.pauseAutomatically(job, fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
 			return nil, err
 		}
 	}
@@ -101,13 +101,13 @@ func (e *entry) afterAttempt(job *jobState, c *command.Finish, x *store.Executio
 	case store.Status_STATUS_CANCELED:
 		return e.endExecution(job, c.Execution, x, c.Status, cancelReason(x, c.Stuck))
 	}
-	if x.Cancel { // a cancel was requested, so there is no retry
+	if cancelRequested(x) { // there is no retry then
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, c.Stuck))
 	}
 	if !c.Snooze { // a handler that asks to be called later has not failed
 		x.Failures++
 	}
-	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.live.Definition.Retry, x, c) {
+	if job.deletedSince(x) || c.Permanent || retriesExhausted(job.definition().Retry, x, c) {
 		return e.endExecution(job, c.Execution, x, c.Status, stuckReason(c.Stuck))
 	}
 	x.Output, x.Truncated = nil, false // the record is written again, so it stays small
@@ -121,8 +121,13 @@ func cancelReason(x *store.Execution, stuck bool) store.Reason {
 	if stuck {
 		return store.Reason_REASON_STUCK
 	}
+	return requestedCancelReason(x)
+}
+
+// requestedCancelReason returns the reason that requestCancel has stored, by default a user's request.
+func requestedCancelReason(x *store.Execution) store.Reason {
 	if x.Reason != store.Reason_REASON_NONE {
-		return x.Reason // requestCancel has stored it
+		return x.Reason
 	}
 	return store.Reason_REASON_REQUEST
 }
@@ -146,7 +151,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 // waitUntil has an execution wait for the time of its next attempt. It still counts as active
 // for the overlap policy.
 func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
-	x.Wait, x.ReadyAt, x.Node, x.Incarnation = store.Wait_WAIT_INSTANT, at, "", 0
+	x.Wait, x.ReadyAt, x.Node, x.Incarnation = waitsForReadyTime, at, "", 0
 	x.RecallAt = 0 // no node has it, so there is nothing to recall
 	e.wakePlannerAt(at)
 	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
@@ -203,7 +208,7 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	if c.Deadline {
 		return e.missDeadline(job, c, x)
 	}
-	if x.Wait != store.Wait_WAIT_INSTANT || x.ReadyAt != c.ReadyAt {
+	if x.Wait != waitsForReadyTime || x.ReadyAt != c.ReadyAt {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	if err := e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: c.Job, Exec: c.Execution}); err != nil {
@@ -224,7 +229,7 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 // that the planner saw. The command is stale if that has changed, or if the execution is no longer
 // queued or buffered.
 func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
-	queuedOrBuffered := x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_KEY || x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
+	queuedOrBuffered := x.Wait == waitsForNode || x.Wait == waitsAtKey || x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue
 	// The planner sends the command early if a wrong clock has set the deadline too far ahead.
 	// Releases below feature level 3 refuse that.
 	refusedAsEarly := e.now < x.DeadlineAt && e.belowLevel(command.Level3)

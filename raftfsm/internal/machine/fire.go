@@ -22,11 +22,11 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err != nil || early {
 		return &command.Result{Code: command.Code_CODE_BUSY}, err
 	}
-	job.deferRemoval = true // a job with RemoveAfter must stay until its next due time is known
+	job.keepDuringCommand() // a job with RemoveAfter must stay until its next due time is known
 	if err := e.clearNextDue(job); err != nil {
 		return nil, err
 	}
-	if err := e.recordSpans(job, c); err != nil {
+	if err := e.recordRangesNotRun(job, c); err != nil {
 		return nil, err
 	}
 	hadAllRuns, err := e.fireRuns(job, c.Runs)
@@ -36,8 +36,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err := e.advanceSchedule(job, c, hadAllRuns); err != nil {
 		return nil, err
 	}
-	job.deferRemoval = false
-	if err := e.removeIfDone(job); err != nil {
+	if err := e.removeIfDoneAfterCommand(job); err != nil {
 		return nil, err
 	}
 	return &command.Result{Changed: true}, e.saveJob(job)
@@ -45,7 +44,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 
 // isStaleFire reports whether the job has changed since the planner read it to make a Fire.
 func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
-	if !job.exists() || job.live.Generation != c.Generation || job.live.Version != c.Version {
+	if !job.exists() || job.generation() != c.Generation || job.version() != c.Version {
 		return true
 	}
 	// Withdrawn counts the executions that were removed before their start. The planner may have seen
@@ -57,26 +56,23 @@ func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 	return c.ExpectDue == 0 && !e.setsFirstDue(job, c)
 }
 
-// recordSpans records the ranges of due times (spans) that a Fire command does not run, such as missed
-// ones. From feature level 3 on, a span without a status shortens an earlier range instead: the clock was
-// set back, so some of its due times are still to come.
-func (e *entry) recordSpans(job *jobState, c *command.Fire) error {
-	// The spans leave out due times that have an execution. If a recall withdrew such an execution
-	// later, its due time would have no record.
-	if len(c.Spans) > 0 {
-		if err := e.dropLateRecalls(job); err != nil {
+// recordRangesNotRun records the ranges of due times that a Fire command does not run, such as missed
+// ones.
+func (e *entry) recordRangesNotRun(job *jobState, c *command.Fire) error {
+	if len(c.Spans) > 0 { // they omit due times that have an execution, so those executions must stay
+		if err := e.keepExecutionsAlreadyDue(job); err != nil {
 			return err
 		}
 	}
 	for _, span := range c.Spans {
-		if span.Status == store.Status_STATUS_UNSPECIFIED && e.usesLevel(command.Level3) {
+		if e.isClockCorrection(span) {
 			if err := e.correctMissed(job, span); err != nil {
 				return err
 			}
 			continue
 		}
 		if hasRunBeforeSpan(job.state.LastDue, span, c.Runs) {
-			job.state.LastRange = "" // the span must not extend the previous range
+			job.state.LastRange = "" // begin a new record instead of extending the last one
 		}
 		if err := e.recordRange(job, span); err != nil {
 			return err
@@ -85,12 +81,18 @@ func (e *entry) recordSpans(job *jobState, c *command.Fire) error {
 	return nil
 }
 
+// isClockCorrection reports whether a range of due times corrects an earlier record after the clock was
+// set back. From feature level 3 on, the planner marks such a range by giving it no status.
+func (e *entry) isClockCorrection(span *command.Span) bool {
+	return span.Status == store.Status_STATUS_UNSPECIFIED && e.usesLevel(command.Level3)
+}
+
 // setsFirstDue reports whether a fire runs nothing, and gives a due time to a job that has none. That
 // is how the planner corrects a schedule after the clock was set back. Releases below feature level 4
 // refuse such a fire.
 func (e *entry) setsFirstDue(job *jobState, c *command.Fire) bool {
 	return e.usesLevel(command.Level4) && c.NextDue != 0 && len(c.Runs) == 0 &&
-		(job.live.Definition.FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
+		(job.definition().FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
 }
 
 // hasRunBeforeSpan reports whether one of runs is due after last, the ledger's newest due time, and
@@ -110,7 +112,7 @@ func hasRunBeforeSpan(last int64, span *command.Span, runs []*command.Run) bool 
 // A job with a fixed delay gets its next due time when its execution ends. It gets it here only if the
 // command runs nothing.
 func (e *entry) advanceSchedule(job *jobState, c *command.Fire, hadAllRuns bool) error {
-	if job.live.Definition.FixedDelay > 0 {
+	if job.definition().FixedDelay > 0 {
 		switch {
 		case hadAllRuns:
 			job.state.Exhausted = true
@@ -139,7 +141,7 @@ func (e *entry) advanceSchedule(job *jobState, c *command.Fire, hadAllRuns bool)
 // open. That happens in two cases. The job is busy, but the due time has not come yet. Or an
 // earlier execution of the same due time is being recalled from its node.
 func (e *entry) tooEarly(job *jobState, c *command.Fire) (bool, error) {
-	overlap := job.live.Definition.Overlap
+	overlap := job.definition().Overlap
 	for _, run := range c.Runs {
 		if run.Due > e.now && job.state.Active > 0 && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 			return true, nil // by the due time, the job may be free
@@ -159,22 +161,22 @@ func (e *entry) tooEarly(job *jobState, c *command.Fire) (bool, error) {
 // most a second ahead, but clocks may differ.
 const editWindow = minute
 
-// dueNearLastEdit reports whether a due time is so close to the last edit that it may have been fired under
-// the earlier version. The planner fires ahead of time.
+// dueNearLastEdit reports whether a due time is so close to the last edit that it may have been fired
+// under the earlier version. The planner fires ahead of time.
 func dueNearLastEdit(job *jobState, due int64) bool {
-	return job.live.Version > 1 && due-job.live.UpdatedAt <= editWindow
+	return job.version() > 1 && due-job.record.UpdatedAt <= editWindow
 }
 
-// firedUnderOtherPlacement reports whether a due time has executions from before an edit that turned
+// firedBeforeEveryNodeChanged reports whether a due time has executions from before an edit that turned
 // Placement.EveryNode on or off. It must not run again then. A plain lookup misses them, because the key
 // differs: base alone, or base with a node's name for EveryNode.
-func (e *entry) firedUnderOtherPlacement(job *jobState, base string, due int64) (found bool, err error) {
+func (e *entry) firedBeforeEveryNodeChanged(job *jobState, base string, due int64) (found bool, err error) {
 	if !dueNearLastEdit(job, due) {
 		return false, nil // no edit, or due too long after it to have been fired before it
 	}
 	return e.hasRecord(job, base, func(exec string, _ *store.Execution) bool {
 		wasPerNode := exec != base
-		return wasPerNode != job.live.Definition.EveryNode
+		return wasPerNode != job.definition().EveryNode
 	})
 }
 
@@ -192,54 +194,64 @@ func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, 
 // isBeingRecalled reports whether an execution of a due time is being recalled: the job was edited or
 // paused, and the node has not yet answered whether the attempt had started.
 func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
-	base := store.ScheduledKey(due, job.live.Generation)
-	// There is a record for each node if the job runs on every node, or did so before a recent edit.
-	if job.live.Definition.EveryNode || dueNearLastEdit(job, due) {
+	base := store.ScheduledKey(due, job.generation())
+	if mayHaveRecordPerNode(job, due) {
 		return e.hasRecord(job, base, func(_ string, x *store.Execution) bool {
-			return x.Status == store.Status_STATUS_PENDING && x.RecallAt != 0
+			unfinished := x.Status == store.Status_STATUS_PENDING // some nodes may be done while others run
+			return unfinished && wasRecalled(x)
 		})
 	}
 	x, err := e.tx.Execution(job.id, base)
-	return x.GetRecallAt() != 0, err
+	return wasRecalled(x), err
 }
 
-// fireRuns creates the executions of due times. A due time that has a record already, or that
-// somebody has asked to skip, gets none. hadAllRuns reports whether the job has reached MaxRuns.
+// mayHaveRecordPerNode reports whether a due time may have one execution for each node: the job runs on
+// every node, or may have done so before a recent edit.
+func mayHaveRecordPerNode(job *jobState, due int64) bool {
+	return job.definition().EveryNode || dueNearLastEdit(job, due)
+}
+
+// fireRuns creates the executions of due times, until the job reaches MaxRuns. hadAllRuns reports
+// whether it has.
 func (e *entry) fireRuns(job *jobState, runs []*command.Run) (hadAllRuns bool, err error) {
 	for _, run := range runs {
 		if job.reachedMaxRuns() {
 			return true, nil
 		}
-		key := store.ScheduledKey(run.Due, job.live.Generation)
-		if run.Due > job.state.LastDue { // it cannot have a record, so the store need not look for one
-			if err := e.tx.NoExecution(job.id, key); err != nil {
-				return false, err
-			}
-		}
-		job.state.LastDue = max(job.state.LastDue, run.Due)
-		if fired, err := e.firedUnderOtherPlacement(job, key, run.Due); err != nil {
-			return false, err
-		} else if fired { // before an edit that turned EveryNode on or off
-			continue
-		}
-		if run.Due == job.state.SkipDue {
-			if err := e.recordSkipped(job, key, run); err != nil {
-				return false, err
-			}
-			continue
-		}
-		newExecution := func() *store.Execution {
-			return &store.Execution{Generation: job.live.Generation, Due: run.Due, ReadyAt: max(run.StartAt, run.Due)}
-		}
-		keys, _, err := e.createPerNode(job, key, newExecution, nil)
-		if err == nil && len(keys) == 0 { // the job runs on every node, and no node can run it
-			err = e.recordNotRun(job, key, newExecution(), store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
-		}
-		if err != nil {
+		if err := e.fireRun(job, run); err != nil {
 			return false, err
 		}
 	}
 	return job.reachedMaxRuns(), nil
+}
+
+// fireRun creates the execution of one due time, unless that has a record already or a user has asked
+// to skip it.
+func (e *entry) fireRun(job *jobState, run *command.Run) error {
+	key := store.ScheduledKey(run.Due, job.generation())
+	if run.Due > job.state.LastDue { // it cannot have a record, so the store need not look for one
+		if err := e.tx.assumeNoExecution(job.id, key); err != nil {
+			return err
+		}
+		job.state.LastDue = run.Due
+	}
+	if fired, err := e.firedBeforeEveryNodeChanged(job, key, run.Due); err != nil || fired {
+		return err
+	}
+	if run.Due == job.state.SkipDue {
+		return e.recordSkipped(job, key, run)
+	}
+	newExecution := func() *store.Execution {
+		return &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due)}
+	}
+	keys, _, err := e.createExecutions(job, key, newExecution, noPayload)
+	if err != nil {
+		return err
+	}
+	if len(keys) == 0 { // the job runs on every node, and no node can run it
+		return e.recordNotRun(job, key, newExecution(), store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+	}
+	return nil
 }
 
 // recordRange records a range of due times that do not run. It extends the newest range if it
@@ -258,7 +270,7 @@ func (e *entry) recordRange(job *jobState, c *command.Span) error {
 		if sameKind && x.RangeTo == job.state.LastDue && c.From > x.RangeTo { // nothing was due in between
 			x.RangeTo, x.RangeCount, x.RangeMore = c.To, x.RangeCount+c.Count, x.RangeMore || c.More // More: the count is only a lower bound
 			x.EndedAt = e.now
-			e.reportRange(job.id, job.state.LastRange, x, c.Count)
+			e.reportRunsNotMade(job.id, job.state.LastRange, x, c.Count)
 			return e.tx.PutExecution(job.id, job.state.LastRange, x)
 		}
 	}
@@ -293,7 +305,7 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	job.state.Rows++ // counts the job's records
 	job.state.LastRange = exec
 	job.revisitInRetention(exec) // retention's scan may have passed this key already
-	e.reportRange(job.id, exec, x, count)
+	e.reportRunsNotMade(job.id, exec, x, count)
 	return e.tx.PutExecution(job.id, exec, x)
 }
 

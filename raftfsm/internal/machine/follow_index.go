@@ -4,6 +4,7 @@ import (
 	"cmp"
 	"maps"
 	"slices"
+	"sort"
 
 	"google.golang.org/protobuf/proto"
 
@@ -17,23 +18,23 @@ type follower struct {
 	since uint64
 	*store.Follower
 
-	list followed // the list of followerIndex that has it
+	list jobOrLabel // the list of followerIndex that has it
 }
 
-// followed is the key of a list in the index: a job by its ID, or all jobs with a label.
-type followed struct{ job, label, value string }
+// jobOrLabel is the key of a list in the index: a job by its ID, or all jobs with a label.
+type jobOrLabel struct{ job, label, value string }
 
 // followerIndex finds the followers of an execution that has ended. It is empty if no job follows
 // another one. Its lists are sorted, so that an entry can continue where an earlier one has
 // reached its limit.
 type followerIndex struct {
-	lists   map[followed][]*follower
+	lists   map[jobOrLabel][]*follower
 	current map[string]*follower // by job
 	closed  []*follower          // those for which no further end counts; sorted
 }
 
 func newFollowerIndex() followerIndex {
-	return followerIndex{lists: map[followed][]*follower{}, current: map[string]*follower{}}
+	return followerIndex{lists: map[jobOrLabel][]*follower{}, current: map[string]*follower{}}
 }
 
 // compareFollowers orders followers as their keys are ordered.
@@ -56,13 +57,13 @@ func (x *followerIndex) add(f *follower) {
 // listFor returns under which key a job that runs after others (a follower) is indexed: the job that it
 // follows, or one of the labels that it asks for. It takes the label with the fewest followers, to keep
 // the lists short.
-func (x *followerIndex) listFor(f *store.Follow) followed {
+func (x *followerIndex) listFor(f *store.Follow) jobOrLabel {
 	if f.GetJob() != "" || len(f.GetLabels()) == 0 {
-		return followed{job: f.GetJob()}
+		return jobOrLabel{job: f.GetJob()}
 	}
-	best := followed{}
+	best := jobOrLabel{}
 	for i, l := range f.Labels {
-		one := followed{label: l.Key, value: l.Value}
+		one := jobOrLabel{label: l.Key, value: l.Value}
 		if i == 0 || len(x.lists[one]) < len(x.lists[best]) {
 			best = one
 		}
@@ -105,52 +106,60 @@ func removeFollower(list []*follower, f *follower) []*follower {
 	return list
 }
 
-// each calls fn with the jobs that run after an ended execution (its followers), sorted by job, until
-// fn returns false. It begins after end.After, the last one that was notified. It reports whether fn
-// has seen all of them.
-func (x *followerIndex) each(end *store.FollowNotice, fn func(*follower) bool) (all bool) {
-	lists := x.listsOf(end) // candidates, by the ID and the labels of the job that has ended
-	var last *follower
-	for {
-		first := -1 // merges the sorted lists: this one has the next follower
-		for i, list := range lists {
-			if len(list) > 0 && (first < 0 || compareFollowers(list[0], lists[first][0]) < 0) {
-				first = i
-			}
+// eachUnnotified calls fn with the jobs that follow an ended execution and have not had its notice yet,
+// sorted by job, until fn returns false. It reports whether fn has seen all of them.
+func (x *followerIndex) eachUnnotified(notice *store.FollowNotice, fn func(*follower) bool) (all bool) {
+	lists := x.unnotifiedCandidates(notice)
+	var previous *follower
+	for f := popSmallest(lists); f != nil; f = popSmallest(lists) {
+		if f == previous { // a list comes twice if the ended job has a label twice
+			continue
 		}
-		if first < 0 {
-			return true
-		}
-		f := lists[first][0]
-		lists[first] = lists[first][1:]
-		// A job that bypassed validation can have a label twice, and then the same list comes twice.
-		if f != last && f.follows(end) && !fn(f) {
+		previous = f
+		if f.follows(notice) && !fn(f) {
 			return false
 		}
-		last = f
 	}
+	return true
 }
 
-// listsOf returns the lists that can hold the jobs that run after an ended execution (its followers):
-// that of its job, and one for each of the job's labels. It leaves out followers that were notified
-// already.
-func (x *followerIndex) listsOf(end *store.FollowNotice) (out [][]*follower) {
-	names := []followed{{job: end.Parent.Job}}
-	for _, l := range end.Labels {
-		names = append(names, followed{label: l.Key, value: l.Value})
-	}
-	for _, name := range names {
-		list := x.lists[name]
-		if end.LastNotified != "" { // the last job that was notified; the lists are sorted by job
-			// With the zero byte, the search finds the first job after it.
-			next, _ := slices.BinarySearchFunc(list, end.LastNotified+"\x00", func(f *follower, after string) int { return cmp.Compare(f.job, after) })
-			list = list[next:]
+// popSmallest removes and returns the smallest element of several sorted lists, nil if all are empty.
+func popSmallest(lists [][]*follower) (smallest *follower) {
+	from := 0
+	for i, list := range lists {
+		if len(list) > 0 && (smallest == nil || compareFollowers(list[0], smallest) < 0) {
+			smallest, from = list[0], i
 		}
-		if len(list) > 0 {
+	}
+	if smallest != nil {
+		lists[from] = lists[from][1:]
+	}
+	return smallest
+}
+
+// unnotifiedCandidates returns the jobs that may follow an ended execution, and have not had its notice
+// yet. There is one sorted list for those that name its job, and one for each label of that job.
+func (x *followerIndex) unnotifiedCandidates(notice *store.FollowNotice) (out [][]*follower) {
+	ended := notice.Parent
+	keys := []jobOrLabel{{job: ended.Job}}
+	for _, l := range notice.Labels {
+		keys = append(keys, jobOrLabel{label: l.Key, value: l.Value})
+	}
+	for _, key := range keys {
+		if list := followersAfter(x.lists[key], notice.LastNotified); len(list) > 0 {
 			out = append(out, list)
 		}
 	}
 	return out
+}
+
+// followersAfter returns the part of a list, sorted by job, that comes after a job; all of it for "".
+func followersAfter(list []*follower, job string) []*follower {
+	if job == "" {
+		return list
+	}
+	first := sort.Search(len(list), func(i int) bool { return list[i].job > job })
+	return list[first:]
 }
 
 // follows reports whether the job f has to run after an ended execution. That must have ended while f
@@ -188,7 +197,7 @@ func endsAs(status store.Status, want store.Ending) bool {
 // readFollowers reads which jobs run after which others (Job.Follow). It also finds the oldest ended
 // execution whose followers have not all been notified.
 func (d *derived) readFollowers(r records) error {
-	d.followers, d.firstPendingEnd = newFollowerIndex(), 0
+	d.followers, d.firstPendingNotice = newFollowerIndex(), 0
 	err := r.Followers(func(job string, since uint64, f *store.Follower) (bool, error) {
 		d.followers.add(&follower{job: job, since: since, Follower: f})
 		return true, nil
@@ -197,7 +206,7 @@ func (d *derived) readFollowers(r records) error {
 		return err
 	}
 	return r.FollowNotices(0, func(end *store.FollowNotice) (bool, error) {
-		d.firstPendingEnd = end.Parent.GetSequence()
+		d.firstPendingNotice = end.Parent.GetSequence()
 		return false, nil
 	})
 }
@@ -207,17 +216,15 @@ func sortedFollowers[V any](m map[*follower]V) []*follower {
 	return slices.SortedFunc(maps.Keys(m), compareFollowers)
 }
 
-// setFollow records after which other jobs a job runs from now on (Job.Follow). It is called when the
-// job is created, edited or deleted.
-func (e *entry) setFollow(job *jobState) error {
-	want, old := job.live.GetDefinition().GetFollow(), e.m.followers.current[job.id]
+// updateFollowRule records after which other jobs a job runs from now on (Job.Follow). It is called when
+// the job is created or edited.
+func (e *entry) updateFollowRule(job *jobState) error {
+	want, old := job.definition().GetFollow(), e.m.followers.current[job.id]
 	if old != nil && old.Generation == job.record.Generation && proto.Equal(old.Follow, want) {
 		return nil
 	}
-	if old != nil {
-		if err := e.closeFollower(old); err != nil {
-			return err
-		}
+	if err := e.stopFollowing(job); err != nil {
+		return err
 	}
 	if want == nil {
 		return nil
@@ -228,43 +235,54 @@ func (e *entry) setFollow(job *jobState) error {
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
+// stopFollowing ends the rule by which a job runs after other jobs (Job.Follow), if it has one.
+func (e *entry) stopFollowing(job *jobState) error {
+	if rule := e.m.followers.current[job.id]; rule != nil {
+		return e.closeFollower(rule)
+	}
+	return nil
+}
+
 // closeFollower ends a rule that a job runs after other jobs (Job.Follow), because the job was edited
 // or deleted. Executions that ended under the rule may not be handled yet. Then its record stays,
 // marked with the sequence number of the last end that counts.
 func (e *entry) closeFollower(f *follower) error {
 	until := e.applied.Sequence // ends of executions are numbered; all later ones get higher numbers
-	allNotified := e.m.firstPendingEnd == 0 && len(e.ends) == 0
+	allNotified := e.m.firstPendingNotice == 0 && len(e.ends) == 0
 	noEndSince := until == f.since // nothing has ended since the rule began
 	if allNotified || noEndSince {
-		e.m.followers.remove(f)
-		return e.tx.DeleteFollower(f.job, f.since)
+		return e.deleteFollowRule(f)
 	}
 	e.m.followers.close(f, until)
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
-// removeClosedFollowers deletes the Job.Follow rules (run after another job) that an edit or deletion has
-// closed. Such a rule still applies to executions that ended before, so call it only when all ends are
-// handled.
-func (e *entry) removeClosedFollowers() error {
+// removeClosedFollowRules deletes the Job.Follow rules that an edit or deletion has closed, as many as
+// one log entry may. Call it only if no notice of an ended execution is pending: that may still need them.
+func (e *entry) removeClosedFollowRules() error {
 	for len(e.m.followers.closed) > 0 {
-		if e.notified >= notifiedMax {
-			e.eff.More = true
+		if e.followSteps >= followStepsMax {
+			e.continueInNextEntry()
 			return nil
 		}
-		e.notified++ // a removal counts against the log entry's limit, like a notification
-		f := e.m.followers.closed[0]
-		e.m.followers.remove(f)
-		if err := e.tx.DeleteFollower(f.job, f.since); err != nil {
+		e.followSteps++
+		if err := e.deleteFollowRule(e.m.followers.closed[0]); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
+// deleteFollowRule removes a Job.Follow rule from memory and from the store, where its key is the job
+// and the sequence number since which it applies.
+func (e *entry) deleteFollowRule(f *follower) error {
+	e.m.followers.remove(f)
+	return e.tx.DeleteFollower(f.job, f.since)
+}
+
 // isFollowed reports whether any job follows the end of an execution.
 func (x *followerIndex) isFollowed(end *store.FollowNotice) (found bool) {
-	x.each(end, func(*follower) bool {
+	x.eachUnnotified(end, func(*follower) bool {
 		found = true
 		return false
 	})

@@ -65,8 +65,8 @@ func (a *auditor) followers(f *applier) error {
 	if err := want.readFollowers(a.r); err != nil {
 		return err
 	}
-	if want.firstPendingEnd != f.firstPendingEnd {
-		return fmt.Errorf("the first end is %d, memory says %d", want.firstPendingEnd, f.firstPendingEnd)
+	if want.firstPendingNotice != f.firstPendingNotice {
+		return fmt.Errorf("the first end is %d, memory says %d", want.firstPendingNotice, f.firstPendingNotice)
 	}
 	text := func(x *followerIndex) (out []string) {
 		for _, list := range x.lists {
@@ -137,7 +137,7 @@ func (l *ledgerOfEnds) step(c *command.Command) {
 // check holds the ledgers against that, once all followers have been told.
 func (l *ledgerOfEnds) check() error {
 	s := l.s
-	for s.f.firstPendingEnd != 0 {
+	for s.f.firstPendingNotice != 0 {
 		l.step(&command.Command{Body: &command.Command_Barrier{Barrier: &command.Barrier{}}})
 	}
 	for _, id := range s.jobs {
@@ -203,7 +203,7 @@ func TestEachEndCountedOnce(t *testing.T) {
 			if c.GetPrune() != nil { // it removes what is counted
 				continue
 			}
-			if l.step(c); s.f.firstPendingEnd != 0 {
+			if l.step(c); s.f.firstPendingNotice != 0 {
 				left++
 			}
 			if i%100 == 99 {

@@ -33,18 +33,14 @@ func usesJobQueue(def *store.Definition, x *store.Execution) bool {
 // enterJobQueue adds an execution to the queue of its job, where it waits until the job's earlier ones
 // have ended (OverlapQueue).
 func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation = store.Wait_WAIT_TURN, "", 0
+	x.Wait, x.Node, x.Incarnation = waitsInJobQueue, "", 0
 	if err := e.watchDeadline(job, exec, x); err != nil {
 		return err
 	}
 	w := jobQueueEntry(job.id, exec, x)
 	job.state.Queued++
-	e.m.waitingInJobQueue[w.Class]++          // w.Class is the queue's name
-	e.m.searchStarts.include(w)               // the next search of the queue must not begin after it
-	if err := e.tx.NoWaiting(w); err != nil { // the entry is new, which saves the store a lookup
-		return err
-	}
-	if err := e.tx.PutWaiting(w); err != nil {
+	e.m.waitingInJobQueue[queueOf(w)]++
+	if err := e.insertIntoQueue(w); err != nil {
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)
@@ -56,7 +52,7 @@ func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) er
 		return err
 	}
 	w := jobQueueEntry(job.id, exec, x)
-	queue := w.Class
+	queue := queueOf(w)
 	job.state.Queued--
 	if e.m.waitingInJobQueue[queue]--; e.m.waitingInJobQueue[queue] == 0 { // forget an empty queue
 		delete(e.m.waitingInJobQueue, queue)
@@ -78,14 +74,14 @@ func (e *entry) jobQueueNodes(job string) (out []string) {
 // advanceJobQueues starts queued executions (OverlapQueue) that no longer have to wait for others of their
 // job. If the log entry reaches its work limit, the next one continues.
 //
-// It looks only at jobs that have changed (recheckJobs), because time alone frees no queue. That set is
+// It looks only at jobs that have changed (jobsToRecheck), because time alone frees no queue. That set is
 // not stored. A restarted node looks at all jobs with a queue, and gets the same result.
 func (e *entry) advanceJobQueues() error {
-	for _, job := range slices.Sorted(maps.Keys(e.m.recheckJobs)) {
+	for _, job := range slices.Sorted(maps.Keys(e.m.jobsToRecheck)) {
 		for _, boundNode := range e.jobQueueNodes(job) { // a queue per node, and "" for any node
 			for started := true; started; {
 				if e.atLimit() {
-					e.eff.More = true
+					e.continueInNextEntry()
 					return nil
 				}
 				var err error
@@ -94,7 +90,7 @@ func (e *entry) advanceJobQueues() error {
 				}
 			}
 		}
-		delete(e.m.recheckJobs, job)
+		delete(e.m.jobsToRecheck, job)
 	}
 	return nil
 }
@@ -149,7 +145,7 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 	if err != nil || b == nil {
 		return false, err
 	}
-	switch overlapOf(job.live.Definition, b) {
+	switch overlapOf(job.definition(), b) {
 	case store.Overlap_OVERLAP_ALLOW_ALL, store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
 		return false, nil
 	}
@@ -158,7 +154,7 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 			continue // executions that are bound to different nodes do not compete
 		}
 		for tryNext := true; tryNext; {
-			if tryNext, err = e.startOlder(job, boundNode, b.GetReadyAt()); err != nil {
+			if tryNext, err = e.startQueuedBefore(job, boundNode, b.GetReadyAt()); err != nil {
 				return false, err
 			}
 		}
@@ -167,15 +163,18 @@ func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[s
 	return e.mustWait(job, b.GetTarget(), knownBusy)
 }
 
-// startOlder starts the first execution in the job's queue for boundNode ("" for any node), if it was
-// ready before readyAt and need not wait. If its start deadline has passed, it ends instead; then
-// tryNext is true.
-func (e *entry) startOlder(job *jobState, boundNode string, readyAt int64) (tryNext bool, err error) {
+// startQueuedBefore starts the first execution in the job's queue for boundNode ("" for any node), if it
+// was ready before readyAt and need not wait. If it has missed its start deadline, it ends instead, and
+// the caller tries the next one.
+func (e *entry) startQueuedBefore(job *jobState, boundNode string, readyAt int64) (tryNext bool, err error) {
 	head, err := e.queueHead(jobQueue(job.id, boundNode), 1)
-	if err != nil || len(head) == 0 || head[0].Rank >= readyAt || e.atLimit() { // in this queue, the rank is the ready time
+	if err != nil || len(head) == 0 {
 		return false, err
 	}
-	exec := head[0].Exec
+	exec, headReadyAt := head[0].Exec, head[0].Rank
+	if headReadyAt >= readyAt || e.atLimit() {
+		return false, nil
+	}
 	x, err := e.queuedExecution(job.id, exec)
 	if err != nil {
 		return false, err
@@ -185,7 +184,7 @@ func (e *entry) startOlder(job *jobState, boundNode string, readyAt int64) (tryN
 	}
 	e.countWork(x)
 	if e.pastStartDeadline(x) {
-		return true, e.endWithoutFollowUp(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+		return true, e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
 	return false, e.startFromJobQueue(job, exec, x)
 }
@@ -193,7 +192,7 @@ func (e *entry) startOlder(job *jobState, boundNode string, readyAt int64) (tryN
 // queuedExecution reads an execution that an entry of a job's queue names.
 func (e *entry) queuedExecution(job, exec string) (*store.Execution, error) {
 	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != store.Wait_WAIT_TURN {
+	if err == nil && x.GetWait() != waitsInJobQueue {
 		err = fmt.Errorf("execution %s:%s in the queue of its job does not wait there or %w", job, exec, errNoRecord)
 	}
 	return x, err
@@ -201,7 +200,7 @@ func (e *entry) queuedExecution(job, exec string) (*store.Execution, error) {
 
 // mustStayInJobQueue reports whether an execution in the queue has to wait for active ones.
 func (e *entry) mustStayInJobQueue(job *jobState, x *store.Execution) (bool, error) {
-	if !job.exists() || overlapOf(job.live.Definition, x) == store.Overlap_OVERLAP_ALLOW_ALL {
+	if !job.exists() || overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL {
 		return false, nil
 	}
 	overlapping, err := e.countOverlapping(job, x.Target)
@@ -236,25 +235,28 @@ func (e *entry) listQueued(job *jobState, fits func(*store.Execution) bool) (out
 	return out, nil
 }
 
-// endJobQueuesFor ends the queued executions (OverlapQueue) that only a removed node could run. One
-// command handles at most MaxEndedPerCommand executions, including the res.Count that it has handled already. If
-// there may be more, it sets res.Cursor, which asks for another command.
+// endJobQueuesFor ends the queued executions (OverlapQueue) that only a removed node could run, as many
+// as the command may handle beyond res.Count. If there may be more, it sets res.Cursor: the proposer
+// repeats the command until that is empty.
 func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 	var found []sweptExecution
+	budget := command.MaxEndedPerCommand - int(res.Count)
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingInJobQueue)) {
-		budget := command.MaxEndedPerCommand - int(res.Count) - len(found)
-		if store.KeyTarget(queue) != node || budget <= 0 { // a queue's name includes the node that it is for
+		if len(found) >= budget {
+			break
+		}
+		if boundNodeOf(queue) != node {
 			continue
 		}
-		head, err := e.queueHead(queue, int64(budget))
+		head, err := e.queueHead(queue, int64(budget-len(found)))
 		if err != nil {
 			return err
 		}
 		for _, w := range head {
 			found = append(found, sweptExecution{w.Job, w.Exec})
-		}
-		if last := found[len(found)-1]; len(head) == budget {
-			res.Cursor = store.JoinID(last.job, last.exec)
+			if len(found) == budget {
+				res.Cursor = store.JoinID(w.Job, w.Exec)
+			}
 		}
 	}
 	return e.processSwept(found, res, e.endForNode)

@@ -13,46 +13,63 @@ import (
 type jobState struct {
 	id     string
 	record *store.Job      // also of a deleted job; nil if the ID was never used
-	live   *store.Job      // the same record, but nil if the job is deleted
 	state  *store.Schedule // next due time, pause and counters
 
-	unbuffering map[string]bool // buffered executions that startBuffered has yet to look at
+	takenFromBuffer map[string]bool // buffered executions that startBuffered has yet to look at
 
 	deferRemoval bool // a command still works on the job, so it must not be removed yet
 }
 
-// loadJob reads a job and its schedule state.
+// loadJob reads a job and its schedule state. For an unknown ID it returns an empty jobState.
 func (e *entry) loadJob(id string) (*jobState, error) {
 	rec, err := e.tx.Job(id)
 	if err != nil {
 		return nil, err
 	}
-	if rec == nil { // then there is no schedule either: removeJob removes it first
-		return &jobState{id: id, state: &store.Schedule{}}, e.tx.NoSchedule(id) // saves the store a later lookup
+	if rec == nil { // then there is no schedule either; saying so saves the store a later lookup
+		err := e.tx.assumeNoSchedule(id)
+		return &jobState{id: id, state: &store.Schedule{}}, err
 	}
-	st, err := e.tx.TakeSchedule(id)
+	st, err := e.tx.scheduleForUpdate(id)
 	if err != nil {
 		return nil, err
 	}
 	if st == nil {
 		st = &store.Schedule{}
 	}
-	job := &jobState{id: id, record: rec, state: st}
-	if !rec.Deleted {
-		job.live = rec
-	}
-	return job, nil
+	return &jobState{id: id, record: rec, state: st}, nil
 }
 
 // exists reports whether the job was created and has not been deleted since.
-func (job *jobState) exists() bool { return job.live != nil }
+func (job *jobState) exists() bool { return job.record != nil && !job.record.Deleted }
+
+// recordIfExists returns the job's record, nil if the job is deleted or was never created.
+func (job *jobState) recordIfExists() *store.Job {
+	if !job.exists() {
+		return nil
+	}
+	return job.record
+}
+
+// definition returns the current definition of a job, which must exist.
+func (job *jobState) definition() *store.Definition { return job.recordIfExists().Definition }
+
+// definitionOrNil returns the job's current definition, nil if the job does not exist.
+func (job *jobState) definitionOrNil() *store.Definition { return job.recordIfExists().GetDefinition() }
+
+// generation returns the number that tells a job from deleted ones with the same ID. The job must exist.
+func (job *jobState) generation() uint64 { return job.recordIfExists().Generation }
+
+// keepDuringCommand keeps a job with RemoveAfter from being removed because it looks finished in the
+// middle of a command. The mark is not stored, so it ends with the command.
+func (job *jobState) keepDuringCommand() { job.deferRemoval = true }
+
+// endCatchUp notes that the job no longer runs missed due times late, and resets the count of such runs.
+func (job *jobState) endCatchUp() { job.state.CatchingUp, job.state.CaughtUp = false, 0 }
 
 // makeRecordWritable copies the job's record before a change, because others read the stored one.
 func (job *jobState) makeRecordWritable() {
 	job.record = proto.CloneOf(job.record)
-	if job.exists() {
-		job.live = job.record
-	}
 }
 
 // saveJob writes the schedule state of a job: its next due time, pause and counters. The change may let a
@@ -62,7 +79,7 @@ func (e *entry) saveJob(job *jobState) error {
 		return nil
 	}
 	if job.state.Queued > 0 {
-		e.m.recheckJobs[job.id] = true
+		e.m.jobsToRecheck[job.id] = true
 	}
 	job.dropPassedSkip() // a request to skip one run expires once the schedule is past that run
 	return e.tx.PutSchedule(job.id, job.state)
@@ -84,7 +101,7 @@ func (job *jobState) version() uint64 {
 	if !job.exists() {
 		return 0
 	}
-	return job.live.Version
+	return job.record.Version
 }
 
 // setNextDue sets when the schedule is due next, also in the due index.
@@ -97,11 +114,7 @@ func (e *entry) setNextDue(job *jobState, due int64) error {
 		return nil
 	}
 	e.wakePlannerAt(due)
-	tick := store.DueEntry{At: due, Kind: store.DueTick, Job: job.id}
-	if err := e.tx.NoDue(tick); err != nil { // the entry is new, which saves the store a lookup
-		return err
-	}
-	return e.tx.PutDue(tick)
+	return e.tx.insertDue(store.DueEntry{At: due, Kind: store.DueTick, Job: job.id})
 }
 
 // clearNextDue removes the schedule from the due index.
@@ -123,14 +136,31 @@ func (job *jobState) nextDue() int64 {
 	return job.state.NextDue
 }
 
-// changedSince reports whether a job differs from what the proposer of a command has read: its version,
-// its next due time, and how many of its executions were withdrawn before their start.
-func (job *jobState) changedSince(version uint64, due int64, withdrawn uint64) bool {
-	return version != job.version() || due != job.nextDue() || withdrawn != job.state.Withdrawn
+// basedOnRead is a command that its proposer has computed from a state of the job.
+type basedOnRead interface {
+	GetBaseVersion() uint64
+	GetBaseDue() int64
+	GetBaseWithdrawn() uint64
+}
+
+// changedSinceProposed reports whether a job differs from what the proposer of a command has read: its
+// version, its next due time, and how many of its executions were withdrawn before their start.
+func (job *jobState) changedSinceProposed(c basedOnRead) bool {
+	return c.GetBaseVersion() != job.version() || c.GetBaseDue() != job.nextDue() || c.GetBaseWithdrawn() != job.state.Withdrawn
 }
 
 // countUnfinished counts the job's executions that have not ended.
 func (job *jobState) countUnfinished() uint64 { return store.Unfinished(job.state) }
+
+// What an unfinished execution waits for (Execution.Wait), unless a node has it.
+const (
+	waitsForNode        = store.Wait_WAIT_ROOM
+	waitsAtKey          = store.Wait_WAIT_KEY
+	waitsForReadyTime   = store.Wait_WAIT_INSTANT
+	waitsForTriggerTime = store.Wait_WAIT_TRIGGER
+	waitsInBuffer       = store.Wait_WAIT_OVERLAP
+	waitsInJobQueue     = store.Wait_WAIT_TURN
+)
 
 // ledgerRecord is an execution with its key.
 type ledgerRecord struct {
@@ -138,10 +168,10 @@ type ledgerRecord struct {
 	x    *store.Execution
 }
 
-// listUnfinished lists the active and buffered executions of a job for which want returns true. It has
-// no limit, because an overlap policy or an edit applies to all of them.
-func (e *entry) listUnfinished(job *jobState, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	err = e.eachUnfinished(job, math.MaxInt, func(exec string, x *store.Execution) bool {
+// listActiveOrBuffered lists the active and buffered executions of a job for which want returns true. It
+// has no limit, because an overlap policy or an edit applies to all of them.
+func (e *entry) listActiveOrBuffered(job *jobState, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	err = e.eachActiveOrBuffered(job, math.MaxInt, func(exec string, x *store.Execution) bool {
 		if want(x) {
 			out = append(out, ledgerRecord{exec, x})
 		}
@@ -150,10 +180,10 @@ func (e *entry) listUnfinished(job *jobState, want func(*store.Execution) bool) 
 	return out, err
 }
 
-// listSomeUnfinished lists the active and buffered executions of a job, until fits returns false. It
+// listSomeActiveOrBuffered lists the active and buffered executions of a job, until fits returns false. It
 // lists at most as many as one log entry may change.
-func (e *entry) listSomeUnfinished(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
-	err = e.eachUnfinished(job, workMax, func(exec string, x *store.Execution) bool {
+func (e *entry) listSomeActiveOrBuffered(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	err = e.eachActiveOrBuffered(job, workMax, func(exec string, x *store.Execution) bool {
 		if !fits(x) {
 			return false
 		}
@@ -163,10 +193,10 @@ func (e *entry) listSomeUnfinished(job *jobState, fits func(*store.Execution) bo
 	return out, err
 }
 
-// eachUnfinished calls fn with the active and buffered executions of a job, until fn returns false or
-// has seen limit of them. It leaves out those in the queue of the job, and triggers that wait for
+// eachActiveOrBuffered calls fn with the active and buffered executions of a job, until fn returns false
+// or has seen limit of them. It leaves out those in the queue of the job, and triggers that wait for
 // their time.
-func (e *entry) eachUnfinished(job *jobState, limit int, fn func(exec string, x *store.Execution) bool) error {
+func (e *entry) eachActiveOrBuffered(job *jobState, limit int, fn func(exec string, x *store.Execution) bool) error {
 	if job.state.Active == 0 && len(job.state.Buffer) == 0 {
 		return nil
 	}
@@ -193,45 +223,28 @@ func (e *entry) eachUnfinished(job *jobState, limit int, fn func(exec string, x 
 	return nil
 }
 
-// putActive writes an execution's entry in the index of active and buffered ones. The entry names its
-// node, and the job's previous success, which its handler may ask for. e.m.references counts who needs
-// such a success, so that retention keeps it.
+// putActive writes an execution's entry in the index of active and buffered ones. While the entry exists,
+// retention keeps the job's previous success, which the handler may ask for.
 func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error {
 	a := &store.Active{}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
 		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
 	}
-	if mayHavePreviousSuccess(x) {
-		old, err := e.tx.ActiveRecord(job.id, exec)
-		if err != nil {
-			return err
-		}
+	if hasPreviousSuccessKey(x) {
 		a.PreviousSuccessUpTo = x.PreviousSuccessUpTo
-		if old.GetPreviousSuccessUpTo() == "" { // each execution counts once
-			e.m.references[ledgerKey{job.id, x.PreviousSuccessUpTo}]++
+		if err := e.pinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
+			return err
 		}
 	}
 	return e.tx.PutActive(job.id, exec, a)
 }
 
-// removeActive removes an execution from the index of active and buffered ones. It also drops the
-// execution's reference to the job's previous success (x.Previous). Retention keeps a referenced success,
-// because a handler may ask for it.
+// removeActive removes an execution from the index of active and buffered ones. Retention no longer has
+// to keep the job's previous success for its handler.
 func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) error {
-	if !mayHavePreviousSuccess(x) {
-		return e.tx.DeleteActive(job.id, exec)
-	}
-	old, err := e.tx.ActiveRecord(job.id, exec)
-	if err != nil {
-		return err
-	}
-	if old.GetPreviousSuccessUpTo() != "" { // putActive has counted this reference
-		previous := ledgerKey{job.id, x.PreviousSuccessUpTo}
-		if e.m.references[previous]--; e.m.references[previous] == 0 {
-			delete(e.m.references, previous)
-		}
-		if !e.isNeededSuccess(job, x.PreviousSuccessUpTo) {
-			job.revisitInRetention(x.PreviousSuccessUpTo) // retention may have skipped it, and can remove it now
+	if hasPreviousSuccessKey(x) {
+		if err := e.unpinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
+			return err
 		}
 	}
 	return e.tx.DeleteActive(job.id, exec)
@@ -239,23 +252,23 @@ func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) err
 
 // isActive reports whether an unfinished execution has passed the overlap policy of its job: it runs,
 // or waits for a slot, a node or its start time. Others may have to wait for it.
-func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != store.Wait_WAIT_OVERLAP }
+func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != waitsInBuffer }
 
 // inActiveIndex reports whether an unfinished execution is in the index of active and buffered ones.
 // Those in the queue of their job and triggers that wait for their time are not, because there can be
 // very many.
 func inActiveIndex(x *store.Execution) bool {
-	return x.Wait != store.Wait_WAIT_TURN && x.Wait != store.Wait_WAIT_TRIGGER
+	return x.Wait != waitsInJobQueue && x.Wait != waitsForTriggerTime
 }
 
 // deletedSince reports whether the job was deleted after an execution was created. A job that was
 // put again under the same ID is another generation.
 func (job *jobState) deletedSince(x *store.Execution) bool {
-	return !job.exists() || job.live.Generation != x.Generation
+	return !job.exists() || job.generation() != x.Generation
 }
 
 // reachedMaxRuns reports whether the schedule has created as many executions as MaxRuns allows.
 func (job *jobState) reachedMaxRuns() bool {
-	limit := job.live.Definition.MaxRuns
+	limit := job.definition().MaxRuns
 	return limit > 0 && job.state.Runs >= uint64(limit)
 }

@@ -3,6 +3,7 @@ package machine
 import (
 	"bytes"
 	"fmt"
+	"math"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -102,4 +103,58 @@ func (e *entry) refuseDuringRestore(c *command.Command) *command.Result {
 	}
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf(
 		"node %q restores a backup, and jobs wait for that; if it was given up, restart the node or call Restore again", e.m.loading.Node)}
+}
+
+// keyReader lists the keys of a ledger, of a store or as a transaction sees it.
+type keyReader interface {
+	ExecutionKeys(job, from string, fn func(exec string) bool) error
+}
+
+// checkNoneAfterLastDue refuses a backup in which a job has a scheduled execution after st.LastDue, the
+// last due time that it has handled. fireRun creates later executions without checking whether they
+// exist.
+func checkNoneAfterLastDue(r keyReader, job string, st *store.Schedule) (err error) {
+	beyond := ""
+	readErr := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
+		due, ok := store.KeyDue(exec)
+		// Compare the key without its node. Triggers and executions of earlier generations do not match.
+		if ok && due > st.LastDue && store.KeyOccurrence(exec) == store.ScheduledKey(due, st.Generation) {
+			beyond = exec
+		}
+		return beyond == ""
+	})
+	if readErr == nil && beyond != "" {
+		return fmt.Errorf("%w: it has an execution %s, and none should be due after %d", store.ErrCorrupt, beyond, st.LastDue)
+	}
+	return readErr
+}
+
+// checkDueIndex refuses a due index that does not match the schedules, because setNextDue does
+// not look for other entries of a job.
+func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
+	found := uint64(0)
+	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
+		st, err := r.Schedule(d.Job)
+		// No execution is active after a restore, so each entry must be one of these times of a job.
+		next := map[store.DueKind]int64{store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger()}
+		if err == nil && (d.Exec != "" || d.At == 0 || next[d.Kind] != d.At) {
+			err = fmt.Errorf("%w: job %s is due at %d, and its schedule does not say so", store.ErrCorrupt, d.Job, d.At)
+		}
+		found++
+		return true, err
+	})
+	if err == nil && found != s.dueEntries {
+		err = fmt.Errorf("%w: the schedules have %d due times, and the index has %d", store.ErrCorrupt, s.dueEntries, found)
+	}
+	return err
+}
+
+// expectedDueEntries returns how many entries a job without active executions has in the due index.
+func expectedDueEntries(st *store.Schedule) (n uint64) {
+	for _, at := range []int64{st.NextDue, st.PauseUntil, st.NextTrigger} {
+		if at != 0 {
+			n++
+		}
+	}
+	return n
 }

@@ -21,7 +21,7 @@ func (e *entry) acquireLock(c *command.Acquire) (*command.Result, error) {
 		}
 		return &command.Result{Code: command.Code_CODE_BUSY, Text: held.Node}, nil
 	}
-	token := e.nextToken()
+	token := e.nextSequence()
 	rec := &store.Held{Node: c.Node, Incarnation: c.Incarnation, Token: token, Holder: c.Holder, At: e.now}
 	return &command.Result{Token: token, Changed: true}, e.tx.PutHeld(c.Name, rec)
 }

@@ -11,7 +11,6 @@
 //     retry. Others wait in the buffer of their job, or in its queue (OverlapQueue).
 //   - The due index has all times at which the planner must send a command.
 //   - A recall asks a node to give back an attempt that was assigned ahead of its due time.
-//   - Methods of store.Tx such as NoExecution promise that a key does not exist, to save a lookup.
 package machine
 
 import (
@@ -95,9 +94,9 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	leftByEarlier := eff.More
 	eff.More = false
 	defer func() { eff.More = eff.More || leftByEarlier }()
-	e := &entry{m: m, tx: tx, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
+	e := &entry{m: m, tx: transaction{tx}, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
 	firstChange := len(eff.Changes)
-	e.preallocateChanges(len(batch.Commands))
+	e.growEventBuffer(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))
 	for i, c := range batch.Commands {
 		if results[i], err = e.execute(c); err != nil {
@@ -118,7 +117,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 // (atLimit) and asks for another entry (Effects.More).
 type entry struct {
 	m        *Machine
-	tx       *store.Tx
+	tx       transaction
 	eff      *command.Effects
 	index    uint64
 	applied  *store.Applied
@@ -126,16 +125,16 @@ type entry struct {
 	now      int64 // the proposer's clock
 	cmd      *command.Command
 
-	// work counts the executions that the entry changes although no command names them. It
+	// changedExecutions counts the executions that the entry changes although no command names them. It
 	// starts queued ones, and recovers, recalls or ends others.
-	work         int
-	workBytes    int
-	removedBytes int // payloads and checkpoints that went with an end
+	changedExecutions int
+	workBytes         int
+	removedBytes      int // payloads and checkpoints that went with an end
 
 	lookedBack int // records that setPreviousSuccess has read
 
 	ends          []*store.FollowNotice // ends of this entry that their followers do not know yet
-	notified      int                   // notifications of followers, and other small steps for them
+	followSteps   int                   // notifications of followers, and other small steps for them
 	notifiedBytes int
 }
 
@@ -150,19 +149,25 @@ const (
 // atLimit reports whether this log entry has changed as much as one transaction should hold. Further
 // executions are left to the next entry.
 func (e *entry) atLimit() bool {
-	return e.work >= workMax || e.workBytes >= workBytesMax || e.removedBytes >= removedBytesMax
+	return e.changedExecutions >= workMax || e.workBytes >= workBytesMax || e.removedBytes >= removedBytesMax
 }
+
+// continueInNextEntry asks for another log entry, to do the work that this one has to leave.
+func (e *entry) continueInNextEntry() { e.eff.More = true }
+
+// hasLeftWork reports whether this log entry has left work for another one.
+func (e *entry) hasLeftWork() bool { return e.eff.More }
 
 // countWork counts a changed execution against the limits of this log entry.
 func (e *entry) countWork(x *store.Execution) {
-	e.work++
+	e.changedExecutions++
 	e.workBytes += x.SizeVT()
 }
 
 // countWorkIfFits reports whether this log entry may change one more execution, and if so counts it.
 // The first one always fits.
 func (e *entry) countWorkIfFits(x *store.Execution) bool {
-	if e.work > 0 && (e.work >= workMax || e.workBytes+x.SizeVT() > workBytesMax) {
+	if e.changedExecutions > 0 && (e.changedExecutions >= workMax || e.workBytes+x.SizeVT() > workBytesMax) {
 		return false
 	}
 	e.countWork(x)
@@ -270,16 +275,16 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 	}
 }
 
-// nextToken returns a new fencing token or generation. Each is higher than all before it,
-// and not below the index of its entry.
-func (e *entry) nextToken() uint64 {
+// nextSequence returns a number for a fencing token, a job's generation or a record. Each is higher
+// than all before it, and not below the index of its entry.
+func (e *entry) nextSequence() uint64 {
 	e.applied.Sequence = max(e.applied.Sequence+1, e.index)
 	return e.applied.Sequence
 }
 
-// preallocateChanges makes room for n more reports. It at least doubles the list, because append would
+// growEventBuffer makes room for n more reports. It at least doubles the list, because append would
 // copy a long one more often.
-func (e *entry) preallocateChanges(n int) {
+func (e *entry) growEventBuffer(n int) {
 	if list := e.eff.Changes; cap(list)-len(list) < n {
 		e.eff.Changes = slices.Grow(list, max(n, len(list)))
 	}
@@ -287,18 +292,18 @@ func (e *entry) preallocateChanges(n int) {
 
 // report adds a change of an execution to the effects of this log entry, from which events are made.
 func (e *entry) report(kind command.ChangeKind, job, exec string, x *store.Execution) {
-	e.preallocateChanges(1)
+	e.growEventBuffer(1)
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: kind, At: e.now, Job: job, Exec: exec, Execution: x})
 }
 
 // reportWithJob reports a change of an execution with its job's definition.
 func (e *entry) reportWithJob(job *jobState, kind command.ChangeKind, exec string, x *store.Execution) {
 	e.report(kind, job.id, exec, x)
-	e.eff.Changes[len(e.eff.Changes)-1].Definition = job.live.Definition
+	e.eff.Changes[len(e.eff.Changes)-1].Definition = job.definition()
 }
 
-// reportRange reports that the record x now stands for count more runs that did not take place.
-func (e *entry) reportRange(job, exec string, x *store.Execution, count uint64) {
+// reportRunsNotMade reports that the record x now stands for count more runs that did not take place.
+func (e *entry) reportRunsNotMade(job, exec string, x *store.Execution, count uint64) {
 	e.report(command.ExecutionEnded, job, exec, x)
 	e.eff.Changes[len(e.eff.Changes)-1].Instants = count
 }
@@ -319,8 +324,9 @@ func notFound(what, id string) *command.Result {
 }
 
 // conflict returns a refusal. format has one verb for the execution's ID and one for its status.
-func conflict(format, job, exec string, status store.Status) *command.Result {
-	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, store.JoinID(job, exec), strings.ToLower(strings.TrimPrefix(status.String(), "STATUS_")))}
+func conflict(format, executionID string, status store.Status) *command.Result {
+	statusText := strings.ToLower(strings.TrimPrefix(status.String(), "STATUS_"))
+	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, executionID, statusText)}
 }
 
 // endEntry runs after the last command of a log entry. It passes the executions that have ended (e.ends)
@@ -351,9 +357,70 @@ const (
 	minute = 60 * second
 )
 
+// never stands for a time that is not set.
+const never = 0
+
 // usesLevel reports whether the cluster uses a feature level, or a higher one.
 func (e *entry) usesLevel(level uint32) bool { return command.LevelOf(e.applied) >= level }
 
 // belowLevel reports whether the cluster does not use a feature level yet. Older releases may then
 // apply the same log, so this one has to write exactly what they write.
 func (e *entry) belowLevel(level uint32) bool { return !e.usesLevel(level) }
+
+// transaction is a transaction of the store, with names for what the state machine does with it. The
+// store reads a record before its first write. The assume and insert methods save that read, but damage
+// the state's digest if the record does exist.
+type transaction struct{ *store.Tx }
+
+// assumeNoExecution promises the store that an execution has no record yet, which saves a lookup.
+func (t transaction) assumeNoExecution(job, exec string) error { return t.NoExecution(job, exec) }
+
+// assumeNotActive promises the store that an execution is not in the active index, which saves a lookup.
+func (t transaction) assumeNotActive(job, exec string) error { return t.NoActive(job, exec) }
+
+// assumeNoSchedule promises the store that a job has no schedule state, which saves a lookup.
+func (t transaction) assumeNoSchedule(job string) error { return t.NoSchedule(job) }
+
+// insertWaiting writes an entry of a queue, which must be new. NoWaiting promises that to the store,
+// which then does not look for an old one.
+func (t transaction) insertWaiting(w store.WaitingEntry) error {
+	if err := t.NoWaiting(w); err != nil {
+		return err
+	}
+	return t.PutWaiting(w)
+}
+
+// insertDue writes an entry of the due index, which must be new. NoDue promises that to the store,
+// which then does not look for an old one.
+func (t transaction) insertDue(d store.DueEntry) error {
+	if err := t.NoDue(d); err != nil {
+		return err
+	}
+	return t.PutDue(d)
+}
+
+// insertVersion writes version n of a job, which must be new. NoVersion promises that to the store,
+// which then does not look for an old one.
+func (t transaction) insertVersion(job string, n uint64, v *store.Version) error {
+	if err := t.NoVersion(job, n); err != nil {
+		return err
+	}
+	return t.PutVersion(job, n, v)
+}
+
+// scheduleForUpdate reads a job's schedule state, nil if there is none. The caller may change it.
+func (t transaction) scheduleForUpdate(job string) (*store.Schedule, error) {
+	return t.TakeSchedule(job)
+}
+
+// keyState reads the record of a concurrency key, which the store calls Places; nil if there is none.
+func (t transaction) keyState(key string) (*keyState, error) { return t.Places(key) }
+
+// putKeyState writes the record of a concurrency key, which the store calls Places.
+func (t transaction) putKeyState(key string, s *keyState) error { return t.PutPlaces(key, s) }
+
+// deleteKeyState removes the record of a concurrency key, which the store calls Places.
+func (t transaction) deleteKeyState(key string) error { return t.DeletePlaces(key) }
+
+// releaseSavepoints keeps all writes that were not undone, and frees what an undo would need.
+func (t transaction) releaseSavepoints() { t.Keep() }

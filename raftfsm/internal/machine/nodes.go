@@ -8,6 +8,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
+// sessionID names one incarnation of a node.
+type sessionID = command.Opened
+
 // openSession records the incarnation, handlers and capacity that a node announces. A node takes a new
 // incarnation when it restarts or has lost its lease, so the old one has then ended.
 func (e *entry) openSession(c *command.Open) (*command.Result, error) {
@@ -48,43 +51,38 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 	if !sess.Expired {
 		sess.Capacity, sess.Expired = 0, true
 		e.eff.Unlocked = true // its named locks are free
-		e.eff.Expired = append(e.eff.Expired, command.Opened{Node: c.Node, Incarnation: c.Incarnation})
+		e.eff.Expired = append(e.eff.Expired, sessionID{Node: c.Node, Incarnation: c.Incarnation})
 		if err := e.tx.PutSession(c.Node, sess.Session); err != nil {
 			return nil, err
 		}
 	}
-	return e.recoverAttempts(c.After, func(a *store.Active) bool { return a.Node == c.Node }) // of older incarnations, too
+	cursor := c.After // the Result.Cursor of the previous command
+	ofAnyIncarnation := func(a *store.Active) bool { return a.Node == c.Node }
+	return e.recoverAttempts(cursor, ofAnyIncarnation)
 }
 
-// sweepAgain begins the cursor of removeNode if the sweep has changed something, so that another one
+// sweepAgainPrefix begins the cursor of removeNode if the sweep has changed something, so that another one
 // has to follow. Alone it means that the next sweep begins. Job IDs hold no control characters.
-const sweepAgain = "\x01"
+const sweepAgainPrefix = "\x01"
 
-// removeNode removes the expired session of a node that has left the cluster. First it sweeps (scans) all
-// unfinished executions, and ends or recovers those of that node. That can take several commands: the
-// Result.Cursor of one is the c.After of the next.
-//
-// Ending one execution can start another for the same node, which the sweep has already passed. So sweeps
-// repeat until one changes nothing. The cursor's prefix sweepAgain remembers that there was a change.
+// parseSweepCursor splits the cursor of a scan that takes several commands. after is the last execution
+// that the scan has seen, "" if a new one begins. changed reports whether this scan has changed any.
+func parseSweepCursor(cursor string) (after string, changed bool) {
+	after, changed = strings.CutPrefix(cursor, sweepAgainPrefix)
+	if after == "" {
+		return "", false // a prefix alone is about the previous scan
+	}
+	return after, changed
+}
+
+// removeNode removes the expired session of a node that has left the cluster, once no execution is left
+// for that node. Until then it returns a Cursor, with which the proposer repeats the command.
 func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	sess := e.m.sessions[c.Node]
 	if sess == nil || sess.Incarnation != c.Incarnation || !sess.Expired {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	after, changedEarlier := strings.CutPrefix(c.After, sweepAgain)
-	changedEarlier = changedEarlier && after != "" // the mark alone begins a new sweep
-	workBefore := e.work                           // grows with each execution that the log entry changes
-	res, err := e.sweepUnfinished(after, func(exec string, a *store.Active) bool {
-		return a.Node == c.Node || store.KeyTarget(exec) == c.Node // assigned or bound to the node
-	}, e.endForNode)
-	if err == nil && res.Cursor == "" { // the sweep is complete, but does not cover the queues of jobs
-		err = e.endJobQueuesFor(c.Node, res)
-	}
-	changedNow := e.work > workBefore
-	// Below feature level 4 there is only one sweep, as in older releases.
-	if err == nil && (changedEarlier || changedNow) && e.usesLevel(command.Level4) {
-		res.Cursor = sweepAgain + res.Cursor
-	}
+	res, err := e.sweepRemovedNode(c.Node, c.After)
 	if err != nil || res.Cursor != "" {
 		return res, err
 	}
@@ -92,6 +90,31 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	e.eff.Forgotten = append(e.eff.Forgotten, c.Node)
 	res.Changed = true
 	return res, e.tx.DeleteSession(c.Node)
+}
+
+// sweepRemovedNode scans the unfinished executions from cursor on, and ends or recovers those of a removed
+// node. Result.Cursor says where the next command continues, "" if nothing is left.
+//
+// Ending one execution can start another that the scan has passed. So scans repeat until one changes
+// nothing; a prefix of the cursor asks for that.
+func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
+	after, changedEarlier := parseSweepCursor(cursor)
+	countBefore := e.changedExecutions
+	assignedOrBound := func(exec string, a *store.Active) bool { return a.Node == node || boundNodeOf(exec) == node }
+	res, err := e.sweepUnfinished(after, assignedOrBound, e.endForNode)
+	if err != nil {
+		return res, err
+	}
+	if res.Cursor == "" { // the scan is complete, but does not cover the queues of jobs
+		if err := e.endJobQueuesFor(node, res); err != nil {
+			return res, err
+		}
+	}
+	changed := changedEarlier || e.changedExecutions > countBefore
+	if changed && e.usesLevel(command.Level4) { // older releases scan only once
+		res.Cursor = sweepAgainPrefix + res.Cursor
+	}
+	return res, nil
 }
 
 // endForNode handles an unfinished execution of a node that was removed. If the node had an attempt of
@@ -224,19 +247,13 @@ func (e *entry) recoverAttempt(id, exec string) error {
 //
 // An at-most-once execution is lost even before its due time: it may have run before a clock was set back.
 func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
-	recalledAt := x.RecallAt // when an edit or pause asked the node to give it back; 0: never
-	x.RecallAt = 0
+	recalledAt := clearRecall(x)
 	deleted := job.deletedSince(x)
-	atMostOnce := !deleted && job.live.Definition.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
-	if x.ReadyAt > e.now && !deleted && !atMostOnce && !x.Cancel {
-		x.Attempts-- // it was not due yet, so it has not started
-		if err := e.uncountStartForRate(x); err != nil {
-			return err
-		}
-		if recalledAt != 0 && withdrawable(x, recalledAt) {
-			return e.withdraw(job, exec, x, recalledAt) // the node ended before it answered the recall
-		}
-		return e.assignOrPostpone(job, exec, x)
+	atMostOnce := !deleted && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
+	mayHaveRun := x.ReadyAt <= e.now || atMostOnce
+	stillWanted := !deleted && !cancelRequested(x)
+	if stillWanted && !mayHaveRun {
+		return e.undoUnstartedAttempt(job, exec, x, recalledAt)
 	}
 	addAttempt(x, &store.Attempt{
 		Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version,
@@ -250,17 +267,31 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 	switch {
 	case deleted:
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	case x.Cancel:
-		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, cancelReason(x, false))
+	case cancelRequested(x):
+		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
 	case atMostOnce:
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_NONE)
-	case tooManyLost(job.live.Definition.Retry, x):
+	case tooManyLost(job.definition().Retry, x):
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
 	case x.Losses == 1: // only repeated losses delay the next attempt
 		return e.assignOrPostpone(job, exec, x)
 	default:
-		return e.waitUntil(job, exec, x, e.now+lossDelay(job.live.Definition.Retry, x.Losses))
+		return e.waitUntil(job, exec, x, e.now+repeatedLossDelay(job.definition().Retry, x.Losses))
 	}
+}
+
+// undoUnstartedAttempt takes back an attempt whose node ended before its start time, and assigns the
+// execution again. If an edit or pause had asked for it back (at recalledAt, else 0), it may be
+// withdrawn instead: deleted, as if it had never been created.
+func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
+	x.Attempts--
+	if err := e.uncountStartForRate(x); err != nil {
+		return err
+	}
+	if recallWithdraws(x, recalledAt) {
+		return e.withdraw(job, exec, x, recalledAt)
+	}
+	return e.assignOrPostpone(job, exec, x)
 }
 
 // tooManyLost reports whether as many attempts were lost as the job allows.
@@ -268,10 +299,9 @@ func tooManyLost(r *store.Retry, x *store.Execution) bool {
 	return r.GetMaxLost() > 0 && x.Losses >= r.GetMaxLost()
 }
 
-// lossDelay returns the delay after a lost attempt, in case the execution itself crashes its nodes.
-// The execution is repeated at once after the first loss. After the second, the delay is the first
-// one of the retry policy. It doubles each time, up to the limit of the policy.
-func lossDelay(r *store.Retry, losses int32) int64 {
+// repeatedLossDelay returns how long an execution waits after two or more lost attempts, in case it is
+// what crashes its nodes. That is r.Initial after the second loss, and doubles with each, up to r.Max.
+func repeatedLossDelay(r *store.Retry, losses int32) int64 {
 	delay, limit := r.GetInitial(), r.GetMax()
 	for i := int32(2); i < losses && delay < limit; i++ {
 		delay *= 2

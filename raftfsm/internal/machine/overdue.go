@@ -8,7 +8,7 @@ import "github.com/chronos-go/chronos/store"
 
 // mustSucceed reports whether the job has to succeed within some time.
 func (job *jobState) mustSucceed() bool {
-	return job.exists() && job.live.Definition.SucceedWithin > 0
+	return job.exists() && job.definition().SucceedWithin > 0
 }
 
 // restartSuccessTimer has the time within which a job must succeed (SucceedWithin) count from now. For
@@ -20,26 +20,35 @@ func (e *entry) restartSuccessTimer(job *jobState) {
 	}
 }
 
-// editSuccessTimer restarts the time within which a job must succeed, if an edit changes that limit or
+// successTimerStopped reports whether the time within which a job must succeed does not run. That is so
+// if the job has no such limit, or a user has paused it. An automatic pause does not stop the timer.
+func successTimerStopped(st *store.Schedule) bool { return st.GetSucceedFrom() == 0 }
+
+// stopSuccessTimer keeps a job from becoming overdue.
+func (job *jobState) stopSuccessTimer() { job.state.SucceedFrom = 0 }
+
+// updateSuccessTimer restarts the time within which a job must succeed, if an edit changes that limit or
 // the schedule. Other edits do not, because a job that each deployment edits would never be overdue.
 // If the job was paused by a request, the resume restarts it.
-func (e *entry) editSuccessTimer(job *jobState, old *store.Definition) {
-	def := job.live.Definition
+func (e *entry) updateSuccessTimer(job *jobState, old *store.Definition) {
+	def := job.definition()
 	switch {
 	case def.SucceedWithin == 0:
-		job.state.SucceedFrom = 0 // no limit, so the timer is off
-	case job.state.Paused && job.state.SucceedFrom == 0: // paused by a request: the timer stays off
+		job.stopSuccessTimer()
+	case job.state.Paused && successTimerStopped(job.state): // paused by a request: the timer stays off
 	case def.SucceedWithin != old.SucceedWithin || def.Schedule != old.Schedule:
 		job.state.SucceedFrom = e.now
 	}
 }
 
-// SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0
-// if the job has no such limit or was paused by a request. It also returns 0 if the schedule has
-// ended and the job has succeeded after its last due time.
+// SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0 if
+// the job has no such limit, if its timer is stopped, or if its schedule has ended with a success.
 func SucceedBy(def *store.Definition, st *store.Schedule) int64 {
-	if def.GetSucceedWithin() == 0 || st.GetSucceedFrom() == 0 ||
-		st.Exhausted && st.LastSuccess != 0 && st.LastSuccess >= st.LastDue {
+	if def.GetSucceedWithin() == 0 || successTimerStopped(st) {
+		return 0
+	}
+	lastRunSucceeded := st.LastSuccess != 0 && st.LastSuccess >= st.LastDue
+	if st.Exhausted && lastRunSucceeded {
 		return 0
 	}
 	return max(st.LastSuccess, st.SucceedFrom) + def.SucceedWithin

@@ -10,9 +10,9 @@ import (
 // createExecution creates an execution. By the job's overlap policy it starts, is buffered, or
 // ends at once with the reason why it did not run.
 func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) error {
-	def := job.live.Definition
+	def := job.definition()
 	x.Status = store.Status_STATUS_PENDING
-	x.Version = job.live.Version
+	x.Version = job.version()
 	x.CreatedAt = e.now
 	x.Priority = def.Priority
 	job.state.Rows++ // counts the records in the job's ledger
@@ -33,7 +33,7 @@ const bufferDefault = 1_000
 // applyOverlap decides what becomes of a new execution while others of the job are unfinished. By
 // the overlap policy it starts, waits, ends as skipped, or ends the others.
 func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) error {
-	def := job.live.Definition
+	def := job.definition()
 	if def.StartDeadline > 0 {
 		x.DeadlineAt = x.ReadyAt + def.StartDeadline
 		if e.now > x.DeadlineAt {
@@ -77,12 +77,12 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 // bufferIsFull reports whether a job may buffer no further execution for boundNode ("" for any). The
 // job's own limit applies to each node, and bufferDefault to all together.
 func (job *jobState) bufferIsFull(boundNode string) bool {
-	limit := job.live.Definition.BufferMax
+	limit := job.definition().BufferMax
 	return len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(boundNode)) >= limit
 }
 
 // overlapOf returns the overlap policy of an execution: its own, else the job's policy for triggers if
-// it is one, else the job's. Without its own policy, a trigger that names a start time (x.At) is
+// it is one, else the job's. Without its own policy, a trigger that names a start time is
 // queued, not skipped, while the job is busy.
 func overlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	if x.HasOverlap {
@@ -95,7 +95,7 @@ func overlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	if def.HasTriggerOverlap {
 		overlap = def.TriggerOverlap
 	}
-	if x.TriggerTime != 0 && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
+	if isTimedTrigger(x) && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 		return store.Overlap_OVERLAP_QUEUE
 	}
 	return overlap
@@ -111,9 +111,9 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}
-	// One command starts many triggers that name a start time (x.At). If the record of one becomes too
-	// large, that one is postponed, so that the command does not fail for all.
-	if x.TriggerTime != 0 {
+	// An assignment adds the node's name to the record, which may then exceed the store's size limit.
+	// One command starts many timed triggers, and must not fail for all because of one.
+	if isTimedTrigger(x) {
 		return e.assignOrPostpone(job, exec, x)
 	}
 	return e.assignOrQueue(job, exec, x)
@@ -123,7 +123,7 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 // so it does not block others.
 func (e *entry) buffer(job *jobState, exec string, x *store.Execution) error {
 	job.state.Buffer = append(job.state.Buffer, exec)
-	x.Wait, x.Node, x.Incarnation = store.Wait_WAIT_OVERLAP, "", 0
+	x.Wait, x.Node, x.Incarnation = waitsInBuffer, "", 0
 	if err := e.watchDeadline(job, exec, x); err != nil {
 		return err
 	}
@@ -155,7 +155,7 @@ func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) erro
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
 	}
-	others, err := e.listUnfinished(job, onSameNode(x, func(o *store.Execution) bool { return !o.Cancel }))
+	others, err := e.listActiveOrBuffered(job, onSameNode(x, func(o *store.Execution) bool { return !cancelRequested(o) }))
 	if err != nil {
 		return err
 	}
@@ -177,7 +177,7 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
 	}
-	others, err := e.listUnfinished(job, onSameNode(x, func(*store.Execution) bool { return true }))
+	others, err := e.listActiveOrBuffered(job, onSameNode(x, func(*store.Execution) bool { return true }))
 	if err != nil {
 		return err
 	}
@@ -231,25 +231,16 @@ func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution)
 // startBuffered starts the buffered executions that may start now. It looks at each of them
 // once. One that still has to wait is buffered again.
 func (e *entry) startBuffered(job *jobState) error {
-	// The buffer is emptied and filled again. In between, job.unbuffering keeps its executions from being
-	// counted as active.
-	waiting := job.state.Buffer
-	job.state.Buffer, job.unbuffering = nil, map[string]bool{}
-	for _, exec := range waiting {
-		job.unbuffering[exec] = true
-	}
-	defer func() { job.unbuffering = nil }()
-	knownBusy := map[string]bool{} // see mustWait
+	waiting := job.takeBuffer()
+	defer job.endTakeBuffer()
+	knownBusy := map[string]bool{} // caches, by node, whether the job is active there
 	for i, exec := range waiting {
-		boundNode := store.KeyTarget(exec) // the node that it is bound to, "" for any
-		busy, err := e.mustWait(job, boundNode, knownBusy)
-		if err == nil && !busy {
-			busy, err = e.letQueuedGoFirst(job, exec, knownBusy)
-		}
+		boundNode := boundNodeOf(exec) // "" for any node
+		stays, err := e.staysBuffered(job, exec, knownBusy)
 		if err != nil {
 			return err
 		}
-		if busy {
+		if stays {
 			if boundNode == "" { // it waits for the whole job, and later ones must not overtake it
 				job.state.Buffer = append(job.state.Buffer, waiting[i:]...)
 				return nil
@@ -257,10 +248,10 @@ func (e *entry) startBuffered(job *jobState) error {
 			job.state.Buffer = append(job.state.Buffer, exec)
 			continue
 		}
-		if boundNode == "" { // its start concerns all nodes
+		if boundNode == "" { // it may go to any node, so the cache is out of date
 			clear(knownBusy)
 		}
-		delete(job.unbuffering, exec)
+		delete(job.takenFromBuffer, exec)
 		if err := e.startOneBuffered(job, exec); err != nil {
 			return err
 		}
@@ -268,11 +259,34 @@ func (e *entry) startBuffered(job *jobState) error {
 	return nil
 }
 
+// takeBuffer empties the job's buffer, and returns the executions that were in it. Until endTakeBuffer,
+// job.takenFromBuffer lists them, or countOverlapping would mistake them for active ones.
+func (job *jobState) takeBuffer() []string {
+	taken := job.state.Buffer
+	job.state.Buffer, job.takenFromBuffer = nil, map[string]bool{}
+	for _, exec := range taken {
+		job.takenFromBuffer[exec] = true
+	}
+	return taken
+}
+
+// endTakeBuffer notes that each execution from takeBuffer has started, ended or is buffered again.
+func (job *jobState) endTakeBuffer() { job.takenFromBuffer = nil }
+
+// staysBuffered reports whether a buffered execution still has to wait: for active ones, or for older
+// ones from the job's queue, which this call starts. knownBusy is the cache of mustWait.
+func (e *entry) staysBuffered(job *jobState, exec string, knownBusy map[string]bool) (bool, error) {
+	if waits, err := e.mustWait(job, boundNodeOf(exec), knownBusy); err != nil || waits {
+		return waits, err
+	}
+	return e.letQueuedGoFirst(job, exec, knownBusy)
+}
+
 // mustWait reports whether an execution has to wait for others of its job. boundNode is the node that
 // it is for, "" if any node may run it. knownBusy caches the answers by boundNode, because each needs a
 // look at all unfinished executions.
 func (e *entry) mustWait(job *jobState, boundNode string, knownBusy map[string]bool) (bool, error) {
-	if knownBusy[boundNode] || job.live.Definition.Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
+	if knownBusy[boundNode] || job.definition().Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		return knownBusy[boundNode], nil
 	}
 	overlapping, err := e.countOverlapping(job, boundNode)
@@ -301,15 +315,14 @@ func (e *entry) startOneBuffered(job *jobState, exec string) error {
 	return e.startAfterWaiting(job, exec, x)
 }
 
-// startAfterWaiting activates an execution that was buffered or queued behind others of its job. If
-// assigning it would exceed the store's size limit for a record, it is tried again later. So the command
-// that ended the wait does not fail.
+// startAfterWaiting activates an execution that was buffered or queued behind others of its job, and
+// gives it a node when it is ready.
 func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution) error {
 	x.Wait = store.Wait_WAIT_NONE
-	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node: start has it wait for its time
-		return e.start(job, exec, x)
-	}
 	job.state.Active++
+	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
+		return e.waitUntil(job, exec, x, x.ReadyAt)
+	}
 	return e.assignOrPostpone(job, exec, x)
 }
 

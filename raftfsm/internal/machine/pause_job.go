@@ -7,9 +7,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// pause pauses a job on request, until c.Until or, with 0, until it is resumed. It also stops the timer
-// that makes a job without a success overdue (SucceedFrom). For a job that is already paused, it does
-// nothing if the end is the same and that timer is off.
+// pause pauses a job on request, until c.Until or, with 0, until it is resumed. Unlike an automatic
+// pause, it also keeps the job from becoming overdue.
 func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -18,31 +17,31 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	if !job.exists() {
 		return notFound("job", c.Job), nil
 	}
-	timerStopped := job.state.SucceedFrom == 0 // an automatic pause, as after a failure, lets it run
+	samePauseInForce := job.state.Paused && job.state.PauseUntil == c.Until && successTimerStopped(job.state)
 	switch {
-	case job.state.Paused && timerStopped && job.state.PauseUntil == c.Until:
+	case samePauseInForce:
 		return &command.Result{Version: job.version()}, nil
 	case job.state.Paused:
-		err = e.replacePause(job, e.cmd.Actor, e.cmd.Note)
+		err = e.recordPause(job, e.cmd.Actor, e.cmd.Note)
 	default:
-		err = e.pauseSchedule(job, e.cmd.Actor, e.cmd.Note)
+		err = e.beginPause(job, e.cmd.Actor, e.cmd.Note)
 	}
 	if err != nil {
 		return nil, err
 	}
-	job.state.SucceedFrom = 0 // a job that is paused on request does not become overdue
+	job.stopSuccessTimer()
 	if err := e.setPauseEnd(job, c.Until); err != nil {
 		return nil, err
 	}
 	return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
 }
 
-// replacePause notes who has paused a job that was paused before, and why.
-func (e *entry) replacePause(job *jobState, actor, note string) error {
+// recordPause stores who has paused a job and why, and reports the pause.
+func (e *entry) recordPause(job *jobState, actor, note string) error {
 	job.state.PauseActor, job.state.PauseNote = actor, note
-	byPolicy := e.cmd.GetPause() == nil
+	automatic := e.cmd.GetPause() == nil // no Pause command asked for it
 	return e.reportJob(job, command.Change{Kind: command.JobPaused, Version: job.version(),
-		Actor: actor, Note: note, Self: byPolicy})
+		Actor: actor, Note: note, Self: automatic})
 }
 
 // setPauseEnd sets when the planner resumes a paused job, also in the due index. With 0 it never
@@ -63,46 +62,46 @@ func (e *entry) setPauseEnd(job *jobState, until int64) error {
 
 // pauseAfterFailure pauses a job if its policy asks for it now that an execution has failed.
 func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
-	def := job.live.Definition
+	def := job.definition()
 	inRow := job.state.Failures - job.state.FailuresAtResume // failures before the last resume do not count
 	switch {
 	case def.PauseOnFailure:
-		return e.pauseSchedule(job, "chronos", fmt.Sprintf("execution %s ended as failed", store.JoinID(job.id, exec)))
+		return e.pauseAutomatically(job, fmt.Sprintf("execution %s ended as failed", store.JoinID(job.id, exec)))
 	case def.PauseAfterFailures > 0 && inRow >= uint32(def.PauseAfterFailures):
-		return e.pauseSchedule(job, "chronos", fmt.Sprintf("%d executions in a row have failed; the newest is %s", inRow, store.JoinID(job.id, exec)))
+		return e.pauseAutomatically(job, fmt.Sprintf("%d executions in a row have failed; the newest is %s", inRow, store.JoinID(job.id, exec)))
 	}
 	return nil
 }
 
-// pauseSchedule pauses a job, on request or automatically, as with PauseOnFailure. Neither due times nor
-// waiting triggers start until it is resumed, and executions created ahead of their time are recalled.
-//
-// An automatic pause makes a timed pause indefinite, because somebody has to look at the job first.
-func (e *entry) pauseSchedule(job *jobState, actor, note string) error {
-	if job.state.Paused {
-		if job.state.PauseUntil == 0 {
-			return nil
-		}
-		if err := e.replacePause(job, actor, note); err != nil {
-			return err
-		}
-		// An automatically paused job must still become overdue. The request for the timed pause has
-		// stopped that timer; for a job that was not paused, it still runs.
-		e.restartSuccessTimer(job)
-		return e.setPauseEnd(job, 0)
+// pauseAutomatically pauses a job that somebody has to look at, as with PauseOnFailure. If a user has
+// paused the job until some time, that pause becomes indefinite.
+func (e *entry) pauseAutomatically(job *jobState, note string) error {
+	const actor = "chronos"
+	if !job.state.Paused {
+		return e.beginPause(job, actor, note)
 	}
+	if job.state.PauseUntil == never {
+		return nil
+	}
+	if err := e.recordPause(job, actor, note); err != nil {
+		return err
+	}
+	e.restartSuccessTimer(job) // the user's pause kept the job from becoming overdue; this one must not
+	return e.setPauseEnd(job, never)
+}
+
+// beginPause pauses a job that is not paused. Neither due times nor waiting triggers start until it is
+// resumed, and executions that were created ahead of their time are taken back.
+func (e *entry) beginPause(job *jobState, actor, note string) error {
 	due := job.state.NextDue // the resume records skipped due times from here on
 	if err := e.clearNextDue(job); err != nil {
 		return err
 	}
-	if err := e.setNextTrigger(job, 0); err != nil {
+	if err := e.setNextTrigger(job, never); err != nil {
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt = true, due, e.now
-	job.state.PauseActor, job.state.PauseNote = actor, note
-	byPolicy := e.cmd.GetPause() == nil
-	if err := e.reportJob(job, command.Change{Kind: command.JobPaused, Version: job.version(),
-		Actor: actor, Note: note, Self: byPolicy}); err != nil {
+	if err := e.recordPause(job, actor, note); err != nil {
 		return err
 	}
 	return e.recallAhead(job)
@@ -128,10 +127,11 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	case !job.state.Paused:
 		return &command.Result{Version: job.version()}, nil
 	}
-	if job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) { // the proposer computed the due times from an older state
+	if job.changedSinceProposed(c) { // the proposer computed the due times from an older state
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	if err := e.recordPassedDueTimes(job, c.Paused); err != nil {
+	dueDuringPause := c.Paused
+	if err := e.recordPassedDueTimes(job, dueDuringPause); err != nil {
 		return nil, err
 	}
 	if err := e.clearPause(job); err != nil {
@@ -140,13 +140,11 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	if err := e.restartSchedule(job, c.NextDue); err != nil {
 		return nil, err
 	}
-	if err := e.scheduleFirstTrigger(job); err != nil { // triggers with a start time were held during the pause
+	if err := e.scheduleFirstTrigger(job); err != nil { // triggers with a start time have waited during the pause
 		return nil, err
 	}
 	e.restartSuccessTimer(job)
-	canBeOverdue := job.mustSucceed() // if so, the nodes begin to watch for that
-	if err := e.reportJob(job, command.Change{Kind: command.JobResumed, Version: job.version(), Limited: canBeOverdue,
-		Actor: e.cmd.Actor, Note: e.cmd.Note}); err != nil {
+	if err := e.reportPutOrResume(job, command.Change{Kind: command.JobResumed}); err != nil {
 		return nil, err
 	}
 	res := &command.Result{Version: job.version(), Changed: true}
@@ -156,46 +154,42 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	return res, e.saveJob(job)
 }
 
-// recordPassedDueTimes records the due times that have passed without a run before a resume or an edit.
-// The proposer has computed that range, passed; it is nil if there are none.
+// recordPassedDueTimes makes sure that each due time before a resume or an edit has a record. passed is
+// the range of those without an execution, nil if there are none. The others keep their executions.
 func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error {
 	if passed != nil {
 		if err := e.recordRange(job, passed); err != nil {
 			return err
 		}
 	}
-	// The range omits due times that have an execution. That execution is their only record, so an open
-	// recall must no longer withdraw it.
-	return e.dropLateRecalls(job)
+	return e.keepExecutionsAlreadyDue(job)
 }
 
 // restartSchedule makes a resumed job due at next, and ends any catch-up of missed due times. The job
 // gets no due time if it has reached MaxRuns, or if its fixed delay has yet to begin.
 func (e *entry) restartSchedule(job *jobState, next int64) error {
-	def := job.live.Definition
-	awaitsEnd := def.FixedDelay > 0 && job.state.Active > 0 // the end of the active execution sets the next due time
-	if exhausted, err := e.hadAllRuns(job); err != nil {
+	def := job.definition()
+	delayNotBegun := def.FixedDelay > 0 && job.state.Active > 0 // the end of the active execution sets the next due time
+	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
 		return err
-	} else if exhausted || awaitsEnd {
+	} else if reachedMaxRuns || delayNotBegun {
 		next = 0
 	}
-	job.state.CatchingUp, job.state.CaughtUp = false, 0
+	job.endCatchUp()
 	if err := e.setNextDue(job, next); err != nil {
 		return err
 	}
-	job.state.Exhausted = next == 0 && !awaitsEnd && def.Schedule != "" // the schedule has ended
+	job.state.Exhausted = next == 0 && !delayNotBegun && def.Schedule != "" // the schedule has ended
 	return nil
 }
 
 // clearPause removes all that marks a job as paused.
 func (e *entry) clearPause(job *jobState) error {
-	if err := e.setPauseEnd(job, 0); err != nil {
+	if err := e.setPauseEnd(job, never); err != nil {
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
-	// One ledger record (PausedEnds) counts the runs after other jobs that a pause skips. The next pause
-	// gets a new one.
-	job.state.SkippedFollowRun = ""
+	job.state.SkippedFollowRun = ""  // the next pause counts its skipped Job.Follow runs in a new record
 	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
 		job.state.FailuresAtResume = job.state.Failures
 	}
@@ -242,6 +236,6 @@ func (job *jobState) dropPassedSkip() {
 
 // recordSkipped records a due time that was to be skipped.
 func (e *entry) recordSkipped(job *jobState, base string, run *command.Run) error {
-	x := &store.Execution{Generation: job.live.Generation, Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Actor: job.state.SkipActor}
+	x := &store.Execution{Generation: job.generation(), Due: run.Due, ReadyAt: max(run.StartAt, run.Due), Actor: job.state.SkipActor}
 	return e.recordNotRun(job, base, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_REQUEST)
 }

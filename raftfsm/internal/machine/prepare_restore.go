@@ -5,7 +5,6 @@ import (
 	"errors"
 	"fmt"
 	"maps"
-	"math"
 	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -54,7 +53,7 @@ func prepareRestore(ctx context.Context, st *store.Store, now int64, passed Pass
 	if err != nil {
 		return Settled{}, err
 	}
-	s := &restorePreparer{st: st, now: now, passed: passed, m: m}
+	s := &restorePreparer{st: st, now: now, dueSinceBackup: passed, m: m}
 	s.beginTx()
 	defer func() { s.tx.Discard() }()
 	// prepareJobs rebuilds both from the definitions: which jobs run after others, and their rate limits.
@@ -110,11 +109,11 @@ func asCorrupt(err error) error {
 
 // restorePreparer brings the state of a backup up to now, job by job, in transactions of bounded size.
 type restorePreparer struct {
-	st     *store.Store
-	m      *Machine
-	now    int64
-	passed Passed
-	out    Settled
+	st             *store.Store
+	m              *Machine
+	now            int64
+	dueSinceBackup Passed
+	out            Settled
 
 	tx *store.Tx
 	e  *entry
@@ -125,7 +124,7 @@ type restorePreparer struct {
 func (s *restorePreparer) beginTx() {
 	s.tx = s.st.Begin()
 	s.e = &entry{
-		m: s.m, tx: s.tx, eff: &command.Effects{}, applied: s.tx.Applied(), now: s.now,
+		m: s.m, tx: transaction{s.tx}, eff: &command.Effects{}, applied: s.tx.Applied(), now: s.now,
 		cmd: &command.Command{Now: s.now, Actor: "chronos", Note: "restored from a backup"},
 	}
 }
@@ -176,20 +175,15 @@ func (s *restorePreparer) prepareJob(id string) error {
 	}
 	if job.exists() {
 		s.out.Jobs++
-		if job.state.SucceedFrom != 0 { // it may have succeeded since the backup, so it must not be overdue at once
-			s.e.restartSuccessTimer(job)
-		}
-	}
-	if job.exists() && job.state.NextDue != 0 && job.state.NextDue <= s.now {
-		if err := s.recordPassed(job); err != nil {
+		if err := s.advanceToNow(job); err != nil {
 			return err
 		}
 	}
-	if err := checkLastDue(s.tx, id, job.state); err != nil {
+	if err := checkNoneAfterLastDue(s.tx, id, job.state); err != nil {
 		return err
 	}
 	// Register the rate limit first, because removeIfDone may delete the job, which unregisters it.
-	if err := s.e.changeRate(nil, job.live.GetDefinition()); err != nil {
+	if err := s.e.registerRateLimit(job.definitionOrNil()); err != nil {
 		return err
 	}
 	if err := s.e.removeIfDone(job); err != nil {
@@ -198,11 +192,7 @@ func (s *restorePreparer) prepareJob(id string) error {
 	if err := s.restoreFollower(job); err != nil {
 		return err
 	}
-	for _, at := range []int64{job.state.NextDue, job.state.PauseUntil, job.state.NextTrigger} {
-		if at != 0 {
-			s.dueEntries++ // checkDueIndex expects an entry for each
-		}
-	}
+	s.dueEntries += expectedDueEntries(job.state)
 	if err := s.e.saveJob(job); err != nil {
 		return err
 	}
@@ -233,7 +223,7 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	if err != nil || job.countUnfinished() == job.state.WaitingTriggers { // waiting triggers are left to prepareTriggers
 		return false, err
 	}
-	some, err := s.e.listSomeUnfinished(job, s.e.countWorkIfFits)
+	activeOrBuffered, err := s.e.listSomeActiveOrBuffered(job, s.e.countWorkIfFits)
 	if err != nil {
 		return false, err
 	}
@@ -241,21 +231,12 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	if some = append(some, queued...); len(some) == 0 {
+	some := slices.Concat(activeOrBuffered, queued)
+	if len(some) == 0 {
 		return false, fmt.Errorf("%w: it counts %d unfinished executions and has none", store.ErrCorrupt, job.countUnfinished())
 	}
 	for _, one := range some {
-		x := one.x
-		if x.Wait == store.Wait_WAIT_ASSIGNED {
-			x.Losses++
-			addAttempt(x, &store.Attempt{
-				Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version, Started: min(x.ReadyAt, s.now), Ended: s.now,
-				Status: store.Status_STATUS_LOST, Reason: store.Reason_REASON_RESTORE,
-				Error: "the job was restored from a backup that was taken before this attempt ended",
-			})
-		}
-		x.RecallAt = 0
-		if err := s.e.endWithoutFollowUp(job, one.exec, x, store.Status_STATUS_LOST, store.Reason_REASON_RESTORE); err != nil {
+		if err := s.endAsLost(job, one.exec, one.x); err != nil {
 			return false, err
 		}
 	}
@@ -266,72 +247,53 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	return true, s.commitTx()
 }
 
-// recordPassed records the due times between the backup and now as missed, and sets the job's next one. A
-// job whose schedule cannot be read is paused. Otherwise they would all be due once it can be read.
-func (s *restorePreparer) recordPassed(job *jobState) error {
-	span, next, err := s.passed(job.id, job.live, job.state) // the missed range, and the next due time
-	if err != nil {
-		s.out.Held++ // counts the jobs that the restore pauses
-		return s.e.pauseSchedule(job, "chronos", fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
+// endAsLost ends an execution that was unfinished in the backup, and its attempt if a node had one.
+func (s *restorePreparer) endAsLost(job *jobState, exec string, x *store.Execution) error {
+	if x.Wait == store.Wait_WAIT_ASSIGNED {
+		x.Losses++
+		addAttempt(x, &store.Attempt{
+			Number: x.Attempts, Node: x.Node, Token: x.Token, Version: x.Version, Started: min(x.ReadyAt, s.now), Ended: s.now,
+			Status: store.Status_STATUS_LOST, Reason: store.Reason_REASON_RESTORE,
+			Error: "the job was restored from a backup that was taken before this attempt ended",
+		})
+	}
+	clearRecall(x) // no node is left to answer a request to give it back
+	return s.e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_RESTORE)
+}
+
+// advanceToNow moves a job's schedule from the time of the backup to now.
+func (s *restorePreparer) advanceToNow(job *jobState) error {
+	if !successTimerStopped(job.state) { // it may have succeeded since the backup, so it must not be overdue at once
+		s.e.restartSuccessTimer(job)
+	}
+	if job.state.NextDue == 0 || job.state.NextDue > s.now {
+		return nil
+	}
+	return s.missPassedDueTimes(job)
+}
+
+// missPassedDueTimes records the due times between the backup and now as missed, and sets the next one.
+func (s *restorePreparer) missPassedDueTimes(job *jobState) error {
+	span, next, err := s.dueSinceBackup(job.id, job.record, job.state)
+	if err != nil { // pause the job, or it would run the old due times once its schedule can be read
+		s.out.Held++ // the number of jobs paused for this reason
+		return s.e.pauseAutomatically(job, fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
 	}
 	if err := s.e.clearNextDue(job); err != nil {
 		return err
 	}
-	job.state.CatchingUp, job.state.CaughtUp = false, 0 // nothing is left to run late
+	job.endCatchUp()
 	if span != nil {
 		s.out.Missed += span.Count
 		if err := s.e.recordRange(job, span); err != nil {
 			return err
 		}
 	}
-	if job.live.Definition.FixedDelay > 0 { // the delay counts as if a run had ended now
-		return s.e.scheduleAfterDelay(job, &store.Execution{Generation: job.live.Generation})
+	if job.definition().FixedDelay > 0 { // as if a run had ended now
+		return s.e.startFixedDelay(job)
 	}
 	job.state.Exhausted = next == 0
 	return s.e.setNextDue(job, next)
-}
-
-// keyReader lists the keys of a ledger, of a store or as a transaction sees it.
-type keyReader interface {
-	ExecutionKeys(job, from string, fn func(exec string) bool) error
-}
-
-// checkLastDue refuses a backup in which a job has a scheduled execution after st.LastDue, the last due
-// time that it has handled. fireRuns creates later executions without checking whether they exist.
-func checkLastDue(r keyReader, job string, st *store.Schedule) (err error) {
-	beyond := ""
-	readErr := r.ExecutionKeys(job, store.KeyFloor(st.LastDue), func(exec string) bool {
-		due, ok := store.KeyDue(exec)
-		// Compare the key without its node. Triggers and executions of earlier generations do not match.
-		if ok && due > st.LastDue && store.KeyOccurrence(exec) == store.ScheduledKey(due, st.Generation) {
-			beyond = exec
-		}
-		return beyond == ""
-	})
-	if readErr == nil && beyond != "" {
-		return fmt.Errorf("%w: it has an execution %s, and none should be due after %d", store.ErrCorrupt, beyond, st.LastDue)
-	}
-	return readErr
-}
-
-// checkDueIndex refuses a due index that does not match the schedules, because setNextDue does
-// not look for other entries of a job.
-func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
-	found := uint64(0)
-	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
-		st, err := r.Schedule(d.Job)
-		// No execution is active after a restore, so each entry must be one of these times of a job.
-		next := map[store.DueKind]int64{store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger()}
-		if err == nil && (d.Exec != "" || d.At == 0 || next[d.Kind] != d.At) {
-			err = fmt.Errorf("%w: job %s is due at %d, and its schedule does not say so", store.ErrCorrupt, d.Job, d.At)
-		}
-		found++
-		return true, err
-	})
-	if err == nil && found != s.dueEntries {
-		err = fmt.Errorf("%w: the schedules have %d due times, and the index has %d", store.ErrCorrupt, s.dueEntries, found)
-	}
-	return err
 }
 
 // prepareTriggers prepares the triggers of a job in a backup. It records those as missed whose time
@@ -347,7 +309,19 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 	if err != nil {
 		return err
 	}
-	before := job.state.WaitingTriggers
+	if err := s.recountTriggers(job); err != nil {
+		return err
+	}
+	if err := s.e.scheduleFirstTrigger(job); err != nil {
+		return err
+	}
+	return s.e.saveJob(job)
+}
+
+// recountTriggers sets a job's counts of triggers from the indexes. A wrong count of waiting ones is an
+// error, because runs may be lost. The counts of ended ones only guide retention, and are corrected.
+func (s *restorePreparer) recountTriggers(job *jobState) error {
+	id, before := job.id, job.state.WaitingTriggers
 	job.state.WaitingTriggers, job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers = 0, 0, 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
 		return func(store.TriggerEntry) (bool, error) {
@@ -365,13 +339,7 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 	if err := s.tx.EndedTriggers(id, store.KeyedTrigger, count(&job.state.EndedKeyedTriggers)); err != nil {
 		return err
 	}
-	if err := s.tx.EndedTriggers(id, store.TimedTrigger, count(&job.state.EndedTimedTriggers)); err != nil {
-		return err
-	}
-	if err := s.e.scheduleFirstTrigger(job); err != nil {
-		return err
-	}
-	return s.e.saveJob(job)
+	return s.tx.EndedTriggers(id, store.TimedTrigger, count(&job.state.EndedTimedTriggers))
 }
 
 // missTriggers ends the triggers of a job that should have started by now, or all if the job was
@@ -388,7 +356,7 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 		return false, err
 	}
 	for _, one := range passed {
-		if err := s.e.endWithoutFollowUp(job, one.exec, one.x, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE); err != nil {
+		if err := s.e.endWithoutStartingNext(job, one.exec, one.x, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE); err != nil {
 			return false, err
 		}
 	}
@@ -403,7 +371,7 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 // writes them anew from the definitions. In the meantime no job follows another one, so the executions
 // that the restore ends start no others.
 func (s *restorePreparer) forgetFollowers() error {
-	s.m.followers, s.m.firstPendingEnd = newFollowerIndex(), 0
+	s.m.followers, s.m.firstPendingNotice = newFollowerIndex(), 0
 	for {
 		type key struct {
 			job   string
@@ -430,19 +398,19 @@ func (s *restorePreparer) forgetFollowers() error {
 
 // restoreFollower writes the record of whom a job in a backup follows, from its definition.
 func (s *restorePreparer) restoreFollower(job *jobState) error {
-	follow := job.live.GetDefinition().GetFollow()
+	follow := job.definitionOrNil().GetFollow()
 	if follow == nil {
 		return nil
 	}
-	return s.tx.PutFollower(job.id, job.live.Generation, &store.Follower{Generation: job.live.Generation, Follow: follow})
+	return s.tx.PutFollower(job.id, job.generation(), &store.Follower{Generation: job.generation(), Follow: follow})
 }
 
 // forgetRates removes from a backup what concurrency keys have counted for rates, because those
 // attempts started long ago. prepareJob registers the rates again from the definitions.
 func (s *restorePreparer) forgetRates() error {
 	for from := ""; ; {
-		some := map[string]*store.Places{}
-		err := s.tx.ConcurrencyKeys(from, func(key string, keyRecord *store.Places) (bool, error) {
+		some := map[string]*keyState{}
+		err := s.tx.ConcurrencyKeys(from, func(key string, keyRecord *keyState) (bool, error) {
 			some[key], from = keyRecord, key+"\x00" // the next batch begins just after this key
 			return len(some) < workMax, nil
 		})
@@ -455,7 +423,7 @@ func (s *restorePreparer) forgetRates() error {
 				return err
 			}
 			keyRecord.Windows, keyRecord.RateExceeded = nil, false
-			if err := s.e.saveKeyRecord(key, keyRecord); err != nil {
+			if err := s.e.saveOrDropKeyState(key, keyRecord); err != nil {
 				return err
 			}
 		}

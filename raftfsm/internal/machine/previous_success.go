@@ -12,7 +12,7 @@ import (
 // node, the successes on the same node count.
 
 // lookBackMax limits how many records an entry reads to find previous successes. Where it stops,
-// Execution.previous says from where on the node of the attempt looks by itself.
+// Execution.PreviousSuccessUpTo says where the node of the attempt continues.
 const lookBackMax = 1_000
 
 // noPrevious is lower than every execution key: there is no previous success.
@@ -25,10 +25,10 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	if e.belowLevel(command.Level4) || !job.exists() {
 		return
 	}
-	boundNode := store.KeyTarget(exec)
+	boundNode := boundNodeOf(exec)
 	kept := make([]string, 0, len(job.state.NewestSuccesses)+1)
 	for _, old := range job.state.NewestSuccesses {
-		node := store.KeyTarget(old)
+		node := boundNodeOf(old)
 		if node == boundNode && old > exec { // keys sort by due time
 			return
 		}
@@ -43,10 +43,10 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	job.state.NewestSuccesses = kept
 }
 
-// setPreviousSuccess sets x.Previous to the job's newest success that was due before x, which a
-// handler can ask for. It does so only at the first assignment, so that all attempts get the same.
-// Releases below feature level 4 do not know the field.
-func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) error {
+// setPreviousSuccess notes in x the job's newest success that was due before x, which a handler can ask
+// for. It does so only at the first assignment, so that all attempts get the same. Releases below feature
+// level 4 do not know the field.
+func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) (err error) {
 	if e.belowLevel(command.Level4) || x.Attempts > 0 || x.PreviousSuccessUpTo != "" {
 		return nil
 	}
@@ -54,38 +54,37 @@ func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Executio
 		x.PreviousSuccessUpTo = noPrevious
 		return nil
 	}
-	// Ledger keys sort by due time: those below floor were due before x.
-	floor := store.KeyFloor(x.Due)
+	// Ledger keys sort by due time: those below keyAtDue were due before x.
+	keyAtDue := store.KeyFloor(x.Due)
 	// Try the newest success first, to save a search. A job that runs on every node has one per node.
 	for _, newest := range job.state.NewestSuccesses {
-		if store.KeyTarget(newest) == x.Target && newest < floor {
+		if boundNodeOf(newest) == x.Target && newest < keyAtDue {
 			x.PreviousSuccessUpTo = newest
 			return nil
 		}
 	}
-	return e.searchPreviousSuccess(job, x, floor)
+	x.PreviousSuccessUpTo, err = e.searchPreviousSuccess(job, x, keyAtDue)
+	return err
 }
 
-// searchPreviousSuccess searches the ledger backwards from the key floor for the previous success,
-// and sets x.Previous. This is needed if the newest success was due later, as for a backfill. If
-// the log entry has read too many records, x.Previous is where the search stopped, and the node
-// continues from there.
-func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, floor string) error {
-	x.PreviousSuccessUpTo = floor
-	if e.lookedBack >= lookBackMax {
-		return nil
+// searchPreviousSuccess returns the ledger key of the job's newest success below the key before. If the
+// log entry may read no more records, it returns how far it got; the node that runs x searches on from
+// there.
+func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before string) (string, error) {
+	mayReadMore := func() bool { return e.lookedBack < lookBackMax }
+	if !mayReadMore() {
+		return before, nil
 	}
-	found := false
-	err := e.tx.ExecutionsBefore(job.id, floor, func(exec string, old *store.Execution) (bool, error) {
+	stoppedAt, found := before, false
+	err := e.tx.ExecutionsBefore(job.id, before, func(exec string, old *store.Execution) (bool, error) {
 		e.lookedBack++
-		x.PreviousSuccessUpTo = exec
-		found = IsSuccessOf(old, x.Generation, x.Target)
-		return !found && e.lookedBack < lookBackMax, nil
+		stoppedAt, found = exec, IsSuccessOf(old, x.Generation, x.Target)
+		return !found && mayReadMore(), nil
 	})
-	if !found && e.lookedBack < lookBackMax {
-		x.PreviousSuccessUpTo = noPrevious
+	if searchedAll := !found && mayReadMore(); searchedAll {
+		return noPrevious, err
 	}
-	return err
+	return stoppedAt, err
 }
 
 // IsSuccessOf reports whether an execution is a success of a generation of its job, on a node if
@@ -100,12 +99,44 @@ type ledgerKey struct{ job, exec string }
 // isNeededSuccess reports whether retention has to keep a record, because a later execution can ask
 // for it: it is the newest success, or an unfinished execution refers to it.
 func (e *entry) isNeededSuccess(job *jobState, exec string) bool {
-	return job.exists() && (e.m.references[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
+	return job.exists() && (e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
-// mayHavePreviousSuccess reports whether x.Previous holds a ledger key, at or before which the
-// previous success of the job is. It does not before the first assignment, or if there is known to be
-// none.
-func mayHavePreviousSuccess(x *store.Execution) bool {
+// pinPreviousSuccess keeps retention from removing the record successKey, which the handler of exec may
+// ask for. Each execution counts once.
+func (e *entry) pinPreviousSuccess(job *jobState, exec, successKey string) error {
+	if pinned, err := e.hasPinnedSuccess(job, exec); err != nil || pinned {
+		return err
+	}
+	e.m.successPins[ledgerKey{job.id, successKey}]++
+	return nil
+}
+
+// unpinPreviousSuccess notes that exec no longer needs the record successKey. Retention may remove that
+// once nothing else needs it.
+func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) error {
+	if pinned, err := e.hasPinnedSuccess(job, exec); err != nil || !pinned {
+		return err
+	}
+	success := ledgerKey{job.id, successKey}
+	if e.m.successPins[success]--; e.m.successPins[success] == 0 {
+		delete(e.m.successPins, success)
+	}
+	if !e.isNeededSuccess(job, successKey) {
+		job.revisitInRetention(successKey)
+	}
+	return nil
+}
+
+// hasPinnedSuccess reports whether an execution's entry in the active index names a previous success,
+// which it then protects from retention.
+func (e *entry) hasPinnedSuccess(job *jobState, exec string) (bool, error) {
+	a, err := e.tx.ActiveRecord(job.id, exec)
+	return a.GetPreviousSuccessUpTo() != "", err
+}
+
+// hasPreviousSuccessKey reports whether x has a ledger key at which to look for its job's previous
+// success. It has none before its first assignment, or if there is no such success.
+func hasPreviousSuccessKey(x *store.Execution) bool {
 	return x.PreviousSuccessUpTo != "" && x.PreviousSuccessUpTo != noPrevious
 }

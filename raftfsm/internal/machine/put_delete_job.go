@@ -19,7 +19,8 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	if res := e.refusePut(job, c); res != nil {
 		return res, nil
 	}
-	oldVersion, isNew := job.version(), job.record == nil
+	oldVersion := job.version()
+	idNeverUsed := job.record == nil // a deleted job still has a record
 	if !job.exists() {
 		err = e.createJob(job, c)
 	} else {
@@ -28,19 +29,15 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	canBeOverdue := job.mustSucceed() // if so, the nodes begin to watch for that
-	err = e.reportJob(job, command.Change{Kind: command.JobPut, Version: job.record.Version, Limited: canBeOverdue,
-		Actor: e.cmd.Actor, Note: e.cmd.Note, Replaces: oldVersion})
-	if err != nil {
+	if err := e.reportPutOrResume(job, command.Change{Kind: command.JobPut, Replaces: oldVersion}); err != nil {
 		return nil, err
 	}
 	res := &command.Result{Version: job.record.Version, Changed: true}
-	job.deferRemoval = false // the edit is complete, so a job with RemoveAfter may be removed now
-	if err := e.removeIfDone(job); err != nil {
+	if err := e.removeIfDoneAfterCommand(job); err != nil {
 		return nil, err
 	}
 	err = e.saveJob(job)
-	if isNew && err == nil {
+	if idNeverUsed && err == nil {
 		e.tx.EvictNewJob(job.id, job.state) // keeps many new jobs out of the cache
 	}
 	return res, err
@@ -58,13 +55,13 @@ func (e *entry) refusePut(job *jobState, c *command.Put) *command.Result {
 			Text:    versionText(c.Job, cur, c.ExpectVersion),
 		}
 	}
-	if job.exists() && proto.Equal(job.live.Definition, c.Definition) {
+	if job.exists() && proto.Equal(job.definition(), c.Definition) {
 		return &command.Result{Version: cur}
 	}
 	if !job.exists() && job.countUnfinished() > 0 {
 		return &command.Result{Code: command.Code_CODE_STALE, Count: job.countUnfinished()} // a deleted job with this ID still has Count executions to end
 	}
-	if c.BaseVersion != cur || job.exists() && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) {
+	if c.BaseVersion != cur || job.exists() && job.changedSinceProposed(c) {
 		return &command.Result{Code: command.Code_CODE_STALE, Version: cur}
 	}
 	return nil
@@ -91,46 +88,55 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 		}
 	}
 	job.record = &store.Job{
-		Generation: e.nextToken(), Version: last + 1, CreatedAt: e.now, UpdatedAt: e.now,
+		Generation: e.nextSequence(), Version: last + 1, CreatedAt: e.now, UpdatedAt: e.now,
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Definition: c.Definition,
 	}
-	job.live = job.record
-	// The ledger of a deleted job with this ID stays. So keep its counts of records (Rows) and of ended
-	// triggers (Keyed, Timed), and the position of retention in it (LedgerFrom).
-	*job.state = store.Schedule{
-		Generation: job.record.Generation, Rows: job.state.Rows, EndedKeyedTriggers: job.state.EndedKeyedTriggers, EndedTimedTriggers: job.state.EndedTimedTriggers, PruneFrom: job.state.PruneFrom,
-	}
+	job.resetState()
 	e.restartSuccessTimer(job)
-	if err := e.changeRate(nil, c.Definition); err != nil { // registers its rate limit, if any
+	if err := e.registerRateLimit(c.Definition); err != nil {
 		return err
 	}
 	if err := e.setNextDue(job, c.NextDue); err != nil {
 		return err
 	}
 	job.state.Exhausted = c.NextDue == 0 && c.Definition.Schedule != "" // a schedule without any due time left
-	if err := e.setFollow(job); err != nil {                            // records after which other jobs it runs
+	if err := e.updateFollowRule(job); err != nil {
 		return err
 	}
 	return e.writeVersion(job, c.RollbackTo)
 }
 
+// resetState gives a job that is created an empty schedule state. The ledger of a deleted job with the
+// same ID stays, so its counts of records and the position of retention in it are kept.
+func (job *jobState) resetState() {
+	old := job.state
+	*job.state = store.Schedule{
+		Generation:         job.record.Generation,
+		Rows:               old.Rows,
+		EndedKeyedTriggers: old.EndedKeyedTriggers,
+		EndedTimedTriggers: old.EndedTimedTriggers,
+		PruneFrom:          old.PruneFrom,
+	}
+}
+
 // editJob writes a new version of a job. It recalls executions that were fired ahead of their due
 // time, and moves queued ones to the queue that the new definition calls for.
 func (e *entry) editJob(job *jobState, c *command.Put) error {
-	job.deferRemoval = true // a job with RemoveAfter must stay, even if the edit withdraws its last execution
+	job.keepDuringCommand() // a job with RemoveAfter must stay, even if the edit withdraws its last execution
 	job.makeRecordWritable()
 	job.record.Version++
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
 	old := job.record.Definition
 	job.record.Definition = c.Definition
-	if err := e.changeRate(old, c.Definition); err != nil { // registers a changed rate limit
+	if err := e.updateRateLimit(old, c.Definition); err != nil {
 		return err
 	}
-	e.editSuccessTimer(job, old)
-	if err := e.setFollow(job); err != nil { // records after which other jobs it runs
+	e.updateSuccessTimer(job, old)
+	if err := e.updateFollowRule(job); err != nil {
 		return err
 	}
-	if err := e.recordPassedDueTimes(job, c.Overdue); err != nil { // those of the old schedule
+	passedInOldSchedule := c.Overdue
+	if err := e.recordPassedDueTimes(job, passedInOldSchedule); err != nil {
 		return err
 	}
 	if err := e.recallAhead(job); err != nil {
@@ -150,56 +156,53 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	next := c.NextDue
 	// A fixed delay begins when the active execution ends, unless the edit keeps one that has begun.
-	awaitsEnd := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsDue(c)
-	if exhausted, err := e.hadAllRuns(job); err != nil {
+	delayNotBegun := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsRunningDelay(c)
+	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
 		return err
-	} else if exhausted || awaitsEnd {
+	} else if reachedMaxRuns || delayNotBegun {
 		next = 0
 	}
 	// A job that is running missed due times late (CatchingUp) continues only if next has passed, too.
 	stillBehind := next != 0 && next <= e.now
 	if !stillBehind || e.belowLevel(command.Level3) { // in older releases, every edit ends a catch-up
-		job.state.CatchingUp, job.state.CaughtUp = false, 0
+		job.endCatchUp()
 	}
 	if job.state.Paused {
 		job.state.PausedDue = next // kept for the resume
 	} else if err := e.setNextDue(job, next); err != nil {
 		return err
 	}
-	job.state.Exhausted = next == 0 && !awaitsEnd && c.Definition.Schedule != "" // the schedule has ended
+	job.state.Exhausted = next == 0 && !delayNotBegun && c.Definition.Schedule != "" // the schedule has ended
 	return nil
 }
 
-// editKeepsDue reports whether an edit keeps the next due time. Then a fixed delay that has begun
+// editKeepsRunningDelay reports whether an edit keeps the next due time. Then a fixed delay that has begun
 // continues, even while an execution is active. Releases below feature level 3 always wait for that
 // execution to end.
-func (e *entry) editKeepsDue(c *command.Put) bool {
+func (e *entry) editKeepsRunningDelay(c *command.Put) bool {
 	return e.usesLevel(command.Level3) && c.BaseDue != 0 && c.NextDue == c.BaseDue
 }
 
-// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. Executions that are
-// being recalled do not count, because they may be withdrawn.
+// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. It leaves out executions
+// that an edit or pause is taking back before their start, because these will probably never run.
 func (e *entry) hadAllRuns(job *jobState) (bool, error) {
-	limit := uint64(job.live.Definition.MaxRuns)
+	limit := uint64(job.definition().MaxRuns)
 	if limit == 0 || job.state.Runs < limit {
 		return false, nil
 	}
-	recalled, err := e.listUnfinished(job, func(x *store.Execution) bool {
-		return x.RecallAt != 0 && withdrawable(x, x.RecallAt)
-	})
-	return job.state.Runs-uint64(len(recalled)) >= limit, err
+	takenBack, err := e.listActiveOrBuffered(job, awaitsWithdrawal)
+	return job.state.Runs-uint64(len(takenBack)) >= limit, err
 }
 
 // writeVersion writes the job's record, and adds its definition to the history of versions. rolledBackTo
 // is the version that a rollback has restored, else 0.
 //
-// To save a write per new job, version 1 enters the history only with version 2. Until then the store
-// reads it from the job's record.
+// To save a write per new job, version 1 usually enters the history only with version 2 (from feature
+// level 4 on). Until then the store reads it from the job's record.
 func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	// The retention limits may have changed, so retention scans from the oldest records again.
 	job.state.PruneFrom, job.state.PruneVersionsFrom = "", 0
-	omitFirst := e.usesLevel(command.Level4) // older releases in the cluster write every version
-	if omitFirst && job.record.Version == 2 {
+	if e.usesLevel(command.Level4) && job.record.Version == 2 {
 		if err := e.tx.StoreFirstVersion(job.id); err != nil {
 			return err
 		}
@@ -207,39 +210,38 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
-	// A large version 1 is written now: command.Cells allows the first edit only MaxImplicitVersionSize bytes for
-	// it.
-	if omitFirst && job.record.Version == 1 && rolledBackTo == 0 && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize {
+	if e.canDeferVersion(job, rolledBackTo) {
 		return nil
 	}
-	// This saves the store a lookup. The version is new: versions only grow, and removeJob removes
-	// them before the record of the job.
-	if err := e.tx.NoVersion(job.id, job.record.Version); err != nil {
-		return err
-	}
-	return e.tx.PutVersion(job.id, job.record.Version, &store.Version{
+	// The version is new: versions only grow, and removeJob removes them before the record of the job.
+	return e.tx.insertVersion(job.id, job.record.Version, &store.Version{
 		Generation: job.record.Generation, At: e.now, Actor: e.cmd.Actor, Note: e.cmd.Note,
 		Deleted: job.record.Deleted, RolledBackTo: rolledBackTo, Definition: job.record.Definition,
 	})
 }
 
+// canDeferVersion reports whether the job's current version need not enter the history until the next
+// edit. That holds for a plain first version that is small enough to fit into the transaction of that
+// edit.
+func (e *entry) canDeferVersion(job *jobState, rolledBackTo uint64) bool {
+	if e.belowLevel(command.Level4) { // older releases in the cluster write every version
+		return false
+	}
+	plainFirst := job.record.Version == 1 && rolledBackTo == noRollback
+	return plainFirst && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize
+}
+
+// noRollback is the rolledBackTo of a version that restores no earlier one.
+const noRollback = 0
+
 // requeueEdited moves queued executions to the queue that the edited job calls for, because
 // there may be no node with the old handler.
 func (e *entry) requeueEdited(job *jobState) error {
-	def := job.live.Definition
-	if err := e.recheckKey(def.ConcurrencyKey); err != nil { // its limit may be higher now
+	def := job.definition()
+	if err := e.scheduleKeyRecheck(def.ConcurrencyKey); err != nil { // its limit may be higher now
 		return err
 	}
-	// x.Class names the queue that x is in, and x.Slot the concurrency key of which it holds a slot.
-	moved, err := e.listUnfinished(job, func(x *store.Execution) bool {
-		switch x.Wait {
-		case store.Wait_WAIT_ROOM: // for a node: has the handler, the placement or the concurrency key changed?
-			return x.Class != encodeNodeNeeds(def, x) || x.Slot != def.ConcurrencyKey
-		case store.Wait_WAIT_KEY: // at a concurrency key: has the job another one now?
-			return x.Class != keyQueue(def.ConcurrencyKey) && x.Class != rateQueue(def.ConcurrencyKey)
-		}
-		return false
-	})
+	moved, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return inWrongQueue(def, x) })
 	if err != nil {
 		return err
 	}
@@ -251,6 +253,20 @@ func (e *entry) requeueEdited(job *jobState) error {
 	return nil
 }
 
+// inWrongQueue reports whether an execution is queued for another kind of node, or under another
+// concurrency key, than the definition asks for.
+func inWrongQueue(def *store.Definition, x *store.Execution) bool {
+	queue, key := fullQueueName(x), def.ConcurrencyKey
+	switch x.Wait {
+	case waitsForNode:
+		rightQueue := encodeNodeNeeds(def, x)
+		return queue != rightQueue || keyOfSlot(x) != key
+	case waitsAtKey:
+		return queue != keyQueue(key) && queue != rateQueue(key)
+	}
+	return false
+}
+
 // delete removes the job and ends its unfinished executions, as many as one entry may.
 // Result.Count is how many are left; the same command ends the next ones.
 func (e *entry) delete(c *command.Delete) (*command.Result, error) {
@@ -258,26 +274,12 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !job.exists() && job.countUnfinished() == 0 {
-		return notFound("job", c.Job), nil
-	}
-	if c.HasExpect && c.ExpectVersion != job.version() {
-		return &command.Result{
-			Code:    command.Code_CODE_CONFLICT,
-			Version: job.version(),
-			Text:    versionText(c.Job, job.version(), c.ExpectVersion),
-		}, nil
-	}
-	if job.exists() && c.BaseVersion != 0 && job.changedSince(c.BaseVersion, c.BaseDue, c.BaseWithdrawn) { // c.Overdue is from an older state
-		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
-	}
-	if n := job.state.WaitingTriggers; job.exists() && n > 0 && !c.DropTriggers {
-		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, n)
-		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: job.version(), Count: n, Text: text}, nil
+	if res := refuseDelete(job, c); res != nil {
+		return res, nil
 	}
 	if job.exists() {
-		if c.Overdue != nil { // due times that have passed without a record
-			if err := e.recordRange(job, c.Overdue); err != nil {
+		if unrecordedDueTimes := c.Overdue; unrecordedDueTimes != nil {
+			if err := e.recordRange(job, unrecordedDueTimes); err != nil {
 				return nil, err
 			}
 		}
@@ -291,9 +293,30 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	return &command.Result{Version: job.record.Version, Changed: true, Count: job.countUnfinished()}, e.saveJob(job)
 }
 
+// refuseDelete returns why a job cannot be deleted, or nil. A conflict goes back to the user. After a
+// stale command, the proposer reads the job again and retries.
+func refuseDelete(job *jobState, c *command.Delete) *command.Result {
+	version, triggers := job.version(), job.state.WaitingTriggers
+	proposerReadJob := c.BaseVersion != 0
+	switch {
+	case !job.exists() && job.countUnfinished() == 0:
+		return notFound("job", c.Job)
+	case c.HasExpect && c.ExpectVersion != version:
+		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Text: versionText(c.Job, version, c.ExpectVersion)}
+	case !job.exists():
+		return nil // an earlier Delete has left executions to end
+	case proposerReadJob && job.changedSinceProposed(c):
+		return &command.Result{Code: command.Code_CODE_STALE, Version: version}
+	case triggers > 0 && !c.DropTriggers:
+		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, triggers)
+		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Count: triggers, Text: text}
+	}
+	return nil
+}
+
 // cancelUnfinished ends the unfinished executions of a deleted job, as many as one log entry may.
 func (e *entry) cancelUnfinished(job *jobState) error {
-	activeOrBuffered, err := e.listSomeUnfinished(job, e.countWorkIfFits)
+	activeOrBuffered, err := e.listSomeActiveOrBuffered(job, e.countWorkIfFits)
 	if err != nil {
 		return err
 	}
@@ -323,14 +346,14 @@ func (e *entry) markDeleted(job *jobState) error {
 	if err := e.clearNextDue(job); err != nil {
 		return err
 	}
-	if err := e.setPauseEnd(job, 0); err != nil {
+	if err := e.setPauseEnd(job, never); err != nil {
 		return err
 	}
-	if err := e.changeRate(job.record.Definition, nil); err != nil { // unregisters its rate limit
+	if err := e.unregisterRateLimit(job.record.Definition); err != nil {
 		return err
 	}
 	// Executions that wait at its concurrency key end when the key is checked.
-	if err := e.recheckKey(job.record.Definition.ConcurrencyKey); err != nil {
+	if err := e.scheduleKeyRecheck(job.record.Definition.ConcurrencyKey); err != nil {
 		return err
 	}
 	job.makeRecordWritable()
@@ -339,18 +362,17 @@ func (e *entry) markDeleted(job *jobState) error {
 	// Keep only the limits that retention needs. The previous version has the whole definition.
 	job.record.Definition = &store.Definition{KeepAge: job.record.Definition.KeepAge, KeepCount: job.record.Definition.KeepCount}
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
-	job.live = nil
-	if err := e.setNextTrigger(job, 0); err != nil {
+	if err := e.setNextTrigger(job, never); err != nil {
 		return err
 	}
-	if err := e.setFollow(job); err != nil { // it no longer runs after other jobs
+	if err := e.stopFollowing(job); err != nil {
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.Exhausted = false, 0, true
-	byPolicy := e.cmd.GetDelete() == nil // RemoveAfter, not a request
+	automatic := e.cmd.GetDelete() == nil // RemoveAfter, not a request
 	if err := e.reportJob(job, command.Change{Kind: command.JobDeleted, Version: job.record.Version,
-		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: byPolicy}); err != nil {
+		Actor: e.cmd.Actor, Note: e.cmd.Note, Self: automatic}); err != nil {
 		return err
 	}
-	return e.writeVersion(job, 0)
+	return e.writeVersion(job, noRollback)
 }

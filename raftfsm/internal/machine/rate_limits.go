@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 	"strings"
 
@@ -13,7 +14,7 @@ import (
 // is a window for each period that a job has. An execution that may not start yet waits in a queue
 // of the key. When the next attempt may start, a CheckRate command looks at that queue.
 //
-// Until then, Places.blocked says that the first execution has to wait. The answer does not depend
+// Until then, RateExceeded says that the first execution has to wait. The answer does not depend
 // on when a node looks at the queue. So a restarted node may look at all queues, and comes to the
 // same result as the other nodes.
 
@@ -26,13 +27,16 @@ const (
 	rateSlack = minute
 )
 
+// startGroup counts attempts that started close together, and has the time of the last.
+type startGroup = store.Started
+
 func hasRate(def *store.Definition) bool {
 	return def.GetConcurrencyKey() != "" && def.GetRateLimit() > 0
 }
 
 // rateWindow returns the window in which a concurrency key counts the starts of the last period, nil
 // if it has none of that length.
-func rateWindow(keyRecord *store.Places, period int64) *store.RateWindow {
+func rateWindow(keyRecord *keyState, period int64) *store.RateWindow {
 	for _, w := range keyRecord.GetWindows() {
 		if w.Period == period {
 			return w
@@ -57,10 +61,10 @@ type earliestStart struct {
 }
 
 // nextStart returns when a job's limit of RateLimit starts per RatePeriod allows an attempt that is ready
-// at the time at. The zero result means without delay. admitted counts the starts that are reserved by
+// at the time at. The zero result means without delay. reserved counts the starts that are reserved by
 // executions which wait for a node.
-func nextStart(keyRecord *store.Places, def *store.Definition, admitted uint64, at int64) earliestStart {
-	limit, count := uint64(def.RateLimit), admitted
+func nextStart(keyRecord *keyState, def *store.Definition, reserved uint64, at int64) earliestStart {
+	limit, count := uint64(def.RateLimit), reserved
 	if count >= limit { // all starts are reserved, and nobody knows when they will happen
 		return earliestStart{unknown: true}
 	}
@@ -76,14 +80,14 @@ func nextStart(keyRecord *store.Places, def *store.Definition, admitted uint64, 
 }
 
 // rateAllowsStart reports whether the rate of an execution's job allows another attempt now.
-func (e *entry) rateAllowsStart(def *store.Definition, x *store.Execution, keyRecord *store.Places) bool {
+func (e *entry) rateAllowsStart(def *store.Definition, x *store.Execution, keyRecord *keyState) bool {
 	return !hasRate(def) || e.nextStart(def, x, keyRecord) == earliestStart{} // the zero value means now
 }
 
 // nextStart returns the earliest time at which the job's rate limit lets x start. Executions that wait for
-// a node have each reserved a start (Admitted), which counts against the limit. The reservation of x
+// a node have each reserved a start, which counts against the limit. The reservation of x
 // itself must not block x.
-func (e *entry) nextStart(def *store.Definition, x *store.Execution, keyRecord *store.Places) earliestStart {
+func (e *entry) nextStart(def *store.Definition, x *store.Execution, keyRecord *keyState) earliestStart {
 	e.clampFutureStarts(keyRecord) // in case a clock was set back
 	others := keyRecord.ReservedStarts
 	if x.StartReserved {
@@ -99,7 +103,7 @@ func (e *entry) rateStillAllows(def *store.Definition, x *store.Execution) (bool
 	if !hasRate(def) {
 		return true, nil
 	}
-	keyRecord, err := e.loadKeyRecord(def.ConcurrencyKey)
+	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
 	return err == nil && e.rateAllowsStart(def, x, keyRecord), err
 }
 
@@ -107,7 +111,7 @@ func (e *entry) rateStillAllows(def *store.Definition, x *store.Execution) (bool
 // has the handler and labels it needs. Jobs with the same concurrency key may have used up its rate
 // limit while it waited. Then it waits at that key again.
 func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Execution, needs nodeNeeds) error {
-	allowed, err := e.rateStillAllows(job.live.Definition, x)
+	allowed, err := e.rateStillAllows(job.definition(), x)
 	if err != nil {
 		return err
 	}
@@ -124,7 +128,7 @@ func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Executio
 // under its rate. A CheckRate command looks at them again then.
 func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) error {
 	key := def.ConcurrencyKey
-	keyRecord, err := e.loadKeyRecord(key)
+	keyRecord, err := e.keyStateOrEmpty(key)
 	if err != nil {
 		return err
 	}
@@ -136,19 +140,19 @@ func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) err
 	if err := e.setRateTimer(key, keyRecord, next.at); err != nil {
 		return err
 	}
-	return e.tx.PutPlaces(key, keyRecord)
+	return e.tx.putKeyState(key, keyRecord)
 }
 
 // clampFutureStarts repairs the starts that a concurrency key has counted for its rates, after a clock
 // that ran ahead was set back. Starts in the future count as if they were now, or they would block the
 // key until then.
-func (e *entry) clampFutureStarts(keyRecord *store.Places) {
+func (e *entry) clampFutureStarts(keyRecord *keyState) {
 	for _, w := range keyRecord.Windows {
 		n := len(w.Started)
 		if n == 0 || w.Started[n-1].Last <= e.now+rateSlack {
 			continue
 		}
-		ahead := &store.Started{Last: e.now}
+		ahead := &startGroup{Last: e.now}
 		for n > 0 && w.Started[n-1].Last >= e.now {
 			n--
 			ahead.Count += w.Started[n].Count
@@ -162,7 +166,7 @@ const noTimer = 0
 
 // setRateTimer sets when the planner sends a CheckRate command for a concurrency key, in the key's
 // record and in the due index. noTimer cancels that. The caller saves the record.
-func (e *entry) setRateTimer(key string, keyRecord *store.Places, at int64) error {
+func (e *entry) setRateTimer(key string, keyRecord *keyState, at int64) error {
 	if at == keyRecord.CheckAt {
 		return nil
 	}
@@ -182,7 +186,7 @@ func (e *entry) setRateTimer(key string, keyRecord *store.Places, at int64) erro
 // so its rate limit may allow another start. The executions that wait at the key are checked at the end
 // of the log entry. The command is stale if the timer has changed since the planner read it.
 func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
-	keyRecord, err := e.tx.Places(c.Key) // the key's taken slots and recent starts
+	keyRecord, err := e.tx.keyState(c.Key)
 	if err != nil {
 		return nil, err
 	}
@@ -193,28 +197,28 @@ func (e *entry) checkRate(c *command.CheckRate) (*command.Result, error) {
 		return nil, err
 	}
 	e.markForRecheck(c.Key, keyRecord)
-	return &command.Result{Changed: true}, e.saveKeyRecord(c.Key, keyRecord)
+	return &command.Result{Changed: true}, e.saveOrDropKeyState(c.Key, keyRecord)
 }
 
 // countStartForRate counts an attempt that is assigned now, for the rates of its job's concurrency key. It
 // also forgets starts that are too old to count.
 func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
 	x.RateCountedAt = 0
-	key := job.live.Definition.ConcurrencyKey
+	key := job.definition().ConcurrencyKey
 	if key == "" {
 		return nil
 	}
-	keyRecord, err := e.tx.Places(key)                  // the key's taken slots and recent starts
+	keyRecord, err := e.tx.keyState(key)
 	if err != nil || len(keyRecord.GetWindows()) == 0 { // one window of starts per rate period; none without a rate
 		return err
 	}
 	e.clampFutureStarts(keyRecord)
 	x.RateCountedAt = e.startTime(x) // lets uncountStartForRate find this start
 	for _, w := range keyRecord.Windows {
-		w.Started = slices.DeleteFunc(w.Started, func(part *store.Started) bool { return part.Last <= e.now-w.Period })
+		w.Started = slices.DeleteFunc(w.Started, func(part *startGroup) bool { return part.Last <= e.now-w.Period })
 		addStart(w, x.RateCountedAt)
 	}
-	return e.saveKeyRecord(key, keyRecord)
+	return e.saveOrDropKeyState(key, keyRecord)
 }
 
 // addStart counts the start of an attempt for a rate. To keep the window small, its period is divided
@@ -233,26 +237,26 @@ func addStart(w *store.RateWindow, at int64) {
 	case i < len(w.Started) && w.Started[i].Last/partLength == at/partLength:
 		w.Started[i].Count++
 	default:
-		w.Started = slices.Insert(w.Started, i, &store.Started{Last: at, Count: 1})
+		w.Started = slices.Insert(w.Started, i, &startGroup{Last: at, Count: 1})
 	}
 }
 
-// uncountStartForRate gives a start back to the rates of a concurrency key, because the attempt was assigned
-// and never started.
+// uncountStartForRate gives a start back to the rates of a concurrency key, because the attempt was
+// assigned and never started.
 func (e *entry) uncountStartForRate(x *store.Execution) error {
-	at, key := x.RateCountedAt, x.Slot
+	at, key := x.RateCountedAt, keyOfSlot(x)
 	x.RateCountedAt = 0
 	if at == 0 || key == "" {
 		return nil
 	}
-	keyRecord, err := e.tx.Places(key) // the key's taken slots and recent starts
+	keyRecord, err := e.tx.keyState(key)
 	if err != nil || keyRecord == nil {
 		return err
 	}
 	// There is one window per rate period. Each groups its starts into counters, sorted by the time
 	// of their last start.
 	for _, w := range keyRecord.Windows {
-		i := slices.IndexFunc(w.Started, func(s *store.Started) bool { return s.Last >= at })
+		i := slices.IndexFunc(w.Started, func(s *startGroup) bool { return s.Last >= at })
 		if i < 0 {
 			continue // it does not count any more
 		}
@@ -261,80 +265,99 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 		}
 	}
 	e.markForRecheck(key, keyRecord)
-	return e.saveKeyRecord(key, keyRecord)
+	return e.saveOrDropKeyState(key, keyRecord)
 }
 
 // reserveStart reserves one start of the job's rate limit for an execution that waits for a node.
 // Otherwise more executions could wait than the limit lets start when a node becomes free.
 func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
-	if !hasRate(job.live.Definition) {
+	if !hasRate(job.definition()) {
 		return nil
 	}
-	keyRecord, err := e.tx.Places(x.Slot) // the record of its concurrency key
+	key := keyOfSlot(x)
+	keyRecord, err := e.tx.keyState(key)
 	if err != nil {
 		return err
 	}
-	x.StartReserved = true // marks the reservation, which updateKeyOnDequeue gives back
+	x.StartReserved = true // until it leaves the queue
 	keyRecord.ReservedStarts++
-	return e.tx.PutPlaces(x.Slot, keyRecord)
+	return e.tx.putKeyState(key, keyRecord)
 }
 
 // updateKeyOnDequeue updates the concurrency key of an execution that leaves a queue. If it waited at the
 // key, the next one there may start. If it waited for a node, it gives back the start that it had
 // reserved under the key's rate.
 func (e *entry) updateKeyOnDequeue(x *store.Execution) error {
-	if x.Wait == store.Wait_WAIT_KEY {
-		_, key, _ := strings.Cut(x.Class, ":") // x.Class is the queue's name: a prefix, a colon and the key
-		return e.recheckKey(key)
+	if x.Wait == waitsAtKey {
+		_, key, _ := strings.Cut(fullQueueName(x), ":") // "key:mail" or "rate:mail"
+		return e.scheduleKeyRecheck(key)
 	}
-	if !x.StartReserved { // it has reserved no start
+	return e.releaseReservedStart(x)
+}
+
+// releaseReservedStart gives back the start that an execution has reserved under the rate limit of its
+// concurrency key, if any. Another one that waits at the key may then use it.
+func (e *entry) releaseReservedStart(x *store.Execution) error {
+	if !x.StartReserved {
 		return nil
 	}
 	x.StartReserved = false
-	keyRecord, err := e.tx.Places(x.Slot) // x.Slot names its concurrency key
+	key := keyOfSlot(x)
+	keyRecord, err := e.tx.keyState(key)
 	if err != nil {
 		return err
 	}
 	keyRecord.ReservedStarts--
-	e.markForRecheck(x.Slot, keyRecord)
-	return e.saveKeyRecord(x.Slot, keyRecord)
+	e.markForRecheck(key, keyRecord)
+	return e.saveOrDropKeyState(key, keyRecord)
 }
 
-// changeRate moves a job's rate limit from its definition old to def. old is nil for a new job, def for a
-// deleted one. A concurrency key counts starts in one window per rate period. Each window also counts the
-// jobs that use it (Jobs), so that an unused one can be dropped.
-func (e *entry) changeRate(old, def *store.Definition) error {
+// updateRateLimit replaces the rate limit of an edited job, if its concurrency key or period has changed.
+func (e *entry) updateRateLimit(old, def *store.Definition) error {
 	if hasRate(old) == hasRate(def) && old.GetConcurrencyKey() == def.GetConcurrencyKey() && old.GetRatePeriod() == def.GetRatePeriod() {
 		return nil
 	}
-	if hasRate(def) { // first, so that a new window can copy the starts from the old rate's
-		keyRecord, err := e.loadKeyRecord(def.ConcurrencyKey)
-		if err != nil {
-			return err
-		}
-		openWindow(keyRecord, def.RatePeriod).Jobs++
-		if err := e.saveKeyRecord(def.ConcurrencyKey, keyRecord); err != nil {
-			return err
-		}
+	if err := e.registerRateLimit(def); err != nil { // first, so that it can copy the recent starts of the old one
+		return err
 	}
-	if !hasRate(old) {
+	return e.unregisterRateLimit(old)
+}
+
+// registerRateLimit has a job's concurrency key count starts for the job's rate limit, if it has one. Jobs
+// with the same period share a window of recent starts, which counts its users in Jobs.
+func (e *entry) registerRateLimit(def *store.Definition) error {
+	if !hasRate(def) {
 		return nil
 	}
-	keyRecord, err := e.loadKeyRecord(old.ConcurrencyKey)
+	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
 	if err != nil {
 		return err
 	}
-	if w := rateWindow(keyRecord, old.RatePeriod); w != nil && w.Jobs > 0 {
-		w.Jobs--
-	}
-	return e.saveKeyRecord(old.ConcurrencyKey, keyRecord)
+	openWindow(keyRecord, def.RatePeriod).Jobs++
+	return e.saveOrDropKeyState(def.ConcurrencyKey, keyRecord)
 }
 
-// loadKeyRecord returns the record of a concurrency key, an empty one if there is none.
-func (e *entry) loadKeyRecord(key string) (*store.Places, error) {
-	keyRecord, err := e.tx.Places(key)
+// unregisterRateLimit notes that a job no longer uses the window in which its concurrency key counts
+// recent starts. A window without jobs is dropped when its starts have expired.
+func (e *entry) unregisterRateLimit(def *store.Definition) error {
+	if !hasRate(def) {
+		return nil
+	}
+	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
+	if err != nil {
+		return err
+	}
+	if w := rateWindow(keyRecord, def.RatePeriod); w != nil && w.Jobs > 0 {
+		w.Jobs--
+	}
+	return e.saveOrDropKeyState(def.ConcurrencyKey, keyRecord)
+}
+
+// keyStateOrEmpty returns the record of a concurrency key, an empty one if there is none.
+func (e *entry) keyStateOrEmpty(key string) (*keyState, error) {
+	keyRecord, err := e.tx.keyState(key)
 	if keyRecord == nil {
-		keyRecord = &store.Places{}
+		keyRecord = &keyState{}
 	}
 	return keyRecord, err
 }
@@ -342,26 +365,27 @@ func (e *entry) loadKeyRecord(key string) (*store.Places, error) {
 // openWindow returns the window in which a concurrency key counts the starts of a rate period, and
 // creates it if needed. A new one copies the starts of the next longer window, or else of the longest,
 // so that recent starts also count under the new rate.
-func openWindow(keyRecord *store.Places, period int64) *store.RateWindow {
-	// The windows are sorted by period. The comparison returns the sign of the difference.
-	i, found := slices.BinarySearchFunc(keyRecord.Windows, period, func(w *store.RateWindow, period int64) int { return int(min(max(w.Period-period, -1), 1)) })
+func openWindow(keyRecord *keyState, period int64) *store.RateWindow {
+	byPeriod := func(w *store.RateWindow, period int64) int { return cmp.Compare(w.Period, period) }
+	i, found := slices.BinarySearchFunc(keyRecord.Windows, period, byPeriod)
 	if found {
 		return keyRecord.Windows[i]
 	}
 	w := &store.RateWindow{Period: period}
 	if n := len(keyRecord.Windows); n > 0 {
-		for _, s := range keyRecord.Windows[min(i, n-1)].Started {
-			w.Started = append(w.Started, &store.Started{Last: s.Last, Count: s.Count})
+		source := keyRecord.Windows[min(i, n-1)]
+		for _, s := range source.Started {
+			w.Started = append(w.Started, &startGroup{Last: s.Last, Count: s.Count})
 		}
 	}
 	keyRecord.Windows = slices.Insert(keyRecord.Windows, i, w)
 	return w
 }
 
-// saveKeyRecord writes the record of a concurrency key, or deletes it if nothing needs it. It is needed
-// while a slot is taken or a job has a rate limit at the key. After that it stays until its counted starts
-// expire (countsUntil), because they would count against a job that gets such a limit.
-func (e *entry) saveKeyRecord(key string, keyRecord *store.Places) error {
+// saveOrDropKeyState writes the record of a concurrency key, or deletes it if nothing needs it. It is
+// needed while a slot is taken or a job has a rate limit at the key. After that it stays until its
+// counted starts expire (countsUntil), because they would count against a job that gets such a limit.
+func (e *entry) saveOrDropKeyState(key string, keyRecord *keyState) error {
 	hasJobs, countsUntil := e.dropUnusedWindows(keyRecord)
 	switch {
 	case keyRecord.Taken > 0 || hasJobs: // keep the record: a slot is taken, or a job has a rate
@@ -369,20 +393,20 @@ func (e *entry) saveKeyRecord(key string, keyRecord *store.Places) error {
 		if err := e.setRateTimer(key, keyRecord, noTimer); err != nil {
 			return err
 		}
-		return e.tx.DeletePlaces(key)
+		return e.tx.deleteKeyState(key)
 	case keyRecord.CheckAt == noTimer: // look again when the record can be removed
 		if err := e.setRateTimer(key, keyRecord, countsUntil); err != nil {
 			return err
 		}
 	}
-	return e.tx.PutPlaces(key, keyRecord)
+	return e.tx.putKeyState(key, keyRecord)
 }
 
 // dropUnusedWindows removes the rate windows of a concurrency key that no job uses and whose starts have
 // all expired. A window holds the recent starts for one rate period; a start expires after that period.
 // hasJobs reports whether a job uses any window. countsUntil is when the last start in the unused windows
 // expires, 0 if none is left.
-func (e *entry) dropUnusedWindows(keyRecord *store.Places) (hasJobs bool, countsUntil int64) {
+func (e *entry) dropUnusedWindows(keyRecord *keyState) (hasJobs bool, countsUntil int64) {
 	keyRecord.Windows = slices.DeleteFunc(keyRecord.Windows, func(w *store.RateWindow) bool {
 		n := len(w.Started)
 		if w.Jobs > 0 {

@@ -6,26 +6,17 @@ import (
 )
 
 // recallAhead takes back a job's executions that were created ahead of their time, after an edit or pause.
-// One without a node is withdrawn at once, unless it is buffered. For an assigned one, only its node knows
-// whether it has started. So the node is asked, and answers with a HandBack command.
+// One without a node is deleted at once. For an assigned one, only its node knows whether it has started.
 func (e *entry) recallAhead(job *jobState) error {
-	ahead, err := e.listUnfinished(job, func(x *store.Execution) bool {
-		if x.ReadyAt <= e.now || x.RecallAt != 0 { // its time has come, or its node was asked already
-			return false
-		}
-		assigned, buffered := x.Wait == store.Wait_WAIT_ASSIGNED, x.Wait == store.Wait_WAIT_OVERLAP
-		return assigned || !buffered && withdrawable(x, e.now)
-	})
+	ahead, err := e.listActiveOrBuffered(job, e.canTakeBack)
 	if err != nil {
 		return err
 	}
 	for _, one := range ahead {
-		if one.x.Wait != store.Wait_WAIT_ASSIGNED {
-			err = e.withdraw(job, one.exec, one.x, e.now)
+		if one.x.Wait == store.Wait_WAIT_ASSIGNED {
+			err = e.askNodeToHandBack(job, one.exec, one.x)
 		} else {
-			one.x.RecallAt = e.now
-			e.eff.Recalled = append(e.eff.Recalled, heldAttempt(job.id, one.exec, one.x, store.Reason_REASON_EDIT))
-			err = e.tx.PutExecution(job.id, one.exec, one.x)
+			err = e.withdraw(job, one.exec, one.x, e.now)
 		}
 		if err != nil {
 			return err
@@ -34,16 +25,60 @@ func (e *entry) recallAhead(job *jobState) error {
 	return nil
 }
 
-// dropLateRecalls cancels the unanswered recalls of executions whose due time has passed, so that they
-// are not withdrawn. The schedule is about to move past these due times. If their executions were
-// withdrawn afterwards, they would have no record at all.
-func (e *entry) dropLateRecalls(job *jobState) error {
-	passed, err := e.listUnfinished(job, func(x *store.Execution) bool { return x.RecallAt != 0 && x.Due <= e.now })
+// canTakeBack reports whether an edit or pause of its job takes an execution back before its start.
+func (e *entry) canTakeBack(x *store.Execution) bool {
+	switch {
+	case x.ReadyAt <= e.now, wasRecalled(x): // too late, or its node was asked already
+		return false
+	case x.Wait == store.Wait_WAIT_ASSIGNED: // its node has the old definition
+		return true
+	case x.Wait == waitsInBuffer: // it is not active, and gets the newest definition when it starts
+		return false
+	default:
+		return withdrawable(x, e.now)
+	}
+}
+
+// askNodeToHandBack recalls an attempt: its node is asked to give it back unless it has started. The
+// node answers with a HandBack command.
+func (e *entry) askNodeToHandBack(job *jobState, exec string, x *store.Execution) error {
+	x.RecallAt = e.now
+	e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job.id, exec, x, store.Reason_REASON_EDIT))
+	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// notRecalled is the RecallAt of an execution that no edit or pause has asked back from its node.
+const notRecalled = 0
+
+// wasRecalled reports whether the node of an execution was asked to give it back. x may be nil.
+func wasRecalled(x *store.Execution) bool { return x.GetRecallAt() != notRecalled }
+
+// clearRecall forgets that the node of an execution was asked to give it back. It returns when that was,
+// or notRecalled.
+func clearRecall(x *store.Execution) (recalledAt int64) {
+	recalledAt, x.RecallAt = x.RecallAt, notRecalled
+	return recalledAt
+}
+
+// recallWithdraws reports whether an execution that comes back from its node unstarted is deleted, because
+// an edit or pause asked for it at recalledAt, before its due time.
+func recallWithdraws(x *store.Execution, recalledAt int64) bool {
+	return recalledAt != notRecalled && withdrawable(x, recalledAt)
+}
+
+// awaitsWithdrawal reports whether an execution will be deleted if its node gives it back as asked.
+func awaitsWithdrawal(x *store.Execution) bool { return recallWithdraws(x, x.RecallAt) }
+
+// keepExecutionsAlreadyDue cancels the unanswered recalls of executions whose due time has passed, so
+// that they are not withdrawn. The schedule is about to move past these due times. If their executions
+// were withdrawn afterwards, they would have no record at all.
+func (e *entry) keepExecutionsAlreadyDue(job *jobState) error {
+	passed, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
 	if err != nil {
 		return err
 	}
 	for _, one := range passed {
-		one.x.RecallAt = 0
+		clearRecall(one.x)
 		if err := e.tx.PutExecution(job.id, one.exec, one.x); err != nil {
 			return err
 		}
@@ -87,8 +122,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 // afterHandBack decides what follows for an execution whose node does not finish it: its end, its
 // withdrawal or another attempt.
 func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execution) error {
-	recalledAt := x.RecallAt // when an edit or pause asked the node to give it back; 0: never
-	x.RecallAt = 0
+	recalledAt := clearRecall(x)
 	if c.Started {
 		x.Output, x.Truncated = c.Output, c.Truncated
 		if err := e.addLog(job, c.Execution, x, c.Log); err != nil {
@@ -107,24 +141,35 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 	switch {
 	case job.deletedSince(x):
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	case x.Cancel:
-		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, cancelReason(x, false))
-	case c.Started && job.live.Definition.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE:
+	case cancelRequested(x):
+		return e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, requestedCancelReason(x))
+	case c.Started && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE:
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_LOST, store.Reason_REASON_SHUTDOWN)
-	case recalledAt != 0 && !c.Started && withdrawable(x, recalledAt):
-		return e.withdraw(job, c.Execution, x, recalledAt)
-	case recalledAt == 0 && !c.Started && withdrawable(x, e.now) && !boundToNode(x):
-		// The node stops before the due time. The planner creates the execution again.
-		return e.withdraw(job, c.Execution, x, 0)
-	default:
+	case c.Started:
 		return e.assignOrPostpone(job, c.Execution, x)
+	default:
+		return e.withdrawOrReassign(job, c.Execution, x, recalledAt)
 	}
 }
 
+// withdrawOrReassign handles an execution that its node has given back unstarted: because an edit or pause
+// asked for that at recalledAt, or because the node stops. If it was not due yet, it is deleted, and the
+// planner decides about its due time again. Otherwise it gets a node again.
+func (e *entry) withdrawOrReassign(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
+	if recallWithdraws(x, recalledAt) {
+		return e.withdraw(job, exec, x, recalledAt)
+	}
+	nodeStopsBeforeDue := recalledAt == notRecalled && withdrawable(x, e.now)
+	if nodeStopsBeforeDue && !boundToNode(x) { // one that only this node may run waits for its return
+		return e.withdraw(job, exec, x, notRecalled)
+	}
+	return e.assignOrPostpone(job, exec, x)
+}
+
 // withdraw undoes the creation of an execution that was committed ahead of its due time and never started.
-// It leaves no record. editedAt is the time of the edit or pause that causes this. It is 0 if the cause is
-// that the node stops; the planner then creates the execution again.
-func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedAt int64) error {
+// It leaves no record. recalledAt is the time of the edit or pause that causes this. It is notRecalled if
+// the cause is that the node stops; the planner then creates the execution again.
+func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
@@ -136,7 +181,7 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedA
 	job.state.Runs--
 	job.state.Rows--
 	job.state.Withdrawn++ // makes commands stale whose proposers may have seen the record
-	if err := e.restoreDue(job, x, editedAt); err != nil {
+	if err := e.restoreDue(job, x, recalledAt); err != nil {
 		return err
 	}
 	if job.state.NextDue != 0 {
@@ -153,14 +198,14 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, editedA
 	if err := e.tx.DeleteExecution(job.id, exec); err != nil {
 		return err
 	}
-	return e.continueAfterEnd(job, x) // buffered executions may start now
+	return e.startNextAfterEnd(job, boundToNode(x)) // buffered executions may start now
 }
 
-// restoreDue sets a job's next due time back to that of x, a withdrawn execution, so that this time is not
-// lost. The cases below are the exceptions. editedAt is the time of the edit or pause that withdrew x, 0
-// if its node stopped.
-func (e *entry) restoreDue(job *jobState, x *store.Execution, editedAt int64) error {
-	def, due := job.live.Definition, x.Due
+// restoreDue sets a job's next due time back to that of x, which was deleted before its start, so that
+// this time is not lost. recalledAt is when an edit or pause took x back, notRecalled if its node stopped.
+func (e *entry) restoreDue(job *jobState, x *store.Execution, recalledAt int64) error {
+	def, due := job.definition(), x.Due
+	hasNextDue, recalled := job.state.NextDue != 0, recalledAt != notRecalled
 	switch {
 	case job.state.Paused: // the resume continues from the earliest due time
 		if job.state.PausedDue == 0 || due < job.state.PausedDue {
@@ -169,26 +214,29 @@ func (e *entry) restoreDue(job *jobState, x *store.Execution, editedAt int64) er
 		return nil
 	case def.Schedule == "": // an edit has removed the schedule
 		return nil
-	case job.state.NextDue != 0 && (editedAt != 0 || job.state.NextDue < due):
-		return nil // the edit has set the next due time, or an earlier one comes first
-	case editedAt != 0 && def.FixedDelay > 0:
-		if same, err := e.keepsDelay(job, x); err != nil {
+	case hasNextDue && recalled: // the edit or resume has computed it
+		return nil
+	case hasNextDue && job.state.NextDue < due: // an earlier one comes first
+		return nil
+	case recalled && def.FixedDelay > 0:
+		if same, err := e.editedWithSameDelay(job, x); err != nil {
 			return err
 		} else if !same {
-			due = editedAt + def.FixedDelay // a changed delay counts from the edit
+			due = recalledAt + def.FixedDelay // a changed delay counts from the edit
 		}
 	}
 	job.state.Exhausted = false // the schedule has a due time again
 	return e.setNextDue(job, due)
 }
 
-// keepsDelay reports whether a job with a fixed delay was edited since x got its version, but still has
-// the same delay. Then the due time of x stays valid. The delay is part of the schedule's text, so it
-// compares those. Below feature level 3, every edit restarts the delay.
-func (e *entry) keepsDelay(job *jobState, x *store.Execution) (bool, error) {
-	if e.belowLevel(command.Level3) || x.Version == job.live.Version {
+// editedWithSameDelay reports whether a job with a fixed delay was edited since x got its version, but
+// still has the same delay. Then the due time of x stays valid. The delay is part of the schedule's text,
+// so it compares those. Below feature level 3, every edit restarts the delay.
+func (e *entry) editedWithSameDelay(job *jobState, x *store.Execution) (bool, error) {
+	edited := x.Version != job.version()
+	if !edited || e.belowLevel(command.Level3) {
 		return false, nil
 	}
 	v, err := e.tx.Version(job.id, x.Version)
-	return v.GetDefinition().GetSchedule() == job.live.Definition.Schedule, err
+	return v.GetDefinition().GetSchedule() == job.definition().Schedule, err
 }

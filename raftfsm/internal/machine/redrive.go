@@ -15,15 +15,20 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	overlapping, err := e.countOverlapping(job, x.GetTarget())
+	if x == nil {
+		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
+	}
+	boundNode := x.Target
+	overlapping, err := e.countOverlapping(job, boundNode)
 	if err != nil {
 		return nil, err
 	}
-	tooEarly := x.GetTriggerTime() > e.now // a canceled trigger whose start time is still ahead: it waits for that again
-	if res, err := e.refuseRedrive(job, c, x, overlapping > 0 && !tooEarly); res != nil || err != nil {
+	tooEarly := x.TriggerTime > e.now // a canceled trigger whose start time is still ahead: it waits for that again
+	wouldOverlap := overlapping > 0 && !tooEarly
+	if res, err := e.refuseRedrive(job, c, x, wouldOverlap); res != nil || err != nil {
 		return res, err
 	}
-	if !tooEarly && hasNoNodesYet(job.live.Definition, x) {
+	if !tooEarly && hasNoNodesYet(job.definition(), x) {
 		return e.redriveOnEachNode(job, c, x)
 	}
 	if err := e.reopenExecution(job, c, x); err != nil {
@@ -32,8 +37,8 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	switch {
 	case tooEarly:
 		x.ReadyAt = x.TriggerTime
-		err = e.awaitTime(job, c.Execution, x)
-	case overlapping > 0 && usesJobQueue(job.live.Definition, x):
+		err = e.parkTrigger(job, c.Execution, x)
+	case wouldOverlap && usesJobQueue(job.definition(), x):
 		err = e.enterJobQueue(job, c.Execution, x)
 	default:
 		job.state.Active++
@@ -48,15 +53,15 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 // hasNoNodesYet reports whether x is a trigger with a start time that ended before it was copied for
 // each node. Such triggers exist from feature level 4 on.
 func hasNoNodesYet(def *store.Definition, x *store.Execution) bool {
-	return def.EveryNode && x.TriggerTime != 0 && x.Attempts == 0 && !boundToNode(x)
+	return def.EveryNode && isTimedTrigger(x) && x.Attempts == 0 && !boundToNode(x)
 }
 
 // redriveOnEachNode replaces a canceled trigger whose time has passed by one copy for each node. The
 // answer names the first copy. Without a node it refuses, because a missed trigger cannot run again.
 func (e *entry) redriveOnEachNode(job *jobState, c *command.Redrive, x *store.Execution) (*command.Result, error) {
-	nodes := e.eligibleNodes(job.live.Definition)
+	nodes := e.eligibleNodes(job.definition())
 	if len(nodes) == 0 {
-		return conflict("execution %s is for every node, and no node is there to run it (%s)", c.Job, c.Execution, x.Status), nil
+		return conflict("execution %s is for every node, and no node is there to run it (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
 	if err := e.reopenExecution(job, c, x); err != nil {
 		return nil, err
@@ -70,24 +75,29 @@ func (e *entry) redriveOnEachNode(job *jobState, c *command.Redrive, x *store.Ex
 // refuseRedrive returns why an execution cannot run again, or nil if it can. wouldOverlap says that it
 // would start while others of its job are active. Its policy must then allow that, or queue it.
 func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execution, wouldOverlap bool) (*command.Result, error) {
+	id := store.JoinID(c.Job, c.Execution)
 	switch {
-	case x == nil:
-		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
 	case !canRunAgain(x.Status):
-		return conflict("execution %s is %s: only one that ended without success can be run again", c.Job, c.Execution, x.Status), nil
-	case wouldOverlap && !usesJobQueue(job.live.Definition, x) && overlapOf(job.live.Definition, x) != store.Overlap_OVERLAP_ALLOW_ALL:
-		return conflict("execution %s has to wait: the job has another one unfinished (%s)", c.Job, c.Execution, job.state.LastStatus), nil
+		return conflict("execution %s is %s: only one that ended without success can be run again", id, x.Status), nil
+	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x): // the answer has the status of the job's last ended execution
+		return conflict("execution %s has to wait: the job has another one unfinished (%s)", id, job.state.LastStatus), nil
 	case boundToNode(x) && e.m.sessions[x.Target] == nil:
-		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
+		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", id, x.Status), nil
 	case x.HasPayload && e.belowLevel(command.Level4): // older releases delete a payload at the end
-		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", c.Job, c.Execution, x.Status), nil
+		return conflict("execution %s had a payload of its own, which is not kept after the end (%s): trigger the job anew", id, x.Status), nil
 	}
 	if lost, err := e.lostPayload(c, x); lost || err != nil { // it may have ended before the upgrade
-		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", c.Job, c.Execution, x.Status), err
+		return conflict("execution %s had a payload of its own, which an older release did not keep after the end (%s): trigger the job again", id, x.Status), err
 	}
 	return nil, nil
+}
+
+// allowsOrQueuesOverlap reports whether an execution's policy lets it start, or wait in its job's queue,
+// while others of the job are active.
+func allowsOrQueuesOverlap(def *store.Definition, x *store.Execution) bool {
+	return usesJobQueue(def, x) || overlapOf(def, x) == store.Overlap_OVERLAP_ALLOW_ALL
 }
 
 // reopenExecution makes an ended execution pending again for a redrive, with a fresh retry budget. It

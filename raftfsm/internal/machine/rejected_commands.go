@@ -15,8 +15,8 @@ import (
 // Any other error stops the node. It can mean damage, a disk that fails, or a newer release, so
 // other nodes may apply what this one cannot.
 
-// recordTooBig reports whether an error says that a record or key exceeds the limits of the store. All nodes
-// get that error alike, so they can undo the step and continue.
+// recordTooBig reports whether an error says that a record or key exceeds the limits of the store. All
+// nodes get that error alike, so they can undo the step and continue.
 func recordTooBig(err error) bool { return errors.Is(err, store.ErrTooBig) }
 
 // savepoint holds an entry as it was before one of its steps.
@@ -31,14 +31,20 @@ func (e *entry) savepoint() savepoint { return savepoint{*e, *e.eff, e.tx.Mark()
 // undo reverts all changes since a savepoint. It derives what is kept in memory from the state
 // again. That is slow, but happens only when a command is rejected.
 func (e *entry) undo(to savepoint) error {
-	e.tx.Undo(to.mark)
-	*e, *e.eff = to.entry, to.eff
-	return e.rederive()
+	e.undoWritesAndEffects(to)
+	return e.rebuildMemoryState()
 }
 
-// rederive rebuilds the machine's counts and indexes in memory from the transaction. It is needed after
-// an undo, which takes back only the writes to the store.
-func (e *entry) rederive() error {
+// undoWritesAndEffects sets the transaction, the entry and its effects back to a savepoint. The caller
+// has to call rebuildMemoryState.
+func (e *entry) undoWritesAndEffects(to savepoint) {
+	e.tx.Undo(to.mark)
+	*e, *e.eff = to.entry, to.eff
+}
+
+// rebuildMemoryState rebuilds the machine's counts and indexes in memory from the transaction. It is
+// needed after an undo, which takes back only the writes to the store.
+func (e *entry) rebuildMemoryState() error {
 	d, err := derive(e.tx)
 	if err != nil {
 		return err
@@ -51,17 +57,18 @@ func (e *entry) rederive() error {
 // carryOutOrReject carries out a command. If a record would become too large by it, the command
 // changes nothing, and its answer is that it was rejected.
 func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
-	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
+	defer e.tx.releaseSavepoints()
 	res, err := e.carryOut(c)
 	if !recordTooBig(err) {
 		return res, err
 	}
-	if failed := e.undo(before); failed != nil {
-		return nil, failed
+	if undoErr := e.undo(before); undoErr != nil {
+		return nil, undoErr
 	}
+	// Undoing the entry's first command also unsets e.now, which endEntry needs.
 	if e.now == 0 {
-		e.now = c.Now // the undo has unset the time, which the end of the log entry needs
+		e.now = c.Now
 	}
 	return &command.Result{Code: command.Code_CODE_REJECTED, Text: clip(err.Error(), errorKept)}, nil
 }
@@ -74,16 +81,16 @@ const postponement = minute
 // become too large, it moves the execution to the due index instead. So the next ones in the queue
 // can start, and a Ready command tries again later.
 func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postponed bool, err error) {
-	defer e.tx.Keep() // releases the savepoint
 	before := e.savepoint()
+	defer e.tx.releaseSavepoints()
 	if err = step(); !recordTooBig(err) {
 		return false, err
 	}
-	if failed := e.undo(before); failed != nil {
-		return false, failed
+	if undoErr := e.undo(before); undoErr != nil {
+		return false, undoErr
 	}
-	if again := e.postpone(w); again != nil {
-		return false, fmt.Errorf("execution %s:%s can be neither started (%w) nor postponed: %w", w.Job, w.Exec, err, again)
+	if postponeErr := e.postpone(w); postponeErr != nil {
+		return false, fmt.Errorf("execution %s:%s can be neither started (%w) nor postponed: %w", w.Job, w.Exec, err, postponeErr)
 	}
 	return true, nil
 }
@@ -93,28 +100,42 @@ func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postpone
 // execution tries again later. The command that caused the call, such as the end of a node, still
 // takes effect.
 func (e *entry) assignOrPostpone(job *jobState, exec string, x *store.Execution) error {
-	// A savepoint covers neither x nor job, so copy what assignOrQueue may change in them.
-	before, original := e.savepoint(), proto.CloneOf(x)
-	active, lastNode, buffer := job.state.Active, job.state.LastNode, job.state.Buffer
+	before, unassigned := e.savepoint(), copyBeforeAssign(job, x)
 	err := e.assignOrQueue(job, exec, x)
 	if !recordTooBig(err) {
 		return err
 	}
-	// Roll back the store, the entry, the job and x.
-	e.tx.Undo(before.mark)
-	*e, *e.eff = before.entry, before.eff
-	job.state.Active, job.state.LastNode, job.state.Buffer = active, lastNode, buffer
-	proto.Reset(x)
-	proto.Merge(x, original)
-	// rederive rebuilds the counts in memory from the store. Update the index of active executions first,
-	// or x would count for a node that it has left.
+	e.undoWritesAndEffects(before)
+	unassigned.restore(job, x)
+	// The store may still list x under a node that it has left. Correct that before the nodes' loads
+	// are counted from the store.
 	if err := e.putActive(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.rederive(); err != nil {
+	if err := e.rebuildMemoryState(); err != nil {
 		return err
 	}
 	return e.waitUntil(job, exec, x, e.retryTime(x))
+}
+
+// beforeAssign holds what assignOrQueue may change in its arguments, which a savepoint does not cover.
+type beforeAssign struct {
+	execution *store.Execution
+	active    uint64
+	lastNode  string
+	buffer    []string
+}
+
+// copyBeforeAssign copies all that assignOrQueue may change in job and x, so that it can be undone.
+func copyBeforeAssign(job *jobState, x *store.Execution) beforeAssign {
+	return beforeAssign{proto.CloneOf(x), job.state.Active, job.state.LastNode, job.state.Buffer}
+}
+
+// restore sets job and x back to what copyBeforeAssign has copied.
+func (b beforeAssign) restore(job *jobState, x *store.Execution) {
+	job.state.Active, job.state.LastNode, job.state.Buffer = b.active, b.lastNode, b.buffer
+	proto.Reset(x)
+	proto.Merge(x, b.execution)
 }
 
 // retryTime returns when to try again to assign an execution, at the latest at its start deadline.
@@ -139,10 +160,11 @@ func (e *entry) postpone(w store.WaitingEntry) error {
 	}
 	late := e.pastStartDeadline(x)
 	if late {
-		err = e.endWithoutFollowUp(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+		err = e.endWithoutStartingNext(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	} else if err = e.dequeue(job, w.Exec, x); err == nil {
 		at := e.retryTime(x)
-		x.Class, x.Rank, x.DeadlineAt = "", 0, 0 // these apply only in a queue
+		clearQueuePosition(x)
+		x.DeadlineAt = 0 // it applies only in a queue
 		err = e.waitUntil(job, w.Exec, x, at)
 	}
 	if err != nil {

@@ -119,9 +119,9 @@ func sameDerived(t *testing.T, f *applier) {
 		}
 	}
 	for what, pair := range map[string][2]any{
-		"nodes": {len(f.sessions), len(want.sessions)}, "waiting": {f.waiting, want.waiting}, "queued": {f.queued, want.queued},
-		"gated": {f.waitingForKey, want.waitingForKey}, "long": {f.hashedQueues, want.hashedQueues}, "loading": {f.loading, want.loading},
-		"references": {f.references, want.references},
+		"nodes": {len(f.sessions), len(want.sessions)}, "waiting": {f.waitingForNode, want.waitingForNode}, "queued": {f.totalWaitingForNode, want.totalWaitingForNode},
+		"gated": {f.waitingForSlot, want.waitingForSlot}, "long": {f.hashedQueues, want.hashedQueues}, "loading": {f.loading, want.loading},
+		"references": {f.successPins, want.successPins},
 	} {
 		if !reflect.DeepEqual(pair[0], pair[1]) {
 			t.Fatalf("%s: %v in memory, and %v", what, pair[0], pair[1])
@@ -149,8 +149,8 @@ func TestQueuesOfLongClasses(t *testing.T) {
 			t.Fatalf("%s is not fired: %v", job, res)
 		}
 	}
-	if len(s.f.waiting) != 3 || s.f.queued != 3 {
-		t.Fatalf("%v wait", s.f.waiting)
+	if len(s.f.waitingForNode) != 3 || s.f.totalWaitingForNode != 3 {
+		t.Fatalf("%v wait", s.f.waitingForNode)
 	}
 	// y is edited to demand nothing, z is deleted, and the node that x asks for comes after a restart.
 	def := &store.Definition{Schedule: "@every 1s", Handler: "h", Retry: &store.Retry{MaxAttempts: 1}}
@@ -162,12 +162,12 @@ func TestQueuesOfLongClasses(t *testing.T) {
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Delete{Delete: &command.Delete{Job: "z"}}})
 	s.f = newApplier(t, s.f.st, s.observe)
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "b", Incarnation: 1, Capacity: 5, Handlers: []string{"h"}, Labels: labels("z")}}})
-	if len(s.live) != 1 || s.f.queued != 1 {
-		t.Fatalf("%d run, %d wait, after a node came with the labels of z", len(s.live), s.f.queued)
+	if len(s.live) != 1 || s.f.totalWaitingForNode != 1 {
+		t.Fatalf("%d run, %d wait, after a node came with the labels of z", len(s.live), s.f.totalWaitingForNode)
 	}
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Open{Open: &command.Open{Node: "c", Incarnation: 1, Capacity: 5, Handlers: []string{"h"}, Labels: labels("x")}}})
-	if len(s.live) != 2 || len(s.f.waiting)+len(s.f.hashedQueues)+len(s.f.searchStarts) != 0 {
-		t.Fatalf("%d run, %v wait, after a node came with the labels of x", len(s.live), s.f.waiting)
+	if len(s.live) != 2 || len(s.f.waitingForNode)+len(s.f.hashedQueues)+len(s.f.searchStarts) != 0 {
+		t.Fatalf("%d run, %v wait, after a node came with the labels of x", len(s.live), s.f.waitingForNode)
 	}
 	if err := s.audit(); err != nil {
 		t.Fatal(err)
@@ -242,7 +242,7 @@ func TestQueueGoesOn(t *testing.T) {
 				t.Fatalf("what cannot be given out waits for %v, until %d: %v", x.GetWait(), x.GetReadyAt(), err)
 			}
 			_, next := s.state("next")
-			if next.Active != 1 || s.f.queued+s.f.waitingForKey["p"] != 0 {
+			if next.Active != 1 || s.f.totalWaitingForNode+s.f.waitingForSlot["p"] != 0 {
 				t.Fatalf("who is behind it still waits: %v", next)
 			}
 			s.now = x.ReadyAt

@@ -9,14 +9,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// pruneAgain is the Result.Count of a Prune that may have left something to remove. The planner then
-// sends the command again. Any lower count is the number of ledger records removed.
-const pruneAgain = command.MaxEndedPerCommand
-
 // prune applies the retention limits to a job. It removes the oldest ledger records, versions of the
-// definition, and records of who changed the job. One command removes only so many; Result.Count is
-// pruneAgain if the planner has to send another. A deleted job is removed once it is past the age limit
-// and its history is empty.
+// definition, and records of who changed the job, as many as one command may. A deleted job is removed
+// once it is past the age limit and its history is empty.
 func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -45,22 +40,26 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 		return e.pruneLater(job, rest)
 	}
 	deletedLongAgo := !job.exists() && c.Before > job.record.UpdatedAt
-	changesRemoved, changesLeft, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
+	changesRemoved, hasChanges, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
 		return deletedLongAgo || changeExpired(job, c, change)
 	}, limit)
 	if err != nil {
 		return nil, err
 	}
 	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0 || changesRemoved > 0}
-	if found.more || moreVersions || changesRemoved == limit {
-		res.Count = pruneAgain
+	if hitLimit := found.stoppedEarly || moreVersions || changesRemoved == limit; hitLimit {
+		askForAnotherPrune(res)
 	}
-	historyEmpty := job.state.Rows == 0 && job.state.Active == 0 && !changesLeft
+	historyEmpty := job.state.Rows == 0 && job.state.Active == 0 && !hasChanges
 	if deletedLongAgo && historyEmpty {
 		return res, e.removeJob(job)
 	}
 	return res, e.saveJob(job)
 }
+
+// askForAnotherPrune has the planner repeat a Prune command, which it does after the highest possible
+// Count.
+func askForAnotherPrune(res *command.Result) { res.Count = command.MaxEndedPerCommand }
 
 // changeExpired reports whether a record of who changed a job is past the age limit (c.Before). Without
 // such a limit, it expires with the version of the definition that it refers to.
@@ -70,21 +69,21 @@ func changeExpired(job *jobState, c *command.Prune, change *store.JobChange) boo
 }
 
 // removeSelected removes executions from the ledger, each with the records that belong to it. These are
-// its attachments (payload, checkpoint, logs), and a note on each execution of another job that caused
+// its attachments (payload, checkpoint, logs), and a record of each parent: an execution that caused
 // it (Job.Follow). Both have a budget, so that the command fits into one transaction. When one is used
 // up, rest is left to the next command. limit is the most executions that the command may select.
 func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, limit int) (rest []ledgerRecord, err error) {
-	const causesPerExecution = 2 // on average; one execution may use the whole budget
-	causeBudget, attachmentBudget := causesPerExecution*limit, attachmentsMax
+	const parentsPerExecution = 2 // on average; one execution may use the whole budget
+	parentBudget, attachmentBudget := parentsPerExecution*limit, attachmentsMax
 	for i, one := range selected {
 		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
 			return selected[i:], nil
 		}
-		causesGone, err := e.removeCauses(job, one, &causeBudget)
+		parentsGone, err := e.removeParents(job, one.exec, one.x, &parentBudget)
 		if err != nil {
 			return nil, err
 		}
-		if !causesGone {
+		if !parentsGone {
 			return selected[i:], nil
 		}
 		if err := e.removeRecord(job, one); err != nil {
@@ -98,13 +97,13 @@ func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, limit int
 // removed. The result asks the planner for another command, which has to find them again.
 func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
-		// Move the start of the next ledger scan back to the record. Those in the index of ended triggers
-		// (Kept) are found there.
-		if !one.x.InEndedTriggers {
+		if !one.x.InEndedTriggers { // those are found by their own index, not by the scan of the ledger
 			job.revisitInRetention(one.exec)
 		}
 	}
-	return &command.Result{Count: pruneAgain, Changed: true}, e.saveJob(job)
+	res := &command.Result{Changed: true}
+	askForAnotherPrune(res)
+	return res, e.saveJob(job)
 }
 
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
@@ -173,19 +172,19 @@ func (e *entry) removeJob(job *jobState) error {
 // time or an idempotency key of their own are in an index by their end. A key lasts as long as
 // Retention.Age says, and its record with it, however many newer ones there are.
 
-// indexForRetention makes sure that retention finds an execution that has ended. Retention scans the
-// ledger for most. A trigger with an idempotency key (x.Key) or a start time (x.At) goes into a separate
-// index instead (Kept), which is sorted by the time of the end.
+// indexForRetention makes sure that retention finds an execution that has ended. It finds most by a scan
+// of the ledger. Triggers with an idempotency key or a start time have an index, sorted by their end.
 func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
 	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
 		return nil
 	}
-	if x.Key == "" && x.TriggerTime == 0 {
+	if hasIdempotencyKey := x.Key != ""; !hasIdempotencyKey && !isTimedTrigger(x) {
 		job.revisitInRetention(exec) // its scan may have skipped the record while that was unfinished
 		return nil
 	}
-	x.InEndedTriggers = true // marks it as being in that index
-	*job.endedTriggerCounter(x)++
+	x.InEndedTriggers = true
+	counter := job.endedTriggerCounter(x)
+	*counter++
 	return e.tx.PutEndedTrigger(job.id, store.EndedTriggerKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
@@ -225,15 +224,16 @@ const (
 
 // pruning lists the records that a Prune command removes.
 type pruning struct {
-	before   int64
-	excess   uint64 // how many records are too many, whatever their age
-	limit    int
-	selected []ledgerRecord
-	more     bool // there are records that the command has not looked at
+	before       int64
+	excess       uint64 // how many records are too many, whatever their age
+	limit        int
+	triggers     []store.TriggerEntry // ended triggers that are still to be looked at, oldest end first
+	selected     []ledgerRecord
+	stoppedEarly bool // there are records that the command has not looked at
 }
 
-// wants reports whether a record is old enough or one too many.
-func (p *pruning) wants(end int64) bool {
+// shouldRemove reports whether a record is old enough or one too many.
+func (p *pruning) shouldRemove(end int64) bool {
 	return len(p.selected) < p.limit && (p.before > 0 && end < p.before || p.excess > 0)
 }
 
@@ -250,18 +250,25 @@ func (e *entry) selectForRemoval(job *jobState, c *command.Prune, limit int) (*p
 	if err := e.selectExpiredKeys(job, p); err != nil {
 		return nil, err
 	}
-	ended := job.state.Rows - min(job.state.Rows, job.countUnfinished())
-	if c.Before > 0 { // triggers with an idempotency key then expire by age only, and do not count
-		ended -= min(ended, job.state.EndedKeyedTriggers)
-	}
-	if c.Keep > 0 && ended > c.Keep {
-		p.excess = ended - c.Keep
-	}
-	endedTriggers, err := e.listEndedTriggers(job, p)
-	if err != nil {
+	p.excess = job.recordsOverLimit(c)
+	var err error
+	if p.triggers, err = e.listEndedTriggers(job, p); err != nil { // the ledger's order is not that of their ends
 		return nil, err
 	}
-	return p, e.selectOldest(job, p, endedTriggers)
+	return p, e.selectOldest(job, p)
+}
+
+// recordsOverLimit returns how many more ended records a job has than c.Keep allows, if that is set.
+func (job *jobState) recordsOverLimit(c *command.Prune) uint64 {
+	if c.Keep == 0 {
+		return 0
+	}
+	minus := func(a, b uint64) uint64 { return a - min(a, b) } // stops at 0
+	ended := minus(job.state.Rows, job.countUnfinished())
+	if hasAgeLimit := c.Before > 0; hasAgeLimit { // triggers with an idempotency key then expire by age only
+		ended = minus(ended, job.state.EndedKeyedTriggers)
+	}
+	return minus(ended, c.Keep)
 }
 
 // selectExpiredKeys selects for removal the triggers with an idempotency key that ended before the age
@@ -308,18 +315,17 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 // those with an idempotency key only if there is no age limit: otherwise selectExpiredKeys removes
 // them.
 func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.TriggerEntry, err error) {
-	// Ended triggers are in two indexes (Kept). The counts save the search of an empty one.
-	countByKind := map[store.EndedTriggerKind]uint64{store.TimedTrigger: job.state.EndedTimedTriggers} // those with a start time and no key
-	if noAgeLimit := p.before == 0; noAgeLimit {
-		countByKind[store.KeyedTrigger] = job.state.EndedKeyedTriggers
+	kinds := make([]store.EndedTriggerKind, 0, 2) // each has an index of its own
+	if noAgeLimit := p.before == 0; noAgeLimit && job.state.EndedKeyedTriggers > 0 {
+		kinds = append(kinds, store.KeyedTrigger)
 	}
-	for _, kind := range []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger} {
-		if countByKind[kind] == 0 {
-			continue
-		}
+	if job.state.EndedTimedTriggers > 0 {
+		kinds = append(kinds, store.TimedTrigger)
+	}
+	for _, kind := range kinds {
 		n := 0
 		err := e.tx.EndedTriggers(job.id, kind, func(t store.TriggerEntry) (bool, error) {
-			if n++; n > p.limit || !p.wants(t.At) {
+			if n++; n > p.limit || !p.shouldRemove(t.At) {
 				return false, nil
 			}
 			out = append(out, t)
@@ -333,32 +339,20 @@ func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.Trigge
 	return out, nil
 }
 
-// selectOldest selects a job's oldest records for removal, as long as they are too old or too many
-// (p.wants). It scans the ledger, and merges in byEnd: ended triggers from their own index, oldest end
-// first. The scan skips records that are unfinished, in that index (x.Kept), or a success that a handler
-// may ask for.
-//
-// After skipping skippedMax records, it leaves the rest to the next command (p.more). Below feature level
-// 4 it neither stops early nor saves its position, because all nodes must act like the older releases.
-func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEntry) error {
-	// selectUntil selects the triggers of byEnd that ended up to a time.
-	selectUntil := func(end int64) error {
-		for ; len(byEnd) > 0 && byEnd[0].At <= end && p.wants(byEnd[0].At); byEnd = byEnd[1:] {
-			if err := e.selectEndedTrigger(job, p, byEnd[0].Exec); err != nil {
-				return err
-			}
-		}
-		return nil
-	}
+// selectOldest selects a job's oldest records for removal, as long as they are too old or too many. It
+// scans the ledger, and merges in the ended triggers, which have their own index. A scan that has to skip
+// many records saves its position, and may leave the rest to the next command.
+func (e *entry) selectOldest(job *jobState, p *pruning) error {
+	canResume := e.usesLevel(command.Level4) // older releases in the cluster always scan in one go
 	skipped, lastSeen := 0, ""
 	err := e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
 		lastSeen = exec
 		if x.Status == store.Status_STATUS_PENDING || x.InEndedTriggers || e.isNeededSuccess(job, exec) {
 			skipped++
-			p.more = skipped >= skippedMax && e.usesLevel(command.Level4)
-			return !p.more, nil
+			p.stoppedEarly = canResume && skipped >= skippedMax
+			return !p.stoppedEarly, nil
 		}
-		if err := selectUntil(x.EndedAt); err != nil || !p.wants(x.EndedAt) {
+		if err := e.selectTriggersEndedBy(job, p, x.EndedAt); err != nil || !p.shouldRemove(x.EndedAt) {
 			return false, err
 		}
 		p.take(exec, x)
@@ -367,20 +361,35 @@ func (e *entry) selectOldest(job *jobState, p *pruning, byEnd []store.TriggerEnt
 	if err != nil {
 		return err
 	}
-	if skipped >= skippedWorthSaving && e.usesLevel(command.Level4) {
-		job.state.PruneFrom = lastSeen // the next command need not skip these records again
+	if canResume && skipped >= skippedWorthSaving {
+		job.state.PruneFrom = lastSeen
 	}
-	if p.more {
+	if p.stoppedEarly {
 		return nil
 	}
-	return selectUntil(math.MaxInt64)
+	return e.selectTriggersEndedBy(job, p, math.MaxInt64)
+}
+
+// selectTriggersEndedBy takes the triggers that ended up to a time from p.triggers, oldest first, and
+// selects them for removal, as long as they are too old or too many.
+func (e *entry) selectTriggersEndedBy(job *jobState, p *pruning, until int64) error {
+	for ; len(p.triggers) > 0; p.triggers = p.triggers[1:] {
+		exec, endedAt := p.triggers[0].Exec, p.triggers[0].At
+		if endedAt > until || !p.shouldRemove(endedAt) {
+			break
+		}
+		if err := e.selectEndedTrigger(job, p, exec); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // pruneVersions removes old versions of a job's definition, as many as one entry may. It keeps the
 // newest ones, those that were in force recently, and those that unfinished executions have used. more
 // reports whether there is more to remove. Releases below feature level 4 keep all versions.
 func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err error) {
-	if c.KeepVersions == 0 || !job.exists() || job.live.Version <= c.KeepVersions || e.belowLevel(command.Level4) {
+	if c.KeepVersions == 0 || !job.exists() || job.version() <= c.KeepVersions || e.belowLevel(command.Level4) {
 		return false, nil
 	}
 	if command.TooBusyForVersions(job.state) { // too many executions to read; a later command removes the versions
@@ -390,40 +399,46 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 	if err != nil {
 		return false, err
 	}
-	lastRemovable, previous := job.live.Version-c.KeepVersions, uint64(0)
-	var old []uint64
-	// Each step decides about the previous version, because only its successor says when it was replaced.
-	err = e.tx.Versions(job.id, job.state.PruneVersionsFrom, func(n uint64, v *store.Version) (bool, error) {
-		if previous != 0 {
-			if v.At >= c.ReplacedBefore { // the previous one was in force too recently
-				return false, nil
-			}
-			if !used[previous] {
-				old = append(old, previous)
-			}
-		}
-		previous, job.state.PruneVersionsFrom = n, n // the next command continues here
-		more = len(old) == command.MaxEndedPerCommand
-		return !more && n <= lastRemovable, nil
-	})
+	old, err := e.selectOldVersions(job, c, used)
 	for _, n := range old {
 		if err == nil {
 			err = e.tx.DeleteVersion(job.id, n)
 		}
 	}
-	return more, err
+	return len(old) == command.MaxEndedPerCommand, err
 }
 
-// usedVersions returns the versions that the unfinished executions of a job have used. Those that
-// wait for their turn or their time have used none: they start with the newest one.
+// selectOldVersions lists versions of a job that were replaced before c.ReplacedBefore, except the newest
+// c.KeepVersions and those in used. The next call continues at PruneVersionsFrom, so a used version is
+// looked at again only when an edit resets that.
+func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint64]bool) (old []uint64, err error) {
+	lastRemovable := job.version() - c.KeepVersions
+	candidate := uint64(0) // the version before n; only its successor says when it was replaced
+	err = e.tx.Versions(job.id, job.state.PruneVersionsFrom, func(n uint64, successor *store.Version) (bool, error) {
+		if candidate != 0 {
+			if replacedAt := successor.At; replacedAt >= c.ReplacedBefore {
+				return false, nil
+			}
+			if !used[candidate] {
+				old = append(old, candidate)
+			}
+		}
+		candidate, job.state.PruneVersionsFrom = n, n
+		return candidate <= lastRemovable && len(old) < command.MaxEndedPerCommand, nil
+	})
+	return old, err
+}
+
+// usedVersions returns the versions of a job's definition that its active and buffered executions use,
+// or have used in earlier attempts.
 func (e *entry) usedVersions(job *jobState) (map[uint64]bool, error) {
 	used := map[uint64]bool{}
-	_, err := e.listUnfinished(job, func(x *store.Execution) bool {
+	err := e.eachActiveOrBuffered(job, math.MaxInt, func(_ string, x *store.Execution) bool {
 		used[x.Version] = true
 		for _, a := range x.History {
 			used[a.Version] = true
 		}
-		return false // only visit them; no list is needed
+		return true
 	})
 	return used, err
 }

@@ -27,35 +27,38 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if startsLater {
 		return e.triggerLater(job, c)
 	}
-	keys, x, err := e.createTriggered(job, c)
+	return e.triggerNow(job, c)
+}
+
+// triggerNow creates the execution of a trigger that starts at once, or one per node if the job runs on
+// every node. The answer names the first.
+func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, error) {
+	execs, firstNew, err := e.createTriggered(job, c)
 	if err != nil {
 		return nil, err
 	}
-	if len(keys) == 0 {
+	if len(execs) == 0 {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is for every node, and no node is there to run it", c.Job)}, nil
 	}
-	// Nothing is new: this is a repeated trigger of a job that runs on every node. findTriggered misses
-	// it below feature level 4, because the keys of those executions include the node.
-	if x == nil {
-		x, err = e.tx.Execution(job.id, keys[0])
-		return &command.Result{Execution: keys[0], Status: x.GetStatus()}, err
+	exec := execs[0]
+	if allExisted := firstNew == nil; allExisted { // a repetition, which findTriggered can miss below feature level 4
+		x, err := e.tx.Execution(job.id, exec)
+		return &command.Result{Execution: exec, Status: x.GetStatus()}, err
 	}
-	if c.Key != "" {
-		if err := e.tx.PutTriggerKey(job.id, c.Key, keys[0]); err != nil {
+	if idempotencyKey := c.Key; idempotencyKey != "" {
+		if err := e.tx.PutTriggerKey(job.id, idempotencyKey, exec); err != nil {
 			return nil, err
 		}
 	}
-	return &command.Result{Execution: keys[0], Status: x.Status, Changed: true}, e.saveJob(job)
+	return &command.Result{Execution: exec, Status: firstNew.Status, Changed: true}, e.saveJob(job)
 }
 
 // createTriggered creates the execution that a trigger asks for, or one per node if the job runs on every
 // node. keys is empty if such a job has no node. first is the first new execution, whose status goes
 // into the answer; it is nil if all existed before.
 func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
-	// The overlap policy may end all other executions before a new one starts. A job with RemoveAfter
-	// would then look done, and be removed.
-	job.deferRemoval = true
-	newExecution := func() *store.Execution {
+	job.keepDuringCommand() // it may look finished while the overlap policy replaces its executions
+	newAndRememberFirst := func() *store.Execution {
 		x := e.newTriggered(job, c)
 		if first == nil {
 			first = x
@@ -68,14 +71,14 @@ func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []strin
 		}
 		return e.tx.PutPayload(job.id, exec, c.Payload)
 	}
-	keys, _, err = e.createPerNode(job, c.Execution, newExecution, savePayload)
+	keys, _, err = e.createExecutions(job, c.Execution, newAndRememberFirst, savePayload)
 	return keys, first, err
 }
 
 // newTriggered returns the execution of a trigger.
 func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution {
 	return &store.Execution{
-		Generation: job.live.Generation, Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
+		Generation: job.generation(), Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
 		HasPayload: c.HasPayload, HasOverlap: c.HasOverlap, Overlap: c.Overlap,
 		Key: c.Key, Actor: e.cmd.Actor, Note: e.cmd.Note,
 	}
@@ -85,7 +88,7 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 // paused, it waits for the resume.
 func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result, error) {
 	x := e.newTriggered(job, c)
-	x.Status, x.Version, x.CreatedAt, x.Priority = store.Status_STATUS_PENDING, job.live.Version, e.now, job.live.Definition.Priority
+	x.Status, x.Version, x.CreatedAt, x.Priority = store.Status_STATUS_PENDING, job.version(), e.now, job.definition().Priority
 	job.state.Rows++
 	e.reportWithJob(job, command.ExecutionCreated, c.Execution, x)
 	if c.HasPayload {
@@ -98,7 +101,7 @@ func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result
 			return nil, err
 		}
 	}
-	if err := e.awaitTime(job, c.Execution, x); err != nil {
+	if err := e.parkTrigger(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
@@ -121,7 +124,7 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 	if err != nil {
 		return nil, err
 	}
-	if x == nil || x.Generation != job.live.Generation { // one of a deleted job with the same ID does not count
+	if x == nil || x.Generation != job.generation() { // one of a deleted job with the same ID does not count
 		return e.findTriggeredPerNode(job, c.Execution)
 	}
 	return &command.Result{Execution: exec, Status: x.Status}, nil
@@ -130,12 +133,11 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 // findTriggeredPerNode is findTriggered for executions whose keys are base plus the name of a node. The
 // nodes may have changed since the trigger, and an edit may have turned EveryNode off.
 func (e *entry) findTriggeredPerNode(job *jobState, base string) (first *command.Result, err error) {
-	mayBePerNode := job.live.Definition.EveryNode || dueNearLastEdit(job, e.cmd.Now)
-	if !mayBePerNode || e.belowLevel(command.Level4) { // older releases in the cluster do not check this
+	if !mayHaveRecordPerNode(job, e.cmd.Now) || e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return nil, nil
 	}
 	_, err = e.hasRecord(job, base, func(exec string, x *store.Execution) bool {
-		if x.Generation == job.live.Generation {
+		if x.Generation == job.generation() {
 			first = &command.Result{Execution: exec, Status: x.Status}
 		}
 		return first != nil
@@ -151,21 +153,15 @@ func triggerEntry(exec string, x *store.Execution) store.TriggerEntry {
 	return store.TriggerEntry{At: x.ReadyAt, Exec: exec}
 }
 
-// awaitTime has a trigger wait for the start time that it names, in an index of its job (Later). The
-// planner watches only the earliest of these times (NextTrigger), and none while the job is paused.
-func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = store.Wait_WAIT_TRIGGER, "", 0, 0
+// isTimedTrigger reports whether x is a trigger that names its start time.
+func isTimedTrigger(x *store.Execution) bool { return x.TriggerTime != 0 }
+
+// parkTrigger stores a trigger among those of its job that wait for their start time. The planner
+// watches only the earliest of these times (NextTrigger), and none while the job is paused.
+func (e *entry) parkTrigger(job *jobState, exec string, x *store.Execution) error {
+	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForTriggerTime, "", 0, 0
 	t := triggerEntry(exec, x)
-	job.state.WaitingTriggers++
-	front, ok := e.m.triggerSearchStarts[job.id] // where searches of the index begin
-	beforeFront := ok && cmp.Or(cmp.Compare(t.At, front.At), strings.Compare(t.Exec, front.Exec)) < 0
-	if job.state.WaitingTriggers == 1 || beforeFront { // searches have to start at this one
-		e.m.triggerSearchStarts[job.id] = t
-	}
-	if err := e.tx.AssumeNoWaitingTrigger(job.id, t); err != nil { // the entry is new, which saves the store a lookup
-		return err
-	}
-	if err := e.tx.PutWaitingTrigger(job.id, t); err != nil {
+	if err := e.indexWaitingTrigger(job, t); err != nil {
 		return err
 	}
 	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
@@ -178,6 +174,21 @@ func (e *entry) awaitTime(job *jobState, exec string, x *store.Execution) error 
 	return e.setNextTrigger(job, t.At)
 }
 
+// indexWaitingTrigger adds a trigger to the index of those that wait for their time. If it is the
+// earliest, searches of that index begin at it from now on.
+func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
+	job.state.WaitingTriggers++
+	start, known := e.m.triggerSearchStarts[job.id]
+	beforeStart := known && cmp.Or(cmp.Compare(t.At, start.At), strings.Compare(t.Exec, start.Exec)) < 0
+	if job.state.WaitingTriggers == 1 || beforeStart {
+		e.m.triggerSearchStarts[job.id] = t
+	}
+	if err := e.tx.AssumeNoWaitingTrigger(job.id, t); err != nil { // the entry is new, which saves the store a lookup
+		return err
+	}
+	return e.tx.PutWaitingTrigger(job.id, t)
+}
+
 // unindexWaitingTrigger takes a trigger out of the index of those that wait for their time. The
 // caller sets the time of the next one.
 func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
@@ -187,9 +198,9 @@ func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execu
 	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
 }
 
-// stopAwaitingTime removes a trigger from those that wait for their time. If it was the first, the
+// unparkTrigger removes a trigger from those that wait for their time. If it was the first, the
 // planner waits for the next one.
-func (e *entry) stopAwaitingTime(job *jobState, exec string, x *store.Execution) error {
+func (e *entry) unparkTrigger(job *jobState, exec string, x *store.Execution) error {
 	if err := e.unindexWaitingTrigger(job, exec, x); err != nil || x.ReadyAt != job.state.NextTrigger {
 		return err
 	}
@@ -200,7 +211,7 @@ func (e *entry) stopAwaitingTime(job *jobState, exec string, x *store.Execution)
 // unless the job is paused.
 func (e *entry) scheduleFirstTrigger(job *jobState) error {
 	if !job.exists() || job.state.Paused || job.state.WaitingTriggers == 0 {
-		return e.setNextTrigger(job, 0)
+		return e.setNextTrigger(job, never)
 	}
 	first, err := e.firstTriggers(job, 1, math.MaxInt64)
 	if err != nil {
@@ -265,7 +276,7 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err != nil {
 		return nil, err
 	}
-	job.deferRemoval = true // a job with RemoveAfter must stay until all of them are handled
+	job.keepDuringCommand() // a job with RemoveAfter must stay until all of them are handled
 	for _, t := range due {
 		if e.atLimit() {
 			break
@@ -285,14 +296,13 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err := e.scheduleFirstTrigger(job); err != nil {
 		return nil, err
 	}
-	job.deferRemoval = false
 	return &command.Result{Changed: true}, e.removeIfDoneAndSave(job)
 }
 
 // removeIfDoneAndSave saves a job whose triggers have started, or missed their start deadline. It may be
 // removed with the last one.
 func (e *entry) removeIfDoneAndSave(job *jobState) error {
-	if err := e.removeIfDone(job); err != nil {
+	if err := e.removeIfDoneAfterCommand(job); err != nil {
 		return err
 	}
 	return e.saveJob(job)
@@ -301,7 +311,7 @@ func (e *entry) removeIfDoneAndSave(job *jobState) error {
 // waitingTrigger reads an execution that the index of waiting triggers names.
 func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
 	x, err := e.tx.Execution(job, exec)
-	if err == nil && x.GetWait() != store.Wait_WAIT_TRIGGER {
+	if err == nil && x.GetWait() != waitsForTriggerTime {
 		err = fmt.Errorf("trigger %s:%s does not wait for its time or %w", job, exec, errNoRecord)
 	}
 	return x, err
@@ -309,11 +319,11 @@ func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
 
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.
 func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) error {
-	x.Wait, x.Priority = store.Wait_WAIT_NONE, job.live.Definition.Priority
+	x.Wait, x.Priority = store.Wait_WAIT_NONE, job.definition().Priority
 	if boundToNode(x) && e.m.sessions[x.Target] == nil { // its node has left the cluster
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
-	if job.live.Definition.EveryNode && !boundToNode(x) {
+	if job.definition().EveryNode && !boundToNode(x) {
 		return e.startOnEachNode(job, exec, x)
 	}
 	return e.applyOverlap(job, exec, x)
@@ -340,7 +350,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 		e.workBytes += len(payload)
 		return e.tx.PutPayload(job.id, exec, payload)
 	}
-	keys, _, err := e.createPerNode(job, exec, copyTrigger, copyPayload)
+	keys, _, err := e.createExecutions(job, exec, copyTrigger, copyPayload)
 	if err != nil {
 		return err
 	}
@@ -378,18 +388,23 @@ func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
 	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
 	case x.Attempts > 0:
-		return conflict("execution %s has started or ended (%s)", c.Job, c.Execution, x.Status), nil
-	case x.Origin != store.Origin_ORIGIN_TRIGGER || x.Wait != store.Wait_WAIT_TRIGGER && x.Wait != store.Wait_WAIT_TURN:
-		return conflict("execution %s cannot be moved: it is not a trigger that waits (%s)", c.Job, c.Execution, x.Status), nil
+		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
+	case !isMovableTrigger(x):
+		return conflict("execution %s cannot be moved: it is not a trigger that waits (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
 	if err := e.stopWaiting(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	x.TriggerTime, x.ReadyAt = c.At, c.At
-	if err := e.awaitTime(job, c.Execution, x); err != nil {
+	if err := e.parkTrigger(job, c.Execution, x); err != nil {
 		return nil, err
 	}
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
+}
+
+// isMovableTrigger reports whether x is a trigger that waits for its start time, or in its job's queue.
+func isMovableTrigger(x *store.Execution) bool {
+	return x.Origin == store.Origin_ORIGIN_TRIGGER && (x.Wait == waitsForTriggerTime || x.Wait == waitsInJobQueue)
 }
 
 // listTriggers lists the triggers of a job that wait for their start time, earliest first, until fits
