@@ -249,7 +249,7 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	if s.options.Cluster == nil {
 		return invalid("node", "is no member: this scheduler has no cluster (Options.Cluster)")
 	}
-	members, votes := s.node.Voters(), 0
+	members, votes := s.node.HasVoteByMember(), 0
 	for _, voter := range members {
 		if voter {
 			votes++

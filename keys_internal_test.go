@@ -25,7 +25,7 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutBackfill":   func(tx *store.Tx) error { return tx.PutBackfill(id, &store.BackfillCount{}) },
 		"PutChange":     func(tx *store.Tx) error { return tx.PutChange(id, math.MaxUint64, &store.JobChange{}) },
 		"PutCheckpoint": func(tx *store.Tx) error { return tx.PutCheckpoint(id, exec, &store.Checkpoint{}) },
-		"PutEnd": func(tx *store.Tx) error {
+		"PutFollowNotice": func(tx *store.Tx) error {
 			return tx.PutFollowNotice(&store.FollowNotice{Parent: &store.Parent{Sequence: math.MaxUint64}})
 		},
 		"PutFollower":      func(tx *store.Tx) error { return tx.PutFollower(id, math.MaxUint64, &store.Follower{}) },
@@ -41,10 +41,10 @@ var longestKeys = func() map[string]func(*store.Tx) error {
 		"PutFailureIndex": func(tx *store.Tx) error { return tx.PutFailureIndex(&store.FailureIndex{}) },
 		"PutHeld":         func(tx *store.Tx) error { return tx.PutHeld(lock, &store.Held{}) },
 		"PutJob":          func(tx *store.Tx) error { return tx.PutJob(id, &store.Job{}) },
-		"PutLater": func(tx *store.Tx) error {
+		"PutWaitingTrigger": func(tx *store.Tx) error {
 			return tx.PutWaitingTrigger(id, store.TriggerEntry{At: math.MaxInt64, Exec: exec})
 		},
-		"PutKept": func(tx *store.Tx) error {
+		"PutEndedTrigger": func(tx *store.Tx) error {
 			return tx.PutEndedTrigger(id, store.KeyedTrigger, store.TriggerEntry{At: math.MaxInt64, Exec: exec})
 		},
 		"PutLoading":    func(tx *store.Tx) error { return tx.PutLoading(&store.Loading{}) },

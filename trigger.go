@@ -271,7 +271,7 @@ func (s *Scheduler) executionsPerDueTime(id string) int {
 	if err != nil || !old.Job.GetDefinition().GetEveryNode() {
 		return 1
 	}
-	return max(1, len(s.node.Voters())) // it also lists members without a vote
+	return max(1, len(s.node.HasVoteByMember())) // it also lists members without a vote
 }
 
 // planBackfill returns what a backfill would create, for a dry run: the due times for which the

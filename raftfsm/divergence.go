@@ -68,7 +68,7 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 // that differ from a majority. It returns false if there is no majority.
 func (srv *rpcServer) stopDivergedMembers(index uint64) (decided bool) {
 	n := srv.node
-	members := n.allMembers()
+	members := n.HasVoteByMember()
 	sums := srv.askChecksums(index, members)
 	majority, ok := majorityChecksum(sums, members)
 	if !ok {

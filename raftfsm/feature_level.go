@@ -44,7 +44,7 @@ func (n *Node) Below(level uint32) (map[string]uint32, error) {
 	if n.cfg.Cluster == nil {
 		return below, nil
 	}
-	members := n.allMembers()
+	members := n.HasVoteByMember()
 	err := n.st.View(func(r *store.Reader) error {
 		for node := range members {
 			if node == n.id {

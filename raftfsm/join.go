@@ -232,11 +232,11 @@ func (n *Node) membership(node string) (raft.ServerSuffrage, bool) {
 	return 0, false
 }
 
-// Voters returns the names of all members. The value is true for those that vote.
-func (n *Node) Voters() map[string]bool { return n.allMembers() }
+// Voters is another name for HasVoteByMember.
+func (n *Node) Voters() map[string]bool { return n.HasVoteByMember() }
 
-// allMembers returns for each member in Raft's configuration whether it votes.
-func (n *Node) allMembers() map[string]bool {
+// HasVoteByMember returns for each member in Raft's configuration whether it votes.
+func (n *Node) HasVoteByMember() map[string]bool {
 	out := map[string]bool{}
 	f := n.raft.GetConfiguration()
 	if f.Error() != nil {

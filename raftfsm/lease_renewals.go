@@ -178,10 +178,10 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	return err
 }
 
-// LastBeat returns when a node's incarnation last renewed its lease at this leader, and the
+// LeaseStart returns when a node's incarnation last renewed its lease at this leader, and the
 // leader's term. The time is never before this node began to lead. For this node itself, it is the
-// current time. If this node does not lead, LastBeat returns ErrNoLeader.
-func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uint64, err error) {
+// current time. If this node does not lead, LeaseStart returns ErrNoLeader.
+func (n *Node) LeaseStart(node string, incarnation uint64) (at time.Time, term uint64, err error) {
 	term = n.raft.CurrentTerm()
 	since := n.leadership.leadsSince.Load()
 	if !n.IsLeader() || since == nil {
@@ -197,22 +197,22 @@ func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uin
 	return at, term, nil
 }
 
-// LastSign returns since when a node's incarnation (one start of it) has been silent, and this leader's
-// term. That is when its newest lease renewal arrived, even one that is still being checked. So it does
-// not show whether the lease is valid: use LastBeat for that.
-func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uint64, err error) {
-	lastAccepted, term, err := n.LastBeat(node, incarnation)
-	lastArrived := n.Sign(node, incarnation)
+// SilentSince returns since when a node's incarnation (one start of it) has been silent, and this leader's
+// term. That is when its newest lease renewal arrived, even one that is still being checked, but not before
+// this node began to lead. It does not show whether the lease is valid: use LeaseStart for that.
+func (n *Node) SilentSince(node string, incarnation uint64) (at time.Time, term uint64, err error) {
+	lastAccepted, term, err := n.LeaseStart(node, incarnation)
+	lastArrived := n.LastHeard(node, incarnation)
 	if err == nil && lastArrived.After(lastAccepted) {
 		return lastArrived, term, nil
 	}
 	return lastAccepted, term, err
 }
 
-// Sign returns the time of the last sign of life from an incarnation (one start) of a node: its newest
+// LastHeard returns the time of the last sign of life from an incarnation (one start) of a node: its newest
 // lease renewal here. One that is still being checked counts too, because the check can be slow. The time
 // is zero if there was none, and now for this node itself.
-func (n *Node) Sign(node string, incarnation uint64) time.Time {
+func (n *Node) LastHeard(node string, incarnation uint64) time.Time {
 	if node == n.id {
 		return time.Now()
 	}
@@ -231,7 +231,7 @@ func (n *Node) Deposed(node string, incarnation uint64) bool {
 	if d == nil || d.node != node || !n.IsLeader() {
 		return false
 	}
-	renewedSinceElection := n.Sign(node, incarnation).After(d.elected)
+	renewedSinceElection := n.LastHeard(node, incarnation).After(d.elected)
 	return !renewedSinceElection
 }
 
@@ -256,3 +256,16 @@ func (n *Node) sessionExpired(node string, incarnation uint64) (ended bool) {
 	})
 	return ended || err != nil
 }
+
+// LastBeat is another name for LeaseStart.
+func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uint64, err error) {
+	return n.LeaseStart(node, incarnation)
+}
+
+// LastSign is another name for SilentSince.
+func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uint64, err error) {
+	return n.SilentSince(node, incarnation)
+}
+
+// Sign is another name for LastHeard.
+func (n *Node) Sign(node string, incarnation uint64) time.Time { return n.LastHeard(node, incarnation) }

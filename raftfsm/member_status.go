@@ -104,7 +104,7 @@ func (n *Node) membersReport() *Report {
 	// An upgrade takes effect once all members have supported its feature level for long enough.
 	age := n.rollbackClock.age()
 	out := &Report{Applied: applied, Level: age.Level, LevelSupportedFor: int64(age.Age)}
-	for _, node := range slices.Sorted(maps.Keys(n.allMembers())) {
+	for _, node := range slices.Sorted(maps.Keys(n.HasVoteByMember())) {
 		if node == n.id {
 			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied})
 		} else {
@@ -198,7 +198,7 @@ type Member struct {
 // Members returns the status of all members by name.
 func (n *Node) Members() map[string]Member {
 	out := map[string]Member{}
-	for node, voter := range n.allMembers() {
+	for node, voter := range n.HasVoteByMember() {
 		out[node] = Member{Voter: voter}
 	}
 	n.members.mu.Lock()

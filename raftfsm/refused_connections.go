@@ -182,5 +182,5 @@ func (srv *rpcServer) tryContact(ctx context.Context, body []byte) (code byte, a
 // It may have died, or just lost them. It is also true for the previous leader, if this node replaced
 // it because it fell silent.
 func (n *Node) HungUp(node string, incarnation uint64) bool {
-	return n.renewals.lastHangUp(node).After(n.Sign(node, incarnation)) || n.Deposed(node, incarnation)
+	return n.renewals.lastHangUp(node).After(n.LastHeard(node, incarnation)) || n.Deposed(node, incarnation)
 }

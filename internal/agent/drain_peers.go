@@ -54,7 +54,7 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 // neededBy reports whether one of the given peers runs attempts whose results could not be committed
 // without this node, because too few voters stay.
 func (a *Agent) neededBy(peers peerGroup) bool {
-	voters := a.node.Voters()
+	voters := a.node.HasVoteByMember()
 	if !voters[a.cfg.Name] {
 		return false
 	}

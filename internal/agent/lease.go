@@ -89,7 +89,7 @@ func (a *Agent) Behind() bool {
 
 // Removed reports whether this node knows that it is not a member of its cluster any more.
 func (a *Agent) Removed() bool {
-	members := a.node.Voters() // and those without a vote
+	members := a.node.HasVoteByMember() // and those without a vote
 	_, member := members[a.cfg.Name]
 	return len(members) > 0 && !member
 }

@@ -47,7 +47,7 @@ func (l *leader) expireLeases(expired *expiredLeases, sessions map[string]*store
 // currentTerm returns the Raft term in which this node leads, false if it does not lead.
 func (l *leader) currentTerm() (term uint64, leads bool) {
 	const anyIncarnation = 0
-	_, term, err := l.Node.LastBeat(l.Name, anyIncarnation) // returns the term with each renewal time, and fails on a follower
+	_, term, err := l.Node.LeaseStart(l.Name, anyIncarnation) // returns the term with each renewal time, and fails on a follower
 	return term, err == nil
 }
 
@@ -74,7 +74,7 @@ func (l *leader) detectLostLease(node string, sess *store.Session, term uint64) 
 	if sess.Expired { // not new
 		return false
 	}
-	renewed, currentTerm, err := l.Node.LastBeat(node, sess.Incarnation)
+	renewed, currentTerm, err := l.Node.LeaseStart(node, sess.Incarnation)
 	if err != nil || currentTerm != term {
 		return false
 	}

@@ -54,7 +54,7 @@ func (d *deadNodes) has(node string, incarnation uint64, renewed time.Time) bool
 // isKnownDead reports whether one start (incarnation) of a node was found dead because its port
 // refuses connections, and no lease renewal has arrived since.
 func (l *leader) isKnownDead(node string, incarnation uint64) bool {
-	lastRenewal := l.Node.Sign(node, incarnation)
+	lastRenewal := l.Node.LastHeard(node, incarnation)
 	return l.dead.has(node, incarnation, lastRenewal)
 }
 
@@ -90,7 +90,7 @@ func (l *leader) findDeadNodes() {
 		}
 		trying.Wait()
 		for node, s := range suspects {
-			if s.isDead(l.Name, l.Node.Voters(), time.Now()) && !l.isKnownDead(node, s.incarnation) {
+			if s.isDead(l.Name, l.Node.HasVoteByMember(), time.Now()) && !l.isKnownDead(node, s.incarnation) {
 				l.Logger.Warn("chronos: machine of a node refuses connections to its port, so the node is dead", "node", node)
 				l.dead.add(node, s.incarnation)
 			}
@@ -104,7 +104,7 @@ func (l *leader) mayBeDead(node string, sess *store.Session) bool {
 	if node == l.Name || sess.Expired || takesNoAttempts(sess) {
 		return false
 	}
-	heard, _, err := l.Node.LastSign(node, sess.Incarnation)
+	heard, _, err := l.Node.SilentSince(node, sess.Incarnation)
 	if err != nil {
 		return false
 	}
@@ -118,7 +118,7 @@ func (l *leader) probeFromAllVoters(node string, s *suspect) {
 	ctx, cancel := context.WithTimeout(l.ctx, refusalValidFor/2)
 	defer cancel()
 	var asked sync.WaitGroup
-	for voter, hasVote := range l.Node.Voters() {
+	for voter, hasVote := range l.Node.HasVoteByMember() {
 		if !hasVote || voter == node {
 			continue
 		}

@@ -117,12 +117,12 @@ func (l *leader) logIfNodeIsBack(m *renewalMonitor, node string, sess *store.Ses
 // which this leader did not listen does not count against a node. But it does not release one that is
 // unschedulable already: that takes a renewal that has really arrived.
 func (l *leader) silentSince(m *renewalMonitor, node string, sess *store.Session) (since time.Time, term uint64, err error) {
-	lastRenewalOrElection, term, err := l.Node.LastSign(node, sess.Incarnation)
+	lastRenewalOrElection, term, err := l.Node.SilentSince(node, sess.Incarnation)
 	if err != nil {
 		return time.Time{}, 0, err
 	}
 	if unschedulable := sess.Held; unschedulable {
-		lastRenewal := l.Node.Sign(node, sess.Incarnation)
+		lastRenewal := l.Node.LastHeard(node, sess.Incarnation)
 		return lastRenewal, term, nil
 	}
 	if m.listeningSince.After(lastRenewalOrElection) {

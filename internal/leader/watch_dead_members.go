@@ -33,7 +33,7 @@ func (l *leader) removeDeadMembers() {
 // forgetRemovedNodes deletes the sessions of nodes that are no longer members, once their lease
 // has expired. Where each process has a new random name, sessions would accumulate.
 func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session, failures *retryLog) {
-	hasVoteByMember := l.Node.Voters()
+	hasVoteByMember := l.Node.HasVoteByMember()
 	// A list without this node is not reliable. Below level 2, members do not know the Forget command.
 	if _, known := hasVoteByMember[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
 		return

@@ -10,9 +10,9 @@ const (
 	MaxWeight = 6_000     // cells that one entry may write
 	MaxBytes  = 500 << 10 // size of its commands, below the 512 KiB that Raft suggests
 
-	// MaxEndedPerCommand bounds the executions or records that one command ends or deletes, so that
+	// MaxRecordsPerCommand bounds the executions or records that one command ends or deletes, so that
 	// other entries get their turn in between.
-	MaxEndedPerCommand = 500
+	MaxRecordsPerCommand = 500
 
 	// MaxImplicitVersionSize is the size of the largest definition whose first version has no record until
 	// the first edit. That edit writes it, too, and no command says how large it is.
@@ -51,17 +51,17 @@ func Weight(c *Command, commandBytes int) int {
 			n += cellsForRecord(len(rec.Key) + len(rec.Payload))
 		}
 	case *Command_Unload, *Command_PruneEvents:
-		n += cellsPerDeletedKey * MaxEndedPerCommand
+		n += cellsPerDeletedKey * MaxRecordsPerCommand
 	case *Command_CancelBackfill, *Command_Expire, *Command_Forget, *Command_IndexFailures:
-		n += cellsPerEndedExecution * MaxEndedPerCommand
+		n += cellsPerEndedExecution * MaxRecordsPerCommand
 	case *Command_Delete:
-		n += cellsPerEndedExecution*MaxEndedPerCommand + cellsPerJobChange
+		n += cellsPerEndedExecution*MaxRecordsPerCommand + cellsPerJobChange
 	case *Command_Resolve:
 		n += cellsPerEndedExecution * endedAtMost(b.Resolve.GetLimit())
 	case *Command_Prune:
 		n += cellsPerEndedExecution * endedAtMost(b.Prune.GetLimit())
 		if deletesOldVersions := b.Prune.GetKeepVersions() > 0; deletesOldVersions {
-			n += cellsPerDeletedKey * MaxEndedPerCommand
+			n += cellsPerDeletedKey * MaxRecordsPerCommand
 		}
 	case *Command_Finish, *Command_HandBack:
 		n += cellsPerRun + cellsForBytes(commandBytes)
@@ -99,10 +99,10 @@ func TooBusyForVersions(st *store.Schedule) bool {
 }
 
 // endedAtMost returns how many executions a command with this limit ends or deletes at most. A limit
-// of 0 means MaxEndedPerCommand.
+// of 0 means MaxRecordsPerCommand.
 func endedAtMost(limit uint32) int {
-	if limit == 0 || limit > MaxEndedPerCommand {
-		return MaxEndedPerCommand
+	if limit == 0 || limit > MaxRecordsPerCommand {
+		return MaxRecordsPerCommand
 	}
 	return int(limit)
 }

@@ -54,7 +54,7 @@ func TestPruneManyPayloads(t *testing.T) {
 	for left := uint64(failed); left > 0; {
 		res := s.entry(&command.Command{Now: s.now, Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Before: s.now}}})[0]
 		_, st := s.state("j")
-		if removed := left - st.Rows; removed != attachmentsMax || st.Rows > 0 && res.Count < command.MaxEndedPerCommand {
+		if removed := left - st.Rows; removed != attachmentsMax || st.Rows > 0 && res.Count < command.MaxRecordsPerCommand {
 			t.Fatalf("an entry removed %d records and left %d, and answered with %v", removed, st.Rows, res)
 		}
 		left = st.Rows

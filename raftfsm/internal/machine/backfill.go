@@ -239,7 +239,7 @@ func (e *entry) listBackfilled(job *jobState, progress *store.BackfillCount, fro
 		}
 		wanted := x.Backfill == progress.Number && x.Status == store.Status_STATUS_PENDING
 		read++
-		commandIsFull := read > indexReadMax || len(found) == command.MaxEndedPerCommand
+		commandIsFull := read > indexReadMax || len(found) == command.MaxRecordsPerCommand
 		if commandIsFull || wanted && !e.countWorkIfFits(x) {
 			next = exec
 			return false, nil

@@ -85,7 +85,7 @@ func TestCancelLargeBackfill(t *testing.T) {
 	canceled, entries := uint64(0), 0
 	for from := ""; entries == 0 || from != ""; entries++ {
 		res := s.entry(&command.Command{Now: s.now, Body: &command.Command_CancelBackfill{CancelBackfill: &command.CancelBackfill{Job: "j", Id: "b", From: from}}})[0]
-		if res.Count > command.MaxEndedPerCommand {
+		if res.Count > command.MaxRecordsPerCommand {
 			t.Fatalf("one entry canceled %d", res.Count)
 		}
 		canceled, from = canceled+res.Count, res.Cursor

@@ -78,7 +78,7 @@ func (e *entry) pruneEvents(c *command.PruneEvents) (*command.Result, error) {
 		// The checksum lets a reader that stopped at this event verify its position.
 		removed = &store.RemovedEvents{Number: last, Check: rec.Check}
 		size += len(rec.List)
-		return len(old) < command.MaxEndedPerCommand && size < pruneReadMax, nil
+		return len(old) < command.MaxRecordsPerCommand && size < pruneReadMax, nil
 	})
 	if err != nil || len(old) == 0 {
 		return &command.Result{}, err

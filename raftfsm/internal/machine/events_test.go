@@ -50,13 +50,13 @@ func (s *scenario) pruneEvents() *command.Command {
 func TestPruneEventsInSteps(t *testing.T) {
 	s := newScenario(t, 1)
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level4}}})
-	const jobs = command.MaxEndedPerCommand + 100
+	const jobs = command.MaxRecordsPerCommand + 100
 	for i := range jobs {
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Put{Put: &command.Put{Job: fmt.Sprint("job-", i), Definition: &store.Definition{Handler: "h"}}}})
 	}
 	through := s.f.st.Applied().GetEvents() - 10
 	prune := &command.Command{Now: s.now, Body: &command.Command_PruneEvents{PruneEvents: &command.PruneEvents{Through: through}}}
-	for _, want := range []uint64{jobs - command.MaxEndedPerCommand, 10, 10} {
+	for _, want := range []uint64{jobs - command.MaxRecordsPerCommand, 10, 10} {
 		changed := s.f.st.Applied().GetEventRecords() > 10
 		if res := s.entry(prune)[0]; res.Changed != changed {
 			t.Errorf("%d records are left: %v", want, res)

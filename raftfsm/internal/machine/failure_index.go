@@ -83,7 +83,7 @@ func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error)
 		if store.InFailureIndex(x.Status) {
 			found = append(found, failureOf(job, exec, x))
 		}
-		if read < limit && size < indexReadSize && len(found) < command.MaxEndedPerCommand {
+		if read < limit && size < indexReadSize && len(found) < command.MaxRecordsPerCommand {
 			return true, nil
 		}
 		next = &store.FailureIndex{Job: job, Execution: exec}

@@ -240,7 +240,7 @@ func (e *entry) listQueued(job *jobState, fits func(*store.Execution) bool) (out
 // repeats the command until that is empty.
 func (e *entry) endJobQueuesFor(node string, res *command.Result) error {
 	var found []sweptExecution
-	budget := command.MaxEndedPerCommand - int(res.Count)
+	budget := command.MaxRecordsPerCommand - int(res.Count)
 	for _, queue := range slices.Sorted(maps.Keys(e.m.waitingInJobQueue)) {
 		if len(found) >= budget {
 			break

@@ -80,7 +80,7 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 	if restore == nil || !bytes.Equal(restore.Id, c.Restore) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	n, err := e.tx.Unload(command.MaxEndedPerCommand)
+	n, err := e.tx.Unload(command.MaxRecordsPerCommand)
 	if err != nil {
 		return nil, err
 	}

@@ -185,7 +185,7 @@ func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Ac
 		if want(exec, a) {
 			found = append(found, sweptExecution{job, exec})
 		}
-		if len(found) >= command.MaxEndedPerCommand {
+		if len(found) >= command.MaxRecordsPerCommand {
 			res.Cursor = store.JoinID(job, exec)
 			return false, nil
 		}

@@ -42,7 +42,7 @@ func TestRemoveNodeWithQueues(t *testing.T) {
 	}
 	do(&command.Command{Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level}}})
 	do(&command.Command{Body: &command.Command_Open{Open: &command.Open{Node: "a", Incarnation: 1, Capacity: 10_000, Handlers: []string{"h"}, Features: command.Level}}})
-	for i := range command.MaxEndedPerCommand + 100 {
+	for i := range command.MaxRecordsPerCommand + 100 {
 		job := fmt.Sprintf("j%03d", i)
 		do(&command.Command{Body: &command.Command_Put{Put: &command.Put{Job: job, Definition: &store.Definition{Handler: "h", EveryNode: true, Overlap: store.Overlap_OVERLAP_QUEUE}}}})
 		for _, id := range []string{"1", "2"} {
@@ -60,7 +60,7 @@ func TestRemoveNodeWithQueues(t *testing.T) {
 		t.Error("the session is still there")
 	}
 	left := 0
-	for i := range command.MaxEndedPerCommand + 100 {
+	for i := range command.MaxRecordsPerCommand + 100 {
 		_, st := s.state(fmt.Sprintf("j%03d", i))
 		left += int(store.Unfinished(st))
 	}

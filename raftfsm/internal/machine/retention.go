@@ -20,7 +20,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if job.record == nil {
 		return notFound("job", c.Job), nil
 	}
-	limit := command.MaxEndedPerCommand
+	limit := command.MaxRecordsPerCommand
 	if c.Limit > 0 {
 		limit = min(limit, int(c.Limit))
 	}
@@ -59,7 +59,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 
 // askForAnotherPrune has the planner repeat a Prune command, which it does after the highest possible
 // Count.
-func askForAnotherPrune(res *command.Result) { res.Count = command.MaxEndedPerCommand }
+func askForAnotherPrune(res *command.Result) { res.Count = command.MaxRecordsPerCommand }
 
 // changeExpired reports whether a record of who changed a job is past the age limit (c.Before). Without
 // such a limit, it expires with the version of the definition that it refers to.
@@ -145,13 +145,13 @@ func (e *entry) removeJob(job *jobState) error {
 	var versions []uint64
 	err := e.tx.Versions(job.id, 0, func(n uint64, _ *store.Version) (bool, error) {
 		versions = append(versions, n)
-		return len(versions) <= command.MaxEndedPerCommand, nil
+		return len(versions) <= command.MaxRecordsPerCommand, nil
 	})
 	if err != nil {
 		return err
 	}
 	for i, n := range versions {
-		if i == command.MaxEndedPerCommand { // more are left, for the next command
+		if i == command.MaxRecordsPerCommand { // more are left, for the next command
 			return e.saveJob(job)
 		}
 		if err := e.tx.DeleteVersion(job.id, n); err != nil {
@@ -405,7 +405,7 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 			err = e.tx.DeleteVersion(job.id, n)
 		}
 	}
-	return len(old) == command.MaxEndedPerCommand, err
+	return len(old) == command.MaxRecordsPerCommand, err
 }
 
 // selectOldVersions lists versions of a job that were replaced before c.ReplacedBefore, except the newest
@@ -424,7 +424,7 @@ func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint
 			}
 		}
 		candidate, job.state.PruneVersionsFrom = n, n
-		return candidate <= lastRemovable && len(old) < command.MaxEndedPerCommand, nil
+		return candidate <= lastRemovable && len(old) < command.MaxRecordsPerCommand, nil
 	})
 	return old, err
 }

@@ -37,19 +37,19 @@ func TestForgetManyVersions(t *testing.T) {
 		rec, _ := s.state("j")
 		return rec == nil
 	}
-	for range command.MaxEndedPerCommand + 10 {
+	for range command.MaxRecordsPerCommand + 10 {
 		put()
 	}
 	remove()
 	if prune() {
 		t.Fatal("one entry took all versions away")
 	}
-	if n := put(); n != command.MaxEndedPerCommand+12 { // the deletion is one, too
+	if n := put(); n != command.MaxRecordsPerCommand+12 { // the deletion is one, too
 		t.Errorf("put between two steps is version %d", n)
 	}
 	remove()
 	for !prune() {
-		if len(s.logs) > 2*command.MaxEndedPerCommand {
+		if len(s.logs) > 2*command.MaxRecordsPerCommand {
 			t.Fatal("it is never forgotten")
 		}
 	}

@@ -272,7 +272,7 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if !job.exists() || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now { // ExpectAt: the earliest start time that the planner saw
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
-	due, err := e.firstTriggers(job, command.MaxEndedPerCommand, e.now)
+	due, err := e.firstTriggers(job, command.MaxRecordsPerCommand, e.now)
 	if err != nil {
 		return nil, err
 	}
