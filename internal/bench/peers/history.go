@@ -87,14 +87,16 @@ func (c *child) measureHistory(dir string, long bool) error {
 		}
 	}
 	z := c.Settings.Sizes
+	var noops atomic.Int64
 	if err := c.measurePunctuality(z.HistJobs, int(z.Late.Seconds()), func(c *child, t *ticks) error {
 		// Handle can not be taken back: what is fed later has a handler of its own
 		stop, err := s.run(func(_ context.Context, x chronos.Execution) error {
+			noops.Add(1)
 			if x.Origin == chronos.OriginSchedule {
 				t.startDue(jobNumber(x.Job), x.Due, time.Now())
 			}
 			return nil
-		}, secondlyJobs(z.HistJobs))
+		}, c.withoutSkipsIfShort(secondlyJobs(z.HistJobs)))
 		if err != nil {
 			return err
 		}
@@ -102,7 +104,8 @@ func (c *child) measureHistory(dir string, long bool) error {
 	}); err != nil {
 		return err
 	}
-	return c.saturate(s)
+	noops.Store(0)
+	return c.saturate(s, &noops)
 }
 
 // measurePages measures how fast the first page of a job's executions is read, for jobs at random.
@@ -126,7 +129,8 @@ func (c *child) measurePages(s *scheduler) error {
 }
 
 // saturate runs as many executions as possible, and measures how much processor time one costs.
-func (c *child) saturate(s *scheduler) error {
+// noops counts the starts of the earlier handler, which still runs executions that a stop has requeued.
+func (c *child) saturate(s *scheduler, noops *atomic.Int64) error {
 	jobs, f := jobsToBackfill(c.Settings.Sizes.HistJobs), &feed{lose: int64(c.Settings.Lose)}
 	jobs = jobs[:min(len(jobs), c.Settings.Sizes.Feeds)]
 	for i := range jobs {
@@ -157,7 +161,7 @@ func (c *child) saturate(s *scheduler) error {
 		}
 	}
 	after, err := s.countSucceeded(c.ctx)
-	c.control("rows that succeeded, for as many starts", f.counted(), after-before)
+	c.control("rows that succeeded, for as many starts", f.counted(), after-before-noops.Load())
 	return err
 }
 
@@ -338,7 +342,10 @@ func retentionChronos(c *child) error {
 		return err
 	}
 	pruned := c.watchPruning(s, w, began.Add(c.Settings.Sizes.Retention))
-	if err := stop(); err != nil {
+	if c.Settings.Short {
+		err = c.awaitSweep(s)
+	}
+	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
 	w.reportPruning(c)
@@ -352,6 +359,17 @@ func retentionChronos(c *child) error {
 	}
 	c.control("ledgers that became smaller", c.counted(within), 1)
 	return err
+}
+
+// awaitSweep waits until every job has fewer records than it began with, for at most two minutes.
+// On a busy machine, the first sweep may end later than a short run.
+func (c *child) awaitSweep(s *scheduler) error {
+	for began := time.Now(); time.Since(began) < 2*time.Minute && pause(c.ctx, time.Second); {
+		if most, _, err := c.countRows(s); err != nil || most < int64(c.rowsEach()) {
+			return err
+		}
+	}
+	return c.ctx.Err()
 }
 
 // watchPruning notes when old records are removed, until a time. It returns how many are removed in

@@ -43,7 +43,7 @@ func lateChronos(c *child, t *ticks) error {
 	for i := range jobs {
 		jobs[i] = chronos.Job{ID: jobName(i), Schedule: chronos.Cron(everySecond), Handler: "noop"}
 	}
-	stop, err := s.run(handle, jobs)
+	stop, err := s.run(handle, c.withoutSkipsIfShort(jobs))
 	if err != nil {
 		return err
 	}
@@ -56,6 +56,17 @@ func lateChronos(c *child, t *ticks) error {
 	ended, err := s.countSucceeded(c.ctx)
 	c.control("rows that succeeded, for as many starts", ended, t.all.Load())
 	return err
+}
+
+// withoutSkipsIfShort has jobs run for every due time in a short run. Its measurements share the
+// machine, and with the default policies a stall of a second skips a due time.
+func (c *child) withoutSkipsIfShort(jobs []chronos.Job) []chronos.Job {
+	if c.Settings.Short {
+		for i := range jobs {
+			jobs[i].Overlap, jobs[i].Misfire = chronos.OverlapAllowAll, chronos.MisfireAll
+		}
+	}
+	return jobs
 }
 
 func lateRobfig(c *child, t *ticks) error {

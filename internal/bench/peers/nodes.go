@@ -6,6 +6,7 @@ import (
 	"errors"
 	"fmt"
 	"net"
+	"os"
 	"sync/atomic"
 	"time"
 
@@ -170,17 +171,11 @@ type team struct {
 
 // newTeam starts a cluster, each node in a process of its own.
 func (c *child) newTeam(size int, args map[string]string) (*team, error) {
-	t := &team{c: c, args: args, nodes: make([]*process, size)}
-	for i := range size {
-		l, err := new(net.ListenConfig).Listen(c.ctx, "tcp", "127.0.0.1:0") // a port that is free
-		if err != nil {
-			return nil, err
-		}
-		t.peers = append(t.peers, chronos.Peer{Node: fmt.Sprintf("node-%d", i), Addr: l.Addr().String()})
-		if err := l.Close(); err != nil {
-			return nil, err
-		}
+	peers, err := peersOnLowPorts(c.ctx, size)
+	if err != nil {
+		return nil, err
 	}
+	t := &team{c: c, args: args, peers: peers, nodes: make([]*process, size)}
 	for i := range size {
 		if err := t.launch(i); err != nil {
 			t.end()
@@ -188,6 +183,23 @@ func (c *child) newTeam(size int, args map[string]string) (*team, error) {
 		}
 	}
 	return t, nil
+}
+
+// peersOnLowPorts gives each node a free port below those that the system hands out, so that no other
+// program is given it while the node is down. The process ID keeps parallel measurements apart.
+func peersOnLowPorts(ctx context.Context, size int) (peers []chronos.Peer, err error) {
+	first := 20_000 + os.Getpid()*size%10_000
+	for port := first; port < first+100; port++ {
+		var l net.Listener
+		if l, err = new(net.ListenConfig).Listen(ctx, "tcp", fmt.Sprint("127.0.0.1:", port)); err != nil {
+			continue
+		}
+		peers = append(peers, chronos.Peer{Node: fmt.Sprintf("node-%d", len(peers)), Addr: l.Addr().String()})
+		if err := l.Close(); err != nil || len(peers) == size {
+			return peers, err
+		}
+	}
+	return nil, errors.Join(errors.New("too few ports are free"), err)
 }
 
 // launch starts the process of a node.
@@ -247,7 +259,11 @@ func (t *team) leader() (int, error) {
 
 // nodesThree measures how many executions a cluster of three runs in a second.
 func nodesThree(c *child) error {
-	t, err := c.newTeam(3, nil)
+	args := map[string]string{}
+	if c.Settings.Short { // on a shared machine the default lease may expire, and attempts run twice
+		args["lease"] = "1m"
+	}
+	t, err := c.newTeam(3, args)
 	if err != nil {
 		return err
 	}

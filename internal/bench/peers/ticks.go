@@ -139,6 +139,7 @@ func (c *child) measurePunctuality(jobs, seconds int, run func(*child, *ticks) e
 		used, n = processorTime(), t.all.Load()
 		time.Sleep(time.Until(to.Add(-time.Millisecond)))
 		used, n = processorTime()-used, t.all.Load()-n
+		c.awaitLastStarts(t, from, to)
 	}()
 	c.measured = measured
 	if err := run(c, t); err != nil {
@@ -154,16 +155,26 @@ func (c *child) measurePunctuality(jobs, seconds int, run func(*child, *ticks) e
 	return nil
 }
 
+// awaitLastStarts gives the last handlers time to start, and a second start for a due time to show.
+// A short run shares the machine with others, so it also waits for starts that are still missing.
+func (c *child) awaitLastStarts(t *ticks, from, to time.Time) {
+	time.Sleep(1500 * time.Millisecond)
+	if !c.Settings.Short || t.lose > 0 { // forgotten starts never come
+		return
+	}
+	for time.Since(to) < spareRounds/2*time.Second {
+		if _, missing := t.lateness(from, to); missing == 0 || !pause(c.ctx, time.Second) {
+			return
+		}
+	}
+}
+
 // untilMeasured waits until the measured seconds are over, and then a little for the last handlers.
 func (c *child) untilMeasured() error {
 	select {
 	case err := <-c.measured:
-		if err != nil {
-			return err
-		}
+		return err
 	case <-c.ctx.Done():
 		return c.ctx.Err()
 	}
-	time.Sleep(1500 * time.Millisecond)
-	return nil
 }
