@@ -9,6 +9,7 @@ import (
 	"flag"
 	"fmt"
 	"io"
+	"maps"
 	"math/rand/v2"
 	"net"
 	"os"
@@ -326,25 +327,42 @@ func (c *cluster) checkNewer(node, id string) {
 	if level := c.level(node); level != newest {
 		c.t.Errorf("level %d with a job that needs %d", level, newest)
 	}
-	l, err := c.ask(node, order{Op: "ledger", Job: chronos.Job{ID: id}})
-	if err != nil {
-		c.t.Fatal(err)
+	ran := successes(c.awaitLedger(node, id, "two successes", func(rows []chronos.Execution) bool { return len(successes(rows)) >= 2 }))
+	// The rate counts assignments, whose times the ledger lacks. Each comes no sooner than its due time
+	// and a period after the one before, however late a process is.
+	var earliest time.Time
+	for _, x := range ran {
+		if x.Due.After(earliest) {
+			earliest = x.Due
+		}
+		if x.EndedAt.Before(earliest) {
+			c.t.Errorf("%s due %v ended at %v, and its rate allows no start before %v", id, x.Due, x.EndedAt, earliest)
+		}
+		earliest = earliest.Add(ratePeriod)
 	}
-	var ends []time.Time // each attempt takes the same time
-	for _, x := range l.Rows {
-		if x.Status == chronos.StatusSucceeded {
-			ends = append(ends, x.EndedAt)
+}
+
+// successes returns the executions that succeeded, oldest first.
+func successes(rows []chronos.Execution) []chronos.Execution {
+	rows = slices.DeleteFunc(slices.Clone(rows), func(x chronos.Execution) bool { return x.Status != chronos.StatusSucceeded })
+	slices.SortFunc(rows, func(a, b chronos.Execution) int { return a.Due.Compare(b.Due) })
+	return rows
+}
+
+// awaitLedger reads a job's ledger on a node until it has what is wanted.
+func (c *cluster) awaitLedger(node, job, wanted string, has func([]chronos.Execution) bool) []chronos.Execution {
+	c.t.Helper()
+	for began := time.Now(); time.Since(began) < patience; time.Sleep(100 * time.Millisecond) {
+		l, err := c.ask(node, order{Op: "ledger", Job: chronos.Job{ID: job}})
+		if err != nil {
+			c.t.Fatal(err)
+		}
+		if has(l.Rows) {
+			return l.Rows
 		}
 	}
-	slices.SortFunc(ends, time.Time.Compare)
-	if len(ends) < 2 {
-		c.t.Errorf("%d successes in %d rows of a job that needs more", len(ends), len(l.Rows))
-	}
-	for i := 1; i < len(ends); i++ {
-		if between := ends[i].Sub(ends[i-1]); between < ratePeriod-time.Second { // a process may be late
-			c.t.Errorf("attempts %v apart, and one may start in %v", between, ratePeriod)
-		}
-	}
+	c.t.Fatalf("the ledger of %s on %s lacks %s:\n%s", job, node, wanted, c.logOf(node))
+	return nil
 }
 
 // newest is the feature level that needsMore asks for.
@@ -462,12 +480,14 @@ func (c *cluster) put(node string, job chronos.Job) {
 func (c *cluster) check(job string, begin, end time.Time) {
 	c.t.Helper()
 	for _, n := range c.names {
-		l, err := c.ask(n, order{Op: "ledger", Job: chronos.Job{ID: job}})
-		if err != nil {
-			c.t.Fatal(err)
-		}
+		c.mu.Lock()
+		startsBefore := maps.Clone(c.starts) // the ledger cannot count attempts that start after it is read
+		c.mu.Unlock()
+		ledger := c.awaitLedger(n, job, "the newest due times", func(rows []chronos.Execution) bool {
+			return slices.ContainsFunc(rows, func(x chronos.Execution) bool { return !x.Due.Before(end) })
+		})
 		rows := map[int64]int{}
-		for _, x := range l.Rows {
+		for _, x := range ledger {
 			for i := range x.Count {
 				rows[x.Due.Unix()+int64(i)]++
 			}
@@ -478,11 +498,11 @@ func (c *cluster) check(job string, begin, end time.Time) {
 			}
 		}
 		c.mu.Lock()
-		for _, x := range l.Rows {
+		for _, x := range ledger {
 			if x.Status == chronos.StatusSucceeded && c.starts[job+x.Due.String()] == 0 {
 				c.t.Errorf("%s due %v succeeded and never started", job, x.Due)
 			}
-			if n := c.starts[job+x.Due.String()]; n > x.Attempt {
+			if n := startsBefore[job+x.Due.String()]; n > x.Attempt {
 				c.t.Errorf("%s due %v started %d times in %d attempts", job, x.Due, n, x.Attempt)
 			}
 		}
