@@ -139,7 +139,9 @@ func TestProcessEndsInTime(t *testing.T) {
 		"a handler that waits for a retry":  {program{Job: job, Triggers: 1, Begun: 1, Fails: true}, chronos.ReasonNone},
 	} {
 		t.Run(name, func(t *testing.T) {
-			t.Parallel()
+			if tc.Triggers == 1 { // many results run alone, because a stop has only a second to commit them
+				t.Parallel()
+			}
 			tc.Dir = t.TempDir()
 			p := start(t, tc.program)
 			if tc.Job.Webhook != nil {
