@@ -127,6 +127,15 @@ func (w *world) handlers(s *chronos.Scheduler) {
 	}
 }
 
+// nightlySchedule is not due within the next hour, so that its job runs only when a test triggers it.
+func nightlySchedule() chronos.Schedule {
+	usual := chronos.Cron("CRON_TZ=Europe/Berlin 30 2 * * MON-FRI")
+	if next, _ := usual.Next(time.Now()); time.Until(next) > time.Hour {
+		return usual
+	}
+	return chronos.Cron("CRON_TZ=Europe/Berlin 30 4 * * MON-FRI")
+}
+
 // declare puts jobs of every kind.
 func (w *world) declare() {
 	w.t.Helper()
@@ -146,7 +155,7 @@ func (w *world) declare() {
 		{ID: "feed/partner", Description: "Prices of a partner who has moved", Schedule: chronos.Every(11 * time.Second), Handler: "broken", Labels: map[string]string{"team": "shop"}},
 		{ID: "cache/warm", Schedule: chronos.Every(10 * time.Second), Handler: "quick", Placement: chronos.Placement{EveryNode: true}},
 		{ID: "legacy/export", Description: "Its handler is gone", Schedule: chronos.Every(9 * time.Second), Handler: "export", StartDeadline: 2 * time.Second, Overlap: chronos.OverlapAllowAll},
-		{ID: "report/nightly", Schedule: chronos.Cron("CRON_TZ=Europe/Berlin 30 2 * * MON-FRI"), Handler: "work"},
+		{ID: "report/nightly", Schedule: nightlySchedule(), Handler: "work"},
 		{ID: "report/hourly", Schedule: chronos.Cron("*/10 8-18 * * MON-FRI"), Handler: "work"},
 		{ID: "report/evening", Schedule: chronos.Cron("*/15 17-21 * * *"), Handler: "work"},
 		{ID: "backup", Schedule: chronos.Cron("0 */3 * * *"), Handler: "work"},
