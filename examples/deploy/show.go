@@ -123,7 +123,7 @@ func show(ctx context.Context, w io.Writer) (err error) {
 
 // audit compares when a job was due with what the ledger has.
 func audit(ctx context.Context, s *chronos.Scheduler, id string, to time.Time) (int, error) {
-	job, err := s.Get(ctx, id)
+	job, err := awaitRecords(ctx, s, id, to)
 	if err != nil {
 		return 0, err
 	}
@@ -148,6 +148,17 @@ func audit(ctx context.Context, s *chronos.Scheduler, id string, to time.Time) (
 		return n, fmt.Errorf("%s: %d due instants have no row", id, len(due))
 	}
 	return n, nil
+}
+
+// awaitRecords returns a job once its ledger reaches a time. After a start, the scheduler has to catch up first.
+func awaitRecords(ctx context.Context, s *chronos.Scheduler, id string, to time.Time) (chronos.Job, error) {
+	for ctx.Err() == nil {
+		if job, err := s.Get(ctx, id); err != nil || !job.State.LastDue.Before(to) {
+			return job, err
+		}
+		time.Sleep(20 * time.Millisecond)
+	}
+	return chronos.Job{}, ctx.Err()
 }
 
 // printer keeps lines whole.

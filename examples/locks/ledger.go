@@ -61,6 +61,13 @@ func (l *ledger) tell(node string, token uint64, event, text string) {
 	fmt.Fprintf(l.out, "  %s %s\n", node, text)
 }
 
+// printf writes to the output, which the nodes write to at the same time.
+func (l *ledger) printf(format string, args ...any) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	fmt.Fprintf(l.out, format, args...)
+}
+
 func (l *ledger) token(node string) uint64 {
 	l.mu.Lock()
 	defer l.mu.Unlock()

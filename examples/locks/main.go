@@ -52,27 +52,29 @@ func show(ctx context.Context, out io.Writer) (err error) {
 		return err
 	}
 
-	fmt.Fprintf(out, "-- %s is cut off: it stops on its own, before another node has the lock.\n", first)
+	books.printf("-- %s is cut off: it stops on its own, before another node has the lock.\n", first)
 	t.node(first).cable.cut(true)
 	second, err := books.next(ctx)
 	if err != nil {
 		return err
 	}
-	fmt.Fprintf(out, "-- Somebody comes with the token of %s, as if it had slept all the time:\n", first)
+	books.printf("-- Somebody comes with the token of %s, as if it had slept all the time:\n", first)
 	refusal := books.write(first, books.token(first))
 	if !errors.Is(refusal, errStale) {
 		return fmt.Errorf("the ledger took an old token, which is lower than that of %s", second)
 	}
-	fmt.Fprintf(out, "  refused: %v\n", refusal)
-	t.node(first).cable.cut(false)
+	books.printf("  refused: %v\n", refusal)
+	if err := t.node(first).rejoin(ctx); err != nil { // without second, the quorum needs it
+		return err
+	}
 
-	fmt.Fprintf(out, "-- %s is closed: it gives the lock back, and another node has it at once.\n", second)
+	books.printf("-- %s is closed: it gives the lock back, and another node has it at once.\n", second)
 	if err := t.node(second).close(); err != nil {
 		return err
 	}
 	if _, err := books.next(ctx); err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "-- All are closed.")
+	books.printf("-- All are closed.\n")
 	return nil
 }

@@ -93,7 +93,7 @@ func TestFailOver(t *testing.T) {
 	}
 }
 
-// Close releases the lock without waiting for the work, whose context has ended by then.
+// Close ends the context of the work with ErrClosed. Then lead returns, and the lock is free.
 func TestCloseWhileLeading(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		k := chronostest.New(t, chronostest.Options{Nodes: 3, Declare: func(*chronos.Scheduler) error { return nil }})

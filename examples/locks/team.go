@@ -63,7 +63,16 @@ func (t team) node(name string) *node {
 	return nil
 }
 
+// close has all nodes resign first, so that none takes over the lock while the cluster loses its quorum.
 func (t team) close() error {
+	for _, n := range t {
+		if n.resign != nil {
+			n.resign()
+		}
+	}
+	for _, n := range t {
+		n.leading.Wait()
+	}
 	var errs []error
 	for _, n := range t {
 		errs = append(errs, n.close())
@@ -75,6 +84,17 @@ func (t team) close() error {
 func (n *node) start(ctx context.Context, books *ledger) {
 	ctx, n.resign = context.WithCancel(context.WithoutCancel(ctx))
 	n.leading.Go(func() { n.led = lead(ctx, n.s, "books", books.work) })
+}
+
+// rejoin connects a node that was cut off, and waits until it has caught up with the others.
+func (n *node) rejoin(ctx context.Context) error {
+	n.cable.cut(false)
+	for {
+		if err := n.s.Sync(ctx); err == nil || ctx.Err() != nil {
+			return err
+		}
+		time.Sleep(50 * time.Millisecond) // it has not found the leader yet
+	}
 }
 
 // close ends the work first, because Close releases the lock without waiting for its holder. It may
