@@ -373,7 +373,7 @@ func (s *Scheduler) backupConfig() backup.Config {
 // (see Overlap).
 //
 // The lock is lost when this node's lease expires. Its Context then ends before another node
-// can get the lock.
+// can get the lock. [Scheduler.Close] releases this node's locks without waiting for their holders.
 type Lock struct {
 	name  string
 	token uint64

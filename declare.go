@@ -108,10 +108,10 @@ type JobError struct {
 
 func (e *DeclareError) Error() string {
 	var b strings.Builder
-	fmt.Fprintf(&b, "chronos: %s cannot be declared, so nothing was changed:", countJobs(e.Jobs))
-	if e.Changed {
-		b.Reset()
+	if othersWereDeclared := e.Changed; othersWereDeclared { // Declare stopped before it removed unlisted jobs
 		fmt.Fprintf(&b, "chronos: %s could not be declared, so none was removed:", countJobs(e.Jobs))
+	} else {
+		fmt.Fprintf(&b, "chronos: %s cannot be declared, so nothing was changed:", countJobs(e.Jobs))
 	}
 	for i, job := range e.Jobs {
 		if i == problemsShown {
@@ -181,9 +181,9 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if s.options.Cluster == nil {
 		o.Revision = 0 // there is no other node to compare with
 	}
-	if o.Revision > 0 {
-		// While a node runs a newer release of the program (a higher Revision), the declarer
-		// postpones this list. So it may read jobs after this call has returned.
+	if mayBePostponed := o.Revision > 0; mayBePostponed {
+		// While another node has declared a higher Revision, the list is kept for later. By then
+		// the caller may have reused its slice.
 		jobs = slices.Clone(jobs)
 	}
 	list, err := s.buildList(ctx, owner, jobs, o)

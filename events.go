@@ -283,12 +283,12 @@ func (h *hub) remove(sub *subscriber) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if h.subs[sub] {
-		h.end(sub)
+		h.removeLocked(sub)
 	}
 }
 
-// end removes a listener and closes its channels. The caller holds mu.
-func (h *hub) end(sub *subscriber) {
+// removeLocked removes a listener and closes its channels. The caller holds mu.
+func (h *hub) removeLocked(sub *subscriber) {
 	delete(h.subs, sub)
 	close(sub.ch)
 	if sub.ended != nil {
@@ -302,7 +302,7 @@ func (h *hub) close() {
 	defer h.mu.Unlock()
 	h.closed = true
 	for sub := range h.subs {
-		h.end(sub)
+		h.removeLocked(sub)
 	}
 	h.waiting.Close()
 }
@@ -316,12 +316,7 @@ func (h *hub) publish(eff *raftfsm.Effects) {
 		h.waiting.WakeAll()
 	}
 	if eff.Restored || eff.Loaded { // a snapshot or backup brings changes without events
-		for sub := range h.subs {
-			if sub.canReplay() { // a listener of EventsAfter: it reads them from the state, or reports a gap
-				sub.dropped++
-				sub.signalMissed()
-			}
-		}
+		h.signalPossibleGap()
 	}
 	waiting := h.waiting.Any()
 	if len(h.subs) == 0 && !waiting {
@@ -333,6 +328,17 @@ func (h *hub) publish(eff *raftfsm.Effects) {
 		}
 		if len(h.subs) > 0 && eventNames[c.Kind] != "" { // some kinds of change are internal
 			h.send(eventFrom(c))
+		}
+	}
+}
+
+// signalPossibleGap tells the listeners of EventsAfter that they may have missed events, so that they
+// read them from the state or report a gap. The caller holds mu.
+func (h *hub) signalPossibleGap() {
+	for sub := range h.subs {
+		if sub.canReplay() {
+			sub.dropped++ // the number is unknown; any count above 0 means a gap
+			sub.signalMissed()
 		}
 	}
 }
@@ -351,21 +357,22 @@ func eventFrom(c raftfsm.Change) Event {
 	return ev
 }
 
-// overdueListeners connects the listeners with the monitor that detects overdue jobs.
+// overdueListeners connects the listeners with the monitor that detects overdue jobs. A listener is new
+// until Greet has sent it the jobs that are already overdue. Only then does it count for Any.
 func (h *hub) overdueListeners() overdue.Listeners {
 	return overdue.Listeners{
-		Any: func() bool { return h.hasListener(true) }, New: func() bool { return h.hasListener(false) },
+		Any:   func() bool { return h.hasListener(func(sub *subscriber) bool { return sub.knowsOverdue }) },
+		New:   func() bool { return h.hasListener(func(sub *subscriber) bool { return !sub.knowsOverdue }) },
 		Greet: h.sendOverdueToNew, Report: h.reportOverdue,
 	}
 }
 
-// hasListener reports whether there is a listener that was already sent the overdue jobs, or, if
-// knowsOverdue is false, a new one that was not.
-func (h *hub) hasListener(knowsOverdue bool) bool {
+// hasListener reports whether any listener matches.
+func (h *hub) hasListener(matches func(*subscriber) bool) bool {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	for sub := range h.subs {
-		if sub.knowsOverdue == knowsOverdue {
+		if matches(sub) {
 			return true
 		}
 	}

@@ -279,11 +279,14 @@ func (s *Scheduler) cancel(ctx context.Context, id string, terminate bool) error
 }
 
 // Redrive gives an execution that ended without success a new round of attempts, under the same
-// ID. It continues from the execution's checkpoint, if there is one (Checkpoint). It uses
-// the payload of a trigger again, if the execution ended at feature level 4 or later; at a lower
-// level such a payload is not kept, and Redrive refuses. A trigger that was canceled before its time
-// waits for that time again. If the time has passed and the job runs on every node, each node gets an
-// execution in its place, and Redrive returns the first.
+// ID. It continues from the execution's checkpoint, if there is one (Checkpoint).
+//
+// If the execution was triggered with a payload, Redrive uses that payload again. It refuses if the
+// execution ended below feature level 4, where such payloads are not kept.
+//
+// A trigger that was canceled before its time waits for that time again. In one case the ID changes:
+// if that time has passed and the job runs on every node, the trigger is replaced by one execution
+// per node. Redrive returns the first of them.
 func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 	return s.RedriveWith(ctx, id, RedriveOptions{})
 }

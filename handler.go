@@ -364,38 +364,40 @@ func PreviousSuccess(ctx context.Context) (Success, bool) {
 	return out, out.ID != ""
 }
 
-// previousSuccess searches the job's ledger backwards for the previous success. The attempt's Previous
-// is the key at which to begin: usually that of the success itself. Each view reads one page, so that
-// none stays open for long.
+// previousSuccess searches the job's ledger backwards for a success, from the key attempt.Previous on.
 func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err error) {
-	s, a := c.s, c.attempt
-	before := a.Previous + "\x00" // the next possible key, so that the search includes a.Previous
-	if a.Previous == "" {         // below feature level 4, assignments do not have it
-		s.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess") // so that later ones do
-		before = store.KeyFloor(a.Due.UnixNano())                // search all that were due earlier
+	before := c.attempt.Previous + "\x00" // the next possible key, so that the search includes Previous
+	if c.attempt.Previous == "" {         // below feature level 4, assignments do not have it
+		c.s.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess") // so that later ones do
+		before = store.KeyFloor(c.attempt.Due.UnixNano())          // search all that were due earlier
 	}
-	job, exec, _ := store.SplitID(a.ID)
+	for {
+		if out, before, err = c.searchPageForSuccess(before); err != nil || before == "" {
+			return out, err
+		}
+	}
+}
+
+// searchPageForSuccess looks for the job's newest success among the records before a key. It reads one
+// page, so that the view is not open for long. nextBefore is where to continue, "" if the search is over.
+func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBefore string, err error) {
+	job, exec, _ := store.SplitID(c.attempt.ID)
 	node := store.KeyTarget(exec) // set if the job runs on every node; then only successes there count
-	for more := true; more && out.ID == "" && err == nil; {
-		err = s.view(func(r *store.Reader) error {
-			read := 0
-			more = false
-			return r.ExecutionsReverse(job, before, func(key string, x *store.Execution) (bool, error) {
-				more = read == ledger.PageSize
-				if more {
-					return false, nil
-				}
-				read++
-				before = key
-				if !raftfsm.IsSuccessOf(x, a.Generation, node) {
-					return true, nil
-				}
-				out = successFrom(job, key, x)
-				return false, nil
-			})
+	err = c.s.view(func(r *store.Reader) error {
+		read, lastKey := 0, ""
+		return r.ExecutionsReverse(job, before, func(key string, x *store.Execution) (more bool, _ error) {
+			switch {
+			case read == ledger.PageSize:
+				nextBefore = lastKey
+			case raftfsm.IsSuccessOf(x, c.attempt.Generation, node):
+				found = successFrom(job, key, x)
+			default:
+				read, lastKey, more = read+1, key, true
+			}
+			return more, nil
 		})
-	}
-	return out, err
+	})
+	return found, nextBefore, err
 }
 
 // successFrom converts the record of an execution that has succeeded. Start is that of its first attempt.

@@ -322,7 +322,7 @@ func (j *Job) checkTexts() error {
 func (j *Job) checkPlacement() error {
 	if j.Placement.EveryNode {
 		const each = "excludes %s: each node has executions of its own"
-		switch specs := j.Schedule.b.Specs(); {
+		switch specs := j.Schedule.builder.Specs(); {
 		case j.Placement.Sticky:
 			return invalid("Job.Placement.EveryNode", "excludes Sticky: there is nothing to choose")
 		case j.MaxRuns != 0:

@@ -79,7 +79,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		def.CatchUpMax = int64(cmp.Or(j.CatchUpMax, catchUpDefault))
 		def.CatchUpWindow = int64(cmp.Or(j.CatchUpWindow, 24*time.Hour))
 	}
-	if specs := j.Schedule.b.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter { // the state machine needs the delay, and parses no schedules
+	if specs := j.Schedule.builder.Specs(); len(specs) == 1 && specs[0].Kind == schedule.KindAfter { // the state machine needs the delay, and parses no schedules
 		spec := specs[0]
 		def.FixedDelay = int64(spec.Period)
 		if !spec.Until.IsZero() {
@@ -229,7 +229,7 @@ func (j *Job) level() (level uint32, field string) {
 		return raftfsm.Level4, "Job.Retention.Versions"
 	case j.Retry.MaxLost != 0:
 		return raftfsm.Level3, "Job.Retry.MaxLost"
-	case schedule.NeedsLevel3(j.Schedule.b.Specs()):
+	case schedule.NeedsLevel3(j.Schedule.builder.Specs()):
 		return raftfsm.Level3, "Job.Schedule"
 	case j.Webhook != nil && len(j.Webhook.RetryCodes) > 0:
 		return raftfsm.Level3, "Job.Webhook.RetryCodes"
@@ -275,9 +275,9 @@ func (j *Job) ownLabels() map[string]string {
 	return out
 }
 
-// nanosOr returns t in Unix nanoseconds if it is in the years 1970 to 2261, which records can store.
+// clampedUnixNano returns t in Unix nanoseconds if it is in the years 1970 to 2261, which records can store.
 // Otherwise it returns ifEarlier, as for the zero time, or ifLater.
-func nanosOr(t time.Time, ifEarlier, ifLater int64) int64 {
+func clampedUnixNano(t time.Time, ifEarlier, ifLater int64) int64 {
 	switch {
 	case t.Year() < 1970:
 		return ifEarlier

@@ -156,8 +156,8 @@ func refusedForTriggers(res *raftfsm.Result, err error) bool {
 func hasExecutionsLeft(res *raftfsm.Result) bool { return res.Count != 0 }
 
 // deleteCommand makes the command that deletes a job. It records due times that passed while no node
-// was running, because nothing would record them after the deletion. The Base fields say what was
-// read, so that the state machine can refuse an outdated command.
+// was running, because nothing would record them after the deletion. The three Base fields identify the
+// state of the job that was read, so that the state machine can refuse an outdated command.
 func (s *Scheduler) deleteCommand(ctx context.Context, id string, dropTriggers bool) (*raftfsm.Command, error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err
@@ -167,11 +167,11 @@ func (s *Scheduler) deleteCommand(ctx context.Context, id string, dropTriggers b
 		return nil, err
 	}
 	now := s.now()
+	unrecordedDueTimes := s.dueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED)
 	body := &raftfsm.Delete{
-		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(),
-		BaseWithdrawn: old.State.Withdrawn, // counts withdrawn executions, whose due times have lost their records
-		Overdue:       s.dueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED),
-		DropTriggers:  dropTriggers && s.node.Level() >= raftfsm.Level4, // triggers with a time exist only from this level on
+		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.State.Withdrawn,
+		Overdue:      unrecordedDueTimes,
+		DropTriggers: dropTriggers && s.node.Level() >= raftfsm.Level4, // triggers with a time exist only from this level on
 	}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}, nil
 }

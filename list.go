@@ -273,15 +273,19 @@ func (q Query) indexedFailures() (out []store.Status) {
 	return out
 }
 
-// bounds returns From and To in Unix nanoseconds. A zero time means no limit.
+// bounds returns From and To in Unix nanoseconds. A zero time means no limit. A time outside the years
+// that records can store becomes a value before or after all records.
 func (q Query) bounds() (from, to int64) {
-	const noStart, noEnd = math.MinInt64, math.MaxInt64
-	const beforeAllRecords, afterAllRecords = noStart + 1, noEnd
-	from = nanosOr(q.From, noStart, afterAllRecords)
-	if q.To.IsZero() {
-		return from, noEnd
+	const earliest, latest = math.MinInt64, math.MaxInt64
+	from, to = earliest, latest
+	if !q.From.IsZero() {
+		from = clampedUnixNano(q.From, earliest, latest)
 	}
-	return from, nanosOr(q.To, beforeAllRecords, noEnd)
+	if !q.To.IsZero() {
+		const beforeAllRecords = earliest + 1
+		to = clampedUnixNano(q.To, beforeAllRecords, latest)
+	}
+	return from, to
 }
 
 // Version is one definition that a job had, or its deletion.

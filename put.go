@@ -85,15 +85,16 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 	if err != nil {
 		return Job{}, false, err
 	}
-	if cmd == nil { // no due time is left
+	if wouldNeverRun := cmd == nil; wouldNeverRun { // Put does not store such a job
 		return s.exhaustedJob(job), false, nil
 	}
 	put := cmd.GetPut()
-	if put.HasExpect && put.ExpectVersion != put.BaseVersion {
-		return Job{}, false, fmt.Errorf("%w: job %q is at version %d (0: there is none), not at %d", ErrConflict, job.ID, put.BaseVersion, put.ExpectVersion)
+	currentVersion := put.BaseVersion
+	if job.Version != 0 && put.ExpectVersion != currentVersion {
+		return Job{}, false, fmt.Errorf("%w: job %q is at version %d (0: there is none), not at %d", ErrConflict, job.ID, currentVersion, put.ExpectVersion)
 	}
 	stored = s.jobFrom(job.ID, put.Definition)
-	stored.Version, stored.Note = put.BaseVersion, job.Note
+	stored.Version, stored.Note = currentVersion, job.Note
 	if old.Job != nil {
 		stored.State = stateFrom(old.Job, old.State, s.now())
 	}
@@ -236,16 +237,16 @@ func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Sto
 	return s.putCommand(ctx, job, def, old)
 }
 
-// putCommand makes the command that gives a job a definition. old is the job as this node has read it.
-// putCommand returns nil if the job does not exist and would have nothing left to do.
+// putCommand makes the command that gives a job a definition, or nil for a new job that would never run.
+// old is the job as this node has read it; the state machine notices if that is outdated.
 func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
 	actor, err := actorOf(ctx)
 	if err != nil {
 		return nil, err
 	}
 	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
-	if !unchanged {
-		if err := s.awaitImminentExecution(ctx, def, old); err != nil {
+	if !unchanged { // an edit could drop a run that is about to start, so it may wait up to a second
+		if err := s.letImminentRunStart(ctx, def, old); err != nil {
 			return nil, err
 		}
 	}
@@ -260,7 +261,7 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 		return nil, err
 	}
 	if expectsExistingJob := put.ExpectVersion != 0; due.Ended && !expectsExistingJob {
-		return nil, nil // a new job that would never run
+		return nil, nil
 	}
 	put.NextDue = due.Next
 	put.Overdue = due.Missed // missed due times that are recorded, and do not run
@@ -282,11 +283,11 @@ func newPut(job *Job, def *store.Definition, old planner.StoredJob) *raftfsm.Put
 	return put
 }
 
-// dueAfterPut decides when a job is due after it was put. A finished job starts over, unless it is merely
-// declared again, as at every start of its program. Only a job with RemoveAfter may have no due time left.
+// dueAfterPut decides when a job is due after it was put. A new schedule without a due time left is an
+// error, unless the job removes itself when it has finished (RemoveAfter).
 func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.StoredJob, now time.Time) (planner.DueAfterPut, error) {
-	isDeclared, isExplicitEdit := declare.OwnerOf(def) != "", job.Version != 0 // an edit names the version it has read
-	startOver := !isDeclared || isExplicitEdit
+	// A job that was removed after its last run starts over, unless a Declare without a Version repeats it.
+	startOver := declare.OwnerOf(def) == "" || job.Version != 0
 	due, err := s.dueTimes.AfterPut(job.ID, def, old, startOver, now)
 	if errors.Is(err, planner.ErrPassed) {
 		err = invalid("Job.Schedule", "%s has no due time after now (%s); if the program puts it at every start, set RemoveAfter", def.Schedule, now.UTC().Format(time.RFC3339))
@@ -297,10 +298,10 @@ func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.Sto
 	return due, err
 }
 
-// awaitImminentExecution delays the edit of a job with a fixed delay (After) by up to a second, if an
-// execution is about to start. Below feature level 3, the edit would withdraw that execution, and the
+// letImminentRunStart delays the edit of a job with a fixed delay (After) by up to a second, if an
+// execution is about to start. Below feature level 3, the edit would delete that execution, and the
 // whole delay would begin again.
-func (s *Scheduler) awaitImminentExecution(ctx context.Context, def *store.Definition, old planner.StoredJob) error {
+func (s *Scheduler) letImminentRunStart(ctx context.Context, def *store.Definition, old planner.StoredJob) error {
 	in, soon := old.StartsSoon(def, s.now())
 	if s.node.Level() >= raftfsm.Level3 || !soon {
 		return nil
@@ -333,18 +334,17 @@ func (s *Scheduler) exhaustedJob(job Job) Job {
 	return out
 }
 
-// checkSchedule refuses a schedule that is not valid. It compiles a schedule that many jobs
-// share only once.
-func (s *Scheduler) checkSchedule(job *Job) error {
-	if job.Schedule.b.Err() == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.ID, job.Schedule.b.Specs()) {
+// checkScheduleCompiles refuses a malformed schedule. One that many jobs share is compiled only once.
+func (s *Scheduler) checkScheduleCompiles(job *Job) error {
+	if job.Schedule.builder.Err() == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.ID, job.Schedule.builder.Specs()) {
 		return nil
 	}
 	return job.Schedule.HashKey(job.ID).Err() // has the errors of its constructor and methods
 }
 
-// checkDue refuses a schedule whose due times have all passed. It accepts one if the job keeps its
-// schedule, has RemoveAfter, or has missed a due time that still counts (planner.AfterPut).
-func (s *Scheduler) checkDue(job *Job) error {
+// checkDueTimeLeft refuses a schedule whose due times have all passed. There are three exceptions: the
+// stored job has that schedule already, the job has RemoveAfter, or a missed due time may still run.
+func (s *Scheduler) checkDueTimeLeft(job *Job) error {
 	text, now := job.Schedule.String(), s.now()
 	if text == "" {
 		return nil
@@ -361,20 +361,20 @@ func (s *Scheduler) checkDue(job *Job) error {
 		return err
 	}
 	def := job.definition(old.Job.GetDefinition())
-	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
+	if nothingChanges := old.Job != nil && proto.Equal(old.Job.Definition, def); nothingChanges {
 		return nil
 	}
-	_, err = s.dueAfterPut(job, def, old, now) // fails unless one of the exceptions applies
+	_, err = s.dueAfterPut(job, def, old, now) // a dry run: it fails unless one of the three exceptions applies
 	return err
 }
 
-// reviewSchedule looks for schedules that were copied from another scheduler and mean something
+// checkScheduleDialect looks for schedules that were copied from another scheduler and mean something
 // else here. It refuses one if that is certain, and warns once if it is possible. It accepts a
 // schedule that is already stored for the job.
-func (s *Scheduler) reviewSchedule(j *Job) error {
-	warnings, wrong := schedule.Review(j.Schedule.b.Specs())
-	if j.Schedule.b.ZoneWarning() != "" {
-		warnings = append(warnings, j.Schedule.b.ZoneWarning())
+func (s *Scheduler) checkScheduleDialect(j *Job) error {
+	warnings, wrong := schedule.Review(j.Schedule.builder.Specs())
+	if j.Schedule.builder.ZoneWarning() != "" {
+		warnings = append(warnings, j.Schedule.builder.ZoneWarning())
 	}
 	if wrong == nil && len(warnings) == 0 {
 		return nil
@@ -400,8 +400,8 @@ func (s *Scheduler) validate(j *Job) error {
 	for _, check := range []func() error{
 		func() error { return checkID("Job.ID", j.ID) },
 		j.checkTarget,
-		func() error { return s.checkSchedule(j) },
-		func() error { return s.reviewSchedule(j) },
+		func() error { return s.checkScheduleCompiles(j) },
+		func() error { return s.checkScheduleDialect(j) },
 		j.checkTexts,
 		func() error { return checkLabels("Job.Labels", j.ownLabels()) },
 		j.checkPlacement,
@@ -411,7 +411,7 @@ func (s *Scheduler) validate(j *Job) error {
 		j.checkNumbers,
 		j.Retry.check,
 		func() error { return s.checkWebhook(j) },
-		func() error { return s.checkDue(j) },
+		func() error { return s.checkDueTimeLeft(j) },
 	} {
 		if err := check(); err != nil {
 			return err

@@ -18,7 +18,7 @@ import (
 // Schedules can be combined. [Union] joins them, Except and ExceptDays exclude times, From and
 // Until limit them, and OnBusinessDays moves them. A method of a union applies to each of its
 // schedules. docs/schedules.md has the rules and the grammar of expressions.
-type Schedule struct{ b schedulebuilder.Builder }
+type Schedule struct{ builder schedulebuilder.Builder }
 
 // Cron is due when a cron expression matches, in UTC unless In sets another time zone. An
 // expression has 5 fields (minute hour day-of-month month day-of-week), 6 (seconds first) or 7
@@ -62,7 +62,7 @@ func At(t time.Time) Schedule {
 func Union(schedules ...Schedule) Schedule {
 	parts := make([]schedulebuilder.Builder, len(schedules))
 	for i, s := range schedules {
-		parts[i] = s.b
+		parts[i] = s.builder
 	}
 	return Schedule{schedulebuilder.Union(parts...)}
 }
@@ -78,13 +78,13 @@ func ParseSchedule(text string) (Schedule, error) {
 }
 
 // IsZero reports whether the schedule is the zero Schedule, which has no due times.
-func (s Schedule) IsZero() bool { return s.b.IsZero() }
+func (s Schedule) IsZero() bool { return s.builder.IsZero() }
 
 // Err returns what is wrong with the schedule, nil if it is valid. A schedule that can never be
 // due is an error. For a new job, Put and Check also refuse expressions that mean something
 // else to the scheduler whose notation they use.
 func (s Schedule) Err() error {
-	_, err := s.b.Compile()
+	_, err := s.builder.Compile()
 	return scheduleError(err)
 }
 
@@ -92,7 +92,7 @@ func (s Schedule) Err() error {
 // schedule is not valid. For After, it returns t plus the delay. The first call compiles the
 // schedule; later calls do not allocate.
 func (s Schedule) Next(t time.Time) (time.Time, bool) {
-	c, err := s.b.Compile()
+	c, err := s.builder.Compile()
 	if err != nil || c == nil {
 		return time.Time{}, false
 	}
@@ -103,7 +103,7 @@ func (s Schedule) Next(t time.Time) (time.Time, bool) {
 // schedule is not valid. It also does so for After, whose due times depend on when executions
 // end.
 func (s Schedule) Prev(t time.Time) (time.Time, bool) {
-	c, err := s.b.Compile()
+	c, err := s.builder.Compile()
 	if err != nil || c == nil {
 		return time.Time{}, false
 	}
@@ -134,7 +134,7 @@ func (s Schedule) Between(from, to time.Time) iter.Seq[time.Time] {
 // Describe says in words when the schedule is due: "At 09:00, Monday to Friday, Europe/Berlin".
 // It returns "" for a schedule that is not valid.
 func (s Schedule) Describe() string {
-	c, err := s.b.Compile()
+	c, err := s.builder.Compile()
 	if err != nil || c == nil {
 		return ""
 	}
@@ -143,12 +143,12 @@ func (s Schedule) Describe() string {
 
 // String returns the text form, which ParseSchedule reads: for example "CRON_TZ=Europe/Berlin 0
 // 9 * * MON-FRI" or "@every 1m30s; jitter=10s".
-func (s Schedule) String() string { return s.b.String() }
+func (s Schedule) String() string { return s.builder.String() }
 
 // MarshalText implements encoding.TextMarshaler. It fails if a constructor or method had an
 // error, because the text would then not express the intended schedule.
 func (s Schedule) MarshalText() ([]byte, error) {
-	if err := s.b.Err(); err != nil {
+	if err := s.builder.Err(); err != nil {
 		return nil, scheduleError(err)
 	}
 	return []byte(s.String()), nil
@@ -186,11 +186,13 @@ func LocalZone() (*time.Location, error) {
 // In refuses time.Local, because it differs between machines (LocalZone finds its name). It
 // also refuses nil and the results of time.FixedZone. For a fixed offset, use a name such as
 // "Etc/GMT-2", which is UTC+2.
-func (s Schedule) In(loc *time.Location) Schedule { return Schedule{s.b.In(loc)} }
+func (s Schedule) In(loc *time.Location) Schedule { return Schedule{s.builder.In(loc)} }
 
 // DefaultZone is In for schedules whose text names no time zone. A zone in the text (CRON_TZ=)
 // stays. Use it for texts that users write.
-func (s Schedule) DefaultZone(loc *time.Location) Schedule { return Schedule{s.b.DefaultZone(loc)} }
+func (s Schedule) DefaultZone(loc *time.Location) Schedule {
+	return Schedule{s.builder.DefaultZone(loc)}
+}
 
 // From keeps only due times that are not before t. It does not move them: for an interval that
 // begins at t, use StartingAt.
@@ -215,10 +217,10 @@ func (s Schedule) UntilDay(day string) Schedule {
 }
 
 // StartingAt makes Every due first at t, and then after every period.
-func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.b.StartingAt(t)} }
+func (s Schedule) StartingAt(t time.Time) Schedule { return Schedule{s.builder.StartingAt(t)} }
 
 // Anchor sets the time to which the due times of Every are aligned.
-func (s Schedule) Anchor(t time.Time) Schedule { return Schedule{s.b.Anchor(t)} }
+func (s Schedule) Anchor(t time.Time) Schedule { return Schedule{s.builder.Anchor(t)} }
 
 // Jitter delays each start by a part of d, at most 24 hours. The delay is different for each
 // job and due time, but does not change. It never reaches the next due time. The ledger keeps
@@ -312,7 +314,7 @@ func (s Schedule) BusinessDay(n int, holidays ...string) Schedule {
 //   - a date in every year, month first: "12-25"
 //   - a day of the week: "SAT"
 //   - a range of one of these: "2026-12-24..2027-01-02", "12-24..01-02", "FRI..SUN"
-func (s Schedule) ExceptDays(days ...string) Schedule { return Schedule{s.b.ExceptDays(days...)} }
+func (s Schedule) ExceptDays(days ...string) Schedule { return Schedule{s.builder.ExceptDays(days...)} }
 
 // Except excludes the times of a cron schedule that another one matches on the wall clock.
 // Every ten minutes, but not from 2 to 4, is
@@ -325,7 +327,7 @@ func (s Schedule) ExceptDays(days ...string) Schedule { return Schedule{s.b.Exce
 //
 // Daylight saving is applied afterwards: an excluded time is due in neither pass of a repeated
 // hour. In a union, every member must be a cron schedule and must keep at least one due time.
-func (s Schedule) Except(other Schedule) Schedule { return Schedule{s.b.Except(other.b)} }
+func (s Schedule) Except(other Schedule) Schedule { return Schedule{s.builder.Except(other.builder)} }
 
 // Roll is what OnBusinessDays does with a due time that is not on a business day. Following,
 // preceding and modified following are business day conventions of ISDA. Modified preceding and
@@ -360,15 +362,15 @@ func (s Schedule) OnBusinessDays(roll Roll, holidays ...string) Schedule {
 // form). By default, Put uses the ID of the job, and so does a schedule that was read from the
 // scheduler. To preview any other schedule with H, call HashKey first: otherwise H is derived
 // from an empty ID.
-func (s Schedule) HashKey(id string) Schedule { return Schedule{s.b.HashKey(id)} }
+func (s Schedule) HashKey(id string) Schedule { return Schedule{s.builder.HashKey(id)} }
 
 // For is the older name of HashKey.
 func (s Schedule) For(id string) Schedule { return s.HashKey(id) }
 
 // with returns a copy in which change was applied to each schedule of the union.
-func (s Schedule) with(change func(*schedule.Spec)) Schedule { return Schedule{s.b.With(change)} }
+func (s Schedule) with(change func(*schedule.Spec)) Schedule { return Schedule{s.builder.With(change)} }
 
 // withError returns a copy that has an error, unless it already has one.
 func (s Schedule) withError(field, reason, hint string) Schedule {
-	return Schedule{s.b.WithError(field, reason, hint)}
+	return Schedule{s.builder.WithError(field, reason, hint)}
 }

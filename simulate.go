@@ -150,11 +150,12 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 
 // simulated returns what a simulation needs to know about a job. It does not check the rest: a
 // stored job does not show its secrets, and a planned one may not have a handler yet.
-func (j *Job) simulated(pastDurations []time.Duration, schedules *schedulebuilder.Cache) (simulate.Job, error) {
+func (j *Job) simulated(pastDurations []time.Duration, compiler *schedulebuilder.Cache) (simulate.Job, error) {
 	if err := checkID("Job.ID", j.ID); err != nil {
 		return simulate.Job{}, err
 	}
-	sched, err := schedules.Get(j.Schedule.b.HashKey(j.ID))
+	seeded := j.Schedule.builder.HashKey(j.ID) // the ID decides the value of H in a cron expression
+	sched, err := compiler.Get(seeded)
 	if err != nil {
 		return simulate.Job{}, scheduleError(err)
 	}

@@ -197,7 +197,8 @@ const (
 // The executions keep their due times and have OriginBackfill. They are independent of what the
 // ledger already has for the same due times.
 func (s *Scheduler) Backfill(ctx context.Context, id string, req BackfillRequest) (int, error) {
-	out, err := s.backfill(ctx, id, req, false)
+	const needsProgress = false // only StartBackfill promises a record of the progress
+	out, err := s.backfill(ctx, id, req, needsProgress)
 	return out.Created, err
 }
 
@@ -211,7 +212,8 @@ type StartedBackfill struct {
 // StartBackfill is Backfill with more in its result. BackfillStatus then returns how far the
 // executions have come, and CancelBackfill cancels them.
 func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRequest) (StartedBackfill, error) {
-	return s.backfill(ctx, id, req, !req.DryRun)
+	needsProgress := !req.DryRun
+	return s.backfill(ctx, id, req, needsProgress)
 }
 
 // backfill carries out Backfill and StartBackfill, in several commands if there are many due times.

@@ -323,18 +323,25 @@ func (s *Scheduler) parentsPayload(ctx context.Context, id string, total int) ([
 // is not text is left out.
 func outputText(output []byte) string {
 	if len(output) > parentOutputMax {
-		output = output[:parentOutputMax]
-		for i := 1; i < utf8.UTFMax; i++ { // the last character may be incomplete
-			if last := output[len(output)-i:]; utf8.RuneStart(last[0]) {
-				if !utf8.FullRune(last) {
-					output = output[:len(output)-i]
-				}
-				break
-			}
-		}
+		output = trimIncompleteRune(output[:parentOutputMax])
 	}
 	if !utf8.Valid(output) {
 		return ""
 	}
 	return string(output)
+}
+
+// trimIncompleteRune removes the last UTF-8 character of text if it was cut in the middle.
+func trimIncompleteRune(text []byte) []byte {
+	for n := 1; n < utf8.UTFMax && n <= len(text); n++ {
+		start := len(text) - n
+		if !utf8.RuneStart(text[start]) {
+			continue
+		}
+		if utf8.FullRune(text[start:]) {
+			return text
+		}
+		return text[:start]
+	}
+	return text
 }

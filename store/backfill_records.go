@@ -26,7 +26,7 @@ func (r records) Backfill(job string, number uint64) (*BackfillCount, error) {
 	return read[BackfillCount](r.src, backfillKey(job, number))
 }
 
-// Backfills returns the counted backfills of a job, oldest first.
+// Backfills returns the progress records of a job's backfills, oldest first.
 func (r records) Backfills(job string) (all []*BackfillCount, err error) {
 	err = r.src.Scan(jobPrefix(prefixBackfills, job), nil, func(_ []byte, decode func(Message) error) (bool, error) {
 		c := &BackfillCount{}

@@ -66,20 +66,19 @@ func (s *Store) pauseLocked(g *generation) (err error) {
 	if !g.onDisk() || g.isPaused() || g.closed {
 		return nil
 	}
-	// beginPause needs data in the memtable. Rewriting the format record is a harmless way to add some.
-	if err := writeMeta(g.db, s.format(), nil); err != nil {
-		return err
-	}
-	g.currentPause, err = beginPause(g.db)
+	g.currentPause, err = beginPause(g.db, s.format())
 	return err
 }
 
-// beginPause stops Badger's background work. The memtable must have data.
+// beginPause stops Badger's background work.
 //
 // Badger has no call for that, so this uses PrepareIncremental, which has three steps: it stops the
 // background work, fails if the memtable has data, and may then compact all tables. Only the first step
-// is wanted, so the error of the second is expected and ignored.
-func beginPause(db *badger.DB) (*backgroundPause, error) {
+// is wanted. So beginPause makes the second fail, by rewriting the format record, and ignores that error.
+func beginPause(db *badger.DB, format *Format) (*backgroundPause, error) {
+	if err := writeMeta(db, format, nil); err != nil {
+		return nil, err
+	}
 	w := db.NewStreamWriter()
 	if err := w.PrepareIncremental(); errors.Is(err, badger.ErrBlockedWrites) {
 		return nil, err // the first step has failed
@@ -91,7 +90,7 @@ func beginPause(db *badger.DB) (*backgroundPause, error) {
 // than flushDelay, so that the work does not pause between two flushes.
 const idleAfter = 5 * time.Second
 
-// pauseRecordSize is an upper limit for the size of the format record, which pauseLocked writes.
+// pauseRecordSize is an upper limit for the size of the format record, which beginPause writes.
 const pauseRecordSize = 256
 
 // pauseWhenIdle stops Badger's background work until the next write, if there was none for a while
@@ -104,7 +103,7 @@ func (s *Store) pauseWhenIdle(g *generation) error {
 	if g.isPaused() || g.closed || time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
 		return nil
 	}
-	// Badger can only be paused with data in its memtable, so pauseLocked writes one small record.
+	// Pausing writes one small record, which needs disk space.
 	if hasDiskSpace := g.onDisk() && g.logSpace.retryAllocation() == nil; !hasDiskSpace {
 		return nil
 	}

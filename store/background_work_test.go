@@ -106,7 +106,7 @@ func (g *generation) idleFor(d time.Duration) {
 func (m *logSpace) size() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return m.written
+	return m.memtableBytes
 }
 
 // TestDozeOnlyLive: a generation that is not the one that is read, because it is being built

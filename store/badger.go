@@ -88,8 +88,8 @@ func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, err err
 	if err != nil {
 		return nil, damage.Classify(fmt.Errorf("opening Badger in %q: %w", dir, err))
 	}
-	if o.NoCompaction && o.InMemory { // a test, whose simulated time the pool's timer would slow down
-		removeAllocPool(db)
+	if isTestSetup := o.NoCompaction && o.InMemory; isTestSetup {
+		removeAllocPool(db) // stops a ticker of Badger that slows down tests in simulated time
 	}
 	return db, nil
 }
@@ -146,7 +146,7 @@ type logSpace struct {
 	mu            sync.Mutex
 	nextLogNumber int    // number of the next .mem file
 	unallocated   string // a .mem file that could not be allocated yet
-	written       int64  // bytes in the newest .mem file
+	memtableBytes int64  // bytes in the newest .mem file
 }
 
 // newLogSpace allocates disk space for the logs that Badger has created when it opened. Badger maps
@@ -181,13 +181,13 @@ func (m *logSpace) path(n int) string { return filepath.Join(m.dir, fmt.Sprintf(
 func (m *logSpace) allocateAfterWrite(size int) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.written += int64(size)
+	m.memtableBytes += int64(size)
 	for {
 		path := m.path(m.nextLogNumber)
 		if _, err := os.Stat(path); err != nil { // Badger has begun no further log
 			return nil
 		}
-		m.written = int64(size) // the new log holds at most this write
+		m.memtableBytes = int64(size) // the new log holds at most this write
 		m.nextLogNumber++
 		m.tryAllocate(path)
 		if err := disk.SyncDir(m.dir); err != nil {
@@ -225,15 +225,23 @@ func (m *logSpace) allocate() error {
 	return nil
 }
 
-// unwritten returns how much Badger writes at most when it is closed: its memtable, and the one
-// before if Badger is still writing it.
-func (m *logSpace) unwritten() int64 {
+// bytesNeededToClose returns how much Badger writes at most when it is closed: its memtable, and the
+// one before if Badger is still writing it.
+func (m *logSpace) bytesNeededToClose() int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	need := m.written + m.written/4 + 1<<20 // with a margin
-	current := m.nextLogNumber - 1          // each memtable has a numbered log, which exists until the memtable is written
-	if _, err := os.Stat(m.path(current - 1)); err == nil {
+	margin := m.memtableBytes/4 + 1<<20
+	need := m.memtableBytes + margin
+	if m.previousMemtableUnflushed() {
 		need += memTableSize
 	}
 	return need
+}
+
+// previousMemtableUnflushed reports whether Badger has yet to write the memtable before the current one.
+// Each memtable has a numbered log file, which exists until then. The caller holds m.mu.
+func (m *logSpace) previousMemtableUnflushed() bool {
+	previous := m.nextLogNumber - 2 // the current one is nextLogNumber-1
+	_, err := os.Stat(m.path(previous))
+	return err == nil
 }

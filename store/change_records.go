@@ -58,33 +58,33 @@ func (t *Tx) PutChange(job string, id ChangeID, c *JobChange) error {
 		return err
 	}
 	t.evictAfterCommit(key) // rarely read again, so not worth caching
-	return t.listChange(job, id)
+	return t.appendToChangeIndex(job, id)
 }
 
 // PutCreation adds the creation of a job to the index of changes, with the job's new generation as its
 // number. Unlike PutChange it writes no record: until the first edit, the job's own says who created
 // it.
 func (t *Tx) PutCreation(job string, generation uint64) error {
-	return t.listChange(job, ChangeID(generation))
+	return t.appendToChangeIndex(job, ChangeID(generation))
 }
 
-// listChange adds a change of a job to the index of all changes, where consecutive ones share a record
-// (a group). It appends without decoding the group: in protobuf, two encoded lists in a row are one
-// list.
-func (t *Tx) listChange(job string, id ChangeID) error {
+// appendToChangeIndex adds a change of a job to the index of all changes, where consecutive ones share a
+// record (a group). It does not decode the group: in protobuf, two encoded lists in a row are one list.
+func (t *Tx) appendToChangeIndex(job string, id ChangeID) error {
 	key := groupKey(id)
-	listed, err := t.value(key)
+	oldEntries, err := t.value(key)
 	if err != nil {
 		return err
 	}
-	if listed != nil {
-		listed = listed[codec.EnvelopeSize:]
+	if oldEntries != nil {
+		oldEntries = oldEntries[codec.EnvelopeSize:]
 	}
-	added, err := (&record.ChangeGroup{Changes: []*record.ListedChange{{Number: uint64(id), Job: job}}}).MarshalVT()
+	newEntry, err := (&record.ChangeGroup{Changes: []*record.ListedChange{{Number: uint64(id), Job: job}}}).MarshalVT()
 	if err != nil {
 		return err
 	}
-	return t.set(key, codec.SealPayload(key, listed, added))
+	joined := codec.SealPayload(key, oldEntries, newEntry) // both in a row, behind a new checksum
+	return t.set(key, joined)
 }
 
 // saveCreationBeforeEdit copies who created a job, and when, from the job's record to its history of

@@ -94,7 +94,9 @@ func TestBackupWithAWrongIndexOfChanges(t *testing.T) {
 
 func TestChangesDuringARestore(t *testing.T) {
 	s := open(t, Options{InMemory: true})
-	change(t, s, func(tx *Tx) error { return errors.Join(tx.PutLoading(&Loading{}), tx.listChange("not-loaded-yet", 5)) })
+	change(t, s, func(tx *Tx) error {
+		return errors.Join(tx.PutLoading(&Loading{}), tx.appendToChangeIndex("not-loaded-yet", 5))
+	})
 	err := s.View(func(r *Reader) error {
 		_, err := changesInPages(r, "", 1)
 		return err

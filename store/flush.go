@@ -53,11 +53,16 @@ const (
 	yieldPause       = 5 * time.Millisecond
 )
 
-// waitForQuiet delays a flush until no burst of attempts (Options.Busy) is due for the time quiet, so that
-// the flush does not make them late. It stops waiting at the deadline, or as soon as it holds up
-// others: a commit that needs the flush, or a caller that needs its lock.
-func (g *generation) waitForQuiet(s *Store, quiet time.Duration, deadline time.Time) {
-	for s.opts.Busy(quiet) && time.Now().Before(deadline) && !g.pending.CommitMustWait() && g.lockWaiters.Load() == 0 {
+// othersWaitForFlush reports whether a flush is blocking commits, or a caller that needs g.writing.
+func (g *generation) othersWaitForFlush() bool {
+	return g.pending.CommitMustWait() || g.lockWaiters.Load() != 0
+}
+
+// waitForQuiet delays a flush while urgent work, such as starting many handlers, is due within the next
+// window. The flush would make that work late. It gives up at the deadline, or if others wait for it.
+func (g *generation) waitForQuiet(s *Store, window time.Duration, deadline time.Time) {
+	urgentWorkDueWithin := s.opts.Busy
+	for urgentWorkDueWithin(window) && time.Now().Before(deadline) && !g.othersWaitForFlush() {
 		select {
 		case <-time.After(yieldPause):
 		case <-s.ctx.Done():
@@ -114,9 +119,9 @@ func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
 	}
 	g.plan = nil
 	if g.onDisk() {
-		g.watermark.set(p.all.Applied.Index) // lets a start notice if Badger has lost this flush
+		g.watermark.set(p.merged.Applied.Index) // lets a start notice if Badger has lost this flush
 	}
-	if err := g.pending.Flushed(p.heldBack); err != nil {
+	if err := g.pending.FinishFlush(p.heldBack); err != nil {
 		return s.fail(err)
 	}
 	return nil
@@ -124,11 +129,11 @@ func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
 
 // writePlan carries out a flush in one Badger transaction, or in several.
 func (s *Store) writePlan(g *generation, p *flushPlan) error {
-	format := &Format{Version: formatOf(p.all.Applied), LogId: s.LogID()}
+	format := &Format{Version: formatOf(p.merged.Applied), LogId: s.LogID()}
 	if p.needsRedo {
 		return s.writeWithRedo(g, p, format)
 	}
-	return g.writeLast(p, p.write, p.all.Size, format)
+	return g.writeLast(p, p.toBadger, p.merged.Size, format)
 }
 
 // writeLast writes the last or only Badger transaction of a flush, with the format and the applied
@@ -140,7 +145,7 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 	if err := addChanges(w, changes); err != nil {
 		return err
 	}
-	if err := addMetaRecords(w, format, p.all.Applied); err != nil {
+	if err := addMetaRecords(w, format, p.merged.Applied); err != nil {
 		return err
 	}
 	removeMarker := p.heldBack == nil && g.mayHaveMarker()
@@ -153,7 +158,7 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 		return err
 	}
 	if removeMarker {
-		g.keepOnlyRedo(nil) // no redo file is needed any more
+		g.emptyRedoFiles()
 	}
 	return g.allocateAfterWrite(size)
 }
@@ -234,7 +239,8 @@ func (s *Store) runFlusher() {
 func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	switch err := s.flushNow(flushBackground); {
 	case err == nil:
-		// Records that this flush has kept in memory are written once commits have ceased.
+		// A large flush leaves records of unfinished executions in memory (HeldBack), because most are
+		// soon deleted. If no commit follows for flushDelay, another flush has to write them.
 		return flushDelay - s.sinceLastCommit(), s.live().pending.HeldBack() != nil
 	case errors.Is(err, ErrDiskFull):
 		return flushDelay, true

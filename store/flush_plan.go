@@ -17,10 +17,10 @@ const (
 // flushPlan says what one flush writes. A flush that a full disk interrupts continues with the same
 // plan. Otherwise it could hold back a record that Badger already has, and later drop its deletion.
 type flushPlan struct {
-	all       *memory.Layer   // what the last flush held back, and all commits since
-	write     []memory.Change // the part of all that goes to Badger
+	merged    *memory.Layer   // what the last flush held back, and all commits since
+	toBadger  []memory.Change // the part of merged that goes to Badger
 	heldBack  *memory.Layer   // the rest, nil if there is none
-	needsRedo bool            // one Badger transaction does not write all
+	needsRedo bool            // one Badger transaction does not write all of merged
 	redoReady bool            // its redo file is written, and the marker names it
 }
 
@@ -29,7 +29,7 @@ type flushPlan struct {
 // idle store, it writes everything.
 func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 	all := memory.Merge(layers)
-	p := &flushPlan{all: all, write: all.Changes, needsRedo: isLarge(all)}
+	p := &flushPlan{merged: all, toBadger: all.Changes, needsRedo: isLarge(all)}
 	closing, idle := g.flushUrgency == flushAtClose, s.sinceLastCommit() >= flushDelay
 	if closing || idle {
 		return p
@@ -45,13 +45,13 @@ func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
 func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
 
 // holdBackShortLived saves writes to Badger: new records of unfinished executions are mostly deleted or
-// rewritten before the next flush. It moves them from p.write to p.heldBack, which stays in memory and in
+// rewritten before the next flush. It moves them from p.toBadger to p.heldBack, which stays in memory and in
 // the redo file. except is what the previous flush held back. Those records are written now, because they
 // have turned out to last.
 func (p *flushPlan) holdBackShortLived(except *memory.Layer) {
-	all := p.all.Changes
+	all := p.merged.Changes
 	isHeld, count, size := make([]bool, len(all)), 0, 0
-	isShortLived, heldBefore := shortLivedIn(p.all), except.Finder("") // "": keys with any prefix
+	isShortLived, heldBefore := shortLivedIn(p.merged), except.Finder("") // "": keys with any prefix
 	for i, c := range all {
 		fits := size+c.Size() <= maxHeldBackBytes && count < maxHeldBackChanges
 		isNew := !c.Existed // Badger has no earlier value
@@ -70,23 +70,23 @@ func (p *flushPlan) holdBackShortLived(except *memory.Layer) {
 			write = append(write, c)
 		}
 	}
-	p.write, p.heldBack, p.needsRedo = write, memory.NewLayer(held, p.all.Applied), true
+	p.toBadger, p.heldBack, p.needsRedo = write, memory.NewLayer(held, p.merged.Applied), true
 }
 
 // shortLivedIn returns a function that reports whether a record of a layer belongs to an unfinished
 // execution. Call it with keys in ascending order. A wrong answer costs only time.
 func shortLivedIn(l *memory.Layer) func(key []byte) bool {
-	// An execution is unfinished if active/ has the same key. A finder only moves forward, so each
-	// kind of record needs its own.
-	executions, payloads := l.Finder(prefixActive), l.Finder(prefixActive)
+	// executions/X and payloads/X belong to an unfinished execution if active/X exists. A finder only
+	// moves forward, so each of the two kinds needs its own pass over active/.
+	activeForExecutions, activeForPayloads := l.Finder(prefixActive), l.Finder(prefixActive)
 	return func(key []byte) bool {
 		switch kind := segmentOf(key); string(kind) {
 		case prefixActive, prefixWaiting:
 			return true
 		case prefixExecutions:
-			return executions.HasValue(key[len(kind):])
+			return activeForExecutions.HasValue(key[len(kind):])
 		case prefixPayloads:
-			return payloads.HasValue(key[len(kind):])
+			return activeForPayloads.HasValue(key[len(kind):])
 		}
 		return false
 	}

@@ -161,10 +161,10 @@ func TestHoldBackLimit(t *testing.T) {
 	for n := range 20 {
 		changes = append(changes, memory.Change{Key: activeKey("j", fmt.Sprintf("%02d", n)), Value: value})
 	}
-	p := &flushPlan{all: memory.NewLayer(changes, &Applied{})}
+	p := &flushPlan{merged: memory.NewLayer(changes, &Applied{})}
 	p.holdBackShortLived(nil)
-	if len(p.heldBack.Changes) != 15 || len(p.write) != 5 {
-		t.Errorf("of 20 records above 1 MiB, %d are held back and %d written", len(p.heldBack.Changes), len(p.write))
+	if len(p.heldBack.Changes) != 15 || len(p.toBadger) != 5 {
+		t.Errorf("of 20 records above 1 MiB, %d are held back and %d written", len(p.heldBack.Changes), len(p.toBadger))
 	}
 }
 
@@ -289,7 +289,7 @@ func TestHeldBackCountsAsPending(t *testing.T) {
 		if grow(memory.FlushBytes); h.gen.pending.IsDue() {
 			t.Error("the next flush does not wait longer for held records")
 		}
-		if grow(2*memory.FlushBytes - 1_000); !h.gen.pending.CommitMustWait() || h.gen.pending.IsFull() {
+		if grow(2*memory.FlushBytes - 1_000); !h.gen.pending.CommitMustWait() || h.gen.pending.AtHardLimit() {
 			t.Error("the limit for pending commits ignores held records, or leaves nothing for a full disk")
 		}
 	})
@@ -335,7 +335,7 @@ func TestCloseNeedsSpaceForHeldBack(t *testing.T) {
 	withHolding(t, func(t *testing.T, h *holding) {
 		h.begin("a", 500_000)
 		flush(t, h.Store)
-		h.disk.free.Store(h.gen.logSpace.unwritten() + 250_000)
+		h.disk.free.Store(h.gen.logSpace.bytesNeededToClose() + 250_000)
 		defer h.disk.free.Store(1 << 30)
 		if err := h.Close(); !errors.Is(err, ErrDiskFull) || h.inBadger(activeKey("j", "a")) {
 			t.Errorf("Close writes without the space for it: %v", err)

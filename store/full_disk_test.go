@@ -183,7 +183,7 @@ func TestFullDiskAtClose(t *testing.T) {
 		jobs(t, s, n*1_000, 1_000)
 	}
 	g := s.live()
-	d.free.Store(g.logSpace.unwritten() + int64(pendingSize(g)))
+	d.free.Store(g.logSpace.bytesNeededToClose() + int64(pendingSize(g)))
 	if err := s.Close(); !errors.Is(err, ErrDiskFull) {
 		t.Fatal(err)
 	}

@@ -47,26 +47,30 @@ func (h *JobHead) Label(key string) (value []byte) {
 // JobHeads calls fn with a few fields of each job (ID, version, whether it is deleted), in the order of
 // IDs. It is faster than Jobs, because it does not decode definitions. h is valid within fn only.
 func (r records) JobHeads(fn func(h *JobHead) error) error {
-	head := &jobHead{Job: &Job{}} // Job stays empty: it only makes head a Message
+	decoder := newJobHeadDecoder()
 	return r.src.Scan([]byte(prefixJobs), nil, func(key []byte, decode func(Message) error) (bool, error) {
-		if err := decode(head); err != nil {
+		if err := decode(decoder); err != nil {
 			return false, err
 		}
-		head.ID = key[len(prefixJobs):]
-		return true, fn(&head.JobHead)
+		decoder.ID = key[len(prefixJobs):]
+		return true, fn(&decoder.JobHead)
 	})
 }
 
-// jobHead decodes only the head of a Job.
-type jobHead struct {
+// jobHeadDecoder decodes only the head of a Job.
+type jobHeadDecoder struct {
 	*Job // makes it a Message
 	JobHead
 }
 
-func (h *jobHead) Reset() { h.JobHead = JobHead{} }
+// newJobHeadDecoder returns a decoder. Its embedded Job stays empty, and only supplies the remaining
+// methods of the interface Message.
+func newJobHeadDecoder() *jobHeadDecoder { return &jobHeadDecoder{Job: &Job{}} }
+
+func (h *jobHeadDecoder) Reset() { h.JobHead = JobHead{} }
 
 // UnmarshalVT reads from a Job only the fields that a JobHead has.
-func (h *jobHead) UnmarshalVT(record []byte) error {
+func (h *jobHeadDecoder) UnmarshalVT(record []byte) error {
 	return eachField(record, func(num protowire.Number, n uint64, data []byte) {
 		switch num {
 		case jobVersion:

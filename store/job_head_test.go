@@ -20,7 +20,7 @@ func FuzzJobHead(f *testing.F) {
 		f.Add(b)
 	}
 	f.Fuzz(func(t *testing.T, b []byte) {
-		head, job := &jobHead{Job: &Job{}}, &Job{}
+		head, job := &jobHeadDecoder{Job: &Job{}}, &Job{}
 		bad := head.UnmarshalVT(b)
 		if err := proto.Unmarshal(b, job); err != nil || misfit(job.ProtoReflect()) || len(job.ProtoReflect().GetUnknown()) > 0 {
 			return // nobody writes these

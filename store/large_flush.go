@@ -14,10 +14,10 @@ import (
 func (s *Store) writeWithRedo(g *generation, p *flushPlan, format *Format) error {
 	if g.onDisk() && !p.redoReady {
 		f := g.spareRedo() // of the two files, the one that a crash now would not need
-		if err := s.writeRedo(g, f, p.all, format); err != nil {
+		if err := s.writeRedo(g, f, p.merged, format); err != nil {
 			return err
 		}
-		if err := g.switchRedoFile(f, p.all.Applied); err != nil { // from now on, a start applies f
+		if err := g.switchRedoFile(f, p.merged.Applied); err != nil { // from now on, a start applies f
 			return err
 		}
 		p.redoReady = true
@@ -35,8 +35,8 @@ func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *F
 		f.empty()
 		return err
 	}
-	// Do not empty f if this check fails: with the freed space, each commit would try this flush again
-	// in vain.
+	// The file may have taken the space that Badger needs next. It then keeps that space, so that a retry
+	// fails at the first check, instead of writing the whole file again.
 	return s.checkSpaceToFlush(g)
 }
 
@@ -44,7 +44,7 @@ func (s *Store) writeRedo(g *generation, f *redoFile, l *memory.Layer, format *F
 // waits for a background flush, so it delays a part while many attempts are about to start: writing
 // would make them late.
 func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
-	for rest := p.write; ; {
+	for rest := p.toBadger; ; {
 		part, size := cutPart(rest)
 		rest = rest[len(part):]
 		if g.flushUrgency == flushBackground && s.opts.Busy != nil {

@@ -93,15 +93,15 @@ func (r records) Places(key string) (*Places, error) {
 	return read[Places](r.src, placesKey(key))
 }
 
-// ConcurrencyKeys calls fn with the record of each concurrency key, which counts its slots (places), from a
-// key on.
-func (r records) ConcurrencyKeys(from string, fn func(key string, p *Places) (bool, error)) error {
+// ConcurrencyKeys calls fn with each concurrency key and its usage: the slots that are taken, and the
+// starts that count against its rate. It goes in ascending order, and skips the keys before from.
+func (r records) ConcurrencyKeys(from string, fn func(key string, usage *Places) (bool, error)) error {
 	return r.src.Scan([]byte(prefixPlaces), placesKey(from), func(key []byte, decode func(Message) error) (bool, error) {
-		p := &Places{}
-		if err := decode(p); err != nil {
+		usage := &Places{}
+		if err := decode(usage); err != nil {
 			return false, err
 		}
-		return fn(string(key[len(prefixPlaces):]), p)
+		return fn(string(key[len(prefixPlaces):]), usage)
 	})
 }
 

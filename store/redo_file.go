@@ -69,6 +69,9 @@ func (g *generation) switchRedoFile(to *redoFile, applied *Applied) error {
 	return nil
 }
 
+// emptyRedoFiles frees the space of both redo files. Call it when Badger has all their changes.
+func (g *generation) emptyRedoFiles() { g.keepOnlyRedo(nil) }
+
 // keepOnlyRedo notes which redo file a start after a crash would need, nil if none. It empties the
 // others, whose space a nearly full disk needs.
 func (g *generation) keepOnlyRedo(keep *redoFile) {
@@ -89,23 +92,23 @@ func (g *generation) mayHaveMarker() bool {
 // completeFromRedo finishes, at a start, a flush that Badger has only in part. In that case a record
 // in Badger, the marker, names the redo file with all changes of the flush. They are written again.
 func (s *Store) completeFromRedo(g *generation) error {
-	marker, logID, err := readMarker(g.db)
+	marker, currentLogID, err := readMarker(g.db)
 	if err != nil {
 		return err
 	}
 	if marker == nil {
-		g.keepOnlyRedo(nil) // Badger is complete, so both redo files are emptied
+		g.emptyRedoFiles() // Badger is complete
 		return nil
 	}
 	l, format, err := s.readMarkedRedo(g, marker)
 	if err != nil {
 		return err
 	}
-	if logID != "" {
-		format.LogId = logID // it may have been set since
+	if currentLogID != "" {
+		format.LogId = currentLogID // SetLogID may have run after the redo file was written
 	}
 	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", l.Applied.Index, "count", len(l.Changes))
-	return s.writeParts(g, &flushPlan{all: l, write: l.Changes}, format)
+	return s.writeParts(g, &flushPlan{merged: l, toBadger: l.Changes}, format)
 }
 
 // readMarkedRedo reads the redo file with the changes of an incomplete flush. marker is the record by

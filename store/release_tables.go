@@ -19,8 +19,8 @@ const releaseEvery = time.Minute
 // files. It does so only while Badger's background work is paused, because then no table is opened or
 // closed. It goes table by table, so that a write waits for one table at most.
 func (g *generation) releaseTables() {
-	pause := g.claimPageRelease()
-	if pause == nil {
+	pause, ok := g.pauseDueForRelease()
+	if !ok {
 		return
 	}
 	for _, m := range badgerfile.MappedTables(g.realDir) {
@@ -30,19 +30,18 @@ func (g *generation) releaseTables() {
 	}
 }
 
-// claimPageRelease decides whether to release the memory pages of Badger's tables now: only during a
-// pause of its background work, and once in releaseEvery. If so, it notes the time and returns that
-// pause. Otherwise it returns nil.
-func (g *generation) claimPageRelease() *backgroundPause {
+// pauseDueForRelease returns the current pause of Badger's background work, if it is time to release the
+// memory pages of its tables. It notes the time, so that ok is true at most once in releaseEvery.
+func (g *generation) pauseDueForRelease() (pause *backgroundPause, ok bool) {
 	if !g.writing.TryLock() {
-		return nil
+		return nil, false
 	}
 	defer g.writing.Unlock()
 	if !g.isPaused() || g.closed || time.Since(g.tablesReleased) < releaseEvery {
-		return nil
+		return nil, false
 	}
 	g.tablesReleased = time.Now()
-	return g.currentPause
+	return g.currentPause, true
 }
 
 // whilePaused runs fn, unless the given pause of the background work has ended or a write is about

@@ -78,7 +78,7 @@ func TestLetGoDozing(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		s := drowsy(t, dir, 2)
 		g := s.gen
-		if g.claimPageRelease() != nil {
+		if _, ok := g.pauseDueForRelease(); ok {
 			t.Error("before it dozes")
 		}
 		readTables(t, s)
@@ -86,8 +86,8 @@ func TestLetGoDozing(t *testing.T) {
 			t.Error("that it was asked before it dozed puts off when it lets go")
 		}
 		time.Sleep(releaseEvery)
-		by := g.claimPageRelease()
-		if by == nil || !g.whilePaused(by, func() {}) {
+		by, ok := g.pauseDueForRelease()
+		if !ok || by == nil || !g.whilePaused(by, func() {}) {
 			t.Fatal("does not doze")
 		}
 		tables, err := filepath.Glob(filepath.Join(g.realDir, "*.sst"))

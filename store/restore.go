@@ -275,7 +275,7 @@ func (s *Store) checkSpaceToClose(g *generation) error {
 	if changes >= MaxCells || size >= MaxBytes {
 		size *= 2 // a large flush is written twice: to a redo file, and to Badger
 	}
-	return s.guard.CheckLast(g.logSpace.unwritten() + int64(size))
+	return s.guard.CheckLast(g.logSpace.bytesNeededToClose() + int64(size))
 }
 
 // remove closes a generation without readers, and deletes its files.

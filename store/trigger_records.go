@@ -146,7 +146,7 @@ func (c *triggerCheck) add(key []byte, m Message) error {
 	return nil
 }
 
-// matchExecution reads the execution that a key {prefix}{job}/{sort fields}{exec} names, and returns
+// matchExecution reads the execution that a key {prefix}{job}\x00{sort fields}{exec} names, and returns
 // ErrCorrupt unless matches accepts it. x is nil if the execution does not exist.
 func (c *triggerCheck) matchExecution(key []byte, sortFieldsSize int, matches func(job, exec string, x *Execution) bool) error {
 	prefix := string(segmentOf(key))

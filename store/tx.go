@@ -131,10 +131,8 @@ func (t *Tx) TakeSchedule(job string) (*Schedule, error) {
 	if err != nil {
 		return nil, err
 	}
-	// ReuseSchedule may have left the decoded record. Only one caller gets it, because it may change it.
-	if decoded := t.cache.schedule; decoded.cached == c {
-		t.cache.schedule = decodedSchedule{}
-		return decoded.record, nil
+	if decoded, ok := t.cache.takeDecodedSchedule(c); ok { // saves decoding it again
+		return decoded, nil
 	}
 	return read[Schedule](t, key)
 }
@@ -253,7 +251,13 @@ func asSortedChanges(written []*cachedRecord) memory.Run {
 }
 
 // Discard ends the transaction without changes. After Commit it does nothing.
-func (t *Tx) Discard() { t.end(ErrClosed, false) }
+func (t *Tx) Discard() { t.abort(ErrClosed) }
+
+// abort ends the transaction and drops its changes. Later calls on it fail with the error why.
+func (t *Tx) abort(why error) {
+	const committed = false
+	t.end(why, committed)
+}
 
 // end ends the transaction. Its changes stay in the cache if they were committed, and are dropped
 // otherwise. Later calls on the transaction fail with the error why.
@@ -279,30 +283,31 @@ func (t *Tx) Commit() error {
 		return t.endErr
 	}
 	if err := t.s.failure(); err != nil {
-		t.end(err, false)
+		t.abort(err)
 		return err
 	}
-	if err := t.s.flushIfTooMuch(t.gen); err != nil {
+	if err := t.s.makeRoomForCommit(t.gen); err != nil {
 		if !errors.Is(err, ErrDiskFull) {
-			t.end(err, false)
+			t.abort(err)
 		}
 		return err
 	}
 	next := proto.CloneOf(t.applied)
-	changes := memory.NewLayer(t.collectChanges(next), next)
-	t.gen.pending.Add(changes) // readers see it from here on
+	changes := t.collectChangesAndDigest(next)        // writes the new checksum of the state to next
+	t.gen.pending.Add(memory.NewLayer(changes, next)) // readers see it from here on
 	t.s.noteCommit()
 	t.s.applied.Store(next)
-	t.end(ErrClosed, true) // committed; later calls return ErrClosed
+	const committed = true
+	t.end(ErrClosed, committed) // later calls return ErrClosed
 	return nil
 }
 
-// flushIfTooMuch writes pending commits to Badger if there are too many for another one. On a full
-// disk nothing can be written, so more commits may be pending. It returns ErrDiskFull when that
-// limit is reached, too.
-func (s *Store) flushIfTooMuch(g *generation) error {
+// makeRoomForCommit limits the commits that wait in memory: it flushes them if the background flush has
+// fallen behind. On a full disk it cannot flush, so it lets them grow to a higher, hard limit, and then
+// returns ErrDiskFull.
+func (s *Store) makeRoomForCommit(g *generation) error {
 	if err := s.checkSpace(g); err != nil {
-		if g.pending.IsFull() {
+		if g.pending.AtHardLimit() {
 			return err
 		}
 		return nil
@@ -313,9 +318,9 @@ func (s *Store) flushIfTooMuch(g *generation) error {
 	return s.flush(g, flushAwaited)
 }
 
-// collectChanges returns the records that the transaction changes, by key. next describes the state
-// after the commit: collectChanges sets its checksum (Digest) and its number of records.
-func (t *Tx) collectChanges(next *Applied) []memory.Change {
+// collectChangesAndDigest returns the records that the transaction changes, by key. It also sets the
+// checksum (Digest) and the number of records in next, which describes the state after the commit.
+func (t *Tx) collectChangesAndDigest(next *Applied) []memory.Change {
 	last := t.s.applied.Load()
 	next.Digest, next.Records = last.Digest, last.Records
 	out := make([]memory.Change, 0, t.dirtyRecords)

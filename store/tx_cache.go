@@ -64,8 +64,19 @@ type txCache struct {
 
 // decodedSchedule is the current value of a record in decoded form.
 type decodedSchedule struct {
-	cached *cachedRecord
-	record *Schedule
+	decodedFrom *cachedRecord
+	record      *Schedule
+}
+
+// takeDecodedSchedule returns the decoded form of c, if the cache has it. The cache then forgets that
+// form, because the caller may change it.
+func (tc *txCache) takeDecodedSchedule(c *cachedRecord) (*Schedule, bool) {
+	decoded := tc.schedule
+	if decoded.decodedFrom != c {
+		return nil, false
+	}
+	tc.schedule = decodedSchedule{}
+	return decoded.record, true
 }
 
 // The cache rotates at these sizes, and so holds about twice as much.
@@ -187,7 +198,7 @@ func (tc *txCache) rotate() {
 // change sets the value of a cached record in this transaction. job is the decoded value, or nil. A
 // schedule that was decoded from the previous value is dropped.
 func (tc *txCache) change(c *cachedRecord, value []byte, job *Job) {
-	if tc.schedule.cached == c {
+	if tc.schedule.decodedFrom == c {
 		tc.schedule = decodedSchedule{}
 	}
 	tc.size -= c.cost()

@@ -3,15 +3,15 @@ package store
 // undoEntry is the value of a record before a write. The transactions of a store reuse one list of
 // them.
 type undoEntry struct {
-	cached     *cachedRecord
-	value      []byte
-	decodedJob *Job
-	evict      bool
+	record        *cachedRecord
+	oldValue      []byte
+	oldDecodedJob *Job
+	oldEvict      bool
 }
 
 // undoEntry returns what Undo needs to bring the record back to its present state.
 func (c *cachedRecord) undoEntry() undoEntry {
-	return undoEntry{cached: c, value: c.value, decodedJob: c.decodedJob, evict: c.evict}
+	return undoEntry{record: c, oldValue: c.value, oldDecodedJob: c.decodedJob, oldEvict: c.evict}
 }
 
 // Mark is a point in a transaction that Undo goes back to.
@@ -33,16 +33,16 @@ func (t *Tx) Mark() Mark {
 // Undo reverts all writes since a mark, newest first. It also restores the log position and counters of
 // the transaction (Applied).
 func (t *Tx) Undo(m Mark) {
-	m.applied.restore(t.applied)
+	m.applied.restoreInto(t.applied)
 	if t.cache == nil { // the transaction has ended
 		return
 	}
 	journal := t.cache.undo
 	for i := len(journal) - 1; i >= m.writes; i-- {
-		previous := journal[i]
-		t.bytes += len(previous.value) - len(previous.cached.value)
-		t.cache.change(previous.cached, previous.value, previous.decodedJob)
-		previous.cached.evict = previous.evict
+		step := journal[i]
+		t.bytes += len(step.oldValue) - len(step.record.value)
+		t.cache.change(step.record, step.oldValue, step.oldDecodedJob)
+		step.record.evict = step.oldEvict
 	}
 	clear(journal[m.writes:])
 	t.cache.undo = journal[:m.writes]
@@ -77,8 +77,8 @@ func fieldsOf(a *Applied) appliedFields {
 	}
 }
 
-// restore writes the saved fields back to a, for Undo.
-func (f appliedFields) restore(a *Applied) {
+// restoreInto writes the saved fields back to a, for Undo.
+func (f appliedFields) restoreInto(a *Applied) {
 	a.Index, a.Term, a.Digest, a.Sequence, a.Records, a.LogTime, a.Level = f.index, f.term, f.digest, f.sequence, f.records, f.logTime, f.level
 	a.Events, a.EventRecords, a.EventsCheck = f.events, f.eventRecords, f.eventsCheck
 }

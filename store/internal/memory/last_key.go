@@ -30,7 +30,7 @@ type lastKey struct {
 // isAfterLastJob reports whether a job's key is known to sort after all jobs in Badger, which saves
 // looking it up. Finding the last job costs as much as several lookups, so the first calls return
 // false.
-func (b *base) isAfterLastJob(key []byte) bool {
+func (b *badgerState) isAfterLastJob(key []byte) bool {
 	l := &b.lastJob
 	if l.lookups.Add(1) <= lookupsBeforeSearch {
 		return false

@@ -83,7 +83,7 @@ func (f *Finder) HasValue(key []byte) bool {
 }
 
 // Merge merges layers (sorted lists of changes), which come oldest first, into one. Where several
-// change a record, the newest change counts. A record that was created and deleted again vanishes.
+// change a record, the newest change counts. A record that was created and deleted again is left out.
 // Merge copies each change once, however many layers there are.
 func Merge(layers []*Layer) *Layer {
 	if len(layers) == 1 {
@@ -91,36 +91,39 @@ func Merge(layers []*Layer) *Layer {
 	}
 	m, total := fillMergeHeap(make(mergeHeap, 0, len(layers)), layers) // m[0] has the lowest key
 	out := make([]Change, 0, total)
-	for len(m) > 1 {
+	for len(m) > 0 {
 		n := m.countBeforeOtherLayers()
 		out = appendStretch(out, m[0].changes[:n])
 		m.dropFirst(n)
 	}
-	if len(m) == 1 { // the rest of the last layer; only its first key can be in out already
-		out = addNewer(out, &m[0].changes[0])
-		out = append(dropLastIfVanished(out), m[0].changes[1:]...)
-	}
-	return NewLayer(dropLastIfVanished(out), layers[len(layers)-1].Applied)
+	out = dropLastIfNoOp(out) // created and deleted again; appendStretch has dropped the earlier ones
+	return NewLayer(out, layers[len(layers)-1].Applied)
 }
 
-// appendStretch appends consecutive changes of one layer to the sorted result of a merge. Only the first
-// can have a key that out has already, so the others are copied at once.
+// appendStretch appends consecutive changes of one layer to the sorted result of a merge. If the result
+// ends with an older change of the same record as the first, the newer value overwrites it.
 func appendStretch(out, changes []Change) []Change {
-	out = addNewer(out, &changes[0])
-	if len(changes) == 1 {
-		return out // a newer layer may still change this record, so it is too early to drop it
+	if last := len(out) - 1; last >= 0 && bytes.Equal(out[last].Key, changes[0].Key) {
+		out[last].Value = changes[0].Value
+		changes = changes[1:]
 	}
-	return append(dropLastIfVanished(out), changes[1:]...)
+	if len(changes) == 0 {
+		return out
+	}
+	// Higher keys follow, so the last record of out has its final value. If the layers have created it
+	// and deleted it again, there is nothing to write.
+	out = dropLastIfNoOp(out)
+	return append(out, changes...)
 }
 
 // fillMergeHeap adds the layers that have changes to an empty heap, and orders it. It also returns the
 // number of all changes.
 func fillMergeHeap(m mergeHeap, layers []*Layer) (mergeHeap, int) {
 	total := 0
-	for age, l := range layers {
+	for layerIndex, l := range layers {
 		total += len(l.Changes)
 		if len(l.Changes) > 0 {
-			m = append(m, mergedRun{l.Changes, age})
+			m = append(m, layerRemainder{changes: l.Changes, layerIndex: layerIndex})
 		}
 	}
 	for i := len(m)/2 - 1; i >= 0; i-- {
@@ -129,20 +132,9 @@ func fillMergeHeap(m mergeHeap, layers []*Layer) (mergeHeap, int) {
 	return m, total
 }
 
-// addNewer appends a change to the sorted result of a merge. If the last change there is of the same
-// record, c is newer and replaces its value. Otherwise that last change is final, and is dropped if its
-// record was created and deleted again.
-func addNewer(out []Change, c *Change) []Change {
-	if n := len(out); n > 0 && bytes.Equal(out[n-1].Key, c.Key) {
-		out[n-1].Value = c.Value
-		return out
-	}
-	return append(dropLastIfVanished(out), *c)
-}
-
-// dropLastIfVanished removes the last change if it created and deleted a record, which leaves nothing to
+// dropLastIfNoOp removes the last change if it created and deleted a record, which leaves nothing to
 // write.
-func dropLastIfVanished(out []Change) []Change {
+func dropLastIfNoOp(out []Change) []Change {
 	if n := len(out); n > 0 && out[n-1].Value == nil && !out[n-1].Existed {
 		return out[:n-1]
 	}
@@ -151,24 +143,27 @@ func dropLastIfVanished(out []Change) []Change {
 
 // mergeHeap is a heap of what is left of the layers that are merged. First comes the lowest key, and
 // of several changes of one record the oldest.
-type mergeHeap []mergedRun
+type mergeHeap []layerRemainder
 
-type mergedRun struct {
-	changes []Change
-	age     int // 0 is the oldest layer
+type layerRemainder struct {
+	changes    []Change
+	layerIndex int // 0 is the oldest layer
 }
 
 // before orders the layers in the heap by their next key. With equal keys the older layer comes first,
 // so that the newer one overwrites it.
 func (m mergeHeap) before(i, j int) bool {
 	order := bytes.Compare(m[i].changes[0].Key, m[j].changes[0].Key)
-	return order < 0 || order == 0 && m[i].age < m[j].age
+	return order < 0 || order == 0 && m[i].layerIndex < m[j].layerIndex
 }
 
 // countBeforeOtherLayers returns how many changes of the layer at the top of the heap sort before those of all
 // other layers, at least one. Merge copies them at once. Such stretches are often long, so it doubles
 // its step and then searches in between.
 func (m mergeHeap) countBeforeOtherLayers() int {
+	if len(m) == 1 {
+		return len(m[0].changes)
+	}
 	second := 1 // the smaller child of the top
 	if len(m) > 2 && m.before(2, 1) {
 		second = 2
@@ -188,7 +183,7 @@ func (m *mergeHeap) dropFirst(n int) {
 	h := *m
 	if h[0].changes = h[0].changes[n:]; len(h[0].changes) == 0 {
 		last := len(h) - 1
-		h[0], h[last] = h[last], mergedRun{}
+		h[0], h[last] = h[last], layerRemainder{}
 		h = h[:last]
 		*m = h
 	}

@@ -20,11 +20,11 @@ const (
 	FlushBytes   = 16 << 20
 )
 
-// base is Badger's state after the newest flush, which all views share.
-type base struct {
+// badgerState is Badger's state after the newest flush, which all views share.
+type badgerState struct {
 	txn     *badger.Txn
 	applied *record.Applied
-	users   int // guarded by pending.mu
+	users   int // guarded by Pending.mu
 	lastJob lastKey
 }
 
@@ -37,14 +37,14 @@ type Pending struct {
 	db          *badger.DB
 	readApplied func(*badger.Txn) (*record.Applied, error)
 
-	mu            sync.Mutex
-	base          *base    // nil until the first view
-	heldBack      *Layer   // new records that the last flush kept out of Badger, nil if none
-	inFlush       []*Layer // being written to Badger, oldest first
-	awaitingFlush []*Layer // newer ones, oldest first
-	flushing      bool     // between TakeForFlush and Flushed
-	changes       int      // changes in awaitingFlush
-	bytes         int
+	mu              sync.Mutex
+	badgerState     *badgerState // nil until the first view
+	heldBack        *Layer       // new records that the last flush kept out of Badger, nil if none
+	inFlush         []*Layer     // being written to Badger, oldest first
+	awaitingFlush   []*Layer     // newer ones, oldest first
+	flushUnfinished bool         // between TakeForFlush and FinishFlush
+	changes         int          // changes in awaitingFlush
+	bytes           int
 }
 
 // NewPending returns an empty Pending. readApplied reads the position in the log that Badger's
@@ -55,10 +55,10 @@ func NewPending(db *badger.DB, readApplied func(*badger.Txn) (*record.Applied, e
 
 // View is the state after one commit, whatever is committed or flushed meanwhile.
 type View struct {
-	from    *Pending
-	base    *base
-	layers  []*Layer // newest first
-	Applied *record.Applied
+	from        *Pending
+	badgerState *badgerState
+	layers      []*Layer // newest first
+	Applied     *record.Applied
 }
 
 // View returns the newest state for reading: Badger's tables, and above them the commits that are
@@ -66,15 +66,15 @@ type View struct {
 func (p *Pending) View() (*View, error) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.base == nil {
-		b, err := p.openBase()
+	if p.badgerState == nil {
+		b, err := p.openBadgerState()
 		if err != nil {
 			return nil, err
 		}
-		p.base = b
+		p.badgerState = b
 	}
-	p.base.users++
-	v := &View{from: p, base: p.base, Applied: p.base.applied, layers: make([]*Layer, 0, len(p.awaitingFlush)+len(p.inFlush)+1)}
+	p.badgerState.users++
+	v := &View{from: p, badgerState: p.badgerState, Applied: p.badgerState.applied, layers: make([]*Layer, 0, len(p.awaitingFlush)+len(p.inFlush)+1)}
 	// Newest first. The oldest are the records that the last flush kept out of Badger (heldBack).
 	for _, list := range [2][]*Layer{p.awaitingFlush, p.inFlush} {
 		for i := len(list) - 1; i >= 0; i-- {
@@ -90,10 +90,10 @@ func (p *Pending) View() (*View, error) {
 	return v, nil
 }
 
-// openBase opens a read transaction on Badger, which all views share until the next flush. The Pending
+// openBadgerState opens a read transaction on Badger, which all views share until the next flush. The Pending
 // itself counts as its first user.
-func (p *Pending) openBase() (*base, error) {
-	b := &base{txn: p.db.NewTransaction(false), users: 1}
+func (p *Pending) openBadgerState() (*badgerState, error) {
+	b := &badgerState{txn: p.db.NewTransaction(false), users: 1}
 	var err error
 	if b.applied, err = p.readApplied(b.txn); err != nil {
 		b.txn.Discard()
@@ -106,12 +106,12 @@ func (p *Pending) openBase() (*base, error) {
 func (v *View) Release() {
 	v.from.mu.Lock()
 	defer v.from.mu.Unlock()
-	v.base.leave()
+	v.badgerState.release()
 }
 
-// leave ends one use of the shared read transaction, and discards it after the last. Call it with
+// release ends one use of the shared read transaction, and discards it after the last. Call it with
 // Pending.mu locked.
-func (b *base) leave() {
+func (b *badgerState) release() {
 	if b.users--; b.users == 0 {
 		b.txn.Discard()
 	}
@@ -130,10 +130,10 @@ func (v *View) Get(key []byte) ([]byte, error) {
 			return c.Value, nil
 		}
 	}
-	if isJob && v.base.isAfterLastJob(key) {
+	if isJob && v.badgerState.isAfterLastJob(key) {
 		return nil, nil
 	}
-	return Read(v.base.txn, key)
+	return Read(v.badgerState.txn, key)
 }
 
 // Add adds a commit as a new layer, and merges layers so that reads have few to search.
@@ -214,13 +214,13 @@ func (p *Pending) newest() []*Layer {
 func (p *Pending) IsDue() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	return reachesFlushSizeTimes(p.flushFactor(), p.changes, p.bytes)
+	return reachesFlushSizeTimes(p.flushThresholdMultiplier(), p.changes, p.bytes)
 }
 
-// flushFactor returns at how many times FlushChanges or FlushBytes the next flush starts. It is 2 if the
-// last flush kept records of unfinished executions in memory. That gives the executions time to end, so
-// that Badger never has to store those records. Call it with p.mu locked.
-func (p *Pending) flushFactor() int {
+// flushThresholdMultiplier scales the backlog at which a flush starts (FlushChanges or FlushBytes). The
+// threshold doubles if the last flush left records of unfinished executions in memory. That gives the
+// executions time to end, so that Badger never has to store those records. Call it with p.mu locked.
+func (p *Pending) flushThresholdMultiplier() int {
 	if p.heldBack != nil {
 		return 2
 	}
@@ -233,12 +233,12 @@ func (p *Pending) CommitMustWait() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, bytes := p.sizeOutsideFlush()
-	return reachesFlushSizeTimes(p.flushFactor()+1, changes, bytes)
+	return reachesFlushSizeTimes(p.flushThresholdMultiplier()+1, changes, bytes)
 }
 
-// IsFull reports whether the next commit has to wait for free space on a full disk: four times
+// AtHardLimit reports whether the next commit has to wait for free space on a full disk: four times
 // FlushChanges or FlushBytes are pending.
-func (p *Pending) IsFull() bool {
+func (p *Pending) AtHardLimit() bool {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	changes, bytes := p.sizeOutsideFlush()
@@ -277,37 +277,39 @@ func (p *Pending) Size() (changes, bytes int) {
 	return changes, bytes
 }
 
-// TakeForFlush hands the pending commits (layers) to a flush, oldest first, and keeps them from being merged.
-// If an earlier flush was interrupted, it returns the layers of that one again. all is false if newer
-// commits are then left for another flush.
-func (p *Pending) TakeForFlush() (layers []*Layer, all bool) {
+// TakeForFlush returns the commits (layers) that a flush has to write, oldest first. If the previous
+// flush is unfinished, it returns the same ones again, and newer commits wait for another flush.
+func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if !p.flushing {
-		p.inFlush, p.awaitingFlush, p.changes, p.bytes = p.awaitingFlush, nil, 0, 0
+	if !p.flushUnfinished {
+		p.inFlush, p.awaitingFlush = p.awaitingFlush, nil
+		p.changes, p.bytes = 0, 0 // the size of awaitingFlush
 	}
 	if p.heldBack != nil { // records that the last flush kept out of Badger
 		layers = append(layers, p.heldBack)
 	}
 	layers = append(layers, p.inFlush...)
-	p.flushing = len(layers) > 0
+	p.flushUnfinished = len(layers) > 0
 	return layers, len(p.awaitingFlush) == 0
 }
 
-// Flushed removes the commits that a flush has written from memory. held has the records that it kept
-// out of Badger, or is nil. Reads switch to held and to the new state of Badger in one step, so that
-// each view is complete.
-func (p *Pending) Flushed(held *Layer) error {
-	b, err := p.openBase()
+// FinishFlush forgets the commits that a flush has written, so that new views read them from Badger.
+// heldBack has the records that the flush did not write and that stay in memory, or is nil. Both change
+// under one lock, so that no view misses a record.
+func (p *Pending) FinishFlush(heldBack *Layer) error {
+	afterFlush, err := p.openBadgerState()
 	if err != nil {
 		return err
 	}
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.base != nil {
-		p.base.leave()
+	if p.badgerState != nil {
+		p.badgerState.release()
 	}
-	p.base, p.heldBack, p.inFlush, p.flushing = b, held, nil, false
+	p.badgerState = afterFlush
+	p.heldBack = heldBack
+	p.inFlush, p.flushUnfinished = nil, false
 	return nil
 }
 
@@ -315,9 +317,9 @@ func (p *Pending) Flushed(held *Layer) error {
 func (p *Pending) Close() {
 	p.mu.Lock()
 	defer p.mu.Unlock()
-	if p.base != nil {
-		p.base.leave()
+	if p.badgerState != nil {
+		p.badgerState.release()
 	}
-	p.base, p.heldBack, p.inFlush, p.awaitingFlush = nil, nil, nil, nil
-	p.flushing, p.changes, p.bytes = false, 0, 0
+	p.badgerState, p.heldBack, p.inFlush, p.awaitingFlush = nil, nil, nil, nil
+	p.flushUnfinished, p.changes, p.bytes = false, 0, 0
 }

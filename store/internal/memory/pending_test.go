@@ -89,7 +89,7 @@ func TestLastJob(t *testing.T) {
 			}
 			return err
 		})
-		if err = errors.Join(err, p.Flushed(nil)); err != nil {
+		if err = errors.Join(err, p.FinishFlush(nil)); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -107,7 +107,7 @@ func TestLastJob(t *testing.T) {
 				t.Fatalf("after %s: %s is read as %q, %v", step.write, key, value, err)
 			}
 		}
-		if l := &v.base.lastJob; !l.known || string(l.key) != step.last {
+		if l := &v.badgerState.lastJob; !l.known || string(l.key) != step.last {
 			t.Errorf("after %s: the last job is %q (known: %v), not %q", step.write, l.key, l.known, step.last)
 		}
 		v.Release()

@@ -68,7 +68,7 @@ type Scan struct {
 // Scan starts to read the records with a prefix, beginning at start. Changes in newer replace those
 // of the view.
 func (v *View) Scan(prefix, start []byte, reverse bool, newer ...Run) (*Scan, error) {
-	c, err := newCursor(v.base.txn, prefix, reverse)
+	c, err := newCursor(v.badgerState.txn, prefix, reverse)
 	if err != nil {
 		return nil, err
 	}
@@ -104,10 +104,10 @@ func (s *Scan) Next() (bool, error) {
 		if !s.findNext() {
 			return false, nil
 		}
-		if err := s.skipCurrentKey(); err != nil {
+		if err := s.advanceSourcesPastKey(); err != nil { // Key and Value stay as they are
 			return false, err
 		}
-		if s.Value != nil {
+		if deleted := s.Value == nil; !deleted {
 			return true, nil
 		}
 	}
@@ -134,10 +134,10 @@ func (s *Scan) before(a, b []byte) bool {
 	return order < 0 && !s.reverse || order > 0 && s.reverse
 }
 
-// skipCurrentKey advances each source that stands on Key, so that older values of that record are
+// advanceSourcesPastKey advances each source that stands on Key, so that older values of that record are
 // skipped. If Key and Value point into Badger's cursor, advancing it would invalidate them, so Next does
 // that later.
-func (s *Scan) skipCurrentKey() error {
+func (s *Scan) advanceSourcesPastKey() error {
 	for i := range s.inMemory {
 		if c := s.inMemory[i].head(); c != nil && bytes.Equal(c.Key, s.Key) {
 			s.inMemory[i].drop()
