@@ -150,12 +150,15 @@ func (n *Node) awaitCluster() error {
 		defer close(epochsCompared)
 		n.compareEpochs()
 	})
-	applied, lastProgress := n.st.Index(), time.Now().Add(-n.waitedAtStart) // earlier waits of this start count
-	for askedIfRemoved := time.Now(); ; {
+	applied := n.st.Index()
+	lastProgress := time.Now().Add(-n.waitedAtStart) // earlier waits of this start count toward the timeout
+	lastRemovalCheck := time.Now()
+	for {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
-		err := n.nextJoinStep(ctx)
+		joinErr := n.nextJoinStep(ctx)
 		cancel()
-		if err == nil {
+		joined := joinErr == nil
+		if joined {
 			<-epochsCompared // one of the others may know a later epoch
 		}
 		if superseded := n.epoch.supersededBy(); superseded != nil {
@@ -164,29 +167,34 @@ func (n *Node) awaitCluster() error {
 		if stopped := n.Err(); stopped != nil {
 			return stopped
 		}
-		if err == nil {
+		if joined {
 			return nil
 		}
-		// A node that was removed while it was down gets no entries, so only the others can tell it.
-		if time.Since(askedIfRemoved) > time.Second && !errors.Is(err, ErrRemoved) {
-			if n.wasRemoved() {
-				err = ErrRemoved
-			}
-			askedIfRemoved = time.Now()
-		}
-		if errors.Is(err, ErrRemoved) {
+		if errors.Is(joinErr, ErrRemoved) {
 			return n.removedError()
 		}
-		if at := n.st.Index(); at != applied {
-			applied, lastProgress = at, time.Now()
+		// A node that was removed while it was down gets no entries, so it has to ask the others.
+		if time.Since(lastRemovalCheck) > time.Second {
+			if n.wasRemoved() {
+				return n.removedError()
+			}
+			lastRemovalCheck = time.Now()
+		}
+		if index := n.st.Index(); index != applied {
+			applied, lastProgress = index, time.Now()
 		}
 		if time.Since(lastProgress) > n.cfg.StartTimeout {
-			return fmt.Errorf("%w after %v: waited for a leader that brings this node up to date; %s (Raft is %s at entry %d, the state at %d: %w)",
-				ErrNoLeader, n.cfg.StartTimeout, n.Reach(), n.raft.State(), n.raft.LastIndex(), applied, err)
+			return n.startTimeoutError(applied, joinErr)
 		}
-		select { // a proposal may fail at once
+		select { // pauses, because a join step may fail at once
 		case <-time.After(10 * time.Millisecond):
 		case <-n.fsm.stopCh:
 		}
 	}
+}
+
+// startTimeoutError returns the error for a start at which no leader has brought this node up to date.
+func (n *Node) startTimeoutError(applied uint64, cause error) error {
+	return fmt.Errorf("%w after %v: waited for a leader that brings this node up to date; %s (Raft is %s at entry %d, the state at %d: %w)",
+		ErrNoLeader, n.cfg.StartTimeout, n.Reach(), n.raft.State(), n.raft.LastIndex(), applied, cause)
 }

@@ -53,7 +53,8 @@ func (n *Node) suspendIfUnhealthy() {
 	longestWrite := n.logs.LongestWrite()
 	diskHangs := longestWrite > n.diskTimeout()
 	stopped := n.fsm.stopped() != nil
-	transferStuck := n.updateOffNetworkPeriod()
+	n.checkForStuckTransfer()
+	transferStuck := !n.stuckTransferPauseEnd.IsZero()
 	n.mesh.Suspend(stopped || diskHangs || transferStuck)
 	if !stopped { // a stopped node does not rejoin, whatever its disk does
 		n.logDiskChange(diskHangs, longestWrite)
@@ -108,9 +109,13 @@ func (n *Node) mayUseReserve(body []byte) bool {
 	}
 	shares, err := n.reserveShares(batch.Commands)
 	switch {
-	case err != nil || slices.Contains(shares, noReserve): // one such command makes all wait
+	case err != nil:
 		return false
-	case slices.Contains(shares, halfReserve) && !slices.Contains(shares, wholeReserve):
+	case slices.Contains(shares, noReserve):
+		return false // the commands are committed together, so one that must wait makes all wait
+	case slices.Contains(shares, wholeReserve):
+		return true // such a command must get through, and takes the others along
+	case slices.Contains(shares, halfReserve):
 		return left >= size/2 // the second half is kept for jobs with RunOnFullDisk
 	}
 	return true

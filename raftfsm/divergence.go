@@ -26,25 +26,22 @@ import (
 // disk, which the checks of the records find. It also misses a difference that a later commit
 // overwrites before the leader compares.
 
-// compareChecksums compares the checksums that another node has sent (marks) with those of this
-// node after the same entries. If they differ, one of the two has diverged, and the other members
+// checksumAtEntry is the checksum (Sum) of a node's state after a log entry (Index).
+type checksumAtEntry = Mark
+
+// compareChecksums compares the state checksums that another node has sent, newest first, with this
+// node's after the same log entries. If they differ, one of the two has diverged, and the other members
 // are asked which one.
-func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
+func (srv *rpcServer) compareChecksums(from string, theirs []*checksumAtEntry) {
 	n := srv.node
-	if len(marks) == 0 {
+	if len(theirs) == 0 {
 		return // below feature level 2, nodes send none
 	}
-	n.members.setApplied(from, marks[0].Index) // the newest comes first
-	var differing []uint64
-	for _, m := range marks {
-		ours, known := n.fsm.checksums.sum(m.Index)
-		if known && ours == m.Sum && len(differing) == 0 {
-			n.members.setSame(from) // the newest checksum that both have is equal
-			return
-		}
-		if known && ours != m.Sum {
-			differing = append(differing, m.Index)
-		}
+	n.members.setApplied(from, theirs[0].Index)
+	inSync, differing := n.fsm.checksums.compare(theirs)
+	if inSync {
+		n.members.setInSync(from)
+		return
 	}
 	if len(differing) == 0 || n.cfg.testIgnoresDivergence {
 		return
@@ -60,7 +57,8 @@ func (srv *rpcServer) compareChecksums(from string, marks []*Mark) {
 				return
 			}
 		}
-		n.members.setDiverged(n.log, from, nil) // no majority shows which of the two is right
+		var noMajority *checksumAtEntry // so it stays unknown which of the two is right
+		n.members.setDiverged(n.log, from, noMajority)
 	})
 }
 
@@ -74,7 +72,7 @@ func (srv *rpcServer) stopDivergedMembers(index uint64) (decided bool) {
 	if !ok {
 		return false
 	}
-	expected := &Mark{Index: index, Sum: majority}
+	expected := &checksumAtEntry{Index: index, Sum: majority}
 	for _, node := range slices.Sorted(maps.Keys(sums)) {
 		switch {
 		case sums[node] == majority:
@@ -164,7 +162,7 @@ func (srv *rpcServer) answerChecksum(body []byte) (code byte, answer []byte) {
 
 // stopIfDiverged stops this node if its state has another checksum after an entry than that of a
 // majority. The next start moves the files to quarantine, and receives the state from the others.
-func (n *Node) stopIfDiverged(majority *Mark) {
+func (n *Node) stopIfDiverged(majority *checksumAtEntry) {
 	ours, known := n.fsm.checksums.sum(majority.Index)
 	if !known || ours == majority.Sum || n.cfg.testIgnoresDivergence || n.fsm.stopped() != nil {
 		return
@@ -192,7 +190,7 @@ type recentChecksums struct {
 	mu         sync.Mutex
 	commits    []commitChecksum // ring buffer in log order; it begins at oldest
 	oldest     int
-	checkpoint *Mark // the newest
+	checkpoint *checksumAtEntry // the newest
 }
 
 // commitChecksum is the checksum of the state after one commit.
@@ -242,7 +240,7 @@ func (c *recentChecksums) addLocked(a *store.Applied) {
 		c.oldest = (c.oldest + 1) % checksumsKept
 	}
 	if s.index%checkpointEvery == 0 { // every node has a checksum for this entry
-		c.checkpoint = &Mark{Index: s.index, Sum: s.sum}
+		c.checkpoint = &checksumAtEntry{Index: s.index, Sum: s.sum}
 	}
 }
 
@@ -274,14 +272,32 @@ func (c *recentChecksums) sum(index uint64) (sum uint64, known bool) {
 	return 0, false
 }
 
+// compare compares another node's state checksums, newest first, with this node's. The two are in sync
+// if they agree at the newest log entry for which both have a checksum. Otherwise compare returns the
+// entries at which they differ.
+func (c *recentChecksums) compare(theirs []*checksumAtEntry) (inSync bool, differing []uint64) {
+	for _, their := range theirs {
+		ourSum, known := c.sum(their.Index)
+		if !known {
+			continue
+		}
+		if ourSum != their.Sum {
+			differing = append(differing, their.Index)
+		} else if isNewestShared := len(differing) == 0; isNewestShared {
+			return true, nil
+		}
+	}
+	return false, differing
+}
+
 // newest returns the checksums that a node sends to the leader for comparison. The first is of its
 // newest commit, but the leader may have no commit that ends at the same entry. So it adds that of
 // the newest checkpoint: an entry at which every node ends a commit.
-func (c *recentChecksums) newest() []*Mark {
+func (c *recentChecksums) newest() []*checksumAtEntry {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	last := c.nth(len(c.commits) - 1)
-	out := []*Mark{{Index: last.index, Sum: last.sum}}
+	out := []*checksumAtEntry{{Index: last.index, Sum: last.sum}}
 	if c.checkpoint != nil && c.checkpoint.Index != last.index {
 		out = append(out, c.checkpoint)
 	}

@@ -68,49 +68,51 @@ func (n *Node) Below(level uint32) (map[string]uint32, error) {
 // CommonLevel returns the highest feature level that all members know, as they last announced. If a
 // member has announced none yet, that is LevelFirst.
 func (n *Node) CommonLevel() (uint32, error) {
-	known, unannounced, err := n.levelKnownToAll()
+	known, unannounced, err := n.levelSupportedByAll()
 	if unannounced {
 		known = LevelFirst
 	}
 	return known, err
 }
 
-// levelKnownToAll returns the highest feature level that all members know. It ignores members that
-// have not announced one, because they have just joined, and reports whether there are any
-// (unannounced).
-func (n *Node) levelKnownToAll() (known uint32, unannounced bool, err error) {
-	known = n.cfg.supportedLevel()
-	below, err := n.Below(known)
-	for _, level := range below {
-		if level == 0 { // it has just joined
-			unannounced = true
+// levelSupportedByAll returns the highest feature level that all members support, which is the lowest of
+// their levels. It ignores members that have just joined and announced none, and reports whether there are any.
+func (n *Node) levelSupportedByAll() (lowest uint32, someUnannounced bool, err error) {
+	ownLevel := n.cfg.supportedLevel()
+	lowerLevelByMember, err := n.Below(ownLevel)
+	lowest = ownLevel
+	for _, level := range lowerLevelByMember {
+		if level == 0 {
+			someUnannounced = true
 		} else {
-			known = min(known, level)
+			lowest = min(lowest, level)
 		}
 	}
-	return known, unannounced, err
+	return lowest, someUnannounced, err
 }
 
-// RaiseDue raises the cluster's feature level once all members have known a higher one for
-// Config.RollbackPeriod. The wait leaves time to go back to the previous release after an upgrade. A
-// new directory does not wait. Call RaiseDue on the leader, or on a node that is alone.
+// RaiseDue raises the cluster's feature level if it is time to: once all members have supported a higher
+// one for Config.RollbackPeriod. The wait leaves time to go back to the previous release after an upgrade.
+// A new directory does not wait. Call RaiseDue on the leader, or on a node that is alone.
 func (n *Node) RaiseDue(ctx context.Context) error {
 	inUse := n.Level()
 	if inUse >= n.cfg.supportedLevel() {
 		return nil
 	}
-	known, unannounced, err := n.levelKnownToAll()
+	supported, someUnannounced, err := n.levelSupportedByAll()
 	if err != nil {
 		return err
 	}
-	age := n.rollbackClock.observe(known, inUse)
-	switch {
-	case unannounced || known <= inUse: // a new member's level is unknown, or there is no higher one
+	wait := n.upgradeTimer.observe(supported, inUse)
+	if someUnannounced || supported <= inUse {
 		return nil
-	case age.NeverOnOldRelease && inUse < Level2: // a new directory whose level was never raised
-		return n.raiseTo(ctx, known, slog.LevelDebug, "the directory is new") // so there is no release to go back to
-	case age.Age >= n.cfg.RollbackPeriod:
-		return n.RaiseTo(ctx, known, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
+	}
+	neverRaised := inUse < Level2
+	if isNewDirectory := neverRaised && wait.NeverOnOldRelease; isNewDirectory { // it has no release to go back to
+		return n.raiseAndLog(ctx, supported, slog.LevelDebug, "the directory is new")
+	}
+	if wait.SupportedFor >= n.cfg.RollbackPeriod {
+		return n.raiseAndLog(ctx, supported, slog.LevelInfo, fmt.Sprintf("all members have known it for %v", n.cfg.RollbackPeriod))
 	}
 	return nil
 }
@@ -129,11 +131,11 @@ func (n *Node) Raise(ctx context.Context, _ int64) error {
 // RaiseTo raises the feature level to one that all members know. This cannot be undone, so the
 // reason is logged.
 func (n *Node) RaiseTo(ctx context.Context, level uint32, reason string) error {
-	return n.raiseTo(ctx, level, slog.LevelInfo, reason)
+	return n.raiseAndLog(ctx, level, slog.LevelInfo, reason)
 }
 
-// raiseTo commits a higher feature level, and logs that with the given importance.
-func (n *Node) raiseTo(ctx context.Context, level uint32, importance slog.Level, reason string) error {
+// raiseAndLog commits a higher feature level, and logs that with the given importance.
+func (n *Node) raiseAndLog(ctx context.Context, level uint32, importance slog.Level, reason string) error {
 	results, err := n.Propose(ctx, []*Command{{Body: &Command_Raise{Raise: &Raise{Level: level}}}})
 	if err != nil || !results[0].Changed {
 		return err
@@ -142,144 +144,148 @@ func (n *Node) raiseTo(ctx context.Context, level uint32, importance slog.Level,
 	return nil
 }
 
-// rollbackDrift is how far the age in the file may differ from the measured one before the file is
+// savedDurationTolerance is how far the age in the file may differ from the measured one before the file is
 // written again.
-const rollbackDrift = time.Minute
+const savedDurationTolerance = time.Minute
 
-// rollbackClock measures the age of the newest feature level: how long all members have known it.
+// upgradeTimer measures the age of the newest feature level: how long all members have known it.
 // The cluster uses the level when its age reaches Config.RollbackPeriod. Until then you can go back
 // to the previous release. The leader sends the age with each answer to a lease renewal, and the next
 // leader continues with it.
 //
-// The clock keeps the age in memory, and only signals that it has to be written to level.json. A
+// The timer keeps the age in memory, and only signals that it has to be written to level.json. A
 // disk that hangs must not delay lease renewals.
-type rollbackClock struct {
+type upgradeTimer struct {
 	dir    string // "" in memory
 	log    *slog.Logger
 	period time.Duration
 
 	mu                sync.Mutex
 	level             uint32
-	since             time.Time        // since when all members know it, by elapsed time
+	supportedSince    time.Time        // since when all members know it, by elapsed time
 	neverOnOldRelease bool             // no older program can have seen the directory
 	inFile            storage.LevelAge // what level.json says
 
 	unsaved chan struct{} // signals that save has something to write
 }
 
-// newRollbackClock returns the clock that measures how long all members have supported a new feature
+// newUpgradeTimer returns the timer that measures how long all members have supported a new feature
 // level. The cluster waits before it uses one, so that you can go back to the previous release. The
-// clock continues from the age in level.json.
-func newRollbackClock(cfg *Config) *rollbackClock {
-	c := &rollbackClock{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
+// timer continues from the age in level.json.
+func newUpgradeTimer(cfg *Config) *upgradeTimer {
+	t := &upgradeTimer{log: cfg.Logger, period: cfg.RollbackPeriod, unsaved: make(chan struct{}, 1)}
 	if cfg.InMemory {
-		c.level = cfg.supportedLevel()
-		c.since = time.Now()
-		c.neverOnOldRelease = true // it has no files that an older release could need
-		return c
+		t.level = cfg.supportedLevel()
+		t.supportedSince = time.Now()
+		t.neverOnOldRelease = true // it has no files that an older release could need
+		return t
 	}
-	c.dir = cfg.Dir
-	c.inFile = storage.ReadLevelAge(c.dir)
+	t.dir = cfg.Dir
+	t.inFile = storage.ReadLevelAge(t.dir)
 	now := time.Now()
-	c.level = c.inFile.Level
-	c.since = now.Add(-c.inFile.AgeAt(now))
-	c.neverOnOldRelease = c.inFile.NeverOnOldRelease
-	return c
+	t.level = t.inFile.Level
+	t.supportedSince = now.Add(-t.inFile.SupportedForAt(now))
+	t.neverOnOldRelease = t.inFile.NeverOnOldRelease
+	return t
 }
 
 // observe records the highest feature level that all members support, and returns for how long they
 // have. A change restarts that time. The cluster stays at the level inUse until the time reaches
 // Config.RollbackPeriod.
-func (c *rollbackClock) observe(supportedByAll, inUse uint32) storage.LevelAge {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	if supportedByAll != c.level {
-		c.level, c.since = supportedByAll, time.Now()
+func (t *upgradeTimer) observe(supportedByAll, inUse uint32) storage.LevelAge {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	if supportedByAll != t.level {
+		t.level, t.supportedSince = supportedByAll, time.Now()
 		if supportedByAll > inUse {
-			c.log.Info("chronos: newer feature level available; you can go back to the previous release until it is in use",
-				"level", supportedByAll, "duration", c.period)
+			t.log.Info("chronos: newer feature level available; you can go back to the previous release until it is in use",
+				"level", supportedByAll, "duration", t.period)
 		}
 	}
-	c.noteIfOldReleaseLocked(supportedByAll)
-	age := c.measureLocked()
-	c.requestSaveLocked(age)
-	return age
+	t.noteIfMemberRunsOldReleaseLocked(supportedByAll)
+	current := t.currentValuesLocked()
+	t.requestSaveLocked(current)
+	return current
 }
 
-// adoptLeaderAge copies from the leader how long all members have supported a feature level. The cluster
-// uses the level when that age reaches Config.RollbackPeriod. With the copy, the wait continues if this
-// node is elected. A leader of an older release sends 0 for both values.
-func (c *rollbackClock) adoptLeaderAge(level uint32, age time.Duration) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	c.level, c.since = level, time.Now().Add(-age)
-	c.noteIfOldReleaseLocked(level)
-	c.requestSaveLocked(c.measureLocked())
+// copyFromLeader sets this timer to the leader's: how long all members have supported a feature level.
+// The cluster uses the level when that time reaches Config.RollbackPeriod. With the copy, the wait
+// continues if this node is elected. A leader of an older release sends 0 for both values.
+func (t *upgradeTimer) copyFromLeader(level uint32, supportedFor time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	t.level, t.supportedSince = level, time.Now().Add(-supportedFor)
+	t.noteIfMemberRunsOldReleaseLocked(level)
+	t.requestSaveLocked(t.currentValuesLocked())
 }
 
-// noteIfOldReleaseLocked notes whether a member runs an old release: one that supports only the first
+// noteIfMemberRunsOldReleaseLocked notes whether a member runs an old release: one that supports only the first
 // feature level. A new cluster raises its level at once, unless it has had such a member. Then it waits
 // for Config.RollbackPeriod, so that you can go back to that release.
-func (c *rollbackClock) noteIfOldReleaseLocked(supportedByAll uint32) {
+func (t *upgradeTimer) noteIfMemberRunsOldReleaseLocked(supportedByAll uint32) {
 	if supportedByAll < Level2 {
-		c.neverOnOldRelease = false
+		t.neverOnOldRelease = false
 	}
 }
 
-// age returns the highest feature level that all members know, and for how long they have known it.
-func (c *rollbackClock) age() storage.LevelAge {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	age := c.measureLocked()
-	c.requestSaveLocked(age) // so that it survives a restart
-	return age
+// read returns the highest feature level that all members support, and for how long they have.
+func (t *upgradeTimer) read() (level uint32, supportedFor time.Duration) {
+	t.mu.Lock()
+	defer t.mu.Unlock()
+	current := t.currentValuesLocked()
+	t.requestSaveLocked(current) // so that it survives a restart
+	return current.Level, current.SupportedFor
 }
 
-// measureLocked returns the highest feature level that all members know, and for how long they have
+// currentValuesLocked returns the highest feature level that all members know, and for how long they have
 // known it by now.
-func (c *rollbackClock) measureLocked() storage.LevelAge {
+func (t *upgradeTimer) currentValuesLocked() storage.LevelAge {
 	now := time.Now()
 	wallClock := now.Round(0).UTC()
-	return storage.LevelAge{Level: c.level, Age: now.Sub(c.since), At: wallClock, NeverOnOldRelease: c.neverOnOldRelease}
+	return storage.LevelAge{Level: t.level, SupportedFor: now.Sub(t.supportedSince), At: wallClock, NeverOnOldRelease: t.neverOnOldRelease}
 }
 
 // requestSaveLocked asks a background goroutine to write level.json, if that differs from the current
 // values. So the caller never waits for the disk.
-func (c *rollbackClock) requestSaveLocked(current storage.LevelAge) {
-	if !c.fileIsOutdatedLocked(current) {
+func (t *upgradeTimer) requestSaveLocked(current storage.LevelAge) {
+	if !t.fileIsOutdatedLocked(current) {
 		return
 	}
 	select {
-	case c.unsaved <- struct{}{}:
+	case t.unsaved <- struct{}{}:
 	default:
 	}
 }
 
 // fileIsOutdatedLocked reports whether level.json must be written again, because a restart would read
 // other values from it than the current ones. The file says how long all members have known a feature level.
-func (c *rollbackClock) fileIsOutdatedLocked(current storage.LevelAge) bool {
-	if inMemory := c.dir == ""; inMemory {
+func (t *upgradeTimer) fileIsOutdatedLocked(current storage.LevelAge) bool {
+	if inMemory := t.dir == ""; inMemory {
 		return false
 	}
-	drift := c.inFile.AgeAt(current.At) - current.Age
-	return current.Level != c.inFile.Level || current.NeverOnOldRelease != c.inFile.NeverOnOldRelease || drift.Abs() >= rollbackDrift
+	if current.Level != t.inFile.Level || current.NeverOnOldRelease != t.inFile.NeverOnOldRelease {
+		return true
+	}
+	// A restart computes the duration from the file and the wall clock, which may have been set since.
+	afterRestart := t.inFile.SupportedForAt(current.At)
+	return (afterRestart - current.SupportedFor).Abs() >= savedDurationTolerance
 }
 
 // save writes to level.json how long all members have known their feature level, if the file is
 // outdated. So a restart does not begin the rollback period again. Only one goroutine may call it.
-func (c *rollbackClock) save() {
-	c.mu.Lock()
-	a := c.measureLocked()
-	outdated := c.fileIsOutdatedLocked(a)
-	c.mu.Unlock()
+func (t *upgradeTimer) save() {
+	t.mu.Lock()
+	a := t.currentValuesLocked()
+	outdated := t.fileIsOutdatedLocked(a)
+	t.mu.Unlock()
 	if !outdated {
 		return
 	}
-	if err := storage.WriteLevelAge(c.dir, a); err != nil {
-		c.log.Debug("chronos: cannot write how long all members have known a feature level", "path", c.dir, "error", err)
+	if err := storage.WriteLevelAge(t.dir, a); err != nil {
+		t.log.Debug("chronos: cannot write how long all members have known a feature level", "path", t.dir, "error", err)
 		return
 	}
-	c.mu.Lock()
-	c.inFile = a
-	c.mu.Unlock()
+	t.mu.Lock()
+	t.inFile = a
+	t.mu.Unlock()
 }

@@ -12,17 +12,17 @@ import (
 // lease renewals. It signals that save must do that.
 func TestRollbackClockWritesLater(t *testing.T) {
 	dir := t.TempDir()
-	c := newRollbackClock(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
-	c.adoptLeaderAge(Level3, time.Hour)
+	c := newUpgradeTimer(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
+	c.copyFromLeader(Level3, time.Hour)
 	if a := storage.ReadLevelAge(dir); a.Level != 0 {
 		t.Errorf("written at once: %+v", a)
 	}
 	<-c.unsaved
 	c.save()
-	if a := storage.ReadLevelAge(dir); a.Level != Level3 || a.Age < time.Hour {
+	if a := storage.ReadLevelAge(dir); a.Level != Level3 || a.SupportedFor < time.Hour {
 		t.Errorf("after save: %+v", a)
 	}
-	c.adoptLeaderAge(Level3, time.Hour)
+	c.copyFromLeader(Level3, time.Hour)
 	if len(c.unsaved) > 0 {
 		t.Error("signals although the file says the same")
 	}

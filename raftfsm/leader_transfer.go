@@ -85,27 +85,22 @@ func (s *stuckTransfer) reset() {
 // stalls the cluster as a hanging disk does, so the limit is the same.
 func (n *Node) stuckTransferTimeout() time.Duration { return n.diskTimeout() }
 
-// updateOffNetworkPeriod begins or ends a period in which this node must stay off the network, and
-// reports whether it is in one now. After a failed leadership transfer, Raft can keep leading and yet
-// reject every command. The node then disconnects for a while, so that the others elect a leader.
+// checkForStuckTransfer begins a pause from the network if a leadership transfer is stuck, and ends the
+// pause when its time is up. After a failed transfer, Raft can keep leading and yet reject every command.
+// The caller disconnects the node during the pause, so that the others elect a leader.
 //
 // Only one goroutine calls it, at intervals.
-func (n *Node) updateOffNetworkPeriod() (offNetwork bool) {
+func (n *Node) checkForStuckTransfer() {
 	if timeout := n.stuckTransferTimeout(); n.stuckTransfer.lasted() > timeout {
 		n.stuckTransfer.reset()
-		n.offNetworkUntil = time.Now().Add(timeout)
+		n.stuckTransferPauseEnd = time.Now().Add(timeout)
 		n.log.Warn("chronos: Raft rejects every command after a leadership transfer; leaving the cluster until another node leads",
 			"duration", timeout)
 	}
-	if n.offNetworkUntil.IsZero() {
-		return false
+	if paused := !n.stuckTransferPauseEnd.IsZero(); paused && !time.Now().Before(n.stuckTransferPauseEnd) {
+		n.stuckTransferPauseEnd = time.Time{}
+		n.log.Info("chronos: rejoined the cluster")
 	}
-	if time.Now().Before(n.offNetworkUntil) {
-		return true
-	}
-	n.offNetworkUntil = time.Time{}
-	n.log.Info("chronos: rejoined the cluster")
-	return false
 }
 
 // transferMax bounds a transfer, because a disk that hangs would hold it up indefinitely.

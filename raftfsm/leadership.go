@@ -30,7 +30,7 @@ type leadership struct {
 	leads           atomic.Bool
 	leadsSince      atomic.Pointer[time.Time] // when it last began to lead
 
-	followed          atomic.Pointer[string]            // leader that this node last sent a lease renewal to, since it led itself
+	lastSeenLeader    atomic.Pointer[string]            // leader that this node last sent a lease renewal to, since it led itself
 	silentPredecessor atomic.Pointer[silentPredecessor] // leader that fell silent before the newest election; nil if none is known
 
 	ready     chan struct{} // closed when this node leads for the first time
@@ -45,10 +45,10 @@ type silentPredecessor struct {
 	elected time.Time
 }
 
-// noteIfSilent is called when this node has won an election. If the previous leader was silent for a
+// suspectDeadIfSilent is called when this node has won an election. If the previous leader was silent for a
 // heartbeat timeout, it may be dead, and is noted so that it receives no new attempts. previousLeader is
 // nil if this node has followed none.
-func (l *leadership) noteIfSilent(previousLeader *string) {
+func (l *leadership) suspectDeadIfSilent(previousLeader *string) {
 	var silent *silentPredecessor
 	if previousLeader != nil && time.Since(l.raft.LastContact()) >= l.raft.ReloadableConfig().HeartbeatTimeout {
 		silent = &silentPredecessor{node: *previousLeader, elected: time.Now()}
@@ -75,62 +75,89 @@ func (l *leadership) start(r *raft.Raft) {
 	l.done.Go(l.watchRaft)
 }
 
+// electionState is the state of watchRaft: how far this node is on its way from being elected to leading.
+type electionState struct {
+	elected                 bool
+	clusterMayHaveRestarted bool       // this node has seen no leader before itself
+	barrierResult           chan error // nil while no barrier is under way
+	barrierFromEarlierTerm  bool
+	retryBarrier            <-chan time.Time
+	tooSlow                 <-chan time.Time
+}
+
 // watchRaft decides when this node leads. Being elected is not enough: the state must have all that
 // earlier leaders committed. So the node commits a barrier, an empty entry, and leads when that is
 // applied. If that takes too long, it lets another node lead. watchRaft runs until close.
 func (l *leadership) watchRaft() {
-	var barrierResult chan error // nil while no barrier is under way
-	var retry <-chan time.Time   // when to repeat a barrier that has failed
-	var tooSlow <-chan time.Time // when the barrier has taken too long
-	elected := false
-	barrierOutdated := false         // the barrier under way is from an earlier term, so it misses what others have committed since
-	clusterMayHaveRestarted := false // this node has seen no leader before itself
-	startBarrier := func() {
-		barrierResult, retry, barrierOutdated = make(chan error, 1), nil, false
-		done := barrierResult
-		clusterMayHaveRestarted := clusterMayHaveRestarted
-		l.done.Go(func() { done <- l.catchUp(clusterMayHaveRestarted) })
-	}
+	e := &electionState{}
 	for {
 		select {
-		case won := <-l.notify:
-			elected, tooSlow, barrierOutdated = won, nil, true
-			if !won {
-				l.setLeads(false)
-				continue
-			}
-			previousLeader := l.followed.Swap(nil)
-			l.noteIfSilent(previousLeader)
-			clusterMayHaveRestarted = previousLeader == nil && !l.hasLed()
-			tooSlow = time.After(l.readyWithin)
-			if barrierResult == nil { // one barrier at a time
-				startBarrier()
-			}
-		case <-tooSlow:
-			if elected && !l.leads.Load() && l.transferIfBehind != nil {
+		case elected := <-l.notify:
+			l.handleElection(e, elected)
+		case <-e.tooSlow:
+			if e.elected && !l.leads.Load() && l.transferIfBehind != nil {
 				l.done.Go(l.transferIfBehind)
 			}
-		case err := <-barrierResult:
-			barrierResult = nil
-			if l.onBarrierResult != nil {
-				l.onBarrierResult(err)
-			}
-			switch {
-			case barrierOutdated && elected:
-				startBarrier()
-			case err == nil && elected:
-				l.setLeads(true)
-			case elected:
-				retry = time.After(20 * time.Millisecond)
-			}
-		case <-retry:
-			if elected {
-				startBarrier()
+		case err := <-e.barrierResult:
+			l.handleBarrierResult(e, err)
+		case <-e.retryBarrier:
+			if e.elected {
+				l.startBarrier(e)
 			}
 		case <-l.closing:
 			l.setLeads(false)
 			return
 		}
+	}
+}
+
+// handleElection reacts when Raft has elected or deposed this node. An elected node first commits a
+// barrier, an empty entry that brings its state up to date, and leads only after that.
+func (l *leadership) handleElection(e *electionState, elected bool) {
+	e.elected = elected
+	e.barrierFromEarlierTerm = true // if one is still under way
+	if !elected {
+		e.tooSlow = nil
+		l.setLeads(false)
+		return
+	}
+	previousLeader := l.lastSeenLeader.Swap(nil)
+	l.suspectDeadIfSilent(previousLeader)
+	e.clusterMayHaveRestarted = previousLeader == nil && !l.hasLed()
+	e.tooSlow = time.After(l.readyWithin)
+	if barrierUnderWay := e.barrierResult != nil; !barrierUnderWay { // else its result starts the next one
+		l.startBarrier(e)
+	}
+}
+
+// startBarrier begins to commit a barrier, an empty entry that brings the state of this newly elected
+// node up to date. The outcome arrives on e.barrierResult.
+func (l *leadership) startBarrier(e *electionState) {
+	result := make(chan error, 1)
+	e.barrierResult = result
+	e.barrierFromEarlierTerm = false
+	e.retryBarrier = nil
+	clusterMayHaveRestarted := e.clusterMayHaveRestarted // a copy, because e changes meanwhile
+	l.done.Go(func() { result <- l.prepareToLead(clusterMayHaveRestarted) })
+}
+
+// handleBarrierResult lets this node lead if it is still elected and its barrier has succeeded: the
+// empty entry that brings its state up to date. It repeats a failed or outdated barrier.
+func (l *leadership) handleBarrierResult(e *electionState, err error) {
+	e.barrierResult = nil
+	if l.onBarrierResult != nil {
+		l.onBarrierResult(err)
+	}
+	if !e.elected {
+		return
+	}
+	switch {
+	case e.barrierFromEarlierTerm: // it misses what other leaders have committed since
+		l.startBarrier(e)
+	case err != nil:
+		e.retryBarrier = time.After(20 * time.Millisecond)
+	default:
+		l.setLeads(true)
 	}
 }
 
@@ -178,10 +205,11 @@ func (n *Node) Led(term uint64) bool {
 	return leads
 }
 
-// catchUp waits until this newly elected node has applied all that earlier leaders committed. After a
-// restart of the whole cluster, nodes in the state may be dead. So it then also stops assigning attempts
-// to each node until that renews its lease.
-func (l *leadership) catchUp(clusterMayHaveRestarted bool) error {
+// prepareToLead waits until this newly elected node has applied all that earlier leaders committed.
+//
+// After a restart of the whole cluster, some nodes may still be down. So in that case it also marks every
+// node as unschedulable: a node receives no attempts until it has renewed its lease.
+func (l *leadership) prepareToLead(clusterMayHaveRestarted bool) error {
 	err := l.raft.Barrier(time.Second).Error()
 	if err == nil && clusterMayHaveRestarted && l.markNodesUnschedulable != nil {
 		err = l.markNodesUnschedulable()

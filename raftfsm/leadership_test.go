@@ -14,7 +14,7 @@ func TestBarrierOfEarlierTerm(t *testing.T) {
 		defer c.close()
 		n := c.nodes[c.leader()]
 		l, finish := newLeadership(n.log), make(chan error)
-		l.markNodesUnschedulable = func() error { return <-finish } // the last step of catchUp
+		l.markNodesUnschedulable = func() error { return <-finish } // the last step of prepareToLead
 		l.start(n.raft)
 		defer l.wait()
 		defer l.close()

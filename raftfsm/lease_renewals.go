@@ -16,6 +16,9 @@ import (
 // The node counts from before it sent the newest renewal that was answered, and the leader from
 // when that arrived. So the lease always ends at the node first.
 
+// renewalRequest is the part of a lease renewal that has the checksums of the sender's state (Marks).
+type renewalRequest = Beat
+
 // renewals remembers when this leader last heard from each incarnation of the other nodes. Opening
 // a session counts as a renewal.
 type renewals struct {
@@ -159,12 +162,12 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	if leader == "" || string(leader) == n.id || n.controlClient == nil {
 		return ErrNoLeader
 	}
-	followed := string(leader)
-	n.leadership.followed.Store(&followed) // if this node is elected, it knows which leader may be dead
+	leaderName := string(leader)
+	n.leadership.lastSeenLeader.Store(&leaderName) // if this node is elected, it knows which leader may be dead
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		var err error
-		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, &Beat{Marks: n.fsm.checksums.newest()}); err != nil {
+		if body, err = (proto.MarshalOptions{}).MarshalAppend(body, &renewalRequest{Marks: n.fsm.checksums.newest()}); err != nil {
 			return err
 		}
 	}
@@ -257,15 +260,17 @@ func (n *Node) sessionExpired(node string, incarnation uint64) (ended bool) {
 	return ended || err != nil
 }
 
-// LastBeat is another name for LeaseStart.
+// LastBeat is another name for LeaseStart. It returns from when this leader counts a node's lease.
 func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uint64, err error) {
 	return n.LeaseStart(node, incarnation)
 }
 
-// LastSign is another name for SilentSince.
+// LastSign, as in "last sign of life", is another name for SilentSince. It returns since when this leader
+// has not heard from a node.
 func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uint64, err error) {
 	return n.SilentSince(node, incarnation)
 }
 
-// Sign is another name for LastHeard.
+// Sign, as in "sign of life", is another name for LastHeard. It returns when a node's newest lease
+// renewal arrived.
 func (n *Node) Sign(node string, incarnation uint64) time.Time { return n.LastHeard(node, incarnation) }

@@ -69,9 +69,9 @@ func Retired(def *store.Definition) bool { return command.Retired(def) }
 // its last execution has ended.
 func Retire(def *store.Definition) *store.Definition { return command.Retire(def) }
 
-// Unpause returns an ordinary Resume command for a retired job: one that starts nothing new, and is
-// removed when its last execution has ended. A pause would prevent that removal. The command is nil
-// if the job is not retired or not paused.
+// Unpause returns the Resume command for a job that is both retired and paused, and nil for any other job.
+// A job is retired when its program no longer declares it. It is then removed after its last execution,
+// but not while it is paused.
 func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
 	internal := command.Unpause(job, rec, st, now)
 	if internal == nil {

@@ -18,13 +18,14 @@ type memberStatus struct {
 
 	mu         sync.Mutex
 	nodes      map[string]*nodeStatus
-	report     *Report         // a leader's newest answer
-	reportedAt time.Time       // when it came
-	answers    [2]leaderAnswer // of the newest answers, the newest last
+	report     *Report   // a leader's newest answer
+	reportedAt time.Time // when it came
+
+	previousLeaderPosition, latestLeaderPosition leaderPosition // from the last two reports
 }
 
-// leaderAnswer notes what a leader had applied when it answered.
-type leaderAnswer struct {
+// leaderPosition notes what a leader had applied when it answered.
+type leaderPosition struct {
 	at      time.Time
 	applied uint64
 }
@@ -33,7 +34,7 @@ type leaderAnswer struct {
 type nodeStatus struct {
 	applied  uint64
 	diverged bool
-	majority *Mark // the checksum of a majority, if the node has another one
+	majority *checksumAtEntry // the checksum of a majority, if the node has another one
 }
 
 // nodeLocked returns the status of a node, and creates it if needed. The caller holds mu.
@@ -63,8 +64,8 @@ func (m *memberStatus) forgetNode(node string) {
 	delete(m.nodes, node)
 }
 
-// setSame notes that a node has the same state as the leader.
-func (m *memberStatus) setSame(node string) {
+// setInSync notes that a node has the same state as the leader.
+func (m *memberStatus) setInSync(node string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.nodeLocked(node)
@@ -73,7 +74,7 @@ func (m *memberStatus) setSame(node string) {
 
 // setDiverged notes that the state of a node differs from the leader's. majority is the checksum
 // that most members have, nil if there is none. Each of the two cases is logged once.
-func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *Mark) {
+func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *checksumAtEntry) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.nodeLocked(node)
@@ -90,7 +91,7 @@ func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *Mark
 
 // majorityChecksumIfDiverged returns the checksum of the state that a majority has, if the node was
 // found to have another one, and nil otherwise. The leader sends it to the node, which then stops.
-func (m *memberStatus) majorityChecksumIfDiverged(node string) *Mark {
+func (m *memberStatus) majorityChecksumIfDiverged(node string) *checksumAtEntry {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	return m.nodeLocked(node).majority
@@ -102,8 +103,8 @@ func (m *memberStatus) majorityChecksumIfDiverged(node string) *Mark {
 func (n *Node) membersReport() *Report {
 	applied := n.st.Index()
 	// An upgrade takes effect once all members have supported its feature level for long enough.
-	age := n.rollbackClock.age()
-	out := &Report{Applied: applied, Level: age.Level, LevelSupportedFor: int64(age.Age)}
+	level, supportedFor := n.upgradeTimer.read()
+	out := &Report{Applied: applied, Level: level, LevelSupportedFor: int64(supportedFor)}
 	for _, node := range slices.Sorted(maps.Keys(n.HasVoteByMember())) {
 		if node == n.id {
 			out.Nodes = append(out.Nodes, &memberReport{Node: node, Applied: applied})
@@ -136,14 +137,14 @@ func (n *Node) followerReport(node string) *memberReport {
 	return report
 }
 
-// setReport stores the leader's newest report. It also keeps how far the leader had applied the log
-// at its last two reports, which shows Node.Behind whether this node keeps up.
+// setReport stores the leader's newest report. It also remembers the leader's position in the log at the
+// last two reports. This node compares its own position with these to find out whether it lags.
 func (m *memberStatus) setReport(r *Report) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	m.report, m.reportedAt = r, time.Now()
-	m.answers[0] = m.answers[1]
-	m.answers[1] = leaderAnswer{at: m.reportedAt, applied: r.Applied}
+	m.previousLeaderPosition = m.latestLeaderPosition
+	m.latestLeaderPosition = leaderPosition{at: m.reportedAt, applied: r.Applied}
 }
 
 // readReport reads the report about the members that the leader has sent with its answer to a lease
@@ -155,14 +156,26 @@ func (n *Node) readReport(body []byte) {
 		return
 	}
 	n.members.setReport(r)
-	if majorityChecksum := r.Odd; majorityChecksum != nil { // sent only to a node that has another one
+	if majorityChecksum := majorityChecksumIn(r); majorityChecksum != nil { // sent only if this node's checksum differs
 		n.stopIfDiverged(majorityChecksum)
 	}
 	// After an upgrade, the leader waits before it raises the feature level, so that a rollback stays
 	// possible. Note how long it has waited, to continue from there if this node is elected.
 	if levelInUse := n.Level(); levelInUse < n.cfg.supportedLevel() {
-		n.rollbackClock.adoptLeaderAge(r.Level, time.Duration(r.LevelSupportedFor))
+		n.upgradeTimer.copyFromLeader(r.Level, time.Duration(r.LevelSupportedFor))
 	}
+}
+
+// majorityChecksumIn returns the state checksum of the majority from a leader's report. It is nil unless
+// the receiver is the odd one out, whose checksum differs.
+func majorityChecksumIn(r *Report) *checksumAtEntry { return r.Odd }
+
+// reportFor returns the leader's report about all members, to be sent to node. If that node is the odd one
+// out, whose state has diverged, the report also has the majority's checksum, which makes the node stop.
+func (n *Node) reportFor(node string) *Report {
+	report := n.membersReport()
+	report.Odd = n.members.majorityChecksumIfDiverged(node)
+	return report
 }
 
 // Behind reports whether this follower still lacks entries that the leader had applied more than patience
@@ -172,12 +185,11 @@ func (n *Node) Behind(patience time.Duration) bool {
 		return false
 	}
 	n.members.mu.Lock()
-	answers := n.members.answers // of the leader, to this node's last two lease renewals
+	// The latest position alone may be too recent to count.
+	leaderPositions := [...]leaderPosition{n.members.previousLeaderPosition, n.members.latestLeaderPosition}
 	n.members.mu.Unlock()
-	// Each answer says how far the leader had applied the log. The newest alone may be too recent to
-	// count.
-	for _, a := range answers {
-		if time.Since(a.at) > patience && !n.fsm.applied.reached(a.applied) {
+	for _, p := range leaderPositions {
+		if time.Since(p.at) > patience && !n.fsm.applied.reached(p.applied) {
 			return true
 		}
 	}

@@ -50,12 +50,12 @@ type Node struct {
 	contacts contacts
 	removing sync.Mutex // held while a member is removed
 
-	rollbackClock *rollbackClock
+	upgradeTimer *upgradeTimer
 
-	transfers       transfers
-	stuckTransfer   stuckTransfer
-	offNetworkUntil time.Time // this node is off the network until then, if not zero; see updateOffNetworkPeriod
-	diskHangs       bool      // the log's disk does not answer, as was logged last
+	transfers             transfers
+	stuckTransfer         stuckTransfer
+	stuckTransferPauseEnd time.Time // this node is off the network until then, if not zero; see checkForStuckTransfer
+	diskHangs             bool      // the log's disk does not answer, as was logged last
 
 	isOpen        atomic.Bool // from the end of OpenNode until Close
 	rebuildMarked atomic.Bool // the next start rebuilds the state
@@ -116,7 +116,7 @@ func (n *Node) openFiles() (err error) {
 		return err
 	}
 	n.epoch.set(n.dir.Epoch) // which recovery from a lost majority the files belong to
-	n.rollbackClock = newRollbackClock(&n.cfg)
+	n.upgradeTimer = newUpgradeTimer(&n.cfg)
 	n.waitedAtStart = max(n.waitedAtStart, n.dir.Waited) // the wait for the lock counts toward StartTimeout
 	n.id, n.guard, n.st, n.logs, n.snaps = n.dir.Node, n.dir.Guard, n.dir.State, n.dir.Log, n.dir.Snapshots
 	return nil
@@ -349,7 +349,7 @@ func (n *Node) markStateForRebuild(err error) {
 
 // maintain does the background work of an open node. It takes a snapshot when the log is long. It also
 // writes to disk what the next start must know: that this start has succeeded, that the state is damaged,
-// and how long the cluster has waited to use a new feature level (rollbackClock).
+// and how long the cluster has waited to use a new feature level (upgradeTimer).
 func (n *Node) maintain() {
 	healthy := time.NewTimer(healthyAfter)
 	defer healthy.Stop()
@@ -367,10 +367,10 @@ func (n *Node) maintain() {
 			if err := n.fsm.stopped(); errors.Is(err, store.ErrCorrupt) {
 				n.markStateForRebuild(err)
 			}
-		case <-n.rollbackClock.unsaved:
-			n.rollbackClock.save()
+		case <-n.upgradeTimer.unsaved:
+			n.upgradeTimer.save()
 		case <-n.closing:
-			n.rollbackClock.save()
+			n.upgradeTimer.save()
 			return
 		}
 	}

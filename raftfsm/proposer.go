@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -168,9 +169,9 @@ func (p *proposer) usesReserve(r *request) bool {
 }
 
 // refuseForFullDisk refuses the requests of a batch that must wait because the disk is full, and
-// returns the rest. onReserve reports whether the disk is full, so that the rest uses the space that
+// returns the rest. mayUseDiskReserve reports whether the disk is full, so that the rest uses the space that
 // was set aside for the log.
-func (p *proposer) refuseForFullDisk(batch []*request) (rest []*request, onReserve bool) {
+func (p *proposer) refuseForFullDisk(batch []*request) (rest []*request, mayUseDiskReserve bool) {
 	full := p.checkSpace()
 	if full == nil {
 		return batch, false
@@ -253,11 +254,11 @@ func (p *proposer) commit(batch []*request) {
 		if batch = stillWanted(batch); len(batch) == 0 {
 			return
 		}
-		var onReserve bool // the disk is full, and the batch uses space that was set aside
-		if batch, onReserve = p.refuseForFullDisk(batch); len(batch) == 0 {
+		var mayUseDiskReserve bool // the disk is full, and the batch uses space that was set aside
+		if batch, mayUseDiskReserve = p.refuseForFullDisk(batch); len(batch) == 0 {
 			return
 		}
-		results, err := p.proposeOnce(batch, onReserve)
+		results, err := p.proposeOnce(batch, mayUseDiskReserve)
 		if err == nil {
 			deliver(batch, results)
 			return
@@ -288,9 +289,9 @@ func (p *proposer) commit(batch []*request) {
 	}
 }
 
-// proposeOnce proposes a batch once, here or at the leader. It returns Raft's error if the batch may
-// be proposed again, and a final error otherwise. onReserve lets the batch continue on a full disk.
-func (p *proposer) proposeOnce(batch []*request, onReserve bool) ([]*Result, error) {
+// proposeOnce proposes a batch as one log entry, and returns its results. If this node does not lead, it
+// forwards the batch to the leader. The caller decides by the error whether to try again.
+func (p *proposer) proposeOnce(batch []*request, mayUseDiskReserve bool) ([]*Result, error) {
 	if err := p.fsm.stopped(); err != nil {
 		return nil, stoppedBy(err)
 	}
@@ -299,12 +300,12 @@ func (p *proposer) proposeOnce(batch []*request, onReserve bool) ([]*Result, err
 		bodies[i], commandCount = r.body, commandCount+r.commandCount
 	}
 	entry := command.Seal(bodies...) // joins them, with a version and a checksum
-	f, err := p.applyAndWait(entry, onReserve)
+	f, err := p.applyAndWait(entry, mayUseDiskReserve)
 	if errors.Is(err, raft.ErrNotLeader) && p.forward != nil {
-		return p.commitAtLeader(batch, bodies, commandCount, onReserve)
+		return p.commitAtLeader(batch, bodies, commandCount, mayUseDiskReserve)
 	}
 	if err != nil {
-		return nil, p.explainFailure(batch, err)
+		return nil, p.unconfirmedBatchError(batch, err)
 	}
 	return p.resultsOf(f, batch, commandCount)
 }
@@ -314,34 +315,33 @@ func (p *proposer) proposeOnce(batch []*request, onReserve bool) ([]*Result, err
 // ErrUncertain, because the entry is in the log.
 func (p *proposer) resultsOf(f raft.ApplyFuture, batch []*request, commandCount int) ([]*Result, error) {
 	res, _ := f.Response().(*entryResult)
+	var applyErr error
 	switch {
 	case res == nil:
 		p.fsm.stop(fmt.Errorf("entry %d was answered with %T", f.Index(), f.Response()))
-	case res.err == nil && len(res.results) == commandCount:
-		return res.results, nil
-	case res.err == nil:
+	case res.err != nil:
+		applyErr = res.err
+	case len(res.results) != commandCount:
 		p.fsm.stop(fmt.Errorf("entry %d: %d results for %d commands", f.Index(), len(res.results), commandCount))
+	default:
+		return res.results, nil
 	}
 	markUncertain(batch)
-	if err := p.fsm.stopped(); err != nil {
-		return nil, stoppedBy(err)
-	}
-	return nil, stoppedBy(res.err)
+	return nil, stoppedBy(cmp.Or(p.fsm.stopped(), applyErr))
 }
 
 // commitAtLeader lets the leader, which is another node, commit a batch. It waits until the batch is
-// applied here, too. If this node's disk is full, it stops waiting, unless the batch may use reserved
-// space (onReserve).
-func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCount int, onReserve bool) ([]*Result, error) {
+// applied here, too. A full disk on this node ends the wait, unless the batch may use reserved space.
+func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCount int, mayUseDiskReserve bool) ([]*Result, error) {
 	ctx, cancel := context.WithTimeout(context.Background(), p.timeout)
 	defer cancel()
 	diskFull := make(chan error, 1)
-	p.tasks.Go(func() { p.cancelOnFullDiskOrAbort(ctx, cancel, onReserve, diskFull) })
+	p.tasks.Go(func() { p.cancelOnFullDiskOrAbort(ctx, cancel, mayUseDiskReserve, diskFull) })
 	results, index, err := p.forward(ctx, bytes.Join(bodies, nil))
 	if err != nil {
 		select {
 		case err := <-diskFull: // that is why forward was canceled
-			return nil, p.explainFailure(batch, err)
+			return nil, p.unconfirmedBatchError(batch, err)
 		default:
 		}
 	}
@@ -351,7 +351,7 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 	case errors.Is(err, context.Canceled), errors.Is(err, context.DeadlineExceeded):
 		return nil, errNoAnswer // forward stopped waiting for this node to apply the batch; the caller may retry
 	case err != nil:
-		return nil, p.explainFailure(batch, err)
+		return nil, p.unconfirmedBatchError(batch, err)
 	case len(results) != commandCount:
 		markUncertain(batch)
 		return nil, fmt.Errorf("the leader answered %d commands with %d results, at entry %d", commandCount, len(results), index)
@@ -361,15 +361,15 @@ func (p *proposer) commitAtLeader(batch []*request, bodies [][]byte, commandCoun
 
 // cancelOnFullDiskOrAbort ends a follower's wait for a batch that it has sent to the leader, if the
 // proposer aborts or a full disk keeps this node from applying it. The disk's error goes to diskFull. A
-// batch that may use reserved space (onReserve) ignores a full disk.
-func (p *proposer) cancelOnFullDiskOrAbort(ctx context.Context, cancel context.CancelFunc, onReserve bool, diskFull chan<- error) {
+// batch that may use reserved space ignores a full disk.
+func (p *proposer) cancelOnFullDiskOrAbort(ctx context.Context, cancel context.CancelFunc, mayUseDiskReserve bool, diskFull chan<- error) {
 	defer cancel()
 	ticker := time.NewTicker(diskPollInterval)
 	defer ticker.Stop()
 	for {
 		select {
 		case <-ticker.C:
-			if err := p.checkSpace(); err != nil && !onReserve {
+			if err := p.checkSpace(); err != nil && !mayUseDiskReserve {
 				diskFull <- err
 				return
 			}
@@ -381,10 +381,10 @@ func (p *proposer) cancelOnFullDiskOrAbort(ctx context.Context, cancel context.C
 	}
 }
 
-// explainFailure returns the error for a batch that Raft has not confirmed. If the node has stopped
+// unconfirmedBatchError returns the error for a batch that Raft has not confirmed. If the node has stopped
 // or closed, that replaces err. Then, and on a full disk, the entry may be in the log nevertheless,
 // so the callers also get ErrUncertain.
-func (p *proposer) explainFailure(batch []*request, err error) error {
+func (p *proposer) unconfirmedBatchError(batch []*request, err error) error {
 	if stop := p.fsm.stopped(); stop != nil {
 		markUncertain(batch)
 		return stoppedBy(stop)
@@ -401,8 +401,8 @@ func (p *proposer) explainFailure(batch []*request, err error) error {
 
 // applyAndWait passes an entry to Raft and waits for its answer. The wait has a limit, because Raft
 // forgets some entries (raft #498). On a full disk it ends early, unless the entry may use the space
-// that was set aside for the log (onReserve).
-func (p *proposer) applyAndWait(entry []byte, onReserve bool) (raft.ApplyFuture, error) {
+// that was set aside for the log.
+func (p *proposer) applyAndWait(entry []byte, mayUseDiskReserve bool) (raft.ApplyFuture, error) {
 	done := make(chan raft.ApplyFuture, 1)
 	p.pendingInRaft.Add(1)
 	p.raftCalls.Go(func() {
@@ -425,7 +425,7 @@ func (p *proposer) applyAndWait(entry []byte, onReserve bool) (raft.ApplyFuture,
 			}
 			return f, err
 		case <-poll.C: // checks the disk, then the time limit
-			if err := p.checkSpace(); err != nil && !onReserve {
+			if err := p.checkSpace(); err != nil && !mayUseDiskReserve {
 				return nil, err
 			}
 			nextPoll := diskPollInterval

@@ -44,10 +44,10 @@ type refusalStreak struct {
 // note records the result of a dial to a node, which started at began. It returns for how long all dials
 // have been refused, the leader's evidence that the process is dead. Another result, a restart of the
 // node (incarnation) or a long gap between dials ends the streak.
-func (r *refusalStreaks) note(node string, incarnation uint64, c Contact, began time.Time) time.Duration {
+func (r *refusalStreaks) note(node string, incarnation uint64, outcome Contact, began time.Time) time.Duration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if c != ContactRefused {
+	if outcome != ContactRefused {
 		delete(r.nodes, node)
 		return 0
 	}
@@ -100,16 +100,19 @@ func (n *Node) probeForDeadProcess(node string) {
 
 // TryContact connects to the address that an incarnation of a node has announced, and says what came
 // of it, and for how long all attempts have been refused. It works only with Cluster.FastTakeover.
-func (n *Node) TryContact(ctx context.Context, node string, incarnation uint64) (c Contact, refused time.Duration) {
+func (n *Node) TryContact(ctx context.Context, node string, incarnation uint64) (outcome Contact, refusedFor time.Duration) {
 	began := time.Now()
-	c = n.connect(ctx, node, incarnation)
-	return c, n.refusals.note(node, incarnation, c, began)
+	outcome = n.probeProcess(ctx, node, incarnation)
+	return outcome, n.refusals.note(node, incarnation, outcome, began)
 }
 
-// connect finds out whether the process of a node is dead: then its machine refuses connections to
-// the node's port (ContactRefused). It dials the address that this incarnation has announced, and
-// hangs up at once.
-func (n *Node) connect(ctx context.Context, node string, incarnation uint64) Contact {
+// probeProcess dials a node to find out whether its process is dead, and hangs up at once. It uses the
+// address that this incarnation (one start of the node) has announced. The result is:
+//
+//   - ContactRefused if nothing listens at the port, so the process is dead;
+//   - ContactUnclear if nothing answered in time, or no dial was possible;
+//   - ContactMade in every other case, even after an error: the process may be alive.
+func (n *Node) probeProcess(ctx context.Context, node string, incarnation uint64) Contact {
 	if n.cfg.Cluster == nil || !n.cfg.Cluster.FastTakeover {
 		return ContactUnclear
 	}
@@ -139,13 +142,13 @@ func (n *Node) connect(ctx context.Context, node string, incarnation uint64) Con
 	case ctx.Err() != nil, errors.As(err, &timeout) && timeout.Timeout():
 		return ContactUnclear
 	}
-	return ContactMade // other errors, such as a reset or a TLS failure, do not show that it is dead
+	return ContactMade // such as a reset or a TLS failure
 }
 
 // AskContact asks voter, which may be this node, to connect to a node that may be dead. It returns
 // what came of it, and for how long all of voter's attempts have been refused. So the leader does not
 // rely on its own view of the network.
-func (n *Node) AskContact(ctx context.Context, voter, node string, incarnation uint64) (c Contact, refused time.Duration) {
+func (n *Node) AskContact(ctx context.Context, voter, node string, incarnation uint64) (outcome Contact, refusedFor time.Duration) {
 	if voter == n.id {
 		return n.TryContact(ctx, node, incarnation)
 	}
@@ -165,17 +168,18 @@ const contactTimeout = 300 * time.Millisecond
 // been refused.
 const contactBytes = 1 + 8
 
-// tryContact connects to a node that may be dead, for the leader, and answers what came of it. body
-// has the node's incarnation and name. The address comes from the state, so nobody can have this node
-// connect to other addresses.
-func (srv *rpcServer) tryContact(ctx context.Context, body []byte) (code byte, answer []byte) {
+// answerContact dials a node that may be dead, because the leader asks for it. The answer has the outcome,
+// and for how long all dials have been refused. The address comes from the state, not from the request, so
+// nobody can have this node connect to other addresses.
+func (srv *rpcServer) answerContact(ctx context.Context, body []byte) (code byte, answer []byte) {
 	if len(body) < incarnationBytes || !srv.isOpen() {
 		return replyRefused, nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, contactTimeout)
 	defer cancel()
-	c, refused := srv.node.TryContact(ctx, string(body[incarnationBytes:]), binary.BigEndian.Uint64(body))
-	return replyDone, binary.BigEndian.AppendUint64([]byte{byte(c)}, uint64(refused))
+	incarnation, node := binary.BigEndian.Uint64(body), string(body[incarnationBytes:])
+	outcome, refusedFor := srv.node.TryContact(ctx, node, incarnation)
+	return replyDone, binary.BigEndian.AppendUint64([]byte{byte(outcome)}, uint64(refusedFor))
 }
 
 // HungUp reports whether a node's connections to this one have ended since it last renewed its lease.

@@ -101,7 +101,7 @@ func (srv *rpcServer) answer(ctx context.Context, from string, f frame) (code by
 	case askChecksum:
 		return srv.answerChecksum(f.body)
 	case askContact:
-		return srv.tryContact(ctx, f.body)
+		return srv.answerContact(ctx, f.body)
 	case askJoin, askLeave, askRemove:
 		return srv.changeMembers(from, f)
 	}
@@ -186,8 +186,8 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 // node's incarnation (which start of it this is) and, from feature level 2 on, checksums of its state.
 // These show whether it has diverged. The answer is a Report about all members.
 func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []byte) {
-	checksums := &Beat{}
-	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], checksums) != nil {
+	renewal := &renewalRequest{}
+	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], renewal) != nil {
 		return replyRefused, nil
 	}
 	if !srv.leads() {
@@ -197,15 +197,15 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 		return replyTryAgain, nil
 	}
 	incarnation := binary.BigEndian.Uint64(body)
-	srv.node.renewals.noteArrival(from, incarnation) // so that the node does not seem silent during the next check
-	if srv.node.sessionExpired(from, incarnation) {  // this may have to wait for a large write
+	// sessionExpired can block behind a large write, and the node must not seem silent meanwhile.
+	srv.node.renewals.noteArrival(from, incarnation)
+	if srv.node.sessionExpired(from, incarnation) {
 		return replyRefused, []byte("that session has ended")
 	}
 	srv.node.renewals.renew(from, incarnation)
-	srv.compareChecksums(from, checksums.Marks)
-	report := srv.node.membersReport()
-	report.Odd = srv.node.members.majorityChecksumIfDiverged(from) // if not nil, it tells the node to stop
-	answer, err := proto.Marshal(report)
+	theirChecksums := renewal.Marks
+	srv.compareChecksums(from, theirChecksums)
+	answer, err := proto.Marshal(srv.node.reportFor(from))
 	if err != nil {
 		answer = nil // the lease is renewed even without a report
 	}

@@ -76,8 +76,8 @@ func (n *Node) Load(node string, incarnation uint64) int {
 type Backlog = machine.Backlog
 
 // Backlog counts the waiting executions by what they wait for: a slot of a concurrency key, or a node
-// that can run them. sessions describes the nodes, and shows whether such a node exists. An error is only
-// logged, because the counts are complete without the failed read.
+// that can run them. sessions describes the nodes, and shows whether such a node exists. A read error is
+// only logged: the counts are still right, and only the waiting times (Backlog.Since) may be missing.
 func (n *Node) Backlog(sessions map[string]*store.Session) []Backlog {
 	out, err := n.fsm.machine.Backlog(sessions)
 	if err != nil {

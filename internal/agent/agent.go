@@ -85,8 +85,8 @@ type Agent struct {
 	sessionLock chan struct{} // see withSessionLock
 	capacity    int64         // as last announced, or to be when the node takes part again
 
-	mu              sync.Mutex
-	endAnnouncement func() // ends what announceStop has begun
+	mu                 sync.Mutex
+	cancelAnnounceStop func() // stops the retries of announceStop, and waits for them
 
 	unreadSessions lasting.Condition
 }
@@ -127,9 +127,8 @@ func (a *Agent) Open(node *raftfsm.Node) {
 // Start begins to renew this node's lease, and to do the leader's duties whenever this node leads.
 // Without a cluster there are no leases: the node always leads, and only raises its feature level.
 func (a *Agent) Start() {
-	if a.lease == nil {
-		leader.RaiseLevel(a.ctx, a.node, a.log) // now, so that no caller sees a new directory at a low level
-		a.done.Go(func() { leader.RaiseLevels(a.ctx, a.node, a.log) })
+	if !a.inCluster() {
+		a.startRaisingFeatureLevel()
 		return
 	}
 	a.lease.start()
@@ -140,6 +139,17 @@ func (a *Agent) Start() {
 			Opened: a.lease.opened, Sessions: a.Sessions, Propose: a.cfg.Propose, Plan: c.Plan, SweepRestore: a.cfg.SweepRestore,
 		})
 	})
+}
+
+// inCluster reports whether this node belongs to a cluster. Only then does it have a lease.
+func (a *Agent) inCluster() bool { return a.lease != nil }
+
+// startRaisingFeatureLevel enables this release's newer commands (its feature level) on a node without
+// a cluster. A new directory gets them in the first try, before any caller needs them. An upgraded one
+// must wait for its rollback period, so the tries continue in the background.
+func (a *Agent) startRaisingFeatureLevel() {
+	leader.RaiseLevel(a.ctx, a.node, a.log)                        // one try
+	a.done.Go(func() { leader.RaiseLevels(a.ctx, a.node, a.log) }) // repeated tries
 }
 
 // Stop ends all but the dispatcher, which the caller closes when the node is closed.
@@ -154,7 +164,7 @@ func (a *Agent) Observe(eff *raftfsm.Effects) {
 	if eff.Restored && a.opened.Load() { // a snapshot has replaced the state, other than at the start
 		a.applyEffects(a.effectsFromState())
 	}
-	if a.lease != nil {
+	if a.inCluster() {
 		a.lease.watchLog(eff)
 	}
 	a.applyEffects(eff)

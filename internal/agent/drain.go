@@ -25,29 +25,29 @@ const (
 // commits their results. The attempts have until DrainTimeout after begun, or until abort ends. In a
 // cluster, Drain then waits while other nodes need this one's vote to commit their results.
 func (a *Agent) Drain(abort context.Context, begun time.Time) error {
-	announced := a.announceStop()            // closed once the log says that this node takes no more attempts
-	closedWithin(announced, announceWaitMax) // wait briefly, or requeued attempts could come back here
+	stopAnnounced := a.announceStop()
+	waitAtMost(announceWaitMax, stopAnnounced) // until then, requeued attempts could be assigned here again
 	drainErr := a.letFinish(abort, begun)
 
 	deadline := a.resultsDeadline(begun)
-	inCluster := a.lease != nil
-	if leaderUnreachable := inCluster && !isClosed(announced); leaderUnreachable {
+	if leaderUnreachable := a.inCluster() && !isClosed(stopAnnounced); leaderUnreachable {
 		deadline = time.Now().Add(commitTimeout) // try only briefly
 	}
-	ctx, cancel := context.WithDeadline(context.Background(), deadline)
+	untilDeadline, cancel := context.WithDeadline(context.Background(), deadline)
 	defer cancel()
-	if err := a.results.flush(ctx); err != nil {
+	if err := a.results.flush(untilDeadline); err != nil {
 		a.log.Warn("chronos: cannot commit results while stopping; the next start recovers their attempts", "error", err)
 	}
-	if !inCluster {
+	if !a.inCluster() {
 		return drainErr
 	}
 	if a.drainsWithoutLimit() {
-		a.stayForQuorum(abort, stoppingPeers) // a peer that keeps running may never be idle
+		// This wait has no deadline, so it ignores peers that keep running: they may never be idle.
+		a.waitWhileVoteNeeded(abort, isStopping)
 	} else {
-		a.stayForQuorum(ctx, allPeers)
+		a.waitWhileVoteNeeded(untilDeadline, anyPeer)
 	}
-	if !isClosed(announced) {
+	if !isClosed(stopAnnounced) {
 		a.log.Info("chronos: cannot announce that this node stops; it may be assigned attempts until its lease expires")
 	}
 	return drainErr
@@ -70,7 +70,14 @@ func (a *Agent) resultsDeadline(begun time.Time) time.Time {
 }
 
 // isClosed reports whether a channel is closed now.
-func isClosed(done <-chan struct{}) bool { return closedWithin(done, 0) }
+func isClosed(done <-chan struct{}) bool {
+	select {
+	case <-done:
+		return true
+	default:
+		return false
+	}
+}
 
 // letFinish waits for the running handlers, until DrainTimeout after begun or until abort ends.
 func (a *Agent) letFinish(abort context.Context, begun time.Time) error {
@@ -102,23 +109,23 @@ func (a *Agent) announceStop() (announced <-chan struct{}) {
 	})
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.endAnnouncement = func() {
+	a.cancelAnnounceStop = func() {
 		cancel()
 		trying.Wait()
 	}
 	return done
 }
 
-// EndAnnouncement stops Drain's tries to commit that this node takes no more attempts. They can
-// continue after Run has returned. Call it before the next Run announces its capacity, and before the
-// node is closed.
+// EndAnnouncement stops retrying the command "this node takes no more attempts". Drain retries it in the
+// background until it is committed, even after Drain has returned. Call EndAnnouncement before the node
+// takes attempts again, and before it is closed.
 func (a *Agent) EndAnnouncement() {
 	a.mu.Lock()
-	end := a.endAnnouncement
-	a.endAnnouncement = nil
+	cancel := a.cancelAnnounceStop
+	a.cancelAnnounceStop = nil
 	a.mu.Unlock()
-	if end != nil {
-		end()
+	if cancel != nil {
+		cancel()
 	}
 }
 
@@ -129,19 +136,12 @@ func latest(a, b time.Time) time.Time {
 	return b
 }
 
-// closedWithin reports whether a channel is closed before a time has passed.
-func closedWithin(done <-chan struct{}, limit time.Duration) bool {
-	select {
-	case <-done:
-		return true
-	default:
-	}
+// waitAtMost waits until done is closed, or limit has passed.
+func waitAtMost(limit time.Duration, done <-chan struct{}) {
 	t := time.NewTimer(limit)
 	defer t.Stop()
 	select {
 	case <-done:
-		return true
 	case <-t.C:
-		return false
 	}
 }

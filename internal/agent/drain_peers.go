@@ -3,6 +3,8 @@ package agent
 import (
 	"context"
 	"time"
+
+	"github.com/chronos-go/chronos/store"
 )
 
 const (
@@ -13,20 +15,21 @@ const (
 	peersLearnDelay = 250 * time.Millisecond
 )
 
-// peerGroup says for which other nodes a stopping node waits.
-type peerGroup int
+// peerFilter selects other nodes by their sessions.
+type peerFilter func(*store.Session) bool
 
-const (
-	allPeers peerGroup = iota
-	stoppingPeers
-)
+// anyPeer is the filter that selects every node.
+func anyPeer(*store.Session) bool { return true }
 
-// stayForQuorum delays this node's stop while the given peers need its vote. When several nodes stop
-// at once, the last ones still need a majority to commit their results.
-func (a *Agent) stayForQuorum(ctx context.Context, peers peerGroup) {
+// isStopping reports whether a node has announced that it takes no attempts, as it does when it stops.
+func isStopping(sess *store.Session) bool { return sess.Capacity == 0 }
+
+// waitWhileVoteNeeded delays this node's stop while a peer that passes the filter needs its vote. When
+// several nodes stop at once, the last ones still need a majority to commit their results.
+func (a *Agent) waitWhileVoteNeeded(ctx context.Context, filter peerFilter) {
 	wasNeeded := false
 	for a.Alive() {
-		if !a.neededBy(peers) {
+		if !a.isVoteNeeded(filter) {
 			if wasNeeded {
 				a.sleep(ctx, peersLearnDelay) // until they have learned that their results are committed
 			}
@@ -51,30 +54,32 @@ func (a *Agent) sleep(ctx context.Context, d time.Duration) (interrupted bool) {
 	}
 }
 
-// neededBy reports whether one of the given peers runs attempts whose results could not be committed
-// without this node, because too few voters stay.
-func (a *Agent) neededBy(peers peerGroup) bool {
-	voters := a.node.HasVoteByMember()
-	if !voters[a.cfg.Name] {
+// isVoteNeeded reports whether this node's stop would keep a peer from committing its results: a peer
+// that passes the filter still has attempts, and the voters that keep running are not a majority.
+func (a *Agent) isVoteNeeded(filter peerFilter) bool {
+	hasVote := a.node.HasVoteByMember()
+	if !hasVote[a.cfg.Name] {
 		return false
 	}
-	votes, staying, busy := 0, 0, false
-	for _, vote := range voters {
-		if vote {
-			votes++
+	voters := 0
+	for _, isVoter := range hasVote {
+		if isVoter {
+			voters++
 		}
 	}
+	stayingVoters, peerHasAttempts := 0, false
 	for node, sess := range a.Sessions() {
-		if node == a.cfg.Name || sess.Expired || sess.Held { // Held: it misses lease renewals
+		missesRenewals := sess.Held
+		if node == a.cfg.Name || sess.Expired || missesRenewals {
 			continue
 		}
-		if voters[node] && sess.Capacity > 0 {
-			staying++
+		if hasVote[node] && sess.Capacity > 0 { // a stopping node has capacity 0
+			stayingVoters++
 		}
-		if stopping := sess.Capacity == 0; stopping || peers == allPeers {
-			busy = busy || a.node.Load(node, sess.Incarnation) > 0
+		if filter(sess) {
+			peerHasAttempts = peerHasAttempts || a.node.Load(node, sess.Incarnation) > 0
 		}
 	}
-	majorityStays := staying > votes/2
-	return busy && !majorityStays
+	majorityStays := stayingVoters > voters/2
+	return peerHasAttempts && !majorityStays
 }

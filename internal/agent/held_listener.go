@@ -12,10 +12,10 @@ import (
 // while a handler runs. Once the node has closed the listener, each new connection ends at once.
 type HeldListener struct {
 	net.Listener
-	accepted  chan acceptance
-	closed    chan struct{}
-	closeOnce sync.Once
-	accepting sync.WaitGroup
+	accepted             chan acceptance
+	nodeStoppedAccepting chan struct{}
+	closeOnce            sync.Once
+	accepting            sync.WaitGroup
 }
 
 // acceptance is what Accept returns.
@@ -27,8 +27,8 @@ type acceptance struct {
 // HoldListener begins to accept connections for a node. Call Release when the node's handlers have
 // ended.
 func HoldListener(l net.Listener) *HeldListener {
-	h := &HeldListener{Listener: l, accepted: make(chan acceptance), closed: make(chan struct{})}
-	h.accepting.Go(h.accept)
+	h := &HeldListener{Listener: l, accepted: make(chan acceptance), nodeStoppedAccepting: make(chan struct{})}
+	h.accepting.Go(h.acceptUntilReleased)
 	return h
 }
 
@@ -37,14 +37,14 @@ func (h *HeldListener) Accept() (net.Conn, error) {
 	select {
 	case a := <-h.accepted:
 		return a.conn, a.err
-	case <-h.closed:
+	case <-h.nodeStoppedAccepting:
 		return nil, net.ErrClosed
 	}
 }
 
 // Close implements net.Listener. The port stays open until Release.
 func (h *HeldListener) Close() error {
-	h.closeOnce.Do(func() { close(h.closed) })
+	h.closeOnce.Do(func() { close(h.nodeStoppedAccepting) })
 	return nil
 }
 
@@ -74,27 +74,33 @@ func (h *HeldListener) ReleaseAfter(running func() int) {
 // acceptPause is the time between two attempts to accept a connection if that fails.
 const acceptPause = 50 * time.Millisecond
 
-// accept passes connections on until the node has closed the listener, and ends later ones.
-// The port itself stays open until Release, because other nodes take a closed port as proof that no
-// handler runs here.
-func (h *HeldListener) accept() {
+// acceptUntilReleased accepts connections until Release closes the port. It passes them to the node, or
+// hangs up if the node has stopped accepting. The port stays open that long because other nodes take a
+// closed port as proof that no handler runs here.
+func (h *HeldListener) acceptUntilReleased() {
 	for {
 		conn, err := h.Listener.Accept()
-		select {
-		case h.accepted <- acceptance{conn, err}:
-			if errors.Is(err, net.ErrClosed) {
-				return
-			}
-			continue
-		case <-h.closed:
-		}
+		nodeTookIt := h.passToNode(conn, err)
 		switch {
-		case err == nil:
-			conn.Close()
 		case errors.Is(err, net.ErrClosed):
 			return
-		default:
+		case nodeTookIt:
+			continue
+		case err != nil:
 			time.Sleep(acceptPause)
+		default:
+			conn.Close()
 		}
+	}
+}
+
+// passToNode makes conn and err the result of the node's next call of Accept, and waits for that call.
+// It returns false if the node has stopped accepting.
+func (h *HeldListener) passToNode(conn net.Conn, err error) bool {
+	select {
+	case h.accepted <- acceptance{conn, err}:
+		return true
+	case <-h.nodeStoppedAccepting:
+		return false
 	}
 }

@@ -115,9 +115,9 @@ func (l *lease) mayStart(at *dispatch.Attempt) bool {
 	return true
 }
 
-// isOutdated reports whether the job of an attempt was edited after the attempt was assigned. Normally
-// a recall withdraws such an attempt in time, so only late attempts are checked. A delay as long as the
-// gap between two lease renewals suggests that this node stood still, and may not have seen the recall.
+// isOutdated reports whether the job of a late attempt was edited after the attempt was assigned. An edit
+// normally withdraws such an attempt before it starts. But a delay as long as the gap between two lease
+// renewals suggests that this node stood still, and may have missed that.
 func (l *lease) isOutdated(at *dispatch.Attempt) bool {
 	if onTime := time.Since(at.StartAt) < l.length()/leader.RenewalsPerLease; onTime {
 		return false
@@ -160,8 +160,7 @@ func (l *lease) watchExpiry() {
 	}
 }
 
-// expiredUnnoticed reports whether the lease has run out, and fence has not canceled this node's
-// attempts yet.
+// expiredUnnoticed reports whether the lease has run out, but is not marked as lost (fenced) yet.
 func (l *lease) expiredUnnoticed() bool { return !l.fenced.Load() && !l.a.Alive() }
 
 // renew sends a lease renewal (Beat) to the leader at regular intervals, until the agent stops.
@@ -202,17 +201,16 @@ func (l *lease) extendOrRejoin(sentAt time.Time) {
 	}
 }
 
-// fence cancels all attempts on this node, because its lease is lost and other nodes may receive them
-// soon. The node takes a new incarnation (session ID), so that nothing starts that is assigned to the
-// old one. It does so even if it is fenced already, because a try to rejoin may have opened a session
-// since.
+// fence marks this node's lease as lost and cancels all its attempts, because other nodes may receive
+// them soon. The node takes a new incarnation (session ID), so that nothing starts that is assigned to the
+// old one.
 func (l *lease) fence() {
 	l.cancelingAttempts.Store(true) // keeps the node from rejoining meanwhile
 	defer l.cancelingAttempts.Store(false)
 	alreadyFenced := l.fenced.Swap(true)
-	l.a.incarnation.Store(newIncarnation())
+	l.a.incarnation.Store(newIncarnation()) // even if already fenced: a failed rejoin may have opened a session
 	if alreadyFenced {
-		return
+		return // the earlier call has canceled the attempts
 	}
 	now := time.Now()
 	l.fencedAt.Store(&now)

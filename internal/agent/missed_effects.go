@@ -15,7 +15,7 @@ func (a *Agent) effectsFromState() *raftfsm.Effects {
 	assigned, err := a.readAssignments()
 	if err != nil {
 		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err)
-		if a.lease != nil {
+		if a.inCluster() {
 			a.lease.requestFence()
 		}
 		return &raftfsm.Effects{}

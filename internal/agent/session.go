@@ -111,7 +111,7 @@ func (a *Agent) announce(ctx context.Context) error {
 	// Losing the lease gives the node a new incarnation (session ID), which must get no attempts
 	// before it has rejoined. So read the incarnation before the check.
 	incarnation := a.Incarnation()
-	if a.lease != nil && a.lease.fenced.Load() {
+	if a.inCluster() && a.lease.fenced.Load() {
 		return nil
 	}
 	return a.openSession(ctx, incarnation, a.capacity)
@@ -131,7 +131,7 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 		body.Labels = a.cfg.Labels
 	}
 	res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: body}})
-	inCluster := a.lease != nil
+	inCluster := a.inCluster()
 	switch {
 	case err != nil:
 		return err

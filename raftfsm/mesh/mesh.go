@@ -154,9 +154,8 @@ func (m *Mesh) removeUnidentified(conn net.Conn) {
 	m.unidentified = slices.DeleteFunc(m.unidentified, func(c net.Conn) bool { return c == conn })
 }
 
-// answerHello reads the hello, in which the other node says who it is, and answers it. It refuses
-// nodes of another cluster, of another recovery of this one (epoch), or with this node's own name.
-// Otherwise it returns the function that serves this kind of connection.
+// answerHello reads the hello, in which the other node says who it is, and answers with a welcome or a
+// refusal. After a welcome it returns the function that serves this kind of connection.
 func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node string, err error) {
 	if err := conn.SetDeadline(time.Now().Add(helloTimeout)); err != nil {
 		return nil, "", err
@@ -168,37 +167,44 @@ func (m *Mesh) answerHello(conn net.Conn) (serve func(string, net.Conn), node st
 	if err != nil {
 		return nil, "", err
 	}
-	answer := welcome
-	serve = m.serve[h.kind]
-	ours, known := m.epoch()
-	switch {
-	case h.cluster != m.cfg.Cluster:
-		answer, err = wrongCluster, fmt.Errorf("%w: %q", ErrCluster, h.cluster)
-	case h.node == m.cfg.Node:
-		answer, err = itself, fmt.Errorf("mesh: another process says that it is %q, too", h.node)
-		m.logDuplicateName(h.node, conn.RemoteAddr())
-	case serve == nil:
-		answer, err = unknownKind, fmt.Errorf("mesh: unknown kind %q", byte(h.kind))
-	case ours.Compare(h.epoch) != Same:
-		answer, err = wrongEpoch, fmt.Errorf("%w: node %q is at %s, this one at %s", ErrEpoch, h.node, h.epoch, ours)
-		m.reportOtherEpoch(h.node, h.epoch)
-	case h.kind == Raft && !known: // this node has not read its files yet
-		answer, err = notYet, ErrNotYet
-	}
-	if err == nil {
+	ourEpoch, epochKnown := m.epoch() // the epoch counts the cluster's recoveries from a lost majority
+	answer, refusal := m.judgeHello(h, conn, ourEpoch, epochKnown)
+	if refusal == nil {
 		if err := m.admit(h.node, conn); err != nil {
 			return nil, h.node, err
 		}
 	}
-	b, frameErr := encodeFrame(byte(answer), withEpoch(ours, m.cfg.Node)...)
-	if frameErr != nil {
-		return nil, "", frameErr
+	encoded, err := encodeFrame(byte(answer), withEpoch(ourEpoch, m.cfg.Node)...)
+	if err != nil {
+		return nil, "", err
 	}
-	if _, writeErr := conn.Write(b); err != nil || writeErr != nil {
-		return nil, "", errors.Join(err, writeErr)
+	_, writeErr := conn.Write(encoded) // a refused node gets its answer, too
+	if err := errors.Join(refusal, writeErr); err != nil {
+		return nil, "", err
 	}
 	m.noteAddress(h.node, h.addr)
-	return serve, h.node, conn.SetDeadline(time.Time{})
+	return m.serve[h.kind], h.node, conn.SetDeadline(time.Time{})
+}
+
+// judgeHello decides whether to accept the node that has sent h. It returns the answer for that node, and
+// the reason if it is a refusal. Both nodes must be in the same cluster and the same epoch, which changes
+// when the cluster is recovered from a lost majority.
+func (m *Mesh) judgeHello(h hello, conn net.Conn, ourEpoch Epoch, epochKnown bool) (answer verdict, refusal error) {
+	switch {
+	case h.cluster != m.cfg.Cluster:
+		return wrongCluster, fmt.Errorf("%w: %q", ErrCluster, h.cluster)
+	case h.node == m.cfg.Node:
+		m.logDuplicateName(h.node, conn.RemoteAddr())
+		return itself, fmt.Errorf("mesh: another process says that it is %q, too", h.node)
+	case m.serve[h.kind] == nil:
+		return unknownKind, fmt.Errorf("mesh: unknown kind %q", byte(h.kind))
+	case ourEpoch.Compare(h.epoch) != Same: // an unknown epoch is the same as any
+		m.reportOtherEpoch(h.node, h.epoch)
+		return wrongEpoch, fmt.Errorf("%w: node %q is at %s, this one at %s", ErrEpoch, h.node, h.epoch, ourEpoch)
+	case h.kind == Raft && !epochKnown: // this node has not read its files yet
+		return notYet, ErrNotYet
+	}
+	return welcome, nil
 }
 
 // Dial connects to a node at its last known address. Both nodes check that they belong to the same

@@ -3,11 +3,11 @@ package command
 import "github.com/chronos-go/chronos/store"
 
 // The store applies an entry in one transaction, so what it may write is bounded before it is
-// proposed. The unit is a cell: one key with a small record. The weights include the queued
+// proposed. One small record weighs 1 (a "cell" in errors). The weights include the queued
 // executions that an entry starts. The index of changes and the counts of backfills can exceed them; the
 // store then flushes the commit in parts.
 const (
-	MaxWeight = 6_000     // cells that one entry may write
+	MaxWeight = 6_000     // of all commands in one entry
 	MaxBytes  = 500 << 10 // size of its commands, below the 512 KiB that Raft suggests
 
 	// MaxRecordsPerCommand bounds the executions or records that one command ends or deletes, so that
@@ -18,24 +18,24 @@ const (
 	// the first edit. That edit writes it, too, and no command says how large it is.
 	MaxImplicitVersionSize = 512
 
-	cellBytes              = 192
-	cellsPerCommand        = 5 // schedule, due index (off and on), job, answer
-	cellsPerRun            = 5 // execution, active, due or waiting, lock, deadline
-	cellsPerSpan           = 2 // of a range of due times that do not run
-	cellsPerJobChange      = 2 // the record of a job's change, and its entry in the index
-	cellsPerEndedExecution = 6 // of an execution that a command ends, deletes or indexes, with the longest keys
-	cellsPerDeletedKey     = 1
+	bytesPerWeightUnit      = 192
+	weightPerCommand        = 5 // schedule, due index (off and on), job, answer
+	weightPerRun            = 5 // execution, active, due or waiting, lock, deadline
+	weightPerSpan           = 2 // of a range of due times that do not run
+	weightPerJobChange      = 2 // the record of a job's change, and its entry in the index
+	weightPerEndedExecution = 6 // of an execution that a command ends, deletes or indexes, with the longest keys
+	weightPerDeletedKey     = 1
 
 	earlierLogsBytes = 52 << 10 // what the attempts before have logged; it is written again with each new log
 )
 
 // The store must accept an entry on top of what its transaction holds already.
-var _ = [store.MaxBytes - MaxWeight*cellBytes - (1 << 20)]struct{}{}
+var _ = [store.MaxBytes - MaxWeight*bytesPerWeightUnit - (1 << 20)]struct{}{}
 
 // Weight estimates the most that a command writes to the store. Log entries are packed by it, so that
-// each fits into one transaction. The unit is a cell: one key with a small record.
+// each fits into one transaction. One small record weighs 1.
 func Weight(c *Command, commandBytes int) int {
-	n := cellsPerCommand
+	n := weightPerCommand
 	switch b := c.Body.(type) {
 	case *Command_Barrier:
 		return 1
@@ -43,51 +43,52 @@ func Weight(c *Command, commandBytes int) int {
 		n += putWeight(b.Put, commandBytes)
 	case *Command_Fire:
 		// A span is a range of due times that do not run.
-		n += cellsPerRun*len(b.Fire.GetRuns()) + cellsPerSpan*len(b.Fire.GetSpans())
+		n += weightPerRun*len(b.Fire.GetRuns()) + weightPerSpan*len(b.Fire.GetSpans())
 	case *Command_Backfill:
-		n += cellsPerRun * len(b.Backfill.GetDue())
+		n += weightPerRun * len(b.Backfill.GetDue())
 	case *Command_Load:
 		for _, rec := range b.Load.GetRecords() {
-			n += cellsForRecord(len(rec.Key) + len(rec.Payload))
+			n += weightOfRecord(len(rec.Key) + len(rec.Payload))
 		}
 	case *Command_Unload, *Command_PruneEvents:
-		n += cellsPerDeletedKey * MaxRecordsPerCommand
+		n += weightPerDeletedKey * MaxRecordsPerCommand
 	case *Command_CancelBackfill, *Command_Expire, *Command_Forget, *Command_IndexFailures:
-		n += cellsPerEndedExecution * MaxRecordsPerCommand
+		n += weightPerEndedExecution * MaxRecordsPerCommand
 	case *Command_Delete:
-		n += cellsPerEndedExecution*MaxRecordsPerCommand + cellsPerJobChange
+		n += weightPerEndedExecution*MaxRecordsPerCommand + weightPerJobChange
 	case *Command_Resolve:
-		n += cellsPerEndedExecution * endedAtMost(b.Resolve.GetLimit())
+		n += weightPerEndedExecution * effectiveLimit(b.Resolve.GetLimit())
 	case *Command_Prune:
-		n += cellsPerEndedExecution * endedAtMost(b.Prune.GetLimit())
+		n += weightPerEndedExecution * effectiveLimit(b.Prune.GetLimit())
 		if deletesOldVersions := b.Prune.GetKeepVersions() > 0; deletesOldVersions {
-			n += cellsPerDeletedKey * MaxRecordsPerCommand
+			n += weightPerDeletedKey * MaxRecordsPerCommand
 		}
 	case *Command_Finish, *Command_HandBack:
-		n += cellsPerRun + cellsForBytes(commandBytes)
+		n += weightPerRun + weightOfBytes(commandBytes)
 		if len(c.GetFinish().GetLog()) > 0 || len(c.GetHandBack().GetLog()) > 0 {
-			n += cellsForBytes(earlierLogsBytes) // the logs of earlier attempts are written again
+			n += weightOfBytes(earlierLogsBytes) // the logs of earlier attempts are written again
 		}
 	default:
-		n += cellsPerRun + cellsForBytes(commandBytes)
+		n += weightPerRun + weightOfBytes(commandBytes)
 	}
 	return n
 }
 
-// putWeight estimates what creating or editing a job writes, in cells: keys with a small record. A
-// small job gets the history record of its version 1 only at its first edit.
+// putWeight estimates how much creating or editing a job writes. One small record weighs 1.
 func putWeight(put *Put, commandBytes int) int {
 	const definitionCopies = 2 // in the job, and in its history of versions
-	n := definitionCopies*cellsForBytes(commandBytes) + cellsPerJobChange
+	n := definitionCopies*weightOfBytes(commandBytes) + weightPerJobChange
 	if isFirstEdit := put.GetBaseVersion() == 1; isFirstEdit {
-		n += cellsForRecord(MaxImplicitVersionSize) + cellsPerJobChange
+		// A small job has no history until its first edit, which then writes version 1, too.
+		const version1BytesAtMost = MaxImplicitVersionSize
+		n += weightOfRecord(version1BytesAtMost) + weightPerJobChange
 	}
 	return n
 }
 
-// cellsForRecord returns how much one record counts toward the limit on a log entry's writes: one cell
-// (the unit of that limit) for its key, and more for its size.
-func cellsForRecord(bytes int) int { return 1 + cellsForBytes(bytes) }
+// weightOfRecord returns how much one record counts toward the limit on a log entry's writes: 1 for its
+// key, and more for its size.
+func weightOfRecord(bytes int) int { return 1 + weightOfBytes(bytes) }
 
 // busyMax is how many unfinished executions of a job one entry looks at, to keep the versions they have used.
 const busyMax = 5_000
@@ -98,15 +99,14 @@ func TooBusyForVersions(st *store.Schedule) bool {
 	return st.GetActive()+uint64(len(st.GetBuffer())) > busyMax
 }
 
-// endedAtMost returns how many executions a command with this limit ends or deletes at most. A limit
+// effectiveLimit returns how many executions a command with this limit ends or deletes at most. A limit
 // of 0 means MaxRecordsPerCommand.
-func endedAtMost(limit uint32) int {
+func effectiveLimit(limit uint32) int {
 	if limit == 0 || limit > MaxRecordsPerCommand {
 		return MaxRecordsPerCommand
 	}
 	return int(limit)
 }
 
-// cellsForBytes converts a size to cells, rounded up. A cell is one key with a small record, the unit
-// in which the writes of a log entry are limited.
-func cellsForBytes(bytes int) int { return (bytes + cellBytes - 1) / cellBytes }
+// weightOfBytes returns how much a size counts toward the limit on a log entry's writes, rounded up.
+func weightOfBytes(bytes int) int { return (bytes + bytesPerWeightUnit - 1) / bytesPerWeightUnit }

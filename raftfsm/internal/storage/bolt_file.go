@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"hash/fnv"
 	"io"
+	"math"
 	"os"
 	"slices"
 )
@@ -48,6 +49,14 @@ const (
 	boltNoFreelist = ^uint64(0)
 )
 
+// rootBucket is the name of the bucket that holds all others.
+const rootBucket = ""
+
+// keyRange has the keys that are allowed on a page. nil means no bound.
+type keyRange struct{ atLeast, below []byte }
+
+var anyKey = keyRange{}
+
 var errBoltMeta = errors.New("no valid meta page")
 
 type boltHeader struct {
@@ -79,13 +88,14 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 		return err
 	}
 	b.pageSize, b.pages = h.pageSize, h.pages
-	if int64(h.pages)*int64(h.pageSize) > b.size || int64(h.pages) < 0 {
+	if h.pages > math.MaxInt64 || int64(h.pages)*int64(h.pageSize) > b.size {
 		return fmt.Errorf("truncated: %d pages of %d bytes do not fit into %d bytes", h.pages, h.pageSize, b.size)
 	}
 	if h.freelist != boltNoFreelist { // openBolt tells Bolt not to write one
 		return fmt.Errorf("unexpected free list at page %d", h.freelist)
 	}
-	if _, err := b.checkTree(h.root, nil, nil, "", 0); err != nil {
+	const rootDepth = 0
+	if _, err := b.checkTree(h.root, anyKey, rootBucket, rootDepth); err != nil {
 		return err
 	}
 	return b.checkNames()
@@ -94,8 +104,8 @@ func readBoltFile(path string, entry func(key, value []byte)) error {
 // checkNames returns an error if the file lacks a bucket, or has an unknown bucket or setting. Names
 // have no checksum, so a setting with a damaged name would otherwise count as absent.
 func (b *boltFile) checkNames() error {
-	if !slices.Equal(b.buckets[""], boltBuckets) {
-		return fmt.Errorf("holds the buckets %q instead of %q", b.buckets[""], boltBuckets)
+	if !slices.Equal(b.buckets[rootBucket], boltBuckets) {
+		return fmt.Errorf("holds the buckets %q instead of %q", b.buckets[rootBucket], boltBuckets)
 	}
 	for _, key := range b.buckets["conf"] {
 		if !slices.Contains(boltKeys, key) {
@@ -155,9 +165,8 @@ func (b *boltFile) readMeta(offset int64) (boltHeader, error) {
 	return h, nil
 }
 
-// checkTree checks a page and all pages below it. Their keys must lie in [from, to). It returns the
-// last key.
-func (b *boltFile) checkTree(id uint64, from, to []byte, bucket string, depth int) ([]byte, error) {
+// checkTree checks a page and all pages below it, and returns their last key.
+func (b *boltFile) checkTree(id uint64, allowed keyRange, bucket string, depth int) ([]byte, error) {
 	if depth > 32 {
 		return nil, fmt.Errorf("page %d: tree too deep", id)
 	}
@@ -165,7 +174,7 @@ func (b *boltFile) checkTree(id uint64, from, to []byte, bucket string, depth in
 	if err != nil {
 		return nil, err
 	}
-	last, err := b.checkElements(p, from, to, bucket, depth)
+	last, err := b.checkElements(p, allowed, bucket, depth)
 	if err != nil {
 		return nil, fmt.Errorf("page %d: %w", id, err)
 	}
@@ -206,39 +215,39 @@ func (b *boltFile) readPage(id uint64) ([]byte, error) {
 	return p, nil
 }
 
-// checkElements checks the elements of a page: the order of the keys, the values, and the pages
-// below. It returns the last key. A small bucket has its only page within the page of its parent.
-func (b *boltFile) checkElements(p []byte, from, to []byte, bucket string, depth int) ([]byte, error) {
+// checkElements checks the elements of p, a page of Bolt's B+tree, and returns the last key in or below it.
+// The keys must ascend within the allowed range. A leaf's elements have values, a branch's have child pages.
+func (b *boltFile) checkElements(p []byte, allowed keyRange, bucket string, depth int) ([]byte, error) {
 	if len(p) < boltPageHeader {
 		return nil, errors.New("too short for a page")
 	}
-	flags, count := binary.NativeEndian.Uint16(p[boltFlagsAt:]), int(binary.NativeEndian.Uint16(p[boltCountAt:]))
-	if flags != boltBranch && flags != boltLeaf {
-		return nil, fmt.Errorf("unexpected type %#x", flags)
+	pageType, count := binary.NativeEndian.Uint16(p[boltFlagsAt:]), int(binary.NativeEndian.Uint16(p[boltCountAt:]))
+	if pageType != boltBranch && pageType != boltLeaf {
+		return nil, fmt.Errorf("unexpected type %#x", pageType)
 	}
 	if boltPageHeader+count*boltElement > len(p) {
 		return nil, fmt.Errorf("%d elements do not fit", count)
 	}
-	if flags == boltBranch && count == 0 {
+	if pageType == boltBranch && count == 0 {
 		return nil, errors.New("branch without children")
 	}
-	last := from
+	last := allowed.atLeast
 	for i := range count {
-		key, rest, err := boltItem(p, i, flags == boltLeaf)
+		key, value, err := boltItem(p, i, pageType)
 		if err != nil {
 			return nil, err
 		}
 		order := bytes.Compare(last, key)
-		tooLow := order > 0 || i > 0 && order == 0 // only the first key may equal from
-		tooHigh := to != nil && bytes.Compare(key, to) >= 0
+		tooLow := order > 0 || i > 0 && order == 0 // only the first key may equal the lower bound
+		tooHigh := allowed.below != nil && bytes.Compare(key, allowed.below) >= 0
 		if tooLow || tooHigh {
 			return nil, fmt.Errorf("element %d: key out of order", i)
 		}
 		last = key
-		if flags == boltLeaf {
-			err = b.checkValue(key, rest, bucket, depth)
+		if pageType == boltLeaf {
+			err = b.checkValue(key, value, bucket, depth)
 		} else {
-			last, err = b.checkChild(p, i, key, to, bucket, depth)
+			last, err = b.checkChild(p, i, keyRange{atLeast: key, below: allowed.below}, bucket, depth)
 		}
 		if err != nil {
 			return nil, fmt.Errorf("element %d: %w", i, err)
@@ -255,12 +264,12 @@ type boltValue struct {
 
 // boltItem returns the key of the i-th element of a page. On a leaf it also returns the value. The
 // element itself has only their sizes, and their position relative to it.
-func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
+func boltItem(p []byte, i int, pageType uint16) ([]byte, boltValue, error) {
 	at := boltPageHeader + i*boltElement
 	e := p[at:]
 	u32 := func(off int) int64 { return int64(binary.NativeEndian.Uint32(e[off:])) }
 	var flags, pos, ksize, vsize int64
-	if leaf {
+	if pageType == boltLeaf {
 		flags, pos, ksize, vsize = u32(0), u32(4), u32(8), u32(12)
 	} else {
 		pos, ksize = u32(0), u32(4)
@@ -276,26 +285,25 @@ func boltItem(p []byte, i int, leaf bool) ([]byte, boltValue, error) {
 	return key, boltValue{bucket: flags == 1, data: p[start+ksize : start+ksize+vsize]}, nil
 }
 
-// checkChild checks the pages below the i-th element of branch page p, and returns their last key.
-// Their keys must be at least key, and lower than that of the next element. For the last element the
-// upper bound is to.
-func (b *boltFile) checkChild(p []byte, i int, key, to []byte, bucket string, depth int) ([]byte, error) {
-	id := binary.NativeEndian.Uint64(p[boltPageHeader+i*boltElement+boltChildAt:])
-	if count := int(binary.NativeEndian.Uint16(p[boltCountAt:])); i+1 < count {
-		next, _, err := boltItem(p, i+1, false)
+// checkChild checks the subtree of the i-th element of a branch page, and returns its last key. Its keys
+// must be in the allowed range, and below the key of the next element, if there is one.
+func (b *boltFile) checkChild(branch []byte, i int, allowed keyRange, bucket string, depth int) ([]byte, error) {
+	childID := binary.NativeEndian.Uint64(branch[boltPageHeader+i*boltElement+boltChildAt:])
+	if count := int(binary.NativeEndian.Uint16(branch[boltCountAt:])); i+1 < count {
+		nextKey, _, err := boltItem(branch, i+1, boltBranch)
 		if err != nil {
 			return nil, err
 		}
-		to = next
+		allowed.below = nextKey
 	}
-	return b.checkTree(id, key, to, bucket, depth+1)
+	return b.checkTree(childID, allowed, bucket, depth+1)
 }
 
-// checkValue checks a value on a leaf page of a bucket. The root, whose name is "", holds only
+// checkValue checks a value on a leaf page of a bucket. The root holds only
 // buckets, which are checked with all their pages. Other buckets hold only plain values. Log entries
 // go to onEntry; all other keys are collected for checkNames.
 func (b *boltFile) checkValue(key []byte, v boltValue, bucket string, depth int) error {
-	if inRoot := bucket == ""; v.bucket != inRoot {
+	if inRoot := bucket == rootBucket; v.bucket != inRoot {
 		return errors.New("bucket and value mixed up")
 	}
 	if bucket == "logs" {
@@ -321,7 +329,7 @@ func (b *boltFile) checkBucket(name string, value []byte, depth int) error {
 		return errors.New("bucket out of bounds")
 	}
 	if root := binary.NativeEndian.Uint64(value); root != 0 {
-		_, err := b.checkTree(root, nil, nil, name, depth+1)
+		_, err := b.checkTree(root, anyKey, name, depth+1)
 		return err
 	}
 	// A small bucket has no root page. Its only page, a leaf with the ID 0, is part of the value.
@@ -329,6 +337,6 @@ func (b *boltFile) checkBucket(name string, value []byte, depth int) error {
 	if len(inline) < boltPageHeader || binary.NativeEndian.Uint64(inline) != 0 || binary.NativeEndian.Uint16(inline[boltFlagsAt:]) != boltLeaf {
 		return errors.New("malformed inline bucket")
 	}
-	_, err := b.checkElements(inline, nil, nil, name, depth+1)
+	_, err := b.checkElements(inline, anyKey, name, depth+1)
 	return err
 }

@@ -148,17 +148,18 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	}
 	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
 	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, onSnapshotTaken: d.Log.snapshotTaken}
-	join, err := cfg.awaitFormation(0) // asks the peers whether a cluster exists
+	const alreadyWaited = 0 // there was no directory lock to wait for
+	clusterExists, err := cfg.askPeersIfClusterExists(alreadyWaited)
 	if err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
-	conf := cfg.firstConfiguration(d.Node)
-	first := &conf
-	if join {
-		first, d.Epoch = nil, "" // the leader sends the list of members, which also names the epoch
+	configuredMembers := cfg.firstConfiguration(d.Node)
+	firstMembers := &configuredMembers
+	if clusterExists {
+		firstMembers, d.Epoch = nil, "" // both come from the leader
 	}
-	c := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
-	if err := errors.Join(c.writeTo(d.Log, first), state.SetLogID(c.logID)); err != nil {
+	draft := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
+	if err := errors.Join(draft.writeTo(d.Log, firstMembers), state.SetLogID(draft.logID)); err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
 	d.Log.beforeWrite = cfg.BeforeLogWrite
@@ -189,13 +190,13 @@ func (d *Directory) Unlock() {
 	}
 }
 
-// awaitFormation waits until a node with a new directory may begin. join reports whether it joins an
-// existing cluster instead of forming one. A node without a cluster begins at once.
-func (c *Config) awaitFormation(waited time.Duration) (join bool, err error) {
+// askPeersIfClusterExists waits until a node with a new directory knows whether it joins an existing
+// cluster or forms one. alreadyWaited counts toward the timeout. A node without peers does not wait.
+func (c *Config) askPeersIfClusterExists(alreadyWaited time.Duration) (exists bool, err error) {
 	if c.Cluster == nil {
 		return false, nil
 	}
-	return c.Cluster.AwaitFormation(waited)
+	return c.Cluster.AwaitFormation(alreadyWaited)
 }
 
 // firstConfiguration lists the members that a new directory begins with.

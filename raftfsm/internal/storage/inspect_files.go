@@ -24,7 +24,7 @@ type logExtent struct {
 	id          string
 	first, last uint64 // 0: no entries
 	intactFrom  uint64 // entries from here to last are intact and without a gap; last+1 if last is damaged
-	reason      string // why entries before intactFrom cannot be used
+	damage      string // why entries before intactFrom cannot be used
 	term        uint64 // of the last entry
 	// hasCommand reports whether entries from..to contain a command, or cannot be read.
 	hasCommand func(from, to uint64) bool
@@ -44,14 +44,14 @@ type stateFound struct {
 	index              uint64 // applied
 	term               uint64
 	termDiffersFromLog bool   // the log has another term at index
-	rebuildReason      string // why it must be rebuilt, if that is possible
+	suspectedDamage    string // what earlier starts suggest is wrong with it; it is then rebuilt, if possible
 	crashLoop          bool   // several starts in a row crashed, so it stays only if all of it is verified
 	missing            bool   // there was no state/ at all
 }
 
 // plan says how to make the directory usable.
 type plan struct {
-	fresh                 bool     // a new directory
+	isNewDirectory        bool
 	newLog                bool     // put a new log in place
 	whyQuarantineState    string   // why the state is moved to quarantine; "" if it stays
 	restore               bool     // Raft restores its newest snapshot
@@ -88,22 +88,26 @@ func (e *evidence) choosePlan() (plan, error) {
 		return plan{}, &DamageError{Path: e.dir, Remedy: remedyMixedFiles,
 			Reason: fmt.Sprintf("state/ belongs to log %s, raft.db is log %s: the directory is a mixture of two", state.logID, e.log.id)}
 	}
-	if why := e.whyReplaceState(); why != "" || e.state.index == 0 {
-		return e.planToRebuildState(why)
+	isEmpty := state.index == 0
+	if defect := e.whyStateMustBeReplaced(); defect != "" || isEmpty {
+		return e.planToRebuildState(defect)
 	}
-	if e.state.rebuildReason != "" { // earlier starts suggest damage: rebuild it if possible, else verify it
-		if p, err := e.planToRebuildState(e.state.rebuildReason); err == nil {
+	// A state that is only suspected of damage is rebuilt if possible, and otherwise kept and verified.
+	isSuspect := state.suspectedDamage != ""
+	if isSuspect {
+		if p, err := e.planToRebuildState(state.suspectedDamage); err == nil {
 			return p, nil
 		}
 	}
 	p, err := e.planToKeepState()
-	// A state that earlier starts have made suspect stays only if all its records pass a check.
-	p.verify = p.verify || e.state.rebuildReason != "" || e.state.crashLoop
+	if isSuspect || state.crashLoop {
+		p.verify = true
+	}
 	return p, err
 }
 
-// whyReplaceState returns why the state must be replaced, "" if it need not be.
-func (e *evidence) whyReplaceState() string {
+// whyStateMustBeReplaced returns why the state must be replaced, "" if it need not be.
+func (e *evidence) whyStateMustBeReplaced() string {
 	state := e.state
 	switch {
 	case state.err != nil:
@@ -115,14 +119,14 @@ func (e *evidence) whyReplaceState() string {
 	case state.termDiffersFromLog:
 		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", state.index, state.term)
 	// Raft replays only what follows the snapshot, so the state would never get the commands in between.
-	case state.index < e.newestSnapshot() && e.log.hasCommand(state.index+1, e.newestSnapshot()):
-		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", state.index, e.newestSnapshot())
+	case state.index < e.newestSnapshotIndex() && e.log.hasCommand(state.index+1, e.newestSnapshotIndex()):
+		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", state.index, e.newestSnapshotIndex())
 	}
 	return ""
 }
 
-// newestSnapshot returns the last entry of the newest snapshot, 0 if there is no snapshot.
-func (e *evidence) newestSnapshot() uint64 {
+// newestSnapshotIndex returns the last entry of the newest snapshot, 0 if there is no snapshot.
+func (e *evidence) newestSnapshotIndex() uint64 {
 	if len(e.snapshots) == 0 {
 		return 0
 	}
@@ -136,21 +140,26 @@ func (e *evidence) newestSnapshot() uint64 {
 // state instead. If any file mentions an entry that neither state nor log has, an acknowledged write may
 // be lost, and planToKeepState returns an error.
 func (e *evidence) planToKeepState() (plan, error) {
-	state, l := e.state, e.log
-	newest := e.newestSnapshot()
-	snapshotAndLogSuffice := l.coversAfter(newest) && max(state.index, e.highestIndexSeen) <= max(l.last, newest)
-	if snapshotAndLogSuffice {
-		return plan{lastIndex: max(l.last, newest)}, nil
+	state, log := e.state, e.log
+	snapshotIndex := e.newestSnapshotIndex()
+	lastIndex := max(log.last, snapshotIndex)
+	if e.logHasEverythingAfter(snapshotIndex) && state.index <= lastIndex {
+		return plan{lastIndex: lastIndex}, nil
 	}
-	stateAndLogSuffice := l.coversAfter(state.index) && state.index >= newest && e.highestIndexSeen <= max(l.last, state.index)
-	if stateAndLogSuffice {
-		why := fmt.Sprintf("raft.db ends at entry %d, the state at %d", l.last, state.index)
-		if state.index <= l.last {
-			why = "raft.db: " + l.reason
+	if e.logHasEverythingAfter(state.index) && state.index >= snapshotIndex {
+		why := "raft.db: " + log.damage
+		if log.last < state.index {
+			why = fmt.Sprintf("raft.db ends at entry %d, the state at %d", log.last, state.index)
 		}
-		return plan{needsSnapshotOfState: true, verify: true, lastIndex: max(l.last, state.index), reason: why}, nil
+		return plan{needsSnapshotOfState: true, verify: true, lastIndex: max(log.last, state.index), reason: why}, nil
 	}
-	return plan{}, e.errUnrecoverable(l.reason)
+	return plan{}, e.errUnrecoverable(log.damage)
+}
+
+// logHasEverythingAfter reports whether a snapshot or state that ends at entry base, followed by the log, has
+// every entry: there is no gap, and no file mentions an entry beyond their end.
+func (e *evidence) logHasEverythingAfter(base uint64) bool {
+	return e.log.coversAfter(base) && e.highestIndexSeen <= max(e.log.last, base)
 }
 
 // planToRebuildState returns the plan to rebuild the state from the newest intact snapshot and the
@@ -166,15 +175,14 @@ func (e *evidence) planToRebuildState(why string) (plan, error) {
 			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 			continue
 		}
-		newestEntriesLost := e.highestIndexSeen > max(e.log.last, s.index) // some file mentions a later entry
-		if !e.log.coversAfter(s.index) || newestEntriesLost {
+		if !e.logHasEverythingAfter(s.index) {
 			return plan{}, e.errUnrecoverable(why)
 		}
 		p.restore, p.lastIndex = true, max(e.log.last, s.index)
 		return p, nil
 	}
 	// Without an intact snapshot, the log must have every entry.
-	if e.log.first != 1 || !e.log.coversAfter(0) || e.highestIndexSeen > e.log.last {
+	if e.log.first != 1 || !e.logHasEverythingAfter(0) {
 		return plan{}, e.errUnrecoverable(why)
 	}
 	p.lastIndex = e.log.last
@@ -192,12 +200,12 @@ func (e *evidence) hasHistory() bool {
 // (AcceptLostWrites). The new log then starts from the state, or else from the newest intact snapshot.
 func (e *evidence) planWithoutLog() (plan, error) {
 	if e.highestIndexSeen == 0 && e.state.err == nil {
-		return plan{fresh: true, newLog: true}, nil
+		return plan{isNewDirectory: true, newLog: true}, nil
 	}
 	if !e.acceptLostWrites {
 		return plan{}, &DamageError{Path: e.dir + "/raft.db", Reason: "missing or unusable, but the directory is not a new one", Remedy: remedyNoLog}
 	}
-	if e.whyStateUnusable() == "" && e.state.index >= e.newestSnapshot() {
+	if e.whyStateUnusable() == "" && e.state.index >= e.newestSnapshotIndex() {
 		p := plan{newLog: true, needsSnapshotOfState: true, verify: true, lastIndex: e.state.index, reason: reasonNewLog}
 		for _, s := range e.snapshots { // even intact ones, because they belong to the old log
 			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
@@ -241,30 +249,36 @@ const (
 
 // errUnrecoverable returns the error for a directory whose log, snapshots and state together do not
 // have everything that was acknowledged. It says what is there, what is missing, and what to do.
-func (e *evidence) errUnrecoverable(why string) error {
-	reason := fmt.Sprintf("the state cannot be put together: snapshots %v, log entries %d to %d", e.snapshotIndexes(), e.log.first, e.log.last)
-	if e.log.reason != "" {
-		reason += fmt.Sprintf(" (%s)", e.log.reason)
+func (e *evidence) errUnrecoverable(cause string) error {
+	message := fmt.Sprintf("the state cannot be put together: snapshots %v, log entries %d to %d", e.snapshotIndexes(), e.log.first, e.log.last)
+	if e.log.damage != "" {
+		message += fmt.Sprintf(" (%s)", e.log.damage)
 	}
 	if e.state.err == nil {
-		reason += fmt.Sprintf(", state at %d", e.state.index)
+		message += fmt.Sprintf(", state at %d", e.state.index)
 	}
 	remedy := remedyBackup
-	// lostIndex is the last entry that raft.db once had and has lost.
-	stateLacksIt := e.state.err != nil || e.lostIndex > e.state.index
-	if e.lostIndex > max(e.log.last, e.newestSnapshot()) && stateLacksIt {
-		reason += fmt.Sprintf(", entry %d was stored in raft.db and is not there any more", e.lostIndex)
+	if e.logLostOnlyCopyOfEntry() {
+		message += fmt.Sprintf(", entry %d was stored in raft.db and is not there any more", e.lostIndex)
 		remedy = remedyOlderLog
 		if e.clustered {
 			remedy = remedyRejoin
 		}
 	} else if e.highestIndexSeen > 0 {
-		reason += fmt.Sprintf(", entry %d existed", e.highestIndexSeen)
+		message += fmt.Sprintf(", entry %d existed", e.highestIndexSeen)
 	}
-	if why != "" && why != e.log.reason {
-		reason += "; " + why
+	if alreadyNamed := cause == e.log.damage; cause != "" && !alreadyNamed {
+		message += "; " + cause
 	}
-	return &DamageError{Path: e.dir, Reason: reason, Remedy: remedy}
+	return &DamageError{Path: e.dir, Reason: message, Remedy: remedy}
+}
+
+// logLostOnlyCopyOfEntry reports whether raft.db has lost an entry (lostIndex) that neither a snapshot
+// nor the state contains.
+func (e *evidence) logLostOnlyCopyOfEntry() bool {
+	inState := e.state.err == nil && e.lostIndex <= e.state.index
+	inLogOrSnapshot := e.lostIndex <= max(e.log.last, e.newestSnapshotIndex())
+	return !inState && !inLogOrSnapshot
 }
 
 // snapshotIndexes returns the last entry of each snapshot, newest first.

@@ -20,7 +20,7 @@ func badSnap(index uint64) snapshot {
 func extent(first, last, good uint64) logExtent {
 	e := logExtent{id: "log", first: first, last: last, intactFrom: good, term: 2}
 	if good > first {
-		e.reason = "entry damaged"
+		e.damage = "entry damaged"
 	}
 	e.hasCommand = func(uint64, uint64) bool { return true }
 	return e
@@ -38,7 +38,7 @@ func TestDecide(t *testing.T) {
 	conflict := viewAt(50)
 	conflict.termDiffersFromLog = true
 	doubtful := viewAt(50)
-	doubtful.rebuildReason = "2 starts did not end well"
+	doubtful.suspectedDamage = "2 starts did not end well"
 	quiet := func(l logExtent) logExtent { // nothing but barriers behind the view
 		l.hasCommand = func(uint64, uint64) bool { return false }
 		return l
@@ -105,7 +105,7 @@ func TestDecide(t *testing.T) {
 		{"raft.db gone, view trusted but damaged", evidence{noUsableLog: true, acceptLostWrites: true, state: damagedView, snapshots: []snapshot{badSnap(40)}, highestIndexSeen: 40}, refuse},
 	} {
 		t.Run(c.name, func(t *testing.T) {
-			c.e.highestIndexSeen = max(c.e.highestIndexSeen, c.e.log.last, c.e.newestSnapshot())
+			c.e.highestIndexSeen = max(c.e.highestIndexSeen, c.e.log.last, c.e.newestSnapshotIndex())
 			p, err := c.e.choosePlan()
 			if got := nameOf(p, err, c.e.state); got != c.want {
 				t.Errorf("%s (%+v, %v), want %s", got, p, err, c.want)
@@ -113,7 +113,7 @@ func TestDecide(t *testing.T) {
 			if err != nil && !errors.Is(err, store.ErrCorrupt) {
 				t.Errorf("untyped error: %v", err)
 			}
-			if err == nil && !p.fresh && p.lastIndex < c.e.highestIndexSeen {
+			if err == nil && !p.isNewDirectory && p.lastIndex < c.e.highestIndexSeen {
 				t.Errorf("expects entry %d of %d", p.lastIndex, c.e.highestIndexSeen)
 			}
 			if p.needsSnapshotOfState && !p.verify {
@@ -127,7 +127,7 @@ func nameOf(p plan, err error, v stateFound) string {
 	switch {
 	case err != nil:
 		return "refuse"
-	case p.fresh:
+	case p.isNewDirectory:
 		return "fresh"
 	case p.newLog && p.needsSnapshotOfState:
 		return "new log from the view"

@@ -24,22 +24,23 @@ const (
 
 // LevelAge is how long all members of a cluster have known a feature level.
 type LevelAge struct {
-	Level uint32        `json:"level"`
-	Age   time.Duration `json:"age"` // in nanoseconds
-	At    time.Time     `json:"at"`  // when that was so
+	Level        uint32        `json:"level"`
+	SupportedFor time.Duration `json:"age"` // in nanoseconds
+	At           time.Time     `json:"at"`  // when that was so
 	// NeverOnOldRelease reports whether no older program can have seen the directory.
 	NeverOnOldRelease bool `json:"founded,omitempty"`
 }
 
-// AgeAt returns the age at a later time: the stored age plus the time since it was measured. A negative
-// gap, or one above longestStop, suggests a wrong clock and adds nothing.
-func (a LevelAge) AgeAt(t time.Time) time.Duration {
+// SupportedForAt returns how long all members will have supported the feature level at time t: the stored
+// duration plus the time since it was measured. A negative gap, or one above longestStop, suggests a wrong
+// clock and adds nothing.
+func (a LevelAge) SupportedForAt(t time.Time) time.Duration {
 	wallClock := t.Round(0) // without the monotonic reading
 	elapsed := wallClock.Sub(a.At)
 	if elapsed < 0 || elapsed > longestStop {
 		elapsed = 0
 	}
-	return a.Age + elapsed
+	return a.SupportedFor + elapsed
 }
 
 // ReadLevelAge reads from level.json how long all members have known a feature level. The result is
@@ -49,7 +50,7 @@ func ReadLevelAge(dir string) (a LevelAge) {
 	if err != nil || json.Unmarshal(text, &a) != nil {
 		return LevelAge{}
 	}
-	a.Age = min(max(a.Age, 0), oldestAge) // limits an implausible value
+	a.SupportedFor = min(max(a.SupportedFor, 0), oldestAge) // limits an implausible value
 	return a
 }
 

@@ -19,7 +19,7 @@ func FuzzLevelAge(f *testing.F) {
 		if err := os.WriteFile(filepath.Join(dir, levelAgeName), text, 0o600); err != nil {
 			t.Fatal(err)
 		}
-		if age := ReadLevelAge(dir).AgeAt(at); age < 0 || age > oldestAge+longestStop {
+		if age := ReadLevelAge(dir).SupportedForAt(at); age < 0 || age > oldestAge+longestStop {
 			t.Errorf("%s: %v", text, age)
 		}
 	})

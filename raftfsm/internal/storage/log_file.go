@@ -178,7 +178,7 @@ func (s *LogStore) readAll(cacheAfter uint64, visit func(*raft.Log)) (logExtent,
 		if e.first == 0 {
 			e.first, e.intactFrom = i, i
 		} else if i != e.last+1 {
-			e.intactFrom, e.reason = i, fmt.Sprintf("entries %d to %d are missing", e.last+1, i-1)
+			e.intactFrom, e.damage = i, fmt.Sprintf("entries %d to %d are missing", e.last+1, i-1)
 		}
 		e.last = i
 		l, err := decode(value)
@@ -189,7 +189,7 @@ func (s *LogStore) readAll(cacheAfter uint64, visit func(*raft.Log)) (logExtent,
 			err = fmt.Errorf("term %d after term %d", l.Term, e.term)
 		}
 		if err != nil {
-			e.intactFrom, e.reason = i+1, fmt.Sprintf("entry %d: %v", i, err)
+			e.intactFrom, e.damage = i+1, fmt.Sprintf("entry %d: %v", i, err)
 			return
 		}
 		e.term = l.Term

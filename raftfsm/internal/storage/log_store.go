@@ -117,8 +117,8 @@ func (s *LogStore) LastIndex() (uint64, error) { return s.backend.LastIndex() }
 // GetLog reads an entry for Raft (raft.LogStore). If it is damaged, the node stops: Raft would
 // apply a wrong entry, or panic.
 func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
-	if cache := s.cachedAtStart.Load(); cache != nil && (*cache)[index] != nil {
-		*l = *(*cache)[index]
+	if cached := s.cachedEntry(index); cached != nil {
+		*l = *cached
 		return nil
 	}
 	var got raft.Log
@@ -152,8 +152,8 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 	if err := s.failure(); err != nil {
 		return err
 	}
-	if cache := s.cachedAtStart.Load(); cache != nil && len(logs) > 0 && (*cache)[logs[0].Index] != nil {
-		s.dropCachedEntries() // Raft replaces some of them
+	if overwritesCached := len(logs) > 0 && s.cachedEntry(logs[0].Index) != nil; overwritesCached {
+		s.dropCachedEntries()
 	}
 	checksummed := make([]*raft.Log, len(logs))
 	var size int64
@@ -240,8 +240,8 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	}
 	if deletedEnd := to >= last; deletedEnd {
 		// Raft appends the new leader's entries next, and would panic if that failed.
-		hadEntries := from > 0
-		s.appendMustSucceed.Store(hadEntries)
+		logWasEmpty := from == 0 // entries begin at 1; only an empty log has the first index 0
+		s.appendMustSucceed.Store(!logWasEmpty)
 	}
 	return nil
 }
@@ -350,6 +350,15 @@ func (s *LogStore) stopNode(err error) error {
 	s.onFailure(err)
 	runtime.Goexit()
 	return err
+}
+
+// cachedEntry returns a log entry from the cache that spares Raft's start a second read of the file. It
+// returns nil if the entry is not cached.
+func (s *LogStore) cachedEntry(index uint64) *raft.Log {
+	if cache := s.cachedAtStart.Load(); cache != nil {
+		return (*cache)[index]
+	}
+	return nil
 }
 
 // EndStart drops the entries that readAll has cached for Raft's start. Later reads go to the file.

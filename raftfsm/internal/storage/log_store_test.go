@@ -391,7 +391,7 @@ func TestBoltFileAccepts(t *testing.T) {
 		}
 	}
 	e, err := reopen().readAll(0, func(*raft.Log) {})
-	if err != nil || e.last != next-1 || e.intactFrom != e.first || e.reason != "" {
+	if err != nil || e.last != next-1 || e.intactFrom != e.first || e.damage != "" {
 		t.Errorf("extent %+v, %v", e, err)
 	}
 	b.Close()

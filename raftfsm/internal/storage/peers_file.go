@@ -22,10 +22,10 @@ const (
 	peersLimit   = 1 << 20              // bytes
 )
 
-// readPeers reads peers.json, if the directory has one. After a cluster has lost most of its nodes, a
+// loadPeersFile reads peers.json, if the directory has one. After a cluster has lost most of its nodes, a
 // person writes this file for each survivor. It lists the nodes that are the cluster's members from
 // now on. A file with a mistake ends the start with a PeersError, and changes nothing.
-func (r *recovery) readPeers() error {
+func (r *recovery) loadPeersFile() error {
 	path := filepath.Join(r.cfg.Dir, PeersFile)
 	list, err := readPeersFile(path)
 	if errors.Is(err, fs.ErrNotExist) {

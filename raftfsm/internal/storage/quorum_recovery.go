@@ -38,10 +38,10 @@ import (
 // If a start ends between two steps, the next one completes them, with or without the peers
 // file: see removeEarlierEpochs.
 
-// followPeersFile makes the nodes in the peers file the members of the cluster, which has lost its
+// applyPeersFile makes the nodes in the peers file the members of the cluster, which has lost its
 // majority. It refuses to do so while a node that the file leaves out still answers: there would be
 // two clusters.
-func (r *recovery) followPeersFile() error {
+func (r *recovery) applyPeersFile() error {
 	if r.newMembers == nil {
 		return nil
 	}

@@ -57,9 +57,14 @@ func newRecovery(cfg *Config) *recovery {
 // decides what to repair, and repairs it.
 func (r *recovery) run() error {
 	steps := []func() error{
-		r.lockDir, r.openDiskGuard, r.detectCrashLoop,
-		r.quarantineDiverged, r.readLog, r.readPeers, r.readSnapshots, r.walkLog, r.readState, r.choosePlan, r.carryOutPlan, r.bindStateToLog,
-		r.resetLevelAgeAfterRollback, r.followPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
+		// Prepare.
+		r.lockDir, r.openDiskGuard, r.detectCrashLoop, r.quarantineDiverged,
+		// Inspect the files.
+		r.openAndIdentifyLog, r.loadPeersFile, r.readSnapshots, r.verifyLogEntries, r.readState,
+		// Repair them.
+		r.choosePlan, r.carryOutPlan, r.writeLogIDToState, r.resetLevelAgeAfterRollback,
+		// Recover from a lost majority, if an operator has listed the remaining members in peers.json.
+		r.applyPeersFile, r.removeEarlierEpochs, r.renamePeersFile,
 	}
 	for _, step := range steps {
 		if err := step(); err != nil {
@@ -91,16 +96,17 @@ func (r *recovery) openDiskGuard() (err error) {
 	return r.guard.Check()
 }
 
-// detectCrashLoop notes for the repair plan whether several starts in a row have crashed, or an earlier
-// process has asked to rebuild the state. It counts this start as crashed in advance; the count is reset
-// once the node has run for a minute or closes.
+// detectCrashLoop notes what earlier starts mean for the state. It is rebuilt if they have left a reason
+// for that. Otherwise it is verified if several of them in a row have crashed.
+//
+// This start counts as crashed in advance. The count is reset once the node has run for a minute or closes.
 func (r *recovery) detectCrashLoop() error {
 	r.startsFile = failedStartsIn(r.cfg.Dir)
 	crashes, rebuildReason := r.startsFile.read()
 	r.earlierStarts = startsRecord{crashes, rebuildReason}
 	mustRebuild := rebuildReason != ""
-	r.evidence.state.rebuildReason = rebuildReason
-	r.evidence.state.crashLoop = crashes >= startsTolerated && !mustRebuild // a rebuild needs no verification
+	r.evidence.state.suspectedDamage = rebuildReason
+	r.evidence.state.crashLoop = crashes >= startsTolerated && !mustRebuild
 	r.startCounted = true
 	return r.startsFile.countStart(crashes, mustRebuild)
 }
@@ -141,9 +147,9 @@ func (r *recovery) readSnapshots() (err error) {
 	return err
 }
 
-// readLog opens raft.db, and checks that it belongs to this node and cluster and has lost no entry.
+// openAndIdentifyLog opens raft.db, and checks that it belongs to this node and cluster and has lost no entry.
 // With AcceptLostWrites, a damaged log is abandoned, and lost entries are ignored.
-func (r *recovery) readLog() (err error) {
+func (r *recovery) openAndIdentifyLog() (err error) {
 	r.logs, err = openLog(r.cfg.Dir, r.cfg.NoSync, r.cfg.SnapshotBytes)
 	if err == nil {
 		r.logID, r.nodeID, err = r.logs.identity()
@@ -166,8 +172,9 @@ func (r *recovery) readLog() (err error) {
 	return r.findLostEntries()
 }
 
-// findLostEntries notes whether raft.db has lost entries from its end. It opens the watermark, a
-// separate file that says how far the log once reached, and compares the two.
+// findLostEntries notes whether raft.db has lost entries from its end. The watermark, a separate file,
+// names the last appended entry and the Bolt transaction that wrote it. If raft.db is at an earlier
+// transaction, that entry is lost.
 func (r *recovery) findLostEntries() error {
 	if err := r.openWatermark(); err != nil {
 		return err
@@ -175,7 +182,7 @@ func (r *recovery) findLostEntries() error {
 	if r.cfg.AcceptLostWrites || r.cfg.NoSync { // both allow such a loss
 		return nil
 	}
-	lost, err := r.logs.watermark.highestLostIndex(r.logs.boltTxIDBeforeOpen)
+	lost, err := r.logs.watermark.detectAndRecordLoss(r.logs.boltTxIDBeforeOpen)
 	r.evidence.lostIndex = lost
 	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, lost)
 	return diskError(err)
@@ -196,18 +203,18 @@ func (r *recovery) errWrongNode() error {
 // start notices lost entries. With NoSync such a loss is expected.
 func (r *recovery) openWatermark() (err error) {
 	if !r.cfg.NoSync {
-		r.logs.watermark, err = openWatermark(r.cfg.Dir, r.logID, r.nodeID)
+		r.logs.watermark, err = newWatermark(r.cfg.Dir, r.logID, r.nodeID)
 	}
 	return err
 }
 
-// walkLog reads and verifies all entries of the log. It notes for the repair plan which of them are
+// verifyLogEntries reads and verifies all entries of the log. It notes for the repair plan which of them are
 // intact, and finds the cluster's current list of members (r.conf).
-func (r *recovery) walkLog() error {
+func (r *recovery) verifyLogEntries() error {
 	if r.evidence.noUsableLog {
 		return nil
 	}
-	newest := r.evidence.newestSnapshot()
+	newest := r.evidence.newestSnapshotIndex()
 	r.epochByIndex = map[uint64]mesh.Epoch{}
 	extent, err := r.logs.readAll(newest, func(l *raft.Log) {
 		if l.Type == raft.LogConfiguration {
@@ -298,9 +305,11 @@ func (r *recovery) choosePlan() (err error) {
 	if err != nil {
 		return err
 	}
-	if r.plan.reason != "" {
+	if needsRepair := r.plan.reason != ""; needsRepair {
+		// A repair either keeps the state and takes a snapshot of it, or rebuilds the state.
+		rebuildsState := !r.plan.needsSnapshotOfState
 		r.log.Warn("chronos: repairing the directory", "path", r.cfg.Dir, "reason", r.plan.reason,
-			"rebuild", !r.plan.needsSnapshotOfState, "snapshot", r.evidence.newestSnapshot(), "log", r.evidence.log.last)
+			"rebuild", rebuildsState, "snapshot", r.evidence.newestSnapshotIndex(), "log", r.evidence.log.last)
 	}
 	return r.verifyStateIfPlanned()
 }

@@ -81,17 +81,17 @@ func (r *recovery) replaceLog() error {
 	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
 	r.snaps.logID = r.logID
 	r.conf = r.cfg.firstConfiguration(r.nodeID)
-	clusterExists, err := r.cfg.awaitFormation(r.waitedForLock) // asks the peers; the wait for the lock counts toward the timeout
+	clusterExists, err := r.cfg.askPeersIfClusterExists(r.waitedForLock) // the wait for the lock counts toward the timeout
 	if err != nil {
 		return err
 	}
 	draft := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
-	formsCluster := r.plan.fresh && !clusterExists
+	formsCluster := r.plan.isNewDirectory && !clusterExists
 	var firstMembers *raft.Configuration // nil: they come from the leader, or from a snapshot
 	if formsCluster {
 		firstMembers = &r.conf
 	}
-	r.membersKnown = firstMembers != nil
+	r.membersKnown = formsCluster // otherwise r.conf has only the configured members, which may be outdated
 	draft.term = r.evidence.highestTerm()
 	if err := draft.write(firstMembers); err != nil {
 		return err
@@ -117,7 +117,7 @@ func (r *recovery) matchFilesToNewLog(formsCluster bool) error {
 			return err
 		}
 	}
-	if err := r.bindStateToLog(); err != nil {
+	if err := r.writeLogIDToState(); err != nil {
 		return err
 	}
 	if r.logDamage != nil {
@@ -178,9 +178,9 @@ func (r *recovery) writeSnapshotOfState(term uint64) error {
 	return r.logs.DeleteRange(l.first, min(l.last, index))
 }
 
-// bindStateToLog records in the state which log it belongs to. So a later start notices if the files
+// writeLogIDToState records in the state which log it belongs to. So a later start notices if the files
 // of two directories were mixed.
-func (r *recovery) bindStateToLog() error {
+func (r *recovery) writeLogIDToState() error {
 	if r.state.LogID() == r.logID {
 		return nil
 	}

@@ -49,7 +49,8 @@ type snapshotStore struct {
 
 // openSnapshots opens the snapshots of a directory, and removes those that are not complete.
 func openSnapshots(dir string, log *slog.Logger, raftLog hclog.Logger) (*snapshotStore, error) {
-	files, err := raft.NewFileSnapshotStoreWithLogger(dir, math.MaxInt, raftLog) // see removeOld
+	const retainAll = math.MaxInt // this package removes old snapshots itself, because Raft's removal is not crash-safe
+	files, err := raft.NewFileSnapshotStoreWithLogger(dir, retainAll, raftLog)
 	if err != nil {
 		return nil, err
 	}

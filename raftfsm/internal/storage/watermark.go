@@ -32,10 +32,10 @@ import (
 //   - If the state or a snapshot has the lost entries, the node continues with these.
 //   - AcceptLostWrites ignores it.
 type watermark struct {
-	path  string
-	owner []byte // log and node; part of the checksum
-	log   *os.File
-	file  *os.File // nil until the first write
+	path   string
+	owner  []byte   // log and node; part of the checksum
+	raftDB *os.File // read for the ID of its newest transaction
+	file   *os.File // nil until the first write
 }
 
 const (
@@ -43,18 +43,18 @@ const (
 	watermarkSize = 20 // transaction, entry, checksum
 )
 
-// openWatermark returns the watermark of raft.db: a small file that names the newest stored entry, so
+// newWatermark returns the watermark of raft.db: a small file that names the newest stored entry, so
 // that a start notices lost entries. The first call of set creates the file.
-func openWatermark(dir, logID, nodeID string) (*watermark, error) {
-	log, err := os.Open(filepath.Join(dir, logName))
+func newWatermark(dir, logID, nodeID string) (*watermark, error) {
+	raftDB, err := os.Open(filepath.Join(dir, logName)) // set reads from it which transaction has stored the entry
 	if err != nil {
 		return nil, err
 	}
-	return &watermark{path: filepath.Join(dir, watermarkName), owner: []byte(logID + "\x00" + nodeID), log: log}, nil
+	return &watermark{path: filepath.Join(dir, watermarkName), owner: []byte(logID + "\x00" + nodeID), raftDB: raftDB}, nil
 }
 
 func (w *watermark) close() {
-	_ = w.log.Close()
+	_ = w.raftDB.Close()
 	if w.file != nil {
 		_ = w.file.Close()
 	}
@@ -66,29 +66,34 @@ func newestTransaction(log io.ReaderAt) (uint64, error) {
 	return h.txid, err
 }
 
-// highestLostIndex returns the last entry that raft.db once had and has lost, 0 if it has lost none.
-// After damage, Bolt silently goes back one transaction. So entries are lost if newest, Bolt's transaction
-// number before this start, is lower than the one that the watermark file noted at the last append.
-//
-// Each opening raises Bolt's number, which would hide the loss from the next start. So after a loss
-// the file gets the highest possible number, until the next append.
-func (w *watermark) highestLostIndex(newest uint64) (uint64, error) {
-	b, err := os.ReadFile(w.path)
-	if err != nil || len(b) != watermarkSize || binary.BigEndian.Uint32(b[16:]) != w.sum(b) {
-		return 0, nil //nolint:nilerr // a missing or damaged watermark proves no loss
-	}
-	if recorded := binary.BigEndian.Uint64(b); newest >= recorded {
+// detectAndRecordLoss returns the last entry that raft.db once had and has lost, 0 if it has lost none.
+// After damage, Bolt silently goes back one transaction. So entries are lost if this start has found
+// raft.db at an earlier transaction than that of the last append, which the watermark file names.
+func (w *watermark) detectAndRecordLoss(foundTxID uint64) (lostIndex uint64, err error) {
+	appendTxID, appendedIndex, ok := w.read()
+	if !ok || foundTxID >= appendTxID {
 		return 0, nil
 	}
-	last := binary.BigEndian.Uint64(b[8:])
-	return last, store.WriteDurably(w.path, w.encode(math.MaxUint64, last))
+	// Each opening of raft.db raises its transaction ID, which would hide the loss from the next start.
+	const unreachableTxID = math.MaxUint64
+	return appendedIndex, store.WriteDurably(w.path, w.encode(unreachableTxID, appendedIndex))
+}
+
+// read returns the content of the watermark file: the ID of a Bolt transaction, and the last log entry
+// that it stored. ok is false if the file is missing or damaged.
+func (w *watermark) read() (txID, lastIndex uint64, ok bool) {
+	b, err := os.ReadFile(w.path)
+	if err != nil || len(b) != watermarkSize || binary.BigEndian.Uint32(b[16:]) != w.sum(b) {
+		return 0, 0, false
+	}
+	return binary.BigEndian.Uint64(b), binary.BigEndian.Uint64(b[8:]), true
 }
 
 // set writes Bolt's newest transaction number and the last stored entry to the watermark file. If a later
 // start finds a lower number in raft.db, entries were lost. set ignores errors, because they only weaken
 // that check.
-func (w *watermark) set(last uint64) {
-	newest, err := newestTransaction(w.log)
+func (w *watermark) set(lastIndex uint64) {
+	txID, err := newestTransaction(w.raftDB)
 	if err != nil {
 		return
 	}
@@ -98,7 +103,7 @@ func (w *watermark) set(last uint64) {
 			return
 		}
 	}
-	_, _ = w.file.WriteAt(w.encode(newest, last), 0)
+	_, _ = w.file.WriteAt(w.encode(txID, lastIndex), 0)
 }
 
 // encode returns the content of the watermark file: the number of a Bolt transaction, the last log
