@@ -141,8 +141,8 @@ type suspect struct {
 
 // refusal is what a voter said at a time: for how long all its attempts had been refused.
 type refusal struct {
-	at     time.Time
-	length time.Duration
+	at         time.Time
+	refusedFor time.Duration
 }
 
 // note records the outcome of a voter's attempt to connect to the suspect. refusedFor is how long
@@ -159,30 +159,30 @@ func (s *suspect) note(voter string, outcome raftfsm.Contact, refusedFor time.Du
 	}
 }
 
-// isDead reports whether the suspect's process is gone: its machine has refused the connections of
-// this leader and of a majority of the voters for refusalPeriod. Nobody may have got another answer in
-// that time, because a process or a device then answers for the node. So one voter whose refusals
-// began more recently is enough to keep waiting.
-func (s *suspect) isDead(leader string, voters map[string]bool, now time.Time) bool {
+// isDead reports whether the suspect's process is gone. That takes two things:
+//
+//   - Its machine refuses connections from this leader and from a majority of the voters.
+//   - That has lasted for refusalPeriod, in which no voter got through.
+func (s *suspect) isDead(leader string, hasVoteByMember map[string]bool, now time.Time) bool {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	if !s.lastReached.IsZero() && now.Sub(s.lastReached) < refusalPeriod {
 		return false
 	}
-	votes, agree := 0, map[string]bool{}
-	for voter, hasVote := range voters {
+	voterCount, refusedVoters := 0, map[string]bool{}
+	for member, hasVote := range hasVoteByMember {
 		if !hasVote {
 			continue
 		}
-		votes++
-		said, ok := s.refused[voter]
-		if !ok || now.Sub(said.at) > refusalValidFor { // no recent refusal
+		voterCount++
+		report, ok := s.refused[member]
+		if !ok || now.Sub(report.at) > refusalValidFor { // no recent refusal
 			continue
 		}
-		if said.length < refusalPeriod {
-			return false
+		if report.refusedFor < refusalPeriod {
+			return false // this voter may have got through just before its refusals began
 		}
-		agree[voter] = true
+		refusedVoters[member] = true
 	}
-	return agree[leader] && len(agree) > votes/2
+	return refusedVoters[leader] && len(refusedVoters) > voterCount/2
 }
