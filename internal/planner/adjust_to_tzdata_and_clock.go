@@ -46,21 +46,33 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 				wait = min(wait, adjustRetry)
 			}
 		}
-		incomplete, err := p.correctJobsOfFastNode(ctx, jobsChangedByFastClock)
-		failed := err != nil && ctx.Err() == nil
-		if failed {
-			p.logRetry(err)
-		} else if incomplete { // a job was edited meanwhile, so another try soon is likely to work
+		done, retrySoon := p.tryCorrectJobsOfFastNode(ctx, jobsChangedByFastClock)
+		if retrySoon {
 			wait = min(wait, adjustRetry)
 		}
-		if failed || incomplete {
-			p.clock.retryJobsLater(jobsChangedByFastClock) // a scan alone may doubt this clock, and skip them
+		if !done {
 			scansLeft = max(scansLeft, 1)
 		}
 		if !p.clock.waitForChange(ctx, wait) {
 			return
 		}
 	}
+}
+
+// tryCorrectJobsOfFastNode makes one try to correct jobs that a node with a fast clock has changed. If
+// another is needed, it queues the jobs again. retrySoon means that only a concurrent change was in the way.
+func (p *Planner) tryCorrectJobsOfFastNode(ctx context.Context, jobs map[string]bool) (done, retrySoon bool) {
+	changedMeanwhile, err := p.correctJobsOfFastNode(ctx, jobs)
+	if err != nil && ctx.Err() == nil {
+		p.logRetry(err)
+		p.clock.retryJobsLater(jobs)
+		return false, false
+	}
+	if changedMeanwhile {
+		p.clock.retryJobsLater(jobs)
+		return false, true
+	}
+	return true, false
 }
 
 // tryCorrectAllJobs makes one try to correct the next due times of all jobs. If another is needed, it
@@ -72,23 +84,24 @@ func (p *Planner) tryCorrectAllJobs(ctx context.Context, setBack *clockSetBack) 
 		p.clock.retryLater(setBack)
 		return false
 	}
-	if incomplete {
-		p.clock.retryLater(setBack.repeat())
+	if incomplete && setBack != nil { // the scan came to its end, but has left some jobs
+		p.clock.retryLater(setBack.markedAsScanned())
 	}
 	return !incomplete
 }
 
 // correctAllJobs corrects each next due time that is wrong because the clock was set back or
-// time-zone data has changed. again means that another look is needed, because the clock is not
+// time-zone data has changed. again means that another scan is needed, because the clock is not
 // set yet or a job was changed meanwhile.
 func (p *Planner) correctAllJobs(ctx context.Context, setBack *clockSetBack) (again bool, err error) {
-	if setBack == nil { // this process has seen no step, but the log may show one
-		var clockUnset bool
-		if setBack, clockUnset, err = p.inferSetBackFromLog(p.now()); err != nil || clockUnset {
-			return clockUnset, err
+	justObserved := setBack != nil && setBack.trustOwnClock && !setBack.scannedBefore
+	if setBack == nil { // it may have happened unseen, for example before a restart
+		var ownClockUnset bool
+		if setBack, ownClockUnset, err = p.inferSetBackFromLog(p.now()); err != nil || ownClockUnset {
+			return ownClockUnset, err
 		}
-	} else if setBack.repeated { // jobs that were put or resumed since the first look must not move into the past
-		setBack.correctedNow = p.now()
+	} else if setBack.scannedBefore { // jobs that were put or resumed since that scan must not move into the past
+		setBack.rewindTo = p.now()
 	}
 	if setBack != nil { // retries, start deadlines and rate limits also wait for times by the wrong clock
 		if err := p.shortenWaits(setBack, p.now()); err != nil {
@@ -102,7 +115,7 @@ func (p *Planner) correctAllJobs(ctx context.Context, setBack *clockSetBack) (ag
 	if err != nil {
 		return false, err
 	}
-	if setBack != nil && (setBack.certain && !setBack.repeated || moved > 0) { // this process has just seen the step, or it affected a job
+	if justObserved || (setBack != nil && moved > 0) {
 		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
 			"duration", time.Duration(setBack.amount).Round(time.Second), "count", moved)
 	}
@@ -162,18 +175,18 @@ func changesNextDue(cmd *raftfsm.Command) bool {
 }
 
 // correctJobsOfFastNode corrects next due times that another node has set too far ahead, because its
-// clock is fast. For these jobs, going by the leader's clock is the same as a clock that is set back.
-// again means that a job was changed meanwhile, and needs another look.
+// clock is fast. If that node wrote 13:00 into the log and it is 12:00 here, its jobs are treated as if
+// the clock had been set back an hour. again means that a job was changed meanwhile, and needs another try.
 func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]bool) (again bool, err error) {
 	if len(jobs) == 0 {
 		return false, nil
 	}
 	now := p.now()
-	setBack, clockUnset, err := p.inferSetBackFromLog(now)
-	if err != nil || setBack == nil || clockUnset {
+	setBack, ownClockUnset, err := p.inferSetBackFromLog(now)
+	if err != nil || setBack == nil || ownClockUnset {
 		return false, err
 	}
-	setBack.certain = true // between two nodes, the leader's clock counts as right
+	setBack.trustOwnClock = true // between two nodes, the leader's clock counts as right
 	var work []*raftfsm.Command
 	err = p.cfg.View(func(r *store.Reader) error {
 		for id := range jobs {
@@ -227,15 +240,15 @@ func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (
 	if err != nil {
 		return nil
 	}
-	if hasInterruptedCorrection(st) {
-		return finishCorrection(id, job, st, sched, now)
+	if isPausedForMove(st) { // an earlier correction has stopped halfway
+		return finishMoveByPause(id, job, st, sched, now)
 	}
 	aboutToFire := st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead)
 	if st.Paused || aboutToFire {
 		return nil
 	}
 	handledUpTo := latestTimeReached(r, job, st) // the job must not become due before this
-	if setBack != nil && setBack.trustsPresentClock(job, st, now) {
+	if setBack != nil && setBack.mayRewind(job, st, now) {
 		if cmds := p.rewindSchedule(r, id, job, st, sched, setBack, now); len(cmds) > 0 {
 			return cmds
 		}
@@ -280,12 +293,8 @@ func zoneCorrection(sched *schedule.Schedule, id string, job *store.Job, st *sto
 // recorded: for example, new data moves today's run from 10:00 to 9:00 UTC, and it is 9:30.
 // The job must have a next due time.
 func unrecordedPastDueTimes(sched *schedule.Schedule, job *store.Job, st *store.Schedule, now int64) *raftfsm.Span {
-	appliesAfter := job.UpdatedAt // until its last edit, the job may have had another schedule
-	if editKeptMissedDue := st.NextDue <= job.UpdatedAt; editKeptMissedDue {
-		appliesAfter = st.NextDue - 1
-	}
 	recordedUpTo := st.LastDue
-	firstMissed := nextAfter(sched, max(recordedUpTo, appliesAfter))
+	firstMissed := nextAtOrAfter(sched, max(recordedUpTo+1, scheduleAppliesFrom(job, st)))
 	if firstMissed == 0 || firstMissed > now {
 		return nil
 	}
@@ -293,6 +302,15 @@ func unrecordedPastDueTimes(sched *schedule.Schedule, job *store.Job, st *store.
 	span.Count, span.To, span.More = countDue(sched, firstMissed, now, recountMax)
 	return span
 }
+
+// scheduleAppliesFrom returns from when on a job's current schedule counts: just after its last edit, or
+// from its next due time if the edit has kept an overdue one. The job must have a next due time.
+func scheduleAppliesFrom(job *store.Job, st *store.Schedule) int64 {
+	return min(job.UpdatedAt+1, st.NextDue)
+}
+
+// nextAtOrAfter returns the first due time that is not before from, 0 if there is none.
+func nextAtOrAfter(sched *schedule.Schedule, from int64) int64 { return nextAfter(sched, from-1) }
 
 // recountMax limits how many due times are counted after a change of time-zone data or clock.
 const recountMax = 10_000

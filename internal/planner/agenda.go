@@ -16,23 +16,25 @@ type agenda struct {
 	// scanFrom is where the next scan starts: everything below is processed or put aside. Seeking from
 	// it skips the tombstones of earlier entries.
 	scanFrom           int64
-	nextDue            int64               // earliest due time known beyond the last scan, maxTime if none
+	nextDue            int64               // earliest due time known beyond the last scan, or noneKnown
 	putAside           map[string]*revisit // by entryKey
 	becameIdle         map[string]bool     // jobs that were put aside and are no longer busy
 	whyUnplannable     map[string]string   // by job; see Planner.Trouble
 	jobByRejectedEntry map[string]string   // by entryKey; the state machine has rejected their commands
-	needsBarrier       bool                // the state machine needs another log entry to finish its work
+	machineHasWorkLeft bool                // the state machine needs another log entry to finish its work
 }
 
-// revisit is a due entry that the planner has put aside until the time at.
+// revisit is a due entry that the planner has put aside for a time.
 type revisit struct {
-	entry store.DueEntry
-	at    int64
+	entry     store.DueEntry
+	notBefore int64
 }
 
 const (
 	minTime = math.MinInt64
 	maxTime = math.MaxInt64
+	// noneKnown is the value of an earliest time while there is none: min replaces it by any real time.
+	noneKnown = maxTime
 )
 
 // reset forgets everything, so that the next pass reads the whole due index.
@@ -82,7 +84,7 @@ func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 		}
 	}
 	if eff.More { // a Barrier, an empty command, lets the state machine continue
-		a.needsBarrier, wake = true, true
+		a.machineHasWorkLeft, wake = true, true
 	}
 	return wake
 }
@@ -95,25 +97,23 @@ func (a *agenda) waitsUntilIdle(job string) bool {
 	return a.putAside[key] != nil && !wasRejected
 }
 
-// startScan begins a pass over the due index. It returns where to start, and the entries that were
-// put aside and whose wait is over. needsBarrier means that the state machine has left work for
-// the next log entry.
-func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, needsBarrier bool) {
+// startScan hands the pending work to a new pass over the due index, and clears it here. It returns
+// where to start, the entries that were put aside and whose wait is over, and whether the state machine
+// needs another log entry to finish its work.
+func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, machineHasWorkLeft bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	for key, visit := range a.putAside {
-		if visit.at <= now || a.becameIdle[key] {
+		if visit.notBefore <= now || a.becameIdle[key] {
 			ready = append(ready, visit.entry)
 			delete(a.putAside, key)
 		}
 	}
 	clear(a.becameIdle)
-	from, needsBarrier = a.scanFrom, a.needsBarrier
-	a.needsBarrier = false
-	// Both times are running minimums of what this scan leaves over and what is added meanwhile.
-	const nothingYet = maxTime
-	a.scanFrom, a.nextDue = nothingYet, nothingYet
-	return from, ready, needsBarrier
+	from, machineHasWorkLeft = a.scanFrom, a.machineHasWorkLeft
+	a.machineHasWorkLeft = false
+	a.scanFrom, a.nextDue = noneKnown, noneKnown // until endScan or a new due entry sets them
+	return from, ready, machineHasWorkLeft
 }
 
 // barrierStillNeeded notes that the state machine still has work left for the next log entry. The next
@@ -121,7 +121,7 @@ func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, needs
 func (a *agenda) barrierStillNeeded() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.needsBarrier = true
+	a.machineHasWorkLeft = true
 }
 
 // endScan notes how far the scan of the due index came, and the next due time beyond that. Earlier
@@ -171,16 +171,18 @@ func (a *agenda) clearTrouble(job string) {
 }
 
 // nextTimes returns the earliest due time that waits, and the earliest time at which the planner
-// has to act: before that due time by the look-ahead, or when an entry has to be revisited.
-func (a *agenda) nextTimes(lookAhead int64) (next, wakeAt int64) {
+// has to act: lookAhead before the next due time, or when an entry that was put aside has waited enough.
+func (a *agenda) nextTimes(lookAhead int64) (earliestDue, wakeAt int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	next, wakeAt = a.nextDue, maxTime
-	if a.nextDue != maxTime {
+	earliestDue, wakeAt = a.nextDue, noneKnown
+	if a.nextDue != noneKnown {
 		wakeAt = max(a.nextDue, minTime+lookAhead) - lookAhead // max prevents an overflow
 	}
 	for _, visit := range a.putAside {
-		next, wakeAt = min(next, visit.entry.At), min(wakeAt, visit.at)
+		dueAt := visit.entry.At
+		earliestDue = min(earliestDue, dueAt)
+		wakeAt = min(wakeAt, visit.notBefore)
 	}
-	return next, wakeAt
+	return earliestDue, wakeAt
 }

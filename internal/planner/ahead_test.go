@@ -14,7 +14,7 @@ func TestCatchUpAhead(t *testing.T) {
 	fire := &raftfsm.Fire{}
 	st := &store.Schedule{NextDue: 10 * sec}
 	def := &store.Definition{Misfire: store.Misfire_MISFIRE_SKIP}
-	catchUp(fire, compile(t, "@every 10s"), def, st, recordedDueTimes{20 * sec: finalRecord, 50 * sec: finalRecord}, 55*sec)
+	catchUp(fire, compile(t, "@every 10s"), def, st, recordedDueTimes{20 * sec: mustNotRunAgain, 50 * sec: mustNotRunAgain}, 55*sec)
 	if len(fire.Runs) != 0 || len(fire.Spans) != 1 || fire.NextDue != 60*sec {
 		t.Fatalf("fire is %v", fire)
 	}
@@ -33,10 +33,10 @@ func TestCatchUpBeyondRows(t *testing.T) {
 		runs    int
 		spans   int
 	}{
-		{store.Misfire_MISFIRE_LATEST, recordedDueTimes{10 * sec: finalRecord, 20 * sec: finalRecord}, 0, 1},
-		{store.Misfire_MISFIRE_SKIP, recordedDueTimes{10 * sec: finalRecord, 20 * sec: finalRecord}, 0, 1},
-		{store.Misfire_MISFIRE_LATEST, recordedDueTimes{10 * sec: finalRecord}, 1, 1},
-		{store.Misfire_MISFIRE_ALL, recordedDueTimes{20 * sec: finalRecord}, 1, 1},
+		{store.Misfire_MISFIRE_LATEST, recordedDueTimes{10 * sec: mustNotRunAgain, 20 * sec: mustNotRunAgain}, 0, 1},
+		{store.Misfire_MISFIRE_SKIP, recordedDueTimes{10 * sec: mustNotRunAgain, 20 * sec: mustNotRunAgain}, 0, 1},
+		{store.Misfire_MISFIRE_LATEST, recordedDueTimes{10 * sec: mustNotRunAgain}, 1, 1},
+		{store.Misfire_MISFIRE_ALL, recordedDueTimes{20 * sec: mustNotRunAgain}, 1, 1},
 		{store.Misfire_MISFIRE_ALL, nil, 2, 0},
 	} {
 		fire := &raftfsm.Fire{}
@@ -45,7 +45,7 @@ func TestCatchUpBeyondRows(t *testing.T) {
 			t.Errorf("%v with %v: fire is %v", c.misfire, c.has, fire)
 		}
 		for _, s := range fire.Spans {
-			if s.Count != 0 || c.has[s.From] != finalRecord || s.To != s.From {
+			if s.Count != 0 || c.has[s.From] != mustNotRunAgain || s.To != s.From {
 				t.Errorf("%v with %v: span is %v", c.misfire, c.has, s)
 			}
 		}
@@ -79,9 +79,9 @@ func TestAhead(t *testing.T) {
 		first int64
 		want  recordedDueTimes
 	}{
-		{10 * sec, recordedDueTimes{10 * sec: finalRecord, 12 * sec: finalRecord}},
-		{11 * sec, recordedDueTimes{12 * sec: finalRecord}},
-		{12 * sec, recordedDueTimes{12 * sec: finalRecord}}, // the newest
+		{10 * sec, recordedDueTimes{10 * sec: mustNotRunAgain, 12 * sec: mustNotRunAgain}},
+		{11 * sec, recordedDueTimes{12 * sec: mustNotRunAgain}},
+		{12 * sec, recordedDueTimes{12 * sec: mustNotRunAgain}}, // the newest
 		{13 * sec, nil},
 	} {
 		err := st.View(func(r *store.Reader) error {

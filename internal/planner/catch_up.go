@@ -34,36 +34,29 @@ func (m *missedRecorder) addRun(due int64) {
 	m.fire.Runs = append(m.fire.Runs, &raftfsm.Run{Due: due, StartAt: due})
 }
 
-// addSkipped records a due time that does not run. Consecutive ones with the same reason share one
-// record, a span. So it extends the open span, or else begins another one.
-func (m *missedRecorder) addSkipped(due int64, why store.Reason) {
-	if m.open != nil && m.open.Reason != why {
+// addMissed records a due time that does not run. Consecutive ones with the same reason share one
+// record, a span.
+func (m *missedRecorder) addMissed(due int64, why store.Reason) {
+	if m.open == nil || m.open.Reason != why {
 		m.closeSpan()
-	}
-	if m.open == nil {
-		m.open = m.reuseSpan(why)
-	}
-	if m.open == nil {
-		m.open = &raftfsm.Span{From: due, Status: store.Status_STATUS_MISSED, Reason: why}
+		m.open = m.spanFor(due, why)
 	}
 	m.open.To = due
 	m.open.Count++
 }
 
-// reuseSpan limits the number of spans (ranges of missed due times) in a Fire. At the limit, it takes
-// out an earlier span with the same reason, for the caller to extend and add again. Ranges then
-// overlap, but each due time is counted once. If it returns nil, the caller begins a new span.
-func (m *missedRecorder) reuseSpan(why store.Reason) *raftfsm.Span {
-	if len(m.fire.Spans) < m.spanLimit {
-		return nil
+// spanFor returns the span (range of missed due times) in which to count due. Normally that is a new
+// one. Once the Fire has spanLimit of them, it takes out an earlier one with the same reason instead,
+// for the caller to extend and add again. Ranges then overlap, but each due time is counted once.
+func (m *missedRecorder) spanFor(due int64, why store.Reason) *raftfsm.Span {
+	if len(m.fire.Spans) >= m.spanLimit {
+		if i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why }); i >= 0 {
+			earlier := m.fire.Spans[i]
+			m.fire.Spans = slices.Delete(m.fire.Spans, i, i+1)
+			return earlier
+		}
 	}
-	i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why })
-	if i < 0 {
-		return nil
-	}
-	open := m.fire.Spans[i]
-	m.fire.Spans = slices.Delete(m.fire.Spans, i, i+1)
-	return open
+	return &raftfsm.Span{From: due, Status: store.Status_STATUS_MISSED, Reason: why}
 }
 
 // closeSpan adds the current range of missed due times to the Fire, if there is one.
@@ -79,34 +72,23 @@ func (m *missedRecorder) closeSpan() {
 // in records already. If there are too many for one Fire, CatchingUp is set, and the next Fire continues.
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
-	if st.CatchingUp { // this continues an earlier Fire
+	if st.CatchingUp { // a long outage takes many Fires, so the later ones write as few records as they can
 		m.spanLimit = oneSpanPerReason
 	}
-	lateRuns := int64(st.CaughtUp) // those of the earlier Fires of this catch-up
+	policy := newLateRunPolicy(sched, def, st, now)
 	due := st.NextDue
-	scheduleWasEdited := sched.HasFormer()
-	var latestShared, lastRecorded int64
-	if scheduleWasEdited && def.Misfire == store.Misfire_MISFIRE_LATEST {
-		latestShared = latestSharedDue(sched, due, now)
-	}
+	var lastAlreadyRecorded int64
 	for handled := 1; ; handled++ {
 		next, moreMissed := nextAndWhetherPassed(sched, due, now)
-		isLatest := !moreMissed
-		if latestShared != 0 { // only a time that both the old and the new schedule have can be the latest
-			isLatest = due == latestShared
-		}
-		why, run := runsLate(def, due, now, lateRuns, isLatest)
-		if scheduleWasEdited {
-			why, run = runsLateAfterEdit(sched, st, due, now, why, run)
-		}
-		switch record := records[due]; {
-		case run && record != finalRecord:
+		run, reasonIfNot := policy.decide(due, moreMissed)
+		switch {
+		case run && records[due] != mustNotRunAgain:
 			m.addRun(due)
-			lateRuns++
-		case record == noRecord:
-			m.addSkipped(due, why)
+			policy.lateRuns++
+		case records[due] == noRecord:
+			m.addMissed(due, reasonIfNot)
 		default:
-			lastRecorded = due
+			lastAlreadyRecorded = due
 		}
 		fireIsFull := handled == missedPerFireMax || len(fire.Runs) >= runsPerFireMax
 		if !moreMissed || fireIsFull {
@@ -116,9 +98,61 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 		due = next
 	}
 	m.closeSpan()
-	if lastRecorded != 0 {
-		keepExistingExecutions(fire, lastRecorded)
+	if lastAlreadyRecorded != 0 {
+		keepExistingExecutions(fire, lastAlreadyRecorded) // they are the only record of their due times
 	}
+}
+
+// lateRunPolicy decides which missed due times of a job still run.
+type lateRunPolicy struct {
+	sched    *schedule.Schedule
+	def      *store.Definition
+	st       *store.Schedule
+	now      int64
+	lateRuns int64 // so far, including those of the earlier Fires of this catch-up
+
+	// latestInBoth is the last missed due time that the schedule has both before and after an edit, 0 if
+	// there is none. It is only set for an edited job with MISFIRE_LATEST.
+	latestInBoth int64
+}
+
+// newLateRunPolicy returns the policy for a job's missed due times from st.NextDue up to now.
+func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, st *store.Schedule, now int64) lateRunPolicy {
+	p := lateRunPolicy{sched: sched, def: def, st: st, now: now, lateRuns: int64(st.CaughtUp)}
+	if wasEdited := sched.HasFormer(); wasEdited && def.Misfire == store.Misfire_MISFIRE_LATEST {
+		// Last considers only due times that both the old and the new schedule have.
+		if last, ok := sched.Last(time.Unix(0, st.NextDue), time.Unix(0, now)); ok {
+			p.latestInBoth = last.UnixNano()
+		}
+	}
+	return p
+}
+
+// decide reports whether a passed due time still runs. moreMissed means that a later one has passed, too.
+// The misfire policy decides, with some exceptions if the schedule was edited since the job became due.
+func (p *lateRunPolicy) decide(due int64, moreMissed bool) (run bool, reasonIfNot store.Reason) {
+	isLatest := !moreMissed
+	if wasEdited := p.sched.HasFormer(); wasEdited {
+		if inNewSchedule := p.sched.Counts(time.Unix(0, due)); !inNewSchedule {
+			return false, store.Reason_REASON_EDIT
+		}
+		if p.isExemptFromMisfirePolicy(due) {
+			return true, store.Reason_REASON_NONE
+		}
+		if p.def.Misfire == store.Misfire_MISFIRE_LATEST { // the edit may have removed the very latest
+			isLatest = due == p.latestInBoth
+		}
+	}
+	return p.applyMisfirePolicy(due, isLatest)
+}
+
+// isExemptFromMisfirePolicy reports whether a passed due time runs in any case: it is a fixed date, or it
+// has only just passed and no earlier one was missed.
+func (p *lateRunPolicy) isExemptFromMisfirePolicy(due int64) bool {
+	fixedDate := p.sched.Is(schedule.KindAt)
+	justPassed := p.now-due <= misfireAfter
+	earlierWereMissed := due != p.st.NextDue || p.st.CatchingUp
+	return fixedDate || (justPassed && !earlierWereMissed)
 }
 
 // nextAndWhetherPassed returns the due time that follows due, 0 if there is none, and whether it has
@@ -131,32 +165,30 @@ func nextAndWhetherPassed(sched *schedule.Schedule, due, now int64) (next int64,
 	return t.UnixNano(), t.UnixNano() <= now
 }
 
-// keepExistingExecutions is for a Fire that passes over a due time without recording it. If an earlier
-// edit still withdrew the execution that exists for that time, the time would have no record at all.
-//
-// The state machine gives up such withdrawals when a Fire has any span (range of missed due times). So
-// a Fire without one gets a span with Count 0, which adds no record.
+// keepExistingExecutions makes a Fire tell the state machine to keep the job's executions that are
+// already due, even if a recent edit was about to delete them. The signal for that is any span (range of
+// missed due times) in the Fire. So a Fire without one gets an empty span, which adds no record.
 func keepExistingExecutions(fire *raftfsm.Fire, due int64) {
 	if len(fire.Spans) == 0 {
-		fire.Spans = []*raftfsm.Span{{From: due, To: due, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}}
+		fire.Spans = []*raftfsm.Span{{From: due, To: due, Count: 0, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_CATCH_UP}}
 	}
 }
 
-// runsLate applies the misfire policy of a job to a missed due time. It reports whether the due
-// time runs late, and returns the reason if it does not. lateRuns is how many due times of this
-// catch-up run already. last means that no later one has passed.
-func runsLate(def *store.Definition, due, now, lateRuns int64, last bool) (store.Reason, bool) {
-	if def.CatchUpWindow > 0 && now-due > def.CatchUpWindow {
-		return store.Reason_REASON_WINDOW, false
+// applyMisfirePolicy reports whether a job's misfire policy lets a missed due time run late. reasonIfNot
+// matters only if it does not. isLatest means that it is the newest of the missed due times.
+func (p *lateRunPolicy) applyMisfirePolicy(due int64, isLatest bool) (run bool, reasonIfNot store.Reason) {
+	const excludedByPolicy = store.Reason_REASON_CATCH_UP
+	if p.def.CatchUpWindow > 0 && p.now-due > p.def.CatchUpWindow {
+		return false, store.Reason_REASON_WINDOW
 	}
-	switch def.Misfire {
+	switch p.def.Misfire {
 	case store.Misfire_MISFIRE_SKIP:
-		return store.Reason_REASON_CATCH_UP, false
+		return false, excludedByPolicy
 	case store.Misfire_MISFIRE_EARLIEST:
-		return store.Reason_REASON_CATCH_UP, lateRuns == 0
+		return p.lateRuns == 0, excludedByPolicy
 	case store.Misfire_MISFIRE_ALL:
-		return store.Reason_REASON_CATCH_UP_MAX, lateRuns < def.CatchUpMax
+		return p.lateRuns < p.def.CatchUpMax, store.Reason_REASON_CATCH_UP_MAX
 	default: // only the latest runs
-		return store.Reason_REASON_CATCH_UP, last
+		return isLatest, excludedByPolicy
 	}
 }

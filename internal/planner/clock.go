@@ -25,26 +25,20 @@ const (
 // earliestValidTime is a time before the release of this version: a clock that shows less is wrong.
 var earliestValidTime = time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC).UnixNano()
 
-// isClockUnset reports whether the clock is not set yet. Then it shows its date of manufacture, or
-// 1970 on a machine without a battery, while the log has newer times.
-func isClockUnset(now, logTime int64) bool {
-	return now < earliestValidTime && logTime >= earliestValidTime
-}
-
 // clock notices that the planner's wall clock was set back, and that other nodes write times that
 // are ahead of it.
 type clock struct {
 	mu                     sync.Mutex
 	began                  time.Time     // elapsed time counts from here
 	maxOffset              int64         // the most that the wall clock was ahead of the elapsed time
-	lastWall               int64         // what the wall clock showed at the last look
-	lookedAt               time.Time     // when that was
+	lastWall               int64         // what the wall clock showed at the last check
+	checkedAt              time.Time     // when that was
 	pendingSetBack         *clockSetBack // not processed yet
 	jobsChangedByFastClock map[string]bool
 	changed                chan struct{}
 	backfills              chan *raftfsm.Command    // to be committed soon
 	correctedDeadlines     map[store.DueEntry]int64 // start deadlines that pass sooner than the state says; see shortenWaits
-	mustRecheckWaits       bool                     // the state may have more such deadlines
+	moreToCorrect          bool                     // the state may have more such deadlines
 	lastLogged             map[string]time.Time     // when the log last had a message about a lasting condition
 }
 
@@ -74,50 +68,47 @@ func (c *Config) time() time.Time {
 
 func (p *Planner) now() int64 { return p.cfg.time().UnixNano() }
 
-// clockSetBack describes by how much the clock was set back.
+// clockSetBack describes that a fast wall clock was set back.
 type clockSetBack struct {
-	correctedNow int64 // a time by the corrected clock, not later than the correction
-	amount       int64
-	certain      bool // the present clock counts as right; false if only later times in the log suggest the step
-	repeated     bool // all jobs were looked at for it already; correctedNow is then the time of the newest look
+	rewindTo      int64 // schedules continue after this time, which is by the corrected clock
+	amount        int64
+	trustOwnClock bool // false if only later times in the log suggest it: this clock may be behind instead
+	scannedBefore bool // an earlier scan has corrected the jobs, except those that were changed meanwhile
 }
 
-// repeat returns the step for another look at the jobs, nil if b is nil.
-func (b *clockSetBack) repeat() *clockSetBack {
-	if b == nil {
-		return nil
-	}
-	return &clockSetBack{amount: b.amount, certain: b.certain, repeated: true}
+// markedAsScanned returns a copy for a further scan of the jobs, which sets its own rewindTo.
+func (b *clockSetBack) markedAsScanned() *clockSetBack {
+	return &clockSetBack{amount: b.amount, trustOwnClock: b.trustOwnClock, scannedBefore: true}
 }
 
 func newClock() *clock {
 	return &clock{began: time.Now(), jobsChangedByFastClock: map[string]bool{}, changed: make(chan struct{}, 1), backfills: make(chan *raftfsm.Command, 1_000), lastLogged: map[string]time.Time{}}
 }
 
-// wasSetBack compares the wall clock with the elapsed time. It reports whether the clock was set
-// back by more than clockSlack since the last report, and notes by how much.
-func (c *clock) wasSetBack(now int64) bool {
+// detectSetBack compares the wall clock with the elapsed time, and reports whether it was set back by more
+// than clockSlack. If so, it queues that for the goroutine that corrects the jobs.
+func (c *clock) detectSetBack(now int64) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	sinceLastLook := int64(time.Since(c.lookedAt))
+	sinceLastCheck := int64(time.Since(c.checkedAt))
 	offset := c.wallMinusMonotonic(now) // stays the same unless somebody sets the clock
-	firstLook := c.lastWall == 0
-	setBack := !firstLook && c.maxOffset-offset > clockSlack
+	firstCheck := c.lastWall == 0
+	setBack := !firstCheck && c.maxOffset-offset > clockSlack
 	if setBack {
-		// It happened at some time after the last look. Wake the goroutine that corrects the jobs.
-		c.pendingSetBack = &clockSetBack{correctedNow: now - sinceLastLook, amount: c.maxOffset - offset, certain: true}
+		lastCheckByNewClock := now - sinceLastCheck // the earliest at which it can have happened
+		c.pendingSetBack = &clockSetBack{rewindTo: lastCheckByNewClock, amount: c.maxOffset - offset, trustOwnClock: true}
 		c.wake()
 	}
-	// Keep the highest offset since the last report, so that several small steps back add up.
-	if firstLook || setBack || offset > c.maxOffset {
+	// Keep the highest offset until a set-back is detected, so that several small steps back add up.
+	if firstCheck || setBack || offset > c.maxOffset {
 		c.maxOffset = offset
 	}
-	c.lastWall, c.lookedAt = now, time.Now()
+	c.lastWall, c.checkedAt = now, time.Now()
 	return setBack
 }
 
 // noteReading remembers a reading of the wall clock by which the planner fires a job. Without it, the
-// periodic check (wasSetBack) would miss a clock that jumps ahead, fires jobs, and jumps back between
+// periodic check (detectSetBack) would miss a clock that jumps ahead, fires jobs, and jumps back between
 // two checks.
 func (c *clock) noteReading(now int64) {
 	c.mu.Lock()
@@ -191,11 +182,11 @@ func (c *clock) queueBackfill(cmd *raftfsm.Command) {
 // setCorrectedDeadlines replaces the in-memory corrections of start deadlines that a fast clock has
 // set too far ahead. A correction never moves later: the caller computes "now plus the wait" again
 // and again, and such a deadline would never pass.
-func (c *clock) setCorrectedDeadlines(corrections []correctedDeadline, mustRecheckWaits bool) {
+func (c *clock) setCorrectedDeadlines(corrections []correctedDeadline, moreToCorrect bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	previous := c.correctedDeadlines
-	c.correctedDeadlines, c.mustRecheckWaits = map[store.DueEntry]int64{}, mustRecheckWaits
+	c.correctedDeadlines, c.moreToCorrect = map[store.DueEntry]int64{}, moreToCorrect
 	for _, d := range corrections {
 		if previousAt, ok := previous[d.entry]; ok {
 			d.at = min(d.at, previousAt)
@@ -204,10 +195,10 @@ func (c *clock) setCorrectedDeadlines(corrections []correctedDeadline, mustReche
 	}
 }
 
-// takePassedDeadlines returns the commands that end executions whose corrected start deadline has
-// passed, and forgets these corrections. The stored deadlines, set by a fast clock, are still ahead.
-// mustRecheckWaits means that the state may have more deadlines to correct.
-func (c *clock) takePassedDeadlines(now int64, acceptsEarlyDeadlines bool) (out []*raftfsm.Command, mustRecheckWaits bool) {
+// takePassedDeadlines returns the commands that end executions which have not started in time, although
+// their stored deadline says otherwise. For example, a clock that was an hour fast has stored 13:05, and
+// correctedDeadlines has 12:05. moreToCorrect means that the state may have wrong times not yet listed there.
+func (c *clock) takePassedDeadlines(now int64, machineAcceptsEarlyExpiry bool) (out []*raftfsm.Command, moreToCorrect bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for stored, correctedAt := range c.correctedDeadlines {
@@ -215,18 +206,18 @@ func (c *clock) takePassedDeadlines(now int64, acceptsEarlyDeadlines bool) (out 
 			continue
 		}
 		commandTime := now
-		if !acceptsEarlyDeadlines { // an older state machine has to see the stored deadline as passed
+		if !machineAcceptsEarlyExpiry { // an older state machine has to see the stored deadline as passed
 			commandTime = stored.At + 1
 		}
 		out = append(out, deadlinePassedCommand(stored, commandTime))
 		delete(c.correctedDeadlines, stored)
 	}
-	return out, c.mustRecheckWaits
+	return out, c.moreToCorrect
 }
 
-// acceptsEarlyDeadlines reports whether the state machine lets a command end an execution before its
+// machineAcceptsEarlyExpiry reports whether the state machine lets a command end an execution before its
 // stored start deadline. It does from feature level 3 on.
-func (p *Planner) acceptsEarlyDeadlines() (yes bool) {
+func (p *Planner) machineAcceptsEarlyExpiry() (yes bool) {
 	err := p.cfg.View(func(r *store.Reader) error {
 		yes = r.Applied().GetLevel() >= raftfsm.Level3
 		return nil
@@ -248,7 +239,7 @@ func (p *Planner) watchClock(ctx context.Context) {
 		<-p.clock.backfills
 	}
 	for {
-		if p.clock.wasSetBack(p.now()) {
+		if p.clock.detectSetBack(p.now()) {
 			p.agenda.reset() // entries that were put aside wait for times by the old clock
 			p.wakeUp()
 		}
@@ -257,11 +248,7 @@ func (p *Planner) watchClock(ctx context.Context) {
 		case <-ctx.Done():
 			return
 		case <-tick.C:
-			var mustRecheckWaits bool
-			work, mustRecheckWaits = p.clock.takePassedDeadlines(p.now(), p.acceptsEarlyDeadlines())
-			if mustRecheckWaits { // executions from the time of the fast clock may have begun new waits
-				p.recheckWaits()
-			}
+			work = p.checkCorrectedDeadlines()
 		case cmd := <-p.clock.backfills: // for due times that were recorded as missed
 			work = append(work, cmd)
 		}
@@ -274,9 +261,20 @@ func (p *Planner) watchClock(ctx context.Context) {
 	}
 }
 
-// recheckWaits shortens the waits for retries and start deadlines that a fast clock has made too long.
-// Executions from the time of that clock can begin new waits after it was set back, so this is repeated.
-func (p *Planner) recheckWaits() {
+// checkCorrectedDeadlines returns the commands for start deadlines that have passed, although a fast clock
+// has stored a later time. While executions created by that clock are active, each retry can bring
+// another time that is too late, so it also looks for those.
+func (p *Planner) checkCorrectedDeadlines() []*raftfsm.Command {
+	passed, moreToCorrect := p.clock.takePassedDeadlines(p.now(), p.machineAcceptsEarlyExpiry())
+	if moreToCorrect {
+		p.shortenWaitsIfLogIsAhead()
+	}
+	return passed
+}
+
+// shortenWaitsIfLogIsAhead shortens the waits for attempts and start deadlines that a fast clock has made
+// too long. It does nothing unless the Raft log has times that lie in the future.
+func (p *Planner) shortenWaitsIfLogIsAhead() {
 	now := p.now()
 	setBack, _, err := p.inferSetBackFromLog(now)
 	if err == nil && setBack != nil {
@@ -308,18 +306,18 @@ func (c *clock) takeChanges() (setBack *clockSetBack, jobs map[string]bool) {
 	return setBack, jobs
 }
 
-// trustsPresentClock decides who is wrong if the log has later times than now: the former clock that
-// wrote them was fast (true), or the present one may be behind (false). Only in the first case may
-// the job's next due time move back.
-func (b *clockSetBack) trustsPresentClock(job *store.Job, st *store.Schedule, now int64) bool {
-	if b.certain {
+// mayRewind reports whether a job's next due time may move back, given that the log has times later
+// than now. Either the former clock was fast (true), or the present one is behind (false). If that is
+// not known, the job's creation time is the evidence.
+func (b *clockSetBack) mayRewind(job *store.Job, st *store.Schedule, now int64) bool {
+	if b.trustOwnClock {
 		return true
 	}
-	untilCreation := job.CreatedAt - now
-	if untilCreation <= clockSlack {
-		return true // plausible: by the present clock, the job exists already
+	createdInFutureBy := job.CreatedAt - now
+	if createdInFutureBy <= clockSlack {
+		return true // nothing speaks against the present clock
 	}
-	if untilCreation <= zoneSlack {
+	if createdInFutureBy <= zoneSlack {
 		return false // a few hours are typical of a present clock that mistakes local time for UTC
 	}
 	// One clock is far off. If the job ran by the former one for long, somebody would have noticed.
@@ -334,8 +332,8 @@ func (p *Planner) detectUnsetClock(r *store.Reader, now int64) bool {
 		return false
 	}
 	logTime := r.Applied().GetLogTime()
-	if !isClockUnset(now, logTime) {
-		return false
+	if logTime < earliestValidTime {
+		return false // the Raft log has no plausible time either, so nothing contradicts this clock
 	}
 	if p.clock.mayLog("unset") {
 		p.cfg.Logger.Warn("chronos: the clock is not set; no job comes due until it is", "now", time.Unix(0, now).UTC(), "newest", time.Unix(0, logTime).UTC())

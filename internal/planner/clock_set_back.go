@@ -15,18 +15,18 @@ import (
 // What has run stays as it is.
 
 // inferSetBackFromLog detects a clock that was set back without this process seeing it: the Raft log
-// then has times that lie in the future. setBack is nil if it has none. clockUnset means that this
+// then has times that lie in the future. setBack is nil if it has none. ownClockUnset means that this
 // machine has not learned the time since it booted, so the comparison says nothing.
-func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, clockUnset bool, err error) {
+func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, ownClockUnset bool, err error) {
 	err = p.cfg.View(func(r *store.Reader) error {
 		newestInLog := r.Applied().GetLogTime()
-		clockUnset = p.detectUnsetClock(r, now)
+		ownClockUnset = p.detectUnsetClock(r, now)
 		if newestInLog > now+clockSlack {
-			setBack = &clockSetBack{correctedNow: now, amount: newestInLog - now}
+			setBack = &clockSetBack{rewindTo: now, amount: newestInLog - now}
 		}
 		return nil
 	})
-	return setBack, clockUnset, err
+	return setBack, ownClockUnset, err
 }
 
 // rewindSchedule corrects the schedule of one job after the clock was set back. A clock that ran ahead
@@ -44,7 +44,7 @@ func (p *Planner) rewindSchedule(r *store.Reader, id string, job *store.Job, st 
 		}
 		return nil
 	}
-	firstNotRun, err := nextNotRun(r, sched, id, st, setBack.correctedNow)
+	firstNotRun, err := nextNotRun(r, sched, id, st, setBack.rewindTo)
 	if err != nil || firstNotRun == 0 {
 		return nil // planFire reports what cannot be read
 	}
@@ -53,7 +53,7 @@ func (p *Planner) rewindSchedule(r *store.Reader, id string, job *store.Job, st 
 		nextDue = firstNotRun
 		out = setNextDueCommands(r, id, job, st, nextDue, now)
 	}
-	return append(out, p.correctMissedRecords(r, id, job, st, sched, setBack.correctedNow, nextDue, now)...)
+	return append(out, p.correctMissedRecords(r, id, job, st, sched, setBack.rewindTo, nextDue, now)...)
 }
 
 // correctFixedDelay returns a new next due time for a job that is due a fixed delay after each
@@ -89,13 +89,13 @@ func setNextDueCommands(r *store.Reader, id string, job *store.Job, st *store.Sc
 // moveNote is the note of the pause during which a job is moved to another due time.
 const moveNote = "the clock was set back: the schedule goes on by the time that it shows now"
 
-// moveByPause moves a job to another due time by pausing and resuming it. If the planner stops between
-// the two commands, the next planner completes the move (finishCorrection). A pause that somebody asks
-// for between them is lost.
+// moveByPause gives a job the due time next by pausing and resuming it. This detour is for jobs that an
+// older state machine cannot move directly. If the planner stops between the two commands, the next
+// planner resumes the job. A pause that somebody asks for between them is lost.
 func moveByPause(id string, job *store.Job, st *store.Schedule, next, now int64) []*raftfsm.Command {
 	return []*raftfsm.Command{
 		{Now: now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id}}},
-		resumeAfterMove(id, job, st.NextDue, st.Withdrawn, next, now),
+		resumeAfterMove(id, job, st, next, now),
 	}
 }
 
@@ -105,67 +105,72 @@ const plannerActor = "chronos"
 // resumeAfterMove returns the command that resumes a job at the due time next, after the planner has
 // paused it to move it there. The state machine refuses it if the job no longer matches the Base
 // fields.
-func resumeAfterMove(id string, job *store.Job, pausedDue int64, withdrawn uint64, next, now int64) *raftfsm.Command {
+func resumeAfterMove(id string, job *store.Job, st *store.Schedule, next, now int64) *raftfsm.Command {
+	dueAtPause := StoredJob{Job: job, State: st}.Due()
 	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Resume{Resume: &raftfsm.Resume{
-		Job: id, BaseVersion: job.Version, BaseDue: pausedDue, BaseWithdrawn: withdrawn, NextDue: next,
+		Job: id, BaseVersion: job.Version, BaseDue: dueAtPause, BaseWithdrawn: st.Withdrawn, NextDue: next,
 	}}}
 }
 
-// hasInterruptedCorrection reports whether a planner has paused a job to give it another due time, and has
+// isPausedForMove reports whether a planner has paused a job to give it another due time, and has
 // stopped before it resumed the job.
-func hasInterruptedCorrection(st *store.Schedule) bool {
+func isPausedForMove(st *store.Schedule) bool {
 	return st.Paused && st.PauseActor == plannerActor && st.PauseNote == moveNote
 }
 
-// finishCorrection completes an interrupted moveByPause, which changes a job's due time by pausing and
+// finishMoveByPause completes an interrupted moveByPause, which changes a job's due time by pausing and
 // resuming it. It returns the missing Resume command. The schedule continues from now.
-func finishCorrection(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
+func finishMoveByPause(id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) []*raftfsm.Command {
 	next := nextAfter(sched, now)
 	if delay := job.Definition.FixedDelay; delay > 0 {
 		next = now + delay
 	}
-	return []*raftfsm.Command{resumeAfterMove(id, job, st.PausedDue, st.Withdrawn, next, now)}
+	return []*raftfsm.Command{resumeAfterMove(id, job, st, next, now)}
 }
 
-// shortenWaits corrects retries and start deadlines that were set while the clock ran ahead, so
-// that each wait lasts only as long as it was meant to. The corrected times are kept in memory.
-//
-// Only unfinished executions that were created ahead of the clock are affected. While there are
-// any, watchClock calls this again, because they may begin further waits.
+// shortenWaits corrects the times of delayed attempts and start deadlines that a fast clock has set. For
+// example, a retry after 10 s must not wait another hour because the clock was set back by one. The
+// corrected times are kept in memory only.
 func (p *Planner) shortenWaits(setBack *clockSetBack, now int64) error {
+	future := now + clockSlack
 	var deadlines []correctedDeadline
-	createdAhead := false
+	anyCreatedByFastClock := false
 	err := p.cfg.View(func(r *store.Reader) (err error) {
-		createdAhead, err = anyActiveCreatedAfter(r, now+clockSlack)
-		if err != nil || !createdAhead {
+		anyCreatedByFastClock, err = anyActiveCreatedAfter(r, future)
+		if err != nil || !anyCreatedByFastClock {
 			return err
 		}
-		return r.Due(now+clockSlack, func(e store.DueEntry) (bool, error) {
-			isRetryOrDeadline := e.Kind == store.DueReady || e.Kind == store.DueDeadline
-			if !isRetryOrDeadline {
-				return true, nil
+		return waitsBegunAfter(r, future, func(e store.DueEntry, began int64) {
+			correctedEnd := setBack.correctWaitEnd(began, e.At, now)
+			if e.Kind == store.DueDeadline {
+				deadlines = append(deadlines, correctedDeadline{e, correctedEnd})
+			} else if alreadyRescheduled := p.agenda.isPutAside(e); !alreadyRescheduled {
+				p.agenda.revisitAt(e, correctedEnd) // the attempt is planned then, before its stored time
 			}
-			x, err := r.Execution(e.Job, e.Exec)
-			if err != nil || x == nil {
-				return true, err
-			}
-			waitBegan := waitingSince(x, e.Kind)
-			if waitBegan <= now+clockSlack { // the clock was right then
-				return true, nil
-			}
-			at := setBack.correctWaitEnd(waitBegan, e.At, now)
-			if e.Kind == store.DueDeadline { // plan would wait for the stored deadline, so watchClock commits these
-				deadlines = append(deadlines, correctedDeadline{e, at})
-			} else if !p.agenda.isPutAside(e) {
-				p.agenda.revisitAt(e, at) // the retry is planned then, before its stored time
-			}
-			return true, nil
 		})
 	})
-	lookAgain := createdAhead || err != nil
-	p.clock.setCorrectedDeadlines(deadlines, lookAgain)
+	moreToCorrect := anyCreatedByFastClock || err != nil // such executions may begin further waits
+	p.clock.setCorrectedDeadlines(deadlines, moreToCorrect)
 	p.wakeUp()
 	return err
+}
+
+// waitsBegunAfter calls fn for each due entry with which an execution waits for its next attempt (DueReady)
+// or its start deadline, if that wait began after the given time.
+func waitsBegunAfter(r *store.Reader, after int64, fn func(e store.DueEntry, began int64)) error {
+	return r.Due(after, func(e store.DueEntry) (more bool, _ error) {
+		if e.Kind != store.DueReady && e.Kind != store.DueDeadline {
+			return true, nil
+		}
+		x, err := r.Execution(e.Job, e.Exec)
+		if err != nil || x == nil {
+			return true, err
+		}
+		if began := waitingSince(x, e.Kind); began > after {
+			fn(e, began)
+		}
+		return true, nil
+	})
 }
 
 // correctWaitEnd returns when a wait ends that a fast clock has set to last from start to end. The end
@@ -213,13 +218,15 @@ func deadlinePassedCommand(deadline store.DueEntry, commandTime int64) *raftfsm.
 // has recorded as missed. The Fire itself would find the record, and run nothing. It returns nil if
 // there are none, or if the command was already committed.
 //
-// A backfill can run them, because its executions have other keys than scheduled ones. A job with a
-// fixed delay needs none: its Fire picks a time without a record. Jobs that run on every node get none
-// either.
+// A backfill can run them, because its executions have other keys than scheduled ones.
 func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
-	if def.EveryNode || def.FixedDelay > 0 {
-		return nil, nil
+	if def.EveryNode {
+		return nil, nil // its keys end in node names, so the check below would never find the backfill
 	}
+	if def.FixedDelay > 0 {
+		return nil, nil // its Fire picks a time without a record
+	}
+	commandTime := now
 	body := &raftfsm.Backfill{Job: fire.Job, Id: "clock"} // a fixed ID, so that its executions are found again below
 	for _, run := range fire.Runs {
 		if run.Due > st.LastDue {
@@ -229,7 +236,7 @@ func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Sch
 		if err != nil {
 			return nil, err
 		}
-		if x == nil || usesUpDueTime(x) {
+		if x == nil || !wasPassedOver(x) {
 			continue
 		}
 		backfilled, err := r.Execution(fire.Job, store.ExecutionKey(run.Due, store.Origin_ORIGIN_BACKFILL, body.Id))
@@ -238,13 +245,13 @@ func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Sch
 		}
 		if backfilled == nil {
 			body.Due = append(body.Due, run.Due)
-			now = max(now, run.StartAt) // a backfill starts at the command's time, which must not be early
+			commandTime = max(commandTime, run.StartAt) // a backfill starts at the command's time, which must not be early
 		}
 	}
 	if len(body.Due) == 0 {
 		return nil, nil
 	}
-	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: missedNote, Body: &raftfsm.Command_Backfill{Backfill: body}}, nil
+	return &raftfsm.Command{Now: commandTime, Actor: plannerActor, Note: missedNote, Body: &raftfsm.Command_Backfill{Backfill: body}}, nil
 }
 
 const missedNote = "recorded as missed while the clock ran ahead"
@@ -272,7 +279,7 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 	// replaces the record that begins at the same time.
 	for part := range slices.Chunk(corrections, correctionsPerFireMax) {
 		for _, span := range part {
-			if span.To != removeRecord {
+			if !deletesRecord(span) {
 				p.recount(r, id, st, sched, span, hasOwnRecord)
 			}
 		}
@@ -283,25 +290,32 @@ func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Jo
 	return out
 }
 
-// removeRecord, as the end of a span that corrects a record, removes the record.
-const removeRecord = 0
+// shortenRecord returns the correction that makes the record which begins at due end at newEnd.
+func shortenRecord(due, newEnd int64) *raftfsm.Span { return &raftfsm.Span{From: due, To: newEnd} }
+
+// deleteRecord returns the correction that deletes the record which begins at due: a span without an end.
+func deleteRecord(due int64) *raftfsm.Span { return &raftfsm.Span{From: due} }
+
+// deletesRecord reports whether a correction has no end, and so deletes its record.
+func deletesRecord(correction *raftfsm.Span) bool { return correction.To == 0 }
 
 // findWrongRecords finds the records in which a fast clock says that due times after correctedNow did
 // not run. A record covers one due time, or a range from Due to RangeTo.
 //
-// In each correction, From names the record and To is its new end. hasOwnRecord has the due times with
-// a right record of their own, which a shortened range must not count.
+// hasOwnRecord is true for each due time with a right record of its own, which a shortened range must
+// not count again.
 func findWrongRecords(r *store.Reader, id string, st *store.Schedule, correctedNow int64) (corrections []*raftfsm.Span, hasOwnRecord map[int64]bool, err error) {
 	hasOwnRecord = map[int64]bool{}
 	err = scheduledRecords(r, id, st.Generation, "", func(_ string, x *store.Execution) bool {
-		isRange, last := x.RangeTo != 0, max(x.Due, x.RangeTo)
+		coversOneDueTime := x.RangeTo == 0
+		last := max(x.Due, x.RangeTo)
 		switch {
-		case last <= correctedNow || usesUpDueTime(x): // the record is right
-			hasOwnRecord[x.Due] = !isRange
+		case last <= correctedNow || !wasPassedOver(x): // the record is right
+			hasOwnRecord[x.Due] = coversOneDueTime
 		case x.Due > correctedNow: // all of it is still to come
-			corrections = append(corrections, &raftfsm.Span{From: x.Due, To: removeRecord})
+			corrections = append(corrections, deleteRecord(x.Due))
 		default: // a part is still to come
-			corrections = append(corrections, &raftfsm.Span{From: x.Due, To: correctedNow})
+			corrections = append(corrections, shortenRecord(x.Due, correctedNow))
 		}
 		return true
 	})

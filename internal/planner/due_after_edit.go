@@ -44,49 +44,31 @@ type scheduleEdit struct {
 // newest first. It walks back through the job's versions, and compares each with the one after it.
 func scheduleEditsSince(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, current *schedule.Schedule, due int64) ([]scheduleEdit, error) {
 	var edits []scheduleEdit
-	after, spec, replacedAt := current, job.Definition.Schedule, job.UpdatedAt
+	newer, newerSpec, replacedAt := current, job.Definition.Schedule, job.UpdatedAt
 	for n := job.Version - 1; n > 0 && due <= replacedAt; n-- {
 		v, err := r.Version(id, n)
 		if err != nil {
 			return nil, err
 		}
-		if v == nil || v.Deleted || v.Generation != job.Generation || v.Definition.FixedDelay > 0 || v.Definition.Schedule == "" {
-			break // from here back, this job has no due times to compare
+		if !hasComparableSchedule(v, job) {
+			break
 		}
-		if v.Definition.Schedule != spec {
-			spec = v.Definition.Schedule
-			before, err := schedules.Get(spec, id)
+		if olderSpec := v.Definition.Schedule; olderSpec != newerSpec {
+			older, err := schedules.Get(olderSpec, id)
 			if err != nil {
 				break // its earlier due times are not known any more
 			}
-			edits = append(edits, scheduleEdit{at: replacedAt, before: before, after: after})
-			after = before
+			edits = append(edits, scheduleEdit{at: replacedAt, before: older, after: newer})
+			newer, newerSpec = older, olderSpec
 		}
-		replacedAt = v.At
+		replacedAt = v.At // when v replaced the version before it
 	}
 	return edits, nil //nolint:nilerr // a former schedule that is not valid only ends the list
 }
 
-// latestSharedDue returns the last missed due time that a job's schedule has both before and after an
-// edit. combined knows both schedules. If they share none, the result lies before all missed due times,
-// so that none of them counts as the latest.
-func latestSharedDue(combined *schedule.Schedule, firstMissed, now int64) int64 {
-	last, ok := combined.Last(time.Unix(0, firstMissed), time.Unix(0, now))
-	if !ok {
-		return firstMissed - 1
-	}
-	return last.UnixNano()
-}
-
-// runsLateAfterEdit decides whether a due time still runs that passed before the schedule was edited.
-// A time that the new schedule lacks never runs. One that is on time, or a fixed date, always runs. For
-// the rest, the misfire policy's decision (policyReason, policyRuns) stands.
-func runsLateAfterEdit(sched *schedule.Schedule, st *store.Schedule, due, now int64, policyReason store.Reason, policyRuns bool) (whyNot store.Reason, runs bool) {
-	if inNewSchedule := sched.Counts(time.Unix(0, due)); !inNewSchedule {
-		return store.Reason_REASON_EDIT, false
-	}
-	partOfBacklog := due != st.NextDue || st.CatchingUp // earlier due times have passed, too
-	onTime := now-due <= misfireAfter && !partOfBacklog
-	fixedDate := sched.Is(schedule.KindAt)
-	return policyReason, policyRuns || onTime || fixedDate
+// hasComparableSchedule reports whether v is a version of this job, and not of a deleted one with the same
+// ID, and has due times that are known in advance.
+func hasComparableSchedule(v *store.Version, job *store.Job) bool {
+	sameJob := v != nil && !v.Deleted && v.Generation == job.Generation
+	return sameJob && v.Definition.Schedule != "" && v.Definition.FixedDelay <= 0
 }

@@ -7,18 +7,14 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// usesUpDueTime reports whether a record keeps its due time from running again after the clock is set
-// back. It does if the execution has run or may still run, or if a user chose to skip it. It does not if
-// it only says why the scheduler ran nothing.
-func usesUpDueTime(x *store.Execution) bool {
-	if x.Reason == store.Reason_REASON_REQUEST { // a caller asked for this end
-		return true
-	}
+// wasPassedOver reports whether a record only says that the scheduler ran nothing at its due time, and
+// no user asked for that. After the clock is set back, such a due time may still run.
+func wasPassedOver(x *store.Execution) bool {
 	switch x.Status {
 	case store.Status_STATUS_MISSED, store.Status_STATUS_SKIPPED, store.Status_STATUS_DROPPED:
-		return false
+		return x.Reason != store.Reason_REASON_REQUEST
 	}
-	return true
+	return false
 }
 
 // isScheduled reports whether the record x, stored under key, is for a due time of the job's
@@ -47,7 +43,7 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 		return next, nil
 	}
 	err := scheduledRecords(r, job, st.Generation, store.KeyFloor(next), func(_ string, x *store.Execution) bool {
-		if x.Due == next && usesUpDueTime(x) {
+		if x.Due == next && !wasPassedOver(x) {
 			next = nextAfter(sched, next)
 		}
 		return next != 0 && x.Due <= next // records come by due time: past next, none can match
@@ -57,6 +53,7 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 
 // dueTimesWithRecord returns the due times from first up to now that already have a record, so that a
 // catch-up does not repeat them. They exist if an edit or a clock correction has moved the schedule back.
+// Only those that a fast clock has wrongly recorded as missed may still run.
 func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
 	movedBackBy := st.LastDue - first // LastDue is the newest due time on record
 	if movedBackBy <= firedAheadMax { // as little as an edit causes: a short scan is enough
@@ -64,9 +61,9 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 	}
 	out := recordedDueTimes{}
 	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
-		endedByFastClock := x.EndedAt > now+clockSlack
-		kind := finalRecord
-		if endedByFastClock && !usesUpDueTime(x) {
+		writtenByFastClock := x.EndedAt > now+clockSlack
+		kind := mustNotRunAgain
+		if writtenByFastClock && wasPassedOver(x) {
 			kind = wronglyMissed
 		}
 		last := max(x.Due, x.RangeTo) // one record can stand for a range of due times
@@ -76,16 +73,16 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 	return out, err
 }
 
-// addRange notes the kind of record for each due time of sched from first to last. Where ranges
-// overlap, a final record wins. It stops when there are more than one Fire can process.
+// addRange notes kind for each due time of sched from first to last, but never overwrites
+// mustNotRunAgain. It limits the size of the map, because a range can have millions of due times.
 func (records recordedDueTimes) addRange(sched *schedule.Schedule, first, last int64, kind recordKind) {
 	due := first
 	if !sched.Due(time.Unix(0, due)) {
 		due = nextAfter(sched, due)
 	}
-	const enoughForOneFire = 2 * missedPerFireMax
+	const enoughForOneFire = 2 * missedPerFireMax // what one Fire command handles, with a margin
 	for ; due != 0 && due <= last && len(records) < enoughForOneFire; due = nextAfter(sched, due) {
-		if records[due] != finalRecord {
+		if records[due] != mustNotRunAgain {
 			records[due] = kind
 		}
 	}
@@ -112,9 +109,10 @@ func firstValidDue(r *store.Reader, job string, st *store.Schedule, now int64) (
 // and retention may have removed the earlier ones.
 func earliestSafeCatchUp(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
 	safeFrom, err := oldestRecordedDue(r, job, st, now)
-	// Without any record, skip all that ever had one. A LastDue in the future is wrong, and sets no limit.
-	if noneLeft := safeFrom == 0; noneLeft && st.LastDue <= now {
-		safeFrom = st.LastDue + 1
+	noRecordLeft := safeFrom == 0
+	lastHandledDue := st.LastDue
+	if noRecordLeft && lastHandledDue <= now { // one in the future is from a wrong clock
+		safeFrom = lastHandledDue + 1
 	}
 	return max(safeFrom, st.NextDue), err
 }

@@ -29,13 +29,13 @@ func (f *firstDueFinder) lowerStartTo(at int64) {
 	f.from = min(f.from, at)
 }
 
-// takeStart returns where a search starts, and clears that. The next start is then the lowest time
-// passed to lowerStartTo: the result of this search, or an entry that is added while it runs.
+// takeStart returns the time at which a search of the due index starts, and forgets it. The caller
+// passes the time that it finds to lowerStartTo, for the next search.
 func (f *firstDueFinder) takeStart() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	from := f.from
-	f.from = maxTime
+	f.from = noneKnown
 	return from
 }
 

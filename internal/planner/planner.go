@@ -64,8 +64,8 @@ func New(cfg Config) *Planner {
 
 // Observe updates the plan after a batch was applied. It never blocks.
 func (p *Planner) Observe(eff *raftfsm.Effects) {
-	isPlanning := p.janitor.noteEndedIfRunning(eff) // the janitor runs only on the node that plans
-	if isPlanning {                                 // other nodes need no notes: they check all jobs when they begin to plan
+	// Only the node that plans takes notes. The others check all jobs when they begin to plan.
+	if thisNodePlans := p.janitor.observe(eff); thisNodePlans {
 		p.clock.noteChangesDatedInFuture(eff, p.now())
 	}
 	p.firstDueFinder.observe(eff)
@@ -196,7 +196,7 @@ func (p *Planner) collect() ([]item, error) {
 	p.refreshDiskFull()
 	now := p.now()
 	until := now + int64(p.cfg.LookAhead)
-	from, toRevisit, needsBarrier := p.agenda.startScan(now)
+	from, toRevisit, machineHasWorkLeft := p.agenda.startScan(now)
 	// Where the next pass starts to read, and the due time for which the planner wakes up next. These
 	// values apply if the scan reaches the end of the index.
 	nextScanFrom, firstUnplanned := until+1, int64(maxTime)
@@ -224,9 +224,9 @@ func (p *Planner) collect() ([]item, error) {
 	}
 	p.agenda.endScan(nextScanFrom, firstUnplanned)
 	slices.SortStableFunc(work, byDueThenPriority)
-	if needsBarrier && (p.diskFull || err != nil) { // a later pass sends the Barrier
+	if machineHasWorkLeft && (p.diskFull || err != nil) { // a later pass sends the Barrier
 		p.agenda.barrierStillNeeded()
-	} else if needsBarrier {
+	} else if machineHasWorkLeft {
 		work = append(work, item{cmd: &raftfsm.Command{Now: now, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}})
 	}
 	return work, err

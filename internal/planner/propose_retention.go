@@ -52,9 +52,9 @@ func newJanitor(cfg Config) *janitor {
 	return &janitor{cfg: cfg, jobsWithEndedRuns: map[string]bool{}}
 }
 
-// noteEndedIfRunning remembers the jobs in which an execution has ended, for the next sweep of old records. It
+// observe remembers the jobs in which an execution has ended, for the next sweep of old records. It
 // reports whether the janitor runs, which it does only on the node that plans.
-func (j *janitor) noteEndedIfRunning(eff *raftfsm.Effects) bool {
+func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 	j.mu.Lock()
 	defer j.mu.Unlock()
 	for _, c := range eff.Changes {
@@ -261,7 +261,7 @@ func (j *janitor) hasOldHistory(r *store.Reader, id string, job *store.Job, st *
 	if job.Deleted {
 		exempt = nil
 	}
-	if found, err := j.executionsNeedPrune(r, id, st, exempt, cutoff); found || err != nil {
+	if found, err := executionsNeedPrune(r, id, st, exempt, cutoff); found || err != nil {
 		return found, err
 	}
 	createdByFastClock := job.CreatedAt > now // then later changes can have earlier times
@@ -296,9 +296,8 @@ func hasOldChange(r *store.Reader, id string, cutoff int64) (found bool, err err
 	return found, err
 }
 
-// versionLimitsIfExceeded returns how many versions of a job to keep, and before when the others must
-// have been replaced; zeros if none can be removed. Versions stay that were in force within the last hour
-// or since the next due time, because they decide whether a missed due time still runs.
+// versionLimitsIfExceeded returns the limits for removing old versions of a job, zeros if none can be
+// removed. The newest keep versions stay. An older one goes if it was replaced before replacedBefore.
 func (j *janitor) versionLimitsIfExceeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (keep uint64, replacedBefore int64, err error) {
 	keep = j.cfg.Retention.Versions
 	if own := job.Definition.KeepVersions; own != 0 { // negative: no limit
@@ -312,17 +311,24 @@ func (j *janitor) versionLimitsIfExceeded(r *store.Reader, id string, job *store
 	if r.Applied().GetLevel() < raftfsm.Level4 || raftfsm.TooBusyForVersions(st) {
 		return 0, 0, nil
 	}
-	replacedBefore = now - rememberFor
-	for _, due := range []int64{st.NextDue, st.PausedDue} {
-		if due != 0 {
-			replacedBefore = min(replacedBefore, due)
-		}
-	}
+	replacedBefore = versionsNeededFrom(st, now)
 	removable, err := isOldestVersionRemovable(r, id, st, job.Version-keep, replacedBefore)
 	if err != nil || !removable {
 		return 0, 0, err
 	}
 	return keep, replacedBefore, nil
+}
+
+// versionsNeededFrom returns how far back a job's versions must reach: an hour, or to a due time that has
+// been overdue for longer. The versions since then decide whether a missed due time still runs.
+func versionsNeededFrom(st *store.Schedule, now int64) int64 {
+	from := now - rememberFor
+	for _, unhandledDue := range []int64{st.NextDue, st.PausedDue} {
+		if unhandledDue != 0 {
+			from = min(from, unhandledDue)
+		}
+	}
+	return from
 }
 
 // isOldestVersionRemovable reports whether retention can remove at least one version of a job. The
@@ -355,39 +361,42 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 	return n, err
 }
 
-// skippedMax is how many records executionsNeedPrune skips at the beginning of a ledger. If there are more,
+// skippedMax is how many records oldestEnded skips at the beginning of a ledger. If there are more,
 // a Prune remembers where the others begin.
 const skippedMax = 1_000
 
-// executionsNeedPrune reports whether a Prune command has work to do on a job's executions. There are
-// two reasons:
-//
-//   - An execution that is not in exempt ended before cutoff. The oldest ended one decides.
-//   - The search has to skip too many records after its bookmark, st.PruneFrom. From feature level 4
-//     on, a Prune moves the bookmark forward.
-func (j *janitor) executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (bool, error) {
+// executionsNeedPrune reports whether a Prune command has work to do on a job's executions: to remove one
+// that ended before cutoff and is not in exempt, or to move the start of the search forward.
+func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (bool, error) {
 	if cutoff == 0 { // no limit on the age
 		return false, nil
 	}
+	oldest, searchTooLong, err := oldestEnded(r, id, st, exempt)
+	tooOld := oldest != nil && oldest.EndedAt < cutoff
+	if needed := tooOld || searchTooLong; needed || err != nil {
+		return needed, err
+	}
+	return hasOldTrigger(r, id, st, exempt, cutoff) // oldestEnded leaves out triggers with their own index
+}
+
+// oldestEnded returns a job's first ended execution from st.PruneFrom on, nil if there is none. It leaves
+// out those in exempt, and triggers that have their own index. From feature level 4 on, it gives up after
+// skippedMax records (searchTooLong), because a Prune command can then move PruneFrom past them.
+func oldestEnded(r *store.Reader, id string, st *store.Schedule, exempt []string) (oldest *store.Execution, searchTooLong bool, err error) {
 	skipped := 0
-	var tooOld, bookmarkStale bool
-	err := r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
+	err = r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (more bool, _ error) {
 		if slices.Contains(exempt, exec) {
 			return true, nil
 		}
-		unfinished, inTriggerIndex := x.Status == store.Status_STATUS_PENDING, x.InEndedTriggers // hasOldTrigger checks that index
-		if unfinished || inTriggerIndex {
-			skipped++
-			bookmarkStale = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
-			return !bookmarkStale, nil
+		if hasEnded := x.Status != store.Status_STATUS_PENDING; hasEnded && !x.InEndedTriggers {
+			oldest = x
+			return false, nil
 		}
-		tooOld = x.EndedAt < cutoff
-		return false, nil
+		skipped++
+		searchTooLong = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
+		return !searchTooLong, nil
 	})
-	if needed := tooOld || bookmarkStale; needed || err != nil {
-		return needed, err
-	}
-	return hasOldTrigger(r, id, st, exempt, cutoff)
+	return oldest, searchTooLong, err
 }
 
 // hasOldTrigger reports whether retention can remove a triggered execution that ended before cutoff, or
@@ -404,8 +413,8 @@ func hasOldTrigger(r *store.Reader, id string, st *store.Schedule, exempt []stri
 	return false, nil
 }
 
-// hasOldTriggerOfKind reports whether a job has a trigger of one kind that ended before cutoff, and of
-// which something can be removed. Of those in exempt, the record stays, but the idempotency key expires.
+// hasOldTriggerOfKind reports whether retention has work to do on a job's triggers of one kind that ended
+// before cutoff. exempt names executions whose records stay at any age.
 func hasOldTriggerOfKind(r *store.Reader, id string, kind store.EndedTriggerKind, exempt []string, cutoff int64) (found bool, err error) {
 	err = r.EndedTriggers(id, kind, func(t store.TriggerEntry) (more bool, err error) {
 		if t.At >= cutoff { // they come oldest first
@@ -415,15 +424,15 @@ func hasOldTriggerOfKind(r *store.Reader, id string, kind store.EndedTriggerKind
 			found = true
 			return false, nil
 		}
-		found, err = hasItsKey(r, id, t.Exec)
+		found, err = ownsIdempotencyKey(r, id, t.Exec) // the record stays, but its key expires
 		return !found, err
 	})
 	return found, err
 }
 
-// hasItsKey reports whether the execution exec of job id was triggered with an idempotency key that
-// still refers to it. Retention then has that key to remove, even if the record stays.
-func hasItsKey(r *store.Reader, id, exec string) (bool, error) {
+// ownsIdempotencyKey reports whether the execution exec of job id was triggered with an idempotency
+// key that still refers to it.
+func ownsIdempotencyKey(r *store.Reader, id, exec string) (bool, error) {
 	x, err := r.Execution(id, exec)
 	if err != nil || x.GetKey() == "" {
 		return false, err

@@ -39,7 +39,8 @@ type DueAfterPut struct {
 //
 // An edit that keeps the schedule also keeps the next due time and the missed ones. With another
 // schedule, a missed due time may run only if both schedules have it. Otherwise the missed ones are
-// recorded, and the new schedule applies from now on. If it is never due again, the error is ErrPassed.
+// recorded, and the new schedule applies from now on. If a changed schedule is never due again, the
+// error is ErrPassed, unless the job is to be removed at its end (RemoveAfter).
 func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	if old.Job == nil {
 		return d.firstDueOfNewJob(job, def, startOver, now)
@@ -52,24 +53,21 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 		return DueAfterPut{}, err
 	}
 	sameSchedule := d.sameDueTimes(job, old.Job.Definition, def)
-	whyDropped := d.whyMissedAreDropped(def, old, now)
-	if mayKeepMissed := whyDropped == store.Reason_REASON_NONE; mayKeepMissed {
-		if out, ok := d.carryOverDueTime(job, def, sched, old, sameSchedule, now); ok {
-			return out, nil
-		}
-		whyDropped = store.Reason_REASON_EDIT // none of them fits the new definition
+	reasonIfMissed := store.Reason_REASON_EDIT
+	if why := d.whyMissedAreDropped(def, old, now); why != store.Reason_REASON_NONE {
+		reasonIfMissed = why // a limit forbids further late runs
+	} else if out, ok := d.carryOverDueTime(job, def, sched, old, sameSchedule, now); ok {
+		return out, nil
 	}
-	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, whyDropped)}
-	if next, ok := sched.Next(now); ok {
+	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, reasonIfMissed)}
+	switch next, hasNext := sched.Next(now); {
+	case hasNext:
 		out.Next = next.UnixNano()
-	} else if !sameSchedule {
-		// The new schedule has no due time left. Only a job that is removed at its end may have that.
-		if !def.RemoveAfter {
-			return DueAfterPut{}, ErrPassed
-		}
-		if sched.Is(schedule.KindAt) { // a date that has just passed still runs
-			out.Next, _, err = d.justMissedDue(job, sched, now)
-		}
+	case sameSchedule: // a job whose schedule has run out can still be edited
+	case !def.RemoveAfter:
+		return DueAfterPut{}, ErrPassed
+	case sched.Is(schedule.KindAt): // a date that has just passed still runs
+		out.Next, _, err = d.justMissedDue(job, sched, now)
 	}
 	return out, err
 }
@@ -128,21 +126,11 @@ func whyNoMoreLateRuns(def *store.Definition, lateRuns int64) store.Reason {
 // fixed delay that is partly over, or missed due times that may still run. It reports false if there
 // is nothing to lose. def is the new definition, and old the job before the edit.
 func (d *DueTimes) carryOverDueTime(job string, def *store.Definition, sched *schedule.Schedule, old StoredJob, sameSchedule bool, now time.Time) (DueAfterPut, bool) {
-	due := old.Due()
-	if _, soon := old.StartsSoon(def, now); soon { // the edit withdraws that execution, so its due time is the next one
-		due = old.State.LastDue
+	if def.FixedDelay > 0 {
+		return carryOverDelay(def, sched, old, now)
 	}
-	switch {
-	case due == 0:
-		return DueAfterPut{}, false
-	case def.FixedDelay > 0:
-		if def.FixedDelay != old.Job.Definition.FixedDelay {
-			return DueAfterPut{}, false
-		}
-		delayBegan := time.Unix(0, due-def.FixedDelay)
-		next, ok := sched.Next(delayBegan) // due again, unless the new From or Until excludes it
-		return DueAfterPut{Next: next.UnixNano()}, ok
-	case due > now.UnixNano():
+	switch due := old.Due(); {
+	case due == 0 || due > now.UnixNano():
 		return DueAfterPut{}, false // nothing was missed, so counting from now loses nothing
 	case sameSchedule:
 		if sched.Due(time.Unix(0, due)) {
@@ -153,23 +141,42 @@ func (d *DueTimes) carryOverDueTime(job string, def *store.Definition, sched *sc
 	case old.State.Paused:
 		return DueAfterPut{}, false // the due times of a pause never run late
 	}
-	return d.keepSharedDueTimes(job, sched, old, now)
+	return d.keepMissedInBothSchedules(job, sched, old, now)
 }
 
-// StartsSoon reports whether an edit to newDef comes just before a run of a job with a fixed delay, and
-// leaves that delay unchanged. If so, the run starts after the duration in, and the edit must not
-// begin the delay again. It is false for all other kinds of schedule.
+// carryOverDelay keeps an edit from restarting a job's fixed delay: with 10 minutes of an hour left, 10
+// minutes stay. It reports false if no delay is under way, the edit changes its length, or the new
+// schedule has ended by then.
+func carryOverDelay(def *store.Definition, sched *schedule.Schedule, old StoredJob, now time.Time) (DueAfterPut, bool) {
+	delayEnds := old.Due()
+	if _, soon := old.StartsSoon(def, now); soon {
+		delayEnds = old.State.LastDue // the coming run is already committed; the edit replaces it
+	}
+	if delayEnds == 0 || def.FixedDelay != old.Job.Definition.FixedDelay {
+		return DueAfterPut{}, false
+	}
+	delayBegan := time.Unix(0, delayEnds-def.FixedDelay)
+	next, ok := sched.Next(delayBegan) // delayEnds, unless the new From or Until excludes it
+	return DueAfterPut{Next: next.UnixNano()}, ok
+}
+
+// StartsSoon reports whether a job with a fixed delay has a run that is committed but not yet due, and in
+// how long it is due. Runs are committed a moment ahead, and an edit in that moment must not begin the
+// delay again. It is false if the edit, newDef, changes the delay.
 func (stored StoredJob) StartsSoon(newDef *store.Definition, now time.Time) (in time.Duration, soon bool) {
+	newestRunDue := stored.State.LastDue
+	in = time.Duration(newestRunDue - now.UnixNano())
 	keepsFixedDelay := newDef.FixedDelay > 0 && stored.Job.GetDefinition().GetFixedDelay() == newDef.FixedDelay
-	runIsCommitted := stored.State.Active > 0 && stored.Due() == 0 // only its end sets the next due time
-	runDue := stored.State.LastDue
-	return time.Duration(runDue - now.UnixNano()), keepsFixedDelay && runIsCommitted && runDue > now.UnixNano()
+	// Such a job has no next due time from the commit of a run until its end.
+	hasCommittedRun := stored.State.Active > 0 && stored.Due() == 0
+	return in, keepsFixedDelay && hasCommittedRun && in > 0
 }
 
-// keepSharedDueTimes handles a job that gets a new schedule, sched, while it has missed due times. Only
-// those that both schedules have may still run, so the first of them becomes the next due time. ok is
-// false if there is none, or the former schedule cannot be read.
-func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old StoredJob, now time.Time) (out DueAfterPut, ok bool) {
+// keepMissedInBothSchedules handles a job that gets a new schedule, sched, while it has missed due
+// times. Only those that both schedules have may still run. If an hourly job has missed 1:00 and 2:00, and
+// is changed to even hours, 1:00 is recorded as missed and 2:00 is next. ok is false if both have no
+// missed time in common, or the former schedule cannot be read.
+func (d *DueTimes) keepMissedInBothSchedules(job string, sched *schedule.Schedule, old StoredJob, now time.Time) (out DueAfterPut, ok bool) {
 	if old.Job.Definition.FixedDelay > 0 || old.Job.Definition.Schedule == "" {
 		return out, false // the job had no series of due times to compare
 	}
@@ -177,22 +184,21 @@ func (d *DueTimes) keepSharedDueTimes(job string, sched *schedule.Schedule, old 
 	if err != nil {
 		return out, false
 	}
-	old.cachedScheduleOfMissed = former // saves UnrecordedUpTo from reading the versions again
 	beforeFirstMissed := time.Unix(0, old.Due()-1)
-	firstShared, ok := sched.WithFormer(former, now).NextInBoth(beforeFirstMissed)
-	if !ok || firstShared.After(now) {
+	firstInBoth, ok := sched.WithFormer(former, now).NextInBoth(beforeFirstMissed)
+	if !ok || firstInBoth.After(now) {
 		return out, false
 	}
-	dropped := d.UnrecordedUpTo(job, old, firstShared.Add(-1), store.Reason_REASON_EDIT) // earlier ones are recorded as missed
-	return DueAfterPut{Next: firstShared.UnixNano(), Missed: dropped}, true
+	missedBeforeIt := d.UnrecordedUpTo(job, old.withScheduleOfMissed(former), firstInBoth.Add(-time.Nanosecond), store.Reason_REASON_EDIT)
+	return DueAfterPut{Next: firstInBoth.UnixNano(), Missed: missedBeforeIt}, true
 }
 
 // firstDueOfNewJob decides when a job is first due that does not exist yet. Normally that is the next due
 // time after now. But a deployment may be a little late: a job for 12:00 today that is put at 12:05 still
 // runs. That applies only to a date that the schedule names, or to its very last due time.
 //
-// Ended in the result overrides Next: the job is not created, because it has nothing left to do. That
-// includes a job that was removed after its last allowed run, unless startOver is set.
+// The result has Ended set if there is no need to create the job: it would be removed at once, or it was
+// removed after its last allowed run and startOver is false.
 func (d *DueTimes) firstDueOfNewJob(job string, def *store.Definition, startOver bool, now time.Time) (out DueAfterPut, err error) {
 	if def.Schedule == "" {
 		return out, nil
@@ -202,8 +208,8 @@ func (d *DueTimes) firstDueOfNewJob(job string, def *store.Definition, startOver
 		return out, err
 	}
 	next, hasNext := sched.Next(now)
-	_, namesRecentDate := sched.LastDate(now.Add(-latePutMax), now)
-	if !hasNext || namesRecentDate {
+	_, explicitDateJustPassed := sched.LastDate(now.Add(-latePutMax), now)
+	if mayRunLate := !hasNext || explicitDateJustPassed; mayRunLate {
 		if out.Next, out.CommandID, err = d.justMissedDue(job, sched, now); err != nil || out.Next != 0 {
 			return out, err
 		}
@@ -214,7 +220,7 @@ func (d *DueTimes) firstDueOfNewJob(job string, def *store.Definition, startOver
 		if !startOver {
 			out.Ended, err = d.wasRemovedAfterMaxRuns(job, def)
 		}
-	case def.RemoveAfter: // it would be removed at once
+	case def.RemoveAfter: // the job asks to be removed after its last due time
 		out.Ended = true
 	default:
 		err = ErrPassed
@@ -222,9 +228,9 @@ func (d *DueTimes) firstDueOfNewJob(job string, def *store.Definition, startOver
 	return out, err
 }
 
-// justMissedDue returns the due time that a job has missed because it is put up to latePutMax too late,
-// 0 if there is none. It is also 0 if a former job with this ID was due then, and so has handled it.
-// With putID as the ID of the command, the job runs once even if all nodes put it.
+// justMissedDue returns the last due time of sched that has passed at most latePutMax ago, so that a job
+// which is deployed a little late still runs. It is 0 if there is none, or if an earlier version of the job
+// has handled it. With putID as the ID of the command, the job runs once even if all nodes create it.
 func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.Time) (due int64, putID []byte, err error) {
 	last, ok := sched.Last(now.Add(-latePutMax), now)
 	fixedDelay := sched.Is(schedule.KindAfter) // counts from now, so it has missed nothing
@@ -258,22 +264,20 @@ func latePutCommandID(r *store.Reader, job string, due int64, newestVersion uint
 }
 
 // wasDueAt reports whether a version of a job has the due time at, and was not replaced before then. A
-// job that is added again must not repeat such a due time. If there is no such version, lastRead is
-// the number of the newest, or 0 if the job has none.
-func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (lastRead uint64, wasDue bool, err error) {
-	var candidate *store.Version // has the due time; the version after it shows when it was replaced
-	err = r.Versions(job, 0, func(n uint64, v *store.Version) (more bool, _ error) {
-		lastRead = n
-		if replacedAt := v.At; candidate != nil && replacedAt >= at.UnixNano()-clockSlack {
-			return false, nil // the candidate lasted long enough
+// job that is added again must not repeat such a due time. If wasDue is false, newestVersion is the
+// job's newest version, 0 if there is none.
+func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newestVersion uint64, wasDue bool, err error) {
+	err = r.Versions(job, 0, func(n uint64, v *store.Version) (more bool, _ error) { // oldest first
+		if writtenBeforeDue := v.At < at.UnixNano()-clockSlack; writtenBeforeDue {
+			wasDue = false // v has replaced the earlier versions in time
 		}
-		candidate = nil
-		if d.versionHasDueTime(job, v, at) {
-			candidate = v
+		if wasDue {
+			return false, nil
 		}
+		newestVersion, wasDue = n, d.versionHasDueTime(job, v, at)
 		return true, nil
 	})
-	return lastRead, candidate != nil, err
+	return newestVersion, wasDue, err
 }
 
 // versionHasDueTime reports whether at is a due time by the schedule of one version of a job. A fixed

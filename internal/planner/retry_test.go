@@ -41,8 +41,8 @@ func storeAhead(t *testing.T) *store.Store {
 func TestRefusedMoveIsRepeated(t *testing.T) {
 	for name, notice := range map[string]func(*clock){
 		"clock set back": func(c *clock) {
-			c.wasSetBack(time.Now().Add(time.Hour).UnixNano())
-			c.wasSetBack(time.Now().UnixNano())
+			c.detectSetBack(time.Now().Add(time.Hour).UnixNano())
+			c.detectSetBack(time.Now().UnixNano())
 		},
 		"other clock ahead": func(c *clock) { c.jobsChangedByFastClock["j"] = true },
 	} {

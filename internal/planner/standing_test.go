@@ -17,10 +17,10 @@ func TestPassedWithoutRecorded(t *testing.T) {
 		from, to, count int64
 	}{
 		{nil, 10, 40, 4},
-		{recordedDueTimes{20 * sec: finalRecord}, 10, 40, 3},
-		{recordedDueTimes{10 * sec: finalRecord, 15 * sec: finalRecord}, 20, 40, 3},
-		{recordedDueTimes{40 * sec: finalRecord, 30 * sec: finalRecord}, 10, 20, 2},
-		{recordedDueTimes{10 * sec: finalRecord, 20 * sec: finalRecord, 30 * sec: finalRecord, 40 * sec: finalRecord}, 0, 0, 0},
+		{recordedDueTimes{20 * sec: mustNotRunAgain}, 10, 40, 3},
+		{recordedDueTimes{10 * sec: mustNotRunAgain, 15 * sec: mustNotRunAgain}, 20, 40, 3},
+		{recordedDueTimes{40 * sec: mustNotRunAgain, 30 * sec: mustNotRunAgain}, 10, 20, 2},
+		{recordedDueTimes{10 * sec: mustNotRunAgain, 20 * sec: mustNotRunAgain, 30 * sec: mustNotRunAgain, 40 * sec: mustNotRunAgain}, 0, 0, 0},
 	} {
 		old := StoredJob{
 			Job: &store.Job{Definition: &store.Definition{Schedule: "@every 10s"}}, State: &store.Schedule{NextDue: 10 * sec}, recorded: c.ahead,

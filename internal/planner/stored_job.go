@@ -57,6 +57,13 @@ func (stored StoredJob) Due() int64 {
 	return stored.State.NextDue
 }
 
+// withScheduleOfMissed returns a copy whose missed due times are counted by sched. Otherwise that
+// schedule is built from the job's versions in the store.
+func (stored StoredJob) withScheduleOfMissed(sched *schedule.Schedule) StoredJob {
+	stored.cachedScheduleOfMissed = sched
+	return stored
+}
+
 // DueTimes decides which due times of a job count when it is put, paused, resumed, deleted or
 // restored: those ahead, and those that have passed without a fire.
 type DueTimes struct {
@@ -116,7 +123,7 @@ func (stored StoredJob) withoutRecorded(span *raftfsm.Span, sched *schedule.Sche
 	first, last := int64(0), int64(0)
 	for at, more := time.Unix(0, span.From), true; more && at.UnixNano() <= span.To; at, more = sched.Next(at) {
 		due := at.UnixNano()
-		if stored.recorded[due] == finalRecord {
+		if stored.recorded[due] == mustNotRunAgain {
 			span.Count--
 			continue
 		}
@@ -154,10 +161,11 @@ func (d *DueTimes) scheduleOfMissed(job string, stored StoredJob, now time.Time)
 // and for a job with a fixed delay, which counts from now. r reads the backup.
 func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st *store.Schedule, now time.Time) (*raftfsm.Span, int64, error) {
 	stored := StoredJob{Job: rec, State: st}
-	var err error
-	if stored.recorded, err = dueTimesFiredAhead(r, job, st, stored.Due()); err != nil {
+	firedAhead, err := dueTimesFiredAhead(r, job, st, stored.Due())
+	if err != nil {
 		return nil, 0, err
 	}
+	stored.recorded = firedAhead // unrecordedSpan leaves these out
 	const countAll = math.MaxUint64
 	def := rec.Definition
 	if def.FixedDelay > 0 || def.Schedule == "" {
@@ -167,11 +175,11 @@ func (d *DueTimes) AfterRestore(r *store.Reader, job string, rec *store.Job, st 
 	if err != nil {
 		return nil, 0, err
 	}
-	// Read the earlier versions from the backup now. Otherwise unrecordedSpan would look for them in the store.
-	if stored.cachedScheduleOfMissed, err = scheduleAcrossEdits(r, d.Schedules, job, rec, stored.Due(), now.UnixNano()); err != nil {
+	scheduleInBackup, err := scheduleAcrossEdits(r, d.Schedules, job, rec, stored.Due(), now.UnixNano())
+	if err != nil {
 		return nil, 0, err
 	}
-	span := d.unrecordedSpan(countAll, job, stored, now, store.Reason_REASON_RESTORE)
+	span := d.unrecordedSpan(countAll, job, stored.withScheduleOfMissed(scheduleInBackup), now, store.Reason_REASON_RESTORE)
 	if next, ok := sched.Next(now); ok {
 		return span, next.UnixNano(), nil
 	}

@@ -105,24 +105,26 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 	fire = emptyFire(id, job, st)
 	late := now-due > misfireAfter || st.CatchingUp
 	fixedDelay, fixedDates := sched.Is(schedule.KindAfter), sched.Is(schedule.KindAt)
-	firstValid := due
 	if late && !fixedDelay && !fixedDates {
-		if firstValid, err = firstValidDue(r, id, st, now); err != nil {
+		validFrom, err := firstValidDue(r, id, st, now)
+		if err != nil {
 			return nil, err
 		}
+		if dueSetByWrongClock := due < validFrom; dueSetByWrongClock {
+			skipAheadTo(fire, sched, due, validFrom)
+			return fire, nil
+		}
 	}
-	editedSinceDue := sched.HasFormer()
+	editedSinceDue := sched.HasFormer() // only then does sched include a former schedule
+	runsAsScheduled := !editedSinceDue && (!late || fixedDates)
 	switch {
-	case firstValid > due: // a wrong clock has set the due time: move on and run nothing
-		fire.NextDue = nextAfter(sched, firstValid-1) // at or after firstValid
-		keepExistingExecutions(fire, due)
 	case fixedDelay: // no next due time: the end of the execution sets it
 		at, err := firstWithoutRecord(r, id, st, due) // after a clock was set back, an earlier run may occupy due
 		if err != nil {
 			return nil, err
 		}
 		fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
-	case !editedSinceDue && (!late || fixedDates):
+	case runsAsScheduled:
 		fireOnTime(fire, id, sched, due)
 	default: // missed, or edited since: decide for each due time up to now
 		recorded, err := dueTimesWithRecord(r, sched, id, st, due, now)
@@ -132,6 +134,13 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 		catchUp(fire, sched, job.Definition, st, recorded, now)
 	}
 	return fire, nil
+}
+
+// skipAheadTo makes a Fire move a job from due to its first due time at or after target. The due times
+// between get no run and no record. Executions that exist for them stay.
+func skipAheadTo(fire *raftfsm.Fire, sched *schedule.Schedule, due, target int64) {
+	fire.NextDue = nextAtOrAfter(sched, target)
+	keepExistingExecutions(fire, due)
 }
 
 // emptyFire returns a Fire command without runs or a next due time. It has the values that the
@@ -161,7 +170,7 @@ type recordKind uint8
 const (
 	noRecord      recordKind = iota
 	wronglyMissed            // a fast clock has recorded it as missed, so it may still run
-	finalRecord              // it must not run again
+	mustNotRunAgain
 )
 
 // firedAheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
@@ -184,7 +193,7 @@ func dueTimesFiredAhead(r *store.Reader, job string, st *store.Schedule, first i
 			if out == nil {
 				out = recordedDueTimes{}
 			}
-			out[x.Due] = finalRecord
+			out[x.Due] = mustNotRunAgain
 		}
 		return true, nil
 	})
