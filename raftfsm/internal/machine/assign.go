@@ -25,25 +25,25 @@ func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) er
 }
 
 // findNodeOrQueue gives an execution to a node with free capacity. If there is none, or if others are
-// queued already, the execution is queued, too. Each queue is for executions that ask the same of a
-// node, such as a handler or labels.
+// queued already, it queues the execution. Executions that need the same of a node share a queue, which is
+// named after those needs, such as "handler:mail".
 func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) error {
-	needs := encodeNodeNeeds(job.definition(), x)
-	queue := store.QueueName(needs, job.id, exec)
-	if e.m.waitingForNode[queue] == 0 {
-		if node := e.chooseNode(parseNodeNeeds(needs), job.preferredNode()); node != "" {
+	queue := encodeNodeNeeds(job.definition(), x)
+	nameOrHash := store.QueueName(queue, job.id, exec) // a hash if the three are too long for one store key
+	if e.m.waitingForNode[nameOrHash] == 0 {
+		if node := e.chooseNode(parseNodeNeeds(queue), job.preferredNode()); node != "" {
 			return e.assign(job, exec, x, node)
 		}
 	}
 	if err := e.reserveStart(job, x); err != nil { // while it waits, it counts against the job's rate limit
 		return err
 	}
-	e.m.waitingForNode[queue]++
-	if queue != needs { // the text is too long for a name, so the name is its hash
-		e.m.hashedQueues[queue] = needs
+	e.m.waitingForNode[nameOrHash]++
+	if isHash := nameOrHash != queue; isHash {
+		e.m.hashedQueues[nameOrHash] = queue
 	}
 	e.m.totalWaitingForNode++
-	return e.enqueue(job, exec, x, needs, waitsForNode)
+	return e.enqueue(job, exec, x, queue, waitsForNode)
 }
 
 // preferredNode returns the node where a sticky job ran last, and "" for other jobs.
@@ -72,7 +72,7 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 	if err := e.insertIntoQueue(w); err != nil {
 		return err
 	}
-	if err := e.putActive(job, exec, x); err != nil {
+	if err := e.putInActiveIndex(job, exec, x); err != nil {
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)
@@ -90,16 +90,16 @@ func setQueuePosition(x *store.Execution, queue string, rank int64) { x.Class, x
 // clearQueuePosition notes in an execution's record that it is in no queue.
 func clearQueuePosition(x *store.Execution) { setQueuePosition(x, "", 0) }
 
-// fullQueueName returns the name of the queue that an execution waits in, such as "handler:mail". The
+// unhashedQueueName returns the name of the queue that an execution waits in, such as "handler:mail". The
 // store's keys have a hash instead if the name is too long.
-func fullQueueName(x *store.Execution) string { return x.Class }
+func unhashedQueueName(x *store.Execution) string { return x.Class }
 
 // queueOf returns the name under which the queue of an entry is stored.
 func queueOf(w store.WaitingEntry) string { return w.Class }
 
 // waitingEntry is an execution's entry in the queue that it waits in.
 func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
-	queue := store.QueueName(fullQueueName(x), job, exec)
+	queue := store.QueueName(unhashedQueueName(x), job, exec)
 	return store.WaitingEntry{Class: queue, Rank: x.Rank, Job: job, Exec: exec}
 }
 
@@ -146,7 +146,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	}
 	e.eff.Assigned = append(e.eff.Assigned, command.Assignment{Job: job.id, Exec: exec, Execution: x, Record: job.record, Payload: payload})
 	e.report(command.ExecutionAssigned, job.id, exec, x)
-	if err := e.putActive(job, exec, x); err != nil {
+	if err := e.putInActiveIndex(job, exec, x); err != nil {
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)
@@ -205,14 +205,14 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 	}
 	w := waitingEntry(job.id, exec, x)
 	e.countDequeued(x.Wait, queueOf(w))
-	dropLongQueueName(x, queueOf(w))
+	shrinkDequeuedRecord(x, queueOf(w))
 	return e.tx.DeleteWaiting(w)
 }
 
-// dropLongQueueName saves space in the record of an execution that has left a queue. It clears the
+// shrinkDequeuedRecord saves space in the record of an execution that has left a queue. It clears the
 // queue's name if that is so long that storedName is only its hash.
-func dropLongQueueName(x *store.Execution, storedName string) {
-	if storedName != fullQueueName(x) {
+func shrinkDequeuedRecord(x *store.Execution, storedName string) {
+	if storedName != unhashedQueueName(x) {
 		setQueuePosition(x, "", x.Rank)
 	}
 }
@@ -255,10 +255,10 @@ func (e *entry) startQueued() error {
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
-		if err := e.startWaitingAtKeys(); err != nil {
+		if err := e.advanceKeyQueues(); err != nil {
 			return err
 		}
-		if err := e.startWaitingForNodes(); err != nil {
+		if err := e.assignQueuedExecutions(); err != nil {
 			return err
 		}
 		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0
@@ -268,9 +268,9 @@ func (e *entry) startQueued() error {
 	}
 }
 
-// startWaitingForNodes gives free capacity on nodes to queued executions, in the order of waiting time and
+// assignQueuedExecutions gives free capacity on nodes to queued executions, in the order of waiting time and
 // priority. If the entry reaches its limit, the next entry does the rest.
-func (e *entry) startWaitingForNodes() error {
+func (e *entry) assignQueuedExecutions() error {
 	if e.m.totalWaitingForNode == 0 {
 		return nil
 	}
@@ -288,11 +288,11 @@ func (e *entry) startWaitingForNodes() error {
 		if !e.hasFreeNode(e.m.nodeNeedsOfQueue(queueOf(w))) {
 			continue // earlier ones have filled the nodes that can run it
 		}
-		postponed, err := e.tryOrPostpone(w, func() error { return e.assignQueued(w) })
+		postponed, err := e.tryOrPostponeIfTooBig(w, func() error { return e.assignQueued(w) })
 		if err != nil {
 			return err
 		}
-		if postponed { // its record grew too large; the next log entry uses the capacity for another
+		if postponed { // its capacity is still free for another execution
 			e.continueInNextEntry()
 		}
 	}
@@ -337,22 +337,31 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	if x == nil || x.Wait != waitsForNode {
 		return fmt.Errorf("queued execution %s:%s does not wait", w.Job, w.Exec)
 	}
-	needsWhenQueued := fullQueueName(x)
 	switch {
 	case job.deletedSince(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case e.pastStartDeadline(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	case encodeNodeNeeds(job.definition(), x) != needsWhenQueued:
+	case nodeNeedsChanged(job.definition(), x):
 		err = e.requeue(job, w.Exec, x)
 	default:
-		err = e.assignIfRateAllows(job, w.Exec, x, parseNodeNeeds(needsWhenQueued))
+		err = e.assignIfRateAllows(job, w.Exec, x, queuedNodeNeeds(x))
 	}
 	if err != nil {
 		return err
 	}
 	e.countWork(x)
 	return e.saveAndReleaseJob(job)
+}
+
+// queuedNodeNeeds returns what an execution that waits for a node asks of it, such as a handler. The name
+// of its queue encodes that.
+func queuedNodeNeeds(x *store.Execution) nodeNeeds { return parseNodeNeeds(unhashedQueueName(x)) }
+
+// nodeNeedsChanged reports whether def asks for another kind of node than the one that x is queued for.
+// The name of a queue encodes what its executions need of a node, such as "handler:mail".
+func nodeNeedsChanged(def *store.Definition, x *store.Execution) bool {
+	return encodeNodeNeeds(def, x) != unhashedQueueName(x)
 }
 
 // searchStarts has, for each queue, a position before which there is no execution. Searches start there.

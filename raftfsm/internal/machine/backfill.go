@@ -40,7 +40,7 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	}
 	e.growEventBuffer(len(c.Due))
 	total := uint64(0)
-	job.keepDuringCommand() // it may look finished while the overlap policy replaces its executions
+	job.suspendAutoRemoval() // a job with RemoveAfter may look finished while the overlap policy replaces its executions
 	for i, due := range c.Due {
 		newExecution := func() *store.Execution {
 			return &store.Execution{
@@ -55,7 +55,7 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 		total += created
 	}
 	if progress != nil {
-		if err := e.noteCreated(job, progress.Number, c.Due, total); err != nil {
+		if err := e.addToBackfillProgress(job, progress.Number, c.Due, total); err != nil {
 			return nil, err
 		}
 	}
@@ -87,18 +87,18 @@ func (e *entry) backfillProgress(job *jobState, id string) (*store.BackfillCount
 	return all[i], nil
 }
 
-// noteCreated adds n new executions to the progress record of their backfill, and drops a record that
-// is still empty. It reads the record again, because the overlap policy may have ended some of them.
-func (e *entry) noteCreated(job *jobState, number uint64, due []int64, n uint64) error {
-	progress, err := e.tx.Backfill(job.id, number)
+// addToBackfillProgress adds newly created executions and their due times to the progress record of a
+// backfill. If the backfill has created none so far, it deletes the record.
+func (e *entry) addToBackfillProgress(job *jobState, backfillNumber uint64, due []int64, created uint64) error {
+	progress, err := e.tx.Backfill(job.id, backfillNumber) // the caller's copy lacks executions that ended at once
 	if err != nil {
 		return err
 	}
 	isNew := progress.Created == 0
-	if isNew && n == 0 {
-		return e.tx.DeleteBackfill(job.id, number)
+	if isNew && created == 0 {
+		return e.tx.DeleteBackfill(job.id, backfillNumber)
 	}
-	progress.Created += n
+	progress.Created += created
 	progress.First, progress.Last = min(progress.First, slices.Min(due)), max(progress.Last, slices.Max(due))
 	if err := e.tx.PutBackfill(job.id, progress); err != nil || !isNew {
 		return err
@@ -237,16 +237,19 @@ func (e *entry) listBackfilled(job *jobState, progress *store.BackfillCount, fro
 		if due, _ := store.KeyDue(exec); due > progress.Last {
 			return false, nil
 		}
-		wanted := x.Backfill == progress.Number && x.Status == store.Status_STATUS_PENDING
 		read++
-		commandIsFull := read > indexReadMax || len(found) == command.MaxRecordsPerCommand
-		if commandIsFull || wanted && !e.countWorkIfFits(x) {
+		if read > indexReadMax || len(found) == command.MaxRecordsPerCommand {
 			next = exec
 			return false, nil
 		}
-		if wanted {
-			found = append(found, exec)
+		if x.Backfill != progress.Number || !isUnfinished(x) {
+			return true, nil
 		}
+		if !e.tryReserveBudget(x) {
+			next = exec
+			return false, nil
+		}
+		found = append(found, exec)
 		return true, nil
 	})
 	return found, next, err

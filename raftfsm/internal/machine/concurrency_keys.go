@@ -154,13 +154,13 @@ func (e *entry) scheduleKeyRecheck(key string) error {
 	return e.tx.putKeyState(key, keyRecord)
 }
 
-// startWaitingAtKeys gives free slots of concurrency keys to the executions that wait for them, in queue
+// advanceKeyQueues gives free slots of concurrency keys to the executions that wait for them, in queue
 // order. If the log entry reaches its limit, the next one does the rest.
 //
 // It looks only at keys for which something has changed (keysToRecheck). That set is not stored, so a
 // restarted node looks at all keys. It still gets the same result as the other nodes: at an unchanged
 // key, the stored state allows no start, whatever the time is.
-func (e *entry) startWaitingAtKeys() error {
+func (e *entry) advanceKeyQueues() error {
 	for _, key := range slices.Sorted(maps.Keys(e.m.keysToRecheck)) {
 		for moved := true; moved; {
 			if e.atLimit() {
@@ -191,19 +191,19 @@ func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 	}
 	for _, head := range heads {
 		var blocker keyBlocker
-		postponed, err := e.tryOrPostpone(head, func() (err error) {
+		postponed, err := e.tryOrPostponeIfTooBig(head, func() (err error) {
 			blocker, err = e.startQueuedAtKey(key, head)
 			return err
 		})
-		switch {
-		case err != nil:
+		if err != nil {
 			return false, err
-		case postponed, blocker == notBlocked:
-			return true, nil
-		case blocker == blockedByRate:
-			return false, nil // the next start belongs to this head; letting the second pass could starve it
 		}
-		// This head lacks a slot. The head of the queue for the rate has one already.
+		if leftQueue := postponed || blocker == notBlocked; leftQueue {
+			return true, nil
+		}
+		if blocker == blockedByRate { // the next start is this head's; the other head may pass only one that lacks a slot
+			return false, nil
+		}
 	}
 	return false, nil
 }
@@ -251,13 +251,13 @@ func (e *entry) advanceFromKeyQueue(job *jobState, exec string, x *store.Executi
 	}
 	blocker, err := e.tryTakeSlot(job, x)
 	if blocker == blockedByRate && err == nil {
-		err = e.blockUntilAllowed(job.definition(), x)
+		err = e.scheduleRateRecheck(job.definition(), x)
 	}
 	if err != nil || blocker != notBlocked {
 		return blocker, err
 	}
-	// Check the deadline only now. A restarted node retries all keys, and the other nodes do not, so
-	// ending a blocked execution would make their states differ.
+	// The deadline comes second, because checking a blocked execution must not change it: a node that has
+	// restarted makes extra checks, and its state must stay equal to that of the others.
 	if e.pastStartDeadline(x) {
 		return notBlocked, e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}

@@ -101,7 +101,7 @@ func derive(r records) (d derived, err error) {
 	if err != nil {
 		return d, err
 	}
-	if err := d.readFollowers(r); err != nil {
+	if err := d.readFollowRules(r); err != nil {
 		return d, err
 	}
 	return d, d.readQueues(r)
@@ -136,12 +136,12 @@ func (d *derived) readQueues(r records) error {
 	if err != nil {
 		return err
 	}
-	return d.readHashedQueues(r)
+	return d.resolveHashedQueueNames(r)
 }
 
-// readHashedQueues finds the full names of the queues that are stored under a hash, because the name is
+// resolveHashedQueueNames finds the full names of the queues that are stored under a hash, because the name is
 // too long for a key. Each execution in such a queue has the full name in its record.
-func (d *derived) readHashedQueues(r records) error {
+func (d *derived) resolveHashedQueueNames(r records) error {
 	for queue := range d.waitingForNode {
 		if !store.IsLongQueue(queue) {
 			continue
@@ -154,7 +154,7 @@ func (d *derived) readHashedQueues(r records) error {
 		if x == nil {
 			return fmt.Errorf("queued execution %s:%s %w", first.Job, first.Exec, errNoRecord)
 		}
-		d.hashedQueues[queue] = fullQueueName(x)
+		d.hashedQueues[queue] = unhashedQueueName(x)
 	}
 	return nil
 }

@@ -35,7 +35,7 @@ func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Exec
 	if err := e.writeEnd(job, exec, x, status, reason); err != nil || !wasIndexed {
 		return err
 	}
-	return e.removeActive(job, exec, x)
+	return e.removeFromActiveIndex(job, exec, x)
 }
 
 // stopWaiting removes an execution from where it is: a queue, the due index, the buffer of its job,
@@ -105,7 +105,8 @@ func (e *entry) scheduleAfterDelay(job *jobState, x *store.Execution) error {
 	return e.startFixedDelay(job)
 }
 
-// startFixedDelay makes a job due one fixed delay from now, unless its schedule ends before that.
+// startFixedDelay makes a job due one fixed delay from now, unless its schedule ends before that or it has
+// reached MaxRuns. For a paused job, it only saves that time for the resume.
 func (e *entry) startFixedDelay(job *jobState) error {
 	def := job.definition()
 	next := e.now + def.FixedDelay
@@ -115,7 +116,7 @@ func (e *entry) startFixedDelay(job *jobState) error {
 		return nil
 	}
 	if job.state.Paused {
-		job.state.PausedDue = next // kept for the resume
+		job.state.PausedDue = next
 		return nil
 	}
 	return e.setNextDue(job, next)
@@ -135,9 +136,10 @@ func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
 // startNextAfterEnd starts the buffered executions that no longer have to wait after another one has
 // ended. wasBoundToNode says that the ended one was for a single node. An idle job may be removed.
 func (e *entry) startNextAfterEnd(job *jobState, wasBoundToNode bool) error {
-	// An execution that is bound to one node does not wait for those on other nodes.
-	if job.state.Active > 0 && !wasBoundToNode && !job.buffersPerNode() {
-		return nil // all buffered executions still have to wait
+	// One that is bound to a node may start while the job is still active on other nodes.
+	bufferedMayStart := job.state.Active == 0 || wasBoundToNode || job.hasNodeBoundBuffered()
+	if !bufferedMayStart {
+		return nil
 	}
 	if job.exists() {
 		if err := e.startBuffered(job); err != nil {
@@ -152,9 +154,9 @@ func (e *entry) startNextAfterEnd(job *jobState, wasBoundToNode bool) error {
 }
 
 // removeIfDone deletes a job with RemoveAfter, once it has no further due time and no unfinished
-// execution. It does nothing while a command still works on the job (deferRemoval).
+// execution. It does nothing while a command still works on the job (autoRemovalSuspended).
 func (e *entry) removeIfDone(job *jobState) error {
-	if job.deferRemoval || !job.exists() || !job.definition().RemoveAfter {
+	if job.autoRemovalSuspended || !job.exists() || !job.definition().RemoveAfter {
 		return nil
 	}
 	scheduleEnded := job.state.Exhausted && job.state.NextDue == 0
@@ -164,10 +166,10 @@ func (e *entry) removeIfDone(job *jobState) error {
 	return e.markDeleted(job)
 }
 
-// removeIfDoneAfterCommand is removeIfDone for the last step of a command, where keepDuringCommand no
+// removeIfDoneAfterCommand is removeIfDone for the last step of a command, where suspendAutoRemoval no
 // longer applies.
 func (e *entry) removeIfDoneAfterCommand(job *jobState) error {
-	job.deferRemoval = false
+	job.autoRemovalSuspended = false
 	return e.removeIfDone(job)
 }
 

@@ -130,10 +130,10 @@ func (e *entry) writeAuditRecord(job *jobState, c command.Change) error {
 	})
 }
 
-// pruneChanges removes up to limit old records of who changed a job. anyLeft reports whether records
+// pruneAuditRecords removes up to limit old records of who changed a job. anyLeft reports whether records
 // may be left. It does not stop at the first recent record, because a clock that ran ahead can put
 // them out of order.
-func (e *entry) pruneChanges(job string, isOld func(*store.JobChange) bool, limit int) (removed int, anyLeft bool, err error) {
+func (e *entry) pruneAuditRecords(job string, isOld func(*store.JobChange) bool, limit int) (removed int, anyLeft bool, err error) {
 	if e.belowLevel(command.Level4) { // there are no such records yet
 		return 0, false, nil
 	}

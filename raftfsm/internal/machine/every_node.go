@@ -81,7 +81,7 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 	}
 	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
-	job.state.Rows++ // counts the job's records
+	job.countNewRecord()
 	e.report(command.ExecutionCreated, job.id, base, x)
 	return e.writeEnd(job, base, x, status, reason)
 }
@@ -122,9 +122,9 @@ func (job *jobState) countBuffered(boundNode string) (n int) {
 // mayShareNode reports whether executions for two nodes may be on the same one; "" is any node.
 func mayShareNode(target, other string) bool { return target == "" || other == "" || target == other }
 
-// buffersPerNode reports whether a buffered execution is for one node. It does not wait for
+// hasNodeBoundBuffered reports whether a buffered execution is for one node. It does not wait for
 // executions on other nodes.
-func (job *jobState) buffersPerNode() bool {
+func (job *jobState) hasNodeBoundBuffered() bool {
 	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return boundNodeOf(exec) != "" })
 }
 

@@ -20,6 +20,9 @@ const (
 	indexReadSize = 4 << 20
 )
 
+// failureIndexProgress is the stored position up to which the index of failures is built.
+type failureIndexProgress = store.FailureIndex
+
 // failureOf returns the entry that the index of failures has for an execution.
 func failureOf(job, exec string, x *store.Execution) store.Failure {
 	return store.Failure{Status: x.Status, Due: x.Due, Job: job, Exec: exec}
@@ -63,12 +66,12 @@ func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error)
 	if e.m.loading != nil { // a backup is being restored
 		return &command.Result{Code: command.Code_CODE_BUSY}, nil
 	}
-	progress, err := e.tx.FailureIndex()
+	progress, err := e.tx.FailureIndex() // how far the index is built
 	if err != nil || progress.GetComplete() {
 		return &command.Result{}, err
 	}
 	if progress == nil {
-		progress = &store.FailureIndex{}
+		progress = &failureIndexProgress{}
 	}
 	limit := indexReadMax
 	if c.Limit > 0 {
@@ -76,7 +79,7 @@ func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error)
 	}
 	var found []store.Failure
 	read, size := 0, 0
-	next := &store.FailureIndex{Complete: true}
+	newProgress := &failureIndexProgress{Complete: true}
 	err = e.tx.AllExecutions(progress.Job, progress.Execution, func(job, exec string, x *store.Execution) (bool, error) {
 		read++
 		size += proto.Size(x)
@@ -86,7 +89,7 @@ func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error)
 		if read < limit && size < indexReadSize && len(found) < command.MaxRecordsPerCommand {
 			return true, nil
 		}
-		next = &store.FailureIndex{Job: job, Execution: exec}
+		newProgress = &failureIndexProgress{Job: job, Execution: exec}
 		return false, nil
 	})
 	if err != nil {
@@ -97,7 +100,7 @@ func (e *entry) indexFailures(c *command.IndexFailures) (*command.Result, error)
 			return nil, err
 		}
 	}
-	return &command.Result{Changed: true}, e.tx.PutFailureIndex(next)
+	return &command.Result{Changed: true}, e.tx.PutFailureIndex(newProgress)
 }
 
 // restartFailureIndex has the index of failures begin again. The ledger is empty, and a backup that

@@ -85,7 +85,7 @@ func checkToken(x *store.Execution, token uint64) *command.Result {
 // isCurrentAttempt reports whether the attempt with a token is the newest of its execution, and has
 // not ended.
 func isCurrentAttempt(x *store.Execution, token uint64) bool {
-	return x != nil && x.Status == store.Status_STATUS_PENDING && x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token
+	return x != nil && isUnfinished(x) && x.Wait == store.Wait_WAIT_ASSIGNED && x.Token == token
 }
 
 // fenced is the answer to an attempt that is not the newest any more.
@@ -157,7 +157,7 @@ func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int
 	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
 		return err
 	}
-	if err := e.putActive(job, exec, x); err != nil {
+	if err := e.putInActiveIndex(job, exec, x); err != nil {
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)

@@ -22,18 +22,18 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err != nil || early {
 		return &command.Result{Code: command.Code_CODE_BUSY}, err
 	}
-	job.keepDuringCommand() // a job with RemoveAfter must stay until its next due time is known
+	job.suspendAutoRemoval() // a job with RemoveAfter must stay until its next due time is known
 	if err := e.clearNextDue(job); err != nil {
 		return nil, err
 	}
 	if err := e.recordRangesNotRun(job, c); err != nil {
 		return nil, err
 	}
-	hadAllRuns, err := e.fireRuns(job, c.Runs)
+	reachedMaxRuns, err := e.fireRuns(job, c.Runs)
 	if err != nil {
 		return nil, err
 	}
-	if err := e.advanceSchedule(job, c, hadAllRuns); err != nil {
+	if err := e.advanceSchedule(job, c, reachedMaxRuns); err != nil {
 		return nil, err
 	}
 	if err := e.removeIfDoneAfterCommand(job); err != nil {
@@ -42,25 +42,27 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// isStaleFire reports whether the job has changed since the planner read it to make a Fire.
+// isStaleFire reports whether a Fire must be refused: the job has changed since the planner read it, or
+// has nothing to fire.
 func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 	if !job.exists() || job.generation() != c.Generation || job.version() != c.Version {
 		return true
 	}
-	// Withdrawn counts the executions that were removed before their start. The planner may have seen
-	// them.
-	if job.state.Paused || job.state.NextDue != c.ExpectDue || job.state.Withdrawn != c.BaseWithdrawn {
+	executionDeletedSince := job.state.Withdrawn != c.BaseWithdrawn
+	if job.state.Paused || job.state.NextDue != c.ExpectDue || executionDeletedSince {
 		return true
 	}
-	// A job without a due time has nothing to fire, but may get one after the clock was set back.
-	return c.ExpectDue == 0 && !e.setsFirstDue(job, c)
+	hasNoDueTime := job.state.NextDue == 0
+	return hasNoDueTime && !e.restoresDueAfterClockSetBack(job, c)
 }
 
-// recordRangesNotRun records the ranges of due times that a Fire command does not run, such as missed
-// ones.
+// recordRangesNotRun records the ranges of due times (c.Spans) that a Fire command does not run, such as
+// missed ones.
 func (e *entry) recordRangesNotRun(job *jobState, c *command.Fire) error {
-	if len(c.Spans) > 0 { // they omit due times that have an execution, so those executions must stay
-		if err := e.keepExecutionsAlreadyDue(job); err != nil {
+	// The ranges omit due times that have an execution. A recall after an edit or pause could still
+	// delete such an execution, and leave its due time without a record.
+	if len(c.Spans) > 0 {
+		if err := e.dropRecallsOfDueExecutions(job); err != nil {
 			return err
 		}
 	}
@@ -87,10 +89,10 @@ func (e *entry) isClockCorrection(span *command.Span) bool {
 	return span.Status == store.Status_STATUS_UNSPECIFIED && e.usesLevel(command.Level3)
 }
 
-// setsFirstDue reports whether a fire runs nothing, and gives a due time to a job that has none. That
-// is how the planner corrects a schedule after the clock was set back. Releases below feature level 4
-// refuse such a fire.
-func (e *entry) setsFirstDue(job *jobState, c *command.Fire) bool {
+// restoresDueAfterClockSetBack reports whether a fire runs nothing, and gives a due time to a job that has
+// none. That is how the planner corrects a schedule after the clock was set back. Releases below feature
+// level 4 refuse such a fire.
+func (e *entry) restoresDueAfterClockSetBack(job *jobState, c *command.Fire) bool {
 	return e.usesLevel(command.Level4) && c.NextDue != 0 && len(c.Runs) == 0 &&
 		(job.definition().FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
 }
@@ -106,35 +108,39 @@ func hasRunBeforeSpan(last int64, span *command.Span, runs []*command.Run) bool 
 	return false
 }
 
-// advanceSchedule sets a job's next due time after a Fire command, or notes that none is left
-// (Exhausted). hadAllRuns says that the job has reached MaxRuns.
-//
-// A job with a fixed delay gets its next due time when its execution ends. It gets it here only if the
-// command runs nothing.
-func (e *entry) advanceSchedule(job *jobState, c *command.Fire, hadAllRuns bool) error {
+// advanceSchedule sets a job's next due time after a Fire command, or notes that none is left (Exhausted).
+func (e *entry) advanceSchedule(job *jobState, c *command.Fire, reachedMaxRuns bool) error {
 	if job.definition().FixedDelay > 0 {
-		switch {
-		case hadAllRuns:
-			job.state.Exhausted = true
-			return e.clearNextDue(job)
-		case len(c.Runs) == 0 && e.usesLevel(command.Level4): // older releases in the cluster ignore such a Fire
-			job.state.Exhausted = false
-			return e.setNextDue(job, c.NextDue)
-		}
-		return nil
+		return e.advanceFixedDelay(job, c, reachedMaxRuns)
 	}
 	next := c.NextDue
-	if hadAllRuns { // the job has reached MaxRuns
+	if reachedMaxRuns {
 		next = 0
 	}
-	job.state.CatchingUp = c.CatchingUp && next != 0 // more missed due times are left
-	if job.state.CatchingUp {
-		job.state.CaughtUp += uint64(len(c.Runs)) // the planner limits how many of them run late
+	if moreMissedTimes := c.CatchingUp && next != 0; moreMissedTimes {
+		job.continueCatchUp(len(c.Runs))
 	} else {
-		job.state.CaughtUp = 0
+		job.endCatchUp()
 	}
 	job.state.Exhausted = next == 0
 	return e.setNextDue(job, next)
+}
+
+// advanceFixedDelay updates the next due time of a job with a fixed delay after a Fire command. A command
+// without runs only sets that time.
+func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns bool) error {
+	if reachedMaxRuns {
+		job.state.Exhausted = true
+		return e.clearNextDue(job)
+	}
+	if len(c.Runs) > 0 { // the delay begins when the run ends
+		return nil
+	}
+	if e.belowLevel(command.Level4) { // older releases in the cluster do not use c.NextDue
+		return nil
+	}
+	job.state.Exhausted = false
+	return e.setNextDue(job, c.NextDue)
 }
 
 // tooEarly reports whether the planner has to send a Fire again later, because its outcome is still
@@ -197,8 +203,7 @@ func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
 	base := store.ScheduledKey(due, job.generation())
 	if mayHaveRecordPerNode(job, due) {
 		return e.hasRecord(job, base, func(_ string, x *store.Execution) bool {
-			unfinished := x.Status == store.Status_STATUS_PENDING // some nodes may be done while others run
-			return unfinished && wasRecalled(x)
+			return isUnfinished(x) && wasRecalled(x) // some nodes may be done while others run
 		})
 	}
 	x, err := e.tx.Execution(job.id, base)
@@ -211,9 +216,9 @@ func mayHaveRecordPerNode(job *jobState, due int64) bool {
 	return job.definition().EveryNode || dueNearLastEdit(job, due)
 }
 
-// fireRuns creates the executions of due times, until the job reaches MaxRuns. hadAllRuns reports
+// fireRuns creates the executions of due times, until the job reaches MaxRuns. reachedMaxRuns reports
 // whether it has.
-func (e *entry) fireRuns(job *jobState, runs []*command.Run) (hadAllRuns bool, err error) {
+func (e *entry) fireRuns(job *jobState, runs []*command.Run) (reachedMaxRuns bool, err error) {
 	for _, run := range runs {
 		if job.reachedMaxRuns() {
 			return true, nil
@@ -278,35 +283,38 @@ func (e *entry) recordRange(job *jobState, c *command.Span) error {
 }
 
 // recordNewRange writes one new record for a range of due times that do not run. Its key is made from the
-// first due time. If that has a record already, the range leaves it out. The state machine cannot compute
-// the next due time, so the range then begins a nanosecond later.
+// start of the range.
 func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
-	from, count := c.From, c.Count
-	exec := store.ScheduledKey(from, job.state.Generation)
-	for {
-		old, err := e.tx.Execution(job.id, exec)
-		if err != nil {
-			return err
-		}
-		if old == nil {
-			break
-		}
-		if count == 1 {
-			return nil // no due time is left
-		}
-		from, count = from+1, count-1 // the range begins after it
-		exec = store.ScheduledKey(from, job.state.Generation)
+	exec, from, count, err := e.findFreeRangeKey(job, c)
+	if err != nil || count == 0 {
+		return err
 	}
 	x := &store.Execution{
 		Generation: job.state.Generation, Version: job.version(), Due: from,
 		Status: c.Status, Reason: c.Reason, CreatedAt: e.now, EndedAt: e.now,
 		RangeTo: c.To, RangeCount: count, RangeMore: c.More, // More: the count is only a lower bound
 	}
-	job.state.Rows++ // counts the job's records
+	job.countNewRecord()
 	job.state.LastRange = exec
 	job.revisitInRetention(exec) // retention's scan may have passed this key already
 	e.reportRunsNotMade(job.id, exec, x, count)
 	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// findFreeRangeKey returns an unused ledger key for a range of due times, with the start and size of what
+// is left of the range. count is 0 if nothing is left.
+//
+// Each key that is taken counts as one due time that is recorded already. The range then starts a
+// nanosecond later, because the state machine cannot compute due times. That key may be taken, too, by an
+// earlier range that was moved in this way.
+func (e *entry) findFreeRangeKey(job *jobState, c *command.Span) (exec string, from int64, count uint64, err error) {
+	for from, count = c.From, c.Count; count > 0; from, count = from+1, count-1 {
+		exec = store.ScheduledKey(from, job.state.Generation)
+		if taken, err := e.tx.Execution(job.id, exec); err != nil || taken == nil {
+			return exec, from, count, err
+		}
+	}
+	return "", 0, 0, nil
 }
 
 // While a clock runs ahead, due times that are still to come are recorded as missed. When it is

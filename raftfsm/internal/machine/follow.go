@@ -22,13 +22,13 @@ const (
 	notifiedBytesMax = 256 << 10
 )
 
-// endBytesMax limits the record of an end. An output that does not fit is left out.
-const endBytesMax = store.MaxRecord / 2
+// noticeBytesMax limits the record of a notice. An output that does not fit is left out.
+const noticeBytesMax = store.MaxRecord / 2
 
-// queueForFollowers queues the end of an execution for the jobs that follow it (Job.Follow), if there are
-// any. An execution that never ran does not count. After a redrive it counts again.
+// queueForFollowers queues a notice that x has ended for the jobs that run after its job (Job.Follow), if
+// there are any. There is no notice if x has had no attempt since its creation or last redrive.
 func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution) error {
-	hasRun := x.Attempts > x.AttemptsBeforeRedrive // attempts before the last redrive do not count
+	hasRun := x.Attempts > x.AttemptsBeforeRedrive
 	if len(e.m.followers.current) == 0 || !hasRun {
 		return nil
 	}
@@ -36,19 +36,20 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 	if err != nil {
 		return err
 	}
-	// The end gets the next sequence number, but uses it up only if some job follows it.
-	end := &store.FollowNotice{Labels: labels, Parent: &endedExecution{
+	ended := &endedExecution{
 		Job: job.id, Execution: exec, Status: x.Status, Reason: x.Reason, Error: x.Error, Output: x.Output, Truncated: x.Truncated,
-		EndedAt: x.EndedAt, Depth: x.Depth, Sequence: e.applied.Sequence + 1,
-	}}
-	if !e.m.followers.isFollowed(end) {
+		EndedAt: x.EndedAt, Depth: x.Depth,
+		Sequence: e.applied.Sequence + 1, // provisional, for isFollowed: after the start of every rule
+	}
+	notice := &store.FollowNotice{Labels: labels, Parent: ended}
+	if !e.m.followers.isFollowed(notice) {
 		return nil
 	}
-	if p := end.Parent; proto.Size(end) > endBytesMax { // each following job stores a copy, so keep it small
-		p.Output, p.Truncated, p.Error = nil, true, clip(p.Error, errorKept)
+	if proto.Size(notice) > noticeBytesMax { // each following job stores a copy, so keep it small
+		ended.Output, ended.Truncated, ended.Error = nil, true, clip(ended.Error, errorKept)
 	}
-	end.Parent.Sequence = e.nextSequence()
-	e.ends = append(e.ends, end)
+	ended.Sequence = e.nextSequence() // only a notice that is needed uses up a number
+	e.newNotices = append(e.newNotices, notice)
 	return nil
 }
 
@@ -63,73 +64,77 @@ func (e *entry) labelsOf(job *jobState) ([]*store.Label, error) {
 
 // notification collects the ends for each follower, so that an entry changes each of them once.
 type notification struct {
-	e              *entry
-	endsByFollower map[*follower][]*endedExecution
+	e               *entry
+	endedRunsByRule map[*followRule][]*endedExecution
 }
 
-// notifyFollowers creates executions for the jobs that run after other jobs (followers, see
-// Job.Follow), now that executions of those have ended. Ends that earlier log entries have left come
-// first. What exceeds the limits waits for the next entry. Once no end is left, it forgets the jobs
-// that have stopped following.
+// notifyFollowers creates executions for the jobs that run after other jobs (Job.Follow), from the notices
+// of ended executions. What exceeds the limits waits for the next log entry. Once no notice is left, it
+// removes the rules of jobs that have stopped following.
 func (e *entry) notifyFollowers() error {
-	if e.m.firstPendingNotice == 0 && len(e.ends) == 0 { // no ends, from earlier entries or this one
+	if !e.hasPendingNotices() {
 		return e.removeClosedFollowRules()
 	}
-	t := &notification{e: e, endsByFollower: map[*follower][]*endedExecution{}}
+	t := &notification{e: e, endedRunsByRule: map[*followRule][]*endedExecution{}}
 	if err := t.collect(); err != nil {
 		return err
 	}
-	for _, f := range sortedFollowers(t.endsByFollower) {
-		if err := e.tryRunFollower(f, t.endsByFollower[f]); err != nil {
+	for _, f := range sortedRules(t.endedRunsByRule) {
+		if err := e.tryRunFollower(f, t.endedRunsByRule[f]); err != nil {
 			return err
 		}
 	}
-	if e.m.firstPendingNotice != 0 { // the ends that are left may still need former followers
+	if e.m.firstPendingNotice != 0 { // the notices that are left may still need closed rules
 		return nil
 	}
 	return e.removeClosedFollowRules()
 }
 
-// collect finds the jobs that run after each ended execution (its followers), oldest end first, until
-// the log entry reaches its limit. Ends that earlier entries have left in the store come first.
+// hasPendingNotices reports whether a notice of an ended execution, from this log entry or an earlier one,
+// has yet to reach the jobs that run after it.
+func (e *entry) hasPendingNotices() bool { return e.m.firstPendingNotice != 0 || len(e.newNotices) > 0 }
+
+// collect finds the jobs that run after each ended execution, oldest notice first, until the log entry
+// reaches its limit. Notices that earlier entries have left in the store come first.
 func (t *notification) collect() error {
 	e := t.e
-	var done []uint64                // sequence numbers of stored ends whose followers were all found
-	var rest []*store.FollowNotice   // left to the next entry
-	if e.m.firstPendingNotice != 0 { // earlier entries have left ends
-		err := e.tx.FollowNotices(e.m.firstPendingNotice, func(end *store.FollowNotice) (bool, error) {
-			if !t.collectFollowersOf(end) {
-				rest = append(rest, end)
+	var delivered []uint64                // sequence numbers of stored notices
+	var undelivered []*store.FollowNotice // left to the next entry
+	if e.m.firstPendingNotice != 0 {      // earlier entries have left notices
+		err := e.tx.FollowNotices(e.m.firstPendingNotice, func(notice *store.FollowNotice) (bool, error) {
+			if !t.collectFollowersOf(notice) {
+				undelivered = append(undelivered, notice)
 				return false, nil
 			}
-			done = append(done, end.Parent.GetSequence())
+			delivered = append(delivered, notice.Parent.GetSequence())
 			return true, nil
 		})
 		if err != nil {
 			return err
 		}
 	}
-	for _, end := range e.ends {
-		if len(rest) > 0 || !t.collectFollowersOf(end) { // none may overtake an earlier one
-			rest = append(rest, end)
+	for _, notice := range e.newNotices {
+		if len(undelivered) > 0 || !t.collectFollowersOf(notice) { // none may overtake an earlier one
+			undelivered = append(undelivered, notice)
 		}
 	}
-	e.ends = nil
-	return e.savePendingNotices(done, rest)
+	e.newNotices = nil
+	return e.savePendingNotices(delivered, undelivered)
 }
 
-// savePendingNotices stores the notices in rest for the next log entry, and deletes the delivered ones,
-// whose sequence numbers are in done. A notice tells jobs that an execution they follow has ended.
-func (e *entry) savePendingNotices(done []uint64, rest []*store.FollowNotice) error {
+// savePendingNotices deletes the delivered notices, given by sequence number, and stores the undelivered
+// ones. The next log entry resumes at the first of those (firstPendingNotice, 0 if none). A notice tells
+// jobs that an execution which they run after has ended.
+func (e *entry) savePendingNotices(delivered []uint64, undelivered []*store.FollowNotice) error {
 	e.m.firstPendingNotice = 0
-	for _, sequence := range done {
+	for _, sequence := range delivered {
 		if err := e.tx.DeleteFollowNotice(sequence); err != nil {
 			return err
 		}
 	}
-	for _, notice := range rest {
+	for _, notice := range undelivered {
 		if err := e.tx.PutFollowNotice(notice); recordTooBig(err) {
-			continue // drop it; the notice of a job that has passed validation always fits
+			continue // cannot happen for a valid job, and an invalid one must not stop the node
 		} else if err != nil {
 			return err
 		}
@@ -150,23 +155,23 @@ func (t *notification) collectFollowersOf(notice *store.FollowNotice) (complete 
 	t.e.followSteps++ // counts against the limit, even if no follower is left
 	ended := notice.Parent
 	size := proto.Size(ended)
-	return t.e.m.followers.eachUnnotified(notice, func(f *follower) bool {
+	return t.e.m.followers.eachUnnotified(notice, func(f *followRule) bool {
 		if t.atLimit() {
 			return false
 		}
 		t.countAgainstLimits(f, size)
-		t.endsByFollower[f] = append(t.endsByFollower[f], ended)
+		t.endedRunsByRule[f] = append(t.endedRunsByRule[f], ended)
 		notice.LastNotified = f.job
 		return true
 	})
 }
 
-// countAgainstLimits charges the log entry for telling the job f about one ended execution. f will
-// store a description of it, which has size bytes.
-func (t *notification) countAgainstLimits(f *follower, size int) {
-	isFirstEnd, runsForEachEnd := t.endsByFollower[f] == nil, f.Follow.GetEach()
+// countAgainstLimits charges the log entry for telling the job of rule f about one ended execution. That
+// job will store a description of it, which has size bytes.
+func (t *notification) countAgainstLimits(f *followRule, size int) {
+	isFirstEnd, runsForEachEnd := t.endedRunsByRule[f] == nil, f.Follow.GetEach()
 	if isFirstEnd || runsForEachEnd {
-		t.e.changedExecutions++ // f gets a new execution
+		t.e.changedExecutions++ // the job gets a new execution
 	}
 	t.e.followSteps++
 	t.e.notifiedBytes += size
@@ -179,12 +184,12 @@ func (t *notification) atLimit() bool {
 	return e.followSteps >= followStepsMax || e.notifiedBytes >= notifiedBytesMax || e.changedExecutions >= workMax/2 || e.workBytes >= workBytesMax/2
 }
 
-// tryRunFollower has the job f run after these ended executions, which it follows. If a record would
-// become too large, it undoes that and ignores the ends, so that the other followers get theirs.
-func (e *entry) tryRunFollower(f *follower, ends []*endedExecution) error {
+// tryRunFollower has the job of rule f run after these ended executions (Job.Follow). If a record would
+// become too large, it undoes that and skips this job, so that the other jobs still run.
+func (e *entry) tryRunFollower(f *followRule, endedRuns []*endedExecution) error {
 	before := e.savepoint()
 	defer e.tx.releaseSavepoints()
-	err := e.runFollower(f, ends)
+	err := e.runFollower(f, endedRuns)
 	if recordTooBig(err) {
 		return e.undo(before)
 	}
@@ -194,19 +199,19 @@ func (e *entry) tryRunFollower(f *follower, ends []*endedExecution) error {
 // runFollower makes a job run after executions of other jobs have ended (Job.Follow): once for all, or
 // once for each. If the job is paused, or the chain of jobs is too long, it records that it does not
 // run.
-func (e *entry) runFollower(f *follower, ends []*endedExecution) error {
+func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 	job, err := e.loadJob(f.job)
 	if err != nil || !job.exists() || job.generation() != f.Generation {
 		return err
 	}
 	if job.state.Paused {
-		if err := e.countEndsDuringPause(job, ends); err != nil {
+		if err := e.countEndsDuringPause(job, endedRuns); err != nil {
 			return err
 		}
 		return e.saveJob(job)
 	}
 	var withinDepth []*endedExecution
-	for _, ended := range ends {
+	for _, ended := range endedRuns {
 		if ended.Depth < store.DepthMax { // the limit stops jobs that follow each other in a cycle
 			withinDepth = append(withinDepth, ended)
 		} else if err := e.recordSkippedFollow(job, []*endedExecution{ended}, store.Reason_REASON_DEPTH); err != nil {
@@ -226,7 +231,7 @@ func (e *entry) runFollower(f *follower, ends []*endedExecution) error {
 
 // countEndsDuringPause records that a paused job does not run after these executions of other jobs (its
 // parents, see Job.Follow). One skipped record for the whole pause counts them.
-func (e *entry) countEndsDuringPause(job *jobState, ends []*endedExecution) error {
+func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution) error {
 	var x *store.Execution
 	if job.state.SkippedFollowRun != "" { // the key of that record
 		var err error
@@ -235,53 +240,53 @@ func (e *entry) countEndsDuringPause(job *jobState, ends []*endedExecution) erro
 		}
 	}
 	if x == nil {
-		job.state.SkippedFollowRun = followKey(ends[0])
-		return e.recordSkippedFollow(job, ends, store.Reason_REASON_PAUSED)
+		job.state.SkippedFollowRun = followKey(endedRuns[0])
+		return e.recordSkippedFollow(job, endedRuns, store.Reason_REASON_PAUSED)
 	}
-	x.ParentCount, x.EndedAt = x.ParentCount+uint64(len(ends)), e.now
-	e.reportRunsNotMade(job.id, job.state.SkippedFollowRun, x, uint64(len(ends)))
+	x.ParentCount, x.EndedAt = x.ParentCount+uint64(len(endedRuns)), e.now
+	e.reportRunsNotMade(job.id, job.state.SkippedFollowRun, x, uint64(len(endedRuns)))
 	return e.tx.PutExecution(job.id, job.state.SkippedFollowRun, x)
 }
 
 // recordSkippedFollow records that a job does not run after these executions of other jobs (its parents,
 // see Job.Follow). During a pause it only counts them; otherwise it also stores which they were.
-func (e *entry) recordSkippedFollow(job *jobState, ends []*endedExecution, reason store.Reason) error {
-	exec, x := followKey(ends[0]), e.newFollowing(job, ends[0])
+func (e *entry) recordSkippedFollow(job *jobState, endedRuns []*endedExecution, reason store.Reason) error {
+	exec, x := followKey(endedRuns[0]), e.newFollowing(job, endedRuns[0])
 	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
 	if reason == store.Reason_REASON_PAUSED {
-		x.ParentCount = uint64(len(ends))
-	} else if err := e.addParents(job, exec, x, ends); err != nil {
+		x.ParentCount = uint64(len(endedRuns))
+	} else if err := e.addParents(job, exec, x, endedRuns); err != nil {
 		return err
 	}
-	job.state.Rows++ // counts the job's records
+	job.countNewRecord()
 	e.report(command.ExecutionCreated, job.id, exec, x)
 	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, reason)
 }
 
 // followOnce has a job run once after all of these ended executions of other jobs (Job.Follow). If its
 // execution for earlier ones has not started, they are added to the parents of that one.
-func (e *entry) followOnce(job *jobState, ends []*endedExecution) error {
+func (e *entry) followOnce(job *jobState, endedRuns []*endedExecution) error {
 	if exec := job.state.UnstartedFollowRun; exec != "" {
 		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
 			return err
 		}
 		if canJoin(x) {
-			if err := e.addParents(job, exec, x, ends); err != nil {
+			if err := e.addParents(job, exec, x, endedRuns); err != nil {
 				return err
 			}
 			return e.tx.PutExecution(job.id, exec, x)
 		}
 	}
-	job.state.UnstartedFollowRun = followKey(ends[0])
-	return e.createFollowing(job, ends, e.newFollowing(job, ends[0]))
+	job.state.UnstartedFollowRun = followKey(endedRuns[0])
+	return e.createFollowing(job, endedRuns, e.newFollowing(job, endedRuns[0]))
 }
 
 // followEach has a job run once for each of these ended executions, which it follows. Unless the job
 // allows overlaps, the runs are queued, so that none is skipped.
-func (e *entry) followEach(job *jobState, ends []*endedExecution) error {
-	for _, ended := range ends {
+func (e *entry) followEach(job *jobState, endedRuns []*endedExecution) error {
+	for _, ended := range endedRuns {
 		x := e.newFollowing(job, ended)
 		if job.definition().Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 			x.HasOverlap, x.Overlap = true, store.Overlap_OVERLAP_QUEUE
@@ -295,9 +300,9 @@ func (e *entry) followEach(job *jobState, ends []*endedExecution) error {
 
 // createFollowing creates the execution x, and stores the ended executions of other jobs that caused
 // it.
-func (e *entry) createFollowing(job *jobState, ends []*endedExecution, x *store.Execution) error {
-	exec := followKey(ends[0])
-	if err := e.addParents(job, exec, x, ends); err != nil {
+func (e *entry) createFollowing(job *jobState, endedRuns []*endedExecution, x *store.Execution) error {
+	exec := followKey(endedRuns[0])
+	if err := e.addParents(job, exec, x, endedRuns); err != nil {
 		return err
 	}
 	return e.createExecution(job, exec, x)
@@ -323,8 +328,8 @@ func followKey(first *endedExecution) string {
 
 // addParents stores ended executions of other jobs as the parents that caused x. x.Depth is the length
 // of the longest chain that led to x; its limit stops cycles. The caller saves x.
-func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ends []*endedExecution) error {
-	for _, ended := range ends {
+func (e *entry) addParents(job *jobState, exec string, x *store.Execution, endedRuns []*endedExecution) error {
+	for _, ended := range endedRuns {
 		x.ParentCount++
 		x.Depth = max(x.Depth, ended.Depth+1)
 		if err := e.tx.PutParent(job.id, exec, x.ParentCount, ended); err != nil {
@@ -333,6 +338,9 @@ func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ends 
 	}
 	return nil
 }
+
+// parentsPerExecution is how many records of parents a Prune may remove per execution, on average.
+const parentsPerExecution = 2
 
 // removeParents removes the records of which executions of other jobs caused x (its parents), before
 // retention removes x itself. They are numbered from 1. budget is how many may still be removed.

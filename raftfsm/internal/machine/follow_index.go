@@ -11,9 +11,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// follower says whom a job follows. It counts for ends with a sequence number after since, up to
-// Until (0: no limit). When an edit changes whom the job follows, another follower begins.
-type follower struct {
+// followRule says whom a job follows. It counts for ends with a sequence number after since, up to
+// Until (0: no limit). When an edit changes whom the job follows, another rule begins.
+type followRule struct {
 	job   string
 	since uint64
 	*store.Follower
@@ -28,29 +28,29 @@ type jobOrLabel struct{ job, label, value string }
 // another one. Its lists are sorted, so that an entry can continue where an earlier one has
 // reached its limit.
 type followerIndex struct {
-	lists   map[jobOrLabel][]*follower
-	current map[string]*follower // by job
-	closed  []*follower          // those for which no further end counts; sorted
+	lists   map[jobOrLabel][]*followRule
+	current map[string]*followRule // by job
+	closed  []*followRule          // those for which no further end counts; sorted
 }
 
 func newFollowerIndex() followerIndex {
-	return followerIndex{lists: map[jobOrLabel][]*follower{}, current: map[string]*follower{}}
+	return followerIndex{lists: map[jobOrLabel][]*followRule{}, current: map[string]*followRule{}}
 }
 
-// compareFollowers orders followers as their keys are ordered.
-func compareFollowers(a, b *follower) int {
+// compareRules orders rules as their keys are ordered.
+func compareRules(a, b *followRule) int {
 	return cmp.Or(cmp.Compare(a.job, b.job), cmp.Compare(a.since, b.since))
 }
 
 // add indexes a job that runs after others, under the job or label that it follows. With Until set, the
 // job has stopped following, and is kept only for executions that ended before.
-func (x *followerIndex) add(f *follower) {
+func (x *followerIndex) add(f *followRule) {
 	f.list = x.listFor(f.Follow)
-	x.lists[f.list] = insertFollower(x.lists[f.list], f)
+	x.lists[f.list] = insertRule(x.lists[f.list], f)
 	if f.Until == 0 {
 		x.current[f.job] = f
 	} else {
-		x.closed = insertFollower(x.closed, f)
+		x.closed = insertRule(x.closed, f)
 	}
 }
 
@@ -73,34 +73,34 @@ func (x *followerIndex) listFor(f *store.Follow) jobOrLabel {
 
 // close notes that a job has stopped following. It is still notified of executions whose ends have
 // sequence numbers up to until.
-func (x *followerIndex) close(f *follower, until uint64) {
+func (x *followerIndex) close(f *followRule, until uint64) {
 	f.Until = until
 	delete(x.current, f.job)
-	x.closed = insertFollower(x.closed, f)
+	x.closed = insertRule(x.closed, f)
 }
 
 // remove takes a job that runs after others out of all parts of the index.
-func (x *followerIndex) remove(f *follower) {
-	if x.lists[f.list] = removeFollower(x.lists[f.list], f); len(x.lists[f.list]) == 0 {
+func (x *followerIndex) remove(f *followRule) {
+	if x.lists[f.list] = removeRule(x.lists[f.list], f); len(x.lists[f.list]) == 0 {
 		delete(x.lists, f.list)
 	}
 	if x.current[f.job] == f { // after an edit, the job may have a newer entry
 		delete(x.current, f.job)
 	}
-	x.closed = removeFollower(x.closed, f)
+	x.closed = removeRule(x.closed, f)
 }
 
-// insertFollower adds a follower to a sorted list.
-func insertFollower(list []*follower, f *follower) []*follower {
-	if n := len(list); n == 0 || compareFollowers(list[n-1], f) < 0 { // fast path: the store lists them in order
+// insertRule adds a rule to a sorted list.
+func insertRule(list []*followRule, f *followRule) []*followRule {
+	if n := len(list); n == 0 || compareRules(list[n-1], f) < 0 { // fast path: the store lists them in order
 		return append(list, f)
 	}
-	at, _ := slices.BinarySearchFunc(list, f, compareFollowers)
+	at, _ := slices.BinarySearchFunc(list, f, compareRules)
 	return slices.Insert(list, at, f)
 }
 
-func removeFollower(list []*follower, f *follower) []*follower {
-	if at, found := slices.BinarySearchFunc(list, f, compareFollowers); found {
+func removeRule(list []*followRule, f *followRule) []*followRule {
+	if at, found := slices.BinarySearchFunc(list, f, compareRules); found {
 		return slices.Delete(list, at, at+1)
 	}
 	return list
@@ -108,9 +108,9 @@ func removeFollower(list []*follower, f *follower) []*follower {
 
 // eachUnnotified calls fn with the jobs that follow an ended execution and have not had its notice yet,
 // sorted by job, until fn returns false. It reports whether fn has seen all of them.
-func (x *followerIndex) eachUnnotified(notice *store.FollowNotice, fn func(*follower) bool) (all bool) {
+func (x *followerIndex) eachUnnotified(notice *store.FollowNotice, fn func(*followRule) bool) (all bool) {
 	lists := x.unnotifiedCandidates(notice)
-	var previous *follower
+	var previous *followRule
 	for f := popSmallest(lists); f != nil; f = popSmallest(lists) {
 		if f == previous { // a list comes twice if the ended job has a label twice
 			continue
@@ -124,10 +124,10 @@ func (x *followerIndex) eachUnnotified(notice *store.FollowNotice, fn func(*foll
 }
 
 // popSmallest removes and returns the smallest element of several sorted lists, nil if all are empty.
-func popSmallest(lists [][]*follower) (smallest *follower) {
+func popSmallest(lists [][]*followRule) (smallest *followRule) {
 	from := 0
 	for i, list := range lists {
-		if len(list) > 0 && (smallest == nil || compareFollowers(list[0], smallest) < 0) {
+		if len(list) > 0 && (smallest == nil || compareRules(list[0], smallest) < 0) {
 			smallest, from = list[0], i
 		}
 	}
@@ -139,22 +139,22 @@ func popSmallest(lists [][]*follower) (smallest *follower) {
 
 // unnotifiedCandidates returns the jobs that may follow an ended execution, and have not had its notice
 // yet. There is one sorted list for those that name its job, and one for each label of that job.
-func (x *followerIndex) unnotifiedCandidates(notice *store.FollowNotice) (out [][]*follower) {
+func (x *followerIndex) unnotifiedCandidates(notice *store.FollowNotice) (out [][]*followRule) {
 	ended := notice.Parent
 	keys := []jobOrLabel{{job: ended.Job}}
 	for _, l := range notice.Labels {
 		keys = append(keys, jobOrLabel{label: l.Key, value: l.Value})
 	}
 	for _, key := range keys {
-		if list := followersAfter(x.lists[key], notice.LastNotified); len(list) > 0 {
+		if list := rulesAfter(x.lists[key], notice.LastNotified); len(list) > 0 {
 			out = append(out, list)
 		}
 	}
 	return out
 }
 
-// followersAfter returns the part of a list, sorted by job, that comes after a job; all of it for "".
-func followersAfter(list []*follower, job string) []*follower {
+// rulesAfter returns the part of a list, sorted by job, that comes after a job; all of it for "".
+func rulesAfter(list []*followRule, job string) []*followRule {
 	if job == "" {
 		return list
 	}
@@ -162,12 +162,12 @@ func followersAfter(list []*follower, job string) []*follower {
 	return list[first:]
 }
 
-// follows reports whether the job f has to run after an ended execution. That must have ended while f
-// was following, with the status that f waits for. It must be of another job, which f names or selects
-// by labels.
-func (f *follower) follows(end *store.FollowNotice) bool {
-	ended := end.Parent
-	whileFollowing := ended.Sequence > f.since && (f.Until == 0 || ended.Sequence <= f.Until) // ends are numbered in order
+// follows reports whether the rule makes its job run after an ended execution. That must have ended while
+// the rule applied, with the status that the rule asks for. It must be of another job, which the rule
+// names or selects by labels.
+func (f *followRule) follows(notice *store.FollowNotice) bool {
+	ended := notice.Parent
+	whileFollowing := ended.Sequence > f.since && (f.Until == 0 || ended.Sequence <= f.Until) // notices are numbered in order
 	if !whileFollowing || ended.Job == f.job || !endsAs(ended.Status, f.Follow.GetEnding()) {
 		return false
 	}
@@ -175,7 +175,7 @@ func (f *follower) follows(end *store.FollowNotice) bool {
 		return f.Follow.Job == ended.Job
 	}
 	for _, want := range f.Follow.GetLabels() {
-		if !slices.ContainsFunc(end.Labels, func(l *store.Label) bool { return l.Key == want.Key && l.Value == want.Value }) {
+		if !slices.ContainsFunc(notice.Labels, func(l *store.Label) bool { return l.Key == want.Key && l.Value == want.Value }) {
 			return false
 		}
 	}
@@ -194,26 +194,26 @@ func endsAs(status store.Status, want store.Ending) bool {
 	}
 }
 
-// readFollowers reads which jobs run after which others (Job.Follow). It also finds the oldest ended
+// readFollowRules reads which jobs run after which others (Job.Follow). It also finds the oldest ended
 // execution whose followers have not all been notified.
-func (d *derived) readFollowers(r records) error {
+func (d *derived) readFollowRules(r records) error {
 	d.followers, d.firstPendingNotice = newFollowerIndex(), 0
 	err := r.Followers(func(job string, since uint64, f *store.Follower) (bool, error) {
-		d.followers.add(&follower{job: job, since: since, Follower: f})
+		d.followers.add(&followRule{job: job, since: since, Follower: f})
 		return true, nil
 	})
 	if err != nil {
 		return err
 	}
-	return r.FollowNotices(0, func(end *store.FollowNotice) (bool, error) {
-		d.firstPendingNotice = end.Parent.GetSequence()
+	return r.FollowNotices(0, func(notice *store.FollowNotice) (bool, error) {
+		d.firstPendingNotice = notice.Parent.GetSequence()
 		return false, nil
 	})
 }
 
-// sortedFollowers returns the keys of a map in order.
-func sortedFollowers[V any](m map[*follower]V) []*follower {
-	return slices.SortedFunc(maps.Keys(m), compareFollowers)
+// sortedRules returns the keys of a map in order.
+func sortedRules[V any](m map[*followRule]V) []*followRule {
+	return slices.SortedFunc(maps.Keys(m), compareRules)
 }
 
 // updateFollowRule records after which other jobs a job runs from now on (Job.Follow). It is called when
@@ -230,7 +230,7 @@ func (e *entry) updateFollowRule(job *jobState) error {
 		return nil
 	}
 	// Ends of executions are numbered. Only those after the current number count.
-	f := &follower{job: job.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: job.record.Generation, Follow: want}}
+	f := &followRule{job: job.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: job.record.Generation, Follow: want}}
 	e.m.followers.add(f)
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
@@ -238,23 +238,21 @@ func (e *entry) updateFollowRule(job *jobState) error {
 // stopFollowing ends the rule by which a job runs after other jobs (Job.Follow), if it has one.
 func (e *entry) stopFollowing(job *jobState) error {
 	if rule := e.m.followers.current[job.id]; rule != nil {
-		return e.closeFollower(rule)
+		return e.closeFollowRule(rule)
 	}
 	return nil
 }
 
-// closeFollower ends a rule that a job runs after other jobs (Job.Follow), because the job was edited
-// or deleted. Executions that ended under the rule may not be handled yet. Then its record stays,
-// marked with the sequence number of the last end that counts.
-func (e *entry) closeFollower(f *follower) error {
-	until := e.applied.Sequence // ends of executions are numbered; all later ones get higher numbers
-	allNotified := e.m.firstPendingNotice == 0 && len(e.ends) == 0
-	noEndSince := until == f.since // nothing has ended since the rule began
-	if allNotified || noEndSince {
-		return e.deleteFollowRule(f)
+// closeFollowRule turns off a rule that a job runs after other jobs (Job.Follow). If executions have ended
+// whose notices may still need the rule, it stays stored, and applies only to those.
+func (e *entry) closeFollowRule(rule *followRule) error {
+	until := e.applied.Sequence // later notices get higher sequence numbers
+	neverApplied := until == rule.since
+	if neverApplied || !e.hasPendingNotices() {
+		return e.deleteFollowRule(rule)
 	}
-	e.m.followers.close(f, until)
-	return e.tx.PutFollower(f.job, f.since, f.Follower)
+	e.m.followers.close(rule, until)
+	return e.tx.PutFollower(rule.job, rule.since, rule.Follower)
 }
 
 // removeClosedFollowRules deletes the Job.Follow rules that an edit or deletion has closed, as many as
@@ -275,14 +273,14 @@ func (e *entry) removeClosedFollowRules() error {
 
 // deleteFollowRule removes a Job.Follow rule from memory and from the store, where its key is the job
 // and the sequence number since which it applies.
-func (e *entry) deleteFollowRule(f *follower) error {
+func (e *entry) deleteFollowRule(f *followRule) error {
 	e.m.followers.remove(f)
 	return e.tx.DeleteFollower(f.job, f.since)
 }
 
 // isFollowed reports whether any job follows the end of an execution.
-func (x *followerIndex) isFollowed(end *store.FollowNotice) (found bool) {
-	x.eachUnnotified(end, func(*follower) bool {
+func (x *followerIndex) isFollowed(notice *store.FollowNotice) (found bool) {
+	x.eachUnnotified(notice, func(*followRule) bool {
 		found = true
 		return false
 	})

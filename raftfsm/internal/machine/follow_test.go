@@ -62,7 +62,7 @@ func (a *auditor) parents(job, exec string, x *store.Execution) error {
 // followers holds who follows whom against the definitions, in the store and in memory.
 func (a *auditor) followers(f *applier) error {
 	var want derived
-	if err := want.readFollowers(a.r); err != nil {
+	if err := want.readFollowRules(a.r); err != nil {
 		return err
 	}
 	if want.firstPendingNotice != f.firstPendingNotice {
@@ -124,7 +124,7 @@ func (l *ledgerOfEnds) step(c *command.Command) {
 			continue
 		}
 		for id, rec := range defs {
-			f := &follower{job: id, Follower: &store.Follower{Follow: rec.Definition.Follow}}
+			f := &followRule{job: id, Follower: &store.Follower{Follow: rec.Definition.Follow}}
 			parent := &store.Parent{Job: ended.Job, Status: x.Status, Sequence: 1}
 			if f.Follow != nil && f.follows(&store.FollowNotice{Parent: parent, Labels: defs[ended.Job].GetDefinition().GetLabels()}) {
 				l.want[rec.Generation]++

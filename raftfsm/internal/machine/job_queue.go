@@ -131,62 +131,67 @@ func (e *entry) advanceJobQueue(id, boundNode string) (bool, error) {
 	return true, e.saveJob(job)
 }
 
-// letQueuedGoFirst is called before a buffered execution starts. It starts older executions from
-// the job's queue (OverlapQueue) first. Otherwise a schedule that always has a run in the buffer
-// would starve the queue. This does not apply if the policy of the buffered execution ignores or
-// ends others.
-//
-// waits reports whether the buffered execution has to wait now. knownBusy is the cache of mustWait.
-func (e *entry) letQueuedGoFirst(job *jobState, buffered string, knownBusy map[string]bool) (waits bool, err error) {
+// letQueuedGoFirst keeps a job's buffer from starving its queue. Executions wait for a busy job in one of
+// the two, depending on their overlap policy. Before a buffered one starts, this starts older queued ones.
+// waits reports whether the buffered one has to wait now. knownBusy is the cache of mustWait.
+func (e *entry) letQueuedGoFirst(job *jobState, exec string, knownBusy map[string]bool) (waits bool, err error) {
 	if job.state.Queued == 0 {
 		return false, nil
 	}
-	b, err := e.tx.Execution(job.id, buffered)
-	if err != nil || b == nil {
+	buffered, err := e.tx.Execution(job.id, exec)
+	if err != nil || buffered == nil {
 		return false, err
 	}
-	switch overlapOf(job.definition(), b) {
-	case store.Overlap_OVERLAP_ALLOW_ALL, store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
+	if ignoresOrEndsOthers(overlapOf(job.definition(), buffered)) {
 		return false, nil
 	}
 	for _, boundNode := range e.jobQueueNodes(job.id) {
-		if !mayShareNode(boundNode, b.GetTarget()) {
+		if !mayShareNode(boundNode, buffered.GetTarget()) {
 			continue // executions that are bound to different nodes do not compete
 		}
-		for tryNext := true; tryNext; {
-			if tryNext, err = e.startQueuedBefore(job, boundNode, b.GetReadyAt()); err != nil {
-				return false, err
-			}
+		if err := e.startOlderQueued(job, boundNode, buffered.GetReadyAt()); err != nil {
+			return false, err
 		}
 	}
 	clear(knownBusy) // the starts above may have changed the answers
-	return e.mustWait(job, b.GetTarget(), knownBusy)
+	return e.mustWait(job, buffered.GetTarget(), knownBusy)
 }
 
-// startQueuedBefore starts the first execution in the job's queue for boundNode ("" for any node), if it
-// was ready before readyAt and need not wait. If it has missed its start deadline, it ends instead, and
-// the caller tries the next one.
-func (e *entry) startQueuedBefore(job *jobState, boundNode string, readyAt int64) (tryNext bool, err error) {
-	head, err := e.queueHead(jobQueue(job.id, boundNode), 1)
-	if err != nil || len(head) == 0 {
-		return false, err
+// ignoresOrEndsOthers reports whether an execution with this policy runs next to the job's others, or ends
+// them.
+func ignoresOrEndsOthers(policy store.Overlap) bool {
+	return policy == store.Overlap_OVERLAP_ALLOW_ALL || policy == store.Overlap_OVERLAP_CANCEL_OTHER ||
+		policy == store.Overlap_OVERLAP_TERMINATE_OTHER
+}
+
+// startOlderQueued starts the first execution in the job's queue for boundNode ("" for any node), if it
+// was ready before readyAt and need not wait. One that has missed its start deadline ends, and the next is
+// tried.
+func (e *entry) startOlderQueued(job *jobState, boundNode string, readyAt int64) error {
+	for {
+		head, err := e.queueHead(jobQueue(job.id, boundNode), 1)
+		if err != nil || len(head) == 0 {
+			return err
+		}
+		exec, headReadyAt := head[0].Exec, head[0].Rank
+		if headReadyAt >= readyAt || e.atLimit() {
+			return nil
+		}
+		x, err := e.queuedExecution(job.id, exec)
+		if err != nil {
+			return err
+		}
+		if busy, err := e.mustStayInJobQueue(job, x); busy || err != nil {
+			return err
+		}
+		e.countWork(x)
+		if !e.pastStartDeadline(x) {
+			return e.startFromJobQueue(job, exec, x)
+		}
+		if err := e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE); err != nil {
+			return err
+		}
 	}
-	exec, headReadyAt := head[0].Exec, head[0].Rank
-	if headReadyAt >= readyAt || e.atLimit() {
-		return false, nil
-	}
-	x, err := e.queuedExecution(job.id, exec)
-	if err != nil {
-		return false, err
-	}
-	if busy, err := e.mustStayInJobQueue(job, x); busy || err != nil {
-		return false, err
-	}
-	e.countWork(x)
-	if e.pastStartDeadline(x) {
-		return true, e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
-	}
-	return false, e.startFromJobQueue(job, exec, x)
 }
 
 // queuedExecution reads an execution that an entry of a job's queue names.
@@ -215,10 +220,10 @@ func (e *entry) startFromJobQueue(job *jobState, exec string, x *store.Execution
 	return e.startAfterWaiting(job, exec, x)
 }
 
-// listQueued lists the executions that wait for earlier ones of their job (OverlapQueue), until fits
+// listQueuedWhile lists the executions that wait for earlier ones of their job (OverlapQueue), until fits
 // returns false. A job has one queue for executions that any node may run, and one for each node that
 // executions are bound to.
-func (e *entry) listQueued(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
+func (e *entry) listQueuedWhile(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	for _, boundNode := range e.jobQueueNodes(job.id) {
 		head, err := e.queueHead(jobQueue(job.id, boundNode), workMax) // one log entry cannot change more
 		if err != nil {

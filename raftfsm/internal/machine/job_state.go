@@ -12,12 +12,12 @@ import (
 // jobState is a job with its schedule state while a command works on it.
 type jobState struct {
 	id     string
-	record *store.Job      // also of a deleted job; nil if the ID was never used
+	record *store.Job      // also of a deleted job; nil if there never was one, or retention has removed it
 	state  *store.Schedule // next due time, pause and counters
 
 	takenFromBuffer map[string]bool // buffered executions that startBuffered has yet to look at
 
-	deferRemoval bool // a command still works on the job, so it must not be removed yet
+	autoRemovalSuspended bool // a command still works on the job, so it must not be removed yet
 }
 
 // loadJob reads a job and its schedule state. For an unknown ID it returns an empty jobState.
@@ -60,12 +60,28 @@ func (job *jobState) definitionOrNil() *store.Definition { return job.recordIfEx
 // generation returns the number that tells a job from deleted ones with the same ID. The job must exist.
 func (job *jobState) generation() uint64 { return job.recordIfExists().Generation }
 
-// keepDuringCommand keeps a job with RemoveAfter from being removed because it looks finished in the
+// suspendAutoRemoval keeps a job with RemoveAfter from being removed because it looks finished in the
 // middle of a command. The mark is not stored, so it ends with the command.
-func (job *jobState) keepDuringCommand() { job.deferRemoval = true }
+func (job *jobState) suspendAutoRemoval() { job.autoRemovalSuspended = true }
 
 // endCatchUp notes that the job no longer runs missed due times late, and resets the count of such runs.
 func (job *jobState) endCatchUp() { job.state.CatchingUp, job.state.CaughtUp = false, 0 }
+
+// continueCatchUp notes that the job is still running missed due times late. It adds lateRuns to the count
+// of such runs (CaughtUp), which the planner limits.
+func (job *jobState) continueCatchUp(lateRuns int) {
+	job.state.CatchingUp = true
+	job.state.CaughtUp += uint64(lateRuns)
+}
+
+// countNewRecord notes that the job's ledger has one record more.
+func (job *jobState) countNewRecord() { job.state.Rows++ }
+
+// countRemovedRecord notes that the job's ledger has one record less.
+func (job *jobState) countRemovedRecord() { job.state.Rows-- }
+
+// ledgerSize returns how many records the job's ledger has.
+func (job *jobState) ledgerSize() uint64 { return job.state.Rows }
 
 // makeRecordWritable copies the job's record before a change, because others read the stored one.
 func (job *jobState) makeRecordWritable() {
@@ -180,9 +196,9 @@ func (e *entry) listActiveOrBuffered(job *jobState, want func(*store.Execution) 
 	return out, err
 }
 
-// listSomeActiveOrBuffered lists the active and buffered executions of a job, until fits returns false. It
+// listActiveOrBufferedWhile lists the active and buffered executions of a job, until fits returns false. It
 // lists at most as many as one log entry may change.
-func (e *entry) listSomeActiveOrBuffered(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
+func (e *entry) listActiveOrBufferedWhile(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	err = e.eachActiveOrBuffered(job, workMax, func(exec string, x *store.Execution) bool {
 		if !fits(x) {
 			return false
@@ -223,9 +239,9 @@ func (e *entry) eachActiveOrBuffered(job *jobState, limit int, fn func(exec stri
 	return nil
 }
 
-// putActive writes an execution's entry in the index of active and buffered ones. While the entry exists,
-// retention keeps the job's previous success, which the handler may ask for.
-func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error {
+// putInActiveIndex writes an execution's entry in the index of active and buffered ones. While the entry
+// exists, retention keeps the job's previous success, which the handler may ask for.
+func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
 	a := &store.Active{}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
 		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
@@ -239,9 +255,9 @@ func (e *entry) putActive(job *jobState, exec string, x *store.Execution) error 
 	return e.tx.PutActive(job.id, exec, a)
 }
 
-// removeActive removes an execution from the index of active and buffered ones. Retention no longer has
-// to keep the job's previous success for its handler.
-func (e *entry) removeActive(job *jobState, exec string, x *store.Execution) error {
+// removeFromActiveIndex removes an execution from the index of active and buffered ones. Retention no
+// longer has to keep the job's previous success for its handler.
+func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execution) error {
 	if hasPreviousSuccessKey(x) {
 		if err := e.unpinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
 			return err
@@ -266,6 +282,15 @@ func inActiveIndex(x *store.Execution) bool {
 func (job *jobState) deletedSince(x *store.Execution) bool {
 	return !job.exists() || job.generation() != x.Generation
 }
+
+// deletedBefore reports whether the job was deleted before cutoff. It must still have its record, whose
+// last update is then the deletion.
+func (job *jobState) deletedBefore(cutoff int64) bool {
+	return !job.exists() && job.record.UpdatedAt < cutoff
+}
+
+// isUnfinished reports whether an execution waits or runs.
+func isUnfinished(x *store.Execution) bool { return x.Status == store.Status_STATUS_PENDING }
 
 // reachedMaxRuns reports whether the schedule has created as many executions as MaxRuns allows.
 func (job *jobState) reachedMaxRuns() bool {

@@ -39,7 +39,7 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 	e.applied.Sequence = max(e.applied.Sequence, c.Sequence) // new fencing tokens must be above those of the backup
 	e.eff.Loaded = true
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: command.StateLoaded, At: e.now})
-	if err := e.m.readFollowers(e.tx); err != nil { // which of the restored jobs run after others
+	if err := e.m.readFollowRules(e.tx); err != nil { // which of the restored jobs run after others
 		return nil, err
 	}
 	return &command.Result{Changed: true}, e.tx.DeleteLoading()
@@ -86,7 +86,7 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 	}
 	if n == 0 {
 		e.m.loading = nil
-		if err := e.m.readFollowers(e.tx); err != nil { // forget which jobs of the backup run after others
+		if err := e.m.readFollowRules(e.tx); err != nil { // forget which jobs of the backup run after others
 			return nil, err
 		}
 		return &command.Result{Changed: true}, e.tx.DeleteLoading()

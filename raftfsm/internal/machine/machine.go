@@ -133,7 +133,7 @@ type entry struct {
 
 	lookedBack int // records that setPreviousSuccess has read
 
-	ends          []*store.FollowNotice // ends of this entry that their followers do not know yet
+	newNotices    []*store.FollowNotice // of executions that ended in this entry; not yet delivered
 	followSteps   int                   // notifications of followers, and other small steps for them
 	notifiedBytes int
 }
@@ -164,9 +164,9 @@ func (e *entry) countWork(x *store.Execution) {
 	e.workBytes += x.SizeVT()
 }
 
-// countWorkIfFits reports whether this log entry may change one more execution, and if so counts it.
-// The first one always fits.
-func (e *entry) countWorkIfFits(x *store.Execution) bool {
+// tryReserveBudget takes what changing x costs from the budget of this log entry, which limits executions
+// and bytes. If too little is left, it takes nothing and returns false. The first execution always fits.
+func (e *entry) tryReserveBudget(x *store.Execution) bool {
 	if e.changedExecutions > 0 && (e.changedExecutions >= workMax || e.workBytes+x.SizeVT() > workBytesMax) {
 		return false
 	}
@@ -329,9 +329,9 @@ func conflict(format, executionID string, status store.Status) *command.Result {
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, executionID, statusText)}
 }
 
-// endEntry runs after the last command of a log entry. It passes the executions that have ended (e.ends)
+// endEntry runs after the last command of a log entry. It passes the executions that have ended (e.newNotices)
 // to the jobs that run after them (Job.Follow), and starts queued executions. It repeats both, because a
-// queued execution past its start deadline ends instead, which adds to e.ends.
+// queued execution past its start deadline ends instead, which adds to e.newNotices.
 func (e *entry) endEntry() error {
 	// If all commands were retries, none has set e.now, so use the latest time in the log. Older releases
 	// leave it 0, and all nodes must act alike.
@@ -345,7 +345,7 @@ func (e *entry) endEntry() error {
 		if err := e.startQueued(); err != nil {
 			return err
 		}
-		if len(e.ends) == 0 {
+		if len(e.newNotices) == 0 {
 			return nil
 		}
 	}

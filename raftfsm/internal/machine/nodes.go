@@ -61,19 +61,25 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 	return e.recoverAttempts(cursor, ofAnyIncarnation)
 }
 
-// sweepAgainPrefix begins the cursor of removeNode if the sweep has changed something, so that another one
-// has to follow. Alone it means that the next sweep begins. Job IDs hold no control characters.
-const sweepAgainPrefix = "\x01"
+// passChangedPrefix begins the cursor of removeNode if the sweep has changed something, so that another one
+// has to follow. Job IDs hold no control characters.
+const passChangedPrefix = "\x01"
 
-// parseSweepCursor splits the cursor of a scan that takes several commands. after is the last execution
-// that the scan has seen, "" if a new one begins. changed reports whether this scan has changed any.
+// newPassCursor is the cursor after a complete sweep that has changed something: the next one begins.
+const newPassCursor = passChangedPrefix
+
+// parseSweepCursor decodes the cursor of a scan that takes several commands, and repeats until a pass
+// changes nothing. after is the last execution that this pass has seen. changed reports whether it has
+// changed any.
 func parseSweepCursor(cursor string) (after string, changed bool) {
-	after, changed = strings.CutPrefix(cursor, sweepAgainPrefix)
-	if after == "" {
-		return "", false // a prefix alone is about the previous scan
+	if cursor == newPassCursor {
+		return "", false
 	}
-	return after, changed
+	return strings.CutPrefix(cursor, passChangedPrefix)
 }
+
+// withAnotherPass marks the cursor of a scan, so that a new pass follows when this one is complete.
+func withAnotherPass(cursor string) string { return passChangedPrefix + cursor }
 
 // removeNode removes the expired session of a node that has left the cluster, once no execution is left
 // for that node. Until then it returns a Cursor, with which the proposer repeats the command.
@@ -96,7 +102,7 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 // node. Result.Cursor says where the next command continues, "" if nothing is left.
 //
 // Ending one execution can start another that the scan has passed. So scans repeat until one changes
-// nothing; a prefix of the cursor asks for that.
+// nothing.
 func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
 	after, changedEarlier := parseSweepCursor(cursor)
 	countBefore := e.changedExecutions
@@ -106,13 +112,13 @@ func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
 		return res, err
 	}
 	if res.Cursor == "" { // the scan is complete, but does not cover the queues of jobs
-		if err := e.endJobQueuesFor(node, res); err != nil {
+		if err := e.endJobQueuesFor(node, res); err != nil { // sets res.Cursor if more may be left
 			return res, err
 		}
 	}
 	changed := changedEarlier || e.changedExecutions > countBefore
 	if changed && e.usesLevel(command.Level4) { // older releases scan only once
-		res.Cursor = sweepAgainPrefix + res.Cursor
+		res.Cursor = withAnotherPass(res.Cursor)
 	}
 	return res, nil
 }
@@ -136,7 +142,7 @@ func (e *entry) endForNode(id, exec string) error {
 			return err
 		}
 		if x.GetStatus() != store.Status_STATUS_PENDING {
-			return nil // the recovery has ended or withdrawn it
+			return nil // the recovery has ended or deleted it
 		}
 	}
 	job, err := e.loadJob(id)
@@ -242,7 +248,7 @@ func (e *entry) recoverAttempt(id, exec string) error {
 }
 
 // afterLoss decides what becomes of an execution whose node has ended. If the attempt was not due yet, it
-// does not count, and the execution is assigned again or withdrawn. Otherwise the attempt may have run: it
+// does not count, and the execution is assigned again or deleted. Otherwise the attempt may have run: it
 // is recorded as lost, and the execution is retried or ends.
 //
 // An at-most-once execution is lost even before its due time: it may have run before a clock was set back.
@@ -274,24 +280,24 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 	case tooManyLost(job.definition().Retry, x):
 		return e.endExecution(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_MAX_LOST)
 	case x.Losses == 1: // only repeated losses delay the next attempt
-		return e.assignOrPostpone(job, exec, x)
+		return e.assignOrPostponeIfTooBig(job, exec, x)
 	default:
 		return e.waitUntil(job, exec, x, e.now+repeatedLossDelay(job.definition().Retry, x.Losses))
 	}
 }
 
-// undoUnstartedAttempt takes back an attempt whose node ended before its start time, and assigns the
-// execution again. If an edit or pause had asked for it back (at recalledAt, else 0), it may be
-// withdrawn instead: deleted, as if it had never been created.
+// undoUnstartedAttempt stops counting an attempt whose node ended before its start time, and assigns the
+// execution again. A scheduled run that an edit or pause had recalled before its due time is deleted
+// instead.
 func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	x.Attempts--
 	if err := e.uncountStartForRate(x); err != nil {
 		return err
 	}
-	if recallWithdraws(x, recalledAt) {
-		return e.withdraw(job, exec, x, recalledAt)
+	if recalledBeforeDue(x, recalledAt) {
+		return e.deleteUnstarted(job, exec, x, recalledAt)
 	}
-	return e.assignOrPostpone(job, exec, x)
+	return e.assignOrPostponeIfTooBig(job, exec, x)
 }
 
 // tooManyLost reports whether as many attempts were lost as the job allows.

@@ -15,12 +15,12 @@ func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) 
 	x.Version = job.version()
 	x.CreatedAt = e.now
 	x.Priority = def.Priority
-	job.state.Rows++ // counts the records in the job's ledger
+	job.countNewRecord()
 	e.reportWithJob(job, command.ExecutionCreated, exec, x)
 	if err := e.applyOverlap(job, exec, x); err != nil {
 		return err
 	}
-	if x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Status == store.Status_STATUS_PENDING {
+	if x.Origin == store.Origin_ORIGIN_SCHEDULE && isUnfinished(x) {
 		job.state.Runs++ // counts toward MaxRuns, even if it has to wait
 	}
 	return nil
@@ -81,16 +81,21 @@ func (job *jobState) bufferIsFull(boundNode string) bool {
 	return len(job.state.Buffer) >= bufferDefault || limit > 0 && int64(job.countBuffered(boundNode)) >= limit
 }
 
-// overlapOf returns the overlap policy of an execution: its own, else the job's policy for triggers if
-// it is one, else the job's. Without its own policy, a trigger that names a start time is
-// queued, not skipped, while the job is busy.
+// overlapOf returns the overlap policy that applies to an execution. Its own policy overrides those of its
+// job.
 func overlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	if x.HasOverlap {
 		return x.Overlap
 	}
-	if x.Origin != store.Origin_ORIGIN_TRIGGER {
-		return def.Overlap
+	if x.Origin == store.Origin_ORIGIN_TRIGGER {
+		return triggerOverlapOf(def, x)
 	}
+	return def.Overlap
+}
+
+// triggerOverlapOf returns the overlap policy that a job gives to the trigger x. A trigger with a start
+// time is queued while the job is busy, unless overlaps are allowed.
+func triggerOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
 	overlap := def.Overlap
 	if def.HasTriggerOverlap {
 		overlap = def.TriggerOverlap
@@ -111,10 +116,8 @@ func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}
-	// An assignment adds the node's name to the record, which may then exceed the store's size limit.
-	// One command starts many timed triggers, and must not fail for all because of one.
-	if isTimedTrigger(x) {
-		return e.assignOrPostpone(job, exec, x)
+	if isTimedTrigger(x) { // one command starts many of these, and one oversized record must not fail them all
+		return e.assignOrPostponeIfTooBig(job, exec, x)
 	}
 	return e.assignOrQueue(job, exec, x)
 }
@@ -127,7 +130,7 @@ func (e *entry) buffer(job *jobState, exec string, x *store.Execution) error {
 	if err := e.watchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	if err := e.putActive(job, exec, x); err != nil { // that index lists buffered executions, too
+	if err := e.putInActiveIndex(job, exec, x); err != nil { // that index lists buffered executions, too
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)
@@ -177,7 +180,8 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
 	}
-	others, err := e.listActiveOrBuffered(job, onSameNode(x, func(*store.Execution) bool { return true }))
+	inAnyState := func(*store.Execution) bool { return true }
+	others, err := e.listActiveOrBuffered(job, onSameNode(x, inAnyState))
 	if err != nil {
 		return err
 	}
@@ -187,7 +191,7 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 			return err
 		}
 	}
-	// These ends may have started a waiting execution. Then x waits for that one.
+	// Ending them may have started another, such as one from the job's queue. Then x waits for that one.
 	if overlapping, err := e.countOverlapping(job, x.Target); err != nil {
 		return err
 	} else if overlapping > 0 {
@@ -225,15 +229,15 @@ func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution)
 	if err := e.unwatchDeadline(job, exec, x); err != nil {
 		return err
 	}
-	return e.removeActive(job, exec, x)
+	return e.removeFromActiveIndex(job, exec, x)
 }
 
-// startBuffered starts the buffered executions that may start now. It looks at each of them
-// once. One that still has to wait is buffered again.
+// startBuffered starts the buffered executions that may start now. It empties the buffer, and puts back
+// those that still have to wait.
 func (e *entry) startBuffered(job *jobState) error {
 	waiting := job.takeBuffer()
 	defer job.endTakeBuffer()
-	knownBusy := map[string]bool{} // caches, by node, whether the job is active there
+	knownBusy := map[string]bool{} // nodes where the job was found active; others are checked each time
 	for i, exec := range waiting {
 		boundNode := boundNodeOf(exec) // "" for any node
 		stays, err := e.staysBuffered(job, exec, knownBusy)
@@ -251,13 +255,17 @@ func (e *entry) startBuffered(job *jobState) error {
 		if boundNode == "" { // it may go to any node, so the cache is out of date
 			clear(knownBusy)
 		}
-		delete(job.takenFromBuffer, exec)
+		job.noteLeftBuffer(exec)
 		if err := e.startOneBuffered(job, exec); err != nil {
 			return err
 		}
 	}
 	return nil
 }
+
+// noteLeftBuffer notes that an execution from takeBuffer starts or ends, so it no longer counts as
+// buffered.
+func (job *jobState) noteLeftBuffer(exec string) { delete(job.takenFromBuffer, exec) }
 
 // takeBuffer empties the job's buffer, and returns the executions that were in it. Until endTakeBuffer,
 // job.takenFromBuffer lists them, or countOverlapping would mistake them for active ones.
@@ -282,12 +290,15 @@ func (e *entry) staysBuffered(job *jobState, exec string, knownBusy map[string]b
 	return e.letQueuedGoFirst(job, exec, knownBusy)
 }
 
-// mustWait reports whether an execution has to wait for others of its job. boundNode is the node that
-// it is for, "" if any node may run it. knownBusy caches the answers by boundNode, because each needs a
-// look at all unfinished executions.
+// mustWait reports whether an execution has to wait for others of its job. boundNode is the node that it
+// is for, "" for any. knownBusy remembers the nodes for which the answer was yes, which saves counting
+// again.
 func (e *entry) mustWait(job *jobState, boundNode string, knownBusy map[string]bool) (bool, error) {
-	if knownBusy[boundNode] || job.definition().Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
-		return knownBusy[boundNode], nil
+	if knownBusy[boundNode] {
+		return true, nil
+	}
+	if job.definition().Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
+		return false, nil
 	}
 	overlapping, err := e.countOverlapping(job, boundNode)
 	knownBusy[boundNode] = overlapping > 0
@@ -307,7 +318,7 @@ func (e *entry) startOneBuffered(job *jobState, exec string) error {
 		return err
 	}
 	if e.pastStartDeadline(x) {
-		if err := e.removeActive(job, exec, x); err != nil { // that index lists buffered executions, too
+		if err := e.removeFromActiveIndex(job, exec, x); err != nil { // that index lists buffered executions, too
 			return err
 		}
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
@@ -323,7 +334,7 @@ func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}
-	return e.assignOrPostpone(job, exec, x)
+	return e.assignOrPostponeIfTooBig(job, exec, x)
 }
 
 // pastStartDeadline reports whether it is too late to start an execution (Job.StartDeadline).

@@ -155,31 +155,32 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 }
 
 // recordPassedDueTimes makes sure that each due time before a resume or an edit has a record. passed is
-// the range of those without an execution, nil if there are none. The others keep their executions.
+// the range of those without an execution, nil if there are none. For the others, the execution is the
+// record, so a pending recall from its node must no longer delete it.
 func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error {
 	if passed != nil {
 		if err := e.recordRange(job, passed); err != nil {
 			return err
 		}
 	}
-	return e.keepExecutionsAlreadyDue(job)
+	return e.dropRecallsOfDueExecutions(job)
 }
 
 // restartSchedule makes a resumed job due at next, and ends any catch-up of missed due times. The job
 // gets no due time if it has reached MaxRuns, or if its fixed delay has yet to begin.
 func (e *entry) restartSchedule(job *jobState, next int64) error {
 	def := job.definition()
-	delayNotBegun := def.FixedDelay > 0 && job.state.Active > 0 // the end of the active execution sets the next due time
+	waitsForActiveRun := def.FixedDelay > 0 && job.state.Active > 0 // the end of the active execution sets the next due time
 	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
 		return err
-	} else if reachedMaxRuns || delayNotBegun {
-		next = 0
+	} else if reachedMaxRuns || waitsForActiveRun {
+		next = never
 	}
 	job.endCatchUp()
 	if err := e.setNextDue(job, next); err != nil {
 		return err
 	}
-	job.state.Exhausted = next == 0 && !delayNotBegun && def.Schedule != "" // the schedule has ended
+	job.state.Exhausted = scheduleHasEnded(def, next, waitsForActiveRun)
 	return nil
 }
 

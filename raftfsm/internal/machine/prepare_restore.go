@@ -23,23 +23,28 @@ type Settled struct {
 // now that have no record yet, and the next one after now.
 type Passed func(job string, rec *store.Job, st *store.Schedule) (span *command.Span, next int64, err error)
 
+type (
+	dueTimesFunc   = Passed
+	restoreSummary = Settled
+)
+
 // Settle prepares a backup for a restore at the time now, without running anything. st holds the backup,
 // and nothing else may use it. Unfinished executions end as lost, because they probably ran after the
-// backup. Due times up to now are recorded as missed. The callback passed computes them, because the state
+// backup. Due times up to now are recorded as missed. dueSinceBackup computes them, because the state
 // machine does not read schedules.
 //
 // An inconsistent backup fails with store.ErrCorrupt, because the state machine later trusts the state.
-func Settle(ctx context.Context, st *store.Store, now int64, passed Passed) (out Settled, err error) {
+func Settle(ctx context.Context, st *store.Store, now int64, dueSinceBackup dueTimesFunc) (summary Settled, err error) {
 	// The sequence counts fencing tokens. Only damage makes it this high, and new tokens could overflow.
 	if sequence := st.Applied().GetSequence(); sequence > sequenceMax {
-		return out, fmt.Errorf("%w: its newest token is %d", store.ErrCorrupt, sequence)
+		return summary, fmt.Errorf("%w: its newest token is %d", store.ErrCorrupt, sequence)
 	}
 	defer func() { // a damaged backup must not end the program
 		if p := recover(); p != nil {
 			err = fmt.Errorf("%w: it cannot be settled: %v", store.ErrCorrupt, p)
 		}
 	}()
-	return prepareRestore(ctx, st, now, passed)
+	return prepareRestore(ctx, st, now, dueSinceBackup)
 }
 
 // sequenceMax bounds the tokens of a backup, so that later ones do not overflow.
@@ -48,28 +53,28 @@ const sequenceMax = 1 << 62
 // prepareRestore makes a state from a backup fit to go on from now. Executions that were unfinished
 // in the backup end as lost, and due times since then are recorded as missed. At the end it checks
 // the result.
-func prepareRestore(ctx context.Context, st *store.Store, now int64, passed Passed) (Settled, error) {
+func prepareRestore(ctx context.Context, st *store.Store, now int64, dueSinceBackup dueTimesFunc) (restoreSummary, error) {
 	m, err := New(st, command.Level)
 	if err != nil {
-		return Settled{}, err
+		return restoreSummary{}, err
 	}
-	s := &restorePreparer{st: st, now: now, dueSinceBackup: passed, m: m}
+	s := &restorePreparer{st: st, now: now, dueSinceBackup: dueSinceBackup, m: m}
 	s.beginTx()
 	defer func() { s.tx.Discard() }()
-	// prepareJobs rebuilds both from the definitions: which jobs run after others, and their rate limits.
-	if err := s.forgetFollowers(); err != nil {
-		return s.out, err
+	// Clear the Job.Follow rules and the rate limits. prepareJobs rebuilds them from the definitions.
+	if err := s.forgetFollowRules(); err != nil {
+		return s.summary, err
 	}
 	if err := s.forgetRates(); err != nil {
-		return s.out, err
+		return s.summary, err
 	}
 	if err := s.prepareJobs(ctx); err != nil {
-		return s.out, err
+		return s.summary, err
 	}
 	if err := s.tx.Commit(); err != nil {
-		return s.out, err
+		return s.summary, err
 	}
-	return s.out, st.View(func(r *store.Reader) error {
+	return s.summary, st.View(func(r *store.Reader) error {
 		if err := s.checkDueIndex(r); err != nil {
 			return err
 		}
@@ -112,8 +117,8 @@ type restorePreparer struct {
 	st             *store.Store
 	m              *Machine
 	now            int64
-	dueSinceBackup Passed
-	out            Settled
+	dueSinceBackup dueTimesFunc
+	summary        restoreSummary
 
 	tx *store.Tx
 	e  *entry
@@ -174,7 +179,7 @@ func (s *restorePreparer) prepareJob(id string) error {
 		return err
 	}
 	if job.exists() {
-		s.out.Jobs++
+		s.summary.Jobs++
 		if err := s.advanceToNow(job); err != nil {
 			return err
 		}
@@ -189,7 +194,7 @@ func (s *restorePreparer) prepareJob(id string) error {
 	if err := s.e.removeIfDone(job); err != nil {
 		return err
 	}
-	if err := s.restoreFollower(job); err != nil {
+	if err := s.restoreFollowRule(job); err != nil {
 		return err
 	}
 	s.dueEntries += expectedDueEntries(job.state)
@@ -223,11 +228,11 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 	if err != nil || job.countUnfinished() == job.state.WaitingTriggers { // waiting triggers are left to prepareTriggers
 		return false, err
 	}
-	activeOrBuffered, err := s.e.listSomeActiveOrBuffered(job, s.e.countWorkIfFits)
+	activeOrBuffered, err := s.e.listActiveOrBufferedWhile(job, s.e.tryReserveBudget)
 	if err != nil {
 		return false, err
 	}
-	queued, err := s.e.listQueued(job, s.e.countWorkIfFits)
+	queued, err := s.e.listQueuedWhile(job, s.e.tryReserveBudget)
 	if err != nil {
 		return false, err
 	}
@@ -240,7 +245,7 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 			return false, err
 		}
 	}
-	s.out.Lost += len(some)
+	s.summary.Lost += len(some)
 	if err := s.e.saveJob(job); err != nil {
 		return false, err
 	}
@@ -276,7 +281,7 @@ func (s *restorePreparer) advanceToNow(job *jobState) error {
 func (s *restorePreparer) missPassedDueTimes(job *jobState) error {
 	span, next, err := s.dueSinceBackup(job.id, job.record, job.state)
 	if err != nil { // pause the job, or it would run the old due times once its schedule can be read
-		s.out.Held++ // the number of jobs paused for this reason
+		s.summary.Held++ // the number of jobs paused for this reason
 		return s.e.pauseAutomatically(job, fmt.Sprintf("when the job was restored from a backup its schedule could not be read: %.300v", err))
 	}
 	if err := s.e.clearNextDue(job); err != nil {
@@ -284,7 +289,7 @@ func (s *restorePreparer) missPassedDueTimes(job *jobState) error {
 	}
 	job.endCatchUp()
 	if span != nil {
-		s.out.Missed += span.Count
+		s.summary.Missed += span.Count
 		if err := s.e.recordRange(job, span); err != nil {
 			return err
 		}
@@ -321,7 +326,7 @@ func (s *restorePreparer) prepareTriggers(id string) error {
 // recountTriggers sets a job's counts of triggers from the indexes. A wrong count of waiting ones is an
 // error, because runs may be lost. The counts of ended ones only guide retention, and are corrected.
 func (s *restorePreparer) recountTriggers(job *jobState) error {
-	id, before := job.id, job.state.WaitingTriggers
+	id, storedCount := job.id, job.state.WaitingTriggers
 	job.state.WaitingTriggers, job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers = 0, 0, 0
 	count := func(n *uint64) func(store.TriggerEntry) (bool, error) {
 		return func(store.TriggerEntry) (bool, error) {
@@ -329,11 +334,12 @@ func (s *restorePreparer) recountTriggers(job *jobState) error {
 			return true, nil
 		}
 	}
-	if err := s.tx.WaitingTriggers(id, store.TriggerEntry{At: s.now + 1}, count(&job.state.WaitingTriggers)); err != nil {
+	scanFrom := store.TriggerEntry{At: s.now + 1} // the caller has ended earlier triggers as missed
+	if err := s.tx.WaitingTriggers(id, scanFrom, count(&job.state.WaitingTriggers)); err != nil {
 		return err
 	}
-	if job.state.WaitingTriggers != before {
-		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, before, job.state.WaitingTriggers)
+	if job.state.WaitingTriggers != storedCount {
+		return fmt.Errorf("%w: it counts %d triggers that wait for their time, and has %d", store.ErrCorrupt, storedCount, job.state.WaitingTriggers)
 	}
 	// Ended triggers are in two indexes: those with an idempotency key, and those with only a start time.
 	if err := s.tx.EndedTriggers(id, store.KeyedTrigger, count(&job.state.EndedKeyedTriggers)); err != nil {
@@ -349,8 +355,8 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 	if err != nil || job.state.WaitingTriggers == 0 {
 		return false, err
 	}
-	passed, err := s.e.listTriggers(job, func(x *store.Execution) bool {
-		return (x.ReadyAt <= s.now || !job.exists()) && s.e.countWorkIfFits(x)
+	passed, err := s.e.listTriggersWhile(job, func(x *store.Execution) bool {
+		return (x.ReadyAt <= s.now || !job.exists()) && s.e.tryReserveBudget(x)
 	})
 	if err != nil || len(passed) == 0 {
 		return false, err
@@ -360,17 +366,17 @@ func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 			return false, err
 		}
 	}
-	s.out.Missed += uint64(len(passed))
+	s.summary.Missed += uint64(len(passed))
 	if err := s.e.saveJob(job); err != nil {
 		return false, err
 	}
 	return true, s.commitTx()
 }
 
-// forgetFollowers removes the records of which jobs run after which others from a backup. prepareJob
+// forgetFollowRules removes the records of which jobs run after which others from a backup. prepareJob
 // writes them anew from the definitions. In the meantime no job follows another one, so the executions
 // that the restore ends start no others.
-func (s *restorePreparer) forgetFollowers() error {
+func (s *restorePreparer) forgetFollowRules() error {
 	s.m.followers, s.m.firstPendingNotice = newFollowerIndex(), 0
 	for {
 		type key struct {
@@ -396,8 +402,8 @@ func (s *restorePreparer) forgetFollowers() error {
 	}
 }
 
-// restoreFollower writes the record of whom a job in a backup follows, from its definition.
-func (s *restorePreparer) restoreFollower(job *jobState) error {
+// restoreFollowRule writes the record of whom a job in a backup follows, from its definition.
+func (s *restorePreparer) restoreFollowRule(job *jobState) error {
 	follow := job.definitionOrNil().GetFollow()
 	if follow == nil {
 		return nil

@@ -29,25 +29,26 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	kept := make([]string, 0, len(job.state.NewestSuccesses)+1)
 	for _, old := range job.state.NewestSuccesses {
 		node := boundNodeOf(old)
-		if node == boundNode && old > exec { // keys sort by due time
+		sameNode, nodeRemoved := node == boundNode, node != "" && e.m.sessions[node] == nil
+		switch {
+		case sameNode && old > exec: // keys sort by due time, so the list has a newer success
 			return
-		}
-		nodeExists := node == "" || e.m.sessions[node] != nil
-		if node != boundNode && nodeExists {
+		case sameNode, nodeRemoved:
+			job.revisitInRetention(old) // it leaves the list, so retention may remove it
+		default:
 			kept = append(kept, old)
-		} else {
-			job.revisitInRetention(old) // retention may remove it now
 		}
 	}
 	kept = append(kept, exec)
 	job.state.NewestSuccesses = kept
 }
 
-// setPreviousSuccess notes in x the job's newest success that was due before x, which a handler can ask
-// for. It does so only at the first assignment, so that all attempts get the same. Releases below feature
-// level 4 do not know the field.
+// setPreviousSuccess notes where a handler finds the job's newest success that was due before x.
+// PreviousSuccessUpTo becomes the ledger key from which to search backward, usually that of the success
+// itself, or noPrevious if there is none. It is set once, so that all attempts get the same.
 func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) (err error) {
-	if e.belowLevel(command.Level4) || x.Attempts > 0 || x.PreviousSuccessUpTo != "" {
+	assignedBefore := x.Attempts > 0 || x.PreviousSuccessUpTo != ""
+	if assignedBefore || e.belowLevel(command.Level4) { // older releases do not know the field
 		return nil
 	}
 	if job.state.LastSuccess == 0 {
@@ -96,9 +97,9 @@ func IsSuccessOf(x *store.Execution, generation uint64, boundNode string) bool {
 // ledgerKey names a record of a ledger.
 type ledgerKey struct{ job, exec string }
 
-// isNeededSuccess reports whether retention has to keep a record, because a later execution can ask
+// neededAsPreviousSuccess reports whether retention has to keep a record, because a later execution can ask
 // for it: it is the newest success, or an unfinished execution refers to it.
-func (e *entry) isNeededSuccess(job *jobState, exec string) bool {
+func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
 	return job.exists() && (e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
@@ -122,7 +123,7 @@ func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) err
 	if e.m.successPins[success]--; e.m.successPins[success] == 0 {
 		delete(e.m.successPins, success)
 	}
-	if !e.isNeededSuccess(job, successKey) {
+	if !e.neededAsPreviousSuccess(job, successKey) {
 		job.revisitInRetention(successKey)
 	}
 	return nil

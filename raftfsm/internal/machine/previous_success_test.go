@@ -125,7 +125,7 @@ func TestSuccessIsRemovedAfterReference(t *testing.T) {
 	key := sortedKeys(s.live)[0]
 	running := s.live[key]
 	delete(s.live, key)
-	s.trigger(2*skippedWorthSaving, "", func() int64 { return 1e6 * second })
+	s.trigger(2*skipsBeforeSavingPosition, "", func() int64 { return 1e6 * second })
 	s.trigger(1, "", now)
 	s.finish()
 	s.now += second

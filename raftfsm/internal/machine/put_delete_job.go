@@ -20,7 +20,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 		return res, nil
 	}
 	oldVersion := job.version()
-	idNeverUsed := job.record == nil // a deleted job still has a record
+	idWasUnknown := job.record == nil // a deleted job has a record until retention removes it
 	if !job.exists() {
 		err = e.createJob(job, c)
 	} else {
@@ -37,7 +37,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 		return nil, err
 	}
 	err = e.saveJob(job)
-	if idNeverUsed && err == nil {
+	if idWasUnknown && err == nil {
 		e.tx.EvictNewJob(job.id, job.state) // keeps many new jobs out of the cache
 	}
 	return res, err
@@ -109,20 +109,18 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 // resetState gives a job that is created an empty schedule state. The ledger of a deleted job with the
 // same ID stays, so its counts of records and the position of retention in it are kept.
 func (job *jobState) resetState() {
-	old := job.state
+	records, pruneFrom := job.ledgerSize(), job.state.PruneFrom
+	keyed, timed := job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers
 	*job.state = store.Schedule{
-		Generation:         job.record.Generation,
-		Rows:               old.Rows,
-		EndedKeyedTriggers: old.EndedKeyedTriggers,
-		EndedTimedTriggers: old.EndedTimedTriggers,
-		PruneFrom:          old.PruneFrom,
+		Generation: job.record.Generation,
+		Rows:       records, PruneFrom: pruneFrom, EndedKeyedTriggers: keyed, EndedTimedTriggers: timed,
 	}
 }
 
 // editJob writes a new version of a job. It recalls executions that were fired ahead of their due
 // time, and moves queued ones to the queue that the new definition calls for.
 func (e *entry) editJob(job *jobState, c *command.Put) error {
-	job.keepDuringCommand() // a job with RemoveAfter must stay, even if the edit withdraws its last execution
+	job.suspendAutoRemoval() // a job with RemoveAfter must stay, even if the edit withdraws its last execution
 	job.makeRecordWritable()
 	job.record.Version++
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
@@ -152,18 +150,17 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 }
 
 // rescheduleEdited gives an edited job the next due time that the proposer has computed. The job gets none
-// if it has reached MaxRuns, or if its fixed delay has yet to begin.
+// if it has reached MaxRuns, or if its fixed delay begins only when the active run ends.
 func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	next := c.NextDue
-	// A fixed delay begins when the active execution ends, unless the edit keeps one that has begun.
-	delayNotBegun := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsRunningDelay(c)
+	waitsForActiveRun := c.Definition.FixedDelay > 0 && job.state.Active > 0 && !e.editKeepsRunningDelay(c)
 	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
 		return err
-	} else if reachedMaxRuns || delayNotBegun {
-		next = 0
+	} else if reachedMaxRuns || waitsForActiveRun {
+		next = never
 	}
 	// A job that is running missed due times late (CatchingUp) continues only if next has passed, too.
-	stillBehind := next != 0 && next <= e.now
+	stillBehind := next != never && next <= e.now
 	if !stillBehind || e.belowLevel(command.Level3) { // in older releases, every edit ends a catch-up
 		job.endCatchUp()
 	}
@@ -172,8 +169,14 @@ func (e *entry) rescheduleEdited(job *jobState, c *command.Put) error {
 	} else if err := e.setNextDue(job, next); err != nil {
 		return err
 	}
-	job.state.Exhausted = next == 0 && !delayNotBegun && c.Definition.Schedule != "" // the schedule has ended
+	job.state.Exhausted = scheduleHasEnded(c.Definition, next, waitsForActiveRun)
 	return nil
+}
+
+// scheduleHasEnded reports whether a job has a schedule that will not be due again. next is its next due
+// time. waitsForActiveRun says that it gets one when its active run ends, as with a fixed delay.
+func scheduleHasEnded(def *store.Definition, next int64, waitsForActiveRun bool) bool {
+	return def.Schedule != "" && next == never && !waitsForActiveRun
 }
 
 // editKeepsRunningDelay reports whether an edit keeps the next due time. Then a fixed delay that has begun
@@ -183,15 +186,15 @@ func (e *entry) editKeepsRunningDelay(c *command.Put) bool {
 	return e.usesLevel(command.Level3) && c.BaseDue != 0 && c.NextDue == c.BaseDue
 }
 
-// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. It leaves out executions
-// that an edit or pause is taking back before their start, because these will probably never run.
+// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. It leaves out executions that
+// an edit or pause has recalled from their nodes, because these will probably be deleted unstarted.
 func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 	limit := uint64(job.definition().MaxRuns)
 	if limit == 0 || job.state.Runs < limit {
 		return false, nil
 	}
-	takenBack, err := e.listActiveOrBuffered(job, awaitsWithdrawal)
-	return job.state.Runs-uint64(len(takenBack)) >= limit, err
+	recalled, err := e.listActiveOrBuffered(job, awaitsDeletionByRecall)
+	return job.state.Runs-uint64(len(recalled)) >= limit, err
 }
 
 // writeVersion writes the job's record, and adds its definition to the history of versions. rolledBackTo
@@ -203,32 +206,33 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	// The retention limits may have changed, so retention scans from the oldest records again.
 	job.state.PruneFrom, job.state.PruneVersionsFrom = "", 0
 	if e.usesLevel(command.Level4) && job.record.Version == 2 {
-		if err := e.tx.StoreFirstVersion(job.id); err != nil {
+		if err := e.tx.StoreFirstVersion(job.id); err != nil { // copies it from the record that PutJob overwrites
 			return err
 		}
 	}
 	if err := e.tx.PutJob(job.id, job.record); err != nil {
 		return err
 	}
-	if e.canDeferVersion(job, rolledBackTo) {
+	if e.recordServesAsFirstVersion(job, rolledBackTo) {
 		return nil
 	}
-	// The version is new: versions only grow, and removeJob removes them before the record of the job.
+	// insertVersion requires a number that is not stored yet. That holds, because versions only grow.
 	return e.tx.insertVersion(job.id, job.record.Version, &store.Version{
 		Generation: job.record.Generation, At: e.now, Actor: e.cmd.Actor, Note: e.cmd.Note,
 		Deleted: job.record.Deleted, RolledBackTo: rolledBackTo, Definition: job.record.Definition,
 	})
 }
 
-// canDeferVersion reports whether the job's current version need not enter the history until the next
-// edit. That holds for a plain first version that is small enough to fit into the transaction of that
-// edit.
-func (e *entry) canDeferVersion(job *jobState, rolledBackTo uint64) bool {
+// recordServesAsFirstVersion reports whether the job's record can stand in for version 1 in the history,
+// which saves a write. The next edit copies it there, so it must be small enough for that transaction.
+func (e *entry) recordServesAsFirstVersion(job *jobState, rolledBackTo uint64) bool {
 	if e.belowLevel(command.Level4) { // older releases in the cluster write every version
 		return false
 	}
-	plainFirst := job.record.Version == 1 && rolledBackTo == noRollback
-	return plainFirst && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize
+	if rolledBackTo != noRollback { // the job's record has no field for this
+		return false
+	}
+	return job.record.Version == 1 && job.record.Definition.SizeVT() <= command.MaxImplicitVersionSize
 }
 
 // noRollback is the rolledBackTo of a version that restores no earlier one.
@@ -256,11 +260,11 @@ func (e *entry) requeueEdited(job *jobState) error {
 // inWrongQueue reports whether an execution is queued for another kind of node, or under another
 // concurrency key, than the definition asks for.
 func inWrongQueue(def *store.Definition, x *store.Execution) bool {
-	queue, key := fullQueueName(x), def.ConcurrencyKey
+	queue, key := unhashedQueueName(x), def.ConcurrencyKey
 	switch x.Wait {
 	case waitsForNode:
-		rightQueue := encodeNodeNeeds(def, x)
-		return queue != rightQueue || keyOfSlot(x) != key
+		keyChanged := keyOfSlot(x) != key // it took a slot of its concurrency key before it queued for a node
+		return nodeNeedsChanged(def, x) || keyChanged
 	case waitsAtKey:
 		return queue != keyQueue(key) && queue != rateQueue(key)
 	}
@@ -293,19 +297,20 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 	return &command.Result{Version: job.record.Version, Changed: true, Count: job.countUnfinished()}, e.saveJob(job)
 }
 
-// refuseDelete returns why a job cannot be deleted, or nil. A conflict goes back to the user. After a
-// stale command, the proposer reads the job again and retries.
+// refuseDelete returns why a job cannot be deleted, or nil. A conflict goes back to the user. Stale makes
+// the node that proposed the command read the job again and retry.
 func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 	version, triggers := job.version(), job.state.WaitingTriggers
-	proposerReadJob := c.BaseVersion != 0
+	userExpectsOtherVersion := c.HasExpect && c.ExpectVersion != version
+	changedSinceNodeRead := c.BaseVersion != 0 && job.changedSinceProposed(c) // 0: the node has not read the job
 	switch {
 	case !job.exists() && job.countUnfinished() == 0:
 		return notFound("job", c.Job)
-	case c.HasExpect && c.ExpectVersion != version:
+	case userExpectsOtherVersion:
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Text: versionText(c.Job, version, c.ExpectVersion)}
 	case !job.exists():
 		return nil // an earlier Delete has left executions to end
-	case proposerReadJob && job.changedSinceProposed(c):
+	case changedSinceNodeRead:
 		return &command.Result{Code: command.Code_CODE_STALE, Version: version}
 	case triggers > 0 && !c.DropTriggers:
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, triggers)
@@ -316,15 +321,15 @@ func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 
 // cancelUnfinished ends the unfinished executions of a deleted job, as many as one log entry may.
 func (e *entry) cancelUnfinished(job *jobState) error {
-	activeOrBuffered, err := e.listSomeActiveOrBuffered(job, e.countWorkIfFits)
+	activeOrBuffered, err := e.listActiveOrBufferedWhile(job, e.tryReserveBudget)
 	if err != nil {
 		return err
 	}
-	queued, err := e.listQueued(job, e.countWorkIfFits)
+	queued, err := e.listQueuedWhile(job, e.tryReserveBudget)
 	if err != nil {
 		return err
 	}
-	triggers, err := e.listTriggers(job, e.countWorkIfFits)
+	triggers, err := e.listTriggersWhile(job, e.tryReserveBudget)
 	if err != nil {
 		return err
 	}

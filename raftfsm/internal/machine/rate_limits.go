@@ -124,9 +124,9 @@ func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Executio
 	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode()))
 }
 
-// blockUntilAllowed has all executions at a concurrency key wait until the first one, x, may start
+// scheduleRateRecheck has all executions at a concurrency key wait until the first one, x, may start
 // under its rate. A CheckRate command looks at them again then.
-func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) error {
+func (e *entry) scheduleRateRecheck(def *store.Definition, x *store.Execution) error {
 	key := def.ConcurrencyKey
 	keyRecord, err := e.keyStateOrEmpty(key)
 	if err != nil {
@@ -148,17 +148,22 @@ func (e *entry) blockUntilAllowed(def *store.Definition, x *store.Execution) err
 // key until then.
 func (e *entry) clampFutureStarts(keyRecord *keyState) {
 	for _, w := range keyRecord.Windows {
-		n := len(w.Started)
-		if n == 0 || w.Started[n-1].Last <= e.now+rateSlack {
-			continue
+		clockWasSetBack := len(w.Started) > 0 && lastStart(w) > e.now+rateSlack
+		if clockWasSetBack {
+			moveStartsBackTo(w, e.now)
 		}
-		ahead := &startGroup{Last: e.now}
-		for n > 0 && w.Started[n-1].Last >= e.now {
-			n--
-			ahead.Count += w.Started[n].Count
-		}
-		w.Started = append(w.Started[:n], ahead)
 	}
+}
+
+// moveStartsBackTo merges the groups of starts at or after now into one group at now. The groups of a
+// window are sorted by the time of their last start.
+func moveStartsBackTo(w *store.RateWindow, now int64) {
+	merged := &startGroup{Last: now}
+	n := len(w.Started)
+	for ; n > 0 && w.Started[n-1].Last >= now; n-- {
+		merged.Count += w.Started[n-1].Count
+	}
+	w.Started = append(w.Started[:n], merged)
 }
 
 // noTimer is the CheckAt of a concurrency key for which no CheckRate command is planned.
@@ -289,7 +294,7 @@ func (e *entry) reserveStart(job *jobState, x *store.Execution) error {
 // reserved under the key's rate.
 func (e *entry) updateKeyOnDequeue(x *store.Execution) error {
 	if x.Wait == waitsAtKey {
-		_, key, _ := strings.Cut(fullQueueName(x), ":") // "key:mail" or "rate:mail"
+		_, key, _ := strings.Cut(unhashedQueueName(x), ":") // "key:mail" or "rate:mail"
 		return e.scheduleKeyRecheck(key)
 	}
 	return e.releaseReservedStart(x)
@@ -384,18 +389,18 @@ func openWindow(keyRecord *keyState, period int64) *store.RateWindow {
 
 // saveOrDropKeyState writes the record of a concurrency key, or deletes it if nothing needs it. It is
 // needed while a slot is taken or a job has a rate limit at the key. After that it stays until its
-// counted starts expire (countsUntil), because they would count against a job that gets such a limit.
+// counted starts expire (lastExpiry), because they would count against a job that gets such a limit.
 func (e *entry) saveOrDropKeyState(key string, keyRecord *keyState) error {
-	hasJobs, countsUntil := e.dropUnusedWindows(keyRecord)
+	hasJobs, lastExpiry := e.dropUnusedWindows(keyRecord)
 	switch {
 	case keyRecord.Taken > 0 || hasJobs: // keep the record: a slot is taken, or a job has a rate
-	case countsUntil == 0: // no start counts any more
+	case lastExpiry == 0: // no start counts any more
 		if err := e.setRateTimer(key, keyRecord, noTimer); err != nil {
 			return err
 		}
 		return e.tx.deleteKeyState(key)
 	case keyRecord.CheckAt == noTimer: // look again when the record can be removed
-		if err := e.setRateTimer(key, keyRecord, countsUntil); err != nil {
+		if err := e.setRateTimer(key, keyRecord, lastExpiry); err != nil {
 			return err
 		}
 	}
@@ -404,20 +409,23 @@ func (e *entry) saveOrDropKeyState(key string, keyRecord *keyState) error {
 
 // dropUnusedWindows removes the rate windows of a concurrency key that no job uses and whose starts have
 // all expired. A window holds the recent starts for one rate period; a start expires after that period.
-// hasJobs reports whether a job uses any window. countsUntil is when the last start in the unused windows
+// hasJobs reports whether a job uses any window. lastExpiry is when the last start in the unused windows
 // expires, 0 if none is left.
-func (e *entry) dropUnusedWindows(keyRecord *keyState) (hasJobs bool, countsUntil int64) {
+func (e *entry) dropUnusedWindows(keyRecord *keyState) (hasJobs bool, lastExpiry int64) {
 	keyRecord.Windows = slices.DeleteFunc(keyRecord.Windows, func(w *store.RateWindow) bool {
-		n := len(w.Started)
+		allExpired := len(w.Started) == 0 || lastStart(w) <= e.now-w.Period
+		inUse := w.Jobs > 0
+		return allExpired && !inUse
+	})
+	for _, w := range keyRecord.Windows {
 		if w.Jobs > 0 {
 			hasJobs = true
-			return false
+		} else {
+			lastExpiry = max(lastExpiry, lastStart(w)+w.Period)
 		}
-		if n == 0 || w.Started[n-1].Last <= e.now-w.Period {
-			return true
-		}
-		countsUntil = max(countsUntil, w.Started[n-1].Last+w.Period)
-		return false
-	})
-	return hasJobs, countsUntil
+	}
+	return hasJobs, lastExpiry
 }
+
+// lastStart returns the time of the newest start in a rate window, which must not be empty.
+func lastStart(w *store.RateWindow) int64 { return w.Started[len(w.Started)-1].Last }

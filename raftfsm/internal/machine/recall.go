@@ -5,18 +5,19 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// recallAhead takes back a job's executions that were created ahead of their time, after an edit or pause.
-// One without a node is deleted at once. For an assigned one, only its node knows whether it has started.
+// recallAhead applies an edit or pause to a job's executions whose start time is still ahead. An assigned
+// one is recalled from its node, which alone knows whether it has started. A scheduled run without a node
+// is deleted at once if it is not due yet, unless it is buffered.
 func (e *entry) recallAhead(job *jobState) error {
-	ahead, err := e.listActiveOrBuffered(job, e.canTakeBack)
+	ahead, err := e.listActiveOrBuffered(job, e.needsRecallOrDeletion)
 	if err != nil {
 		return err
 	}
 	for _, one := range ahead {
 		if one.x.Wait == store.Wait_WAIT_ASSIGNED {
-			err = e.askNodeToHandBack(job, one.exec, one.x)
+			err = e.recallFromNode(job, one.exec, one.x)
 		} else {
-			err = e.withdraw(job, one.exec, one.x, e.now)
+			err = e.deleteUnstarted(job, one.exec, one.x, e.now)
 		}
 		if err != nil {
 			return err
@@ -25,8 +26,9 @@ func (e *entry) recallAhead(job *jobState) error {
 	return nil
 }
 
-// canTakeBack reports whether an edit or pause of its job takes an execution back before its start.
-func (e *entry) canTakeBack(x *store.Execution) bool {
+// needsRecallOrDeletion reports whether an edit or pause of its job has to stop an execution before its
+// start: by a recall from its node or, if it has none, by deleting it.
+func (e *entry) needsRecallOrDeletion(x *store.Execution) bool {
 	switch {
 	case x.ReadyAt <= e.now, wasRecalled(x): // too late, or its node was asked already
 		return false
@@ -34,14 +36,14 @@ func (e *entry) canTakeBack(x *store.Execution) bool {
 		return true
 	case x.Wait == waitsInBuffer: // it is not active, and gets the newest definition when it starts
 		return false
-	default:
-		return withdrawable(x, e.now)
+	default: // it waits for its start time, a concurrency key or a node
+		return isFreshRunDueAfter(x, e.now)
 	}
 }
 
-// askNodeToHandBack recalls an attempt: its node is asked to give it back unless it has started. The
-// node answers with a HandBack command.
-func (e *entry) askNodeToHandBack(job *jobState, exec string, x *store.Execution) error {
+// recallFromNode asks the node of an attempt to give it back unless it has started. The node answers
+// with a HandBack command.
+func (e *entry) recallFromNode(job *jobState, exec string, x *store.Execution) error {
 	x.RecallAt = e.now
 	e.eff.Recalled = append(e.eff.Recalled, assignedAttempt(job.id, exec, x, store.Reason_REASON_EDIT))
 	return e.tx.PutExecution(job.id, exec, x)
@@ -60,19 +62,19 @@ func clearRecall(x *store.Execution) (recalledAt int64) {
 	return recalledAt
 }
 
-// recallWithdraws reports whether an execution that comes back from its node unstarted is deleted, because
-// an edit or pause asked for it at recalledAt, before its due time.
-func recallWithdraws(x *store.Execution, recalledAt int64) bool {
-	return recalledAt != notRecalled && withdrawable(x, recalledAt)
+// recalledBeforeDue reports whether x is a scheduled run that an edit or pause asked back from its node
+// before it was due. Such a run is deleted if the node has not started it.
+func recalledBeforeDue(x *store.Execution, recalledAt int64) bool {
+	return recalledAt != notRecalled && isFreshRunDueAfter(x, recalledAt)
 }
 
-// awaitsWithdrawal reports whether an execution will be deleted if its node gives it back as asked.
-func awaitsWithdrawal(x *store.Execution) bool { return recallWithdraws(x, x.RecallAt) }
+// awaitsDeletionByRecall reports whether an execution will be deleted if its node gives it back as asked.
+func awaitsDeletionByRecall(x *store.Execution) bool { return recalledBeforeDue(x, x.RecallAt) }
 
-// keepExecutionsAlreadyDue cancels the unanswered recalls of executions whose due time has passed, so
-// that they are not withdrawn. The schedule is about to move past these due times. If their executions
-// were withdrawn afterwards, they would have no record at all.
-func (e *entry) keepExecutionsAlreadyDue(job *jobState) error {
+// dropRecallsOfDueExecutions lets executions run that have become due while their recall was unanswered. A
+// recall asks a node to give an execution back after an edit or pause, and may end in its deletion. The
+// schedule is about to move past these due times, so they would then have no record at all.
+func (e *entry) dropRecallsOfDueExecutions(job *jobState) error {
 	passed, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
 	if err != nil {
 		return err
@@ -86,14 +88,15 @@ func (e *entry) keepExecutionsAlreadyDue(job *jobState) error {
 	return nil
 }
 
-// withdrawable reports whether an execution can be withdrawn, so that an edited job decides about
-// its due time. It must have been fired ahead of a due time after the edit, and never have started.
-func withdrawable(x *store.Execution, editedAt int64) bool {
-	return x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Attempts <= 1 && x.Failures+x.Losses == 0 && x.Due > editedAt
+// isFreshRunDueAfter reports whether x is a scheduled run that is due after the time at, has neither failed
+// nor been lost, and has at most one attempt (an assignment counts as one). Only such a run may be deleted
+// unstarted, so that its due time is planned again.
+func isFreshRunDueAfter(x *store.Execution, at int64) bool {
+	return x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Attempts <= 1 && x.Failures+x.Losses == 0 && x.Due > at
 }
 
-// handBack takes back an attempt that its node will not finish, because the node stops or answers a
-// recall. The execution then ends, is withdrawn, or is assigned again.
+// handBack handles an attempt that its node gives back, because the node stops or because an edit or pause
+// has recalled it. The execution then ends, is deleted, or is assigned again.
 func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -107,7 +110,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 		return res, nil
 	}
 	if c.Kept { // the recall came too late: the attempt has started, and the node keeps it
-		x.RecallAt = 0
+		x.RecallAt = notRecalled
 		return &command.Result{}, e.tx.PutExecution(c.Job, c.Execution, x)
 	}
 	if err := e.releaseAttempt(job, c.Execution, x); err != nil {
@@ -119,8 +122,7 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 	return &command.Result{Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
-// afterHandBack decides what follows for an execution whose node does not finish it: its end, its
-// withdrawal or another attempt.
+// afterHandBack ends, deletes or reassigns an execution whose node has given its attempt back unfinished.
 func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	if c.Started {
@@ -146,40 +148,40 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 	case c.Started && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE:
 		return e.endExecution(job, c.Execution, x, store.Status_STATUS_LOST, store.Reason_REASON_SHUTDOWN)
 	case c.Started:
-		return e.assignOrPostpone(job, c.Execution, x)
+		return e.assignOrPostponeIfTooBig(job, c.Execution, x)
 	default:
-		return e.withdrawOrReassign(job, c.Execution, x, recalledAt)
+		return e.deleteOrReassign(job, c.Execution, x, recalledAt)
 	}
 }
 
-// withdrawOrReassign handles an execution that its node has given back unstarted: because an edit or pause
-// asked for that at recalledAt, or because the node stops. If it was not due yet, it is deleted, and the
-// planner decides about its due time again. Otherwise it gets a node again.
-func (e *entry) withdrawOrReassign(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
-	if recallWithdraws(x, recalledAt) {
-		return e.withdraw(job, exec, x, recalledAt)
+// deleteOrReassign handles an execution that its node has given back unstarted: because an edit or pause
+// recalled it at recalledAt, or because the node stops. A scheduled run that was not due then is deleted,
+// so that its due time is planned again. Other executions are assigned again, and so is a run that is
+// bound to the stopping node.
+func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
+	if recalledBeforeDue(x, recalledAt) {
+		return e.deleteUnstarted(job, exec, x, recalledAt)
 	}
-	nodeStopsBeforeDue := recalledAt == notRecalled && withdrawable(x, e.now)
-	if nodeStopsBeforeDue && !boundToNode(x) { // one that only this node may run waits for its return
-		return e.withdraw(job, exec, x, notRecalled)
+	nodeStopsBeforeDue := recalledAt == notRecalled && isFreshRunDueAfter(x, e.now)
+	if nodeStopsBeforeDue && !boundToNode(x) {
+		return e.deleteUnstarted(job, exec, x, notRecalled)
 	}
-	return e.assignOrPostpone(job, exec, x)
+	return e.assignOrPostponeIfTooBig(job, exec, x)
 }
 
-// withdraw undoes the creation of an execution that was committed ahead of its due time and never started.
-// It leaves no record. recalledAt is the time of the edit or pause that causes this. It is notRecalled if
-// the cause is that the node stops; the planner then creates the execution again.
-func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
+// deleteUnstarted undoes the creation of an execution that was committed ahead of its due time and never
+// started. It leaves no record. recalledAt is the time of the edit or pause that causes this. It is
+// notRecalled if the cause is that the node stops; the planner then creates the execution again.
+func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.releaseSlot(x); err != nil {
 		return err
 	}
-	// It no longer counts as active, toward MaxRuns, or as a record in the ledger.
 	job.state.Active--
-	job.state.Runs--
-	job.state.Rows--
+	job.state.Runs-- // it no longer counts toward MaxRuns
+	job.countRemovedRecord()
 	job.state.Withdrawn++ // makes commands stale whose proposers may have seen the record
 	if err := e.restoreDue(job, x, recalledAt); err != nil {
 		return err
@@ -188,7 +190,7 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, recalle
 		e.wakePlannerAt(job.state.NextDue)
 	}
 	e.report(command.ExecutionWithdrawn, job.id, exec, x)
-	if err := e.removeActive(job, exec, x); err != nil {
+	if err := e.removeFromActiveIndex(job, exec, x); err != nil {
 		return err
 	}
 	// Attachments, such as a checkpoint or logs, exist only if a clock was set back.
@@ -201,32 +203,43 @@ func (e *entry) withdraw(job *jobState, exec string, x *store.Execution, recalle
 	return e.startNextAfterEnd(job, boundToNode(x)) // buffered executions may start now
 }
 
-// restoreDue sets a job's next due time back to that of x, which was deleted before its start, so that
-// this time is not lost. recalledAt is when an edit or pause took x back, notRecalled if its node stopped.
+// restoreDue makes sure that a job is due again after its scheduled run x was deleted unstarted.
+// recalledAt is the time of the edit or pause that caused this, notRecalled if x's node stopped.
 func (e *entry) restoreDue(job *jobState, x *store.Execution, recalledAt int64) error {
-	def, due := job.definition(), x.Due
-	hasNextDue, recalled := job.state.NextDue != 0, recalledAt != notRecalled
-	switch {
-	case job.state.Paused: // the resume continues from the earliest due time
+	due, recalled := x.Due, recalledAt != notRecalled
+	if job.state.Paused { // the resume continues from the earliest due time
 		if job.state.PausedDue == 0 || due < job.state.PausedDue {
 			job.state.PausedDue = due
 		}
 		return nil
-	case def.Schedule == "": // an edit has removed the schedule
+	}
+	if job.keepsNextDue(due, recalled) {
 		return nil
-	case hasNextDue && recalled: // the edit or resume has computed it
-		return nil
-	case hasNextDue && job.state.NextDue < due: // an earlier one comes first
-		return nil
-	case recalled && def.FixedDelay > 0:
+	}
+	if delay := job.definition().FixedDelay; recalled && delay > 0 {
 		if same, err := e.editedWithSameDelay(job, x); err != nil {
 			return err
 		} else if !same {
-			due = recalledAt + def.FixedDelay // a changed delay counts from the edit
+			due = recalledAt + delay // the delay begins again
 		}
 	}
 	job.state.Exhausted = false // the schedule has a due time again
 	return e.setNextDue(job, due)
+}
+
+// keepsNextDue reports whether a job's next due time stays as it is when its unstarted run for deletedDue
+// is deleted. byEditOrPause says what caused the deletion.
+func (job *jobState) keepsNextDue(deletedDue int64, byEditOrPause bool) bool {
+	switch {
+	case job.definition().Schedule == "": // an edit has removed the schedule
+		return true
+	case job.state.NextDue == never:
+		return false
+	case byEditOrPause: // the edit, or the resume after the pause, has set the right time
+		return true
+	default:
+		return job.state.NextDue < deletedDue
+	}
 }
 
 // editedWithSameDelay reports whether a job with a fixed delay was edited since x got its version, but

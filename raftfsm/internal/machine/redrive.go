@@ -28,7 +28,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if res, err := e.refuseRedrive(job, c, x, wouldOverlap); res != nil || err != nil {
 		return res, err
 	}
-	if !tooEarly && hasNoNodesYet(job.definition(), x) {
+	if !tooEarly && needsCopyPerNode(job.definition(), x) {
 		return e.redriveOnEachNode(job, c, x)
 	}
 	if err := e.reopenExecution(job, c, x); err != nil {
@@ -50,14 +50,15 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	return &command.Result{Execution: c.Execution, Status: x.Status, Changed: true}, e.saveJob(job)
 }
 
-// hasNoNodesYet reports whether x is a trigger with a start time that ended before it was copied for
+// needsCopyPerNode reports whether x is a trigger with a start time that ended before it was copied for
 // each node. Such triggers exist from feature level 4 on.
-func hasNoNodesYet(def *store.Definition, x *store.Execution) bool {
+func needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
 	return def.EveryNode && isTimedTrigger(x) && x.Attempts == 0 && !boundToNode(x)
 }
 
-// redriveOnEachNode replaces a canceled trigger whose time has passed by one copy for each node. The
-// answer names the first copy. Without a node it refuses, because a missed trigger cannot run again.
+// redriveOnEachNode replaces an ended trigger whose time has passed by one copy for each node. The answer
+// names the first copy. It refuses if there is no node: the trigger would then end as missed, and could
+// never be redriven.
 func (e *entry) redriveOnEachNode(job *jobState, c *command.Redrive, x *store.Execution) (*command.Result, error) {
 	nodes := e.eligibleNodes(job.definition())
 	if len(nodes) == 0 {
@@ -73,7 +74,8 @@ func (e *entry) redriveOnEachNode(job *jobState, c *command.Redrive, x *store.Ex
 }
 
 // refuseRedrive returns why an execution cannot run again, or nil if it can. wouldOverlap says that it
-// would start while others of its job are active. Its policy must then allow that, or queue it.
+// would start while others of its job are active. Each conflict also quotes a status for information: that
+// of x or, for an overlap, how the job last ended.
 func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execution, wouldOverlap bool) (*command.Result, error) {
 	id := store.JoinID(c.Job, c.Execution)
 	switch {
@@ -81,7 +83,7 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 		return notFound("job", c.Job), nil
 	case !canRunAgain(x.Status):
 		return conflict("execution %s is %s: only one that ended without success can be run again", id, x.Status), nil
-	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x): // the answer has the status of the job's last ended execution
+	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x):
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", id, job.state.LastStatus), nil
 	case boundToNode(x) && e.m.sessions[x.Target] == nil:
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", id, x.Status), nil

@@ -77,10 +77,10 @@ func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
 // nanoseconds.
 const postponement = minute
 
-// tryOrPostpone carries out a step that takes an execution off its queue. If the records would
+// tryOrPostponeIfTooBig carries out a step that takes an execution off its queue. If the records would
 // become too large, it moves the execution to the due index instead. So the next ones in the queue
 // can start, and a Ready command tries again later.
-func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postponed bool, err error) {
+func (e *entry) tryOrPostponeIfTooBig(w store.WaitingEntry, step func() error) (postponed bool, err error) {
 	before := e.savepoint()
 	defer e.tx.releaseSavepoints()
 	if err = step(); !recordTooBig(err) {
@@ -95,27 +95,32 @@ func (e *entry) tryOrPostpone(w store.WaitingEntry, step func() error) (postpone
 	return true, nil
 }
 
-// assignOrPostpone gives an execution to a node or queues it. That adds names to its record and index
+// assignOrPostponeIfTooBig gives an execution to a node or queues it. That adds names to its record and index
 // keys, which may then exceed the size limits of the store. If so, only this step is undone, and the
 // execution tries again later. The command that caused the call, such as the end of a node, still
 // takes effect.
-func (e *entry) assignOrPostpone(job *jobState, exec string, x *store.Execution) error {
+func (e *entry) assignOrPostponeIfTooBig(job *jobState, exec string, x *store.Execution) error {
 	before, unassigned := e.savepoint(), copyBeforeAssign(job, x)
 	err := e.assignOrQueue(job, exec, x)
 	if !recordTooBig(err) {
 		return err
 	}
-	e.undoWritesAndEffects(before)
-	unassigned.restore(job, x)
-	// The store may still list x under a node that it has left. Correct that before the nodes' loads
-	// are counted from the store.
-	if err := e.putActive(job, exec, x); err != nil {
-		return err
-	}
-	if err := e.rebuildMemoryState(); err != nil {
+	if err := e.undoAssignment(job, exec, x, before, unassigned); err != nil {
 		return err
 	}
 	return e.waitUntil(job, exec, x, e.retryTime(x))
+}
+
+// undoAssignment reverts a failed assignOrQueue in the store, in job and x, and in the counts in memory.
+func (e *entry) undoAssignment(job *jobState, exec string, x *store.Execution, before savepoint, unassigned beforeAssign) error {
+	e.undoWritesAndEffects(before)
+	unassigned.restore(job, x)
+	// After the undo, the index may name the node of x's previous attempt. rebuildMemoryState would count
+	// x as load of that node.
+	if err := e.putInActiveIndex(job, exec, x); err != nil {
+		return err
+	}
+	return e.rebuildMemoryState()
 }
 
 // beforeAssign holds what assignOrQueue may change in its arguments, which a savepoint does not cover.

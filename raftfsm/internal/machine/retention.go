@@ -10,8 +10,8 @@ import (
 )
 
 // prune applies the retention limits to a job. It removes the oldest ledger records, versions of the
-// definition, and records of who changed the job, as many as one command may. A deleted job is removed
-// once it is past the age limit and its history is empty.
+// definition, and audit records (who changed the job), as many as one command may. A deleted job is
+// removed once it is past the age limit and its history is empty.
 func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -32,25 +32,25 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	rest, err := e.removeSelected(job, found.selected, limit)
+	rest, err := e.removeSelected(job, found.selected, parentsPerExecution*limit)
 	if err != nil {
 		return nil, err
 	}
-	if len(rest) > 0 { // the command is full
-		return e.pruneLater(job, rest)
+	if len(rest) > 0 {
+		return e.leaveToNextPrune(job, rest)
 	}
-	deletedLongAgo := !job.exists() && c.Before > job.record.UpdatedAt
-	changesRemoved, hasChanges, err := e.pruneChanges(job.id, func(change *store.JobChange) bool {
-		return deletedLongAgo || changeExpired(job, c, change)
+	deletedLongAgo := job.deletedBefore(c.Before)
+	auditRemoved, auditLeft, err := e.pruneAuditRecords(job.id, func(change *store.JobChange) bool {
+		return deletedLongAgo || auditRecordExpired(job, c, change)
 	}, limit)
 	if err != nil {
 		return nil, err
 	}
-	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0 || changesRemoved > 0}
-	if hitLimit := found.stoppedEarly || moreVersions || changesRemoved == limit; hitLimit {
+	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0 || auditRemoved > 0}
+	if hitLimit := found.stoppedEarly || moreVersions || auditRemoved == limit; hitLimit {
 		askForAnotherPrune(res)
 	}
-	historyEmpty := job.state.Rows == 0 && job.state.Active == 0 && !hasChanges
+	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && !auditLeft
 	if deletedLongAgo && historyEmpty {
 		return res, e.removeJob(job)
 	}
@@ -61,9 +61,9 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 // Count.
 func askForAnotherPrune(res *command.Result) { res.Count = command.MaxRecordsPerCommand }
 
-// changeExpired reports whether a record of who changed a job is past the age limit (c.Before). Without
+// auditRecordExpired reports whether a record of who changed a job is past the age limit (c.Before). Without
 // such a limit, it expires with the version of the definition that it refers to.
-func changeExpired(job *jobState, c *command.Prune, change *store.JobChange) bool {
+func auditRecordExpired(job *jobState, c *command.Prune, change *store.JobChange) bool {
 	versionRemoved := c.Before == 0 && c.KeepVersions > 0 && change.Version < job.state.PruneVersionsFrom
 	return change.At < c.Before || versionRemoved
 }
@@ -71,10 +71,9 @@ func changeExpired(job *jobState, c *command.Prune, change *store.JobChange) boo
 // removeSelected removes executions from the ledger, each with the records that belong to it. These are
 // its attachments (payload, checkpoint, logs), and a record of each parent: an execution that caused
 // it (Job.Follow). Both have a budget, so that the command fits into one transaction. When one is used
-// up, rest is left to the next command. limit is the most executions that the command may select.
-func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, limit int) (rest []ledgerRecord, err error) {
-	const parentsPerExecution = 2 // on average; one execution may use the whole budget
-	parentBudget, attachmentBudget := parentsPerExecution*limit, attachmentsMax
+// up, rest is left to the next command.
+func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, parentBudget int) (rest []ledgerRecord, err error) {
+	attachmentBudget := attachmentsMax
 	for i, one := range selected {
 		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
 			return selected[i:], nil
@@ -93,9 +92,9 @@ func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, limit int
 	return nil, nil
 }
 
-// pruneLater ends a Prune command that is full. rest holds the records that it has selected but not
+// leaveToNextPrune ends a Prune command that is full. rest holds the records that it has selected but not
 // removed. The result asks the planner for another command, which has to find them again.
-func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result, error) {
+func (e *entry) leaveToNextPrune(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
 		if !one.x.InEndedTriggers { // those are found by their own index, not by the scan of the ledger
 			job.revisitInRetention(one.exec)
@@ -108,7 +107,7 @@ func (e *entry) pruneLater(job *jobState, rest []ledgerRecord) (*command.Result,
 
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
 func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
-	job.state.Rows--
+	job.countRemovedRecord()
 	if job.state.LastRange == one.exec { // later missed due times must not be added to this record
 		job.state.LastRange = ""
 	}
@@ -215,11 +214,11 @@ func (job *jobState) revisitInRetention(exec string) {
 	}
 }
 
-// skippedMax is how many records one Prune skips in the ledger before it stops. If it has skipped
-// skippedWorthSaving, it saves its position for the next one. Below feature level 4, neither applies.
+// skipsBeforeStop is how many records one Prune skips in the ledger before it stops. If it has skipped
+// skipsBeforeSavingPosition, it saves its position for the next one. Below feature level 4, neither applies.
 const (
-	skippedMax         = 5_000
-	skippedWorthSaving = 100
+	skipsBeforeStop           = 5_000
+	skipsBeforeSavingPosition = 100
 )
 
 // pruning lists the records that a Prune command removes.
@@ -247,12 +246,11 @@ func (p *pruning) take(exec string, x *store.Execution) {
 // the oldest beyond the number c.Keep. A value of 0 turns that rule off.
 func (e *entry) selectForRemoval(job *jobState, c *command.Prune, limit int) (*pruning, error) {
 	p := &pruning{before: c.Before, limit: limit}
-	if err := e.selectExpiredKeys(job, p); err != nil {
+	if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
 		return nil, err
 	}
 	p.excess = job.recordsOverLimit(c)
-	var err error
-	if p.triggers, err = e.listEndedTriggers(job, p); err != nil { // the ledger's order is not that of their ends
+	if err := e.loadTriggerCandidates(job, p); err != nil {
 		return nil, err
 	}
 	return p, e.selectOldest(job, p)
@@ -264,16 +262,16 @@ func (job *jobState) recordsOverLimit(c *command.Prune) uint64 {
 		return 0
 	}
 	minus := func(a, b uint64) uint64 { return a - min(a, b) } // stops at 0
-	ended := minus(job.state.Rows, job.countUnfinished())
+	ended := minus(job.ledgerSize(), job.countUnfinished())
 	if hasAgeLimit := c.Before > 0; hasAgeLimit { // triggers with an idempotency key then expire by age only
 		ended = minus(ended, job.state.EndedKeyedTriggers)
 	}
 	return minus(ended, c.Keep)
 }
 
-// selectExpiredKeys selects for removal the triggers with an idempotency key that ended before the age
+// selectExpiredKeyedTriggers selects for removal the triggers with an idempotency key that ended before the age
 // limit.
-func (e *entry) selectExpiredKeys(job *jobState, p *pruning) error {
+func (e *entry) selectExpiredKeyedTriggers(job *jobState, p *pruning) error {
 	if job.state.EndedKeyedTriggers == 0 || p.before == 0 { // no such triggers, or no age limit
 		return nil
 	}
@@ -300,21 +298,21 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 	if err != nil || x == nil {
 		return err
 	}
-	switch {
-	case !e.isNeededSuccess(job, exec):
+	if !e.neededAsPreviousSuccess(job, exec) {
 		p.take(exec, x)
-	case p.before > 0:
-		// With an age limit, its idempotency key still expires. Otherwise a job that is always triggered
-		// with that key would never run again.
+		return nil
+	}
+	// The record stays, but its idempotency key expires, or triggers with that key would never run again.
+	if hasAgeLimit := p.before > 0; hasAgeLimit {
 		return e.removeTriggerKey(job, ledgerRecord{exec, x})
 	}
 	return nil
 }
 
-// listEndedTriggers lists ended triggers that retention may remove, oldest end first. It includes
-// those with an idempotency key only if there is no age limit: otherwise selectExpiredKeys removes
-// them.
-func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.TriggerEntry, err error) {
+// loadTriggerCandidates fills p.triggers with the ended triggers that retention may remove, oldest end first.
+// It includes those with an idempotency key only if there is no age limit: otherwise selectExpiredKeyedTriggers
+// selects them.
+func (e *entry) loadTriggerCandidates(job *jobState, p *pruning) error {
 	kinds := make([]store.EndedTriggerKind, 0, 2) // each has an index of its own
 	if noAgeLimit := p.before == 0; noAgeLimit && job.state.EndedKeyedTriggers > 0 {
 		kinds = append(kinds, store.KeyedTrigger)
@@ -328,15 +326,15 @@ func (e *entry) listEndedTriggers(job *jobState, p *pruning) (out []store.Trigge
 			if n++; n > p.limit || !p.shouldRemove(t.At) {
 				return false, nil
 			}
-			out = append(out, t)
+			p.triggers = append(p.triggers, t)
 			return true, nil
 		})
 		if err != nil {
-			return nil, err
+			return err
 		}
 	}
-	slices.SortStableFunc(out, func(a, b store.TriggerEntry) int { return cmp.Compare(a.At, b.At) })
-	return out, nil
+	slices.SortStableFunc(p.triggers, func(a, b store.TriggerEntry) int { return cmp.Compare(a.At, b.At) })
+	return nil
 }
 
 // selectOldest selects a job's oldest records for removal, as long as they are too old or too many. It
@@ -347,13 +345,17 @@ func (e *entry) selectOldest(job *jobState, p *pruning) error {
 	skipped, lastSeen := 0, ""
 	err := e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
 		lastSeen = exec
-		if x.Status == store.Status_STATUS_PENDING || x.InEndedTriggers || e.isNeededSuccess(job, exec) {
+		mustKeep := isUnfinished(x) || e.neededAsPreviousSuccess(job, exec)
+		if mustKeep || x.InEndedTriggers {
 			skipped++
-			p.stoppedEarly = canResume && skipped >= skippedMax
+			p.stoppedEarly = canResume && skipped >= skipsBeforeStop
 			return !p.stoppedEarly, nil
 		}
-		if err := e.selectTriggersEndedBy(job, p, x.EndedAt); err != nil || !p.shouldRemove(x.EndedAt) {
+		if err := e.selectTriggersEndedBy(job, p, x.EndedAt); err != nil {
 			return false, err
+		}
+		if !p.shouldRemove(x.EndedAt) {
+			return false, nil
 		}
 		p.take(exec, x)
 		return true, nil
@@ -361,7 +363,7 @@ func (e *entry) selectOldest(job *jobState, p *pruning) error {
 	if err != nil {
 		return err
 	}
-	if canResume && skipped >= skippedWorthSaving {
+	if canResume && skipped >= skipsBeforeSavingPosition {
 		job.state.PruneFrom = lastSeen
 	}
 	if p.stoppedEarly {
@@ -399,7 +401,8 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 	if err != nil {
 		return false, err
 	}
-	old, err := e.selectOldVersions(job, c, used)
+	old, resumeAt, err := e.selectOldVersions(job, c, used)
+	job.state.PruneVersionsFrom = resumeAt // versions skipped as used are seen again only after an edit
 	for _, n := range old {
 		if err == nil {
 			err = e.tx.DeleteVersion(job.id, n)
@@ -409,24 +412,24 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 }
 
 // selectOldVersions lists versions of a job that were replaced before c.ReplacedBefore, except the newest
-// c.KeepVersions and those in used. The next call continues at PruneVersionsFrom, so a used version is
-// looked at again only when an edit resets that.
-func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint64]bool) (old []uint64, err error) {
+// c.KeepVersions and those in used. resumeAt is the version at which the next scan begins.
+func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint64]bool) (old []uint64, resumeAt uint64, err error) {
 	lastRemovable := job.version() - c.KeepVersions
-	candidate := uint64(0) // the version before n; only its successor says when it was replaced
-	err = e.tx.Versions(job.id, job.state.PruneVersionsFrom, func(n uint64, successor *store.Version) (bool, error) {
-		if candidate != 0 {
+	resumeAt = job.state.PruneVersionsFrom
+	previous := uint64(0) // each version is judged at its successor, which says when it was replaced
+	err = e.tx.Versions(job.id, resumeAt, func(n uint64, successor *store.Version) (bool, error) {
+		if previous != 0 {
 			if replacedAt := successor.At; replacedAt >= c.ReplacedBefore {
 				return false, nil
 			}
-			if !used[candidate] {
-				old = append(old, candidate)
+			if !used[previous] {
+				old = append(old, previous)
 			}
 		}
-		candidate, job.state.PruneVersionsFrom = n, n
-		return candidate <= lastRemovable && len(old) < command.MaxRecordsPerCommand, nil
+		previous, resumeAt = n, n
+		return n <= lastRemovable && len(old) < command.MaxRecordsPerCommand, nil
 	})
-	return old, err
+	return old, resumeAt, err
 }
 
 // usedVersions returns the versions of a job's definition that its active and buffered executions use,

@@ -68,8 +68,8 @@ func TestForgetManyVersions(t *testing.T) {
 // if it remembers how many unfinished executions it has passed.
 func TestPruneFindsTheRestAgain(t *testing.T) {
 	s := newTriggering(t)
-	s.trigger(2*skippedWorthSaving, "", func() int64 { return 1e6 * second }) // they wait at the front of the ledger
-	for i := range 4 * attachmentsMax {                                       // each keeps its payload for another run
+	s.trigger(2*skipsBeforeSavingPosition, "", func() int64 { return 1e6 * second }) // they wait at the front of the ledger
+	for i := range 4 * attachmentsMax {                                              // each keeps its payload for another run
 		s.now += second
 		exec := store.ExecutionKey(s.now, store.Origin_ORIGIN_TRIGGER, fmt.Sprint(i))
 		s.entry(&command.Command{Now: s.now, Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: "job-0", Execution: exec, HasPayload: true, Payload: []byte("p")}}},
@@ -258,7 +258,7 @@ func TestPruneLooksAtAllBelowLevel4(t *testing.T) {
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level3}}})
 	s.putNow("j", &store.Definition{Handler: "h", Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
 	var last string
-	for range skippedMax/500 + 1 { // no node runs them
+	for range skipsBeforeStop/500 + 1 { // no node runs them
 		var cmds []*command.Command
 		for range 500 {
 			s.now++
@@ -270,7 +270,7 @@ func TestPruneLooksAtAllBelowLevel4(t *testing.T) {
 	s.entry(&command.Command{Now: s.now, Body: &command.Command_Cancel{Cancel: &command.Cancel{Job: "j", Execution: last}}})
 	s.now++
 	res := s.entry(&command.Command{Now: s.now, Body: &command.Command_Prune{Prune: &command.Prune{Job: "j", Before: s.now}}})[0]
-	if _, st := s.state("j"); res.Count != 1 || st.Rows != skippedMax+499 || st.PruneFrom != "" {
+	if _, st := s.state("j"); res.Count != 1 || st.Rows != skipsBeforeStop+499 || st.PruneFrom != "" {
 		t.Errorf("a Prune answers with %v, and leaves %d records; the next one looks from %q", res, st.Rows, st.PruneFrom)
 	}
 }

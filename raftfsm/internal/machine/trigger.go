@@ -57,7 +57,7 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 // node. keys is empty if such a job has no node. first is the first new execution, whose status goes
 // into the answer; it is nil if all existed before.
 func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
-	job.keepDuringCommand() // it may look finished while the overlap policy replaces its executions
+	job.suspendAutoRemoval() // a job with RemoveAfter may look finished while the overlap policy replaces its executions
 	newAndRememberFirst := func() *store.Execution {
 		x := e.newTriggered(job, c)
 		if first == nil {
@@ -89,7 +89,7 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result, error) {
 	x := e.newTriggered(job, c)
 	x.Status, x.Version, x.CreatedAt, x.Priority = store.Status_STATUS_PENDING, job.version(), e.now, job.definition().Priority
-	job.state.Rows++
+	job.countNewRecord()
 	e.reportWithJob(job, command.ExecutionCreated, c.Execution, x)
 	if c.HasPayload {
 		if err := e.tx.PutPayload(job.id, c.Execution, c.Payload); err != nil {
@@ -110,7 +110,8 @@ func (e *entry) triggerLater(job *jobState, c *command.Trigger) (*command.Result
 // findTriggered returns the answer to a trigger that was carried out before, and nil for a new one.
 // It knows a trigger by its idempotency key, or else by the key of its execution.
 func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Result, error) {
-	exec := c.Execution
+	proposedExec := c.Execution
+	exec := proposedExec
 	if c.Key != "" {
 		ref, err := e.tx.TriggerKey(job.id, c.Key)
 		if err != nil {
@@ -124,25 +125,28 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 	if err != nil {
 		return nil, err
 	}
-	if x == nil || x.Generation != job.generation() { // one of a deleted job with the same ID does not count
-		return e.findTriggeredPerNode(job, c.Execution)
+	if x != nil && x.Generation == job.generation() { // one of a deleted job with the same ID does not count
+		return &command.Result{Execution: exec, Status: x.Status}, nil
 	}
-	return &command.Result{Execution: exec, Status: x.Status}, nil
+	// A job that runs on every node has no record under the proposed key itself, but one per node.
+	return e.findTriggeredPerNode(job, proposedExec)
 }
 
-// findTriggeredPerNode is findTriggered for executions whose keys are base plus the name of a node. The
-// nodes may have changed since the trigger, and an edit may have turned EveryNode off.
-func (e *entry) findTriggeredPerNode(job *jobState, base string) (first *command.Result, err error) {
+// findTriggeredPerNode returns the answer to a repeated trigger that has created one execution per node,
+// or nil. Their ledger keys are keyWithoutNode plus a node's name. It scans for them, because the nodes or
+// the job may have changed since.
+func (e *entry) findTriggeredPerNode(job *jobState, keyWithoutNode string) (answer *command.Result, err error) {
 	if !mayHaveRecordPerNode(job, e.cmd.Now) || e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return nil, nil
 	}
-	_, err = e.hasRecord(job, base, func(exec string, x *store.Execution) bool {
+	answerIfOfThisJob := func(exec string, x *store.Execution) (stop bool) {
 		if x.Generation == job.generation() {
-			first = &command.Result{Execution: exec, Status: x.Status}
+			answer = &command.Result{Execution: exec, Status: x.Status}
 		}
-		return first != nil
-	})
-	return first, err
+		return answer != nil
+	}
+	_, err = e.hasRecord(job, keyWithoutNode, answerIfOfThisJob)
+	return answer, err
 }
 
 // A trigger can name the time at which it starts. Until then it is not active, and is only in an
@@ -269,14 +273,14 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err != nil {
 		return nil, err
 	}
-	if !job.exists() || c.ExpectAt == 0 || job.state.NextTrigger != c.ExpectAt || c.ExpectAt > e.now { // ExpectAt: the earliest start time that the planner saw
+	if !job.exists() || !e.firstTriggerIsDueAt(job, c.ExpectAt) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	due, err := e.firstTriggers(job, command.MaxRecordsPerCommand, e.now)
 	if err != nil {
 		return nil, err
 	}
-	job.keepDuringCommand() // a job with RemoveAfter must stay until all of them are handled
+	job.suspendAutoRemoval() // a job with RemoveAfter must stay until all of them are handled
 	for _, t := range due {
 		if e.atLimit() {
 			break
@@ -297,6 +301,12 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 		return nil, err
 	}
 	return &command.Result{Changed: true}, e.removeIfDoneAndSave(job)
+}
+
+// firstTriggerIsDueAt reports whether the job's earliest waiting trigger still has the start time that the
+// planner saw, and that time has come.
+func (e *entry) firstTriggerIsDueAt(job *jobState, plannedAt int64) bool {
+	return plannedAt != never && job.state.NextTrigger == plannedAt && plannedAt <= e.now
 }
 
 // removeIfDoneAndSave saves a job whose triggers have started, or missed their start deadline. It may be
@@ -367,7 +377,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 			return err
 		}
 	}
-	job.state.Rows--
+	job.countRemovedRecord()
 	e.report(command.ExecutionWithdrawn, job.id, exec, x)
 	return e.tx.DeleteExecution(job.id, exec)
 }
@@ -407,9 +417,9 @@ func isMovableTrigger(x *store.Execution) bool {
 	return x.Origin == store.Origin_ORIGIN_TRIGGER && (x.Wait == waitsForTriggerTime || x.Wait == waitsInJobQueue)
 }
 
-// listTriggers lists the triggers of a job that wait for their start time, earliest first, until fits
+// listTriggersWhile lists the triggers of a job that wait for their start time, earliest first, until fits
 // returns false. It lists at most as many as one log entry may change.
-func (e *entry) listTriggers(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
+func (e *entry) listTriggersWhile(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	if job.state.WaitingTriggers == 0 {
 		return nil, nil
 	}
