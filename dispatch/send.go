@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
@@ -42,15 +43,7 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 	if err != nil {
 		return returned{err: Permanent(err)}
 	}
-	client := *d.client
-	if a.AtMostOnce {
-		client = *d.once()
-	}
-	client.CheckRedirect = w.redirect
-	if transport := transportOf(&client); transport != nil && len(w.Secrets) > 0 {
-		client.Transport = &signer{transport, w, a}
-	}
-	resp, err := client.Do(req)
+	resp, err := d.do(req, a)
 	if err != nil {
 		return returned{err: sendError(req, err)}
 	}
@@ -60,6 +53,26 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 		abort = closeBody
 	}
 	return d.readResponse(a, resp, abort)
+}
+
+// do sends the request of an attempt. If the client has no redirects, cookies or timeout to handle, do
+// calls its transport directly, because Client.Do first copies all headers.
+func (d *Dispatcher) do(req *http.Request, a *Attempt) (*http.Response, error) {
+	w, client := a.Webhook, *d.client
+	if a.AtMostOnce {
+		client = *d.once()
+	}
+	if transport := transportOf(&client); transport != nil {
+		client.Transport = transport
+		if len(w.Secrets) > 0 {
+			client.Transport = &signer{transport, w, a}
+		}
+		if w.FollowRedirects == 0 && client.Jar == nil && client.Timeout == 0 && req.URL.User == nil {
+			return client.Transport.RoundTrip(req)
+		}
+	}
+	client.CheckRedirect = w.redirect
+	return client.Do(req)
 }
 
 // readResponse makes the body of a response the attempt's output, without secrets, and judges the response.
@@ -138,6 +151,10 @@ func sendError(req *http.Request, err error) error {
 	}
 	if strings.HasPrefix(cause.Error(), "failed to parse Location") {
 		cause = errLocation // the text of net/http would quote the URL
+	}
+	var notTLS tls.RecordHeaderError
+	if errors.As(err, &notTLS) && string(notTLS.RecordHeader[:]) == "HTTP/" {
+		cause = http.ErrSchemeMismatch // as Client.Do reports it
 	}
 	described := fmt.Errorf("%s %s: %w", req.Method, cleanURL(target), cause)
 	var blocked *BlockedError

@@ -6,6 +6,7 @@ import (
 	"io"
 	"net"
 	"net/http"
+	"net/http/cookiejar"
 	"net/http/httptest"
 	"strconv"
 	"strings"
@@ -261,4 +262,36 @@ func TestDeadHTTP2Connection(t *testing.T) {
 		transport.CloseIdleConnections()
 		_ = server.Close()
 	})
+}
+
+// An https URL for a server without TLS gets an error that says so, with and without redirects.
+func TestSchemeMismatch(t *testing.T) {
+	server := httptest.NewServer(http.NotFoundHandler())
+	defer server.Close()
+	for _, redirects := range []int{0, 1} {
+		r := sendWith(t, Config{}, &Webhook{URL: "https://" + server.Listener.Addr().String(), FollowRedirects: redirects})
+		if r.Outcome != Failed || !strings.Contains(r.Error, http.ErrSchemeMismatch.Error()) {
+			t.Errorf("with %d redirects: %+v", redirects, r)
+		}
+	}
+}
+
+// Webhooks use the cookie jar of the program's client.
+func TestClientCookies(t *testing.T) {
+	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		w.Header().Set("Set-Cookie", "visit=2")
+		_, _ = io.WriteString(w, r.Header.Get("Cookie"))
+	}))
+	defer server.Close()
+	jar, err := cookiejar.New(nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	client := server.Client()
+	client.Jar = jar
+	for _, want := range []string{"", "visit=2"} {
+		if r := sendWith(t, Config{Client: client}, &Webhook{URL: server.URL}); string(r.Output) != want {
+			t.Errorf("the receiver got the cookie %q, want %q", r.Output, want)
+		}
+	}
 }

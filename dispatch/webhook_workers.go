@@ -5,7 +5,7 @@ import (
 	"container/list"
 	"context"
 	"net/http"
-	"net/url"
+	"strings"
 	"sync"
 	"time"
 )
@@ -59,11 +59,11 @@ func (w *workers) receiverOf(a *Attempt) (key receiverKey, ok bool) {
 	if a.Webhook == nil || a.Webhook.FollowRedirects > 0 || len(w.d.cfg.Around) > 0 {
 		return key, false
 	}
-	u, err := url.Parse(a.Webhook.URL)
-	if err != nil {
-		return key, false
+	scheme, host, ok := strings.Cut(a.Webhook.URL, "://") // url.Parse would allocate, and the URL is validated
+	if end := strings.IndexAny(host, "/?#"); end >= 0 {
+		host = host[:end]
 	}
-	return receiverKey{u.Scheme, u.Host, a.AtMostOnce}, true
+	return receiverKey{strings.ToLower(scheme), host, a.AtMostOnce}, ok
 }
 
 // send passes a running attempt to a worker of its receiver, or queues it.
