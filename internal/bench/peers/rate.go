@@ -125,20 +125,28 @@ func (s *scheduler) backfillWhile(ctx context.Context, f *feed, jobs []chronos.J
 	errs := make([]error, len(jobs))
 	var working sync.WaitGroup
 	var calling atomic.Int64
+	var polling sync.Mutex // one caller polls at a time, because its processor time counts for the engine
+	beginCall := func() bool {
+		polling.Lock()
+		defer polling.Unlock()
+		for ctx.Err() == nil && under()+perCall*calling.Load() >= int64(ahead) {
+			pause(ctx, time.Millisecond)
+		}
+		calling.Add(1)
+		return ctx.Err() == nil
+	}
 	base := time.Now().AddDate(-2, 0, 0).Truncate(time.Second)
 	for i, j := range jobs {
 		working.Go(func() {
 			for from, left := base, each; ctx.Err() == nil && left != 0 && errs[i] == nil; {
-				if under()+perCall*calling.Load() >= int64(ahead) {
-					pause(ctx, time.Millisecond)
-					continue
+				if !beginCall() {
+					return
 				}
 				n := perCall
 				if left > 0 {
 					n = min(n, left)
 					left -= n
 				}
-				calling.Add(1)
 				errs[i] = s.backfillOnce(f, j.ID, from, n)
 				calling.Add(-1)
 				from = from.Add(time.Duration(n) * time.Second)
