@@ -216,8 +216,9 @@ func TestClusterMalformed(t *testing.T) {
 		beset(c, func(addr string) {
 			for _, kind := range []byte("CR") {
 				var wg sync.WaitGroup
-				hello := greeting(kind, "team", "stranger", "addr-stranger")
 				for i, what := range slices.Concat(nonsense, []string{""}) { // below the places for strangers
+					// Under one name, new connections would close the oldest, perhaps before its answer.
+					hello := greeting(kind, "team", fmt.Sprint("stranger-", i), "addr-stranger")
 					wg.Go(func() {
 						heard := knock(c, addr, ours, hello+what, "")
 						if !bytes.HasPrefix(heard, []byte("CHRM")) || len(heard) > 300 {
