@@ -284,7 +284,7 @@ func newPut(job *Job, def *store.Definition, old planner.StoredJob) *raftfsm.Put
 }
 
 // dueAfterPut decides when a job is due after it was put. A new schedule without a due time left is an
-// error, unless the job removes itself when it has finished (RemoveAfter).
+// error, unless a missed due time carries over, or the job removes itself when finished (RemoveAfter).
 func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.StoredJob, now time.Time) (planner.DueAfterPut, error) {
 	// A job that was removed after its last run starts over, unless a Declare without a Version repeats it.
 	startOver := declare.OwnerOf(def) == "" || job.Version != 0

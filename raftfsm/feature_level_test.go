@@ -10,7 +10,7 @@ import (
 
 // What a leader reports does not write the file, because a disk that hangs must not hold up
 // lease renewals. It signals that save must do that.
-func TestRollbackClockWritesLater(t *testing.T) {
+func TestUpgradeTimerWritesLater(t *testing.T) {
 	dir := t.TempDir()
 	c := newUpgradeTimer(&Config{Dir: dir, Logger: slog.New(slog.DiscardHandler)})
 	c.copyFromLeader(Level3, time.Hour)

@@ -14,9 +14,10 @@ const (
 	missedPerFireMax = 10_000
 	// runsPerFireMax limits how many of them one Fire runs.
 	runsPerFireMax = 500
-	// spansMax is how many spans the first step of a catch-up has before their ranges overlap.
+	// spansMax is how many spans (ranges of missed due times) the first Fire of a catch-up has before
+	// they overlap.
 	spansMax = 100
-	// oneSpanPerReason is the span limit of the later steps: a span with the same reason is always extended.
+	// oneSpanPerReason is the span limit of the later Fires: a span with the same reason is always extended.
 	oneSpanPerReason = 0
 )
 
@@ -67,9 +68,13 @@ func (m *missedRecorder) closeSpan() {
 	}
 }
 
-// catchUp adds a job's missed due times, from st.NextDue up to now, to a Fire command. The misfire policy
-// decides which of them run late. The others are recorded as missed, in ranges (spans), unless they are
-// in records already. If there are too many for one Fire, CatchingUp is set, and the next Fire continues.
+// catchUp handles a job that has fallen behind, for example in an outage. It adds each due time from
+// st.NextDue up to now to a Fire command: to run late if the job's policy allows, otherwise as missed. If
+// there are too many for one Fire, CatchingUp is set, and the next Fire continues.
+//
+// An edit or a clock correction can move a schedule back, over due times that have a record already.
+// records lists them. They are not recorded as missed again, and do not run either, with one exception: a
+// due time that a fast clock has called missed (wronglyMissed) may still run.
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
 	if st.CatchingUp { // a long outage takes many Fires, so the later ones write as few records as they can
@@ -87,7 +92,7 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 			policy.lateRuns++
 		case records[due] == noRecord:
 			m.addMissed(due, reasonIfNot)
-		default:
+		default: // it does not run now, and has a record already
 			lastAlreadyRecorded = due
 		}
 		fireIsFull := handled == missedPerFireMax || len(fire.Runs) >= runsPerFireMax
@@ -99,7 +104,9 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 	}
 	m.closeSpan()
 	if lastAlreadyRecorded != 0 {
-		keepExistingExecutions(fire, lastAlreadyRecorded) // they are the only record of their due times
+		// That record may be an unstarted execution which a recent edit is about to delete. It has to
+		// stay, or its due time would have no record at all.
+		keepExistingExecutions(fire, lastAlreadyRecorded)
 	}
 }
 
@@ -146,8 +153,9 @@ func (p *lateRunPolicy) decide(due int64, moreMissed bool) (run bool, reasonIfNo
 	return p.applyMisfirePolicy(due, isLatest)
 }
 
-// isExemptFromMisfirePolicy reports whether a passed due time runs in any case: it is a fixed date, or it
-// has only just passed and no earlier one was missed.
+// isExemptFromMisfirePolicy is for a passed due time that an edited job still has in its new schedule. It
+// reports whether the job's policy for missed runs does not apply to it: it is a fixed date, or it has
+// only just passed and no earlier one was missed.
 func (p *lateRunPolicy) isExemptFromMisfirePolicy(due int64) bool {
 	fixedDate := p.sched.Is(schedule.KindAt)
 	justPassed := p.now-due <= misfireAfter

@@ -76,7 +76,8 @@ type clockSetBack struct {
 	scannedBefore bool // an earlier scan has corrected the jobs, except those that were changed meanwhile
 }
 
-// markedAsScanned returns a copy for a further scan of the jobs, which sets its own rewindTo.
+// markedAsScanned returns a copy of b which says that the planner has gone through all jobs once to
+// correct their due times. It is for another try, which sets its own rewindTo.
 func (b *clockSetBack) markedAsScanned() *clockSetBack {
 	return &clockSetBack{amount: b.amount, trustOwnClock: b.trustOwnClock, scannedBefore: true}
 }
@@ -148,15 +149,18 @@ func (c *clock) retryLater(setBack *clockSetBack) {
 	}
 }
 
-// retryJobsLater keeps jobs that were changed by a clock that is ahead for another try.
+// retryJobsLater keeps jobs for another try, after their due times could not be corrected. They were
+// changed by a node whose clock is ahead of this node's.
 func (c *clock) retryJobsLater(jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	maps.Copy(c.jobsChangedByFastClock, jobs)
 }
 
-// waitForChange waits until the clock was set back or a job was changed by a clock that is ahead,
-// but not longer than most. It returns false when ctx ends. Changes within one second count as one.
+// waitForChange waits until next due times may need a correction: this node's wall clock was set back, or
+// a job was changed by a node whose clock is ahead of this node's. It then waits another second, so that a
+// burst of such changes counts as one. Without a change, it returns true once most has passed. It returns
+// false if ctx ends.
 func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
 	timer := time.NewTimer(most)
 	defer timer.Stop()
@@ -170,8 +174,8 @@ func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
 	}
 }
 
-// queueBackfill queues a command to be committed soon. If the queue is full, the planner makes the
-// command again later.
+// queueBackfill queues a command that runs due times which a clock that ran ahead has recorded as missed.
+// watchClock commits it. If the queue is full, the planner makes the command again later.
 func (c *clock) queueBackfill(cmd *raftfsm.Command) {
 	select {
 	case c.backfills <- cmd:
@@ -296,8 +300,8 @@ func (c *clock) wake() {
 	}
 }
 
-// takeChanges returns by how much the clock was set back and which jobs were changed by a clock that is
-// ahead, and clears both.
+// takeChanges returns and clears what was noticed since the last call: that this node's clock was set back
+// (nil if not), and which jobs were changed by a node whose clock is ahead of this node's.
 func (c *clock) takeChanges() (setBack *clockSetBack, jobs map[string]bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -306,9 +310,9 @@ func (c *clock) takeChanges() (setBack *clockSetBack, jobs map[string]bool) {
 	return setBack, jobs
 }
 
-// mayRewind reports whether a job's next due time may move back, given that the log has times later
-// than now. Either the former clock was fast (true), or the present one is behind (false). If that is
-// not known, the job's creation time is the evidence.
+// mayRewind reports whether a job's next due time may move back, given that the Raft log has times later
+// than now. Either the clock that wrote them, the former one, was fast (true), or the present one is
+// behind (false). If that is not known, the job's creation time is the evidence.
 func (b *clockSetBack) mayRewind(job *store.Job, st *store.Schedule, now int64) bool {
 	if b.trustOwnClock {
 		return true

@@ -173,8 +173,9 @@ func waitsBegunAfter(r *store.Reader, after int64, fn func(e store.DueEntry, beg
 	})
 }
 
-// correctWaitEnd returns when a wait ends that a fast clock has set to last from start to end. The end
-// moves back as far as the clock did, but lies between now and one whole wait from now.
+// correctWaitEnd returns when a wait, such as for a retry, ends after the clock was set back. start and
+// end are its times by the clock that ran ahead. The end moves back as far as the clock did, but lies
+// between now and one whole wait from now.
 func (b *clockSetBack) correctWaitEnd(start, end, now int64) int64 {
 	corrected, wholeWait := max(end-b.amount, now), max(end-start, 0)
 	return min(corrected, now+wholeWait)
@@ -299,11 +300,13 @@ func deleteRecord(due int64) *raftfsm.Span { return &raftfsm.Span{From: due} }
 // deletesRecord reports whether a correction has no end, and so deletes its record.
 func deletesRecord(correction *raftfsm.Span) bool { return correction.To == 0 }
 
-// findWrongRecords finds the records in which a fast clock says that due times after correctedNow did
-// not run. A record covers one due time, or a range from Due to RangeTo.
+// findWrongRecords is for a clock that ran ahead and was set back to correctedNow. If it jumped from 12:00
+// to 15:00 and back, an hourly job may have 13:00 and 14:00 on record as missed, although they are still
+// to come. The corrections delete such records. A record can also cover a range, from Due to RangeTo; if a
+// part of that has really passed, they shorten it instead.
 //
-// hasOwnRecord is true for each due time with a right record of its own, which a shortened range must
-// not count again.
+// The caller then counts the due times in each shortened range. hasOwnRecord tells it which to leave out,
+// because they have a separate record that stays.
 func findWrongRecords(r *store.Reader, id string, st *store.Schedule, correctedNow int64) (corrections []*raftfsm.Span, hasOwnRecord map[int64]bool, err error) {
 	hasOwnRecord = map[int64]bool{}
 	err = scheduledRecords(r, id, st.Generation, "", func(_ string, x *store.Execution) bool {

@@ -9,7 +9,8 @@ import (
 )
 
 // scheduleAcrossEdits returns the schedule of a job from the due time due on. If the job was edited since
-// then, the result also knows the former schedules, so that an edit runs nothing late that was never due.
+// then, the result also knows the schedules that the edits replaced, so that nothing runs late that was
+// never due.
 //
 // Example: an hourly job misses 1:00 and 2:00, and is then changed to "at 1:30 and 2:00". The result is
 // due at 1:00 and 2:00. Only 2:00, which both schedules have, may still run.

@@ -244,7 +244,7 @@ func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 }
 
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
-// The slack lets one command remove many records. A limit of 0 means none.
+// Tolerating a few more (slack) lets one command remove many records. A limit of 0 means none.
 func hasTooManyRecords(st *store.Schedule, maxAge int64, maxCount uint64) bool {
 	ended := st.Rows - min(st.Rows, store.Unfinished(st)) // Rows counts all records; min prevents an underflow
 	if maxAge > 0 {
@@ -297,7 +297,8 @@ func hasOldChange(r *store.Reader, id string, cutoff int64) (found bool, err err
 }
 
 // versionLimitsIfExceeded returns the limits for removing old versions of a job, zeros if none can be
-// removed. The newest keep versions stay. An older one goes if it was replaced before replacedBefore.
+// removed. The newest keep versions stay. An older one is removed if it was replaced before
+// replacedBefore, unless it is still in use; the state machine checks that.
 func (j *janitor) versionLimitsIfExceeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (keep uint64, replacedBefore int64, err error) {
 	keep = j.cfg.Retention.Versions
 	if own := job.Definition.KeepVersions; own != 0 { // negative: no limit
@@ -331,9 +332,9 @@ func versionsNeededFrom(st *store.Schedule, now int64) int64 {
 	return from
 }
 
-// isOldestVersionRemovable reports whether retention can remove at least one version of a job. The
-// oldest decides: its number must be at most maxNumber, and the second oldest must have replaced it
-// before cutoff.
+// isOldestVersionRemovable reports whether a job has a version that is old enough to be removed. The
+// oldest decides: its number must be at most maxNumber, and the second oldest must have replaced it before
+// cutoff.
 func isOldestVersionRemovable(r *store.Reader, id string, st *store.Schedule, maxNumber uint64, cutoff int64) (removable bool, err error) {
 	oldest := uint64(0)
 	err = r.Versions(id, st.PruneVersionsFrom, func(n uint64, v *store.Version) (more bool, _ error) {
@@ -365,8 +366,12 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 // a Prune remembers where the others begin.
 const skippedMax = 1_000
 
-// executionsNeedPrune reports whether a Prune command has work to do on a job's executions: to remove one
-// that ended before cutoff and is not in exempt, or to move the start of the search forward.
+// executionsNeedPrune reports whether a job needs a Prune command, which removes old records. It does if
+// an execution that is not in exempt ended before cutoff, or an idempotency key has expired.
+//
+// It also does if looking for the oldest ended execution takes too long, because many records that must be
+// skipped, such as unfinished ones, come first. The Prune then stores a later starting point
+// (st.PruneFrom) for the next look.
 func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (bool, error) {
 	if cutoff == 0 { // no limit on the age
 		return false, nil
@@ -376,12 +381,13 @@ func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt 
 	if needed := tooOld || searchTooLong; needed || err != nil {
 		return needed, err
 	}
-	return hasOldTrigger(r, id, st, exempt, cutoff) // oldestEnded leaves out triggers with their own index
+	return hasOldTrigger(r, id, st, exempt, cutoff) // oldestEnded skips triggers that are listed by their end time
 }
 
-// oldestEnded returns a job's first ended execution from st.PruneFrom on, nil if there is none. It leaves
-// out those in exempt, and triggers that have their own index. From feature level 4 on, it gives up after
-// skippedMax records (searchTooLong), because a Prune command can then move PruneFrom past them.
+// oldestEnded returns a job's first ended execution, nil if there is none. It begins at st.PruneFrom,
+// a position that Prune commands save as they remove old records. It leaves out those in exempt, and
+// triggers that a separate index lists by their end time. From feature level 4 on, it gives up after
+// skippedMax records (searchTooLong), because a Prune can then move PruneFrom past them.
 func oldestEnded(r *store.Reader, id string, st *store.Schedule, exempt []string) (oldest *store.Execution, searchTooLong bool, err error) {
 	skipped := 0
 	err = r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (more bool, _ error) {

@@ -56,8 +56,9 @@ func (a *agenda) reject(e store.DueEntry, why string) bool {
 	return !known
 }
 
-// accept forgets an earlier rejection of the command for a due entry. After the job's last one,
-// Planner.Trouble no longer lists the job.
+// accept notes that the state machine has not rejected the latest command for e, a piece of due work such
+// as a retry. If it rejected an earlier one, the job has been listed as one that cannot be scheduled
+// (Planner.Trouble). accept takes it off that list, unless other work of the job is still rejected.
 func (a *agenda) accept(e store.DueEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

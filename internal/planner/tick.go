@@ -97,9 +97,13 @@ func zoneCorrectionWhenDue(r *store.Reader, sched *schedule.Schedule, id string,
 	return zoneCorrection(sched, id, job, st, handledUpTo, now)
 }
 
-// newFire returns the Fire command for a job's next due time. If that was missed, the Fire also
-// covers the later ones up to now, as the misfire policy says. Schedules with fixed dates (At) or a
-// fixed delay (After) run however late they are.
+// newFire returns the Fire command for a job's next due time. If that was missed, the Fire also covers the
+// later ones up to now, as the misfire policy says. Schedules with fixed dates (At) or a fixed delay
+// (After) are exempt from that policy.
+//
+// The job may have got another schedule while it was overdue: due at 1:00, edited at 1:10, planned at
+// 1:20. sched then also holds the schedule from before the edit (the former one), and 1:00 may run only if
+// the new schedule has it, too.
 func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) (fire *raftfsm.Fire, err error) {
 	due := st.NextDue
 	fire = emptyFire(id, job, st)
@@ -115,7 +119,7 @@ func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sch
 			return fire, nil
 		}
 	}
-	editedSinceDue := sched.HasFormer() // only then does sched include a former schedule
+	editedSinceDue := sched.HasFormer()
 	runsAsScheduled := !editedSinceDue && (!late || fixedDates)
 	switch {
 	case fixedDelay: // no next due time: the end of the execution sets it

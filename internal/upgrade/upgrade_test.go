@@ -328,7 +328,7 @@ func (c *cluster) checkNewer(node, id string) {
 		c.t.Errorf("level %d with a job that needs %d", level, newest)
 	}
 	ran := successes(c.awaitLedger(node, id, "two successes", func(rows []chronos.Execution) bool { return len(successes(rows)) >= 2 }))
-	// The rate counts assignments, whose times the ledger lacks. Each comes no sooner than its due time
+	// The rate counts starts, at times that the ledger lacks. Each comes no sooner than its due time
 	// and a period after the one before, however late a process is.
 	var earliest time.Time
 	for _, x := range ran {

@@ -186,7 +186,8 @@ func (c *child) newTeam(size int, args map[string]string) (*team, error) {
 }
 
 // peersOnLowPorts gives each node a free port below those that the system hands out, so that no other
-// program is given it while the node is down. The process ID keeps parallel measurements apart.
+// program is given it while the node is down. The first port depends on the process ID, which makes a
+// clash between parallel measurements less likely.
 func peersOnLowPorts(ctx context.Context, size int) (peers []chronos.Peer, err error) {
 	first := 20_000 + os.Getpid()*size%10_000
 	for port := first; port < first+100; port++ {

@@ -35,12 +35,15 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	for i, due := range c.Due {
 		keys[i] = store.ExecutionKey(due, store.Origin_ORIGIN_BACKFILL, c.Id)
 	}
+	// Only for speed: one scan finds which executions do not exist yet, instead of a lookup for each below.
 	if err := e.cacheAbsentKeys(job, c.Due, keys); err != nil {
 		return nil, err
 	}
 	e.growEventBuffer(len(c.Due))
 	total := uint64(0)
-	job.suspendAutoRemoval() // a job with RemoveAfter may look finished while the overlap policy replaces its executions
+	// A job with RemoveAfter is deleted once it has nothing left to run. It can look like that in the
+	// loop, when a new execution ends the previous one before it starts itself.
+	job.suspendAutoRemoval()
 	for i, due := range c.Due {
 		newExecution := func() *store.Execution {
 			return &store.Execution{

@@ -243,8 +243,12 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (keyBlocke
 	return notBlocked, e.saveJob(job)
 }
 
-// advanceFromKeyQueue moves the first execution that waits at a concurrency key on to a node, or ends it
-// if it must not run any more. Either way it returns notBlocked. Otherwise it returns why x stays queued.
+// advanceFromKeyQueue tries to start x, which is first in a queue of its concurrency key. Such a key
+// limits how many executions run at once (slots), and how often one starts (rate). If a limit still holds
+// x back, x stays queued, and the result says which.
+//
+// notBlocked means that x has left the queue: it has a node or waits for one, or it has ended because its
+// job was deleted or its start deadline has passed.
 func (e *entry) advanceFromKeyQueue(job *jobState, exec string, x *store.Execution) (keyBlocker, error) {
 	if job.deletedSince(x) {
 		return notBlocked, e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)

@@ -48,7 +48,7 @@ func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 	if !job.exists() || job.generation() != c.Generation || job.version() != c.Version {
 		return true
 	}
-	executionDeletedSince := job.state.Withdrawn != c.BaseWithdrawn
+	executionDeletedSince := job.state.Withdrawn != c.BaseWithdrawn // only deleteUnstarted counts, not retention
 	if job.state.Paused || job.state.NextDue != c.ExpectDue || executionDeletedSince {
 		return true
 	}

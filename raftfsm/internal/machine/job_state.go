@@ -239,8 +239,11 @@ func (e *entry) eachActiveOrBuffered(job *jobState, limit int, fn func(exec stri
 	return nil
 }
 
-// putInActiveIndex writes an execution's entry in the index of active and buffered ones. While the entry
-// exists, retention keeps the job's previous success, which the handler may ask for.
+// putInActiveIndex lists an unfinished execution, with its node if it has one, in the index of active and
+// buffered ones. Through that index, commands find it without reading the job's whole history.
+//
+// Its handler may ask for the job's previous successful run. So that run's record is pinned: retention
+// does not remove it while x is listed.
 func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
 	a := &store.Active{}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {

@@ -206,8 +206,9 @@ func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Ac
 // sweptExecution names an execution that a sweep has found.
 type sweptExecution struct{ job, exec string }
 
-// processSwept calls do for each of the executions, and counts them in res. If the log entry reaches
-// its limit, it stops and sets res.Cursor, after which the next command continues.
+// processSwept cleans up after nodes that have ended or were removed. found are their unfinished
+// executions. It calls do for each, and counts them in res. One Raft log entry may change only so much, so
+// it may stop early. res.Cursor then names the last one handled, and the next command continues after it.
 func (e *entry) processSwept(found []sweptExecution, res *command.Result, do func(job, exec string) error) error {
 	for _, one := range found {
 		before := e.savepoint()

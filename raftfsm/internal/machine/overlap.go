@@ -200,8 +200,9 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 	return e.start(job, exec, x)
 }
 
-// skipBuffered ends buffered executions as skipped: those that may run on boundNode, or all of them if
-// that is "".
+// skipBuffered is for a new execution that replaces the job's earlier ones. It ends, as skipped, those
+// that still wait in the job's buffer for another run to end. If the new one may run only on boundNode,
+// those bound to other nodes keep waiting. If boundNode is "", all are skipped.
 func (e *entry) skipBuffered(job *jobState, boundNode string) error {
 	waiting, rest := splitBuffer(job.state.Buffer, boundNode)
 	job.state.Buffer = rest

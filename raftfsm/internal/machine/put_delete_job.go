@@ -216,7 +216,8 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	if e.recordServesAsFirstVersion(job, rolledBackTo) {
 		return nil
 	}
-	// insertVersion requires a number that is not stored yet. That holds, because versions only grow.
+	// insertVersion requires a number that is not stored yet. That holds, because versions only grow while
+	// the job's record exists, and removeJob deletes all versions before that record.
 	return e.tx.insertVersion(job.id, job.record.Version, &store.Version{
 		Generation: job.record.Generation, At: e.now, Actor: e.cmd.Actor, Note: e.cmd.Note,
 		Deleted: job.record.Deleted, RolledBackTo: rolledBackTo, Definition: job.record.Definition,

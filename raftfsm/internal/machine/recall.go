@@ -7,7 +7,8 @@ import (
 
 // recallAhead applies an edit or pause to a job's executions whose start time is still ahead. An assigned
 // one is recalled from its node, which alone knows whether it has started. A scheduled run without a node
-// is deleted at once if it is not due yet, unless it is buffered.
+// is deleted at once if it is not due yet. It stays if it waits in the job's buffer or queue, has failed
+// or been lost before, or has had several attempts.
 func (e *entry) recallAhead(job *jobState) error {
 	ahead, err := e.listActiveOrBuffered(job, e.needsRecallOrDeletion)
 	if err != nil {

@@ -96,8 +96,8 @@ func (r *recovery) openDiskGuard() (err error) {
 	return r.guard.Check()
 }
 
-// detectCrashLoop notes what earlier starts mean for the state. It is rebuilt if they have left a reason
-// for that. Otherwise it is verified if several of them in a row have crashed.
+// detectCrashLoop notes what earlier starts mean for the state. If they have left a reason to rebuild it,
+// it is rebuilt if possible. Without one, it is verified if several of them in a row have crashed.
 //
 // This start counts as crashed in advance. The count is reset once the node has run for a minute or closes.
 func (r *recovery) detectCrashLoop() error {
