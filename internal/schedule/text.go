@@ -193,6 +193,9 @@ func Format(specs []Spec) string {
 // String returns the text form. Parse gives back the same Spec, in normal form,
 // if Compile accepts it.
 func (s Spec) String() string {
+	if s == (Spec{Kind: KindCron, Expr: s.Expr}) { // most schedules have no options
+		return plainExpr(s.Expr)
+	}
 	s = s.normalized()
 	var b strings.Builder
 	if s.Zone != "" {
