@@ -394,8 +394,8 @@ func (h *hub) sendOverdueToNew(jobs []overdue.Job) {
 	}
 }
 
-// reportOverdue sends a newly overdue job to the listeners. New ones get it from sendOverdueToNew
-// instead, with all other overdue jobs.
+// reportOverdue tells the listeners that a job has become overdue. It skips a listener that has just
+// subscribed: sendOverdueToNew sends that one all overdue jobs, including this job.
 func (h *hub) reportOverdue(job overdue.Job) {
 	h.mu.Lock()
 	defer h.mu.Unlock()

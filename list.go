@@ -273,8 +273,9 @@ func (q Query) indexedFailures() (out []store.Status) {
 	return out
 }
 
-// bounds returns From and To in Unix nanoseconds. A zero time means no limit. A time outside the years
-// that records can store becomes a value before or after all records.
+// bounds returns the range of due times that the query asks for, in Unix nanoseconds, both inclusive. A
+// zero From or To leaves that side open. Records can only store the years 1970 to 2261. So an earlier time
+// becomes a value below every due time, and a later time a value above every due time.
 func (q Query) bounds() (from, to int64) {
 	const earliest, latest = math.MinInt64, math.MaxInt64
 	from, to = earliest, latest

@@ -25,16 +25,18 @@ import (
 // definition creates no new version, so every node may put its jobs whenever it starts. With
 // Job.Version set, Put is a compare and swap.
 //
-// If an edit leaves the schedule as it was, the next due time stays, and the new Misfire policy
-// decides about missed due times. If the schedule has changed, that policy decides only about
-// the missed due times that both schedules have. After Put has returned, no execution starts
-// under the old definition.
+// After Put has returned, no execution starts under the old definition. An edit that keeps the
+// schedule also keeps the next due time. If the job has missed due times, the new Misfire policy
+// decides whether they run. After a change of the schedule, that applies only to the missed due
+// times that both schedules have.
 //
-// A new job whose last due time was in the last 15 minutes runs once, at once. If it was
-// earlier, Put returns ErrInvalid. With RemoveAfter it instead does nothing, and returns the
-// job with Version 0 and State.Exhausted. It does the same for a job that was removed after its
-// last run, so your program may put such a job at every start. If you change its date, it runs
-// again.
+// A new job may have no due time left, for example if it is deployed late. If its last due time
+// was in the last 15 minutes, it runs once, immediately. If that time was earlier, Put returns
+// ErrInvalid, unless the job has RemoveAfter. Then Put stores nothing, and returns the job with
+// Version 0 and State.Exhausted.
+//
+// Put gives that same answer for a job that RemoveAfter has removed after its last run. So your
+// program may put such a job at every start. If you change its date, the job runs again.
 func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.begin(ctx); err != nil {
 		return Job{}, err
@@ -45,7 +47,7 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.checkFollowCycle(&job, nil); err != nil {
 		return Job{}, err
 	}
-	if _, err := actorOf(ctx); err != nil { // before a feature level is raised for the job
+	if _, err := actorOf(ctx); err != nil { // refuse an invalid actor now: the next step may change the cluster
 		return Job{}, err
 	}
 	if err := s.requireJobLevel(ctx, &job); err != nil {
@@ -269,9 +271,12 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 	return cmd, nil
 }
 
-// newPut returns a Put with its conditions. The Base fields say what this node has read: version, next
-// due time, and number of withdrawn executions. By them the state machine recognizes an outdated
-// command. ExpectVersion is the version that the caller demands, 0 for a job that must not exist.
+// newPut returns a Put with two guards. The state machine does not apply it if:
+//
+//   - The job has changed since this node read it (old). The Base fields hold the values to compare.
+//     Withdrawn counts executions that were deleted before they started, for example by an edit.
+//   - The caller has set job.Version, and the stored job has another version. MustNotExist is sent as
+//     ExpectVersion 0.
 func newPut(job *Job, def *store.Definition, old planner.StoredJob) *raftfsm.Put {
 	put := &raftfsm.Put{Job: job.ID, Definition: def, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.State.Withdrawn}
 	if job.Version != 0 {
@@ -283,10 +288,11 @@ func newPut(job *Job, def *store.Definition, old planner.StoredJob) *raftfsm.Put
 	return put
 }
 
-// dueAfterPut decides when a job is due after it was put. A new schedule without a due time left is an
-// error, unless a missed due time carries over, or the job removes itself when finished (RemoveAfter).
+// dueAfterPut decides when a job is next due after it is created or edited. A new schedule that is never due
+// again is an error, unless a missed due time still runs, or the job removes itself (RemoveAfter).
 func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.StoredJob, now time.Time) (planner.DueAfterPut, error) {
-	// A job that was removed after its last run starts over, unless a Declare without a Version repeats it.
+	// A job may have removed itself after MaxRuns runs. Putting it again starts it over. But programs call
+	// Declare at every start, so a declared job (one with an owner) starts over only if it has a Version.
 	startOver := declare.OwnerOf(def) == "" || job.Version != 0
 	due, err := s.dueTimes.AfterPut(job.ID, def, old, startOver, now)
 	if errors.Is(err, planner.ErrPassed) {

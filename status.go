@@ -228,12 +228,12 @@ func (t *outcomeCounts) start() {
 	t.begun, t.ended = true, map[outcomeKey]uint64{}
 }
 
-// observe counts the executions that ended in a committed batch. A record for a range of due times
-// counts once for each of them (Instants).
+// observe counts the executions that ended in a committed batch, by status and reason. One record can
+// stand for many due times that did not run; c.Instants says how many, and each counts.
 func (t *outcomeCounts) observe(eff *raftfsm.Effects) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
-	if !t.begun { // the start replays the log, whose ends may have been counted before
+	if !t.begun { // the node is starting, and replays old log entries that may have been counted before
 		return
 	}
 	for i := range eff.Changes {

@@ -216,9 +216,10 @@ func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRe
 	return s.backfill(ctx, id, req, needsProgress)
 }
 
-// backfill carries out Backfill and StartBackfill, in several commands if there are many due times.
-// Progress is recorded only from feature level 4 on; with needsProgress, it enables that level or
-// fails.
+// backfill runs a job for past due times, in several commands if there are many. It serves Backfill and
+// StartBackfill. Except in a dry run, the latter needs a record of how the executions end (needsProgress).
+// Older releases do not know that record, so the cluster must first move to feature level 4. If a member
+// is too old for that, the call fails.
 func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needsProgress bool) (out StartedBackfill, err error) {
 	if err := s.begin(ctx); err != nil {
 		return out, err
@@ -357,8 +358,8 @@ type BackfillProgress struct {
 	Skipped                     int // or missed, or dropped
 }
 
-// Backfills lists the newest 20 backfills of a job, newest first. Those from before the cluster came to
-// use feature level 4 are not among them; StartBackfill enables it.
+// Backfills lists the newest 20 backfills of a job, newest first. Backfills are tracked only once the
+// cluster uses feature level 4, so earlier ones are not listed. StartBackfill enables that level.
 func (s *Scheduler) Backfills(ctx context.Context, job string) (out []BackfillProgress, err error) {
 	if err := s.begin(ctx); err != nil {
 		return nil, err

@@ -185,9 +185,9 @@ func appendWaitingKey(key []byte, w WaitingEntry) []byte {
 // with it.
 const longQueue = "long:"
 
-// QueueName returns the name of the queue in which an execution waits. That is its class, or a hash of
-// the class if the entry's key would be too long. The key also contains job and exec, so executions of
-// one class can be in either queue.
+// QueueName returns the name under which the store keeps an execution's queue. class is the queue's full
+// name, such as "handler:mail". QueueName returns it unchanged, or its hash if the store key would be too
+// long. That key also contains job and exec, so one class may be stored under both names.
 func QueueName(class, job, exec string) string {
 	// The key is waiting/{class}\x00{rank, 8 bytes}{job}\x00{exec}.
 	if len(prefixWaiting)+len(class)+1+8+len(job)+1+len(exec) <= codec.MaxKey {

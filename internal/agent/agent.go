@@ -161,7 +161,7 @@ func (a *Agent) Stop() {
 // Observe does what a committed batch asks of this node. It runs in the state machine's goroutine,
 // so it only passes the work on.
 func (a *Agent) Observe(eff *raftfsm.Effects) {
-	if eff.Restored && a.opened.Load() { // a snapshot has replaced the state, other than at the start
+	if eff.Restored && a.opened.Load() { // a snapshot made this running node skip log entries: catch up
 		a.applyEffects(a.effectsFromState())
 	}
 	if a.inCluster() {

@@ -90,7 +90,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 			webhooks[def.Webhook] = WebhookFrom(def.Webhook)
 		}
 		out.Webhook = webhooks[def.Webhook]
-		if x.ParentCount > 0 && len(out.Payload) == 0 { // it follows other executions: the body is made from them
+		if x.ParentCount > 0 && len(out.Payload) == 0 { // Job.Follow: send the executions that it runs after
 			out.LoadPayload = func(ctx context.Context) ([]byte, error) { return a.cfg.ParentsPayload(ctx, out.ID, out.Parents) }
 		}
 	}

@@ -55,7 +55,8 @@ func (l *attemptLog) add(line []byte) {
 	}
 }
 
-// take returns the text and ignores later lines.
+// take closes an attempt's log, so that later lines are ignored, and returns its text. A log that grew too
+// long has only its first and last lines, with a note of how many were dropped between them.
 func (l *attemptLog) take() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()

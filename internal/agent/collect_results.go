@@ -80,9 +80,11 @@ func holdsUpOthers(view *store.Reader, job string) (bool, error) {
 	return rec.GetDefinition().GetConcurrencyKey() != "" || len(st.GetBuffer()) > 0 || st.GetQueued() > 0, errors.Join(jobErr, err)
 }
 
-// clockRuns reports whether time passes while the program computes. Under testing/synctest it does
-// not. Results must not wait there, because tests expect them when all goroutines are blocked. A
-// very coarse clock may seem to stand still, too; its timers would be too coarse for such a wait.
+// clockRuns reports whether the clock advances by itself, unlike the fake clock of testing/synctest.
+// Only then does the agent hold results back for a few milliseconds, to commit more of them together.
+// Tests with a fake clock expect their results without advancing it.
+//
+// A very coarse real clock may yield false, too. That is harmless: results are committed without the delay.
 func clockRuns() bool {
 	began := time.Now()
 	for range 1_000 {

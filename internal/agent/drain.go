@@ -89,8 +89,9 @@ func (a *Agent) letFinish(abort context.Context, begun time.Time) error {
 	return a.dispatcher.Drain(ctx)
 }
 
-// announceStop commits that this node takes no more attempts, and retries until that succeeds. Then
-// it closes the channel. While a disk is full, it continues after Run has returned.
+// announceStop commits in the background that this node takes no more attempts, and then closes the
+// channel. It retries until that succeeds, the node stops, or EndAnnouncement is called. So the retries
+// can outlast Drain, for example while a disk is full.
 func (a *Agent) announceStop() (announced <-chan struct{}) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan struct{})

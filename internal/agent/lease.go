@@ -115,9 +115,10 @@ func (l *lease) mayStart(at *dispatch.Attempt) bool {
 	return true
 }
 
-// isOutdated reports whether the job of a late attempt was edited after the attempt was assigned. An edit
-// normally withdraws such an attempt before it starts. But a delay as long as the gap between two lease
-// renewals suggests that this node stood still, and may have missed that.
+// isOutdated reports whether an attempt is about to start late, with a definition that an edit has replaced.
+// Nodes receive attempts ahead of time, and an edit normally asks them to give these back. A node that stood
+// still may have missed that request. So the job's version is checked if the attempt is late by at least the
+// time between two lease renewals.
 func (l *lease) isOutdated(at *dispatch.Attempt) bool {
 	if onTime := time.Since(at.StartAt) < l.length()/leader.RenewalsPerLease; onTime {
 		return false
@@ -247,10 +248,12 @@ func (l *lease) rejoin(began time.Time) {
 	l.a.log.Info("chronos: node takes part again", "duration", time.Since(*l.fencedAt.Load()).Round(time.Millisecond))
 }
 
-// watchLog reacts to what a committed batch says about sessions. If this node's session has ended,
-// the node cancels all that it runs. If a node has opened one, the leader looks at it at once.
+// watchLog wakes the goroutines that have to react to a committed batch:
+//   - The feature level was raised, or the state was restored: this node tries to announce its labels.
+//   - A node has registered to run jobs (opened a session): the leader checks the sessions at once.
+//   - This node's session has expired: the node cancels all that it runs (fence).
 func (l *lease) watchLog(eff *raftfsm.Effects) {
-	if eff.Raised || eff.Restored { // the feature level may allow this node's labels now
+	if eff.Raised || eff.Restored { // all members may understand labels now
 		select {
 		case l.labelsDue <- struct{}{}:
 		default:
@@ -269,9 +272,9 @@ func (l *lease) watchLog(eff *raftfsm.Effects) {
 	}
 }
 
-// announceLabels commits the labels of this node, which decide what jobs it receives. Older members
-// do not understand labels, so it waits until the cluster has reached a feature level at which all
-// do.
+// announceLabels commits the labels of this node, which decide what jobs it receives. Older releases do not
+// understand labels, so the cluster may not have allowed them when this node started. labelsDue signals
+// that this may have changed, such as after an upgrade. A commit that fails is retried.
 func (l *lease) announceLabels() {
 	for {
 		select {

@@ -7,9 +7,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// effectsFromState returns what this node has to start, cancel and revoke so that it runs what the
-// state says. It is for a node that has received a snapshot, and so has not seen the log entries that
-// led to it. If the state cannot be read, the node cancels all that it runs.
+// effectsFromState is for a node that has received a snapshot, and so has missed the log entries that
+// start and stop its attempts. It compares the running attempts with those that the state assigns to the
+// node, and returns which to start and stop. Revoked ones must stop, and their results no longer count.
+//
+// If the state cannot be read, it returns no effects. In a cluster, requestFence then has another goroutine
+// cancel all attempts of this node.
 func (a *Agent) effectsFromState() *raftfsm.Effects {
 	running := a.dispatcher.Live()
 	assigned, err := a.readAssignments()
@@ -47,9 +50,10 @@ func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, err error) {
 	return assigned, err
 }
 
-// compareAttempts compares the attempts that are assigned to this node with those that it runs. eff
-// says which of the assigned ones to start, withdraw (recall) or cancel. Both maps have the fencing
-// tokens of attempts, by execution ID.
+// compareAttempts finds what this node has missed when it received a snapshot instead of log entries. It
+// compares the attempts that are assigned to the node with those that it runs. eff says which assigned ones
+// to start, to cancel, or to give back unless started, because their job was edited or paused (Recalled).
+// Both maps hold the fencing tokens of attempts, by execution ID.
 func compareAttempts(assigned []raftfsm.Assignment, running map[string]uint64) (eff *raftfsm.Effects, noLongerAssigned map[string]uint64) {
 	eff, noLongerAssigned = &raftfsm.Effects{}, maps.Clone(running)
 	for _, as := range assigned {

@@ -41,8 +41,8 @@ func (a *Agent) addProgressAndLog(finish *raftfsm.Finish, res dispatch.Result) {
 	finish.Progress = state.progress.takeLast(a.cfg.Now().UnixNano())
 }
 
-// takeLast returns the newest values for the result of the attempt, nil if there are none. It does not
-// matter whether they were taken before, because that command may have failed.
+// takeLast returns the newest progress that the handler has reported, nil if none, to be sent with the
+// attempt's result. It also returns values that were sent before, because their commit may have failed.
 func (p *progress) takeLast(now int64) *store.Progress {
 	p.mu.Lock()
 	defer p.mu.Unlock()
@@ -103,7 +103,8 @@ func (r *progressReports) enqueue(at *dispatch.Attempt) {
 	}
 }
 
-// run commits new values until the scheduler closes.
+// run commits the progress that handlers report, until the scheduler closes. After a report it waits for
+// progressEvery, so that one commit carries the newest progress of many attempts.
 func (r *progressReports) run() {
 	for {
 		select {
@@ -120,8 +121,8 @@ func (r *progressReports) run() {
 	}
 }
 
-// commit commits the new values once. If that fails, the next ones or the result of the attempt replace
-// them.
+// commit commits the progress that handlers have reported since the last call. It does not retry after a
+// failure: the handler's next report, or the result of its attempt, brings the progress up to date.
 func (r *progressReports) commit() {
 	r.mu.Lock()
 	attempts := r.attempts

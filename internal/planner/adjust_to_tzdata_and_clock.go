@@ -59,8 +59,9 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 	}
 }
 
-// tryCorrectJobsOfFastNode makes one try to correct jobs that a node with a fast clock has changed. If
-// another is needed, it queues the jobs again. retrySoon means that only a concurrent change was in the way.
+// tryCorrectJobsOfFastNode is for jobs that were changed on a node whose clock runs ahead, so that their
+// next due times may be too late. It tries once to correct those times. If that fails, it queues the jobs
+// for another try. retrySoon means that there was no error, only a concurrent change to a job.
 func (p *Planner) tryCorrectJobsOfFastNode(ctx context.Context, jobs map[string]bool) (done, retrySoon bool) {
 	changedMeanwhile, err := p.correctJobsOfFastNode(ctx, jobs)
 	if err != nil && ctx.Err() == nil {
@@ -138,7 +139,7 @@ func (p *Planner) correctInBatches(ctx context.Context, setBack *clockSetBack) (
 		if from = next; from == "" {
 			return moved, again, nil
 		}
-		if !sleep(ctx, time.Millisecond) { // fires come first
+		if !sleep(ctx, time.Millisecond) { // leaves time to start the jobs that are due
 			return 0, false, ctx.Err()
 		}
 	}
@@ -270,10 +271,13 @@ func latestTimeReached(r *store.Reader, job *store.Job, st *store.Schedule) int6
 	return max(st.LastDue, job.UpdatedAt, r.Applied().GetLogTime())
 }
 
-// zoneCorrection returns a Fire that runs nothing and only corrects a job's next due time after the
-// time-zone data has changed. It returns nil if the schedule still has that time, and no earlier one to
-// come. Due times up to handledUpTo are done, so the new one lies after both handledUpTo and now.
-// Passed due times that only the new data has are recorded as missed.
+// zoneCorrection checks a job's stored next due time, which new time-zone data may have made wrong. It is
+// wrong if sched no longer has that time, or has an earlier one still to come. If it is right, the result
+// is nil.
+//
+// Otherwise the result is a Fire command that runs nothing. It sets the first due time after both now and
+// handledUpTo, up to which the job's due times are done. It also records as missed the past due times that
+// only the new data has.
 func zoneCorrection(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, handledUpTo, now int64) *raftfsm.Fire {
 	next := nextAfter(sched, max(handledUpTo, now))
 	hasEarlier := next != 0 && next < st.NextDue

@@ -45,9 +45,9 @@ func (a *agenda) reset() {
 	a.putAside, a.becameIdle, a.whyUnplannable, a.jobByRejectedEntry = map[string]*revisit{}, map[string]bool{}, map[string]string{}, map[string]string{}
 }
 
-// entryKey returns the key of a due entry among those that are put aside. For a schedule that
-// is the job's ID. Other entries also need kind, execution and time, because a job can have many of
-// them.
+// entryKey returns the map key for a piece of due work that the planner has to look at again later. A
+// schedule has only one next due time (DueTick), so the job's ID is enough. A job can have many other
+// entries, such as retries, so their keys also have the kind, execution and time.
 func entryKey(e store.DueEntry) string {
 	if e.Kind == store.DueTick {
 		return e.Job
@@ -97,9 +97,11 @@ func (a *agenda) waitsUntilIdle(job string) bool {
 	return a.putAside[key] != nil && !wasRejected
 }
 
-// startScan hands the pending work to a new pass over the due index, and clears it here. It returns
-// where to start, the entries that were put aside and whose wait is over, and whether the state machine
-// needs another log entry to finish its work.
+// startScan begins a pass of the planner over the due index, which lists by time what has to be done. It
+// returns the work for this pass, and removes that work from the agenda:
+//   - from is the time from which to read the index.
+//   - ready holds entries that the planner has postponed, and whose delay is over or whose job is now idle.
+//   - machineHasWorkLeft means that the state machine needs another log entry to finish its work.
 func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, machineHasWorkLeft bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()

@@ -46,9 +46,10 @@ func (m *missedRecorder) addMissed(due int64, why store.Reason) {
 	m.open.Count++
 }
 
-// spanFor returns the span (range of missed due times) in which to count due. Normally that is a new
-// one. Once the Fire has spanLimit of them, it takes out an earlier one with the same reason instead,
-// for the caller to extend and add again. Ranges then overlap, but each due time is counted once.
+// spanFor returns the range of missed due times (Span) to which the caller adds due. Normally that is a new
+// range. But the Fire command that carries them must stay small. So once it has spanLimit ranges, spanFor
+// takes out one with the same reason, if any, which the caller extends and puts back. Ranges may then
+// overlap, but each due time is counted once.
 func (m *missedRecorder) spanFor(due int64, why store.Reason) *raftfsm.Span {
 	if len(m.fire.Spans) >= m.spanLimit {
 		if i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why }); i >= 0 {
@@ -77,7 +78,7 @@ func (m *missedRecorder) closeSpan() {
 // due time that a fast clock has called missed (wronglyMissed) may still run.
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
-	if st.CatchingUp { // a long outage takes many Fires, so the later ones write as few records as they can
+	if st.CatchingUp { // not the first Fire: save records, with one span (range of missed times) per reason
 		m.spanLimit = oneSpanPerReason
 	}
 	policy := newLateRunPolicy(sched, def, st, now)
@@ -123,7 +124,9 @@ type lateRunPolicy struct {
 	latestInBoth int64
 }
 
-// newLateRunPolicy returns the policy for a job's missed due times from st.NextDue up to now.
+// newLateRunPolicy returns the policy that decides which of a job's missed due times, from st.NextDue up to
+// now, still run. With MISFIRE_LATEST, only the latest one runs. If the schedule was edited meanwhile, that
+// means the latest one which the edit has kept, so it is looked up here.
 func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, st *store.Schedule, now int64) lateRunPolicy {
 	p := lateRunPolicy{sched: sched, def: def, st: st, now: now, lateRuns: int64(st.CaughtUp)}
 	if wasEdited := sched.HasFormer(); wasEdited && def.Misfire == store.Misfire_MISFIRE_LATEST {
@@ -153,9 +156,10 @@ func (p *lateRunPolicy) decide(due int64, moreMissed bool) (run bool, reasonIfNo
 	return p.applyMisfirePolicy(due, isLatest)
 }
 
-// isExemptFromMisfirePolicy is for a passed due time that an edited job still has in its new schedule. It
-// reports whether the job's policy for missed runs does not apply to it: it is a fixed date, or it has
-// only just passed and no earlier one was missed.
+// isExemptFromMisfirePolicy reports whether a passed due time runs, whatever the job's policy for missed
+// runs says. It is asked after a schedule edit, for a due time that the new schedule also has. A fixed
+// date always runs. So does a due time that is too recent to count as missed, unless earlier ones were
+// missed.
 func (p *lateRunPolicy) isExemptFromMisfirePolicy(due int64) bool {
 	fixedDate := p.sched.Is(schedule.KindAt)
 	justPassed := p.now-due <= misfireAfter

@@ -175,7 +175,10 @@ func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
 }
 
 // queueBackfill queues a command that runs due times which a clock that ran ahead has recorded as missed.
-// watchClock commits it. If the queue is full, the planner makes the command again later.
+// watchClock deals with a wall clock that ran ahead and is then set back. When it notices the jump, it makes
+// the planner read all due times again. It also commits two kinds of repairs:
+//   - It ends executions that did not start in time, but whose deadline the wrong clock stored too late.
+//   - It runs due times that the wrong clock recorded as missed before they had come (backfills).
 func (c *clock) queueBackfill(cmd *raftfsm.Command) {
 	select {
 	case c.backfills <- cmd:
@@ -183,9 +186,12 @@ func (c *clock) queueBackfill(cmd *raftfsm.Command) {
 	}
 }
 
-// setCorrectedDeadlines replaces the in-memory corrections of start deadlines that a fast clock has
-// set too far ahead. A correction never moves later: the caller computes "now plus the wait" again
-// and again, and such a deadline would never pass.
+// setCorrectedDeadlines replaces the in-memory list of corrected start deadlines. For example, a clock that
+// was an hour ahead has stored "start by 13:05", and the correction says 12:05. moreToCorrect means that
+// further wrong times may turn up, so the planner has to look again.
+//
+// A deadline that is listed already keeps the earlier of its two corrections. The caller may count the
+// allowed time from now at each call, so the deadline would otherwise keep moving and never pass.
 func (c *clock) setCorrectedDeadlines(corrections []correctedDeadline, moreToCorrect bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
@@ -220,7 +226,8 @@ func (c *clock) takePassedDeadlines(now int64, machineAcceptsEarlyExpiry bool) (
 }
 
 // machineAcceptsEarlyExpiry reports whether the state machine lets a command end an execution before its
-// stored start deadline. It does from feature level 3 on.
+// stored start deadline. It does from feature level 3 on. The planner needs that when a clock that ran ahead
+// has stored too late a deadline.
 func (p *Planner) machineAcceptsEarlyExpiry() (yes bool) {
 	err := p.cfg.View(func(r *store.Reader) error {
 		yes = r.Applied().GetLevel() >= raftfsm.Level3
@@ -244,7 +251,7 @@ func (p *Planner) watchClock(ctx context.Context) {
 	}
 	for {
 		if p.clock.detectSetBack(p.now()) {
-			p.agenda.reset() // entries that were put aside wait for times by the old clock
+			p.agenda.reset() // its notes of when to look at a job again are by the wrong clock
 			p.wakeUp()
 		}
 		var work []*raftfsm.Command
@@ -265,9 +272,12 @@ func (p *Planner) watchClock(ctx context.Context) {
 	}
 }
 
-// checkCorrectedDeadlines returns the commands for start deadlines that have passed, although a fast clock
-// has stored a later time. While executions created by that clock are active, each retry can bring
-// another time that is too late, so it also looks for those.
+// checkCorrectedDeadlines returns the commands that end executions which have not started in time. It only
+// handles deadlines that were stored while a clock was ahead. Those lie too late, so the planner keeps
+// corrected ones in memory.
+//
+// While executions from that period are active, their retries can store further times that lie too late
+// (moreToCorrect). It then looks for those and corrects them, too.
 func (p *Planner) checkCorrectedDeadlines() []*raftfsm.Command {
 	passed, moreToCorrect := p.clock.takePassedDeadlines(p.now(), p.machineAcceptsEarlyExpiry())
 	if moreToCorrect {
@@ -276,8 +286,9 @@ func (p *Planner) checkCorrectedDeadlines() []*raftfsm.Command {
 	return passed
 }
 
-// shortenWaitsIfLogIsAhead shortens the waits for attempts and start deadlines that a fast clock has made
-// too long. It does nothing unless the Raft log has times that lie in the future.
+// shortenWaitsIfLogIsAhead corrects delayed attempts and start deadlines if the Raft log has times in the
+// future. Such times suggest that a clock ran ahead. If it was ahead by an hour, a retry after 10 s would
+// otherwise wait an hour too long.
 func (p *Planner) shortenWaitsIfLogIsAhead() {
 	now := p.now()
 	setBack, _, err := p.inferSetBackFromLog(now)
@@ -310,9 +321,10 @@ func (c *clock) takeChanges() (setBack *clockSetBack, jobs map[string]bool) {
 	return setBack, jobs
 }
 
-// mayRewind reports whether a job's next due time may move back, given that the Raft log has times later
-// than now. Either the clock that wrote them, the former one, was fast (true), or the present one is
-// behind (false). If that is not known, the job's creation time is the evidence.
+// mayRewind reports whether a job's next due time may move back, when the Raft log has times later than now.
+// There are two possible causes. If the former clock, which wrote those times, was ahead, the job should
+// move back. If the present clock is behind, it should not. Unless the present clock is known to be right
+// (trustOwnClock), mayRewind guesses from how far in the future the job seems to have been created.
 func (b *clockSetBack) mayRewind(job *store.Job, st *store.Schedule, now int64) bool {
 	if b.trustOwnClock {
 		return true

@@ -102,9 +102,9 @@ func moveByPause(id string, job *store.Job, st *store.Schedule, next, now int64)
 // plannerActor is the actor of the pause during which a job is moved.
 const plannerActor = "chronos"
 
-// resumeAfterMove returns the command that resumes a job at the due time next, after the planner has
-// paused it to move it there. The state machine refuses it if the job no longer matches the Base
-// fields.
+// resumeAfterMove returns the second of two commands, Pause and Resume, with which the planner changes a
+// job's due time to next. The Base fields describe the job as the planner read it. The state machine
+// refuses the command if the job's version or due time has changed since, or an unstarted run was deleted.
 func resumeAfterMove(id string, job *store.Job, st *store.Schedule, next, now int64) *raftfsm.Command {
 	dueAtPause := StoredJob{Job: job, State: st}.Due()
 	return &raftfsm.Command{Now: now, Actor: plannerActor, Note: moveNote, Body: &raftfsm.Command_Resume{Resume: &raftfsm.Resume{
@@ -128,9 +128,9 @@ func finishMoveByPause(id string, job *store.Job, st *store.Schedule, sched *sch
 	return []*raftfsm.Command{resumeAfterMove(id, job, st, next, now)}
 }
 
-// shortenWaits corrects the times of delayed attempts and start deadlines that a fast clock has set. For
-// example, a retry after 10 s must not wait another hour because the clock was set back by one. The
-// corrected times are kept in memory only.
+// shortenWaits is for a clock that ran ahead and was set back. Delayed attempts and start deadlines from
+// that period are now too far away: a retry after 10 s might wait an hour. It computes earlier times for
+// them, which the planner keeps in memory. The stored times do not change.
 func (p *Planner) shortenWaits(setBack *clockSetBack, now int64) error {
 	future := now + clockSlack
 	var deadlines []correctedDeadline
@@ -215,11 +215,12 @@ func deadlinePassedCommand(deadline store.DueEntry, commandTime int64) *raftfsm.
 	}}}
 }
 
-// backfillWronglyMissed returns the command that runs those due times of a Fire which a fast clock
-// has recorded as missed. The Fire itself would find the record, and run nothing. It returns nil if
-// there are none, or if the command was already committed.
+// backfillWronglyMissed is for a clock that ran ahead and was then set back. Due times that were recorded as
+// missed in between now come up again. The Fire command would find those records, and run nothing. A backfill
+// can run them, because its executions have other keys than scheduled ones.
 //
-// A backfill can run them, because its executions have other keys than scheduled ones.
+// It returns the Backfill command for such due times of fire. It returns nil if there are none, or if that
+// command was already committed.
 func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
 	if def.EveryNode {
 		return nil, nil // its keys end in node names, so the check below would never find the backfill
@@ -260,9 +261,9 @@ const missedNote = "recorded as missed while the clock ran ahead"
 // correctionsPerFireMax limits how many records one Fire corrects.
 const correctionsPerFireMax = 500
 
-// correctMissedRecords returns the commands that remove or shorten the records in which a fast clock has
-// called future due times missed. setBackTo is the time to which the clock was corrected. The job's
-// next due time stays at nextDue.
+// correctMissedRecords is for a clock that ran ahead and was then corrected to setBackTo. The job's history
+// may now list due times as missed that are still to come. It returns the commands that remove or shorten
+// those records. The job's next due time stays at nextDue.
 //
 // Members below feature level 3 do not know such a command, so the wrong records stay there.
 func (p *Planner) correctMissedRecords(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, setBackTo, nextDue, commandTime int64) []*raftfsm.Command {

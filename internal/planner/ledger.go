@@ -7,8 +7,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// wasPassedOver reports whether a record only says that the scheduler ran nothing at its due time, and
-// no user asked for that. After the clock is set back, such a due time may still run.
+// wasPassedOver reports whether a record is for a due time that was missed, skipped or dropped, other than
+// at a user's request. It matters after the clock is set back: such a due time may come again, and may
+// then run.
 func wasPassedOver(x *store.Execution) bool {
 	switch x.Status {
 	case store.Status_STATUS_MISSED, store.Status_STATUS_SKIPPED, store.Status_STATUS_DROPPED:
@@ -51,9 +52,10 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 	return next, err
 }
 
-// dueTimesWithRecord returns the due times from first up to now that already have a record, so that a
-// catch-up does not repeat them. They exist if an edit or a clock correction has moved the schedule back.
-// Only those that a fast clock has wrongly recorded as missed may still run.
+// dueTimesWithRecord returns the due times from first up to now that already have a record. They exist if
+// an edit or a clock correction has moved the schedule back, and are marked mustNotRunAgain. The exception
+// is a due time that was passed over because the clock had jumped ahead. Nothing ran for it, so it is
+// marked wronglyMissed and may still run.
 func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
 	movedBackBy := st.LastDue - first // LastDue is the newest due time on record
 	if movedBackBy <= firedAheadMax { // as little as an edit causes: a short scan is enough
@@ -73,8 +75,9 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 	return out, err
 }
 
-// addRange notes kind for each due time of sched from first to last, but never overwrites
-// mustNotRunAgain. It limits the size of the map, because a range can have millions of due times.
+// addRange notes that the due times of sched from first to last have a record already. kind says whether a
+// catch-up may still run them. If two records cover one due time, mustNotRunAgain wins, so that nothing
+// runs twice. The size of the map is limited, because a range can have millions of due times.
 func (records recordedDueTimes) addRange(sched *schedule.Schedule, first, last int64, kind recordKind) {
 	due := first
 	if !sched.Due(time.Unix(0, due)) {
@@ -118,7 +121,8 @@ func earliestSafeCatchUp(r *store.Reader, job string, st *store.Schedule, now in
 }
 
 // oldestRecordedDue returns the oldest due time up to now for which a job has a record, 0 if there is
-// none. Records that a fast clock has written do not count.
+// none. It ignores records whose creation time is in the future: they were written while a clock ran
+// ahead.
 func oldestRecordedDue(r *store.Reader, job string, st *store.Schedule, now int64) (oldest int64, err error) {
 	err = scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) (more bool) {
 		if x.Due > now {

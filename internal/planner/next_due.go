@@ -29,8 +29,9 @@ func (f *firstDueFinder) lowerStartTo(at int64) {
 	f.from = min(f.from, at)
 }
 
-// takeStart returns the time at which a search of the due index starts, and forgets it. The caller
-// passes the time that it finds to lowerStartTo, for the next search.
+// takeStart returns the time from which firstDue scans the due index for its earliest entry. It clears the
+// saved time, because lowerStartTo can only lower it, and it must also be able to advance. firstDue then
+// passes the time that it finds to lowerStartTo. So an earlier entry added during the scan is not missed.
 func (f *firstDueFinder) takeStart() int64 {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -39,8 +40,9 @@ func (f *firstDueFinder) takeStart() int64 {
 	return from
 }
 
-// observe keeps the search for the earliest due time from starting too late. It moves the start back if
-// a committed batch has replaced the state, or added an earlier time to the due index.
+// observe keeps firstDue from overlooking a new entry of the due index. firstDue reads the index only from
+// the time that it found last. observe moves that time back if committed commands (eff) have added an
+// earlier entry, or replaced the whole state.
 func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 	switch {
 	case replacesState(eff):

@@ -7,8 +7,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Resume returns the command that resumes a paused job. It accounts for the due times of the pause,
-// and sets the next one. The error is about a schedule that cannot be read.
+// Resume returns the command that resumes a paused job. The command records the due times that passed
+// during the pause as skipped, and sets the next one. An error means that the schedule cannot be read.
 func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm.Resume, error) {
 	st, def := stored.State, stored.Job.Definition
 	nextDueAtPause := st.PausedDue
@@ -16,7 +16,8 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 	if st.Paused { // a caller may also resume a job that is not paused
 		skippedDuringPause = d.UnrecordedUpTo(job, stored, now, store.Reason_REASON_PAUSED)
 	}
-	// The state machine refuses the command if the job no longer matches the Base fields.
+	// The state machine refuses the command if the job no longer matches the Base fields. Withdrawn counts
+	// the job's executions that were created ahead of time and then deleted unstarted.
 	out := &raftfsm.Resume{Job: job, Paused: skippedDuringPause, BaseVersion: stored.Job.Version, BaseDue: nextDueAtPause, BaseWithdrawn: st.Withdrawn}
 	if def.Schedule == "" || nextDueAtPause == 0 {
 		return out, nil

@@ -62,9 +62,11 @@ func New(cfg Config) *Planner {
 	return p
 }
 
-// Observe updates the plan after a batch was applied. It never blocks.
+// Observe tells the parts of the planner what an applied batch of commands has changed, and wakes the planner
+// if there may be new work. Every node calls it, although only one plans. It never blocks.
 func (p *Planner) Observe(eff *raftfsm.Effects) {
-	// Only the node that plans takes notes. The others check all jobs when they begin to plan.
+	// Note the jobs that may have old records to remove, and those changed by a node whose clock is ahead.
+	// Only the node that plans needs this. Another one checks all jobs when it takes over.
 	if thisNodePlans := p.janitor.observe(eff); thisNodePlans {
 		p.clock.noteChangesDatedInFuture(eff, p.now())
 	}
@@ -318,9 +320,9 @@ func (p *Planner) putAsideUnplannable(e store.DueEntry, now int64, err error) {
 	}
 }
 
-// propose commits the commands of work. Each is for an entry of the due index, or is a barrier.
-// After an error, the next pass plans them all again.
-// Entries whose command was refused are put aside for a while.
+// propose commits the commands of work. Each handles something that is due (an entry), or is a barrier: an
+// empty command that lets the state machine continue unfinished work. After an error, the planner's next
+// pass plans them all again. An entry whose command was refused is planned again after a delay.
 func (p *Planner) propose(ctx context.Context, work []item) error {
 	cmds := make([]*raftfsm.Command, len(work))
 	for i, it := range work {

@@ -230,9 +230,9 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 	return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Prune{Prune: prune}}, nil
 }
 
-// retentionCutoff returns the time before which a job's history is too old to keep, 0 without a maxAge.
-// It never lies after a recent deletion of the job, so that the deletion is kept: if the job is added
-// again, that shows which due times it has had already.
+// retentionCutoff returns the time before which a job's history is too old to keep, 0 without a maxAge. A
+// deleted job must stay known for rememberFor, or adding it again could run a recent due time twice.
+// During that period, the cutoff is no later than the deletion.
 func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 	if maxAge > 0 {
 		cutoff = now - maxAge
@@ -264,7 +264,7 @@ func (j *janitor) hasOldHistory(r *store.Reader, id string, job *store.Job, st *
 	if found, err := executionsNeedPrune(r, id, st, exempt, cutoff); found || err != nil {
 		return found, err
 	}
-	createdByFastClock := job.CreatedAt > now // then later changes can have earlier times
+	createdByFastClock := job.CreatedAt > now // the creator's clock ran ahead, so edits may look older
 	isNew := job.Version == 1 && job.CreatedAt >= cutoff && !createdByFastClock
 	if isNew { // it cannot have an older change, which saves a scan
 		return false, nil
@@ -384,10 +384,13 @@ func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt 
 	return hasOldTrigger(r, id, st, exempt, cutoff) // oldestEnded skips triggers that are listed by their end time
 }
 
-// oldestEnded returns a job's first ended execution, nil if there is none. It begins at st.PruneFrom,
-// a position that Prune commands save as they remove old records. It leaves out those in exempt, and
-// triggers that a separate index lists by their end time. From feature level 4 on, it gives up after
-// skippedMax records (searchTooLong), because a Prune can then move PruneFrom past them.
+// oldestEnded returns a job's first ended execution, nil if there is none. Its age tells the caller whether
+// to propose a Prune, the command that removes old records. It reads from st.PruneFrom, a position that
+// Prune saves. It skips records in exempt, those that wait or run (both are PENDING), and triggers that
+// the caller checks in their own index (InEndedTriggers).
+//
+// Skipping many records at each call is slow. So it gives up after skippedMax (searchTooLong), and a Prune
+// then moves PruneFrom past them. Below feature level 4, a Prune cannot do that, so it reads on.
 func oldestEnded(r *store.Reader, id string, st *store.Schedule, exempt []string) (oldest *store.Execution, searchTooLong bool, err error) {
 	skipped := 0
 	err = r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (more bool, _ error) {

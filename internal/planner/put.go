@@ -160,9 +160,10 @@ func carryOverDelay(def *store.Definition, sched *schedule.Schedule, old StoredJ
 	return DueAfterPut{Next: next.UnixNano()}, ok
 }
 
-// StartsSoon reports whether a job with a fixed delay has a run that is committed but not yet due, and in
-// how long it is due. Runs are committed a moment ahead, and an edit in that moment must not begin the
-// delay again. It is false if the edit, newDef, changes the delay.
+// StartsSoon is for the edit of a job that runs a fixed delay after its previous run ends. Each run is
+// committed a moment before it is due, and an edit in that moment must not restart the delay. soon reports
+// whether the job is in that moment and the edit, newDef, keeps the delay. in is the time until the run is
+// due.
 func (stored StoredJob) StartsSoon(newDef *store.Definition, now time.Time) (in time.Duration, soon bool) {
 	newestRunDue := stored.State.LastDue
 	in = time.Duration(newestRunDue - now.UnixNano())
@@ -263,13 +264,14 @@ func latePutCommandID(r *store.Reader, job string, due int64, newestVersion uint
 	return sum[:16], nil
 }
 
-// wasDueAt reports whether a version of a job has the due time at, and was not replaced before then. A
-// job that is added again must not repeat such a due time. If wasDue is false, newestVersion is the
-// job's newest version, 0 if there is none.
+// wasDueAt is for a job that is created just after its due time at. A deleted job with the same ID may
+// have handled that time already, and it must not run twice. wasDueAt reports whether a stored version has
+// that due time, and was not replaced before then. If not, newestVersion is the newest stored version, 0
+// if there is none.
 func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newestVersion uint64, wasDue bool, err error) {
 	err = r.Versions(job, 0, func(n uint64, v *store.Version) (more bool, _ error) { // oldest first
 		if writtenBeforeDue := v.At < at.UnixNano()-clockSlack; writtenBeforeDue {
-			wasDue = false // v has replaced the earlier versions in time
+			wasDue = false // v replaced the earlier versions before the due time, so they did not run it
 		}
 		if wasDue {
 			return false, nil

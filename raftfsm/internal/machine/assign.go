@@ -105,7 +105,7 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 
 // assign gives the next attempt of an execution to a node, with a new fencing token. If the job's
 // executions must not overlap, the execution also takes the job's lock. If another one still has
-// that, which happens only after an edit, the execution is buffered instead.
+// that, which happens only after an edit, this one waits for its turn instead (moveToBuffer).
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
 	exclusive := overlapOf(job.definition(), x) != store.Overlap_OVERLAP_ALLOW_ALL
 	if exclusive {

@@ -15,7 +15,7 @@ const attachmentsMax = 32
 // countAttachments counts the separate records that an ended execution has for its payload, checkpoint
 // and logs. Retention removes only a few at a time, because they can be large.
 func (e *entry) countAttachments(x *store.Execution) (n int) {
-	if e.belowLevel(command.Level4) { // there are only payloads, which are removed when the execution ends
+	if e.belowLevel(command.Level4) { // at these feature levels, an ended execution has no such records
 		return 0
 	}
 	for _, has := range []bool{x.HasPayload, x.HasCheckpoint, x.HasLogs} {

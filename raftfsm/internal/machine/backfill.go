@@ -41,8 +41,9 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	}
 	e.growEventBuffer(len(c.Due))
 	total := uint64(0)
-	// A job with RemoveAfter is deleted once it has nothing left to run. It can look like that in the
-	// loop, when a new execution ends the previous one before it starts itself.
+	// A job with RemoveAfter is deleted once it has nothing left to run. In the loop, that can seem so
+	// for a moment: the overlap policy may end the previous execution before the new one starts.
+	// The suspension is not stored, so it ends with this command.
 	job.suspendAutoRemoval()
 	for i, due := range c.Due {
 		newExecution := func() *store.Execution {
@@ -93,7 +94,8 @@ func (e *entry) backfillProgress(job *jobState, id string) (*store.BackfillCount
 // addToBackfillProgress adds newly created executions and their due times to the progress record of a
 // backfill. If the backfill has created none so far, it deletes the record.
 func (e *entry) addToBackfillProgress(job *jobState, backfillNumber uint64, due []int64, created uint64) error {
-	progress, err := e.tx.Backfill(job.id, backfillNumber) // the caller's copy lacks executions that ended at once
+	// Read the record again: new executions that ended at once have changed it since the caller read it.
+	progress, err := e.tx.Backfill(job.id, backfillNumber)
 	if err != nil {
 		return err
 	}
@@ -194,8 +196,9 @@ func (e *entry) cancelBackfill(c *command.CancelBackfill) (*command.Result, erro
 	return &command.Result{Changed: true, Cursor: next, Count: canceled}, e.saveJob(job)
 }
 
-// cancelBackfilled cancels the executions with the given keys, and returns how many these were. Those
-// that have had an attempt may finish, unless alsoStarted is set.
+// cancelBackfilled cancels executions of a backfill (runs for past due times), and returns how many it has
+// canceled. One that is on no node ends at once. For any other, its node is asked to stop it. Unless
+// alsoStarted is set, executions that have had an attempt are left to finish.
 func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool) (canceled uint64, err error) {
 	anyEnded, anyBoundToNode := false, false
 	for _, exec := range keys {
@@ -220,7 +223,9 @@ func (e *entry) cancelBackfilled(job *jobState, keys []string, alsoStarted bool)
 		}
 		canceled++
 	}
-	if anyEnded { // once for all, because it reads the whole buffer
+	// Other executions of the job may have waited for those that ended. Start them here and not in the
+	// loop, because each call may go through all that wait.
+	if anyEnded {
 		if err := e.startNextAfterEnd(job, anyBoundToNode); err != nil {
 			return 0, err
 		}

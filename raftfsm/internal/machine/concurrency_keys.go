@@ -178,8 +178,9 @@ func (e *entry) advanceKeyQueues() error {
 }
 
 // startFirstAtKey lets one execution start that waits at a concurrency key, if slots and rate allow it.
-// A key has two queues, for slots and for the rate, and it tries the first of each. moved reports
-// whether an execution has left its queue.
+// A key has two queues: for a free slot, and for the rate limit. The first execution of each is tried, the
+// one whose turn is earlier first. moved reports whether one has left its queue: to start, or to be tried
+// again later because its records would become too large.
 func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 	keyRecord, err := e.tx.keyState(key)
 	if err != nil || keyRecord.GetRateExceeded() { // a CheckRate command clears that when the rate allows a start
@@ -201,7 +202,7 @@ func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 		if leftQueue := postponed || blocker == notBlocked; leftQueue {
 			return true, nil
 		}
-		if blocker == blockedByRate { // the next start is this head's; the other head may pass only one that lacks a slot
+		if blocker == blockedByRate { // the other queue must not take the start that this one waits for
 			return false, nil
 		}
 	}
@@ -222,8 +223,9 @@ func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
 	return append(forSlot, forRate...), err
 }
 
-// startQueuedAtKey reads the first execution in a queue of a concurrency key, and starts it if slots and
-// rate allow that. Otherwise it returns what is missing.
+// startQueuedAtKey tries to start head, the first execution in a queue of a concurrency key. The key limits
+// how many executions run at once (slots), and how often one starts (rate). The result names the limit
+// that holds head back, or is notBlocked if head has left the queue. With an error, it has no meaning.
 func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (keyBlocker, error) {
 	job, err := e.loadJob(head.Job)
 	if err != nil {
@@ -260,8 +262,8 @@ func (e *entry) advanceFromKeyQueue(job *jobState, exec string, x *store.Executi
 	if err != nil || blocker != notBlocked {
 		return blocker, err
 	}
-	// The deadline comes second, because checking a blocked execution must not change it: a node that has
-	// restarted makes extra checks, and its state must stay equal to that of the others.
+	// Check the deadline only now that no limit blocks x. A node that has restarted looks at the queues
+	// when the others do not. If that could end a blocked execution, its state would differ from theirs.
 	if e.pastStartDeadline(x) {
 		return notBlocked, e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}

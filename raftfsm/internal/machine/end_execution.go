@@ -18,10 +18,10 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 	return e.startNextAfterEnd(job, boundToNode(x))
 }
 
-// endWithoutStartingNext ends an execution. Unlike endExecution, it neither starts buffered ones, nor
-// pauses or removes the job.
+// endWithoutStartingNext ends an execution. Unlike endExecution, it does not start the job's executions that
+// waited for this one, and does not pause or remove the job.
 func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
-	wasActive, wasIndexed := isActive(x), inActiveIndex(x) // the index also lists buffered executions
+	wasActive, wasIndexed := isActive(x), inActiveIndex(x) // some that wait for their turn are indexed, too
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
@@ -75,8 +75,9 @@ func failed(s store.Status) bool {
 	return s == store.Status_STATUS_FAILED || s == store.Status_STATUS_TIMED_OUT || s == store.Status_STATUS_LOST
 }
 
-// countOutcome notes how the newest execution of a job ended, and counts failures in a row. A success
-// resets that count, and the part of it from before the last resume (FailuresAtResume).
+// countOutcome notes how the newest execution of a job ended, and counts failures in a row. Too many can
+// pause the job, but those from before its last resume (FailuresAtResume) are subtracted first. So a
+// success has to reset both numbers.
 func (e *entry) countOutcome(job *jobState, status store.Status) {
 	job.state.LastStatus, job.state.LastEnd = status, e.now
 	switch {
@@ -122,8 +123,9 @@ func (e *entry) startFixedDelay(job *jobState) error {
 	return e.setNextDue(job, next)
 }
 
-// scheduledRunWaits reports whether the execution of a job's newest due time waits behind others of the
-// job, buffered or queued. A fixed delay must not begin before that execution has ended.
+// scheduledRunWaits reports whether the execution of a job's newest due time still waits for its turn,
+// because the job was busy. The overlap policy decides where it waits: in the job's buffer or its queue.
+// If the job has a fixed delay between runs, that delay must not begin before this execution has ended.
 func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
 	if e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return false, nil
@@ -133,10 +135,11 @@ func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
 	})
 }
 
-// startNextAfterEnd starts the buffered executions that no longer have to wait after another one has
-// ended. wasBoundToNode says that the ended one was for a single node. An idle job may be removed.
+// startNextAfterEnd is called when an execution has ended. It starts those that had to wait for that end so
+// as not to overlap (buffered). wasBoundToNode says that the ended one could run on only one particular node.
+// If the job has RemoveAfter and nothing left to run, it is deleted.
 func (e *entry) startNextAfterEnd(job *jobState, wasBoundToNode bool) error {
-	// One that is bound to a node may start while the job is still active on other nodes.
+	// Normally they wait until the job is idle. But executions bound to different nodes do not overlap.
 	bufferedMayStart := job.state.Active == 0 || wasBoundToNode || job.hasNodeBoundBuffered()
 	if !bufferedMayStart {
 		return nil
@@ -226,7 +229,7 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 }
 
 // cancel ends an execution. A waiting one ends at once. A running one has its context canceled,
-// or ends in the ledger at once when Terminate is set.
+// or ends in the ledger at once when Terminate is set. Both have the status PENDING, which means not ended.
 func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {

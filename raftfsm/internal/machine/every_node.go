@@ -109,7 +109,8 @@ func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error
 	return n, err
 }
 
-// countBuffered counts the buffered executions that may run on boundNode, or all if that is "".
+// countBuffered counts the executions in the job's buffer, where they wait for its other executions to
+// end. If boundNode names a node, only those that may run on that node count.
 func (job *jobState) countBuffered(boundNode string) (n int) {
 	for _, exec := range job.state.Buffer {
 		if mayShareNode(boundNode, boundNodeOf(exec)) {
@@ -137,8 +138,9 @@ func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*stor
 	return func(o *store.Execution) bool { return mayShareNode(x.Target, o.Target) && want(o) }
 }
 
-// splitBuffer separates the buffered executions that may run on boundNode from the rest. If boundNode
-// is "", for any node, all of them may.
+// splitBuffer splits a job's buffer, the executions that wait for an earlier run of the job to end. sameNode
+// are those that may run on boundNode, and so could overlap with a run there. rest are those that must run on
+// another node. If boundNode is "", for any node, all are in sameNode.
 func splitBuffer(buffer []string, boundNode string) (sameNode, rest []string) {
 	for _, exec := range buffer {
 		if mayShareNode(boundNode, boundNodeOf(exec)) {

@@ -152,7 +152,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 // for the overlap policy.
 func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
 	x.Wait, x.ReadyAt, x.Node, x.Incarnation = waitsForReadyTime, at, "", 0
-	x.RecallAt = 0 // no node has it, so there is nothing to recall
+	x.RecallAt = 0 // it is on no node now, so drop any request that its node give it back
 	e.wakePlannerAt(at)
 	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
 		return err

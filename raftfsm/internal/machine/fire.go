@@ -7,9 +7,11 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// fire records that due times of a job have come. It gives each of them a record in the ledger, and
-// sets the next due time in the same step. It refuses a command that was made from an older state
-// of the job, and one that comes too early (tooEarly).
+// fire carries out the planner's command for a job's due times. It creates executions for those that
+// should run (c.Runs), records those that do not (c.Spans), and sets the next due time in the same step.
+// It refuses a command that was made from an older state of the job. It answers BUSY if it cannot decide
+// yet, for example because the job is running but may be free by the due time. The planner then tries
+// again.
 func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -22,7 +24,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err != nil || early {
 		return &command.Result{Code: command.Code_CODE_BUSY}, err
 	}
-	job.suspendAutoRemoval() // a job with RemoveAfter must stay until its next due time is known
+	job.suspendAutoRemoval() // until removeIfDoneAfterCommand below: the job may look finished meanwhile
 	if err := e.clearNextDue(job); err != nil {
 		return nil, err
 	}
@@ -42,13 +44,14 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
-// isStaleFire reports whether a Fire must be refused: the job has changed since the planner read it, or
-// has nothing to fire.
+// isStaleFire reports whether a Fire, the planner's command for a job's due times, must be refused. That
+// is so if the job has changed since the planner read it, is paused, or has no next due time. A job
+// without one still accepts a Fire that only gives it one, after the clock was set back.
 func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 	if !job.exists() || job.generation() != c.Generation || job.version() != c.Version {
 		return true
 	}
-	executionDeletedSince := job.state.Withdrawn != c.BaseWithdrawn // only deleteUnstarted counts, not retention
+	executionDeletedSince := job.state.Withdrawn != c.BaseWithdrawn // counts runs deleted before they started
 	if job.state.Paused || job.state.NextDue != c.ExpectDue || executionDeletedSince {
 		return true
 	}
@@ -56,11 +59,13 @@ func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 	return hasNoDueTime && !e.restoresDueAfterClockSetBack(job, c)
 }
 
-// recordRangesNotRun records the ranges of due times (c.Spans) that a Fire command does not run, such as
-// missed ones.
+// recordRangesNotRun writes to the job's history which due times a Fire command does not run, for example
+// because they were missed. Each span is a range of such due times, which share one record. After the clock
+// was set back, a span may instead shorten or remove a record that calls future due times missed.
 func (e *entry) recordRangesNotRun(job *jobState, c *command.Fire) error {
-	// The ranges omit due times that have an execution. A recall after an edit or pause could still
-	// delete such an execution, and leave its due time without a record.
+	// After an edit or pause, nodes are asked to give back unstarted executions (a recall), which may then
+	// be deleted. Drop that request for those that are due by now. The spans omit due times that have an
+	// execution, so deleting one would leave a gap in the history.
 	if len(c.Spans) > 0 {
 		if err := e.dropRecallsOfDueExecutions(job); err != nil {
 			return err
@@ -97,8 +102,9 @@ func (e *entry) restoresDueAfterClockSetBack(job *jobState, c *command.Fire) boo
 		(job.definition().FixedDelay == 0 || job.state.Active == 0) // else the end of the active run sets it
 }
 
-// hasRunBeforeSpan reports whether one of runs is due after last, the ledger's newest due time, and
-// before span, a range of due times that do not run. That range then needs a record of its own.
+// hasRunBeforeSpan reports whether one of runs is due between last, the newest due time on record, and
+// span, a range of due times that do not run. Such ranges can share a record if they follow each other.
+// With a run between them they must not, or the record would cover a due time that did run.
 func hasRunBeforeSpan(last int64, span *command.Span, runs []*command.Run) bool {
 	for _, run := range runs {
 		if run.Due > last && run.Due < span.From {
@@ -126,8 +132,9 @@ func (e *entry) advanceSchedule(job *jobState, c *command.Fire, reachedMaxRuns b
 	return e.setNextDue(job, next)
 }
 
-// advanceFixedDelay updates the next due time of a job with a fixed delay after a Fire command. A command
-// without runs only sets that time.
+// advanceFixedDelay is for a job that is due a fixed time after each run ends. If the Fire command has a
+// run, the end of that run sets the next due time. A Fire without runs moves the job to c.NextDue, for
+// example after a clock was set back.
 func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns bool) error {
 	if reachedMaxRuns {
 		job.state.Exhausted = true
@@ -143,9 +150,12 @@ func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns
 	return e.setNextDue(job, c.NextDue)
 }
 
-// tooEarly reports whether the planner has to send a Fire again later, because its outcome is still
-// open. That happens in two cases. The job is busy, but the due time has not come yet. Or an
-// earlier execution of the same due time is being recalled from its node.
+// tooEarly reports whether a Fire cannot be decided yet, so that the planner has to send it again later.
+// That happens in two cases:
+//
+//   - The Fire was sent ahead of its due time, and the job is busy. Whether the runs overlap is not known.
+//   - The due time already has an execution, and an edit or pause has asked its node to give it back (a
+//     recall). The node has not yet answered whether the attempt had started.
 func (e *entry) tooEarly(job *jobState, c *command.Fire) (bool, error) {
 	overlap := job.definition().Overlap
 	for _, run := range c.Runs {
@@ -197,8 +207,10 @@ func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, 
 	return found, err
 }
 
-// isBeingRecalled reports whether an execution of a due time is being recalled: the job was edited or
-// paused, and the node has not yet answered whether the attempt had started.
+// isBeingRecalled reports whether a node was asked to give back the execution for a due time, and has not
+// answered yet. Nodes get executions shortly before they are due, so an edit or pause has to ask for them
+// back (a recall). Only the node knows whether it has started, so the due time cannot fire again
+// meanwhile.
 func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
 	base := store.ScheduledKey(due, job.generation())
 	if mayHaveRecordPerNode(job, due) {
@@ -301,12 +313,12 @@ func (e *entry) recordNewRange(job *jobState, c *command.Span) error {
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// findFreeRangeKey returns an unused ledger key for a range of due times, with the start and size of what
-// is left of the range. count is 0 if nothing is left.
+// findFreeRangeKey finds an unused ledger key for the one record that covers c, a range of due times that
+// do not run. The key is made from the range's start. If it is taken, one due time counts as recorded
+// already, and the range shrinks by one. from and count describe the rest; count is 0 if nothing is left.
 //
-// Each key that is taken counts as one due time that is recorded already. The range then starts a
-// nanosecond later, because the state machine cannot compute due times. That key may be taken, too, by an
-// earlier range that was moved in this way.
+// The state machine cannot compute the next due time, so the rest starts a nanosecond later. An earlier
+// range may have moved to that key in the same way, so the step repeats.
 func (e *entry) findFreeRangeKey(job *jobState, c *command.Span) (exec string, from int64, count uint64, err error) {
 	for from, count = c.From, c.Count; count > 0; from, count = from+1, count-1 {
 		exec = store.ScheduledKey(from, job.state.Generation)

@@ -68,9 +68,12 @@ type notification struct {
 	endedRunsByRule map[*followRule][]*endedExecution
 }
 
-// notifyFollowers creates executions for the jobs that run after other jobs (Job.Follow), from the notices
-// of ended executions. What exceeds the limits waits for the next log entry. Once no notice is left, it
-// removes the rules of jobs that have stopped following.
+// notifyFollowers creates executions for the jobs that run after other jobs (Job.Follow). An execution that
+// ends leaves a notice for them, and each has a rule that says which notices it wants. Notices that
+// are too much work for this log entry wait for the next.
+//
+// An edit or deletion only marks a job's old rule as closed, because earlier notices may still need it.
+// Closed rules are removed once no notice is left.
 func (e *entry) notifyFollowers() error {
 	if !e.hasPendingNotices() {
 		return e.removeClosedFollowRules()
@@ -94,8 +97,9 @@ func (e *entry) notifyFollowers() error {
 // has yet to reach the jobs that run after it.
 func (e *entry) hasPendingNotices() bool { return e.m.firstPendingNotice != 0 || len(e.newNotices) > 0 }
 
-// collect finds the jobs that run after each ended execution, oldest notice first, until the log entry
-// reaches its limit. Notices that earlier entries have left in the store come first.
+// collect works out which jobs must run because another job's execution has ended (Job.Follow). Each such
+// end is queued as a notice. It handles the notices oldest first: those stored by earlier log entries,
+// then the new ones. If this log entry reaches its work limit, the rest are stored for the next.
 func (t *notification) collect() error {
 	e := t.e
 	var delivered []uint64                // sequence numbers of stored notices
@@ -166,12 +170,13 @@ func (t *notification) collectFollowersOf(notice *store.FollowNotice) (complete 
 	})
 }
 
-// countAgainstLimits charges the log entry for telling the job of rule f about one ended execution. That
-// job will store a description of it, which has size bytes.
+// countAgainstLimits counts one notification toward the limits on how much work one log entry may do.
+// The notification tells a job that runs after others, by rule f, that one of their executions has ended.
+// size is the number of bytes that describe the ended execution.
 func (t *notification) countAgainstLimits(f *followRule, size int) {
 	isFirstEnd, runsForEachEnd := t.endedRunsByRule[f] == nil, f.Follow.GetEach()
 	if isFirstEnd || runsForEachEnd {
-		t.e.changedExecutions++ // the job gets a new execution
+		t.e.changedExecutions++ // a new execution; otherwise this end shares that of the first
 	}
 	t.e.followSteps++
 	t.e.notifiedBytes += size
@@ -248,11 +253,13 @@ func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution)
 	return e.tx.PutExecution(job.id, job.state.SkippedFollowRun, x)
 }
 
-// recordSkippedFollow records that a job does not run after these executions of other jobs (its parents,
-// see Job.Follow). During a pause it only counts them; otherwise it also stores which they were.
+// recordSkippedFollow is for a job that should run after executions of other jobs (Job.Follow), but must
+// not: it is paused, or the chain of jobs that start each other is too long. The job gets one skipped
+// record. endedRuns are the executions that would have started it, called its parents. For a pause, the
+// record has only their number, which grows while the pause lasts. Otherwise the parents are stored too.
 func (e *entry) recordSkippedFollow(job *jobState, endedRuns []*endedExecution, reason store.Reason) error {
 	exec, x := followKey(endedRuns[0]), e.newFollowing(job, endedRuns[0])
-	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
+	// x is pending only until writeEnd below. Listeners get two events, as usual: created and ended.
 	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
 	if reason == store.Reason_REASON_PAUSED {
 		x.ParentCount = uint64(len(endedRuns))
@@ -264,8 +271,9 @@ func (e *entry) recordSkippedFollow(job *jobState, endedRuns []*endedExecution, 
 	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, reason)
 }
 
-// followOnce has a job run once after all of these ended executions of other jobs (Job.Follow). If its
-// execution for earlier ones has not started, they are added to the parents of that one.
+// followOnce handles a job that runs after other jobs (Job.Follow), when some of their executions have
+// ended. The job runs once for all of endedRuns, and that run records them as its causes (parents). If
+// such a run already waits for its first attempt, it takes endedRuns too, and no new run is created.
 func (e *entry) followOnce(job *jobState, endedRuns []*endedExecution) error {
 	if exec := job.state.UnstartedFollowRun; exec != "" {
 		x, err := e.tx.Execution(job.id, exec)

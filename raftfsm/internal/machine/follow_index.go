@@ -106,8 +106,9 @@ func removeRule(list []*followRule, f *followRule) []*followRule {
 	return list
 }
 
-// eachUnnotified calls fn with the jobs that follow an ended execution and have not had its notice yet,
-// sorted by job, until fn returns false. It reports whether fn has seen all of them.
+// eachUnnotified calls fn for each job that should run after an ended execution (Job.Follow), and has not
+// been notified of that end yet. notice describes the execution. fn gets the jobs' rules in the order of
+// job IDs, until it returns false. eachUnnotified reports whether fn has accepted all of them.
 func (x *followerIndex) eachUnnotified(notice *store.FollowNotice, fn func(*followRule) bool) (all bool) {
 	lists := x.unnotifiedCandidates(notice)
 	var previous *followRule
@@ -243,8 +244,9 @@ func (e *entry) stopFollowing(job *jobState) error {
 	return nil
 }
 
-// closeFollowRule turns off a rule that a job runs after other jobs (Job.Follow). If executions have ended
-// whose notices may still need the rule, it stays stored, and applies only to those.
+// closeFollowRule turns off a rule that a job runs after other jobs (Job.Follow). When an execution of those
+// ends, the job learns of it through a numbered notice, which may be delivered later. If notices still wait,
+// the rule stays stored, but applies only to executions that have ended by now.
 func (e *entry) closeFollowRule(rule *followRule) error {
 	until := e.applied.Sequence // later notices get higher sequence numbers
 	neverApplied := until == rule.since
@@ -255,8 +257,10 @@ func (e *entry) closeFollowRule(rule *followRule) error {
 	return e.tx.PutFollower(rule.job, rule.since, rule.Follower)
 }
 
-// removeClosedFollowRules deletes the Job.Follow rules that an edit or deletion has closed, as many as
-// one log entry may. Call it only if no notice of an ended execution is pending: that may still need them.
+// removeClosedFollowRules deletes outdated rules about which job runs after which (Job.Follow), as many as
+// one log entry may. Editing or deleting a job only closes its rule, because the rule still applies to
+// executions that ended earlier. So call this only when the followers of all ended executions are
+// notified.
 func (e *entry) removeClosedFollowRules() error {
 	for len(e.m.followers.closed) > 0 {
 		if e.followSteps >= followStepsMax {

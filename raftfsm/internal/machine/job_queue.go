@@ -131,9 +131,10 @@ func (e *entry) advanceJobQueue(id, boundNode string) (bool, error) {
 	return true, e.saveJob(job)
 }
 
-// letQueuedGoFirst keeps a job's buffer from starving its queue. Executions wait for a busy job in one of
-// the two, depending on their overlap policy. Before a buffered one starts, this starts older queued ones.
-// waits reports whether the buffered one has to wait now. knownBusy is the cache of mustWait.
+// letQueuedGoFirst is called before exec starts from its job's buffer. A busy job has two waiting lists,
+// the buffer and the queue; an execution's overlap policy decides which it joins. Older executions in the
+// queue start first, or a buffer that keeps refilling would block them indefinitely. waits reports whether
+// exec must now keep waiting. knownBusy caches the nodes on which the job is busy.
 func (e *entry) letQueuedGoFirst(job *jobState, exec string, knownBusy map[string]bool) (waits bool, err error) {
 	if job.state.Queued == 0 {
 		return false, nil
@@ -164,9 +165,10 @@ func ignoresOrEndsOthers(policy store.Overlap) bool {
 		policy == store.Overlap_OVERLAP_TERMINATE_OTHER
 }
 
-// startOlderQueued starts the first execution in the job's queue for boundNode ("" for any node), if it
-// was ready before readyAt and need not wait. One that has missed its start deadline ends, and the next is
-// tried.
+// startOlderQueued keeps an execution that has waited since readyAt from overtaking an older one in the job's
+// queue (OverlapQueue). It starts the first in that queue, if that one was ready earlier and need not wait.
+// If that one has missed its start deadline, it ends as missed, and the next is tried. boundNode selects the
+// queue: the one for executions that only this node may run or, with "", that any node may run.
 func (e *entry) startOlderQueued(job *jobState, boundNode string, readyAt int64) error {
 	for {
 		head, err := e.queueHead(jobQueue(job.id, boundNode), 1)

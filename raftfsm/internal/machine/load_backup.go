@@ -129,8 +129,9 @@ func checkNoneAfterLastDue(r keyReader, job string, st *store.Schedule) (err err
 	return readErr
 }
 
-// checkDueIndex refuses a due index that does not match the schedules, because setNextDue does
-// not look for other entries of a job.
+// checkDueIndex checks, during a restore, that the index of due times has exactly the times that the jobs'
+// schedules store. A stray entry would stay: when a job moves on, setNextDue deletes only the entry that
+// the schedule names.
 func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	found := uint64(0)
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {

@@ -68,9 +68,9 @@ const passChangedPrefix = "\x01"
 // newPassCursor is the cursor after a complete sweep that has changed something: the next one begins.
 const newPassCursor = passChangedPrefix
 
-// parseSweepCursor decodes the cursor of a scan that takes several commands, and repeats until a pass
-// changes nothing. after is the last execution that this pass has seen. changed reports whether it has
-// changed any.
+// parseSweepCursor decodes where the cleanup after a removed node continues. The cleanup scans the
+// unfinished executions, over several commands, and starts over until a whole pass changes nothing. after is
+// the last execution that the current pass has seen. changed reports whether this pass has changed any.
 func parseSweepCursor(cursor string) (after string, changed bool) {
 	if cursor == newPassCursor {
 		return "", false
@@ -111,7 +111,7 @@ func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
 	if err != nil {
 		return res, err
 	}
-	if res.Cursor == "" { // the scan is complete, but does not cover the queues of jobs
+	if res.Cursor == "" { // the scan is complete, but does not see executions that wait under OverlapQueue
 		if err := e.endJobQueuesFor(node, res); err != nil { // sets res.Cursor if more may be left
 			return res, err
 		}
@@ -123,9 +123,9 @@ func (e *entry) sweepRemovedNode(node, cursor string) (*command.Result, error) {
 	return res, nil
 }
 
-// endForNode handles an unfinished execution of a node that was removed. If the node had an attempt of
-// it, that is recovered first. An execution that only this node may run then ends: as lost if it has
-// had an attempt, otherwise as missed.
+// endForNode handles an unfinished (PENDING) execution of a node that was removed. If the execution is
+// assigned to that node, recoverAttempt first takes it away, as after a crash. An execution that no other
+// node may run then ends: as lost if it has had an attempt, otherwise as missed.
 func (e *entry) endForNode(id, exec string) error {
 	x, err := e.tx.Execution(id, exec)
 	if err != nil || x == nil || x.Status != store.Status_STATUS_PENDING {
@@ -248,11 +248,14 @@ func (e *entry) recoverAttempt(id, exec string) error {
 	return e.saveJob(job)
 }
 
-// afterLoss decides what becomes of an execution whose node has ended. If the attempt was not due yet, it
-// does not count, and the execution is assigned again or deleted. Otherwise the attempt may have run: it
-// is recorded as lost, and the execution is retried or ends.
+// afterLoss decides what becomes of an execution whose node has ended without reporting a result.
 //
-// An at-most-once execution is lost even before its due time: it may have run before a clock was set back.
+// Nodes receive attempts ahead of their start time. If that time has not come, the attempt does not count,
+// and the execution is assigned again. A scheduled run is deleted instead, if an edit or pause had asked the
+// node to give it back (recall).
+//
+// Otherwise the attempt may have run: it is recorded as lost, and the execution is retried or ends. An
+// at-most-once execution is lost even before its start time: it may have run before a clock was set back.
 func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	deleted := job.deletedSince(x)
@@ -287,9 +290,11 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 	}
 }
 
-// undoUnstartedAttempt stops counting an attempt whose node ended before its start time, and assigns the
-// execution again. A scheduled run that an edit or pause had recalled before its due time is deleted
-// instead.
+// undoUnstartedAttempt handles an attempt whose node ended before the attempt was to start. The attempt
+// does not count, and the execution is assigned again.
+//
+// recalledAt is when an edit or pause of the job asked the node to give the execution back, if that
+// happened. A scheduled run that was not due by then is no longer wanted, and is deleted instead.
 func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	x.Attempts--
 	if err := e.uncountStartForRate(x); err != nil {

@@ -27,9 +27,10 @@ func successTimerStopped(st *store.Schedule) bool { return st.GetSucceedFrom() =
 // stopSuccessTimer keeps a job from becoming overdue.
 func (job *jobState) stopSuccessTimer() { job.state.SucceedFrom = 0 }
 
-// updateSuccessTimer restarts the time within which a job must succeed, if an edit changes that limit or
-// the schedule. Other edits do not, because a job that each deployment edits would never be overdue.
-// If the job was paused by a request, the resume restarts it.
+// updateSuccessTimer handles an edit for Job.SucceedWithin, the time a job may go without a success before
+// it is overdue. That time starts again only if the edit changes SucceedWithin or the schedule. Otherwise
+// a job that each deployment edits would never be overdue. If a user has paused the job, the time starts
+// again at the resume.
 func (e *entry) updateSuccessTimer(job *jobState, old *store.Definition) {
 	def := job.definition()
 	switch {
@@ -41,8 +42,9 @@ func (e *entry) updateSuccessTimer(job *jobState, old *store.Definition) {
 	}
 }
 
-// SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0 if
-// the job has no such limit, if its timer is stopped, or if its schedule has ended with a success.
+// SucceedBy returns when a job becomes overdue unless it succeeds. It has SucceedWithin for that, counted
+// from its last success or, if later, from SucceedFrom (such as its creation or last resume). The result
+// is 0 if the job has no such limit, a user has paused it, or its schedule has ended with a success.
 func SucceedBy(def *store.Definition, st *store.Schedule) int64 {
 	if def.GetSucceedWithin() == 0 || successTimerStopped(st) {
 		return 0

@@ -7,8 +7,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// createExecution creates an execution. By the job's overlap policy it starts, is buffered, or
-// ends at once with the reason why it did not run.
+// createExecution creates an execution. The job's overlap policy decides whether it starts, waits for
+// earlier executions of the job, or ends at once with the reason why it did not run.
 func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) error {
 	def := job.definition()
 	x.Status = store.Status_STATUS_PENDING
@@ -152,8 +152,9 @@ func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) 
 	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
 }
 
-// cancelOther cancels the job's other executions. The new one starts when they have ended, and replaces
-// a buffered one. If the new one is bound to a node (x.Target), those bound to other nodes stay.
+// cancelOther applies the overlap policy under which a new execution x cancels the job's other ones. Until
+// they have ended, x waits in a list, the job's buffer. Executions that already wait there end as skipped.
+// If x may run on only one node (x.Target), executions that are bound to other nodes are left alone.
 func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) error {
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
@@ -233,8 +234,8 @@ func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution)
 	return e.removeFromActiveIndex(job, exec, x)
 }
 
-// startBuffered starts the buffered executions that may start now. It empties the buffer, and puts back
-// those that still have to wait.
+// startBuffered goes through the job's buffer: the executions that the overlap policy has made wait for
+// earlier ones. It takes them all out, starts those that may start now, and puts the others back.
 func (e *entry) startBuffered(job *jobState) error {
 	waiting := job.takeBuffer()
 	defer job.endTakeBuffer()
@@ -268,8 +269,9 @@ func (e *entry) startBuffered(job *jobState) error {
 // buffered.
 func (job *jobState) noteLeftBuffer(exec string) { delete(job.takenFromBuffer, exec) }
 
-// takeBuffer empties the job's buffer, and returns the executions that were in it. Until endTakeBuffer,
-// job.takenFromBuffer lists them, or countOverlapping would mistake them for active ones.
+// takeBuffer empties and returns the job's buffer: the list of executions that wait for an earlier one to
+// end. The caller starts them or puts them back, and then calls endTakeBuffer. Meanwhile
+// job.takenFromBuffer lists them, so that countOverlapping knows that they are still waiting.
 func (job *jobState) takeBuffer() []string {
 	taken := job.state.Buffer
 	job.state.Buffer, job.takenFromBuffer = nil, map[string]bool{}

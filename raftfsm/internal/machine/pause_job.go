@@ -7,8 +7,11 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// pause pauses a job on request, until c.Until or, with 0, until it is resumed. Unlike an automatic
-// pause, it also keeps the job from becoming overdue.
+// pause pauses a job on request, until c.Until or, with 0, until it is resumed.
+//
+// A job with SucceedWithin becomes overdue if it does not succeed in time. A requested pause stops that
+// countdown, the success timer; an automatic pause does not. So if the timer still runs, the request
+// changes even a job that is already paused.
 func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -75,6 +78,9 @@ func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
 
 // pauseAutomatically pauses a job that somebody has to look at, as with PauseOnFailure. If a user has
 // paused the job until some time, that pause becomes indefinite.
+//
+// A job is reported as overdue if it does not succeed within SucceedWithin. A user's pause stops that
+// countdown (the success timer), but an automatic pause lets it run.
 func (e *entry) pauseAutomatically(job *jobState, note string) error {
 	const actor = "chronos"
 	if !job.state.Paused {
@@ -154,9 +160,11 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	return res, e.saveJob(job)
 }
 
-// recordPassedDueTimes makes sure that each due time before a resume or an edit has a record. passed is
-// the range of those without an execution, nil if there are none. For the others, the execution is the
-// record, so a pending recall from its node must no longer delete it.
+// recordPassedDueTimes makes sure that each due time before a resume or an edit has a record, because the
+// schedule is about to move past them. passed is the range of those without an execution, nil if none.
+//
+// The others must keep their execution. An edit or pause may have asked its node to give it back (a
+// recall), and the answer could delete it. So such requests are dropped.
 func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error {
 	if passed != nil {
 		if err := e.recordRange(job, passed); err != nil {

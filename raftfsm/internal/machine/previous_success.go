@@ -18,9 +18,11 @@ const lookBackMax = 1_000
 // noPrevious is lower than every execution key: there is no previous success.
 const noPrevious = "0"
 
-// noteSuccess records exec in NewestSuccesses, unless a success with a later due time is there. From that
-// list, handlers get their previous success (from feature level 4 on). It has one ledger key per target
-// node, and one for executions without a target. Keys of removed nodes are dropped.
+// noteSuccess remembers exec as the job's newest success, unless one with a later due time is known. From
+// feature level 4 on, the handlers of later runs can ask for it.
+//
+// An execution can be bound to one node. So NewestSuccesses has one ledger key for each such node, and one
+// for executions that any node may run. Keys of removed nodes are dropped.
 func (e *entry) noteSuccess(job *jobState, exec string) {
 	if e.belowLevel(command.Level4) || !job.exists() {
 		return
@@ -43,9 +45,12 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	job.state.NewestSuccesses = kept
 }
 
-// setPreviousSuccess notes where a handler finds the job's newest success that was due before x.
-// PreviousSuccessUpTo becomes the ledger key from which to search backward, usually that of the success
-// itself, or noPrevious if there is none. It is set once, so that all attempts get the same.
+// setPreviousSuccess prepares for x's handler to ask for the job's newest success that was due before x. It
+// stores that success's ledger key in x.PreviousSuccessUpTo, or noPrevious if there is none. It does so
+// once, so that all attempts get the same answer.
+//
+// A log entry may read only a limited number of records. If they do not include the success, the field
+// says where reading stopped. The node that runs x searches backward from there.
 func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) (err error) {
 	assignedBefore := x.Attempts > 0 || x.PreviousSuccessUpTo != ""
 	if assignedBefore || e.belowLevel(command.Level4) { // older releases do not know the field
@@ -68,9 +73,10 @@ func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Executio
 	return err
 }
 
-// searchPreviousSuccess returns the ledger key of the job's newest success below the key before. If the
-// log entry may read no more records, it returns how far it got; the node that runs x searches on from
-// there.
+// searchPreviousSuccess looks for the job's previous successful run, which the handler of x may ask for. It
+// reads the job's history backward, below the key before. It returns the key of the first success that it
+// finds, or noPrevious if there is none. One log entry may read only lookBackMax records for this. At that
+// limit it returns the key that it has reached, and the node that runs x searches on from there.
 func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before string) (string, error) {
 	mayReadMore := func() bool { return e.lookedBack < lookBackMax }
 	if !mayReadMore() {
@@ -103,8 +109,9 @@ func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
 	return job.exists() && (e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
-// pinPreviousSuccess keeps retention from removing the record successKey, which the handler of exec may
-// ask for. Each execution counts once.
+// pinPreviousSuccess keeps retention from removing successKey, the record of the job's previous success,
+// because the handler of exec may ask for it. successPins counts the executions that need the record.
+// The caller then stores successKey in exec's index entry, so a second call does not count exec again.
 func (e *entry) pinPreviousSuccess(job *jobState, exec, successKey string) error {
 	if pinned, err := e.hasPinnedSuccess(job, exec); err != nil || pinned {
 		return err

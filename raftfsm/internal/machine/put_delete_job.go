@@ -92,7 +92,7 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 		Actor: e.cmd.Actor, Note: e.cmd.Note, Definition: c.Definition,
 	}
 	job.resetState()
-	e.restartSuccessTimer(job)
+	e.restartSuccessTimer(job) // the time within which the job must succeed (SucceedWithin) counts from now
 	if err := e.registerRateLimit(c.Definition); err != nil {
 		return err
 	}
@@ -106,8 +106,9 @@ func (e *entry) createJob(job *jobState, c *command.Put) error {
 	return e.writeVersion(job, c.RollbackTo)
 }
 
-// resetState gives a job that is created an empty schedule state. The ledger of a deleted job with the
-// same ID stays, so its counts of records and the position of retention in it are kept.
+// resetState gives a new job an empty schedule state. A deleted job with the same ID may have left
+// execution records, which retention still has to remove. So the counts of those records are kept, and so
+// is the key at which retention continues its scan (PruneFrom).
 func (job *jobState) resetState() {
 	records, pruneFrom := job.ledgerSize(), job.state.PruneFrom
 	keyed, timed := job.state.EndedKeyedTriggers, job.state.EndedTimedTriggers
@@ -117,10 +118,14 @@ func (job *jobState) resetState() {
 	}
 }
 
-// editJob writes a new version of a job. It recalls executions that were fired ahead of their due
-// time, and moves queued ones to the queue that the new definition calls for.
+// editJob writes a new version of a job. Executions that were created ahead of their due time may be
+// outdated now, so it deletes them or asks their nodes to give them back (recallAhead). It moves queued
+// ones to the queue that the new definition calls for.
+//
+// Halfway through, a job with RemoveAfter may look finished, so its automatic removal is suspended. The
+// caller turns that on again, with removeIfDoneAfterCommand.
 func (e *entry) editJob(job *jobState, c *command.Put) error {
-	job.suspendAutoRemoval() // a job with RemoveAfter must stay, even if the edit withdraws its last execution
+	job.suspendAutoRemoval()
 	job.makeRecordWritable()
 	job.record.Version++
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
@@ -186,8 +191,9 @@ func (e *entry) editKeepsRunningDelay(c *command.Put) bool {
 	return e.usesLevel(command.Level3) && c.BaseDue != 0 && c.NextDue == c.BaseDue
 }
 
-// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. It leaves out executions that
-// an edit or pause has recalled from their nodes, because these will probably be deleted unstarted.
+// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. A run is counted, and sent to
+// a node, shortly before it is due. If an edit or pause has since asked the node to give it back (recalled),
+// the run will probably be deleted without starting. So such runs are subtracted.
 func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 	limit := uint64(job.definition().MaxRuns)
 	if limit == 0 || job.state.Runs < limit {
@@ -224,8 +230,10 @@ func (e *entry) writeVersion(job *jobState, rolledBackTo uint64) error {
 	})
 }
 
-// recordServesAsFirstVersion reports whether the job's record can stand in for version 1 in the history,
-// which saves a write. The next edit copies it there, so it must be small enough for that transaction.
+// recordServesAsFirstVersion reports whether a new job needs no entry in its history of versions yet,
+// which saves a write. The store then reads version 1 from the job's record, until the first edit copies
+// it to the history. Only small definitions qualify, because that copy makes the edit's transaction larger
+// than the size of its command suggests.
 func (e *entry) recordServesAsFirstVersion(job *jobState, rolledBackTo uint64) bool {
 	if e.belowLevel(command.Level4) { // older releases in the cluster write every version
 		return false
@@ -320,7 +328,9 @@ func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 	return nil
 }
 
-// cancelUnfinished ends the unfinished executions of a deleted job, as many as one log entry may.
+// cancelUnfinished ends the unfinished executions of a deleted job, as many as one log entry may change.
+// Besides the active ones, these are those that wait for other runs of the job to end (buffered or queued),
+// and triggers that wait for their start time.
 func (e *entry) cancelUnfinished(job *jobState) error {
 	activeOrBuffered, err := e.listActiveOrBufferedWhile(job, e.tryReserveBudget)
 	if err != nil {

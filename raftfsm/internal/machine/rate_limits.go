@@ -124,8 +124,11 @@ func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Executio
 	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode()))
 }
 
-// scheduleRateRecheck has all executions at a concurrency key wait until the first one, x, may start
-// under its rate. A CheckRate command looks at them again then.
+// scheduleRateRecheck is called when the rate limit blocks x, the first execution that waits at a
+// concurrency key. All executions there then wait for a timer, set to when x may start. At that time a
+// CheckRate command tries them again.
+//
+// That time is unknown if executions that wait for a node have reserved all starts that the limit allows.
 func (e *entry) scheduleRateRecheck(def *store.Definition, x *store.Execution) error {
 	key := def.ConcurrencyKey
 	keyRecord, err := e.keyStateOrEmpty(key)
@@ -133,7 +136,7 @@ func (e *entry) scheduleRateRecheck(def *store.Definition, x *store.Execution) e
 		return err
 	}
 	next := e.nextStart(def, x, keyRecord)
-	if next.unknown { // executions that wait for a node have reserved all starts; updateKeyOnDequeue checks again
+	if next.unknown { // no timer: updateKeyOnDequeue checks again when a reservation ends
 		return nil
 	}
 	keyRecord.RateExceeded = true
@@ -155,8 +158,9 @@ func (e *entry) clampFutureStarts(keyRecord *keyState) {
 	}
 }
 
-// moveStartsBackTo merges the groups of starts at or after now into one group at now. The groups of a
-// window are sorted by the time of their last start.
+// moveStartsBackTo treats the starts that a rate limit has counted in the future as if they happened now.
+// A clock that ran ahead leaves such starts, and they would block new ones for too long. w counts starts in
+// groups, oldest first, so the groups at its end are merged into one.
 func moveStartsBackTo(w *store.RateWindow, now int64) {
 	merged := &startGroup{Last: now}
 	n := len(w.Started)
@@ -342,8 +346,9 @@ func (e *entry) registerRateLimit(def *store.Definition) error {
 	return e.saveOrDropKeyState(def.ConcurrencyKey, keyRecord)
 }
 
-// unregisterRateLimit notes that a job no longer uses the window in which its concurrency key counts
-// recent starts. A window without jobs is dropped when its starts have expired.
+// unregisterRateLimit notes that a job no longer has the rate limit in def. Jobs with the same concurrency
+// key and rate period share one list of recent starts (window), which now has one job fewer. A list without
+// jobs is dropped once its starts are too old to count.
 func (e *entry) unregisterRateLimit(def *store.Definition) error {
 	if !hasRate(def) {
 		return nil
@@ -387,9 +392,10 @@ func openWindow(keyRecord *keyState, period int64) *store.RateWindow {
 	return w
 }
 
-// saveOrDropKeyState writes the record of a concurrency key, or deletes it if nothing needs it. It is
-// needed while a slot is taken or a job has a rate limit at the key. After that it stays until its
-// counted starts expire (lastExpiry), because they would count against a job that gets such a limit.
+// saveOrDropKeyState writes the record of a concurrency key, or deletes it if nothing needs it. The record
+// is needed while an execution holds one of the key's slots, or a job with that key has a rate limit. It
+// also lists recent starts, which would count against a job that gets such a limit later. So it stays
+// until those starts are older than their rate period (lastExpiry).
 func (e *entry) saveOrDropKeyState(key string, keyRecord *keyState) error {
 	hasJobs, lastExpiry := e.dropUnusedWindows(keyRecord)
 	switch {

@@ -5,10 +5,12 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// recallAhead applies an edit or pause to a job's executions whose start time is still ahead. An assigned
-// one is recalled from its node, which alone knows whether it has started. A scheduled run without a node
-// is deleted at once if it is not due yet. It stays if it waits in the job's buffer or queue, has failed
-// or been lost before, or has had several attempts.
+// recallAhead keeps executions that were prepared ahead of their start time from starting unchanged after
+// an edit or pause. If one is on a node, the node is asked to give it back (a recall), because only the
+// node knows whether it has started.
+//
+// A scheduled run that is on no node and not due yet is deleted at once. But the run stays if it waits for
+// earlier runs of its job, has failed or been lost before, or has had several attempts.
 func (e *entry) recallAhead(job *jobState) error {
 	ahead, err := e.listActiveOrBuffered(job, e.needsRecallOrDeletion)
 	if err != nil {
@@ -27,8 +29,9 @@ func (e *entry) recallAhead(job *jobState) error {
 	return nil
 }
 
-// needsRecallOrDeletion reports whether an edit or pause of its job has to stop an execution before its
-// start: by a recall from its node or, if it has none, by deleting it.
+// needsRecallOrDeletion reports whether an edit or pause of a job has to keep x from starting as planned.
+// Executions are created ahead of their start time, so x may be outdated now. If so, the caller asks x's
+// node to give it back (a recall), or deletes x if it has no node yet.
 func (e *entry) needsRecallOrDeletion(x *store.Execution) bool {
 	switch {
 	case x.ReadyAt <= e.now, wasRecalled(x): // too late, or its node was asked already
@@ -72,9 +75,11 @@ func recalledBeforeDue(x *store.Execution, recalledAt int64) bool {
 // awaitsDeletionByRecall reports whether an execution will be deleted if its node gives it back as asked.
 func awaitsDeletionByRecall(x *store.Execution) bool { return recalledBeforeDue(x, x.RecallAt) }
 
-// dropRecallsOfDueExecutions lets executions run that have become due while their recall was unanswered. A
-// recall asks a node to give an execution back after an edit or pause, and may end in its deletion. The
-// schedule is about to move past these due times, so they would then have no record at all.
+// dropRecallsOfDueExecutions keeps a job's executions that are due by now from being deleted.
+//
+// Nodes get executions shortly before their due time. After an edit or pause, a node is asked to give them
+// back (a recall), and its answer may delete them. But the caller moves the schedule past the due times up
+// to now, so nothing would create those executions again. Their due times would have no record.
 func (e *entry) dropRecallsOfDueExecutions(job *jobState) error {
 	passed, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
 	if err != nil {
@@ -96,8 +101,9 @@ func isFreshRunDueAfter(x *store.Execution, at int64) bool {
 	return x.Origin == store.Origin_ORIGIN_SCHEDULE && x.Attempts <= 1 && x.Failures+x.Losses == 0 && x.Due > at
 }
 
-// handBack handles an attempt that its node gives back, because the node stops or because an edit or pause
-// has recalled it. The execution then ends, is deleted, or is assigned again.
+// handBack handles an attempt that its node gives back. Either the node stops, or it was asked to return
+// the attempt unstarted (a recall), because the job was edited or paused. The execution then ends, is
+// deleted, or is assigned again.
 func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -124,6 +130,8 @@ func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
 }
 
 // afterHandBack ends, deletes or reassigns an execution whose node has given its attempt back unfinished.
+// A node does that when it stops, or on a recall: an edit or pause of the job asks for an unstarted
+// attempt back.
 func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	if c.Started {
@@ -155,10 +163,14 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 	}
 }
 
-// deleteOrReassign handles an execution that its node has given back unstarted: because an edit or pause
-// recalled it at recalledAt, or because the node stops. A scheduled run that was not due then is deleted,
-// so that its due time is planned again. Other executions are assigned again, and so is a run that is
-// bound to the stopping node.
+// deleteOrReassign handles an execution that its node has given back without starting it. Nodes get runs
+// ahead of their due time, and give them back for two reasons:
+//   - The job was edited or paused, at recalledAt. A scheduled run that was not due then is deleted,
+//     because the changed job may not call for it.
+//   - The node stops (recalledAt is notRecalled). A scheduled run that is not due yet is deleted, unless
+//     only this node may run it. The planner then creates it again.
+//
+// All other executions, such as triggers and retries, are assigned to a node again.
 func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	if recalledBeforeDue(x, recalledAt) {
 		return e.deleteUnstarted(job, exec, x, recalledAt)
@@ -171,8 +183,10 @@ func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution,
 }
 
 // deleteUnstarted undoes the creation of an execution that was committed ahead of its due time and never
-// started. It leaves no record. recalledAt is the time of the edit or pause that causes this. It is
-// notRecalled if the cause is that the node stops; the planner then creates the execution again.
+// started. It leaves no record. There are two causes:
+//
+//   - The job was edited or paused. recalledAt is the time of that change.
+//   - The execution's node stops. recalledAt is notRecalled, and the planner creates the execution again.
 func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
@@ -183,7 +197,7 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 	job.state.Active--
 	job.state.Runs-- // it no longer counts toward MaxRuns
 	job.countRemovedRecord()
-	job.state.Withdrawn++ // makes commands stale whose proposers may have seen the record
+	job.state.Withdrawn++ // counts these deletions, so that commands planned before this one are refused
 	if err := e.restoreDue(job, x, recalledAt); err != nil {
 		return err
 	}
@@ -194,18 +208,20 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 	if err := e.removeFromActiveIndex(job, exec, x); err != nil {
 		return err
 	}
-	// Attachments, such as a checkpoint or logs, exist only if a clock was set back.
+	// After a clock was set back, an execution that looks unstarted may have a checkpoint or logs.
 	if err := e.removeAttachments(job, exec, x); err != nil {
 		return err
 	}
 	if err := e.tx.DeleteExecution(job.id, exec); err != nil {
 		return err
 	}
-	return e.startNextAfterEnd(job, boundToNode(x)) // buffered executions may start now
+	return e.startNextAfterEnd(job, boundToNode(x)) // executions that waited for this one may start now
 }
 
-// restoreDue makes sure that a job is due again after its scheduled run x was deleted unstarted.
-// recalledAt is the time of the edit or pause that caused this, notRecalled if x's node stopped.
+// restoreDue moves a job's schedule back, if needed, after its scheduled run x was deleted before it started.
+// Creating x had moved the schedule past x.Due, so that due time could otherwise be lost.
+// If an edit or pause caused the deletion (a recall), recalledAt is the time of that edit or pause. If the
+// cause is that x's node stopped, recalledAt is notRecalled.
 func (e *entry) restoreDue(job *jobState, x *store.Execution, recalledAt int64) error {
 	due, recalled := x.Due, recalledAt != notRecalled
 	if job.state.Paused { // the resume continues from the earliest due time
@@ -228,24 +244,26 @@ func (e *entry) restoreDue(job *jobState, x *store.Execution, recalledAt int64) 
 	return e.setNextDue(job, due)
 }
 
-// keepsNextDue reports whether a job's next due time stays as it is when its unstarted run for deletedDue
-// is deleted. byEditOrPause says what caused the deletion.
+// keepsNextDue reports whether a job's next due time is still right after its run for deletedDue was deleted
+// unstarted. Creating that run had moved the schedule on, so the caller may have to move it back.
+// byEditOrPause is false if the run was deleted because its node stopped.
 func (job *jobState) keepsNextDue(deletedDue int64, byEditOrPause bool) bool {
 	switch {
 	case job.definition().Schedule == "": // an edit has removed the schedule
 		return true
-	case job.state.NextDue == never:
+	case job.state.NextDue == never: // without the deleted run, nothing would be due
 		return false
 	case byEditOrPause: // the edit, or the resume after the pause, has set the right time
 		return true
 	default:
-		return job.state.NextDue < deletedDue
+		return job.state.NextDue < deletedDue // then the schedule reaches deletedDue again by itself
 	}
 }
 
-// editedWithSameDelay reports whether a job with a fixed delay was edited since x got its version, but
-// still has the same delay. Then the due time of x stays valid. The delay is part of the schedule's text,
-// so it compares those. Below feature level 3, every edit restarts the delay.
+// editedWithSameDelay is for a job that waits a fixed delay between runs, when its planned run x is
+// undone. It reports whether the job was edited since x was planned, but kept its delay. Then the job
+// keeps the due time of x; otherwise the delay begins again. The delay is part of the schedule's text, so
+// comparing the texts is enough. Below feature level 3, every edit restarts the delay.
 func (e *entry) editedWithSameDelay(job *jobState, x *store.Execution) (bool, error) {
 	edited := x.Version != job.version()
 	if !edited || e.belowLevel(command.Level3) {

@@ -5,7 +5,11 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// redrive gives an execution that ended without success new attempts, with the same ID.
+// redrive runs an execution again that ended without success. The execution keeps its ID and gets new
+// attempts. It may first have to wait for its start time, or for other executions of its job.
+//
+// A trigger for every node is a special case. If it ended while it waited for its start time, the nodes
+// have no copies of it yet. If that time has come, they get their copies now.
 func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -56,9 +60,10 @@ func needsCopyPerNode(def *store.Definition, x *store.Execution) bool {
 	return def.EveryNode && isTimedTrigger(x) && x.Attempts == 0 && !boundToNode(x)
 }
 
-// redriveOnEachNode replaces an ended trigger whose time has passed by one copy for each node. The answer
-// names the first copy. It refuses if there is no node: the trigger would then end as missed, and could
-// never be redriven.
+// redriveOnEachNode runs an ended trigger again (a redrive), for a job that runs on every node. The trigger x
+// ended before it was copied for each node, and its start time has passed. So x is replaced by those copies
+// now, and the answer names the first. Without any node the command is refused: x would end as missed, and
+// could then never be redriven.
 func (e *entry) redriveOnEachNode(job *jobState, c *command.Redrive, x *store.Execution) (*command.Result, error) {
 	nodes := e.eligibleNodes(job.definition())
 	if len(nodes) == 0 {

@@ -49,7 +49,7 @@ func (e *entry) rebuildMemoryState() error {
 	if err != nil {
 		return err
 	}
-	d.answers = e.m.answers // no command changes them
+	d.answers = e.m.answers // the saved replies to recent commands; the undone step has not changed them
 	e.m.derived = d
 	return nil
 }
@@ -115,8 +115,8 @@ func (e *entry) assignOrPostponeIfTooBig(job *jobState, exec string, x *store.Ex
 func (e *entry) undoAssignment(job *jobState, exec string, x *store.Execution, before savepoint, unassigned beforeAssign) error {
 	e.undoWritesAndEffects(before)
 	unassigned.restore(job, x)
-	// After the undo, the index may name the node of x's previous attempt. rebuildMemoryState would count
-	// x as load of that node.
+	// After the undo, the index of active executions may list x under the node of its previous attempt.
+	// Correct that first, because rebuildMemoryState counts each node's attempts from this index.
 	if err := e.putInActiveIndex(job, exec, x); err != nil {
 		return err
 	}

@@ -9,9 +9,10 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// prune applies the retention limits to a job. It removes the oldest ledger records, versions of the
-// definition, and audit records (who changed the job), as many as one command may. A deleted job is
-// removed once it is past the age limit and its history is empty.
+// prune removes the part of a job's history that is beyond the retention limits: records of executions (the
+// ledger), versions of the definition, and audit records (who changed the job). One command may remove only
+// so much; the result then asks the planner for another. A deleted job is itself removed once its deletion
+// is older than the age limit (c.Before) and its history is empty.
 func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -32,6 +33,8 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
+	// An execution that runs of other jobs have caused (Job.Follow) has a record for each of them, its
+	// parents. Those records are removed with it, and have a limit of their own.
 	rest, err := e.removeSelected(job, found.selected, parentsPerExecution*limit)
 	if err != nil {
 		return nil, err
@@ -92,8 +95,9 @@ func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, parentBud
 	return nil, nil
 }
 
-// leaveToNextPrune ends a Prune command that is full. rest holds the records that it has selected but not
-// removed. The result asks the planner for another command, which has to find them again.
+// leaveToNextPrune ends a Prune command, which removes old records, when it has reached its limit of work.
+// rest holds the records that it has selected but not removed. The result asks the planner for another
+// Prune. That one scans from a saved position, which is moved back here so that it finds rest again.
 func (e *entry) leaveToNextPrune(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
 		if !one.x.InEndedTriggers { // those are found by their own index, not by the scan of the ledger
@@ -171,14 +175,17 @@ func (e *entry) removeJob(job *jobState) error {
 // time or an idempotency key of their own are in an index by their end. A key lasts as long as
 // Retention.Age says, and its record with it, however many newer ones there are.
 
-// indexForRetention makes sure that retention finds an execution that has ended. It finds most by a scan
-// of the ledger. Triggers with an idempotency key or a start time have an index, sorted by their end.
+// indexForRetention makes sure that retention, which removes old records, finds an execution that has ended.
+//
+// Retention scans the job's records by due time. That order does not suit two kinds of triggers. One with
+// a start time may end months after the call, which is its due time. One with an idempotency key must stay
+// until the age limit, however many newer records exist. Both go into an index sorted by end time.
 func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
 	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
 		return nil
 	}
 	if hasIdempotencyKey := x.Key != ""; !hasIdempotencyKey && !isTimedTrigger(x) {
-		job.revisitInRetention(exec) // its scan may have skipped the record while that was unfinished
+		job.revisitInRetention(exec) // an earlier scan may have moved past x while x was unfinished
 		return nil
 	}
 	x.InEndedTriggers = true
@@ -244,6 +251,9 @@ func (p *pruning) take(exec string, x *store.Execution) {
 
 // selectForRemoval selects up to limit ended records of a job: those that ended before c.Before, and
 // the oldest beyond the number c.Keep. A value of 0 turns that rule off.
+//
+// Ended triggers with an idempotency key (keyed) or a start time are found through indexes of their own.
+// If there is an age limit, only that limit removes the keyed ones.
 func (e *entry) selectForRemoval(job *jobState, c *command.Prune, limit int) (*pruning, error) {
 	p := &pruning{before: c.Before, limit: limit}
 	if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
@@ -291,8 +301,9 @@ func (e *entry) selectExpiredKeyedTriggers(job *jobState, p *pruning) error {
 	return err
 }
 
-// selectEndedTrigger adds an ended trigger to the records that retention removes (p). The record stays if
-// a handler may still ask for it as the job's previous success.
+// selectEndedTrigger selects a triggered execution that has ended for removal, by adding it to p. There is
+// one exception: a handler can ask for its job's previous successful run, so a record that may be the
+// answer stays.
 func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
 	x, err := e.tx.Execution(job.id, exec)
 	if err != nil || x == nil {
@@ -302,7 +313,8 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 		p.take(exec, x)
 		return nil
 	}
-	// The record stays, but its idempotency key expires, or triggers with that key would never run again.
+	// The record stays, but the age limit still applies to its idempotency key. Otherwise new triggers
+	// with that key would keep being ignored as duplicates.
 	if hasAgeLimit := p.before > 0; hasAgeLimit {
 		return e.removeTriggerKey(job, ledgerRecord{exec, x})
 	}
@@ -337,9 +349,12 @@ func (e *entry) loadTriggerCandidates(job *jobState, p *pruning) error {
 	return nil
 }
 
-// selectOldest selects a job's oldest records for removal, as long as they are too old or too many. It
-// scans the ledger, and merges in the ended triggers, which have their own index. A scan that has to skip
-// many records saves its position, and may leave the rest to the next command.
+// selectOldest adds a job's oldest execution records to p for removal, as long as they are too old or too
+// many. Ended triggers with an idempotency key or a start time are listed separately (p.triggers). The
+// scan skips them, and takes them from that list in the order of their end.
+//
+// The scan also skips records that must stay. After many skips it saves its position (PruneFrom), so that
+// the next Prune command need not read them again. At skipsBeforeStop it leaves the rest to that command.
 func (e *entry) selectOldest(job *jobState, p *pruning) error {
 	canResume := e.usesLevel(command.Level4) // older releases in the cluster always scan in one go
 	skipped, lastSeen := 0, ""
@@ -432,8 +447,9 @@ func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint
 	return old, resumeAt, err
 }
 
-// usedVersions returns the versions of a job's definition that its active and buffered executions use,
-// or have used in earlier attempts.
+// usedVersions returns the versions of a job's definition that retention must keep for its executions.
+// Those are the versions that they use now or used in earlier attempts. It checks the active executions,
+// and those that wait in the job's buffer for another one to end.
 func (e *entry) usedVersions(job *jobState) (map[uint64]bool, error) {
 	used := map[uint64]bool{}
 	err := e.eachActiveOrBuffered(job, math.MaxInt, func(_ string, x *store.Execution) bool {

@@ -23,7 +23,7 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if first, err := e.findTriggered(job, c); first != nil || err != nil {
 		return first, err
 	}
-	startsLater := c.At != 0 && (c.At > e.now || job.state.Paused) // without c.At, it ignores a pause
+	startsLater := c.At != 0 && (c.At > e.now || job.state.Paused) // without c.At, even a paused job runs
 	if startsLater {
 		return e.triggerLater(job, c)
 	}
@@ -32,6 +32,9 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 
 // triggerNow creates the execution of a trigger that starts at once, or one per node if the job runs on
 // every node. The answer names the first.
+//
+// A repeated trigger is normally answered earlier, by findTriggered. But below feature level 4, that function
+// does not look for one execution per node, so a repetition can get here.
 func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, error) {
 	execs, firstNew, err := e.createTriggered(job, c)
 	if err != nil {
@@ -41,7 +44,7 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is for every node, and no node is there to run it", c.Job)}, nil
 	}
 	exec := execs[0]
-	if allExisted := firstNew == nil; allExisted { // a repetition, which findTriggered can miss below feature level 4
+	if allExisted := firstNew == nil; allExisted { // the same trigger was carried out before
 		x, err := e.tx.Execution(job.id, exec)
 		return &command.Result{Execution: exec, Status: x.GetStatus()}, err
 	}
@@ -57,7 +60,9 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 // node. keys is empty if such a job has no node. first is the first new execution, whose status goes
 // into the answer; it is nil if all existed before.
 func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
-	job.suspendAutoRemoval() // a job with RemoveAfter may look finished while the overlap policy replaces its executions
+	// The overlap policy may end the job's last execution to make way for the new one. A job with
+	// RemoveAfter would then look finished, and be deleted. The suspension ends by itself with this command.
+	job.suspendAutoRemoval()
 	newAndRememberFirst := func() *store.Execution {
 		x := e.newTriggered(job, c)
 		if first == nil {
@@ -132,9 +137,9 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 	return e.findTriggeredPerNode(job, proposedExec)
 }
 
-// findTriggeredPerNode returns the answer to a repeated trigger that has created one execution per node,
-// or nil. Their ledger keys are keyWithoutNode plus a node's name. It scans for them, because the nodes or
-// the job may have changed since.
+// findTriggeredPerNode detects a repeated trigger of a job that runs on every node. The first call created
+// one execution per node, each under keyWithoutNode plus the node's name. It scans for that prefix,
+// because the nodes or the job may have changed since. It returns the first match as the answer, or nil.
 func (e *entry) findTriggeredPerNode(job *jobState, keyWithoutNode string) (answer *command.Result, err error) {
 	if !mayHaveRecordPerNode(job, e.cmd.Now) || e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return nil, nil
@@ -280,7 +285,7 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err != nil {
 		return nil, err
 	}
-	job.suspendAutoRemoval() // a job with RemoveAfter must stay until all of them are handled
+	job.suspendAutoRemoval() // keeps a job with RemoveAfter until removeIfDoneAndSave, below
 	for _, t := range due {
 		if e.atLimit() {
 			break

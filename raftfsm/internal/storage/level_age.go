@@ -31,9 +31,9 @@ type LevelAge struct {
 	NeverOnOldRelease bool `json:"founded,omitempty"`
 }
 
-// SupportedForAt returns how long all members will have supported the feature level at time t: the stored
-// duration plus the time since it was measured. A negative gap, or one above longestStop, suggests a wrong
-// clock and adds nothing.
+// SupportedForAt returns for how long, at time t, all members have supported the feature level. That is
+// the duration saved at a.At plus the time since, so the time that this node was stopped counts, too. If
+// the time since is negative or above longestStop, the clock is probably wrong, and nothing is added.
 func (a LevelAge) SupportedForAt(t time.Time) time.Duration {
 	wallClock := t.Round(0) // without the monotonic reading
 	elapsed := wallClock.Sub(a.At)
@@ -63,10 +63,12 @@ func WriteLevelAge(dir string, a LevelAge) error {
 	return store.WriteDurably(filepath.Join(dir, levelAgeName), append(text, '\n'))
 }
 
-// resetLevelAgeAfterRollback restarts the wait before a new feature level is used, by removing
-// level.json. That file says how long all members have known the level, which is wrong if this node has
-// run an older release in between. Its session, the record of its last start, shows that. If the session
-// cannot be read, the wait restarts too.
+// resetLevelAgeAfterRollback handles a node that is upgraded again after a rollback to an older release.
+// To allow rollbacks, a cluster delays the use of a new feature level. level.json says for how long all
+// members have supported the level, which is wrong after a rollback. Removing the file restarts the delay.
+//
+// The record of the node's last start (its session) shows whether it ran an older release. If that record
+// cannot be read, the file is removed too.
 func (r *recovery) resetLevelAgeAfterRollback() error {
 	var last *store.Session
 	err := r.state.View(func(v *store.Reader) (err error) {

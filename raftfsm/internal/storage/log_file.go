@@ -36,7 +36,7 @@ func openBolt(path string, noSync bool) (*raftboltdb.BoltStore, error) {
 		NoSync:         noSync,
 		NoStatistics:   true,
 	}
-	if runtime.GOOS != "windows" { // there it would also be the size of the file
+	if runtime.GOOS != "windows" { // on Windows, Bolt would grow the file to the size of the mapping
 		o.InitialMmapSize = 16 << 20
 	}
 	var b *raftboltdb.BoltStore

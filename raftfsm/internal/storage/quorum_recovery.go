@@ -171,7 +171,8 @@ func (r *recovery) removeEarlierSnapshots(snapshots []*raft.SnapshotMeta, epoch 
 // recovery (epoch) gets 2^32 terms of its own, so old and new leaders never share one.
 func firstTermOf(e mesh.Epoch) uint64 { return e.Number() << 32 }
 
-// raiseTerm raises Raft's current term to at least the given one.
+// raiseTerm raises Raft's stored term to at least the given one. After a recovery from a lost majority, this
+// keeps new leaders from using the same term as an old one.
 func (r *recovery) raiseTerm(least uint64) error {
 	term, err := r.logs.GetUint64([]byte(keyTerm))
 	if err != nil || term >= least {
@@ -183,10 +184,11 @@ func (r *recovery) raiseTerm(least uint64) error {
 	return r.crashPointForTests("term lifted")
 }
 
-// removeEarlierFromLog removes from the log the lists of members that are older than a recovery from
-// a lost majority (epoch). Those after the newest snapshot are replaced by the snapshot's list. If
-// there are any up to the snapshot, that part of the log is deleted, because the snapshot has its
-// result.
+// removeEarlierFromLog keeps the log from bringing back lost members. Each recovery from a lost majority
+// begins a new epoch, and the log may still have lists of members from earlier epochs:
+//   - An old list after the newest snapshot is overwritten with the snapshot's list.
+//   - If an old list lies at or before that snapshot, the log is deleted up to the snapshot, which has the
+//     result of those entries.
 func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Epoch) error {
 	var oldUpToSnapshot, oldAfterSnapshot bool
 	for index, entryEpoch := range r.epochByIndex {

@@ -208,8 +208,9 @@ func (r *recovery) openWatermark() (err error) {
 	return err
 }
 
-// verifyLogEntries reads and verifies all entries of the log. It notes for the repair plan which of them are
-// intact, and finds the cluster's current list of members (r.conf).
+// verifyLogEntries reads the whole Raft log when the node starts. It notes in r.evidence which entries are
+// intact; choosePlan decides from that whether the directory needs a repair. Changes of membership are log
+// entries, too, so the same pass finds the cluster's current members (r.conf).
 func (r *recovery) verifyLogEntries() error {
 	if r.evidence.noUsableLog {
 		return nil
@@ -221,7 +222,7 @@ func (r *recovery) verifyLogEntries() error {
 			r.noteConfiguration(l, newest)
 		}
 		if l.Index > newest {
-			r.logs.sinceSnapshot.Add(int64(len(l.Data))) // counts toward the next snapshot
+			r.logs.sinceSnapshot.Add(int64(len(l.Data))) // enough new bytes cause the next snapshot
 		}
 	})
 	if err != nil {
@@ -231,7 +232,7 @@ func (r *recovery) verifyLogEntries() error {
 		r.conf = r.cfg.firstConfiguration(r.nodeID)
 	}
 	extent.id = r.logID
-	extent.hasCommand = r.logs.hasCommand // lets the plan look at entries later
+	extent.hasCommand = r.logs.hasCommand // lets choosePlan tell writes from Raft's own entries
 	r.evidence.log = extent
 	r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, extent.last)
 	return nil
@@ -314,8 +315,9 @@ func (r *recovery) choosePlan() (err error) {
 	return r.verifyStateIfPlanned()
 }
 
-// verifyStateIfPlanned verifies the state if the repair plan asks for that. After a crash loop, every
-// plan does so unless it begins with an empty state.
+// verifyStateIfPlanned checks all stored records for damage, if the plan for this start asks for that.
+// When several starts in a row have crashed (a crash loop), damage may be the cause. Every plan then asks
+// for the check, unless it begins with an empty state.
 func (r *recovery) verifyStateIfPlanned() error {
 	crashLoop := r.evidence.state.crashLoop
 	switch {
@@ -324,7 +326,7 @@ func (r *recovery) verifyStateIfPlanned() error {
 	case r.plan.verify:
 		return r.verifyIrreplaceableState()
 	case crashLoop:
-		return r.forgetFailedStarts() // the state that may have caused them is not used
+		return r.forgetFailedStarts() // the state that may have caused the crashes is not used
 	}
 	return nil
 }

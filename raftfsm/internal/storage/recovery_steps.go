@@ -109,8 +109,10 @@ func (r *recovery) replaceLog() error {
 	return r.openWatermark() // the file by which a later start notices lost entries
 }
 
-// matchFilesToNewLog makes the other files fit a new raft.db, before that gets its name. It snapshots
-// a state that is kept, records the new log's ID in the state, and moves a damaged log away.
+// matchFilesToNewLog prepares the data directory for a new Raft log, which the caller then renames to
+// raft.db. The new log lacks the entries that built the state, so a state that is kept gets a snapshot for
+// Raft to start from. The state also gets the new log's ID, which shows that the two belong together. A
+// damaged old log is moved to quarantine. formsCluster means that this node starts a new cluster.
 func (r *recovery) matchFilesToNewLog(formsCluster bool) error {
 	if r.plan.needsSnapshotOfState {
 		if err := r.writeSnapshotOfState(r.evidence.state.term); err != nil {
