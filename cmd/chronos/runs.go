@@ -1,6 +1,8 @@
 package main
 
 import (
+	"encoding/json"
+	"iter"
 	"net/url"
 	"slices"
 	"strings"
@@ -53,22 +55,7 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 			if c.json {
 				return c.printItems(items, &more)
 			}
-			head, hidden, cut := []string{"DUE", "JOB", "STATUS", "TOOK", "WHY"}, 0, []int{4, 1}
-			if one {
-				hidden, cut = 1, []int{3} // each row would have the same job
-			}
-			t := c.table(cut, slices.Delete(head, 1, 1+hidden)...)
-			err = eachItem(items, func(x run) error {
-				if a.stopped && wasInterrupted(x) {
-					x.Status, x.Waiting, x.Missing = "interrupted", "", ""
-				}
-				row := []cell{{text: c.clock(x.Due)}, {text: x.Job}, {x.Status, toneOf(x.Status)}, {text: took(x)}, {text: reasonOf(x)}}
-				t.add(slices.Delete(row, 1, 1+hidden)...)
-				if verbose {
-					t.addBelow(append([]string{x.ID}, x.lastLines()...))
-				}
-				return nil
-			})
+			t, err := c.runsTable(items, one, verbose, a.stopped)
 			return c.printTable(t, err, noneOf("no run", cmd, args), more)
 		},
 	}
@@ -81,6 +68,28 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 		[]string{"pending", "running", "succeeded", "failed", "canceled", "terminated", "timed_out", "lost", "skipped", "missed", "dropped"},
 		cobra.ShellCompDirectiveNoFileComp))
 	return cmd
+}
+
+// runsTable makes a table of runs. stopped says that they are from the directory of a program that is
+// not running. After an error, the table has the runs before it.
+func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, verbose, stopped bool) (*table, error) {
+	head, hidden, cut := []string{"DUE", "JOB", "STATUS", "TOOK", "WHY"}, 0, []int{4, 1}
+	if oneJob {
+		hidden, cut = 1, []int{3} // each row would have the same job
+	}
+	t := c.table(cut, slices.Delete(head, 1, 1+hidden)...)
+	err := eachItem(items, func(x run) error {
+		if stopped && wasInterrupted(x) {
+			x.Status, x.Waiting, x.Missing = "interrupted", "", ""
+		}
+		row := []cell{{text: c.clock(x.Due)}, {text: x.Job}, {x.Status, toneOf(x.Status)}, {text: took(x)}, {text: reasonOf(x)}}
+		t.add(slices.Delete(row, 1, 1+hidden)...)
+		if verbose {
+			t.addBelow(append([]string{x.ID}, x.lastLines()...))
+		}
+		return nil
+	})
+	return t, err
 }
 
 // wasInterrupted reports whether a run was running when its program stopped, if no program runs now.
