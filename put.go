@@ -35,8 +35,9 @@ import (
 // ErrInvalid, unless the job has RemoveAfter. Then Put stores nothing, and returns the job with
 // Version 0 and State.Exhausted.
 //
-// Put gives that same answer for a job that RemoveAfter has removed after its last run. So your
-// program may put such a job at every start. If you change its date, the job runs again.
+// Put gives that same answer for a job that RemoveAfter has removed after its last due time. So your
+// program may put such a job at every start. If you change its date, the job runs again. A job that was
+// removed after MaxRuns runs starts over if it has due times left.
 func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.begin(ctx); err != nil {
 		return Job{}, err

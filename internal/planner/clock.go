@@ -175,10 +175,7 @@ func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
 }
 
 // queueBackfill queues a command that runs due times which a clock that ran ahead has recorded as missed.
-// watchClock deals with a wall clock that ran ahead and is then set back. When it notices the jump, it makes
-// the planner read all due times again. It also commits two kinds of repairs:
-//   - It ends executions that did not start in time, but whose deadline the wrong clock stored too late.
-//   - It runs due times that the wrong clock recorded as missed before they had come (backfills).
+// watchClock commits it. If the queue is full, the planner makes the command again later.
 func (c *clock) queueBackfill(cmd *raftfsm.Command) {
 	select {
 	case c.backfills <- cmd:
@@ -236,9 +233,10 @@ func (p *Planner) machineAcceptsEarlyExpiry() (yes bool) {
 	return yes && err == nil
 }
 
-// watchClock notices when the wall clock is set back, and then lets the planner look at everything
-// that waits. It also commits commands that became necessary because the clock had run ahead: for
-// start deadlines that have passed, and for due times that were recorded as missed.
+// watchClock deals with a wall clock that ran ahead and is then set back. When it notices the jump, it makes
+// the planner read all due times again. It also commits two kinds of repairs:
+//   - It ends executions that did not start in time, but whose deadline the wrong clock stored too late.
+//   - It runs due times that the wrong clock recorded as missed before they had come (backfills).
 func (p *Planner) watchClock(ctx context.Context) {
 	every := clockCheckEvery
 	if p.cfg.SimulatedClock {

@@ -251,8 +251,8 @@ func (e *entry) recoverAttempt(id, exec string) error {
 // afterLoss decides what becomes of an execution whose node has ended without reporting a result.
 //
 // Nodes receive attempts ahead of their start time. If that time has not come, the attempt does not count,
-// and the execution is assigned again. A scheduled run is deleted instead, if an edit or pause had asked the
-// node to give it back (recall).
+// and the execution is assigned again if it is still wanted. A scheduled run is deleted instead, if an edit
+// or pause had asked the node to give it back (recall).
 //
 // Otherwise the attempt may have run: it is recorded as lost, and the execution is retried or ends. An
 // at-most-once execution is lost even before its start time: it may have run before a clock was set back.

@@ -261,9 +261,8 @@ func (job *jobState) keepsNextDue(deletedDue int64, byEditOrPause bool) bool {
 }
 
 // editedWithSameDelay is for a job that waits a fixed delay between runs, when its planned run x is
-// undone. It reports whether the job was edited since x was planned, but kept its delay. Then the job
-// keeps the due time of x; otherwise the delay begins again. The delay is part of the schedule's text, so
-// comparing the texts is enough. Below feature level 3, every edit restarts the delay.
+// undone. It reports whether the job was edited since x was planned, but kept its schedule. Then the job
+// keeps the due time of x; otherwise the delay begins again. Below feature level 3, every edit restarts it.
 func (e *entry) editedWithSameDelay(job *jobState, x *store.Execution) (bool, error) {
 	edited := x.Version != job.version()
 	if !edited || e.belowLevel(command.Level3) {

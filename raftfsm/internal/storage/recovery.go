@@ -317,7 +317,7 @@ func (r *recovery) choosePlan() (err error) {
 
 // verifyStateIfPlanned checks all stored records for damage, if the plan for this start asks for that.
 // When several starts in a row have crashed (a crash loop), damage may be the cause. Every plan then asks
-// for the check, unless it begins with an empty state.
+// for the check, unless the state is new or is rebuilt.
 func (r *recovery) verifyStateIfPlanned() error {
 	crashLoop := r.evidence.state.crashLoop
 	switch {
