@@ -68,7 +68,11 @@ func (d *Dispatcher) do(req *http.Request, a *Attempt) (*http.Response, error) {
 			client.Transport = &signer{transport, w, a}
 		}
 		if w.FollowRedirects == 0 && client.Jar == nil && client.Timeout == 0 && req.URL.User == nil {
-			return client.Transport.RoundTrip(req)
+			resp, err := client.Transport.RoundTrip(req)
+			if err != nil {
+				return nil, &url.Error{Op: req.Method, URL: req.URL.String(), Err: err} // as Client.Do does
+			}
+			return resp, nil
 		}
 	}
 	client.CheckRedirect = w.redirect
