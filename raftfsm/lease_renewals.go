@@ -265,12 +265,12 @@ func (n *Node) LastBeat(node string, incarnation uint64) (at time.Time, term uin
 	return n.LeaseStart(node, incarnation)
 }
 
-// LastSign, as in "last sign of life", is another name for SilentSince. It returns since when this leader
+// LastSign (of life) is another name for SilentSince. It returns since when this leader
 // has not heard from a node.
 func (n *Node) LastSign(node string, incarnation uint64) (at time.Time, term uint64, err error) {
 	return n.SilentSince(node, incarnation)
 }
 
-// Sign, as in "sign of life", is another name for LastHeard. It returns when a node's newest lease
+// Sign (of life) is another name for LastHeard. It returns when a node's newest lease
 // renewal arrived.
 func (n *Node) Sign(node string, incarnation uint64) time.Time { return n.LastHeard(node, incarnation) }
