@@ -28,7 +28,7 @@ func (h *JobHead) Label(key string) (value []byte) {
 		if num != definitionLabels || value != nil {
 			return
 		}
-		found, candidate := false, []byte{}
+		found, candidate := key == "", []byte{} // an empty key or value is not encoded
 		_ = eachField(label, func(num protowire.Number, _ uint64, text []byte) {
 			switch num {
 			case labelKey:
