@@ -45,6 +45,9 @@ func FuzzMessage(f *testing.F) {
 		if known != nil || misfit(want.ProtoReflect()) {
 			return // not UTF-8, a field of another type, a zero with a sign: nobody writes these
 		}
+		if err == nil && misfit(got.ProtoReflect()) {
+			return // a padded tag: protobuf shortens it, and the generated code keeps it
+		}
 		if err != nil || !proto.Equal(got, want) {
 			t.Fatalf("%x is %v, not %v (%v)", b, got, want, err)
 		}
@@ -59,11 +62,13 @@ func FuzzMessage(f *testing.F) {
 }
 
 // misfit tells if a message, or one that it holds, has a field whose number is known, but not
-// with that type, or a zero below zero.
+// with that type, an unknown field whose tag has needless bytes, or a zero below zero.
 func misfit(m protoreflect.Message) (found bool) {
 	for rest := m.GetUnknown(); len(rest) > 0 && !found; {
 		num, _, n := protowire.ConsumeField(rest)
-		found, rest = m.Descriptor().Fields().ByNumber(num) != nil, rest[n:]
+		_, _, tagSize := protowire.ConsumeTag(rest)
+		padded := tagSize != protowire.SizeTag(num)
+		found, rest = padded || m.Descriptor().Fields().ByNumber(num) != nil, rest[n:]
 	}
 	m.Range(func(f protoreflect.FieldDescriptor, v protoreflect.Value) bool {
 		switch {
