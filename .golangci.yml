@@ -70,9 +70,10 @@ linters:
           allow:
             - github.com/chronos-go/chronos/internal/heap
             - github.com/chronos-go/chronos/internal/lasting
+            - github.com/chronos-go/chronos/internal/schedule/civil
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/heap and internal/lasting
+              desc: of the module, internal/disk, dispatch, raftfsm/mesh and internal/schedule import only internal/heap, internal/lasting and internal/schedule/civil
         store:
           list-mode: lax
           files: ["**/store/**", "!$test"]

@@ -24,6 +24,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/localzone"
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // Schedule has the due times of a text. Parse makes one. The zero Schedule is never due.
@@ -88,7 +89,7 @@ func zoneName(zone *time.Location) (string, error) {
 		}
 		return local.String(), nil
 	}
-	if schedule.Fixed(zone) {
+	if civil.Fixed(zone) {
 		return "", &schedule.Error{Field: "zone", Reason: fmt.Sprintf("%q has a fixed offset and is not known by that name", zone), Hint: `load an IANA zone: "Etc/GMT-2" is UTC+2`, Pos: -1}
 	}
 	return zone.String(), nil

@@ -1,12 +1,9 @@
 package schedule
 
-import "time"
+import (
+	"time"
 
-const (
-	// maxShift is the longest shift of a clock that counts as daylight saving.
-	maxShift = 3 * 60 * 60
-	// margin is more than any two offsets differ by.
-	margin = 48 * 60 * 60
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // cron computes the due times of a cron expression in a time zone. The wall has the civil times at
@@ -18,41 +15,41 @@ type cron struct {
 	repeat Repeat // RepeatFirst, RepeatBoth or RepeatLast
 }
 
-// next returns the first due second at or after t, or one beyond lastSecond. While a zone keeps its
+// next returns the first due second at or after t, or one beyond civil.LastSecond. While a zone keeps its
 // offset (a period), civil time and elapsed time advance together. So next looks for the next civil
 // match. If that lies beyond the period, it continues in the next one.
 func (c *cron) next(t int64) int64 {
-	for t <= lastSecond {
+	for t <= civil.LastSecond {
 		c.wall.meter.step()
-		p := periodAt(c.zone, t)
+		p := civil.PeriodAt(c.zone, t)
 		from, gap := c.enter(p, t)
 		if gap {
 			return t
 		}
 		match := c.wall.next(from)
 		if match < c.passEnd(p, match) {
-			return match - p.offset
+			return match - p.Offset
 		}
-		if p.end-t > margin {
+		if p.End-t > civil.Margin {
 			// Nothing before match is due: no later repeat reaches back to
 			// where this search began.
-			t = max(p.end, match-margin)
+			t = max(p.End, match-civil.Margin)
 		} else {
-			t = p.end
+			t = p.End
 		}
 	}
-	return forever
+	return civil.Forever
 }
 
 // enter returns the civil second at which the search in p begins for t. If the
 // clock was put forward at t, over a due time, it reports that t is due.
-func (c *cron) enter(p period, t int64) (from int64, gap bool) {
-	from = t + p.offset
-	start, before := changeBefore(c.zone, p, t)
-	switch shift := p.offset - before; {
-	case 0 < shift && shift <= maxShift && c.fill && t == start:
+func (c *cron) enter(p civil.Period, t int64) (from int64, gap bool) {
+	from = t + p.Offset
+	start, before := civil.ChangeBefore(c.zone, p, t)
+	switch shift := p.Offset - before; {
+	case 0 < shift && shift <= civil.MaxShift && c.fill && t == start:
 		return from, c.wall.next(start+before) < from
-	case -maxShift <= shift && shift < 0 && c.repeat == RepeatFirst:
+	case -civil.MaxShift <= shift && shift < 0 && c.repeat == RepeatFirst:
 		return max(from, start+before), false
 	}
 	return from, false
@@ -61,13 +58,13 @@ func (c *cron) enter(p period, t int64) (from int64, gap bool) {
 // passEnd returns the civil second at which p ends for a job that is due at
 // match: earlier than the period's own end if what follows repeats its last
 // hours and only the last pass counts.
-func (c *cron) passEnd(p period, match int64) int64 {
-	own := p.end + p.offset
+func (c *cron) passEnd(p civil.Period, match int64) int64 {
+	own := p.End + p.Offset
 	if c.repeat != RepeatLast || match >= own {
 		return own
 	}
-	end, after := changeAfter(c.zone, p, match-p.offset)
-	if shift := p.offset - after; 0 < shift && shift <= maxShift {
+	end, after := civil.ChangeAfter(c.zone, p, match-p.Offset)
+	if shift := p.Offset - after; 0 < shift && shift <= civil.MaxShift {
 		return min(own, end+after)
 	}
 	return own

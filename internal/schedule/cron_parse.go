@@ -5,6 +5,8 @@ import (
 	"fmt"
 	"strconv"
 	"strings"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // expression is a parsed cron expression: one list of parts for each field, in the order second to
@@ -20,7 +22,7 @@ type expression struct {
 // gronx reads it in one way, or days that depend on the shape of the month.
 type part struct {
 	text  string
-	shape monthDay
+	shape civil.MonthDay
 }
 
 // token is a piece of the expression and where it stands.
@@ -361,14 +363,14 @@ func (f field) valueHint(text string) string {
 
 // parseDay reads the parts that only the day fields have, and that depend on the
 // month: L, L-3, LW, L-3W, 15W; 5L, FRI#2.
-func (f field) parseDay(t token) (day monthDay, ok bool, err error) {
+func (f field) parseDay(t token) (day civil.MonthDay, ok bool, err error) {
 	switch f {
 	case monthday:
 		return f.parseMonthDay(t)
 	case weekday:
 		if name, ok := cutLetter(t.text, 'L'); ok && name != "" {
 			n, err := f.parseValue(token{name, t.pos})
-			return monthDay{kind: lastWeekday, n: n % 7}, true, err
+			return civil.MonthDay{Kind: civil.LastWeekday, N: n % 7}, true, err
 		}
 		if name, nth, ok := strings.Cut(t.text, "#"); ok {
 			n, err := f.parseValue(token{name, t.pos})
@@ -376,20 +378,20 @@ func (f field) parseDay(t token) (day monthDay, ok bool, err error) {
 			if err == nil && (!isNumber || week < 1 || week > 5) {
 				err = f.wrong(token{nth, t.pos + len(name) + 1}, fmt.Sprintf("week %q is not between 1 and 5", nth), "write FRI#2 for the second Friday")
 			}
-			return monthDay{kind: nthWeekday, n: n % 7, week: week}, true, err
+			return civil.MonthDay{Kind: civil.NthWeekday, N: n % 7, Week: week}, true, err
 		}
 	}
-	return monthDay{}, false, nil
+	return civil.MonthDay{}, false, nil
 }
 
 // parseMonthDay is parseDay for the day-of-month field.
-func (f field) parseMonthDay(t token) (day monthDay, ok bool, err error) {
+func (f field) parseMonthDay(t token) (day civil.MonthDay, ok bool, err error) {
 	text, workday := cutLetter(t.text, 'W')
 	switch {
 	case hasLetter(text, 'L') && (text[1:] == "" || text[1] == '-'):
-		day = monthDay{kind: fromEnd}
+		day = civil.MonthDay{Kind: civil.FromEnd}
 		if workday {
-			day.kind = workdayFromEnd
+			day.Kind = civil.WorkdayFromEnd
 		}
 		if text[1:] == "" {
 			return day, true, nil
@@ -398,13 +400,13 @@ func (f field) parseMonthDay(t token) (day monthDay, ok bool, err error) {
 		if !isNumber || n < 1 || n > 30 {
 			return day, true, f.wrong(token{text[2:], t.pos + 2}, fmt.Sprintf("%q is not between 1 and 30", text[2:]), "write L-3 for three days before the last one")
 		}
-		day.n = n
+		day.N = n
 		return day, true, nil
 	case workday && text != "" && digit(text[0]):
 		n, err := f.parseValue(token{text, t.pos})
-		return monthDay{kind: nearestWorkday, n: n}, true, err
+		return civil.MonthDay{Kind: civil.NearestWorkday, N: n}, true, err
 	}
-	return monthDay{}, false, nil
+	return civil.MonthDay{}, false, nil
 }
 
 // unsupported returns a hint for what other crons know and this one does not.

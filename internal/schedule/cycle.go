@@ -5,6 +5,8 @@ import (
 	"slices"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // Cycle lets a cron schedule be due only in every N-th day, week or month. They
@@ -98,10 +100,10 @@ func parseDate(field, text string) (int64, error) {
 	if err != nil {
 		return 0, &Error{field, fmt.Sprintf("%.40q is not a date", text), "write it as 2027-01-05", -1, ""}
 	}
-	if t.Year() < firstYear || t.Year() > lastYear {
-		return 0, &Error{field, text + " is out of range", fmt.Sprintf("choose a year from %d to %d", firstYear, lastYear), -1, ""}
+	if t.Year() < civil.FirstYear || t.Year() > civil.LastYear {
+		return 0, &Error{field, text + " is out of range", fmt.Sprintf("choose a year from %d to %d", civil.FirstYear, civil.LastYear), -1, ""}
 	}
-	return t.Unix() / daySeconds, nil
+	return t.Unix() / civil.DaySeconds, nil
 }
 
 // next returns the first day at or after day that lies in a unit which counts.
@@ -126,9 +128,9 @@ const daysToMonday = 3
 func (c *cycle) index(day int64) int64 {
 	switch c.unit {
 	case Week:
-		return floorDiv(day+daysToMonday, 7)
+		return civil.FloorDiv(day+daysToMonday, 7)
 	case Month:
-		return int64(monthOf(day))
+		return int64(civil.MonthIndex(day))
 	}
 	return day
 }
@@ -139,7 +141,7 @@ func (c *cycle) start(index int64) int64 {
 	case Week:
 		return index*7 - daysToMonday
 	case Month:
-		return dayOf(int(index-1)/12, int(index-1)%12+1, 1)
+		return civil.DayOf(int(index-1)/12, int(index-1)%12+1, 1)
 	}
 	return index
 }

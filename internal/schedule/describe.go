@@ -6,6 +6,8 @@ import (
 	"math/bits"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // Describe says in English when the schedule is due. It describes what was compiled, so that it
@@ -158,7 +160,7 @@ func (p *plan) clockList() string {
 			text += fmt.Sprintf(":%02d", s%60)
 		}
 		times = append(times, text)
-		if s+1 == daySeconds {
+		if s+1 == civil.DaySeconds {
 			break
 		}
 	}
@@ -233,7 +235,7 @@ func (u clockUnit) text(name string) string {
 
 // yearList returns the runs of years, nothing if all years match.
 func (p *plan) yearList() (list [][2]int) {
-	for y := firstYear; y <= lastYear; y++ {
+	for y := civil.FirstYear; y <= civil.LastYear; y++ {
 		if n := len(list) - 1; !p.hasYear(y) {
 			continue
 		} else if n >= 0 && list[n][1] == y-1 {
@@ -242,7 +244,7 @@ func (p *plan) yearList() (list [][2]int) {
 			list = append(list, [2]int{y, y})
 		}
 	}
-	if len(list) == 1 && list[0] == [2]int{firstYear, lastYear} {
+	if len(list) == 1 && list[0] == [2]int{civil.FirstYear, civil.LastYear} {
 		return nil
 	}
 	return list

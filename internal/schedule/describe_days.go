@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 func monthName(m int) string { return time.Month(m).String() }
@@ -48,7 +50,7 @@ func (x *expression) dayTexts(f field, values []string) []string {
 			return nil
 		}
 		if p.text == "" {
-			texts = append(texts, p.shape.describe())
+			texts = append(texts, monthDayText(p.shape))
 		}
 	}
 	return texts
@@ -91,29 +93,29 @@ func (x *expression) weekdays() []string {
 	return names
 }
 
-// describe returns a day that depends on the month in words, such as "the last Friday of the
+// monthDayText returns a day that depends on the month in words, such as "the last Friday of the
 // month".
-func (m monthDay) describe() string {
+func monthDayText(m civil.MonthDay) string {
 	before := "the last day of the month"
-	if m.n == 1 {
+	if m.N == 1 {
 		before = "the day before " + before
-	} else if m.n > 1 {
-		before = "the " + ordinal(m.n) + " day before " + before
+	} else if m.N > 1 {
+		before = "the " + ordinal(m.N) + " day before " + before
 	}
-	switch m.kind {
-	case fromEnd:
+	switch m.Kind {
+	case civil.FromEnd:
 		return before
-	case nearestWorkday:
-		return "the day from Monday to Friday nearest to the " + ordinal(m.n)
-	case workdayFromEnd:
-		if m.n == 0 {
+	case civil.NearestWorkday:
+		return "the day from Monday to Friday nearest to the " + ordinal(m.N)
+	case civil.WorkdayFromEnd:
+		if m.N == 0 {
 			return "the last day from Monday to Friday of the month"
 		}
 		return "the day from Monday to Friday nearest to " + before
-	case lastWeekday:
-		return "the last " + weekdayName(m.n) + " of the month"
+	case civil.LastWeekday:
+		return "the last " + weekdayName(m.N) + " of the month"
 	}
-	return fmt.Sprintf("the %s %s of the month", ordinal(m.week), weekdayName(m.n))
+	return fmt.Sprintf("the %s %s of the month", ordinal(m.Week), weekdayName(m.N))
 }
 
 func rollText(r Roll) string {
@@ -131,7 +133,7 @@ func closedText(holidays string) string {
 	if holidays == "" {
 		return "Saturday and Sunday"
 	}
-	if set, err := parseDays("holidays", holidays); err != nil || set.weekdays != 0 {
+	if set, err := parseDays("holidays", holidays); err != nil || set.HasWeekdays() {
 		return daysText(holidays)
 	}
 	return daysText("SAT,SUN," + holidays)

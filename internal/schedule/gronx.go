@@ -112,7 +112,7 @@ func (p *plan) compileDays(x *expression, s Spec) error {
 // the parts that depend on it.
 func shapedDays(parts []part, first, length int, short Short) (days uint32) {
 	for _, p := range parts {
-		days |= p.shape.daysInMonth(first, length, short)
+		days |= p.shape.DaysInMonth(first, length, short == ShortLast)
 	}
 	return days
 }

@@ -11,12 +11,12 @@ import (
 // predicate on civil time, so that nothing is parsed here; the predicate is
 // naive on purpose and shares no code with the package.
 
-// civil is a wall-clock reading, kept as a time in UTC.
-type civil = time.Time
+// wallTime is a wall-clock reading, kept as a time in UTC.
+type wallTime = time.Time
 
 type term struct {
 	text   string
-	match  func(c civil) bool
+	match  func(c wallTime) bool
 	beyond bool // gronx does not read it
 }
 
@@ -44,7 +44,7 @@ func (n naive) beyond() bool {
 
 func (n naive) fixed() bool { return !n.min.star() && !n.hour.star() }
 
-func (n naive) matchDay(c civil) bool {
+func (n naive) matchDay(c wallTime) bool {
 	if !n.year.match(c) || !n.mon.match(c) || !n.counts(c) || n.business != 0 && !n.isBusinessDay(c) {
 		return false
 	}
@@ -56,7 +56,7 @@ func (n naive) matchDay(c civil) bool {
 
 // matchMonthDay looks on the last day of a short month at the days that it lacks, as
 // January has them.
-func (n naive) matchMonthDay(c civil) bool {
+func (n naive) matchMonthDay(c wallTime) bool {
 	if last := lastDayOf(c); n.short && c.Day() == last {
 		for d := last + 1; d <= 31; d++ {
 			if n.dom.match(time.Date(2001, 1, d, 0, 0, 0, 0, time.UTC)) {
@@ -68,7 +68,7 @@ func (n naive) matchMonthDay(c civil) bool {
 }
 
 // counts steps from the first date to the last one before c at which a period begins.
-func (n naive) counts(c civil) bool {
+func (n naive) counts(c wallTime) bool {
 	if n.cycle.N == 0 {
 		return true
 	}
@@ -90,7 +90,7 @@ func (n naive) counts(c civil) bool {
 }
 
 // isBusinessDay lists the business days of the month.
-func (n naive) isBusinessDay(c civil) bool {
+func (n naive) isBusinessDay(c wallTime) bool {
 	var open []int
 	for d := 1; d <= lastDayOf(c); d++ {
 		if !n.closed(time.Date(c.Year(), c.Month(), d, 0, 0, 0, 0, time.UTC)) {
@@ -104,14 +104,16 @@ func (n naive) isBusinessDay(c civil) bool {
 	return 0 <= i && i < len(open) && open[i] == c.Day()
 }
 
-func (n naive) matchClock(c civil) bool { return n.sec.match(c) && n.min.match(c) && n.hour.match(c) }
+func (n naive) matchClock(c wallTime) bool {
+	return n.sec.match(c) && n.min.match(c) && n.hour.match(c)
+}
 
 // match tells if the civil second is due.
-func (n naive) match(c civil) bool {
+func (n naive) match(c wallTime) bool {
 	return n.matchClock(c) && n.matchMoved(c) && !n.leftOut(c)
 }
 
-func (n naive) leftOut(c civil) bool {
+func (n naive) leftOut(c wallTime) bool {
 	for _, not := range n.not {
 		if (not.matchClock(c) || !not.seconds && not.min.match(c) && not.hour.match(c)) && not.matchDay(c) {
 			return true
@@ -121,7 +123,7 @@ func (n naive) leftOut(c civil) bool {
 }
 
 // matchMoved tells if a day is one to which a matching day moves.
-func (n naive) matchMoved(c civil) bool {
+func (n naive) matchMoved(c wallTime) bool {
 	if n.roll == RollNone {
 		return n.matchDay(c)
 	}
@@ -138,8 +140,8 @@ func (n naive) matchMoved(c civil) bool {
 }
 
 // move walks to the business day to which a day moves.
-func (n naive) move(day civil) civil {
-	open := func(step int) civil {
+func (n naive) move(day wallTime) wallTime {
+	open := func(step int) wallTime {
 		at := day
 		for n.closed(at) {
 			at = at.AddDate(0, 0, step)
@@ -166,7 +168,7 @@ func (n naive) move(day civil) civil {
 	return after
 }
 
-func (n naive) closed(day civil) bool {
+func (n naive) closed(day wallTime) bool {
 	if !n.holidays.weekdays && (day.Weekday() == time.Saturday || day.Weekday() == time.Sunday) {
 		return true
 	}
@@ -191,10 +193,10 @@ func (n naive) spec() Spec {
 type dayList struct {
 	text     string
 	weekdays bool // it names some
-	match    []func(c civil) bool
+	match    []func(c wallTime) bool
 }
 
-func (l dayList) has(c civil) bool {
+func (l dayList) has(c wallTime) bool {
 	for _, match := range l.match {
 		if match(c) {
 			return true
@@ -213,16 +215,16 @@ func randomDays(r *rand.Rand) (l dayList) {
 	return l
 }
 
-func randomDayItem(r *rand.Rand) (item string, match func(c civil) bool, weekdays bool) {
+func randomDayItem(r *rand.Rand) (item string, match func(c wallTime) bool, weekdays bool) {
 	names := strings.Fields("SUN MON TUE WED THU FRI SAT")
 	single := r.IntN(3) == 0
 	switch r.IntN(3) {
 	case 0:
 		from, to := r.IntN(7), r.IntN(7)
 		if single {
-			return names[from], func(c civil) bool { return int(c.Weekday()) == from }, true
+			return names[from], func(c wallTime) bool { return int(c.Weekday()) == from }, true
 		}
-		return names[from] + ".." + names[to], func(c civil) bool {
+		return names[from] + ".." + names[to], func(c wallTime) bool {
 			d := int(c.Weekday())
 			return from <= to && from <= d && d <= to || from > to && (d >= from || d <= to)
 		}, true
@@ -230,16 +232,16 @@ func randomDayItem(r *rand.Rand) (item string, match func(c civil) bool, weekday
 		from := time.Date(2000, 1, 1+r.IntN(366), 0, 0, 0, 0, time.UTC).Format("01-02")
 		to := time.Date(2000, 1, 1+r.IntN(366), 0, 0, 0, 0, time.UTC).Format("01-02")
 		if single {
-			return from, func(c civil) bool { return c.Format("01-02") == from }, false
+			return from, func(c wallTime) bool { return c.Format("01-02") == from }, false
 		}
-		return from + ".." + to, func(c civil) bool {
+		return from + ".." + to, func(c wallTime) bool {
 			d := c.Format("01-02")
 			return from <= to && from <= d && d <= to || from > to && (d >= from || d <= to)
 		}, false
 	}
 	at := time.Date(1970, 1, 1+r.IntN(29000), 0, 0, 0, 0, time.UTC)
 	from, to := at.Format(time.DateOnly), at.AddDate(0, 0, r.IntN([]int{3, 40, 9000}[r.IntN(3)])).Format(time.DateOnly)
-	return from + ".." + to, func(c civil) bool {
+	return from + ".." + to, func(c wallTime) bool {
 		d := c.Format(time.DateOnly)
 		return from <= d && d <= to
 	}, false
@@ -281,9 +283,9 @@ func (n naive) modified(r *rand.Rand) naive {
 // and a day; the others are due often enough to be seen in a window of hours.
 func randomNaive(r *rand.Rand, seconds, sparse bool) naive {
 	n := naive{
-		sec:  term{"0", func(c civil) bool { return c.Second() == 0 }, false},
-		min:  randomTerm(r, 0, 59, nil, civil.Minute),
-		hour: randomTerm(r, 0, 23, nil, civil.Hour),
+		sec:  term{"0", func(c wallTime) bool { return c.Second() == 0 }, false},
+		min:  randomTerm(r, 0, 59, nil, wallTime.Minute),
+		hour: randomTerm(r, 0, 23, nil, wallTime.Hour),
 		dom:  anyTerm(), mon: anyTerm(), dow: anyTerm(), year: anyTerm(),
 		and: r.IntN(4) == 0,
 	}
@@ -294,28 +296,28 @@ func randomNaive(r *rand.Rand, seconds, sparse bool) naive {
 		n.dow = randomWeekday(r)
 	}
 	if sparse || r.IntN(6) == 0 {
-		n.mon = randomTerm(r, 1, 12, strings.Fields("JAN feb Mar APR may Jun JUL aug Sep OCT nov Dec"), func(c civil) int { return int(c.Month()) })
+		n.mon = randomTerm(r, 1, 12, strings.Fields("JAN feb Mar APR may Jun JUL aug Sep OCT nov Dec"), func(c wallTime) int { return int(c.Month()) })
 	}
 	fields := []string{n.min.text, n.hour.text, n.dom.text, n.mon.text, n.dow.text}
 	withYear := sparse && r.IntN(3) == 0
 	if withYear {
-		n.year = randomTerm(r, 1970, 2100, nil, civil.Year)
+		n.year = randomTerm(r, 1970, 2100, nil, wallTime.Year)
 		fields = append(fields, n.year.text)
 	}
 	if n.seconds = seconds || withYear && (r.IntN(2) == 0 || !fourDigits(n.year.text)); n.seconds {
-		n.sec = randomTerm(r, 0, 59, nil, civil.Second)
+		n.sec = randomTerm(r, 0, 59, nil, wallTime.Second)
 		fields = append([]string{n.sec.text}, fields...)
 	}
 	n.text = strings.Join(fields, " ")
 	return n
 }
 
-func anyTerm() term { return term{"*", func(civil) bool { return true }, false} }
+func anyTerm() term { return term{"*", func(wallTime) bool { return true }, false} }
 
 // randomTerm makes a list of one to three parts.
-func randomTerm(r *rand.Rand, lo, hi int, names []string, get func(civil) int) term {
+func randomTerm(r *rand.Rand, lo, hi int, names []string, get func(wallTime) int) term {
 	if r.IntN(5) == 0 {
-		return term{[]string{"*", "?"}[r.IntN(2)], func(civil) bool { return true }, false}
+		return term{[]string{"*", "?"}[r.IntN(2)], func(wallTime) bool { return true }, false}
 	}
 	set := map[int]bool{}
 	var texts []string
@@ -328,7 +330,7 @@ func randomTerm(r *rand.Rand, lo, hi int, names []string, get func(civil) int) t
 			set[v] = true
 		}
 	}
-	return term{strings.Join(texts, ","), func(c civil) bool { return set[get(c)] }, wraps}
+	return term{strings.Join(texts, ","), func(c wallTime) bool { return set[get(c)] }, wraps}
 }
 
 func randomPart(r *rand.Rand, lo, hi int, names []string) (text string, values []int, wraps bool) {
@@ -376,37 +378,39 @@ func steps(from, to, step int) (values []int) {
 	return values
 }
 
-func lastDayOf(c civil) int { return time.Date(c.Year(), c.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day() }
+func lastDayOf(c wallTime) int {
+	return time.Date(c.Year(), c.Month()+1, 0, 0, 0, 0, 0, time.UTC).Day()
+}
 
 func randomDay(r *rand.Rand) term {
 	before := 1 + r.IntN(30)
 	switch r.IntN(9) {
 	case 3:
-		return term{fmt.Sprintf("L-%d", before), func(c civil) bool { return c.Day() == lastDayOf(c)-before }, true}
+		return term{fmt.Sprintf("L-%d", before), func(c wallTime) bool { return c.Day() == lastDayOf(c)-before }, true}
 	case 4:
-		return term{"lW", func(c civil) bool { return c.Day() == naiveWorkday(c, lastDayOf(c)) }, true}
+		return term{"lW", func(c wallTime) bool { return c.Day() == naiveWorkday(c, lastDayOf(c)) }, true}
 	case 5:
-		return term{fmt.Sprintf("l-%dw", before), func(c civil) bool {
+		return term{fmt.Sprintf("l-%dw", before), func(c wallTime) bool {
 			day := lastDayOf(c) - before
 			return day > 0 && c.Day() == naiveWorkday(c, day)
 		}, true}
 	case 0:
-		return term{"L", func(c civil) bool { return c.Day() == lastDayOf(c) }, false}
+		return term{"L", func(c wallTime) bool { return c.Day() == lastDayOf(c) }, false}
 	case 1:
 		day := 1 + r.IntN(31)
-		return term{fmt.Sprintf("%dW", day), func(c civil) bool { return c.Day() == naiveWorkday(c, day) }, false}
+		return term{fmt.Sprintf("%dW", day), func(c wallTime) bool { return c.Day() == naiveWorkday(c, day) }, false}
 	case 2:
 		day, other := 1+r.IntN(31), 1+r.IntN(28)
-		return term{fmt.Sprintf("%d,L,%dw", other, day), func(c civil) bool {
+		return term{fmt.Sprintf("%d,L,%dw", other, day), func(c wallTime) bool {
 			return c.Day() == other || c.Day() == lastDayOf(c) || c.Day() == naiveWorkday(c, day)
 		}, false}
 	}
-	return randomTerm(r, 1, 31, nil, civil.Day)
+	return randomTerm(r, 1, 31, nil, wallTime.Day)
 }
 
 // naiveWorkday returns the working day nearest to a day, within its month; 0
 // if the month has no such day.
-func naiveWorkday(c civil, day int) int {
+func naiveWorkday(c wallTime, day int) int {
 	if day > lastDayOf(c) {
 		return 0
 	}
@@ -434,9 +438,9 @@ func randomWeekday(r *rand.Rand) term {
 	}
 	switch r.IntN(6) {
 	case 0:
-		return term{name + "L", func(c civil) bool { return int(c.Weekday()) == day%7 && c.Day()+7 > lastDayOf(c) }, false}
+		return term{name + "L", func(c wallTime) bool { return int(c.Weekday()) == day%7 && c.Day()+7 > lastDayOf(c) }, false}
 	case 1:
-		return term{fmt.Sprintf("%s#%d", name, nth), func(c civil) bool {
+		return term{fmt.Sprintf("%s#%d", name, nth), func(c wallTime) bool {
 			return int(c.Weekday()) == day%7 && (c.Day()+6)/7 == nth
 		}, false}
 	case 2:
@@ -446,9 +450,9 @@ func randomWeekday(r *rand.Rand) term {
 		for _, v := range steps(from, 7, step) {
 			set[v%7] = true
 		}
-		return term{fmt.Sprintf("%d-7/%d", from, step), func(c civil) bool { return set[int(c.Weekday())] }, false}
+		return term{fmt.Sprintf("%d-7/%d", from, step), func(c wallTime) bool { return set[int(c.Weekday())] }, false}
 	}
-	return randomTerm(r, 0, 6, names, func(c civil) int { return int(c.Weekday()) })
+	return randomTerm(r, 0, 6, names, func(c wallTime) int { return int(c.Weekday()) })
 }
 
 // policies draws the options that change what a transition does.

@@ -79,7 +79,7 @@ func transitions(zone *time.Location) (list []int64) {
 // moment is one tick of a window: an instant and its wall clock.
 type moment struct {
 	at   int64
-	wall civil
+	wall wallTime
 }
 
 // window lists every step-th second from center-6h to center+6h.

@@ -78,33 +78,6 @@ func TestAgreesWithGronx(t *testing.T) {
 	}
 }
 
-// TestZoneTables checks what the search relies on: periods follow each other,
-// and changes of the offset lie two days apart, so that one neighbour is all
-// that matters to a civil time.
-func TestZoneTables(t *testing.T) {
-	for name := range zones(t) {
-		zone, err := loadZone(name)
-		if err != nil {
-			t.Fatal(err)
-		}
-		last := period{start: -forever, end: 0, offset: periodAt(zone, 0).offset}
-		change := int64(-forever)
-		for last.end < lastSecond {
-			p := periodAt(zone, last.end)
-			if p.start > last.end || p.end <= last.end {
-				t.Fatalf("%s: period %+v after %+v", name, p, last)
-			}
-			if p.offset != last.offset {
-				if last.end-change < margin {
-					t.Fatalf("%s: changes at %d and %d", name, change, last.end)
-				}
-				change = last.end
-			}
-			last = p
-		}
-	}
-}
-
 func TestNextDoesNotAllocate(t *testing.T) {
 	for _, text := range []string{
 		"*/5 * * * *", "CRON_TZ=America/New_York 30 2 * * *", "CRON_TZ=America/New_York 30 1 * * *; repeat=last",

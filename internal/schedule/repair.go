@@ -7,6 +7,8 @@ import (
 	"strconv"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // improveHint replaces the hint of an error by what the author of the expression probably meant.
@@ -77,7 +79,7 @@ func isDue(text string) bool {
 				return false
 			}
 			w, err := compileWall(s, &x)
-			if err != nil || w.next(0) == forever {
+			if err != nil || w.next(0) == civil.Forever {
 				return false
 			}
 		}

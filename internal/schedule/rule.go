@@ -3,6 +3,8 @@ package schedule
 import (
 	"fmt"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // rule is a compiled Spec.
@@ -10,10 +12,10 @@ type rule struct {
 	spec        Spec
 	from, until int64 // inclusive bounds, Unix nanoseconds
 	zone        *time.Location
-	cron        cron       // KindCron
-	fixed       bool       // KindCron: a fixed-time job
-	except      *days      // KindEvery; a cron has them in its wall
-	window      *dayWindow // KindEvery: nil for the whole day
+	cron        cron        // KindCron
+	fixed       bool        // KindCron: a fixed-time job
+	except      *civil.Days // KindEvery; a cron has them in its wall
+	window      *dayWindow  // KindEvery: nil for the whole day
 	meter       meter
 }
 
@@ -77,7 +79,7 @@ func compileWall(s Spec, x *expression) (*wall, error) {
 			return nil, err
 		}
 	}
-	var except *days
+	var except *civil.Days
 	if s.Except != "" {
 		if except, err = parseDays("except", s.Except); err != nil {
 			return nil, err
@@ -141,8 +143,8 @@ func (r *rule) next(low int64) int64 {
 }
 
 func (r *rule) nextCron(low int64) int64 {
-	t := r.cron.next(floorDiv(low, int64(time.Second)) + 1)
-	if t > lastSecond {
+	t := r.cron.next(civil.FloorDiv(low, int64(time.Second)) + 1)
+	if t > civil.LastSecond {
 		return never
 	}
 	return t * int64(time.Second)
@@ -172,7 +174,7 @@ func (r *rule) nextAligned(low int64) int64 {
 		anchor = r.spec.Anchor.UnixNano()
 	}
 	since := low - anchor
-	step := period - (since - floorDiv(since, period)*period)
+	step := period - (since - civil.FloorDiv(since, period)*period)
 	if low > lastNano-step {
 		return never
 	}
@@ -181,18 +183,18 @@ func (r *rule) nextAligned(low int64) int64 {
 
 // afterDays returns the first time from at on whose day, in the zone, is not left out.
 func (r *rule) afterDays(at int64) int64 {
-	for t := floorDiv(at, int64(time.Second)); t <= lastSecond; {
+	for t := civil.FloorDiv(at, int64(time.Second)); t <= civil.LastSecond; {
 		r.meter.step()
-		p := periodAt(r.zone, t)
-		day := floorDiv(t+p.offset, daySeconds)
-		free := r.except.nextFree(day)
+		p := civil.PeriodAt(r.zone, t)
+		day := civil.FloorDiv(t+p.Offset, civil.DaySeconds)
+		free := r.except.NextFree(day)
 		if free == day {
 			return max(at, t*int64(time.Second))
 		}
-		if free > lastDay && p.end-t > margin {
+		if free > civil.LastDay && p.End-t > civil.Margin {
 			return never // a clock that is put back comes to no earlier day
 		}
-		t = min(free*daySeconds-p.offset, p.end)
+		t = min(free*civil.DaySeconds-p.Offset, p.End)
 	}
 	return never
 }
@@ -209,4 +211,38 @@ func (r *rule) nextAt(low int64) int64 {
 		return at
 	}
 	return never
+}
+
+// setBounds sets from when and until when a rule is due. A Spec has these as times, or as days,
+// which begin and end in the zone of the rule.
+func (r *rule) setBounds(s Spec) error {
+	if s.FirstDay != "" && !s.From.IsZero() || s.LastDay != "" && !s.Until.IsZero() {
+		return &Error{"from, until", "is given as a day and as a time", "keep one", -1, ""}
+	}
+	if !s.From.IsZero() {
+		r.from = s.From.UnixNano()
+	}
+	if !s.Until.IsZero() {
+		r.until = s.Until.UnixNano()
+	}
+	if s.FirstDay != "" {
+		day, err := parseDate("from", s.FirstDay)
+		if err != nil {
+			return err
+		}
+		r.from = max(0, civil.DayStart(day, r.zone)) * int64(time.Second)
+	}
+	if s.LastDay != "" {
+		day, err := parseDate("until", s.LastDay)
+		if err != nil {
+			return err
+		}
+		if next := civil.DayStart(day+1, r.zone); next <= civil.LastSecond {
+			r.until = next*int64(time.Second) - 1
+		}
+	}
+	if r.until < r.from {
+		return &Error{"until", "is before from", "swap them, or leave one out", -1, ""}
+	}
+	return nil
 }

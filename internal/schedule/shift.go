@@ -1,6 +1,10 @@
 package schedule
 
-import "time"
+import (
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
+)
 
 // shiftTimes limits how many due times of one shift are counted.
 const shiftTimes = 1_000
@@ -33,11 +37,11 @@ func (s *Schedule) Shifts(from, to time.Time, yield func(Shift) bool) {
 // eachShift calls yield with each change of the zone's offset that concerns due times of this rule.
 // It returns false if yield did.
 func (r *rule) eachShift(from, to time.Time, yield func(Shift) bool) bool {
-	low, high := ceilSecond(unixNano(from)), floorDiv(unixNano(to), int64(time.Second))
-	for p := periodAt(r.zone, low-1); p.end <= high; {
-		q := periodAt(r.zone, p.end)
-		if q.offset != p.offset {
-			if s, ok := r.shift(p.end, p.offset, q.offset); ok && !yield(s) {
+	low, high := ceilSecond(unixNano(from)), civil.FloorDiv(unixNano(to), int64(time.Second))
+	for p := civil.PeriodAt(r.zone, low-1); p.End <= high; {
+		q := civil.PeriodAt(r.zone, p.End)
+		if q.Offset != p.Offset {
+			if s, ok := r.shift(p.End, p.Offset, q.Offset); ok && !yield(s) {
 				return false
 			}
 		}
@@ -46,7 +50,7 @@ func (r *rule) eachShift(from, to time.Time, yield func(Shift) bool) bool {
 	return true
 }
 
-func ceilSecond(nano int64) int64 { return -floorDiv(-nano, int64(time.Second)) }
+func ceilSecond(nano int64) int64 { return -civil.FloorDiv(-nano, int64(time.Second)) }
 
 // shift returns the Shift for one change of the offset, false if the rule has no due times in it.
 func (r *rule) shift(at, before, after int64) (Shift, bool) {
@@ -65,7 +69,7 @@ func (r *rule) shift(at, before, after int64) (Shift, bool) {
 	}
 	s := Shift{
 		At: time.Unix(at, 0).In(r.zone), Zone: r.zone.String(), By: time.Duration(by) * time.Second, First: time.Unix(first, 0).UTC(),
-		Fill: r.cron.fill, Repeat: r.cron.repeat, Correction: high-low > maxShift,
+		Fill: r.cron.fill, Repeat: r.cron.repeat, Correction: high-low > civil.MaxShift,
 	}
 	s.Skip = r.spec.Gap == GapSkip && r.fixed
 	for c := first; c < high && s.Times < shiftTimes; c = r.cron.wall.next(c + 1) {

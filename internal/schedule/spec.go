@@ -5,6 +5,8 @@ import (
 	"math"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // Limits of a Spec.
@@ -18,9 +20,8 @@ const (
 )
 
 const (
-	lastNano   = math.MaxInt64
-	lastSecond = lastNano / int64(time.Second)
-	timeRange  = "1970-01-01T00:00:00Z to 2262-04-11T23:47:16Z"
+	lastNano  = math.MaxInt64
+	timeRange = "1970-01-01T00:00:00Z to 2262-04-11T23:47:16Z"
 )
 
 // Kind is the sort of schedule a Spec describes.
@@ -102,7 +103,7 @@ type Spec struct {
 
 	Roll        Roll   // KindCron: days move to business days
 	BusinessDay int    // KindCron: the n-th business day of the month, from its end if negative
-	Holidays    string // with Roll or BusinessDay: a list of days, see [MaxDays]; "" = Saturdays and Sundays
+	Holidays    string // with Roll or BusinessDay: a list of days, see [civil.ParseDays]; "" = Saturdays and Sundays
 	Except      string // KindCron, KindEvery: a list of days that are left out
 	Not         string // KindCron: expressions, separated by +, whose times are left out; see [Spec.AsNot]
 	Window      string // KindEvery: the part of each day in which it is due, such as 11:00..02:00
@@ -113,8 +114,8 @@ type Spec struct {
 func (s Spec) normalized() Spec {
 	s.Expr = plainExpr(s.Expr)
 	s.Anchor, s.From, s.Until = plainTime(s.Anchor), plainTime(s.From), plainTime(s.Until)
-	s.Holidays = normalList(s.Holidays, ",", ",", plainDay)
-	s.Except = normalList(s.Except, ",", ",", plainDay)
+	s.Holidays = normalList(s.Holidays, ",", ",", civil.NormalDay)
+	s.Except = normalList(s.Except, ",", ",", civil.NormalDay)
 	s.Not = normalList(s.Not, "+", " + ", plainExpr)
 	if s.Window != "" {
 		s.Window = plainWindow(s.Window)
@@ -279,5 +280,5 @@ func (s Spec) validateElapsed() error {
 
 func inHorizon(t time.Time) bool {
 	s := t.Unix()
-	return s >= 0 && (s < lastSecond || s == lastSecond && int64(t.Nanosecond()) <= lastNano%int64(time.Second))
+	return s >= 0 && (s < civil.LastSecond || s == civil.LastSecond && int64(t.Nanosecond()) <= lastNano%int64(time.Second))
 }

@@ -6,6 +6,8 @@ import (
 	"strings"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 func TestCompileRefuses(t *testing.T) {
@@ -52,7 +54,7 @@ func TestCompileRefuses(t *testing.T) {
 		{Spec{Expr: "@daily", Except: "FRY"}, "except", "is not a day of the week"},
 		{Spec{Expr: "@daily", Except: "SAT,,SUN"}, "except", "is not a day"},
 		{Spec{Expr: "@daily", Except: "SAT..SUN..MON"}, "except", "is not a day"},
-		{Spec{Expr: "@daily", Except: strings.Repeat("01-01,", MaxDays) + "01-02"}, "except", "at most"},
+		{Spec{Expr: "@daily", Except: strings.Repeat("01-01,", civil.MaxDays) + "01-02"}, "except", "at most"},
 		{Spec{Expr: "0 0 * * MON", Except: "MON"}, "except, not", "leave no due time"},
 		{Spec{Expr: "0 0 * * *", Except: "01-01..12-31"}, "except, not", "leave no due time"},
 		{Spec{Kind: KindEvery, Period: time.Millisecond, Except: "01-01..12-31"}, "except, not", "leave no due time"},

@@ -1,6 +1,10 @@
 package schedule
 
-import "math/bits"
+import (
+	"math/bits"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
+)
 
 // wall is the set of civil seconds at which a rule is due: those that its expression matches, on
 // days moved to business days, without the days and times that are left out. It does not depend on
@@ -9,7 +13,7 @@ type wall struct {
 	plan     *plan
 	roll     *calendar    // nil: days stay
 	business *businessDay // nil: the day fields choose
-	except   *days        // nil: none
+	except   *civil.Days  // nil: none
 	not      []*plan
 	free     []int // by set of active plans in not: first second of a day that is left, -1 if none is
 	simple   bool  // only the plan
@@ -18,7 +22,7 @@ type wall struct {
 
 // newWall returns a wall. For each combination of expressions in not, it computes the first second
 // of a day that remains.
-func newWall(p *plan, roll *calendar, except *days, not []*plan) *wall {
+func newWall(p *plan, roll *calendar, except *civil.Days, not []*plan) *wall {
 	w := &wall{plan: p, roll: roll, except: except, not: not, simple: roll == nil && except == nil && len(not) == 0}
 	if len(not) > 0 {
 		w.free = make([]int, 1<<len(not))
@@ -32,24 +36,24 @@ func newWall(p *plan, roll *calendar, except *days, not []*plan) *wall {
 	return w
 }
 
-// next returns the first civil second at or after c that is due, or forever.
+// next returns the first civil second at or after c that is due, or civil.Forever.
 func (w *wall) next(c int64) int64 {
 	if w.simple {
 		return w.plan.next(c)
 	}
-	day := floorDiv(c, daySeconds)
-	clock := int(c - day*daySeconds)
+	day := civil.FloorDiv(c, civil.DaySeconds)
+	clock := int(c - day*civil.DaySeconds)
 	for {
 		w.meter.step()
 		found, ok := w.nextDay(day)
 		if !ok {
-			return forever
+			return civil.Forever
 		}
 		if found > day {
 			clock = 0
 		}
 		if s, ok := w.nextClock(found, clock); ok {
-			return found*daySeconds + int64(s)
+			return found*civil.DaySeconds + int64(s)
 		}
 		day, clock = found+1, 0
 	}
@@ -57,13 +61,13 @@ func (w *wall) next(c int64) int64 {
 
 // nextDay returns the first day at or after day on which something may be due.
 func (w *wall) nextDay(day int64) (int64, bool) {
-	for day <= lastDay {
+	for day <= civil.LastDay {
 		w.meter.step()
 		found, ok := w.nextMoved(day)
 		if !ok {
 			return 0, false
 		}
-		if day = w.except.nextFree(found); day == found {
+		if day = w.except.NextFree(found); day == found {
 			return day, true
 		}
 	}
@@ -121,7 +125,7 @@ func (w *wall) nextLeft(s, active int) (int, bool) {
 		if left := w.secondsLeft(minute, active) >> (at % 60); left != 0 {
 			return at + bits.TrailingZeros64(left), true
 		}
-		if s = (minute + 1) * 60; s >= daySeconds {
+		if s = (minute + 1) * 60; s >= civil.DaySeconds {
 			return 0, false
 		}
 	}
@@ -137,4 +141,18 @@ func (w *wall) secondsLeft(minute, active int) uint64 {
 		}
 	}
 	return left
+}
+
+// maxSteps is what a search may cost: eight steps for every day of the horizon,
+// however many due times are moved or left out. Tests hold every search to it.
+const maxSteps = 8 * civil.LastDay
+
+// meter counts the steps of searches, if it has been given something to count
+// in.
+type meter struct{ count *int64 }
+
+func (m meter) step() {
+	if m.count != nil {
+		*m.count++
+	}
 }

@@ -4,6 +4,8 @@ import (
 	"fmt"
 	"strings"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // dayWindow is the part of each day in which an interval is due: first when it opens, and then
@@ -16,7 +18,7 @@ type dayWindow struct {
 }
 
 // longestWindow is how long a window lasts at most: a day, and a shift of the clock.
-const longestWindow = daySeconds + maxShift
+const longestWindow = civil.DaySeconds + civil.MaxShift
 
 // compileWindow returns the window of a Spec, nil if it has none.
 func compileWindow(s Spec, zone *time.Location, m meter) (*dayWindow, error) {
@@ -30,11 +32,11 @@ func compileWindow(s Spec, zone *time.Location, m meter) (*dayWindow, error) {
 	if !s.Anchor.IsZero() {
 		return nil, &Error{"anchor", "and window both say from when the interval counts", "leave anchor out: it counts from when the window opens", -1, ""}
 	}
-	length := time.Duration((to-from+daySeconds)%daySeconds) * time.Second
+	length := time.Duration((to-from+civil.DaySeconds)%civil.DaySeconds) * time.Second
 	if s.Period > length {
 		return nil, &Error{"window", fmt.Sprintf("%s is shorter than the interval of %s", s.Window, writeDuration(s.Period)), fmt.Sprintf("for once a day write %q", clockExpr(from)), -1, ""}
 	}
-	var except *days
+	var except *civil.Days
 	if s.Except != "" {
 		if except, err = parseDays("except", s.Except); err != nil {
 			return nil, err
@@ -51,7 +53,7 @@ func compileWindow(s Spec, zone *time.Location, m meter) (*dayWindow, error) {
 func clockExpr(second int64) string { return fmt.Sprintf("%d %d * * *", second/60%60, second/3600) }
 
 // dailyAt returns a cron that is due at one time of each day that is not left out.
-func dailyAt(second int64, except *days, zone *time.Location, m meter) (cron, error) {
+func dailyAt(second int64, except *civil.Days, zone *time.Location, m meter) (cron, error) {
 	x, err := parseExpression(Spec{Expr: clockExpr(second)})
 	if err != nil {
 		return cron{}, err
@@ -90,12 +92,12 @@ func plainWindow(text string) string {
 // next returns the first due time after low, or never.
 func (w *dayWindow) next(low int64) int64 {
 	second := int64(time.Second)
-	for open := w.opens.next(max(0, floorDiv(low, second)-longestWindow)); open <= lastSecond; open = w.opens.next(open + 1) {
+	for open := w.opens.next(max(0, civil.FloorDiv(low, second)-longestWindow)); open <= civil.LastSecond; open = w.opens.next(open + 1) {
 		at := open * second
 		if at <= low {
 			at += ((low-at)/w.period + 1) * w.period
 		}
-		if closes := w.closes.next(open); at <= min(closes, lastSecond)*second {
+		if closes := w.closes.next(open); at <= min(closes, civil.LastSecond)*second {
 			return at
 		}
 	}

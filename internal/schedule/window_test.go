@@ -5,6 +5,8 @@ import (
 	"slices"
 	"testing"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // TestWindowOracle compares windows with a walk over the days: the times at which they open
@@ -19,7 +21,7 @@ func TestWindowOracle(t *testing.T) {
 		name := names[r.IntN(len(names))]
 		zone, _ := time.LoadLocation(name)
 		center := all[name][r.IntN(len(all[name]))]
-		if center < 5*daySeconds {
+		if center < 5*civil.DaySeconds {
 			continue
 		}
 		opens, closes := r.IntN(24*60), r.IntN(24*60)
@@ -41,7 +43,7 @@ func TestWindowOracle(t *testing.T) {
 			}
 			continue
 		}
-		from, to := time.Unix(center-2*daySeconds, 0), time.Unix(center+2*daySeconds, 0)
+		from, to := time.Unix(center-2*civil.DaySeconds, 0), time.Unix(center+2*civil.DaySeconds, 0)
 		var got []int64
 		for at, ok := s.Next(from); ok && at.Before(to); at, ok = s.Next(at) {
 			got = append(got, at.Unix())
@@ -65,14 +67,14 @@ func naiveWindow(zone *time.Location, from, to int64, opens, closes int, period 
 		}
 		return found[0], true
 	}
-	for day := from/daySeconds*daySeconds - 3*daySeconds; day < to+2*daySeconds; day += daySeconds {
+	for day := from/civil.DaySeconds*civil.DaySeconds - 3*civil.DaySeconds; day < to+2*civil.DaySeconds; day += civil.DaySeconds {
 		open, ok := at(day, opens)
 		if !ok || except.has(time.Unix(day, 0).UTC()) {
 			continue
 		}
 		end, ok := at(day, closes)
 		for next := day; !ok || end < open; { // on a later day
-			next += daySeconds
+			next += civil.DaySeconds
 			end, ok = at(next, closes)
 		}
 		for ; open <= end; open += period {

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // Builder is a schedule while it is put together. It is a value: its methods return changed copies.
@@ -84,7 +85,7 @@ func (b Builder) checkZone(loc *time.Location) Builder {
 	switch {
 	case loc == nil:
 		return b.WithError("zone", "is nil", "look at the error of time.LoadLocation")
-	case schedule.Fixed(loc):
+	case civil.Fixed(loc):
 		return b.WithError("zone", fmt.Sprintf("%q has a fixed offset and is not known by that name", loc), `load an IANA zone: "Etc/GMT-2" is UTC+2`)
 	}
 	return b

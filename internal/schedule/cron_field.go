@@ -1,5 +1,7 @@
 package schedule
 
+import "github.com/chronos-go/chronos/internal/schedule/civil"
+
 // field is one of the seven fields; its value is the position by which gronx
 // knows it.
 type field int
@@ -13,11 +15,6 @@ const (
 	weekday
 	year
 	fieldCount
-)
-
-const (
-	firstYear = 1970
-	lastYear  = 2262
 )
 
 // fieldSpec holds the name of a field, its bounds and the names of its values,
@@ -42,9 +39,9 @@ func (f field) spec() fieldSpec {
 	case month:
 		return fieldSpec{"month", 1, 12, []string{"JAN", "FEB", "MAR", "APR", "MAY", "JUN", "JUL", "AUG", "SEP", "OCT", "NOV", "DEC"}}
 	case weekday:
-		return fieldSpec{"day-of-week", 0, 7, []string{"SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"}}
+		return fieldSpec{"day-of-week", 0, 7, civil.WeekdayNames()}
 	}
-	return fieldSpec{"year", firstYear, lastYear, nil}
+	return fieldSpec{"year", civil.FirstYear, civil.LastYear, nil}
 }
 
 // alias is the number of values at the top of the field that repeat others: 7 is

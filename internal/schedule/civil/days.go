@@ -1,4 +1,4 @@
-package schedule
+package civil
 
 import (
 	"fmt"
@@ -7,9 +7,9 @@ import (
 	"time"
 )
 
-// days is a set of civil days: weekdays, days of every year, and ranges of
+// Days is a set of civil days: weekdays, days of every year, and ranges of
 // dates.
-type days struct {
+type Days struct {
 	weekdays uint8      // bit 0 = Sunday
 	yearly   [13]uint32 // by month, bit d = day d
 	ranges   []dayRange // in order, apart from each other
@@ -21,32 +21,32 @@ type dayRange struct{ from, to int64 }
 // MaxDays is the number of items that a list of days may have.
 const MaxDays = 1000
 
-// parseDays reads a list of days: items separated by commas, each one of
+// ParseDays reads a list of days: items separated by commas, each one of
 //
 //	2026-12-24, 2026-12-24..2027-01-02   a date, a range of dates
 //	12-25, 12-24..01-02                  the same in every year
 //	SAT, FRI..SUN                        days of the week
-func parseDays(field, text string) (*days, error) {
-	set := &days{}
+func ParseDays(text string) (*Days, *Problem) {
+	set := &Days{}
 	items := strings.Split(text, ",")
 	if len(items) > MaxDays {
-		return nil, &Error{field, fmt.Sprintf("has %d items", len(items)), fmt.Sprintf("list at most %d, and write neighbours as ranges", MaxDays), -1, ""}
+		return nil, &Problem{fmt.Sprintf("has %d items", len(items)), fmt.Sprintf("list at most %d, and write neighbours as ranges", MaxDays)}
 	}
 	for _, item := range items {
-		if wrong := set.add(plainDay(item)); wrong != "" {
-			return nil, &Error{field, fmt.Sprintf("%.40q %s", item, wrong), "write 2026-12-24, 2026-12-24..2027-01-02, 12-25, 12-24..01-02, SAT or FRI..SUN", -1, ""}
+		if wrong := set.add(NormalDay(item)); wrong != "" {
+			return nil, &Problem{fmt.Sprintf("%.40q %s", item, wrong), "write 2026-12-24, 2026-12-24..2027-01-02, 12-25, 12-24..01-02, SAT or FRI..SUN"}
 		}
 	}
 	set.merge()
 	return set, nil
 }
 
-// plainDay returns an item in normal form.
-func plainDay(item string) string { return strings.ToUpper(strings.Join(strings.Fields(item), "")) }
+// NormalDay returns an item in normal form.
+func NormalDay(item string) string { return strings.ToUpper(strings.Join(strings.Fields(item), "")) }
 
 // add adds one item to the set of days: a date, a day of the year, a day of the week, or a range of
 // them. It returns what is wrong with the item, "" if nothing is.
-func (s *days) add(item string) string {
+func (s *Days) add(item string) string {
 	low, high, ranged := strings.Cut(item, "..")
 	if !ranged {
 		high = low
@@ -63,7 +63,7 @@ func (s *days) add(item string) string {
 }
 
 // addDates adds a range of dates; it returns what is wrong with it.
-func (s *days) addDates(low, high string) string {
+func (s *Days) addDates(low, high string) string {
 	from, err := time.Parse(time.DateOnly, low)
 	if err != nil {
 		return "is not a date"
@@ -72,18 +72,18 @@ func (s *days) addDates(low, high string) string {
 	if err != nil {
 		return "is not a date"
 	}
-	if from.Year() < firstYear || to.Year() > lastYear {
-		return fmt.Sprintf("lies outside %d to %d", firstYear, lastYear)
+	if from.Year() < FirstYear || to.Year() > LastYear {
+		return fmt.Sprintf("lies outside %d to %d", FirstYear, LastYear)
 	}
 	if to.Before(from) {
 		return "runs backwards"
 	}
-	s.ranges = append(s.ranges, dayRange{from.Unix() / daySeconds, to.Unix() / daySeconds})
+	s.ranges = append(s.ranges, dayRange{from.Unix() / DaySeconds, to.Unix() / DaySeconds})
 	return ""
 }
 
 // addYearly adds a range of days in every year; it returns what is wrong with it.
-func (s *days) addYearly(low, high string) string {
+func (s *Days) addYearly(low, high string) string {
 	const leapYear = "2000-"
 	from, err := time.Parse(time.DateOnly, leapYear+low)
 	if err != nil {
@@ -105,8 +105,8 @@ func (s *days) addYearly(low, high string) string {
 }
 
 // addWeekdays adds a range of days of the week; it returns what is wrong with it.
-func (s *days) addWeekdays(low, high string) string {
-	names := weekday.spec().names
+func (s *Days) addWeekdays(low, high string) string {
+	names := WeekdayNames()
 	from, to := slices.Index(names, low), slices.Index(names, high)
 	if from < 0 || to < 0 {
 		return "is not a day of the week"
@@ -120,7 +120,7 @@ func (s *days) addWeekdays(low, high string) string {
 }
 
 // merge puts the ranges in order and joins those that touch.
-func (s *days) merge() {
+func (s *Days) merge() {
 	slices.SortFunc(s.ranges, func(a, b dayRange) int { return int(a.from - b.from) })
 	var merged []dayRange
 	for _, r := range s.ranges {
@@ -133,16 +133,16 @@ func (s *days) merge() {
 	s.ranges = merged
 }
 
-// has reports whether day is in the set. The nil set is empty.
-func (s *days) has(day int64) bool {
+// Has reports whether day is in the set. The nil set is empty.
+func (s *Days) Has(day int64) bool {
 	if s == nil {
 		return false
 	}
-	if s.weekdays>>weekdayOf(day)&1 != 0 {
+	if s.weekdays>>WeekdayOf(day)&1 != 0 {
 		return true
 	}
 	if s.yearly != [13]uint32{} {
-		if _, m, d := date(day); s.yearly[m]>>d&1 != 0 {
+		if _, m, d := Date(day); s.yearly[m]>>d&1 != 0 {
 			return true
 		}
 	}
@@ -151,7 +151,7 @@ func (s *days) has(day int64) bool {
 
 // rangeEnd returns the last day of the range that day lies in, or one before
 // day if there is none.
-func (s *days) rangeEnd(day int64) int64 {
+func (s *Days) rangeEnd(day int64) int64 {
 	i, found := slices.BinarySearchFunc(s.ranges, day, func(r dayRange, day int64) int { return int(r.from - day) })
 	if !found {
 		i--
@@ -162,22 +162,22 @@ func (s *days) rangeEnd(day int64) int64 {
 	return day - 1
 }
 
-// nextFree returns the first day at or after day that is not in the set, or one
+// NextFree returns the first day at or after day that is not in the set, or one
 // beyond the horizon.
-func (s *days) nextFree(day int64) int64 {
-	for s.has(day) && day <= lastDay {
+func (s *Days) NextFree(day int64) int64 {
+	for s.Has(day) && day <= LastDay {
 		day = max(day, s.rangeEnd(day)) + 1
 	}
 	return day
 }
 
-// longestRun returns the first day and the length of the longest run of days that are all in the
+// LongestRun returns the first day and the length of the longest run of days that are all in the
 // set. It does not compare runs longer than limit.
 //
 // Without ranges the set repeats every week, or every 28 years if it has days of the year. Century
 // years without a leap day add nothing new: 28 years have every year, and pair of years, that
 // occurs there. A range matters only near its own dates.
-func (s *days) longestRun(limit int64) (from, length int64) {
+func (s *Days) LongestRun(limit int64) (from, length int64) {
 	look := func(day, to int64) {
 		for ; day <= to && length <= limit; day++ {
 			if end := s.runEnd(day, limit); end-day > length {
@@ -199,16 +199,19 @@ func (s *days) longestRun(limit int64) (from, length int64) {
 
 // runEnd returns the end of the run of days in the set that begins at day, at most
 // a little more than limit later; day itself if it is not in the set.
-func (s *days) runEnd(day, limit int64) int64 {
-	for first := day; s.has(day) && day-first <= limit; {
+func (s *Days) runEnd(day, limit int64) int64 {
+	for first := day; s.Has(day) && day-first <= limit; {
 		day = max(day, s.rangeEnd(day)) + 1
 	}
 	return day
 }
 
-// workweek adds Saturday and Sunday to the set, unless it names days of the week itself.
-func (s *days) workweek() {
+// AddDefaultWeekend adds Saturday and Sunday to the set, unless it names days of the week itself.
+func (s *Days) AddDefaultWeekend() {
 	if s.weekdays == 0 {
 		s.weekdays = 1<<0 | 1<<6
 	}
 }
+
+// HasWeekdays reports whether the set names days of the week, such as SAT.
+func (s *Days) HasWeekdays() bool { return s.weekdays != 0 }

@@ -1,6 +1,10 @@
 package schedule
 
-import "strings"
+import (
+	"strings"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
+)
 
 // maxNot limits the expressions that may be left out, because there is a table
 // of all their combinations.
@@ -45,4 +49,13 @@ func compileNot(s Spec) (plans []*plan, err error) {
 		plans = append(plans, p)
 	}
 	return plans, nil
+}
+
+// parseDays reads the list of days in a field of a Spec, such as "except".
+func parseDays(field, text string) (*civil.Days, error) {
+	set, problem := civil.ParseDays(text)
+	if problem != nil {
+		return nil, &Error{field, problem.Reason, problem.Hint, -1, ""}
+	}
+	return set, nil
 }
