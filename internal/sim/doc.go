@@ -24,7 +24,7 @@
 // The checker (check*.go) shares no code with the library. It goes by what the
 // callers noted of their calls and what the handlers noted of themselves, and
 // holds the ledgers of all nodes against that; due instants come from a naive
-// model (when.go). With internal/faults it shares internal/ledgercheck. The rest differs:
+// model (schedule.go). With internal/faults it shares internal/ledgercheck. The rest differs:
 // that journal is one of processes with clocks and an order of writes of their own, while
 // here all events are in one order, on one clock, and most bounds are exact.
 //
