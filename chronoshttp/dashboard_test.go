@@ -16,7 +16,7 @@ func TestPages(t *testing.T) {
 		equal(t, "style", r.get("/assets/style.css").want(http.StatusOK).header.Get("Content-Type"), "text/css; charset=utf-8")
 		r.get("/assets/").want(http.StatusNotFound)
 		r.get("/assets/index.html").want(http.StatusNotFound)
-		r.get("/assets/../page.go").want(http.StatusNotFound)
+		r.get("/assets/../dashboard.go").want(http.StatusNotFound)
 		r.call("POST", "/", nil).want(http.StatusNotFound)
 	})
 	bubble(t, Config{Authorize: anybody, NoDashboard: true}, func(t *testing.T, r *rig) {
