@@ -1,5 +1,7 @@
 package main
 
+import "slices"
+
 // bench is a case, the engines that take part, and what is wanted of Chronos.
 type bench struct {
 	name    string
@@ -35,6 +37,11 @@ type goal struct {
 // benches lists all cases with their engines and goals, in the order of the table in
 // docs/performance.md.
 func benches() []bench {
+	return slices.Concat(speedCases(), overheadCases(), clusterCases(), historyCases(), webhookCases())
+}
+
+// speedCases measure how late handlers start, and how fast executions run and jobs are put.
+func speedCases() []bench {
 	return []bench{
 		punctualityCase("late-many", "jobs due in the same second, each second: handler start minus due",
 			func(z sizes) (int, float64) { return z.Many, z.Late.Seconds() },
@@ -65,6 +72,12 @@ func benches() []bench {
 			goal{figure: "rate", rate: true, factor: 1, peers: "^river$"}, goal{figure: "p50", factor: 1, peers: "^river$"}),
 		putCase("put-many", "the same, many callers", func(z sizes) int { return z.Callers },
 			goal{figure: "rate", rate: true, factor: 5, peers: "^river$"}),
+	}
+}
+
+// overheadCases measure what a scheduler costs while it waits, and how long it takes to start.
+func overheadCases() []bench {
+	return []bench{
 		{name: "idle", about: "memory per job that waits", key: "per job",
 			engines: []engine{{name: "chronos", run: idleChronos}, {name: "robfig", run: idleRobfig}, {name: "gocron", run: idleGocron}},
 			goals:   []goal{{figure: "per job", bound: 200}, {figure: "growth", bound: 1}}},
@@ -77,6 +90,12 @@ func benches() []bench {
 		{name: "open", about: "New to leader, an empty directory", key: "p50",
 			engines: []engine{{name: "chronos", run: openChronos}},
 			goals:   []goal{{figure: "p50", bound: 150}}},
+	}
+}
+
+// clusterCases measure three nodes on one machine.
+func clusterCases() []bench {
+	return []bench{
 		{name: "nodes", about: "executions per second of a cluster on one machine", key: "rate",
 			engines: []engine{{name: "chronos", run: nodesThree}, {name: "single", run: rateBackfill}},
 			goals:   []goal{{figure: "rate", rate: true, factor: 0.5, peers: "^single$"}}},
@@ -86,6 +105,12 @@ func benches() []bench {
 				{figure: "late max", engine: "chronos", bound: 1000}, {figure: "late max", engine: "chronos-allow-all", bound: 1000},
 				{figure: "late max", engine: "chronos-short-lease", bound: 1000},
 			}},
+	}
+}
+
+// historyCases measure what it costs to keep many executions.
+func historyCases() []bench {
+	return []bench{
 		{name: "snapshot", about: "a snapshot of a long history while jobs fire", key: "during p99",
 			engines: []engine{{name: "chronos", run: snapshotChronos}},
 			goals:   []goal{{figure: "extra memory", bound: 64}, {figure: "slower", bound: 2}}},
@@ -98,6 +123,12 @@ func benches() []bench {
 		{name: "retention", about: "rows go as fast as they come", key: "kept",
 			engines: []engine{{name: "chronos", run: retentionChronos}},
 			goals:   []goal{{figure: "kept", bound: 1.25}}},
+	}
+}
+
+// webhookCases measure jobs that send HTTP requests.
+func webhookCases() []bench {
+	return []bench{
 		{name: "webhooks", about: "requests to a loopback server, recorded", key: "rate",
 			engines: []engine{
 				{name: "chronos", run: hooksChronos}, {name: "chronos-default", run: hooksDefault},
