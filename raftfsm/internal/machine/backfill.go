@@ -41,10 +41,6 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 	}
 	e.growEventBuffer(len(c.Due))
 	total := uint64(0)
-	// A job with RemoveAfter is deleted once it has nothing left to run. In the loop, that can seem so
-	// for a moment: the overlap policy may end the previous execution before the new one starts.
-	// The suspension is not stored, so it ends with this command.
-	job.suspendAutoRemoval()
 	for i, due := range c.Due {
 		newExecution := func() *store.Execution {
 			return &store.Execution{

@@ -157,7 +157,7 @@ func (e *entry) startNextAfterEnd(job *jobState, wasBoundToNode bool) error {
 }
 
 // removeIfDone deletes a job with RemoveAfter, once it has no further due time and no unfinished
-// execution. It does nothing while a command still works on the job (autoRemovalSuspended).
+// execution.
 func (e *entry) removeIfDone(job *jobState) error {
 	if job.autoRemovalSuspended || !job.exists() || !job.definition().RemoveAfter {
 		return nil
@@ -167,13 +167,6 @@ func (e *entry) removeIfDone(job *jobState) error {
 		return nil
 	}
 	return e.markDeleted(job)
-}
-
-// removeIfDoneAfterCommand is removeIfDone for the last step of a command, where suspendAutoRemoval no
-// longer applies.
-func (e *entry) removeIfDoneAfterCommand(job *jobState) error {
-	job.autoRemovalSuspended = false
-	return e.removeIfDone(job)
 }
 
 // revokeToken tells the node of an assigned attempt that its fencing token is void, so that the node

@@ -24,7 +24,6 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err != nil || early {
 		return &command.Result{Code: command.Code_CODE_BUSY}, err
 	}
-	job.suspendAutoRemoval() // until removeIfDoneAfterCommand below: the job may look finished meanwhile
 	if err := e.clearNextDue(job); err != nil {
 		return nil, err
 	}
@@ -38,7 +37,7 @@ func (e *entry) fire(c *command.Fire) (*command.Result, error) {
 	if err := e.advanceSchedule(job, c, reachedMaxRuns); err != nil {
 		return nil, err
 	}
-	if err := e.removeIfDoneAfterCommand(job); err != nil {
+	if err := e.removeIfDone(job); err != nil {
 		return nil, err
 	}
 	return &command.Result{Changed: true}, e.saveJob(job)

@@ -17,7 +17,7 @@ type jobState struct {
 
 	takenFromBuffer map[string]bool // buffered executions that startBuffered has yet to look at
 
-	autoRemovalSuspended bool // a command still works on the job, so it must not be removed yet
+	autoRemovalSuspended bool // RemoveAfter does not apply, because the job may only look finished
 }
 
 // loadJob reads a job and its schedule state. For an unknown ID it returns an empty jobState.
@@ -59,10 +59,6 @@ func (job *jobState) definitionOrNil() *store.Definition { return job.recordIfEx
 
 // generation returns the number that tells a job from deleted ones with the same ID. The job must exist.
 func (job *jobState) generation() uint64 { return job.recordIfExists().Generation }
-
-// suspendAutoRemoval keeps a job with RemoveAfter from being removed because it looks finished in the
-// middle of a command. The mark is not stored, so it ends with the command.
-func (job *jobState) suspendAutoRemoval() { job.autoRemovalSuspended = true }
 
 // endCatchUp notes that the job no longer runs missed due times late, and resets the count of such runs.
 func (job *jobState) endCatchUp() { job.state.CatchingUp, job.state.CaughtUp = false, 0 }

@@ -65,10 +65,8 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 			return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
 		}
 		return e.buffer(job, exec, x)
-	case store.Overlap_OVERLAP_CANCEL_OTHER:
-		return e.cancelOther(job, exec, x)
-	case store.Overlap_OVERLAP_TERMINATE_OTHER:
-		return e.terminateOther(job, exec, x)
+	case store.Overlap_OVERLAP_CANCEL_OTHER, store.Overlap_OVERLAP_TERMINATE_OTHER:
+		return e.replaceOthers(job, exec, x, overlap)
 	default:
 		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
 	}
@@ -152,13 +150,24 @@ func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) 
 	return e.tx.DeleteDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
 }
 
-// cancelOther applies the overlap policy under which a new execution x cancels the job's other ones. Until
-// they have ended, x waits in a list, the job's buffer. Executions that already wait there end as skipped.
-// If x may run on only one node (x.Target), executions that are bound to other nodes are left alone.
-func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) error {
+// replaceOthers applies the two overlap policies under which a new execution, x, ends the job's earlier
+// ones. Buffered ones end as skipped, and active ones are canceled or terminated.
+func (e *entry) replaceOthers(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
+	// Between their end and the start of x, the job may look finished. RemoveAfter must not delete it then.
+	job.autoRemovalSuspended = true
+	defer func() { job.autoRemovalSuspended = false }()
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
 	}
+	if policy == store.Overlap_OVERLAP_CANCEL_OTHER {
+		return e.cancelOther(job, exec, x)
+	}
+	return e.terminateOther(job, exec, x)
+}
+
+// cancelOther cancels the job's executions that the new one, x, would overlap with. x waits in the job's
+// buffer until they have ended.
+func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) error {
 	others, err := e.listActiveOrBuffered(job, onSameNode(x, func(o *store.Execution) bool { return !cancelRequested(o) }))
 	if err != nil {
 		return err
@@ -174,13 +183,9 @@ func (e *entry) cancelOther(job *jobState, exec string, x *store.Execution) erro
 	return nil
 }
 
-// terminateOther carries out OverlapTerminateOther: it ends the job's active and buffered executions
-// without waiting for their handlers, and starts the new one, x. If x is bound to a node (x.Target), those
-// bound to other nodes stay.
+// terminateOther ends the job's executions that the new one, x, would overlap with, and starts x without
+// waiting for their handlers to return.
 func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) error {
-	if err := e.skipBuffered(job, x.Target); err != nil {
-		return err
-	}
 	inAnyState := func(*store.Execution) bool { return true }
 	others, err := e.listActiveOrBuffered(job, onSameNode(x, inAnyState))
 	if err != nil {

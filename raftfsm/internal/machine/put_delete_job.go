@@ -33,7 +33,7 @@ func (e *entry) put(c *command.Put) (*command.Result, error) {
 		return nil, err
 	}
 	res := &command.Result{Version: job.record.Version, Changed: true}
-	if err := e.removeIfDoneAfterCommand(job); err != nil {
+	if err := e.removeIfDone(job); err != nil {
 		return nil, err
 	}
 	err = e.saveJob(job)
@@ -118,14 +118,11 @@ func (job *jobState) resetState() {
 	}
 }
 
-// editJob writes a new version of a job. Executions that were created ahead of their due time may be
-// outdated now, so it deletes them or asks their nodes to give them back (recallAhead). It moves queued
-// ones to the queue that the new definition calls for.
-//
-// Halfway through, a job with RemoveAfter may look finished, so its automatic removal is suspended. The
-// caller turns that on again, with removeIfDoneAfterCommand.
+// editJob writes a new version of a job, and adapts its schedule and its unstarted executions to it.
 func (e *entry) editJob(job *jobState, c *command.Put) error {
-	job.suspendAutoRemoval()
+	// Until it is rescheduled, the job may look finished. RemoveAfter must not delete it then.
+	job.autoRemovalSuspended = true
+	defer func() { job.autoRemovalSuspended = false }()
 	job.makeRecordWritable()
 	job.record.Version++
 	job.record.UpdatedAt, job.record.Actor, job.record.Note = e.now, e.cmd.Actor, e.cmd.Note
@@ -142,7 +139,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	if err := e.recordPassedDueTimes(job, passedInOldSchedule); err != nil {
 		return err
 	}
-	if err := e.recallAhead(job); err != nil {
+	if err := e.recallAhead(job); err != nil { // takes back runs that were prepared under the old version
 		return err
 	}
 	if err := e.requeueEdited(job); err != nil {

@@ -60,9 +60,6 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 // node. keys is empty if such a job has no node. first is the first new execution, whose status goes
 // into the answer; it is nil if all existed before.
 func (e *entry) createTriggered(job *jobState, c *command.Trigger) (keys []string, first *store.Execution, err error) {
-	// The overlap policy may end the job's last execution to make way for the new one. A job with
-	// RemoveAfter would then look finished, and be deleted. The suspension ends by itself with this command.
-	job.suspendAutoRemoval()
 	newAndRememberFirst := func() *store.Execution {
 		x := e.newTriggered(job, c)
 		if first == nil {
@@ -285,7 +282,6 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err != nil {
 		return nil, err
 	}
-	job.suspendAutoRemoval() // keeps a job with RemoveAfter until removeIfDoneAndSave, below
 	for _, t := range due {
 		if e.atLimit() {
 			break
@@ -305,22 +301,16 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 	if err := e.scheduleFirstTrigger(job); err != nil {
 		return nil, err
 	}
-	return &command.Result{Changed: true}, e.removeIfDoneAndSave(job)
+	if err := e.removeIfDone(job); err != nil { // its last trigger may have ended as missed
+		return nil, err
+	}
+	return &command.Result{Changed: true}, e.saveJob(job)
 }
 
 // firstTriggerIsDueAt reports whether the job's earliest waiting trigger still has the start time that the
 // planner saw, and that time has come.
 func (e *entry) firstTriggerIsDueAt(job *jobState, plannedAt int64) bool {
 	return plannedAt != never && job.state.NextTrigger == plannedAt && plannedAt <= e.now
-}
-
-// removeIfDoneAndSave saves a job whose triggers have started, or missed their start deadline. It may be
-// removed with the last one.
-func (e *entry) removeIfDoneAndSave(job *jobState) error {
-	if err := e.removeIfDoneAfterCommand(job); err != nil {
-		return err
-	}
-	return e.saveJob(job)
 }
 
 // waitingTrigger reads an execution that the index of waiting triggers names.
