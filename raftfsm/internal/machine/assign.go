@@ -205,16 +205,10 @@ func (e *entry) dequeue(job *jobState, exec string, x *store.Execution) error {
 	}
 	w := waitingEntry(job.id, exec, x)
 	e.countDequeued(x.Wait, queueOf(w))
-	shrinkDequeuedRecord(x, queueOf(w))
-	return e.tx.DeleteWaiting(w)
-}
-
-// shrinkDequeuedRecord saves space in the record of an execution that has left a queue. It clears the
-// queue's name if that is so long that storedName is only its hash.
-func shrinkDequeuedRecord(x *store.Execution, storedName string) {
-	if storedName != unhashedQueueName(x) {
-		setQueuePosition(x, "", x.Rank)
+	if nameIsLong := queueOf(w) != unhashedQueueName(x); nameIsLong { // only long names are hashed
+		setQueuePosition(x, "", x.Rank) // saves space in the record
 	}
+	return e.tx.DeleteWaiting(w)
 }
 
 // requeue moves a queued execution to the queue that its edited job calls for.
@@ -234,18 +228,26 @@ func (e *entry) countDequeued(wait store.Wait, queue string) {
 			counts, key = e.m.waitingForRate, strings.TrimPrefix(queue, rateQueuePrefix)
 		}
 		e.m.keysToRecheck[key] = true // another one may be the first now
-		if counts[key]--; counts[key] == 0 {
-			delete(counts, key)
+		if countDown(counts, key) == 0 {
 			delete(e.m.searchStarts, queue)
 		}
 		return
 	}
 	e.m.totalWaitingForNode--
-	if e.m.waitingForNode[queue]--; e.m.waitingForNode[queue] == 0 {
-		delete(e.m.waitingForNode, queue)
+	if countDown(e.m.waitingForNode, queue) == 0 {
 		delete(e.m.searchStarts, queue)
 		delete(e.m.hashedQueues, queue)
 	}
+}
+
+// countDown subtracts one from the count of a key, and returns what is left. At 0 it deletes the key.
+func countDown[K comparable](counts map[K]int, key K) int {
+	counts[key]--
+	left := counts[key]
+	if left == 0 {
+		delete(counts, key)
+	}
+	return left
 }
 
 // startQueued starts all queued executions that can start, as the last step of a log entry. It loops,
@@ -326,11 +328,7 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
 func (e *entry) assignQueued(w store.WaitingEntry) error {
-	job, err := e.loadJob(w.Job)
-	if err != nil {
-		return err
-	}
-	x, err := e.tx.Execution(w.Job, w.Exec)
+	job, x, err := e.loadExecution(w.Job, w.Exec)
 	if err != nil {
 		return err
 	}

@@ -227,11 +227,7 @@ func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
 // how many executions run at once (slots), and how often one starts (rate). The result names the limit
 // that holds head back, or is notBlocked if head has left the queue. With an error, it has no meaning.
 func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (keyBlocker, error) {
-	job, err := e.loadJob(head.Job)
-	if err != nil {
-		return blockedBySlots, err
-	}
-	x, err := e.tx.Execution(head.Job, head.Exec)
+	job, x, err := e.loadExecution(head.Job, head.Exec)
 	if err != nil {
 		return blockedBySlots, err
 	}

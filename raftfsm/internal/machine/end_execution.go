@@ -224,11 +224,7 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 // cancel ends an execution. A waiting one ends at once. A running one has its context canceled,
 // or ends in the ledger at once when Terminate is set. Both have the status PENDING, which means not ended.
 func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	x, err := e.tx.Execution(c.Job, c.Execution)
+	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
 		return nil, err
 	}

@@ -25,12 +25,15 @@ func (e *entry) eligibleNodes(def *store.Definition) []string {
 	return out
 }
 
+// anyNode is the Target of an execution that is not bound to one node.
+const anyNode = ""
+
 // boundToNode reports whether only one node, x.Target, may run an execution. That is so for those
 // of a job that runs on every node.
-func boundToNode(x *store.Execution) bool { return x.Target != "" }
+func boundToNode(x *store.Execution) bool { return x.Target != anyNode }
 
 // boundNodeOf returns the node that the key of an execution, or the name of a job's queue, is for. It
-// returns "" if any node may run it.
+// returns anyNode if any node may run it.
 func boundNodeOf(key string) string { return store.KeyTarget(key) }
 
 // createExecutions creates what one due time or trigger runs: usually one execution, under the key base.
@@ -39,7 +42,7 @@ func boundNodeOf(key string) string { return store.KeyTarget(key) }
 //
 // keys includes executions that existed already. created counts the new ones.
 func (e *entry) createExecutions(job *jobState, base string, newExecution func() *store.Execution, savePayload func(exec string) error) (keys []string, created uint64, err error) {
-	targets := []string{""} // one execution, for any node
+	targets := []string{anyNode}
 	if job.definition().EveryNode {
 		targets = e.eligibleNodes(job.definition())
 	}
@@ -87,10 +90,10 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 }
 
 // countOverlapping counts the active executions of a job that a new one would overlap with. boundNode
-// is the node that the new one is bound to, "" if any node may run it. Executions that are bound to
+// is the node that the new one is bound to, or anyNode. Executions that are bound to
 // other nodes do not count.
 func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error) {
-	if boundNode == "" || job.state.Active == 0 {
+	if boundNode == anyNode || job.state.Active == 0 {
 		return job.state.Active, nil
 	}
 	// The index also lists buffered executions, which are not active. While startBuffered runs, some of
@@ -120,13 +123,13 @@ func (job *jobState) countBuffered(boundNode string) (n int) {
 	return n
 }
 
-// mayShareNode reports whether executions for two nodes may be on the same one; "" is any node.
-func mayShareNode(target, other string) bool { return target == "" || other == "" || target == other }
+// mayShareNode reports whether two executions, bound to the nodes a and b, may run on the same node.
+func mayShareNode(a, b string) bool { return a == anyNode || b == anyNode || a == b }
 
 // hasNodeBoundBuffered reports whether a buffered execution is for one node. It does not wait for
 // executions on other nodes.
 func (job *jobState) hasNodeBoundBuffered() bool {
-	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return boundNodeOf(exec) != "" })
+	return slices.ContainsFunc(job.state.Buffer, func(exec string) bool { return boundNodeOf(exec) != anyNode })
 }
 
 // lockOf names the lock that keeps a job's executions from overlapping. A job that runs on every node
@@ -138,9 +141,8 @@ func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*stor
 	return func(o *store.Execution) bool { return mayShareNode(x.Target, o.Target) && want(o) }
 }
 
-// splitBuffer splits a job's buffer, the executions that wait for an earlier run of the job to end. sameNode
-// are those that may run on boundNode, and so could overlap with a run there. rest are those that must run on
-// another node. If boundNode is "", for any node, all are in sameNode.
+// splitBuffer splits the keys of waiting executions into those that may run on boundNode, and those that
+// are bound to another node. For anyNode, all are in sameNode.
 func splitBuffer(buffer []string, boundNode string) (sameNode, rest []string) {
 	for _, exec := range buffer {
 		if mayShareNode(boundNode, boundNodeOf(exec)) {

@@ -17,11 +17,7 @@ const (
 // result, and then ends the execution or schedules a retry. It refuses a fencing token that is not the
 // newest.
 func (e *entry) finish(c *command.Finish) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	x, err := e.tx.Execution(c.Job, c.Execution)
+	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
 		return nil, err
 	}
@@ -194,11 +190,7 @@ func clip(s string, n int) string {
 // attempt, or ends the execution at its start deadline. The command is stale if the execution no
 // longer waits for that time.
 func (e *entry) ready(c *command.Ready) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	x, err := e.tx.Execution(c.Job, c.Execution)
+	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
 		return nil, err
 	}

@@ -54,16 +54,15 @@ func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) er
 	w := jobQueueEntry(job.id, exec, x)
 	queue := queueOf(w)
 	job.state.Queued--
-	if e.m.waitingInJobQueue[queue]--; e.m.waitingInJobQueue[queue] == 0 { // forget an empty queue
-		delete(e.m.waitingInJobQueue, queue)
+	if countDown(e.m.waitingInJobQueue, queue) == 0 { // forget an empty queue
 		delete(e.m.searchStarts, queue)
 	}
 	return e.tx.DeleteWaiting(w)
 }
 
-// jobQueueNodes lists the nodes for which a job has a queue, "" for executions that any node may run.
+// jobQueueNodes lists the nodes for which a job has a queue, with anyNode for its unbound executions.
 func (e *entry) jobQueueNodes(job string) (out []string) {
-	for _, boundNode := range append([]string{""}, slices.Sorted(maps.Keys(e.m.sessions))...) {
+	for _, boundNode := range append([]string{anyNode}, slices.Sorted(maps.Keys(e.m.sessions))...) {
 		if e.m.waitingInJobQueue[jobQueue(job, boundNode)] > 0 {
 			out = append(out, boundNode)
 		}
@@ -78,14 +77,14 @@ func (e *entry) jobQueueNodes(job string) (out []string) {
 // not stored. A restarted node looks at all jobs with a queue, and gets the same result.
 func (e *entry) advanceJobQueues() error {
 	for _, job := range slices.Sorted(maps.Keys(e.m.jobsToRecheck)) {
-		for _, boundNode := range e.jobQueueNodes(job) { // a queue per node, and "" for any node
-			for started := true; started; {
+		for _, boundNode := range e.jobQueueNodes(job) {
+			for moved := true; moved; {
 				if e.atLimit() {
 					e.continueInNextEntry()
 					return nil
 				}
 				var err error
-				if started, err = e.advanceJobQueue(job, boundNode); err != nil {
+				if moved, err = e.advanceJobQueue(job, jobQueue(job, boundNode)); err != nil {
 					return err
 				}
 			}
@@ -97,9 +96,9 @@ func (e *entry) advanceJobQueues() error {
 
 // advanceJobQueue starts the first execution in a queue of a job, unless it has to wait for active
 // ones. It ends the execution instead if the job was deleted or the start deadline has passed. It
-// reports whether one has left the queue. boundNode is the node that the queue is for, "" for any.
-func (e *entry) advanceJobQueue(id, boundNode string) (bool, error) {
-	head, err := e.queueHead(jobQueue(id, boundNode), 1)
+// reports whether one has left the queue.
+func (e *entry) advanceJobQueue(id, queue string) (moved bool, err error) {
+	head, err := e.queueHead(queue, 1)
 	if err != nil || len(head) == 0 {
 		return false, err
 	}
@@ -131,31 +130,18 @@ func (e *entry) advanceJobQueue(id, boundNode string) (bool, error) {
 	return true, e.saveJob(job)
 }
 
-// letQueuedGoFirst is called before exec starts from its job's buffer. A busy job has two waiting lists,
-// the buffer and the queue; an execution's overlap policy decides which it joins. Older executions in the
-// queue start first, or a buffer that keeps refilling would block them indefinitely. waits reports whether
-// exec must now keep waiting. knownBusy caches the nodes on which the job is busy.
-func (e *entry) letQueuedGoFirst(job *jobState, exec string, knownBusy map[string]bool) (waits bool, err error) {
-	if job.state.Queued == 0 {
-		return false, nil
-	}
-	buffered, err := e.tx.Execution(job.id, exec)
-	if err != nil || buffered == nil {
-		return false, err
-	}
-	if ignoresOrEndsOthers(overlapOf(job.definition(), buffered)) {
-		return false, nil
-	}
+// letQueuedGoFirst starts executions from the job's queues (OverlapQueue) that have waited longer than a
+// buffered one. Otherwise a buffer that keeps refilling would block the queues indefinitely.
+func (e *entry) letQueuedGoFirst(job *jobState, buffered *store.Execution) error {
 	for _, boundNode := range e.jobQueueNodes(job.id) {
-		if !mayShareNode(boundNode, buffered.GetTarget()) {
+		if !mayShareNode(boundNode, buffered.Target) {
 			continue // executions that are bound to different nodes do not compete
 		}
-		if err := e.startOlderQueued(job, boundNode, buffered.GetReadyAt()); err != nil {
-			return false, err
+		if err := e.startOlderQueued(job, jobQueue(job.id, boundNode), buffered.ReadyAt); err != nil {
+			return err
 		}
 	}
-	clear(knownBusy) // the starts above may have changed the answers
-	return e.mustWait(job, buffered.GetTarget(), knownBusy)
+	return nil
 }
 
 // ignoresOrEndsOthers reports whether an execution with this policy runs next to the job's others, or ends
@@ -165,13 +151,11 @@ func ignoresOrEndsOthers(policy store.Overlap) bool {
 		policy == store.Overlap_OVERLAP_TERMINATE_OTHER
 }
 
-// startOlderQueued keeps an execution that has waited since readyAt from overtaking an older one in the job's
-// queue (OverlapQueue). It starts the first in that queue, if that one was ready earlier and need not wait.
-// If that one has missed its start deadline, it ends as missed, and the next is tried. boundNode selects the
-// queue: the one for executions that only this node may run or, with "", that any node may run.
-func (e *entry) startOlderQueued(job *jobState, boundNode string, readyAt int64) error {
+// startOlderQueued starts the first execution in a queue of the job, if it was ready before readyAt and
+// need not wait for active ones. One that is past its start deadline ends as missed, and the next is tried.
+func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) error {
 	for {
-		head, err := e.queueHead(jobQueue(job.id, boundNode), 1)
+		head, err := e.queueHead(queue, 1)
 		if err != nil || len(head) == 0 {
 			return err
 		}

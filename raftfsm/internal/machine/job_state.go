@@ -40,6 +40,15 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 	return &jobState{id: id, record: rec, state: st}, nil
 }
 
+// loadExecution reads a job and one of its executions. x is nil if there is no such execution.
+func (e *entry) loadExecution(id, exec string) (job *jobState, x *store.Execution, err error) {
+	if job, err = e.loadJob(id); err != nil {
+		return nil, nil, err
+	}
+	x, err = e.tx.Execution(id, exec)
+	return job, x, err
+}
+
 // exists reports whether the job was created and has not been deleted since.
 func (job *jobState) exists() bool { return job.record != nil && !job.record.Deleted }
 

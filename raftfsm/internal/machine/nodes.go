@@ -230,11 +230,7 @@ func (e *entry) processSwept(found []sweptExecution, res *command.Result, do fun
 
 // recoverAttempt takes an execution from a node that has ended, and decides what becomes of it.
 func (e *entry) recoverAttempt(id, exec string) error {
-	job, err := e.loadJob(id)
-	if err != nil {
-		return err
-	}
-	x, err := e.tx.Execution(id, exec)
+	job, x, err := e.loadExecution(id, exec)
 	if err != nil || x == nil {
 		return err
 	}

@@ -206,9 +206,8 @@ func (e *entry) terminateOther(job *jobState, exec string, x *store.Execution) e
 	return e.start(job, exec, x)
 }
 
-// skipBuffered is for a new execution that replaces the job's earlier ones. It ends, as skipped, those
-// that still wait in the job's buffer for another run to end. If the new one may run only on boundNode,
-// those bound to other nodes keep waiting. If boundNode is "", all are skipped.
+// skipBuffered ends the executions that wait in the job's buffer as skipped, because a new one for
+// boundNode (or anyNode) replaces them. Those that are bound to other nodes keep waiting.
 func (e *entry) skipBuffered(job *jobState, boundNode string) error {
 	waiting, rest := splitBuffer(job.state.Buffer, boundNode)
 	job.state.Buffer = rest
@@ -241,76 +240,73 @@ func (e *entry) removeFromBuffer(job *jobState, exec string, x *store.Execution)
 
 // startBuffered goes through the job's buffer: the executions that the overlap policy has made wait for
 // earlier ones. It takes them all out, starts those that may start now, and puts the others back.
-func (e *entry) startBuffered(job *jobState) error {
-	waiting := job.takeBuffer()
-	defer job.endTakeBuffer()
-	knownBusy := map[string]bool{} // nodes where the job was found active; others are checked each time
+func (e *entry) startBuffered(job *jobState) (err error) {
+	waiting := job.state.Buffer
+	job.state.Buffer = nil
+	job.takenFromBuffer = setOf(waiting) // so that countOverlapping does not take them for active ones
+	defer func() { job.takenFromBuffer = nil }()
+	busyOn := map[string]bool{} // no active execution ends in the loop, so a busy node stays busy
 	for i, exec := range waiting {
-		boundNode := boundNodeOf(exec) // "" for any node
-		stays, err := e.staysBuffered(job, exec, knownBusy)
-		if err != nil {
-			return err
-		}
-		if stays {
-			if boundNode == "" { // it waits for the whole job, and later ones must not overtake it
-				job.state.Buffer = append(job.state.Buffer, waiting[i:]...)
-				return nil
+		node := boundNodeOf(exec)
+		if !busyOn[node] {
+			if busyOn[node], err = e.staysBuffered(job, exec); err != nil {
+				return err
 			}
+		}
+		switch {
+		case !busyOn[node]:
+			delete(job.takenFromBuffer, exec)
+			if err := e.startOneBuffered(job, exec); err != nil {
+				return err
+			}
+		case node == anyNode: // it waits for the whole job, and later ones must not overtake it
+			job.state.Buffer = append(job.state.Buffer, waiting[i:]...)
+			return nil
+		default: // later ones may be bound to a node that is free
 			job.state.Buffer = append(job.state.Buffer, exec)
-			continue
-		}
-		if boundNode == "" { // it may go to any node, so the cache is out of date
-			clear(knownBusy)
-		}
-		job.noteLeftBuffer(exec)
-		if err := e.startOneBuffered(job, exec); err != nil {
-			return err
 		}
 	}
 	return nil
 }
 
-// noteLeftBuffer notes that an execution from takeBuffer starts or ends, so it no longer counts as
-// buffered.
-func (job *jobState) noteLeftBuffer(exec string) { delete(job.takenFromBuffer, exec) }
-
-// takeBuffer empties and returns the job's buffer: the list of executions that wait for an earlier one to
-// end. The caller starts them or puts them back, and then calls endTakeBuffer. Meanwhile
-// job.takenFromBuffer lists them, so that countOverlapping knows that they are still waiting.
-func (job *jobState) takeBuffer() []string {
-	taken := job.state.Buffer
-	job.state.Buffer, job.takenFromBuffer = nil, map[string]bool{}
-	for _, exec := range taken {
-		job.takenFromBuffer[exec] = true
+// setOf returns the keys as a set.
+func setOf(keys []string) map[string]bool {
+	set := map[string]bool{}
+	for _, key := range keys {
+		set[key] = true
 	}
-	return taken
+	return set
 }
 
-// endTakeBuffer notes that each execution from takeBuffer has started, ended or is buffered again.
-func (job *jobState) endTakeBuffer() { job.takenFromBuffer = nil }
-
-// staysBuffered reports whether a buffered execution still has to wait: for active ones, or for older
-// ones from the job's queue, which this call starts. knownBusy is the cache of mustWait.
-func (e *entry) staysBuffered(job *jobState, exec string, knownBusy map[string]bool) (bool, error) {
-	if waits, err := e.mustWait(job, boundNodeOf(exec), knownBusy); err != nil || waits {
+// staysBuffered reports whether an execution in the job's buffer still has to wait for active ones. If
+// the job is free, older executions from its other waiting list (OverlapQueue) start first, and may make
+// it busy again.
+func (e *entry) staysBuffered(job *jobState, exec string) (bool, error) {
+	waits, err := e.mustWait(job, boundNodeOf(exec))
+	if err != nil || waits || job.state.Queued == 0 {
 		return waits, err
 	}
-	return e.letQueuedGoFirst(job, exec, knownBusy)
+	x, err := e.tx.Execution(job.id, exec)
+	if err != nil || x == nil {
+		return false, err
+	}
+	if ignoresOrEndsOthers(overlapOf(job.definition(), x)) { // such a policy does not take turns
+		return false, nil
+	}
+	if err := e.letQueuedGoFirst(job, x); err != nil {
+		return false, err
+	}
+	return e.mustWait(job, x.Target)
 }
 
-// mustWait reports whether an execution has to wait for others of its job. boundNode is the node that it
-// is for, "" for any. knownBusy remembers the nodes for which the answer was yes, which saves counting
-// again.
-func (e *entry) mustWait(job *jobState, boundNode string, knownBusy map[string]bool) (bool, error) {
-	if knownBusy[boundNode] {
-		return true, nil
-	}
+// mustWait reports whether an execution for boundNode (or anyNode) would overlap with an active one, and
+// its job forbids that.
+func (e *entry) mustWait(job *jobState, boundNode string) (bool, error) {
 	if job.definition().Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		return false, nil
 	}
 	overlapping, err := e.countOverlapping(job, boundNode)
-	knownBusy[boundNode] = overlapping > 0
-	return knownBusy[boundNode], err
+	return overlapping > 0, err
 }
 
 // startOneBuffered starts a buffered execution, unless its start deadline has passed.

@@ -105,11 +105,7 @@ func isFreshRunDueAfter(x *store.Execution, at int64) bool {
 // the attempt unstarted (a recall), because the job was edited or paused. The execution then ends, is
 // deleted, or is assigned again.
 func (e *entry) handBack(c *command.HandBack) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	x, err := e.tx.Execution(c.Job, c.Execution)
+	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
 		return nil, err
 	}

@@ -11,11 +11,7 @@ import (
 // A trigger for every node is a special case. If it ended while it waited for its start time, the nodes
 // have no copies of it yet. If that time has come, they get their copies now.
 func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	x, err := e.tx.Execution(c.Job, c.Execution)
+	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
 		return nil, err
 	}

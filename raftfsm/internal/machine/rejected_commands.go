@@ -155,11 +155,7 @@ func (e *entry) retryTime(x *store.Execution) int64 {
 // the execution out of its queue to try again later, or ends it if its start deadline has passed. Both
 // only shorten records, so they cannot fail for size.
 func (e *entry) postpone(w store.WaitingEntry) error {
-	job, err := e.loadJob(w.Job)
-	if err != nil {
-		return err
-	}
-	x, err := e.tx.Execution(w.Job, w.Exec)
+	job, x, err := e.loadExecution(w.Job, w.Exec)
 	if err != nil {
 		return err
 	}

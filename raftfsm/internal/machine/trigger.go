@@ -379,11 +379,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 
 // moveTrigger changes the time of a trigger that has not started.
 func (e *entry) moveTrigger(c *command.MoveTrigger) (*command.Result, error) {
-	job, err := e.loadJob(c.Job)
-	if err != nil {
-		return nil, err
-	}
-	x, err := e.tx.Execution(c.Job, c.Execution)
+	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
 		return nil, err
 	}
