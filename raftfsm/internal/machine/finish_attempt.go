@@ -30,9 +30,8 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if x.FirstStart == 0 {
 		x.FirstStart = c.Started
 	}
-	if c.Started == 0 {
-		x.Attempts-- // it was canceled before its start, so the handler was not called
-		if err := e.uncountStartForRate(x); err != nil {
+	if c.Started == 0 { // it was canceled before its start, so the handler was not called
+		if err := e.uncountAttempt(x); err != nil {
 			return nil, err
 		}
 	} else {
@@ -148,7 +147,7 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 // for the overlap policy.
 func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
 	x.Wait, x.ReadyAt, x.Node, x.Incarnation = waitsForReadyTime, at, "", 0
-	x.RecallAt = 0 // it is on no node now, so drop any request that its node give it back
+	x.RecallAt = notRecalled // it is on no node now, so drop any request that its node give it back
 	e.wakePlannerAt(at)
 	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
 		return err
@@ -157,6 +156,13 @@ func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int
 		return err
 	}
 	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// uncountAttempt notes that an assigned attempt never started, so it counts neither as an attempt nor
+// against a rate limit.
+func (e *entry) uncountAttempt(x *store.Execution) error {
+	x.Attempts--
+	return e.uncountStartForRate(x)
 }
 
 // addAttempt adds an attempt to an execution's history. To keep the record small, only the newest

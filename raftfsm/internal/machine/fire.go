@@ -62,10 +62,7 @@ func (e *entry) isStaleFire(job *jobState, c *command.Fire) bool {
 // because they were missed. Each span is a range of such due times, which share one record. After the clock
 // was set back, a span may instead shorten or remove a record that calls future due times missed.
 func (e *entry) recordRangesNotRun(job *jobState, c *command.Fire) error {
-	// After an edit or pause, nodes are asked to give back unstarted executions (a recall), which may then
-	// be deleted. Drop that request for those that are due by now. The spans omit due times that have an
-	// execution, so deleting one would leave a gap in the history.
-	if len(c.Spans) > 0 {
+	if len(c.Spans) > 0 { // they omit due times that have an execution, so keep those from being deleted
 		if err := e.dropRecallsOfDueExecutions(job); err != nil {
 			return err
 		}
@@ -145,8 +142,7 @@ func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns
 	if e.belowLevel(command.Level4) { // older releases in the cluster do not use c.NextDue
 		return nil
 	}
-	job.state.Exhausted = false
-	return e.setNextDue(job, c.NextDue)
+	return e.makeDueAgain(job, c.NextDue)
 }
 
 // tooEarly reports whether a Fire cannot be decided yet, so that the planner has to send it again later.

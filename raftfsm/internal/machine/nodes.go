@@ -244,19 +244,14 @@ func (e *entry) recoverAttempt(id, exec string) error {
 	return e.saveJob(job)
 }
 
-// afterLoss decides what becomes of an execution whose node has ended without reporting a result.
-//
-// Nodes receive attempts ahead of their start time. If that time has not come, the attempt does not count,
-// and the execution is assigned again if it is still wanted. A scheduled run is deleted instead, if an edit
-// or pause had asked the node to give it back (recall).
-//
-// Otherwise the attempt may have run: it is recorded as lost, and the execution is retried or ends. An
-// at-most-once execution is lost even before its start time: it may have run before a clock was set back.
+// afterLoss decides what becomes of an execution whose node has ended without reporting a result. Nodes
+// get attempts ahead of their start time, so one that cannot have run yet is undone. Any other is recorded
+// as lost, and the execution is retried or ends.
 func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	deleted := job.deletedSince(x)
 	atMostOnce := !deleted && job.definition().Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE
-	mayHaveRun := x.ReadyAt <= e.now || atMostOnce
+	mayHaveRun := x.ReadyAt <= e.now || atMostOnce // at most once takes no risk: a clock may have been set back
 	stillWanted := !deleted && !cancelRequested(x)
 	if stillWanted && !mayHaveRun {
 		return e.undoUnstartedAttempt(job, exec, x, recalledAt)
@@ -292,8 +287,7 @@ func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error 
 // recalledAt is when an edit or pause of the job asked the node to give the execution back, if that
 // happened. A scheduled run that was not due by then is no longer wanted, and is deleted instead.
 func (e *entry) undoUnstartedAttempt(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
-	x.Attempts--
-	if err := e.uncountStartForRate(x); err != nil {
+	if err := e.uncountAttempt(x); err != nil {
 		return err
 	}
 	if recalledBeforeDue(x, recalledAt) {

@@ -160,18 +160,15 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	return res, e.saveJob(job)
 }
 
-// recordPassedDueTimes makes sure that each due time before a resume or an edit has a record, because the
-// schedule is about to move past them. passed is the range of those without an execution, nil if none.
-//
-// The others must keep their execution. An edit or pause may have asked its node to give it back (a
-// recall), and the answer could delete it. So such requests are dropped.
+// recordPassedDueTimes makes sure that each due time up to now has a record, before a resume or an edit
+// moves the schedule past them. passed is the range of those without an execution, nil if none.
 func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error {
 	if passed != nil {
 		if err := e.recordRange(job, passed); err != nil {
 			return err
 		}
 	}
-	return e.dropRecallsOfDueExecutions(job)
+	return e.dropRecallsOfDueExecutions(job) // keeps the executions of the others from being deleted
 }
 
 // restartSchedule makes a resumed job due at next, and ends any catch-up of missed due times. The job

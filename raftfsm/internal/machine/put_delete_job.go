@@ -188,9 +188,8 @@ func (e *entry) editKeepsRunningDelay(c *command.Put) bool {
 	return e.usesLevel(command.Level3) && c.BaseDue != 0 && c.NextDue == c.BaseDue
 }
 
-// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. A run is counted, and sent to
-// a node, shortly before it is due. If an edit or pause has since asked the node to give it back (recalled),
-// the run will probably be deleted without starting. So such runs are subtracted.
+// hadAllRuns reports whether the job has had as many runs as MaxRuns allows. Runs are counted when they are
+// created, so it subtracts those that an edit or pause is about to delete unstarted.
 func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 	limit := uint64(job.definition().MaxRuns)
 	if limit == 0 || job.state.Runs < limit {

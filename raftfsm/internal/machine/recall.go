@@ -5,12 +5,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// recallAhead keeps executions that were prepared ahead of their start time from starting unchanged after
-// an edit or pause. If one is on a node, the node is asked to give it back (a recall), because only the
-// node knows whether it has started.
-//
-// A scheduled run that is on no node and not due yet is deleted at once. But the run stays if it waits for
-// earlier runs of its job, has failed or been lost before, or has had several attempts.
+// recallAhead takes back the executions that were prepared ahead of their start time, because an edit or
+// pause has made them outdated. If one is on a node, the node is asked to give it back (a recall): only
+// the node knows whether it has started.
 func (e *entry) recallAhead(job *jobState) error {
 	ahead, err := e.listActiveOrBuffered(job, e.needsRecallOrDeletion)
 	if err != nil {
@@ -75,11 +72,9 @@ func recalledBeforeDue(x *store.Execution, recalledAt int64) bool {
 // awaitsDeletionByRecall reports whether an execution will be deleted if its node gives it back as asked.
 func awaitsDeletionByRecall(x *store.Execution) bool { return recalledBeforeDue(x, x.RecallAt) }
 
-// dropRecallsOfDueExecutions keeps a job's executions that are due by now from being deleted.
-//
-// Nodes get executions shortly before their due time. After an edit or pause, a node is asked to give them
-// back (a recall), and its answer may delete them. But the caller moves the schedule past the due times up
-// to now, so nothing would create those executions again. Their due times would have no record.
+// dropRecallsOfDueExecutions withdraws the requests that nodes give back (recalls) the job's executions
+// that are due by now. Call it before the schedule moves past now: a recalled run may be deleted, and
+// nothing would then record its due time.
 func (e *entry) dropRecallsOfDueExecutions(job *jobState) error {
 	passed, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
 	if err != nil {
@@ -139,11 +134,8 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 			Number: x.Attempts, Node: x.Node, Token: c.Token, Version: x.Version, Started: c.StartedAt, Ended: e.now,
 			Status: store.Status_STATUS_CANCELED, Reason: store.Reason_REASON_SHUTDOWN, Error: c.Reason,
 		})
-	} else {
-		x.Attempts-- // it never started, so it counts neither as an attempt nor for a rate
-		if err := e.uncountStartForRate(x); err != nil {
-			return err
-		}
+	} else if err := e.uncountAttempt(x); err != nil {
+		return err
 	}
 	switch {
 	case job.deletedSince(x):
@@ -159,30 +151,21 @@ func (e *entry) afterHandBack(job *jobState, c *command.HandBack, x *store.Execu
 	}
 }
 
-// deleteOrReassign handles an execution that its node has given back without starting it. Nodes get runs
-// ahead of their due time, and give them back for two reasons:
-//   - The job was edited or paused, at recalledAt. A scheduled run that was not due then is deleted,
-//     because the changed job may not call for it.
-//   - The node stops (recalledAt is notRecalled). A scheduled run that is not due yet is deleted, unless
-//     only this node may run it. The planner then creates it again.
-//
-// All other executions, such as triggers and retries, are assigned to a node again.
+// deleteOrReassign handles an execution that its node has given back unstarted: because an edit or pause
+// asked for that at recalledAt, or else (notRecalled) because the node stops.
 func (e *entry) deleteOrReassign(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
-	if recalledBeforeDue(x, recalledAt) {
+	outdated := recalledBeforeDue(x, recalledAt) // the changed job may not call for this run
+	nodeStops := recalledAt == notRecalled
+	plannerCreatesItAgain := nodeStops && isFreshRunDueAfter(x, e.now) && !boundToNode(x)
+	if outdated || plannerCreatesItAgain {
 		return e.deleteUnstarted(job, exec, x, recalledAt)
 	}
-	nodeStopsBeforeDue := recalledAt == notRecalled && isFreshRunDueAfter(x, e.now)
-	if nodeStopsBeforeDue && !boundToNode(x) {
-		return e.deleteUnstarted(job, exec, x, notRecalled)
-	}
-	return e.assignOrPostponeIfTooBig(job, exec, x)
+	return e.assignOrPostponeIfTooBig(job, exec, x) // such as a trigger, a retry, or a run that is due
 }
 
-// deleteUnstarted undoes the creation of an execution that was committed ahead of its due time and never
-// started. It leaves no record. There are two causes:
-//
-//   - The job was edited or paused. recalledAt is the time of that change.
-//   - The execution's node stops. recalledAt is notRecalled, and the planner creates the execution again.
+// deleteUnstarted undoes the creation of a scheduled run that was prepared ahead of its due time, and
+// leaves no record. recalledAt is the time of the edit or pause that causes this, or notRecalled if the
+// cause is that the run's node stops.
 func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, recalledAt int64) error {
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
@@ -194,7 +177,7 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 	job.state.Runs-- // it no longer counts toward MaxRuns
 	job.countRemovedRecord()
 	job.state.Withdrawn++ // counts these deletions, so that commands planned before this one are refused
-	if err := e.restoreDue(job, x, recalledAt); err != nil {
+	if err := e.rewindSchedule(job, x, recalledAt); err != nil {
 		return err
 	}
 	if job.state.NextDue != 0 {
@@ -214,52 +197,54 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 	return e.startNextAfterEnd(job, boundToNode(x)) // executions that waited for this one may start now
 }
 
-// restoreDue moves a job's schedule back, if needed, after its scheduled run x was deleted before it started.
-// Creating x had moved the schedule past x.Due, so that due time could otherwise be lost.
-// If an edit or pause caused the deletion (a recall), recalledAt is the time of that edit or pause. If the
-// cause is that x's node stopped, recalledAt is notRecalled.
-func (e *entry) restoreDue(job *jobState, x *store.Execution, recalledAt int64) error {
-	due, recalled := x.Due, recalledAt != notRecalled
-	if job.state.Paused { // the resume continues from the earliest due time
-		if job.state.PausedDue == 0 || due < job.state.PausedDue {
-			job.state.PausedDue = due
+// rewindSchedule keeps the due time of the deleted, unstarted run x from being lost. Creating an hourly
+// job's run for 12:00 has moved its schedule to 13:00, so this may move it back. recalledAt is the time of
+// the edit or pause that has caused the deletion, if one has.
+func (e *entry) rewindSchedule(job *jobState, x *store.Execution, recalledAt int64) error {
+	switch {
+	case job.state.Paused: // the resume continues from the earliest due time
+		if job.state.PausedDue == never || x.Due < job.state.PausedDue {
+			job.state.PausedDue = x.Due
 		}
 		return nil
+	case job.definition().Schedule == "": // an edit has removed the schedule
+		return nil
+	case recalledAt != notRecalled:
+		return e.rewindAfterRecall(job, x, recalledAt)
+	case job.state.NextDue != never && job.state.NextDue < x.Due: // it reaches x.Due again by itself
+		return nil
+	default:
+		return e.makeDueAgain(job, x.Due)
 	}
-	if job.keepsNextDue(due, recalled) {
+}
+
+// rewindAfterRecall makes a job due again whose unstarted run x was deleted because of an edit or pause at
+// recalledAt. A fixed delay between runs begins again at that time, unless it was an edit that kept the delay.
+func (e *entry) rewindAfterRecall(job *jobState, x *store.Execution, recalledAt int64) error {
+	if job.state.NextDue != never { // the edit, or the resume after the pause, has set the right time
 		return nil
 	}
-	if delay := job.definition().FixedDelay; recalled && delay > 0 {
-		if same, err := e.editedWithSameDelay(job, x); err != nil {
+	if delay := job.definition().FixedDelay; delay > 0 {
+		keptDelay, err := e.editKeptSchedule(job, x)
+		if err != nil {
 			return err
-		} else if !same {
-			due = recalledAt + delay // the delay begins again
+		}
+		if !keptDelay {
+			return e.makeDueAgain(job, recalledAt+delay)
 		}
 	}
-	job.state.Exhausted = false // the schedule has a due time again
+	return e.makeDueAgain(job, x.Due)
+}
+
+// makeDueAgain sets the next due time of a job whose schedule may have counted as ended.
+func (e *entry) makeDueAgain(job *jobState, due int64) error {
+	job.state.Exhausted = false
 	return e.setNextDue(job, due)
 }
 
-// keepsNextDue reports whether a job's next due time is still right after its run for deletedDue was deleted
-// unstarted. Creating that run had moved the schedule on, so the caller may have to move it back.
-// byEditOrPause is false if the run was deleted because its node stopped.
-func (job *jobState) keepsNextDue(deletedDue int64, byEditOrPause bool) bool {
-	switch {
-	case job.definition().Schedule == "": // an edit has removed the schedule
-		return true
-	case job.state.NextDue == never: // without the deleted run, nothing would be due
-		return false
-	case byEditOrPause: // the edit, or the resume after the pause, has set the right time
-		return true
-	default:
-		return job.state.NextDue < deletedDue // then the schedule reaches deletedDue again by itself
-	}
-}
-
-// editedWithSameDelay is for a job that waits a fixed delay between runs, when its planned run x is
-// undone. It reports whether the job was edited since x was planned, but kept its schedule. Then the job
-// keeps the due time of x; otherwise the delay begins again. Below feature level 3, every edit restarts it.
-func (e *entry) editedWithSameDelay(job *jobState, x *store.Execution) (bool, error) {
+// editKeptSchedule reports whether the job was edited since the version that x has, and still has the same
+// schedule. Below feature level 3, every edit counts as a change of the schedule.
+func (e *entry) editKeptSchedule(job *jobState, x *store.Execution) (bool, error) {
 	edited := x.Version != job.version()
 	if !edited || e.belowLevel(command.Level3) {
 		return false, nil
