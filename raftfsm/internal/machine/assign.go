@@ -124,7 +124,7 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	x.Wait, x.Node, x.Incarnation, x.Token = store.Wait_WAIT_ASSIGNED, node, sess.Incarnation, e.nextSequence()
 	clearQueuePosition(x)
 	x.Version = job.version()
-	if err := e.setPreviousSuccess(job, exec, x); err != nil { // the handler may ask for it
+	if err := e.setPreviousSuccess(job, x); err != nil { // the handler may ask for it
 		return err
 	}
 	x.Attempts++

@@ -263,11 +263,8 @@ func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution)
 	return e.tx.PutActive(job.id, exec, a)
 }
 
-// removeFromActiveIndex removes x from the index of a job's executions that are active, or that wait in
-// its buffer for the active ones to end.
-//
-// A handler can read its job's previous successful run, so that record is protected (pinned) from the
-// cleanup of old records. x no longer needs the record, and gives up its pin.
+// removeFromActiveIndex removes x from the index of active and buffered executions. Its handler can no longer
+// ask for the job's previous success, so x stops protecting that record from retention.
 func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execution) error {
 	if hasPreviousSuccessKey(x) {
 		if err := e.unpinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {

@@ -18,11 +18,8 @@ const lookBackMax = 1_000
 // noPrevious is lower than every execution key: there is no previous success.
 const noPrevious = "0"
 
-// noteSuccess remembers exec as the job's newest success, unless one with a later due time is known. From
-// feature level 4 on, the handlers of later runs can ask for it.
-//
-// An execution can be bound to one node. So NewestSuccesses has one ledger key for each such node, and one
-// for executions that any node may run. Keys of removed nodes are dropped.
+// noteSuccess remembers exec as the job's newest success, which the handlers of later runs can ask for. A
+// job that runs on every node has one newest success per node, so exec replaces only that of its own node.
 func (e *entry) noteSuccess(job *jobState, exec string) {
 	if e.belowLevel(command.Level4) || !job.exists() {
 		return
@@ -31,7 +28,7 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	kept := make([]string, 0, len(job.state.NewestSuccesses)+1)
 	for _, old := range job.state.NewestSuccesses {
 		node := boundNodeOf(old)
-		sameNode, nodeRemoved := node == boundNode, node != "" && e.m.sessions[node] == nil
+		sameNode, nodeRemoved := node == boundNode, node != anyNode && e.m.sessions[node] == nil
 		switch {
 		case sameNode && old > exec: // keys sort by due time, so the list has a newer success
 			return
@@ -45,52 +42,48 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 	job.state.NewestSuccesses = kept
 }
 
-// setPreviousSuccess prepares for x's handler to ask for the job's newest success that was due before x. It
-// stores that success's ledger key in x.PreviousSuccessUpTo, or noPrevious if there is none. It does so
-// once, so that all attempts get the same answer.
-//
-// A log entry may read only a limited number of records. If they do not include the success, the field
-// says where reading stopped. The node that runs x searches backward from there.
-func (e *entry) setPreviousSuccess(job *jobState, exec string, x *store.Execution) (err error) {
+// setPreviousSuccess stores in x where its handler finds the job's previous successful run. It does so only
+// at the first assignment, so that all attempts get the same answer.
+func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error) {
 	assignedBefore := x.Attempts > 0 || x.PreviousSuccessUpTo != ""
 	if assignedBefore || e.belowLevel(command.Level4) { // older releases do not know the field
 		return nil
 	}
-	if job.state.LastSuccess == 0 {
-		x.PreviousSuccessUpTo = noPrevious
-		return nil
-	}
-	// Ledger keys sort by due time: those below keyAtDue were due before x.
-	keyAtDue := store.KeyFloor(x.Due)
-	// Try the newest success first, to save a search. A job that runs on every node has one per node.
-	for _, newest := range job.state.NewestSuccesses {
-		if boundNodeOf(newest) == x.Target && newest < keyAtDue {
-			x.PreviousSuccessUpTo = newest
-			return nil
-		}
-	}
-	x.PreviousSuccessUpTo, err = e.searchPreviousSuccess(job, x, keyAtDue)
+	x.PreviousSuccessUpTo, err = e.locatePreviousSuccess(job, x)
 	return err
 }
 
-// searchPreviousSuccess looks for the job's previous successful run, which the handler of x may ask for. It
-// reads the job's history backward, below the key before. It returns the key of the first success that it
-// finds, or noPrevious if there is none. One log entry may read only lookBackMax records for this. At that
-// limit it returns the key that it has reached, and the node that runs x searches on from there.
+// locatePreviousSuccess returns the ledger key from which a backward search finds the job's newest success
+// that was due before x, or noPrevious. Usually that is the key of the success itself.
+func (e *entry) locatePreviousSuccess(job *jobState, x *store.Execution) (string, error) {
+	if job.state.LastSuccess == never {
+		return noPrevious, nil
+	}
+	keyAtDue := store.KeyFloor(x.Due) // keys sort by due time, so lower ones were due before x
+	for _, newest := range job.state.NewestSuccesses {
+		if sameNode := boundNodeOf(newest) == x.Target; sameNode && newest < keyAtDue {
+			return newest, nil
+		}
+	}
+	return e.searchPreviousSuccess(job, x, keyAtDue) // for example, x is a backfill of an older due time
+}
+
+// searchPreviousSuccess reads the job's ledger backward, below the key before, and returns the key of the
+// first success, or noPrevious. A log entry may read only lookBackMax records. At that limit it returns
+// the key that it has reached, and the node that runs x searches on from there.
 func (e *entry) searchPreviousSuccess(job *jobState, x *store.Execution, before string) (string, error) {
-	mayReadMore := func() bool { return e.lookedBack < lookBackMax }
-	if !mayReadMore() {
+	if e.lookedBack >= lookBackMax {
 		return before, nil
 	}
-	stoppedAt, found := before, false
+	stoppedAt := noPrevious
 	err := e.tx.ExecutionsBefore(job.id, before, func(exec string, old *store.Execution) (bool, error) {
 		e.lookedBack++
-		stoppedAt, found = exec, IsSuccessOf(old, x.Generation, x.Target)
-		return !found && mayReadMore(), nil
+		if IsSuccessOf(old, x.Generation, x.Target) || e.lookedBack >= lookBackMax {
+			stoppedAt = exec
+			return false, nil
+		}
+		return true, nil
 	})
-	if searchedAll := !found && mayReadMore(); searchedAll {
-		return noPrevious, err
-	}
 	return stoppedAt, err
 }
 
@@ -109,38 +102,29 @@ func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
 	return job.exists() && (e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
-// pinPreviousSuccess keeps retention from removing successKey, the record of the job's previous success,
-// because the handler of exec may ask for it. successPins counts the executions that need the record.
-// The caller then stores successKey in exec's index entry, so a second call does not count exec again.
+// pinPreviousSuccess keeps retention from removing the record successKey, which the handler of exec may ask
+// for as the job's previous success. Call it before writing exec's entry in the active index.
 func (e *entry) pinPreviousSuccess(job *jobState, exec, successKey string) error {
-	if pinned, err := e.hasPinnedSuccess(job, exec); err != nil || pinned {
+	indexed, err := e.tx.ActiveRecord(job.id, exec)
+	if pinnedBefore := indexed.GetPreviousSuccessUpTo() != ""; err != nil || pinnedBefore {
 		return err
 	}
 	e.m.successPins[ledgerKey{job.id, successKey}]++
 	return nil
 }
 
-// unpinPreviousSuccess notes that exec no longer needs the record successKey. Retention may remove that
-// once nothing else needs it.
+// unpinPreviousSuccess notes that exec no longer needs the record successKey, so retention may remove that
+// once nothing else needs it. Call it before deleting exec's entry in the active index.
 func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) error {
-	if pinned, err := e.hasPinnedSuccess(job, exec); err != nil || !pinned {
+	indexed, err := e.tx.ActiveRecord(job.id, exec)
+	if neverPinned := indexed.GetPreviousSuccessUpTo() == ""; err != nil || neverPinned {
 		return err
 	}
-	success := ledgerKey{job.id, successKey}
-	if e.m.successPins[success]--; e.m.successPins[success] == 0 {
-		delete(e.m.successPins, success)
-	}
+	countDown(e.m.successPins, ledgerKey{job.id, successKey})
 	if !e.neededAsPreviousSuccess(job, successKey) {
 		job.revisitInRetention(successKey)
 	}
 	return nil
-}
-
-// hasPinnedSuccess reports whether an execution's entry in the active index names a previous success,
-// which it then protects from retention.
-func (e *entry) hasPinnedSuccess(job *jobState, exec string) (bool, error) {
-	a, err := e.tx.ActiveRecord(job.id, exec)
-	return a.GetPreviousSuccessUpTo() != "", err
 }
 
 // hasPreviousSuccessKey reports whether x has a ledger key at which to look for its job's previous
