@@ -191,6 +191,15 @@ func assignedAttempt(job, exec string, x *store.Execution, reason store.Reason) 
 	return command.Holding{Job: job, Exec: exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token, Reason: reason}
 }
 
+// createEnded adds the record of a run that does not take place. Listeners get the usual two events:
+// created and ended.
+func (e *entry) createEnded(job *jobState, exec string, x *store.Execution, status store.Status, reason store.Reason) error {
+	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
+	job.countNewRecord()
+	e.report(command.ExecutionCreated, job.id, exec, x)
+	return e.writeEnd(job, exec, x, status, reason)
+}
+
 // writeEnd gives an execution its final status and writes it. It also updates what depends on the end:
 // the progress of its backfill, indexes, jobs that follow it, and a fixed delay. The execution must be
 // in no queue and on no node.

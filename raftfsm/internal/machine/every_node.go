@@ -82,11 +82,7 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 	if err != nil || found {
 		return err
 	}
-	// The record begins like every new execution, and writeEnd ends it at once. Both steps are events.
-	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
-	job.countNewRecord()
-	e.report(command.ExecutionCreated, job.id, base, x)
-	return e.writeEnd(job, base, x, status, reason)
+	return e.createEnded(job, base, x, status, reason)
 }
 
 // countOverlapping counts the active executions of a job that a new one would overlap with. boundNode

@@ -1,11 +1,12 @@
 package machine
 
 import (
+	"maps"
+	"slices"
 	"strconv"
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -39,7 +40,7 @@ func (e *entry) queueForFollowers(job *jobState, exec string, x *store.Execution
 	ended := &endedExecution{
 		Job: job.id, Execution: exec, Status: x.Status, Reason: x.Reason, Error: x.Error, Output: x.Output, Truncated: x.Truncated,
 		EndedAt: x.EndedAt, Depth: x.Depth,
-		Sequence: e.applied.Sequence + 1, // provisional, for isFollowed: after the start of every rule
+		Sequence: e.applied.Sequence + 1, // provisional: a rule matches only notices numbered after its creation
 	}
 	notice := &store.FollowNotice{Labels: labels, Parent: ended}
 	if !e.m.followers.isFollowed(notice) {
@@ -62,51 +63,44 @@ func (e *entry) labelsOf(job *jobState) ([]*store.Label, error) {
 	return v.GetDefinition().GetLabels(), err
 }
 
-// notification collects the ends for each follower, so that an entry changes each of them once.
-type notification struct {
-	e               *entry
-	endedRunsByRule map[*followRule][]*endedExecution
-}
+// endsByRule collects the ended executions for each follower, so that an entry changes each of them once.
+type endsByRule map[*followRule][]*endedExecution
 
 // notifyFollowers creates executions for the jobs that run after other jobs (Job.Follow). An execution that
-// ends leaves a notice for them, and each has a rule that says which notices it wants. Notices that
-// are too much work for this log entry wait for the next.
-//
-// An edit or deletion only marks a job's old rule as closed, because earlier notices may still need it.
-// Closed rules are removed once no notice is left.
+// ends leaves a notice for them, and each has a rule that says which notices it wants.
 func (e *entry) notifyFollowers() error {
 	if !e.hasPendingNotices() {
-		return e.removeClosedFollowRules()
+		return nil
 	}
-	t := &notification{e: e, endedRunsByRule: map[*followRule][]*endedExecution{}}
-	if err := t.collect(); err != nil {
+	ends := endsByRule{}
+	if err := e.deliverNotices(ends); err != nil {
 		return err
 	}
-	for _, f := range sortedRules(t.endedRunsByRule) {
-		if err := e.tryRunFollower(f, t.endedRunsByRule[f]); err != nil {
+	for _, rule := range slices.SortedFunc(maps.Keys(ends), compareRules) {
+		if err := e.tryRunFollower(rule, ends[rule]); err != nil {
 			return err
 		}
 	}
-	if e.m.firstPendingNotice != 0 { // the notices that are left may still need closed rules
-		return nil
-	}
-	return e.removeClosedFollowRules()
+	return nil
 }
 
 // hasPendingNotices reports whether a notice of an ended execution, from this log entry or an earlier one,
 // has yet to reach the jobs that run after it.
-func (e *entry) hasPendingNotices() bool { return e.m.firstPendingNotice != 0 || len(e.newNotices) > 0 }
+func (e *entry) hasPendingNotices() bool { return e.hasStoredNotices() || len(e.newNotices) > 0 }
 
-// collect works out which jobs must run because another job's execution has ended (Job.Follow). Each such
-// end is queued as a notice. It handles the notices oldest first: those stored by earlier log entries,
-// then the new ones. If this log entry reaches its work limit, the rest are stored for the next.
-func (t *notification) collect() error {
-	e := t.e
+// hasStoredNotices reports whether a log entry has reached its work limit, and left notices of ended
+// executions in the store for a later one.
+func (e *entry) hasStoredNotices() bool { return e.m.firstPendingNotice != 0 }
+
+// deliverNotices fills ends from the notices of ended executions, for the jobs that run after them
+// (Job.Follow). Notices that earlier log entries have stored come first, then the new ones. At this
+// entry's work limit, the rest is stored for the next.
+func (e *entry) deliverNotices(ends endsByRule) error {
 	var delivered []uint64                // sequence numbers of stored notices
 	var undelivered []*store.FollowNotice // left to the next entry
-	if e.m.firstPendingNotice != 0 {      // earlier entries have left notices
+	if e.hasStoredNotices() {
 		err := e.tx.FollowNotices(e.m.firstPendingNotice, func(notice *store.FollowNotice) (bool, error) {
-			if !t.collectFollowersOf(notice) {
+			if !e.deliverNotice(notice, ends) {
 				undelivered = append(undelivered, notice)
 				return false, nil
 			}
@@ -118,7 +112,7 @@ func (t *notification) collect() error {
 		}
 	}
 	for _, notice := range e.newNotices {
-		if len(undelivered) > 0 || !t.collectFollowersOf(notice) { // none may overtake an earlier one
+		if len(undelivered) > 0 || !e.deliverNotice(notice, ends) { // none may overtake an earlier one
 			undelivered = append(undelivered, notice)
 		}
 	}
@@ -150,42 +144,33 @@ func (e *entry) savePendingNotices(delivered []uint64, undelivered []*store.Foll
 	return nil
 }
 
-// collectFollowersOf adds an ended execution to the list of each job that runs after it (a follower). If
-// the log entry reaches its limit first, it returns false, and notice.LastNotified says where to continue.
-func (t *notification) collectFollowersOf(notice *store.FollowNotice) (complete bool) {
-	if t.atLimit() {
+// deliverNotice adds an ended execution to ends, for each job that runs after it (Job.Follow). If the log
+// entry reaches its work limit first, it returns false, and notice.LastNotified says where to continue.
+func (e *entry) deliverNotice(notice *store.FollowNotice, ends endsByRule) (complete bool) {
+	if e.atFollowLimit() {
 		return false
 	}
-	t.e.followSteps++ // counts against the limit, even if no follower is left
+	e.followSteps++ // counts against the limit, even if no follower is left
 	ended := notice.Parent
 	size := proto.Size(ended)
-	return t.e.m.followers.eachUnnotified(notice, func(f *followRule) bool {
-		if t.atLimit() {
+	return e.m.followers.eachUnnotified(notice, func(rule *followRule) bool {
+		if e.atFollowLimit() {
 			return false
 		}
-		t.countAgainstLimits(f, size)
-		t.endedRunsByRule[f] = append(t.endedRunsByRule[f], ended)
-		notice.LastNotified = f.job
+		e.followSteps++
+		e.notifiedBytes += size
+		if len(ends[rule]) == 0 || rule.Follow.GetEach() { // without Each, further ends share the first one's run
+			e.changedExecutions++
+		}
+		ends[rule] = append(ends[rule], ended)
+		notice.LastNotified = rule.job
 		return true
 	})
 }
 
-// countAgainstLimits counts one notification toward the limits on how much work one log entry may do.
-// The notification tells a job that runs after others, by rule f, that one of their executions has ended.
-// size is the number of bytes that describe the ended execution.
-func (t *notification) countAgainstLimits(f *followRule, size int) {
-	isFirstEnd, runsForEachEnd := t.endedRunsByRule[f] == nil, f.Follow.GetEach()
-	if isFirstEnd || runsForEachEnd {
-		t.e.changedExecutions++ // a new execution; otherwise this end shares that of the first
-	}
-	t.e.followSteps++
-	t.e.notifiedBytes += size
-}
-
-// atLimit reports whether the entry must leave further followers to the next one. Half of what an
-// entry may change is for queued executions.
-func (t *notification) atLimit() bool {
-	e := t.e
+// atFollowLimit reports whether this log entry must leave further notifications (Job.Follow) to the next.
+// They may use only half of its budget, so that queued executions can still start.
+func (e *entry) atFollowLimit() bool {
 	return e.followSteps >= followStepsMax || e.notifiedBytes >= notifiedBytesMax || e.changedExecutions >= workMax/2 || e.workBytes >= workBytesMax/2
 }
 
@@ -219,7 +204,7 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 	for _, ended := range endedRuns {
 		if ended.Depth < store.DepthMax { // the limit stops jobs that follow each other in a cycle
 			withinDepth = append(withinDepth, ended)
-		} else if err := e.recordSkippedFollow(job, []*endedExecution{ended}, store.Reason_REASON_DEPTH); err != nil {
+		} else if err := e.skipTooDeep(job, ended); err != nil {
 			return err
 		}
 	}
@@ -235,40 +220,33 @@ func (e *entry) runFollower(f *followRule, endedRuns []*endedExecution) error {
 }
 
 // countEndsDuringPause records that a paused job does not run after these executions of other jobs (its
-// parents, see Job.Follow). One skipped record for the whole pause counts them.
+// parents, see Job.Follow). One skipped record for the whole pause (SkippedFollowRun) counts them.
 func (e *entry) countEndsDuringPause(job *jobState, endedRuns []*endedExecution) error {
-	var x *store.Execution
-	if job.state.SkippedFollowRun != "" { // the key of that record
-		var err error
-		if x, err = e.tx.Execution(job.id, job.state.SkippedFollowRun); err != nil {
+	count := uint64(len(endedRuns))
+	if exec := job.state.SkippedFollowRun; exec != "" {
+		x, err := e.tx.Execution(job.id, exec)
+		if err != nil {
 			return err
 		}
+		if x != nil { // retention may have removed it
+			x.ParentCount, x.EndedAt = x.ParentCount+count, e.now
+			e.reportRunsNotMade(job.id, exec, x, count)
+			return e.tx.PutExecution(job.id, exec, x)
+		}
 	}
-	if x == nil {
-		job.state.SkippedFollowRun = followKey(endedRuns[0])
-		return e.recordSkippedFollow(job, endedRuns, store.Reason_REASON_PAUSED)
-	}
-	x.ParentCount, x.EndedAt = x.ParentCount+uint64(len(endedRuns)), e.now
-	e.reportRunsNotMade(job.id, job.state.SkippedFollowRun, x, uint64(len(endedRuns)))
-	return e.tx.PutExecution(job.id, job.state.SkippedFollowRun, x)
+	exec, x := followKey(endedRuns[0]), e.newFollowing(job, endedRuns[0])
+	job.state.SkippedFollowRun, x.ParentCount = exec, count
+	return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_PAUSED)
 }
 
-// recordSkippedFollow is for a job that should run after executions of other jobs (Job.Follow), but must
-// not: it is paused, or the chain of jobs that start each other is too long. The job gets one skipped
-// record. endedRuns are the executions that would have started it, called its parents. For a pause, the
-// record has only their number, which grows while the pause lasts. Otherwise the parents are stored too.
-func (e *entry) recordSkippedFollow(job *jobState, endedRuns []*endedExecution, reason store.Reason) error {
-	exec, x := followKey(endedRuns[0]), e.newFollowing(job, endedRuns[0])
-	// x is pending only until writeEnd below. Listeners get two events, as usual: created and ended.
-	x.Status, x.Version, x.CreatedAt = store.Status_STATUS_PENDING, job.version(), e.now
-	if reason == store.Reason_REASON_PAUSED {
-		x.ParentCount = uint64(len(endedRuns))
-	} else if err := e.addParents(job, exec, x, endedRuns); err != nil {
+// skipTooDeep records that a job does not run after an ended execution (Job.Follow), because the chain of
+// jobs that have started each other is too long.
+func (e *entry) skipTooDeep(job *jobState, ended *endedExecution) error {
+	exec, x := followKey(ended), e.newFollowing(job, ended)
+	if err := e.addParents(job, exec, x, []*endedExecution{ended}); err != nil {
 		return err
 	}
-	job.countNewRecord()
-	e.report(command.ExecutionCreated, job.id, exec, x)
-	return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, reason)
+	return e.createEnded(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_DEPTH)
 }
 
 // followOnce handles a job that runs after other jobs (Job.Follow), when some of their executions have

@@ -2,7 +2,6 @@ package machine
 
 import (
 	"cmp"
-	"maps"
 	"slices"
 	"sort"
 
@@ -212,11 +211,6 @@ func (d *derived) readFollowRules(r records) error {
 	})
 }
 
-// sortedRules returns the keys of a map in order.
-func sortedRules[V any](m map[*followRule]V) []*followRule {
-	return slices.SortedFunc(maps.Keys(m), compareRules)
-}
-
 // updateFollowRule records after which other jobs a job runs from now on (Job.Follow). It is called when
 // the job is created or edited.
 func (e *entry) updateFollowRule(job *jobState) error {
@@ -236,32 +230,27 @@ func (e *entry) updateFollowRule(job *jobState) error {
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
-// stopFollowing ends the rule by which a job runs after other jobs (Job.Follow), if it has one.
+// stopFollowing ends the rule by which a job runs after other jobs (Job.Follow), if it has one. If notices
+// of ended executions have yet to be delivered, the rule is kept for those only (closed).
 func (e *entry) stopFollowing(job *jobState) error {
-	if rule := e.m.followers.current[job.id]; rule != nil {
-		return e.closeFollowRule(rule)
+	rule := e.m.followers.current[job.id]
+	if rule == nil {
+		return nil
 	}
-	return nil
-}
-
-// closeFollowRule turns off a rule that a job runs after other jobs (Job.Follow). When an execution of those
-// ends, the job learns of it through a numbered notice, which may be delivered later. If notices still wait,
-// the rule stays stored, but applies only to executions that have ended by now.
-func (e *entry) closeFollowRule(rule *followRule) error {
 	until := e.applied.Sequence // later notices get higher sequence numbers
-	neverApplied := until == rule.since
-	if neverApplied || !e.hasPendingNotices() {
+	if neverApplied := until == rule.since; neverApplied || !e.hasPendingNotices() {
 		return e.deleteFollowRule(rule)
 	}
 	e.m.followers.close(rule, until)
 	return e.tx.PutFollower(rule.job, rule.since, rule.Follower)
 }
 
-// removeClosedFollowRules deletes outdated rules about which job runs after which (Job.Follow), as many as
-// one log entry may. Editing or deleting a job only closes its rule, because the rule still applies to
-// executions that ended earlier. So call this only when the followers of all ended executions are
-// notified.
+// removeClosedFollowRules deletes the Job.Follow rules that an edit or deletion of their job has ended
+// (closed), as many as one log entry may.
 func (e *entry) removeClosedFollowRules() error {
+	if e.hasStoredNotices() { // of ended executions, to which a closed rule may still apply
+		return nil
+	}
 	for len(e.m.followers.closed) > 0 {
 		if e.followSteps >= followStepsMax {
 			e.continueInNextEntry()

@@ -342,6 +342,9 @@ func (e *entry) endEntry() error {
 		if err := e.notifyFollowers(); err != nil {
 			return err
 		}
+		if err := e.removeClosedFollowRules(); err != nil {
+			return err
+		}
 		if err := e.startQueued(); err != nil {
 			return err
 		}
