@@ -328,20 +328,22 @@ func (e *entry) addParents(job *jobState, exec string, x *store.Execution, ended
 // parentsPerExecution is how many records of parents a Prune may remove per execution, on average.
 const parentsPerExecution = 2
 
-// removeParents removes the records of which executions of other jobs caused x (its parents), before
-// retention removes x itself. They are numbered from 1. budget is how many may still be removed.
-func (e *entry) removeParents(job *jobState, exec string, x *store.Execution, budget *int) (allRemoved bool, err error) {
+// storedParents returns how many records x has of its parents: the executions that caused it (Job.Follow).
+func storedParents(x *store.Execution) uint64 {
 	if x.Reason == store.Reason_REASON_PAUSED { // during a pause, parents are counted but not stored
-		return true, nil
+		return 0
 	}
-	for ; x.ParentCount > 0; x.ParentCount-- {
-		if *budget == 0 { // save the lower count, so that the next command continues there
-			return false, e.tx.PutExecution(job.id, exec, x)
+	return x.ParentCount
+}
+
+// removeParents removes the last n records of the runs that caused an execution (its parents). They are
+// numbered from 1 to ParentCount. The caller saves or removes the execution.
+func (e *entry) removeParents(job *jobState, one ledgerRecord, n uint64) error {
+	for range n {
+		if err := e.tx.DeleteParent(job.id, one.exec, one.x.ParentCount); err != nil {
+			return err
 		}
-		*budget--
-		if err := e.tx.DeleteParent(job.id, exec, x.ParentCount); err != nil {
-			return false, err
-		}
+		one.x.ParentCount--
 	}
-	return true, nil
+	return nil
 }

@@ -9,10 +9,8 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// prune removes the part of a job's history that is beyond the retention limits: records of executions (the
-// ledger), versions of the definition, and audit records (who changed the job). One command may remove only
-// so much; the result then asks the planner for another. A deleted job is itself removed once its deletion
-// is older than the age limit (c.Before) and its history is empty.
+// prune removes a job's old records of executions, and old versions of its definition. One command may
+// remove only so much; the result then asks the planner for another.
 func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	job, err := e.loadJob(c.Job)
 	if err != nil {
@@ -21,11 +19,7 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if job.record == nil {
 		return notFound("job", c.Job), nil
 	}
-	limit := command.MaxRecordsPerCommand
-	if c.Limit > 0 {
-		limit = min(limit, int(c.Limit))
-	}
-	found, err := e.selectForRemoval(job, c, limit)
+	found, err := e.selectForRemoval(job, c)
 	if err != nil {
 		return nil, err
 	}
@@ -33,36 +27,50 @@ func (e *entry) prune(c *command.Prune) (*command.Result, error) {
 	if err != nil {
 		return nil, err
 	}
-	// An execution that runs of other jobs have caused (Job.Follow) has a record for each of them, its
-	// parents. Those records are removed with it, and have a limit of their own.
-	rest, err := e.removeSelected(job, found.selected, parentsPerExecution*limit)
+	rest, err := e.removeSelected(job, c, found.selected)
 	if err != nil {
 		return nil, err
 	}
 	if len(rest) > 0 {
 		return e.leaveToNextPrune(job, rest)
 	}
-	deletedLongAgo := job.deletedBefore(c.Before)
-	auditRemoved, auditLeft, err := e.pruneAuditRecords(job.id, func(change *store.JobChange) bool {
-		return deletedLongAgo || auditRecordExpired(job, c, change)
-	}, limit)
-	if err != nil {
-		return nil, err
+	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0}
+	if found.stoppedEarly || moreVersions {
+		res.Count = pruneAgain
 	}
-	res := &command.Result{Count: uint64(len(found.selected)), Changed: len(found.selected) > 0 || auditRemoved > 0}
-	if hitLimit := found.stoppedEarly || moreVersions || auditRemoved == limit; hitLimit {
-		askForAnotherPrune(res)
-	}
-	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && !auditLeft
-	if deletedLongAgo && historyEmpty {
-		return res, e.removeJob(job)
-	}
-	return res, e.saveJob(job)
+	return res, e.finishPrune(job, c, res)
 }
 
-// askForAnotherPrune has the planner repeat a Prune command, which it does after the highest possible
-// Count.
-func askForAnotherPrune(res *command.Result) { res.Count = command.MaxRecordsPerCommand }
+// finishPrune removes old records of who changed a job (audit records), notes that in res, and saves the
+// job. A job that was deleted before the age limit is removed instead, once its history is empty.
+func (e *entry) finishPrune(job *jobState, c *command.Prune, res *command.Result) error {
+	deletedLongAgo := job.deletedBefore(c.Before)
+	isOld := func(change *store.JobChange) bool { return deletedLongAgo || auditRecordExpired(job, c, change) }
+	removed, anyLeft, err := e.pruneAuditRecords(job.id, isOld, pruneLimit(c))
+	if err != nil {
+		return err
+	}
+	res.Changed = res.Changed || removed > 0
+	if removed == pruneLimit(c) {
+		res.Count = pruneAgain
+	}
+	historyEmpty := job.ledgerSize() == 0 && job.state.Active == 0 && !anyLeft
+	if deletedLongAgo && historyEmpty {
+		return e.removeJob(job)
+	}
+	return e.saveJob(job)
+}
+
+// pruneLimit returns how many records of executions, and how many audit records, a Prune may remove.
+func pruneLimit(c *command.Prune) int {
+	if c.Limit > 0 {
+		return min(int(c.Limit), command.MaxRecordsPerCommand)
+	}
+	return command.MaxRecordsPerCommand
+}
+
+// pruneAgain is the Result.Count after which the planner repeats a Prune command: the highest possible.
+const pruneAgain = command.MaxRecordsPerCommand
 
 // auditRecordExpired reports whether a record of who changed a job is past the age limit (c.Before). Without
 // such a limit, it expires with the version of the definition that it refers to.
@@ -71,23 +79,23 @@ func auditRecordExpired(job *jobState, c *command.Prune, change *store.JobChange
 	return change.At < c.Before || versionRemoved
 }
 
-// removeSelected removes executions from the ledger, each with the records that belong to it. These are
-// its attachments (payload, checkpoint, logs), and a record of each parent: an execution that caused
-// it (Job.Follow). Both have a budget, so that the command fits into one transaction. When one is used
-// up, rest is left to the next command.
-func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, parentBudget int) (rest []ledgerRecord, err error) {
-	attachmentBudget := attachmentsMax
+// removeSelected removes executions, each with its attachments (payload, checkpoint, logs) and the records
+// of its parents (the runs that caused it, see Job.Follow). Both have a budget, so that the command fits
+// into one transaction. When one is used up, rest is left to the next command.
+func (e *entry) removeSelected(job *jobState, c *command.Prune, selected []ledgerRecord) (rest []ledgerRecord, err error) {
+	attachmentBudget, parentBudget := attachmentsMax, uint64(parentsPerExecution*pruneLimit(c))
 	for i, one := range selected {
 		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
 			return selected[i:], nil
 		}
-		parentsGone, err := e.removeParents(job, one.exec, one.x, &parentBudget)
-		if err != nil {
+		parents := storedParents(one.x)
+		if err := e.removeParents(job, one, min(parents, parentBudget)); err != nil {
 			return nil, err
 		}
-		if !parentsGone {
-			return selected[i:], nil
+		if parents > parentBudget {
+			return selected[i:], e.tx.PutExecution(job.id, one.exec, one.x) // saves how many parents are left
 		}
+		parentBudget -= parents
 		if err := e.removeRecord(job, one); err != nil {
 			return nil, err
 		}
@@ -95,18 +103,15 @@ func (e *entry) removeSelected(job *jobState, selected []ledgerRecord, parentBud
 	return nil, nil
 }
 
-// leaveToNextPrune ends a Prune command, which removes old records, when it has reached its limit of work.
-// rest holds the records that it has selected but not removed. The result asks the planner for another
-// Prune. That one scans from a saved position, which is moved back here so that it finds rest again.
+// leaveToNextPrune ends a Prune command that has selected more records than it could remove. It asks the
+// planner for another, and makes sure that its scan finds the rest again.
 func (e *entry) leaveToNextPrune(job *jobState, rest []ledgerRecord) (*command.Result, error) {
 	for _, one := range rest {
 		if !one.x.InEndedTriggers { // those are found by their own index, not by the scan of the ledger
 			job.revisitInRetention(one.exec)
 		}
 	}
-	res := &command.Result{Changed: true}
-	askForAnotherPrune(res)
-	return res, e.saveJob(job)
+	return &command.Result{Changed: true, Count: pruneAgain}, e.saveJob(job)
 }
 
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
@@ -175,11 +180,9 @@ func (e *entry) removeJob(job *jobState) error {
 // time or an idempotency key of their own are in an index by their end. A key lasts as long as
 // Retention.Age says, and its record with it, however many newer ones there are.
 
-// indexForRetention makes sure that retention, which removes old records, finds an execution that has ended.
-//
-// Retention scans the job's records by due time. That order does not suit two kinds of triggers. One with
-// a start time may end months after the call, which is its due time. One with an idempotency key must stay
-// until the age limit, however many newer records exist. Both go into an index sorted by end time.
+// indexForRetention makes sure that retention, which scans old records by due time, finds an execution that
+// has ended. Two kinds of triggers go into an index by end time instead. One with a start time may end
+// months after its creation, and one with an idempotency key must stay until the age limit.
 func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
 	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
 		return nil
@@ -189,9 +192,9 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 		return nil
 	}
 	x.InEndedTriggers = true
-	counter := job.endedTriggerCounter(x)
-	*counter++
-	return e.tx.PutEndedTrigger(job.id, store.EndedTriggerKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	kind := store.EndedTriggerKindOf(x)
+	*job.endedTriggerCounter(kind)++
+	return e.tx.PutEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
 // unindexEndedTrigger removes a trigger from the index of ended triggers, if it is there.
@@ -200,14 +203,15 @@ func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Executi
 		return nil
 	}
 	x.InEndedTriggers = false
-	*job.endedTriggerCounter(x)--
-	return e.tx.DeleteEndedTrigger(job.id, store.EndedTriggerKindOf(x), store.TriggerEntry{At: x.EndedAt, Exec: exec})
+	kind := store.EndedTriggerKindOf(x)
+	*job.endedTriggerCounter(kind)--
+	return e.tx.DeleteEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
-// endedTriggerCounter returns the job's counter for ended triggers like this one: those with an
+// endedTriggerCounter returns the job's counter for ended triggers of a kind: those with an
 // idempotency key, or those with only a time of their own.
-func (job *jobState) endedTriggerCounter(x *store.Execution) *uint64 {
-	if store.EndedTriggerKindOf(x) == store.KeyedTrigger {
+func (job *jobState) endedTriggerCounter(kind store.EndedTriggerKind) *uint64 {
+	if kind == store.KeyedTrigger {
 		return &job.state.EndedKeyedTriggers
 	}
 	return &job.state.EndedTimedTriggers
@@ -230,17 +234,18 @@ const (
 
 // pruning lists the records that a Prune command removes.
 type pruning struct {
-	before       int64
+	endedBefore  int64  // the age limit; 0 if there is none
 	excess       uint64 // how many records are too many, whatever their age
-	limit        int
+	maxSelected  int
 	triggers     []store.TriggerEntry // ended triggers that are still to be looked at, oldest end first
 	selected     []ledgerRecord
 	stoppedEarly bool // there are records that the command has not looked at
 }
 
-// shouldRemove reports whether a record is old enough or one too many.
-func (p *pruning) shouldRemove(end int64) bool {
-	return len(p.selected) < p.limit && (p.before > 0 && end < p.before || p.excess > 0)
+// shouldRemove reports whether a record is too old or one too many, and the command may select another.
+func (p *pruning) shouldRemove(endedAt int64) bool {
+	tooOld := p.endedBefore > 0 && endedAt < p.endedBefore
+	return (tooOld || p.excess > 0) && len(p.selected) < p.maxSelected
 }
 
 // take selects a record for removal.
@@ -249,18 +254,19 @@ func (p *pruning) take(exec string, x *store.Execution) {
 	p.excess -= min(p.excess, 1)
 }
 
-// selectForRemoval selects up to limit ended records of a job: those that ended before c.Before, and
-// the oldest beyond the number c.Keep. A value of 0 turns that rule off.
-//
-// Ended triggers with an idempotency key (keyed) or a start time are found through indexes of their own.
-// If there is an age limit, only that limit removes the keyed ones.
-func (e *entry) selectForRemoval(job *jobState, c *command.Prune, limit int) (*pruning, error) {
-	p := &pruning{before: c.Before, limit: limit}
-	if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
-		return nil, err
+// selectForRemoval selects the records of a job that ended before c.Before, and the oldest ended ones beyond
+// the number c.Keep. A value of 0 turns that rule off.
+func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, err error) {
+	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c)}
+	byAgeOrNumber := []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger}
+	if c.Before != 0 { // a trigger with an idempotency key then stays until that age, however many there are
+		byAgeOrNumber = []store.EndedTriggerKind{store.TimedTrigger}
+		if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
+			return nil, err
+		}
 	}
 	p.excess = job.recordsOverLimit(c)
-	if err := e.loadTriggerCandidates(job, p); err != nil {
+	if p.triggers, err = e.oldestEndedTriggers(job, p.maxSelected, p.shouldRemove, byAgeOrNumber...); err != nil {
 		return nil, err
 	}
 	return p, e.selectOldest(job, p)
@@ -279,31 +285,24 @@ func (job *jobState) recordsOverLimit(c *command.Prune) uint64 {
 	return minus(ended, c.Keep)
 }
 
-// selectExpiredKeyedTriggers selects for removal the triggers with an idempotency key that ended before the age
-// limit.
+// selectExpiredKeyedTriggers selects for removal the triggers with an idempotency key that ended before the
+// age limit.
 func (e *entry) selectExpiredKeyedTriggers(job *jobState, p *pruning) error {
-	if job.state.EndedKeyedTriggers == 0 || p.before == 0 { // no such triggers, or no age limit
-		return nil
+	tooOld := func(endedAt int64) bool { return endedAt < p.endedBefore }
+	expired, err := e.oldestEndedTriggers(job, p.maxSelected, tooOld, store.KeyedTrigger)
+	if err != nil {
+		return err
 	}
-	var old []string
-	err := e.tx.EndedTriggers(job.id, store.KeyedTrigger, func(t store.TriggerEntry) (bool, error) { // oldest end first
-		if t.At >= p.before || len(old) == p.limit {
-			return false, nil
-		}
-		old = append(old, t.Exec)
-		return true, nil
-	})
-	for _, exec := range old {
-		if err == nil {
-			err = e.selectEndedTrigger(job, p, exec)
+	for _, t := range expired {
+		if err := e.selectEndedTrigger(job, p, t.Exec); err != nil {
+			return err
 		}
 	}
-	return err
+	return nil
 }
 
-// selectEndedTrigger selects a triggered execution that has ended for removal, by adding it to p. There is
-// one exception: a handler can ask for its job's previous successful run, so a record that may be the
-// answer stays.
+// selectEndedTrigger selects an ended trigger for removal, unless a handler may still ask for it as the
+// job's previous successful run.
 func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
 	x, err := e.tx.Execution(job.id, exec)
 	if err != nil || x == nil {
@@ -315,57 +314,39 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 	}
 	// The record stays, but the age limit still applies to its idempotency key. Otherwise new triggers
 	// with that key would keep being ignored as duplicates.
-	if hasAgeLimit := p.before > 0; hasAgeLimit {
+	if hasAgeLimit := p.endedBefore > 0; hasAgeLimit {
 		return e.removeTriggerKey(job, ledgerRecord{exec, x})
 	}
 	return nil
 }
 
-// loadTriggerCandidates fills p.triggers with the ended triggers that retention may remove, oldest end first.
-// It includes those with an idempotency key only if there is no age limit: otherwise selectExpiredKeyedTriggers
-// selects them.
-func (e *entry) loadTriggerCandidates(job *jobState, p *pruning) error {
-	kinds := make([]store.EndedTriggerKind, 0, 2) // each has an index of its own
-	if noAgeLimit := p.before == 0; noAgeLimit && job.state.EndedKeyedTriggers > 0 {
-		kinds = append(kinds, store.KeyedTrigger)
-	}
-	if job.state.EndedTimedTriggers > 0 {
-		kinds = append(kinds, store.TimedTrigger)
-	}
+// oldestEndedTriggers lists a job's ended triggers of some kinds, oldest end first. It reads the index of
+// each kind until want returns false, and takes at most limit from it.
+func (e *entry) oldestEndedTriggers(job *jobState, limit int, want func(endedAt int64) bool, kinds ...store.EndedTriggerKind) (out []store.TriggerEntry, err error) {
 	for _, kind := range kinds {
-		n := 0
+		if *job.endedTriggerCounter(kind) == 0 {
+			continue
+		}
+		read := 0
 		err := e.tx.EndedTriggers(job.id, kind, func(t store.TriggerEntry) (bool, error) {
-			if n++; n > p.limit || !p.shouldRemove(t.At) {
+			if read++; read > limit || !want(t.At) {
 				return false, nil
 			}
-			p.triggers = append(p.triggers, t)
+			out = append(out, t)
 			return true, nil
 		})
 		if err != nil {
-			return err
+			return nil, err
 		}
 	}
-	slices.SortStableFunc(p.triggers, func(a, b store.TriggerEntry) int { return cmp.Compare(a.At, b.At) })
-	return nil
+	slices.SortStableFunc(out, func(a, b store.TriggerEntry) int { return cmp.Compare(a.At, b.At) })
+	return out, nil
 }
 
-// selectOldest adds a job's oldest execution records to p for removal, as long as they are too old or too
-// many. Ended triggers with an idempotency key or a start time are listed separately (p.triggers). The
-// scan skips them, and takes them from that list in the order of their end.
-//
-// The scan also skips records that must stay. After many skips it saves its position (PruneFrom), so that
-// the next Prune command need not read them again. At skipsBeforeStop it leaves the rest to that command.
-func (e *entry) selectOldest(job *jobState, p *pruning) error {
-	canResume := e.usesLevel(command.Level4) // older releases in the cluster always scan in one go
-	skipped, lastSeen := 0, ""
-	err := e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
-		lastSeen = exec
-		mustKeep := isUnfinished(x) || e.neededAsPreviousSuccess(job, exec)
-		if mustKeep || x.InEndedTriggers {
-			skipped++
-			p.stoppedEarly = canResume && skipped >= skipsBeforeStop
-			return !p.stoppedEarly, nil
-		}
+// selectOldest selects a job's oldest records for removal, as long as they are too old or too many. It
+// merges two lists by end time: the ledger, and the triggers that have an index of their own (p.triggers).
+func (e *entry) selectOldest(job *jobState, p *pruning) (err error) {
+	p.stoppedEarly, err = e.eachRemovable(job, func(exec string, x *store.Execution) (bool, error) {
 		if err := e.selectTriggersEndedBy(job, p, x.EndedAt); err != nil {
 			return false, err
 		}
@@ -375,16 +356,32 @@ func (e *entry) selectOldest(job *jobState, p *pruning) error {
 		p.take(exec, x)
 		return true, nil
 	})
-	if err != nil {
+	if err != nil || p.stoppedEarly {
 		return err
 	}
-	if canResume && skipped >= skipsBeforeSavingPosition {
+	return e.selectTriggersEndedBy(job, p, math.MaxInt64)
+}
+
+// eachRemovable calls fn with the records that retention may remove from a job's ledger, oldest first, until
+// fn returns false. After skipping many others, it saves its position so that the next scan need not read
+// them again. After very many, it stops early.
+func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execution) (bool, error)) (stoppedEarly bool, err error) {
+	canResume := e.usesLevel(command.Level4) // older releases in the cluster always scan in one go
+	skipped, lastSeen := 0, ""
+	err = e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
+		lastSeen = exec
+		mustKeep := isUnfinished(x) || e.neededAsPreviousSuccess(job, exec)
+		if mustKeep || x.InEndedTriggers { // retention finds those triggers through their own index
+			skipped++
+			stoppedEarly = canResume && skipped >= skipsBeforeStop
+			return !stoppedEarly, nil
+		}
+		return fn(exec, x)
+	})
+	if err == nil && canResume && skipped >= skipsBeforeSavingPosition {
 		job.state.PruneFrom = lastSeen
 	}
-	if p.stoppedEarly {
-		return nil
-	}
-	return e.selectTriggersEndedBy(job, p, math.MaxInt64)
+	return stoppedEarly, err
 }
 
 // selectTriggersEndedBy takes the triggers that ended up to a time from p.triggers, oldest first, and

@@ -32,11 +32,12 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 }
 
 // selectOldVersions lists versions of a job that were replaced before c.ReplacedBefore, except the newest
-// c.KeepVersions and those in used. resumeAt is the version at which the next scan begins.
+// c.KeepVersions and those in used. Version 3 was replaced when version 4 was written, so the scan decides
+// on each when it reads the next. resumeAt is the first version that it has not decided on.
 func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint64]bool) (old []uint64, resumeAt uint64, err error) {
 	lastRemovable := job.version() - c.KeepVersions
 	resumeAt = job.state.PruneVersionsFrom
-	previous := uint64(0) // each version is judged at its successor, which says when it was replaced
+	previous := uint64(0)
 	err = e.tx.Versions(job.id, resumeAt, func(n uint64, successor *store.Version) (bool, error) {
 		if previous != 0 {
 			if replacedAt := successor.At; replacedAt >= c.ReplacedBefore {
@@ -52,9 +53,8 @@ func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint
 	return old, resumeAt, err
 }
 
-// usedVersions returns the versions of a job's definition that retention must keep for its executions.
-// Those are the versions that they use now or used in earlier attempts. It checks the active executions,
-// and those that wait in the job's buffer for another one to end.
+// usedVersions returns the versions of a job's definition that its active and buffered executions use, or
+// used in earlier attempts. Retention must keep them.
 func (e *entry) usedVersions(job *jobState) (map[uint64]bool, error) {
 	used := map[uint64]bool{}
 	err := e.eachActiveOrBuffered(job, math.MaxInt, func(_ string, x *store.Execution) bool {
