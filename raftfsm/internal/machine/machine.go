@@ -212,8 +212,6 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.pause(b.Pause)
 	case *command.Command_Resume:
 		return e.resume(b.Resume)
-	case *command.Command_CheckRate:
-		return e.checkRate(b.CheckRate)
 	case *command.Command_SkipRun:
 		return e.skipRun(b.SkipRun)
 	case *command.Command_Fire:
@@ -230,10 +228,6 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.finish(b.Finish)
 	case *command.Command_HandBack:
 		return e.handBack(b.HandBack)
-	case *command.Command_Open:
-		return e.openSession(b.Open)
-	case *command.Command_Resolve:
-		return e.recoverNode(b.Resolve)
 	case *command.Command_Ready:
 		return e.ready(b.Ready)
 	case *command.Command_Prune:
@@ -242,12 +236,24 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.reportProgress(b.ReportProgress)
 	case *command.Command_Checkpoint:
 		return e.saveCheckpoint(b.Checkpoint)
-	case *command.Command_PruneEvents:
-		return e.pruneEvents(b.PruneEvents)
-	case *command.Command_IndexFailures:
-		return e.indexFailures(b.IndexFailures)
 	case *command.Command_Redrive:
 		return e.redrive(b.Redrive)
+	case *command.Command_StartTriggers:
+		return e.startTriggers(b.StartTriggers)
+	case *command.Command_MoveTrigger:
+		return e.moveTrigger(b.MoveTrigger)
+	default:
+		return e.applyClusterWide(c)
+	}
+}
+
+// applyClusterWide carries out the commands that are not about one job.
+func (e *entry) applyClusterWide(c *command.Command) (*command.Result, error) {
+	switch b := c.Body.(type) {
+	case *command.Command_Open:
+		return e.openSession(b.Open)
+	case *command.Command_Resolve:
+		return e.recoverNode(b.Resolve)
 	case *command.Command_Expire:
 		return e.expireSession(b.Expire)
 	case *command.Command_Forget:
@@ -264,10 +270,12 @@ func (e *entry) apply(c *command.Command) (*command.Result, error) {
 		return e.loadPart(b.Load)
 	case *command.Command_Unload:
 		return e.unload(b.Unload)
-	case *command.Command_StartTriggers:
-		return e.startTriggers(b.StartTriggers)
-	case *command.Command_MoveTrigger:
-		return e.moveTrigger(b.MoveTrigger)
+	case *command.Command_CheckRate:
+		return e.checkRate(b.CheckRate)
+	case *command.Command_PruneEvents:
+		return e.pruneEvents(b.PruneEvents)
+	case *command.Command_IndexFailures:
+		return e.indexFailures(b.IndexFailures)
 	case *command.Command_Barrier:
 		return &command.Result{}, nil
 	default:
