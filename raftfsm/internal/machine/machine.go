@@ -174,33 +174,6 @@ func (e *entry) tryReserveBudget(x *store.Execution) bool {
 	return true
 }
 
-// execute carries out a command or rejects it, unless it was answered before. An error stops
-// the node: it means that the state cannot be trusted, never that the request was wrong.
-func (e *entry) execute(c *command.Command) (*command.Result, error) {
-	if first, err := e.firstAnswer(c); first != nil || err != nil {
-		return first, err
-	}
-	return e.carryOutOrReject(c)
-}
-
-// carryOut applies a command, unless a restore blocks it. It keeps the answer, so that a retry of the
-// command gets the same one.
-func (e *entry) carryOut(c *command.Command) (*command.Result, error) {
-	// The time is that of the proposer's clock, and may go backwards. Nothing runs twice then, because
-	// records say what has run. LogTime only grows, so the planner can detect such a clock.
-	e.now = c.Now
-	e.applied.LogTime = max(e.applied.LogTime, c.Now)
-	e.cmd = c
-	res := e.refuseDuringRestore(c)
-	if res == nil {
-		var err error
-		if res, err = e.apply(c); err != nil {
-			return nil, err
-		}
-	}
-	return res, e.keepAnswer(c, res)
-}
-
 // apply carries out what the body of a command says.
 func (e *entry) apply(c *command.Command) (*command.Result, error) {
 	switch b := c.Body.(type) {

@@ -1,9 +1,7 @@
 package machine
 
 import (
-	"cmp"
 	"math"
-	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
@@ -175,226 +173,62 @@ func (e *entry) removeJob(job *jobState) error {
 	return e.tx.DeleteJob(job.id)
 }
 
-// Retention removes the oldest records of a ledger, and the ledger is in the order of due times. For
-// a trigger that is the time of the call, which may be months before its end. So ended triggers with a
-// time or an idempotency key of their own are in an index by their end. A key lasts as long as
-// Retention.Age says, and its record with it, however many newer ones there are.
-
-// indexForRetention makes sure that retention, which scans old records by due time, finds an execution that
-// has ended. Two kinds of triggers go into an index by end time instead. One with a start time may end
-// months after its creation, and one with an idempotency key must stay until the age limit.
-func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution) error {
-	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
-		return nil
+// pruneVersions removes old versions of a job's definition, as many as one entry may. It keeps the
+// newest ones, those that were in force recently, and those that unfinished executions have used. more
+// reports whether there is more to remove. Releases below feature level 4 keep all versions.
+func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err error) {
+	if c.KeepVersions == 0 || !job.exists() || job.version() <= c.KeepVersions || e.belowLevel(command.Level4) {
+		return false, nil
 	}
-	if hasIdempotencyKey := x.Key != ""; !hasIdempotencyKey && !isTimedTrigger(x) {
-		job.revisitInRetention(exec) // an earlier scan may have moved past x while x was unfinished
-		return nil
+	if command.TooBusyForVersions(job.state) { // too many executions to read; a later command removes the versions
+		return false, nil
 	}
-	x.InEndedTriggers = true
-	kind := store.EndedTriggerKindOf(x)
-	*job.endedTriggerCounter(kind)++
-	return e.tx.PutEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
-}
-
-// unindexEndedTrigger removes a trigger from the index of ended triggers, if it is there.
-func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Execution) error {
-	if !x.InEndedTriggers {
-		return nil
-	}
-	x.InEndedTriggers = false
-	kind := store.EndedTriggerKindOf(x)
-	*job.endedTriggerCounter(kind)--
-	return e.tx.DeleteEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
-}
-
-// endedTriggerCounter returns the job's counter for ended triggers of a kind: those with an
-// idempotency key, or those with only a time of their own.
-func (job *jobState) endedTriggerCounter(kind store.EndedTriggerKind) *uint64 {
-	if kind == store.KeyedTrigger {
-		return &job.state.EndedKeyedTriggers
-	}
-	return &job.state.EndedTimedTriggers
-}
-
-// revisitInRetention moves the start of retention's next scan back to a record, if it would skip that
-// record.
-func (job *jobState) revisitInRetention(exec string) {
-	if exec < job.state.PruneFrom {
-		job.state.PruneFrom = exec
-	}
-}
-
-// skipsBeforeStop is how many records one Prune skips in the ledger before it stops. If it has skipped
-// skipsBeforeSavingPosition, it saves its position for the next one. Below feature level 4, neither applies.
-const (
-	skipsBeforeStop           = 5_000
-	skipsBeforeSavingPosition = 100
-)
-
-// pruning lists the records that a Prune command removes.
-type pruning struct {
-	endedBefore  int64  // the age limit; 0 if there is none
-	excess       uint64 // how many records are too many, whatever their age
-	maxSelected  int
-	triggers     []store.TriggerEntry // ended triggers that are still to be looked at, oldest end first
-	selected     []ledgerRecord
-	stoppedEarly bool // there are records that the command has not looked at
-}
-
-// shouldRemove reports whether a record is too old or one too many, and the command may select another.
-func (p *pruning) shouldRemove(endedAt int64) bool {
-	tooOld := p.endedBefore > 0 && endedAt < p.endedBefore
-	return (tooOld || p.excess > 0) && len(p.selected) < p.maxSelected
-}
-
-// take selects a record for removal.
-func (p *pruning) take(exec string, x *store.Execution) {
-	p.selected = append(p.selected, ledgerRecord{exec, x})
-	p.excess -= min(p.excess, 1)
-}
-
-// selectForRemoval selects the records of a job that ended before c.Before, and the oldest ended ones beyond
-// the number c.Keep. A value of 0 turns that rule off.
-func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, err error) {
-	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c)}
-	byAgeOrNumber := []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger}
-	if c.Before != 0 { // a trigger with an idempotency key then stays until that age, however many there are
-		byAgeOrNumber = []store.EndedTriggerKind{store.TimedTrigger}
-		if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
-			return nil, err
-		}
-	}
-	p.excess = job.recordsOverLimit(c)
-	if p.triggers, err = e.oldestEndedTriggers(job, p.maxSelected, p.shouldRemove, byAgeOrNumber...); err != nil {
-		return nil, err
-	}
-	return p, e.selectOldest(job, p)
-}
-
-// recordsOverLimit returns how many more ended records a job has than c.Keep allows, if that is set.
-func (job *jobState) recordsOverLimit(c *command.Prune) uint64 {
-	if c.Keep == 0 {
-		return 0
-	}
-	minus := func(a, b uint64) uint64 { return a - min(a, b) } // stops at 0
-	ended := minus(job.ledgerSize(), job.countUnfinished())
-	if hasAgeLimit := c.Before > 0; hasAgeLimit { // triggers with an idempotency key then expire by age only
-		ended = minus(ended, job.state.EndedKeyedTriggers)
-	}
-	return minus(ended, c.Keep)
-}
-
-// selectExpiredKeyedTriggers selects for removal the triggers with an idempotency key that ended before the
-// age limit.
-func (e *entry) selectExpiredKeyedTriggers(job *jobState, p *pruning) error {
-	tooOld := func(endedAt int64) bool { return endedAt < p.endedBefore }
-	expired, err := e.oldestEndedTriggers(job, p.maxSelected, tooOld, store.KeyedTrigger)
+	used, err := e.usedVersions(job)
 	if err != nil {
-		return err
+		return false, err
 	}
-	for _, t := range expired {
-		if err := e.selectEndedTrigger(job, p, t.Exec); err != nil {
-			return err
+	old, resumeAt, err := e.selectOldVersions(job, c, used)
+	job.state.PruneVersionsFrom = resumeAt // versions skipped as used are seen again only after an edit
+	for _, n := range old {
+		if err == nil {
+			err = e.tx.DeleteVersion(job.id, n)
 		}
 	}
-	return nil
+	return len(old) == command.MaxRecordsPerCommand, err
 }
 
-// selectEndedTrigger selects an ended trigger for removal, unless a handler may still ask for it as the
-// job's previous successful run.
-func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
-	x, err := e.tx.Execution(job.id, exec)
-	if err != nil || x == nil {
-		return err
-	}
-	if !e.neededAsPreviousSuccess(job, exec) {
-		p.take(exec, x)
-		return nil
-	}
-	// The record stays, but the age limit still applies to its idempotency key. Otherwise new triggers
-	// with that key would keep being ignored as duplicates.
-	if hasAgeLimit := p.endedBefore > 0; hasAgeLimit {
-		return e.removeTriggerKey(job, ledgerRecord{exec, x})
-	}
-	return nil
-}
-
-// oldestEndedTriggers lists a job's ended triggers of some kinds, oldest end first. It reads the index of
-// each kind until want returns false, and takes at most limit from it.
-func (e *entry) oldestEndedTriggers(job *jobState, limit int, want func(endedAt int64) bool, kinds ...store.EndedTriggerKind) (out []store.TriggerEntry, err error) {
-	for _, kind := range kinds {
-		if *job.endedTriggerCounter(kind) == 0 {
-			continue
-		}
-		read := 0
-		err := e.tx.EndedTriggers(job.id, kind, func(t store.TriggerEntry) (bool, error) {
-			if read++; read > limit || !want(t.At) {
+// selectOldVersions lists versions of a job that were replaced before c.ReplacedBefore, except the newest
+// c.KeepVersions and those in used. Version 3 was replaced when version 4 was written, so the scan decides
+// on each when it reads the next. resumeAt is the first version that it has not decided on.
+func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint64]bool) (old []uint64, resumeAt uint64, err error) {
+	lastRemovable := job.version() - c.KeepVersions
+	resumeAt = job.state.PruneVersionsFrom
+	previous := uint64(0)
+	err = e.tx.Versions(job.id, resumeAt, func(n uint64, successor *store.Version) (bool, error) {
+		if previous != 0 {
+			if replacedAt := successor.At; replacedAt >= c.ReplacedBefore {
 				return false, nil
 			}
-			out = append(out, t)
-			return true, nil
-		})
-		if err != nil {
-			return nil, err
+			if !used[previous] {
+				old = append(old, previous)
+			}
 		}
-	}
-	slices.SortStableFunc(out, func(a, b store.TriggerEntry) int { return cmp.Compare(a.At, b.At) })
-	return out, nil
-}
-
-// selectOldest selects a job's oldest records for removal, as long as they are too old or too many. It
-// merges two lists by end time: the ledger, and the triggers that have an index of their own (p.triggers).
-func (e *entry) selectOldest(job *jobState, p *pruning) (err error) {
-	p.stoppedEarly, err = e.eachRemovable(job, func(exec string, x *store.Execution) (bool, error) {
-		if err := e.selectTriggersEndedBy(job, p, x.EndedAt); err != nil {
-			return false, err
-		}
-		if !p.shouldRemove(x.EndedAt) {
-			return false, nil
-		}
-		p.take(exec, x)
-		return true, nil
+		previous, resumeAt = n, n
+		return n <= lastRemovable && len(old) < command.MaxRecordsPerCommand, nil
 	})
-	if err != nil || p.stoppedEarly {
-		return err
-	}
-	return e.selectTriggersEndedBy(job, p, math.MaxInt64)
+	return old, resumeAt, err
 }
 
-// eachRemovable calls fn with the records that retention may remove from a job's ledger, oldest first, until
-// fn returns false. After skipping many others, it saves its position so that the next scan need not read
-// them again. After very many, it stops early.
-func (e *entry) eachRemovable(job *jobState, fn func(exec string, x *store.Execution) (bool, error)) (stoppedEarly bool, err error) {
-	canResume := e.usesLevel(command.Level4) // older releases in the cluster always scan in one go
-	skipped, lastSeen := 0, ""
-	err = e.tx.Executions(job.id, job.state.PruneFrom, func(exec string, x *store.Execution) (bool, error) {
-		lastSeen = exec
-		mustKeep := isUnfinished(x) || e.neededAsPreviousSuccess(job, exec)
-		if mustKeep || x.InEndedTriggers { // retention finds those triggers through their own index
-			skipped++
-			stoppedEarly = canResume && skipped >= skipsBeforeStop
-			return !stoppedEarly, nil
+// usedVersions returns the versions of a job's definition that its active and buffered executions use, or
+// used in earlier attempts. Retention must keep them.
+func (e *entry) usedVersions(job *jobState) (map[uint64]bool, error) {
+	used := map[uint64]bool{}
+	err := e.eachActiveOrBuffered(job, math.MaxInt, func(_ string, x *store.Execution) bool {
+		used[x.Version] = true
+		for _, a := range x.History {
+			used[a.Version] = true
 		}
-		return fn(exec, x)
+		return true
 	})
-	if err == nil && canResume && skipped >= skipsBeforeSavingPosition {
-		job.state.PruneFrom = lastSeen
-	}
-	return stoppedEarly, err
-}
-
-// selectTriggersEndedBy takes the triggers that ended up to a time from p.triggers, oldest first, and
-// selects them for removal, as long as they are too old or too many.
-func (e *entry) selectTriggersEndedBy(job *jobState, p *pruning, until int64) error {
-	for ; len(p.triggers) > 0; p.triggers = p.triggers[1:] {
-		exec, endedAt := p.triggers[0].Exec, p.triggers[0].At
-		if endedAt > until || !p.shouldRemove(endedAt) {
-			break
-		}
-		if err := e.selectEndedTrigger(job, p, exec); err != nil {
-			return err
-		}
-	}
-	return nil
+	return used, err
 }
