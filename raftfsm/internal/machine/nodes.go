@@ -245,8 +245,8 @@ func (e *entry) recoverAttempt(id, exec string) error {
 }
 
 // afterLoss decides what becomes of an execution whose node has ended without reporting a result. Nodes
-// get attempts ahead of their start time, so one that cannot have run yet is undone. Any other is recorded
-// as lost, and the execution is retried or ends.
+// get attempts ahead of their start time, so one that is still wanted and cannot have run yet is undone.
+// Any other is recorded as lost, and the execution is retried or ends.
 func (e *entry) afterLoss(job *jobState, exec string, x *store.Execution) error {
 	recalledAt := clearRecall(x)
 	deleted := job.deletedSince(x)
