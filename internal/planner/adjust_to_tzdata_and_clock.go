@@ -18,6 +18,12 @@ const (
 	adjustRetry = 10 * time.Second
 )
 
+// adjustTodo is what one round of adjustDueTimes leaves to the next.
+type adjustTodo struct {
+	fullScans int  // how often all jobs still have to be checked
+	retrySoon bool // the next round begins after adjustRetry
+}
+
 // adjustDueTimes keeps the jobs' next due times in step with the clock and with the time-zone data,
 // until ctx ends. It scans all jobs when it starts, when the clock was set back, and when the data
 // has changed.
@@ -29,29 +35,23 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 	if p.cfg.SimulatedClock {
 		every = checkEverySimulated
 	}
-	for scansLeft := 1; ; {
-		wait := every
+	todo := adjustTodo{fullScans: 1}
+	for {
 		if p.cfg.Schedules.Refresh(p.cfg.time()) {
 			p.cfg.Logger.Info("chronos: time-zone data has changed; computing next due times again")
-			scansLeft = 2 // a Fire made from the old data may be committed during the first scan
+			todo.fullScans = 2 // a due time computed from the old data may be committed during the first scan
 		}
 		setBack, jobsChangedByFastClock := p.clock.takeChanges()
 		if setBack != nil {
-			scansLeft = max(scansLeft, 1)
+			todo.fullScans = max(todo.fullScans, 1)
 		}
-		if scansLeft > 0 {
-			if p.tryCorrectAllJobs(ctx, setBack) {
-				scansLeft--
-			} else {
-				wait = min(wait, adjustRetry)
-			}
+		if todo.fullScans > 0 {
+			p.tryCorrectAllJobs(ctx, setBack, &todo)
 		}
-		done, retrySoon := p.tryCorrectJobsOfFastNode(ctx, jobsChangedByFastClock)
-		if retrySoon {
-			wait = min(wait, adjustRetry)
-		}
-		if !done {
-			scansLeft = max(scansLeft, 1)
+		p.tryCorrectJobsOfFastNode(ctx, jobsChangedByFastClock, &todo)
+		wait := every
+		if todo.retrySoon {
+			wait, todo.retrySoon = adjustRetry, false
 		}
 		if !p.clock.waitForChange(ctx, wait) {
 			return
@@ -59,64 +59,74 @@ func (p *Planner) adjustDueTimes(ctx context.Context) {
 	}
 }
 
-// tryCorrectJobsOfFastNode is for jobs that were changed on a node whose clock runs ahead, so that their
-// next due times may be too late. It tries once to correct those times. If that fails, it queues the jobs
-// for another try. retrySoon means that there was no error, only a concurrent change to a job.
-func (p *Planner) tryCorrectJobsOfFastNode(ctx context.Context, jobs map[string]bool) (done, retrySoon bool) {
-	changedMeanwhile, err := p.correctJobsOfFastNode(ctx, jobs)
-	if err != nil && ctx.Err() == nil {
+// tryCorrectJobsOfFastNode tries once to correct due times that a node with a fast clock has set. If that
+// does not succeed, the next round tries these jobs again, and checks all others, too.
+func (p *Planner) tryCorrectJobsOfFastNode(ctx context.Context, jobs map[string]bool, todo *adjustTodo) {
+	switch changedMeanwhile, err := p.correctJobsOfFastNode(ctx, jobs); {
+	case err != nil && ctx.Err() == nil:
 		p.logRetry(err)
-		p.clock.retryJobsLater(jobs)
-		return false, false
+	case changedMeanwhile:
+		todo.retrySoon = true
+	default:
+		return
 	}
-	if changedMeanwhile {
-		p.clock.retryJobsLater(jobs)
-		return false, true
-	}
-	return true, false
+	p.clock.retryJobsLater(jobs)
+	todo.fullScans = max(todo.fullScans, 1)
 }
 
-// tryCorrectAllJobs makes one try to correct the next due times of all jobs. If another is needed, it
-// keeps setBack for that, and returns false. setBack is nil unless the clock was set back.
-func (p *Planner) tryCorrectAllJobs(ctx context.Context, setBack *clockSetBack) (done bool) {
-	incomplete, err := p.correctAllJobs(ctx, setBack)
-	if err != nil && ctx.Err() == nil {
+// tryCorrectAllJobs makes one scan that corrects the next due times of all jobs. If it fails or leaves some
+// out, the next round repeats it. setBack is nil unless the clock was set back.
+func (p *Planner) tryCorrectAllJobs(ctx context.Context, setBack *clockSetBack, todo *adjustTodo) {
+	switch jobsLeft, err := p.correctAllJobs(ctx, setBack); {
+	case err != nil && ctx.Err() == nil:
 		p.logRetry(err)
-		p.clock.retryLater(setBack)
-		return false
+	case !jobsLeft:
+		todo.fullScans--
+		return
+	case setBack != nil:
+		setBack.scannedBefore = true
 	}
-	if incomplete && setBack != nil { // the scan came to its end, but has left some jobs
-		p.clock.retryLater(setBack.markedAsScanned())
-	}
-	return !incomplete
+	p.clock.retryLater(setBack)
+	todo.retrySoon = true
 }
 
-// correctAllJobs corrects each next due time that is wrong because the clock was set back or
-// time-zone data has changed. again means that another scan is needed, because the clock is not
-// set yet or a job was changed meanwhile.
-func (p *Planner) correctAllJobs(ctx context.Context, setBack *clockSetBack) (again bool, err error) {
-	justObserved := setBack != nil && setBack.trustOwnClock && !setBack.scannedBefore
-	if setBack == nil { // it may have happened unseen, for example before a restart
-		var ownClockUnset bool
-		if setBack, ownClockUnset, err = p.inferSetBackFromLog(p.now()); err != nil || ownClockUnset {
-			return ownClockUnset, err
-		}
-	} else if setBack.scannedBefore { // jobs that were put or resumed since that scan must not move into the past
+// correctAllJobs corrects each next due time that is wrong because the clock was set back or time-zone
+// data has changed. observed is the set-back that this process has seen, if any. again asks for another scan.
+func (p *Planner) correctAllJobs(ctx context.Context, observed *clockSetBack) (again bool, err error) {
+	if observed != nil {
+		return p.correctAfterSetBack(ctx, observed)
+	}
+	inferred, ownClockUnset, err := p.inferSetBackFromLog(p.now()) // for example, before a restart
+	switch {
+	case ownClockUnset: // wait until this machine has learned the time
+		return true, err
+	case err != nil:
+		return false, err
+	case inferred != nil:
+		return p.correctAfterSetBack(ctx, inferred)
+	}
+	_, again, err = p.correctInBatches(ctx, nil) // only time-zone data can have changed
+	return again, err
+}
+
+// correctAfterSetBack brings forward all that would wait too long after a fast clock was set back: retries,
+// start deadlines, rate limits and schedules. again means that a job was changed meanwhile, and needs
+// another scan.
+func (p *Planner) correctAfterSetBack(ctx context.Context, setBack *clockSetBack) (again bool, err error) {
+	if setBack.scannedBefore { // most jobs have continued since then, and must not move into the past
 		setBack.rewindTo = p.now()
 	}
-	if setBack != nil { // retries, start deadlines and rate limits also wait for times by the wrong clock
-		if err := p.shortenWaits(setBack, p.now()); err != nil {
-			return false, err
-		}
-		if err := p.recheckRates(ctx, p.now()); err != nil {
-			return false, err
-		}
+	if err := p.shortenWaits(setBack, p.now()); err != nil {
+		return false, err
+	}
+	if err := p.recheckRates(ctx, p.now()); err != nil {
+		return false, err
 	}
 	moved, again, err := p.correctInBatches(ctx, setBack)
 	if err != nil {
 		return false, err
 	}
-	if justObserved || (setBack != nil && moved > 0) {
+	if certainAndNew := setBack.trustOwnClock && !setBack.scannedBefore; certainAndNew || moved > 0 {
 		p.cfg.Logger.Warn("chronos: the clock had run ahead and was set back; jobs continue by the time that it shows now",
 			"duration", time.Duration(setBack.amount).Round(time.Second), "count", moved)
 	}
@@ -210,24 +220,33 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 // findCorrections looks at some jobs, starting at the ID from. It returns the commands for each whose
 // next due time does not match its schedule, and the ID at which to continue.
 func (p *Planner) findCorrections(from string, now int64, setBack *clockSetBack) (work []*raftfsm.Command, next string, err error) {
-	n := 0
-	err = p.cfg.View(func(r *store.Reader) error {
-		return r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-			if n == jobsPerScan {
-				next = id
-				return false, nil
-			}
-			n++
+	err = p.cfg.View(func(r *store.Reader) (err error) {
+		next, err = visitSomeJobs(r, from, func(id string, decode func() (*store.Job, error)) error {
 			work = append(work, p.dueTimeCorrections(r, id, decode, now, setBack)...)
-			return true, nil
+			return nil
 		})
+		return err
 	})
 	return work, next, err
 }
 
-// dueTimeCorrections returns the commands that correct a job's next due time after the time-zone data
-// has changed or the clock was set back; none if it is right. setBack is nil unless the clock was set
-// back. Jobs that cannot be read, or are about to fire, are left to planFire.
+// visitSomeJobs calls visit for up to jobsPerScan jobs, starting at the ID from. It returns the ID at which
+// to continue, "" after the last job.
+func visitSomeJobs(r *store.Reader, from string, visit func(id string, decode func() (*store.Job, error)) error) (next string, err error) {
+	visited := 0
+	err = r.Jobs(from, func(id string, decode func() (*store.Job, error)) (more bool, _ error) {
+		if visited == jobsPerScan {
+			next = id
+			return false, nil
+		}
+		visited++
+		return true, visit(id, decode)
+	})
+	return next, err
+}
+
+// dueTimeCorrections reads a job, and returns the commands that correct its next due time, if that is wrong.
+// It skips a job that cannot be read: the planner reports that when the job is due.
 func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (*store.Job, error), now int64, setBack *clockSetBack) []*raftfsm.Command {
 	job, err := decode()
 	if err != nil || job == nil || job.Deleted || job.Definition.Schedule == "" {
@@ -241,76 +260,43 @@ func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (
 	if err != nil {
 		return nil
 	}
-	if isPausedForMove(st) { // an earlier correction has stopped halfway
-		return finishMoveByPause(id, job, st, sched, now)
-	}
+	c := jobCorrector{r: r, schedules: p.cfg.Schedules, id: id, job: job, st: st, sched: sched, now: now}
 	aboutToFire := st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead)
-	if st.Paused || aboutToFire {
+	switch {
+	case isPausedForMove(st): // an earlier correction has stopped halfway
+		return c.finishMoveByPause()
+	case st.Paused || aboutToFire: // resuming or firing computes a new due time anyway
 		return nil
 	}
-	handledUpTo := latestTimeReached(r, job, st) // the job must not become due before this
-	if setBack != nil && setBack.mayRewind(job, st, now) {
-		if cmds := p.rewindSchedule(r, id, job, st, sched, setBack, now); len(cmds) > 0 {
-			return cmds
-		}
-		handledUpTo = min(handledUpTo, now) // later times are from the wrong clock
-	}
-	if job.Definition.FixedDelay > 0 || st.NextDue == 0 { // no due time that depends on a time zone
-		return nil
-	}
-	if fire := zoneCorrection(sched, id, job, st, handledUpTo, now); fire != nil {
-		return []*raftfsm.Command{{Now: now, Body: &raftfsm.Command_Fire{Fire: fire}}}
-	}
-	return nil
+	return c.correct(setBack)
 }
 
-// latestTimeReached returns the latest time that a job is known to have reached: its last due time,
-// its last edit, or the newest time in the log. New time-zone data must not make it due before
-// that.
-func latestTimeReached(r *store.Reader, job *store.Job, st *store.Schedule) int64 {
-	return max(st.LastDue, job.UpdatedAt, r.Applied().GetLogTime())
+// jobCorrector makes the commands that adjust one job to a corrected clock or to new time-zone data.
+type jobCorrector struct {
+	r         *store.Reader
+	schedules *schedule.Cache
+	id        string
+	job       *store.Job
+	st        *store.Schedule
+	sched     *schedule.Schedule
+	now       int64
 }
 
-// zoneCorrection checks a job's stored next due time, which new time-zone data may have made wrong. It is
-// wrong if sched no longer has that time, or has an earlier one still to come. If it is right, the result
-// is nil.
-//
-// Otherwise the result is a Fire command that runs nothing. It sets the first due time after both now and
-// handledUpTo, up to which the job's due times are done. It also records as missed the past due times that
-// only the new data has.
-func zoneCorrection(sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, handledUpTo, now int64) *raftfsm.Fire {
-	next := nextAfter(sched, max(handledUpTo, now))
-	hasEarlier := next != 0 && next < st.NextDue
-	if sched.Due(time.Unix(0, st.NextDue)) && !hasEarlier {
-		return nil
+// correct returns the commands that adjust the job to a clock that was set back (setBack, nil if it was
+// not). If it needs none, correct returns those that adjust it to the present time-zone data.
+func (c *jobCorrector) correct(setBack *clockSetBack) []*raftfsm.Command {
+	if setBack == nil || !setBack.mayRewind(c.job, c.st, c.now) {
+		return c.correctZone(max(c.now, latestTimeReached(c.r, c.job, c.st))) // never back to a time that it has handled
 	}
-	fire := emptyFire(id, job, st)
-	fire.NextDue = next
-	if missed := unrecordedPastDueTimes(sched, job, st, now); missed != nil {
-		fire.Spans = []*raftfsm.Span{missed}
+	if cmds := c.rewind(setBack); len(cmds) > 0 {
+		return cmds
 	}
-	return fire
+	return c.correctZone(c.now)
 }
 
-// unrecordedPastDueTimes returns the range of a job's due times that have passed without a record, nil
-// if there are none. The caller has found that the time-zone data has changed, so that is the reason
-// recorded: for example, new data moves today's run from 10:00 to 9:00 UTC, and it is 9:30.
-// The job must have a next due time.
-func unrecordedPastDueTimes(sched *schedule.Schedule, job *store.Job, st *store.Schedule, now int64) *raftfsm.Span {
-	recordedUpTo := st.LastDue
-	firstMissed := nextAtOrAfter(sched, max(recordedUpTo+1, scheduleAppliesFrom(job, st)))
-	if firstMissed == 0 || firstMissed > now {
-		return nil
-	}
-	span := &raftfsm.Span{From: firstMissed, Status: store.Status_STATUS_MISSED, Reason: store.Reason_REASON_ZONE}
-	span.Count, span.To, span.More = countDue(sched, firstMissed, now, recountMax)
-	return span
-}
-
-// scheduleAppliesFrom returns from when on a job's current schedule counts: just after its last edit, or
-// from its next due time if the edit has kept an overdue one. The job must have a next due time.
-func scheduleAppliesFrom(job *store.Job, st *store.Schedule) int64 {
-	return min(job.UpdatedAt+1, st.NextDue)
+// command wraps a Fire in a command that is dated now.
+func (c *jobCorrector) command(fire *raftfsm.Fire) *raftfsm.Command {
+	return &raftfsm.Command{Now: c.now, Body: &raftfsm.Command_Fire{Fire: fire}}
 }
 
 // nextAtOrAfter returns the first due time that is not before from, 0 if there is none.

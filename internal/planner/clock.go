@@ -31,14 +31,13 @@ type clock struct {
 	mu                     sync.Mutex
 	began                  time.Time     // elapsed time counts from here
 	maxOffset              int64         // the most that the wall clock was ahead of the elapsed time
-	lastWall               int64         // what the wall clock showed at the last check
-	checkedAt              time.Time     // when that was
+	checkedAt              time.Time     // of the last detectSetBack; zero before the first
 	pendingSetBack         *clockSetBack // not processed yet
 	jobsChangedByFastClock map[string]bool
 	changed                chan struct{}
 	backfills              chan *raftfsm.Command    // to be committed soon
 	correctedDeadlines     map[store.DueEntry]int64 // start deadlines that pass sooner than the state says; see shortenWaits
-	moreToCorrect          bool                     // the state may have more such deadlines
+	searchAgain            bool                     // the state may have more such deadlines
 	lastLogged             map[string]time.Time     // when the log last had a message about a lasting condition
 }
 
@@ -76,12 +75,6 @@ type clockSetBack struct {
 	scannedBefore bool // an earlier scan has corrected the jobs, except those that were changed meanwhile
 }
 
-// markedAsScanned returns a copy of b which says that the planner has gone through all jobs once to
-// correct their due times. It is for another try, which sets its own rewindTo.
-func (b *clockSetBack) markedAsScanned() *clockSetBack {
-	return &clockSetBack{amount: b.amount, trustOwnClock: b.trustOwnClock, scannedBefore: true}
-}
-
 func newClock() *clock {
 	return &clock{began: time.Now(), jobsChangedByFastClock: map[string]bool{}, changed: make(chan struct{}, 1), backfills: make(chan *raftfsm.Command, 1_000), lastLogged: map[string]time.Time{}}
 }
@@ -93,19 +86,19 @@ func (c *clock) detectSetBack(now int64) bool {
 	defer c.mu.Unlock()
 	sinceLastCheck := int64(time.Since(c.checkedAt))
 	offset := c.wallMinusMonotonic(now) // stays the same unless somebody sets the clock
-	firstCheck := c.lastWall == 0
-	setBack := !firstCheck && c.maxOffset-offset > clockSlack
-	if setBack {
-		lastCheckByNewClock := now - sinceLastCheck // the earliest at which it can have happened
-		c.pendingSetBack = &clockSetBack{rewindTo: lastCheckByNewClock, amount: c.maxOffset - offset, trustOwnClock: true}
-		c.wake()
-	}
-	// Keep the highest offset until a set-back is detected, so that several small steps back add up.
-	if firstCheck || setBack || offset > c.maxOffset {
+	if firstCheck := c.checkedAt.IsZero(); firstCheck || offset > c.maxOffset {
 		c.maxOffset = offset
 	}
-	c.lastWall, c.checkedAt = now, time.Now()
-	return setBack
+	c.checkedAt = time.Now()
+	setBackBy := c.maxOffset - offset // counted from the maximum, so that several small steps add up
+	if setBackBy <= clockSlack {
+		return false
+	}
+	c.maxOffset = offset // report each step once
+	earliestTimeOfStep := now - sinceLastCheck
+	c.pendingSetBack = &clockSetBack{rewindTo: earliestTimeOfStep, amount: setBackBy, trustOwnClock: true}
+	c.wake()
+	return true
 }
 
 // noteReading remembers a reading of the wall clock by which the planner fires a job. Without it, the
@@ -114,7 +107,7 @@ func (c *clock) detectSetBack(now int64) bool {
 func (c *clock) noteReading(now int64) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if checksHaveBegun := c.lastWall != 0; checksHaveBegun {
+	if checksHaveBegun := !c.checkedAt.IsZero(); checksHaveBegun {
 		c.maxOffset = max(c.maxOffset, c.wallMinusMonotonic(now))
 	}
 }
@@ -157,12 +150,10 @@ func (c *clock) retryJobsLater(jobs map[string]bool) {
 	maps.Copy(c.jobsChangedByFastClock, jobs)
 }
 
-// waitForChange waits until next due times may need a correction: this node's wall clock was set back, or
-// a job was changed by a node whose clock is ahead of this node's. It then waits another second, so that a
-// burst of such changes counts as one. Without a change, it returns true once most has passed. It returns
-// false if ctx ends.
-func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
-	timer := time.NewTimer(most)
+// waitForChange waits until a wrong clock is noticed, on this node or another, or until the timeout. It
+// returns false if ctx ends first.
+func (c *clock) waitForChange(ctx context.Context, timeout time.Duration) bool {
+	timer := time.NewTimer(timeout)
 	defer timer.Stop()
 	select {
 	case <-ctx.Done():
@@ -170,67 +161,8 @@ func (c *clock) waitForChange(ctx context.Context, most time.Duration) bool {
 	case <-timer.C:
 		return true
 	case <-c.changed:
-		return sleep(ctx, time.Second)
+		return sleep(ctx, time.Second) // so that a burst of changes counts as one
 	}
-}
-
-// queueBackfill queues a command that runs due times which a clock that ran ahead has recorded as missed.
-// watchClock commits it. If the queue is full, the planner makes the command again later.
-func (c *clock) queueBackfill(cmd *raftfsm.Command) {
-	select {
-	case c.backfills <- cmd:
-	default:
-	}
-}
-
-// setCorrectedDeadlines replaces the in-memory list of corrected start deadlines. For example, a clock that
-// was an hour ahead has stored "start by 13:05", and the correction says 12:05. moreToCorrect means that
-// further wrong times may turn up, so the planner has to look again.
-//
-// A deadline that is listed already keeps the earlier of its two corrections. The caller may count the
-// allowed time from now at each call, so the deadline would otherwise keep moving and never pass.
-func (c *clock) setCorrectedDeadlines(corrections []correctedDeadline, moreToCorrect bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	previous := c.correctedDeadlines
-	c.correctedDeadlines, c.moreToCorrect = map[store.DueEntry]int64{}, moreToCorrect
-	for _, d := range corrections {
-		if previousAt, ok := previous[d.entry]; ok {
-			d.at = min(d.at, previousAt)
-		}
-		c.correctedDeadlines[d.entry] = d.at
-	}
-}
-
-// takePassedDeadlines returns the commands that end executions which have not started in time, although
-// their stored deadline says otherwise. For example, a clock that was an hour fast has stored 13:05, and
-// correctedDeadlines has 12:05. moreToCorrect means that the state may have wrong times not yet listed there.
-func (c *clock) takePassedDeadlines(now int64, machineAcceptsEarlyExpiry bool) (out []*raftfsm.Command, moreToCorrect bool) {
-	c.mu.Lock()
-	defer c.mu.Unlock()
-	for stored, correctedAt := range c.correctedDeadlines {
-		if correctedAt >= now {
-			continue
-		}
-		commandTime := now
-		if !machineAcceptsEarlyExpiry { // an older state machine has to see the stored deadline as passed
-			commandTime = stored.At + 1
-		}
-		out = append(out, deadlinePassedCommand(stored, commandTime))
-		delete(c.correctedDeadlines, stored)
-	}
-	return out, c.moreToCorrect
-}
-
-// machineAcceptsEarlyExpiry reports whether the state machine lets a command end an execution before its
-// stored start deadline. It does from feature level 3 on. The planner needs that when a clock that ran ahead
-// has stored too late a deadline.
-func (p *Planner) machineAcceptsEarlyExpiry() (yes bool) {
-	err := p.cfg.View(func(r *store.Reader) error {
-		yes = r.Applied().GetLevel() >= raftfsm.Level3
-		return nil
-	})
-	return yes && err == nil
 }
 
 // watchClock deals with a wall clock that ran ahead and is then set back. When it notices the jump, it makes
@@ -270,34 +202,6 @@ func (p *Planner) watchClock(ctx context.Context) {
 	}
 }
 
-// checkCorrectedDeadlines returns the commands that end executions which have not started in time. It only
-// handles deadlines that were stored while a clock was ahead. Those lie too late, so the planner keeps
-// corrected ones in memory.
-//
-// While executions from that period are active, their retries can store further times that lie too late
-// (moreToCorrect). It then looks for those and corrects them, too.
-func (p *Planner) checkCorrectedDeadlines() []*raftfsm.Command {
-	passed, moreToCorrect := p.clock.takePassedDeadlines(p.now(), p.machineAcceptsEarlyExpiry())
-	if moreToCorrect {
-		p.shortenWaitsIfLogIsAhead()
-	}
-	return passed
-}
-
-// shortenWaitsIfLogIsAhead corrects delayed attempts and start deadlines if the Raft log has times in the
-// future. Such times suggest that a clock ran ahead. If it was ahead by an hour, a retry after 10 s would
-// otherwise wait an hour too long.
-func (p *Planner) shortenWaitsIfLogIsAhead() {
-	now := p.now()
-	setBack, _, err := p.inferSetBackFromLog(now)
-	if err == nil && setBack != nil {
-		err = p.shortenWaits(setBack, now)
-	}
-	if err != nil {
-		p.logRetry(err)
-	}
-}
-
 // clockCheckEvery is how often the clock is compared with the elapsed time.
 const clockCheckEvery = 2 * time.Second
 
@@ -317,26 +221,6 @@ func (c *clock) takeChanges() (setBack *clockSetBack, jobs map[string]bool) {
 	setBack, jobs = c.pendingSetBack, c.jobsChangedByFastClock
 	c.pendingSetBack, c.jobsChangedByFastClock = nil, map[string]bool{}
 	return setBack, jobs
-}
-
-// mayRewind reports whether a job's next due time may move back, when the Raft log has times later than now.
-// There are two possible causes. If the former clock, which wrote those times, was ahead, the job should
-// move back. If the present clock is behind, it should not. Unless the present clock is known to be right
-// (trustOwnClock), mayRewind guesses from how far in the future the job seems to have been created.
-func (b *clockSetBack) mayRewind(job *store.Job, st *store.Schedule, now int64) bool {
-	if b.trustOwnClock {
-		return true
-	}
-	createdInFutureBy := job.CreatedAt - now
-	if createdInFutureBy <= clockSlack {
-		return true // nothing speaks against the present clock
-	}
-	if createdInFutureBy <= zoneSlack {
-		return false // a few hours are typical of a present clock that mistakes local time for UTC
-	}
-	// One clock is far off. If the job ran by the former one for long, somebody would have noticed.
-	timeOnFormerClock := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
-	return timeOnFormerClock < clockProvenAfter
 }
 
 // detectUnsetClock reports whether the clock is not set yet, and logs that from time to time.

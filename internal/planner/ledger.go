@@ -27,12 +27,12 @@ func isScheduled(key string, x *store.Execution, generation uint64) bool {
 
 // scheduledRecords calls fn with the records of a job's due times, starting at the key from. It
 // leaves out triggers and backfills.
-func scheduledRecords(r *store.Reader, job string, generation uint64, from string, fn func(key string, x *store.Execution) bool) error {
+func scheduledRecords(r *store.Reader, job string, generation uint64, from string, fn func(*store.Execution) (more bool)) error {
 	return r.Executions(job, from, func(key string, x *store.Execution) (bool, error) {
 		if !isScheduled(key, x, generation) {
 			return true, nil
 		}
-		return fn(key, x), nil
+		return fn(x), nil
 	})
 }
 
@@ -43,7 +43,7 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 	if next == 0 || st.LastDue < next { // no record is that late
 		return next, nil
 	}
-	err := scheduledRecords(r, job, st.Generation, store.KeyFloor(next), func(_ string, x *store.Execution) bool {
+	err := scheduledRecords(r, job, st.Generation, store.KeyFloor(next), func(x *store.Execution) bool {
 		if x.Due == next && !wasPassedOver(x) {
 			next = nextAfter(sched, next)
 		}
@@ -62,7 +62,7 @@ func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, s
 		return dueTimesFiredAhead(r, job, st, first)
 	}
 	out := recordedDueTimes{}
-	err := scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) bool {
+	err := scheduledRecords(r, job, st.Generation, "", func(x *store.Execution) bool {
 		writtenByFastClock := x.EndedAt > now+clockSlack
 		kind := mustNotRunAgain
 		if writtenByFastClock && wasPassedOver(x) {
@@ -124,7 +124,7 @@ func earliestSafeCatchUp(r *store.Reader, job string, st *store.Schedule, now in
 // none. It ignores records whose creation time is in the future: they were written while a clock ran
 // ahead.
 func oldestRecordedDue(r *store.Reader, job string, st *store.Schedule, now int64) (oldest int64, err error) {
-	err = scheduledRecords(r, job, st.Generation, "", func(_ string, x *store.Execution) (more bool) {
+	err = scheduledRecords(r, job, st.Generation, "", func(x *store.Execution) (more bool) {
 		if x.Due > now {
 			return false
 		}

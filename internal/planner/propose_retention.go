@@ -162,18 +162,12 @@ func (j *janitor) findJobsToPrune(jobsWithEndedRuns map[string]bool, now int64) 
 				return err
 			}
 		}
-		n, next := 0, ""
-		err := r.Jobs(j.scanFrom, func(id string, decode func() (*store.Job, error)) (bool, error) {
-			if n == jobsPerScan {
-				next = id
-				return false, nil
-			}
-			n++
+		next, err := visitSomeJobs(r, j.scanFrom, func(id string, decode func() (*store.Job, error)) error {
 			job, err := decode()
 			if err != nil {
-				return false, err
+				return err
 			}
-			return true, check(r, id, job)
+			return check(r, id, job)
 		})
 		j.scanFrom = next
 		return err

@@ -89,14 +89,6 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 	return fire, nil
 }
 
-// zoneCorrectionWhenDue returns the Fire for a job that is about to run at a due time which new time-zone
-// data has removed. The Fire runs nothing, and sets a next due time after all that the job has handled.
-func zoneCorrectionWhenDue(r *store.Reader, sched *schedule.Schedule, id string, job *store.Job, st *store.Schedule, now int64) *raftfsm.Fire {
-	latestPlausible := max(now, st.NextDue) // only a fast clock can have stored a later time
-	handledUpTo := min(latestTimeReached(r, job, st), latestPlausible)
-	return zoneCorrection(sched, id, job, st, handledUpTo, now)
-}
-
 // newFire returns the Fire command for a job's next due time. If that was missed, the Fire also covers the
 // later ones up to now, as the misfire policy says. Schedules with fixed dates (At) or a fixed delay
 // (After) are exempt from that policy.

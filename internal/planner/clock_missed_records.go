@@ -1,0 +1,152 @@
+package planner
+
+import (
+	"slices"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// correctionsPerFireMax limits how many records one Fire corrects.
+const correctionsPerFireMax = 500
+
+// correctMissedRecords returns the commands that take due times after rewindTo out of the job's records of
+// missed runs: a fast clock has recorded them before they came. The commands are Fires that run nothing,
+// and leave the job due at nextDue.
+func (c *jobCorrector) correctMissedRecords(rewindTo, nextDue int64) (out []*raftfsm.Command) {
+	clusterCanCorrect := c.r.Applied().GetLevel() >= raftfsm.Level3
+	hasFutureRecords := c.st.LastDue > rewindTo
+	if !clusterCanCorrect || !hasFutureRecords {
+		return nil
+	}
+	corrections, err := c.recordCorrections(rewindTo)
+	if err != nil {
+		return nil // the records stay; planning reports a job that it cannot read
+	}
+	for part := range slices.Chunk(corrections, correctionsPerFireMax) {
+		fire := emptyFire(c.id, c.job, c.st)
+		fire.ExpectDue, fire.NextDue, fire.Spans = nextDue, nextDue, part
+		out = append(out, c.command(fire))
+	}
+	return out
+}
+
+// recordCorrections returns a replacement for each record that calls a due time after rewindTo missed. With
+// the clock set back to 12:30, "missed 11:00 to 14:00" is cut to end at 12:00, and "missed 13:00" is deleted.
+func (c *jobCorrector) recordCorrections(rewindTo int64) (replacements []*raftfsm.Span, err error) {
+	var wrongRecords []int64         // the first due time of each
+	hasOwnRecord := map[int64]bool{} // due times that a range around them must not count
+	err = scheduledRecords(c.r, c.id, c.st.Generation, "", func(x *store.Execution) (more bool) {
+		if last := max(x.Due, x.RangeTo); last > rewindTo && wasPassedOver(x) {
+			wrongRecords = append(wrongRecords, x.Due)
+		} else {
+			hasOwnRecord[x.Due] = x.RangeTo == 0 // not a range
+		}
+		return true
+	})
+	if err != nil {
+		return nil, err
+	}
+	for _, first := range wrongRecords {
+		remainder := &raftfsm.Span{From: first} // an empty span deletes the record
+		if first <= rewindTo {
+			remainder = spanOfDueTimes(c.scheduleOfRecord(first), first, rewindTo, hasOwnRecord)
+		}
+		replacements = append(replacements, remainder)
+	}
+	return replacements, nil
+}
+
+// spanOfDueTimes returns the range and number of the due times from first up to until. It always counts
+// first, and leaves out the later ones that are in except.
+func spanOfDueTimes(sched *schedule.Schedule, first, until int64, except map[int64]bool) *raftfsm.Span {
+	span := &raftfsm.Span{From: first, To: first}
+	for due := first; due != 0 && due <= until; due = nextAfter(sched, due) {
+		if span.Count == recountMax { // too many to count: More marks Count as a lower bound
+			span.More, span.To = true, until
+			break
+		}
+		if due == first || !except[due] {
+			span.Count, span.To = span.Count+1, due
+		}
+	}
+	return span
+}
+
+// scheduleOfRecord returns the schedule that the job had when it missed the due times in the record at due.
+// If that cannot be read any more, it returns the current schedule.
+func (c *jobCorrector) scheduleOfRecord(due int64) *schedule.Schedule {
+	x, err := c.r.Execution(c.id, store.ScheduledKey(due, c.st.Generation))
+	if err != nil || x == nil {
+		return c.sched
+	}
+	version := x.Version
+	if x.Reason == store.Reason_REASON_EDIT {
+		version-- // an edit records the due times of the version that it replaces
+	}
+	v, err := c.r.Version(c.id, version)
+	if err != nil || v.GetDefinition().GetSchedule() == "" {
+		return c.sched
+	}
+	sched, err := c.schedules.Get(v.Definition.Schedule, c.id)
+	if err != nil {
+		return c.sched
+	}
+	return sched
+}
+
+const missedNote = "recorded as missed while the clock ran ahead"
+
+// clockBackfillID is fixed, so that the planner can look up whether it has backfilled a due time.
+const clockBackfillID = "clock"
+
+// backfillWronglyMissed returns a Backfill command for those runs of fire that a fast clock has already
+// recorded as missed, nil if there are none. A Fire does not run a due time that has a record; a backfill does.
+func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
+	if def.EveryNode {
+		return nil, nil // needsBackfill cannot find per-node executions, so the backfill would repeat endlessly
+	}
+	if def.FixedDelay > 0 {
+		return nil, nil // its Fire picks a time without a record
+	}
+	startAt := now // a backfill starts at the time of its command, which must not be early for any run
+	body := &raftfsm.Backfill{Job: fire.Job, Id: clockBackfillID}
+	for _, run := range fire.Runs {
+		needed, err := needsBackfill(r, st, fire, run.Due)
+		if err != nil {
+			return nil, err
+		}
+		if needed {
+			body.Due = append(body.Due, run.Due)
+			startAt = max(startAt, run.StartAt)
+		}
+	}
+	if len(body.Due) == 0 {
+		return nil, nil
+	}
+	return &raftfsm.Command{Now: startAt, Actor: plannerActor, Note: missedNote, Body: &raftfsm.Command_Backfill{Backfill: body}}, nil
+}
+
+// needsBackfill reports whether a due time that fire is to run is on record as passed over (for example,
+// missed), and the planner has not backfilled it yet.
+func needsBackfill(r *store.Reader, st *store.Schedule, fire *raftfsm.Fire, due int64) (bool, error) {
+	if due > st.LastDue { // later than the newest record
+		return false, nil
+	}
+	x, err := r.Execution(fire.Job, store.ScheduledKey(due, fire.Generation))
+	if err != nil || x == nil || !wasPassedOver(x) {
+		return false, err
+	}
+	backfilled, err := r.Execution(fire.Job, store.ExecutionKey(due, store.Origin_ORIGIN_BACKFILL, clockBackfillID))
+	return backfilled == nil, err
+}
+
+// queueBackfill queues a command that runs due times which a clock that ran ahead has recorded as missed.
+// watchClock commits it. If the queue is full, the planner makes the command again later.
+func (c *clock) queueBackfill(cmd *raftfsm.Command) {
+	select {
+	case c.backfills <- cmd:
+	default:
+	}
+}
