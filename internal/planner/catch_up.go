@@ -27,6 +27,8 @@ type missedRecorder struct {
 	fire      *raftfsm.Fire
 	open      *raftfsm.Span
 	spanLimit int // from this many spans on, earlier ones are extended, so their ranges overlap
+
+	lastAlreadyRecorded int64 // the last due time that was left out because it has a record; 0: none
 }
 
 // addRun adds a missed due time that runs late. That ends the current range of those that do not.
@@ -38,27 +40,35 @@ func (m *missedRecorder) addRun(due int64) {
 // addMissed records a due time that does not run. Consecutive ones with the same reason share one
 // record, a span.
 func (m *missedRecorder) addMissed(due int64, why store.Reason) {
-	if m.open == nil || m.open.Reason != why {
+	if m.open != nil && m.open.Reason != why {
 		m.closeSpan()
-		m.open = m.spanFor(due, why)
+	}
+	if m.open == nil && len(m.fire.Spans) >= m.spanLimit { // the command must stay small
+		m.reopenSpan(why)
+	}
+	if m.open == nil {
+		m.open = &raftfsm.Span{From: due, Status: store.Status_STATUS_MISSED, Reason: why}
 	}
 	m.open.To = due
 	m.open.Count++
 }
 
-// spanFor returns the range of missed due times (Span) to which the caller adds due. Normally that is a new
-// range. But the Fire command that carries them must stay small. So once it has spanLimit ranges, spanFor
-// takes out one with the same reason, if any, which the caller extends and puts back. Ranges may then
-// overlap, but each due time is counted once.
-func (m *missedRecorder) spanFor(due int64, why store.Reason) *raftfsm.Span {
-	if len(m.fire.Spans) >= m.spanLimit {
-		if i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why }); i >= 0 {
-			earlier := m.fire.Spans[i]
-			m.fire.Spans = slices.Delete(m.fire.Spans, i, i+1)
-			return earlier
-		}
+// reopenSpan makes a finished range of missed due times with this reason the current one again, if there is
+// one. It may then grow to overlap other ranges, but each due time is still counted once.
+func (m *missedRecorder) reopenSpan(why store.Reason) {
+	if i := slices.IndexFunc(m.fire.Spans, func(s *raftfsm.Span) bool { return s.Reason == why }); i >= 0 {
+		m.open = m.fire.Spans[i]
+		m.fire.Spans = slices.Delete(m.fire.Spans, i, i+1)
 	}
-	return &raftfsm.Span{From: due, Status: store.Status_STATUS_MISSED, Reason: why}
+}
+
+// finish adds the last range of missed due times to the Fire. If a due time was left out because it has a
+// record already, the Fire also protects that record, which a recent edit may be about to delete.
+func (m *missedRecorder) finish() {
+	m.closeSpan()
+	if m.lastAlreadyRecorded != 0 {
+		keepExistingExecutions(m.fire, m.lastAlreadyRecorded)
+	}
 }
 
 // closeSpan adds the current range of missed due times to the Fire, if there is one.
@@ -69,46 +79,31 @@ func (m *missedRecorder) closeSpan() {
 	}
 }
 
-// catchUp handles a job that has fallen behind, for example in an outage. It adds each due time from
-// st.NextDue up to now to a Fire command: to run late if the job's policy allows, otherwise as missed. If
+// catchUp adds the due times that a job has missed, from st.NextDue up to now, to a Fire command: to run
+// late if the job's policy allows, otherwise as missed. records lists those that are on record already. If
 // there are too many for one Fire, CatchingUp is set, and the next Fire continues.
-//
-// An edit or a clock correction can move a schedule back, over due times that have a record already.
-// records lists them. They are not recorded as missed again, and do not run either, with one exception: a
-// due time that a fast clock has called missed (wronglyMissed) may still run.
 func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
-	if st.CatchingUp { // not the first Fire: save records, with one span (range of missed times) per reason
+	if st.CatchingUp { // not the first Fire: a long outage must not flood the history
 		m.spanLimit = oneSpanPerReason
 	}
 	policy := newLateRunPolicy(sched, def, st, now)
-	due := st.NextDue
-	var lastAlreadyRecorded int64
-	for handled := 1; ; handled++ {
-		next, moreMissed := nextAndWhetherPassed(sched, due, now)
-		run, reasonIfNot := policy.decide(due, moreMissed)
-		switch {
+	due, hasPassed := st.NextDue, true
+	for handled := 0; hasPassed && handled < missedPerFireMax && len(fire.Runs) < runsPerFireMax; handled++ {
+		next, nextHasPassed := nextAndWhetherPassed(sched, due, now)
+		switch run, reasonIfNot := policy.decide(due, !nextHasPassed); {
 		case run && records[due] != mustNotRunAgain:
 			m.addRun(due)
 			policy.lateRuns++
 		case records[due] == noRecord:
 			m.addMissed(due, reasonIfNot)
-		default: // it does not run now, and has a record already
-			lastAlreadyRecorded = due
+		default:
+			m.lastAlreadyRecorded = due
 		}
-		fireIsFull := handled == missedPerFireMax || len(fire.Runs) >= runsPerFireMax
-		if !moreMissed || fireIsFull {
-			fire.NextDue, fire.CatchingUp = next, moreMissed
-			break
-		}
-		due = next
+		due, hasPassed = next, nextHasPassed
 	}
-	m.closeSpan()
-	if lastAlreadyRecorded != 0 {
-		// That record may be an unstarted execution which a recent edit is about to delete. It has to
-		// stay, or its due time would have no record at all.
-		keepExistingExecutions(fire, lastAlreadyRecorded)
-	}
+	m.finish()
+	fire.NextDue, fire.CatchingUp = due, hasPassed
 }
 
 // lateRunPolicy decides which missed due times of a job still run.
@@ -119,9 +114,9 @@ type lateRunPolicy struct {
 	now      int64
 	lateRuns int64 // so far, including those of the earlier Fires of this catch-up
 
-	// latestInBoth is the last missed due time that the schedule has both before and after an edit, 0 if
+	// latestKeptByEdit is the last missed due time that the schedule has both before and after an edit, 0 if
 	// there is none. It is only set for an edited job with MISFIRE_LATEST.
-	latestInBoth int64
+	latestKeptByEdit int64
 }
 
 // newLateRunPolicy returns the policy that decides which of a job's missed due times, from st.NextDue up to
@@ -132,39 +127,35 @@ func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, st *store
 	if wasEdited := sched.HasFormer(); wasEdited && def.Misfire == store.Misfire_MISFIRE_LATEST {
 		// Last considers only due times that both the old and the new schedule have.
 		if last, ok := sched.Last(time.Unix(0, st.NextDue), time.Unix(0, now)); ok {
-			p.latestInBoth = last.UnixNano()
+			p.latestKeptByEdit = last.UnixNano()
 		}
 	}
 	return p
 }
 
-// decide reports whether a passed due time still runs. moreMissed means that a later one has passed, too.
-// The misfire policy decides, with some exceptions if the schedule was edited since the job became due.
-func (p *lateRunPolicy) decide(due int64, moreMissed bool) (run bool, reasonIfNot store.Reason) {
-	isLatest := !moreMissed
-	if wasEdited := p.sched.HasFormer(); wasEdited {
-		if inNewSchedule := p.sched.Counts(time.Unix(0, due)); !inNewSchedule {
-			return false, store.Reason_REASON_EDIT
-		}
-		if p.isExemptFromMisfirePolicy(due) {
-			return true, store.Reason_REASON_NONE
-		}
-		if p.def.Misfire == store.Misfire_MISFIRE_LATEST { // the edit may have removed the very latest
-			isLatest = due == p.latestInBoth
-		}
+// decide reports whether a passed due time still runs. isLatest means that no later one has passed.
+// The misfire policy decides, with some exceptions if the schedule was edited while the job was overdue.
+func (p *lateRunPolicy) decide(due int64, isLatest bool) (run bool, reasonIfNot store.Reason) {
+	if wasEdited := p.sched.HasFormer(); !wasEdited {
+		return p.applyMisfirePolicy(due, isLatest)
+	}
+	removedByEdit := !p.sched.Counts(time.Unix(0, due))
+	onTime := due == p.st.NextDue && !isLate(p.st, p.now)
+	switch {
+	case removedByEdit:
+		return false, store.Reason_REASON_EDIT
+	case onTime, p.sched.Is(schedule.KindAt): // a fixed date runs however late it is
+		return true, store.Reason_REASON_NONE
+	case p.def.Misfire == store.Misfire_MISFIRE_LATEST:
+		isLatest = due == p.latestKeptByEdit
 	}
 	return p.applyMisfirePolicy(due, isLatest)
 }
 
-// isExemptFromMisfirePolicy reports whether a passed due time runs, whatever the job's policy for missed
-// runs says. It is asked after a schedule edit, for a due time that the new schedule also has. A fixed
-// date always runs. So does a due time that is too recent to count as missed, unless earlier ones were
-// missed.
-func (p *lateRunPolicy) isExemptFromMisfirePolicy(due int64) bool {
-	fixedDate := p.sched.Is(schedule.KindAt)
-	justPassed := p.now-due <= misfireAfter
-	earlierWereMissed := due != p.st.NextDue || p.st.CatchingUp
-	return fixedDate || (justPassed && !earlierWereMissed)
+// isLate reports whether a job's next due time counts as missed: it is overdue by more than misfireAfter, or
+// the job is still working through a series of missed ones.
+func isLate(st *store.Schedule, now int64) bool {
+	return now-st.NextDue > misfireAfter || st.CatchingUp
 }
 
 // nextAndWhetherPassed returns the due time that follows due, 0 if there is none, and whether it has

@@ -52,10 +52,8 @@ func nextNotRun(r *store.Reader, sched *schedule.Schedule, job string, st *store
 	return next, err
 }
 
-// dueTimesWithRecord returns the due times from first up to now that already have a record. They exist if
-// an edit or a clock correction has moved the schedule back, and are marked mustNotRunAgain. The exception
-// is a due time that was passed over because the clock had jumped ahead. Nothing ran for it, so it is
-// marked wronglyMissed and may still run.
+// dueTimesWithRecord returns the due times from first up to now that already have a record, and whether each
+// may still run. Such records exist after an edit or a clock correction has moved the schedule back.
 func dueTimesWithRecord(r *store.Reader, sched *schedule.Schedule, job string, st *store.Schedule, first, now int64) (recordedDueTimes, error) {
 	movedBackBy := st.LastDue - first // LastDue is the newest due time on record
 	if movedBackBy <= firedAheadMax { // as little as an edit causes: a short scan is enough
@@ -147,4 +145,42 @@ func firstWithoutRecord(r *store.Reader, job string, st *store.Schedule, due int
 		}
 	}
 	return due, nil
+}
+
+// recordedDueTimes are due times of a job that have a record although its schedule has not reached them.
+type recordedDueTimes map[int64]recordKind
+
+// recordKind says whether a due time has a record, and whether it may still run.
+type recordKind uint8
+
+const (
+	noRecord      recordKind = iota
+	wronglyMissed            // a fast clock has recorded it as missed, so it may still run
+	mustNotRunAgain
+)
+
+// firedAheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
+// back to the time of the edit. Executions that were fired ahead of that, and have begun, stay.
+const firedAheadMax = int64(5 * time.Second)
+
+// dueTimesFiredAhead returns the due times in the few seconds from first on that already have a record. Runs
+// are committed shortly before they are due, so an edit can set a job back to a due time that has its run.
+func dueTimesFiredAhead(r *store.Reader, job string, st *store.Schedule, first int64) (recordedDueTimes, error) {
+	if st.LastDue < first { // no record is that late; saves a scan for each job after an outage
+		return nil, nil
+	}
+	var out recordedDueTimes
+	err := r.Executions(job, store.KeyFloor(first), func(key string, x *store.Execution) (bool, error) {
+		if x.Due > first+firedAheadMax { // nothing is committed that far ahead
+			return false, nil
+		}
+		if isScheduled(key, x, st.Generation) {
+			if out == nil {
+				out = recordedDueTimes{}
+			}
+			out[x.Due] = mustNotRunAgain
+		}
+		return true, nil
+	})
+	return out, err
 }

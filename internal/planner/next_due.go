@@ -29,17 +29,6 @@ func (f *firstDueFinder) lowerStartTo(at int64) {
 	f.from = min(f.from, at)
 }
 
-// takeStart returns the time from which firstDue scans the due index for its earliest entry. It clears the
-// saved time, because lowerStartTo can only lower it, and it must also be able to advance. firstDue then
-// passes the time that it finds to lowerStartTo. So an earlier entry added during the scan is not missed.
-func (f *firstDueFinder) takeStart() int64 {
-	f.mu.Lock()
-	defer f.mu.Unlock()
-	from := f.from
-	f.from = noneKnown
-	return from
-}
-
 // observe keeps firstDue from overlooking a new entry of the due index. firstDue reads the index only from
 // the time that it found last. observe moves that time back if committed commands (eff) have added an
 // earlier entry, or replaced the whole state.
@@ -57,7 +46,10 @@ func (f *firstDueFinder) observe(eff *raftfsm.Effects) {
 func (f *firstDueFinder) firstDue(view func(func(*store.Reader) error) error) (at int64, ok bool) {
 	f.searchMu.Lock()
 	defer f.searchMu.Unlock()
-	from := f.takeStart()
+	f.mu.Lock()
+	from := f.from
+	f.from = noneKnown // lowered again by the result, and by entries that are added during the search
+	f.mu.Unlock()
 	err := view(func(r *store.Reader) error {
 		return r.Due(from, func(e store.DueEntry) (bool, error) {
 			at, ok = e.At, true

@@ -8,7 +8,7 @@ import (
 )
 
 // Resume returns the command that resumes a paused job. The command records the due times that passed
-// during the pause as skipped, and sets the next one. An error means that the schedule cannot be read.
+// during the pause as skipped, and sets the next one. Its only error is an invalid schedule.
 func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm.Resume, error) {
 	st, def := stored.State, stored.Job.Definition
 	nextDueAtPause := st.PausedDue

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"slices"
 	"sync"
 	"time"
@@ -97,11 +98,7 @@ func (p *Planner) wakeUp() {
 func (p *Planner) Trouble() map[string]string {
 	p.agenda.mu.Lock()
 	defer p.agenda.mu.Unlock()
-	out := make(map[string]string, len(p.agenda.whyUnplannable))
-	for job, why := range p.agenda.whyUnplannable {
-		out[job] = why
-	}
-	return out
+	return maps.Clone(p.agenda.whyUnplannable)
 }
 
 // Run plans until ctx ends. It starts with a look at the whole due index. It returns when all

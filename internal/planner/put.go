@@ -33,14 +33,11 @@ type DueAfterPut struct {
 	CommandID []byte
 }
 
-// AfterPut decides when a job is next due after it is created or edited (a Put). def is the new
-// definition, and old the job before. If startOver is set, a job that was removed because it had finished
-// begins again.
+// AfterPut decides when a job is next due after it is created or edited (a Put). def is the new definition,
+// and old the job before. If startOver is set, a job that was removed because it had finished begins again.
 //
-// An edit that keeps the schedule also keeps the next due time and the missed ones. With another
-// schedule, a missed due time may run only if both schedules have it. Otherwise the missed ones are
-// recorded, and the new schedule applies from now on. If a changed schedule is never due again, the
-// error is ErrPassed, unless the job is to be removed at its end (RemoveAfter).
+// An edit keeps the job's pending due time where it can. Otherwise the missed due times are recorded, and
+// the new schedule applies from now on.
 func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, startOver bool, now time.Time) (DueAfterPut, error) {
 	if old.Job == nil {
 		return d.firstDueOfNewJob(job, def, startOver, now)
@@ -60,16 +57,25 @@ func (d *DueTimes) AfterPut(job string, def *store.Definition, old StoredJob, st
 		return out, nil
 	}
 	out := DueAfterPut{Missed: d.UnrecordedUpTo(job, old, now, reasonIfMissed)}
+	out.Next, err = d.firstDueAfterEdit(job, def, sched, sameSchedule, now)
+	return out, err
+}
+
+// firstDueAfterEdit returns the first due time of an edited job whose schedule applies from now on, 0 if
+// there is none. A new schedule that is never due is refused with ErrPassed, unless the job asks to be
+// removed at its end (RemoveAfter).
+func (d *DueTimes) firstDueAfterEdit(job string, def *store.Definition, sched *schedule.Schedule, sameSchedule bool, now time.Time) (due int64, err error) {
 	switch next, hasNext := sched.Next(now); {
 	case hasNext:
-		out.Next = next.UnixNano()
+		return next.UnixNano(), nil
 	case sameSchedule: // a job whose schedule has run out can still be edited
+		return 0, nil
 	case !def.RemoveAfter:
-		return DueAfterPut{}, ErrPassed
+		return 0, ErrPassed
 	case sched.Is(schedule.KindAt): // a date that has just passed still runs
-		out.Next, _, err = d.justMissedDue(job, sched, now)
+		due, _, err = d.justMissedDue(job, sched, now)
 	}
-	return out, err
+	return due, err
 }
 
 // sameDueTimes reports whether two definitions of a job are due at the same times.
@@ -264,16 +270,13 @@ func latePutCommandID(r *store.Reader, job string, due int64, newestVersion uint
 	return sum[:16], nil
 }
 
-// wasDueAt is for a job that is created just after its due time at. A deleted job with the same ID may
-// have handled that time already, and it must not run twice. wasDueAt reports whether a stored version has
-// that due time, and was not replaced before then. If not, newestVersion is the newest stored version, 0
-// if there is none.
+// wasDueAt reports whether a stored version of a job, perhaps deleted since, may have run the due time at: its
+// schedule has that time, and it was not replaced before then. If not, newestVersion is the number of the
+// newest version, 0 if there is none.
 func (d *DueTimes) wasDueAt(r *store.Reader, job string, at time.Time) (newestVersion uint64, wasDue bool, err error) {
 	err = r.Versions(job, 0, func(n uint64, v *store.Version) (more bool, _ error) { // oldest first
-		if writtenBeforeDue := v.At < at.UnixNano()-clockSlack; writtenBeforeDue {
-			wasDue = false // v replaced the earlier versions before the due time, so they did not run it
-		}
-		if wasDue {
+		previousLastedUntilDue := v.At >= at.UnixNano()-clockSlack // v replaced it at v.At
+		if wasDue && previousLastedUntilDue {
 			return false, nil
 		}
 		newestVersion, wasDue = n, d.versionHasDueTime(job, v, at)

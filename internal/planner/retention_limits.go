@@ -8,32 +8,36 @@ import (
 )
 
 // pruneCommandIfNeeded returns the command that removes old records and versions of a job. It returns
-// nil if the job keeps to its limits for their number and age, with some slack.
+// nil if the job keeps to its limits for their number and age, with some slack. A limit of 0 means none.
 func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Command, error) {
-	age, count := j.limitsOf(job) // 0: no limit
-	cutoff := retentionCutoff(job, age, now)
-	if count > 0 {
+	maxAge := effectiveLimit(job.Definition.KeepAge, int64(j.cfg.Retention.Age))
+	maxRecords := effectiveLimit(job.Definition.KeepCount, j.cfg.Retention.Count)
+	maxVersions := effectiveLimit(job.Definition.KeepVersions, j.cfg.Retention.Versions)
+	if maxRecords > 0 {
 		ahead, err := countAhead(r, id, st, now)
 		if err != nil {
 			return nil, err
 		}
-		count += ahead // records of future due times are kept in addition
+		maxRecords += ahead // records of future due times are kept in addition
 	}
-	tooMany := hasTooManyRecords(st, age, count)
-	tooOld, err := j.hasOldHistory(r, id, job, st, cutoff, now)
+	cutoff := retentionCutoff(job, maxAge, now)
+	tooOld, err := hasOldHistory(r, id, job, st, cutoff, now)
 	if err != nil {
 		return nil, err
 	}
-	// A deleted job without records is removed itself, once the deletion is old enough.
-	onlyTombstone := job.Deleted && st.Rows == 0 && job.UpdatedAt < cutoff
-	keepVersions, replacedBefore, err := j.versionLimitsIfExceeded(r, id, job, st, now)
-	tooManyVersions := keepVersions > 0
-	needed := tooMany || tooOld || onlyTombstone || tooManyVersions
-	if err != nil || !needed {
+	tooManyVersions, err := hasRemovableVersion(r, id, job, st, maxVersions, now)
+	if err != nil {
 		return nil, err
 	}
+	canForgetJob := job.Deleted && st.Rows == 0 && job.UpdatedAt < cutoff // deleted long ago, and no record is left
+	if needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(st, maxAge, maxRecords); !needed {
+		return nil, nil
+	}
 	const recordsPerCommand = 500
-	prune := &raftfsm.Prune{Job: id, Before: cutoff, Keep: count, Limit: recordsPerCommand, KeepVersions: keepVersions, ReplacedBefore: replacedBefore}
+	prune := &raftfsm.Prune{Job: id, Before: cutoff, Keep: maxRecords, Limit: recordsPerCommand}
+	if tooManyVersions {
+		prune.KeepVersions, prune.ReplacedBefore = maxVersions, versionsNeededFrom(st, now)
+	}
 	return &raftfsm.Command{Now: now, Body: &raftfsm.Command_Prune{Prune: prune}}, nil
 }
 
@@ -61,34 +65,34 @@ func hasTooManyRecords(st *store.Schedule, maxAge int64, maxCount uint64) bool {
 	return maxCount > 0 && ended > maxCount+slack
 }
 
-// hasOldHistory reports whether a job has a record from before cutoff that retention can remove: of
-// an execution, or of who changed the job.
-func (j *janitor) hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedule, cutoff, now int64) (bool, error) {
+// hasOldHistory reports whether a job has history from before cutoff for retention to work on: executions,
+// triggers, or records of who changed the job.
+func hasOldHistory(r *store.Reader, id string, job *store.Job, st *store.Schedule, cutoff, now int64) (bool, error) {
 	exempt := st.NewestSuccesses // they stay at any age, as long as the job exists
 	if job.Deleted {
 		exempt = nil
 	}
-	if found, err := executionsNeedPrune(r, id, st, exempt, cutoff); found || err != nil {
-		return found, err
+	if hasAgeLimit := cutoff != 0; hasAgeLimit {
+		if found, err := executionsNeedPrune(r, id, st, exempt, cutoff); found || err != nil {
+			return found, err
+		}
+		if found, err := hasOldTrigger(r, id, st, exempt, cutoff); found || err != nil {
+			return found, err
+		}
 	}
-	createdByFastClock := job.CreatedAt > now // the creator's clock ran ahead, so edits may look older
-	isNew := job.Version == 1 && job.CreatedAt >= cutoff && !createdByFastClock
-	if isNew { // it cannot have an older change, which saves a scan
-		return false, nil
+	if createdSinceCutoff := job.Version == 1 && cutoff <= job.CreatedAt && job.CreatedAt <= now; createdSinceCutoff {
+		return false, nil // it has no older change, which saves a scan
 	}
 	return hasOldChange(r, id, cutoff)
 }
 
-// limitsOf returns how long and how many records a job keeps; 0 sets no limit.
-func (j *janitor) limitsOf(job *store.Job) (age int64, count uint64) {
-	age, count = int64(j.cfg.Retention.Age), j.cfg.Retention.Count
-	if keep := job.Definition.KeepAge; keep != 0 { // negative: no limit
-		age = max(keep, 0)
+// effectiveLimit returns the retention limit that applies to a job, 0 for no limit. The job's own setting is
+// 0 to use the default, and negative for no limit.
+func effectiveLimit[T int64 | uint64](own int64, byDefault T) T {
+	if own == 0 {
+		return byDefault
 	}
-	if keep := job.Definition.KeepCount; keep != 0 {
-		count = uint64(max(keep, 0))
-	}
-	return age, count
+	return T(max(own, 0))
 }
 
 // hasOldChange reports whether a record of who changed a job is from before cutoff.
@@ -103,28 +107,18 @@ func hasOldChange(r *store.Reader, id string, cutoff int64) (found bool, err err
 	return found, err
 }
 
-// versionLimitsIfExceeded returns the limits for removing old versions of a job, zeros if none can be
-// removed. The newest keep versions stay. An older one is removed if it was replaced before
-// replacedBefore, unless it is still in use; the state machine checks that.
-func (j *janitor) versionLimitsIfExceeded(r *store.Reader, id string, job *store.Job, st *store.Schedule, now int64) (keep uint64, replacedBefore int64, err error) {
-	keep = j.cfg.Retention.Versions
-	if own := job.Definition.KeepVersions; own != 0 { // negative: no limit
-		keep = uint64(max(own, 0))
+// hasRemovableVersion reports whether retention can now remove an old version of a job's definition. The
+// newest keep versions stay; 0 keeps all.
+func hasRemovableVersion(r *store.Reader, id string, job *store.Job, st *store.Schedule, keep uint64, now int64) (bool, error) {
+	switch {
+	case keep == 0 || job.Deleted || job.Version <= keep:
+		return false, nil
+	case r.Applied().GetLevel() < raftfsm.Level4: // older members cannot remove versions
+		return false, nil
+	case raftfsm.TooBusyForVersions(st): // too many unfinished executions to check which versions they use
+		return false, nil
 	}
-	if keep == 0 || job.Deleted || job.Version <= keep {
-		return 0, 0, nil
-	}
-	// Older members cannot remove versions. A job with very many unfinished executions has to wait,
-	// because the removal reads them all.
-	if r.Applied().GetLevel() < raftfsm.Level4 || raftfsm.TooBusyForVersions(st) {
-		return 0, 0, nil
-	}
-	replacedBefore = versionsNeededFrom(st, now)
-	removable, err := isOldestVersionRemovable(r, id, st, job.Version-keep, replacedBefore)
-	if err != nil || !removable {
-		return 0, 0, err
-	}
-	return keep, replacedBefore, nil
+	return isOldestVersionRemovable(r, id, st, job.Version-keep, versionsNeededFrom(st, now))
 }
 
 // versionsNeededFrom returns how far back a job's versions must reach: an hour, or to a due time that has
@@ -169,50 +163,29 @@ func countAhead(r *store.Reader, id string, st *store.Schedule, now int64) (n ui
 	return n, err
 }
 
-// skippedMax is how many records oldestEnded skips at the beginning of a ledger. If there are more,
+// skippedMax is how many records executionsNeedPrune skips at the beginning of a ledger. If there are more,
 // a Prune remembers where the others begin.
 const skippedMax = 1_000
 
-// executionsNeedPrune reports whether a job needs a Prune command, which removes old records. It does if
-// an execution that is not in exempt ended before cutoff, or an idempotency key has expired.
-//
-// It also does if looking for the oldest ended execution takes too long, because many records that must be
-// skipped, such as unfinished ones, come first. The Prune then stores a later starting point
-// (st.PruneFrom) for the next look.
-func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (bool, error) {
-	if cutoff == 0 { // no limit on the age
-		return false, nil
-	}
-	oldest, searchTooLong, err := oldestEnded(r, id, st, exempt)
-	tooOld := oldest != nil && oldest.EndedAt < cutoff
-	if needed := tooOld || searchTooLong; needed || err != nil {
-		return needed, err
-	}
-	return hasOldTrigger(r, id, st, exempt, cutoff) // oldestEnded skips triggers that are listed by their end time
-}
-
-// oldestEnded returns a job's first ended execution, nil if there is none. Its age tells the caller whether
-// to propose a Prune, the command that removes old records. It reads from st.PruneFrom, a position that
-// Prune saves. It skips records in exempt, those that wait or run (both are PENDING), and triggers that
-// the caller checks in their own index (InEndedTriggers).
-//
-// Skipping many records at each call is slow. So it gives up after skippedMax (searchTooLong), and a Prune
-// then moves PruneFrom past them. Below feature level 4, a Prune cannot do that, so it reads on.
-func oldestEnded(r *store.Reader, id string, st *store.Schedule, exempt []string) (oldest *store.Execution, searchTooLong bool, err error) {
+// executionsNeedPrune reports whether a job's oldest removable execution ended before cutoff, so that a Prune
+// command is needed. It also asks for one if the search has to skip very many records: a Prune moves the
+// start of the search (PruneFrom) past them.
+func executionsNeedPrune(r *store.Reader, id string, st *store.Schedule, exempt []string, cutoff int64) (needed bool, err error) {
+	pruneMovesStart := r.Applied().GetLevel() >= raftfsm.Level4
 	skipped := 0
 	err = r.Executions(id, st.PruneFrom, func(exec string, x *store.Execution) (more bool, _ error) {
-		if slices.Contains(exempt, exec) {
+		switch {
+		case slices.Contains(exempt, exec): // stays at any age
 			return true, nil
+		case x.Status == store.Status_STATUS_PENDING, x.InEndedTriggers: // unfinished, or left to hasOldTrigger
+			skipped++
+			needed = skipped == skippedMax && pruneMovesStart
+			return !needed, nil
 		}
-		if hasEnded := x.Status != store.Status_STATUS_PENDING; hasEnded && !x.InEndedTriggers {
-			oldest = x
-			return false, nil
-		}
-		skipped++
-		searchTooLong = skipped == skippedMax && r.Applied().GetLevel() >= raftfsm.Level4
-		return !searchTooLong, nil
+		needed = x.EndedAt < cutoff
+		return false, nil
 	})
-	return oldest, searchTooLong, err
+	return needed, err
 }
 
 // hasOldTrigger reports whether retention can remove a triggered execution that ended before cutoff, or

@@ -55,10 +55,8 @@ func (p *Planner) planFire(r *store.Reader, e store.DueEntry, now int64) (*raftf
 	return fire, def.Priority, nil
 }
 
-// fireBySchedule returns the Fire for a job whose next due time can be committed now.
-//
-// A clock that ran ahead may have recorded that due time as missed. The Fire would find the record and
-// run nothing, so a backfill has to run it first. Until then the job is put aside, and the Fire is nil.
+// fireBySchedule returns the Fire for a job whose next due time can be committed now. It returns nil if the
+// job has to wait for a backfill, which runs due times that a fast clock has wrongly recorded as missed.
 func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Fire, error) {
 	def, due := job.Definition, st.NextDue
 	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, job, due, now)
@@ -90,46 +88,54 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 }
 
 // newFire returns the Fire command for a job's next due time. If that was missed, the Fire also covers the
-// later ones up to now, as the misfire policy says. Schedules with fixed dates (At) or a fixed delay
-// (After) are exempt from that policy.
-//
-// The job may have got another schedule while it was overdue: due at 1:00, edited at 1:10, planned at
-// 1:20. sched then also holds the schedule from before the edit (the former one), and 1:00 may run only if
-// the new schedule has it, too.
+// later ones up to now.
 func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) (fire *raftfsm.Fire, err error) {
-	due := st.NextDue
 	fire = emptyFire(id, job, st)
-	late := now-due > misfireAfter || st.CatchingUp
-	fixedDelay, fixedDates := sched.Is(schedule.KindAfter), sched.Is(schedule.KindAt)
-	if late && !fixedDelay && !fixedDates {
-		validFrom, err := firstValidDue(r, id, st, now)
-		if err != nil {
-			return nil, err
-		}
-		if dueSetByWrongClock := due < validFrom; dueSetByWrongClock {
-			skipAheadTo(fire, sched, due, validFrom)
-			return fire, nil
-		}
-	}
-	editedSinceDue := sched.HasFormer()
-	runsAsScheduled := !editedSinceDue && (!late || fixedDates)
+	fixedDelay, fixedDates := sched.Is(schedule.KindAfter), sched.Is(schedule.KindAt) // both run however late they are
+	editedWhileOverdue := sched.HasFormer()
 	switch {
-	case fixedDelay: // no next due time: the end of the execution sets it
-		at, err := firstWithoutRecord(r, id, st, due) // after a clock was set back, an earlier run may occupy due
-		if err != nil {
-			return nil, err
-		}
-		fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
-	case runsAsScheduled:
-		fireOnTime(fire, id, sched, due)
-	default: // missed, or edited since: decide for each due time up to now
-		recorded, err := dueTimesWithRecord(r, sched, id, st, due, now)
-		if err != nil {
-			return nil, err
-		}
-		catchUp(fire, sched, job.Definition, st, recorded, now)
+	case fixedDelay:
+		err = fireAfterDelay(r, fire, st)
+	case isLate(st, now) && !fixedDates:
+		err = fireLate(r, fire, sched, job.Definition, st, now)
+	case editedWhileOverdue: // the edit may have removed the due time
+		err = firePassedDueTimes(r, fire, sched, job.Definition, st, now)
+	default:
+		fireOnTime(fire, id, sched, st.NextDue)
 	}
-	return fire, nil
+	return fire, err
+}
+
+// fireAfterDelay makes a Fire run a job whose fixed delay is over. It sets no next due time: the end of the
+// run does that.
+func fireAfterDelay(r *store.Reader, fire *raftfsm.Fire, st *store.Schedule) error {
+	at, err := firstWithoutRecord(r, fire.Job, st, st.NextDue) // after a clock was set back, an earlier run may have that time
+	fire.Runs = []*raftfsm.Run{{Due: at, StartAt: at}}
+	return err
+}
+
+// fireLate makes a Fire catch up on a job's missed due times. But if the job only seems late, because a wrong
+// clock made it due in 1970 for example, the Fire just moves it ahead.
+func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, now int64) error {
+	validFrom, err := firstValidDue(r, fire.Job, st, now)
+	if err != nil {
+		return err
+	}
+	if st.NextDue < validFrom {
+		skipAheadTo(fire, sched, st.NextDue, validFrom)
+		return nil
+	}
+	return firePassedDueTimes(r, fire, sched, def, st, now)
+}
+
+// firePassedDueTimes makes a Fire run, or record as missed, a job's due times up to now. It first looks up
+// which have a record already, so that none runs twice.
+func firePassedDueTimes(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, now int64) error {
+	recorded, err := dueTimesWithRecord(r, sched, fire.Job, st, st.NextDue, now)
+	if err == nil {
+		catchUp(fire, sched, def, st, recorded, now)
+	}
+	return err
 }
 
 // skipAheadTo makes a Fire move a job from due to its first due time at or after target. The due times
@@ -155,45 +161,6 @@ func fireOnTime(fire *raftfsm.Fire, job string, sched *schedule.Schedule, due in
 	}
 	start := due + int64(sched.Offset(job, at, next))
 	fire.Runs = []*raftfsm.Run{{Due: due, StartAt: start}}
-}
-
-// recordedDueTimes are due times of a job that have a record although its schedule has not reached them.
-type recordedDueTimes map[int64]recordKind
-
-// recordKind says whether a due time has a record, and whether it may still run.
-type recordKind uint8
-
-const (
-	noRecord      recordKind = iota
-	wronglyMissed            // a fast clock has recorded it as missed, so it may still run
-	mustNotRunAgain
-)
-
-// firedAheadMax is how far after a job's next due time its records may lie. An edit sets the schedule
-// back to the time of the edit. Executions that were fired ahead of that, and have begun, stay.
-const firedAheadMax = int64(5 * time.Second)
-
-// dueTimesFiredAhead returns the due times from first on that already have a record, so that they
-// are not recorded as missed, too. That happens when an edit moves the schedule back to first, but
-// executions that were committed ahead of their due time have begun.
-func dueTimesFiredAhead(r *store.Reader, job string, st *store.Schedule, first int64) (recordedDueTimes, error) {
-	if st.LastDue < first { // no record is that late; saves a scan for each job after an outage
-		return nil, nil
-	}
-	var out recordedDueTimes
-	err := r.Executions(job, store.KeyFloor(first), func(key string, x *store.Execution) (bool, error) {
-		if x.Due > first+firedAheadMax { // nothing is committed that far ahead
-			return false, nil
-		}
-		if isScheduled(key, x, st.Generation) {
-			if out == nil {
-				out = recordedDueTimes{}
-			}
-			out[x.Due] = mustNotRunAgain
-		}
-		return true, nil
-	})
-	return out, err
 }
 
 // countDue returns how many due times a schedule has from first up to and including until, and the
