@@ -223,3 +223,27 @@ func TestUnreadableVersion(t *testing.T) {
 		t.Errorf("got %v, want the error of the store", err)
 	}
 }
+
+// A former version that the store cannot read neither keeps a pause from ending nor marks the job as invalid.
+func TestUnreadableVersionAtEndOfPause(t *testing.T) {
+	p := New(Config{Schedules: new(schedule.Cache), Logger: slog.New(slog.DiscardHandler)})
+	st := storeAhead(t)
+	tx := st.Begin()
+	err := errors.Join(
+		tx.PutJob("p", &store.Job{Generation: 1, Version: 2, UpdatedAt: 11 * sec, Definition: &store.Definition{Schedule: "@every 10s", Handler: "h"}}),
+		tx.PutSchedule("p", &store.Schedule{Generation: 1, Paused: true, PausedDue: 10 * sec, PauseUntil: 35 * sec}),
+		tx.Load([]byte("versions/p\x00\x00\x00\x00\x00\x00\x00\x00\x01"), []byte{0xff}),
+		tx.Commit(),
+	)
+	if err != nil {
+		t.Fatal(err)
+	}
+	var cmd *raftfsm.Command
+	err = st.View(func(r *store.Reader) error {
+		cmd = p.endPause(r, store.DueEntry{At: 35 * sec, Kind: store.DueResume, Job: "p"}, 35*sec)
+		return nil
+	})
+	if err != nil || cmd.GetResume().GetNextDue() != 40*sec || len(p.Trouble()) != 0 {
+		t.Errorf("got %v, %v; in trouble: %v", cmd, err, p.Trouble())
+	}
+}
