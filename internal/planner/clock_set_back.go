@@ -26,7 +26,7 @@ func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, ownCloc
 }
 
 // rewind returns the commands that move the job back after a fast clock was set back; none if the job is
-// not affected, or its records cannot be read.
+// not affected.
 func (c *jobCorrector) rewind(setBack *clockSetBack) []*raftfsm.Command {
 	if maxRunsUsedUp(c.job.Definition, c.st) {
 		return nil
@@ -34,7 +34,21 @@ func (c *jobCorrector) rewind(setBack *clockSetBack) []*raftfsm.Command {
 	if c.job.Definition.FixedDelay > 0 {
 		return c.rewindFixedDelay(setBack.amount)
 	}
-	return c.rewindSchedule(setBack.rewindTo)
+	// A job that was put or resumed after the step must not run due times from before that change.
+	return c.rewindSchedule(max(setBack.rewindTo, c.lastChangedAt()))
+}
+
+// lastChangedAt returns when the job was last changed, for example put or resumed. It returns 0 if that is
+// not known, or lies in the future because a fast clock has dated it.
+func (c *jobCorrector) lastChangedAt() (at int64) {
+	err := c.r.ChangesReverse(c.id, nil, func(_ string, _ store.ChangeID, newest *store.JobChange) (more bool, _ error) {
+		at = newest.At
+		return false, nil
+	})
+	if err != nil || at > c.now {
+		return 0
+	}
+	return at
 }
 
 // rewindSchedule returns the commands that move the job back to its first due time after rewindTo that has

@@ -102,3 +102,52 @@ func TestBarrierAfterFailedRead(t *testing.T) {
 		t.Errorf("proposed %v, want one barrier", proposed)
 	}
 }
+
+// The clock is set back at second 0, the first scan fails, and the next comes at second 10. A job that was
+// put or resumed at second 7 stays where it is. Another job still gets all its due times since the step.
+func TestJobChangedAfterFailedScan(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		st, step := storeAhead(t), time.Now().UnixNano()
+		var failure error
+		movedTo := map[string]int64{}
+		p := New(Config{
+			View: st.View, Schedules: new(schedule.Cache), Logger: slog.New(slog.DiscardHandler),
+			Propose: func(_ context.Context, cmds []*raftfsm.Command) (results []*raftfsm.Result, _ error) {
+				for _, c := range cmds {
+					movedTo[c.GetFire().GetJob()] = (c.GetFire().GetNextDue() - step) / sec
+					results = append(results, &raftfsm.Result{})
+				}
+				return results, failure
+			},
+		})
+		scan := func(err error) {
+			failure = err
+			clear(movedTo)
+			setBack, _ := p.clock.takeChanges()
+			p.tryCorrectAllJobs(t.Context(), setBack, &adjustTodo{fullScans: 1})
+		}
+		p.clock.detectSetBack(step + int64(time.Hour))
+		p.clock.detectSetBack(step)
+		scan(errors.New("no quorum"))
+
+		tx, def := st.Begin(), &store.Definition{Schedule: "@every 6s", Handler: "h"}
+		err := errors.Join(
+			tx.PutChange("j", 1, &store.JobChange{At: step + int64(time.Hour)}),
+			tx.PutJob("put", &store.Job{Generation: 1, Version: 1, CreatedAt: step + 7*sec, UpdatedAt: step + 7*sec, Definition: def}),
+			tx.PutSchedule("put", &store.Schedule{Generation: 1, NextDue: step + 12*sec}),
+			tx.PutChange("put", 2, &store.JobChange{At: step + 7*sec}),
+			tx.PutJob("resumed", &store.Job{Generation: 1, Version: 1, Definition: def}),
+			tx.PutSchedule("resumed", &store.Schedule{Generation: 1, NextDue: step + 12*sec}),
+			tx.PutChange("resumed", 3, &store.JobChange{At: step + 7*sec}),
+			tx.Commit(),
+		)
+		if err != nil {
+			t.Fatal(err)
+		}
+		time.Sleep(10 * time.Second)
+		scan(nil)
+		if len(movedTo) != 1 || movedTo["j"] != 3 {
+			t.Errorf("jobs move to the seconds %v, want only j to 3", movedTo)
+		}
+	})
+}
