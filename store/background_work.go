@@ -257,7 +257,7 @@ func (s *Store) verifyAndReport() {
 	if err == nil || s.ctx.Err() != nil || s.live() != g {
 		return // without damage, interrupted, or replaced by a restore
 	}
-	s.log.Error("chronos: state failed its check", "path", s.layout.state, "error", err)
+	s.log.Error("chronos: state failed its check", "path", s.layout.Path, "error", err)
 	if s.opts.OnCorrupt != nil {
 		s.opts.OnCorrupt(err)
 	}

@@ -1,24 +1,6 @@
 package store
 
-import (
-	"bufio"
-	"bytes"
-	"errors"
-	"fmt"
-	"hash/crc32"
-	"io"
-	"io/fs"
-	"os"
-	"path/filepath"
-	"slices"
-	"strings"
-
-	"github.com/cespare/xxhash/v2"
-
-	"github.com/chronos-go/chronos/internal/disk"
-	"github.com/chronos-go/chronos/store/internal/codec"
-	"github.com/chronos-go/chronos/store/internal/damage"
-)
+import "errors"
 
 // Close closes the store and marks the stop as clean. It waits for open views, snapshots and the
 // open transaction; scans end early with ErrClosed. If there is too little free space for what
@@ -84,146 +66,12 @@ func (s *Store) live() *generation {
 func (s *Store) closeGeneration(g *generation) error {
 	err := s.stopGeneration(g)
 	if err == nil && s.failure() == nil && g.onDisk() {
-		if err := s.layout.writeClean(g.name); err != nil {
-			s.log.Warn("chronos: cannot mark this stop as clean; the next start takes longer", "path", s.layout.state, "error", err)
+		if err := s.layout.WriteClean(g.name); err != nil {
+			s.log.Warn("chronos: cannot mark this stop as clean; the next start takes longer", "path", s.layout.Path, "error", err)
 		}
 	}
 	if s.dirLock != nil {
 		s.dirLock.Unlock()
 	}
 	return err
-}
-
-// A clean stop writes the file CLEAN last, and a start removes it first. CLEAN lists every file of
-// the generation with its size and hash, so that a start notices each bit that has changed since.
-
-// cleanFile is one line of CLEAN.
-type cleanFile struct {
-	name string
-	size int64
-	hash uint64
-}
-
-// writeClean makes the state durable, and then writes the file CLEAN. It lists all files with their
-// checksums. If it is there and right at the next start, nothing else has to be checked.
-func (l layout) writeClean(gen string) error {
-	dir := l.gen(gen)
-	if err := disk.SyncFiles(dir); err != nil {
-		return err
-	}
-	files, err := listFiles(dir)
-	if err != nil {
-		return err
-	}
-	var b bytes.Buffer
-	fmt.Fprintf(&b, "chronos clean %s\n", gen)
-	for _, f := range files {
-		if f.hash, err = hashFile(filepath.Join(dir, f.name)); err != nil {
-			return err
-		}
-		fmt.Fprintf(&b, "%d %016x %s\n", f.size, f.hash, f.name)
-	}
-	fmt.Fprintf(&b, "%08x\n", crc32.Checksum(b.Bytes(), codec.Castagnoli))
-	return disk.WriteDurably(l.clean(), b.Bytes())
-}
-
-// checkClean reports whether the last stop was clean, so that the file CLEAN exists. It returns
-// ErrCorrupt if the files that CLEAN lists have changed since.
-func (l layout) checkClean(gen string) (bool, error) {
-	content, err := os.ReadFile(l.clean())
-	if errors.Is(err, fs.ErrNotExist) {
-		return false, nil
-	}
-	if err != nil {
-		return false, err
-	}
-	want, err := parseClean(content, gen)
-	if err != nil {
-		return false, fmt.Errorf("%q: %w", l.clean(), err)
-	}
-	have, err := listFiles(l.gen(gen))
-	if err != nil {
-		return false, damage.Classify(err)
-	}
-	same := slices.EqualFunc(want, have, func(a, b cleanFile) bool { return a.name == b.name && a.size == b.size })
-	if !same {
-		return false, damage.Errorf("the files of %q are not those that the last stop left", l.gen(gen))
-	}
-	for _, f := range want {
-		path := filepath.Join(l.gen(gen), f.name)
-		hash, err := hashFile(path)
-		if err != nil {
-			return false, damage.Errorf("%w", err)
-		}
-		if hash != f.hash {
-			return false, damage.Errorf("%q has changed since the last stop", path)
-		}
-	}
-	return true, nil
-}
-
-// parseClean returns the files that CLEAN lists. It returns ErrCorrupt if the content does not
-// match its checksum, or is about another generation.
-func parseClean(content []byte, gen string) ([]cleanFile, error) {
-	body, sum, ok := cutLastLine(content)
-	if !ok || sum != fmt.Sprintf("%08x", crc32.Checksum(body, codec.Castagnoli)) {
-		return nil, damage.Errorf("it does not match its checksum")
-	}
-	var files []cleanFile
-	lines := bufio.NewScanner(bytes.NewReader(body))
-	if !lines.Scan() || lines.Text() != "chronos clean "+gen {
-		return nil, damage.Errorf("it is not about %s", gen)
-	}
-	for lines.Scan() {
-		var f cleanFile
-		if _, err := fmt.Sscanf(lines.Text(), "%d %x %s", &f.size, &f.hash, &f.name); err != nil {
-			return nil, damage.Errorf("%w", err)
-		}
-		files = append(files, f)
-	}
-	return files, nil
-}
-
-// cutLastLine splits off the last line, and returns it without its newline. ok is false unless
-// content has at least two lines and ends with a newline.
-func cutLastLine(content []byte) (body []byte, last string, ok bool) {
-	text, ok := bytes.CutSuffix(content, []byte("\n"))
-	i := bytes.LastIndexByte(text, '\n')
-	if !ok || i < 0 {
-		return nil, "", false
-	}
-	return content[:i+1], string(text[i+1:]), true
-}
-
-// listFiles returns the names and sizes of the files in dir, sorted by name, for the list that a clean
-// stop writes. Anything but a regular file is an error. So is a name with a space or newline, which are
-// the separators of that list.
-func listFiles(dir string) ([]cleanFile, error) {
-	entries, err := os.ReadDir(dir)
-	if err != nil {
-		return nil, err
-	}
-	files := make([]cleanFile, 0, len(entries))
-	for _, e := range entries {
-		info, err := e.Info()
-		if err != nil {
-			return nil, err
-		}
-		if !info.Mode().IsRegular() || strings.ContainsAny(e.Name(), " \n") {
-			return nil, damage.Errorf("%q does not belong there", filepath.Join(dir, e.Name()))
-		}
-		files = append(files, cleanFile{name: e.Name(), size: info.Size()})
-	}
-	return files, nil
-}
-
-// hashFile returns the xxHash of a file's content.
-func hashFile(path string) (uint64, error) {
-	f, err := os.Open(path)
-	if err != nil {
-		return 0, err
-	}
-	h := xxhash.New()
-	_, err = io.Copy(h, f)
-	return h.Sum64(), errors.Join(err, f.Close())
 }

@@ -16,6 +16,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
 var damages = flag.Int("damages", 6, "flipped bits and truncations per file in the damage tests")
@@ -195,7 +196,7 @@ func TestLostTail(t *testing.T) {
 		if tryDamage(t, damageCase{"half a log", unclean}, "", false) {
 			t.Fatal("opened without acknowledged commits")
 		}
-		delete(unclean, filepath.Join(filepath.Dir(file), nameWatermark))
+		delete(unclean, filepath.Join(filepath.Dir(file), statedir.WatermarkName))
 		dir := fastDir(t)
 		unclean.write(t, dir)
 		s := open(t, Options{Dir: dir, Guard: noReserve(t, dir)})

@@ -7,6 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
 type (
@@ -50,24 +51,24 @@ func ExplainAccess(dir string, err error) error { return disk.ExplainAccess(dir,
 // never reads it again; it is there for people. Only the two newest quarantines stay. The state
 // must not be open. Quarantine returns the new path of the state.
 func Quarantine(dir, why string, log *slog.Logger) (string, error) {
-	if _, err := os.Stat(filepath.Join(dir, nameState)); err != nil {
+	if _, err := os.Stat(filepath.Join(dir, statedir.Name)); err != nil {
 		return "", err
 	}
 	why += "\n\nThis is the state that was moved to quarantine, for people to look at.\n" +
 		"Chronos rebuilds its state from raft.db and snapshots/ and does not read this again.\n"
-	to, err := QuarantineFiles(dir, []string{nameState}, why, log)
+	to, err := QuarantineFiles(dir, []string{statedir.Name}, why, log)
 	if err != nil {
 		return "", err
 	}
-	return filepath.Join(to, nameState), nil
+	return filepath.Join(to, statedir.Name), nil
 }
 
 // QuarantineFiles moves files of dir to quarantine/<time>/, where people can look at them, and
 // skips those that do not exist. It returns their new directory. The state must not be open.
 func QuarantineFiles(dir string, names []string, why string, log *slog.Logger) (string, error) {
-	l := layoutOf(dir)
-	if _, err := os.Stat(l.state); err == nil { // take its lock briefly, to check that nobody has it open
-		lock, err := disk.LockFile(l.lock(), l.state)
+	l := statedir.In(dir)
+	if _, err := os.Stat(l.Path); err == nil { // take its lock briefly, to check that nobody has it open
+		lock, err := l.Lock()
 		if err != nil {
 			return "", err
 		}

@@ -42,7 +42,7 @@ func TestQuarantine(t *testing.T) {
 			t.Errorf("%d: %v %s", i, err, why)
 		}
 	}
-	if _, err := os.Stat(filepath.Join(places[3], nameCurrent)); err != nil {
+	if _, err := os.Stat(filepath.Join(places[3], "CURRENT")); err != nil {
 		t.Error(err)
 	}
 }

@@ -13,6 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
 var update = flag.Bool("update", false, "rewrite golden files")
@@ -246,7 +247,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 	check := func(t *testing.T, err error) {
 		t.Helper()
 		if !errors.Is(err, ErrFormat) || !strings.Contains(err.Error(), "upgrade") ||
-			!strings.Contains(err.Error(), "version 9") || !strings.Contains(err.Error(), fmt.Sprint("up to ", newestFormat)) {
+			!strings.Contains(err.Error(), "version 9") || !strings.Contains(err.Error(), fmt.Sprint("up to ", codec.NewestFormat)) {
 			t.Fatal(err)
 		}
 	}
@@ -265,7 +266,7 @@ func TestNewerFormatIsRefused(t *testing.T) {
 		closeStore(t, open(t, Options{Dir: dir}))
 		text := "chronos state 9 gen-000001 "
 		content := fmt.Appendf(nil, "%s%08x\n", text, crc32.Checksum([]byte(text), codec.Castagnoli))
-		if err := os.WriteFile(layoutOf(dir).current(), content, 0o600); err != nil {
+		if err := os.WriteFile(statedir.In(dir).CurrentFile(), content, 0o600); err != nil {
 			t.Fatal(err)
 		}
 		_, err := Open(Options{Dir: dir})
@@ -278,15 +279,15 @@ func TestLostPointer(t *testing.T) {
 	s := open(t, Options{Dir: dir})
 	jobs(t, s, 0, 1)
 	closeStore(t, s)
-	l := layoutOf(dir)
-	if err := os.Remove(l.current()); err != nil {
+	l := statedir.In(dir)
+	if err := os.Remove(l.CurrentFile()); err != nil {
 		t.Fatal(err)
 	}
 	if _, err := Open(Options{Dir: dir}); !errors.Is(err, ErrCorrupt) {
 		t.Fatalf("state without a pointer opened: %v", err)
 	}
 	// A very first start that was killed leaves the same, and CREATING.
-	if err := os.WriteFile(l.creating(), nil, 0o600); err != nil {
+	if err := os.WriteFile(l.CreatingFile(), nil, 0o600); err != nil {
 		t.Fatal(err)
 	}
 	if s = open(t, Options{Dir: dir}); s.Applied().Records != 0 {

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/redo"
 )
 
 // Flush writes the pending commits to disk. After it the log is not needed to recover them. On
@@ -119,7 +120,7 @@ func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
 	}
 	g.plan = nil
 	if g.onDisk() {
-		g.watermark.set(p.merged.Applied.Index) // lets a start notice if Badger has lost this flush
+		g.watermark.Set(p.merged.Applied.Index) // lets a start notice if Badger has lost this flush
 	}
 	if err := g.pending.FinishFlush(p.heldBack); err != nil {
 		return s.fail(err)
@@ -148,9 +149,9 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 	if err := addMetaRecords(w, format, p.merged.Applied); err != nil {
 		return err
 	}
-	removeMarker := p.heldBack == nil && g.mayHaveMarker()
+	removeMarker := p.heldBack == nil && g.redo.InUse()
 	if removeMarker {
-		if err := w.Delete([]byte(keyMarker)); err != nil {
+		if err := w.Delete([]byte(redo.MarkerKey)); err != nil {
 			return err
 		}
 	}
@@ -158,7 +159,7 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 		return err
 	}
 	if removeMarker {
-		g.emptyRedoFiles()
+		g.redo.Release()
 	}
 	return g.allocateAfterWrite(size)
 }
@@ -245,7 +246,7 @@ func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	case errors.Is(err, ErrDiskFull):
 		return flushDelay, true
 	case !errors.Is(err, ErrClosed):
-		s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.state, "error", err)
+		s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.Path, "error", err)
 	}
 	return 0, false
 }

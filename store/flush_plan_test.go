@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"os"
 	"path/filepath"
 	"sync"
 	"testing"
@@ -12,6 +13,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/redo"
 )
 
 // holding is a store whose flushes hold records back. Use it in virtual time, so that it flushes
@@ -95,8 +97,8 @@ func (h *holding) checkKill(when, want string) {
 		return
 	}
 	defer closeStore(h.t, s)
-	if dump(h.t, s) != want || s.gen.mayHaveMarker() {
-		h.t.Errorf("killed %s: wrong state at index %d; marker: %v", when, s.Index(), s.gen.mayHaveMarker())
+	if dump(h.t, s) != want || s.gen.redo.InUse() {
+		h.t.Errorf("killed %s: wrong state at index %d; marker: %v", when, s.Index(), s.gen.redo.InUse())
 	}
 }
 
@@ -106,7 +108,7 @@ func (h *holding) checkClose() {
 	h.onStep = nil
 	want, dir := dump(h.t, h.Store), h.gen.dir
 	closeStore(h.t, h.Store)
-	for _, name := range []string{nameRedo, nameRedo2} {
+	for _, name := range []string{redo.FirstName, redo.SecondName} {
 		if n := len(mustRead(h.t, filepath.Join(dir, name))); n > 0 {
 			h.t.Errorf("%s has %d bytes after Close", name, n)
 		}
@@ -144,12 +146,12 @@ func TestOnlyLargeFlushesHoldBack(t *testing.T) {
 		h.begin("first", 10)
 		large(t, h.Store)
 		flush(t, h.Store)
-		if h.inBadger(activeKey("j", "first")) || !h.inBadger([]byte(keyMarker)) {
+		if h.inBadger(activeKey("j", "first")) || !h.inBadger([]byte(redo.MarkerKey)) {
 			t.Error("a large flush holds nothing back")
 		}
 		h.begin("second", 10)
 		flush(t, h.Store)
-		if pendingSize(h.gen) > 0 || h.inBadger([]byte(keyMarker)) {
+		if pendingSize(h.gen) > 0 || h.inBadger([]byte(redo.MarkerKey)) {
 			t.Error("Badger is not complete after a small flush")
 		}
 	})
@@ -173,11 +175,11 @@ func TestHeldBackWrittenWhenIdle(t *testing.T) {
 		time.Sleep(time.Second)
 		h.begin("a", 10)
 		time.Sleep(flushDelay - time.Millisecond)
-		if !h.inBadger([]byte(keyMarker)) {
+		if !h.inBadger([]byte(redo.MarkerKey)) {
 			t.Fatal("the flush in the background holds nothing back")
 		}
 		time.Sleep(2 * time.Millisecond)
-		if !h.inBadger(activeKey("j", "a")) || h.inBadger([]byte(keyMarker)) {
+		if !h.inBadger(activeKey("j", "a")) || h.inBadger([]byte(redo.MarkerKey)) {
 			t.Error("Badger is not complete three seconds after the last commit")
 		}
 	})
@@ -200,7 +202,12 @@ func TestHeldBackKilledAtEveryStep(t *testing.T) {
 			if steps != 3 {
 				t.Errorf("flush %d has %d steps, want the redo file and two parts", n, steps)
 			}
-			if _, err := h.gen.spareRedo().file.WriteAt([]byte("half written"), 30); err != nil {
+			spare, err := os.OpenFile(filepath.Join(h.gen.dir, h.gen.redo.Spare().Name), os.O_WRONLY, 0)
+			if err != nil {
+				t.Fatal(err)
+			}
+			_, err = spare.WriteAt([]byte("half written"), 30)
+			if err := errors.Join(err, spare.Close()); err != nil {
 				t.Fatal(err)
 			}
 			h.checkKill(fmt.Sprintf("while the redo file of flush %d is written", n+1), after)
@@ -253,7 +260,7 @@ func TestRedoFileDoesNotFit(t *testing.T) {
 		h.opts.failpoint = func(string) error { return ErrDiskFull }
 		err := h.Flush()
 		h.opts.failpoint = nil
-		if n := len(mustRead(t, filepath.Join(h.gen.dir, nameRedo2))); n > 0 || !errors.Is(err, ErrDiskFull) {
+		if n := len(mustRead(t, filepath.Join(h.gen.dir, redo.SecondName))); n > 0 || !errors.Is(err, ErrDiskFull) {
 			t.Errorf("the file keeps %d bytes: %v", n, err)
 		}
 		h.checkKill("after the file did not fit", want)
@@ -272,7 +279,7 @@ func TestKilledWhileHeldBackIsWritten(t *testing.T) {
 		want, steps := dump(t, h.Store), 0
 		h.onStep = func(step string) { steps++; h.checkKill("at "+step, want) }
 		flush(t, h.Store)
-		if steps < 3 || h.inBadger([]byte(keyMarker)) {
+		if steps < 3 || h.inBadger([]byte(redo.MarkerKey)) {
 			t.Errorf("the flush has only %d steps, or leaves the marker", steps)
 		}
 	})
@@ -355,7 +362,7 @@ func TestRestoreDropsHeldBack(t *testing.T) {
 		if err := errors.Join(err, h.Flush(), h.Restore(&saved)); err != nil {
 			t.Fatal(err)
 		}
-		if dump(t, h.Store) != want || h.gen.mayHaveMarker() || pendingSize(h.gen) > 0 {
+		if dump(t, h.Store) != want || h.gen.redo.InUse() || pendingSize(h.gen) > 0 {
 			t.Error("the restored state is not that of the snapshot alone")
 		}
 		h.checkClose()

@@ -1,8 +1,6 @@
 package store
 
 import (
-	"fmt"
-
 	"github.com/dgraph-io/badger/v4"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -10,16 +8,9 @@ import (
 	"github.com/chronos-go/chronos/store/internal/memory"
 )
 
-const (
-	// firstFormat is the format of a new store.
-	firstFormat = 1
-	// newestFormat is the newest format that this build reads.
-	newestFormat = 4
-)
-
 // formatOf returns the format of a state. It follows the feature level of the log, so that builds
 // which do not know that level refuse the directory and its snapshots.
-func formatOf(a *Applied) uint32 { return max(a.GetLevel(), firstFormat) }
+func formatOf(a *Applied) uint32 { return max(a.GetLevel(), codec.FirstFormat) }
 
 var (
 	keyApplied = []byte(prefixMeta + "applied")
@@ -52,17 +43,4 @@ func writeMeta(db *badger.DB, format *Format, applied *Applied) error {
 		return err
 	}
 	return w.Commit()
-}
-
-// checkFormat returns ErrFormat if a newer build wrote the data, because its records may have
-// another meaning.
-func checkFormat(version uint32, dir string) error {
-	switch {
-	case version == 0:
-		return damage.Errorf("%q has no format version", dir)
-	case version > newestFormat:
-		return fmt.Errorf("%w: %q is of format version %d, this build reads up to %d: "+
-			"upgrade the module github.com/chronos-go/chronos", ErrFormat, dir, version, newestFormat)
-	}
-	return nil
 }

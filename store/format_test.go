@@ -4,6 +4,8 @@ import (
 	"bytes"
 	"errors"
 	"testing"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
 // The format of a directory, and of snapshots made of it, follows the feature
@@ -58,7 +60,7 @@ func TestFormatFollowsLevel(t *testing.T) {
 	if s, err = Open(Options{Dir: dir}); err != nil {
 		t.Fatal(err)
 	}
-	raise(3, newestFormat+1, 2)
+	raise(3, codec.NewestFormat+1, 2)
 	var newer bytes.Buffer
 	write(&newer)
 	if _, err := openSnapshot(&newer); !errors.Is(err, ErrFormat) {

@@ -11,6 +11,8 @@ import (
 
 	"github.com/chronos-go/chronos/store/internal/damage"
 	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/redo"
+	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
 // generation is one state in one Badger directory, or in memory. A restore creates the next one.
@@ -21,9 +23,9 @@ type generation struct {
 	realDir string // absolute and without links, as the system lists mapped files
 	db      *badger.DB
 
-	logSpace  *logSpace   // nil in memory
-	watermark *watermark  // nil in memory
-	redo      []*redoFile // two; nil in memory
+	logSpace  *logSpace           // nil in memory
+	watermark *statedir.Watermark // nil in memory
+	redo      redo.Files          // nil in memory
 
 	txCache *txCache        // for the one open transaction
 	pending *memory.Pending // committed, and not yet in Badger
@@ -72,11 +74,11 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 		return g, nil
 	}
 	g.logSpace, g.realDir = newLogSpace(dir), realPath(dir)
-	if g.watermark, err = openWatermark(dir, !o.NoSync); err != nil {
+	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	if g.redo, err = openRedoFiles(dir); err != nil {
-		g.watermark.close()
+	if g.redo, err = redo.Open(dir); err != nil {
+		g.watermark.Close()
 		return nil, errors.Join(err, db.Close())
 	}
 	return g, nil
@@ -94,8 +96,8 @@ func (g *generation) close() (err error) {
 	g.closed = true
 	g.pending.Close()
 	if g.onDisk() {
-		g.watermark.close()
-		closeRedoFiles(g.redo)
+		g.watermark.Close()
+		g.redo.Close()
 	}
 	return g.db.Close()
 }

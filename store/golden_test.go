@@ -17,6 +17,7 @@ import (
 	"google.golang.org/protobuf/reflect/protoregistry"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
 // goldenValue derives a field's value from its name, so that a field which
@@ -210,7 +211,7 @@ func TestGoldenKeys(t *testing.T) {
 		"failure-index":  keyFailureIndex,
 		"meta-applied":   keyApplied,
 		"meta-format":    keyFormat,
-		"state-pointer":  currentContent("gen-000001"),
+		"state-pointer":  statedir.CurrentContent("gen-000001"),
 	}
 	path := filepath.Join("testdata", "keys.golden")
 	if *update {

@@ -60,7 +60,7 @@ func fillLarge(t *testing.T, s *Store, fill func(tx *Tx, i int) error) (n int) {
 func TestTornLargeCommit(t *testing.T) {
 	dir := t.TempDir()
 	s := open(t, Options{Dir: dir})
-	if err := s.gen.switchRedoFile(s.gen.redo[0], s.Applied()); err != nil {
+	if err := s.gen.redo.Switch(s.gen.db, s.gen.redo[0], s.Applied()); err != nil {
 		t.Fatal(err)
 	}
 	if err := s.Close(); err != nil {

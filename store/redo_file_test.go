@@ -7,13 +7,13 @@ import (
 	"log/slog"
 	"os"
 	"path/filepath"
-	"slices"
 	"strings"
 	"testing"
 
-	"google.golang.org/protobuf/proto"
-
+	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/redo"
+	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
 // largeLayer makes pending what takes several transactions of Badger: new records, other
@@ -157,7 +157,7 @@ func TestRedoFullDisk(t *testing.T) {
 	largeLayer(t, s, 2) // above what has been written in part
 	more := dump(t, s)
 	flush(t, s)
-	if dump(t, s) != more || s.gen.mayHaveMarker() {
+	if dump(t, s) != more || s.gen.redo.InUse() {
 		t.Error("another state after the flush")
 	}
 	closeStore(t, s)
@@ -238,13 +238,13 @@ func TestRedoDamaged(t *testing.T) {
 	closeStore(t, s)
 	var path string
 	for name := range killed {
-		if strings.HasSuffix(name, nameRedo) {
+		if strings.HasSuffix(name, redo.FirstName) {
 			path = name
 		}
 	}
 	of := func(version uint32) []byte {
 		var b bytes.Buffer
-		if err := encodeRedo(&b, memory.NewLayer(nil, &Applied{Index: 1}), &Format{Version: version}); err != nil {
+		if err := redo.Encode(&b, memory.NewLayer(nil, &Applied{Index: 1}), &Format{Version: version}); err != nil {
 			t.Fatal(err)
 		}
 		return b.Bytes()
@@ -260,7 +260,7 @@ func TestRedoDamaged(t *testing.T) {
 		"one bit":      {func(b []byte) []byte { b[len(b)/3] ^= 4; return b }, ErrCorrupt},
 		"longer":       {func(b []byte) []byte { return append(b, 7) }, ErrCorrupt},
 		"of another":   {func([]byte) []byte { return of(1) }, ErrCorrupt},
-		"a newer one":  {func([]byte) []byte { return of(newestFormat + 1) }, ErrFormat},
+		"a newer one":  {func([]byte) []byte { return of(codec.NewestFormat + 1) }, ErrFormat},
 		"as it should": {func(b []byte) []byte { return b }, nil},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -285,7 +285,7 @@ func TestRedoDamaged(t *testing.T) {
 	}
 }
 
-func redoPath(dir string) string { return filepath.Join(dir, nameRedo) }
+func redoPath(dir string) string { return filepath.Join(dir, redo.FirstName) }
 
 func mustRead(t *testing.T, path string) []byte {
 	t.Helper()
@@ -312,11 +312,11 @@ func TestRedoOfNewerFormat(t *testing.T) {
 	closeStore(t, s)
 	there := fastDir(t)
 	killed.write(t, there)
-	g, err := openGeneration(gen, layoutOf(there).gen(gen), Options{Dir: there, NoCompaction: true}, slog.New(slog.DiscardHandler))
+	g, err := openGeneration(gen, statedir.In(there).GenerationDir(gen), Options{Dir: there, NoCompaction: true}, slog.New(slog.DiscardHandler))
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := writeMeta(g.db, &Format{Version: newestFormat + 1}, nil); err != nil {
+	if err := writeMeta(g.db, &Format{Version: codec.NewestFormat + 1}, nil); err != nil {
 		t.Fatal(err)
 	}
 	if err := g.close(); err != nil {
@@ -340,89 +340,6 @@ func TestRedoGone(t *testing.T) {
 		flush(t, h.Store)
 		if after := len(mustRead(t, redoPath(h.gen.dir))); during == 0 || after > 0 {
 			t.Errorf("the file has %d bytes during the flush, and %d after it", during, after)
-		}
-	})
-}
-
-func goldenLayer() (*memory.Layer, *Format) {
-	return memory.NewLayer([]memory.Change{
-		{Key: []byte("due/a"), Value: []byte{1, 2}},
-		{Key: []byte("due/b"), Existed: true},
-		{Key: []byte("jobs/c"), Value: []byte{}},
-		{Key: []byte("jobs/d"), Value: bytes.Repeat([]byte("d"), 300_000)},
-	}, &Applied{Index: 7, Term: 2, LogTime: 77, Sequence: 88, Records: 3, Digest: 99, Level: 2}), &Format{Version: 2, LogId: "golden"}
-}
-
-func sameLayer(a, b *memory.Layer) bool {
-	return proto.Equal(a.Applied, b.Applied) && slices.EqualFunc(a.Changes, b.Changes, func(a, b memory.Change) bool {
-		return bytes.Equal(a.Key, b.Key) && bytes.Equal(a.Value, b.Value) && (a.Value == nil) == (b.Value == nil)
-	})
-}
-
-// TestGoldenRedo: a file that an earlier build has left is read. The compressor may come to
-// choose other bytes, so only reading is compared.
-func TestGoldenRedo(t *testing.T) {
-	want, format := goldenLayer()
-	path := filepath.Join("testdata", "redo-1.golden")
-	if *update {
-		var b bytes.Buffer
-		if err := encodeRedo(&b, want, format); err != nil {
-			t.Fatal(err)
-		}
-		if err := os.WriteFile(path, b.Bytes(), 0o644); err != nil {
-			t.Fatal(err)
-		}
-	}
-	got, as, err := decodeRedo(bytes.NewReader(mustRead(t, path)))
-	if err != nil || !sameLayer(got, want) || !proto.Equal(as, format) {
-		t.Errorf("the golden file holds %v of %v: %v", got, as, err)
-	}
-}
-
-// FuzzRedo: whatever the file, it is refused, or is what was written of what it holds.
-func FuzzRedo(f *testing.F) {
-	var b bytes.Buffer
-	l, format := goldenLayer()
-	l.Changes = l.Changes[:3]
-	if err := encodeRedo(&b, l, format); err != nil {
-		f.Fatal(err)
-	}
-	f.Add(b.Bytes())
-	f.Add(b.Bytes()[:b.Len()/2])
-	f.Add([]byte(redoMagic))
-	f.Fuzz(func(t *testing.T, file []byte) {
-		l, format, err := decodeRedo(bytes.NewReader(file))
-		if err != nil {
-			if !errors.Is(err, ErrCorrupt) {
-				t.Fatal(err)
-			}
-			return
-		}
-		var b bytes.Buffer
-		if err := encodeRedo(&b, l, format); err != nil {
-			t.Fatal(err)
-		}
-		again, as, err := decodeRedo(&b)
-		if err != nil || !sameLayer(l, again) || !proto.Equal(as, format) {
-			t.Fatalf("%v of %v became %v of %v: %v", l, format, again, as, err)
-		}
-	})
-}
-
-// FuzzChange: a change is taken apart without panic, and put together again.
-func FuzzChange(f *testing.F) {
-	for _, c := range []memory.Change{{Key: []byte("k")}, {Key: []byte("k"), Value: []byte{}}, {Key: []byte("k"), Value: []byte("value")}} {
-		f.Add(appendChange(nil, &c))
-	}
-	f.Add([]byte{1, 'k', 255, 255, 255, 255, 255, 255, 255, 255, 255, 1})
-	f.Fuzz(func(t *testing.T, from []byte) {
-		c, rest, ok := cutChange(from)
-		if !ok {
-			return
-		}
-		again, none, ok := cutChange(appendChange(nil, &c))
-		if !ok || len(none) > 0 || len(rest) > len(from) || !bytes.Equal(c.Key, again.Key) || !bytes.Equal(c.Value, again.Value) || (c.Value == nil) != (again.Value == nil) {
-			t.Fatalf("%v became %v", c, again)
 		}
 	})
 }

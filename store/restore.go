@@ -72,11 +72,7 @@ func (s *Store) failpoint(name string) error {
 func (s *Store) buildGeneration(in *snapshotReader) (g *generation, err error) {
 	name, dir := "memory", ""
 	if !s.opts.InMemory {
-		if name, err = s.layout.nextGeneration(); err != nil {
-			return nil, err
-		}
-		dir = s.layout.gen(name)
-		if err := os.Mkdir(dir, 0o700); err != nil {
+		if name, dir, err = s.layout.NewGeneration(); err != nil {
 			return nil, err
 		}
 	}
@@ -206,7 +202,7 @@ func (s *Store) makeCurrent(g *generation) error {
 	if !g.onDisk() {
 		return nil
 	}
-	if err := s.layout.setCurrent(g.name); err != nil {
+	if err := s.layout.SetCurrent(g.name); err != nil {
 		err = s.fail(err) // ends all writing, because it is not known which copy a start would open
 		return s.abandonRestored(g, err)
 	}
@@ -227,7 +223,7 @@ func (s *Store) abandonRestored(g *generation, cause error) error {
 // the old one.
 func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
 	if g.onDisk() {
-		g.watermark.set(in.applied.Index) // lets a start notice if Badger has lost writes
+		g.watermark.Set(in.applied.Index) // lets a start notice if Badger has lost writes
 	}
 	s.mu.Lock()
 	s.gen = g

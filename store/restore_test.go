@@ -70,7 +70,7 @@ func TestRestore(t *testing.T) {
 				return
 			}
 			closeStore(t, s)
-			gens, err := s.layout.generations()
+			gens, err := s.layout.Generations()
 			if err != nil || len(gens) != 1 {
 				t.Fatal(gens, err)
 			}
@@ -139,7 +139,7 @@ func TestRestoreKilled(t *testing.T) {
 		if dump(t, s) != want || !s.Unclean() {
 			t.Errorf("killed at %q: other state", step)
 		}
-		if gens, err := s.layout.generations(); err != nil || len(gens) != 1 {
+		if gens, err := s.layout.Generations(); err != nil || len(gens) != 1 {
 			t.Errorf("killed at %q: leftovers %v %v", step, gens, err)
 		}
 		closeStore(t, s)
@@ -175,7 +175,7 @@ func TestRestoreFails(t *testing.T) {
 			if memory {
 				continue
 			}
-			if gens, err := s.layout.generations(); err != nil || len(gens) != 1 {
+			if gens, err := s.layout.Generations(); err != nil || len(gens) != 1 {
 				t.Errorf("%s: leftovers %v %v", fail, gens, err)
 			}
 			closeStore(t, s)

@@ -65,16 +65,12 @@ func (sn *Snapshot) write(f *codec.FrameWriter) error {
 	if err := f.WriteMagic(); err != nil {
 		return err
 	}
-	head, err := snapshotHead(&Format{Version: formatOf(sn.r.view.Applied), LogId: sn.r.log}, sn.r.view.Applied)
-	if err != nil {
-		return err
-	}
-	if err := f.WriteFrame(codec.FrameHead, head); err != nil {
+	if err := f.WriteHead(&Format{Version: formatOf(sn.r.view.Applied), LogId: sn.r.log}, sn.r.view.Applied); err != nil {
 		return err
 	}
 	var digest, count uint64
 	var content []byte
-	err = sn.r.eachRecord(func(key, value []byte) error {
+	err := sn.r.eachRecord(func(key, value []byte) error {
 		digest += codec.Hash(key, value)
 		count++
 		if len(content) > 0 && len(content)+len(key)+len(value) > codec.FrameSize {
@@ -99,19 +95,6 @@ func (sn *Snapshot) write(f *codec.FrameWriter) error {
 	}
 	end := binary.BigEndian.AppendUint64(nil, count)
 	return f.WriteFrame(codec.FrameEnd, binary.BigEndian.AppendUint64(end, digest))
-}
-
-// snapshotHead encodes the content of a head frame, for snapshots and for the redo file.
-func snapshotHead(format *Format, applied *Applied) ([]byte, error) {
-	var head []byte
-	for _, m := range [2]Message{format, applied} {
-		b, err := m.MarshalVT()
-		if err != nil {
-			return nil, err
-		}
-		head = codec.AppendBytes(head, b)
-	}
-	return head, nil
 }
 
 // snapshotReader reads the records of a snapshot one by one. It checks their order, envelopes,
@@ -141,17 +124,14 @@ func openSnapshot(r io.Reader) (*snapshotReader, error) {
 	if kind != codec.FrameHead {
 		return nil, damage.Errorf("the snapshot begins with a frame of kind %q", kind)
 	}
-	for _, m := range [2]Message{s.format, s.applied} {
-		b, rest, ok := codec.CutBytes(head)
-		if !ok || m.UnmarshalVT(b) != nil {
-			return nil, damage.Errorf("the snapshot's header is unreadable")
-		}
-		head = rest
+	rest, ok := codec.CutHead(head, s.format, s.applied)
+	if !ok {
+		return nil, damage.Errorf("the snapshot's header is unreadable")
 	}
-	if len(head) > 0 {
+	if len(rest) > 0 {
 		return nil, damage.Errorf("the snapshot's header is longer than it should be")
 	}
-	return s, checkFormat(s.format.Version, "the snapshot")
+	return s, codec.CheckFormat(s.format.Version, "the snapshot")
 }
 
 // next returns the next record, a nil key after the last one. The slices are valid until the next

@@ -16,7 +16,9 @@ import (
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/internal/testhook/storehook"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
+	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
 // Options configures a store.
@@ -62,7 +64,7 @@ type Options struct {
 type Store struct {
 	opts    Options
 	log     *slog.Logger
-	layout  layout
+	layout  statedir.Layout
 	guard   *Guard
 	dirLock *DirLock
 	unclean bool
@@ -92,7 +94,7 @@ type Store struct {
 // returns ErrCorrupt: then call Quarantine and rebuild the state.
 func Open(o Options) (*Store, error) {
 	o = o.withDefaults()
-	s := &Store{opts: o, log: o.Logger, layout: layoutOf(o.Dir), diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), opened: time.Now()}
+	s := &Store{opts: o, log: o.Logger, layout: statedir.In(o.Dir), diskFull: make(chan struct{}, 1), committed: make(chan struct{}, 1), opened: time.Now()}
 	s.ctx, s.stop = context.WithCancel(context.Background())
 	if err := s.open(); err != nil {
 		s.closeFailedOpen()
@@ -120,7 +122,7 @@ func (o Options) withDefaults() Options {
 func (s *Store) open() (err error) {
 	defer func() {
 		if p := recover(); p != nil {
-			err = damage.Errorf("opening %q panicked: %v", s.layout.state, p)
+			err = damage.Errorf("opening %q panicked: %v", s.layout.Path, p)
 		}
 	}()
 	if s.opts.InMemory {
@@ -156,7 +158,7 @@ func (s *Store) openMemory() error {
 	if s.gen, err = s.startGeneration("memory", "", s.opts); err != nil {
 		return err
 	}
-	if err := writeMeta(s.gen.db, &Format{Version: firstFormat}, &Applied{}); err != nil {
+	if err := writeMeta(s.gen.db, &Format{Version: codec.FirstFormat}, &Applied{}); err != nil {
 		return err
 	}
 	return s.loadMetaRecords()
@@ -168,10 +170,10 @@ func (s *Store) openDisk() error {
 	if s.opts.Dir == "" {
 		return errors.New("Options.Dir is empty")
 	}
-	if err := os.MkdirAll(s.layout.state, 0o700); err != nil {
+	if err := os.MkdirAll(s.layout.Path, 0o700); err != nil {
 		return err
 	}
-	lock, err := disk.LockFile(s.layout.lock(), s.layout.state)
+	lock, err := s.layout.Lock()
 	if err != nil {
 		return err
 	}
@@ -185,11 +187,11 @@ func (s *Store) openDisk() error {
 		return err
 	}
 	s.opts.largeCompactions = s.guard.HasLargeFloor() // the guard keeps enough space free for them
-	name, err := s.layout.readCurrent()
+	name, err := s.layout.ReadCurrent()
 	if err != nil {
 		return err
 	}
-	if err := s.layout.removeLeftovers(name); err != nil {
+	if err := s.layout.RemoveLeftovers(name); err != nil {
 		return err
 	}
 	if name == "" {
@@ -201,33 +203,29 @@ func (s *Store) openDisk() error {
 // createState creates an empty state. The file CREATING exists meanwhile: a start that finds it
 // knows that an earlier one was killed here, and that nothing is lost.
 func (s *Store) createState() error {
-	if err := os.WriteFile(s.layout.creating(), nil, 0o600); err != nil {
+	if err := os.WriteFile(s.layout.CreatingFile(), nil, 0o600); err != nil {
 		return err
 	}
-	if err := errors.Join(disk.SyncDir(s.layout.state), disk.SyncDir(s.opts.Dir)); err != nil {
+	if err := errors.Join(disk.SyncDir(s.layout.Path), disk.SyncDir(s.opts.Dir)); err != nil {
 		return err
 	}
-	name, err := s.layout.nextGeneration()
+	name, dir, err := s.layout.NewGeneration()
 	if err != nil {
-		return err
-	}
-	dir := s.layout.gen(name)
-	if err := os.Mkdir(dir, 0o700); err != nil {
 		return err
 	}
 	if s.gen, err = s.startGeneration(name, dir, s.opts); err != nil {
 		return err
 	}
-	if err := writeMeta(s.gen.db, &Format{Version: firstFormat}, &Applied{}); err != nil {
+	if err := writeMeta(s.gen.db, &Format{Version: codec.FirstFormat}, &Applied{}); err != nil {
 		return err
 	}
 	if err := disk.SyncDir(dir); err != nil { // Badger has synced the files
 		return err
 	}
-	if err := s.layout.setCurrent(name); err != nil {
+	if err := s.layout.SetCurrent(name); err != nil {
 		return err
 	}
-	if err := disk.RemoveDurably(s.layout.creating()); err != nil {
+	if err := disk.RemoveDurably(s.layout.CreatingFile()); err != nil {
 		return err
 	}
 	return s.loadMetaRecords()
@@ -237,11 +235,11 @@ func (s *Store) createState() error {
 // may end the process if they are damaged.
 func (s *Store) openState(name string) error {
 	// A first start may have been killed just before it removed its file CREATING.
-	if err := disk.RemoveDurably(s.layout.creating()); err != nil {
+	if err := disk.RemoveDurably(s.layout.CreatingFile()); err != nil {
 		return err
 	}
-	dir := s.layout.gen(name)
-	clean, err := s.layout.checkClean(name)
+	dir := s.layout.GenerationDir(name)
+	clean, err := s.layout.CheckClean(name)
 	if err != nil {
 		return err
 	}
@@ -252,7 +250,7 @@ func (s *Store) openState(name string) error {
 			return err
 		}
 	}
-	if err := disk.RemoveDurably(s.layout.clean()); err != nil { // so that the next start notices a crash
+	if err := disk.RemoveDurably(s.layout.CleanFile()); err != nil { // so that the next start notices a crash
 		return err
 	}
 	if s.gen, err = s.startGeneration(name, dir, s.opts); err != nil {
@@ -261,7 +259,7 @@ func (s *Store) openState(name string) error {
 	if err := s.loadMetaRecords(); err != nil {
 		return err
 	}
-	return s.gen.watermark.compare(s.applied.Load().Index) // fails if Badger has lost a flush
+	return s.gen.watermark.Compare(s.applied.Load().Index) // fails if Badger has lost a flush
 }
 
 // loadMetaRecords reads the log ID and the applied index from Badger, after it has completed a write
@@ -296,7 +294,7 @@ func (s *Store) checkStoredFormat() error {
 	if err := readMeta(txn, keyFormat, format); err != nil {
 		return err
 	}
-	return checkFormat(format.Version, s.layout.state)
+	return codec.CheckFormat(format.Version, s.layout.Path)
 }
 
 // Applied returns the newest committed position in the log.

@@ -12,9 +12,6 @@ import (
 	"github.com/chronos-go/chronos/store/internal/damage"
 )
 
-// ErrFormat means that the data was written by a newer version of the module.
-var ErrFormat = errors.New("unknown format")
-
 // A snapshot is a magic number with a version, and then frames: one head, data frames, one end. A
 // frame is its kind, the length of its content, the length of its stored bytes, a checksum, and the
 // stored bytes. The checksum is a CRC32C of everything else in the frame.
@@ -72,6 +69,32 @@ func (f *FrameWriter) WriteFrame(kind byte, content []byte) error {
 		return err
 	}
 	return f.WriteRaw(stored)
+}
+
+// WriteHead writes the first frame of a snapshot or redo file: the format of the state, and its position
+// in the log.
+func (f *FrameWriter) WriteHead(format, applied Message) error {
+	var head []byte
+	for _, m := range [2]Message{format, applied} {
+		b, err := m.MarshalVT()
+		if err != nil {
+			return err
+		}
+		head = AppendBytes(head, b)
+	}
+	return f.WriteFrame(FrameHead, head)
+}
+
+// CutHead decodes the content of the frame that WriteHead wrote into format and applied. It returns the
+// bytes that are left over. ok is false if the content is malformed.
+func CutHead(head []byte, format, applied Message) (rest []byte, ok bool) {
+	for _, m := range [2]Message{format, applied} {
+		var b []byte
+		if b, head, ok = CutBytes(head); !ok || m.UnmarshalVT(b) != nil {
+			return nil, false
+		}
+	}
+	return head, true
 }
 
 // frameChecksum returns the CRC32C of a frame's kind and lengths (head) and its stored bytes.
