@@ -3,10 +3,13 @@ package store
 import (
 	"errors"
 	"fmt"
+	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/store/internal/badgerfile"
 )
 
 // Badger writes memtables and compacts tables in its own goroutines, through memory maps. On a full
@@ -96,15 +99,18 @@ const pauseRecordSize = 256
 // pauseWhenIdle stops Badger's background work until the next write, if there was none for a while
 // and no compaction is due. An idle store then uses no processor time.
 func (s *Store) pauseWhenIdle(g *generation) error {
-	if !g.writing.TryLock() {
+	if !g.writing.TryLock() { // in use, so not idle
 		return nil
 	}
 	defer g.writing.Unlock()
-	if g.isPaused() || g.closed || time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
+	if g.isPaused() || g.closed || !g.onDisk() {
 		return nil
 	}
-	// Pausing writes one small record, which needs disk space.
-	if hasDiskSpace := g.onDisk() && g.logSpace.retryAllocation() == nil; !hasDiskSpace {
+	if time.Since(g.lastWrite) < idleAfter || hasCompactions(g.db.Levels()) {
+		return nil
+	}
+	// Pausing writes one small record, so Badger's log file must have its disk space.
+	if hasDiskSpace := g.logSpace.retryAllocation() == nil; !hasDiskSpace {
 		return nil
 	}
 	if err := s.pauseLocked(g); err != nil {
@@ -196,6 +202,70 @@ func (s *Store) adjustBackground(g *generation, full bool) error {
 	err := s.pauseWhenIdle(g)
 	g.releaseTables()
 	return err
+}
+
+// The pages of Badger's tables count as memory of the process once they are read, and each start
+// reads all of them to verify them. While the background work is paused, the store releases these
+// pages. The system still has them in its cache.
+
+// releaseEvery is how often the pages are released at most. Retention reads the jobs in turn, also
+// while the background work is paused.
+const releaseEvery = time.Minute
+
+// releaseTables lets an idle store use less memory: it releases the pages of Badger's mapped table
+// files. It does so only while Badger's background work is paused, because then no table is opened or
+// closed. It goes table by table, so that a write waits for one table at most.
+func (g *generation) releaseTables() {
+	pause, ok := g.pauseDueForRelease()
+	if !ok {
+		return
+	}
+	for _, m := range badgerfile.MappedTables(g.realDir) {
+		if !g.whilePaused(pause, m.Release) {
+			return
+		}
+	}
+}
+
+// pauseDueForRelease returns the current pause of Badger's background work, if it is time to release the
+// memory pages of its tables. It notes the time, so that ok is true at most once in releaseEvery.
+func (g *generation) pauseDueForRelease() (pause *backgroundPause, ok bool) {
+	if !g.writing.TryLock() {
+		return nil, false
+	}
+	defer g.writing.Unlock()
+	if !g.isPaused() || g.closed || time.Since(g.tablesReleased) < releaseEvery {
+		return nil, false
+	}
+	g.tablesReleased = time.Now()
+	return g.currentPause, true
+}
+
+// whilePaused runs fn, unless the given pause of the background work has ended or a write is about
+// to end it. It reports whether fn ran.
+func (g *generation) whilePaused(pause *backgroundPause, fn func()) bool {
+	if !g.writing.TryLock() {
+		return false
+	}
+	defer g.writing.Unlock()
+	if g.currentPause != pause || g.closed {
+		return false
+	}
+	fn()
+	return true
+}
+
+// realPath returns the absolute path of a directory without links, which is how Linux lists mapped
+// files. It returns "" if it cannot find out.
+func realPath(dir string) string {
+	dir, err := filepath.Abs(dir)
+	if err != nil {
+		return ""
+	}
+	if dir, err = filepath.EvalSymlinks(dir); err != nil {
+		return ""
+	}
+	return dir
 }
 
 // collectEvery is how often the value log is collected. It is empty, because values are small

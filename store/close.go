@@ -11,10 +11,10 @@ func (s *Store) Close() error {
 	s.restoreOrClose.Lock()
 	defer s.restoreOrClose.Unlock()
 	g := s.live()
-	if g == nil {
+	if g == nil { // closed already
 		return nil
 	}
-	g.retire()
+	g.retire() // admits no new readers
 	s.wg.Wait()
 	<-g.readersGone
 	stayOpen, err := s.flushBeforeClose(g)
@@ -54,13 +54,6 @@ func (s *Store) refuseCalls() {
 	s.stop()
 }
 
-// live returns the generation (the copy of the state) in use, nil after Close.
-func (s *Store) live() *generation {
-	s.mu.Lock()
-	defer s.mu.Unlock()
-	return s.gen
-}
-
 // closeGeneration closes Badger, marks the stop as clean if nothing has failed, and unlocks the
 // directory.
 func (s *Store) closeGeneration(g *generation) error {
@@ -74,4 +67,17 @@ func (s *Store) closeGeneration(g *generation) error {
 		s.dirLock.Unlock()
 	}
 	return err
+}
+
+// checkSpaceToClose returns ErrDiskFull if the disk cannot take what closing g writes: the pending
+// commits and Badger's memtables. These last writes may use the space that is otherwise kept free.
+func (s *Store) checkSpaceToClose(g *generation) error {
+	if s.guard == nil { // the store is in memory
+		return nil
+	}
+	changes, size := g.pending.Size()
+	if changes >= MaxCells || size >= MaxBytes {
+		size *= 2 // a large flush is written twice: to a redo file, and to Badger
+	}
+	return s.guard.CheckLast(g.logSpace.bytesNeededToClose() + int64(size))
 }

@@ -6,7 +6,6 @@ import (
 
 	"github.com/dgraph-io/badger/v4"
 
-	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/memory"
 	"github.com/chronos-go/chronos/store/internal/redo"
 )
@@ -38,8 +37,8 @@ func (s *Store) flushNow(u urgency) error {
 	if err := s.checkSpace(g); err != nil {
 		return err
 	}
-	if u == flushBackground && s.opts.Busy != nil {
-		g.waitForQuiet(s, quietBeforeFlush, time.Now().Add(flushPatience))
+	if u == flushBackground {
+		s.waitForQuiet(g, quietBeforeFlush, time.Now().Add(flushPatience))
 	}
 	return s.flush(g, u)
 }
@@ -61,8 +60,11 @@ func (g *generation) othersWaitForFlush() bool {
 
 // waitForQuiet delays a flush while urgent work, such as starting many handlers, is due within the next
 // window. The flush would make that work late. It gives up at the deadline, or if others wait for it.
-func (g *generation) waitForQuiet(s *Store, window time.Duration, deadline time.Time) {
+func (s *Store) waitForQuiet(g *generation, window time.Duration, deadline time.Time) {
 	urgentWorkDueWithin := s.opts.Busy
+	if urgentWorkDueWithin == nil {
+		return
+	}
 	for urgentWorkDueWithin(window) && time.Now().Before(deadline) && !g.othersWaitForFlush() {
 		select {
 		case <-time.After(yieldPause):
@@ -72,75 +74,87 @@ func (g *generation) waitForQuiet(s *Store, window time.Duration, deadline time.
 	}
 }
 
-// flush writes the pending commits to disk. That takes two rounds if a full disk has interrupted the
-// previous flush: one completes it, and one writes the newer commits. After any other failure flush
-// writes nothing, because the state in Badger may be incomplete.
+// flushRun is one call of flush. It holds gen.writing.
+type flushRun struct {
+	store         *Store
+	gen           *generation
+	urgency       urgency
+	quietDeadline time.Time // until when a background flush waits for more urgent work
+}
+
+// flush writes the pending commits to disk. That normally takes one round. If a full disk has
+// interrupted the previous flush, the first round completes that, and the second writes the rest.
 func (s *Store) flush(g *generation, u urgency) error {
-	untilEmpty := u == flushAtClose // otherwise a round may leave short-lived records in memory
 	return g.writeToBadger(func() error {
-		g.setFlushUrgency(u)
+		f := &flushRun{store: s, gen: g, urgency: u, quietDeadline: time.Now().Add(flushPatience)}
 		for {
-			if err := s.failure(); err != nil {
+			if done, err := f.round(); err != nil || done {
 				return err
-			}
-			commits, includesNewest := g.pending.TakeForFlush()
-			if len(commits) == 0 {
-				return nil
-			}
-			if err := s.flushLayers(g, commits); err != nil {
-				return err
-			}
-			if includesNewest && !untilEmpty {
-				return nil
 			}
 		}
 	})
 }
 
-// setFlushUrgency notes how urgent the flush is that begins now, and until when it may wait for more
-// urgent work. The caller holds g.writing.
-func (g *generation) setFlushUrgency(u urgency) {
-	g.flushUrgency, g.quietDeadline = u, time.Now().Add(flushPatience)
+// round writes one batch of pending commits, and reports whether the flush is done.
+func (f *flushRun) round() (done bool, err error) {
+	if err := f.store.failure(); err != nil { // after a failed write, Badger's state may be incomplete
+		return false, err
+	}
+	commits, includesNewest := f.gen.pending.TakeForFlush()
+	if len(commits) == 0 {
+		return true, nil
+	}
+	if err := f.writeCommits(commits); err != nil {
+		return false, err
+	}
+	if f.urgency == flushAtClose {
+		return false, nil // a round may leave records in memory, so Close continues until one finds nothing
+	}
+	return includesNewest, nil
 }
 
-// flushLayers writes commits to disk. Then they are no longer pending.
-// After an error other than a full disk, the store accepts no more writes.
-func (s *Store) flushLayers(g *generation, layers []*memory.Layer) error {
-	if g.plan == nil { // else continue the flush that a full disk has interrupted
-		g.plan = s.planFlush(g, layers)
+// writeCommits writes commits to disk, and removes them from the pending ones. After ErrDiskFull, call it
+// again with the same commits. After any other error, the store accepts no more writes.
+func (f *flushRun) writeCommits(commits []*memory.Layer) error {
+	s, g := f.store, f.gen
+	if g.plan == nil { // a retry after ErrDiskFull keeps its plan
+		g.plan = f.newPlan(commits)
 	}
-	p := g.plan
-	if err := s.writePlan(g, p); err != nil {
-		if errors.Is(err, ErrDiskFull) {
-			return s.wakeDiskWatch(err)
-		}
-		// Badger had the writes in its memtable when it failed to sync them, so it is not known
-		// what a restart will find.
-		return s.fail(err)
+	plan := g.plan
+	err := f.writePlan(plan)
+	if errors.Is(err, ErrDiskFull) {
+		return s.wakeDiskWatch(err)
+	}
+	if err != nil {
+		return s.fail(err) // it is not known how much has reached the disk
 	}
 	g.plan = nil
-	if g.onDisk() {
-		g.watermark.Set(p.merged.Applied.Index) // lets a start notice if Badger has lost this flush
-	}
-	if err := g.pending.FinishFlush(p.heldBack); err != nil {
+	g.noteFlushed(plan.merged.Applied.Index)
+	if err := g.pending.FinishFlush(plan.heldBack); err != nil {
 		return s.fail(err)
 	}
 	return nil
 }
 
-// writePlan carries out a flush in one Badger transaction, or in several.
-func (s *Store) writePlan(g *generation, p *flushPlan) error {
-	format := &Format{Version: formatOf(p.merged.Applied), LogId: s.LogID()}
-	if p.needsRedo {
-		return s.writeWithRedo(g, p, format)
+// writePlan writes the changes of a flush so that a crash leaves all of them or none. For a small flush,
+// one Badger transaction ensures that. Others go to a redo file first, from which a start completes them.
+func (f *flushRun) writePlan(p *flushPlan) error {
+	format := &Format{Version: formatOf(p.merged.Applied), LogId: f.store.LogID()}
+	if !p.needsRedo {
+		return f.gen.writeLastPart(p, p.toBadger, p.merged.Size, format)
 	}
-	return g.writeLast(p, p.toBadger, p.merged.Size, format)
+	if f.gen.onDisk() && !p.redoReady { // a retry after ErrDiskFull may have its file already
+		if err := f.writeRedo(p.merged, format); err != nil {
+			return err
+		}
+		p.redoReady = true
+	}
+	return f.writeParts(p, format)
 }
 
-// writeLast writes the last or only Badger transaction of a flush, with the format and the applied
-// index. Badger is then complete, unless the plan holds records back in memory. If it is complete,
-// writeLast also removes the marker: the record that tells a start to apply a redo file.
-func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, format *Format) error {
+// writeLastPart writes the last or only Badger transaction of a flush, which also stores the position in
+// the log. If Badger then has all records, it drops the redo file, which a start would otherwise apply.
+func (g *generation) writeLastPart(p *flushPlan, changes []memory.Change, size int, format *Format) error {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
 	if err := addChanges(w, changes); err != nil {
@@ -149,16 +163,17 @@ func (g *generation) writeLast(p *flushPlan, changes []memory.Change, size int, 
 	if err := addMetaRecords(w, format, p.merged.Applied); err != nil {
 		return err
 	}
-	removeMarker := p.heldBack == nil && g.redo.InUse()
-	if removeMarker {
-		if err := w.Delete([]byte(redo.MarkerKey)); err != nil {
+	badgerHasAll := p.heldBack == nil
+	dropRedo := badgerHasAll && g.redo.InUse()
+	if dropRedo {
+		if err := w.Delete([]byte(redo.MarkerKey)); err != nil { // the record that points to the file
 			return err
 		}
 	}
 	if err := w.Commit(); err != nil {
 		return err
 	}
-	if removeMarker {
+	if dropRedo {
 		g.redo.Release()
 	}
 	return g.allocateAfterWrite(size)
@@ -175,28 +190,6 @@ func addChanges(w *badger.Txn, changes []memory.Change) (err error) {
 			err = w.Delete(c.Key)
 		}
 		if err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// addMetaRecords adds the records meta/format and meta/applied to a Badger transaction, except those
-// that are nil.
-func addMetaRecords(w *badger.Txn, format *Format, applied *Applied) error {
-	for _, m := range []struct {
-		key []byte
-		m   Message
-		on  bool
-	}{{keyFormat, format, format != nil}, {keyApplied, applied, applied != nil}} {
-		if !m.on {
-			continue
-		}
-		value, err := codec.Seal(m.key, m.m)
-		if err != nil {
-			return err
-		}
-		if err := w.Set(m.key, value); err != nil {
 			return err
 		}
 	}
@@ -225,7 +218,7 @@ func (s *Store) runFlusher() {
 				timerRuns = true
 			}
 			if !s.live().pending.IsDue() {
-				continue
+				continue // too little is pending, so wait for the timer
 			}
 		}
 		if wait, again := s.flushInBackground(); again {
@@ -235,18 +228,19 @@ func (s *Store) runFlusher() {
 	}
 }
 
-// flushInBackground flushes once. It returns when to flush again, if that is needed even without a
-// further commit.
+// flushInBackground flushes once. If changes remain that Badger does not have, again is true, and wait
+// says when to flush them.
 func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	switch err := s.flushNow(flushBackground); {
-	case err == nil:
-		// A large flush leaves records of unfinished executions in memory (HeldBack), because most are
-		// soon deleted. If no commit follows for flushDelay, another flush has to write them.
-		return flushDelay - s.sinceLastCommit(), s.live().pending.HeldBack() != nil
 	case errors.Is(err, ErrDiskFull):
 		return flushDelay, true
-	case !errors.Is(err, ErrClosed):
+	case errors.Is(err, ErrClosed):
+		return 0, false
+	case err != nil:
 		s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.Path, "error", err)
+		return 0, false
+	case s.live().pending.HeldBack() != nil: // a busy store keeps short-lived records out of Badger
+		return s.timeUntilIdle(), true
 	}
 	return 0, false
 }
@@ -260,8 +254,9 @@ func (s *Store) noteCommit() {
 	}
 }
 
-// sinceLastCommit returns the time since the last commit. That is stored as a duration since Open, so
-// that changes of the clock do not affect it.
-func (s *Store) sinceLastCommit() time.Duration {
-	return time.Since(s.opened) - time.Duration(s.lastCommit.Load())
+// timeUntilIdle returns how long it takes until the store counts as idle, flushDelay after its last
+// commit. The result is zero or less if it is idle already.
+func (s *Store) timeUntilIdle() time.Duration {
+	lastCommit := s.opened.Add(time.Duration(s.lastCommit.Load()))
+	return flushDelay - time.Since(lastCommit)
 }

@@ -1,8 +1,6 @@
 package store
 
-import (
-	"github.com/chronos-go/chronos/store/internal/memory"
-)
+import "github.com/chronos-go/chronos/store/internal/memory"
 
 // Under load, tens of thousands of executions are unfinished at each flush, and the next flush would
 // delete or rewrite all their records. So a large flush holds these records back: it writes them to
@@ -24,58 +22,74 @@ type flushPlan struct {
 	redoReady bool            // its redo file is written, and the marker names it
 }
 
-// planFlush decides which pending changes a flush writes to Badger. A large flush holds back the new
-// records of unfinished executions, because most are soon deleted or rewritten. At Close and in an
-// idle store, it writes everything.
-func (s *Store) planFlush(g *generation, layers []*memory.Layer) *flushPlan {
-	all := memory.Merge(layers)
-	p := &flushPlan{merged: all, toBadger: all.Changes, needsRedo: isLarge(all)}
-	closing, idle := g.flushUrgency == flushAtClose, s.sinceLastCommit() >= flushDelay
-	if closing || idle {
-		return p
-	}
-	if p.needsRedo || s.opts.holdBackAlways { // holding back needs a redo file, which a large flush writes anyway
-		except := g.pending.HeldBack() // by the previous flush: no record is held back twice
-		p.holdBackShortLived(except)
+// newPlan merges pending commits, and decides which of their changes go to Badger: all, unless the flush
+// may keep short-lived records in memory.
+func (f *flushRun) newPlan(commits []*memory.Layer) *flushPlan {
+	merged := memory.Merge(commits)
+	p := &flushPlan{merged: merged, toBadger: merged.Changes, needsRedo: isLarge(merged)}
+	if f.mayHoldBack(merged) {
+		heldByLastFlush := f.gen.pending.HeldBack()
+		p.holdBackShortLived(heldByLastFlush)
 	}
 	return p
+}
+
+// mayHoldBack reports whether a flush may keep records out of Badger, in the hope that the next commits
+// delete them. Only a redo file then makes them durable, so it pays for a large flush, which writes one
+// anyway.
+func (f *flushRun) mayHoldBack(changes *memory.Layer) bool {
+	if f.urgency == flushAtClose || f.store.timeUntilIdle() <= 0 {
+		return false // no further commits are expected
+	}
+	return isLarge(changes) || f.store.opts.holdBackAlways // an option for tests
 }
 
 // isLarge reports whether a layer exceeds what one Badger transaction takes.
 func isLarge(l *memory.Layer) bool { return len(l.Changes) >= MaxCells || l.Size >= MaxBytes }
 
-// holdBackShortLived saves writes to Badger: new records of unfinished executions are mostly deleted or
-// rewritten before the next flush. It moves them from p.toBadger to p.heldBack, which stays in memory and in
-// the redo file. except is what the previous flush held back. Those records are written now, because they
-// have turned out to last.
-func (p *flushPlan) holdBackShortLived(except *memory.Layer) {
+// holdBackShortLived takes the records that will probably be deleted or rewritten soon out of what the flush
+// writes to Badger. They stay in memory, and a redo file makes them durable.
+func (p *flushPlan) holdBackShortLived(heldByLastFlush *memory.Layer) {
 	all := p.merged.Changes
-	isHeld, count, size := make([]bool, len(all)), 0, 0
-	isShortLived, heldBefore := shortLivedIn(p.merged), except.Finder("") // "": keys with any prefix
-	for i, c := range all {
-		fits := size+c.Size() <= maxHeldBackBytes && count < maxHeldBackChanges
-		isNew := !c.Existed // Badger has no earlier value
-		if fits && isNew && isShortLived(c.Key) && !heldBefore.HasValue(c.Key) {
-			isHeld[i], count, size = true, count+1, size+c.Size()
-		}
-	}
+	isHeld, count := chooseHeldBack(p.merged, heldByLastFlush)
 	if count == 0 {
 		return
 	}
-	held, write := make([]memory.Change, 0, count), make([]memory.Change, 0, len(all)-count)
+	held, toBadger := make([]memory.Change, 0, count), make([]memory.Change, 0, len(all)-count)
 	for i, c := range all {
 		if isHeld[i] {
 			held = append(held, c)
 		} else {
-			write = append(write, c)
+			toBadger = append(toBadger, c)
 		}
 	}
-	p.toBadger, p.heldBack, p.needsRedo = write, memory.NewLayer(held, p.merged.Applied), true
+	p.toBadger = toBadger
+	p.heldBack = memory.NewLayer(held, p.merged.Applied)
+	p.needsRedo = true
 }
 
-// shortLivedIn returns a function that reports whether a record of a layer belongs to an unfinished
+// chooseHeldBack marks the changes that a flush keeps out of Badger, up to a limit: the records of
+// unfinished executions that were created since the last flush. Older ones have turned out to last.
+func chooseHeldBack(l, heldByLastFlush *memory.Layer) (isHeld []bool, count int) {
+	const anyPrefix = ""
+	isUnfinished, heldBefore := unfinishedIn(l), heldByLastFlush.Finder(anyPrefix)
+	isHeld = make([]bool, len(l.Changes))
+	size := 0
+	for i, c := range l.Changes {
+		fits := size+c.Size() <= maxHeldBackBytes && count < maxHeldBackChanges
+		inBadger := c.Existed
+		if fits && !inBadger && isUnfinished(c.Key) && !heldBefore.HasValue(c.Key) {
+			isHeld[i] = true
+			count++
+			size += c.Size()
+		}
+	}
+	return isHeld, count
+}
+
+// unfinishedIn returns a function that reports whether a record of a layer belongs to an unfinished
 // execution. Call it with keys in ascending order. A wrong answer costs only time.
-func shortLivedIn(l *memory.Layer) func(key []byte) bool {
+func unfinishedIn(l *memory.Layer) func(key []byte) bool {
 	// executions/X and payloads/X belong to an unfinished execution if active/X exists. A finder only
 	// moves forward, so each of the two kinds needs its own pass over active/.
 	activeForExecutions, activeForPayloads := l.Finder(prefixActive), l.Finder(prefixActive)

@@ -35,6 +35,23 @@ func readApplied(txn *badger.Txn) (*Applied, error) {
 	return a, readMeta(txn, keyApplied, a)
 }
 
+// addMetaRecords adds the record meta/format to a Badger transaction, and meta/applied unless that is nil.
+func addMetaRecords(w *badger.Txn, format *Format, applied *Applied) error {
+	if err := addRecord(w, keyFormat, format); err != nil || applied == nil {
+		return err
+	}
+	return addRecord(w, keyApplied, applied)
+}
+
+// addRecord encodes a record with its checksum, and adds it to a Badger transaction.
+func addRecord(w *badger.Txn, key []byte, m Message) error {
+	value, err := codec.Seal(key, m)
+	if err != nil {
+		return err
+	}
+	return w.Set(key, value)
+}
+
 // writeMeta writes the store's own records in one transaction.
 func writeMeta(db *badger.DB, format *Format, applied *Applied) error {
 	w := db.NewTransaction(true)
@@ -43,4 +60,44 @@ func writeMeta(db *badger.DB, format *Format, applied *Applied) error {
 		return err
 	}
 	return w.Commit()
+}
+
+// loadMetaRecords reads the log ID and the applied index from Badger, after it has completed a write
+// that a crash has interrupted.
+func (s *Store) loadMetaRecords() error {
+	if err := s.checkStoredFormat(); err != nil {
+		return err
+	}
+	if err := s.completeFromRedo(s.gen); err != nil {
+		return err
+	}
+	txn := s.gen.db.NewTransaction(false)
+	defer txn.Discard()
+	format := &Format{}
+	if err := readMeta(txn, keyFormat, format); err != nil {
+		return err
+	}
+	applied, err := readApplied(txn)
+	if err != nil {
+		return err
+	}
+	s.logID.Store(&format.LogId)
+	s.applied.Store(applied)
+	return nil
+}
+
+// checkStoredFormat returns ErrFormat if a newer build wrote the state, before anything is changed.
+func (s *Store) checkStoredFormat() error {
+	txn := s.gen.db.NewTransaction(false)
+	defer txn.Discard()
+	format := &Format{}
+	if err := readMeta(txn, keyFormat, format); err != nil {
+		return err
+	}
+	return codec.CheckFormat(format.Version, s.layout.Path)
+}
+
+// format returns the current content of the record meta/format: the format version and the log ID.
+func (s *Store) format() *Format {
+	return &Format{Version: formatOf(s.applied.Load()), LogId: s.LogID()}
 }

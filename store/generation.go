@@ -33,8 +33,6 @@ type generation struct {
 	storeClosing atomic.Bool // the store closes, so scans end early
 
 	writing            channelLock      // one flush, pause or close at a time
-	flushUrgency       urgency          // of the current flush
-	quietDeadline      time.Time        // until when the current flush waits for more urgent work
 	lockWaiters        atomic.Int32     // how many callers wait for writing
 	plan               *flushPlan       // of the flush that runs, or that a full disk has interrupted
 	pausingForFullDisk atomic.Bool      // pauseForFullDisk is at work
@@ -109,6 +107,14 @@ func (g *generation) allocateAfterWrite(size int) error {
 		return nil
 	}
 	return g.logSpace.allocateAfterWrite(size)
+}
+
+// noteFlushed notes in a file of its own, the watermark, up to which log index Badger was written. A start
+// compares the two, to notice if Badger has lost writes.
+func (g *generation) noteFlushed(index uint64) {
+	if g.onDisk() {
+		g.watermark.Set(index)
+	}
 }
 
 // enter adds a reader, which keeps this copy of the state open until it calls leave. enter returns

@@ -9,72 +9,60 @@ import (
 	"github.com/chronos-go/chronos/store/internal/redo"
 )
 
-// writeWithRedo carries out a flush that one Badger transaction does not complete. It first writes a
-// redo file, so that a start after a crash can complete it; see internal/redo. Reads use the layers
-// in memory until all parts are written.
-//
-// After ErrDiskFull, call it again with the same plan before anything else is written.
-func (s *Store) writeWithRedo(g *generation, p *flushPlan, format *Format) error {
-	if g.onDisk() && !p.redoReady {
-		f := g.redo.Spare() // of the two files, the one that a crash now would not need
-		if err := s.writeRedo(g, f, p.merged, format); err != nil {
-			return err
-		}
-		if err := g.redo.Switch(g.db, f, p.merged.Applied); err != nil { // from now on, a start applies f
-			return err
-		}
-		p.redoReady = true
-	}
-	return s.writeParts(g, p, format)
-}
-
-// writeRedo writes the changes of a flush to a redo file, from which a start after a crash can
-// complete it. It returns ErrDiskFull if there is too little free space before or after that.
-func (s *Store) writeRedo(g *generation, f *redo.File, l *memory.Layer, format *Format) error {
-	if err := s.checkSpaceToFlush(g); err != nil {
+// writeRedo saves the changes of a flush in a redo file, and then notes in Badger that a start after a
+// crash must apply that file.
+func (f *flushRun) writeRedo(changes *memory.Layer, format *Format) error {
+	s, g := f.store, f.gen
+	if err := f.checkSpace(); err != nil {
 		return err
 	}
-	if err := errors.Join(f.Write(!s.opts.NoSync, l, format), s.failpoint("redo")); err != nil {
-		f.Empty()
+	file := g.redo.Spare() // of the two files, the one that a crash now would not need
+	if err := errors.Join(file.Write(!s.opts.NoSync, changes, format), s.failpoint("redo")); err != nil {
+		file.Empty()
 		return err
 	}
-	// The file may have taken the space that Badger needs next. It then keeps that space, so that a retry
-	// fails at the first check, instead of writing the whole file again.
-	return s.checkSpaceToFlush(g)
+	if err := f.checkSpace(); err != nil { // the file may have taken the space that Badger needs
+		return err // without emptying it, or each retry would pass the first check and write it again
+	}
+	return g.redo.Switch(g.db, file, changes.Applied)
 }
 
-// writeParts writes the changes of a flush in as many Badger transactions (parts) as they need. Nobody
-// waits for a background flush, so it delays a part while many attempts are about to start: writing
-// would make them late.
-func (s *Store) writeParts(g *generation, p *flushPlan, format *Format) error {
+// writeParts writes the changes of a flush in as many Badger transactions (parts) as they need. Reads use
+// the commits in memory until all parts are written.
+func (f *flushRun) writeParts(p *flushPlan, format *Format) error {
 	for rest := p.toBadger; ; {
-		part, size := cutPart(rest)
+		part, size := firstPart(rest)
 		rest = rest[len(part):]
-		if g.flushUrgency == flushBackground && s.opts.Busy != nil {
-			g.waitForQuiet(s, quietBeforePart, g.quietDeadline)
-		}
-		if err := s.failpoint("part"); err != nil {
-			return err
-		}
-		if err := s.checkSpaceToFlush(g); err != nil {
+		if err := f.beforePart(); err != nil {
 			return err
 		}
 		if len(rest) == 0 {
-			return g.writeLast(p, part, size, format) // also writes the applied index
+			return f.gen.writeLastPart(p, part, size, format) // also stores the position in the log
 		}
-		if err := g.writePart(part, size); err != nil {
+		if err := f.gen.writePart(part, size); err != nil {
 			return err
 		}
 	}
 }
 
-// checkSpaceToFlush checks the free space before each part of a flush. The flush in Close may use the
-// space that is otherwise kept free, and Close has checked that it fits.
-func (s *Store) checkSpaceToFlush(g *generation) error {
-	if g.flushUrgency == flushAtClose {
-		return nil
+// beforePart runs before each Badger transaction of a large flush. It lets urgent work go first if nobody
+// waits for the flush, and checks the free space.
+func (f *flushRun) beforePart() error {
+	if f.urgency == flushBackground {
+		f.store.waitForQuiet(f.gen, quietBeforePart, f.quietDeadline)
 	}
-	return s.checkSpace(g)
+	if err := f.store.failpoint("part"); err != nil {
+		return err
+	}
+	return f.checkSpace()
+}
+
+// checkSpace returns ErrDiskFull if there is too little free space to continue the flush.
+func (f *flushRun) checkSpace() error {
+	if f.urgency == flushAtClose {
+		return nil // Close may use the space that is otherwise kept free, and has checked that all fits
+	}
+	return f.store.checkSpace(f.gen)
 }
 
 // writePart writes changes of the given size in one Badger transaction.
@@ -90,9 +78,9 @@ func (g *generation) writePart(changes []memory.Change, size int) error {
 	return g.allocateAfterWrite(size)
 }
 
-// cutPart returns the changes that the next Badger transaction writes. They are well below Badger's
-// limit, because more urgent work waits for each transaction.
-func cutPart(changes []memory.Change) (part []memory.Change, size int) {
+// firstPart returns as many of the first changes as one Badger transaction should write, and their size in
+// bytes. It stops at a quarter of Badger's limits, so that more urgent work does not wait long.
+func firstPart(changes []memory.Change) (part []memory.Change, size int) {
 	n := 0
 	for ; n < len(changes) && n < MaxCells/4; n++ {
 		more := changes[n].Size()
@@ -123,7 +111,8 @@ func (s *Store) completeFromRedo(g *generation) error {
 		format.LogId = currentLogID // SetLogID may have run after the redo file was written
 	}
 	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", l.Applied.Index, "count", len(l.Changes))
-	return s.writeParts(g, &flushPlan{merged: l, toBadger: l.Changes}, format)
+	f := &flushRun{store: s, gen: g, urgency: flushAwaited}
+	return f.writeParts(&flushPlan{merged: l, toBadger: l.Changes}, format)
 }
 
 // readMarker reads two records from Badger: the marker, which names the redo file of an incomplete

@@ -66,44 +66,63 @@ func (s *Store) failpoint(name string) error {
 	return s.opts.failpoint(name)
 }
 
-// buildGeneration writes a snapshot to a new generation (a directory with one copy of the state),
-// makes it durable, and checks it. The old generation stays in use. After an error it removes what
-// it can; the next start removes the rest.
+// buildGeneration writes a snapshot to a new generation (a copy of the state), and checks it. The old one
+// stays in use. After an error it removes what it can; the next start removes the rest.
 func (s *Store) buildGeneration(in *snapshotReader) (g *generation, err error) {
-	name, dir := "memory", ""
-	if !s.opts.InMemory {
-		if name, dir, err = s.layout.NewGeneration(); err != nil {
-			return nil, err
-		}
+	if s.opts.InMemory {
+		g, err = s.copyToMemory(in)
+	} else {
+		g, err = s.copyToDisk(in)
 	}
-	defer func() {
-		switch {
-		case err == nil:
-		case g != nil:
-			s.discard(g)
-			g = nil
-		case dir != "":
-			err = errors.Join(err, os.RemoveAll(dir))
-		}
-	}()
-	// It does not need to be durable before it is complete.
+	if err != nil {
+		return nil, err
+	}
+	if err := s.verifyGeneration(g); err != nil {
+		s.discard(g)
+		return nil, err
+	}
+	return g, nil
+}
+
+// copyToMemory writes a snapshot to a new copy of the state in memory.
+func (s *Store) copyToMemory(in *snapshotReader) (*generation, error) {
 	unsynced := s.opts
 	unsynced.NoSync = true
-	if dir != "" {
-		unsynced.memTable = restoreMemTableSize
+	g, err := s.startGeneration("memory", "", unsynced)
+	if err != nil {
+		return nil, err
 	}
-	if g, err = s.startGeneration(name, dir, unsynced); err != nil {
-		return g, err
+	if err := s.copyRecords(g, in); err != nil {
+		s.discard(g)
+		return nil, err
 	}
-	if err = s.copyRecords(g, in); err != nil {
-		return g, err
+	return g, nil
+}
+
+// copyToDisk writes a snapshot to a copy of the state in a new directory. For speed it syncs only at the
+// end. After an error it removes the directory.
+func (s *Store) copyToDisk(in *snapshotReader) (*generation, error) {
+	name, dir, err := s.layout.NewGeneration()
+	if err != nil {
+		return nil, err
 	}
-	if dir != "" {
-		if g, err = s.reopenDurable(g); err != nil {
-			return g, err
-		}
+	unsynced := s.opts
+	unsynced.NoSync, unsynced.memTable = true, restoreMemTableSize
+	g, err := s.startGeneration(name, dir, unsynced)
+	if err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
 	}
-	return g, s.verifyGeneration(g)
+	if err = s.copyRecords(g, in); err == nil {
+		err = s.failpoint("close")
+	}
+	if err != nil {
+		s.discard(g) // closes Badger, and then removes the directory
+		return nil, err
+	}
+	if g, err = s.reopenDurable(g); err != nil {
+		return nil, errors.Join(err, os.RemoveAll(dir))
+	}
+	return g, nil
 }
 
 // copyRecords writes all records of a snapshot to a new generation, and last those that make it
@@ -154,19 +173,12 @@ func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 	if err := g.writeToBadger(w.Commit); err != nil {
 		return false, err
 	}
-	if g.onDisk() {
-		return done, g.logSpace.allocateAfterWrite(size)
-	}
-	return done, nil
+	return done, g.allocateAfterWrite(size)
 }
 
-// reopenDurable makes a new generation durable. It closes Badger, so that everything is in files,
-// syncs these, and opens Badger again with the options of normal work. Even with an error it returns
-// the generation that is open, if any, so that the caller can close it.
-func (s *Store) reopenDurable(g *generation) (stillOpen *generation, err error) {
-	if err := s.failpoint("close"); err != nil {
-		return g, err
-	}
+// reopenDurable makes a new copy of the state durable. It closes Badger, so that everything is in files,
+// syncs these, and opens Badger again with the options of normal work. After an error it is closed.
+func (s *Store) reopenDurable(g *generation) (*generation, error) {
 	if err := s.stopGeneration(g); err != nil {
 		return nil, err
 	}
@@ -222,9 +234,7 @@ func (s *Store) abandonRestored(g *generation, cause error) error {
 // replaceLive switches the store to g, the copy of the state that a restore has built, and discards
 // the old one.
 func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
-	if g.onDisk() {
-		g.watermark.Set(in.applied.Index) // lets a start notice if Badger has lost writes
-	}
+	g.noteFlushed(in.applied.Index)
 	s.mu.Lock()
 	s.gen = g
 	s.mu.Unlock()
@@ -234,10 +244,10 @@ func (s *Store) replaceLive(old, g *generation, in *snapshotReader) {
 	s.log.Info("chronos: installed a snapshot", "path", g.dir, "index", in.applied.Index, "count", in.applied.Records)
 }
 
-// discard closes and deletes a copy of the state: at once if it has no readers, else in the background
-// when the last one has left.
+// discard closes and deletes a copy of the state. It does so at once if it can, and else in the
+// background: readers must leave first, and closing needs free space.
 func (s *Store) discard(g *generation) {
-	g.retire()
+	g.retire() // admits no new readers
 	select {
 	case <-g.readersGone:
 		if s.checkSpaceToClose(g) == nil {
@@ -246,32 +256,21 @@ func (s *Store) discard(g *generation) {
 		}
 	default:
 	}
-	s.wg.Go(func() {
-		<-g.readersGone
-		// Closing Badger writes its memtable, which needs free space. If the store is closed before
-		// there is enough, the next start removes the files.
-		for s.checkSpaceToClose(g) != nil {
-			select {
-			case <-s.ctx.Done():
-				return
-			case <-time.After(time.Second):
-			}
-		}
-		s.remove(g)
-	})
+	s.wg.Go(func() { s.removeWhenPossible(g) })
 }
 
-// checkSpaceToClose returns ErrDiskFull if the disk cannot take what closing g writes: the pending
-// commits and Badger's memtables. These last writes may use the space that is otherwise kept free.
-func (s *Store) checkSpaceToClose(g *generation) error {
-	if s.guard == nil { // the store is in memory
-		return nil
+// removeWhenPossible deletes a copy of the state, once its readers have left and the disk has space for
+// what Badger writes when it closes.
+func (s *Store) removeWhenPossible(g *generation) {
+	<-g.readersGone
+	for s.checkSpaceToClose(g) != nil {
+		select {
+		case <-s.ctx.Done():
+			return // the next start removes the files
+		case <-time.After(time.Second):
+		}
 	}
-	changes, size := g.pending.Size()
-	if changes >= MaxCells || size >= MaxBytes {
-		size *= 2 // a large flush is written twice: to a redo file, and to Badger
-	}
-	return s.guard.CheckLast(g.logSpace.bytesNeededToClose() + int64(size))
+	s.remove(g)
 }
 
 // remove closes a generation without readers, and deletes its files.

@@ -21,6 +21,28 @@ import (
 	"github.com/chronos-go/chronos/store/internal/statedir"
 )
 
+// Errors that callers distinguish with errors.Is. Their text names the directory and says what to
+// do.
+var (
+	// ErrLocked means that another process, or another Store of this one, has locked the directory.
+	ErrLocked = disk.ErrLocked
+	// ErrCorrupt means that the data on disk is not what was written, or that a check could not
+	// prove that it is. Move the state to quarantine and rebuild it from the Raft log.
+	ErrCorrupt = damage.ErrCorrupt
+	// ErrFormat means that the state was written by a newer version of the module.
+	ErrFormat = codec.ErrFormat
+	// ErrDiskFull means that there is too little free space to write. Nothing was changed, and the
+	// same call works once there is more.
+	ErrDiskFull = disk.ErrFull
+	// ErrClosed means that the store is closed, or that the transaction has ended.
+	ErrClosed = errors.New("closed")
+	// ErrTooBig means that a record or its key is larger than the store accepts.
+	ErrTooBig = errors.New("too big")
+	// ErrFailed means that an earlier write failed halfway. The store writes nothing until it is
+	// opened again.
+	ErrFailed = errors.New("stopped after a failed commit")
+)
+
 // Options configures a store.
 type Options struct {
 	// Dir is the directory of the program. The state is in state/ below it.
@@ -234,7 +256,7 @@ func (s *Store) createState() error {
 // openState opens the existing state. After a crash it first checks Badger's files, because Badger
 // may end the process if they are damaged.
 func (s *Store) openState(name string) error {
-	// A first start may have been killed just before it removed its file CREATING.
+	// The start that created this state may have been killed before it removed its "in progress" file.
 	if err := disk.RemoveDurably(s.layout.CreatingFile()); err != nil {
 		return err
 	}
@@ -260,41 +282,6 @@ func (s *Store) openState(name string) error {
 		return err
 	}
 	return s.gen.watermark.Compare(s.applied.Load().Index) // fails if Badger has lost a flush
-}
-
-// loadMetaRecords reads the log ID and the applied index from Badger, after it has completed a write
-// that a crash has interrupted.
-func (s *Store) loadMetaRecords() error {
-	if err := s.checkStoredFormat(); err != nil {
-		return err
-	}
-	if err := s.completeFromRedo(s.gen); err != nil {
-		return err
-	}
-	txn := s.gen.db.NewTransaction(false)
-	defer txn.Discard()
-	format := &Format{}
-	if err := readMeta(txn, keyFormat, format); err != nil {
-		return err
-	}
-	applied, err := readApplied(txn)
-	if err != nil {
-		return err
-	}
-	s.logID.Store(&format.LogId)
-	s.applied.Store(applied)
-	return nil
-}
-
-// checkStoredFormat returns ErrFormat if a newer build wrote the state, before anything is changed.
-func (s *Store) checkStoredFormat() error {
-	txn := s.gen.db.NewTransaction(false)
-	defer txn.Discard()
-	format := &Format{}
-	if err := readMeta(txn, keyFormat, format); err != nil {
-		return err
-	}
-	return codec.CheckFormat(format.Version, s.layout.Path)
 }
 
 // Applied returns the newest committed position in the log.
@@ -334,16 +321,18 @@ func (s *Store) SetLogID(id string) error {
 	})
 }
 
-// format returns the current content of the record meta/format: the format version and the log ID.
-func (s *Store) format() *Format {
-	return &Format{Version: formatOf(s.applied.Load()), LogId: s.LogID()}
-}
-
 // Unclean reports whether the last stop before this start was not clean.
 func (s *Store) Unclean() bool { return s.unclean }
 
 // Guard returns the guard of the store's disk, nil in memory.
 func (s *Store) Guard() *Guard { return s.guard }
+
+// live returns the generation (the copy of the state) in use, nil after Close.
+func (s *Store) live() *generation {
+	s.mu.Lock()
+	defer s.mu.Unlock()
+	return s.gen
+}
 
 // pin returns the generation (the copy of the state) in use, and keeps it open until the caller calls
 // its leave method.
@@ -416,11 +405,10 @@ func (s *Store) failure() error {
 	return nil
 }
 
-// fail ends all writing. It returns an error that does not match ErrDiskFull, whatever the cause,
-// because waiting for free space does not help.
+// fail ends all writing, and returns the ErrFailed for cause. The first call also runs OnFailed.
 func (s *Store) fail(cause error) error {
 	err := fmt.Errorf("%w: close it and open it again: %w", ErrFailed, cause)
-	if errors.Is(cause, ErrDiskFull) {
+	if errors.Is(cause, ErrDiskFull) { // keep only its text, or callers would wait for free space and retry
 		err = fmt.Errorf("%w: close it and open it again: %v", ErrFailed, cause)
 	}
 	if s.failed.CompareAndSwap(nil, &err) && s.opts.OnFailed != nil {

@@ -68,10 +68,9 @@ func (r *Reader) eachRecord(fn func(key, value []byte) error) error {
 	}
 }
 
-// verifyStart verifies a state on disk at each start. It does so before Open returns if the last
-// stop was unclean and there are few records, else in the background. A clean stop is not enough:
-// if Badger's compaction cannot create a table, it goes on without it. All files then match the list
-// of the clean stop (CLEAN), but records are missing.
+// verifyStart checks all records of a state on disk at each start. After a crash, Open waits for that if
+// the state is small. Otherwise it runs in the background, even after a clean stop, because a failed
+// compaction of Badger loses records without reporting it.
 func (s *Store) verifyStart() error {
 	if s.unclean && s.applied.Load().Records <= s.opts.maxRecordsVerifiedInOpen {
 		return s.Verify(s.ctx)
