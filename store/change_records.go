@@ -50,111 +50,125 @@ func changeKey(job string, c ChangeID) []byte { return c.append(jobPrefix(prefix
 // consecutive changes share one.
 func groupKey(c ChangeID) []byte { return (c / groupSize).append([]byte(prefixChangeIndex)) }
 
-// PutChange records who edited, deleted, paused or resumed a job. It also adds the change to the index
-// of all jobs' changes. It appends there, so id must be higher than all before.
+// PutChange records who edited, deleted, paused or resumed a job. id must be higher than all before.
 func (t *Tx) PutChange(job string, id ChangeID, c *JobChange) error {
-	key := changeKey(job, id)
-	if err := t.Put(key, c); err != nil {
+	if err := t.putUncached(changeKey(job, id), c); err != nil {
 		return err
 	}
-	t.evictAfterCommit(key) // rarely read again, so not worth caching
 	return t.appendToChangeIndex(job, id)
 }
 
-// PutCreation adds the creation of a job to the index of changes, with the job's new generation as its
-// number. Unlike PutChange it writes no record: until the first edit, the job's own says who created
-// it.
+// PutCreation adds the creation of a job to the history of changes. An index entry is enough, because the
+// job's own record says who created it. generation is the sequence number at which that happened.
 func (t *Tx) PutCreation(job string, generation uint64) error {
 	return t.appendToChangeIndex(job, ChangeID(generation))
 }
 
-// appendToChangeIndex adds a change of a job to the index of all changes, where consecutive ones share a
-// record (a group). It does not decode the group: in protobuf, two encoded lists in a row are one list.
-func (t *Tx) appendToChangeIndex(job string, id ChangeID) error {
-	key := groupKey(id)
-	oldEntries, err := t.value(key)
-	if err != nil {
-		return err
-	}
-	if oldEntries != nil {
-		oldEntries = oldEntries[codec.EnvelopeSize:]
-	}
-	newEntry, err := (&record.ChangeGroup{Changes: []*record.ListedChange{{Number: uint64(id), Job: job}}}).MarshalVT()
-	if err != nil {
-		return err
-	}
-	joined := codec.SealPayload(key, oldEntries, newEntry) // both in a row, behind a new checksum
-	return t.set(key, joined)
-}
-
-// saveCreationBeforeEdit copies who created a job, and when, from the job's record to its history of
-// changes, because the first edit overwrites both. It does nothing if the job was edited before, or if
-// the history does not reach back to its creation.
-func (t *Tx) saveCreationBeforeEdit(job string) error {
-	id, c, err := t.creationIfInHistory(job)
-	if err != nil || c == nil {
-		return err
-	}
-	return t.Put(changeKey(job, id), c)
-}
-
-// creation returns who created a job and when, derived from the job's record. The job's generation
-// serves as the ID, because generations and change IDs come from one counter. It returns nil once the
-// job was edited, because the record then describes the edit.
-func (r records) creation(job string) (ChangeID, *JobChange, error) {
-	v, err := r.uneditedVersion(job)
-	if err != nil || v == nil {
-		return 0, nil, err
-	}
-	return ChangeID(v.Generation), &JobChange{At: v.At, Changed: Changed_CHANGED_PUT, Version: 1, Actor: v.Actor, Note: v.Note}, nil
-}
-
-// creationIfInHistory returns the change that created a job which was never edited. It returns nil if the
-// index of changes does not list it: retention has removed it, or the job is from before feature level
-// 4, which began to record changes.
-func (r records) creationIfInHistory(job string) (ChangeID, *JobChange, error) {
-	id, c, err := r.creation(job)
-	if err != nil || c == nil {
-		return 0, nil, err
-	}
-	group, err := read[record.ChangeGroup](r.src, groupKey(id))
-	if err != nil || indexOfChange(group, job, id) < 0 {
-		return 0, nil, err
-	}
-	return id, c, nil
-}
-
-// indexOfChange returns where a group lists a change, -1 if it does not.
-func indexOfChange(group *record.ChangeGroup, job string, id ChangeID) int {
-	return slices.IndexFunc(group.GetChanges(), func(l *record.ListedChange) bool { return l.Number == uint64(id) && l.Job == job })
-}
-
-// DeleteChange removes a change of a job, and its entry in the index record (group) that it shares
-// with others.
+// DeleteChange removes a change from the history of a job.
 func (t *Tx) DeleteChange(job string, id ChangeID) error {
 	if err := t.Delete(changeKey(job, id)); err != nil {
 		return err
 	}
-	group, err := read[record.ChangeGroup](t, groupKey(id))
-	i := indexOfChange(group, job, id)
-	if err != nil || i < 0 {
-		return err
-	}
-	if group.Changes = slices.Delete(group.Changes, i, i+1); len(group.Changes) == 0 {
-		return t.Delete(groupKey(id))
-	}
-	return t.Put(groupKey(id), group)
+	return t.removeFromChangeIndex(job, id)
 }
 
-// Changes calls fn with the changes of a job, oldest first. The creation of a job that was never
-// edited has no record, and is derived from the job.
-func (r records) Changes(job string, fn func(id ChangeID, c *JobChange) (bool, error)) error {
-	first, created, err := r.creationIfInHistory(job)
+// appendToChangeIndex adds an entry to the index of all jobs' changes. Consecutive entries share a record,
+// their group.
+func (t *Tx) appendToChangeIndex(job string, id ChangeID) error {
+	entry := &record.ListedChange{Number: uint64(id), Job: job}
+	return t.appendToList(groupKey(id), &record.ChangeGroup{Changes: []*record.ListedChange{entry}})
+}
+
+// appendToList adds the entries of more to the list that is stored under key, or creates it. It need not
+// decode the stored list: in protobuf, the bytes of [a, b] followed by those of [c] decode as [a, b, c].
+func (t *Tx) appendToList(key []byte, more Message) error {
+	stored, err := t.value(key)
 	if err != nil {
 		return err
 	}
-	if created != nil {
-		if more, err := fn(first, created); err != nil || !more {
+	if stored != nil {
+		stored = stored[codec.EnvelopeSize:] // without its checksum; SealPayload adds a new one
+	}
+	added, err := more.MarshalVT()
+	if err != nil {
+		return err
+	}
+	return t.set(key, codec.SealPayload(key, stored, added))
+}
+
+// removeFromChangeIndex removes an entry from the index of all jobs' changes, if it is there. Consecutive
+// entries share a record, their group, which is deleted with the last of them.
+func (t *Tx) removeFromChangeIndex(job string, id ChangeID) error {
+	key := groupKey(id)
+	group, err := read[record.ChangeGroup](t, key)
+	if err != nil {
+		return err
+	}
+	i := positionInGroup(group, job, id)
+	if i < 0 {
+		return nil
+	}
+	group.Changes = slices.Delete(group.Changes, i, i+1)
+	if len(group.Changes) == 0 {
+		return t.Delete(key)
+	}
+	return t.Put(key, group)
+}
+
+// inChangeIndex reports whether the index of all jobs' changes lists a change.
+func (r records) inChangeIndex(job string, id ChangeID) (bool, error) {
+	group, err := read[record.ChangeGroup](r.src, groupKey(id))
+	return positionInGroup(group, job, id) >= 0, err
+}
+
+// positionInGroup returns where a record of the index lists a change, -1 if it does not. group may be nil.
+func positionInGroup(group *record.ChangeGroup, job string, id ChangeID) int {
+	return slices.IndexFunc(group.GetChanges(), func(l *record.ListedChange) bool { return l.Number == uint64(id) && l.Job == job })
+}
+
+// creationFromJob builds the history entry "job was created" from the job's own record. It returns nil if
+// the job was edited or deleted since, because the record then no longer says who created it.
+func (r records) creationFromJob(job string) (ChangeID, *JobChange, error) {
+	v, err := r.uneditedVersion(job)
+	if err != nil || v == nil {
+		return 0, nil, err
+	}
+	id := ChangeID(v.Generation) // the sequence number at which the job was created
+	return id, &JobChange{At: v.At, Changed: Changed_CHANGED_PUT, Version: 1, Actor: v.Actor, Note: v.Note}, nil
+}
+
+// unstoredCreation returns the one entry of a job's history that may have no record: its creation, until
+// the first edit stores it. It returns nil if the history has no such entry.
+func (r records) unstoredCreation(job string) (ChangeID, *JobChange, error) {
+	id, creation, err := r.creationFromJob(job)
+	if err != nil || creation == nil {
+		return 0, nil, err
+	}
+	inHistory, err := r.inChangeIndex(job, id)
+	if err != nil || !inHistory { // retention has removed it, or the job is older than the history
+		return 0, nil, err
+	}
+	return id, creation, nil
+}
+
+// saveCreationBeforeEdit gives the history entry "job was created" a record, if it still lacks one. Until
+// then it is derived from the job's own record, which an edit overwrites.
+func (t *Tx) saveCreationBeforeEdit(job string) error {
+	id, creation, err := t.unstoredCreation(job)
+	if err != nil || creation == nil {
+		return err
+	}
+	return t.Put(changeKey(job, id), creation)
+}
+
+// Changes calls fn with the history of a job, oldest change first, until fn returns false.
+func (r records) Changes(job string, fn func(id ChangeID, c *JobChange) (bool, error)) error {
+	creationID, creation, err := r.unstoredCreation(job) // has no record, so the scan would miss it
+	if err != nil {
+		return err
+	}
+	if creation != nil {
+		if more, err := fn(creationID, creation); err != nil || !more {
 			return err
 		}
 	}
@@ -189,22 +203,29 @@ func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string
 		return r.changesOfJobBefore(job, end, fn)
 	}
 	if loading, err := r.Loading(); err != nil || loading != nil {
-		return err // list nothing during a restore: the index may name changes that are not loaded yet
+		return err // list nothing during a restore: the index of all changes may name some that are not loaded yet
 	}
+	return r.allChangesBefore(end, fn)
+}
+
+// allChangesBefore calls fn with the changes of all jobs whose IDs are below end, newest first. It walks
+// their index, in which each record lists a group of consecutive changes.
+func (r *Reader) allChangesBefore(end ChangeID, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
 	return r.ScanReverse([]byte(prefixChangeIndex), groupKey(end), func(_ []byte, decode func(Message) error) (bool, error) {
 		group := &record.ChangeGroup{}
 		if err := decode(group); err != nil {
 			return false, err
 		}
-		for _, listed := range slices.Backward(group.Changes) {
-			if ChangeID(listed.Number) >= end {
+		for _, entry := range slices.Backward(group.Changes) {
+			id := ChangeID(entry.Number)
+			if id >= end {
 				continue
 			}
-			c, err := r.readListed(listed)
+			c, err := r.indexedChange(entry.Job, id)
 			if err != nil {
 				return false, err
 			}
-			if more, err := fn(listed.Job, ChangeID(listed.Number), c); err != nil || !more {
+			if more, err := fn(entry.Job, id, c); err != nil || !more {
 				return false, err
 			}
 		}
@@ -212,69 +233,46 @@ func (r *Reader) ChangesReverse(job string, before *ChangeID, fn func(job string
 	})
 }
 
-// changesOfJobBefore calls fn with the changes of a job whose numbers are below end, newest first. The
-// creation of a job that was never edited has no record, and is derived from the job.
+// changesOfJobBefore calls fn with the changes of a job whose IDs are below end, newest first, until fn
+// returns false.
 func (r *Reader) changesOfJobBefore(job string, end ChangeID, fn func(job string, id ChangeID, c *JobChange) (bool, error)) error {
-	prefix, more := jobPrefix(prefixChanges, job), true
+	prefix := jobPrefix(prefixChanges, job)
+	wantsMore := true
 	err := r.ScanReverse(prefix, changeKey(job, end), func(key []byte, decode func(Message) error) (bool, error) {
 		id, c, err := decodeChange(key[len(prefix):], decode)
-		if err == nil && id < end {
-			more, err = fn(job, id, c)
+		if err != nil {
+			return false, err
 		}
-		return more, err
+		if id < end { // the scan includes end itself
+			wantsMore, err = fn(job, id, c)
+		}
+		return wantsMore, err
 	})
-	if err != nil || !more {
+	if err != nil || !wantsMore {
 		return err
 	}
-	id, created, err := r.creationIfInHistory(job)
-	if created != nil && id < end {
-		_, err = fn(job, id, created)
+	// The oldest change, the job's creation, has no record until the first edit.
+	id, creation, err := r.unstoredCreation(job)
+	if err != nil || creation == nil || id >= end {
+		return err
 	}
+	_, err = fn(job, id, creation)
 	return err
 }
 
-// readListed returns the change that an entry of the index names. One without a record must be the
-// creation of a job that was never edited, which is derived from the job.
-func (r *Reader) readListed(listed *record.ListedChange) (*JobChange, error) {
-	c, err := read[JobChange](r, changeKey(listed.Job, ChangeID(listed.Number)))
-	if err != nil || c != nil {
-		return c, err
+// indexedChange reads a change that the index lists. It returns ErrCorrupt if there is no such change.
+func (r *Reader) indexedChange(job string, id ChangeID) (*JobChange, error) {
+	stored, err := read[JobChange](r, changeKey(job, id))
+	if err != nil || stored != nil {
+		return stored, err
 	}
-	id, c, err := r.creation(listed.Job)
-	if err == nil && (c == nil || id != ChangeID(listed.Number)) {
-		return nil, damage.Errorf("the index lists change %d of job %q, which does not exist", listed.Number, listed.Job)
-	}
-	return c, err
-}
-
-// checkChangeGroup checks one record of a backup's index of changes. The changes that it lists must
-// exist, belong under its key, be in order, and not be newer than the backup.
-func (r *Reader) checkChangeGroup(key []byte, group *record.ChangeGroup) error {
-	previous := uint64(0)
-	for _, listed := range group.Changes {
-		newerThanBackup := listed.Number > r.view.Applied.GetSequence() // the counter that numbers changes
-		if listed.Number <= previous || newerThanBackup || !slices.Equal(key, groupKey(ChangeID(listed.Number))) {
-			return damage.Errorf("record %q: change %d does not belong here", key, listed.Number)
-		}
-		if _, err := r.readListed(listed); err != nil {
-			return err
-		}
-		previous = listed.Number
-	}
-	return nil
-}
-
-// checkChangeListed checks that a change of a job in a backup is also in the index of all jobs' changes.
-// key is changes/{job}/{number}.
-func (r *Reader) checkChangeListed(key []byte) error {
-	job, number, err := parseJobKey(prefixChanges, key)
+	// Only the creation of a job may lack a record.
+	creationID, creation, err := r.creationFromJob(job)
 	if err != nil {
-		return err
+		return nil, err
 	}
-	id := changeIDOf([]byte(number))
-	group, err := read[record.ChangeGroup](r, groupKey(id))
-	if err == nil && indexOfChange(group, job, id) < 0 {
-		return damage.Errorf("record %q: the index of changes does not list it", key)
+	if creation == nil || creationID != id {
+		return nil, damage.Errorf("the index lists change %d of job %q, which does not exist", id, job)
 	}
-	return err
+	return creation, nil
 }

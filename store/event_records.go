@@ -92,22 +92,16 @@ type eventReader struct {
 // event decodes the next event, as AppendEvent wrote it. Time and IDs are differences from last, the
 // previous event. Malformed input sets r.err.
 func (r *eventReader) event(last *Event) (ev Event) {
-	flags := r.bytes(1)[0]
-	ev = Event{Kind: flags & eventKind, At: last.At}
-	delta, n := binary.Varint(r.rest)
-	if n <= 0 {
-		r.fail()
-		return ev
-	}
-	r.rest = r.rest[n:]
-	ev.At += delta
+	flags := r.uint8()
+	ev.Kind = flags & eventKind
+	ev.At = last.At + r.varint()
 	ev.Job = r.text(last.Job)
 	if flags&eventOfJob != 0 { // about a job, not an execution
 		ev.Version = r.uvarint()
 		return ev
 	}
 	ev.Exec = r.text(last.Exec)
-	ev.Status = Status(r.bytes(1)[0])
+	ev.Status = Status(r.uint8())
 	ev.Attempts = int32(r.uvarint())
 	if flags&eventInstants != 0 { // it stands for several due times; a count of 1 is never written
 		if ev.Instants = r.uvarint(); ev.Instants < 2 {
@@ -123,16 +117,26 @@ func (r *eventReader) event(last *Event) (ev Event) {
 // fail marks the list as malformed, and drops the rest so that reading ends.
 func (r *eventReader) fail() { r.rest, r.err = nil, errEvents }
 
-// bytes returns the next n bytes. If fewer are left, it sets r.err and returns one zero byte, so that
-// a caller can take the first byte without a check.
-func (r *eventReader) bytes(n int) []byte {
-	if n > len(r.rest) {
+// uint8 returns the next byte. If there is none, it sets r.err and returns 0.
+func (r *eventReader) uint8() uint8 {
+	if len(r.rest) == 0 {
 		r.fail()
-		return make([]byte, min(n, 1))
+		return 0
 	}
-	b := r.rest[:n]
-	r.rest = r.rest[n:]
+	b := r.rest[0]
+	r.rest = r.rest[1:]
 	return b
+}
+
+// varint returns the next signed number. On malformed input it sets r.err and returns 0.
+func (r *eventReader) varint() int64 {
+	v, n := binary.Varint(r.rest)
+	if n <= 0 {
+		r.fail()
+		return 0
+	}
+	r.rest = r.rest[n:]
+	return v
 }
 
 // uvarint returns the next number. On malformed input it sets r.err and returns 0.
@@ -161,7 +165,9 @@ func (r *eventReader) text(last string) string {
 	if own == 0 && common == uint64(len(last)) {
 		return last
 	}
-	return last[:common] + string(r.bytes(int(own)))
+	text := last[:common] + string(r.rest[:own])
+	r.rest = r.rest[own:]
+	return text
 }
 
 // eventsKey returns the key of the record whose first event has this number.
@@ -175,11 +181,7 @@ func (t *Tx) PutEvents(first uint64, e *Events) error {
 	if err := t.assumeAbsent(key); err != nil { // saves a lookup in Badger
 		return err
 	}
-	err := t.Put(key, e)
-	if err == nil {
-		t.evictAfterCommit(key) // rarely read again, so not worth caching
-	}
-	return err
+	return t.putUncached(key, e)
 }
 
 // DeleteEvents removes events/{number of the first}.

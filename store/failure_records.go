@@ -54,12 +54,7 @@ func parseFailureKey(key []byte) (f Failure, err error) {
 
 // PutFailure adds an entry to the index of failures.
 func (t *Tx) PutFailure(f Failure) error {
-	key := failureKey(f)
-	err := t.Put(key, empty)
-	if err == nil {
-		t.evictAfterCommit(key) // rarely read again, so not worth caching
-	}
-	return err
+	return t.putUncached(failureKey(f), empty)
 }
 
 // DeleteFailure removes an entry from the index of failures.
@@ -71,7 +66,7 @@ func (r *Reader) FailuresReverse(s Status, due int64, id string, fn func(Failure
 	from := append(failuresAt(s, due), id...)
 	prefix := append([]byte(prefixFailures), byte(s))
 	return r.ScanReverse(prefix, from, func(key []byte, _ func(Message) error) (bool, error) {
-		if bytes.Equal(key, from) {
+		if bytes.Equal(key, from) { // the scan includes its start
 			return true, nil
 		}
 		f, err := parseFailureKey(key)
@@ -92,20 +87,3 @@ func (t *Tx) PutFailureIndex(i *FailureIndex) error { return t.Put(keyFailureInd
 
 // DeleteFailureIndex removes indexes/failures.
 func (t *Tx) DeleteFailureIndex() error { return t.Delete(keyFailureIndex) }
-
-// AllExecutions calls fn with the executions of all jobs, in the order of jobs and keys. It begins after
-// the execution afterExec of the job afterJob.
-func (r records) AllExecutions(afterJob, afterExec string, fn func(job, exec string, x *Execution) (bool, error)) error {
-	from := append(executionKey(afterJob, afterExec), 0)
-	return r.src.Scan([]byte(prefixExecutions), from, func(key []byte, decode func(Message) error) (bool, error) {
-		job, exec, err := parseJobKey(prefixExecutions, key)
-		if err != nil {
-			return false, fmt.Errorf("record %q: %w", key, err)
-		}
-		x := &Execution{}
-		if err := decode(x); err != nil {
-			return false, err
-		}
-		return fn(job, exec, x)
-	})
-}

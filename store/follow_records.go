@@ -96,12 +96,7 @@ func (r records) FollowNotices(from uint64, fn func(e *FollowNotice) (bool, erro
 
 // PutParent writes parents/{job}/{exec}/{number}: an ended execution that exec follows.
 func (t *Tx) PutParent(job, exec string, number uint64, p *Parent) error {
-	key := parentKey(job, exec, number)
-	err := t.Put(key, p)
-	if err == nil {
-		t.evictAfterCommit(key) // rarely read again, so not worth caching
-	}
-	return err
+	return t.putUncached(parentKey(job, exec, number), p)
 }
 
 // DeleteParent removes parents/{job}/{exec}/{number}.

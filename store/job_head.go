@@ -25,23 +25,27 @@ const (
 // nothing else of the definition.
 func (h *JobHead) Label(key string) (value []byte) {
 	_ = eachField(h.def, func(num protowire.Number, _ uint64, label []byte) {
-		if num != definitionLabels || value != nil {
-			return
-		}
-		found, candidate := key == "", []byte{} // an empty key or value is not encoded
-		_ = eachField(label, func(num protowire.Number, _ uint64, text []byte) {
-			switch num {
-			case labelKey:
-				found = string(text) == key
-			case labelValue:
-				candidate = text
+		if num == definitionLabels && value == nil {
+			if k, v := decodeLabel(label); string(k) == key {
+				value = v
 			}
-		})
-		if found {
-			value = candidate
 		}
 	})
 	return value
+}
+
+// decodeLabel returns the key and the value of an encoded label, without copying them.
+func decodeLabel(label []byte) (key, value []byte) {
+	value = []byte{} // protobuf omits an empty value, and nil would mean "no such label"
+	_ = eachField(label, func(num protowire.Number, _ uint64, text []byte) {
+		switch num {
+		case labelKey:
+			key = text
+		case labelValue:
+			value = text
+		}
+	})
+	return key, value
 }
 
 // JobHeads calls fn with a few fields of each job (ID, version, whether it is deleted), in the order of

@@ -325,3 +325,25 @@ func originLetter(o Origin) string {
 		return "s"
 	}
 }
+
+// checkpointKey returns the key checkpoints/{job}/{exec}.
+func checkpointKey(job, exec string) []byte {
+	return append(jobPrefix(prefixCheckpoints, job), exec...)
+}
+
+// logsKey returns the key logs/{job}/{exec}.
+func logsKey(job, exec string) []byte { return append(jobPrefix(prefixLogs, job), exec...) }
+
+// backfillKey returns the key backfills/{job}/{number}.
+func backfillKey(job string, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(jobPrefix(prefixBackfills, job), number)
+}
+
+// numberAtEnd returns the number in the last eight bytes of a key, such as a version or the index of
+// a log entry.
+func numberAtEnd(key []byte) (uint64, error) {
+	if len(key) < 8 {
+		return 0, errKey
+	}
+	return binary.BigEndian.Uint64(key[len(key)-8:]), nil
+}

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"fmt"
 	"strings"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -130,8 +131,7 @@ func (r records) Jobs(from string, fn func(id string, decode func() (*Job, error
 	})
 }
 
-// Versions calls fn with the versions of a job, oldest first, starting at from. A job that was never
-// edited may have no such record; its version 1 is then derived from the job.
+// Versions calls fn with the versions of a job, oldest first, starting at from.
 func (r records) Versions(job string, from uint64, fn func(version uint64, v *Version) (bool, error)) error {
 	prefix, found := jobPrefix(prefixVersions, job), false
 	err := r.src.Scan(prefix, versionKey(job, from), func(key []byte, decode func(Message) error) (bool, error) {
@@ -149,6 +149,7 @@ func (r records) Versions(job string, from uint64, fn func(version uint64, v *Ve
 	if err != nil || found || from > 1 {
 		return err
 	}
+	// Until its first edit, a job has version 1 only in its own record.
 	v, err := r.uneditedVersion(job)
 	if err == nil && v != nil {
 		_, err = fn(1, v)
@@ -347,4 +348,51 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 // in its buffer and its queue, and triggers that wait for their time.
 func Unfinished(st *Schedule) uint64 {
 	return st.GetActive() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetWaitingTriggers()
+}
+
+// Checkpoint reads checkpoints/{job}/{exec}.
+func (r records) Checkpoint(job, exec string) (*Checkpoint, error) {
+	return read[Checkpoint](r.src, checkpointKey(job, exec))
+}
+
+// Logs reads logs/{job}/{exec}.
+func (r records) Logs(job, exec string) (*Logs, error) {
+	return read[Logs](r.src, logsKey(job, exec))
+}
+
+// Backfill reads backfills/{job}/{number}.
+func (r records) Backfill(job string, number uint64) (*BackfillCount, error) {
+	return read[BackfillCount](r.src, backfillKey(job, number))
+}
+
+// Backfills returns the progress records of a job's backfills, oldest first.
+func (r records) Backfills(job string) (all []*BackfillCount, err error) {
+	err = r.src.Scan(jobPrefix(prefixBackfills, job), nil, func(_ []byte, decode func(Message) error) (bool, error) {
+		c := &BackfillCount{}
+		all = append(all, c)
+		return true, decode(c)
+	})
+	return all, err
+}
+
+// UnfinishedOf returns how many executions of a backfill have not ended.
+func UnfinishedOf(c *BackfillCount) uint64 {
+	return c.GetCreated() - c.GetSucceeded() - c.GetFailed() - c.GetCanceled() - c.GetSkipped()
+}
+
+// AllExecutions calls fn with the executions of all jobs, in the order of jobs and keys. It begins after
+// the execution afterExec of the job afterJob.
+func (r records) AllExecutions(afterJob, afterExec string, fn func(job, exec string, x *Execution) (bool, error)) error {
+	from := append(executionKey(afterJob, afterExec), 0) // the first possible key after it
+	return r.src.Scan([]byte(prefixExecutions), from, func(key []byte, decode func(Message) error) (bool, error) {
+		job, exec, err := parseJobKey(prefixExecutions, key)
+		if err != nil {
+			return false, fmt.Errorf("record %q: %w", key, err)
+		}
+		x := &Execution{}
+		if err := decode(x); err != nil {
+			return false, err
+		}
+		return fn(job, exec, x)
+	})
 }

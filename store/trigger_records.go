@@ -1,11 +1,6 @@
 package store
 
-import (
-	"bytes"
-	"encoding/binary"
-
-	"github.com/chronos-go/chronos/store/internal/damage"
-)
+import "encoding/binary"
 
 // The indexes of triggers: later/ has those that wait for their time, and kept/ those that have ended
 // and that retention finds by their end. Their due time is that of the call, which can be long before.
@@ -72,12 +67,7 @@ func (t *Tx) AssumeNoWaitingTrigger(job string, e TriggerEntry) error {
 // PutEndedTrigger adds an ended trigger to kept/, the index in which retention finds it by the time of its end.
 // kind says how long retention keeps it.
 func (t *Tx) PutEndedTrigger(job string, kind EndedTriggerKind, e TriggerEntry) error {
-	key := endedTriggerKey(job, kind, e)
-	err := t.Put(key, empty)
-	if err == nil {
-		t.evictAfterCommit(key) // rarely read again, so not worth caching
-	}
-	return err
+	return t.putUncached(endedTriggerKey(job, kind, e), empty)
 }
 
 // DeleteEndedTrigger removes an ended trigger from kept/, the index in which retention finds it.
@@ -106,73 +96,4 @@ func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, 
 		}
 		return fn(TriggerEntry{At: timeOfKey(binary.BigEndian.Uint64(rest)), Exec: string(rest[8:])})
 	})
-}
-
-// triggerCheck checks that the indexes of triggers and the payloads in a settled state match its
-// executions.
-type triggerCheck struct {
-	r                                *Reader
-	unindexedWaiting, unindexedEnded int // executions seen, minus their index entries seen
-}
-
-// add takes the next record of a backup. An execution that belongs in the index of waiting or of ended
-// triggers counts as unindexed until its entry comes. Index entries and payloads must match their
-// execution.
-func (c *triggerCheck) add(key []byte, m Message) error {
-	if x, ok := m.(*Execution); ok {
-		if x.Wait == Wait_WAIT_TRIGGER {
-			c.unindexedWaiting++
-		}
-		if x.InEndedTriggers {
-			c.unindexedEnded++
-		}
-		return nil
-	}
-	const kindSize, timeSize = 1, 8 // of the fields by which an index sorts a job's triggers
-	switch string(segmentOf(key)) {
-	case prefixWaitingTriggers:
-		c.unindexedWaiting--
-		return c.matchExecution(key, timeSize, func(job, exec string, x *Execution) bool {
-			return x.GetWait() == Wait_WAIT_TRIGGER && bytes.Equal(key, waitingTriggerKey(job, TriggerEntry{x.ReadyAt, exec}))
-		})
-	case prefixEndedTriggers:
-		c.unindexedEnded--
-		return c.matchExecution(key, kindSize+timeSize, func(job, exec string, x *Execution) bool {
-			return x.GetInEndedTriggers() && bytes.Equal(key, endedTriggerKey(job, EndedTriggerKindOf(x), TriggerEntry{x.EndedAt, exec}))
-		})
-	case prefixPayloads:
-		return c.matchExecution(key, 0, func(_, _ string, x *Execution) bool { return x.GetHasPayload() })
-	}
-	return nil
-}
-
-// matchExecution reads the execution that a key {prefix}{job}\x00{sort fields}{exec} names, and returns
-// ErrCorrupt unless matches accepts it. x is nil if the execution does not exist.
-func (c *triggerCheck) matchExecution(key []byte, sortFieldsSize int, matches func(job, exec string, x *Execution) bool) error {
-	prefix := string(segmentOf(key))
-	job, rest, err := parseJobKey(prefix, key)
-	if err != nil {
-		return err
-	}
-	if len(rest) <= sortFieldsSize {
-		return errKey
-	}
-	exec := rest[sortFieldsSize:]
-	x, err := c.r.Execution(job, exec)
-	if err != nil {
-		return err
-	}
-	if !matches(job, exec, x) {
-		return damage.Errorf("record %q: no execution %s has it", key, JoinID(job, exec))
-	}
-	return nil
-}
-
-// finish returns an error if add has seen a trigger but not its index entry. Call it after the last
-// record.
-func (c *triggerCheck) finish() error {
-	if c.unindexedWaiting != 0 || c.unindexedEnded != 0 {
-		return damage.Errorf("%d waiting and %d ended triggers are in no index", c.unindexedWaiting, c.unindexedEnded)
-	}
-	return nil
 }

@@ -1,17 +1,15 @@
 package store
 
-import "encoding/binary"
-
 // empty is the value of an index entry, whose key has all information.
 var empty = &Reference{}
 
-// numberAtEnd returns the number in the last eight bytes of a key, such as a version or the index of
-// a log entry.
-func numberAtEnd(key []byte) (uint64, error) {
-	if len(key) < 8 {
-		return 0, errKey
+// putUncached writes a record that is rarely read again, and so leaves the cache at the commit.
+func (t *Tx) putUncached(key []byte, m Message) error {
+	if err := t.Put(key, m); err != nil {
+		return err
 	}
-	return binary.BigEndian.Uint64(key[len(key)-8:]), nil
+	t.evictAfterCommit(key)
+	return nil
 }
 
 // PutJob writes jobs/{id}.
@@ -20,30 +18,22 @@ func (t *Tx) PutJob(id string, j *Job) error { return t.Put(jobKey(id), j) }
 // DeleteJob removes jobs/{id}.
 func (t *Tx) DeleteJob(id string) error { return t.Delete(jobKey(id)) }
 
-// PutVersion writes version n of a job's definition. The record is rarely read again, so it does not
-// stay in the cache.
+// PutVersion writes version n of a job's definition.
 func (t *Tx) PutVersion(job string, n uint64, v *Version) error {
-	key := versionKey(job, n)
-	err := t.Put(key, v)
-	if err == nil {
-		t.evictAfterCommit(key)
-	}
-	return err
+	return t.putUncached(versionKey(job, n), v)
 }
 
-// StoreFirstVersion copies version 1 of a job, and who created it, from the job's record to records of
-// their own. Call it before an edit overwrites the job's record. Waiting until then saves two records
-// for each job that is never edited.
+// StoreFirstVersion saves version 1 of a job, and who created it, in the job's history. Call it before an
+// edit: to save space, a new job has both only in its own record, which the edit overwrites.
 func (t *Tx) StoreFirstVersion(job string) error {
 	if err := t.saveCreationBeforeEdit(job); err != nil {
 		return err
 	}
-	c, err := t.cachedRecord(versionKey(job, 1))
-	if err != nil || c.value != nil { // with a value, version 1 is stored already
+	if stored, err := t.value(versionKey(job, 1)); err != nil || stored != nil {
 		return err
 	}
 	v, err := t.uneditedVersion(job)
-	if err != nil || v == nil {
+	if err != nil || v == nil { // nil: this is not the first edit
 		return err
 	}
 	return t.PutVersion(job, 1, v)
@@ -55,9 +45,8 @@ func (t *Tx) DeleteVersion(job string, n uint64) error { return t.Delete(version
 // PutSchedule writes schedule/{job}.
 func (t *Tx) PutSchedule(job string, s *Schedule) error { return t.Put(scheduleKey(job), s) }
 
-// ReuseSchedule takes over the record that the caller has just written with PutSchedule. The caller
-// must not use it any more. If the next call of TakeSchedule is for the same job, it returns this record
-// instead of decoding it again.
+// ReuseSchedule caches s, which the caller has just written with PutSchedule, so that the next
+// TakeSchedule of this job need not decode it. The caller must not use s afterwards.
 func (t *Tx) ReuseSchedule(job string, s *Schedule) {
 	if t.endErr == nil {
 		t.cache.schedule = decodedSchedule{t.cache.find(scheduleKey(job)), s}
@@ -70,11 +59,10 @@ func (t *Tx) DeleteSchedule(job string) error { return t.Delete(scheduleKey(job)
 // PutExecution writes executions/{job}/{exec}.
 func (t *Tx) PutExecution(job, exec string, x *Execution) error {
 	key := t.tempKey(prefixExecutions, job, exec)
-	err := t.Put(key, x)
-	if err == nil && x.Status != Status_STATUS_PENDING { // it has ended, and will hardly be read again
-		t.evictAfterCommit(key)
+	if hasEnded := x.Status != Status_STATUS_PENDING; hasEnded {
+		return t.putUncached(key, x)
 	}
-	return err
+	return t.Put(key, x)
 }
 
 // DeleteExecution removes executions/{job}/{exec}.
@@ -186,3 +174,27 @@ func (t *Tx) PutResults(index uint64, a *Answers) error { return t.Put(resultKey
 
 // DeleteResults removes results/{index}.
 func (t *Tx) DeleteResults(index uint64) error { return t.Delete(resultKey(index)) }
+
+// PutCheckpoint writes checkpoints/{job}/{exec}.
+func (t *Tx) PutCheckpoint(job, exec string, c *Checkpoint) error {
+	return t.Put(checkpointKey(job, exec), c)
+}
+
+// DeleteCheckpoint removes checkpoints/{job}/{exec}.
+func (t *Tx) DeleteCheckpoint(job, exec string) error { return t.Delete(checkpointKey(job, exec)) }
+
+// PutLogs writes logs/{job}/{exec}.
+func (t *Tx) PutLogs(job, exec string, l *Logs) error { return t.Put(logsKey(job, exec), l) }
+
+// DeleteLogs removes logs/{job}/{exec}.
+func (t *Tx) DeleteLogs(job, exec string) error { return t.Delete(logsKey(job, exec)) }
+
+// PutBackfill writes backfills/{job}/{number}.
+func (t *Tx) PutBackfill(job string, c *BackfillCount) error {
+	return t.Put(backfillKey(job, c.Number), c)
+}
+
+// DeleteBackfill removes backfills/{job}/{number}.
+func (t *Tx) DeleteBackfill(job string, number uint64) error {
+	return t.Delete(backfillKey(job, number))
+}
