@@ -141,7 +141,7 @@ func decodeCommands(body []byte, level uint32) (*request, error) {
 	if err := proto.Unmarshal(body, batch); err != nil {
 		return nil, fmt.Errorf("%w: %v", errFrame, err)
 	}
-	if err := command.Validate(batch); err != nil {
+	if err := command.Validate(batch, body); err != nil {
 		return nil, err
 	}
 	r := &request{body: body, commandCount: len(batch.Commands), done: make(chan answer, 1)}

@@ -21,10 +21,8 @@ const (
 )
 
 var (
-	// errUnknownVersion and errUnknownCommand come from a newer Chronos. The
-	// node stops, because it would diverge if it skipped what others apply.
+	// errUnknownVersion stops the node, as errUnknownCommand does.
 	errUnknownVersion = errors.New("log entry of an unknown version: this node runs an older Chronos than the one that wrote it; upgrade it")
-	errUnknownCommand = errors.New("command unknown to this node: it runs an older Chronos than the one that wrote it; upgrade it")
 	errEnvelope       = errors.New("log entry is damaged")
 )
 
@@ -88,35 +86,8 @@ func Decode(data []byte) (*Batch, error) {
 // Checksum returns the checksum of a log entry that Decode has accepted.
 func Checksum(data []byte) uint32 { return binary.BigEndian.Uint32(data[1:]) }
 
-// Validate refuses a batch that this program does not know completely. Records may carry
-// unknown fields, commands may not: nodes diverge if only some of them obey a field.
-func Validate(b *Batch) error {
-	if len(b.ProtoReflect().GetUnknown()) > 0 {
-		return errUnknownCommand
-	}
-	for i, c := range b.Commands {
-		if err := validateCommand(c); err != nil {
-			return fmt.Errorf("command %d: %w", i, err)
-		}
-	}
-	return nil
-}
-
-// validateCommand refuses a command with a body or a field that this program does not know.
-func validateCommand(c *Command) error {
-	m := c.ProtoReflect()
-	if len(m.GetUnknown()) > 0 {
-		return errUnknownCommand
-	}
-	body := m.WhichOneof(commandBody())
-	if body == nil {
-		return errUnknownCommand
-	}
-	if unknownWithin(m.Get(body).Message()) {
-		return fmt.Errorf("%w (field of %s)", errUnknownCommand, body.Name())
-	}
-	return nil
-}
+// Payload returns the encoded commands of a log entry that Decode has accepted.
+func Payload(data []byte) []byte { return data[envelopeHeader:] }
 
 // AboutJob reports whether a command names a job.
 func AboutJob(c *Command) bool {
@@ -136,48 +107,4 @@ func DecodeResult(raw []byte) (*Result, error) {
 
 var commandBody = sync.OnceValue(func() protoreflect.OneofDescriptor {
 	return (&Command{}).ProtoReflect().Descriptor().Oneofs().ByName("body")
-})
-
-// unknownWithin reports whether a message or one within it has unknown fields: a Put
-// contains the definition of its job, for example.
-func unknownWithin(m protoreflect.Message) bool {
-	if len(m.GetUnknown()) > 0 {
-		return true
-	}
-	for _, f := range messageFields()[m.Descriptor()] {
-		switch {
-		case !m.Has(f):
-		case f.IsList():
-			for list, i := m.Get(f).List(), 0; i < list.Len(); i++ {
-				if unknownWithin(list.Get(i).Message()) {
-					return true
-				}
-			}
-		case unknownWithin(m.Get(f).Message()):
-			return true
-		}
-	}
-	return false
-}
-
-// messageFields lists, for each message within a command, the fields that hold messages.
-// There are few of them. To look at all fields would cost as much as to decode the command.
-var messageFields = sync.OnceValue(func() map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor {
-	out := map[protoreflect.MessageDescriptor][]protoreflect.FieldDescriptor{}
-	todo := []protoreflect.MessageDescriptor{(&Command{}).ProtoReflect().Descriptor()}
-	for len(todo) > 0 {
-		m := todo[0]
-		todo = todo[1:]
-		if _, done := out[m]; done {
-			continue
-		}
-		out[m] = nil
-		for i := range m.Fields().Len() {
-			if f := m.Fields().Get(i); f.Message() != nil {
-				out[m] = append(out[m], f)
-				todo = append(todo, f.Message())
-			}
-		}
-	}
-	return out
 })

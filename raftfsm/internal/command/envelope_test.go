@@ -47,7 +47,7 @@ func TestEnvelopeRoundTrip(t *testing.T) {
 	if !proto.Equal(got, want) {
 		t.Errorf("got %v, want %v", got, want)
 	}
-	if err := Validate(got); err != nil {
+	if err := Validate(got, Payload(whole)); err != nil {
 		t.Error(err)
 	}
 }
@@ -99,7 +99,7 @@ func TestEnvelopeUnknown(t *testing.T) {
 		if err != nil {
 			t.Fatalf("%s: %v", name, err)
 		}
-		if err := Validate(got); !errors.Is(err, errUnknownCommand) {
+		if err := Validate(got, Payload(data)); !errors.Is(err, errUnknownCommand) {
 			t.Errorf("%s: %v", name, err)
 		}
 	}
@@ -122,7 +122,7 @@ func TestEnvelopeUnknownEverywhere(t *testing.T) {
 				m = m.Mutable(f).Message()
 			}
 		}
-		if err := validateCommand(c); err != nil {
+		if err := validateEncoded(t, c); err != nil {
 			t.Fatalf("%v: without one: %v", names(path), err)
 		}
 		m.SetUnknown(protowire.AppendVarint(protowire.AppendTag(nil, 999, protowire.VarintType), 1))
@@ -134,7 +134,7 @@ func TestEnvelopeUnknownEverywhere(t *testing.T) {
 		if err != nil {
 			t.Fatal(err)
 		}
-		if err := Validate(got); !errors.Is(err, errUnknownCommand) {
+		if err := Validate(got, Payload(data)); !errors.Is(err, errUnknownCommand) {
 			t.Errorf("%v: %v", names(path), err)
 		}
 	}
@@ -185,7 +185,7 @@ func FuzzDecode(f *testing.F) {
 		if err != nil {
 			return
 		}
-		_ = Validate(b)
+		_ = Validate(b, Payload(data))
 		for _, c := range b.Commands {
 			if w := Weight(c, proto.Size(c)); w <= 0 {
 				t.Fatalf("weight %d", w)

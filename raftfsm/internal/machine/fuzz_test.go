@@ -48,7 +48,8 @@ func proposable(b *command.Batch) bool {
 		}
 		cells += command.Weight(c, proto.Size(c))
 	}
-	return command.Validate(b) == nil && (len(b.Commands) == 1 || len(b.Commands) > 1 && cells <= command.MaxWeight)
+	encoded, err := proto.Marshal(b)
+	return err == nil && command.Validate(b, encoded) == nil && (len(b.Commands) == 1 || len(b.Commands) > 1 && cells <= command.MaxWeight)
 }
 
 // FuzzApply: whatever passes for commands, and another node with a certificate may

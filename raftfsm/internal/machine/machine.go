@@ -84,7 +84,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	if err != nil {
 		return nil, err
 	}
-	if err := command.Validate(batch); err != nil {
+	if err := command.Validate(batch, command.Payload(data)); err != nil {
 		return nil, err
 	}
 	m.mu.Lock()
