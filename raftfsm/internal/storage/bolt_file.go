@@ -218,18 +218,9 @@ func (b *boltFile) readPage(id uint64) ([]byte, error) {
 // checkElements checks the elements of p, a page of Bolt's B+tree, and returns the last key in or below it.
 // The keys must ascend within the allowed range. A leaf's elements have values, a branch's have child pages.
 func (b *boltFile) checkElements(p []byte, allowed keyRange, bucket string, depth int) ([]byte, error) {
-	if len(p) < boltPageHeader {
-		return nil, errors.New("too short for a page")
-	}
-	pageType, count := binary.NativeEndian.Uint16(p[boltFlagsAt:]), int(binary.NativeEndian.Uint16(p[boltCountAt:]))
-	if pageType != boltBranch && pageType != boltLeaf {
-		return nil, fmt.Errorf("unexpected type %#x", pageType)
-	}
-	if boltPageHeader+count*boltElement > len(p) {
-		return nil, fmt.Errorf("%d elements do not fit", count)
-	}
-	if pageType == boltBranch && count == 0 {
-		return nil, errors.New("branch without children")
+	pageType, count, err := parsePageHeader(p)
+	if err != nil {
+		return nil, err
 	}
 	last := allowed.atLeast
 	for i := range count {
@@ -254,6 +245,23 @@ func (b *boltFile) checkElements(p []byte, allowed keyRange, bucket string, dept
 		}
 	}
 	return last, nil
+}
+
+// parsePageHeader returns whether a page of Bolt's B+tree is a branch or a leaf, and how many elements it has.
+func parsePageHeader(p []byte) (pageType uint16, count int, err error) {
+	if len(p) < boltPageHeader {
+		return 0, 0, errors.New("too short for a page")
+	}
+	pageType, count = binary.NativeEndian.Uint16(p[boltFlagsAt:]), int(binary.NativeEndian.Uint16(p[boltCountAt:]))
+	switch {
+	case pageType != boltBranch && pageType != boltLeaf:
+		return 0, 0, fmt.Errorf("unexpected type %#x", pageType)
+	case boltPageHeader+count*boltElement > len(p):
+		return 0, 0, fmt.Errorf("%d elements do not fit", count)
+	case pageType == boltBranch && count == 0:
+		return 0, 0, errors.New("branch without children")
+	}
+	return pageType, count, nil
 }
 
 // boltValue is a leaf element's value and whether it is a bucket.

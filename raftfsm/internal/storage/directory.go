@@ -1,6 +1,7 @@
 package storage
 
 import (
+	"cmp"
 	"crypto/rand"
 	"encoding/hex"
 	"errors"
@@ -142,10 +143,7 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	if err != nil {
 		return nil, err
 	}
-	d := &Directory{Node: cfg.Node, State: state, Epoch: mesh.Unrecovered}
-	if d.Node == "" {
-		d.Node = randomID()
-	}
+	d := &Directory{Node: cmp.Or(cfg.Node, randomID()), State: state}
 	d.Log = newLogStore(raft.NewInmemStore(), "memory", cfg.SnapshotBytes)
 	d.Snapshots = &memorySnapshots{keepContent: cfg.Cluster != nil, onSnapshotTaken: d.Log.snapshotTaken}
 	const alreadyWaited = 0 // there was no directory lock to wait for
@@ -153,13 +151,12 @@ func OpenMemory(cfg Config) (*Directory, error) {
 	if err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
-	configuredMembers := cfg.firstConfiguration(d.Node)
-	firstMembers := &configuredMembers
-	if clusterExists {
-		firstMembers, d.Epoch = nil, "" // both come from the leader
-	}
 	draft := &logDraft{logID: cfg.newLogID(), nodeID: d.Node, term: 1}
-	if err := errors.Join(draft.writeTo(d.Log, firstMembers), state.SetLogID(draft.logID)); err != nil {
+	if !clusterExists { // this node forms it; one that joins learns the members from the leader
+		members := cfg.firstConfiguration(d.Node)
+		draft.firstMembers, d.Epoch = &members, mesh.Unrecovered
+	}
+	if err := errors.Join(draft.writeTo(d.Log), state.SetLogID(draft.logID)); err != nil {
 		return nil, errors.Join(err, state.Close())
 	}
 	d.Log.beforeWrite = cfg.BeforeLogWrite

@@ -11,10 +11,10 @@ import (
 
 // failedStarts counts the processes that ended within a minute of their start, without Close.
 // Most often your program is the reason, such as a handler that crashes, or a signal. But a
-// damaged state can end the process as well. So after startsTolerated of them in a row, the
-// state is verified before it is used. If that ends the process, too, for checksTolerated
-// times, the state is rebuilt. The count is reset when a node has run for a minute, was closed,
-// or has passed the verification.
+// damaged state can end the process as well. So after crashesUntilVerify of them in a row, the
+// state is verified before it is used. If that ends the process, too, the count reaches
+// crashesUntilRebuild, and the state is rebuilt. The count is reset when a node has run for a minute,
+// was closed, or has passed the verification.
 type failedStarts struct{ path string }
 
 // startsRecord is the content of the file of failedStarts.
@@ -24,8 +24,8 @@ type startsRecord struct {
 }
 
 const (
-	startsTolerated = 2
-	checksTolerated = 3
+	crashesUntilVerify  = 2
+	crashesUntilRebuild = 5
 )
 
 // failedStartsIn returns the counter of failed starts of a directory, which is its file "starts".
@@ -38,33 +38,24 @@ func StartSucceeded(dir string) { failedStartsIn(dir).clear() }
 // RebuildState makes the next start rebuild the state from the log and the snapshots.
 func RebuildState(dir string, reason error) { failedStartsIn(dir).distrustState(reason.Error()) }
 
-// read returns how many starts in a row have failed, and the reason to rebuild the state, "" if there
-// is none. The file is one line: "<count>", or "<count> <reason>" if an earlier process found damage.
-// Too many failed starts are a reason, too. A missing or unreadable file counts as 0.
-func (s failedStarts) read() (count int, rebuildReason string) {
+// read parses the file that counts crashed starts. It is one line: "<count>", or "<count> <reason>" if a
+// process found the state damaged. A missing or unreadable file counts as 0.
+func (s failedStarts) read() (record startsRecord) {
 	text, err := os.ReadFile(s.path)
 	if err != nil {
-		return 0, ""
+		return startsRecord{}
 	}
-	if _, err := fmt.Sscanf(string(text), "%d", &count); err != nil {
-		return 0, ""
+	if _, err := fmt.Sscanf(string(text), "%d", &record.crashes); err != nil {
+		return startsRecord{}
 	}
-	if _, reason, ok := strings.Cut(strings.TrimSpace(string(text)), " "); ok {
-		return count, reason
-	}
-	if count >= startsTolerated+checksTolerated {
-		return count, fmt.Sprintf("%d starts in a row failed, the last %d while the state was verified", count, checksTolerated)
-	}
-	return count, ""
+	_, record.rebuildReason, _ = strings.Cut(strings.TrimSpace(string(text)), " ")
+	return record
 }
 
-// countStart counts this start as failed in advance, because a process that crashes cannot do so.
-// before is the count so far. It is dropped if this start rebuilds the state.
-func (s failedStarts) countStart(before int, rebuild bool) error {
-	if rebuild {
-		before = 0
-	}
-	return s.write(fmt.Sprintf("%d\n", before+1))
+// countStart counts this start as crashed in advance, because a process that crashes cannot do so.
+// StartSucceeded resets the count later.
+func (s failedStarts) countStart(earlierCrashes int) error {
+	return s.write(fmt.Sprintf("%d\n", earlierCrashes+1))
 }
 
 // restore writes an earlier content back to the file that counts crashed starts: "<count>", or
@@ -84,7 +75,7 @@ func (s failedStarts) clear() {
 // read parses.
 func (s failedStarts) distrustState(reason string) {
 	reason = strings.Join(strings.Fields(reason), " ")
-	_ = s.write(fmt.Sprintf("%d %s\n", startsTolerated, reason))
+	_ = s.write(fmt.Sprintf("%d %s\n", crashesUntilVerify, reason))
 }
 
 // write replaces the file. It does not sync: a power cut is not a failed start.

@@ -63,66 +63,71 @@ type plan struct {
 	reason                string   // what needs repair, for the log; "" if nothing does
 }
 
-// coversAfter reports whether the log can continue a snapshot or state that ends at entry base: its later
-// entries, if any, are intact and follow base without a gap. base 0 means that there is nothing to
-// continue, so the log must begin at entry 1.
-func (l logExtent) coversAfter(base uint64) bool {
-	if l.last <= base && base > 0 {
+// coversAfter reports whether the log can continue a snapshot or state that ends at entry base, without
+// a gap or a damaged entry. An intact log of entries 21 to 50 can continue 20 or later, but not 19.
+func (l *logExtent) coversAfter(base uint64) bool {
+	switch {
+	case base == 0: // there is nothing to continue
+		return l.isIntactFrom(1)
+	case base >= l.last: // no entry of the log is needed
 		return true
 	}
-	return l.first > 0 && l.first <= base+1 && l.intactFrom <= base+1
+	return l.isIntactFrom(base + 1)
+}
+
+// isIntactFrom reports whether no entry is missing or damaged from index to the end of the log. It is
+// false for an empty log.
+func (l *logExtent) isIntactFrom(index uint64) bool {
+	return l.first > 0 && l.first <= index && l.intactFrom <= index
 }
 
 // choosePlan decides how to make the directory usable: keep the state, rebuild it from snapshot and
 // log, or begin with an empty one. It only decides, and changes nothing.
 func (e *evidence) choosePlan() (plan, error) {
-	if e.noUsableLog {
+	switch {
+	case e.noUsableLog:
 		return e.planWithoutLog()
-	}
-	if e.clustered && e.highestIndexSeen == 0 && e.state.err == nil {
+	case e.clustered && e.isBlank():
 		return plan{}, nil // nothing to repair: a new member that still waits for its first entry
-	}
-	state := e.state
-	ofOtherLog := state.logID != "" && state.logID != e.log.id
-	if state.err == nil && state.index > 0 && ofOtherLog {
+	case e.state.err != nil:
+		return e.planToRebuildState(e.state.err.Error())
+	case e.state.index == 0:
+		return e.planToFillEmptyState()
+	case e.state.logID == "":
+		return e.planToRebuildState("it does not say which log it belongs to")
+	case e.state.logID != e.log.id:
 		return plan{}, &DamageError{Path: e.dir, Remedy: remedyMixedFiles,
-			Reason: fmt.Sprintf("state/ belongs to log %s, raft.db is log %s: the directory is a mixture of two", state.logID, e.log.id)}
+			Reason: fmt.Sprintf("state/ belongs to log %s, raft.db is log %s: the directory is a mixture of two", e.state.logID, e.log.id)}
+	case e.state.termDiffersFromLog:
+		return e.planToRebuildState(fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", e.state.index, e.state.term))
+	case e.stateLacksWritesOfSnapshot():
+		return e.planToRebuildState(fmt.Sprintf("it ends at entry %d, before the snapshot at %d", e.state.index, e.newestSnapshotIndex()))
+	case e.state.suspectedDamage != "":
+		return e.planForSuspectState()
 	}
-	isEmpty := state.index == 0
-	if defect := e.whyStateMustBeReplaced(); defect != "" || isEmpty {
-		return e.planToRebuildState(defect)
-	}
-	// A state that is only suspected of damage is rebuilt if possible, and otherwise kept and verified.
-	isSuspect := state.suspectedDamage != ""
-	if isSuspect {
-		if p, err := e.planToRebuildState(state.suspectedDamage); err == nil {
-			return p, nil
-		}
-	}
-	p, err := e.planToKeepState()
-	if isSuspect || state.crashLoop {
-		p.verify = true
-	}
-	return p, err
+	return e.planToKeepState()
 }
 
-// whyStateMustBeReplaced returns why the state must be replaced, "" if it need not be.
-func (e *evidence) whyStateMustBeReplaced() string {
-	state := e.state
-	switch {
-	case state.err != nil:
-		return state.err.Error()
-	case state.index == 0:
-		return "" // it is empty
-	case state.logID == "":
-		return "it does not say which log it belongs to"
-	case state.termDiffersFromLog:
-		return fmt.Sprintf("its entry %d is of term %d, the one in raft.db is not", state.index, state.term)
-	// Raft replays only what follows the snapshot, so the state would never get the commands in between.
-	case state.index < e.newestSnapshotIndex() && e.log.hasCommand(state.index+1, e.newestSnapshotIndex()):
-		return fmt.Sprintf("it ends at entry %d, before the snapshot at %d", state.index, e.newestSnapshotIndex())
+// isBlank reports whether the directory was never used: no file mentions a log entry, and there is no
+// damaged state that could hide one.
+func (e *evidence) isBlank() bool { return e.highestIndexSeen == 0 && e.state.err == nil }
+
+// stateLacksWritesOfSnapshot reports whether the newest snapshot may have writes that the state has not
+// applied. The state would never get them, because Raft replays only what follows the snapshot.
+func (e *evidence) stateLacksWritesOfSnapshot() bool {
+	snapshotIndex := e.newestSnapshotIndex()
+	return e.state.index < snapshotIndex && e.log.hasCommand(e.state.index+1, snapshotIndex)
+}
+
+// planForSuspectState plans the start with a state that opens, but that an earlier process took for
+// damaged. It is rebuilt if possible, and otherwise kept and verified.
+func (e *evidence) planForSuspectState() (plan, error) {
+	if p, err := e.planToRebuildState(e.state.suspectedDamage); err == nil {
+		return p, nil
 	}
-	return ""
+	p, err := e.planToKeepState()
+	p.verify = true
+	return p, err
 }
 
 // newestSnapshotIndex returns the last entry of the newest snapshot, 0 if there is no snapshot.
@@ -133,27 +138,30 @@ func (e *evidence) newestSnapshotIndex() uint64 {
 	return e.snapshots[0].index
 }
 
-// planToKeepState plans a start with the present state. Raft needs a snapshot and all entries after it.
-// Normally it has them, and the state machine skips the entries that it has applied already.
-//
-// If the log has lost or damaged entries that the state has applied, Raft gets a new snapshot of the
-// state instead. If any file mentions an entry that neither state nor log has, an acknowledged write may
-// be lost, and planToKeepState returns an error.
+// planToKeepState plans a start with the present state. Normally the newest snapshot and the log have
+// every entry, and nothing needs repair.
 func (e *evidence) planToKeepState() (plan, error) {
-	state, log := e.state, e.log
 	snapshotIndex := e.newestSnapshotIndex()
-	lastIndex := max(log.last, snapshotIndex)
-	if e.logHasEverythingAfter(snapshotIndex) && state.index <= lastIndex {
-		return plan{lastIndex: lastIndex}, nil
+	lastIndex := max(e.log.last, snapshotIndex)
+	if !e.logHasEverythingAfter(snapshotIndex) || e.state.index > lastIndex {
+		return e.planToRepairLogFromState()
 	}
-	if e.logHasEverythingAfter(state.index) && state.index >= snapshotIndex {
-		why := "raft.db: " + log.damage
-		if log.last < state.index {
-			why = fmt.Sprintf("raft.db ends at entry %d, the state at %d", log.last, state.index)
-		}
-		return plan{needsSnapshotOfState: true, verify: true, lastIndex: max(log.last, state.index), reason: why}, nil
+	return plan{lastIndex: lastIndex, verify: e.state.crashLoop}, nil // damage may be why earlier starts crashed
+}
+
+// planToRepairLogFromState is for a log with lost or damaged entries. If the state has applied them all, a
+// new snapshot of the state takes their place. A state at entry 50 makes up for a damaged entry 30, for
+// example, but not for entry 60.
+func (e *evidence) planToRepairLogFromState() (plan, error) {
+	state, log := e.state, e.log
+	if !e.logHasEverythingAfter(state.index) || state.index < e.newestSnapshotIndex() {
+		return plan{}, e.errUnrecoverable(log.damage)
 	}
-	return plan{}, e.errUnrecoverable(log.damage)
+	why := "raft.db: " + log.damage
+	if log.last < state.index {
+		why = fmt.Sprintf("raft.db ends at entry %d, the state at %d", log.last, state.index)
+	}
+	return plan{needsSnapshotOfState: true, verify: true, lastIndex: max(log.last, state.index), reason: why}, nil
 }
 
 // logHasEverythingAfter reports whether a snapshot or state that ends at entry base, followed by the log, has
@@ -162,31 +170,44 @@ func (e *evidence) logHasEverythingAfter(base uint64) bool {
 	return e.log.coversAfter(base) && e.highestIndexSeen <= max(e.log.last, base)
 }
 
-// planToRebuildState returns the plan to rebuild the state from the newest intact snapshot and the
-// log. It returns an error if these do not have everything that was acknowledged. why is what is
-// wrong with the present state, "" if it is only empty.
-func (e *evidence) planToRebuildState(why string) (plan, error) {
-	p := plan{whyQuarantineState: why, reason: why}
-	if why == "" && e.state.missing && e.hasHistory() {
+// planToRebuildState returns the plan to rebuild the state from the newest intact snapshot and the log,
+// or an error if these lack an entry. defect is what is wrong with the present state, if anything.
+func (e *evidence) planToRebuildState(defect string) (plan, error) {
+	intact, damaged := e.newestIntactSnapshot()
+	var replayAfter uint64 // without a snapshot, the log must have every entry
+	if intact != nil {
+		replayAfter = intact.index
+	}
+	if !e.logHasEverythingAfter(replayAfter) {
+		return plan{}, e.errUnrecoverable(defect)
+	}
+	return plan{
+		restore: intact != nil, lastIndex: max(e.log.last, replayAfter), reason: defect,
+		whyQuarantineState: defect, snapshotsToQuarantine: damaged,
+	}, nil
+}
+
+// planToFillEmptyState returns the plan to fill an empty state from snapshot and log. That is logged as a
+// repair only if the folder state/ has vanished from a directory that had data.
+func (e *evidence) planToFillEmptyState() (plan, error) {
+	const noDefect = ""
+	p, err := e.planToRebuildState(noDefect)
+	if err == nil && e.state.missing && e.hasHistory() {
 		p.reason = "the state is gone"
 	}
+	return p, err
+}
+
+// newestIntactSnapshot verifies snapshots, newest first, and returns the first intact one, or nil. It
+// also returns the IDs of the damaged ones that it has passed over.
+func (e *evidence) newestIntactSnapshot() (intact *snapshot, damaged []string) {
 	for _, s := range e.snapshots {
-		if err := s.verify(); err != nil {
-			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
-			continue
+		if s.verify() == nil {
+			return &s, damaged
 		}
-		if !e.logHasEverythingAfter(s.index) {
-			return plan{}, e.errUnrecoverable(why)
-		}
-		p.restore, p.lastIndex = true, max(e.log.last, s.index)
-		return p, nil
+		damaged = append(damaged, s.id)
 	}
-	// Without an intact snapshot, the log must have every entry.
-	if e.log.first != 1 || !e.logHasEverythingAfter(0) {
-		return plan{}, e.errUnrecoverable(why)
-	}
-	p.lastIndex = e.log.last
-	return p, nil
+	return nil, damaged
 }
 
 // hasHistory reports whether the directory has a snapshot, or a command in its log. Only then is a
@@ -196,44 +217,42 @@ func (e *evidence) hasHistory() bool {
 }
 
 // planWithoutLog returns the plan for a directory without a usable raft.db. A new directory gets
-// one. In any other, acknowledged writes may be missing, so the operator must accept that loss
-// (AcceptLostWrites). The new log then starts from the state, or else from the newest intact snapshot.
+// one. In any other, acknowledged writes may be missing, so the operator must accept that loss.
 func (e *evidence) planWithoutLog() (plan, error) {
-	if e.highestIndexSeen == 0 && e.state.err == nil {
+	stateIsUsable := e.state.err == nil && e.state.index > 0
+	switch {
+	case e.isBlank():
 		return plan{isNewDirectory: true, newLog: true}, nil
-	}
-	if !e.acceptLostWrites {
+	case !e.acceptLostWrites:
 		return plan{}, &DamageError{Path: e.dir + "/raft.db", Reason: "missing or unusable, but the directory is not a new one", Remedy: remedyNoLog}
+	case stateIsUsable && e.state.index >= e.newestSnapshotIndex():
+		return e.planNewLogFromState(), nil
 	}
-	if e.whyStateUnusable() == "" && e.state.index >= e.newestSnapshotIndex() {
-		p := plan{newLog: true, needsSnapshotOfState: true, verify: true, lastIndex: e.state.index, reason: reasonNewLog}
-		for _, s := range e.snapshots { // even intact ones, because they belong to the old log
-			p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
-		}
-		return p, nil
-	}
-	p := plan{newLog: true}
-	for _, s := range e.snapshots {
-		if s.verify() == nil {
-			// The new log takes the ID that the snapshot names. Otherwise the snapshot would be ignored.
-			p.logID, p.whyQuarantineState, p.restore = s.logID, "behind its snapshot, or damaged", true
-			p.lastIndex, p.reason = s.index, reasonNewLog
-			return p, nil
-		}
-		p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
-	}
-	return plan{}, e.errUnrecoverable("neither the state nor a snapshot is intact")
+	return e.planNewLogFromSnapshot()
 }
 
-// whyStateUnusable returns why the state cannot be used without a log, "" if it can.
-func (e *evidence) whyStateUnusable() string {
-	if e.state.err != nil {
-		return e.state.err.Error()
+// planNewLogFromState plans a new, empty log that begins where the state ends. All present snapshots
+// go to quarantine, because they belong to the old log.
+func (e *evidence) planNewLogFromState() plan {
+	p := plan{newLog: true, needsSnapshotOfState: true, verify: true, lastIndex: e.state.index, reason: reasonNewLog}
+	for _, s := range e.snapshots {
+		p.snapshotsToQuarantine = append(p.snapshotsToQuarantine, s.id)
 	}
-	if e.state.index == 0 {
-		return "it is empty"
+	return p
+}
+
+// planNewLogFromSnapshot plans a new, empty log that begins where the newest intact snapshot ends. That
+// snapshot replaces the state.
+func (e *evidence) planNewLogFromSnapshot() (plan, error) {
+	intact, damaged := e.newestIntactSnapshot()
+	if intact == nil {
+		return plan{}, e.errUnrecoverable("neither the state nor a snapshot is intact")
 	}
-	return ""
+	return plan{
+		newLog: true, restore: true, lastIndex: intact.index, reason: reasonNewLog,
+		whyQuarantineState: "behind its snapshot, or damaged", snapshotsToQuarantine: damaged,
+		logID: intact.logID, // a snapshot that names another log would be ignored
+	}, nil
 }
 
 const (

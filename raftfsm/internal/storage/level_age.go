@@ -63,23 +63,31 @@ func WriteLevelAge(dir string, a LevelAge) error {
 	return store.WriteDurably(filepath.Join(dir, levelAgeName), append(text, '\n'))
 }
 
-// resetLevelAgeAfterRollback handles a node that is upgraded again after a rollback to an older release.
-// To allow rollbacks, a cluster delays the use of a new feature level. level.json says for how long all
-// members have supported the level, which is wrong after a rollback. Removing the file restarts the delay.
-//
-// The record of the node's last start (its session) shows whether it ran an older release. If that record
-// cannot be read, the file is removed too.
+// skipRollbackPeriod notes in level.json that a new cluster may use all features at once. Only an upgraded
+// cluster waits, so that it can go back to its previous release.
+func (r *recovery) skipRollbackPeriod() error {
+	return WriteLevelAge(r.cfg.Dir, LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), NeverOnOldRelease: true})
+}
+
+// resetLevelAgeAfterRollback removes level.json if this node last ran an older release. The file says for
+// how long all members have supported the newest features without a break, which is then no longer true.
 func (r *recovery) resetLevelAgeAfterRollback() error {
-	var last *store.Session
-	err := r.state.View(func(v *store.Reader) (err error) {
-		last, err = v.Session(r.nodeID)
-		return err
-	})
-	if err == nil && (last == nil || last.Features >= r.cfg.Level) {
+	if !r.lastRanOlderRelease() {
 		return nil
 	}
 	if err := os.Remove(filepath.Join(r.cfg.Dir, levelAgeName)); !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
 	return nil
+}
+
+// lastRanOlderRelease reports whether this node announced a lower feature level at its previous start
+// than it supports now. To be safe, it is also true if the state cannot be read.
+func (r *recovery) lastRanOlderRelease() (older bool) {
+	err := r.state.View(func(v *store.Reader) error {
+		previous, err := v.Session(r.nodeID)
+		older = previous != nil && previous.Features < r.cfg.Level
+		return err
+	})
+	return older || err != nil
 }

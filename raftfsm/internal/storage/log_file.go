@@ -55,14 +55,15 @@ type logDraft struct {
 	nodeID string
 	term   uint64
 	noSync bool
+	// firstMembers becomes entry 1 of a new cluster's log. If it is nil, the log is empty.
+	firstMembers *raft.Configuration
 }
 
 // path returns the temporary name of the new log file.
 func (c *logDraft) path() string { return filepath.Join(c.dir, logName+".new") }
 
-// write makes the file of a new log. For a new cluster, its configuration is entry 1. Otherwise the
-// log is empty, and Raft starts from a snapshot, or waits for the leader.
-func (c *logDraft) write(first *raft.Configuration) (err error) {
+// write makes the file of a new log under its temporary name, in place of one that a crash has left.
+func (c *logDraft) write() (err error) {
 	if err := os.Remove(c.path()); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -72,14 +73,14 @@ func (c *logDraft) write(first *raft.Configuration) (err error) {
 	}
 	l := newLogStore(b, c.path(), 0)
 	defer func() { err = errors.Join(err, l.Close()) }()
-	if err := c.writeTo(l, first); err != nil || c.noSync {
+	if err := c.writeTo(l); err != nil || c.noSync {
 		return err
 	}
 	return b.Sync()
 }
 
-// writeTo writes the settings of a new log, and its first entry if there is one.
-func (c *logDraft) writeTo(l *LogStore, first *raft.Configuration) error {
+// writeTo writes the settings of a new log. For a new cluster, it also writes the members as entry 1.
+func (c *logDraft) writeTo(l *LogStore) error {
 	if err := l.Set([]byte(keyLogID), []byte(c.logID)); err != nil {
 		return err
 	}
@@ -89,12 +90,12 @@ func (c *logDraft) writeTo(l *LogStore, first *raft.Configuration) error {
 	if err := l.SetUint64([]byte(keyTerm), c.term); err != nil {
 		return err
 	}
-	if first == nil {
+	if c.firstMembers == nil {
 		return nil
 	}
 	return l.StoreLog(&raft.Log{
 		Index: 1, Term: c.term, Type: raft.LogConfiguration,
-		Data: raft.EncodeConfiguration(*first),
+		Data: raft.EncodeConfiguration(*c.firstMembers),
 	})
 }
 
@@ -146,61 +147,72 @@ func newestTransactionIn(path string) (uint64, error) {
 // identity reads to which log and to which node the file belongs. It also checks that Raft's term is
 // readable, because every intact log has one.
 func (s *LogStore) identity() (logID, nodeID string, err error) {
-	for _, k := range []struct {
-		key string
-		to  *string
-	}{{keyLogID, &logID}, {keyNodeID, &nodeID}} {
-		val, err := s.Get([]byte(k.key))
-		if err != nil {
-			return "", "", &DamageError{Path: s.path, Reason: k.key + ": " + err.Error(), Remedy: remedyNoLog}
-		}
-		*k.to = string(val)
+	damaged := func(key string, err error) error {
+		return &DamageError{Path: s.path, Reason: key + ": " + err.Error(), Remedy: remedyNoLog}
+	}
+	log, err := s.Get([]byte(keyLogID))
+	if err != nil {
+		return "", "", damaged(keyLogID, err)
+	}
+	node, err := s.Get([]byte(keyNodeID))
+	if err != nil {
+		return "", "", damaged(keyNodeID, err)
 	}
 	if _, err := s.GetUint64([]byte(keyTerm)); err != nil {
-		return "", "", &DamageError{Path: s.path, Reason: keyTerm + ": " + err.Error(), Remedy: remedyNoLog}
+		return "", "", damaged(keyTerm, err)
 	}
-	return logID, nodeID, nil
+	return string(log), string(node), nil
 }
 
-// readAll reads and verifies every entry of the log at a start, and passes it to visit. It returns
-// which entries are there, and from where on they are intact. It does not use Bolt and the decoder
-// of raft-boltdb, which are slow.
-//
-// Raft reads the entries after cacheAfter again when it starts. So readAll caches those of them that
-// are within the first startCacheBytes of the log.
+// readAll passes every intact entry of the log to visit, and returns which entries are there. It parses
+// the file itself, because Bolt is slow. It caches entries after cacheAfter, which Raft reads again when
+// it starts.
 func (s *LogStore) readAll(cacheAfter uint64, visit func(*raft.Log)) (logExtent, error) {
-	var e logExtent
+	var extent logExtent
 	cache := map[uint64]*raft.Log{}
 	bytesRead := 0
 	decode := newEntryDecoder()
 	err := readBoltFile(s.path, func(key, value []byte) {
-		i := binary.BigEndian.Uint64(key)
-		if e.first == 0 {
-			e.first, e.intactFrom = i, i
-		} else if i != e.last+1 {
-			e.intactFrom, e.damage = i, fmt.Sprintf("entries %d to %d are missing", e.last+1, i-1)
-		}
-		e.last = i
-		l, err := decode(value)
-		if err == nil && l.Index != i {
-			err = fmt.Errorf("holds index %d", l.Index)
-		}
-		if err == nil && l.Term < e.term {
-			err = fmt.Errorf("term %d after term %d", l.Term, e.term)
+		index := binary.BigEndian.Uint64(key)
+		extent.extendTo(index)
+		entry, err := decode(value)
+		if err == nil {
+			err = checkPosition(entry, index, extent.term)
 		}
 		if err != nil {
-			e.intactFrom, e.damage = i+1, fmt.Sprintf("entry %d: %v", i, err)
+			extent.intactFrom, extent.damage = index+1, fmt.Sprintf("entry %d: %v", index, err)
 			return
 		}
-		e.term = l.Term
-		visit(l)
-		bytesRead += len(l.Data)
-		if i > cacheAfter && bytesRead < startCacheBytes {
-			cache[i] = l
+		extent.term = entry.Term
+		visit(entry)
+		bytesRead += len(entry.Data)
+		if index > cacheAfter && bytesRead < startCacheBytes {
+			cache[index] = entry
 		}
 	})
 	s.cachedAtStart.Store(&cache)
-	return e, err
+	return extent, err
+}
+
+// extendTo notes the next entry that was found in the log. After a gap, the log is intact only from there.
+func (l *logExtent) extendTo(index uint64) {
+	if l.first == 0 {
+		l.first, l.intactFrom = index, index
+	} else if index != l.last+1 {
+		l.intactFrom, l.damage = index, fmt.Sprintf("entries %d to %d are missing", l.last+1, index-1)
+	}
+	l.last = index
+}
+
+// checkPosition returns an error if a log entry is stored under a wrong index, or if its term goes back.
+func checkPosition(entry *raft.Log, storedAt, previousTerm uint64) error {
+	switch {
+	case entry.Index != storedAt:
+		return fmt.Errorf("holds index %d", entry.Index)
+	case entry.Term < previousTerm:
+		return fmt.Errorf("term %d after term %d", entry.Term, previousTerm)
+	}
+	return nil
 }
 
 // startCacheBytes bounds the entries that are kept in memory while the node opens.

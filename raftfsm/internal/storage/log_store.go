@@ -5,7 +5,6 @@ import (
 	"encoding/binary"
 	"errors"
 	"fmt"
-	"hash/crc32"
 	"io"
 	"runtime"
 	"sync"
@@ -63,16 +62,14 @@ type LogStore struct {
 
 	cachedAtStart atomic.Pointer[map[uint64]*raft.Log] // read already, while the node opens
 
-	// appendMustSucceed is set from when Raft has deleted the end of the log until it has stored another.
-	appendMustSucceed atomic.Bool
+	// replacingEnd is set from when Raft has deleted the end of the log until it has stored another.
+	replacingEnd atomic.Bool
 
 	writing stopwatch // operations that Raft's main loop waits for
 
 	sinceSnapshot atomic.Int64  // bytes appended since the newest snapshot
 	snapshotDue   chan struct{} // signals that sinceSnapshot has exceeded snapshotBytes
 }
-
-const checksumSize = 4
 
 // newLogStore returns a LogStore on a backend. path is for errors, and snapshotBytes is how many new
 // bytes make a snapshot due.
@@ -142,13 +139,10 @@ func (s *LogStore) GetLog(index uint64, l *raft.Log) error {
 // StoreLog implements raft.LogStore.
 func (s *LogStore) StoreLog(l *raft.Log) error { return s.StoreLogs([]*raft.Log{l}) }
 
-// StoreLogs appends entries for Raft (raft.LogStore), each with a checksum. On a full disk it returns an
-// error: Raft steps down, and the node can lead again when there is free space.
-//
-// But if Raft has just deleted the end of the log, to replace it by a new leader's entries, StoreLogs
-// waits for free space. After an error, Raft would still look for the deleted entries, and panic.
+// StoreLogs appends entries for Raft (raft.LogStore), each with a checksum.
 func (s *LogStore) StoreLogs(logs []*raft.Log) error {
-	defer s.writing.begin()() // times the write, so that a hanging disk is noticed
+	stopTiming := s.writing.begin() // so that a hanging disk is noticed
+	defer stopTiming()
 	if err := s.failure(); err != nil {
 		return err
 	}
@@ -161,22 +155,31 @@ func (s *LogStore) StoreLogs(logs []*raft.Log) error {
 		checksummed[i] = withChecksum(l)
 		size += int64(len(checksummed[i].Data) + len(checksummed[i].Extensions))
 	}
+	if err := s.appendOrAwaitSpace(checksummed); err != nil {
+		return err
+	}
+	s.noteGrowth(size)
+	return nil
+}
+
+// appendOrAwaitSpace appends entries. On a full disk it normally returns the error, and a leader steps
+// down. But if the entries replace others that Raft has just deleted, it waits for free space: after an
+// error, Raft would still look for the deleted ones, and panic.
+func (s *LogStore) appendOrAwaitSpace(logs []*raft.Log) error {
 	for {
-		err := s.append(checksummed)
+		err := s.append(logs)
 		if err == nil {
-			break
+			s.replacingEnd.Store(false)
+			return nil
 		}
 		err = s.writeError("append to the log", err)
-		if !s.appendMustSucceed.Load() {
+		if !s.replacingEnd.Load() {
 			return err
 		}
 		if err := s.awaitSpace(err); err != nil {
 			return s.stopNode(err)
 		}
 	}
-	s.appendMustSucceed.Store(false)
-	s.noteGrowth(size)
-	return nil
 }
 
 // noteGrowth is called when the log has grown by size bytes. It refills the space that is set aside
@@ -221,16 +224,16 @@ func (s *LogStore) write(fn func() error) error {
 }
 
 // DeleteRange deletes entries for Raft (raft.LogStore): the front of the log after a snapshot, or its end
-// if a new leader has other entries. At the front it may delete less than asked. The entries after the
-// older of the two snapshots stay, so that the state can be rebuilt if the newer one is damaged.
+// if a new leader has other entries.
 func (s *LogStore) DeleteRange(from, to uint64) error {
 	s.dropCachedEntries()
 	last, err := s.backend.LastIndex()
 	if err != nil {
 		return err
 	}
-	if fromFront := to < last; fromFront && s.keepFrom != nil {
-		to = min(to, s.keepFrom()-1)
+	deletesEnd := to >= last
+	if !deletesEnd && s.keepFrom != nil {
+		to = min(to, s.keepFrom()-1) // spares what follows the older snapshot, in case the newer one is damaged
 	}
 	if to < from {
 		return nil
@@ -238,10 +241,9 @@ func (s *LogStore) DeleteRange(from, to uint64) error {
 	if err := s.write(func() error { return s.backend.DeleteRange(from, to) }); err != nil {
 		return s.writeError("shorten the log", err)
 	}
-	if deletedEnd := to >= last; deletedEnd {
-		// Raft appends the new leader's entries next, and would panic if that failed.
-		logWasEmpty := from == 0 // entries begin at 1; only an empty log has the first index 0
-		s.appendMustSucceed.Store(!logWasEmpty)
+	if deletesEnd {
+		hadEntries := from > 0           // they begin at 1
+		s.replacingEnd.Store(hadEntries) // the next append then waits on a full disk, or Raft would panic
 	}
 	return nil
 }
@@ -264,7 +266,8 @@ func (s *LogStore) awaitSpace(failed error) error {
 // that, so on a full disk Set waits for free space. It does not write a value that is there
 // already: that saves four syncs at each start.
 func (s *LogStore) Set(key, val []byte) error {
-	defer s.writing.begin()() // times the write, so that a hanging disk is noticed
+	stopTiming := s.writing.begin() // so that a hanging disk is noticed
+	defer stopTiming()
 	if have, err := s.Get(key); err == nil && bytes.Equal(have, val) {
 		return nil
 	}
@@ -395,49 +398,3 @@ func (s *LogStore) ReservedBytes(diskFree uint64) (left, total int64) {
 
 // snapshotTaken resets the count of appended bytes that makes the next snapshot due.
 func (s *LogStore) snapshotTaken() { s.sinceSnapshot.Store(0) }
-
-// withChecksum returns a copy of l with its checksum after the extensions. The caller's entry
-// does not change, because it goes to the state machine.
-func withChecksum(l *raft.Log) *raft.Log {
-	c := *l
-	c.Extensions = make([]byte, 0, len(l.Extensions)+checksumSize)
-	c.Extensions = append(c.Extensions, l.Extensions...)
-	c.Extensions = binary.BigEndian.AppendUint32(c.Extensions, logChecksum(l))
-	return &c
-}
-
-// verifyAndRemoveChecksum verifies the checksum that an entry has in the file, and removes it, so
-// that Raft gets the entry as it was stored.
-func verifyAndRemoveChecksum(l *raft.Log) error {
-	n := len(l.Extensions) - checksumSize
-	if n < 0 {
-		return fmt.Errorf("%w: there is none", errChecksum)
-	}
-	want := binary.BigEndian.Uint32(l.Extensions[n:])
-	l.Extensions = l.Extensions[:n:n]
-	if n == 0 {
-		l.Extensions = nil
-	}
-	if logChecksum(l) != want {
-		return errChecksum
-	}
-	return nil
-}
-
-// logChecksum returns the CRC32C of an entry's index, term, type, data and extensions.
-func logChecksum(l *raft.Log) uint32 {
-	var head [25]byte
-	binary.BigEndian.PutUint64(head[0:], l.Index)
-	binary.BigEndian.PutUint64(head[8:], l.Term)
-	head[16] = byte(l.Type)
-	binary.BigEndian.PutUint64(head[17:], uint64(len(l.Data)))
-	sum := crc32.Checksum(head[:], castagnoli)
-	sum = crc32.Update(sum, castagnoli, l.Data)
-	return crc32.Update(sum, castagnoli, l.Extensions)
-}
-
-// stableChecksum returns the CRC32C of a setting in Raft's stable store. It includes the key, so a
-// value under the wrong key is noticed.
-func stableChecksum(key, val []byte) uint32 {
-	return crc32.Update(crc32.Checksum(append(bytes.Clone(key), 0), castagnoli), castagnoli, val)
-}

@@ -346,7 +346,7 @@ func TestLogStoreAsksForSnapshot(t *testing.T) {
 func TestBoltFileAccepts(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "raft.db")
 	c := &logDraft{dir: filepath.Dir(path), logID: "l", nodeID: "n", term: 1, noSync: true}
-	if err := c.write(nil); err != nil {
+	if err := c.write(); err != nil {
 		t.Fatal(err)
 	}
 	if err := c.rename(); err != nil {

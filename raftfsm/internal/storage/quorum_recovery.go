@@ -90,7 +90,7 @@ func (r *recovery) replaceConfiguration(conf raft.Configuration) error {
 		}
 		return r.rewriteSnapshot(m, conf)
 	}
-	if r.evidence.log.first != 1 || !r.evidence.log.coversAfter(0) {
+	if !r.evidence.log.isIntactFrom(1) {
 		return r.evidence.errUnrecoverable("no snapshot is intact, and the log does not begin at entry 1")
 	}
 	return r.logs.replaceConfigurations(1, conf)
@@ -126,8 +126,8 @@ func (r *recovery) rewriteSnapshot(m *raft.SnapshotMeta, conf raft.Configuration
 }
 
 // removeEarlierEpochs completes the recovery of a cluster that has lost its majority; each such recovery
-// begins an epoch. It leaves behind the Raft terms and the lists of members of earlier epochs. Otherwise
-// a damaged snapshot, or a follower that catches up, could bring the old members back.
+// begins an epoch. It removes the member lists of earlier epochs from log and snapshots, so that Raft
+// cannot bring the lost members back.
 func (r *recovery) removeEarlierEpochs() error {
 	if r.logs == nil || !r.membersKnown {
 		return nil // the node has yet to join, so its files list no members
@@ -206,7 +206,7 @@ func (r *recovery) removeEarlierFromLog(newest *raft.SnapshotMeta, epoch mesh.Ep
 		}
 	}
 	if oldUpToSnapshot {
-		if err := r.logs.DeleteRange(r.evidence.log.first, min(r.evidence.log.last, newest.Index)); err != nil {
+		if err := r.deleteLogUpTo(newest.Index); err != nil {
 			return err
 		}
 	}

@@ -39,9 +39,8 @@ type recovery struct {
 	newMembers    memberList            // from the peers file; nil without one
 	logID         string
 	nodeID        string
-	earlierStarts startsRecord // what startsFile said before this start
-	startCounted  bool         // this start is counted in startsFile
-	logDamage     error        // why raft.db is unusable, if AcceptLostWrites allows a new one
+	earlierStarts *startsRecord // what startsFile said before this start; nil until this one is counted
+	logDamage     error         // why raft.db is unusable, if AcceptLostWrites allows a new one
 	plan          plan
 }
 
@@ -96,29 +95,33 @@ func (r *recovery) openDiskGuard() (err error) {
 	return r.guard.Check()
 }
 
-// detectCrashLoop notes what earlier starts mean for the state. If they have left a reason to rebuild it,
-// it is rebuilt if possible. Without one, it is verified if several of them in a row have crashed.
-//
-// This start counts as crashed in advance. The count is reset once the node has run for a minute or closes.
+// detectCrashLoop reads how many starts in a row have crashed, because a damaged state may be the cause.
+// After two the state is to be verified, and after five rebuilt. It then counts this start as crashed,
+// until the node has run for a minute or closes.
 func (r *recovery) detectCrashLoop() error {
 	r.startsFile = failedStartsIn(r.cfg.Dir)
-	crashes, rebuildReason := r.startsFile.read()
-	r.earlierStarts = startsRecord{crashes, rebuildReason}
-	mustRebuild := rebuildReason != ""
-	r.evidence.state.suspectedDamage = rebuildReason
-	r.evidence.state.crashLoop = crashes >= startsTolerated && !mustRebuild
-	r.startCounted = true
-	return r.startsFile.countStart(crashes, mustRebuild)
+	earlier := r.startsFile.read()
+	if earlier.crashes >= crashesUntilRebuild && earlier.rebuildReason == "" {
+		earlier.rebuildReason = fmt.Sprintf("%d starts in a row failed, the last %d while the state was verified",
+			earlier.crashes, crashesUntilRebuild-crashesUntilVerify)
+	}
+	r.earlierStarts = &earlier
+	if earlier.rebuildReason != "" {
+		r.evidence.state.suspectedDamage = earlier.rebuildReason
+		return r.startsFile.countStart(0) // the count starts over with the rebuilt state
+	}
+	r.evidence.state.crashLoop = earlier.crashes >= crashesUntilVerify
+	return r.startsFile.countStart(earlier.crashes)
 }
 
-// readSnapshots lists the snapshots. It notes the newest list of members in them, and up to which
-// entry they prove that the log once reached.
+// readSnapshots notes the usable snapshots for the repair plan, and takes the cluster's members from the
+// newest one.
 func (r *recovery) readSnapshots() (err error) {
 	if r.snaps, err = openSnapshots(r.cfg.Dir, r.log, r.cfg.RaftLogger); err != nil {
 		return err
 	}
 	if !r.evidence.noUsableLog {
-		r.snaps.logID = r.logID
+		r.snaps.logID = r.logID // List then leaves out the snapshots of other logs
 	}
 	list, err := r.snaps.List()
 	if err != nil {
@@ -135,12 +138,18 @@ func (r *recovery) readSnapshots() (err error) {
 	if len(list) > 0 {
 		r.conf, r.membersKnown = list[0].Configuration, true
 	}
+	return r.readSnapshotNames()
+}
+
+// readSnapshotNames notes how far the log must once have reached, so that lost entries are noticed. A
+// snapshot's name, "<term>-<index>-<time>", shows that even if its content is damaged.
+func (r *recovery) readSnapshotNames() error {
 	names, err := r.snaps.allNames()
 	for _, name := range names {
 		if r.snaps.isOfOtherLog(name) {
 			continue
 		}
-		var term, index uint64 // the name has them also if the content is damaged
+		var term, index uint64
 		_, _ = fmt.Sscanf(name, "%d-%d-", &term, &index)
 		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, index, 1) // at least 1: the directory is not new
 	}
@@ -172,9 +181,8 @@ func (r *recovery) openAndIdentifyLog() (err error) {
 	return r.findLostEntries()
 }
 
-// findLostEntries notes whether raft.db has lost entries from its end. The watermark, a separate file,
-// names the last appended entry and the Bolt transaction that wrote it. If raft.db is at an earlier
-// transaction, that entry is lost.
+// findLostEntries notes for the repair plan whether raft.db has lost entries from its end. It compares
+// raft.db with the watermark, a small file that is written after each append.
 func (r *recovery) findLostEntries() error {
 	if err := r.openWatermark(); err != nil {
 		return err
@@ -208,20 +216,19 @@ func (r *recovery) openWatermark() (err error) {
 	return err
 }
 
-// verifyLogEntries reads the whole Raft log when the node starts. It notes in r.evidence which entries are
-// intact; choosePlan decides from that whether the directory needs a repair. Changes of membership are log
-// entries, too, so the same pass finds the cluster's current members (r.conf).
+// verifyLogEntries reads the whole Raft log, and notes for the repair plan which entries are intact. The
+// same pass finds the cluster's current members (r.conf).
 func (r *recovery) verifyLogEntries() error {
 	if r.evidence.noUsableLog {
 		return nil
 	}
-	newest := r.evidence.newestSnapshotIndex()
+	snapshotIndex := r.evidence.newestSnapshotIndex()
 	r.epochByIndex = map[uint64]mesh.Epoch{}
-	extent, err := r.logs.readAll(newest, func(l *raft.Log) {
+	extent, err := r.logs.readAll(snapshotIndex, func(l *raft.Log) {
 		if l.Type == raft.LogConfiguration {
-			r.noteConfiguration(l, newest)
+			r.noteConfiguration(l, snapshotIndex)
 		}
-		if l.Index > newest {
+		if l.Index > snapshotIndex {
 			r.logs.sinceSnapshot.Add(int64(len(l.Data))) // enough new bytes cause the next snapshot
 		}
 	})
@@ -274,14 +281,14 @@ func (r *recovery) readState() error {
 	if r.evidence.noUsableLog || state.logID == r.logID { // an index of another log says nothing about this one
 		r.evidence.highestIndexSeen = max(r.evidence.highestIndexSeen, state.index)
 	}
-	if r.logs == nil {
-		return nil
-	}
-	var l raft.Log
-	if err := r.logs.GetLog(state.index, &l); err == nil && l.Term != state.term {
-		state.termDiffersFromLog = true // the state has applied another entry than the log has there
-	}
+	state.termDiffersFromLog = r.logHasOtherTerm(state.index, state.term)
 	return nil
+}
+
+// logHasOtherTerm reports whether the log has a readable entry at index whose term is not the given one.
+func (r *recovery) logHasOtherTerm(index, term uint64) bool {
+	var entry raft.Log
+	return r.logs != nil && r.logs.GetLog(index, &entry) == nil && entry.Term != term
 }
 
 // openState opens the store in state/, or creates an empty one.
@@ -307,26 +314,19 @@ func (r *recovery) choosePlan() (err error) {
 		return err
 	}
 	if needsRepair := r.plan.reason != ""; needsRepair {
-		// A repair either keeps the state and takes a snapshot of it, or rebuilds the state.
-		rebuildsState := !r.plan.needsSnapshotOfState
 		r.log.Warn("chronos: repairing the directory", "path", r.cfg.Dir, "reason", r.plan.reason,
-			"rebuild", rebuildsState, "snapshot", r.evidence.newestSnapshotIndex(), "log", r.evidence.log.last)
+			"rebuild", !r.plan.needsSnapshotOfState, "snapshot", r.evidence.newestSnapshotIndex(), "log", r.evidence.log.last)
 	}
 	return r.verifyStateIfPlanned()
 }
 
-// verifyStateIfPlanned checks all stored records for damage, if the plan for this start asks for that.
-// When several starts in a row have crashed (a crash loop), damage may be the cause. Every plan then asks
-// for the check, unless the state is new or is rebuilt.
+// verifyStateIfPlanned checks all records of the state for damage, if the repair plan asks for that.
 func (r *recovery) verifyStateIfPlanned() error {
-	crashLoop := r.evidence.state.crashLoop
 	switch {
-	case r.plan.verify && crashLoop:
+	case r.evidence.state.crashLoop:
 		return r.verifyStateAfterCrashLoop()
 	case r.plan.verify:
 		return r.verifyIrreplaceableState()
-	case crashLoop:
-		return r.forgetFailedStarts() // the state that may have caused the crashes is not used
 	}
 	return nil
 }
@@ -335,12 +335,15 @@ func (r *recovery) verifyStateIfPlanned() error {
 // sound. Only this start remains counted.
 func (r *recovery) forgetFailedStarts() error {
 	r.earlierStarts.crashes = 0
-	return r.startsFile.countStart(0, false)
+	return r.startsFile.countStart(0)
 }
 
 // verifyStateAfterCrashLoop checks all records of the state, because damage may be why several starts in
 // a row have crashed. If it finds damage, it chooses a new repair plan, which rebuilds the state.
 func (r *recovery) verifyStateAfterCrashLoop() error {
+	if !r.plan.verify { // the state is new, or is rebuilt anyway
+		return r.forgetFailedStarts()
+	}
 	r.log.Info("chronos: earlier processes ended soon after their start; verifying the state", "path", r.cfg.Dir, "count", r.earlierStarts.crashes)
 	err := r.state.Verify(context.Background())
 	switch {

@@ -7,8 +7,6 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/hashicorp/raft"
-
 	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store"
 )
@@ -32,7 +30,7 @@ func (r *recovery) carryOutPlan() error {
 		return r.replaceLog()
 	}
 	if p.needsSnapshotOfState {
-		return r.writeSnapshotOfState(r.evidence.state.term)
+		return r.writeSnapshotOfState()
 	}
 	return nil
 }
@@ -74,30 +72,22 @@ func (r *recovery) quarantineFile(name, why string) error {
 }
 
 // replaceLog makes a new raft.db: for a new directory, or because the operator has given up the old log.
-// If the node forms a new cluster, entry 1 lists the members; otherwise the log is empty. It
-// is written under a temporary name and renamed last, so a crash leaves no half-made raft.db.
+// It is written under a temporary name and renamed last, so a crash leaves no half-made raft.db.
 func (r *recovery) replaceLog() error {
-	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
-	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
-	r.snaps.logID = r.logID
-	r.conf = r.cfg.firstConfiguration(r.nodeID)
-	clusterExists, err := r.cfg.askPeersIfClusterExists(r.waitedForLock) // the wait for the lock counts toward the timeout
+	draft, err := r.describeNewLog()
 	if err != nil {
 		return err
 	}
-	draft := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, noSync: r.cfg.NoSync}
-	formsCluster := r.plan.isNewDirectory && !clusterExists
-	var firstMembers *raft.Configuration // nil: they come from the leader, or from a snapshot
-	if formsCluster {
-		firstMembers = &r.conf
-	}
-	r.membersKnown = formsCluster // otherwise r.conf has only the configured members, which may be outdated
-	draft.term = r.evidence.highestTerm()
-	if err := draft.write(firstMembers); err != nil {
+	if err := draft.write(); err != nil {
 		return err
 	}
-	if err := r.matchFilesToNewLog(formsCluster); err != nil {
+	if err := r.matchFilesToNewLog(); err != nil {
 		return err
+	}
+	if formsCluster := draft.firstMembers != nil; formsCluster {
+		if err := r.skipRollbackPeriod(); err != nil {
+			return err
+		}
 	}
 	if err := draft.rename(); err != nil {
 		return err
@@ -109,33 +99,39 @@ func (r *recovery) replaceLog() error {
 	return r.openWatermark() // the file by which a later start notices lost entries
 }
 
-// matchFilesToNewLog prepares the data directory for a new Raft log, which the caller then renames to
-// raft.db. The new log lacks the entries that built the state, so a state that is kept gets a snapshot for
-// Raft to start from. The state also gets the new log's ID, which shows that the two belong together. A
-// damaged old log is moved to quarantine. formsCluster means that this node starts a new cluster.
-func (r *recovery) matchFilesToNewLog(formsCluster bool) error {
-	if r.plan.needsSnapshotOfState {
-		if err := r.writeSnapshotOfState(r.evidence.state.term); err != nil {
+// describeNewLog chooses the IDs and the first members for a new raft.db. Only a node that forms a new
+// cluster takes the members from its options. Any other learns them from the leader or a snapshot.
+func (r *recovery) describeNewLog() (*logDraft, error) {
+	r.nodeID = cmp.Or(r.cfg.Node, r.nodeID, randomID())
+	r.logID = cmp.Or(r.plan.logID, r.cfg.newLogID())
+	r.snaps.logID = r.logID
+	r.conf, r.membersKnown = r.cfg.firstConfiguration(r.nodeID), false
+	clusterExists, err := r.cfg.askPeersIfClusterExists(r.waitedForLock)
+	if err != nil {
+		return nil, err
+	}
+	draft := &logDraft{dir: r.cfg.Dir, logID: r.logID, nodeID: r.nodeID, term: r.evidence.highestTerm(), noSync: r.cfg.NoSync}
+	if r.plan.isNewDirectory && !clusterExists {
+		draft.firstMembers, r.membersKnown = &r.conf, true
+	}
+	return draft, nil
+}
+
+// matchFilesToNewLog prepares the directory for a new Raft log. The state gets that log's ID, which shows
+// that the two belong together, and a damaged old log goes to quarantine.
+func (r *recovery) matchFilesToNewLog() error {
+	if r.plan.needsSnapshotOfState { // the new log lacks the entries that built the state
+		if err := r.writeSnapshotOfState(); err != nil {
 			return err
 		}
 	}
 	if err := r.writeLogIDToState(); err != nil {
 		return err
 	}
-	if r.logDamage != nil {
-		if err := r.quarantineFile(logName, r.logDamage.Error()); err != nil {
-			return err
-		}
+	if r.logDamage == nil {
+		return nil
 	}
-	if formsCluster {
-		// After an upgrade, a cluster waits before it uses a new feature level, so that a rollback stays
-		// possible. NeverOnOldRelease spares a new cluster that wait: it has no release to go back to.
-		founded := LevelAge{Level: r.cfg.Level, At: time.Now().UTC(), NeverOnOldRelease: true}
-		if err := WriteLevelAge(r.cfg.Dir, founded); err != nil {
-			return err
-		}
-	}
-	return nil
+	return r.quarantineFile(logName, r.logDamage.Error())
 }
 
 // highestTerm returns the highest Raft term in the state and the snapshots, at least 1. A new log
@@ -150,8 +146,8 @@ func (e *evidence) highestTerm() uint64 {
 
 // writeSnapshotOfState writes a snapshot of the state for Raft to start from, and removes the
 // entries up to there from the log.
-func (r *recovery) writeSnapshotOfState(term uint64) error {
-	index := r.evidence.state.index
+func (r *recovery) writeSnapshotOfState() error {
+	index, term := r.evidence.state.index, r.evidence.state.term
 	if r.cfg.Cluster != nil && !r.membersKnown {
 		return &DamageError{Path: r.cfg.Dir, Reason: "no file lists the members of the cluster", Remedy: remedyRejoin}
 	}
@@ -176,8 +172,12 @@ func (r *recovery) writeSnapshotOfState(term uint64) error {
 			return err
 		}
 	}
-	l := r.evidence.log
-	return r.logs.DeleteRange(l.first, min(l.last, index))
+	return r.deleteLogUpTo(index)
+}
+
+// deleteLogUpTo deletes the entries from the front of the log up to and including index.
+func (r *recovery) deleteLogUpTo(index uint64) error {
+	return r.logs.DeleteRange(r.evidence.log.first, min(r.evidence.log.last, index))
 }
 
 // writeLogIDToState records in the state which log it belongs to. So a later start notices if the files
@@ -193,8 +193,8 @@ func (r *recovery) writeLogIDToState() error {
 // it is taken out of the count of crashed starts.
 func (r *recovery) release() error {
 	err := errors.Join(r.closeState(), r.closeLog())
-	if r.startCounted {
-		r.startsFile.restore(r.earlierStarts)
+	if r.earlierStarts != nil {
+		r.startsFile.restore(*r.earlierStarts)
 	}
 	if r.lock != nil {
 		r.lock.Unlock()

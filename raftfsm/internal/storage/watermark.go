@@ -66,9 +66,9 @@ func newestTransaction(log io.ReaderAt) (uint64, error) {
 	return h.txid, err
 }
 
-// detectAndRecordLoss returns the last entry that raft.db once had and has lost, 0 if it has lost none.
-// After damage, Bolt silently goes back one transaction. So entries are lost if this start has found
-// raft.db at an earlier transaction than that of the last append, which the watermark file names.
+// detectAndRecordLoss returns the last entry that raft.db has lost, 0 if none. After damage, Bolt silently
+// goes back one transaction. If the watermark file says that transaction 8 stored entry 50, and raft.db
+// was found at transaction 7, then entry 50 is lost.
 func (w *watermark) detectAndRecordLoss(foundTxID uint64) (lostIndex uint64, err error) {
 	appendTxID, appendedIndex, ok := w.read()
 	if !ok || foundTxID >= appendTxID {
