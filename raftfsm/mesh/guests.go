@@ -36,34 +36,25 @@ func (in *inbound) add(node string, conn net.Conn) {
 	in.nodeOf[conn] = node
 }
 
-// remove forgets a connection, if another node has made it. If that node has no other one, remove
-// returns its name.
-func (in *inbound) remove(conn net.Conn) (disconnected string) {
+// remove forgets a connection, if another node has made it. It returns that node, and whether this was its
+// last connection.
+func (in *inbound) remove(conn net.Conn) (node string, wasLast bool) {
 	node, ok := in.nodeOf[conn]
 	if !ok {
-		return ""
+		return "", false
 	}
 	delete(in.nodeOf, conn)
-	others := slices.DeleteFunc(in.byNode[node], func(c net.Conn) bool { return c == conn })
-	in.byNode[node] = others
-	if len(others) > 0 {
-		return ""
+	in.byNode[node] = slices.DeleteFunc(in.byNode[node], func(c net.Conn) bool { return c == conn })
+	if len(in.byNode[node]) > 0 {
+		return node, false
 	}
 	delete(in.byNode, node)
-	return node
+	return node, true
 }
 
-// full reports whether a node's next connection is one too many. oldest is the node's own
-// connection to close for it, nil if it has none.
-func (in *inbound) full(node string) (yes bool, oldest net.Conn) {
-	have := in.byNode[node]
-	if len(have) < inboundPerNode && len(in.nodeOf) < inboundMax {
-		return false, nil
-	}
-	if len(have) == 0 {
-		return true, nil
-	}
-	return true, have[0]
+// isFullFor reports whether one more connection from a node would exceed its own limit, or that for all.
+func (in *inbound) isFullFor(node string) bool {
+	return len(in.byNode[node]) >= inboundPerNode || len(in.nodeOf) >= inboundMax
 }
 
 // admit counts an incoming connection, once its node has said who it is. At the limit, for that node or
@@ -75,14 +66,13 @@ func (m *Mesh) admit(node string, conn net.Conn) error {
 	if _, ok := m.conns[conn]; !ok {
 		return ErrClosed // it was closed during its hello
 	}
-	full, oldest := m.inbound.full(node)
-	switch {
-	case full && oldest == nil:
+	if m.inbound.isFullFor(node) {
 		m.inbound.closedSinceLog++
-		return errTooManyConns
-	case full:
-		m.inbound.closedSinceLog++
-		m.dropLocked(oldest)
+		oldestFirst := m.inbound.byNode[node]
+		if len(oldestFirst) == 0 {
+			return errTooManyConns
+		}
+		m.dropLocked(oldestFirst[0])
 	}
 	m.inbound.add(node, conn)
 	return nil

@@ -331,17 +331,18 @@ func (m *Mesh) disconnectLocked() {
 	}
 }
 
-// dropLocked removes a connection and closes it in the background. Only Close of the mesh waits for
-// that. If it was the last one that a node had made, Config.OnLeave is called.
+// dropLocked forgets a connection and closes it in the background. If it was the last one from another
+// node, Config.OnLeave is called, unless it is this node that leaves the network.
 func (m *Mesh) dropLocked(conn net.Conn) {
-	if _, ok := m.conns[conn]; ok {
-		delete(m.conns, conn)
-		droppingAll := m.isClosed || m.suspended
-		if node := m.inbound.remove(conn); node != "" && m.cfg.OnLeave != nil && !droppingAll {
-			m.tasks.Go(func() { m.cfg.OnLeave(node) })
-		}
-		m.tasks.Go(func() { closeWithTimeout(conn) })
+	if _, ok := m.conns[conn]; !ok {
+		return
 	}
+	delete(m.conns, conn)
+	online := !m.isClosed && !m.suspended
+	if node, wasLast := m.inbound.remove(conn); wasLast && online && m.cfg.OnLeave != nil {
+		m.tasks.Go(func() { m.cfg.OnLeave(node) })
+	}
+	m.tasks.Go(func() { closeWithTimeout(conn) })
 }
 
 // closeWithTimeout closes a connection within closeTimeout. TLS by itself sends a last message, and
