@@ -41,20 +41,19 @@ func (n *Node) closeAll(limit time.Duration) error {
 		n.raftClosed = true
 		n.closeRaft(limit)
 	}
-	if n.closeErr != nil || n.stateClosed {
+	if n.stateClosed {
 		return n.closeErr
 	}
-	if err := n.st.Close(); err != nil {
-		if !errors.Is(err, store.ErrDiskFull) {
-			n.closeErr = err
-			n.dir.Unlock()
-		}
+	err := n.st.Close()
+	if errors.Is(err, store.ErrDiskFull) {
 		return err
 	}
-	n.stateClosed = true
-	n.startSucceeded() // after a clean close, this start does not count as crashed
+	n.stateClosed, n.closeErr = true, err
+	if err == nil {
+		n.startSucceeded() // after a clean close, this start does not count as crashed
+	}
 	n.dir.Unlock()
-	return nil
+	return err
 }
 
 // startSucceeded resets the directory's count of starts that crashed, which makes a later start

@@ -142,33 +142,25 @@ func (n *Node) closeConnections() {
 }
 
 // awaitCluster waits until this node is a member of the cluster and its state is up to date. It fails
-// if the node was removed, or if the state makes no progress for StartTimeout. It also fails if the
-// cluster was recovered from a lost majority without this node, and so is in a later epoch.
+// if the cluster has gone on without this node, or if the state makes no progress for StartTimeout.
 func (n *Node) awaitCluster() error {
 	epochsCompared := make(chan struct{})
 	n.tasks.Go(func() {
 		defer close(epochsCompared)
-		n.compareEpochs()
+		n.compareEpochs() // finds out whether the others have recovered from a lost majority without this node
 	})
-	applied := n.st.Index()
-	lastProgress := time.Now().Add(-n.waitedAtStart) // earlier waits of this start count toward the timeout
+	stall := stallTimer{applied: n.st.Index(), since: time.Now().Add(-n.waitedAtStart)}
 	lastRemovalCheck := time.Now()
 	for {
 		ctx, cancel := context.WithTimeout(context.Background(), time.Second)
 		joinErr := n.nextJoinStep(ctx)
 		cancel()
-		joined := joinErr == nil
-		if joined {
-			<-epochsCompared // one of the others may know a later epoch
+		if joinErr == nil {
+			<-epochsCompared
+			return n.whyCannotTakePart()
 		}
-		if superseded := n.epoch.supersededBy(); superseded != nil {
-			return superseded
-		}
-		if stopped := n.Err(); stopped != nil {
-			return stopped
-		}
-		if joined {
-			return nil
+		if err := n.whyCannotTakePart(); err != nil {
+			return err
 		}
 		if errors.Is(joinErr, ErrRemoved) {
 			return n.removedError()
@@ -180,11 +172,8 @@ func (n *Node) awaitCluster() error {
 			}
 			lastRemovalCheck = time.Now()
 		}
-		if index := n.st.Index(); index != applied {
-			applied, lastProgress = index, time.Now()
-		}
-		if time.Since(lastProgress) > n.cfg.StartTimeout {
-			return n.startTimeoutError(applied, joinErr)
+		if stall.observe(n.st.Index()) > n.cfg.StartTimeout {
+			return n.startTimeoutError(stall.applied, joinErr)
 		}
 		select { // pauses, because a join step may fail at once
 		case <-time.After(10 * time.Millisecond):
@@ -192,6 +181,10 @@ func (n *Node) awaitCluster() error {
 		}
 	}
 }
+
+// whyCannotTakePart returns an error if the cluster was recovered from a lost majority without this node,
+// or if this node has stopped.
+func (n *Node) whyCannotTakePart() error { return cmp.Or(n.epoch.supersededBy(), n.Err()) }
 
 // startTimeoutError returns the error for a start at which no leader has brought this node up to date.
 func (n *Node) startTimeoutError(applied uint64, cause error) error {

@@ -48,20 +48,19 @@ func (e *clusterEpoch) current() (mesh.Epoch, bool) {
 	return "", false
 }
 
-// foundOtherEpoch is called when another node was refused because it belongs to another epoch. A
-// cluster begins a new epoch when it is recovered after the loss of its majority. foundOtherEpoch
-// logs once which of the two nodes has to be stopped. If that may be this one, it keeps an error that
-// ends the node's start.
+// foundOtherEpoch is called when a connection is refused because the other node is in another epoch. Each
+// recovery from a lost majority begins a new one. It logs once what the operator must do. Unless the other
+// node is the outdated one, it also keeps an error that ends this node's start.
 func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 	e := &n.epoch
 	ours, _ := e.current()
-	peerIs := ours.Compare(theirs) // describes theirs
-	weMissedRecovery := peerIs == mesh.Newer
-	peerMissedRecovery := peerIs == mesh.Older
-	recoveredSeparately := peerIs == mesh.Apart // equally often, but with different members
+	peerIs := ours.Compare(theirs)
 	e.mu.Lock()
 	defer e.mu.Unlock()
-	if (weMissedRecovery || recoveredSeparately) && e.superseded == nil {
+	message := "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
+	if peerIs == mesh.Older {
+		message = "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
+	} else if peerIs != mesh.Same && e.superseded == nil {
 		e.superseded = supersededError(n.cfg.ID, ours, node, theirs, peerIs)
 	}
 	if e.warned[node] == theirs {
@@ -71,10 +70,6 @@ func (n *Node) foundOtherEpoch(node string, theirs mesh.Epoch) {
 		e.warned = map[string]mesh.Epoch{}
 	}
 	e.warned[node] = theirs
-	message := "chronos: node has files from before the quorum recovery; stop it, and start it with an empty directory"
-	if !peerMissedRecovery {
-		message = "chronos: node belongs to another quorum recovery of the cluster; stop one of the two"
-	}
 	n.log.Error(message, "node", node, "peer_epoch", theirs, "epoch", ours)
 }
 

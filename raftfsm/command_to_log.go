@@ -8,6 +8,14 @@ func (c *Command) toLog() *command.Command {
 	if c != nil && len(c.unknownFields) > 0 { // kept, so that they are refused later and not silently lost
 		out.ProtoReflect().SetUnknown(c.unknownFields)
 	}
+	if !c.copyJobBodyTo(out) {
+		c.copyOtherBodyTo(out)
+	}
+	return out
+}
+
+// copyJobBodyTo gives out the body of c if that is about jobs and their executions, and reports whether it is.
+func (c *Command) copyJobBodyTo(out *command.Command) bool {
 	switch b := c.GetBody().(type) {
 	case *Command_Put:
 		out.Body = &command.Command_Put{Put: b.Put}
@@ -29,16 +37,37 @@ func (c *Command) toLog() *command.Command {
 		out.Body = &command.Command_Finish{Finish: b.Finish}
 	case *Command_HandBack:
 		out.Body = &command.Command_HandBack{HandBack: b.HandBack}
+	case *Command_Ready:
+		out.Body = &command.Command_Ready{Ready: b.Ready}
+	case *Command_Redrive:
+		out.Body = &command.Command_Redrive{Redrive: b.Redrive}
+	case *Command_StartTriggers:
+		out.Body = &command.Command_StartTriggers{StartTriggers: b.StartTriggers}
+	case *Command_MoveTrigger:
+		out.Body = &command.Command_MoveTrigger{MoveTrigger: b.MoveTrigger}
+	case *Command_SkipRun:
+		out.Body = &command.Command_SkipRun{SkipRun: b.SkipRun}
+	case *Command_CheckRate:
+		out.Body = &command.Command_CheckRate{CheckRate: b.CheckRate}
+	case *Command_ReportProgress:
+		out.Body = &command.Command_ReportProgress{ReportProgress: b.ReportProgress}
+	case *Command_Checkpoint:
+		out.Body = &command.Command_Checkpoint{Checkpoint: b.Checkpoint}
+	case *Command_CancelBackfill:
+		out.Body = &command.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}
+	}
+	return out.Body != nil
+}
+
+// copyOtherBodyTo gives out the body of c if that is about the cluster, locks, backups or housekeeping.
+func (c *Command) copyOtherBodyTo(out *command.Command) {
+	switch b := c.GetBody().(type) {
 	case *Command_Open:
 		out.Body = &command.Command_Open{Open: b.Open}
 	case *Command_Resolve:
 		out.Body = &command.Command_Resolve{Resolve: b.Resolve}
-	case *Command_Ready:
-		out.Body = &command.Command_Ready{Ready: b.Ready}
 	case *Command_Prune:
 		out.Body = &command.Command_Prune{Prune: b.Prune}
-	case *Command_Redrive:
-		out.Body = &command.Command_Redrive{Redrive: b.Redrive}
 	case *Command_Barrier:
 		out.Body = &command.Command_Barrier{Barrier: b.Barrier}
 	case *Command_Expire:
@@ -57,24 +86,9 @@ func (c *Command) toLog() *command.Command {
 		out.Body = &command.Command_Forget{Forget: b.Forget}
 	case *Command_Hold:
 		out.Body = &command.Command_Hold{Hold: b.Hold}
-	case *Command_StartTriggers:
-		out.Body = &command.Command_StartTriggers{StartTriggers: b.StartTriggers}
-	case *Command_MoveTrigger:
-		out.Body = &command.Command_MoveTrigger{MoveTrigger: b.MoveTrigger}
-	case *Command_SkipRun:
-		out.Body = &command.Command_SkipRun{SkipRun: b.SkipRun}
-	case *Command_CheckRate:
-		out.Body = &command.Command_CheckRate{CheckRate: b.CheckRate}
-	case *Command_ReportProgress:
-		out.Body = &command.Command_ReportProgress{ReportProgress: b.ReportProgress}
-	case *Command_Checkpoint:
-		out.Body = &command.Command_Checkpoint{Checkpoint: b.Checkpoint}
 	case *Command_PruneEvents:
 		out.Body = &command.Command_PruneEvents{PruneEvents: b.PruneEvents}
 	case *Command_IndexFailures:
 		out.Body = &command.Command_IndexFailures{IndexFailures: b.IndexFailures}
-	case *Command_CancelBackfill:
-		out.Body = &command.Command_CancelBackfill{CancelBackfill: b.CancelBackfill}
 	}
-	return out
 }

@@ -138,30 +138,37 @@ func (n *Node) memberContacts() (members []memberContact, now time.Time) {
 
 // pickDead chooses a member to remove because it has been silent for at least maxSilence: members
 // without a vote first, then the one that has been silent for longest. It returns "" if there is none.
-//
-// A majority of the voters must have been heard from within a lease. Otherwise this node may be the one
-// that is cut off, and it chooses none. It chooses a voter only if at least votersKept others remain.
 func pickDead(members []memberContact, now time.Time, maxSilence, lease time.Duration) string {
-	voters, live := 0, 0
+	voters, liveVoters := countVoters(members, now.Add(-lease))
+	if liveVoters <= voters/2 {
+		return "" // this node may be the one that is cut off
+	}
+	var dead []memberContact
+	for _, m := range members {
+		canBeSpared := !m.voter || voters > votersKept
+		if canBeSpared && now.Sub(m.heard) >= maxSilence {
+			dead = append(dead, m)
+		}
+	}
+	if len(dead) == 0 {
+		return ""
+	}
+	return slices.MinFunc(dead, func(a, b memberContact) int {
+		return cmp.Or(falseFirst(a.voter, b.voter), a.heard.Compare(b.heard), cmp.Compare(a.node, b.node))
+	}).node
+}
+
+// countVoters returns how many members have a vote, and how many of these were heard from after a time.
+func countVoters(members []memberContact, after time.Time) (voters, heard int) {
 	for _, m := range members {
 		if m.voter {
 			voters++
-			if now.Sub(m.heard) < lease {
-				live++
+			if m.heard.After(after) {
+				heard++
 			}
 		}
 	}
-	dead := slices.DeleteFunc(slices.Clone(members), func(m memberContact) bool { return now.Sub(m.heard) < maxSilence })
-	slices.SortFunc(dead, func(a, b memberContact) int {
-		return cmp.Or(falseFirst(a.voter, b.voter), a.heard.Compare(b.heard), cmp.Compare(a.node, b.node))
-	})
-	hearsMajority, canSpareVoter := 2*live > voters, voters > votersKept
-	for _, m := range dead {
-		if hearsMajority && (!m.voter || canSpareVoter) {
-			return m.node
-		}
-	}
-	return ""
+	return voters, heard
 }
 
 // falseFirst puts false before true.

@@ -53,8 +53,7 @@ func (n *Node) suspendIfUnhealthy() {
 	longestWrite := n.logs.LongestWrite()
 	diskHangs := longestWrite > n.diskTimeout()
 	stopped := n.fsm.stopped() != nil
-	n.checkForStuckTransfer()
-	transferStuck := !n.stuckTransferPauseEnd.IsZero()
+	transferStuck := n.checkForStuckTransfer()
 	n.mesh.Suspend(stopped || diskHangs || transferStuck)
 	if !stopped { // a stopped node does not rejoin, whatever its disk does
 		n.logDiskChange(diskHangs, longestWrite)

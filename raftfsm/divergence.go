@@ -43,22 +43,26 @@ func (srv *rpcServer) compareChecksums(from string, theirs []*checksumAtEntry) {
 		n.members.setInSync(from)
 		return
 	}
-	if len(differing) == 0 || n.cfg.testIgnoresDivergence {
-		return
+	if len(differing) > 0 && !n.cfg.testIgnoresDivergence {
+		srv.findOutWhoDiverged(from, differing)
 	}
-	// One inquiry at a time is enough: the node sends checksums again with its next lease renewal.
+}
+
+// findOutWhoDiverged lets the majority decide, in the background, whether a follower or this leader has the
+// wrong state. Their checksums differ after the given log entries.
+func (srv *rpcServer) findOutWhoDiverged(follower string, indexes []uint64) {
+	// One inquiry at a time is enough: the follower sends checksums again with its next lease renewal.
 	if alreadyComparing := srv.comparing.Swap(true); alreadyComparing {
 		return
 	}
 	srv.tasks.Go(func() {
 		defer srv.comparing.Store(false)
-		for _, index := range differing {
+		for _, index := range indexes {
 			if decided := srv.stopDivergedMembers(index); decided {
 				return
 			}
 		}
-		var noMajority *checksumAtEntry // so it stays unknown which of the two is right
-		n.members.setDiverged(n.log, from, noMajority)
+		srv.node.members.setDivergedFromLeader(srv.node.log, follower)
 	})
 }
 
@@ -79,7 +83,7 @@ func (srv *rpcServer) stopDivergedMembers(index uint64) (decided bool) {
 		case node == n.id:
 			n.stopIfDiverged(expected)
 		default:
-			n.members.setDiverged(n.log, node, expected) // it stops at its next lease renewal
+			n.members.setDivergedFromMajority(n.log, node, expected) // it stops at its next lease renewal
 		}
 	}
 	return true
@@ -120,24 +124,26 @@ func (srv *rpcServer) askChecksums(index uint64, members map[string]bool) map[st
 	return out
 }
 
-// majorityChecksum returns the right checksum, if a majority agrees on it. At least three members
-// must have answered, and more than half of these must have it. They must also be a majority of the
-// voters, so that the cluster works without the others.
-func majorityChecksum(sums map[string]uint64, members map[string]bool) (majority uint64, ok bool) {
-	byVoters, byAll, voters := map[uint64]int{}, map[uint64]int{}, 0
-	for node, isVoter := range members {
+// majorityChecksum returns the state checksum that most of the answering members have. These must also be
+// a majority of all voters, so that the cluster still works when the others are stopped.
+func majorityChecksum(sumByMember map[string]uint64, hasVoteByMember map[string]bool) (majority uint64, ok bool) {
+	if len(sumByMember) < 3 { // too few to outvote one
+		return 0, false
+	}
+	membersWith, votersWith, voters := map[uint64]int{}, map[uint64]int{}, 0
+	for node, isVoter := range hasVoteByMember {
 		if isVoter {
 			voters++
 		}
-		if sum, answered := sums[node]; answered {
-			byAll[sum]++
+		if sum, answered := sumByMember[node]; answered {
+			membersWith[sum]++
 			if isVoter {
-				byVoters[sum]++
+				votersWith[sum]++
 			}
 		}
 	}
-	for sum, n := range byAll {
-		if len(sums) >= 3 && 2*n > len(sums) && 2*byVoters[sum] > voters {
+	for sum := range membersWith {
+		if membersWith[sum] > len(sumByMember)/2 && votersWith[sum] > voters/2 {
 			return sum, true
 		}
 	}

@@ -161,14 +161,20 @@ func (n *Node) nextJoinStep(ctx context.Context) error {
 	if !member {
 		return cmp.Or(n.askToJoin(joinWithoutVote), errJoining)
 	}
-	// A barrier is an empty command. When it is applied here, so are all earlier entries.
-	if _, err := n.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
+	if err := n.catchUp(ctx); err != nil {
 		return err
 	}
 	if suffrage != raft.Voter && !n.cfg.Cluster.Worker {
-		return cmp.Or(n.askToJoin(joinWithVote), errJoining) // it has caught up
+		return cmp.Or(n.askToJoin(joinWithVote), errJoining)
 	}
 	return nil
+}
+
+// catchUp waits until this node has applied all that is committed by now. It commits a barrier, an empty
+// command: when that is applied here, so are all earlier entries.
+func (n *Node) catchUp(ctx context.Context) error {
+	_, err := n.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}})
+	return err
 }
 
 var errJoining = errors.New("on its way into the cluster")
@@ -232,6 +238,12 @@ func (n *Node) membership(node string) (raft.ServerSuffrage, bool) {
 	return 0, false
 }
 
+// isMember reports whether a node is in Raft's newest list of members, with or without a vote.
+func (n *Node) isMember(node string) bool {
+	_, member := n.membership(node)
+	return member
+}
+
 // Voters is another name for HasVoteByMember.
 func (n *Node) Voters() map[string]bool { return n.HasVoteByMember() }
 
@@ -248,21 +260,27 @@ func (n *Node) HasVoteByMember() map[string]bool {
 	return out
 }
 
-// addMember adds a node to the cluster at its own request: first without a vote, and with a second
-// call (vote) with one. The node catches up in between, so that commits do not wait for it.
-func (n *Node) addMember(node string, vote bool) error {
-	// An address in Raft also names the cluster's newest recovery from a lost majority (epoch).
-	epoch, _ := n.epoch.current()
-	id, addr := raft.ServerID(node), storage.Address(node, epoch)
-	switch _, member := n.membership(node); {
-	case member && vote:
-		return n.raft.AddVoter(id, addr, 0, n.cfg.EntryTimeout).Error()
-	case vote:
-		return fmt.Errorf("%q is not a member", node)
-	case member:
+// addMember adds a node to the cluster without a vote, so that commits do not wait while it catches up.
+func (n *Node) addMember(node string) error {
+	if n.isMember(node) {
 		return nil
 	}
-	return n.raft.AddNonvoter(id, addr, 0, n.cfg.EntryTimeout).Error()
+	return n.raft.AddNonvoter(raft.ServerID(node), n.raftAddress(node), 0, n.cfg.EntryTimeout).Error()
+}
+
+// giveVote makes a member a voter. The member asks for that when it has caught up with the log.
+func (n *Node) giveVote(node string) error {
+	if !n.isMember(node) {
+		return fmt.Errorf("%q is not a member", node)
+	}
+	return n.raft.AddVoter(raft.ServerID(node), n.raftAddress(node), 0, n.cfg.EntryTimeout).Error()
+}
+
+// raftAddress returns what Raft stores as a member's address: its name, and the cluster's newest recovery
+// from a lost majority (epoch). The mesh knows the network address.
+func (n *Node) raftAddress(node string) raft.ServerAddress {
+	epoch, _ := n.epoch.current()
+	return storage.Address(node, epoch)
 }
 
 // Remove removes a member from the cluster permanently. Its attempts are recovered when its lease
@@ -271,7 +289,7 @@ func (n *Node) addMember(node string, vote bool) error {
 func (n *Node) Remove(ctx context.Context, node string) error {
 	for wait := retryMin; ; wait = min(2*wait, retryMax) {
 		err := n.removeOnce(ctx, node)
-		if err == nil || !errors.Is(err, ErrNoLeader) {
+		if !errors.Is(err, ErrNoLeader) {
 			return err
 		}
 		select {

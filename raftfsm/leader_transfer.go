@@ -81,26 +81,26 @@ func (s *stuckTransfer) reset() {
 	s.firstRejection = time.Time{}
 }
 
-// stuckTransferTimeout returns how long a leadership transfer may make Raft reject every command. That
-// stalls the cluster as a hanging disk does, so the limit is the same.
-func (n *Node) stuckTransferTimeout() time.Duration { return n.diskTimeout() }
-
-// checkForStuckTransfer begins a pause from the network if a leadership transfer is stuck, and ends the
-// pause when its time is up. After a failed transfer, Raft can keep leading and yet reject every command.
-// The caller disconnects the node during the pause, so that the others elect a leader.
-//
-// Only one goroutine calls it, at intervals.
-func (n *Node) checkForStuckTransfer() {
-	if timeout := n.stuckTransferTimeout(); n.stuckTransfer.lasted() > timeout {
+// checkForStuckTransfer reports whether this node must stay off the network for now. After a failed
+// leadership transfer, Raft can keep leading and yet reject every command. The node then pauses, so
+// that the others elect a leader. Only one goroutine calls it, at intervals.
+func (n *Node) checkForStuckTransfer() (paused bool) {
+	timeout := n.diskTimeout() // it stalls the cluster as a hanging disk does
+	switch {
+	case n.stuckTransfer.lasted() > timeout:
 		n.stuckTransfer.reset()
 		n.stuckTransferPauseEnd = time.Now().Add(timeout)
 		n.log.Warn("chronos: Raft rejects every command after a leadership transfer; leaving the cluster until another node leads",
 			"duration", timeout)
+	case n.stuckTransferPauseEnd.IsZero(): // no pause has begun
+		return false
 	}
-	if paused := !n.stuckTransferPauseEnd.IsZero(); paused && !time.Now().Before(n.stuckTransferPauseEnd) {
-		n.stuckTransferPauseEnd = time.Time{}
-		n.log.Info("chronos: rejoined the cluster")
+	if time.Now().Before(n.stuckTransferPauseEnd) {
+		return true
 	}
+	n.stuckTransferPauseEnd = time.Time{}
+	n.log.Info("chronos: rejoined the cluster")
+	return false
 }
 
 // transferMax bounds a transfer, because a disk that hangs would hold it up indefinitely.
@@ -149,11 +149,9 @@ func (n *Node) askRaft(ask func() raft.Future) <-chan error {
 	return out
 }
 
-// setShutdownChannel ends the wait for Raft's answer when a channel is closed. It returns false if that
-// is not possible. When Raft shuts down, its main loop ends without answering queued questions,
-// and VerifyLeader and LeadershipTransfer would wait indefinitely. For other questions Raft
-// prevents that with the field deferError.ShutdownCh, but not for these (v1.8.0). So setShutdownChannel
-// sets the field, which only the waiting goroutine reads.
+// setShutdownChannel makes f.Error return when end is closed, and reports whether that worked. It sets a
+// field that Raft v1.8.0 leaves empty for VerifyLeader and LeadershipTransfer, whose futures therefore
+// hang after a shutdown. Only the goroutine that calls f.Error reads the field.
 func setShutdownChannel(f raft.Future, end chan struct{}) bool {
 	v := reflect.Indirect(reflect.ValueOf(f))
 	if v.Kind() != reflect.Struct {

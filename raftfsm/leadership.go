@@ -29,6 +29,7 @@ type leadership struct {
 	onBarrierResult func(error)
 	leads           atomic.Bool
 	leadsSince      atomic.Pointer[time.Time] // when it last began to lead
+	ledTerm         atomic.Uint64             // newest term in which Led found it leading
 
 	lastSeenLeader    atomic.Pointer[string]            // leader that this node last sent a lease renewal to, since it led itself
 	silentPredecessor atomic.Pointer[silentPredecessor] // leader that fell silent before the newest election; nil if none is known
@@ -82,7 +83,7 @@ type electionState struct {
 	barrierResult           chan error // nil while no barrier is under way
 	barrierFromEarlierTerm  bool
 	retryBarrier            <-chan time.Time
-	tooSlow                 <-chan time.Time
+	catchUpTimeout          <-chan time.Time
 }
 
 // watchRaft decides when this node leads. Being elected is not enough: the state must have all that
@@ -93,8 +94,14 @@ func (l *leadership) watchRaft() {
 	for {
 		select {
 		case elected := <-l.notify:
-			l.handleElection(e, elected)
-		case <-e.tooSlow:
+			e.elected = elected
+			if elected {
+				l.handleElection(e)
+			} else {
+				e.catchUpTimeout = nil
+				l.setLeads(false)
+			}
+		case <-e.catchUpTimeout:
 			if e.elected && !l.leads.Load() && l.transferIfBehind != nil {
 				l.done.Go(l.transferIfBehind)
 			}
@@ -111,23 +118,18 @@ func (l *leadership) watchRaft() {
 	}
 }
 
-// handleElection reacts when Raft has elected or deposed this node. An elected node first commits a
-// barrier, an empty entry that brings its state up to date, and leads only after that.
-func (l *leadership) handleElection(e *electionState, elected bool) {
-	e.elected = elected
-	e.barrierFromEarlierTerm = true // if one is still under way
-	if !elected {
-		e.tooSlow = nil
-		l.setLeads(false)
-		return
-	}
+// handleElection reacts when Raft has elected this node. The node first commits a barrier, an empty entry
+// that brings its state up to date, and leads only after that.
+func (l *leadership) handleElection(e *electionState) {
 	previousLeader := l.lastSeenLeader.Swap(nil)
 	l.suspectDeadIfSilent(previousLeader)
 	e.clusterMayHaveRestarted = previousLeader == nil && !l.hasLed()
-	e.tooSlow = time.After(l.readyWithin)
-	if barrierUnderWay := e.barrierResult != nil; !barrierUnderWay { // else its result starts the next one
-		l.startBarrier(e)
+	e.catchUpTimeout = time.After(l.readyWithin)
+	if barrierUnderWay := e.barrierResult != nil; barrierUnderWay {
+		e.barrierFromEarlierTerm = true // handleBarrierResult starts a new one when it has ended
+		return
 	}
+	l.startBarrier(e)
 }
 
 // startBarrier begins to commit a barrier, an empty entry that brings the state of this newly elected
@@ -173,7 +175,7 @@ func (l *leadership) setLeads(leads bool) {
 	}
 	l.log.Debug("chronos: leadership changed", "leader", leads)
 	select {
-	case <-l.changes:
+	case <-l.changes: // drops a change that was not read
 	default:
 	}
 	l.changes <- leads
@@ -188,19 +190,16 @@ func (l *leadership) close() { close(l.closing) }
 // wait waits until the goroutines have ended. The caller limits how long.
 func (l *leadership) wait() { l.done.Wait() }
 
-// Led reports whether this process is or was the leader of a term. All nodes apply each entry, but only
-// one has led its term. So Led picks the one node that logs an entry's events for operators. Call it
-// while entries of that term are applied: it remembers only the last term in which a call found it
-// leading.
+// Led reports whether this node leads in a term, or did so the last time that Led found it leading. All
+// nodes apply each entry, and ask this meanwhile, so that only one of them logs the entry's events.
 func (n *Node) Led(term uint64) bool {
-	if n.members.ledTerm.Load() == term {
+	if n.leadership.ledTerm.Load() == term {
 		return true
 	}
-	// Raft enters a new term as a follower or a candidate. So a node that leads between two reads
-	// of the same term leads that term.
+	// The term is read twice, so that an election between the reads cannot go unnoticed.
 	leads := n.raft.CurrentTerm() == term && n.raft.State() == raft.Leader && n.raft.CurrentTerm() == term
 	if leads {
-		n.members.ledTerm.Store(term)
+		n.leadership.ledTerm.Store(term)
 	}
 	return leads
 }

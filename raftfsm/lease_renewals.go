@@ -29,14 +29,18 @@ type renewals struct {
 	arrived map[string]arrival
 }
 
+func newRenewals() *renewals {
+	return &renewals{
+		renewed: map[string]map[uint64]time.Time{}, arrived: map[string]arrival{},
+		calls: map[string]time.Time{}, hangUps: map[string]time.Time{},
+	}
+}
+
 // noteHangUp notes that a connection from a node has ended. The leader takes that as a hint that the node
 // may have died (HungUp).
 func (r *renewals) noteHangUp(node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.hangUps == nil {
-		r.hangUps = map[string]time.Time{}
-	}
 	r.hangUps[node] = time.Now()
 }
 
@@ -52,9 +56,6 @@ func (r *renewals) lastHangUp(node string) time.Time {
 func (r *renewals) noteCall(node string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.calls == nil {
-		r.calls = map[string]time.Time{}
-	}
 	r.calls[node] = time.Now()
 }
 
@@ -80,14 +81,12 @@ const incarnationsKept = 8
 func (r *renewals) renew(node string, incarnation uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.renewed == nil {
-		r.renewed = map[string]map[uint64]time.Time{}
+	if r.renewed[node] == nil {
+		r.renewed[node] = map[uint64]time.Time{}
 	}
 	byIncarnation := r.renewed[node]
-	oneTooMany := len(byIncarnation) >= incarnationsKept && byIncarnation[incarnation].IsZero()
-	if byIncarnation == nil || oneTooMany {
-		byIncarnation = map[uint64]time.Time{} // if there are too many, it forgets the earlier ones
-		r.renewed[node] = byIncarnation
+	if _, known := byIncarnation[incarnation]; !known && len(byIncarnation) >= incarnationsKept {
+		clear(byIncarnation) // so that a node that keeps restarting cannot fill the memory
 	}
 	byIncarnation[incarnation] = time.Now()
 }
@@ -107,9 +106,6 @@ func (r *renewals) forgetNode(node string) {
 func (r *renewals) noteArrival(node string, incarnation uint64) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if r.arrived == nil {
-		r.arrived = map[string]arrival{}
-	}
 	r.arrived[node] = arrival{incarnation, time.Now()}
 }
 
@@ -124,8 +120,8 @@ func (r *renewals) lastArrival(node string, incarnation uint64) time.Time {
 	return time.Time{}
 }
 
-// last returns when an incarnation last renewed its lease, zero if never.
-func (r *renewals) last(node string, incarnation uint64) time.Time {
+// lastAccepted returns when an incarnation last renewed its lease, zero if never.
+func (r *renewals) lastAccepted(node string, incarnation uint64) time.Time {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	return r.renewed[node][incarnation]
@@ -136,16 +132,13 @@ func (r *renewals) lastRenewalOfNode(node string) (at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	for _, t := range r.renewed[node] {
-		if t.After(at) {
-			at = t
-		}
+		at = later(at, t)
 	}
 	return at
 }
 
 // Beat renews the lease of this node's incarnation, which is its current start. It returns nil only
-// if a leader has answered that still leads a majority. A follower also sends checksums of its state,
-// and receives the status of all members.
+// if a leader, which may be this node, has answered and still leads a majority.
 func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	if err := n.Err(); err != nil {
 		return err
@@ -162,8 +155,13 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 	if leader == "" || string(leader) == n.id || n.controlClient == nil {
 		return ErrNoLeader
 	}
-	leaderName := string(leader)
-	n.leadership.lastSeenLeader.Store(&leaderName) // if this node is elected, it knows which leader may be dead
+	return n.renewLeaseAt(ctx, string(leader), incarnation)
+}
+
+// renewLeaseAt sends a follower's lease renewal to the leader. The request also has checksums of this node's
+// state, which reveal divergence. The answer has the status of all members.
+func (n *Node) renewLeaseAt(ctx context.Context, leader string, incarnation uint64) error {
+	n.leadership.lastSeenLeader.Store(&leader) // if this node is elected, it knows which leader may be dead
 	body := binary.BigEndian.AppendUint64(nil, incarnation)
 	if n.Level() >= Level2 { // an older leader may refuse a request with checksums
 		var err error
@@ -171,14 +169,15 @@ func (n *Node) Beat(ctx context.Context, incarnation uint64) error {
 			return err
 		}
 	}
-	f, _, err := n.controlClient.ask(ctx, string(leader), askRenewLease, body)
-	if err == nil && f.code != replyDone {
-		err = fmt.Errorf("%w: %q leads no more", ErrNoLeader, leader)
+	reply, _, err := n.controlClient.ask(ctx, leader, askRenewLease, body)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		n.readReport(f.body)
+	if reply.code != replyDone {
+		return fmt.Errorf("%w: %q leads no more", ErrNoLeader, leader)
 	}
-	return err
+	n.readReport(reply.body)
+	return nil
 }
 
 // LeaseStart returns when a node's incarnation last renewed its lease at this leader, and the
@@ -190,26 +189,29 @@ func (n *Node) LeaseStart(node string, incarnation uint64) (at time.Time, term u
 	if !n.IsLeader() || since == nil {
 		return time.Time{}, 0, ErrNoLeader
 	}
-	at = *since
 	if node == n.id {
 		return time.Now(), term, nil
 	}
-	if heard := n.renewals.last(node, incarnation); heard.After(at) {
-		at = heard
-	}
-	return at, term, nil
+	return later(*since, n.renewals.lastAccepted(node, incarnation)), term, nil
 }
 
-// SilentSince returns since when a node's incarnation (one start of it) has been silent, and this leader's
-// term. That is when its newest lease renewal arrived, even one that is still being checked, but not before
-// this node began to lead. It does not show whether the lease is valid: use LeaseStart for that.
+// SilentSince returns since when this leader has heard nothing from a node's incarnation (one start of it),
+// and the leader's term. Unlike LeaseStart, it counts a lease renewal that has arrived but is not accepted
+// yet, so it does not show whether the lease is valid.
 func (n *Node) SilentSince(node string, incarnation uint64) (at time.Time, term uint64, err error) {
-	lastAccepted, term, err := n.LeaseStart(node, incarnation)
-	lastArrived := n.LastHeard(node, incarnation)
-	if err == nil && lastArrived.After(lastAccepted) {
-		return lastArrived, term, nil
+	leaseStart, term, err := n.LeaseStart(node, incarnation)
+	if err != nil {
+		return time.Time{}, 0, err
 	}
-	return lastAccepted, term, err
+	return later(leaseStart, n.LastHeard(node, incarnation)), term, nil
+}
+
+// later returns the later of two times.
+func later(a, b time.Time) time.Time {
+	if b.After(a) {
+		return b
+	}
+	return a
 }
 
 // LastHeard returns the time of the last sign of life from an incarnation (one start) of a node: its newest
@@ -219,11 +221,7 @@ func (n *Node) LastHeard(node string, incarnation uint64) time.Time {
 	if node == n.id {
 		return time.Now()
 	}
-	at := n.renewals.last(node, incarnation)
-	if arrived := n.renewals.lastArrival(node, incarnation); arrived.After(at) {
-		at = arrived
-	}
-	return at
+	return later(n.renewals.lastAccepted(node, incarnation), n.renewals.lastArrival(node, incarnation))
 }
 
 // Deposed reports whether node is the previous leader, which this one has replaced because it fell

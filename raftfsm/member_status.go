@@ -5,7 +5,6 @@ import (
 	"maps"
 	"slices"
 	"sync"
-	"sync/atomic"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -14,8 +13,6 @@ import (
 // memberStatus holds what a node knows about the members besides the state. The leader learns it
 // from lease renewals, and the others from the leader's answers.
 type memberStatus struct {
-	ledTerm atomic.Uint64 // newest term in which this process was seen to lead, see Led
-
 	mu         sync.Mutex
 	nodes      map[string]*nodeStatus
 	report     *Report   // a leader's newest answer
@@ -72,21 +69,28 @@ func (m *memberStatus) setInSync(node string) {
 	s.diverged, s.majority = false, nil
 }
 
-// setDiverged notes that the state of a node differs from the leader's. majority is the checksum
-// that most members have, nil if there is none. Each of the two cases is logged once.
-func (m *memberStatus) setDiverged(log *slog.Logger, node string, majority *checksumAtEntry) {
+// setDivergedFromMajority notes that the state of a node has another checksum than that of most members,
+// and logs it once. The node gets their checksum at its next lease renewal, and stops.
+func (m *memberStatus) setDivergedFromMajority(log *slog.Logger, node string, majority *checksumAtEntry) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	s := m.nodeLocked(node)
-	majorityJustFound := s.majority == nil && majority != nil
-	isNew := !s.diverged || majorityJustFound
-	s.diverged, s.majority = true, majority
-	switch {
-	case isNew && majority != nil:
+	if s.majority == nil {
 		log.Error("chronos: node has diverged from the majority; stopping it", "node", node, "index", majority.Index)
-	case isNew:
+	}
+	s.diverged, s.majority = true, majority
+}
+
+// setDivergedFromLeader notes that the states of a node and this leader differ, and logs it once. Both
+// keep running, because it is not known which one is wrong.
+func (m *memberStatus) setDivergedFromLeader(log *slog.Logger, node string) {
+	m.mu.Lock()
+	defer m.mu.Unlock()
+	s := m.nodeLocked(node)
+	if !s.diverged {
 		log.Error("chronos: node and leader have diverged, and no majority shows which one is right", "node", node)
 	}
+	s.diverged, s.majority = true, nil
 }
 
 // majorityChecksumIfDiverged returns the checksum of the state that a majority has, if the node was
@@ -156,7 +160,7 @@ func (n *Node) readReport(body []byte) {
 		return
 	}
 	n.members.setReport(r)
-	if majorityChecksum := majorityChecksumIn(r); majorityChecksum != nil { // sent only if this node's checksum differs
+	if majorityChecksum := r.Odd; majorityChecksum != nil { // sent only if this node is the odd one out
 		n.stopIfDiverged(majorityChecksum)
 	}
 	// After an upgrade, the leader waits before it raises the feature level, so that a rollback stays
@@ -165,10 +169,6 @@ func (n *Node) readReport(body []byte) {
 		n.upgradeTimer.copyFromLeader(r.Level, time.Duration(r.LevelSupportedFor))
 	}
 }
-
-// majorityChecksumIn returns the state checksum of the majority from a leader's report. It is nil unless
-// the receiver is the odd one out, whose checksum differs.
-func majorityChecksumIn(r *Report) *checksumAtEntry { return r.Odd }
 
 // reportFor returns the leader's report about all members, to be sent to node. If that node is the odd one
 // out, whose state has diverged, the report also has the majority's checksum, which makes the node stop.

@@ -43,7 +43,7 @@ type Node struct {
 	server        *rpcServer
 	epoch         clusterEpoch // counts recoveries from a lost majority
 	joining       bool         // its log is empty, so it has to join
-	renewals      renewals
+	renewals      *renewals
 	refusals      refusalStreaks
 	members       memberStatus
 
@@ -65,7 +65,7 @@ type Node struct {
 
 	closeMu     sync.Mutex
 	raftClosed  bool  // closeRaft was called
-	stateClosed bool  // the state is closed
+	stateClosed bool  // the state is closed, or has failed to close for good
 	closeErr    error // returned by every later Close
 }
 
@@ -74,7 +74,7 @@ type Node struct {
 // returns a DamageError otherwise.
 func OpenNode(cfg Config) (*Node, error) {
 	cfg = cfg.withDefaults()
-	n := &Node{cfg: cfg, log: cfg.Logger, closing: make(chan struct{})}
+	n := &Node{cfg: cfg, log: cfg.Logger, renewals: newRenewals(), closing: make(chan struct{})}
 	n.leadership = newLeadership(n.log)
 	if cfg.Cluster != nil {
 		if err := n.openMesh(); err != nil {
@@ -172,7 +172,7 @@ func (n *Node) startServingPeers() {
 // startProposer starts the proposer, which packs this node's commands into log entries and commits
 // them.
 func (n *Node) startProposer() {
-	n.proposer = newProposer(&proposer{
+	p := &proposer{
 		apply:          n.raft.Apply,
 		onRaftAnswer:   n.stuckTransfer.noteRaftAnswer,
 		checkFreeSpace: n.checkSpace,
@@ -180,8 +180,11 @@ func (n *Node) startProposer() {
 		fsm:            n.fsm,
 		timeout:        n.cfg.EntryTimeout,
 		leaderTimeout:  n.cfg.LeaderTimeout,
-		forward:        n.forwarder(),
-	})
+	}
+	if n.cfg.Cluster != nil {
+		p.forward = n.forwardToLeader
+	}
+	n.proposer = newProposer(p)
 }
 
 // watchElections begins to follow Raft's elections. In a cluster, an elected node has a limited
@@ -246,35 +249,29 @@ func (n *Node) awaitReady() error {
 	return n.awaitLeader()
 }
 
-// forwarder returns the function with which the proposer lets the leader commit commands, if that is
-// another node. It returns nil if there are no other nodes. The function waits until this node has
-// applied the commands, too, so that callers can read their own writes.
-func (n *Node) forwarder() func(context.Context, []byte) ([]*Result, uint64, error) {
-	if n.cfg.Cluster == nil {
-		return nil
+// forwardToLeader lets the leader, which is another node, commit encoded commands. It waits until this node
+// has applied them, too, so that callers can read their own writes.
+func (n *Node) forwardToLeader(ctx context.Context, body []byte) (results []*Result, index uint64, err error) {
+	_, leader := n.raft.LeaderWithID()
+	if leader == "" || string(leader) == n.id {
+		return nil, 0, raft.ErrNotLeader
 	}
-	return func(ctx context.Context, body []byte) ([]*Result, uint64, error) {
-		_, leader := n.raft.LeaderWithID()
-		if leader == "" || string(leader) == n.id {
-			return nil, 0, raft.ErrNotLeader
-		}
-		asking, cancel := n.whileLeading(ctx, leader)
-		defer cancel()
-		results, index, err := n.commandClient.commit(asking, string(leader), body)
-		if err != nil {
-			return nil, 0, err
-		}
-		return results, index, n.fsm.applied.wait(ctx, index)
+	asking, cancel := n.untilLeaderChanges(ctx, leader)
+	defer cancel()
+	results, index, err = n.commandClient.commit(asking, string(leader), body)
+	if err != nil {
+		return nil, 0, err
 	}
+	return results, index, n.fsm.applied.wait(ctx, index)
 }
 
 // leaderCheck is how often a node that waits for its leader checks that it still leads.
 const leaderCheck = 20 * time.Millisecond
 
-// whileLeading returns a context that ends when this node stops seeing the given server as the leader.
+// untilLeaderChanges returns a context that ends when this node stops seeing the given server as the leader.
 // A leader that is suspended or cut off keeps its connections open and never answers. Waiting for
 // it would block the proposer, also for the next leader.
-func (n *Node) whileLeading(ctx context.Context, leader raft.ServerID) (context.Context, context.CancelFunc) {
+func (n *Node) untilLeaderChanges(ctx context.Context, leader raft.ServerID) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancelCause(ctx)
 	n.tasks.Go(func() {
 		tick := time.NewTicker(leaderCheck)
@@ -298,7 +295,7 @@ func (n *Node) whileLeading(ctx context.Context, leader raft.ServerID) (context.
 // log. It ends with an error if the state makes no progress for StartTimeout.
 func (n *Node) awaitLeader() error {
 	n.electSelf()
-	applied, lastProgress := n.st.Index(), time.Now()
+	stall := stallTimer{applied: n.st.Index(), since: time.Now()}
 	tick := time.NewTicker(100 * time.Millisecond)
 	defer tick.Stop()
 	for {
@@ -309,14 +306,25 @@ func (n *Node) awaitLeader() error {
 			return stoppedBy(n.fsm.stopped())
 		case <-tick.C:
 		}
-		if at := n.st.Index(); at != applied {
-			applied, lastProgress = at, time.Now()
-		}
-		if time.Since(lastProgress) > n.cfg.StartTimeout {
+		if stall.observe(n.st.Index()) > n.cfg.StartTimeout {
 			return fmt.Errorf("%w after %v: Raft is %s at entry %d, the state at %d",
-				ErrNoLeader, n.cfg.StartTimeout, n.raft.State(), n.raft.LastIndex(), applied)
+				ErrNoLeader, n.cfg.StartTimeout, n.raft.State(), n.raft.LastIndex(), stall.applied)
 		}
 	}
+}
+
+// stallTimer measures for how long a starting node has applied no log entry.
+type stallTimer struct {
+	applied uint64
+	since   time.Time
+}
+
+// observe notes the index of the last applied entry, and returns for how long it has not changed.
+func (t *stallTimer) observe(applied uint64) time.Duration {
+	if applied != t.applied {
+		t.applied, t.since = applied, time.Now()
+	}
+	return time.Since(t.since)
 }
 
 // stateDamaged stops the node, and makes the next start rebuild the state. The store calls it when it

@@ -49,31 +49,35 @@ func (s *raftLogSink) isNew(msg string) bool {
 	return true
 }
 
-// Accept passes a message of Raft on to the node's log. Raft repeats many messages, and some are
-// about a full disk, which the log has already: these are logged at Debug.
+// Accept passes a message of Raft on to the node's log, unless it is one of Raft's debug messages.
 func (s *raftLogSink) Accept(name string, level hclog.Level, msg string, args ...any) {
-	to := slog.LevelDebug
-	switch {
-	case level < hclog.Info:
+	if level < hclog.Info {
 		return
-	case msg == "found temporary snapshot": // one that is being written or removed
-	case level == hclog.Warn:
-		to = slog.LevelWarn
-	case level == hclog.Error:
-		to = slog.LevelError
 	}
-	if to > slog.LevelDebug && (aboutFullDisk(args) || !s.isNew(msg)) {
-		to = slog.LevelDebug
-	}
+	to := s.levelFor(level, msg, args)
 	if !s.log.Enabled(context.Background(), to) {
 		return
 	}
 	for i, a := range args {
-		if f, ok := a.(hclog.Format); ok && len(f) > 0 {
+		if f, ok := a.(hclog.Format); ok && len(f) > 0 { // a format string and its arguments
 			args[i] = fmt.Sprintf(fmt.Sprint(f[0]), f[1:]...)
 		}
 	}
 	s.log.Log(context.Background(), to, "chronos: "+name+": "+msg, args...)
+}
+
+// levelFor returns the level at which a message of Raft is logged. Warnings and errors keep theirs, unless
+// they are harmless or were logged already. All else gets Debug.
+func (s *raftLogSink) levelFor(level hclog.Level, msg string, args []any) slog.Level {
+	isProblem := level == hclog.Warn || level == hclog.Error
+	harmless := msg == "found temporary snapshot" // one that is being written or removed
+	switch {
+	case !isProblem, harmless, aboutFullDisk(args), !s.isNew(msg):
+		return slog.LevelDebug
+	case level == hclog.Warn:
+		return slog.LevelWarn
+	}
+	return slog.LevelError
 }
 
 // aboutFullDisk reports whether the arguments of a Raft log message contain an error about a full disk.

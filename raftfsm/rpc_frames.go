@@ -133,10 +133,8 @@ func decodeResults(b []byte) (results []*Result, index uint64, err error) {
 // this size.
 const maxForwardedWeight = 2 * command.MaxWeight
 
-// decodeCommands reads and checks the commands that another node wants this leader to commit. level is
-// the highest feature level that this node knows. It refuses a command that raises the cluster above
-// that: once in the log, it would stop this node at every start.
-func decodeCommands(body []byte, level uint32) (*request, error) {
+// decodeCommands reads and checks the commands that another node wants this leader to commit.
+func decodeCommands(body []byte, supportedLevel uint32) (*request, error) {
 	batch := &command.Batch{}
 	if err := proto.Unmarshal(body, batch); err != nil {
 		return nil, fmt.Errorf("%w: %v", errFrame, err)
@@ -146,17 +144,22 @@ func decodeCommands(body []byte, level uint32) (*request, error) {
 	}
 	r := &request{body: body, commandCount: len(batch.Commands), done: make(chan answer, 1)}
 	for _, c := range batch.Commands {
-		if err := command.CheckLevel(c.GetRaise().GetLevel(), level); err != nil {
+		// Once in the log, a Raise to an unsupported feature level would stop this node at every start.
+		if err := command.CheckLevel(c.GetRaise().GetLevel(), supportedLevel); err != nil {
 			return nil, err
 		}
 		r.weight += command.Weight(c, proto.Size(c)) // how many records it may write
 	}
-	// The limit is above MaxWeight, because the sender's release may count fewer records for the same
-	// commands.
-	needsSplitting := r.weight > maxForwardedWeight && r.commandCount > 1
-	if r.commandCount == 0 || len(body) > command.MaxBytes || needsSplitting {
+	if r.commandCount == 0 || r.exceedsForwardedLimits() {
 		return nil, fmt.Errorf("%w: %d commands of %d bytes", ErrTooLarge, r.commandCount, len(body))
 	}
 	r.weight = min(r.weight, command.MaxWeight) // at MaxWeight it gets an entry of its own
 	return r, nil
+}
+
+// exceedsForwardedLimits reports whether a request of another node has too many bytes for one log entry, or
+// may write too many records (weight). That limit is above the sender's, whose release may count fewer.
+func (r *request) exceedsForwardedLimits() bool {
+	canBeSplit := r.commandCount > 1
+	return len(r.body) > command.MaxBytes || (canBeSplit && r.weight > maxForwardedWeight)
 }

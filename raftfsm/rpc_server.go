@@ -123,10 +123,7 @@ func (srv *rpcServer) leads() bool { return srv.isOpen() && srv.node.IsLeader() 
 
 // noteContact counts a question of a member as a sign of life.
 func (srv *rpcServer) noteContact(from string) {
-	if !srv.leads() {
-		return
-	}
-	if _, member := srv.node.membership(from); member {
+	if srv.leads() && srv.node.isMember(from) {
 		srv.node.renewals.noteCall(from)
 	}
 }
@@ -143,12 +140,12 @@ func (srv *rpcServer) stageFor(ctx context.Context, from string) stage {
 	ctx, cancel := context.WithTimeout(ctx, time.Second)
 	defer cancel()
 	// Raft's list of members may be outdated, or contain an uncommitted change. So read it before and
-	// after committing a barrier, an empty command, and trust it only if both agree.
-	_, wasMember := srv.node.membership(from)
-	if _, err := srv.node.Propose(ctx, []*Command{{Body: &Command_Barrier{Barrier: &Barrier{}}}}); err != nil {
+	// after catching up with the leader, and trust it only if both agree.
+	wasMember := srv.node.isMember(from)
+	if err := srv.node.catchUp(ctx); err != nil {
 		return stageUnknown // its configuration may be outdated
 	}
-	_, isMember := srv.node.membership(from)
+	isMember := srv.node.isMember(from)
 	switch {
 	case wasMember && isMember:
 		return stageMember
@@ -166,8 +163,11 @@ func (srv *rpcServer) changeMembers(from string, f frame) (code byte, answer []b
 	var err error
 	switch f.code {
 	case askJoin:
-		wantsVote := len(f.body) == 1 && f.body[0] == joinWithVote
-		err = srv.node.addMember(from, wantsVote)
+		if len(f.body) == 1 && f.body[0] == joinWithVote {
+			err = srv.node.giveVote(from)
+		} else {
+			err = srv.node.addMember(from)
+		}
 	case askLeave: // the node has lost its disk, and wants to join again
 		if srv.node.mayHoldLease(from) {
 			return replyRefused, []byte(fmt.Sprintf("a process that is node %q is alive: give this one another name", from))
@@ -190,10 +190,7 @@ func (srv *rpcServer) renewLease(from string, body []byte) (code byte, answer []
 	if len(body) < incarnationBytes || proto.Unmarshal(body[incarnationBytes:], renewal) != nil {
 		return replyRefused, nil
 	}
-	if !srv.leads() {
-		return replyTryAgain, nil
-	}
-	if _, member := srv.node.membership(from); !member {
+	if !srv.leads() || !srv.node.isMember(from) {
 		return replyTryAgain, nil
 	}
 	incarnation := binary.BigEndian.Uint64(body)
