@@ -169,3 +169,11 @@ func (a *Agent) Observe(eff *raftfsm.Effects) {
 	}
 	a.applyEffects(eff)
 }
+
+// signal wakes the goroutine that receives from ch, without waiting. One pending signal is enough.
+func signal(ch chan<- struct{}) {
+	select {
+	case ch <- struct{}{}:
+	default:
+	}
+}

@@ -146,18 +146,15 @@ func (a *Agent) requeue(at *dispatch.Attempt) {
 	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: &raftfsm.HandBack{Job: job, Execution: exec, Token: at.Token}}})
 }
 
-// answerRecall answers the question whether an attempt can be withdrawn, because its job was
-// edited. If the attempt has not started, it is returned and does not start. If it is running, it
-// continues. If it has ended, its result is the answer.
+// answerRecall answers the request to give an attempt back, because its job was edited. An attempt that
+// has not started is withdrawn. For a running one, the answer is that this node keeps it.
 func (a *Agent) answerRecall(h raftfsm.Holding) {
 	id := store.JoinID(h.Job, h.Exec)
-	back := &raftfsm.HandBack{Job: h.Job, Execution: h.Exec, Token: h.Token}
-	switch {
-	case a.dispatcher.Recall(id, h.Token): // withdrawn before it started
-	case !a.dispatcher.Started(id, h.Token):
-		return // it has ended, and its result is on its way
-	default:
-		back.Started, back.Kept = true, true // this node keeps running it
+	withdrawn := a.dispatcher.Recall(id, h.Token)
+	running := !withdrawn && a.dispatcher.Started(id, h.Token)
+	if !withdrawn && !running {
+		return // it has ended, and its result is the answer
 	}
-	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
+	answer := &raftfsm.HandBack{Job: h.Job, Execution: h.Exec, Token: h.Token, Started: running, Kept: running}
+	a.results.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: answer}})
 }

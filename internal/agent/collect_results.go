@@ -80,11 +80,8 @@ func holdsUpOthers(view *store.Reader, job string) (bool, error) {
 	return rec.GetDefinition().GetConcurrencyKey() != "" || len(st.GetBuffer()) > 0 || st.GetQueued() > 0, errors.Join(jobErr, err)
 }
 
-// clockRuns reports whether the clock advances by itself, unlike the fake clock of testing/synctest.
-// Only then does the agent hold results back for a few milliseconds, to commit more of them together.
-// Tests with a fake clock expect their results without advancing it.
-//
-// A very coarse real clock may yield false, too. That is harmless: results are committed without the delay.
+// clockRuns reports whether the clock advances by itself, unlike the fake clock of testing/synctest. A very
+// coarse clock may yield false, too, which only means that results are committed in smaller batches.
 func clockRuns() bool {
 	began := time.Now()
 	for range 1_000 {

@@ -61,25 +61,37 @@ func (a *Agent) isVoteNeeded(filter peerFilter) bool {
 	if !hasVote[a.cfg.Name] {
 		return false
 	}
-	voters := 0
-	for _, isVoter := range hasVote {
-		if isVoter {
-			voters++
+	peers := a.livePeers()
+	for node, sess := range peers {
+		if filter(sess) && a.node.Load(node, sess.Incarnation) > 0 {
+			return !majorityKeepsRunning(hasVote, peers)
 		}
 	}
-	stayingVoters, peerHasAttempts := 0, false
+	return false
+}
+
+// livePeers returns the sessions of the other nodes that renew their leases.
+func (a *Agent) livePeers() map[string]*store.Session {
+	peers := map[string]*store.Session{}
 	for node, sess := range a.Sessions() {
-		missesRenewals := sess.Held
-		if node == a.cfg.Name || sess.Expired || missesRenewals {
+		if missesRenewals := sess.Held || sess.Expired; node != a.cfg.Name && !missesRenewals {
+			peers[node] = sess
+		}
+	}
+	return peers
+}
+
+// majorityKeepsRunning reports whether more than half of the voters are alive and not stopping.
+func majorityKeepsRunning(hasVoteByMember map[string]bool, alive map[string]*store.Session) bool {
+	voters, running := 0, 0
+	for node, hasVote := range hasVoteByMember {
+		if !hasVote {
 			continue
 		}
-		if hasVote[node] && sess.Capacity > 0 { // a stopping node has capacity 0
-			stayingVoters++
-		}
-		if filter(sess) {
-			peerHasAttempts = peerHasAttempts || a.node.Load(node, sess.Incarnation) > 0
+		voters++
+		if alive[node].GetCapacity() > 0 { // 0 for a node that is stopping, or not alive
+			running++
 		}
 	}
-	majorityStays := stayingVoters > voters/2
-	return peerHasAttempts && !majorityStays
+	return running > voters/2
 }

@@ -40,14 +40,14 @@ const (
 
 func newLease(a *Agent) *lease {
 	l := &lease{a: a, wake: make(chan struct{}, 1), opened: make(chan struct{}, 1), labelsDue: make(chan struct{}, 1)}
-	l.noteContact(time.Now())
+	l.countFrom(time.Now())
 	return l
 }
 
 // start begins to renew the lease and to watch for its expiry. Call it when the node has joined: a
 // leader has just answered then, so the lease counts from now.
 func (l *lease) start() {
-	l.noteContact(time.Now())
+	l.countFrom(time.Now())
 	l.a.done.Go(l.watchExpiry)
 	l.a.done.Go(l.renew)
 	if len(l.a.cfg.Labels) > 0 {
@@ -55,10 +55,13 @@ func (l *lease) start() {
 	}
 }
 
-// noteContact notes when the newest answered renewal was made. From then on, the lease counts.
-func (l *lease) noteContact(at time.Time) { l.lastRenewal.Store(&at) }
+// countFrom lets the lease count from a time: when the newest answered renewal was sent.
+func (l *lease) countFrom(at time.Time) { l.lastRenewal.Store(&at) }
 
 func (l *lease) length() time.Duration { return l.a.cfg.Cluster.Lease }
+
+// renewalInterval returns the time between two renewals: 0.5 s with a lease of 5 s.
+func (l *lease) renewalInterval() time.Duration { return l.length() / leader.RenewalsPerLease }
 
 // holderLimit returns how long after an answered renewal the node may run its attempts. That is less
 // than the lease, so that it cancels them before the leader gives them to others.
@@ -84,7 +87,7 @@ func (a *Agent) Alive() bool {
 // renewals. With a full or slow disk it may not know that a job was edited or an attempt withdrawn,
 // so its due attempts wait.
 func (a *Agent) Behind() bool {
-	return a.node.Behind(a.lease.length() / leader.RenewalsPerLease)
+	return a.node.Behind(a.lease.renewalInterval())
 }
 
 // Removed reports whether this node knows that it is not a member of its cluster any more.
@@ -95,38 +98,33 @@ func (a *Agent) Removed() bool {
 }
 
 // mayStart reports whether an attempt may start. The dispatcher asks before each one, because the
-// process may have stood still since the attempt was assigned. There are three reasons against it:
-//
-//   - The node has lost its lease since. The attempt is recovered by others.
-//   - The lease is lost, which nobody has noticed yet. The node then cancels all that it runs.
-//   - The job was edited. The attempt is requeued.
+// process may have stood still since the attempt was assigned.
 func (l *lease) mayStart(at *dispatch.Attempt) bool {
 	if at.Session != l.a.Incarnation() {
-		return false // assigned under a lease that was lost
+		return false // assigned under a lease that was lost, so the cluster recovers it
 	}
 	if !l.a.Alive() {
-		l.requestFence()
+		l.requestFence() // the lease has run out: cancel all that this node runs
 		return false
 	}
-	if l.isOutdated(at) {
+	if l.isOutdated(at) { // its job was edited
 		l.a.requeue(at)
 		return false
 	}
 	return true
 }
 
-// isOutdated reports whether an attempt is about to start late, with a definition that an edit has replaced.
-// Nodes receive attempts ahead of time, and an edit normally asks them to give these back. A node that stood
-// still may have missed that request. So the job's version is checked if the attempt is late by at least the
-// time between two lease renewals.
+// isOutdated reports whether an attempt is late, and its job was edited since it was assigned. An edit
+// normally withdraws such an attempt, but a node that stood still may have missed that.
 func (l *lease) isOutdated(at *dispatch.Attempt) bool {
-	if onTime := time.Since(at.StartAt) < l.length()/leader.RenewalsPerLease; onTime {
+	if onTime := time.Since(at.StartAt) < l.renewalInterval(); onTime {
 		return false
 	}
 	outdated := false
 	err := l.a.node.Store().View(func(r *store.Reader) error {
 		job, err := r.Job(at.Job)
-		outdated = job != nil && !job.Deleted && job.Generation == at.Generation && job.Version != at.Version
+		sameJob := job != nil && !job.Deleted && job.Generation == at.Generation // not a new one with its name
+		outdated = sameJob && job.Version != at.Version
 		return err
 	})
 	return err == nil && outdated
@@ -136,16 +134,13 @@ func (l *lease) isOutdated(at *dispatch.Attempt) bool {
 // have missed a part of its work, or if the log says that its session has ended.
 func (l *lease) requestFence() {
 	l.mustFence.Store(true)
-	select {
-	case l.wake <- struct{}{}:
-	default:
-	}
+	signal(l.wake)
 }
 
 // watchExpiry cancels all that this node runs (fence) when no leader has answered a renewal for too
 // long. It has a goroutine of its own, because renew may hang in the network.
 func (l *lease) watchExpiry() {
-	tick := time.NewTicker(l.length() / leader.RenewalsPerLease / 4)
+	tick := time.NewTicker(l.renewalInterval() / 4)
 	defer tick.Stop()
 	for {
 		requested := l.mustFence.Swap(false)
@@ -166,7 +161,7 @@ func (l *lease) expiredUnnoticed() bool { return !l.fenced.Load() && !l.a.Alive(
 
 // renew sends a lease renewal (Beat) to the leader at regular intervals, until the agent stops.
 func (l *lease) renew() {
-	every := l.length() / leader.RenewalsPerLease
+	every := l.renewalInterval()
 	tick := time.NewTicker(every)
 	defer tick.Stop()
 	for {
@@ -191,12 +186,12 @@ func (l *lease) renew() {
 func (l *lease) extendOrRejoin(sentAt time.Time) {
 	switch leaseLost := l.fenced.Load(); {
 	case leaseLost:
-		l.noteContact(sentAt)
+		l.countFrom(sentAt)
 		if !l.cancelingAttempts.Load() {
 			l.rejoin(sentAt)
 		}
 	case l.a.Alive():
-		l.noteContact(sentAt)
+		l.countFrom(sentAt)
 	default:
 		// Too late: the lease has just run out, and watchExpiry is about to mark it as lost.
 	}
@@ -222,12 +217,10 @@ func (l *lease) fence() {
 	l.a.log.Warn("chronos: lost contact with leader; canceling local attempts", "lease", l.length())
 }
 
-// rejoin lets a node take part again after it lost its lease (was fenced). It opens a new session,
-// recovers the attempts of earlier ones, and announces how many attempts it takes. began is when it
-// sent the renewal that a leader has just answered. The new lease counts from then, and limits the time
-// for all steps.
-func (l *lease) rejoin(began time.Time) {
-	ctx, cancel := context.WithDeadline(l.a.ctx, began.Add(l.holderLimit()))
+// rejoin tries once to let a node take part again after it lost its lease. It recovers the node's old
+// attempts, and then accepts new ones. Both must be done while the new lease is valid.
+func (l *lease) rejoin(leaseStart time.Time) {
+	ctx, cancel := context.WithDeadline(l.a.ctx, leaseStart.Add(l.holderLimit()))
 	defer cancel()
 	if err := l.a.recoverAttempts(ctx); err != nil {
 		l.rejoinFailures.Warn(l.a.log, "chronos: cannot rejoin the cluster; retrying", "error", err)
@@ -248,26 +241,17 @@ func (l *lease) rejoin(began time.Time) {
 	l.a.log.Info("chronos: node takes part again", "duration", time.Since(*l.fencedAt.Load()).Round(time.Millisecond))
 }
 
-// watchLog wakes the goroutines that have to react to a committed batch:
-//   - The feature level was raised, or the state was restored: this node tries to announce its labels.
-//   - A node has registered to run jobs (opened a session): the leader checks the sessions at once.
-//   - This node's session has expired: the node cancels all that it runs (fence).
+// watchLog wakes the goroutines that have to react to a committed batch.
 func (l *lease) watchLog(eff *raftfsm.Effects) {
-	if eff.Raised || eff.Restored { // all members may understand labels now
-		select {
-		case l.labelsDue <- struct{}{}:
-		default:
-		}
+	if eff.Raised || eff.Restored { // the cluster's feature level may allow this node's labels now
+		signal(l.labelsDue)
 	}
-	if len(eff.Opened) > 0 {
-		select {
-		case l.opened <- struct{}{}:
-		default:
-		}
+	if len(eff.Opened) > 0 { // the leader checks at once whether a node can run jobs now
+		signal(l.opened)
 	}
 	for _, o := range eff.Expired {
 		if o.Node == l.a.cfg.Name && o.Incarnation == l.a.Incarnation() {
-			l.requestFence()
+			l.requestFence() // the leader has ended this node's lease: cancel all that it runs
 		}
 	}
 }
@@ -284,7 +268,7 @@ func (l *lease) announceLabels() {
 		}
 		for l.announceOnce() != nil {
 			select {
-			case <-time.After(l.length() / leader.RenewalsPerLease):
+			case <-time.After(l.renewalInterval()):
 			case <-l.a.ctx.Done():
 				return
 			}

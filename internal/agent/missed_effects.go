@@ -8,18 +8,15 @@ import (
 )
 
 // effectsFromState is for a node that has received a snapshot, and so has missed the log entries that
-// start and stop its attempts. It compares the running attempts with those that the state assigns to the
-// node, and returns which to start and stop. Revoked ones must stop, and their results no longer count.
-//
-// If the state cannot be read, it returns no effects. In a cluster, requestFence then has another goroutine
-// cancel all attempts of this node.
+// start and stop its attempts. It returns which to start and stop, so that the node runs what the state
+// assigns to it.
 func (a *Agent) effectsFromState() *raftfsm.Effects {
 	running := a.dispatcher.Live()
 	assigned, err := a.readAssignments()
 	if err != nil {
 		a.log.Error("chronos: cannot read what this node must run; abandoning its attempts", "error", err)
 		if a.inCluster() {
-			a.lease.requestFence()
+			a.lease.requestFence() // cancels all attempts of this node
 		}
 		return &raftfsm.Effects{}
 	}
@@ -50,10 +47,8 @@ func (a *Agent) readAssignments() (assigned []raftfsm.Assignment, err error) {
 	return assigned, err
 }
 
-// compareAttempts finds what this node has missed when it received a snapshot instead of log entries. It
-// compares the attempts that are assigned to the node with those that it runs. eff says which assigned ones
-// to start, to cancel, or to give back unless started, because their job was edited or paused (Recalled).
-// Both maps hold the fencing tokens of attempts, by execution ID.
+// compareAttempts compares the attempts that are assigned to this node with those that it runs. eff says
+// which assigned ones to start, give back or cancel. Both maps have the attempts' tokens by execution ID.
 func compareAttempts(assigned []raftfsm.Assignment, running map[string]uint64) (eff *raftfsm.Effects, noLongerAssigned map[string]uint64) {
 	eff, noLongerAssigned = &raftfsm.Effects{}, maps.Clone(running)
 	for _, as := range assigned {
@@ -64,7 +59,7 @@ func compareAttempts(assigned []raftfsm.Assignment, running map[string]uint64) (
 			eff.Assigned = append(eff.Assigned, as)
 		}
 		attempt := raftfsm.Holding{Job: as.Job, Exec: as.Exec, Node: x.Node, Incarnation: x.Incarnation, Token: x.Token}
-		if x.RecallAt != 0 {
+		if x.RecallAt != 0 { // its job was edited or paused
 			eff.Recalled = append(eff.Recalled, attempt)
 		}
 		if x.Cancel {

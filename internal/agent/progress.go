@@ -97,10 +97,7 @@ func (r *progressReports) enqueue(at *dispatch.Attempt) {
 	r.mu.Lock()
 	r.attempts = append(r.attempts, at)
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	signal(r.wake)
 }
 
 // run commits the progress that handlers report, until the scheduler closes. After a report it waits for

@@ -51,26 +51,12 @@ func newResults(a *Agent) *results {
 	return &results{a: a, wake: make(chan struct{}, 1), clockAdvances: clockRuns(), commitFailures: lasting.Condition{Patience: stalledAfter}}
 }
 
-// report receives the result of an attempt from the dispatcher, and queues the command that commits
-// it. An attempt that the node could not finish before it stopped is requeued. If its handler still
-// runs, no other node may have it yet, so nothing is committed.
+// report receives the result of an attempt from the dispatcher, and queues the command that commits it.
 func (r *results) report(res dispatch.Result) {
 	job, exec, _ := store.SplitID(res.ID)
 	res.Started, res.Ended = r.wallTime(res.Started), r.wallTime(res.Ended)
-	if res.Outcome == dispatch.HandedBack && res.Stuck {
-		// Its handler still runs, so no other node may have the attempt until the handler
-		// returns, or until the next start recovers it.
-		r.a.log.Error("chronos: handler did not return while the node stopped; the next start recovers its attempt", r.attemptAttrs(res)...)
-		return
-	}
 	if res.Outcome == dispatch.HandedBack {
-		back := &raftfsm.HandBack{
-			Job: job, Execution: exec, Token: res.Token, Started: !res.NotStarted, Reason: res.Error, StartedAt: nanos(res.Started),
-		}
-		if back.Started && r.a.node.Level() >= raftfsm.Level4 { // older members do not know these fields
-			back.Output, back.Truncated, back.Log = res.Output, res.Truncated, takeLog(res)
-		}
-		r.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
+		r.handBack(job, exec, res)
 		return
 	}
 	if res.Stuck {
@@ -79,6 +65,22 @@ func (r *results) report(res dispatch.Result) {
 	finish := finishCommand(job, exec, res, r.a.cfg.Now())
 	r.a.addProgressAndLog(finish, res)
 	r.add(&raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
+}
+
+// handBack requeues an attempt that this node could not finish before it stopped. If the handler still
+// runs (Stuck), no other node may have the attempt yet, so nothing is committed.
+func (r *results) handBack(job, exec string, res dispatch.Result) {
+	if res.Stuck {
+		r.a.log.Error("chronos: handler did not return while the node stopped; the next start recovers its attempt", r.attemptAttrs(res)...)
+		return
+	}
+	back := &raftfsm.HandBack{
+		Job: job, Execution: exec, Token: res.Token, Started: !res.NotStarted, Reason: res.Error, StartedAt: nanos(res.Started),
+	}
+	if back.Started && r.a.node.Level() >= raftfsm.Level4 { // older members do not know these fields
+		back.Output, back.Truncated, back.Log = res.Output, res.Truncated, takeLog(res)
+	}
+	r.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
 }
 
 // wallTime converts a time from time.Now to the scheduler's wall clock. They differ only in tests
@@ -164,10 +166,7 @@ func (r *results) add(c *raftfsm.Command) {
 	r.mu.Lock()
 	r.queue = append(r.queue, c)
 	r.mu.Unlock()
-	select {
-	case r.wake <- struct{}{}:
-	default:
-	}
+	signal(r.wake)
 }
 
 // commitQueued commits the queued results in batches, until the scheduler closes.

@@ -27,7 +27,7 @@ func newIncarnation() uint64 {
 func (a *Agent) Join(ctx context.Context) error {
 	for {
 		err := a.recoverAttempts(ctx)
-		if err == nil || ctx.Err() != nil || !errors.Is(err, raftfsm.ErrNoLeader) {
+		if ctx.Err() != nil || !errors.Is(err, raftfsm.ErrNoLeader) {
 			return err
 		}
 	}
@@ -131,11 +131,10 @@ func (a *Agent) openSession(ctx context.Context, incarnation uint64, capacity in
 		body.Labels = a.cfg.Labels
 	}
 	res, err := a.cfg.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Open{Open: body}})
-	inCluster := a.inCluster()
 	switch {
 	case err != nil:
 		return err
-	case res.Code == raftfsm.Code_CODE_FENCED && inCluster: // only there do sessions expire
+	case res.Code == raftfsm.Code_CODE_FENCED && a.inCluster(): // only there do sessions expire
 		a.lease.requestFence() // not an error: the node rejoins by itself at its next renewal
 	case res.Code == raftfsm.Code_CODE_INVALID:
 		return a.cfg.ResultError(res)

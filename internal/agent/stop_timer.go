@@ -73,14 +73,13 @@ func (t *StopTimer) NoteClose() {
 	t.closeCalled = true
 }
 
-// CloseTimeout returns how long Close may take to close the files. Drain and Close together aim to end
-// within stopMax, before Docker kills the process, so Close gets what the drain has left. If that is
-// too little to meet the aim, or there was no drain, Close gets its full time, closeMax.
+// CloseTimeout returns how long Close may take. A whole stop aims to end within stopMax (9.8 s), before
+// Docker kills the process, so a drain of 7 s leaves 2.8 s.
 func (t *StopTimer) CloseTimeout() time.Duration {
 	t.mu.Lock()
 	defer t.mu.Unlock()
 	if left := stopMax - time.Since(t.began); left >= closeMin {
-		return min(left, closeMax)
+		return left
 	}
-	return closeMax
+	return closeMax // there was no drain, or it is too late to meet the aim
 }
