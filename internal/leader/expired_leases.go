@@ -5,6 +5,7 @@ import (
 	"log/slog"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -13,34 +14,47 @@ import (
 // recovered, by incarnation. Many attempts take several log entries, and the leader that
 // began may have failed: a new leader looks for what is left.
 type expiredLeases struct {
-	term        uint64
+	term        uint64 // in which unrecovered was read; Raft's terms begin at 1
 	unrecovered map[string]uint64
 
-	readFailures, expireFailures retryLog
+	readFailures   lasting.Condition
+	expireFailures failuresByNode
 }
 
 // expireLeases ends the sessions of nodes that have not renewed their lease, and lets other nodes
 // have their attempts. It also continues where an earlier leader did not complete that.
-func (l *leader) expireLeases(expired *expiredLeases, sessions map[string]*store.Session) {
+func (l *leader) expireLeases(sessions map[string]*store.Session) {
 	term, leads := l.currentTerm()
-	if !leads || !l.loadUnrecovered(expired, sessions, term) {
+	if !leads {
 		return
 	}
+	if newlyElected := term != l.expired.term; newlyElected {
+		unrecovered, err := l.expiredNodesWithAttempts(sessions)
+		l.logTry(&l.expired.readFailures, err, "chronos: cannot read the attempts of dead nodes; retrying")
+		if err != nil {
+			return
+		}
+		l.expired.unrecovered, l.expired.term = unrecovered, term
+	}
 	for node, sess := range sessions {
-		if node == l.Name {
-			continue
+		if node != l.Name {
+			l.expireLeaseIfLost(node, sess, term)
 		}
-		// A node that has started again has a new incarnation, and recovers its attempts itself.
-		recoveryPending := expired.unrecovered[node] == sess.Incarnation
-		delete(expired.unrecovered, node)
-		if !recoveryPending && !l.detectLostLease(node, sess, term) {
-			continue
-		}
+	}
+}
+
+// expireLeaseIfLost ends the session of a node that has lost its lease, and recovers its attempts. If that
+// fails, the node is noted as unrecovered, and the next call tries again.
+func (l *leader) expireLeaseIfLost(node string, sess *store.Session, term uint64) {
+	// A node that has started again has a new incarnation, and recovers its attempts itself.
+	isRetry := l.expired.unrecovered[node] == sess.Incarnation
+	delete(l.expired.unrecovered, node)
+	if isRetry || l.detectLostLease(node, sess, term) {
 		err := l.expireLease(node, sess.Incarnation, term)
-		if err != nil { // the next call tries again
-			expired.unrecovered[node] = sess.Incarnation
+		if err != nil {
+			l.expired.unrecovered[node] = sess.Incarnation
 		}
-		expired.expireFailures.note(l.ctx, l.Logger, err, "chronos: cannot end the lease of a dead node; retrying", node)
+		l.logTryForNode(l.expired.expireFailures, err, "chronos: cannot end the lease of a dead node; retrying", node)
 	}
 }
 
@@ -49,22 +63,6 @@ func (l *leader) currentTerm() (term uint64, leads bool) {
 	const anyIncarnation = 0
 	_, term, err := l.Node.LeaseStart(l.Name, anyIncarnation) // returns the term with each renewal time, and fails on a follower
 	return term, err == nil
-}
-
-// loadUnrecovered reads, once in each term, the dead nodes whose attempts an earlier leader has not
-// recovered. It reports whether expired.unrecovered is ready for use.
-func (l *leader) loadUnrecovered(expired *expiredLeases, sessions map[string]*store.Session, term uint64) bool {
-	if loaded := expired.unrecovered != nil && expired.term == term; loaded {
-		return true
-	}
-	nodes, err := l.nodesWithAttempts(sessions)
-	expired.readFailures.note(l.ctx, l.Logger, err, "chronos: cannot read the attempts of dead nodes; retrying", "")
-	if err != nil {
-		expired.unrecovered = nil
-		return false
-	}
-	expired.unrecovered, expired.term = nodes, term
-	return true
 }
 
 // detectLostLease reports whether a node has newly lost its lease, and logs that. The node is known to be
@@ -92,9 +90,9 @@ func (l *leader) detectLostLease(node string, sess *store.Session, term uint64) 
 	return true
 }
 
-// nodesWithAttempts finds nodes whose session has ended, and whose attempts are not recovered yet:
+// expiredNodesWithAttempts finds nodes whose session has ended, and whose attempts are not recovered yet:
 // an earlier leader has left them. It returns their incarnations.
-func (l *leader) nodesWithAttempts(sessions map[string]*store.Session) (map[string]uint64, error) {
+func (l *leader) expiredNodesWithAttempts(sessions map[string]*store.Session) (map[string]uint64, error) {
 	out, ended := map[string]uint64{}, 0
 	for _, sess := range sessions {
 		if sess.Expired {
@@ -105,7 +103,8 @@ func (l *leader) nodesWithAttempts(sessions map[string]*store.Session) (map[stri
 		return out, nil
 	}
 	err := l.Node.Store().View(func(r *store.Reader) error {
-		return r.Active("", "", "", func(_, _ string, a *store.Active) (bool, error) {
+		const allJobs, fromStart = "", ""
+		return r.Active(allJobs, fromStart, fromStart, func(_, _ string, a *store.Active) (more bool, err error) {
 			if sess := sessions[a.Node]; sess != nil && sess.Expired {
 				out[a.Node] = sess.Incarnation
 			}

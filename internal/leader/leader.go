@@ -9,6 +9,7 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -45,11 +46,26 @@ type leader struct {
 	Config
 	ctx  context.Context
 	dead deadNodes
+
+	// Only the goroutine of lead uses these.
+	planner        planning
+	renewals       renewalMonitor
+	expired        expiredLeases
+	forgetFailures failuresByNode
+	sweepFailures  lasting.Condition
 }
 
 // Run does the duties whenever the node leads, until ctx ends.
 func Run(ctx context.Context, cfg Config) {
-	l := &leader{Config: cfg, ctx: ctx, dead: deadNodes{found: make(chan struct{}, 1), nodes: map[string]deadNode{}}}
+	l := &leader{
+		Config:         cfg,
+		ctx:            ctx,
+		dead:           deadNodes{found: make(chan struct{}, 1), nodes: map[string]deadNode{}},
+		planner:        planning{run: cfg.Plan},
+		renewals:       renewalMonitor{histories: map[string]*silenceHistory{}, absentSince: map[string]time.Time{}},
+		expired:        expiredLeases{expireFailures: failuresByNode{}},
+		forgetFailures: failuresByNode{},
+	}
 	var others sync.WaitGroup
 	defer others.Wait()
 	if cfg.RemoveDeadAfter > 0 {
@@ -64,34 +80,16 @@ func Run(ctx context.Context, cfg Config) {
 // checkInterval returns how often the leader checks the leases of the nodes.
 func (l *leader) checkInterval() time.Duration { return l.Lease / checksPerLease }
 
-// lead does the leader's duties while this node leads: it looks after silent, dead and removed
-// nodes, raises the feature level, and tidies up after aborted restores. It plans only while some
-// node runs jobs.
+// lead does the leader's duties while this node leads: at intervals, and at once when the cluster changes.
 func (l *leader) lead() {
-	plan := planning{run: l.Plan}
-	defer plan.stop()
-	var renewals renewalMonitor
-	var expired expiredLeases
-	var sweepFailures, forgetFailures retryLog
+	defer l.planner.stop()
 	tick := time.NewTicker(l.checkInterval())
 	defer tick.Stop()
 	for {
-		leads := l.Node.IsLeader()
-		var sessions map[string]*store.Session
-		if leads {
-			sessions = l.Sessions()
-			l.updateUnschedulable(&renewals, sessions) // before anything is planned
-		}
-		if anyNodeRuns(sessions) {
-			plan.start(l.ctx)
+		if l.Node.IsLeader() {
+			l.doDuties()
 		} else {
-			plan.stop()
-		}
-		if leads {
-			l.expireLeases(&expired, sessions)
-			RaiseLevel(l.ctx, l.Node, l.Logger)
-			l.forgetRemovedNodes(sessions, &forgetFailures)
-			sweepFailures.note(l.ctx, l.Logger, l.SweepRestore(l.ctx), "chronos: cannot remove what an aborted restore has left; retrying", "")
+			l.planner.stop()
 		}
 		select {
 		case <-tick.C:
@@ -102,6 +100,23 @@ func (l *leader) lead() {
 			return
 		}
 	}
+}
+
+// doDuties looks once after silent, dead and removed nodes, the feature level, and aborted restores. It lets
+// the planner fire due jobs only while some node can run them.
+func (l *leader) doDuties() {
+	sessions := l.Sessions()
+	l.updateUnschedulable(sessions) // first, so that no job goes to a silent node
+	if anyNodeRuns(sessions) {
+		l.planner.start(l.ctx)
+	} else {
+		l.planner.stop()
+	}
+	l.expireLeases(sessions)
+	RaiseLevel(l.ctx, l.Node, l.Logger)
+	l.forgetRemovedNodes(sessions)
+	err := l.SweepRestore(l.ctx)
+	l.logTry(&l.sweepFailures, err, "chronos: cannot remove what an aborted restore has left; retrying")
 }
 
 // anyNodeRuns reports whether any node runs jobs.

@@ -75,20 +75,7 @@ func (l *leader) findDeadNodes() {
 			clear(suspects)
 			continue
 		}
-		var trying sync.WaitGroup
-		for node, sess := range l.Sessions() {
-			if !l.mayBeDead(node, sess) {
-				delete(suspects, node)
-				continue
-			}
-			s := suspects[node]
-			if s == nil || s.incarnation != sess.Incarnation {
-				s = &suspect{incarnation: sess.Incarnation, refused: map[string]refusal{}}
-				suspects[node] = s
-			}
-			trying.Go(func() { l.probeFromAllVoters(node, s) })
-		}
-		trying.Wait()
+		l.probeSuspects(suspects)
 		for node, s := range suspects {
 			if s.isDead(l.Name, l.Node.HasVoteByMember(), time.Now()) && !l.isKnownDead(node, s.incarnation) {
 				l.Logger.Warn("chronos: machine of a node refuses connections to its port, so the node is dead", "node", node)
@@ -96,6 +83,25 @@ func (l *leader) findDeadNodes() {
 			}
 		}
 	}
+}
+
+// probeSuspects updates which nodes may be dead, and has the voters connect once to each of them. A node
+// that has restarted (a new incarnation) begins with a clean record.
+func (l *leader) probeSuspects(suspects map[string]*suspect) {
+	var trying sync.WaitGroup
+	for node, sess := range l.Sessions() {
+		if !l.mayBeDead(node, sess) {
+			delete(suspects, node)
+			continue
+		}
+		s := suspects[node]
+		if s == nil || s.incarnation != sess.Incarnation {
+			s = &suspect{incarnation: sess.Incarnation, refused: map[string]refusal{}}
+			suspects[node] = s
+		}
+		trying.Go(func() { l.probeFromAllVoters(node, s) })
+	}
+	trying.Wait()
 }
 
 // mayBeDead reports whether it is worth a try to connect to a node: it runs jobs and has not

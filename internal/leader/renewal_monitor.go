@@ -6,6 +6,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -22,7 +23,7 @@ type renewalMonitor struct {
 	listeningSince time.Time // renewals may be missing until then because this node did not listen
 	histories      map[string]*silenceHistory
 	absentSince    map[string]time.Time // since when a node is unschedulable, or its lease has expired
-	commitFailures retryLog
+	commitFailures lasting.Condition
 }
 
 // isUnschedulable reports whether the committed state assigns a node no new attempts for its silence.
@@ -46,41 +47,43 @@ const (
 
 // updateUnschedulable makes nodes that miss lease renewals unschedulable, so that due jobs start on
 // others. It makes them schedulable when they renew again.
-func (l *leader) updateUnschedulable(m *renewalMonitor, sessions map[string]*store.Session) {
+func (l *leader) updateUnschedulable(sessions map[string]*store.Session) {
 	now := time.Now()
-	if now.Sub(m.lastCheck) > 2*l.checkInterval() {
-		m.listeningSince = now // this node stood still or did not lead, so earlier silence does not count
+	if now.Sub(l.renewals.lastCheck) > 2*l.checkInterval() {
+		l.renewals.listeningSince = now // this node stood still or did not lead, so earlier silence does not count
 	}
-	m.lastCheck = now
+	l.renewals.lastCheck = now
 	if l.Node.Level() < raftfsm.Level2 { // older members do not know the command for this
 		return
 	}
-	maps.DeleteFunc(m.histories, func(node string, _ *silenceHistory) bool { return sessions[node] == nil })
-	maps.DeleteFunc(m.absentSince, func(node string, _ time.Time) bool { return sessions[node] == nil })
+	maps.DeleteFunc(l.renewals.histories, func(node string, _ *silenceHistory) bool { return sessions[node] == nil })
+	maps.DeleteFunc(l.renewals.absentSince, func(node string, _ time.Time) bool { return sessions[node] == nil })
 	var cmds []*raftfsm.Command
 	for _, node := range slices.Sorted(maps.Keys(sessions)) {
 		sess := sessions[node]
-		l.logIfNodeIsBack(m, node, sess, now)
-		if cmd := l.schedulabilityCommand(m, node, sess, now); cmd != nil {
+		l.logIfNodeIsBack(node, sess, now)
+		if cmd := l.schedulabilityCommand(node, sess, now); cmd != nil {
 			cmds = append(cmds, cmd)
 		}
 	}
 	if len(cmds) > 0 {
-		l.commitHolds(m, cmds)
+		l.commitHolds(cmds)
 	}
 }
 
 // schedulabilityCommand returns the Hold command that stops or resumes the assignment of attempts to a
 // node, nil if nothing has to change.
-func (l *leader) schedulabilityCommand(m *renewalMonitor, node string, sess *store.Session, now time.Time) *raftfsm.Command {
-	silentSince, term, err := l.silentSince(m, node, sess)
+func (l *leader) schedulabilityCommand(node string, sess *store.Session, now time.Time) *raftfsm.Command {
+	silentSince, term, err := l.silentSince(node, sess)
 	if err != nil {
 		return nil // this node no longer leads
 	}
-	wantUnschedulable := l.decideUnschedulable(m.historyOf(node), node, sess, silentSince, now)
-	needless := sess.Expired || wantUnschedulable && takesNoAttempts(sess) // it receives no attempts anyway
-	if wantUnschedulable == isUnschedulable(sess) || needless {
+	wantUnschedulable := l.decideUnschedulable(node, sess, silentSince, now)
+	switch {
+	case wantUnschedulable == isUnschedulable(sess):
 		return nil
+	case sess.Expired, wantUnschedulable && takesNoAttempts(sess):
+		return nil // it receives no attempts anyway
 	}
 	body := &raftfsm.Hold{Node: node, Incarnation: sess.Incarnation, Term: term, Held: wantUnschedulable}
 	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Hold{Hold: body}}
@@ -88,11 +91,11 @@ func (l *leader) schedulabilityCommand(m *renewalMonitor, node string, sess *sto
 
 // commitHolds commits Hold commands, which stop (Held) or resume the assignment of attempts to a node,
 // and logs each stop. It tries once and briefly, because the leader's next check decides again.
-func (l *leader) commitHolds(m *renewalMonitor, cmds []*raftfsm.Command) {
+func (l *leader) commitHolds(cmds []*raftfsm.Command) {
 	ctx, cancel := context.WithTimeout(l.ctx, l.Lease/RenewalsPerLease)
 	defer cancel()
 	results, err := l.Node.Propose(ctx, cmds)
-	m.commitFailures.note(l.ctx, l.Logger, err, "chronos: cannot commit which nodes are unschedulable; retrying", "")
+	l.logTry(&l.renewals.commitFailures, err, "chronos: cannot commit which nodes are unschedulable; retrying")
 	for i, res := range results {
 		if h := cmds[i].GetHold(); res.Changed && h.Held {
 			l.Logger.Warn("chronos: node missed lease renewals; assigning it no new attempts", "node", h.Node)
@@ -102,40 +105,36 @@ func (l *leader) commitHolds(m *renewalMonitor, cmds []*raftfsm.Command) {
 
 // logIfNodeIsBack logs that a node renews its lease again, after it was unschedulable or its lease
 // had expired. It does so even if another leader has logged the node's absence.
-func (l *leader) logIfNodeIsBack(m *renewalMonitor, node string, sess *store.Session, now time.Time) {
-	since, wasAway := m.absentSince[node]
+func (l *leader) logIfNodeIsBack(node string, sess *store.Session, now time.Time) {
+	since, wasAway := l.renewals.absentSince[node]
 	switch away := isUnschedulable(sess) || sess.Expired; {
 	case away && !wasAway:
-		if m.absentSince == nil {
-			m.absentSince = map[string]time.Time{}
-		}
-		m.absentSince[node] = now
+		l.renewals.absentSince[node] = now
 	case !away && wasAway:
-		delete(m.absentSince, node)
+		delete(l.renewals.absentSince, node)
 		l.Logger.Info("chronos: node renews its lease again; assigning it attempts", "node", node, "duration", now.Sub(since).Round(time.Millisecond))
 	}
 }
 
-// silentSince returns when a node's silence began, and this leader's Raft term. Normally that is its last
-// lease renewal. If this leader was elected or began to listen later, a schedulable node gets the benefit
-// of the doubt, and its silence counts from then.
-func (l *leader) silentSince(m *renewalMonitor, node string, sess *store.Session) (since time.Time, term uint64, err error) {
-	lastRenewalOrElection, term, err := l.Node.SilentSince(node, sess.Incarnation)
-	if err != nil {
+// silentSince returns since when a node counts as silent, and this leader's Raft term. Normally that is
+// since its last lease renewal. A node is not blamed for a time in which this one did not lead or stood still.
+func (l *leader) silentSince(node string, sess *store.Session) (since time.Time, term uint64, err error) {
+	since, term, err = l.Node.SilentSince(node, sess.Incarnation)
+	switch {
+	case err != nil:
 		return time.Time{}, 0, err
+	case isUnschedulable(sess): // it was found silent before, so only a real renewal counts
+		since = l.Node.LastHeard(node, sess.Incarnation)
+	case since.Before(l.renewals.listeningSince):
+		since = l.renewals.listeningSince
 	}
-	if isUnschedulable(sess) { // only a real renewal shows that it is back
-		return l.Node.LastHeard(node, sess.Incarnation), term, nil
-	}
-	if m.listeningSince.After(lastRenewalOrElection) {
-		return m.listeningSince, term, nil
-	}
-	return lastRenewalOrElection, term, nil
+	return since, term, nil
 }
 
 // decideUnschedulable reports whether a node must receive no new attempts, because it misses lease
 // renewals, has only just resumed them, or was replaced as leader. It updates the node's history.
-func (l *leader) decideUnschedulable(history *silenceHistory, node string, sess *store.Session, silentSince, now time.Time) bool {
+func (l *leader) decideUnschedulable(node string, sess *store.Session, silentSince, now time.Time) bool {
+	history := l.renewals.historyOf(node)
 	if l.Node.Deposed(node, sess.Incarnation) { // it led before, and has been silent since the election
 		history.noteDeposed(now)
 		return true
@@ -153,15 +152,10 @@ func (l *leader) toleratedSilence() time.Duration {
 
 // historyOf returns the history of a node's silences, and creates it at the first call.
 func (m *renewalMonitor) historyOf(node string) *silenceHistory {
-	h := m.histories[node]
-	if h == nil {
-		h = &silenceHistory{}
-		if m.histories == nil {
-			m.histories = map[string]*silenceHistory{}
-		}
-		m.histories[node] = h
+	if m.histories[node] == nil {
+		m.histories[node] = &silenceHistory{}
 	}
-	return h
+	return m.histories[node]
 }
 
 // noteDeposed notes that a former leader fell silent and was replaced. That does not raise its count
@@ -170,17 +164,19 @@ func (h *silenceHistory) noteDeposed(now time.Time) {
 	h.lastSilence, h.renewingSince = now, time.Time{}
 }
 
-// note records whether a node is silent (misses lease renewals) at this check. A silence lasts for many
-// checks, but counts once, and only if the node was still schedulable.
-func (h *silenceHistory) note(now time.Time, silent, unschedulable bool, lease time.Duration) {
-	if silent {
-		if !unschedulable && !h.wasSilentAtLastCheck() {
-			h.countSilence(now, lease)
+// note records whether a node is silent (misses lease renewals) at this check. It counts the silences that
+// make the node unschedulable, because each one lengthens its wait for new attempts.
+func (h *silenceHistory) note(now time.Time, silent, alreadyUnschedulable bool, lease time.Duration) {
+	if !silent {
+		if h.renewingSince.IsZero() {
+			h.renewingSince = now
 		}
-		h.renewingSince = time.Time{}
-	} else if h.renewingSince.IsZero() {
-		h.renewingSince = now
+		return
 	}
+	if !alreadyUnschedulable && !h.wasSilentAtLastCheck() {
+		h.countSilence(now, lease)
+	}
+	h.renewingSince = time.Time{}
 }
 
 // isSilentOrOnProbation reports whether a node misses lease renewals, or is unschedulable and has not
@@ -209,12 +205,12 @@ func (h *silenceHistory) countSilence(now time.Time, lease time.Duration) {
 	h.lastSilence = now
 }
 
-// probation returns how long an unschedulable node has to renew its lease without a gap before
-// it receives attempts again. That is no time after the first silence, one lease after the second, and
-// then doubles up to a limit.
+// probation returns how long an unschedulable node has to renew its lease without a gap before it
+// receives attempts again. That grows with each silence: 0, 1, 2, 4, 8, and from then on 12 leases.
 func (h *silenceHistory) probation(lease time.Duration) time.Duration {
 	if h.silences <= 1 {
 		return 0
 	}
-	return min(lease<<min(h.silences-2, 4), probationLeasesMax*lease) // the inner min prevents an overflow
+	doublings := min(h.silences-2, 4) // limited, so that the shift cannot overflow
+	return min(lease<<doublings, probationLeasesMax*lease)
 }

@@ -1,42 +1,28 @@
 package leader
 
 import (
-	"context"
-	"log/slog"
-
 	"github.com/chronos-go/chronos/internal/lasting"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// retryLog logs work that the leader repeats until it succeeds. However often the work fails, the log
-// has two messages: one that it fails, and one that it works again. If the work is about a node, such
-// as removing a dead one, each node has its own two. One goroutine uses it.
-type retryLog struct {
-	failures map[string]*lasting.Condition // by node; "" for work that is about none
+// logTry logs the outcome of work that the leader repeats until it succeeds. It logs only changes: that
+// the work begins to fail, and that it works again. failing remembers the previous outcome.
+func (l *leader) logTry(failing *lasting.Condition, err error, message string, args ...any) {
+	if l.ctx.Err() == nil { // while the node stops, all work fails
+		failing.Retried(l.Logger, raftfsm.RetryLevel(err), err, message, args...)
+	}
 }
 
-// note logs the outcome err of one try only if the work begins to fail, or works again. node is ""
-// for work that is about no node. After ctx has ended it logs nothing, because the work fails then in
-// any case.
-func (l *retryLog) note(ctx context.Context, log *slog.Logger, err error, message, node string) {
-	if ctx.Err() != nil {
-		return
-	}
-	failure, hasEverFailed := l.failures[node]
-	if !hasEverFailed {
+// failuresByNode remembers for which nodes one kind of work has failed. One goroutine uses it.
+type failuresByNode map[string]*lasting.Condition
+
+// logTryForNode logs when work about a node, such as its removal, begins to fail, and when it works again.
+func (l *leader) logTryForNode(failures failuresByNode, err error, message, node string) {
+	if failures[node] == nil {
 		if err == nil {
-			return
+			return // it has never failed
 		}
-		if l.failures == nil {
-			l.failures = map[string]*lasting.Condition{}
-		}
-		failure = &lasting.Condition{}
-		l.failures[node] = failure
+		failures[node] = &lasting.Condition{}
 	}
-	var args []any
-	if node != "" {
-		args = []any{"node", node}
-	}
-	logLevel := raftfsm.RetryLevel(err)
-	failure.Retried(log, logLevel, err, message, args...) // remembers the outcome, and logs a change
+	l.logTry(failures[node], err, message, "node", node)
 }

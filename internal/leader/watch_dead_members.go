@@ -10,7 +10,7 @@ import (
 // removeDeadMembers removes nodes from the cluster that have been silent for RemoveDeadAfter. It
 // does so one at a time, and only while this node leads.
 func (l *leader) removeDeadMembers() {
-	var removals retryLog
+	failures := failuresByNode{}
 	tick := time.NewTicker(l.Lease)
 	defer tick.Stop()
 	for {
@@ -23,7 +23,7 @@ func (l *leader) removeDeadMembers() {
 		if node == "" {
 			continue
 		}
-		removals.note(l.ctx, l.Logger, err, "chronos: cannot remove a dead member; retrying", node)
+		l.logTryForNode(failures, err, "chronos: cannot remove a dead member; retrying", node)
 		if err == nil {
 			l.Logger.Warn("chronos: removed dead member", "node", node, "duration", l.RemoveDeadAfter)
 		}
@@ -32,7 +32,7 @@ func (l *leader) removeDeadMembers() {
 
 // forgetRemovedNodes deletes the sessions of nodes that are no longer members, once their lease
 // has expired. Where each process has a new random name, sessions would accumulate.
-func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session, failures *retryLog) {
+func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session) {
 	hasVoteByMember := l.Node.HasVoteByMember()
 	// A list without this node is not reliable. Below level 2, members do not know the Forget command.
 	if _, known := hasVoteByMember[l.Name]; !known || l.Node.Level() < raftfsm.Level2 {
@@ -43,7 +43,7 @@ func (l *leader) forgetRemovedNodes(sessions map[string]*store.Session, failures
 			continue
 		}
 		err := l.forgetNode(node, sess.Incarnation)
-		failures.note(l.ctx, l.Logger, err, "chronos: cannot delete the session of a removed node; retrying", node)
+		l.logTryForNode(l.forgetFailures, err, "chronos: cannot delete the session of a removed node; retrying", node)
 		if err != nil {
 			return
 		}
