@@ -98,7 +98,7 @@ type Dispatcher struct {
 	live     map[key]*Attempt // assigned and not yet reported
 	waiting  waitlist
 	stuck    map[*Attempt]struct{}
-	ended    recent
+	ended    endedAttempts
 	refusal  error           // if not nil, why no attempt is started
 	idle     []chan struct{} // closed when live becomes empty
 }

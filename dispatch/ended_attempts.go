@@ -1,43 +1,60 @@
 package dispatch
 
-// recentMax is how many ended attempts are remembered. It is well above the number that a node
+// endedMax is how many ended attempts are remembered. It is well above the number that a node
 // can run while their results are being committed.
-const recentMax = 16_384
+const endedMax = 16_384
 
-// recent remembers the attempts that ended last. An attempt may be assigned again before its
-// result is committed, for example after a snapshot was restored. It must not run twice. recent
-// grows with use, up to recentMax.
-type recent struct {
-	keys map[key]struct{}
-	ring []key
-	next int // the oldest, once the ring is full
+// endedAttempts remembers the attempts that ended last. An attempt may be assigned again before its
+// result is committed, for example after a snapshot was restored. It must not run twice.
+//
+// A new attempt usually has a higher token than all ended ones, which needs no search. So the index for
+// searches exists only while it is used.
+type endedAttempts struct {
+	ring         []key // grows with use, up to endedMax
+	oldest       int   // position in the ring, once that is full
+	highestToken uint64
 
-	highest uint64 // no token in keys is higher; a new attempt usually has a higher one
+	index            map[key]int // how often each key is in the ring; nil until a search needs it
+	addedSinceSearch int
 }
 
-func (r *recent) has(k key) bool {
-	if k.token > r.highest {
+// has reports whether an attempt is among those that ended last.
+func (e *endedAttempts) has(k key) bool {
+	if k.token > e.highestToken {
 		return false
 	}
-	_, ok := r.keys[k]
-	return ok
+	if e.index == nil {
+		e.index = make(map[key]int, len(e.ring))
+		for _, ended := range e.ring {
+			e.index[ended]++
+		}
+	}
+	e.addedSinceSearch = 0
+	return e.index[k] > 0
 }
 
-// add notes that an attempt has ended, so that Assign ignores it if it comes again. If recentMax
-// attempts are noted, the oldest one is forgotten.
-func (r *recent) add(k key) {
-	if r.has(k) {
+// add notes that an attempt has ended. If endedMax attempts are noted, it forgets the oldest.
+func (e *endedAttempts) add(k key) {
+	e.highestToken = max(e.highestToken, k.token)
+	if e.addedSinceSearch++; e.addedSinceSearch > endedMax {
+		e.index = nil // updating it has cost as much as building it again
+	}
+	e.countInIndex(k, +1)
+	if len(e.ring) < endedMax {
+		e.ring = append(e.ring, k)
 		return
 	}
-	if r.keys == nil {
-		r.keys = make(map[key]struct{})
-	}
-	r.keys[k], r.highest = struct{}{}, max(r.highest, k.token)
-	if len(r.ring) < recentMax {
-		r.ring = append(r.ring, k)
+	e.countInIndex(e.ring[e.oldest], -1)
+	e.ring[e.oldest] = k
+	e.oldest = (e.oldest + 1) % endedMax
+}
+
+// countInIndex updates the index, if there is one, when a key enters (+1) or leaves (-1) the ring.
+func (e *endedAttempts) countInIndex(k key, change int) {
+	if e.index == nil {
 		return
 	}
-	delete(r.keys, r.ring[r.next])
-	r.ring[r.next] = k
-	r.next = (r.next + 1) % recentMax
+	if e.index[k] += change; e.index[k] == 0 {
+		delete(e.index, k)
+	}
 }

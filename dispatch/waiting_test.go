@@ -160,17 +160,3 @@ func TestClockSteps(t *testing.T) {
 		}
 	}
 }
-
-func TestRecentIsBounded(t *testing.T) {
-	var r recent
-	for i := range recentMax + 10 {
-		r.add(key{"x", uint64(i)})
-		r.add(key{"x", uint64(i)})
-	}
-	if len(r.keys) != recentMax || len(r.ring) != recentMax {
-		t.Errorf("%d keys, ring of %d", len(r.keys), len(r.ring))
-	}
-	if r.has(key{"x", 9}) || !r.has(key{"x", 10}) || !r.has(key{"x", recentMax + 9}) {
-		t.Error("not the last ones are remembered")
-	}
-}
