@@ -10,11 +10,9 @@ import (
 // them have to match.
 
 // calendarWords are the events that systemd has names for.
-func calendarWords() map[string]string {
-	return map[string]string{
-		"minutely": "* * * * *", "hourly": "0 * * * *", "daily": "0 0 * * *", "weekly": "0 0 * * MON", "monthly": "0 0 1 * *",
-		"quarterly": "0 0 1 1,4,7,10 *", "semiannually": "0 0 1 1,7 *", "yearly": "0 0 1 1 *", "annually": "0 0 1 1 *",
-	}
+var calendarWords = map[string]string{
+	"minutely": "* * * * *", "hourly": "0 * * * *", "daily": "0 0 * * *", "weekly": "0 0 * * MON", "monthly": "0 0 1 * *",
+	"quarterly": "0 0 1 1,4,7,10 *", "semiannually": "0 0 1 1,7 *", "yearly": "0 0 1 1 *", "annually": "0 0 1 1 *",
 }
 
 // readCalendarEvent reads a schedule in the form of systemd's OnCalendar, such as "Mon..Fri 09:00".
@@ -29,7 +27,7 @@ func readCalendarEvent(s *Spec, text string) (ok bool) {
 			}
 		}
 	}
-	if expr, known := calendarWords()[strings.ToLower(text)]; known {
+	if expr, known := calendarWords[strings.ToLower(text)]; known {
 		s.Expr = expr
 		return true
 	}

@@ -140,6 +140,9 @@ func normalList(list, sep, join string, normal func(string) string) string {
 
 // plainExpr returns the expression with single blanks.
 func plainExpr(expr string) string {
+	if !strings.Contains(expr, "\t") && !strings.Contains(expr, "  ") { // as with most
+		return strings.Trim(expr, " ")
+	}
 	var b strings.Builder
 	b.Grow(len(expr))
 	for rest, _ := trim(expr, 0); rest != ""; rest, _ = trim(rest, 0) {

@@ -84,7 +84,7 @@ func asCycle(expr string) string {
 
 // fromForeignMacro knows @quarterly and the like.
 func fromForeignMacro(expr string) string {
-	return calendarWords()[strings.ToLower(strings.TrimPrefix(expr, "@"))]
+	return calendarWords[strings.ToLower(strings.TrimPrefix(expr, "@"))]
 }
 
 // foreignInterval recognizes the intervals of Spring and systemd, and returns the nearest schedule.
