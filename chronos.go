@@ -260,7 +260,7 @@ func (s *Scheduler) applyTestHooks(cfg *raftfsm.Config) {
 }
 
 // applied passes a committed batch to the components of this node. It runs in the state
-// machine's goroutine between two batches, so it must not block.
+// machine's goroutine between two batches, so it must not block. None may keep eff, which is reused.
 func (s *Scheduler) applied(eff *raftfsm.Effects) {
 	s.agent.Observe(eff)
 	if eff.Unlocked || eff.Restored { // a named lock may be free now

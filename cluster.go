@@ -270,7 +270,7 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 func (s *Scheduler) nodeConfig() raftfsm.Config {
 	o := &s.options
 	cfg := raftfsm.Config{
-		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied,
+		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied, ReuseEffects: true,
 		TrustView: o.TrustView, LockTimeout: o.LockTimeout,
 		Busy: s.dispatcher.Rush, // reports that many attempts are about to start, so flushes wait
 	}

@@ -26,6 +26,9 @@ type Config struct {
 	// propose, because the state machine waits for it. It is not called for what OpenNode applies:
 	// read the state after that.
 	OnApply func(*Effects)
+	// ReuseEffects lets the node reuse the Effects and their lists after OnApply has returned, which is
+	// faster. OnApply must then copy the elements that it keeps.
+	ReuseEffects bool
 	// TrustView lets OpenNode start a new log from the state in state/ if raft.db is missing or
 	// damaged. OpenNode verifies the state first. The intact state of a single node has every
 	// acknowledged write, except those of the last second before a crash. If raft.db has only lost

@@ -24,6 +24,9 @@ type fsm struct {
 	onApply func(*Effects)
 	log     *slog.Logger
 
+	reuseEffects bool      // see Config.ReuseEffects
+	spareEffects sync.Pool // of *Effects; a pool, so that an idle node frees them
+
 	applied   progress
 	checksums *recentChecksums // nil on a node that is alone
 
@@ -39,6 +42,7 @@ func newFSM(st *store.Store, level uint32, onApply func(*Effects), log *slog.Log
 		onApply = func(*Effects) {}
 	}
 	f := &fsm{st: st, onApply: onApply, log: log, stopCh: make(chan struct{})}
+	f.spareEffects.New = func() any { return &Effects{} }
 	var err error
 	if f.machine, err = machine.New(st, level); err != nil {
 		f.stop(err)
@@ -108,7 +112,8 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 	}
 	tx := f.st.Begin()
 	defer tx.Discard()
-	eff := &Effects{}
+	eff := f.spareEffects.Get().(*Effects)
+	defer f.recycle(eff)
 	if n, err = f.applyToTx(tx, eff, logs, out); err != nil {
 		return 0, err
 	}
@@ -122,6 +127,17 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 	f.onApply(eff)
 	f.applied.advance(logs[n-1].Index)
 	return n, nil
+}
+
+// recycle empties effects that have been reported, and keeps their two long lists for a later commit.
+func (f *fsm) recycle(eff *Effects) {
+	if !f.reuseEffects {
+		return
+	}
+	clear(eff.Assigned) // lets the garbage collector free the records
+	clear(eff.Changes)
+	*eff = Effects{Assigned: eff.Assigned[:0], Changes: eff.Changes[:0]}
+	f.spareEffects.Put(eff)
 }
 
 // applyToTx applies entries from the front of logs to a transaction, until that is full. It returns

@@ -127,6 +127,7 @@ func (n *Node) openFiles() (err error) {
 func (n *Node) startRaft() error {
 	n.openTransport()
 	n.fsm = newFSM(n.st, n.cfg.supportedLevel(), n.reportApplied, n.log)
+	n.fsm.reuseEffects = n.cfg.ReuseEffects
 	if err := n.cfg.checkLevel(n.st.Applied()); err != nil {
 		return err
 	}
