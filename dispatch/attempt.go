@@ -69,6 +69,7 @@ type Attempt struct {
 	revoked      bool           // the result is not to be reported
 	abandonTimer *time.Timer    // abandons the running attempt when it fires
 	abandonAt    time.Time
+	queueTimer   *time.Timer // ends a webhook that waits for a worker; whoever stops it has the attempt
 }
 
 // state is the phase that an attempt is in.
@@ -135,13 +136,8 @@ func (a *Attempt) timeout() time.Duration {
 	return min(max(a.Timeout, 0), maxTimeout)
 }
 
-// handlerContext returns the context for the handler, which ends at the timeout.
-func (a *Attempt) handlerContext() (context.Context, context.CancelFunc) {
-	if timeout := a.timeout(); timeout > 0 {
-		return context.WithTimeout(a.ctx, timeout)
-	}
-	return a.ctx, func() {}
-}
+// deadline returns when the timeout of a running attempt ends.
+func (a *Attempt) deadline() time.Time { return a.started.Add(a.timeout()) }
 
 // SetOutput stores a copy of b as the attempt's output and replaces an earlier one. It cuts off
 // what exceeds Config.MaxOutput, and marks the output as truncated. It is safe for concurrent

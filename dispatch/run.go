@@ -15,11 +15,9 @@ var errGoexit = errors.New("handler called runtime.Goexit")
 // run runs one attempt, from its start to its result, in the attempt's goroutine. It passes
 // most webhooks on to a worker.
 func (d *Dispatcher) run(a *Attempt) {
-	ctx, cancel := a.handlerContext()
-	begun := d.markRunning(ctx, a)
+	begun := d.markRunning(a)
 	d.doneBeginning()
 	if !begun {
-		cancel() // for an attempt that begins, a.cancel ends the context
 		d.reportNotStarted(a)
 		return
 	}
@@ -32,6 +30,10 @@ func (d *Dispatcher) run(a *Attempt) {
 
 // callAndReport calls the handler or webhook of a running attempt, and reports its result.
 func (d *Dispatcher) callAndReport(a *Attempt) (r returned) {
+	if a.timeout() > 0 {
+		release := d.enforceTimeout(a)
+		defer release()
+	}
 	// This runs however the handler ends, even by runtime.Goexit.
 	r = returned{err: errGoexit}
 	defer func() { d.handlerReturned(a, r) }()
@@ -41,9 +43,8 @@ func (d *Dispatcher) callAndReport(a *Attempt) (r returned) {
 
 // markRunning makes the last decision before the handler is called. It returns false if the handler
 // must not be called: the attempt was canceled or revoked, the node is stopping, or there is no
-// such handler. Otherwise the attempt counts as running. If it has a timeout, it is abandoned Grace
-// later.
-func (d *Dispatcher) markRunning(ctx context.Context, a *Attempt) bool {
+// such handler. Otherwise the attempt counts as running.
+func (d *Dispatcher) markRunning(a *Attempt) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	if d.cfg.MayStart != nil && !d.cfg.MayStart(a) {
@@ -56,11 +57,21 @@ func (d *Dispatcher) markRunning(ctx context.Context, a *Attempt) bool {
 	}
 	a.state = running
 	a.started = time.Now()
-	a.ctx = ctx
-	if timeout := a.timeout(); timeout > 0 {
-		d.abandonAfterLocked(a, timeout+d.cfg.Grace)
-	}
 	return true
+}
+
+// enforceTimeout makes the context of a running attempt end at its deadline, and abandons the attempt
+// Grace later. Call release when the attempt has ended.
+func (d *Dispatcher) enforceTimeout(a *Attempt) (release func()) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	if a.state == stuck { // it was stopped and abandoned before its call began
+		return func() {}
+	}
+	ctx, release := context.WithDeadline(a.ctx, a.deadline())
+	a.ctx = ctx
+	d.abandonAfterLocked(a, max(time.Until(a.deadline()), 0)+d.cfg.Grace)
+	return release
 }
 
 // reportNotStarted reports an attempt that markRunning has refused. It is requeued, unless it was
@@ -191,6 +202,7 @@ func (d *Dispatcher) abandonAfterLocked(a *Attempt, wait time.Duration) {
 // abandoned after Grace.
 func (d *Dispatcher) stopLocked(a *Attempt, cause error) {
 	a.cancel(cause)
+	a.leaveQueueLocked()
 	if a.state == running {
 		d.abandonAfterLocked(a, d.cfg.Grace)
 	}

@@ -3,7 +3,6 @@ package dispatch
 import (
 	"cmp"
 	"container/list"
-	"context"
 	"net/http"
 	"strings"
 	"sync"
@@ -43,13 +42,7 @@ type receiver struct {
 	limit   int       // of workers; 0: none
 	workers int       // with the idle ones
 	idle    list.List // of chan *Attempt, one for each idle worker
-	queue   list.List // of *queuedWebhook
-}
-
-// queuedWebhook waits for a worker.
-type queuedWebhook struct {
-	a    *Attempt
-	take func() bool // false if the attempt's context has ended, and another goroutine reports it
+	queue   list.List // of *Attempt
 }
 
 // receiverOf returns the receiver of an attempt. ok is false if the attempt needs its own
@@ -111,23 +104,37 @@ func keepsIdle(t *http.Transport, n int) bool {
 // allows reports whether the receiver may have so many workers.
 func (r *receiver) allows(workers int) bool { return r.limit == 0 || workers <= r.limit }
 
-// enqueueLocked lets an attempt wait for a worker. If its context ends before, it ends at once.
+// enqueueLocked lets an attempt wait for a worker, until its deadline or until it is stopped. Thousands may
+// wait, so each has only a timer, which costs less than watching its context.
 func (w *workers) enqueueLocked(r *receiver, a *Attempt) {
-	q := &queuedWebhook{a: a}
-	place := r.queue.PushBack(q)
-	q.take = context.AfterFunc(a.ctx, func() {
+	place := r.queue.PushBack(a)
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.queueTimer = time.AfterFunc(time.Until(a.deadline()), func() {
 		w.mu.Lock()
 		r.queue.Remove(place)
 		w.mu.Unlock()
-		w.d.callAndReport(a) // net/http sends nothing with an ended context
+		w.d.callAndReport(a) // fails at once: net/http sends nothing with an ended context
 	})
+	if alreadyStopped := a.ctx.Err() != nil; alreadyStopped {
+		a.leaveQueueLocked()
+	}
 }
 
-// dequeue returns the attempt that has waited longest, nil if there is none.
+// leaveQueueLocked ends a stopped webhook's wait for a worker, by letting its timer fire now. It does
+// nothing for an attempt that does not wait. The caller holds a.mu.
+func (a *Attempt) leaveQueueLocked() {
+	if a.queueTimer != nil && a.queueTimer.Stop() {
+		a.queueTimer.Reset(0)
+	}
+}
+
+// dequeue returns the attempt that has waited longest, nil if there is none. It skips those whose timer
+// has fired, because the timer's goroutine reports them.
 func (r *receiver) dequeue() *Attempt {
 	for r.queue.Len() > 0 {
-		if q := r.queue.Remove(r.queue.Front()).(*queuedWebhook); q.take() {
-			return q.a
+		if a := r.queue.Remove(r.queue.Front()).(*Attempt); a.queueTimer.Stop() {
+			return a
 		}
 	}
 	return nil
