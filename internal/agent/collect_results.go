@@ -12,7 +12,7 @@ const (
 	// batchWaitStep is how often waitForLargerBatch looks at the queue, and batchWaitMax how long it
 	// waits at most.
 	batchWaitStep = time.Millisecond
-	batchWaitMax  = 4 * time.Millisecond
+	batchWaitMax  = 8 * time.Millisecond
 	// largeBatch is the size from which a larger batch saves little.
 	largeBatch = 256
 	// worthWaitingFor is how many further attempts the node must have, so that waiting pays. With
