@@ -126,12 +126,17 @@ func timeOfKey(ordered uint64) int64 { return int64(ordered ^ 1<<63) }
 // dueKey returns the key due/{due time}{kind}{job}\x00{exec}.
 func dueKey(at int64, kind DueKind, job, exec string) []byte {
 	key := make([]byte, 0, len(prefixDue)+10+len(job)+len(exec))
+	return appendDueKey(key, DueEntry{At: at, Kind: kind, Job: job, Exec: exec})
+}
+
+// appendDueKey appends due/{due time}{kind}{job}\x00{exec}.
+func appendDueKey(key []byte, e DueEntry) []byte {
 	key = append(key, prefixDue...)
-	key = binary.BigEndian.AppendUint64(key, orderedTime(at))
-	key = append(key, byte(kind))
-	key = append(key, job...)
+	key = binary.BigEndian.AppendUint64(key, orderedTime(e.At))
+	key = append(key, byte(e.Kind))
+	key = append(key, e.Job...)
 	key = append(key, 0)
-	return append(key, exec...)
+	return append(key, e.Exec...)
 }
 
 // DueEntry is one entry of the due index.

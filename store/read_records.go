@@ -29,6 +29,11 @@ func (r records) tempKey(prefix, job, exec string) []byte {
 	return append(appendJobPrefix(r.keyBuffer, prefix, job), exec...)
 }
 
+// tempJobKey is tempKey for the key {prefix}{job}.
+func (t *Tx) tempJobKey(prefix, job string) []byte {
+	return append(append(t.keyBuffer, prefix...), job...)
+}
+
 // read returns the decoded record at key, nil if there is none.
 func read[R any, M interface {
 	*R

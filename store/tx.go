@@ -109,7 +109,7 @@ func (t *Tx) assumeAbsent(key []byte) error {
 // Job reads jobs/{id}, nil if there is none. All readers share the record, also after the
 // transaction: change only a copy.
 func (t *Tx) Job(id string) (*Job, error) {
-	key := jobKey(id)
+	key := t.tempJobKey(prefixJobs, id)
 	c, err := t.cachedRecord(key)
 	if err != nil || c.value == nil {
 		return nil, err
@@ -124,9 +124,10 @@ func (t *Tx) Job(id string) (*Job, error) {
 	return c.decodedJob, nil
 }
 
-// TakeSchedule reads schedule/{job}, nil if there is none. The caller may change the record.
+// TakeSchedule reads schedule/{job}, nil if there is none. The caller may change the record. If
+// ReuseSchedule has left the decoded record in the cache, the first caller gets that one.
 func (t *Tx) TakeSchedule(job string) (*Schedule, error) {
-	key := scheduleKey(job)
+	key := t.tempJobKey(prefixSchedule, job)
 	c, err := t.cachedRecord(key)
 	if err != nil {
 		return nil, err

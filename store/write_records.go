@@ -13,10 +13,10 @@ func (t *Tx) putUncached(key []byte, m Message) error {
 }
 
 // PutJob writes jobs/{id}.
-func (t *Tx) PutJob(id string, j *Job) error { return t.Put(jobKey(id), j) }
+func (t *Tx) PutJob(id string, j *Job) error { return t.Put(t.tempJobKey(prefixJobs, id), j) }
 
 // DeleteJob removes jobs/{id}.
-func (t *Tx) DeleteJob(id string) error { return t.Delete(jobKey(id)) }
+func (t *Tx) DeleteJob(id string) error { return t.Delete(t.tempJobKey(prefixJobs, id)) }
 
 // PutVersion writes version n of a job's definition.
 func (t *Tx) PutVersion(job string, n uint64, v *Version) error {
@@ -43,18 +43,20 @@ func (t *Tx) StoreFirstVersion(job string) error {
 func (t *Tx) DeleteVersion(job string, n uint64) error { return t.Delete(versionKey(job, n)) }
 
 // PutSchedule writes schedule/{job}.
-func (t *Tx) PutSchedule(job string, s *Schedule) error { return t.Put(scheduleKey(job), s) }
+func (t *Tx) PutSchedule(job string, s *Schedule) error {
+	return t.Put(t.tempJobKey(prefixSchedule, job), s)
+}
 
 // ReuseSchedule caches s, which the caller has just written with PutSchedule, so that the next
 // TakeSchedule of this job need not decode it. The caller must not use s afterwards.
 func (t *Tx) ReuseSchedule(job string, s *Schedule) {
 	if t.endErr == nil {
-		t.cache.schedule = decodedSchedule{t.cache.find(scheduleKey(job)), s}
+		t.cache.schedule = decodedSchedule{t.cache.find(t.tempJobKey(prefixSchedule, job)), s}
 	}
 }
 
 // DeleteSchedule removes schedule/{job}.
-func (t *Tx) DeleteSchedule(job string) error { return t.Delete(scheduleKey(job)) }
+func (t *Tx) DeleteSchedule(job string) error { return t.Delete(t.tempJobKey(prefixSchedule, job)) }
 
 // PutExecution writes executions/{job}/{exec}.
 func (t *Tx) PutExecution(job, exec string, x *Execution) error {
@@ -84,10 +86,10 @@ func (t *Tx) NoActive(job, exec string) error {
 }
 
 // NoDue promises that the due index does not have an entry, which saves a read; see NoExecution.
-func (t *Tx) NoDue(e DueEntry) error { return t.assumeAbsent(dueKey(e.At, e.Kind, e.Job, e.Exec)) }
+func (t *Tx) NoDue(e DueEntry) error { return t.assumeAbsent(appendDueKey(t.keyBuffer, e)) }
 
 // NoSchedule promises that schedule/{job} does not exist, which saves a read; see NoExecution.
-func (t *Tx) NoSchedule(job string) error { return t.assumeAbsent(scheduleKey(job)) }
+func (t *Tx) NoSchedule(job string) error { return t.assumeAbsent(t.tempJobKey(prefixSchedule, job)) }
 
 // NoVersion promises that versions/{job}/{n} does not exist, which saves a read; see NoExecution.
 func (t *Tx) NoVersion(job string, n uint64) error { return t.assumeAbsent(versionKey(job, n)) }
@@ -99,10 +101,10 @@ func (t *Tx) NoWaiting(w WaitingEntry) error { return t.assumeAbsent(appendWaiti
 // the job is not due soon. Otherwise creating many jobs fills the cache with records that nobody
 // reads.
 func (t *Tx) EvictNewJob(job string, s *Schedule) {
-	t.evictAfterCommit(jobKey(job))
-	t.evictAfterCommit(scheduleKey(job))
+	t.evictAfterCommit(t.tempJobKey(prefixJobs, job))
+	t.evictAfterCommit(t.tempJobKey(prefixSchedule, job))
 	if s.NextDue != 0 {
-		t.evictAfterCommit(dueKey(s.NextDue, DueTick, job, ""))
+		t.evictAfterCommit(appendDueKey(t.keyBuffer, DueEntry{At: s.NextDue, Kind: DueTick, Job: job}))
 	}
 }
 
@@ -136,10 +138,10 @@ func (t *Tx) DeleteActive(job, exec string) error {
 }
 
 // PutDue adds an entry to the due index.
-func (t *Tx) PutDue(e DueEntry) error { return t.Put(dueKey(e.At, e.Kind, e.Job, e.Exec), empty) }
+func (t *Tx) PutDue(e DueEntry) error { return t.Put(appendDueKey(t.keyBuffer, e), empty) }
 
 // DeleteDue removes an entry from the due index.
-func (t *Tx) DeleteDue(e DueEntry) error { return t.Delete(dueKey(e.At, e.Kind, e.Job, e.Exec)) }
+func (t *Tx) DeleteDue(e DueEntry) error { return t.Delete(appendDueKey(t.keyBuffer, e)) }
 
 // PutWaiting adds an entry to the waiting queue.
 func (t *Tx) PutWaiting(w WaitingEntry) error { return t.Put(appendWaitingKey(t.keyBuffer, w), empty) }
