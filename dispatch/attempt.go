@@ -69,7 +69,9 @@ type Attempt struct {
 	revoked      bool           // the result is not to be reported
 	abandonTimer *time.Timer    // abandons the running attempt when it fires
 	abandonAt    time.Time
-	queueTimer   *time.Timer // ends a webhook that waits for a worker; whoever stops it has the attempt
+	// queueTimer ends a webhook that waits for a worker. Whoever stops it has the attempt. It is set with
+	// workers.mu held as well, so either lock suffices to read it.
+	queueTimer *time.Timer
 }
 
 // state is the phase that an attempt is in.

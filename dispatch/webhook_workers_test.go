@@ -125,6 +125,24 @@ func TestQueuedWebhookEndsWithoutRequest(t *testing.T) {
 	})
 }
 
+// The time in the queue counts toward the timeout of a webhook that is then sent.
+func TestTimeoutIncludesTheQueue(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, requests := twoConnections(t)
+		d, rec := start(t, Config{Client: client})
+		sent, queued := webhooksTo("http://slow/sent", 2), webhooksTo("http://slow/queued", 1)
+		sent[0].Timeout, sent[1].Timeout, queued[0].Timeout = time.Second, time.Second, 3*time.Second
+		d.Assign(sent)
+		synctest.Wait()
+		d.Assign(queued)
+		time.Sleep(5 * time.Second)
+		if n := requests.Load(); n != 3 {
+			t.Errorf("%d requests, want 3", n)
+		}
+		wantEnds(t, rec, map[string]int{"timed out after 1s": 2, "timed out after 3s": 1})
+	})
+}
+
 // Requests over HTTP/2 share connections, so the limit for connections must not hold them up.
 func TestWorkerLimitFollowsProtocol(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {

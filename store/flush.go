@@ -74,7 +74,7 @@ func (s *Store) waitForQuiet(g *generation, window time.Duration, deadline time.
 	}
 }
 
-// flushRun is one call of flush. It holds gen.writing.
+// flushRun is a flush in progress. Nothing else writes to Badger meanwhile.
 type flushRun struct {
 	store         *Store
 	gen           *generation
@@ -228,8 +228,8 @@ func (s *Store) runFlusher() {
 	}
 }
 
-// flushInBackground flushes once. If changes remain that Badger does not have, again is true, and wait
-// says when to flush them.
+// flushInBackground flushes once. It returns when to flush again, if that is needed even without a
+// further commit.
 func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	switch err := s.flushNow(flushBackground); {
 	case errors.Is(err, ErrDiskFull):

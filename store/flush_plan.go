@@ -69,7 +69,8 @@ func (p *flushPlan) holdBackShortLived(heldByLastFlush *memory.Layer) {
 }
 
 // chooseHeldBack marks the changes that a flush keeps out of Badger, up to a limit: the records of
-// unfinished executions that were created since the last flush. Older ones have turned out to last.
+// unfinished executions that were created since the last flush. Most are rewritten or deleted before the
+// next one, so writing them now would be wasted work.
 func chooseHeldBack(l, heldByLastFlush *memory.Layer) (isHeld []bool, count int) {
 	const anyPrefix = ""
 	isUnfinished, heldBefore := unfinishedIn(l), heldByLastFlush.Finder(anyPrefix)

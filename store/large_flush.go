@@ -103,16 +103,18 @@ func (s *Store) completeFromRedo(g *generation) error {
 		g.redo.Release() // Badger is complete
 		return nil
 	}
-	l, format, err := g.redo.ReadMarked(marker, s.layout.Path)
+	unfinished, format, err := g.redo.ReadMarked(marker, s.layout.Path)
 	if err != nil {
 		return err
 	}
 	if currentLogID != "" {
-		format.LogId = currentLogID // SetLogID may have run after the redo file was written
+		// The format record also names the Raft log that the state belongs to. Keep the name that Badger
+		// has, because SetLogID may have changed it after the redo file was written.
+		format.LogId = currentLogID
 	}
-	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", l.Applied.Index, "count", len(l.Changes))
+	s.log.Info("chronos: completing a write that the last stop interrupted", "path", g.dir, "index", unfinished.Applied.Index, "count", len(unfinished.Changes))
 	f := &flushRun{store: s, gen: g, urgency: flushAwaited}
-	return f.writeParts(&flushPlan{merged: l, toBadger: l.Changes}, format)
+	return f.writeParts(&flushPlan{merged: unfinished, toBadger: unfinished.Changes}, format)
 }
 
 // readMarker reads two records from Badger: the marker, which names the redo file of an incomplete

@@ -109,7 +109,8 @@ func (a *Agent) withSessionLock(ctx context.Context, announce func() error) erro
 // lease (is fenced) announces nothing until it joins again.
 func (a *Agent) announce(ctx context.Context) error {
 	// Losing the lease gives the node a new incarnation (session ID), which must get no attempts
-	// before it has rejoined. So read the incarnation before the check.
+	// before it has rejoined. Reading it first ensures that a loss right after the check announces only the
+	// old one.
 	incarnation := a.Incarnation()
 	if a.inCluster() && a.lease.fenced.Load() {
 		return nil
