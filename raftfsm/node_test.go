@@ -8,6 +8,7 @@ import (
 	"os"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"strings"
 	"sync"
 	"sync/atomic"
@@ -176,6 +177,33 @@ func TestEffectsBeginWithOpen(t *testing.T) {
 	fill(t, again, 5, 7)
 	if reported.Load() != 2 {
 		t.Errorf("%d effects of 2", reported.Load())
+	}
+}
+
+// Effects have the changes of their own commit only, and a program may keep them unless it allows their reuse.
+func TestEffectsAreReusedOnlyIfAllowed(t *testing.T) {
+	for _, reuse := range []bool{false, true} {
+		cfg := testConfig(t, t.TempDir())
+		var kept []*Effects
+		cfg.ReuseEffects = reuse
+		cfg.OnApply = func(eff *Effects) {
+			if reuse {
+				eff = &Effects{Changes: slices.Clone(eff.Changes)}
+			}
+			if len(eff.Changes) > 0 {
+				kept = append(kept, eff)
+			}
+		}
+		fill(t, mustOpen(t, cfg), 0, 3)
+		var got []string
+		for _, eff := range kept {
+			for _, c := range eff.Changes {
+				got = append(got, c.Job)
+			}
+		}
+		if want := []string{"job-0000", "job-0001", "job-0002"}; !slices.Equal(got, want) {
+			t.Errorf("ReuseEffects %v: changes of %q, want %q", reuse, got, want)
+		}
 	}
 }
 
