@@ -15,7 +15,7 @@ import (
 )
 
 var (
-	clusterKills    = flag.Int("cluster-kills", 3, "kills of TestCluster")
+	clusterKills    = flag.Int("cluster-kills", 0, "kills of TestCluster; 0 skips it")
 	clusterFreezes  = flag.Int("cluster-freezes", 0, "times that a node stands still in TestClusterFrozen; 0 skips it")
 	clusterJobs     = flag.Int("cluster-jobs", 50, "jobs of TestCluster, each due every second")
 	clusterFast     = flag.Bool("cluster-fast", false, "the nodes have Cluster.FastTakeover")
@@ -274,6 +274,9 @@ func (c *cluster) stop() {
 // has one row, each execution runs as its job says, no acknowledged call is
 // lost, nothing is stuck, and all nodes say the same in the end.
 func TestCluster(t *testing.T) {
+	if *clusterKills == 0 {
+		t.Skip("make cluster-ci runs it")
+	}
 	t.Parallel()
 	c := newCluster(t, uint64(max(200, *clusterJobs)))
 	w := newCallers(c, clusterPlans(*clusterJobs))

@@ -19,7 +19,7 @@
 //
 //	TestKill      -cycles 5      kill -9 at random moments, also while New runs
 //	TestPowerCut  -cuts 2        a disk that loses what was not flushed
-//	TestCluster   -cluster-kills 3    kill -9 of one of three nodes, at random moments
+//	TestCluster   -cluster-kills 0    kill -9 of one of three nodes, at random moments
 //	TestClusterFrozen  -cluster-freezes 1  SIGSTOP for about the lease; only on Linux
 //	TestClusterCut     -cluster-cuts 1     the network between them is cut, one way or both
 //	TestClusterHistory -cluster-history 5000  a node joins, by a snapshot, while jobs are due; only on Linux
