@@ -283,7 +283,7 @@ func (e *entry) assignQueuedExecutions() error {
 	e.growEventBuffer(len(heads))
 	e.eff.Assigned = slices.Grow(e.eff.Assigned, len(heads))
 	for _, w := range heads {
-		if e.atLimit() {
+		if e.atWorkLimit() {
 			e.continueInNextEntry()
 			return nil
 		}

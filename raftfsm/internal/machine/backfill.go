@@ -55,7 +55,7 @@ func (e *entry) backfill(c *command.Backfill) (*command.Result, error) {
 		total += created
 	}
 	if progress != nil {
-		if err := e.addToBackfillProgress(job, progress.Number, c.Due, total); err != nil {
+		if err := e.saveOrDropBackfillProgress(job, progress, c.Due, total); err != nil {
 			return nil, err
 		}
 	}
@@ -87,35 +87,43 @@ func (e *entry) backfillProgress(job *jobState, id string) (*store.BackfillCount
 	return all[i], nil
 }
 
-// addToBackfillProgress adds newly created executions and their due times to the progress record of a
-// backfill. If the backfill has created none so far, it deletes the record.
+// saveOrDropBackfillProgress records that one command of a backfill has created so many executions. A job
+// keeps only a few progress records, so a new one may displace an old one, but not if it is empty.
+func (e *entry) saveOrDropBackfillProgress(job *jobState, progress *store.BackfillCount, due []int64, created uint64) error {
+	isNew := progress.Created == 0
+	if isNew && created == 0 {
+		return e.tx.DeleteBackfill(job.id, progress.Number)
+	}
+	if err := e.addToBackfillProgress(job, progress.Number, due, created); err != nil {
+		return err
+	}
+	if isNew {
+		return e.dropExcessBackfill(job)
+	}
+	return nil
+}
+
+// addToBackfillProgress counts new executions in the progress record of a backfill, and widens its time
+// range to cover their due times.
 func (e *entry) addToBackfillProgress(job *jobState, backfillNumber uint64, due []int64, created uint64) error {
-	// Read the record again: new executions that ended at once have changed it since the caller read it.
-	progress, err := e.tx.Backfill(job.id, backfillNumber)
+	progress, err := e.tx.Backfill(job.id, backfillNumber) // read afresh: each execution that ends changes it
 	if err != nil {
 		return err
 	}
-	isNew := progress.Created == 0
-	if isNew && created == 0 {
-		return e.tx.DeleteBackfill(job.id, backfillNumber)
-	}
 	progress.Created += created
 	progress.First, progress.Last = min(progress.First, slices.Min(due)), max(progress.Last, slices.Max(due))
-	if err := e.tx.PutBackfill(job.id, progress); err != nil || !isNew {
-		return err
-	}
-	return e.limitBackfills(job)
+	return e.tx.PutBackfill(job.id, progress)
 }
 
-// limitBackfills drops a progress record if a job has more than backfillsKept: the oldest of a
+// dropExcessBackfill drops a progress record if a job has more than backfillsKept: the oldest of a
 // complete backfill, or else the oldest.
-func (e *entry) limitBackfills(job *jobState) error {
+func (e *entry) dropExcessBackfill(job *jobState) error {
 	all, err := e.tx.Backfills(job.id)
 	if err != nil || len(all) <= backfillsKept {
 		return err
 	}
 	isComplete := func(c *store.BackfillCount) bool { return store.UnfinishedOf(c) == 0 }
-	allButNewest := all[:backfillsKept] // oldest first; each call follows one new record
+	allButNewest := all[:backfillsKept] // all is sorted oldest first, and has one too many
 	if i := slices.IndexFunc(allButNewest, isComplete); i >= 0 {
 		return e.tx.DeleteBackfill(job.id, all[i].Number)
 	}

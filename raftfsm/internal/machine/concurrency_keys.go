@@ -16,6 +16,10 @@ import (
 // A key can have a rate, too (rate_limits.go). An execution that has a slot, and only waits until
 // its next attempt may start, is in a second queue of the key. So it never waits behind one that
 // waits for its slot.
+//
+// The set of keys to look at (keysToRecheck) is not stored, so a restarted node looks at all keys while
+// the others do not. Looking at an unchanged key must therefore change nothing, whatever the time is.
+// That is why a start deadline is checked here only once no limit blocks the execution.
 
 // keyState is the stored record of a concurrency key: its taken slots and recent starts.
 type keyState = store.Places
@@ -44,8 +48,8 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 			return false, err
 		}
 	}
-	needsNothingMore := keyOfSlot(x) == key && !hasRate(def)
-	if key == "" || needsNothingMore {
+	hasSlot := keyOfSlot(x) != "" // a retry keeps the slot of its first attempt
+	if key == "" || (hasSlot && !hasRate(def)) {
 		return true, nil
 	}
 	if !e.m.hasWaiters(key) { // it must not overtake others
@@ -81,7 +85,7 @@ func (e *entry) tryTakeSlot(job *jobState, x *store.Execution) (keyBlocker, erro
 	def := job.definition()
 	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
 	if err != nil {
-		return blockedBySlots, err
+		return 0, err
 	}
 	hasSlot := keyOfSlot(x) != "" // for example from an earlier attempt
 	if !hasSlot && allSlotsTaken(def, keyRecord) {
@@ -137,7 +141,7 @@ func (e *entry) markForRecheck(key string, keyRecord *keyState) {
 }
 
 // scheduleKeyRecheck has the executions that wait at a concurrency key tried again at the end of this
-// log entry. It clears the key's RateExceeded, which would prevent that.
+// log entry. A key with RateExceeded would be skipped then, so it clears that flag.
 func (e *entry) scheduleKeyRecheck(key string) error {
 	if !e.m.hasWaiters(key) {
 		return nil
@@ -154,21 +158,17 @@ func (e *entry) scheduleKeyRecheck(key string) error {
 	return e.tx.putKeyState(key, keyRecord)
 }
 
-// advanceKeyQueues gives free slots of concurrency keys to the executions that wait for them, in queue
-// order. If the log entry reaches its limit, the next one does the rest.
-//
-// It looks only at keys for which something has changed (keysToRecheck). That set is not stored, so a
-// restarted node looks at all keys. It still gets the same result as the other nodes: at an unchanged
-// key, the stored state allows no start, whatever the time is.
+// advanceKeyQueues starts the executions that wait at concurrency keys where something has changed, such
+// as a slot becoming free. If the log entry reaches its work limit, the next one does the rest.
 func (e *entry) advanceKeyQueues() error {
 	for _, key := range slices.Sorted(maps.Keys(e.m.keysToRecheck)) {
 		for moved := true; moved; {
-			if e.atLimit() {
+			if e.atWorkLimit() {
 				e.continueInNextEntry()
 				return nil
 			}
 			var err error
-			if moved, err = e.startFirstAtKey(key); err != nil {
+			if moved, err = e.advanceKeyQueue(key); err != nil {
 				return err
 			}
 		}
@@ -177,13 +177,12 @@ func (e *entry) advanceKeyQueues() error {
 	return nil
 }
 
-// startFirstAtKey lets one execution start that waits at a concurrency key, if slots and rate allow it.
-// A key has two queues: for a free slot, and for the rate limit. The first execution of each is tried, the
-// one whose turn is earlier first. moved reports whether one has left its queue: to start, or to be tried
-// again later because its records would become too large.
-func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
+// advanceKeyQueue takes the next execution out of the queues of a concurrency key, if the key's limits
+// allow that, and reports whether it has. One that finds no free slot may be overtaken by one that holds a
+// slot already, such as a retry. One that waits for the rate limit is not overtaken.
+func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 	keyRecord, err := e.tx.keyState(key)
-	if err != nil || keyRecord.GetRateExceeded() { // a CheckRate command clears that when the rate allows a start
+	if err != nil || keyRecord.GetRateExceeded() { // all wait for the key's rate timer
 		return false, err
 	}
 	heads, err := e.firstAtKey(key)
@@ -191,19 +190,12 @@ func (e *entry) startFirstAtKey(key string) (moved bool, err error) {
 		return false, err
 	}
 	for _, head := range heads {
-		var blocker keyBlocker
-		postponed, err := e.tryOrPostponeIfTooBig(head, func() (err error) {
-			blocker, err = e.startQueuedAtKey(key, head)
-			return err
-		})
-		if err != nil {
+		blocker, err := e.startOrPostponeAtKey(key, head)
+		if err != nil || blocker == blockedByRate {
 			return false, err
 		}
-		if leftQueue := postponed || blocker == notBlocked; leftQueue {
+		if blocker == notBlocked {
 			return true, nil
-		}
-		if blocker == blockedByRate { // the other queue must not take the start that this one waits for
-			return false, nil
 		}
 	}
 	return false, nil
@@ -223,48 +215,56 @@ func (e *entry) firstAtKey(key string) ([]store.WaitingEntry, error) {
 	return append(forSlot, forRate...), err
 }
 
-// startQueuedAtKey tries to start head, the first execution in a queue of a concurrency key. The key limits
-// how many executions run at once (slots), and how often one starts (rate). The result names the limit
-// that holds head back, or is notBlocked if head has left the queue. With an error, it has no meaning.
-func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (keyBlocker, error) {
+// startOrPostponeAtKey tries to start head, which is queued at a concurrency key, and returns the limit
+// that keeps it queued, if any. If the start would make a record too large for the store, head leaves the
+// queue to try again later.
+func (e *entry) startOrPostponeAtKey(key string, head store.WaitingEntry) (blocker keyBlocker, err error) {
+	postponed, err := e.tryOrPostponeIfTooBig(head, func() (err error) {
+		blocker, err = e.startQueuedAtKey(key, head)
+		return err
+	})
+	if postponed {
+		return notBlocked, err
+	}
+	return blocker, err
+}
+
+// startQueuedAtKey lets head leave its queue at a concurrency key, if it gets a slot and the rate limit
+// allows a start. Otherwise it returns which of the two keeps head queued.
+func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker keyBlocker, err error) {
 	job, x, err := e.loadExecution(head.Job, head.Exec)
 	if err != nil {
-		return blockedBySlots, err
+		return 0, err
 	}
 	if x == nil || x.Wait != waitsAtKey {
-		return blockedBySlots, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
+		return 0, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
-	if blocker, err := e.advanceFromKeyQueue(job, head.Exec, x); err != nil || blocker != notBlocked {
-		return blocker, err
+	if !job.deletedSince(x) { // that of a deleted job only ends, and needs no slot
+		if blocker, err = e.tryTakeSlot(job, x); err != nil || blocker == blockedBySlots {
+			return blocker, err
+		}
+		if blocker == blockedByRate {
+			return blocker, e.scheduleRateRecheck(job.definition(), x)
+		}
+	}
+	if err := e.leaveKeyQueue(job, head.Exec, x); err != nil {
+		return 0, err
 	}
 	e.countWork(x)
 	return notBlocked, e.saveJob(job)
 }
 
-// advanceFromKeyQueue tries to start x, which is first in a queue of its concurrency key. Such a key
-// limits how many executions run at once (slots), and how often one starts (rate). If a limit still holds
-// x back, x stays queued, and the result says which.
-//
-// notBlocked means that x has left the queue: it has a node or waits for one, or it has ended because its
-// job was deleted or its start deadline has passed.
-func (e *entry) advanceFromKeyQueue(job *jobState, exec string, x *store.Execution) (keyBlocker, error) {
+// leaveKeyQueue finds a node for an execution that its concurrency key no longer holds back. It ends the
+// execution instead if its job was deleted or its start deadline has passed.
+func (e *entry) leaveKeyQueue(job *jobState, exec string, x *store.Execution) error {
 	if job.deletedSince(x) {
-		return notBlocked, e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	}
-	blocker, err := e.tryTakeSlot(job, x)
-	if blocker == blockedByRate && err == nil {
-		err = e.scheduleRateRecheck(job.definition(), x)
-	}
-	if err != nil || blocker != notBlocked {
-		return blocker, err
-	}
-	// Check the deadline only now that no limit blocks x. A node that has restarted looks at the queues
-	// when the others do not. If that could end a blocked execution, its state would differ from theirs.
 	if e.pastStartDeadline(x) {
-		return notBlocked, e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	}
 	if err := e.dequeue(job, exec, x); err != nil {
-		return notBlocked, err
+		return err
 	}
-	return notBlocked, e.findNodeOrQueue(job, exec, x)
+	return e.findNodeOrQueue(job, exec, x)
 }

@@ -226,9 +226,8 @@ func (m *Machine) Backlog(sessions map[string]*store.Session) (out []Backlog, er
 	return out, m.st.View(func(r *store.Reader) error { return setWaitingSince(r, queues, out) })
 }
 
-// keyBacklog counts the executions that a concurrency key holds back. They wait in two queues: for a free
-// slot, or for the rate limit. It also returns the queue from which the caller reads since when they wait
-// (Backlog.Since): the slot queue, or the rate queue if nothing waits for a slot.
+// keyBacklog counts the executions that wait at a concurrency key, for a slot or for the rate limit. The
+// first execution in the returned queue shows since when they wait.
 func (d *derived) keyBacklog(key string) (queue string, b Backlog) {
 	b = Backlog{Key: key, Count: d.waitingForSlot[key] + d.waitingForRate[key]}
 	if d.waitingForSlot[key] > 0 {

@@ -28,10 +28,10 @@ func failureOf(job, exec string, x *store.Execution) store.Failure {
 	return store.Failure{Status: x.Status, Due: x.Due, Job: job, Exec: exec}
 }
 
-// isIndexed reports whether an execution belongs into the index of failures. After an upgrade or a
-// restore, that index is built in steps, in the order of jobs and keys. An execution that the steps
-// have not reached is left to them.
-func (e *entry) isIndexed(job, exec string, x *store.Execution) (bool, error) {
+// belongsInFailureIndex reports whether the index of failures must list an execution. After an upgrade or
+// a restore, that index is built in steps, in the order of jobs and keys. An execution that the steps have
+// not reached is left to them.
+func (e *entry) belongsInFailureIndex(job, exec string, x *store.Execution) (bool, error) {
 	if !store.InFailureIndex(x.Status) {
 		return false, nil
 	}
@@ -45,7 +45,7 @@ func (e *entry) isIndexed(job, exec string, x *store.Execution) (bool, error) {
 
 // indexFailure adds an execution that has ended to the index of failures, if it belongs there.
 func (e *entry) indexFailure(job, exec string, x *store.Execution) error {
-	if indexed, err := e.isIndexed(job, exec, x); err != nil || !indexed {
+	if indexed, err := e.belongsInFailureIndex(job, exec, x); err != nil || !indexed {
 		return err
 	}
 	return e.tx.PutFailure(failureOf(job, exec, x))
@@ -54,7 +54,7 @@ func (e *entry) indexFailure(job, exec string, x *store.Execution) error {
 // unindexFailure removes an execution from the index of failures, because it runs again or its record
 // goes.
 func (e *entry) unindexFailure(job, exec string, x *store.Execution) error {
-	if indexed, err := e.isIndexed(job, exec, x); err != nil || !indexed {
+	if indexed, err := e.belongsInFailureIndex(job, exec, x); err != nil || !indexed {
 		return err
 	}
 	return e.tx.DeleteFailure(failureOf(job, exec, x))

@@ -152,13 +152,12 @@ func (e *entry) advanceFixedDelay(job *jobState, c *command.Fire, reachedMaxRuns
 //   - The due time already has an execution, and an edit or pause has asked its node to give it back (a
 //     recall). The node has not yet answered whether the attempt had started.
 func (e *entry) tooEarly(job *jobState, c *command.Fire) (bool, error) {
-	overlap := job.definition().Overlap
+	if job.state.Active == 0 {
+		return false, nil
+	}
 	for _, run := range c.Runs {
-		if run.Due > e.now && job.state.Active > 0 && overlap != store.Overlap_OVERLAP_ALLOW_ALL {
+		if run.Due > e.now && job.definition().Overlap != store.Overlap_OVERLAP_ALLOW_ALL {
 			return true, nil // by the due time, the job may be free
-		}
-		if job.state.Active == 0 {
-			continue
 		}
 		recalled, err := e.isBeingRecalled(job, run.Due)
 		if err != nil || recalled {
@@ -191,13 +190,18 @@ func (e *entry) firedBeforeEveryNodeChanged(job *jobState, base string, due int6
 	})
 }
 
-// hasRecord reports whether a due time has a record for which matches returns true. base is the ledger
-// key of the due time. A job that runs on every node has a record for each node, whose key is base plus
-// the node's name. KeyOccurrence removes that name.
-func (e *entry) hasRecord(job *jobState, base string, matches func(exec string, x *store.Execution) bool) (found bool, err error) {
-	err = e.tx.Executions(job.id, base, func(exec string, x *store.Execution) (bool, error) {
-		found = store.KeyOccurrence(exec) == base && matches(exec, x)
-		return !found && strings.HasPrefix(exec, base), nil // go on while the keys are under base
+// hasRecord reports whether any record of one due time matches. Its key is dueKey or, for a job that runs
+// on every node, dueKey followed by a node's name.
+func (e *entry) hasRecord(job *jobState, dueKey string, matches func(exec string, x *store.Execution) bool) (found bool, err error) {
+	err = e.tx.Executions(job.id, dueKey, func(exec string, x *store.Execution) (more bool, _ error) {
+		if !strings.HasPrefix(exec, dueKey) {
+			return false, nil // keys are sorted, so no later one has the prefix
+		}
+		if withoutNode := store.KeyOccurrence(exec); withoutNode != dueKey {
+			return true, nil // an unrelated key that only begins alike
+		}
+		found = matches(exec, x)
+		return !found, nil
 	})
 	return found, err
 }

@@ -79,7 +79,7 @@ func (e *entry) advanceJobQueues() error {
 	for _, job := range slices.Sorted(maps.Keys(e.m.jobsToRecheck)) {
 		for _, boundNode := range e.jobQueueNodes(job) {
 			for moved := true; moved; {
-				if e.atLimit() {
+				if e.atWorkLimit() {
 					e.continueInNextEntry()
 					return nil
 				}
@@ -160,7 +160,10 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 			return err
 		}
 		exec, headReadyAt := head[0].Exec, head[0].Rank
-		if headReadyAt >= readyAt || e.atLimit() {
+		if headReadyAt >= readyAt {
+			return nil
+		}
+		if e.atWorkLimit() { // one log entry may change only so many executions; the rest stays queued
 			return nil
 		}
 		x, err := e.queuedExecution(job.id, exec)

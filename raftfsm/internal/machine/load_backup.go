@@ -13,7 +13,7 @@ import (
 // restore, and the last ends it.
 func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 	restore := e.m.loading
-	if restore != nil && bytes.Equal(restore.Id, c.Restore) && c.Part < restore.Parts && !restore.GivenUp {
+	if isPartOf(c, restore) && c.Part < restore.Parts {
 		return &command.Result{}, nil // this part was loaded before
 	}
 	if res, err := e.refuseLoad(restore, c); res != nil || err != nil {
@@ -35,8 +35,18 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 		e.m.loading = restore
 		return &command.Result{Changed: true}, e.tx.PutLoading(restore)
 	}
+	return e.completeRestore(c.Sequence)
+}
+
+// isPartOf reports whether c belongs to a restore that has begun and was not aborted.
+func isPartOf(c *command.Load, restore *store.Loading) bool {
+	return restore != nil && bytes.Equal(restore.Id, c.Restore) && !restore.GivenUp
+}
+
+// completeRestore puts a backup into effect after its last part was loaded.
+func (e *entry) completeRestore(backupSequence uint64) (*command.Result, error) {
 	e.m.loading = nil
-	e.applied.Sequence = max(e.applied.Sequence, c.Sequence) // new fencing tokens must be above those of the backup
+	e.applied.Sequence = max(e.applied.Sequence, backupSequence) // new fencing tokens must be above those of the backup
 	e.eff.Loaded = true
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: command.StateLoaded, At: e.now})
 	if err := e.m.readFollowRules(e.tx); err != nil { // which of the restored jobs run after others
@@ -54,7 +64,7 @@ func (e *entry) refuseLoad(restore *store.Loading, c *command.Load) (*command.Re
 		if err != nil || !blank {
 			return &command.Result{Code: command.Code_CODE_CONFLICT, Text: "there are jobs or a ledger already"}, err
 		}
-	} else if restore == nil || !bytes.Equal(restore.Id, c.Restore) || restore.GivenUp || restore.Parts != c.Part {
+	} else if !isPartOf(c, restore) || c.Part != restore.Parts {
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: "this restore was given up, or another one is under way"}, nil
 	}
 	if !e.sessionLives(c.Node, c.Incarnation) {
@@ -63,7 +73,7 @@ func (e *entry) refuseLoad(restore *store.Loading, c *command.Load) (*command.Re
 	return checkRecords(c.Records), nil
 }
 
-// checkRecords returns the reason why one of the records is not loaded, and nil if all are.
+// checkRecords returns a refusal if a record from a backup is invalid, and otherwise nil.
 func checkRecords(records []*command.Loaded) *command.Result {
 	for _, rec := range records {
 		if err := store.CheckLoaded(rec.Key, rec.Payload); err != nil {
@@ -130,15 +140,12 @@ func checkNoneAfterLastDue(r keyReader, job string, st *store.Schedule) (err err
 }
 
 // checkDueIndex checks, during a restore, that the index of due times has exactly the times that the jobs'
-// schedules store. A stray entry would stay: when a job moves on, setNextDue deletes only the entry that
-// the schedule names.
+// schedules store. Nothing would ever remove a stray entry.
 func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 	found := uint64(0)
 	err := r.Due(math.MinInt64, func(d store.DueEntry) (bool, error) {
 		st, err := r.Schedule(d.Job)
-		// No execution is active after a restore, so each entry must be one of these times of a job.
-		next := map[store.DueKind]int64{store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger()}
-		if err == nil && (d.Exec != "" || d.At == 0 || next[d.Kind] != d.At) {
+		if err == nil && !scheduleHasDueEntry(st, d) {
 			err = fmt.Errorf("%w: job %s is due at %d, and its schedule does not say so", store.ErrCorrupt, d.Job, d.At)
 		}
 		found++
@@ -148,6 +155,13 @@ func (s *restorePreparer) checkDueIndex(r *store.Reader) error {
 		err = fmt.Errorf("%w: the schedules have %d due times, and the index has %d", store.ErrCorrupt, s.dueEntries, found)
 	}
 	return err
+}
+
+// scheduleHasDueEntry reports whether an entry of the due index is the job's next due time, the end of its
+// pause, or its next trigger. A job without active executions has no other entries.
+func scheduleHasDueEntry(st *store.Schedule, d store.DueEntry) bool {
+	next := map[store.DueKind]int64{store.DueTick: st.GetNextDue(), store.DueResume: st.GetPauseUntil(), store.DueTrigger: st.GetNextTrigger()}
+	return d.Exec == "" && d.At != never && next[d.Kind] == d.At
 }
 
 // expectedDueEntries returns how many entries a job without active executions has in the due index.

@@ -114,7 +114,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 }
 
 // entry is one log entry while it is applied. Its size is limited, so long work stops at a limit
-// (atLimit) and asks for another entry (Effects.More).
+// (atWorkLimit) and asks for another entry (Effects.More).
 type entry struct {
 	m        *Machine
 	tx       transaction
@@ -146,9 +146,9 @@ const (
 	removedBytesMax = 8 << 20 // they are only read
 )
 
-// atLimit reports whether this log entry has changed as much as one transaction should hold. Further
+// atWorkLimit reports whether this log entry has changed as much as one transaction should hold. Further
 // executions are left to the next entry.
-func (e *entry) atLimit() bool {
+func (e *entry) atWorkLimit() bool {
 	return e.changedExecutions >= workMax || e.workBytes >= workBytesMax || e.removedBytes >= removedBytesMax
 }
 

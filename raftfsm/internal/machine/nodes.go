@@ -220,7 +220,7 @@ func (e *entry) processSwept(found []sweptExecution, res *command.Result, do fun
 			return err
 		}
 		res.Count++
-		if e.atLimit() {
+		if e.atWorkLimit() {
 			res.Cursor = store.JoinID(one.job, one.exec)
 			break
 		}

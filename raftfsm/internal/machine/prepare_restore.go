@@ -266,11 +266,8 @@ func (s *restorePreparer) endAsLost(job *jobState, exec string, x *store.Executi
 	return s.e.endWithoutStartingNext(job, exec, x, store.Status_STATUS_LOST, store.Reason_REASON_RESTORE)
 }
 
-// advanceToNow brings a job from a backup up to the present. Due times that have passed since the backup
-// are recorded as missed, and do not run.
-//
-// A job with SucceedWithin is overdue if it goes that long without a success. If that countdown (the
-// success timer) was running, it starts again now.
+// advanceToNow brings a job from a backup up to the present. Due times since the backup are recorded as
+// missed, and the time within which the job must succeed (SucceedWithin) counts from now.
 func (s *restorePreparer) advanceToNow(job *jobState) error {
 	if !successTimerStopped(job.state) { // the job may have had successes that the backup lacks
 		s.e.restartSuccessTimer(job)

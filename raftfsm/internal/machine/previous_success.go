@@ -102,22 +102,27 @@ func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
 	return job.exists() && (e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
-// pinPreviousSuccess keeps retention from removing the record successKey, which the handler of exec may ask
-// for as the job's previous success. Call it before writing exec's entry in the active index.
+// pinPreviousSuccess counts exec, once, among the executions whose handlers may ask for the successful run
+// successKey. Retention keeps that run's record while the count is above 0.
 func (e *entry) pinPreviousSuccess(job *jobState, exec, successKey string) error {
-	indexed, err := e.tx.ActiveRecord(job.id, exec)
-	if pinnedBefore := indexed.GetPreviousSuccessUpTo() != ""; err != nil || pinnedBefore {
+	if counted, err := e.holdsSuccessPin(job, exec); err != nil || counted {
 		return err
 	}
 	e.m.successPins[ledgerKey{job.id, successKey}]++
 	return nil
 }
 
-// unpinPreviousSuccess notes that exec no longer needs the record successKey, so retention may remove that
-// once nothing else needs it. Call it before deleting exec's entry in the active index.
-func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) error {
+// holdsSuccessPin reports whether exec keeps retention from removing its job's previous success. Its entry
+// in the active index records that, so pin or unpin before changing that entry.
+func (e *entry) holdsSuccessPin(job *jobState, exec string) (bool, error) {
 	indexed, err := e.tx.ActiveRecord(job.id, exec)
-	if neverPinned := indexed.GetPreviousSuccessUpTo() == ""; err != nil || neverPinned {
+	return indexed.GetPreviousSuccessUpTo() != "", err
+}
+
+// unpinPreviousSuccess notes that exec no longer needs the record successKey, so retention may remove that
+// once nothing else needs it.
+func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) error {
+	if counted, err := e.holdsSuccessPin(job, exec); err != nil || !counted {
 		return err
 	}
 	countDown(e.m.successPins, ledgerKey{job.id, successKey})

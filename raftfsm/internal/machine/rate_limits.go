@@ -60,23 +60,23 @@ type earliestStart struct {
 	unknown bool  // the time is not known: first, an execution that counts as started has to leave its queue
 }
 
-// nextStart returns when a job's limit of RateLimit starts per RatePeriod allows an attempt that is ready
-// at the time at. The zero result means without delay. reserved counts the starts that are reserved by
-// executions which wait for a node.
-func nextStart(keyRecord *keyState, def *store.Definition, reserved uint64, at int64) earliestStart {
+// earliestUnderLimit returns when a job's rate limit allows a start that is wanted at the time at. With a
+// limit of 2 per minute and starts at 12:00:10 and 12:00:40, that is 12:01:10. reserved counts starts that
+// are promised to other executions and have yet to happen.
+func earliestUnderLimit(keyRecord *keyState, def *store.Definition, reserved uint64, at int64) earliestStart {
 	limit, count := uint64(def.RateLimit), reserved
-	if count >= limit { // all starts are reserved, and nobody knows when they will happen
+	if count >= limit { // it depends on when the reserved starts happen
 		return earliestStart{unknown: true}
 	}
-	started := rateWindow(keyRecord, def.RatePeriod).GetStarted()
-	// Add up the groups of recent starts, newest first. The attempt has to wait until the group that
-	// reaches the limit is one period old.
-	for i := len(started) - 1; i >= 0 && started[i].Last > at-def.RatePeriod; i-- {
-		if count += started[i].Count; count >= limit {
-			return earliestStart{at: started[i].Last + def.RatePeriod}
+	for _, group := range slices.Backward(rateWindow(keyRecord, def.RatePeriod).GetStarted()) { // newest first
+		if group.Last <= at-def.RatePeriod {
+			break // too old to count
+		}
+		if count += group.Count; count >= limit {
+			return earliestStart{at: group.Last + def.RatePeriod}
 		}
 	}
-	return earliestStart{}
+	return earliestStart{} // without delay
 }
 
 // rateAllowsStart reports whether the rate of an execution's job allows another attempt now.
@@ -93,7 +93,7 @@ func (e *entry) nextStart(def *store.Definition, x *store.Execution, keyRecord *
 	if x.StartReserved {
 		others--
 	}
-	return nextStart(keyRecord, def, others, e.startTime(x))
+	return earliestUnderLimit(keyRecord, def, others, e.startTime(x))
 }
 
 // rateStillAllows reports whether the job's rate still lets an execution start that has waited for a
@@ -124,11 +124,8 @@ func (e *entry) assignIfRateAllows(job *jobState, exec string, x *store.Executio
 	return e.assign(job, exec, x, e.chooseNode(needs, job.preferredNode()))
 }
 
-// scheduleRateRecheck is called when the rate limit blocks x, the first execution that waits at a
-// concurrency key. All executions there then wait for a timer, set to when x may start. At that time a
-// CheckRate command tries them again.
-//
-// That time is unknown if executions that wait for a node have reserved all starts that the limit allows.
+// scheduleRateRecheck blocks the queues of a concurrency key, and sets a timer for when the rate limit lets
+// x, the first in line, start.
 func (e *entry) scheduleRateRecheck(def *store.Definition, x *store.Execution) error {
 	key := def.ConcurrencyKey
 	keyRecord, err := e.keyStateOrEmpty(key)
@@ -136,7 +133,7 @@ func (e *entry) scheduleRateRecheck(def *store.Definition, x *store.Execution) e
 		return err
 	}
 	next := e.nextStart(def, x, keyRecord)
-	if next.unknown { // no timer: updateKeyOnDequeue checks again when a reservation ends
+	if next.unknown { // others have reserved all starts; the key is checked again when a reservation ends
 		return nil
 	}
 	keyRecord.RateExceeded = true
@@ -230,20 +227,20 @@ func (e *entry) countStartForRate(job *jobState, x *store.Execution) error {
 	return e.saveOrDropKeyState(key, keyRecord)
 }
 
-// addStart counts the start of an attempt for a rate. To keep the window small, its period is divided
-// into rateParts parts. Starts in the same part share one counter, with the time of the last. The
-// counters are sorted by time.
+// addStart counts the start of an attempt for a rate limit. To save space, starts in the same part of the
+// period share a counter, with the time of the last: for a period of one hour, those in the same minute.
 func addStart(w *store.RateWindow, at int64) {
 	partLength := max(w.Period/rateParts, 1)
-	i := len(w.Started)
+	inSamePart := func(g *startGroup) bool { return g.Last/partLength == at/partLength }
+	i := len(w.Started) // where at belongs among the counters, which are sorted by time
 	for i > 0 && w.Started[i-1].Last > at {
 		i--
 	}
 	switch {
-	case i > 0 && w.Started[i-1].Last/partLength == at/partLength:
+	case i > 0 && inSamePart(w.Started[i-1]):
 		w.Started[i-1].Last = at
 		w.Started[i-1].Count++
-	case i < len(w.Started) && w.Started[i].Last/partLength == at/partLength:
+	case i < len(w.Started) && inSamePart(w.Started[i]):
 		w.Started[i].Count++
 	default:
 		w.Started = slices.Insert(w.Started, i, &startGroup{Last: at, Count: 1})
@@ -262,9 +259,8 @@ func (e *entry) uncountStartForRate(x *store.Execution) error {
 	if err != nil || keyRecord == nil {
 		return err
 	}
-	// There is one window per rate period. Each groups its starts into counters, sorted by the time
-	// of their last start.
-	for _, w := range keyRecord.Windows {
+	for _, w := range keyRecord.Windows { // one per rate period
+		// Starts are counted in groups, oldest first. This one is in the first group that reaches its time.
 		i := slices.IndexFunc(w.Started, func(s *startGroup) bool { return s.Last >= at })
 		if i < 0 {
 			continue // it does not count any more
@@ -347,8 +343,7 @@ func (e *entry) registerRateLimit(def *store.Definition) error {
 }
 
 // unregisterRateLimit notes that a job no longer has the rate limit in def. Jobs with the same concurrency
-// key and rate period share one list of recent starts (window), which now has one job fewer. A list without
-// jobs is dropped once its starts are too old to count.
+// key and period share a window of recent starts, which now has one user fewer.
 func (e *entry) unregisterRateLimit(def *store.Definition) error {
 	if !hasRate(def) {
 		return nil
@@ -392,46 +387,43 @@ func openWindow(keyRecord *keyState, period int64) *store.RateWindow {
 	return w
 }
 
-// saveOrDropKeyState writes the record of a concurrency key, or deletes it if nothing needs it. The record
-// is needed while an execution holds one of the key's slots, or a job with that key has a rate limit. It
-// also lists recent starts, which would count against a job that gets such a limit later. So it stays
-// until those starts are older than their rate period (lastExpiry).
+// saveOrDropKeyState writes the record of a concurrency key. If no execution holds one of its slots and no
+// job has a rate limit with it, the record is deleted, now or later.
 func (e *entry) saveOrDropKeyState(key string, keyRecord *keyState) error {
-	hasJobs, lastExpiry := e.dropUnusedWindows(keyRecord)
-	switch {
-	case keyRecord.Taken > 0 || hasJobs: // keep the record: a slot is taken, or a job has a rate
-	case lastExpiry == 0: // no start counts any more
+	keyRecord.Windows = slices.DeleteFunc(keyRecord.Windows, e.isObsoleteWindow)
+	if keyRecord.Taken > 0 || slices.ContainsFunc(keyRecord.Windows, usedByAnyJob) {
+		return e.tx.putKeyState(key, keyRecord)
+	}
+	return e.dropKeyStateWhenExpired(key, keyRecord)
+}
+
+// dropKeyStateWhenExpired deletes the record of an unused concurrency key. If it has recent starts, it
+// stays, with a timer to try again: they still count if a job gets a rate limit with this key.
+func (e *entry) dropKeyStateWhenExpired(key string, keyRecord *keyState) error {
+	var startsCountUntil int64
+	for _, w := range keyRecord.Windows {
+		startsCountUntil = max(startsCountUntil, lastStart(w)+w.Period)
+	}
+	if startsCountUntil == 0 { // no recent starts
 		if err := e.setRateTimer(key, keyRecord, noTimer); err != nil {
 			return err
 		}
 		return e.tx.deleteKeyState(key)
-	case keyRecord.CheckAt == noTimer: // look again when the record can be removed
-		if err := e.setRateTimer(key, keyRecord, lastExpiry); err != nil {
+	}
+	if keyRecord.CheckAt == noTimer {
+		if err := e.setRateTimer(key, keyRecord, startsCountUntil); err != nil {
 			return err
 		}
 	}
 	return e.tx.putKeyState(key, keyRecord)
 }
 
-// dropUnusedWindows removes the rate windows of a concurrency key that no job uses and whose starts have
-// all expired. A window holds the recent starts for one rate period; a start expires after that period.
-// hasJobs reports whether a job uses any window. lastExpiry is when the last start in the unused windows
-// expires, 0 if none is left.
-func (e *entry) dropUnusedWindows(keyRecord *keyState) (hasJobs bool, lastExpiry int64) {
-	keyRecord.Windows = slices.DeleteFunc(keyRecord.Windows, func(w *store.RateWindow) bool {
-		allExpired := len(w.Started) == 0 || lastStart(w) <= e.now-w.Period
-		inUse := w.Jobs > 0
-		return allExpired && !inUse
-	})
-	for _, w := range keyRecord.Windows {
-		if w.Jobs > 0 {
-			hasJobs = true
-		} else {
-			lastExpiry = max(lastExpiry, lastStart(w)+w.Period)
-		}
-	}
-	return hasJobs, lastExpiry
+// isObsoleteWindow reports whether no job uses a rate window, and all its starts are too old to count.
+func (e *entry) isObsoleteWindow(w *store.RateWindow) bool {
+	return !usedByAnyJob(w) && (len(w.Started) == 0 || lastStart(w) <= e.now-w.Period)
 }
+
+func usedByAnyJob(w *store.RateWindow) bool { return w.Jobs > 0 }
 
 // lastStart returns the time of the newest start in a rate window, which must not be empty.
 func lastStart(w *store.RateWindow) int64 { return w.Started[len(w.Started)-1].Last }

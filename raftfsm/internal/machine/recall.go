@@ -210,7 +210,14 @@ func (e *entry) rewindSchedule(job *jobState, x *store.Execution, recalledAt int
 	case job.definition().Schedule == "": // an edit has removed the schedule
 		return nil
 	case recalledAt != notRecalled:
-		return e.rewindAfterRecall(job, x, recalledAt)
+		if job.state.NextDue != never { // the edit, or the resume after the pause, has set the right time
+			return nil
+		}
+		due, err := e.dueAfterRecall(job, x, recalledAt)
+		if err != nil {
+			return err
+		}
+		return e.makeDueAgain(job, due)
 	case job.state.NextDue != never && job.state.NextDue < x.Due: // it reaches x.Due again by itself
 		return nil
 	default:
@@ -218,22 +225,18 @@ func (e *entry) rewindSchedule(job *jobState, x *store.Execution, recalledAt int
 	}
 }
 
-// rewindAfterRecall makes a job due again whose unstarted run x was deleted because of an edit or pause at
-// recalledAt. A fixed delay between runs begins again at that time, unless it was an edit that kept the delay.
-func (e *entry) rewindAfterRecall(job *jobState, x *store.Execution, recalledAt int64) error {
-	if job.state.NextDue != never { // the edit, or the resume after the pause, has set the right time
-		return nil
+// dueAfterRecall returns the due time that replaces the unstarted run x, which an edit or pause at
+// recalledAt has deleted. Usually that is x's own. But a pause or a new schedule restarts a fixed delay:
+// after an edit at 12:00 that sets the delay to 10 minutes, the job is due at 12:10.
+func (e *entry) dueAfterRecall(job *jobState, x *store.Execution, recalledAt int64) (int64, error) {
+	delay := job.definition().FixedDelay
+	if delay <= 0 {
+		return x.Due, nil
 	}
-	if delay := job.definition().FixedDelay; delay > 0 {
-		keptDelay, err := e.editKeptSchedule(job, x)
-		if err != nil {
-			return err
-		}
-		if !keptDelay {
-			return e.makeDueAgain(job, recalledAt+delay)
-		}
+	if kept, err := e.editKeptSchedule(job, x); kept || err != nil {
+		return x.Due, err
 	}
-	return e.makeDueAgain(job, x.Due)
+	return recalledAt + delay, nil
 }
 
 // makeDueAgain sets the next due time of a job whose schedule may have counted as ended.

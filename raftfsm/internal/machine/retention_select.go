@@ -135,8 +135,9 @@ func (e *entry) selectExpiredKeyedTriggers(job *jobState, p *pruning) error {
 	return nil
 }
 
-// selectEndedTrigger selects an ended trigger for removal, unless a handler may still ask for it as the
-// job's previous successful run.
+// selectEndedTrigger selects for removal a trigger that the caller has found too old or one too many. Its
+// record stays if a handler may still ask for it as the job's previous success. Then only an expired
+// idempotency key is removed, so that new triggers can use that key.
 func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error {
 	x, err := e.tx.Execution(job.id, exec)
 	if err != nil || x == nil {
@@ -146,13 +147,13 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 		p.take(exec, x)
 		return nil
 	}
-	// The record stays, but the age limit still applies to its idempotency key. Otherwise new triggers
-	// with that key would keep being ignored as duplicates.
-	if hasAgeLimit := p.endedBefore > 0; hasAgeLimit {
+	if p.hasAgeLimit() { // then the caller passes a trigger with a key only once that has expired
 		return e.removeTriggerKey(job, ledgerRecord{exec, x})
 	}
 	return nil
 }
+
+func (p *pruning) hasAgeLimit() bool { return p.endedBefore > 0 }
 
 // oldestEndedTriggers lists a job's ended triggers of some kinds, oldest end first. It reads the index of
 // each kind until want returns false, and takes at most limit from it.

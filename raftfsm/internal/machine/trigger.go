@@ -32,9 +32,6 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 
 // triggerNow creates the execution of a trigger that starts at once, or one per node if the job runs on
 // every node. The answer names the first.
-//
-// A repeated trigger is normally answered earlier, by findTriggered. But below feature level 4, that function
-// does not look for one execution per node, so a repetition can get here.
 func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, error) {
 	execs, firstNew, err := e.createTriggered(job, c)
 	if err != nil {
@@ -44,7 +41,7 @@ func (e *entry) triggerNow(job *jobState, c *command.Trigger) (*command.Result, 
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Text: fmt.Sprintf("job %q is for every node, and no node is there to run it", c.Job)}, nil
 	}
 	exec := execs[0]
-	if allExisted := firstNew == nil; allExisted { // the same trigger was carried out before
+	if allExisted := firstNew == nil; allExisted { // a repeated trigger; findTriggered misses some below feature level 4
 		x, err := e.tx.Execution(job.id, exec)
 		return &command.Result{Execution: exec, Status: x.GetStatus()}, err
 	}
@@ -283,7 +280,7 @@ func (e *entry) startTriggers(c *command.StartTriggers) (*command.Result, error)
 		return nil, err
 	}
 	for _, t := range due {
-		if e.atLimit() {
+		if e.atWorkLimit() {
 			break
 		}
 		x, err := e.waitingTrigger(job.id, t.Exec)
