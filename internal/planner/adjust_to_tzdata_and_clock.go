@@ -202,7 +202,11 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 	err = p.cfg.View(func(r *store.Reader) error {
 		for id := range jobs {
 			decode := func() (*store.Job, error) { return r.Job(id) }
-			work = append(work, p.dueTimeCorrections(r, id, decode, now, setBack)...)
+			cmds, err := p.dueTimeCorrections(r, id, decode, now, setBack)
+			if err != nil {
+				return err
+			}
+			work = append(work, cmds...)
 		}
 		return nil
 	})
@@ -222,8 +226,9 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 func (p *Planner) findCorrections(from string, now int64, setBack *clockSetBack) (work []*raftfsm.Command, next string, err error) {
 	err = p.cfg.View(func(r *store.Reader) (err error) {
 		next, err = visitSomeJobs(r, from, func(id string, decode func() (*store.Job, error)) error {
-			work = append(work, p.dueTimeCorrections(r, id, decode, now, setBack)...)
-			return nil
+			cmds, err := p.dueTimeCorrections(r, id, decode, now, setBack)
+			work = append(work, cmds...)
+			return err
 		})
 		return err
 	})
@@ -246,40 +251,51 @@ func visitSomeJobs(r *store.Reader, from string, visit func(id string, decode fu
 }
 
 // dueTimeCorrections reads a job, and returns the commands that correct its next due time, if that is wrong.
-// It skips a job that cannot be read: the planner reports that when the job is due.
-func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (*store.Job, error), now int64, setBack *clockSetBack) []*raftfsm.Command {
+// setBack is nil unless the clock was set back.
+func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (*store.Job, error), now int64, setBack *clockSetBack) (_ []*raftfsm.Command, err error) {
+	c, ok := p.newJobCorrector(r, id, decode, now)
+	if !ok {
+		return nil, nil
+	}
+	aboutToFire := c.st.NextDue != 0 && c.st.NextDue <= now+int64(p.cfg.LookAhead)
+	switch {
+	case isPausedForMove(c.st): // an earlier correction has stopped halfway
+		return c.finishMoveByPause(), nil
+	case c.st.Paused || aboutToFire: // resuming or firing computes a new due time anyway
+		return nil, nil
+	case setBack != nil:
+		if c.lastChange, err = readLastChange(r, id, c.job); err != nil {
+			return nil, err
+		}
+	}
+	return c.correct(setBack), nil
+}
+
+// newJobCorrector reads a job and its schedule. ok is false if it has no schedule, or cannot be read: the
+// planner reports that when the job is due.
+func (p *Planner) newJobCorrector(r *store.Reader, id string, decode func() (*store.Job, error), now int64) (c jobCorrector, ok bool) {
 	job, err := decode()
 	if err != nil || job == nil || job.Deleted || job.Definition.Schedule == "" {
-		return nil
+		return c, false
 	}
 	st, err := r.Schedule(id)
 	if err != nil || st == nil {
-		return nil
+		return c, false
 	}
 	sched, err := p.cfg.Schedules.Get(job.Definition.Schedule, id)
-	if err != nil {
-		return nil
-	}
-	c := jobCorrector{r: r, schedules: p.cfg.Schedules, id: id, job: job, st: st, sched: sched, now: now}
-	aboutToFire := st.NextDue != 0 && st.NextDue <= now+int64(p.cfg.LookAhead)
-	switch {
-	case isPausedForMove(st): // an earlier correction has stopped halfway
-		return c.finishMoveByPause()
-	case st.Paused || aboutToFire: // resuming or firing computes a new due time anyway
-		return nil
-	}
-	return c.correct(setBack)
+	return jobCorrector{r: r, schedules: p.cfg.Schedules, id: id, job: job, st: st, sched: sched, now: now}, err == nil
 }
 
 // jobCorrector makes the commands that adjust one job to a corrected clock or to new time-zone data.
 type jobCorrector struct {
-	r         *store.Reader
-	schedules *schedule.Cache
-	id        string
-	job       *store.Job
-	st        *store.Schedule
-	sched     *schedule.Schedule
-	now       int64
+	r          *store.Reader
+	schedules  *schedule.Cache
+	id         string
+	job        *store.Job
+	st         *store.Schedule
+	sched      *schedule.Schedule
+	now        int64
+	lastChange moment // read only if the clock was set back
 }
 
 // correct returns the commands that adjust the job to a clock that was set back (setBack, nil if it was

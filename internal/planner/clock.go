@@ -3,6 +3,7 @@ package planner
 import (
 	"context"
 	"maps"
+	"math"
 	"sync"
 	"time"
 
@@ -67,12 +68,27 @@ func (c *Config) time() time.Time {
 
 func (p *Planner) now() int64 { return p.cfg.time().UnixNano() }
 
+// presentMoment returns the time and the newest sequence number. If that cannot be read, it returns the
+// highest possible one, so that no change is mistaken for a later one.
+func (p *Planner) presentMoment() moment {
+	now := moment{at: p.now()}
+	err := p.cfg.View(func(r *store.Reader) error {
+		now.sequence = r.Applied().GetSequence()
+		return nil
+	})
+	if err != nil {
+		now.sequence = math.MaxUint64
+	}
+	return now
+}
+
 // clockSetBack describes that a fast wall clock was set back.
 type clockSetBack struct {
 	rewindTo      int64 // schedules continue after this time, which is by the corrected clock
 	amount        int64
-	trustOwnClock bool // false if only later times in the log suggest it: this clock may be behind instead
-	scannedBefore bool // an earlier scan has corrected the jobs, except those that were changed meanwhile
+	noticed       moment // when the planner noticed the step
+	trustOwnClock bool   // false if only later times in the log suggest it: this clock may be behind instead
+	scannedBefore bool   // an earlier scan has corrected the jobs, except those that were changed meanwhile
 }
 
 func newClock() *clock {
@@ -81,11 +97,11 @@ func newClock() *clock {
 
 // detectSetBack compares the wall clock with the elapsed time, and reports whether it was set back by more
 // than clockSlack. If so, it queues that for the goroutine that corrects the jobs.
-func (c *clock) detectSetBack(now int64) bool {
+func (c *clock) detectSetBack(now moment) bool {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	sinceLastCheck := int64(time.Since(c.checkedAt))
-	offset := c.wallMinusMonotonic(now) // stays the same unless somebody sets the clock
+	offset := c.wallMinusMonotonic(now.at) // stays the same unless somebody sets the clock
 	if firstCheck := c.checkedAt.IsZero(); firstCheck || offset > c.maxOffset {
 		c.maxOffset = offset
 	}
@@ -95,8 +111,8 @@ func (c *clock) detectSetBack(now int64) bool {
 		return false
 	}
 	c.maxOffset = offset // report each step once
-	earliestTimeOfStep := now - sinceLastCheck
-	c.pendingSetBack = &clockSetBack{rewindTo: earliestTimeOfStep, amount: setBackBy, trustOwnClock: true}
+	earliestTimeOfStep := now.at - sinceLastCheck
+	c.pendingSetBack = &clockSetBack{rewindTo: earliestTimeOfStep, amount: setBackBy, noticed: now, trustOwnClock: true}
 	c.wake()
 	return true
 }
@@ -180,7 +196,7 @@ func (p *Planner) watchClock(ctx context.Context) {
 		<-p.clock.backfills
 	}
 	for {
-		if p.clock.detectSetBack(p.now()) {
+		if p.clock.detectSetBack(p.presentMoment()) {
 			p.agenda.reset() // its notes of when to look at a job again are by the wrong clock
 			p.wakeUp()
 		}

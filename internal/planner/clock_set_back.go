@@ -18,7 +18,7 @@ func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, ownCloc
 		newestInLog := r.Applied().GetLogTime()
 		ownClockUnset = p.detectUnsetClock(r, now)
 		if newestInLog > now+clockSlack {
-			setBack = &clockSetBack{rewindTo: now, amount: newestInLog - now}
+			setBack = &clockSetBack{rewindTo: now, amount: newestInLog - now, noticed: moment{now, r.Applied().GetSequence()}}
 		}
 		return nil
 	})
@@ -34,21 +34,35 @@ func (c *jobCorrector) rewind(setBack *clockSetBack) []*raftfsm.Command {
 	if c.job.Definition.FixedDelay > 0 {
 		return c.rewindFixedDelay(setBack.amount)
 	}
-	// A job that was put or resumed after the step must not run due times from before that change.
-	return c.rewindSchedule(max(setBack.rewindTo, c.lastChangedAt()))
+	return c.rewindSchedule(setBack.rewindLimit(c.lastChange, c.now))
 }
 
-// lastChangedAt returns when the job was last changed, for example put or resumed. It returns 0 if that is
-// not known, or lies in the future because a fast clock has dated it.
-func (c *jobCorrector) lastChangedAt() (at int64) {
-	err := c.r.ChangesReverse(c.id, nil, func(_ string, _ store.ChangeID, newest *store.JobChange) (more bool, _ error) {
-		at = newest.At
+// A moment says when something happened: by a clock, which may be wrong, and by the order of the log.
+type moment struct {
+	at       int64
+	sequence uint64
+}
+
+// readLastChange returns when a job was last changed, for example put or resumed. Below feature level 4 there
+// are no records of changes: it then returns the time of the last put, and the sequence of the creation.
+func readLastChange(r *store.Reader, id string, job *store.Job) (moment, error) {
+	last := moment{job.UpdatedAt, job.Generation}
+	err := r.ChangesReverse(id, nil, func(_ string, sequence store.ChangeID, newest *store.JobChange) (more bool, _ error) {
+		last = moment{newest.At, uint64(sequence)}
 		return false, nil
 	})
-	if err != nil || at > c.now {
-		return 0
+	return last, err
+}
+
+// rewindLimit returns how far a job may move back after the clock was set back. With a step at 12:00, a job
+// that is resumed at 12:01 must not run earlier due times. A change that a fast clock has dated sets no limit.
+func (b *clockSetBack) rewindLimit(lastChange moment, now int64) int64 {
+	wasInFuture := lastChange.sequence <= b.noticed.sequence && lastChange.at > b.noticed.at // made earlier, but dated later
+	isInFuture := lastChange.at > now+clockSlack
+	if wasInFuture || isInFuture {
+		return b.rewindTo
 	}
-	return at
+	return max(b.rewindTo, min(lastChange.at, now)) // another node's clock may be slightly ahead
 }
 
 // rewindSchedule returns the commands that move the job back to its first due time after rewindTo that has

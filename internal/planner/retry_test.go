@@ -4,6 +4,7 @@ import (
 	"context"
 	"errors"
 	"log/slog"
+	"maps"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -41,8 +42,8 @@ func storeAhead(t *testing.T) *store.Store {
 func TestRefusedMoveIsRepeated(t *testing.T) {
 	for name, notice := range map[string]func(*clock){
 		"clock set back": func(c *clock) {
-			c.detectSetBack(time.Now().Add(time.Hour).UnixNano())
-			c.detectSetBack(time.Now().UnixNano())
+			c.detectSetBack(moment{at: time.Now().Add(time.Hour).UnixNano()})
+			c.detectSetBack(moment{at: time.Now().UnixNano()})
 		},
 		"other clock ahead": func(c *clock) { c.jobsChangedByFastClock["j"] = true },
 	} {
@@ -103,8 +104,8 @@ func TestBarrierAfterFailedRead(t *testing.T) {
 	}
 }
 
-// The clock is set back at second 0, the first scan fails, and the next comes at second 10. A job that was
-// put or resumed at second 7 stays where it is. Another job still gets all its due times since the step.
+// A clock that is 70 s fast is set back at second 0, and no scan succeeds until second 80. A job that was put
+// or resumed meanwhile stays where it is. The others get all their due times since the step.
 func TestJobChangedAfterFailedScan(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		st, step := storeAhead(t), time.Now().UnixNano()
@@ -126,28 +127,37 @@ func TestJobChangedAfterFailedScan(t *testing.T) {
 			setBack, _ := p.clock.takeChanges()
 			p.tryCorrectAllJobs(t.Context(), setBack, &adjustTodo{fullScans: 1})
 		}
-		p.clock.detectSetBack(step + int64(time.Hour))
-		p.clock.detectSetBack(step)
+		tx, def := st.Begin(), &store.Definition{Schedule: "@every 30s", Handler: "h"}
+		put := func(id string, generation, version uint64, second int64) error {
+			return errors.Join(
+				tx.PutJob(id, &store.Job{Generation: generation, Version: version, UpdatedAt: step + second*sec, Definition: def}),
+				tx.PutSchedule(id, &store.Schedule{Generation: generation, NextDue: step + 90*sec}),
+			)
+		}
+		tx.Applied().Sequence = 5
+		mustCommit(t, tx, put("resumed", 2, 1, -100), put("fast edit, level 3", 3, 2, 69),
+			put("fast edit", 4, 2, 69), tx.PutChange("fast edit", 5, &store.JobChange{At: step + 69*sec}))
+		p.clock.detectSetBack(moment{at: step + 70*sec})
+		p.clock.detectSetBack(p.presentMoment())
 		scan(errors.New("no quorum"))
 
-		tx, def := st.Begin(), &store.Definition{Schedule: "@every 6s", Handler: "h"}
-		err := errors.Join(
-			tx.PutChange("j", 1, &store.JobChange{At: step + int64(time.Hour)}),
-			tx.PutJob("put", &store.Job{Generation: 1, Version: 1, CreatedAt: step + 7*sec, UpdatedAt: step + 7*sec, Definition: def}),
-			tx.PutSchedule("put", &store.Schedule{Generation: 1, NextDue: step + 12*sec}),
-			tx.PutChange("put", 2, &store.JobChange{At: step + 7*sec}),
-			tx.PutJob("resumed", &store.Job{Generation: 1, Version: 1, Definition: def}),
-			tx.PutSchedule("resumed", &store.Schedule{Generation: 1, NextDue: step + 12*sec}),
-			tx.PutChange("resumed", 3, &store.JobChange{At: step + 7*sec}),
-			tx.Commit(),
-		)
-		if err != nil {
-			t.Fatal(err)
-		}
-		time.Sleep(10 * time.Second)
+		time.Sleep(80 * time.Second)
+		tx = st.Begin()
+		mustCommit(t, tx, tx.PutChange("resumed", 6, &store.JobChange{At: step + 69*sec}),
+			put("created", 7, 1, 69), tx.PutCreation("created", 7),
+			put("created, level 3", 8, 1, 69),
+			put("slightly ahead", 9, 1, 82), tx.PutCreation("slightly ahead", 9))
 		scan(nil)
-		if len(movedTo) != 1 || movedTo["j"] != 3 {
-			t.Errorf("jobs move to the seconds %v, want only j to 3", movedTo)
+		if want := map[string]int64{"j": 3, "fast edit": 30, "fast edit, level 3": 30}; !maps.Equal(movedTo, want) {
+			t.Errorf("jobs move to the seconds %v, want %v", movedTo, want)
 		}
 	})
+}
+
+// mustCommit commits tx, and checks the results of its writes.
+func mustCommit(t *testing.T, tx *store.Tx, writes ...error) {
+	t.Helper()
+	if err := errors.Join(errors.Join(writes...), tx.Commit()); err != nil {
+		t.Fatal(err)
+	}
 }
