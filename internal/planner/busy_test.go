@@ -56,3 +56,27 @@ func TestBusyAfterTheInstant(t *testing.T) {
 		}
 	})
 }
+
+// A pause has recalled the run of a due time, and the job is resumed while a trigger runs. If that run has
+// ended, the schedule moves on without it. Otherwise its node may still give it back, so it stays in the Fire.
+func TestFireOmitsRunEndedDuringRecall(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		for status, wantRuns := range map[store.Status]int{store.Status_STATUS_CANCELED: 0, store.Status_STATUS_PENDING: 1} {
+			st, due := storeAhead(t), time.Now().UnixNano()
+			tx, def := st.Begin(), &store.Definition{Schedule: "@every 10s", Overlap: store.Overlap_OVERLAP_ALLOW_ALL}
+			mustCommit(t, tx,
+				tx.PutJob("resumed", &store.Job{Generation: 1, Version: 1, Definition: def}),
+				tx.PutSchedule("resumed", &store.Schedule{Generation: 1, NextDue: due, LastDue: due, Active: 1}),
+				tx.PutDue(store.DueEntry{At: due, Kind: store.DueTick, Job: "resumed"}),
+				tx.PutExecution("resumed", store.ScheduledKey(due, 1), &store.Execution{Due: due, Status: status, RecallAt: due - 1}),
+			)
+			work, err := New(Config{View: st.View, Schedules: new(schedule.Cache), Logger: slog.New(slog.DiscardHandler)}).collect()
+			if err != nil || len(work) != 1 {
+				t.Fatalf("%v: planned %v, %v", status, work, err)
+			}
+			if fire := work[0].cmd.GetFire(); len(fire.Runs) != wantRuns || fire.NextDue != due+10*sec {
+				t.Errorf("%v: fire is %v, want %d runs", status, fire, wantRuns)
+			}
+		}
+	})
+}

@@ -84,7 +84,21 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 		p.agenda.revisitAt(e, now+int64(busyDelay))
 		return nil, nil
 	}
-	return fire, nil
+	return fire, omitRunEndedDuringRecall(r, fire, st)
+}
+
+// omitRunEndedDuringRecall takes a Fire's only run out if its execution exists, and has ended while an edit or
+// pause was asking it back from its node (a recall). The state machine would wait for that node's answer,
+// and refuse the Fire for as long as the job has any active execution.
+func omitRunEndedDuringRecall(r *store.Reader, fire *raftfsm.Fire, st *store.Schedule) error {
+	if st.Active == 0 || len(fire.Runs) != 1 || fire.Runs[0].Due > st.LastDue { // no record is later than LastDue
+		return nil
+	}
+	x, err := r.Execution(fire.Job, store.ScheduledKey(fire.Runs[0].Due, st.Generation))
+	if x.GetRecallAt() != 0 && x.Status != store.Status_STATUS_PENDING {
+		fire.Runs = nil
+	}
+	return err
 }
 
 // newFire returns the Fire command for a job's next due time. If that was missed, the Fire also covers the
