@@ -151,17 +151,21 @@ func (c *jobCorrector) finishMoveByPause() []*raftfsm.Command {
 	return []*raftfsm.Command{c.resumeAt(next)}
 }
 
-// mayRewind reports whether a job may move back in time, because the former clock was fast. The other
-// explanation for a step back is that the present clock is slow. Unless that is ruled out (trustOwnClock),
-// the job's creation time decides.
+// mayRewind reports whether a job may move back to the time now. It must not if the clock only seems to have
+// been corrected, and is in fact behind.
 func (b *clockSetBack) mayRewind(job *store.Job, st *store.Schedule, now int64) bool {
-	switch createdInFutureBy := job.CreatedAt - now; {
-	case b.trustOwnClock, createdInFutureBy <= clockSlack:
-		return true // nothing speaks against the present clock
-	case createdInFutureBy <= zoneSlack:
-		return false // up to 14 hours: the present clock probably mistakes local time for UTC
+	return b.trustOwnClock || !clockSeemsBehind(job, st, now)
+}
+
+// clockSeemsBehind guesses which clock is wrong if a job was created in the future: this node's, which shows
+// now (true), or the one that created the job (false).
+func clockSeemsBehind(job *store.Job, st *store.Schedule, now int64) bool {
+	createdInFutureBy := job.CreatedAt - now
+	if createdInFutureBy <= clockSlack {
+		return false // the clocks do not contradict each other
 	}
-	// One clock is far off. If the job ran by the former one for a week, that one was probably right.
-	timeOnFormerClock := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
-	return timeOnFormerClock < clockProvenAfter
+	looksLikeWrongZone := createdInFutureBy <= zoneSlack // as when this machine takes local time for UTC
+	jobInUseFor := max(st.LastDue, st.LastEnd, job.UpdatedAt) - job.CreatedAt
+	otherClockProven := jobInUseFor >= clockProvenAfter // somebody would have noticed a wrong clock by then
+	return looksLikeWrongZone || otherClockProven
 }

@@ -1,7 +1,6 @@
 package planner
 
 import (
-	"slices"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -20,51 +19,48 @@ func scheduleAcrossEdits(r *store.Reader, schedules *schedule.Cache, id string, 
 	if err != nil || !editedSinceDue || job.Definition.FixedDelay > 0 {
 		return sched, err
 	}
-	edits, err := scheduleEditsSince(r, schedules, id, job, sched, due)
+	former, err := formerSchedules(r, id, job, due)
 	if err != nil {
 		return nil, err
 	}
-	if len(edits) == 0 {
-		return sched, nil
-	}
-	oldest := edits[len(edits)-1]
-	combined := oldest.before
-	for _, edit := range slices.Backward(edits) {
-		combined = edit.after.WithFormer(combined, time.Unix(0, edit.at))
-	}
-	return combined, nil
+	return withFormerSchedules(sched, former, schedules, id), nil
 }
 
-// A scheduleEdit says when a job got another schedule.
-type scheduleEdit struct {
-	at            int64
-	before, after *schedule.Schedule
+// A formerSchedule is one that an edit has replaced.
+type formerSchedule struct {
+	spec       string
+	replacedAt int64
 }
 
-// scheduleEditsSince returns the edits that have changed a job's schedule at or after the time due,
-// newest first. It walks back through the job's versions, and compares each with the one after it.
-func scheduleEditsSince(r *store.Reader, schedules *schedule.Cache, id string, job *store.Job, current *schedule.Schedule, due int64) ([]scheduleEdit, error) {
-	var edits []scheduleEdit
-	newer, newerSpec, replacedAt := current, job.Definition.Schedule, job.UpdatedAt
-	for n := job.Version - 1; n > 0 && due <= replacedAt; n-- {
+// formerSchedules returns the schedules of a job that edits have replaced at or after the time since, newest
+// first. Edits that kept the schedule add nothing.
+func formerSchedules(r *store.Reader, id string, job *store.Job, since int64) (former []formerSchedule, _ error) {
+	successor := &store.Version{At: job.UpdatedAt, Definition: job.Definition}
+	for n := job.Version - 1; n > 0 && successor.At >= since; n-- {
 		v, err := r.Version(id, n)
-		if err != nil {
-			return nil, err
+		if err != nil || !hasComparableSchedule(v, job) {
+			return former, err
 		}
-		if !hasComparableSchedule(v, job) {
-			break
+		if v.Definition.Schedule != successor.Definition.Schedule {
+			former = append(former, formerSchedule{spec: v.Definition.Schedule, replacedAt: successor.At})
 		}
-		if olderSpec := v.Definition.Schedule; olderSpec != newerSpec {
-			older, err := schedules.Get(olderSpec, id)
-			if err != nil {
-				break // its earlier due times are not known any more
-			}
-			edits = append(edits, scheduleEdit{at: replacedAt, before: older, after: newer})
-			newer, newerSpec = older, olderSpec
-		}
-		replacedAt = v.At // when v replaced the version before it
+		successor = v
 	}
-	return edits, nil //nolint:nilerr // a former schedule that is not valid only ends the list
+	return former, nil
+}
+
+// withFormerSchedules links sched to the schedule that it has replaced, that one to its predecessor, and so
+// on. former is newest first. The chain ends before a schedule that is no longer valid.
+func withFormerSchedules(sched *schedule.Schedule, former []formerSchedule, schedules *schedule.Cache, id string) *schedule.Schedule {
+	if len(former) == 0 {
+		return sched
+	}
+	previous, err := schedules.Get(former[0].spec, id)
+	if err != nil {
+		return sched
+	}
+	previous = withFormerSchedules(previous, former[1:], schedules, id)
+	return sched.WithFormer(previous, time.Unix(0, former[0].replacedAt))
 }
 
 // hasComparableSchedule reports whether v is a version of this job, and not of a deleted one with the same
