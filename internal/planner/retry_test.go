@@ -154,6 +154,24 @@ func TestJobChangedAfterFailedScan(t *testing.T) {
 	})
 }
 
+// Without its last change, nobody knows how far a job may move back. The scan fails, so that it is repeated.
+func TestUnreadableChangeFailsScan(t *testing.T) {
+	st := storeAhead(t)
+	tx := st.Begin()
+	mustCommit(t, tx, tx.PutChange("j", 2, &store.JobChange{}))
+	tx = st.Begin()
+	var malformedKey string
+	err := tx.Scan([]byte("changes/"), nil, func(key []byte, _ func(store.Message) error) (bool, error) {
+		malformedKey = string(key) + "x"
+		return false, nil
+	})
+	mustCommit(t, tx, err, tx.Put([]byte(malformedKey), &store.JobChange{}))
+	p := New(Config{View: st.View, Schedules: new(schedule.Cache), Logger: slog.New(slog.DiscardHandler)})
+	if work, _, err := p.findCorrections("", p.now(), &clockSetBack{rewindTo: p.now(), trustOwnClock: true}); err == nil {
+		t.Errorf("no error, and the commands %v", work)
+	}
+}
+
 // mustCommit commits tx, and checks the results of its writes.
 func mustCommit(t *testing.T, tx *store.Tx, writes ...error) {
 	t.Helper()
