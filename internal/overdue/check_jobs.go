@@ -32,11 +32,11 @@ func hasLimit(rec *store.Job) bool {
 	return rec != nil && !rec.Deleted && rec.Definition.GetSucceedWithin() > 0
 }
 
-// check reads a job and decides whether it is overdue. If it is, the job is queued to be reported,
-// unless it was reported before. If the job changes meanwhile, it is read again.
+// check reads a job's deadline and updates whether the job is overdue. It reads without the lock, so Observe
+// may see the job change meanwhile. The job is then queued to be read again.
 func (m *Monitor) check(job string) error {
 	m.mu.Lock()
-	m.reading, m.outdated = job, false
+	m.reading, m.changedDuringRead = job, false
 	m.mu.Unlock()
 	var rec *store.Job
 	var st *store.Schedule
@@ -52,26 +52,44 @@ func (m *Monitor) check(job string) error {
 	if err != nil {
 		return err
 	}
-	if m.outdated {
+	if m.changedDuringRead {
 		m.changed[job] = true
 		return nil
 	}
-	w := m.update(job, rec, st)
-	if w == nil {
-		return nil
+	if w := m.update(job, rec, st); w != nil {
+		m.setOverdue(w, m.isOverdue(w))
+		m.logOverdue(w)
 	}
-	delete(m.overdue, job)
-	if w.deadline != 0 && w.deadline < m.cfg.Now().UnixNano() && (w.reported == w.deadline || m.clock.settled()) && m.isCurrent() {
-		m.overdue[job] = true
-		m.queue.Remove(w.index) // until something changes
-		if w.reported != w.deadline && !w.queued {
-			w.queued = true
-			m.unreported = append(m.unreported, w)
-		}
-	}
-	m.logOverdue(w)
 	return nil
 }
+
+// isOverdue reports whether a job has missed its deadline, and this node can be sure of that.
+func (m *Monitor) isOverdue(w *watchedJob) bool {
+	if missed := w.deadline != 0 && w.deadline < m.cfg.Now().UnixNano(); !missed {
+		return false
+	}
+	if !w.isReported() && !m.clock.settled() {
+		return false // the clock has just jumped ahead, so the job gets time to run
+	}
+	return m.isCurrent()
+}
+
+// setOverdue notes whether a job is overdue. Each missed deadline is queued once for the listeners.
+func (m *Monitor) setOverdue(w *watchedJob, overdue bool) {
+	if !overdue {
+		delete(m.overdue, w.id)
+		return
+	}
+	m.overdue[w.id] = true
+	m.queue.Remove(w.index) // it has no deadline to wait for until it succeeds or is changed
+	if !w.isReported() && !w.queued {
+		w.queued = true
+		m.unreported = append(m.unreported, w)
+	}
+}
+
+// isReported reports whether listeners know that the job has missed its present deadline.
+func (w *watchedJob) isReported() bool { return w.reported == w.deadline }
 
 // update stores by when a job has to succeed. It returns nil if the job has no such limit.
 func (m *Monitor) update(job string, rec *store.Job, st *store.Schedule) *watchedJob {
@@ -105,9 +123,9 @@ func (m *Monitor) update(job string, rec *store.Job, st *store.Schedule) *watche
 // a whole. Otherwise it does nothing.
 func (m *Monitor) readAll() error {
 	m.mu.Lock()
-	all := m.all
+	all := m.mustReadAll
 	if all {
-		m.all = false
+		m.mustReadAll = false
 		for job := range m.jobs {
 			m.changed[job] = true
 		}
@@ -120,10 +138,10 @@ func (m *Monitor) readAll() error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err != nil {
-		m.all = true
+		m.mustReadAll = true
 		return err
 	}
-	m.complete, m.reportedBefore, m.loggedBefore = true, nil, nil
+	m.hasReadAll, m.reportedBefore, m.loggedBefore = true, nil, nil
 	return nil
 }
 

@@ -21,17 +21,19 @@ type wallClock struct {
 	back      bool // it was set back
 }
 
-// settled reads the clock. It reports whether the last step forward is so long ago that the jobs
-// which it made due have run. If the clock steps all the time, the grace takes at most half of the
-// time, so that overdue jobs are reported eventually.
+// settled checks the wall clock for a step. It reports false for clockGrace after a step forward, so that the
+// jobs which the step made due can run before they count as overdue.
 func (c *wallClock) settled() bool {
-	now, wall := time.Now(), c.now()
-	step := time.Duration(wall.UnixNano()-c.wall) - now.Sub(c.looked)
-	if !c.looked.IsZero() && step >= stepMin && now.Sub(c.graceEnds) >= clockGrace {
+	now, wall := time.Now(), c.now().UnixNano()
+	mayBeginGrace := now.Sub(c.graceEnds) >= clockGrace // or a clock that keeps stepping would silence all alerts
+	switch step := time.Duration(wall-c.wall) - now.Sub(c.looked); {
+	case c.looked.IsZero(): // no earlier reading to compare with
+	case step >= stepMin && mayBeginGrace:
 		c.graceEnds = now.Add(clockGrace)
+	case step <= -stepMin:
+		c.back = true
 	}
-	c.back = c.back || !c.looked.IsZero() && step <= -stepMin
-	c.wall, c.looked = wall.UnixNano(), now
+	c.wall, c.looked = wall, now
 	return !now.Before(c.graceEnds)
 }
 
@@ -42,5 +44,5 @@ func (c *wallClock) wentBack() bool {
 	return back
 }
 
-// unsettled returns how long it takes until settled is true.
-func (c *wallClock) unsettled() time.Duration { return time.Until(c.graceEnds) }
+// untilSettled returns how long it takes until settled is true.
+func (c *wallClock) untilSettled() time.Duration { return time.Until(c.graceEnds) }

@@ -13,11 +13,8 @@ const futureMax = time.Minute
 // futureSearchMax limits how many executions are read to find the newest success.
 const futureSearchMax = 1_000
 
-// scheduleIgnoringFutureSuccess reads the state of a job's schedule, from which the job's deadline
-// counts. A clock that ran ahead may have recorded a success at a time that is still to come, and
-// that would suppress the alert until then. Such a success is replaced by the newest one up to now in
-// the ledger. Without one, the deadline counts from the oldest execution, or from when such a job was
-// first found.
+// scheduleIgnoringFutureSuccess reads the state from which a job's deadline is computed. If a fast clock has
+// dated the last success tomorrow, no alert would come until then, so the result has an earlier time instead.
 func (m *Monitor) scheduleIgnoringFutureSuccess(r *store.Reader, job string) (*store.Schedule, error) {
 	st, err := r.Schedule(job)
 	if err != nil || st == nil {
@@ -25,10 +22,22 @@ func (m *Monitor) scheduleIgnoringFutureSuccess(r *store.Reader, job string) (*s
 	}
 	now := m.cfg.Now().UnixNano()
 	latest := now + int64(futureMax)
-	if max(st.LastSuccess, st.SucceedFrom) <= latest || st.Exhausted && st.LastSuccess >= st.LastDue {
+	finalRunSucceeded := st.Exhausted && st.LastSuccess >= st.LastDue
+	if max(st.LastSuccess, st.SucceedFrom) <= latest || finalRunSucceeded {
 		return st, nil
 	}
-	from, seen := int64(0), 0
+	from, err := withoutSuccessSince(r, job, latest)
+	if from == 0 {
+		from = m.fastClockNoticedAt(now)
+	}
+	st.LastSuccess, st.SucceedFrom = from, min(st.SucceedFrom, from)
+	return st, err
+}
+
+// withoutSuccessSince returns when a job last succeeded, ignoring times after latest. If it finds no success,
+// it returns when the oldest execution that it has read was created, 0 if there is none.
+func withoutSuccessSince(r *store.Reader, job string, latest int64) (from int64, err error) {
+	seen := 0
 	err = r.ExecutionsReverse(job, store.KeyFloor(latest), func(_ string, x *store.Execution) (bool, error) {
 		seen++
 		if x.Status == store.Status_STATUS_SUCCEEDED && x.EndedAt <= latest {
@@ -40,15 +49,12 @@ func (m *Monitor) scheduleIgnoringFutureSuccess(r *store.Reader, job string) (*s
 		}
 		return seen < futureSearchMax, nil
 	})
-	if from == 0 {
-		from = m.futureSuccess(now)
-	}
-	st.LastSuccess, st.SucceedFrom = from, min(st.SucceedFrom, from)
-	return st, err
+	return from, err
 }
 
-// futureSuccess returns when a job was first found whose success lies ahead of the clock.
-func (m *Monitor) futureSuccess(now int64) int64 {
+// fastClockNoticedAt returns when the monitor first found a success that is dated in the future: now, at
+// the first call. Deadlines count from it, so it stays fixed unless the clock is set back before it.
+func (m *Monitor) fastClockNoticedAt(now int64) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.firstFuture == 0 || m.firstFuture > now {

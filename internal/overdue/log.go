@@ -12,21 +12,21 @@ const loggedFile = "overdue.logged"
 // logOverdue logs once that a job is overdue, and once that it no longer is. All nodes keep track
 // of that, but only the leader writes the line, or a node that has lost its leader.
 func (m *Monitor) logOverdue(w *watchedJob) {
-	overdue := m.overdue[w.id]
-	if overdue == (w.logged != 0) && (!overdue || w.logged == w.deadline) {
+	var missedDeadline int64 // 0 if the job is not overdue, as in w.logged
+	if m.overdue[w.id] {
+		missedDeadline = w.deadline
+	}
+	previous := w.logged
+	if missedDeadline == previous {
 		return
 	}
 	writes := m.cfg.Leads() || m.cfg.Contact != nil && !m.cfg.Contact().Alive
-	m.unsaved = true
-	if !overdue {
-		lasted := time.Since(time.Unix(0, w.logged)).Round(time.Second)
-		w.logged = 0
+	w.logged, m.unsaved = missedDeadline, true
+	switch {
+	case missedDeadline == 0:
+		lasted := time.Since(time.Unix(0, previous)).Round(time.Second)
 		m.cfg.EventLog.Say(writes, slog.LevelInfo, "chronos: job is no longer overdue", "job", w.id, "duration", lasted)
-		return
-	}
-	again := w.logged != 0
-	w.logged = w.deadline
-	if !again {
+	case previous == 0:
 		m.cfg.EventLog.Say(writes, slog.LevelWarn, "chronos: job is overdue; it has not succeeded within Job.SucceedWithin", "job", w.id, "since", w.job().Since)
 	}
 }
@@ -35,7 +35,7 @@ func (m *Monitor) logOverdue(w *watchedJob) {
 // them again.
 func (m *Monitor) saveLogged() {
 	m.mu.Lock()
-	if !m.unsaved || !m.complete {
+	if !m.unsaved || !m.hasReadAll {
 		m.mu.Unlock()
 		return
 	}

@@ -67,31 +67,31 @@ type Monitor struct {
 	done sync.WaitGroup
 	wake chan struct{}
 
-	mu         sync.Mutex
-	jobs       map[string]*watchedJob
-	queue      heap.Heap[*watchedJob] // jobs that have a deadline and are not overdue, by deadline
-	overdue    map[string]bool        // by job
-	unreported []*watchedJob          // overdue jobs that no listener knows of yet
-	changed    map[string]bool        // jobs to be read again
-	all        bool                   // all jobs are to be read
-	complete   bool                   // all jobs have been read once
-	reading    string                 // the job that is being read
-	outdated   bool                   // and it has changed since
+	mu                sync.Mutex
+	jobs              map[string]*watchedJob
+	queue             heap.Heap[*watchedJob] // jobs that have a deadline and are not overdue, by deadline
+	overdue           map[string]bool        // by job
+	unreported        []*watchedJob          // overdue jobs that no listener knows of yet
+	changed           map[string]bool        // jobs to be read again
+	mustReadAll       bool                   // all jobs are to be read
+	hasReadAll        bool                   // all jobs have been read once
+	reading           string                 // the job that is being read
+	changedDuringRead bool                   // and it has changed since
 
-	reportedBefore map[string]int64  // by an earlier process, until complete
+	reportedBefore map[string]int64  // by an earlier process, until hasReadAll
 	loggedBefore   map[string]int64  // the same of the log
 	unsaved        bool              // what is in the log has changed
 	unreadable     lasting.Condition // the state cannot be read
 
 	stale       staleness
 	clock       wallClock
-	firstFuture int64 // see futureSuccess
+	firstFuture int64 // see fastClockNoticedAt
 }
 
 // New returns a Monitor. It does nothing until Start.
 func New(cfg Config) *Monitor {
 	m := &Monitor{
-		cfg: cfg, wake: make(chan struct{}, 1), all: true,
+		cfg: cfg, wake: make(chan struct{}, 1), mustReadAll: true,
 		jobs: map[string]*watchedJob{}, overdue: map[string]bool{}, changed: map[string]bool{},
 		clock: wallClock{now: cfg.Now},
 		queue: heap.Heap[*watchedJob]{
@@ -135,11 +135,18 @@ func (m *Monitor) Observe(eff *raftfsm.Effects) {
 	defer m.mu.Unlock()
 	wake := false
 	if eff.Restored || eff.Loaded {
-		m.all, m.outdated, wake = true, true, true
+		m.mustReadAll, m.changedDuringRead, wake = true, true, true
 	}
 	for i := range eff.Changes {
-		if m.mustReadAgain(&eff.Changes[i]) {
-			m.changed[eff.Changes[i].Job] = true
+		c := &eff.Changes[i]
+		if !mayMoveDeadline(c) {
+			continue
+		}
+		if c.Job == m.reading {
+			m.changedDuringRead = true
+		}
+		if m.mustReadAgain(c) {
+			m.changed[c.Job] = true
 			wake = true
 		}
 	}
@@ -148,21 +155,25 @@ func (m *Monitor) Observe(eff *raftfsm.Effects) {
 	}
 }
 
-// mustReadAgain reports whether a job has to be read again after a change. The success of a job
-// that is not overdue does not count: it is seen when the job's time has passed.
-func (m *Monitor) mustReadAgain(c *raftfsm.Change) bool {
+// mayMoveDeadline reports whether a change can affect by when its job has to succeed next.
+func mayMoveDeadline(c *raftfsm.Change) bool {
 	switch c.Kind {
 	case raftfsm.ExecutionEnded:
-		if c.Execution.GetStatus() != store.Status_STATUS_SUCCEEDED {
-			return false
-		}
-		m.outdated = m.outdated || c.Job == m.reading
-		return m.overdue[c.Job]
+		return c.Execution.GetStatus() == store.Status_STATUS_SUCCEEDED
 	case raftfsm.JobPut, raftfsm.JobPaused, raftfsm.JobResumed, raftfsm.JobDeleted:
-		m.outdated = m.outdated || c.Job == m.reading
-		return c.Limited || m.jobs[c.Job] != nil
+		return true
 	}
 	return false
+}
+
+// mustReadAgain reports whether a job's deadline has to be read at once after c, a success or a change of
+// the job. A success only postpones the deadline, so the read can wait until the old one has passed.
+func (m *Monitor) mustReadAgain(c *raftfsm.Change) bool {
+	if c.Kind == raftfsm.ExecutionEnded {
+		return m.overdue[c.Job]
+	}
+	hadTimeLimit, hasTimeLimit := m.jobs[c.Job] != nil, c.Limited
+	return hadTimeLimit || hasTimeLimit
 }
 
 // run keeps the list of overdue jobs up to date until Stop. It sleeps until the next job may be
@@ -202,19 +213,25 @@ func (m *Monitor) readAndReport() (wait time.Duration, ok bool) {
 	m.unreadable.End(m.cfg.Logger, "chronos: overdue jobs can be read again")
 	m.report()
 	m.saveLogged()
+	return m.untilNextCheck()
+}
+
+// untilNextCheck returns how long the monitor can sleep before a job may become overdue, false if no job can.
+func (m *Monitor) untilNextCheck() (wait time.Duration, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.queue.Len() == 0 {
 		return 0, false
 	}
-	first := time.Unix(0, m.queue.First().deadline+1).Sub(m.cfg.Now())
-	if first <= 0 && !m.clock.settled() {
-		return m.clock.unsettled(), true
-	}
-	if first <= 0 && m.cfg.Contact != nil { // it may have missed a success, see isCurrent
+	switch untilDeadline := time.Unix(0, m.queue.First().deadline+1).Sub(m.cfg.Now()); {
+	case untilDeadline > 0:
+		return min(untilDeadline, sleepMax), true
+	case !m.clock.settled(): // the clock has jumped past the deadline, so the job gets time to run
+		return m.clock.untilSettled(), true
+	case m.cfg.Contact != nil: // a node of a cluster may not have learned of a success yet
 		return m.untilCurrent(), true
 	}
-	return min(max(first, 0), sleepMax), true
+	return 0, true
 }
 
 func (m *Monitor) retry(err error) (time.Duration, bool) {
@@ -229,7 +246,7 @@ func (m *Monitor) retry(err error) (time.Duration, bool) {
 func (m *Monitor) nextToRead() (job string, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.ctx.Err() != nil || m.all {
+	if m.ctx.Err() != nil || m.mustReadAll {
 		return "", false
 	}
 	for job := range m.changed {
@@ -238,11 +255,14 @@ func (m *Monitor) nextToRead() (job string, ok bool) {
 	}
 	settled := m.clock.settled() // asked each time, so that a step is seen when it comes
 	if m.clock.wentBack() {      // successes that were in the past may lie ahead now
-		m.all = true
+		m.mustReadAll = true
 		m.Wake()
 		return "", false
 	}
-	if m.queue.Len() == 0 || m.queue.First().deadline >= m.cfg.Now().UnixNano() || !settled || !m.stale.since.IsZero() && !m.isCurrent() {
+	if m.queue.Len() == 0 || m.queue.First().deadline >= m.cfg.Now().UnixNano() || !settled {
+		return "", false
+	}
+	if wasStale := !m.stale.since.IsZero(); wasStale && !m.isCurrent() { // this node may still lack a success
 		return "", false
 	}
 	return m.queue.First().id, true

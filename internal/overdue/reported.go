@@ -18,29 +18,34 @@ import (
 // removes them.
 const unreportedSlack = 100
 
-// report reports the overdue jobs in m.unreported to the listeners, and removes them and the
-// recovered ones from the list. A job that has changed since it was read stays until it has been
-// read again. Without a listener, the overdue jobs stay.
+// report brings all listeners up to date about overdue jobs, unless all jobs have to be read again first.
 func (m *Monitor) report() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if len(m.unreported) > 2*len(m.overdue)+unreportedSlack {
+	if mostHaveRecovered := len(m.unreported) > 2*len(m.overdue)+unreportedSlack; mostHaveRecovered {
 		m.dropRecovered()
 	}
-	if m.all {
+	if m.mustReadAll {
 		return
 	}
 	m.reportToNewListeners()
+	m.reportQueued()
+}
+
+// reportQueued reports the jobs in m.unreported that are still overdue, if anybody listens. Only jobs that
+// have changed since they were read stay in the list.
+func (m *Monitor) reportQueued() {
 	if len(m.unreported) == 0 || !m.cfg.Listeners.Any() {
 		return
 	}
 	rest := m.unreported[:0]
 	for _, w := range m.unreported {
-		switch { // m.jobs has another w, or none, if the job was deleted or lost its limit
-		case m.jobs[w.id] == w && m.changed[w.id]:
+		switch {
+		case m.jobs[w.id] != w: // the job was deleted, or lost its limit
+		case m.changed[w.id]:
 			rest = append(rest, w)
 			continue
-		case m.jobs[w.id] == w && m.overdue[w.id] && w.reported != w.deadline:
+		case m.overdue[w.id] && !w.isReported():
 			w.reported = w.deadline
 			m.cfg.Listeners.Report(w.job())
 		}
@@ -50,8 +55,8 @@ func (m *Monitor) report() {
 	m.unreported = rest
 }
 
-// reportToNewListeners reports to new listeners the jobs that were reported before and are still
-// overdue. It leaves out those that an earlier process has reported.
+// reportToNewListeners gives listeners that have just subscribed the alerts that they have missed: those
+// which this process has sent about jobs that are still overdue, oldest first.
 func (m *Monitor) reportToNewListeners() {
 	if !m.cfg.Listeners.New() {
 		return
@@ -59,9 +64,10 @@ func (m *Monitor) reportToNewListeners() {
 	var known []*watchedJob
 	for id := range m.overdue {
 		if m.changed[id] {
-			return // it is read right away
+			return // it may have recovered; the next round reads it, and calls this again
 		}
-		if w := m.jobs[id]; w.reported == w.deadline && w.reportedBefore != w.deadline {
+		w := m.jobs[id]
+		if sentBeforeRestart := w.reportedBefore == w.deadline; w.isReported() && !sentBeforeRestart {
 			known = append(known, w)
 		}
 	}
@@ -101,11 +107,11 @@ func (m *Monitor) reportedOverdue() (reported map[string]int64, ok bool) {
 	defer m.mu.Unlock()
 	reported = map[string]int64{}
 	for job := range m.overdue {
-		if w := m.jobs[job]; w.reported == w.deadline && len(reported) < reportedMax {
+		if w := m.jobs[job]; w.isReported() && len(reported) < reportedMax {
 			reported[job] = w.reported
 		}
 	}
-	return reported, m.complete
+	return reported, m.hasReadAll
 }
 
 // loadReportedOverdue reads which jobs an earlier process has reported as overdue, with the

@@ -48,9 +48,10 @@ func (s *staleness) isTrusted(c Contact, lease time.Duration) bool {
 		s.since = time.Time{}
 		return true
 	}
-	// An answer of a leader has ended an earlier period. A node that is in touch and behind
-	// gets answers all the time: there a new period begins only if nobody has asked lately.
-	if s.since.IsZero() || c.Last.After(s.since) && (!alive || now.Sub(s.asked) > lease/2) {
+	// The wait starts over if the node may have been current in between, unnoticed.
+	leaderAnsweredSince := c.Last.After(s.since)
+	behindAllAlong := alive && now.Sub(s.asked) <= lease/2 // the last call, a moment ago, found it stale, too
+	if s.since.IsZero() || leaderAnsweredSince && !behindAllAlong {
 		s.since = now
 	}
 	s.asked = now
