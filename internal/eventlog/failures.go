@@ -10,10 +10,10 @@ import (
 )
 
 const (
-	// atOnce is how many failures of a job are logged one by one. Further failures are counted, and
-	// logged together once in sumEvery. A job that has not failed for that time starts over.
-	atOnce   = 3
-	sumEvery = 10 * time.Minute
+	// ownLinesMax is how many failures of a job are logged one by one. Further failures are counted, and
+	// logged together once in summaryEvery. A job that has not failed for that time starts over.
+	ownLinesMax  = 3
+	summaryEvery = 10 * time.Minute
 	// seriesMax limits how many failing jobs are tracked. For other jobs each failure is a line,
 	// within the limits for all lines.
 	seriesMax = 10_000
@@ -23,16 +23,16 @@ const (
 
 // series is what is known about a job that fails.
 type series struct {
-	since    time.Time // when the first execution failed since the newest success
-	failed   int       // executions that failed since then
-	told     bool      // the log has a line about it
-	lines    int       // written one by one
-	newest   time.Time // failure
-	written  time.Time // when the newest line was
-	unsaid   int       // failures after that, which are only counted
-	panicked bool      // the stack was written
-	exec     string    // newest that failed
-	error    string
+	since           time.Time // when the first execution failed since the newest success
+	failuresInRow   int       // executions that failed since then
+	loggedAsFailing bool      // the log has a line about it
+	ownLines        int       // written one by one
+	lastFailureAt   time.Time
+	lastLineAt      time.Time
+	unlogged        int // failures after that, which are only counted
+	stackLogged     bool
+	exec            string // newest that failed
+	error           string
 }
 
 // seriesOf returns what is known about the failures of a job. It returns nil if too many other jobs
@@ -46,7 +46,7 @@ func (l *Log) seriesOf(now time.Time, job string) *series {
 		s = &series{}
 		l.failing[job] = s
 	}
-	if s.failed == 0 {
+	if s.failuresInRow == 0 {
 		s.since = now
 	}
 	return s
@@ -75,35 +75,35 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message string) {
 	x, s := c.Execution, l.seriesOf(now, c.Job)
 	if s == nil {
-		s = &series{}
+		s = &series{} // too many jobs fail to track this one, so each failure counts as its first
 	}
-	if now.Sub(s.newest) >= sumEvery && s.unsaid == 0 {
-		s.lines, s.panicked = 0, false
-	}
-	s.failed++
-	s.newest, s.exec, s.error = now, c.Exec, errorOf(x)
-	if s.lines >= atOnce && (s.panicked || stackOf(x) == "") {
-		s.unsaid++
-		l.wakeBy(s.written.Add(sumEvery))
+	s.addFailure(now, c)
+	hasNewStack := stackOf(x) != "" && !s.stackLogged
+	if s.ownLines >= ownLinesMax && !hasNewStack {
+		s.unlogged++
+		l.wakeBy(s.lastLineAt.Add(summaryEvery))
 		return
 	}
-	s.lines++
-	s.written, s.told = now, true
+	s.ownLines++
+	s.lastLineAt, s.loggedAsFailing = now, true
 	args := []any{"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "attempts", int(x.Attempts), "error", s.error}
 	if x.Reason != store.Reason_REASON_NONE {
 		args = append(args, "reason", reasonName(x.Reason))
 	}
-	l.write(now, level, message, 1, l.withStack(args, s, x)...)
+	if hasNewStack {
+		s.stackLogged = true
+		args = append(args, "stack", stackOf(x))
+	}
+	l.write(now, level, message, 1, args...)
 }
 
-// withStack adds the stack of a panic, unless it was written before.
-func (l *Log) withStack(args []any, s *series, x *store.Execution) []any {
-	stack := stackOf(x)
-	if stack == "" || s.panicked {
-		return args
+// addFailure counts a failed execution. After a quiet period, the job's failures get their own lines again.
+func (s *series) addFailure(now time.Time, c *raftfsm.Change) {
+	if wasQuiet := now.Sub(s.lastFailureAt) >= summaryEvery && s.unlogged == 0; wasQuiet {
+		s.ownLines, s.stackLogged = 0, false
 	}
-	s.panicked = true
-	return append(args, "stack", stack)
+	s.failuresInRow++
+	s.lastFailureAt, s.exec, s.error = now, c.Exec, errorOf(c.Execution)
 }
 
 // logPanic logs a failed attempt that is repeated, but only if the handler panicked: that is a
@@ -113,10 +113,10 @@ func (l *Log) logPanic(now time.Time, c *raftfsm.Change) {
 		return
 	}
 	s := l.seriesOf(now, c.Job)
-	if s == nil || s.panicked && now.Sub(s.newest) < sumEvery {
+	if s == nil || s.stackLogged && now.Sub(s.lastFailureAt) < summaryEvery {
 		return
 	}
-	s.panicked, s.newest = true, now
+	s.stackLogged, s.lastFailureAt = true, now
 	l.write(now, slog.LevelWarn, "chronos: handler panicked; trying again", 1, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
 		"attempt", int(c.Execution.Attempts), "error", errorOf(c.Execution), "stack", stackOf(c.Execution))
 }
@@ -125,34 +125,34 @@ func (l *Log) logPanic(now time.Time, c *raftfsm.Change) {
 // gets one about the success.
 func (l *Log) logRecovery(now time.Time, job string) {
 	s := l.failing[job]
-	if s == nil || s.failed == 0 {
+	if s == nil || s.failuresInRow == 0 {
 		return
 	}
-	if s.told {
-		l.write(now, slog.LevelInfo, "chronos: job succeeds again", 1, "job", job, "failures", s.failed, "duration", now.Sub(s.since).Round(time.Millisecond))
-		s.unsaid = max(0, s.unsaid-s.failed)
+	if s.loggedAsFailing {
+		l.write(now, slog.LevelInfo, "chronos: job succeeds again", 1, "job", job, "failures", s.failuresInRow, "duration", now.Sub(s.since).Round(time.Millisecond))
+		s.unlogged = max(0, s.unlogged-s.failuresInRow) // this line has counted them
 	}
-	s.failed, s.told = 0, false
-	l.wakeBy(s.newest.Add(sumEvery))
+	s.failuresInRow, s.loggedAsFailing = 0, false
+	l.wakeBy(s.lastFailureAt.Add(summaryEvery))
 }
 
-// sumFailures writes a summary for each job whose failures were only counted, once in sumEvery. If
+// sumFailures writes a summary for each job whose failures were only counted, once in summaryEvery. If
 // all is set, it does so at once. It forgets jobs that no longer fail.
 func (l *Log) sumFailures(now time.Time, all bool) {
 	for job, s := range l.failing {
-		due := s.written.Add(sumEvery)
+		due := s.lastLineAt.Add(summaryEvery)
 		switch {
-		case s.unsaid > 0 && (all || !now.Before(due)):
-			l.write(now, slog.LevelWarn, "chronos: job keeps failing", s.unsaid, "job", job, "count", s.unsaid,
+		case s.unlogged > 0 && (all || !now.Before(due)):
+			l.write(now, slog.LevelWarn, "chronos: job keeps failing", s.unlogged, "job", job, "count", s.unlogged,
 				"execution", store.JoinID(job, s.exec), "error", s.error)
-			s.unsaid, s.written, s.told = 0, now, s.failed > 0
-			l.wakeBy(now.Add(sumEvery))
-		case s.unsaid > 0:
+			s.unlogged, s.lastLineAt, s.loggedAsFailing = 0, now, s.failuresInRow > 0
+			l.wakeBy(now.Add(summaryEvery))
+		case s.unlogged > 0:
 			l.wakeBy(due)
-		case s.failed == 0 && now.Sub(s.newest) >= sumEvery:
+		case s.failuresInRow == 0 && now.Sub(s.lastFailureAt) >= summaryEvery:
 			delete(l.failing, job)
-		case s.failed == 0:
-			l.wakeBy(s.newest.Add(sumEvery))
+		case s.failuresInRow == 0:
+			l.wakeBy(s.lastFailureAt.Add(summaryEvery))
 		}
 	}
 }

@@ -21,7 +21,7 @@ type bulk struct {
 	began, newest time.Time
 	counts        map[string]int // by what was done
 	actor         string
-	actors        bool // there were several
+	severalActors bool
 }
 
 // manyJobs reports whether a batch changes so many jobs that they are summed up.
@@ -105,7 +105,7 @@ func (l *Log) logSelfChange(now time.Time, c *raftfsm.Change) {
 
 // forgetJob ends the series of a job that was deleted.
 func (l *Log) forgetJob(now time.Time, job string) {
-	if s := l.failing[job]; s != nil && s.unsaid == 0 {
+	if s := l.failing[job]; s != nil && s.unlogged == 0 {
 		delete(l.failing, job)
 	}
 }
@@ -116,7 +116,7 @@ func (b *bulk) add(now time.Time, c *raftfsm.Change) {
 	}
 	b.newest = now
 	b.counts[jobChange(c)]++
-	b.actors = b.actors || b.actor != c.Actor
+	b.severalActors = b.severalActors || b.actor != c.Actor
 }
 
 // sumBulk writes one line about many changed jobs, when no further one has come for bulkQuiet. If
@@ -136,7 +136,7 @@ func (l *Log) sumBulk(now time.Time, all bool) {
 			args = append(args, what, n)
 		}
 	}
-	if !b.actors && b.actor != "" {
+	if !b.severalActors && b.actor != "" {
 		args = append(args, "actor", b.actor)
 	}
 	l.write(now, slog.LevelInfo, "chronos: many jobs changed", 1, args...)

@@ -53,14 +53,14 @@ type Log struct {
 	quit    chan struct{}
 	done    sync.WaitGroup
 
-	mu      sync.Mutex
-	stopped bool
-	mine    bool      // this node logs the current change
-	at      time.Time // when the next summary is due, zero if none is open
-	floods  map[string]*flood
-	failing map[string]*series // by job
-	outage  outage
-	bulk    bulk
+	mu             sync.Mutex
+	stopped        bool
+	thisNodeWrites bool      // this node logs the current change
+	nextSummaryAt  time.Time // when the next summary is due, zero if none is open
+	floods         map[string]*flood
+	failing        map[string]*series // by job
+	outage         outage
+	bulk           bulk
 }
 
 // New returns a Log. It does nothing until Start.
@@ -89,7 +89,7 @@ func (l *Log) Stop() {
 	}
 	l.stopped = true
 	if l.cfg.Alone {
-		l.mine = true
+		l.thisNodeWrites = true
 		l.writeSummaries(time.Now(), true)
 	}
 	l.mu.Unlock()
@@ -112,7 +112,7 @@ func (l *Log) Observe(eff *raftfsm.Effects) {
 	if l.stopped {
 		return
 	}
-	l.mine = mine
+	l.thisNodeWrites = mine
 	many := manyJobs(eff.Changes)
 	for i := range eff.Changes {
 		l.logChange(now, &eff.Changes[i], many)
@@ -124,7 +124,7 @@ func (l *Log) Observe(eff *raftfsm.Effects) {
 func (l *Log) Say(mine bool, level slog.Level, message string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.mine = mine
+	l.thisNodeWrites = mine
 	l.write(time.Now(), level, message, 1, args...)
 }
 
@@ -135,7 +135,7 @@ func (l *Log) logChange(now time.Time, c *raftfsm.Change, many bool) {
 	case raftfsm.JobPut, raftfsm.JobDeleted, raftfsm.JobPaused, raftfsm.JobResumed:
 		l.logJobChange(now, c, many)
 	case raftfsm.ExecutionCreated:
-		l.logCreated(now, c)
+		l.logIfLate(now, c)
 	case raftfsm.ExecutionRetrying:
 		l.logPanic(now, c)
 	case raftfsm.AttemptLost:
@@ -145,12 +145,12 @@ func (l *Log) logChange(now time.Time, c *raftfsm.Change, many bool) {
 	}
 }
 
-// wakeBy makes run look at the summaries at the given time, or earlier.
+// wakeBy makes writeSummariesInTime look at the summaries at the given time, or earlier.
 func (l *Log) wakeBy(at time.Time) {
-	if !l.at.IsZero() && !at.Before(l.at) {
+	if !l.nextSummaryAt.IsZero() && !at.Before(l.nextSummaryAt) {
 		return
 	}
-	l.at = at
+	l.nextSummaryAt = at
 	select {
 	case l.wake <- struct{}{}:
 	default:
@@ -171,11 +171,11 @@ func (l *Log) writeSummariesInTime() {
 		}
 		l.mu.Lock()
 		now := time.Now()
-		if !l.at.IsZero() && !now.Before(l.at) {
-			l.mine = l.cfg.Leads()
+		if !l.nextSummaryAt.IsZero() && !now.Before(l.nextSummaryAt) {
+			l.thisNodeWrites = l.cfg.Leads()
 			l.writeSummaries(now, false)
 		}
-		next := l.at
+		next := l.nextSummaryAt
 		l.mu.Unlock()
 		if !next.IsZero() {
 			timer.Reset(max(next.Sub(now), time.Millisecond))
@@ -185,7 +185,7 @@ func (l *Log) writeSummariesInTime() {
 
 // writeSummaries writes the summaries whose time has come, or all of them.
 func (l *Log) writeSummaries(now time.Time, all bool) {
-	l.at = time.Time{}
+	l.nextSummaryAt = time.Time{}
 	l.sumFailures(now, all)
 	l.sumOutage(now, all)
 	l.sumBulk(now, all)

@@ -30,7 +30,7 @@ type outage struct {
 	began, newest time.Time
 	first, last   int64 // due times
 	late          int   // how many of them run late
-	passed        map[store.Reason]uint64
+	notRun        map[store.Reason]uint64
 	jobs          map[string]*missedJob
 }
 
@@ -40,8 +40,8 @@ type missedJob struct {
 	runs     bool // late
 }
 
-// logCreated logs an execution that runs late, and the policy that makes it run.
-func (l *Log) logCreated(now time.Time, c *raftfsm.Change) {
+// logIfLate logs an execution that runs late, and the policy that makes it run.
+func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 	x := c.Execution
 	if x.Origin != store.Origin_ORIGIN_SCHEDULE || c.At-x.Due <= lateAfter || x.Status != store.Status_STATUS_PENDING {
 		return
@@ -72,7 +72,7 @@ func (l *Log) logMissed(now time.Time, c *raftfsm.Change) {
 		return
 	}
 	l.addToOutage(now, c.Job, x.Due, max(x.Due, x.RangeTo))
-	l.outage.passed[x.Reason] += max(c.Instants, 1)
+	l.outage.notRun[x.Reason] += max(c.Instants, 1)
 }
 
 // addToOutage adds missed due times of a job to the next summary (sumOutage), and returns what the
@@ -80,7 +80,7 @@ func (l *Log) logMissed(now time.Time, c *raftfsm.Change) {
 func (l *Log) addToOutage(now time.Time, job string, first, last int64) *missedJob {
 	o := &l.outage
 	if o.began.IsZero() {
-		*o = outage{began: now, first: first, last: last, passed: map[store.Reason]uint64{}, jobs: map[string]*missedJob{}}
+		*o = outage{began: now, first: first, last: last, notRun: map[store.Reason]uint64{}, jobs: map[string]*missedJob{}}
 	}
 	o.newest, o.first, o.last = now, min(o.first, first), max(o.last, last)
 	l.wakeBy(now.Add(outageQuiet))
@@ -107,14 +107,14 @@ func (l *Log) sumOutage(now time.Time, all bool) {
 		return
 	}
 	total, level := uint64(o.late), slog.LevelInfo
-	for _, n := range o.passed {
+	for _, n := range o.notRun {
 		total += n
 	}
 	args := []any{"count", total, "first", time.Unix(0, o.first).UTC(), "last", time.Unix(0, o.last).UTC(), "run_late", o.late}
-	for _, reason := range slices.Sorted(maps.Keys(o.passed)) {
-		args = append(args, reasonName(reason), o.passed[reason])
+	for _, reason := range slices.Sorted(maps.Keys(o.notRun)) {
+		args = append(args, reasonName(reason), o.notRun[reason])
 	}
-	jobs := slices.SortedFunc(maps.Values(o.jobs), important)
+	jobs := slices.SortedFunc(maps.Values(o.jobs), byImportance)
 	if slices.ContainsFunc(jobs, func(j *missedJob) bool { return !j.runs }) {
 		level = slog.LevelWarn
 	}
@@ -133,8 +133,8 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// important orders jobs: first those of which nothing runs, then by priority.
-func important(a, b *missedJob) int {
+// byImportance orders jobs: first those of which nothing runs, then by priority.
+func byImportance(a, b *missedJob) int {
 	if a.runs != b.runs {
 		if b.runs {
 			return -1

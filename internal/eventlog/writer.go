@@ -9,8 +9,8 @@ import (
 )
 
 const (
-	// minuteMax is how many lines with the same message are written in a minute.
-	minuteMax = 50
+	// linesPerMinuteMax is how many lines with the same message are written in a minute.
+	linesPerMinuteMax = 50
 	// queueMax is how many lines wait for a slow log handler.
 	queueMax = 1_000
 	// stopPatience is how long Stop waits for a log handler.
@@ -19,30 +19,32 @@ const (
 
 // flood limits the lines with the same message.
 type flood struct {
-	from  time.Time // when the minute began
-	lines int
-	left  int // what was left out since
-	level slog.Level
+	from    time.Time // when the minute began
+	lines   int
+	leftOut int // what was left out since
+	level   slog.Level
 }
 
-// write writes a line to the log, if this node is the one that logs the current change. count is
-// for how many events the line stands. If the same message was written too often within a minute,
-// write only counts it and returns false.
-func (l *Log) write(now time.Time, level slog.Level, message string, count int, args ...any) (written bool) {
+// write logs a line that stands for count events. If its message is too frequent, or the log handler too
+// slow, the events are only counted for a summary. All nodes count, but only one writes.
+func (l *Log) write(now time.Time, level slog.Level, message string, count int, args ...any) {
 	f := l.floods[message]
 	if f == nil {
 		f = &flood{from: now, level: level}
 		l.floods[message] = f
 	}
-	if now.Sub(f.from) >= time.Minute && f.left == 0 {
+	if now.Sub(f.from) >= time.Minute && f.leftOut == 0 { // otherwise the summary begins the next minute
 		f.from, f.lines = now, 0
 	}
-	if f.lines++; f.lines > minuteMax || l.mine && !l.writer.add(record(now, level, message, args)) {
-		f.left += count
-		l.wakeBy(f.from.Add(time.Minute))
-		return false
+	f.lines++
+	fits := f.lines <= linesPerMinuteMax
+	if fits && l.thisNodeWrites {
+		fits = l.writer.add(record(now, level, message, args))
 	}
-	return true
+	if !fits {
+		f.leftOut += count
+		l.wakeBy(f.from.Add(time.Minute))
+	}
 }
 
 func record(now time.Time, level slog.Level, message string, args []any) slog.Record {
@@ -54,17 +56,17 @@ func record(now time.Time, level slog.Level, message string, args []any) slog.Re
 // sumFloods writes how many lines were left out, once a minute. If all is set, it does so at once.
 func (l *Log) sumFloods(now time.Time, all bool) {
 	for message, f := range l.floods {
-		if f.left == 0 {
+		if f.leftOut == 0 {
 			continue
 		}
 		if end := f.from.Add(time.Minute); !all && now.Before(end) {
 			l.wakeBy(end)
 			continue
 		}
-		if l.mine {
-			l.writer.add(record(now, f.level, "chronos: left out events to keep the log short", []any{"event", message, "count", f.left}))
+		if l.thisNodeWrites {
+			l.writer.add(record(now, f.level, "chronos: left out events to keep the log short", []any{"event", message, "count", f.leftOut}))
 		}
-		f.from, f.lines, f.left = now, 0, 0
+		f.from, f.lines, f.leftOut = now, 0, 0
 	}
 }
 
