@@ -55,7 +55,7 @@ func newChecker(journal []event, d *dump, settled bool) *checker {
 		case "ack", "err":
 			if c := k.calls[e.Seq]; c != nil {
 				c.end = &journal[i]
-			} else { // the control answers first
+			} else { // an answer whose begin is not in the journal
 				k.calls[e.Seq] = &call{begin: e, end: &journal[i]}
 			}
 		}
@@ -117,7 +117,7 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 		}
 		v, ok := bySeq[seq]
 		switch {
-		case !ok && c.begin.Op == "put" && c.end.Version == 0 && c.begin.Plan.Remove: // it was over
+		case !ok && c.begin.Op == "put" && c.end.Version == 0 && c.begin.Plan.Remove: // a self-removing job whose schedule had already ended
 		case !ok:
 			k.fault("lost", id, c.begin.T, "acknowledged %s %s made no version", c.begin.Op, seq)
 		case c.begin.Op == "put" && c.end.Version != 0 && c.end.Version != v.Number:

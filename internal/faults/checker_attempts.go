@@ -11,23 +11,7 @@ type attempt struct {
 // checkStarts compares what really ran with the ledger, and checks what the library promises about
 // it.
 func (k *checker) checkStarts(id string, j *jobDump) {
-	var ran []*attempt
-	open := map[uint64]*attempt{} // by token
-	for i, e := range k.byJob[id] {
-		switch e.Kind {
-		case "start":
-			if open[e.Token] != nil {
-				k.fault("double", id, e.T, "token %d started twice: %s and %s", e.Token, open[e.Token].start, e)
-			}
-			a := &attempt{start: e}
-			open[e.Token] = a
-			ran = append(ran, a)
-		case "end":
-			if a := open[e.Token]; a != nil {
-				a.end = &k.byJob[id][i]
-			}
-		}
-	}
+	ran := k.collectAttempts(id)
 	rows := map[string]*rowDump{}
 	for i := range j.Rows {
 		rows[j.Rows[i].ID] = &j.Rows[i]
@@ -49,7 +33,41 @@ func (k *checker) checkStarts(id string, j *jobDump) {
 			k.fault("ledger", id, r.Due, "succeeded, but its handler did not: %s", r)
 		}
 	}
-	k.checkExclusive(id, j, ran)
+	exclusive := k.exclusiveAttempts(j, ran)
+	k.checkTokens(id, exclusive)
+	if k.nodes == nil { // not a cluster
+		k.checkExclusive(id, exclusive)
+		return
+	}
+	for _, a := range ran {
+		k.checkNotFenced(id, j, a)
+	}
+	for _, a := range exclusive {
+		k.nodes.addAttempt(k, id, j, a)
+	}
+}
+
+// collectAttempts pairs the starts and ends of a job's attempts in the journal, in the order of
+// their starts. It is a fault if a fencing token starts twice.
+func (k *checker) collectAttempts(id string) []*attempt {
+	var ran []*attempt
+	open := map[uint64]*attempt{} // by token
+	for i, e := range k.byJob[id] {
+		switch e.Kind {
+		case "start":
+			if open[e.Token] != nil {
+				k.fault("double", id, e.T, "token %d started twice: %s and %s", e.Token, open[e.Token].start, e)
+			}
+			a := &attempt{start: e}
+			open[e.Token] = a
+			ran = append(ran, a)
+		case "end":
+			if a := open[e.Token]; a != nil {
+				a.end = &k.byJob[id][i]
+			}
+		}
+	}
+	return ran
 }
 
 // checkAttempts checks all attempts of one execution: how many there may be, and that their fencing
@@ -83,32 +101,38 @@ func succeeded(list []*attempt, token uint64) bool {
 	})
 }
 
-// checkExclusive checks that fencing tokens grow in the order in which attempts start, and that a
-// job which may not overlap never has two attempts at the same time.
-func (k *checker) checkExclusive(id string, j *jobDump, ran []*attempt) {
-	live := map[uint64]*attempt{} // by generation
-	last := map[uint64]uint64{}
+// exclusiveAttempts returns the attempts that started under a version which forbids overlaps.
+func (k *checker) exclusiveAttempts(j *jobDump, ran []*attempt) (out []*attempt) {
 	for _, a := range ran {
-		if k.nodes != nil {
-			k.nodes.enter(k, id, j, a)
+		if p := k.planOf(j, a.start.Version); p != nil && p.exclusive() {
+			out = append(out, a)
 		}
-		p := k.planOf(j, a.start.Version)
-		if p == nil || !p.exclusive() {
-			continue
-		}
+	}
+	return out
+}
+
+// checkTokens checks that fencing tokens grow in the order in which these attempts started.
+func (k *checker) checkTokens(id string, attempts []*attempt) {
+	last := map[uint64]uint64{} // by generation of the job
+	for _, a := range attempts {
 		gen := a.start.Gen
 		if a.start.Token <= last[gen] {
 			k.fault("fence", id, a.start.T, "token %d started after %d", a.start.Token, last[gen])
 		}
 		last[gen] = a.start.Token
-		if k.nodes != nil {
-			k.nodes.addAttempt(k, id, j, a)
-			continue
+	}
+}
+
+// checkExclusive checks that each of these attempts on a single node started after the previous one
+// had ended. An attempt of an earlier process ended with that process.
+func (k *checker) checkExclusive(id string, attempts []*attempt) {
+	last := map[uint64]*attempt{} // by generation of the job
+	for _, a := range attempts {
+		prev := last[a.start.Gen]
+		sameProcess := prev != nil && prev.start.PID == a.start.PID
+		if sameProcess && (prev.end == nil || prev.end.T > a.start.T) {
+			k.fault("double", id, a.start.T, "two live attempts: %s and %s", prev.start, a.start)
 		}
-		before := live[gen]
-		if before != nil && before.start.PID == a.start.PID && (before.end == nil || before.end.T > a.start.T) {
-			k.fault("double", id, a.start.T, "two live attempts: %s and %s", before.start, a.start)
-		}
-		live[gen] = a
+		last[a.start.Gen] = a
 	}
 }

@@ -18,15 +18,15 @@ import (
 // edit or deletion in that time can leave a row for an instant after it.
 const lookAhead = int64(1500 * time.Millisecond)
 
-// lateMost is how old the date of a new job may be that runs all the same.
-const lateMost = 15 * time.Minute
+// maxLatePut is how old the date of a new job may be that runs all the same.
+const maxLatePut = 15 * time.Minute
 
 // expectedRecords lists the due times that must have a record in the ledger of a job, and those
 // that may have one.
 func (k *checker) expectedRecords(id string, j *jobDump) []*ledgercheck.Generation {
 	var out []*ledgercheck.Generation
 	var g *ledgercheck.Generation
-	doubts := k.maybePaused(id, j)
+	maybePaused := k.maybePaused(id, j)
 	for i, v := range j.Versions {
 		if v.Deleted {
 			g = nil
@@ -41,56 +41,61 @@ func (k *checker) expectedRecords(id string, j *jobDump) []*ledgercheck.Generati
 		if c == nil {
 			continue // reported elsewhere
 		}
-		k.addVersion(id, g, c.begin, v, j, i, doubts)
+		if i+1 < len(j.Versions) {
+			g.Last = j.Versions[i+1].Number // also if that is the deletion
+		}
+		k.addVersion(id, g, c.begin, j, i, maybePaused)
 	}
 	return out
 }
 
-// addVersion adds the due times of one version of a job to those that are expected. It is not known
-// exactly when a version began and ended to count, so due times near these moments may have a
-// record.
-func (k *checker) addVersion(id string, g *ledgercheck.Generation, put event, v versionDump, j *jobDump, i int, doubts []ledgercheck.Interval) {
-	p := put.Plan
-	from, surely := put.T, v.At // it holds from somewhere in (put.T, v.At]
-	var until, atMost int64     // up to somewhere in [until, atMost]
-	if i+1 < len(j.Versions) {
-		next := j.Versions[i+1]
-		until, atMost = next.At, next.At+lookAhead
-		if c := k.calls[next.Actor]; c != nil {
-			until = c.begin.T
-		}
-		if !slices.ContainsFunc(j.Versions[i+1:], func(v versionDump) bool { return v.Deleted }) {
-			pending, _ := k.completeUntil(id, j, p) // an edit keeps what is due, and the planner may not have come to it yet
-			until = min(until, pending)
-		}
-		g.Last = next.Number
-	} else {
-		until, atMost = k.completeUntil(id, j, p)
-	}
-	until = max(until, surely) // nothing may have come due at all
-	g.Add(p.dueTimes(from, surely), false)
-	if p.At != 0 { // put a little late, it runs all the same
-		g.Add(p.dueTimes(from-int64(lateMost), from), false)
-	}
-	g.Add(p.dueTimes(until, atMost), false)
-	for _, t := range p.dueTimes(surely, until) {
-		g.Add([]int64{t}, !ledgercheck.Covered(doubts, t))
+// addVersion tells g which due times of j.Versions[i] need a record: those while the version was
+// certainly in force. Those during its put and around its end may have one.
+func (k *checker) addVersion(id string, g *ledgercheck.Generation, put event, j *jobDump, i int, maybePaused []ledgercheck.Interval) {
+	p, inForceAt := put.Plan, j.Versions[i].At
+	requiredUntil, allowedUntil := k.versionEnd(id, j, i, p)
+	requiredUntil = max(requiredUntil, inForceAt)
+	g.Allow(p.dueTimes(put.T, inForceAt))
+	g.Require(p.dueTimes(inForceAt, requiredUntil), maybePaused)
+	g.Allow(p.dueTimes(requiredUntil, allowedUntil))
+	if p.At != 0 { // a one-time job also runs if it is put shortly after its time
+		g.Allow(p.dueTimes(put.T-int64(maxLatePut), put.T))
 	}
 }
 
+// versionEnd returns up to when the due times of j.Versions[i] must have a record, and up to when
+// they may. A replaced version is in force at least until the edit begins, and may have fired
+// lookAhead in advance.
+func (k *checker) versionEnd(id string, j *jobDump, i int, p *plan) (requiredUntil, allowedUntil int64) {
+	later := j.Versions[i+1:]
+	if len(later) == 0 {
+		return k.completeUntil(id, j, p)
+	}
+	requiredUntil = later[0].At
+	if edit := k.calls[later[0].Actor]; edit != nil {
+		requiredUntil = edit.begin.T
+	}
+	if !slices.ContainsFunc(later, func(v versionDump) bool { return v.Deleted }) {
+		// The job still exists, so due times from before the edit may still wait to be fired.
+		firedUntil, _ := k.completeUntil(id, j, p)
+		requiredUntil = min(requiredUntil, firedUntil)
+	}
+	return requiredUntil, later[0].At + lookAhead
+}
+
 // completeUntil returns up to when the ledger of a job must have a record for each due time
-// (until), and up to when it may have one (atMost).
+// and up to when it may have one.
 //
 //   - If the job has a next due time, the ledger is complete up to that.
 //   - If it was paused at the end of the test, it is complete up to when the test found that
 //     nothing missed was left to handle.
 //   - If it was paused before, the newest record shows how far it had come.
-func (k *checker) completeUntil(id string, j *jobDump, p *plan) (until, atMost int64) {
+func (k *checker) completeUntil(id string, j *jobDump, p *plan) (requiredUntil, allowedUntil int64) {
 	switch {
 	case j.Paused && k.settled && k.caughtUpAt(id, j) != 0:
 		return k.caughtUpAt(id, j) - int64(behindBy), j.PausedAt + lookAhead
 	case j.Paused && k.settled:
-		return j.PausedAt - int64(time.Second) - lagging(j), j.PausedAt + lookAhead
+		return j.PausedAt - int64(time.Second) - lagBeforePause(j), j.PausedAt + lookAhead
 	case j.Paused:
 		last := int64(0)
 		for _, r := range j.Rows {
@@ -127,11 +132,9 @@ func (k *checker) caughtUpAt(id string, j *jobDump) (at int64) {
 	return at
 }
 
-// lagging is by how much a job's rows came late in the ten seconds before it was
-// paused: under a load that is too high as many instants may not have had their
-// turn. It is 0 for a job that was fired ahead, as it should be. It is needed for pauses
-// in the middle of a campaign only.
-func lagging(j *jobDump) (late int64) {
+// lagBeforePause returns the longest delay from a due time to its record in the ten seconds before a job
+// was paused, in nanoseconds. An overloaded scheduler may have been that far behind at the pause.
+func lagBeforePause(j *jobDump) (late int64) {
 	for _, r := range j.Rows {
 		if r.Origin == chronos.OriginSchedule && r.Created > j.PausedAt-int64(10*time.Second) && r.Created <= j.PausedAt {
 			late = max(late, r.Created-max(r.Due, r.To))
@@ -140,8 +143,9 @@ func lagging(j *jobDump) (late int64) {
 	return late
 }
 
-// maybePaused returns the times in which a job may have been paused without a record that says so.
-// There are none between a pause and a resume that were both acknowledged.
+// maybePaused returns the intervals in which due times need no record, because the job may have
+// been paused. It leaves out a pause of an active job that a resume follows directly, both
+// acknowledged: the ledger must account for that time.
 func (k *checker) maybePaused(id string, j *jobDump) []ledgercheck.Interval {
 	var ops []*call
 	for _, e := range k.byJob[id] {
@@ -154,30 +158,37 @@ func (k *checker) maybePaused(id string, j *jobDump) []ledgercheck.Interval {
 		if c.begin.Op != "pause" {
 			continue
 		}
-		if i+1 < len(ops) && c.acked() && ops[i+1].begin.Op == "resume" && ops[i+1].acked() && !k.pausedBefore(ops[:i]) {
-			continue
+		resumedNext := c.acked() && i+1 < len(ops) && ops[i+1].begin.Op == "resume" && ops[i+1].acked()
+		if !resumedNext || k.mayLeavePaused(ops[:i]) {
+			out = append(out, ledgercheck.Interval{From: c.begin.T, To: k.pauseEnd(ops[i+1:])})
 		}
-		v := ledgercheck.Interval{From: c.begin.T, To: k.dump.At + int64(time.Hour)}
-		for _, later := range ops[i+1:] {
-			if later.acked() && later.begin.Op != "pause" && (later.begin.Op != "put" || later.end.Version == 1) {
-				v.To = later.end.T
-				break
-			}
-		}
-		out = append(out, v)
 	}
 	return out
 }
 
-// pausedBefore reports whether the job may have been paused already before a pause, which then
-// changes nothing.
-func (k *checker) pausedBefore(ops []*call) bool {
+// pauseEnd returns when one of the calls after a pause had certainly ended it, or else a time after
+// the test.
+func (k *checker) pauseEnd(later []*call) int64 {
+	for _, c := range later {
+		if !c.acked() {
+			continue
+		}
+		createdJob := c.begin.Op == "put" && c.end.Version == 1
+		if createdJob || c.begin.Op == "resume" || c.begin.Op == "delete" {
+			return c.end.T
+		}
+	}
+	return k.dump.At + int64(time.Hour)
+}
+
+// mayLeavePaused reports whether these calls, oldest first, may have left the job paused.
+func (k *checker) mayLeavePaused(ops []*call) bool {
 	for _, c := range slices.Backward(ops) {
 		switch {
 		case c.begin.Op == "put":
 		case c.begin.Op == "pause":
 			return true
-		case c.acked():
+		case c.acked(): // a resume or a delete
 			return false
 		}
 	}

@@ -195,15 +195,15 @@ func (c *child) work() int {
 	defer cancel()
 	run := make(chan error, 1)
 	go func() { run <- c.s.Run(ctx) }()
-	busy, still := context.WithCancel(ctx)
-	defer still()
+	busy, stopWorkers := context.WithCancel(ctx)
+	defer stopWorkers()
 	var workers sync.WaitGroup
 	c.startWorkers(busy, &workers)
 	order, err := bufio.NewReader(os.Stdin).ReadString('\n')
 	if err != nil && err != io.EOF {
 		return fail("stdin", err)
 	}
-	still()
+	stopWorkers()
 	workers.Wait()
 	if order != "" {
 		if err := c.settle(); err != nil {
@@ -230,7 +230,7 @@ func (c *child) work() int {
 // settleLimit is how long whatever a crash left behind may stay unfinished.
 const settleLimit = 60 * time.Second
 
-// behind tells if an instant of a job passed a while ago and has no row yet.
+// behind reports whether an instant of a job passed a while ago and has no row yet.
 func behind(j chronos.Job) bool {
 	return !j.State.NextDue.IsZero() && time.Since(j.State.NextDue) > behindBy
 }

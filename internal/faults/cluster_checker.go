@@ -27,11 +27,8 @@ func checkCluster(journal []event, dumps map[string]*dump, lease time.Duration) 
 	return k
 }
 
-// checkPace: nothing stays unfinished for longer than it takes to notice that a
-// node is gone, counted from when it could have been started: an execution whose
-// job runs one at a time waits for those before it, and each of these has its own
-// limit. So has each attempt: a node that dies as well is noticed anew. While nobody
-// had a majority, nothing could be done.
+// checkPace checks that no execution went without progress for longer than limit, plus the longest
+// time in which the cluster had no majority.
 func (k *checker) checkPace(limit time.Duration) {
 	limit += k.longestOutage()
 	for id, j := range k.dump.Jobs {
@@ -65,7 +62,7 @@ func (k *checker) longestGap(j *jobDump, r rowDump) time.Duration {
 		return 0
 	}
 	from := max(r.Due, r.Created)
-	if p := k.planOf(j, r.Version); p != nil && p.exclusive() {
+	if p := k.planOf(j, r.Version); p != nil && p.exclusive() { // it had to wait for earlier executions
 		for _, q := range j.Rows {
 			if q.Gen == r.Gen && q.Attempt > 0 && q.Created <= r.Created && q.Ended < r.Ended {
 				from = max(from, q.Ended)

@@ -64,29 +64,20 @@ func findCuts(k *checker, lease time.Duration) (all []*severed) {
 // checkStarts checks which attempts started during a cut. A node that was cut off may not start
 // anything after its lease has expired, nor anything that was committed after the cut. The others
 // must start something.
-//
-// Fencing tokens grow with the log. So they show what was committed after the cut.
 func (s *severed) checkStarts(k *checker, lease time.Duration) {
-	after := uint64(math.MaxUint64)
-	for _, j := range k.dump.Jobs {
-		for _, r := range j.Rows {
-			if r.Created > s.cut.T && len(r.Tokens) > 0 {
-				after = min(after, r.Tokens[0])
-			}
-		}
-	}
+	firstNewToken := k.firstTokenAfter(s.cut.T)
 	for _, e := range k.journal[s.cut.pos:s.heal.pos] {
 		if e.Kind != "start" {
 			continue
 		}
 		since := time.Duration(e.Mono - s.cut.Mono)
 		switch alone := s.cut.Text == cutAll || s.cut.Text != cutPair && e.Node == s.cut.Node; {
-		case !alone && e.Token >= after && s.untilStart == 0:
+		case !alone && e.Token >= firstNewToken && s.untilStart == 0:
 			s.untilStart = since
 		case !alone:
 		case since > lease:
 			s.wrong = append(s.wrong, fmt.Sprintf("started %v after the cut, beyond its lease: %s", since, e))
-		case e.Token >= after && s.cut.Text != cutMute: // a mute one hears what the others commit
+		case e.Token >= firstNewToken && s.cut.Text != cutMute: // a mute one hears what the others commit
 			s.wrong = append(s.wrong, fmt.Sprintf("started what was committed after the cut: %s", e))
 		default:
 			s.kept, s.last = s.kept+1, since
@@ -95,6 +86,20 @@ func (s *severed) checkStarts(k *checker, lease time.Duration) {
 	if s.cut.Text != cutAll && s.untilStart == 0 && time.Duration(s.heal.Mono-s.cut.Mono) > lease+resolveLimit {
 		s.wrong = append(s.wrong, "the majority started nothing")
 	}
+}
+
+// firstTokenAfter returns the lowest fencing token of the executions created after t, or
+// math.MaxUint64. Tokens grow with the log, so all from this one on were committed after t.
+func (k *checker) firstTokenAfter(t int64) uint64 {
+	first := uint64(math.MaxUint64)
+	for _, j := range k.dump.Jobs {
+		for _, r := range j.Rows {
+			if r.Created > t && len(r.Tokens) > 0 {
+				first = min(first, r.Tokens[0])
+			}
+		}
+	}
+	return first
 }
 
 func (s *severed) String() string {

@@ -20,18 +20,13 @@ type failovers struct {
 // failoversOf measures in the journal how soon the cluster continued after each kill of a node.
 func failoversOf(k *checker) *failovers {
 	f := &failovers{}
-	created := map[string]int64{}
-	for _, j := range k.dump.Jobs {
-		for _, r := range j.Rows {
-			created[r.ID] = r.Created
-		}
-	}
+	created := k.dump.creationTimes()
 	for i, e := range k.journal {
 		if e.Kind != "kill" {
 			continue
 		}
 		f.measureTakeOver(k.journal, i)
-		f.untilAll(k.journal, i)
+		f.measureAllJobs(k.journal, i)
 		if e.Text == "opening" {
 			f.opening++
 			continue
@@ -47,7 +42,8 @@ func failoversOf(k *checker) *failovers {
 	return f
 }
 
-// note adds how long after a death the first start came that counts.
+// note appends to a list the time from the kill at journal[at] to the first start on another node
+// for which counts is true.
 func (f *failovers) note(to *[]time.Duration, journal []event, at int, counts func(event) bool) {
 	dead := journal[at]
 	for _, s := range journal[at+1:] {
@@ -80,9 +76,9 @@ func (f *failovers) measureTakeOver(journal []event, at int) {
 	}
 }
 
-// untilAll notes when the last of the jobs that had started before a death started on another node. It
+// measureAllJobs notes when the last of the jobs that had started before a death started on another node. It
 // leaves out a death after which a job never started again, as at the end of the journal.
-func (f *failovers) untilAll(journal []event, at int) {
+func (f *failovers) measureAllJobs(journal []event, at int) {
 	due := map[string]bool{}
 	for _, e := range journal[:at] {
 		if e.Kind == "start" {

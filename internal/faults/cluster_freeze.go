@@ -30,13 +30,15 @@ func findFreezes(k *checker) (all []*frozen) {
 		}
 		to := slices.IndexFunc(k.journal, func(t event) bool { return t.Kind == "thaw" && t.Node == e.Node && t.pos > i })
 		if to >= 0 {
-			all = append(all, frozenOf(k, e.Node, i, to))
+			all = append(all, checkFreeze(k, e.Node, i, to))
 		}
 	}
 	return all
 }
 
-func frozenOf(k *checker, node string, from, to int) *frozen {
+// checkFreeze checks and measures one suspension of a node's process, between two positions of the
+// journal.
+func checkFreeze(k *checker, node string, from, to int) *frozen {
 	f := &frozen{node: node, away: time.Duration(k.journal[to].Mono - k.journal[from].Mono)}
 	f.collectRunning(k.journal, node, from)
 	for _, a := range f.held {
@@ -87,7 +89,7 @@ func (f *frozen) classify(k *checker, a *attempt, from, to int) {
 	}
 }
 
-// taken tells if another attempt of the same execution began before this one was
+// taken reports whether another attempt of the same execution began before this one was
 // over.
 func (f *frozen) taken(k *checker, a *attempt) bool {
 	return slices.ContainsFunc(k.byJob[a.start.Job], func(e event) bool {
@@ -98,12 +100,7 @@ func (f *frozen) taken(k *checker, a *attempt) bool {
 // checkOthers checks that the suspended node started nothing, and measures when others started
 // something new.
 func (f *frozen) checkOthers(k *checker, node string, from, to int) {
-	created := map[string]int64{}
-	for _, j := range k.dump.Jobs {
-		for _, r := range j.Rows {
-			created[r.ID] = r.Created
-		}
-	}
+	created := k.dump.creationTimes()
 	for _, e := range k.journal[from:] {
 		switch {
 		case e.Kind != "start":

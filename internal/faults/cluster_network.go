@@ -197,6 +197,7 @@ func (w *wires) passOrWait(on way, do func() error) bool {
 	return !closed && (do == nil || do() == nil)
 }
 
+// keep registers a connection, so that close and refuse can end it. It returns false after close.
 func (w *wires) keep(conn net.Conn, on way) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()

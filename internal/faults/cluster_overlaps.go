@@ -37,8 +37,9 @@ func newNodesSeen(journal []event) *nodesSeen {
 	return n
 }
 
-// until is where an attempt was over at the latest.
-func (n *nodesSeen) until(a *attempt) int {
+// endPos returns the journal position by which an attempt had ended: that of its end, or else of its
+// node's next death. It is math.MaxInt if there is neither.
+func (n *nodesSeen) endPos(a *attempt) int {
 	if a.end != nil {
 		return a.end.pos
 	}
@@ -50,8 +51,8 @@ func (n *nodesSeen) until(a *attempt) int {
 	return math.MaxInt
 }
 
-// enter looks at an attempt of any job.
-func (n *nodesSeen) enter(k *checker, id string, j *jobDump, a *attempt) {
+// checkNotFenced checks that an attempt did not start after the ledger had recorded it as lost.
+func (k *checker) checkNotFenced(id string, j *jobDump, a *attempt) {
 	if how, at := ledgerEnd(j, a); how == chronos.StatusLost && a.start.T > at {
 		k.fault("fence", id, a.start.T, "started although its node had been given up at %s: %s", clock(at), a.start)
 	}
@@ -63,7 +64,7 @@ func (n *nodesSeen) addAttempt(k *checker, id string, j *jobDump, a *attempt) {
 	key := fmt.Sprintf("%s %d", id, a.start.Gen)
 	var still []*attempt
 	for _, b := range n.running[key] {
-		if n.until(b) < a.start.pos {
+		if n.endPos(b) < a.start.pos {
 			continue
 		}
 		still = append(still, b)
@@ -80,7 +81,7 @@ func (n *nodesSeen) addAttempt(k *checker, id string, j *jobDump, a *attempt) {
 	n.running[key] = append(still, a)
 }
 
-// revoked tells if the ledger took an attempt away from its node.
+// revoked reports whether the ledger took an attempt away from its node.
 func revoked(j *jobDump, a *attempt) bool {
 	s, _ := ledgerEnd(j, a)
 	return s == chronos.StatusLost || s == chronos.StatusTerminated

@@ -21,13 +21,13 @@ type disk struct {
 	fd   int
 	done chan struct{}
 
-	mu      sync.Mutex
-	now     []byte
-	durable []byte
-	pending []write // since the last flush
-	dead    int64   // when it was cut: nothing counts any more
-	fuse    int     // the cut comes with so many more writes; 0 is none
-	blown   chan struct{}
+	mu             sync.Mutex
+	now            []byte
+	durable        []byte
+	pending        []write // since the last flush
+	cutAt          int64   // when it was cut: nothing counts any more
+	writesUntilCut int     // the cut comes with so many more writes; 0 is none
+	powerOff       chan struct{}
 }
 
 type write struct {
@@ -45,7 +45,7 @@ func newDisk(path string, image []byte) (*disk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("/dev/fuse: %w", err)
 	}
-	d := &disk{path: path, fd: fd, done: make(chan struct{}), blown: make(chan struct{}), now: image, durable: sparseCopy(image)}
+	d := &disk{path: path, fd: fd, done: make(chan struct{}), powerOff: make(chan struct{}), now: image, durable: sparseCopy(image)}
 	options := fmt.Sprintf("fd=%d,rootmode=100000,user_id=0,group_id=0", fd)
 	if err := syscall.Mount("chronos-faults", path, "fuse", syscall.MS_NOSUID|syscall.MS_NODEV, options); err != nil {
 		return nil, errors.Join(fmt.Errorf("mount FUSE: %w", err), syscall.Close(fd))
@@ -80,10 +80,10 @@ func (m cutMode) String() string {
 // write and the flush after it. It happens after limit at the latest.
 func (d *disk) cutAtWrite(n int, limit time.Duration) {
 	d.mu.Lock()
-	d.fuse = n
+	d.writesUntilCut = n
 	d.mu.Unlock()
 	select {
-	case <-d.blown:
+	case <-d.powerOff:
 	case <-time.After(limit):
 		d.mu.Lock()
 		defer d.mu.Unlock()
@@ -92,9 +92,9 @@ func (d *disk) cutAtWrite(n int, limit time.Duration) {
 }
 
 func (d *disk) cutNow() {
-	if d.dead == 0 {
-		d.dead = time.Now().UnixNano()
-		close(d.blown)
+	if d.cutAt == 0 {
+		d.cutAt = time.Now().UnixNano()
+		close(d.powerOff)
 	}
 }
 
@@ -123,19 +123,19 @@ func (d *disk) afterCut(mode cutMode, rng *rand.Rand) (image []byte, at int64, u
 			}
 		}
 	}
-	return image, d.dead, len(d.pending)
+	return image, d.cutAt, len(d.pending)
 }
 
 // write keeps written data as pending until the next flush. After a power cut it does nothing.
 func (d *disk) write(at int64, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.dead != 0 || at+int64(len(data)) > int64(len(d.now)) {
+	if d.cutAt != 0 || at+int64(len(data)) > int64(len(d.now)) {
 		return
 	}
 	copy(d.now[at:], data)
 	d.pending = append(d.pending, write{at, append([]byte(nil), data...)})
-	if d.fuse--; d.fuse == 0 {
+	if d.writesUntilCut--; d.writesUntilCut == 0 {
 		d.cutNow()
 	}
 }
@@ -143,7 +143,7 @@ func (d *disk) write(at int64, data []byte) {
 func (d *disk) flush() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.dead != 0 {
+	if d.cutAt != 0 {
 		return
 	}
 	for _, w := range d.pending {

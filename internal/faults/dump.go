@@ -178,6 +178,17 @@ func rowFrom(x chronos.Execution) rowDump {
 	return r
 }
 
+// creationTimes returns when each execution was created, by its ID.
+func (d *dump) creationTimes() map[string]int64 {
+	created := map[string]int64{}
+	for _, j := range d.Jobs {
+		for _, r := range j.Rows {
+			created[r.ID] = r.Created
+		}
+	}
+	return created
+}
+
 func nanos(t time.Time) int64 {
 	if t.IsZero() {
 		return 0

@@ -78,7 +78,7 @@ func openRecorder(path string) (*recorder, error) {
 	return &recorder{f: f}, err
 }
 
-// write panics when it fails: a test whose record is incomplete proves nothing.
+// write stamps an event with the time, process and node, and appends it to the journal.
 func (r *recorder) write(e event) {
 	r.mu.Lock()
 	defer r.mu.Unlock()

@@ -99,6 +99,7 @@ func (c *child) putFixed(ctx context.Context) {
 	}
 }
 
+// triggers triggers, and sometimes backfills, random fixed jobs until ctx ends.
 func (c *child) triggers(ctx context.Context) {
 	plans := fixedPlans()
 	for sleep(ctx, time.Duration(c.random(60))*time.Millisecond) {

@@ -42,25 +42,27 @@ func NewGeneration(version uint64) *Generation {
 	return &Generation{First: version, Last: version, slots: map[int64]*slot{}}
 }
 
-// Add adds due times. Without required they may have a record, and need none.
-func (g *Generation) Add(due []int64, required bool) {
+// Allow adds due times that may have a record, but need none.
+func (g *Generation) Allow(due []int64) {
 	for _, t := range due {
-		s := g.slots[t]
-		if s == nil {
-			s = &slot{}
-			g.slots[t] = s
+		if g.slots[t] == nil {
+			g.slots[t] = &slot{}
 		}
-		s.required = s.required || required
+	}
+}
+
+// Require adds due times that must have a record. Those within except are only allowed.
+func (g *Generation) Require(due []int64, except []Interval) {
+	g.Allow(due)
+	for _, t := range due {
+		if !slices.ContainsFunc(except, func(v Interval) bool { return t >= v.From && t <= v.To }) {
+			g.slots[t].required = true
+		}
 	}
 }
 
 // Interval is a time in which it is not known if a job was due.
 type Interval struct{ From, To int64 }
-
-// Covered reports whether t is in one of the intervals.
-func Covered(list []Interval, t int64) bool {
-	return slices.ContainsFunc(list, func(v Interval) bool { return t >= v.From && t <= v.To })
-}
 
 // checker assigns records to due times.
 type checker struct {
@@ -90,7 +92,8 @@ func Check(generations []*Generation, records []Record, fault func(at int64, for
 	return checked
 }
 
-// checkSlots looks for due times with no record, or with several.
+// checkSlots reports required due times with no record, and due times with several. Several are
+// right only if each is for a different node.
 func (c *checker) checkSlots(g *Generation) {
 	var missing []int64
 	for t, s := range g.slots {
@@ -159,7 +162,8 @@ func (c *checker) assignRange(r Record) {
 	}
 	surely, maybe := 0, 0
 	for t, s := range g.slots {
-		if t < r.Due || t > r.To || len(s.records) > 0 && !strings.HasPrefix(s.records[0], rangeMark) {
+		hasOwnRecord := len(s.records) > 0 && !strings.HasPrefix(s.records[0], rangeMark)
+		if t < r.Due || t > r.To || hasOwnRecord {
 			continue
 		}
 		s.records = append(s.records, rangeMark+r.ID)

@@ -15,8 +15,8 @@ type backup struct {
 	content []byte
 }
 
-// backups takes one after the other, to a place that is not always fast, and keeps
-// one of those that were answered.
+// backups takes backups to a slow writer until the simulation ends. It keeps a random successful
+// one, to be restored afterwards.
 func (c *caller) backups() {
 	for c.w.sleep(between(c.r, c.w.pro.Length/20, c.w.pro.Length/5)) {
 		to := &slowWriter{sleep: between(c.r, 0, c.w.pro.Heartbeat)}
@@ -100,7 +100,7 @@ func (w *world) restoreBackup() *restoredRun {
 // first answer.
 func (v *restoredRun) repeatTriggers(s *chronos.Scheduler) {
 	for _, c := range v.w.log.calls {
-		if c.op != "trigger" || c.arg == "" || !c.acked() || c.end >= v.backup.call.begin || !once(c.job) {
+		if c.op != "trigger" || c.arg == "" || !c.acked() || c.end >= v.backup.call.begin || !isFixedJob(c.job) {
 			continue
 		}
 		x, err := s.Trigger(context.Background(), c.job, chronos.TriggerRequest{Key: c.arg})

@@ -23,8 +23,8 @@ func (w *world) caller(parts ...any) *caller {
 	return &caller{w: w, name: name, r: random(w.seed, "caller", name)}
 }
 
-// tell makes a name for a call.
-func (w *world) tell(who string) string {
+// nextCallID makes a name for a call.
+func (w *world) nextCallID(who string) string {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
 	w.log.counts["named "+who]++
@@ -74,8 +74,8 @@ func (c *caller) limit() time.Duration {
 	return []time.Duration{pro.Heartbeat, 2 * pro.Lease, pro.Lease, 4 * pro.Lease}[c.r.IntN(4)]
 }
 
-// pause lets time go by; false when the simulation is over.
-func (c *caller) pause() bool {
+// idle lets time go by; false when the simulation is over.
+func (c *caller) idle() bool {
 	p := c.w.pro.Pause
 	if c.r.IntN(3) == 0 {
 		return c.w.sleep(between(c.r, 0, p/10))
@@ -83,8 +83,9 @@ func (c *caller) pause() bool {
 	return c.w.sleep(between(c.r, p/2, p*2))
 }
 
-// on draws a process; nil if none is up for now or the simulation is over.
-func (c *caller) on() *proc {
+// pickProc returns a random process that is up, and waits if there is none. It returns nil once the
+// simulation has ended.
+func (c *caller) pickProc() *proc {
 	for !c.w.over() {
 		if p := c.w.pick(c.r); p != nil {
 			return p
@@ -96,7 +97,7 @@ func (c *caller) on() *proc {
 
 // call makes a call of a kind on a job somewhere.
 func (c *caller) call(op, job, arg string, fn func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error)) *call {
-	p := c.on()
+	p := c.pickProc()
 	if p == nil {
 		return nil
 	}
@@ -104,14 +105,14 @@ func (c *caller) call(op, job, arg string, fn func(ctx context.Context, s *chron
 }
 
 func (c *caller) callOn(p *proc, op, job, arg string, fn func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error)) *call {
-	k := &call{seq: c.w.tell(c.name), op: op, job: job, arg: arg}
+	k := &call{seq: c.w.nextCallID(c.name), op: op, job: job, arg: arg}
 	c.w.makeCall(p, k, c.limit(), func(ctx context.Context, s *chronos.Scheduler) (func(), error) { return fn(ctx, s, k) })
 	return k
 }
 
 // put puts a plan, with the version that is expected, 0 for any.
 func (c *caller) put(p *plan, expect uint64) *call {
-	on := c.on()
+	on := c.pickProc()
 	if on == nil {
 		return nil
 	}
@@ -122,7 +123,7 @@ func (c *caller) put(p *plan, expect uint64) *call {
 func (c *caller) putOn(on *proc, p *plan, expect uint64) *call {
 	mine := *p // another call may put the same plan once more
 	p = &mine
-	k := &call{seq: c.w.tell(c.name), op: "put", job: p.Job, plan: p, expect: expect}
+	k := &call{seq: c.w.nextCallID(c.name), op: "put", job: p.Job, plan: p, expect: expect}
 	if expect != 0 {
 		k.arg = fmt.Sprintf("expecting %d", expect)
 	}
@@ -158,7 +159,7 @@ func (c *caller) readOwnWrite(on *proc, k *call) {
 func (w *world) sawGone(k *call) {
 	w.log.mu.Lock()
 	defer w.log.mu.Unlock()
-	k.read = &reading{}
+	k.goneAfterPut = true
 }
 
 func (c *caller) delete(job string) *call {
@@ -218,8 +219,8 @@ func (c *caller) onExecution(op, exec string, fn func(context.Context, *chronos.
 	return c.call(op, jobOf(exec), exec, func(ctx context.Context, s *chronos.Scheduler, _ *call) (func(), error) { return nil, fn(ctx, s) })
 }
 
-// hire lets a caller work until the simulation is over.
-func (w *world) hire(work func(*caller), parts ...any) {
+// startCaller lets a caller work until the simulation is over.
+func (w *world) startCaller(work func(*caller), parts ...any) {
 	c := w.caller(parts...)
 	w.working.Go(func() { work(c) })
 }

@@ -60,10 +60,13 @@ func check(w *world, d *dumps, v *restoredRun) {
 		k.checkLedger(id, j)
 		k.checkAttempts(id, j)
 		k.checkRows(id, j)
+		k.checkMaxRuns(id, j)
+		k.checkRemoved(id, j)
 		k.checkPlacement(id, j)
+		k.checkTargets(id, j)
 		k.checkOverdue(id, j)
-		k.checkSkips(id, j)
-		k.checkSkipped(id, j)
+		k.checkOverlapSkips(id, j)
+		k.checkSkipRun(id, j)
 		k.checkFollow(id, j)
 	}
 	for job := range k.attempts {
@@ -106,7 +109,7 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 		if v.Number != uint64(i+1) {
 			k.fault("lost", id, at, "version %d follows %d versions", v.Number, i)
 		}
-		if v.Deleted && (v.Actor == "" || k.calls[v.Actor] == nil) && k.removes(j, i) {
+		if v.Deleted && (v.Actor == "" || k.calls[v.Actor] == nil) && k.isSelfRemoval(j, i) {
 			continue // the scheduler's own removal
 		}
 		c := k.calls[v.Actor]
@@ -118,7 +121,7 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 			k.fault("twice", id, at, "call %s made two versions", v.Actor)
 		}
 		bySeq[v.Actor] = v.Number
-		if c.err != nil && !c.unsure {
+		if c.refused() {
 			k.fault("ledger", id, at, "call %s was refused (%v) and made version %d", c.seq, c.err, v.Number)
 		}
 		if p := k.planOf(j, v.Number); !v.Deleted && p != nil && seqOf(v.Job.Payload) != p.Work.Seq {
@@ -126,23 +129,8 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 		}
 	}
 	for _, c := range k.byJob[id] {
-		if !c.acked() || c.op != "put" && c.op != "delete" && c.op != "rollback" {
-			continue
-		}
-		n := bySeq[c.seq]
-		if c.op == "rollback" && n == 0 { // to what it was already
-			continue
-		}
-		if n == 0 && c.op == "put" && c.version == 0 && c.plan.Remove { // it was over
-			continue
-		}
-		if n == 0 {
-			k.fault("lost", id, c.begin, "acknowledged %s %s made no version", c.op, c.seq)
-		} else if c.version != 0 && c.version != n {
-			k.fault("lost", id, c.begin, "%s %s was answered with version %d, and is version %d", c.op, c.seq, c.version, n)
-		}
-		if c.op == "put" && c.read != nil && !k.deletedAfter(j, n) {
-			k.fault("stale read", id, c.end, "%s was put, could not be read on the same node, and nobody had deleted it", c.seq)
+		if c.acked() && (c.op == "put" || c.op == "delete" || c.op == "rollback") {
+			k.checkAckedEdit(id, j, c, bySeq[c.seq])
 		}
 	}
 	if n := len(j.versions); n > 0 && j.exists == j.versions[n-1].Deleted {
@@ -150,12 +138,30 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 	}
 }
 
+// checkAckedEdit checks that an acknowledged edit made a version, and the one that it answered
+// with. made is its version in the job's history, 0 if it has none.
+func (k *checker) checkAckedEdit(id string, j *jobDump, c *call, made uint64) {
+	switch {
+	case made == 0 && c.op == "rollback":
+		return // the job already had that definition
+	case made == 0 && c.op == "put" && c.version == 0 && c.plan.Remove:
+		return // a self-removing job whose schedule had already ended
+	case made == 0:
+		k.fault("lost", id, c.begin, "acknowledged %s %s made no version", c.op, c.seq)
+	case c.version != 0 && c.version != made:
+		k.fault("lost", id, c.begin, "%s %s was answered with version %d, and is version %d", c.op, c.seq, c.version, made)
+	}
+	if c.goneAfterPut && !k.deletedAfter(j, made) {
+		k.fault("stale read", id, c.end, "%s was put, could not be read on the same node, and nobody had deleted it", c.seq)
+	}
+}
+
 func (k *checker) deletedAfter(j *jobDump, n uint64) bool {
 	return slices.ContainsFunc(j.versions, func(v chronos.Version) bool { return v.Deleted && v.Number > n })
 }
 
-// removes tells if a deletion is that of a job that removes itself.
-func (k *checker) removes(j *jobDump, i int) bool {
+// isSelfRemoval reports whether a deletion is that of a job that removes itself.
+func (k *checker) isSelfRemoval(j *jobDump, i int) bool {
 	p := k.planOf(j, uint64(i))
 	return p != nil && p.Remove
 }
@@ -208,7 +214,6 @@ func heldByOwnPause(j *jobDump, p *plan, r chronos.Execution) bool {
 // checkRows checks each record of the ledger alone: nothing may be left unfinished, and no
 // execution may be lost that is to run at least once.
 func (k *checker) checkRows(id string, j *jobDump) {
-	ran := map[uint64]int{}
 	for _, r := range j.rows {
 		k.log.count("rows checked", 1)
 		p := k.planOf(j, r.Version)
@@ -219,29 +224,41 @@ func (k *checker) checkRows(id string, j *jobDump) {
 		if !r.Final() && !heldByOwnPause(j, p, r) {
 			k.fault("stuck", id, nanos(r.Due), "unfinished at the end: %s", row(r))
 		}
-		if r.Reason == chronos.ReasonNode && r.Target != "" && !k.w.gone[r.Target] {
+		targetRemoved := r.Reason == chronos.ReasonNode && r.Target != ""
+		if targetRemoved && !k.w.gone[r.Target] {
 			k.fault("lost", id, nanos(r.Due), "its node was never taken out: %s", row(r))
 		}
-		if r.Status == chronos.StatusLost && p.Delivery != chronos.AtMostOnce && (r.Target == "" || r.Reason != chronos.ReasonNode) {
+		if r.Status == chronos.StatusLost && p.Delivery != chronos.AtMostOnce && !targetRemoved {
 			k.fault("lost", id, nanos(r.Due), "given up although its delivery is at least once: %s", row(r))
-		}
-		if r.Origin == chronos.OriginSchedule && r.Ran() {
-			ran[r.Generation]++
 		}
 		if r.Status == chronos.StatusSucceeded && p.Work.Out > 0 {
 			k.checkOutput(id, r)
 		}
 		k.checkFailures(id, p, r)
 	}
-	if len(j.versions) == 1 {
-		if p := k.planOf(j, 1); p != nil && p.MaxRuns > 0 {
-			for _, n := range ran {
-				if n > p.MaxRuns {
-					k.fault("ledger", id, 0, "ran %d times, at most %d were wanted", n, p.MaxRuns)
-				}
-			}
+}
+
+// checkMaxRuns checks that a job which was never edited ran at most MaxRuns times by its schedule.
+func (k *checker) checkMaxRuns(id string, j *jobDump) {
+	p := k.planOf(j, 1)
+	if len(j.versions) != 1 || p == nil || p.MaxRuns == 0 {
+		return
+	}
+	ran := map[uint64]int{}
+	for _, r := range j.rows {
+		if r.Version == 1 && r.Origin == chronos.OriginSchedule && r.Ran() {
+			ran[r.Generation]++
 		}
 	}
+	for _, n := range ran {
+		if n > p.MaxRuns {
+			k.fault("ledger", id, 0, "ran %d times, at most %d were wanted", n, p.MaxRuns)
+		}
+	}
+}
+
+// checkRemoved checks that a self-removing job is gone once its schedule has ended, unless paused.
+func (k *checker) checkRemoved(id string, j *jobDump) {
 	if p := k.planOf(j, uint64(len(j.versions))); j.exists && p != nil && p.Remove && j.job.State.Exhausted && !j.job.State.Paused {
 		k.fault("stuck", id, 0, "it should have removed itself")
 	}
@@ -260,7 +277,7 @@ func (k *checker) checkOutput(id string, r chronos.Execution) {
 
 // checkFailures checks that no more attempts of an execution have failed than its job allows.
 func (k *checker) checkFailures(id string, p *plan, r chronos.Execution) {
-	if r.Elided > 0 || k.redriven[r.ID] || !once(id) {
+	if r.Elided > 0 || k.redriven[r.ID] || !isFixedJob(id) {
 		return
 	}
 	n := 0

@@ -17,9 +17,6 @@ func (k *checker) checkAttempts(id string, j *jobDump) {
 	byExec, byToken := map[string][]*attempt{}, map[uint64]*attempt{}
 	for _, a := range k.attempts[id] {
 		k.log.count("starts checked", 1)
-		if a.startPos == 0 {
-			continue
-		}
 		if other := byToken[a.token]; other != nil && other.exec == a.exec {
 			k.fault("double", id, a.start, "token %d started twice: %s, and %s", a.token, other, a)
 		}
@@ -64,17 +61,21 @@ func (k *checker) checkReports(id string, j *jobDump, byToken map[uint64]*attemp
 	}
 }
 
-// checkEdits checks that no attempt begins under an old definition after a call has replaced it.
-// The node of that call must know the new one at once, and others after their lease at the latest.
+// checkEdits finds the attempts that started under an old version of their job after a newer one
+// was acknowledged, and checks that their node could still be unaware of it.
 func (k *checker) checkEdits(id string, j *jobDump) {
 	for _, a := range k.attempts[id] {
+		if a.canceledAtStart {
+			continue
+		}
 		for _, v := range j.versions {
-			c := k.calls[v.Actor]
-			if v.Number <= a.version || c == nil || !c.acked() || c.endPos >= a.startPos || a.void {
+			edit := k.calls[v.Actor]
+			ackedBeforeStart := edit != nil && edit.acked() && edit.endPos < a.startPos
+			if v.Number <= a.version || !ackedBeforeStart {
 				continue
 			}
-			if here := c.node == a.proc.String(); here && a.start > c.end || a.start-c.end > int64(k.w.pro.Lease) {
-				k.fault("edit", id, a.start, "began under version %d, %s after %s had put version %d: %s", a.version, time.Duration(a.start-c.end), c.seq, v.Number, a)
+			if sinceEdit := time.Duration(a.start - edit.end); sinceEdit > k.timeToLearn(a.proc, edit) {
+				k.fault("edit", id, a.start, "began under version %d, %s after %s had put version %d: %s", a.version, sinceEdit, edit.seq, v.Number, a)
 			} else {
 				k.log.count("starts under a definition just replaced", 1)
 			}
@@ -82,7 +83,18 @@ func (k *checker) checkEdits(id string, j *jobDump) {
 	}
 }
 
-// checkExecution checks all attempts of one execution.
+// timeToLearn returns how long a process may be unaware of an acknowledged edit: not at all if it
+// made the edit, and otherwise for one lease.
+func (k *checker) timeToLearn(p *proc, edit *call) time.Duration {
+	if edit.node == p.String() {
+		return 0
+	}
+	return k.w.pro.Lease
+}
+
+// checkExecution checks the attempts of one execution, in the order of their starts. Their tokens
+// must grow, a lost at-most-once attempt must not be repeated, and a final success must not be
+// recorded as a failure.
 func (k *checker) checkExecution(id string, j *jobDump, r *chronos.Execution, list []*attempt) {
 	p := k.planOf(j, r.Version)
 	if r.Attempt == 0 {
@@ -90,22 +102,14 @@ func (k *checker) checkExecution(id string, j *jobDump, r *chronos.Execution, li
 	}
 	last := (*attempt)(nil)
 	for _, a := range list {
-		if last != nil && a.token <= last.token && !a.void {
+		if last != nil && a.token <= last.token && !a.canceledAtStart {
 			k.fault("fence", id, a.start, "token %d comes after %d: %s", a.token, last.token, a)
 		}
 		if last != nil && p != nil && p.Delivery == chronos.AtMostOnce && !k.redriven[r.ID] && lost(last) {
 			k.fault("double", id, a.start, "at most once, and repeated though it was lost: %s, then %s", last, a)
 		}
 		last = a
-		if a.token > r.FencingToken {
-			k.fault("lost", id, a.start, "token %d was given out, the row is at %d: %s", a.token, r.FencingToken, a)
-		}
-		if r.Elided == 0 && a.token != r.FencingToken && !slices.ContainsFunc(r.Attempts, func(h chronos.Attempt) bool { return h.FencingToken == a.token }) {
-			k.fault("ledger", id, a.start, "attempt is not in the row's history: %s; %s", a, row(*r))
-		}
-		if at := nanos(r.CreatedAt); at > a.start {
-			k.fault("early", id, a.start, "began before its row was made: %s; %s", a, row(*r))
-		}
+		k.checkRecorded(id, r, a)
 	}
 	if last.token == r.FencingToken && last.how == "ok" && last.cause == "" {
 		switch r.Status {
@@ -116,7 +120,21 @@ func (k *checker) checkExecution(id string, j *jobDump, r *chronos.Execution, li
 	}
 }
 
-// lost tells if an attempt did not come to an end that its node could report: such
+// checkRecorded checks that the record of an execution existed before an attempt started, and has
+// that attempt's fencing token, unless its history was shortened.
+func (k *checker) checkRecorded(id string, r *chronos.Execution, a *attempt) {
+	if a.token > r.FencingToken {
+		k.fault("lost", id, a.start, "token %d was given out, the row is at %d: %s", a.token, r.FencingToken, a)
+	}
+	if r.Elided == 0 && a.token != r.FencingToken && !slices.ContainsFunc(r.Attempts, func(h chronos.Attempt) bool { return h.FencingToken == a.token }) {
+		k.fault("ledger", id, a.start, "attempt is not in the row's history: %s; %s", a, row(*r))
+	}
+	if at := nanos(r.CreatedAt); at > a.start {
+		k.fault("early", id, a.start, "began before its row was made: %s; %s", a, row(*r))
+	}
+}
+
+// lost reports whether an attempt did not come to an end that its node could report: such
 // a one is not repeated where at most one is wanted.
 func lost(a *attempt) bool {
 	if a.endPos == 0 {
@@ -138,7 +156,7 @@ func (k *checker) checkTokens(id string, list []*attempt) {
 	}
 	last := map[lane]uint64{}
 	for _, a := range list {
-		if !a.exclusive || a.void {
+		if !a.exclusive || a.canceledAtStart {
 			continue
 		}
 		in := lane{a.gen, a.target}

@@ -17,15 +17,15 @@ import (
 // the execution had begun before it was recalled.
 const lookAhead = int64(1100 * time.Millisecond)
 
-// lateMost is how old the date of a new job may be that runs all the same.
-const lateMost = 15 * time.Minute
+// maxLatePut is how old the date of a new job may be that runs all the same.
+const maxLatePut = 15 * time.Minute
 
 // expectedRecords lists the due times that must have a record in the ledger of a job, and those
 // that may have one.
 func (k *checker) expectedRecords(id string, j *jobDump) []*ledgercheck.Generation {
 	var out []*ledgercheck.Generation
 	var g *ledgercheck.Generation
-	doubts := k.maybePaused(id, j)
+	maybePaused := k.maybePaused(id, j)
 	for i, v := range j.versions {
 		if v.Deleted {
 			g = nil
@@ -37,47 +37,49 @@ func (k *checker) expectedRecords(id string, j *jobDump) []*ledgercheck.Generati
 		}
 		g.Last = v.Number
 		if p := k.planOf(j, v.Number); p != nil {
-			k.addVersion(g, p, j, i, doubts)
+			if i+1 < len(j.versions) {
+				g.Last = j.versions[i+1].Number // also if that is the deletion
+			}
+			k.addVersion(g, p, j, i, maybePaused)
 		}
 	}
 	return out
 }
 
-// addVersion adds the due times of one version of a job to those that are expected. A version
-// counts from its own time up to that of the next one, because that is when the callers looked at
-// the clock.
-func (k *checker) addVersion(g *ledgercheck.Generation, p *plan, j *jobDump, i int, doubts []ledgercheck.Interval) {
-	from := nanos(j.versions[i].At)
-	var until, atMost int64 // up to somewhere in [until, atMost]
-	if i+1 < len(j.versions) {
-		next := j.versions[i+1]
-		until = nanos(next.At)
-		atMost = until + lookAhead
-		if c := k.calls[next.Actor]; c != nil && c.endPos != 0 {
-			atMost = max(atMost, c.end+lookAhead)
-			if c.unsure {
-				atMost += int64(4 * k.w.pro.Lease)
-			}
-		}
-		g.Last = next.Number
-	} else {
-		until, atMost = k.completeUntil(j, p)
-	}
+// addVersion tells g which due times of j.versions[i], whose plan is p, need a record: those while
+// the version was certainly in force. Those around its end may have one.
+func (k *checker) addVersion(g *ledgercheck.Generation, p *plan, j *jobDump, i int, maybePaused []ledgercheck.Interval) {
+	putAt := nanos(j.versions[i].At)
+	requiredUntil, allowedUntil := k.versionEnd(j, i, p)
 	if p.MaxRuns > 0 {
-		until = min(until, lastRun(j))
+		requiredUntil = min(requiredUntil, lastRun(j))
 	}
-	until = max(until, from) // nothing may have been due yet when it was paused
-	g.Add(p.dueTimes(until, atMost), false)
-	if p.At != 0 { // put a little late, it runs all the same
-		g.Add(p.dueTimes(from-int64(lateMost), from), false)
-	}
-	for _, t := range p.dueTimes(from, until) {
-		g.Add([]int64{t}, !ledgercheck.Covered(doubts, t))
+	requiredUntil = max(requiredUntil, putAt)
+	g.Require(p.dueTimes(putAt, requiredUntil), maybePaused)
+	g.Allow(p.dueTimes(requiredUntil, allowedUntil))
+	if p.At != 0 { // a one-time job also runs if it is put shortly after its time
+		g.Allow(p.dueTimes(putAt-int64(maxLatePut), putAt))
 	}
 }
 
-// lastRun is the newest instant that ran: after as many as there may be, nothing is
-// due any more.
+// versionEnd returns up to when the due times of j.versions[i] must have a record, and up to when
+// they may. A replaced version can fire, lookAhead in advance, until the edit is committed.
+func (k *checker) versionEnd(j *jobDump, i int, p *plan) (requiredUntil, allowedUntil int64) {
+	if i == len(j.versions)-1 {
+		return k.completeUntil(j, p)
+	}
+	next := j.versions[i+1]
+	committedBy := nanos(next.At)
+	if edit := k.calls[next.Actor]; edit != nil && edit.endPos != 0 {
+		committedBy = max(committedBy, edit.end)
+		if edit.unsure { // it may take effect after it has returned
+			committedBy += int64(4 * k.w.pro.Lease)
+		}
+	}
+	return nanos(next.At), committedBy + lookAhead
+}
+
+// lastRun returns the latest due time at which the job ran by its schedule, 0 if there is none.
 func lastRun(j *jobDump) (at int64) {
 	for _, r := range j.rows {
 		if r.Origin == chronos.OriginSchedule && r.Ran() {
@@ -88,9 +90,9 @@ func lastRun(j *jobDump) (at int64) {
 }
 
 // completeUntil returns up to when the ledger of a job must have a record for each due time
-// (until), and up to when it may have one (atMost). A job that was paused at the end is up to date.
+// and up to when it may have one. A job that was paused at the end is up to date.
 // In one that somebody had paused before, missed due times may still wait for the resume.
-func (k *checker) completeUntil(j *jobDump, p *plan) (until, atMost int64) {
+func (k *checker) completeUntil(j *jobDump, p *plan) (requiredUntil, allowedUntil int64) {
 	st := j.job.State
 	switch paused := nanos(st.PausedAt); {
 	case st.Paused && st.PausedBy == settler:
@@ -109,8 +111,9 @@ func (k *checker) completeUntil(j *jobDump, p *plan) (until, atMost int64) {
 	return k.dumps.at - int64(time.Second), k.dumps.at
 }
 
-// maybePaused returns the times in which a job may have been paused without a record that says so.
-// There are none between a pause and a resume that were both acknowledged.
+// maybePaused returns the intervals in which due times need no record, because the job may have
+// been paused. It leaves out a pause of an active job that a resume follows directly, both
+// acknowledged: the ledger must account for that time.
 func (k *checker) maybePaused(id string, j *jobDump) []ledgercheck.Interval {
 	var ops []*call
 	for _, c := range k.byJob[id] {
@@ -123,33 +126,36 @@ func (k *checker) maybePaused(id string, j *jobDump) []ledgercheck.Interval {
 	}
 	var out []ledgercheck.Interval
 	for i, c := range ops {
-		if c.op != "pause" || c.err != nil && !c.unsure {
+		if c.op != "pause" || c.refused() {
 			continue
 		}
-		if i+1 < len(ops) && c.acked() && ops[i+1].op == "resume" && ops[i+1].acked() && !pausedBefore(ops[:i]) {
-			continue
+		resumedNext := c.acked() && i+1 < len(ops) && ops[i+1].op == "resume" && ops[i+1].acked()
+		if !resumedNext || mayLeavePaused(ops[:i]) {
+			out = append(out, ledgercheck.Interval{From: c.begin, To: k.pauseEnd(c, ops[i+1:])})
 		}
-		v := ledgercheck.Interval{From: c.begin, To: k.dumps.at + int64(time.Hour)}
-		for _, later := range ops[i+1:] {
-			if c.acked() && later.acked() && (later.op == "resume" || later.op == "delete") {
-				v.To = later.end
-				break
-			}
-		}
-		out = append(out, v)
 	}
 	return out
 }
 
-// pausedBefore reports whether the job may have been paused already before a pause, which then
-// changes nothing.
-func pausedBefore(ops []*call) bool {
+// pauseEnd returns when one of the later calls had certainly ended a pause, or else a time after
+// the simulation. An uncertain pause has no certain end, because it may take effect at any time.
+func (k *checker) pauseEnd(pause *call, later []*call) int64 {
+	for _, c := range later {
+		if pause.acked() && c.acked() && (c.op == "resume" || c.op == "delete") {
+			return c.end
+		}
+	}
+	return k.dumps.at + int64(time.Hour)
+}
+
+// mayLeavePaused reports whether these calls, oldest first, may have left the job paused.
+func mayLeavePaused(ops []*call) bool {
 	for _, c := range slices.Backward(ops) {
 		switch {
-		case c.op == "put", c.op == "rollback", c.err != nil && !c.unsure:
+		case c.op == "put", c.op == "rollback", c.refused():
 		case c.op == "pause":
 			return true
-		case c.acked():
+		case c.acked(): // a resume or a delete
 			return false
 		}
 	}

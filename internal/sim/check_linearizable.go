@@ -54,7 +54,7 @@ func operation(c *call) (porcupine.Operation, bool) {
 	switch {
 	case c.unsure && c.op == "get":
 		return op, false
-	case c.err != nil && !c.unsure && !errors.Is(c.err, chronos.ErrNotFound) && !errors.Is(c.err, chronos.ErrConflict):
+	case c.refused() && !errors.Is(c.err, chronos.ErrNotFound) && !errors.Is(c.err, chronos.ErrConflict):
 		return op, false // it says that it did nothing
 	}
 	return op, true
@@ -106,8 +106,7 @@ func visible(r register) uint64 {
 func apply(r register, c *call) (register, error) {
 	switch c.op {
 	case "put":
-		switch {
-		case c.expect == chronos.MustNotExist && r.exists, c.expect != 0 && c.expect != chronos.MustNotExist && c.expect != visible(r):
+		if !r.meets(c.expect) {
 			return r, chronos.ErrConflict
 		}
 		return register{version: r.version + 1, exists: true, paused: r.paused && r.exists, seq: c.seq}, nil
@@ -128,4 +127,12 @@ func apply(r register, c *call) (register, error) {
 		panic(fmt.Sprintf("no such call: %s", c.op))
 	}
 	return r, nil
+}
+
+// meets reports whether the register is at the version that a put expects. 0 accepts any.
+func (r register) meets(expect uint64) bool {
+	if expect == chronos.MustNotExist {
+		return !r.exists
+	}
+	return expect == 0 || expect == visible(r)
 }

@@ -10,26 +10,33 @@ import (
 )
 
 // checkPlacement checks that attempts start only on nodes with the labels that their job asks for.
-// A job for every node must have an execution for each node that could run it when it was due.
+// The attempts of a job for every node are each pinned to a node, and must start there.
 func (k *checker) checkPlacement(id string, j *jobDump) {
 	for _, a := range k.attempts[id] {
 		p := k.planOf(j, a.version)
-		if p == nil || a.startPos == 0 {
+		if p == nil {
 			continue
 		}
-		if !a.proc.meets(p.Needs) && (once(id) || a.target == "") { // what is for one node was so by the labels of its fire
+		pinned := a.target != ""
+		mayPredateEdit := pinned && !isFixedJob(id) // then an older version's labels chose the node
+		if !a.proc.meets(p.Needs) && !mayPredateEdit {
 			k.fault("placement", id, a.start, "asks for nodes with %v, and began on one with %v: %s", p.Needs, a.proc.labels, a)
 		}
-		if p.EveryNode != (a.target != "") && once(id) || a.target != "" && a.target != a.node {
+		if (isFixedJob(id) && pinned != p.EveryNode) || (pinned && a.target != a.node) {
 			k.fault("placement", id, a.start, "is for node %q: %s", a.target, a)
 		}
 	}
+}
+
+// checkTargets checks that each record for one node was run by that node, and that the due times of
+// a fixed job for every node leave no node out.
+func (k *checker) checkTargets(id string, j *jobDump) {
 	occurrences := map[int64][]chronos.Execution{}
 	for _, r := range j.rows {
 		if r.Target != "" && r.Node != "" && r.Node != r.Target {
 			k.fault("placement", id, nanos(r.Due), "is for %s, and was on %s: %s", r.Target, r.Node, row(r))
 		}
-		if p := k.planOf(j, r.Version); p != nil && p.EveryNode && once(id) && r.Origin == chronos.OriginSchedule {
+		if p := k.planOf(j, r.Version); p != nil && p.EveryNode && isFixedJob(id) && r.Origin == chronos.OriginSchedule {
 			occurrences[nanos(r.Due)] = append(occurrences[nanos(r.Due)], r)
 		}
 	}
@@ -48,8 +55,10 @@ func (k *checker) checkEveryNode(id string, p *plan, rows []chronos.Execution) {
 	if seen == 0 {
 		return
 	}
-	for _, a := range k.across(fired, seen) {
-		if stopped := a.proc.stopped.Load(); stopped != 0 && stopped <= seen || !k.known(a.proc, p.Needs, fired) {
+	for _, a := range k.succeededAcross(fired, seen) {
+		stopAt := a.proc.stopped.Load()
+		wasStopping := stopAt != 0 && stopAt <= seen
+		if wasStopping || !k.knownToHave(a.proc, p.Needs, fired) {
 			continue
 		}
 		k.log.count("parts of nodes in an instant checked", 1)
@@ -67,16 +76,16 @@ func (k *checker) firedBetween(id string, rows []chronos.Execution) (fired, seen
 		fired = min(fired, nanos(r.CreatedAt))
 	}
 	for _, a := range k.attempts[id] {
-		if a.startPos != 0 && slices.ContainsFunc(rows, func(r chronos.Execution) bool { return r.ID == a.exec }) {
+		if slices.ContainsFunc(rows, func(r chronos.Execution) bool { return r.ID == a.exec }) {
 			return fired, max(a.start, nanos(rows[0].CreatedAt))
 		}
 	}
 	return fired, 0
 }
 
-// across lists, one for each process, the attempts that began before one moment and
-// succeeded after another, as the ledger has it.
-func (k *checker) across(from, to int64) (out []*attempt) {
+// succeededAcross returns one successful attempt for each process that has one which began before from and
+// ended after to.
+func (k *checker) succeededAcross(from, to int64) (out []*attempt) {
 	done := map[*proc]bool{}
 	for _, a := range k.spans.over(from, to) {
 		if !done[a.proc] {
@@ -87,15 +96,15 @@ func (k *checker) across(from, to int64) (out []*attempt) {
 	return out
 }
 
-// known tells if the cluster knew a process to have labels: it was given something
-// that asks for them.
-func (k *checker) known(p *proc, needs []string, before int64) bool {
-	if len(needs) == 0 || !p.meets(needs) {
-		return len(needs) == 0
+// knownToHave reports whether the cluster knew before a time that p has the labels in needs. The proof is
+// that it had chosen p for an attempt that needs the same labels.
+func (k *checker) knownToHave(p *proc, needs []string, before int64) bool {
+	if len(needs) == 0 {
+		return true
 	}
-	return slices.ContainsFunc(k.log.attempts, func(a *attempt) bool {
+	return p.meets(needs) && slices.ContainsFunc(k.log.attempts, func(a *attempt) bool {
 		put := k.planOf(k.jobs[a.job], a.version)
-		return a.proc == p && a.startPos != 0 && a.start < before && a.target == "" && put != nil && slices.Equal(put.Needs, needs)
+		return a.proc == p && a.start < before && a.target == "" && put != nil && slices.Equal(put.Needs, needs)
 	})
 }
 
@@ -116,7 +125,7 @@ func (k *checker) succeededAttempts() *spans {
 			}
 		}
 		for _, a := range k.attempts[id] {
-			if tokens[a.token] && a.endPos != 0 && a.how == "ok" && a.cause == "" && !a.void {
+			if tokens[a.token] && a.endPos != 0 && a.how == "ok" && a.cause == "" && !a.canceledAtStart {
 				s.list = append(s.list, a)
 				s.longest = max(s.longest, a.end-a.start)
 			}
@@ -151,14 +160,14 @@ func (k *checker) checkSlots() {
 	for id, j := range k.jobs {
 		first := map[string]int64{}
 		for _, a := range k.attempts[id] {
-			if a.startPos != 0 && first[a.exec] == 0 {
+			if first[a.exec] == 0 {
 				first[a.exec] = a.start
 			}
 		}
 		for i := range j.rows {
 			r := &j.rows[i]
 			p := k.planOf(j, r.Version)
-			if p == nil || p.Places == 0 || !once(id) || first[r.ID] == 0 || k.redriven[r.ID] || nanos(r.EndedAt) <= first[r.ID] {
+			if p == nil || p.Places == 0 || !isFixedJob(id) || first[r.ID] == 0 || k.redriven[r.ID] || nanos(r.EndedAt) <= first[r.ID] {
 				continue
 			}
 			places[p.Key] = p.Places
@@ -187,6 +196,7 @@ func (k *checker) checkSlots() {
 	}
 }
 
+// boolCompare orders false before true.
 func boolCompare(a, b bool) int {
 	switch {
 	case a == b:
@@ -204,14 +214,14 @@ func (k *checker) checkRates() {
 	starts, plans := map[string][]*attempt{}, map[string]*plan{}
 	for id, j := range k.jobs {
 		for _, a := range k.attempts[id] {
-			if p := k.planOf(j, a.version); p != nil && p.Rate > 0 && a.startPos != 0 && once(id) {
+			if p := k.planOf(j, a.version); p != nil && p.Rate > 0 && isFixedJob(id) {
 				starts[p.Key], plans[p.Key] = append(starts[p.Key], a), p
 			}
 		}
 	}
 	for key, list := range starts {
 		p := plans[key]
-		slices.SortFunc(list, func(a, b *attempt) int { return int(min(max(a.start-b.start, -1), 1)) })
+		slices.SortFunc(list, func(a, b *attempt) int { return cmp.Compare(a.start, b.start) })
 		for i := p.Rate; i < len(list); i++ {
 			k.log.count("starts checked against a rate", 1)
 			first, last := list[i-p.Rate], list[i]

@@ -32,7 +32,7 @@ func (k *checker) checkRestored(v *restoredRun) {
 			continue
 		}
 		n.checkRestoredRows(v, id, j, old)
-		if once(id) && j.exists {
+		if isFixedJob(id) && j.exists {
 			n.log.count("restored ledgers checked", 1)
 			n.checkLedger(id, j)
 		}

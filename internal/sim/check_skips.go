@@ -33,8 +33,8 @@ func (c *caller) skipRun(job string) *call {
 	})
 }
 
-// checkSkipped checks that a run which was to be skipped did not take place.
-func (k *checker) checkSkipped(id string, j *jobDump) {
+// checkSkipRun checks that a run which was to be skipped did not take place.
+func (k *checker) checkSkipRun(id string, j *jobDump) {
 	for _, c := range k.byJob[id] {
 		if c.op != "skip" || !c.acked() || k.mayHaveResumed(id, c) {
 			continue
@@ -55,9 +55,9 @@ func (k *checker) mayHaveResumed(id string, skip *call) bool {
 	})
 }
 
-// checkSkips checks that a due time is skipped if an earlier execution of the job is unfinished,
+// checkOverlapSkips checks that a due time is skipped if an earlier execution of the job is unfinished,
 // which is the default. It looks only at jobs that were put once, because an edit may allow both.
-func (k *checker) checkSkips(id string, j *jobDump) {
+func (k *checker) checkOverlapSkips(id string, j *jobDump) {
 	p := k.planOf(j, 1)
 	if len(j.versions) != 1 || p == nil || p.Overlap != "" || p.After > 0 {
 		return

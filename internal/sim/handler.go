@@ -46,11 +46,11 @@ func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
 	}
 	if put := p.w.putBy(w.Seq); put != nil {
 		a.exclusive = put.exclusive()
-		if once(x.Job) && put.Places > 0 {
+		if isFixedJob(x.Job) && put.Places > 0 {
 			a.key, a.places = put.Key, put.Places
 		}
 	}
-	if at := p.w.strayed(p); at != 0 && ctx.Err() == nil {
+	if at := p.w.fencedSince(p); at != 0 && ctx.Err() == nil {
 		p.w.log.fault("fence", x.Job, now(), "cut off since %s, and begins %s", clock(at), a)
 	}
 	if early := time.Until(x.At); !x.At.IsZero() && early > 0 {

@@ -137,7 +137,7 @@ func (p *plan) dueTimes(from, to int64) []int64 {
 	return slices.Compact(out)
 }
 
-// exclusive tells if two live attempts of the job would be a mistake. Where
+// exclusive reports whether two live attempts of the job would be a mistake. Where
 // the running one is terminated, its goroutine may go on.
 func (p *plan) exclusive() bool {
 	return p.Overlap != chronos.OverlapAllowAll && p.Overlap != chronos.OverlapTerminateOther

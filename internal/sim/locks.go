@@ -10,8 +10,8 @@ import (
 
 // locks acquires and releases one of two locks, again and again.
 func (c *caller) locks() {
-	for c.pause() {
-		p := c.on()
+	for c.idle() {
+		p := c.pickProc()
 		if p == nil {
 			return
 		}

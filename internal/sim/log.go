@@ -54,7 +54,7 @@ func newLog() *log {
 
 func now() int64 { return time.Now().UnixNano() }
 
-// note adds a line. The lock is held.
+// note adds a line to the timeline, and returns its position. The caller holds l.mu.
 func (l *log) note(node, job, format string, args ...any) int {
 	l.pos++
 	n := line{pos: l.pos, at: now(), node: node, job: job, text: fmt.Sprintf(format, args...)}
@@ -109,6 +109,8 @@ type call struct {
 	exec    string
 	count   int
 	read    *reading
+
+	goneAfterPut bool // a Get on the same node, right after this put, did not find the job
 }
 
 // reading is what a Get found.
@@ -120,6 +122,9 @@ type reading struct {
 }
 
 func (c *call) acked() bool { return c.endPos != 0 && c.err == nil }
+
+// refused reports whether the call failed and certainly had no effect.
+func (c *call) refused() bool { return c.err != nil && !c.unsure }
 
 func (c *call) String() string {
 	s := fmt.Sprintf("%s %s", c.seq, c.op)
@@ -164,26 +169,26 @@ func (l *log) endCall(c *call, fill func()) {
 
 // attempt is one call of a handler, as it notes it itself.
 type attempt struct {
-	node       string
-	proc       *proc
-	job, exec  string
-	gen        uint64
-	version    uint64
-	token      uint64
-	number     int
-	due, ready int64
-	origin     string
-	start, end int64
-	startPos   int
-	endPos     int // 0: it did not come back while its process lived
-	ctx        context.Context
-	how        string // "ok" or the error
-	cause      string // why its context had ended
-	exclusive  bool
-	target     string // the node that it is for
-	key        string // the concurrency key of a job that was put once
-	places     int
-	void       bool // given up before it came to note its start
+	node            string
+	proc            *proc
+	job, exec       string
+	gen             uint64
+	version         uint64
+	token           uint64
+	number          int
+	due, ready      int64
+	origin          string
+	start, end      int64
+	startPos        int
+	endPos          int // 0: it did not come back while its process lived
+	ctx             context.Context
+	how             string // "ok" or the error
+	cause           string // why its context had ended
+	exclusive       bool
+	target          string // the node that it is for
+	key             string // the concurrency key of a job that was put once
+	places          int
+	canceledAtStart bool // given up before it came to note its start
 }
 
 func (a *attempt) String() string {
@@ -194,7 +199,7 @@ func (a *attempt) String() string {
 	return s
 }
 
-// over tells if nothing of the attempt counts any more: it has returned, its
+// over reports whether nothing of the attempt counts any more: it has returned, its
 // process is dead, or its context has ended.
 func (a *attempt) over() bool { return a.endPos != 0 || a.proc.killed() || a.ctx.Err() != nil }
 
@@ -213,8 +218,8 @@ func (l *log) beginAttempt(a *attempt) {
 	if a.start < a.ready {
 		l.faultLocked("early", a.job, a.start, "began before its instant %s: %s", clock(a.ready), a)
 	}
-	a.void = a.ctx.Err() != nil
-	if a.void {
+	a.canceledAtStart = a.ctx.Err() != nil
+	if a.canceledAtStart {
 		return
 	}
 	if a.exclusive {
@@ -244,7 +249,8 @@ func (l *log) addToGroup(groups map[string]map[*attempt]bool, group string, a *a
 	return others
 }
 
-// enterKey looks whether a concurrency key has more live holders than places.
+// enterKey adds an attempt to those with its concurrency key, and checks that no more executions
+// are running than the key has slots.
 func (l *log) enterKey(a *attempt) {
 	holders := map[string]*attempt{a.exec: a}
 	for _, other := range l.addToGroup(l.keyed, a.key, a) {
@@ -277,7 +283,7 @@ func (l *log) endAttempt(a *attempt, how string) {
 	a.endPos = l.note(a.node, a.job, "end   %s attempt %d token %d: %s %s", a.exec, a.number, a.token, how, a.cause)
 }
 
-// liveOn lists the attempts that began on a process before a position and are live.
+// liveOn lists the attempts that are still running on a process.
 func (l *log) liveOn(p *proc) (out []*attempt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()

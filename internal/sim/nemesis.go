@@ -82,8 +82,8 @@ func (w *world) nemesis() {
 	}
 }
 
-// some is how long a fault lasts: shorter or longer than the lease.
-func (w *world) some(r *rand.Rand) time.Duration {
+// faultDuration is how long a fault lasts: shorter or longer than the lease.
+func (w *world) faultDuration(r *rand.Rand) time.Duration {
 	return between(r, w.pro.Heartbeat, w.pro.Lease/2+time.Duration(r.IntN(3))*w.pro.Lease)
 }
 
@@ -131,7 +131,7 @@ func (w *world) cutOff(r *rand.Rand, target string) bool {
 	for _, o := range w.others(target) {
 		links = append(links, link{at, w.addr(o)}, link{w.addr(o), at})
 	}
-	return w.cutFor(links, w.some(r), "%s is cut off", target)
+	return w.cutFor(links, w.faultDuration(r), "%s is cut off", target)
 }
 
 // cutOneWay lets a node only send or only receive, for a while.
@@ -150,9 +150,11 @@ func (w *world) cutOneWay(r *rand.Rand, target string) bool {
 			links = append(links, link{w.addr(o), at})
 		}
 	}
-	return w.cutFor(links, w.some(r), "%s is cut off one way (out: %v)", target, out)
+	return w.cutFor(links, w.faultDuration(r), "%s is cut off one way (out: %v)", target, out)
 }
 
+// cutLink cuts the link from target to a random other node for a while, in half of all cases in
+// both directions.
 func (w *world) cutLink(r *rand.Rand, target string) bool {
 	others := w.others(target)
 	o := others[r.IntN(len(others))]
@@ -160,7 +162,7 @@ func (w *world) cutLink(r *rand.Rand, target string) bool {
 	if r.IntN(2) == 0 {
 		links = append(links, link{w.addr(o), w.addr(target)})
 	}
-	return w.cutFor(links, w.some(r), "link of %s and %s, %d ways", target, o, len(links))
+	return w.cutFor(links, w.faultDuration(r), "link of %s and %s, %d ways", target, o, len(links))
 }
 
 // split separates the cluster into two parts, for a while.
@@ -174,13 +176,13 @@ func (w *world) split(r *rand.Rand, _ string) bool {
 			links = append(links, link{w.addr(a), w.addr(b)}, link{w.addr(b), w.addr(a)})
 		}
 	}
-	return w.cutFor(links, w.some(r), "%v and %v are split", names[:at], names[at:])
+	return w.cutFor(links, w.faultDuration(r), "%v and %v are split", names[:at], names[at:])
 }
 
 // slowLinks delays the messages of a node for a while, but not so much that a leader must be
 // replaced.
 func (w *world) slowLinks(r *rand.Rand, target string) bool {
-	d, most := w.some(r), between(r, time.Millisecond, w.pro.Heartbeat/2)
+	d, most := w.faultDuration(r), between(r, time.Millisecond, w.pro.Heartbeat/2)
 	w.log.say("", "", "NEMESIS links of %s are delayed by up to %v for %v", target, most, d)
 	var links []link
 	for _, o := range w.others(target) {
@@ -212,14 +214,14 @@ func (w *world) breakConnections(r *rand.Rand, target string) bool {
 
 // takeDown ends a node with the function end, and starts it again after a while.
 func (w *world) takeDown(r *rand.Rand, name string, end func(string)) bool {
-	if !w.occupy(name) {
+	if !w.reserveNode(name) {
 		return false
 	}
-	defer w.vacate(name)
+	defer w.releaseNode(name)
 	end(name)
 	d := time.Duration(0)
 	if r.IntN(3) > 0 {
-		d = w.some(r)
+		d = w.faultDuration(r)
 	}
 	w.sleep(d)
 	w.start(name)
@@ -250,9 +252,9 @@ func (w *world) crashAndMove(r *rand.Rand, _ string) bool { return w.outage(r, t
 func (w *world) outage(r *rand.Rand, moved bool) bool {
 	var mine []string
 	for _, n := range w.members() {
-		if w.occupy(n) {
+		if w.reserveNode(n) {
 			mine = append(mine, n)
-			defer w.vacate(n)
+			defer w.releaseNode(n)
 		}
 	}
 	if moved && len(mine) < len(w.members()) {
@@ -263,11 +265,11 @@ func (w *world) outage(r *rand.Rand, moved bool) bool {
 	for _, n := range mine {
 		w.kill(n)
 	}
-	w.sleep(w.some(r))
+	w.sleep(w.faultDuration(r))
 	if moved {
 		w.heal()
 		w.mu.Lock()
-		w.move()
+		w.assignNewAddrs()
 		w.findCutOff()
 		w.mu.Unlock()
 	}
@@ -303,7 +305,7 @@ func (w *world) slowDisk(r *rand.Rand, target string) bool {
 		time.Sleep(wait)
 		return nil
 	})
-	w.sleep(w.some(r))
+	w.sleep(w.faultDuration(r))
 	if r.IntN(3) == 0 { // it ends by a kill, perhaps within a write
 		return w.takeDown(r, target, w.kill)
 	}
@@ -330,13 +332,13 @@ func (w *world) hungDisk(r *rand.Rand, target string) bool {
 // again after a while.
 func (w *world) failingDisk(r *rand.Rand, target string) bool {
 	d := w.diskOf(target)
-	if d == nil || !w.occupy(target) {
+	if d == nil || !w.reserveNode(target) {
 		return false
 	}
 	w.log.say("", "", "NEMESIS the disk of %s fails", target)
 	d.set(plenty, func() error { return syscall.EIO })
-	w.sleep(w.some(r))
-	w.vacate(target)
+	w.sleep(w.faultDuration(r))
+	w.releaseNode(target)
 	return w.takeDown(r, target, w.kill)
 }
 
@@ -347,7 +349,7 @@ func (w *world) fullDisk(r *rand.Rand, target string) bool {
 	}
 	w.log.say("", "", "NEMESIS the disk of %s is full", target)
 	d.set(1<<20, nil)
-	w.sleep(w.some(r))
+	w.sleep(w.faultDuration(r))
 	d.set(plenty, nil)
 	return true
 }
@@ -355,25 +357,25 @@ func (w *world) fullDisk(r *rand.Rand, target string) bool {
 // lostDisk replaces the disk of a node by an empty one. It does so only while all others are well,
 // because what only this node had is lost.
 func (w *world) lostDisk(r *rand.Rand, target string) bool {
-	if len(w.members()) < 3 || !w.well(target) || !w.occupy(target) {
+	if len(w.members()) < 3 || !w.healthyExcept(target) || !w.reserveNode(target) {
 		return false
 	}
-	defer w.vacate(target)
+	defer w.releaseNode(target)
 	w.log.say("", "", "NEMESIS the disk of %s is lost", target)
 	w.kill(target)
-	w.sleep(w.some(r))
+	w.sleep(w.faultDuration(r))
 	w.mu.Lock()
 	w.gone[target] = true
 	w.homes[target] = w.newDir(target)
 	w.mu.Unlock()
 	w.start(target)
-	w.await(target, 10*w.pro.Lease)
+	w.awaitUp(target, 10*w.pro.Lease)
 	return true
 }
 
-// well tells if all members but one are up, with nothing cut: the one is not
-// needed.
-func (w *world) well(but string) bool {
+// healthyExcept reports whether no link is cut, and all members but the given one are up and not reserved by
+// a fault.
+func (w *world) healthyExcept(but string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, n := range w.names {
@@ -384,9 +386,11 @@ func (w *world) well(but string) bool {
 	return len(w.cuts) == 0
 }
 
-func (w *world) await(name string, most time.Duration) bool {
+// awaitUp waits until a node is up. It returns false if the time limit or the end of the simulation
+// comes first.
+func (w *world) awaitUp(name string, most time.Duration) bool {
 	for begun := time.Now(); time.Since(begun) < most; {
-		if slices.ContainsFunc(w.up(), func(p *proc) bool { return p.name == name }) {
+		if w.isUp(name) {
 			return true
 		}
 		if !w.sleep(w.pro.Heartbeat) {

@@ -22,13 +22,13 @@ func (w *world) restartAll(r *rand.Rand, _ string) bool {
 	slices.SortStableFunc(names, func(a, b string) int { return boolCompare(a == last, b == last) })
 	w.log.say("", "", "NEMESIS %v are restarted one by one", names)
 	for _, n := range names {
-		if !w.occupy(n) {
+		if !w.reserveNode(n) {
 			return false
 		}
 		w.stop(n)
 		w.start(n)
-		w.vacate(n)
-		if !w.await(n, 10*w.pro.Lease) {
+		w.releaseNode(n)
+		if !w.awaitUp(n, 10*w.pro.Lease) {
 			return false
 		}
 	}
@@ -41,20 +41,20 @@ func (w *world) restartAll(r *rand.Rand, _ string) bool {
 // acknowledged, so nothing may be lost.
 func (w *world) loseMajorityForever(r *rand.Rand, _ string) bool {
 	names := w.members()
-	if len(names) < 3 || !w.occupyAll(names) {
+	if len(names) < 3 || !w.reserveNodes(names) {
 		return false
 	}
 	defer func() {
 		for _, n := range names {
-			w.vacate(n)
+			w.releaseNode(n)
 		}
 	}()
-	lost, survivors, dead := w.loseMajority(r, names)
+	lost, survivors, lostDirs := w.loseMajority(r, names)
 	if lost == nil {
 		return false
 	}
 	w.log.say("", "", "NEMESIS %v are lost for ever; %v are recovered", lost, survivors)
-	w.sleep(w.some(r))
+	w.sleep(w.faultDuration(r))
 	for _, n := range survivors {
 		w.kill(n)
 	}
@@ -70,7 +70,7 @@ func (w *world) loseMajorityForever(r *rand.Rand, _ string) bool {
 		w.homes[n], w.gone[n] = w.newDir(n), true
 	}
 	w.mu.Unlock()
-	for _, home := range dead {
+	for _, home := range lostDirs {
 		_ = os.RemoveAll(home)
 	}
 	for _, n := range lost {
@@ -80,9 +80,9 @@ func (w *world) loseMajorityForever(r *rand.Rand, _ string) bool {
 	return true
 }
 
-// loseMajority kills all nodes but the survivors at the same moment. It does nothing unless the
-// cluster is well: no node may be cut off or down, and all must know the same leader.
-func (w *world) loseMajority(r *rand.Rand, names []string) (lost, survivors, dead []string) {
+// loseMajority kills, at one moment, all nodes but a minority that includes the leader. It does
+// nothing unless all nodes are up, connected, and agree on the leader.
+func (w *world) loseMajority(r *rand.Rand, names []string) (lost, survivors, lostDirs []string) {
 	w.atRest(func() {
 		leader := w.agreedLeader(names)
 		if leader == "" {
@@ -102,10 +102,10 @@ func (w *world) loseMajority(r *rand.Rand, names []string) (lost, survivors, dea
 			}
 		}
 		for _, n := range lost {
-			dead = append(dead, w.endNow(n))
+			lostDirs = append(lostDirs, w.killLocked(n))
 		}
 	})
-	return lost, survivors, dead
+	return lost, survivors, lostDirs
 }
 
 // agreedLeader returns the leader. It returns "" unless all nodes are up, can reach each other and
@@ -127,11 +127,12 @@ func (w *world) agreedLeader(names []string) string {
 	return leader
 }
 
-func (w *world) occupyAll(names []string) bool {
+// reserveNodes reserves all of these nodes, or none if one is already reserved.
+func (w *world) reserveNodes(names []string) bool {
 	for i, n := range names {
-		if !w.occupy(n) {
+		if !w.reserveNode(n) {
 			for _, other := range names[:i] {
-				w.vacate(other)
+				w.releaseNode(other)
 			}
 			return false
 		}
@@ -166,7 +167,7 @@ func (w *world) allVote(names []string) bool {
 			continue
 		}
 		for _, m := range p.s.Status().Members {
-			if !m.Voter && !w.works(m.Node) && !m.Removed {
+			if !m.Voter && !w.isWorker(m.Node) && !m.Removed {
 				return false
 			}
 		}
@@ -175,8 +176,8 @@ func (w *world) allVote(names []string) bool {
 	return false
 }
 
-// works tells if a node is a worker, without a vote.
-func (w *world) works(name string) bool {
+// isWorker reports whether a node is a worker, without a vote.
+func (w *world) isWorker(name string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.worker[name]
@@ -193,10 +194,10 @@ func (w *world) awaitAnyway(done func() bool) {
 
 // replaceMember removes a member permanently, and lets a new one join in its place.
 func (w *world) replaceMember(r *rand.Rand, target string) bool {
-	if len(w.members()) < 3 || !w.well(target) || !w.occupy(target) {
+	if len(w.members()) < 3 || !w.healthyExcept(target) || !w.reserveNode(target) {
 		return false
 	}
-	defer w.vacate(target)
+	defer w.releaseNode(target)
 	down := r.IntN(2) == 0
 	w.log.say("", "", "NEMESIS %s is replaced (down before: %v)", target, down)
 	if down {
@@ -210,7 +211,7 @@ func (w *world) replaceMember(r *rand.Rand, target string) bool {
 		return false
 	}
 	if !down {
-		w.sleep(w.some(r))
+		w.sleep(w.faultDuration(r))
 		w.kill(target)
 	}
 	w.mu.Lock()
@@ -229,7 +230,7 @@ func (w *world) remove(r *rand.Rand, target string) bool {
 			continue
 		}
 		p := all[r.IntN(len(all))]
-		c := &call{seq: w.tell("nemesis"), op: "remove", arg: target}
+		c := &call{seq: w.nextCallID("nemesis"), op: "remove", arg: target}
 		w.makeCall(p, c, 4*w.pro.Lease, func(ctx context.Context, s *chronos.Scheduler) (func(), error) {
 			return nil, s.RemoveMember(ctx, target)
 		})
@@ -238,7 +239,7 @@ func (w *world) remove(r *rand.Rand, target string) bool {
 			w.gone[target] = true
 			w.names = slices.DeleteFunc(w.names, func(n string) bool { return n == target })
 			delete(w.addrs, target)
-			delete(w.alone, target)
+			delete(w.cutOffAt, target)
 			w.mu.Unlock()
 			return true
 		}
@@ -273,5 +274,5 @@ func (w *world) join(worker bool) {
 	w.homes[name] = w.newDir(name)
 	w.mu.Unlock()
 	w.start(name)
-	w.await(name, 10*w.pro.Lease)
+	w.awaitUp(name, 10*w.pro.Lease)
 }

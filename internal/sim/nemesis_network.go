@@ -49,27 +49,27 @@ func (w *world) findCutOff() {
 				off = false
 			}
 		}
-		switch was := w.alone[name]; {
+		switch was := w.cutOffAt[name]; {
 		case off && was == 0:
-			w.alone[name] = now()
-			w.checkFencing(name, w.alone[name])
+			w.cutOffAt[name] = now()
+			w.checkFencing(name, w.cutOffAt[name])
 		case !off:
-			delete(w.alone, name)
+			delete(w.cutOffAt, name)
 		}
 	}
 }
 
-// checkFencing checks that a node which is cut off runs nothing any more when its lease has
-// expired.
+// checkFencing sets a timer for a node that was cut off at a time. If the same process is still cut
+// off shortly after fenceAfter, it must have canceled all its attempts. The caller holds w.mu.
 func (w *world) checkFencing(name string, at int64) {
 	p := w.procs[name]
 	if p == nil {
 		return
 	}
-	patience := w.pro.Lease*7/10 + w.pro.Lease/40 + time.Millisecond
+	patience := w.fenceAfter() + w.pro.Lease/40 + time.Millisecond
 	time.AfterFunc(patience, func() {
 		w.mu.Lock()
-		same := w.alone[name] == at && w.procs[name] == p
+		same := w.cutOffAt[name] == at && w.procs[name] == p
 		w.mu.Unlock()
 		if !same {
 			return
@@ -81,14 +81,17 @@ func (w *world) checkFencing(name string, at int64) {
 	})
 }
 
-// strayed tells since when a process is cut off for so long that it must begin
-// nothing any more, 0 if it may.
-func (w *world) strayed(p *proc) int64 {
+// fencedSince returns when a process was cut off, if that is so long ago that it must not start
+// attempts. Otherwise it returns 0.
+func (w *world) fencedSince(p *proc) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	at := w.alone[p.name]
-	if at == 0 || w.procs[p.name] != p || now()-at <= int64(w.pro.Lease*7/10) {
+	at := w.cutOffAt[p.name]
+	if at == 0 || w.procs[p.name] != p || now()-at <= int64(w.fenceAfter()) {
 		return 0
 	}
 	return at
 }
+
+// fenceAfter returns how long a node may work without contact to a leader.
+func (w *world) fenceAfter() time.Duration { return w.pro.Lease * 7 / 10 }

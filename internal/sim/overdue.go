@@ -3,6 +3,7 @@ package sim
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/chronos-go/chronos"
 )
@@ -47,9 +48,7 @@ func (k *checker) checkOverdue(id string, j *jobDump) {
 	if len(j.versions) != 1 || p == nil || p.Within == 0 {
 		return
 	}
-	within := int64(p.Within)
 	from := k.countsFrom(j)
-	alone := !slices.ContainsFunc(k.w.all, func(other *proc) bool { return other.name != k.w.all[0].name })
 	said := map[int64][]*proc{}
 	for _, a := range k.log.alarms {
 		if a.job != id {
@@ -60,33 +59,44 @@ func (k *checker) checkOverdue(id string, j *jobDump) {
 			k.fault("overdue", id, a.at, "%s says twice that it is overdue since %s", a.proc, clock(a.by))
 		}
 		said[a.by] = append(said[a.by], a.proc)
-		at, known := slices.BinarySearch(from, a.by-within)
-		next := at // the first success after what it counts from
-		if known {
-			next++
-		}
-		switch {
-		case !known && !k.resumed(id, a.by-within):
-			k.fault("overdue", id, a.at, "%s says that it is overdue since %s, and nothing had happened %v before", a.proc, clock(a.by), p.Within)
-		case a.at < a.by:
-			k.fault("overdue", id, a.at, "%s says too early that it is overdue since %s", a.proc, clock(a.by))
-		case alone && next < len(from) && from[next] <= a.by:
-			k.fault("overdue", id, a.at, "%s says that it is overdue since %s, and it had succeeded at %s", a.proc, clock(a.by), clock(from[next]))
-		}
+		k.checkAlarm(a, p.Within, from)
 	}
 	if slices.ContainsFunc(k.byJob[id], func(c *call) bool { return c.op == "pause" || c.op == "resume" }) {
-		return // a pause, of which nobody may know whether it took place, ends a breach
+		return // a paused job is not overdue, so no alarm can be demanded
 	}
 	for i, f := range from {
 		until := k.w.pausedAt
 		if i+1 < len(from) {
 			until = min(until, from[i+1]) // what goes on while all are paused may succeed yet
 		}
-		k.wantAlarm(id, f+within, until, said[f+within])
+		if deadline := f + int64(p.Within); len(said[deadline]) == 0 {
+			k.checkMissingAlarm(id, deadline, until)
+		}
 	}
 }
 
-// countsFrom lists from when a job's time counts: the put, and each success.
+// checkAlarm checks that an alarm is justified. Its deadline (a.by) must have passed, and must count
+// from a resume or from one of resets, the sorted times of the job's put and successes. Only a
+// single node is sure to know of a later success.
+func (k *checker) checkAlarm(a alarm, within time.Duration, resets []int64) {
+	singleNode := !slices.ContainsFunc(k.w.all, func(p *proc) bool { return p.name != k.w.all[0].name })
+	countedFrom := a.by - int64(within)
+	next, found := slices.BinarySearch(resets, countedFrom)
+	if found {
+		next++
+	}
+	switch {
+	case !found && !k.resumed(a.job, countedFrom):
+		k.fault("overdue", a.job, a.at, "%s says that it is overdue since %s, and nothing had happened %v before", a.proc, clock(a.by), within)
+	case a.at < a.by:
+		k.fault("overdue", a.job, a.at, "%s says too early that it is overdue since %s", a.proc, clock(a.by))
+	case singleNode && next < len(resets) && resets[next] <= a.by:
+		k.fault("overdue", a.job, a.at, "%s says that it is overdue since %s, and it had succeeded at %s", a.proc, clock(a.by), clock(resets[next]))
+	}
+}
+
+// countsFrom lists, in order, when a job's SucceedWithin period began: at the put, and at each
+// success.
 func (k *checker) countsFrom(j *jobDump) []int64 {
 	out := []int64{nanos(j.versions[0].At)}
 	for _, r := range j.rows {
@@ -98,7 +108,7 @@ func (k *checker) countsFrom(j *jobDump) []int64 {
 	return slices.Compact(out)
 }
 
-// resumed tells if a resume may have been committed at that time, from which the job's
+// resumed reports whether a resume may have been committed at that time, from which the job's
 // time counts anew.
 func (k *checker) resumed(id string, at int64) bool {
 	return slices.ContainsFunc(k.byJob[id], func(c *call) bool {
@@ -106,11 +116,11 @@ func (k *checker) resumed(id string, at int64) bool {
 	})
 }
 
-// wantAlarm checks that somebody has reported a job that was overdue from by to until. It expects
-// that only if most members were running all the time.
-func (k *checker) wantAlarm(id string, by, until int64, said []*proc) {
-	late := by + int64(2*k.w.pro.Lease) + 5e9 // a node waits for a lease when it is out of touch
-	if until <= late || len(said) > 0 {
+// checkMissingAlarm judges a job that was overdue from by to until without an alarm. That is a fault if
+// most members were running, and lost no events, for long enough to report it.
+func (k *checker) checkMissingAlarm(id string, by, until int64) {
+	late := by + int64(2*k.w.pro.Lease+5*time.Second) // a node waits for a lease when it is out of touch
+	if until <= late {
 		return
 	}
 	there := 0

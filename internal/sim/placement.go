@@ -82,14 +82,15 @@ func (w *world) labelsOf(name string) map[string]string {
 	out := map[string]string{"zone": string(rune('x' + random(w.seed, "zone", name).IntN(2)))}
 	at := slices.Index(w.founded, name)
 	for i, d := range demands {
-		if at < 0 || order[at] == 0 || order[at]%len(demands) == i {
+		hasAll := at < 0 || order[at] == 0 // nodes that join later, and one random founder
+		if hasAll || order[at]%len(demands) == i {
 			out[d] = "yes"
 		}
 	}
 	return out
 }
 
-// meets tells if a process has the labels that a plan asks for.
+// meets reports whether a process has the labels that a plan asks for.
 func (p *proc) meets(needs []string) bool {
 	return !slices.ContainsFunc(needs, func(d string) bool { return p.labels[d] != "yes" })
 }

@@ -74,7 +74,7 @@ func (p *proc) open() error {
 	p.s, p.opened = s, now()
 	p.listen()
 	handlers := []string{"work"}
-	if w.rare(p.name) {
+	if w.hasRareHandler(p.name) {
 		handlers = append(handlers, "rare")
 	}
 	for _, h := range handlers {
@@ -113,7 +113,8 @@ type disk struct {
 
 const plenty = 1 << 40
 
-func (d *disk) before() error {
+// beforeWrite runs the injected fault, if there is one, before a write to the Raft log.
+func (d *disk) beforeWrite() error {
 	d.mu.Lock()
 	f := d.write
 	d.mu.Unlock()

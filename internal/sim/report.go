@@ -26,8 +26,7 @@ func (w *world) report() string {
 	return b.String()
 }
 
-// briefly is a line for each of the first violations: whoever keeps only the end of the
-// output has at least these.
+// briefly returns one line for each of the first five violations, for the end of the test output.
 func (w *world) briefly() string {
 	var b strings.Builder
 	for _, v := range w.log.found[:min(len(w.log.found), 5)] {

@@ -19,7 +19,7 @@ func (w *world) runSimulation() *dumps {
 	}
 	w.startCallers()
 	w.working.Go(w.nemesis)
-	w.working.Go(w.far)
+	w.working.Go(w.reportProgress)
 	if w.lies > 0 {
 		w.working.Go(w.keepOldStates)
 	}
@@ -34,8 +34,8 @@ func (w *world) runSimulation() *dumps {
 	return d
 }
 
-// far notes how far the simulation is.
-func (w *world) far() {
+// reportProgress notes how far the simulation is.
+func (w *world) reportProgress() {
 	begun := time.Now()
 	for w.sleep(w.pro.Length / 1000) {
 		w.progress.Store(int64(time.Since(begun)))

@@ -135,11 +135,11 @@ func (w *when) due(t time.Time, step time.Duration) bool {
 	if !w.matches(t) {
 		return false
 	}
-	return !fixed || !second(t)
+	return !fixed || !isRepeatedTime(t)
 }
 
-// second tells if the wall clock has shown this time before.
-func second(t time.Time) bool {
+// isRepeatedTime reports whether the local clock shows t for the second time, because it was put back.
+func isRepeatedTime(t time.Time) bool {
 	for d := 30 * time.Minute; d <= 3*time.Hour; d += 30 * time.Minute {
 		if wall(t.Add(-d)) == wall(t) {
 			return true

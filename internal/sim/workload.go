@@ -19,27 +19,27 @@ import (
 func (w *world) startCallers() {
 	fixed := append(w.fixedPlans(), w.placedPlans()...)
 	ready := make(chan struct{})
-	w.hire(func(c *caller) { c.declare(append(w.followPlans(), fixed...)); close(ready); c.runAgain(fixed) }, "declare")
+	w.startCaller(func(c *caller) { c.declare(append(w.followPlans(), fixed...)); close(ready); c.resumeFailed(fixed) }, "declare")
 	for i := range 3 {
-		w.hire(func(c *caller) { c.edit(i) }, "edit", i)
+		w.startCaller(func(c *caller) { c.edit(i) }, "edit", i)
 	}
 	for i := range 2 {
-		w.hire(func(c *caller) { c.registers(i) }, "register", i)
-		w.hire(func(c *caller) { <-ready; c.requests(fixed) }, "request", i)
+		w.startCaller(func(c *caller) { c.registers(i) }, "register", i)
+		w.startCaller(func(c *caller) { <-ready; c.requests(fixed) }, "request", i)
 	}
-	w.hire((*caller).putOneShots, "shots")
+	w.startCaller((*caller).putOneShots, "shots")
 	for i := range 3 {
-		w.hire(func(c *caller) { c.locks() }, "lock", i)
+		w.startCaller(func(c *caller) { c.locks() }, "lock", i)
 	}
-	w.hire((*caller).readThings, "look")
-	w.hire((*caller).backups, "backup")
+	w.startCaller((*caller).readThings, "look")
+	w.startCaller((*caller).backups, "backup")
 }
 
 // declare puts the fixed jobs, as a program does when it starts.
 func (c *caller) declare(fixed []*plan) {
 	for left := fixed; len(left) > 0 && !c.w.over(); {
 		k := c.put(left[0], 0)
-		young := now()-c.w.born < int64(4*c.w.pro.Lease) // not all members may have said yet what they know
+		young := now()-c.w.born < int64(4*c.w.pro.Lease) // a handler may be unknown until all members have announced theirs
 		if k != nil && (k.acked() || errors.Is(k.err, chronos.ErrInvalid) && !young) {
 			if !k.acked() {
 				c.w.log.fault("workload", k.job, now(), "a plan that cannot be: %v: %s", k.err, k.plan)
@@ -47,12 +47,12 @@ func (c *caller) declare(fixed []*plan) {
 			left = left[1:]
 			continue
 		}
-		c.pause()
+		c.idle()
 	}
 }
 
-// runAgain lets jobs go on that paused themselves.
-func (c *caller) runAgain(fixed []*plan) {
+// resumeFailed periodically resumes the jobs that pause themselves after a failure.
+func (c *caller) resumeFailed(fixed []*plan) {
 	for c.w.sleep(c.w.pro.Unit * 30) {
 		for _, p := range fixed {
 			if p.PauseFail {
@@ -67,7 +67,7 @@ func (c *caller) runAgain(fixed []*plan) {
 func (c *caller) edit(i int) {
 	for n := 0; !c.w.over(); n++ {
 		job := fmt.Sprintf("edit/%d/%d", i, n)
-		for k := 0; k < 40 && c.pause(); k++ {
+		for k := 0; k < 40 && c.idle(); k++ {
 			if !c.editOnce(job) {
 				break
 			}
@@ -103,8 +103,8 @@ func (c *caller) editOnce(job string) bool {
 	return k == nil || !k.unsure
 }
 
-// registers let three callers work on one job at a time, which has no schedule:
-// what they are answered has to be as if it had happened at one place.
+// registers lets three callers use one job concurrently, then the next job, and so on. checkLinear
+// later checks that their calls are linearizable.
 func (c *caller) registers(i int) {
 	for n := 0; !c.w.over(); n++ {
 		job := fmt.Sprintf("register/%d/%d", i, n)
@@ -121,7 +121,7 @@ func (c *caller) registers(i int) {
 func (c *caller) register(job string) {
 	seen := uint64(0)
 	for range 14 {
-		if !c.pause() {
+		if !c.idle() {
 			return
 		}
 		var k *call
@@ -144,7 +144,7 @@ func (c *caller) register(job string) {
 		}
 		if k != nil && k.acked() {
 			seen = k.version
-			if k.read != nil && k.op == "get" {
+			if k.read != nil {
 				seen = k.read.version
 			}
 		}
@@ -154,7 +154,7 @@ func (c *caller) register(job string) {
 // requests triggers jobs, and cancels, repeats or waits for executions.
 func (c *caller) requests(fixed []*plan) {
 	var execs []string
-	for n := 0; c.pause(); n++ {
+	for n := 0; c.idle(); n++ {
 		p := fixed[c.r.IntN(len(fixed))]
 		some := ""
 		if len(execs) > 0 {
@@ -223,7 +223,7 @@ func (c *caller) backfill(p *plan) {
 	}
 	to := time.Now().Add(-c.w.pro.Unit * time.Duration(1+c.r.IntN(20)))
 	from := to.Add(-c.w.pro.Unit * time.Duration(1+c.r.IntN(4)))
-	key := c.w.tell("key " + c.name)
+	key := c.w.nextCallID("key " + c.name)
 	want := len(p.dueTimes(from.UnixNano()-1, to.UnixNano()))
 	k := c.call("backfill", p.Job, fmt.Sprintf("%s to %s", clock(from.UnixNano()), clock(to.UnixNano())), func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
 		n, err := s.Backfill(ctx, p.Job, chronos.BackfillRequest{From: from, To: to, Key: key})
@@ -234,7 +234,7 @@ func (c *caller) backfill(p *plan) {
 	}
 }
 
-// wait waits for the end of an execution, which stays over.
+// wait calls Wait for an execution, and checks that it returns a final status.
 func (c *caller) wait(exec string) {
 	c.call("wait", jobOf(exec), exec, func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
 		x, err := s.Wait(ctx, exec)
@@ -248,7 +248,7 @@ func (c *caller) wait(exec string) {
 // putOneShots puts jobs that run once, or a few times, and then remove themselves.
 func (c *caller) putOneShots() {
 	u := c.w.pro.Unit
-	for n := 0; c.pause(); n++ {
+	for n := 0; c.idle(); n++ {
 		p := &plan{Job: fmt.Sprintf("shot/%d", n), Work: work{Max: u / 4, Fail: c.r.IntN(2) * 40}, Remove: c.r.IntN(3) > 0, Attempts: c.r.IntN(3)}
 		if c.r.IntN(3) > 0 {
 			p.At = time.Now().Add(between(c.r, u/10, 6*u)).UnixNano()
@@ -264,8 +264,8 @@ func (c *caller) putOneShots() {
 
 // readThings reads whatever there is to read, as people do.
 func (c *caller) readThings() {
-	for c.pause() {
-		p := c.on()
+	for c.idle() {
+		p := c.pickProc()
 		if p == nil {
 			return
 		}
@@ -312,8 +312,8 @@ func targetOf(exec string) string {
 	return target
 }
 
-// once tells if a job is put as one plan only.
-func once(job string) bool { return strings.HasPrefix(job, "fixed/") }
+// isFixedJob reports whether a job is put as one plan only.
+func isFixedJob(job string) bool { return strings.HasPrefix(job, "fixed/") }
 
 func seqOf(payload []byte) string {
 	var w work

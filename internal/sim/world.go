@@ -40,36 +40,36 @@ type world struct {
 
 	still chan struct{} // taken by who waits for a moment of rest
 
-	mu      sync.Mutex
-	founded []string // the first members
-	names   []string // those that are to be there
-	worker  map[string]bool
-	addrs   map[string]string
-	homes   map[string]string // directories
-	old     map[string]string // earlier copies of them, for the control that loses writes
-	procs   map[string]*proc
-	all     []*proc // that there ever were
-	opens   map[string]int
-	busy    map[string]bool // somebody starts or ends it
-	cuts    map[[2]string]bool
-	alone   map[string]int64 // since when a node has been cut off
-	dirs    int
-	moves   int
-	puts    map[string]*plan // by call
-	backup  *backup
-	gone    map[string]bool // names that were taken out of the cluster, or lost their disk
+	mu       sync.Mutex
+	founded  []string // the first members
+	names    []string // those that are to be there
+	worker   map[string]bool
+	addrs    map[string]string
+	homes    map[string]string // directories
+	old      map[string]string // earlier copies of them, for the control that loses writes
+	procs    map[string]*proc
+	all      []*proc // that there ever were
+	opens    map[string]int
+	busy     map[string]bool // somebody starts or ends it
+	cuts     map[[2]string]bool
+	cutOffAt map[string]int64 // since when a node has been cut off
+	dirs     int
+	moves    int
+	puts     map[string]*plan // by call
+	backup   *backup
+	gone     map[string]bool // names that were taken out of the cluster, or lost their disk
 
 	running sync.WaitGroup // processes being opened or closed
 	ended   chan struct{}  // no more calls, no more faults
 	working sync.WaitGroup
 }
 
-// newWorld draws the shape of a simulation.
+// newWorld returns a simulation that has no nodes yet.
 func newWorld(seed uint64, pro profile, dir string) *world {
 	w := &world{
 		seed: seed, pro: pro, log: newLog(), dir: dir, still: make(chan struct{}, 1), ended: make(chan struct{}),
 		worker: map[string]bool{}, addrs: map[string]string{}, homes: map[string]string{}, old: map[string]string{}, procs: map[string]*proc{},
-		opens: map[string]int{}, busy: map[string]bool{}, cuts: map[[2]string]bool{}, alone: map[string]int64{}, puts: map[string]*plan{}, gone: map[string]bool{},
+		opens: map[string]int{}, busy: map[string]bool{}, cuts: map[[2]string]bool{}, cutOffAt: map[string]int64{}, puts: map[string]*plan{}, gone: map[string]bool{},
 	}
 	return w
 }
@@ -81,7 +81,7 @@ func (w *world) addFirstMembers(nodes int) {
 		w.founded = append(w.founded, string(rune('a'+i)))
 	}
 	w.names = slices.Clone(w.founded)
-	w.move()
+	w.assignNewAddrs()
 	for _, n := range w.names {
 		w.homes[n] = w.newDir(n)
 	}
@@ -101,20 +101,20 @@ func (w *world) configureRaft(c *raftfsm.Config) {
 		c.SnapshotThreshold, c.SnapshotInterval = 20, max(w.pro.Heartbeat, time.Second)
 	}
 	if p != nil && p.dir == c.Dir {
-		c.LogWrite, c.Guard.Free, c.Guard.Reserve = p.disk.before, p.disk.room, -1
+		c.LogWrite, c.Guard.Free, c.Guard.Reserve = p.disk.beforeWrite, p.disk.room, -1
 	}
 }
 
-// move gives every member a new address.
-func (w *world) move() {
+// assignNewAddrs gives every member a new address.
+func (w *world) assignNewAddrs() {
 	w.moves++
 	for _, n := range w.names {
 		w.addrs[n] = fmt.Sprintf("%s.%d", n, w.moves)
 	}
 }
 
-// rare tells if a node has the handler that few have.
-func (w *world) rare(name string) bool { return name == "a" || name == "c" || len(name) > 1 }
+// hasRareHandler reports whether a node has the handler that few have.
+func (w *world) hasRareHandler(name string) bool { return name == "a" || name == "c" || len(name) > 1 }
 
 func (w *world) logger(p *proc) *slog.Logger {
 	if w.verbose == nil {
@@ -153,7 +153,8 @@ func (w *world) membership(p *proc) *chronos.Cluster {
 	return c
 }
 
-// start lets a node's process begin, and again until it has.
+// start starts a new process for a node. The process opens its scheduler in the background, and
+// retries until it is up.
 func (w *world) start(name string) {
 	w.mu.Lock()
 	w.opens[name]++
@@ -209,14 +210,14 @@ func (w *world) kill(name string) {
 	w.atRest(func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
-		w.endNow(name)
+		w.killLocked(name)
 	})
 	w.log.say(p.String(), "", "KILLED")
 }
 
-// endNow kills a process while nothing moves, and returns the directory with what is left of it.
-// The lock is held.
-func (w *world) endNow(name string) (home string) {
+// killLocked kills a node's process, and returns the copy of its directory that the next start uses.
+// The caller holds w.mu, and has waited in atRest until all goroutines are blocked.
+func (w *world) killLocked(name string) (home string) {
 	p := w.procs[name]
 	if p == nil {
 		return w.homes[name]
@@ -225,7 +226,7 @@ func (w *world) endNow(name string) (home string) {
 		w.log.count("kills of a node that had rebuilt its state", 1)
 	}
 	home = w.newDir(name)
-	if err := copyTree(w.survives(p), home); err != nil {
+	if err := copyTree(w.survivingDir(p), home); err != nil {
 		panic(err)
 	}
 	p.cut.Store(true)
@@ -241,9 +242,9 @@ func (w *world) endNow(name string) (home string) {
 	return home
 }
 
-// survives is what is left of a directory: all of it, or, on a disk that lies, an
+// survivingDir is what is left of a directory: all of it, or, on a disk that lies, an
 // earlier state.
-func (w *world) survives(p *proc) string {
+func (w *world) survivingDir(p *proc) string {
 	if old := w.old[p.name]; w.lies > 0 && old != "" {
 		return old
 	}
@@ -278,8 +279,9 @@ func (w *world) stop(name string) {
 	}
 }
 
-// occupy takes a node for something that starts or ends its process.
-func (w *world) occupy(name string) bool {
+// reserveNode reserves a node, so that only one fault at a time stops or starts it. It returns false if
+// the node is already reserved. releaseNode ends the reservation.
+func (w *world) reserveNode(name string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.busy[name] {
@@ -289,7 +291,7 @@ func (w *world) occupy(name string) bool {
 	return true
 }
 
-func (w *world) vacate(name string) {
+func (w *world) releaseNode(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.busy, name)
@@ -333,7 +335,7 @@ func (w *world) leader() string {
 	return ""
 }
 
-// over tells if the time of the simulation has run out.
+// over reports whether the time of the simulation has run out.
 func (w *world) over() bool {
 	select {
 	case <-w.ended:
