@@ -29,12 +29,14 @@ func (s *simulation) link(links []Link) {
 	}
 }
 
-// tellFollowers notes that an execution is expected to end, for the jobs that follow it.
+// tellFollowers queues a run of each job that follows j, for the time at which an execution of j
+// ends. depth is the length of the chain of followers so far.
 func (s *simulation) tellFollowers(j *job, end time.Time, canceled bool, depth int) {
 	for _, l := range j.followers {
 		f := s.jobs[l.Follower]
 		paused := f.Paused && (f.PausedUntil.IsZero() || !end.After(f.PausedUntil))
-		if !paused && !end.After(s.to) && (l.Any || !canceled) && depth <= store.DepthMax {
+		wanted := l.Any || !canceled
+		if wanted && !paused && !end.After(s.to) && depth <= store.DepthMax {
 			s.arrivals.Push(arrival{end, f, l.Each, depth})
 		}
 	}
@@ -50,8 +52,9 @@ func (s *simulation) runFollowers(before time.Time) {
 	}
 }
 
-// follow has a job run after an execution that it follows. While the job is busy, one execution
-// waits for all that end meanwhile.
+// follow simulates the execution that the end of a parent job triggers. It is never skipped for
+// overlap: it waits while the follower is busy. Unless a.each is set, all ends during that wait
+// share one execution.
 func (s *simulation) follow(a arrival) {
 	j := a.job
 	if s.out.Instants >= maxInstants {
@@ -60,7 +63,7 @@ func (s *simulation) follow(a arrival) {
 		}
 		return
 	}
-	if !a.each && a.at.Before(j.collecting) {
+	if !a.each && a.at.Before(j.batchStart) {
 		return // it joins the one that waits
 	}
 	policy := store.Overlap_OVERLAP_QUEUE
@@ -68,31 +71,12 @@ func (s *simulation) follow(a arrival) {
 		policy = j.Overlap
 	}
 	f := Fire{Job: j.ID, Due: a.at.UTC()}
-	f.Start, f.Overlap, _, _ = j.typical.applyOverlap(policy, a.at, a.at, j.BufferMax)
-	if _, over, _, _ := j.slow.applyOverlap(policy, a.at, a.at, j.BufferMax); over {
-		j.row.SlowOverlaps++
-	}
-	wait := s.limits.delay(j, f.Start)
-	f.Start = f.Start.Add(wait)
-	j.typical.busy, j.slow.busy = j.typical.busy.Add(wait), j.slow.busy.Add(wait)
+	j.decideStart(&f, policy, a.at, a.at, s.limits)
 	if !a.each {
-		j.collecting = f.Start
+		j.batchStart = f.Start
 	}
-	j.countFollowing(&f)
+	j.countInstant(&f)
 	end := f.Start.Add(j.row.Typical)
 	s.addExecution(f, a.at, end)
 	s.tellFollowers(j, end, false, a.depth+1)
-}
-
-// countFollowing adds an execution that follows others to the numbers of its job.
-func (j *job) countFollowing(f *Fire) {
-	f.Start = f.Start.UTC()
-	if f.Overlap {
-		j.row.Overlaps++
-	}
-	j.row.Instants++
-	if j.row.First.IsZero() {
-		j.row.First = f.Due
-	}
-	j.row.Last = f.Due
 }

@@ -16,7 +16,7 @@ type job struct {
 	runs          int
 	typical, slow lane
 	followers     []Link
-	collecting    time.Time // start of the newest execution that stands for all ends before it
+	batchStart    time.Time // start of the newest execution that stands for all ends before it
 }
 
 func newJob(in *Job, until time.Time) *job {
@@ -37,9 +37,9 @@ func (j *job) setNote() {
 		j.row.Note = "it is paused, and not due until " + j.PausedUntil.UTC().Format(time.RFC3339)
 	case j.Paused:
 		j.row.Note = "it is paused, and not due until it is resumed"
-	case j.after() && j.row.Samples == 0:
+	case j.isFixedDelay() && j.row.Samples == 0:
 		j.row.Note = "its delay counts from the end of each execution, and without a past these are taken to take no time"
-	case j.after():
+	case j.isFixedDelay():
 		j.row.Note = "its delay counts from the end of each execution, and these are taken to take the typical time"
 	case j.EveryNode:
 		j.row.Note = "it is for every node, and counted for one"
@@ -48,8 +48,8 @@ func (j *job) setNote() {
 	}
 }
 
-// after reports whether due times count from the end of the last execution.
-func (j *job) after() bool { return j.Schedule.Is(schedule.KindAfter) }
+// isFixedDelay reports whether due times count from the end of the last execution.
+func (j *job) isFixedDelay() bool { return j.Schedule.Is(schedule.KindAfter) }
 
 // begin finds the first due time, and reports whether there is one.
 func (j *job) begin(from, to time.Time) bool {
@@ -57,25 +57,29 @@ func (j *job) begin(from, to time.Time) bool {
 	if j.Paused { // the schedule counts from the end of the pause
 		from = later(from, j.PausedUntil.Add(1))
 	}
-	at, ok := j.Schedule.Next(from.Add(-1))
-	if j.after() {
-		if at, ok = j.Schedule.Next(from); !j.NextDue.Before(from) {
-			at, ok = j.NextDue, true
-		}
+	ok := true
+	switch {
+	case !j.isFixedDelay():
+		j.due, ok = j.Schedule.Next(from.Add(-time.Nanosecond)) // from itself may be due
+	case j.NextDue.Before(from):
+		j.due, ok = j.Schedule.Next(from) // as if an execution had just ended
+	default:
+		j.due = j.NextDue // the delay is already running
 	}
-	j.due = at
-	return ok && !at.After(to) && j.left()
+	return ok && !j.due.After(to) && j.hasRunsLeft()
 }
 
-// left reports whether MaxRuns allows another run. Due times up to LastDue are among the
+// hasRunsLeft reports whether MaxRuns allows another run. Due times up to LastDue are among the
 // Runs already.
-func (j *job) left() bool {
+func (j *job) hasRunsLeft() bool {
 	return j.MaxRuns == 0 || j.runs < j.MaxRuns || !j.due.After(j.LastDue)
 }
 
-// step goes on to the next due time, and reports whether there is one.
+// step moves to the next due time, and reports whether there is one up to the given time. A fixed
+// delay counts from the end of the current execution; for other schedules, simulateFire has set
+// j.next.
 func (j *job) step(to time.Time) bool {
-	if j.after() {
+	if j.isFixedDelay() {
 		takes := j.row.Typical
 		if j.due.Equal(j.SkipDue) {
 			takes = 0
@@ -83,7 +87,7 @@ func (j *job) step(to time.Time) bool {
 		j.next, _ = j.Schedule.Next(j.due.Add(takes))
 	}
 	j.due = j.next
-	return !j.due.IsZero() && !j.due.After(to) && j.left()
+	return !j.due.IsZero() && !j.due.After(to) && j.hasRunsLeft()
 }
 
 // simulateFire decides what happens at the job's current due time: when the execution starts, or
@@ -91,7 +95,7 @@ func (j *job) step(to time.Time) bool {
 func (j *job) simulateFire(limits rates) (f Fire, end time.Time) {
 	f = Fire{Job: j.ID, Due: j.due.UTC()}
 	start := j.due
-	if !j.after() { // which has no jitter
+	if !j.isFixedDelay() { // a fixed delay has no jitter
 		j.next, _ = j.Schedule.Next(j.due)
 		start = start.Add(j.Schedule.Offset(j.ID, j.due, j.next))
 	}
@@ -100,37 +104,43 @@ func (j *job) simulateFire(limits rates) (f Fire, end time.Time) {
 		j.countInstant(&f)
 		return f, time.Time{}
 	}
-	f.Start, f.Overlap, f.Status, f.Reason = j.typical.applyOverlap(j.Overlap, j.due, start, j.BufferMax)
-	if _, over, _, _ := j.slow.applyOverlap(j.Overlap, j.due, start, j.BufferMax); over {
-		j.row.SlowOverlaps++
+	j.decideStart(&f, j.Overlap, j.due, start, limits)
+	j.countInstant(&f)
+	if f.Start.IsZero() {
+		j.row.Lost++
+	} else if j.due.After(j.LastDue) { // earlier ones are already counted for MaxRuns
+		j.runs++
 	}
-	if !f.Start.IsZero() {
-		wait := limits.delay(j, f.Start)
-		f.Start = f.Start.Add(wait)
-		j.typical.busy, j.slow.busy = j.typical.busy.Add(wait), j.slow.busy.Add(wait)
-	}
-	j.countDue(&f)
 	end = f.Start.Add(j.row.Typical)
-	if ends := j.Overlap == store.Overlap_OVERLAP_CANCEL_OTHER || j.Overlap == store.Overlap_OVERLAP_TERMINATE_OTHER; ends && !j.next.IsZero() && j.next.Before(end) {
+	if stopsEarlier(j.Overlap) && !j.next.IsZero() && j.next.Before(end) {
 		end = j.next
 	}
 	return f, end
 }
 
-// countDue adds what happens at a due time to the numbers of its job.
-func (j *job) countDue(f *Fire) {
+// decideStart sets in f when an execution starts, given the overlap policy and the rate limit, or
+// why it does not. It assumes the job's typical duration, and also counts whether there would be an
+// overlap if all executions were slow.
+func (j *job) decideStart(f *Fire, policy store.Overlap, due, earliest time.Time, limits rates) {
+	f.Overlap = j.typical.busyUntil.After(due)
 	if f.Overlap {
 		j.row.Overlaps++
 	}
-	if f.Start.IsZero() {
-		j.row.Lost++
-	} else {
-		f.Start = f.Start.UTC()
-		if j.due.After(j.LastDue) {
-			j.runs++
-		}
+	if j.slow.busyUntil.After(due) {
+		j.row.SlowOverlaps++
 	}
-	j.countInstant(f)
+	f.Start, f.Status, f.Reason = j.typical.applyOverlap(policy, due, earliest, j.BufferMax)
+	j.slow.applyOverlap(policy, due, earliest, j.BufferMax)
+	if !f.Start.IsZero() {
+		wait := limits.delay(j, f.Start)
+		f.Start = f.Start.Add(wait).UTC()
+		j.typical.busyUntil, j.slow.busyUntil = j.typical.busyUntil.Add(wait), j.slow.busyUntil.Add(wait)
+	}
+}
+
+// stopsEarlier reports whether a new execution stops one that still runs.
+func stopsEarlier(policy store.Overlap) bool {
+	return policy == store.Overlap_OVERLAP_CANCEL_OTHER || policy == store.Overlap_OVERLAP_TERMINATE_OTHER
 }
 
 // countInstant adds a due time to the number of them.
@@ -144,38 +154,34 @@ func (j *job) countInstant(f *Fire) {
 
 // lane is a job under the assumption that all its executions take the same time.
 type lane struct {
-	takes   time.Duration
-	busy    time.Time   // until when earlier executions are unfinished, the buffer included
-	waiting []time.Time // when those in the buffer start
+	takes     time.Duration
+	busyUntil time.Time   // until when earlier executions are unfinished, the buffer included
+	waiting   []time.Time // when those in the buffer start
 }
 
-// applyOverlap decides by the overlap policy what happens at a due time. It returns when the
-// execution starts. If it does not start, at is the zero Time, and status and reason are those that
-// the ledger would have. over reports whether an earlier execution is unfinished.
-func (l *lane) applyOverlap(policy store.Overlap, due, start time.Time, bound int) (at time.Time, over bool, status store.Status, reason store.Reason) {
-	for len(l.waiting) > 0 && !l.waiting[0].After(due) {
+// applyOverlap adds an execution to the lane, and returns when the overlap policy lets it start. If
+// the policy refuses it, the result is the zero Time with the status and reason for the ledger.
+func (l *lane) applyOverlap(policy store.Overlap, due, start time.Time, bufferMax int) (time.Time, store.Status, store.Reason) {
+	for len(l.waiting) > 0 && !l.waiting[0].After(due) { // it has started by now
 		l.waiting = l.waiting[1:]
 	}
-	over = l.busy.After(due)
-	if !over || policy == store.Overlap_OVERLAP_ALLOW_ALL || policy == store.Overlap_OVERLAP_TERMINATE_OTHER || policy == store.Overlap_OVERLAP_CANCEL_OTHER {
-		if policy == store.Overlap_OVERLAP_ALLOW_ALL {
-			l.busy = later(l.busy, start.Add(l.takes))
-		} else {
-			l.busy = start.Add(l.takes) // what ran ends
-		}
-		return start, over, 0, 0
-	}
 	switch {
+	case policy == store.Overlap_OVERLAP_ALLOW_ALL:
+		l.busyUntil = later(l.busyUntil, start.Add(l.takes))
+	case !l.busyUntil.After(due) || stopsEarlier(policy):
+		l.busyUntil = start.Add(l.takes)
 	case policy == store.Overlap_OVERLAP_QUEUE,
-		policy == store.Overlap_OVERLAP_BUFFER_ONE && len(l.waiting) == 0, policy == store.Overlap_OVERLAP_BUFFER_ALL && len(l.waiting) < bound:
-		start = later(start, l.busy)
+		policy == store.Overlap_OVERLAP_BUFFER_ONE && len(l.waiting) == 0,
+		policy == store.Overlap_OVERLAP_BUFFER_ALL && len(l.waiting) < bufferMax:
+		start = later(start, l.busyUntil)
 		l.waiting = append(l.waiting, start)
-		l.busy = start.Add(l.takes)
-		return start, true, 0, 0
+		l.busyUntil = start.Add(l.takes)
 	case policy == store.Overlap_OVERLAP_BUFFER_ALL:
-		return time.Time{}, true, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER
+		return time.Time{}, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER
+	default:
+		return time.Time{}, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP
 	}
-	return time.Time{}, true, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP
+	return start, 0, 0
 }
 
 func later(a, b time.Time) time.Time {

@@ -13,32 +13,32 @@ import (
 // simulation goes through the due times of all jobs in order. So if there are too many, it cuts off
 // at the same time all jobs that have had their share.
 type simulation struct {
-	out        Result
-	from, to   time.Time
-	jobs       []*job             // in the order of out.Jobs
-	next       heap.Heap[*job]    // those that are due again, by due time
-	starts     heap.Heap[stay]    // that lie ahead of the due time that is looked at, by start
-	ends       heap.Heap[stay]    // of what is unfinished, by end
-	arrivals   heap.Heap[arrival] // ends that other jobs follow, by time
-	unfollowed int                // arrivals beyond the bound
-	share      int                // of the bound, of each job
-	short      int                // jobs that were cut off
-	limits     rates
-	minute     Minute
-	minutes    int
-	shifts     int // found, before the bound
+	out         Result
+	from, to    time.Time
+	jobs        []*job               // in the order of out.Jobs
+	next        heap.Heap[*job]      // those that are due again, by due time
+	starts      heap.Heap[execution] // that lie ahead of the due time that is looked at, by start
+	ends        heap.Heap[execution] // of what is unfinished, by end
+	arrivals    heap.Heap[arrival]   // ends that other jobs follow, by time
+	unfollowed  int                  // arrivals beyond the bound
+	share       int                  // of the bound, of each job
+	stoppedJobs int                  // jobs that were cut off
+	limits      rates
+	minute      Minute
+	minutes     int
+	shiftsFound int // found, before the bound
 }
 
-// stay is when an execution is expected to start and to end.
-type stay struct{ at, end time.Time }
+// execution is when an execution is expected to start and to end.
+type execution struct{ at, end time.Time }
 
 // Run simulates jobs from one time up to another, both included. The links say which of them
 // follow others.
 func Run(jobs []Job, links []Link, from, to time.Time) Result {
 	s := &simulation{out: Result{Until: to.UTC()}, from: from, to: to, limits: rates{}}
 	s.next.Less = func(a, b *job) bool { return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.ID, b.ID)) < 0 }
-	s.starts.Less = func(a, b stay) bool { return a.at.Before(b.at) }
-	s.ends.Less = func(a, b stay) bool { return cmp.Or(a.end.Compare(b.end), a.at.Compare(b.at)) < 0 }
+	s.starts.Less = func(a, b execution) bool { return a.at.Before(b.at) }
+	s.ends.Less = func(a, b execution) bool { return cmp.Or(a.end.Compare(b.end), a.at.Compare(b.at)) < 0 }
 	s.arrivals.Less = func(a, b arrival) bool { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.job.ID, b.job.ID)) < 0 }
 	s.jobs = make([]*job, 0, len(jobs))
 	for i := range jobs {
@@ -51,13 +51,13 @@ func Run(jobs []Job, links []Link, from, to time.Time) Result {
 
 func (s *simulation) add(j *job) {
 	s.jobs = append(s.jobs, j)
-	if j.isDue() && j.begin(s.from, s.to) {
+	if j.isScheduled() && j.begin(s.from, s.to) {
 		s.next.Push(j)
 	}
 }
 
-// isDue reports whether a job is due by a schedule, now or after a pause.
-func (j *job) isDue() bool { return j.Schedule != nil && (!j.Paused || !j.PausedUntil.IsZero()) }
+// isScheduled reports whether a job is due by a schedule, now or after a pause.
+func (j *job) isScheduled() bool { return j.Schedule != nil && (!j.Paused || !j.PausedUntil.IsZero()) }
 
 // run goes through the due times of all jobs in order, until to. If there are more than
 // maxInstants, it stops early for jobs that have had their share of them.
@@ -67,8 +67,7 @@ func (s *simulation) run() {
 	for s.next.Len() > 0 {
 		j := s.next.First()
 		s.runFollowers(j.due)
-		// the first job is cut off between two due times, so that Until is right for all
-		if s.out.Instants >= maxInstants && j.row.Instants >= s.share && (s.short > 0 || j.due.After(last)) {
+		if s.mustStop(j, last) {
 			s.stopJob(j)
 			s.next.Pop()
 			continue
@@ -88,13 +87,21 @@ func (s *simulation) run() {
 	s.addSummaries()
 }
 
+// mustStop reports whether the simulation has reached maxInstants and j has used its share of them.
+// No job stops until all that are due at lastDue are simulated, so that the result is complete up
+// to its Until.
+func (s *simulation) mustStop(j *job, lastDue time.Time) bool {
+	overLimit := s.out.Instants >= maxInstants && j.row.Instants >= s.share
+	return overLimit && (s.stoppedJobs > 0 || j.due.After(lastDue))
+}
+
 // stopJob ends a job before its current due time, because it has had its share.
 func (s *simulation) stopJob(j *job) {
 	j.row.Until = j.due.Add(-1).UTC()
-	if s.short++; s.short == 1 {
+	if s.stoppedJobs++; s.stoppedJobs == 1 {
 		s.out.Until = j.row.Until
 	}
-	if s.short <= maxNamed {
+	if s.stoppedJobs <= maxNamed {
 		s.noteLimit("instants of job %q from %s on are not counted, because there are more than %d of all jobs", j.ID, j.due.UTC().Format(time.RFC3339Nano), maxInstants)
 	}
 }
@@ -105,7 +112,8 @@ func (s *simulation) addFire(j *job) {
 	f, end := j.simulateFire(s.limits)
 	s.addExecution(f, due, end)
 	if !f.Start.IsZero() {
-		s.tellFollowers(j, end, end.Before(f.Start.Add(j.row.Typical)), 1)
+		canceled := end.Before(f.Start.Add(j.row.Typical)) // by the next execution
+		s.tellFollowers(j, end, canceled, 1)
 	}
 }
 
@@ -118,7 +126,7 @@ func (s *simulation) addExecution(f Fire, due, end time.Time) {
 		s.out.Fires = append(s.out.Fires, f)
 	}
 	if !f.Start.IsZero() {
-		s.starts.Push(stay{f.Start, end})
+		s.starts.Push(execution{f.Start, end})
 	}
 }
 
@@ -130,8 +138,8 @@ func (s *simulation) moveToMinute(at time.Time) {
 	}
 }
 
-// addStarts adds the starts before a time to the load of their minutes; all, if it is the zero
-// Time.
+// addStarts counts the executions that start before a time, or all for the zero Time. For each
+// minute it records how many start, and the most that run at once.
 func (s *simulation) addStarts(before time.Time) {
 	for s.starts.Len() > 0 && (before.IsZero() || s.starts.First().at.Before(before)) {
 		x := s.starts.Pop()
@@ -147,7 +155,7 @@ func (s *simulation) addStarts(before time.Time) {
 
 // ended reports whether an execution has ended when another one starts. One that takes no
 // time counts at the time of its start.
-func (s *simulation) ended(x stay, at time.Time) bool {
+func (s *simulation) ended(x execution, at time.Time) bool {
 	return !x.end.After(at) && x.at.Before(at)
 }
 
@@ -167,17 +175,20 @@ func (s *simulation) endMinute() {
 	}
 }
 
-func (s *simulation) shifted(job string, x schedule.Shift) {
-	s.shifts++
+// addClockChange adds to the result a clock change, such as the start of daylight saving time, that
+// affects a job. The result keeps only the earliest maxShifts.
+func (s *simulation) addClockChange(job string, x schedule.Shift) {
+	s.shiftsFound++
 	s.out.Clock = append(s.out.Clock, Shift{
 		Job: job, At: x.At, Zone: x.Zone, By: x.By, First: x.First.Format(time.TimeOnly), Times: x.Times, What: shiftText(x),
 	})
-	if len(s.out.Clock) >= 2*maxShifts {
-		s.trimClock()
+	if len(s.out.Clock) >= 2*maxShifts { // trim in batches, because it sorts
+		s.keepEarliestClockChanges()
 	}
 }
 
-func (s *simulation) trimClock() {
+// keepEarliestClockChanges sorts the clock changes by time, and drops all but the first maxShifts.
+func (s *simulation) keepEarliestClockChanges() {
 	slices.SortStableFunc(s.out.Clock, func(a, b Shift) int { return a.At.Compare(b.At) })
 	s.out.Clock = s.out.Clock[:min(len(s.out.Clock), maxShifts)]
 }
@@ -188,15 +199,15 @@ func (s *simulation) addSummaries() {
 	s.out.Jobs = make([]*JobResult, 0, len(s.jobs))
 	for _, j := range s.jobs {
 		s.out.Jobs = append(s.out.Jobs, &j.row)
-		if j.isDue() {
+		if j.isScheduled() {
 			j.Schedule.Shifts(s.from, j.row.Until, func(x schedule.Shift) bool {
-				s.shifted(j.ID, x)
+				s.addClockChange(j.ID, x)
 				return true
 			})
 		}
 	}
-	s.trimClock()
-	if more := s.short - maxNamed; more > 0 {
+	s.keepEarliestClockChanges()
+	if more := s.stoppedJobs - maxNamed; more > 0 {
 		s.noteLimit("nor are those of %d more jobs: SimulatedJob.Until says up to where each was counted", more)
 	}
 	for _, b := range []struct {
@@ -205,7 +216,7 @@ func (s *simulation) addSummaries() {
 	}{
 		{"due times are in Fires", len(s.out.Fires), s.out.Instants},
 		{"minutes are in Load", len(s.out.Load), s.minutes},
-		{"shifts of the clock are in Clock", len(s.out.Clock), s.shifts},
+		{"shifts of the clock are in Clock", len(s.out.Clock), s.shiftsFound},
 	} {
 		if b.got < b.has {
 			s.noteLimit("the first %d of %d %s", b.got, b.has, b.what)
