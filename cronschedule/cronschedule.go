@@ -47,6 +47,8 @@ func Parse(text string, zone *time.Location) (Schedule, error) {
 	return Schedule{times}, nil
 }
 
+// parse compiles a text, with zone for the schedules that name none. It refuses the features that
+// only work inside Chronos.
 func parse(text string, zone *time.Location) (*schedule.Schedule, error) {
 	specs, err := schedule.Parse(text)
 	if err != nil {
