@@ -11,19 +11,19 @@ import (
 type Cache struct {
 	compiler Compiler // loads each zone once
 
-	mu     sync.Mutex
-	byText map[string]cached
-	round  int // of Refresh: what was compiled before one is not kept after it
-	warned map[string]bool
+	mu          sync.Mutex
+	byText      map[string]cached
+	zoneVersion int // counts the changes of time-zone data that Refresh has found
+	warned      map[string]bool
 }
 
 type cached struct {
-	sched *Schedule
-	of    []Spec // what it was compiled from
+	sched  *Schedule
+	source []Spec // what it was compiled from
 
 	// If the text has an H, its schedule depends on the job. It is kept under the key of keyFor.
-	specs   []Spec
-	choices []choice
+	hashedSpecs []Spec
+	choices     []choice
 }
 
 // keyFor returns the key of the schedule that a text with H describes for a job. Jobs for which H
@@ -43,8 +43,8 @@ const cacheKept = 10_000
 // Get returns the schedule that a text describes for a job. It compiles each text only once. With H
 // in it, it does so once for each combination of values that H stands for.
 func (c *Cache) Get(text, job string) (*Schedule, error) {
-	found, round, ok := c.cachedFor(text)
-	if ok && found.specs == nil {
+	found, zoneVersion, ok := c.cachedFor(text)
+	if ok && found.hashedSpecs == nil {
 		return found.sched, nil
 	}
 	if !ok {
@@ -53,28 +53,28 @@ func (c *Cache) Get(text, job string) (*Schedule, error) {
 			return nil, err
 		}
 		if !Hashed(specs) {
-			return c.compile(text, specs, round)
+			return c.compile(text, specs, zoneVersion)
 		}
 		choices, valid := choicesOf(specs)
 		if !valid {
 			return c.compiler.Compile(For(job, specs)...) // returns the error
 		}
-		found = cached{specs: specs, choices: choices}
-		c.keep(text, found, round)
+		found = cached{hashedSpecs: specs, choices: choices}
+		c.keep(text, found, zoneVersion)
 	}
 	key := found.keyFor(text, job)
-	shared, round, ok := c.cachedFor(key)
+	shared, zoneVersion, ok := c.cachedFor(key)
 	if ok {
 		return shared.sched, nil
 	}
-	return c.compile(key, For(job, found.specs), round)
+	return c.compile(key, For(job, found.hashedSpecs), zoneVersion)
 }
 
 // compile compiles the schedule of a key and keeps it.
-func (c *Cache) compile(key string, specs []Spec, round int) (*Schedule, error) {
+func (c *Cache) compile(key string, specs []Spec, zoneVersion int) (*Schedule, error) {
 	sched, err := c.compiler.Compile(specs...)
 	if err == nil {
-		c.keep(key, cached{sched: sched, of: specs}, round)
+		c.keep(key, cached{sched: sched, source: specs}, zoneVersion)
 	}
 	return sched, err
 }
@@ -85,22 +85,22 @@ func (c *Cache) Specs(text string) ([]Spec, error) {
 	switch found, _, ok := c.cachedFor(text); {
 	case !ok:
 		return Parse(text)
-	case found.specs != nil:
-		return found.specs, nil
+	case found.hashedSpecs != nil:
+		return found.hashedSpecs, nil
 	default:
-		return found.of, nil
+		return found.source, nil
 	}
 }
 
-// Knows reports whether the schedule that a text describes for a job is already compiled, and from
-// these Specs. The text alone does not show that: it is faithful only to what can be compiled.
+// Knows reports whether the cache has compiled the text for a job from exactly these Specs. It
+// compares them because invalid Specs can have the same text as valid ones.
 func (c *Cache) Knows(text, job string, specs []Spec) bool {
 	found, _, ok := c.cachedFor(text)
-	if ok && found.specs != nil {
+	if ok && found.hashedSpecs != nil {
 		shared, _, compiled := c.cachedFor(found.keyFor(text, job))
-		return compiled && shared.sched != nil && slices.Equal(found.specs, specs)
+		return compiled && shared.sched != nil && slices.Equal(found.hashedSpecs, specs)
 	}
-	return ok && found.sched != nil && slices.Equal(found.of, specs)
+	return ok && found.sched != nil && slices.Equal(found.source, specs)
 }
 
 // warnedMax limits how many texts are warned of.
@@ -128,23 +128,23 @@ func (c *Cache) Refresh(now time.Time) (changed bool) {
 		c.mu.Lock()
 		defer c.mu.Unlock()
 		c.byText = nil
-		c.round++
+		c.zoneVersion++
 	}
 	return changed
 }
 
-func (c *Cache) cachedFor(key string) (found cached, round int, ok bool) {
+func (c *Cache) cachedFor(key string) (found cached, zoneVersion int, ok bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	found, ok = c.byText[key]
-	return found, c.round, ok
+	return found, c.zoneVersion, ok
 }
 
-// keep stores a schedule, unless Refresh has found new time-zone data since round.
-func (c *Cache) keep(key string, v cached, round int) {
+// keep stores a schedule, unless Refresh has found new time-zone data since zoneVersion.
+func (c *Cache) keep(key string, v cached, zoneVersion int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	if round != c.round {
+	if zoneVersion != c.zoneVersion {
 		return
 	}
 	if c.byText == nil {

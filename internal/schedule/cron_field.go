@@ -44,17 +44,13 @@ func (f field) spec() fieldSpec {
 	return fieldSpec{"year", civil.FirstYear, civil.LastYear, nil}
 }
 
-// alias is the number of values at the top of the field that repeat others: 7 is
-// Sunday, as 0 is.
-func (f field) alias() int {
+// lastDistinct returns the highest value that repeats no other: weekday 7 is Sunday, as 0 is.
+func (f field) lastDistinct() int {
 	if f == weekday {
-		return 1
+		return 6
 	}
-	return 0
+	return f.spec().max
 }
 
 // span is the number of values.
-func (f field) span() int {
-	s := f.spec()
-	return s.max - s.min + 1 - f.alias()
-}
+func (f field) span() int { return f.lastDistinct() - f.spec().min + 1 }

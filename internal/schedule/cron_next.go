@@ -22,7 +22,7 @@ func (c *cron) next(t int64) int64 {
 	for t <= civil.LastSecond {
 		c.wall.meter.step()
 		p := civil.PeriodAt(c.zone, t)
-		from, gap := c.enter(p, t)
+		from, gap := c.searchStart(p, t)
 		if gap {
 			return t
 		}
@@ -41,23 +41,24 @@ func (c *cron) next(t int64) int64 {
 	return civil.Forever
 }
 
-// enter returns the civil second at which the search in p begins for t. If the
-// clock was put forward at t, over a due time, it reports that t is due.
-func (c *cron) enter(p civil.Period, t int64) (from int64, gap bool) {
+// searchStart returns the wall-clock second from which to search for due times at or after t. That is
+// what the clock shows at t, except in the second pass of a repeated hour, which RepeatFirst skips.
+// gap reports that t itself is due, because the clock has just jumped over a due time.
+func (c *cron) searchStart(p civil.Period, t int64) (from int64, gap bool) {
 	from = t + p.Offset
-	start, before := civil.ChangeBefore(c.zone, p, t)
-	switch shift := p.Offset - before; {
-	case 0 < shift && shift <= civil.MaxShift && c.fill && t == start:
-		return from, c.wall.next(start+before) < from
-	case -civil.MaxShift <= shift && shift < 0 && c.repeat == RepeatFirst:
-		return max(from, start+before), false
+	start, oldOffset := civil.ChangeBefore(c.zone, p, t)
+	switch shift := p.Offset - oldOffset; {
+	case 0 < shift && shift <= civil.MaxShift && c.fill && t == start: // put forward, as from 02:00 to 03:00
+		return from, c.wall.next(start+oldOffset) < from
+	case -civil.MaxShift <= shift && shift < 0 && c.repeat == RepeatFirst: // put back
+		return max(from, start+oldOffset), false
 	}
 	return from, false
 }
 
-// passEnd returns the civil second at which p ends for a job that is due at
-// match: earlier than the period's own end if what follows repeats its last
-// hours and only the last pass counts.
+// passEnd returns the wall-clock second before which a match counts in period p: usually the end of
+// p. If the clock then goes back from 03:00 to 02:00, it is 02:00 for RepeatLast, so that 02:30 is
+// due only in the next period.
 func (c *cron) passEnd(p civil.Period, match int64) int64 {
 	own := p.End + p.Offset
 	if c.repeat != RepeatLast || match >= own {

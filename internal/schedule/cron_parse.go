@@ -71,7 +71,7 @@ func readExpression(text string, pick picker) (expression, error) {
 	}
 	for f := range fieldCount {
 		list := x.fields[f]
-		x.star[f] = strings.IndexByte("*?", list.text[0]) >= 0 || hasLetter(list.text, 'H') && strings.HasPrefix(list.text[1:], "/")
+		x.star[f] = strings.IndexByte("*?", list.text[0]) >= 0 || startsWithLetter(list.text, 'H') && strings.HasPrefix(list.text[1:], "/")
 		if x.lists[f], err = f.parse(list, pick); err != nil {
 			return x, err
 		}
@@ -82,15 +82,15 @@ func readExpression(text string, pick picker) (expression, error) {
 // hashes reports whether a part of the list is taken from the hash.
 func hashes(list string) bool {
 	for item := range strings.SplitSeq(list, ",") {
-		if hasLetter(item, 'H') {
+		if startsWithLetter(item, 'H') {
 			return true
 		}
 	}
 	return false
 }
 
-// hasLetter reports whether text begins with an upper-case letter or its lower-case one.
-func hasLetter(text string, letter byte) bool { return text != "" && text[0]&^0x20 == letter }
+// startsWithLetter reports whether text begins with an upper-case letter or its lower-case one.
+func startsWithLetter(text string, letter byte) bool { return text != "" && text[0]&^0x20 == letter }
 
 // cutLetter cuts a letter off the end of a text, in upper or lower case. It reports whether it was
 // there.
@@ -219,7 +219,7 @@ func (f field) parsePart(t token, pick picker) ([]part, error) {
 	if base == "*" {
 		return []part{{text: strings.TrimSuffix("*/"+strconv.Itoa(step), "/1")}}, nil
 	}
-	if hasLetter(base, 'H') {
+	if startsWithLetter(base, 'H') {
 		return f.hashValues(t, from, to, step, stepped, pick)
 	}
 	return f.partsFor(from, to, step), nil
@@ -232,7 +232,7 @@ func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
 	if t.text == "*" {
 		return s.min, s.max, nil
 	}
-	if hasLetter(t.text, 'H') {
+	if startsWithLetter(t.text, 'H') {
 		inner := t.text[1:]
 		switch n := len(inner); {
 		case f == year:
@@ -240,9 +240,9 @@ func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
 		case n == 0 && f == monthday:
 			return s.min, 28, nil // the days that every month has
 		case n == 0:
-			return s.min, s.max - f.alias(), nil
+			return s.min, f.lastDistinct(), nil
 		case n < 5 || inner[0] != '(' || inner[n-1] != ')' || !strings.Contains(inner, "-"):
-			return 0, 0, f.wrong(t, fmt.Sprintf("%q is not a hash", t.text), fmt.Sprintf("write H, H/5 or H(%d-%d)", s.min, s.max-f.alias()))
+			return 0, 0, f.wrong(t, fmt.Sprintf("%q is not a hash", t.text), fmt.Sprintf("write H, H/5 or H(%d-%d)", s.min, f.lastDistinct()))
 		}
 		t = token{inner[1 : len(inner)-1], t.pos + 2}
 	}
@@ -252,7 +252,7 @@ func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
 	}
 	if !ranged {
 		if to = from; stepped {
-			to = max(from, s.max-f.alias())
+			to = max(from, f.lastDistinct())
 		}
 		return from, to, nil
 	}
@@ -268,15 +268,15 @@ func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
 	return from, to, nil
 }
 
-// hashValues returns the values that H stands for. pick takes them from the hash of the job's ID,
-// so that jobs with the same expression run at different times. Without a step that is one value.
-// With a step, they are the values that lie whole steps from one of the first ones.
+// hashValues returns the values that H stands for; pick chooses by the hash of the job's ID. In the
+// minute field, H may become 37, and H/15 may become 7-59/15.
 func (f field) hashValues(t token, from, to, step int, stepped bool, pick picker) ([]part, error) {
 	if f == weekday && to == 7 {
-		if to = 0; from == 0 {
-			to = 6
+		if from == 0 {
+			to = 6 // 0-7 has Sunday twice
+		} else {
+			from, to = from%7, 0 // 7 is Sunday, as 0 is
 		}
-		from %= 7
 	}
 	size := to - from + 1
 	if from > to {
@@ -296,22 +296,21 @@ func (f field) hashValues(t token, from, to, step int, stepped bool, pick picker
 	return f.partsFor(first, to, step), nil
 }
 
-// partsFor writes the values from, from+step and so on up to to, in the syntax of gronx. Values
-// that go round the end of the field become two parts.
+// partsFor writes a range with a step in the syntax of gronx. A range that wraps around becomes two
+// parts: the hours 20-4/3 are 20-23/3 and 2-4/3.
 func (f field) partsFor(from, to, step int) []part {
 	if from <= to {
-		return []part{{text: spell(from, to, step)}}
+		return []part{{text: formatRange(from, to, step)}}
 	}
-	s := f.spec()
-	top := s.max - f.alias()
-	parts := []part{{text: spell(from, top, step)}}
+	top := f.lastDistinct()
+	parts := []part{{text: formatRange(from, top, step)}}
 	if next := from + step*((top-from)/step+1) - f.span(); next <= to {
-		parts = append(parts, part{text: spell(next, to, step)})
+		parts = append(parts, part{text: formatRange(next, to, step)})
 	}
 	return parts
 }
 
-func spell(from, to, step int) string {
+func formatRange(from, to, step int) string {
 	switch {
 	case from == to:
 		return strconv.Itoa(from)
@@ -388,7 +387,7 @@ func (f field) parseDay(t token) (day civil.MonthDay, ok bool, err error) {
 func (f field) parseMonthDay(t token) (day civil.MonthDay, ok bool, err error) {
 	text, workday := cutLetter(t.text, 'W')
 	switch {
-	case hasLetter(text, 'L') && (text[1:] == "" || text[1] == '-'):
+	case startsWithLetter(text, 'L') && (text[1:] == "" || text[1] == '-'):
 		day = civil.MonthDay{Kind: civil.FromEnd}
 		if workday {
 			day.Kind = civil.WorkdayFromEnd

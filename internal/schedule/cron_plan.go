@@ -30,6 +30,15 @@ type plan struct {
 // seven weekdays.
 const shapes = 4 * 7
 
+// allMonths has the bits 1 to 12.
+const allMonths = 1<<13 - 2
+
+// monthOfShape returns the kind of month that an index of plan.days stands for.
+func monthOfShape(i int) (length, firstWeekday int) { return 28 + i/7, i % 7 }
+
+// daysUpTo returns a mask with the bits 1 to last.
+func daysUpTo(last int) uint32 { return 1<<(last+1) - 2 }
+
 // next returns the first second at or after c that matches. Both are civil times: what a clock on
 // the wall shows, in seconds. It returns civil.Forever if there is none.
 func (p *plan) next(c int64) int64 {
@@ -110,7 +119,7 @@ func (p *plan) nextDate(day int64) (int64, bool) {
 // everyDay reports whether the day fields match every day of a month.
 func (p *plan) everyDay() bool {
 	for i, days := range p.days {
-		if days != 1<<(28+i/7+1)-2 {
+		if length, _ := monthOfShape(i); days != daysUpTo(length) {
 			return false
 		}
 	}

@@ -109,11 +109,11 @@ func describeExpr(s Spec) []string {
 	if c := s.Cycle; c != (Cycle{}) {
 		clauses = append(clauses, fmt.Sprintf("only in every %s %s, counted from %s", ordinal(c.N), unitNames()[c.Unit], c.First))
 	}
-	if p.months != 1<<13-2 {
-		clauses = append(clauses, "in "+listText(runs(uint64(p.months), 1, 12), monthName, " to "))
+	if p.months != allMonths {
+		clauses = append(clauses, "in "+listText(runs(uint64(p.months), 1, 12), monthName))
 	}
 	if years := p.yearList(); len(years) > 0 {
-		clauses = append(clauses, "in "+listText(years, func(y int) string { return fmt.Sprint(y) }, " to "))
+		clauses = append(clauses, "in "+listText(years, func(y int) string { return fmt.Sprint(y) }))
 	}
 	return clauses
 }
@@ -125,27 +125,28 @@ func (p *plan) clockText() string {
 	if seconds.count*minutes.count*hours.count <= 6 {
 		return "At " + p.clockList()
 	}
-	plain := p.seconds == 1
+	onFullMinute := p.seconds == 1 // only the bit of second 0
+	onFullHour := onFullMinute && p.minutes == 1
 	window := ""
 	if !hours.every {
 		window = fmt.Sprintf(" from %02d:00 to %02d:59", hours.first, hours.last)
 	}
 	switch {
 	case !hours.every && !hours.run: // neither all hours nor neighbours
-	case !plain && seconds.step > 0 && minutes.every:
+	case !onFullMinute && seconds.step > 0 && minutes.every:
 		return "Every " + counted(seconds.step, "second") + seconds.start("second") + window
-	case plain && minutes.step > 0:
+	case onFullMinute && minutes.step > 0:
 		return "Every " + counted(minutes.step, "minute") + minutes.start("minute") + window
-	case plain && p.minutes == 1 && hours.every:
+	case onFullHour && hours.every:
 		return "Every hour"
-	case plain && p.minutes == 1:
+	case onFullHour:
 		return fmt.Sprintf("Every hour from %02d:00 to %02d:00", hours.first, hours.last)
 	}
-	if plain && p.minutes == 1 && hours.step > 0 && hours.first == 0 {
+	if onFullHour && hours.step > 0 && hours.first == 0 {
 		return "Every " + counted(hours.step, "hour")
 	}
 	text := minutes.text("minute") + " of " + hours.text("hour")
-	if !plain {
+	if !onFullMinute {
 		text = seconds.text("second") + " of " + text
 	}
 	return "At " + text
@@ -230,7 +231,7 @@ func (u clockUnit) text(name string) string {
 	if u.count > 1 {
 		name += "s"
 	}
-	return name + " " + listText(runs(u.mask, 0, u.size-1), func(v int) string { return fmt.Sprint(v) }, " to ")
+	return name + " " + listText(runs(u.mask, 0, u.size-1), func(v int) string { return fmt.Sprint(v) })
 }
 
 // yearList returns the runs of years, nothing if all years match.
@@ -266,7 +267,7 @@ func runs(mask uint64, lo, hi int) (list [][2]int) {
 }
 
 // listText names runs: "1, 2 and 5 to 9".
-func listText(list [][2]int, name func(int) string, to string) string {
+func listText(list [][2]int, name func(int) string) string {
 	var texts []string
 	for _, r := range list {
 		switch r[1] - r[0] {
@@ -275,7 +276,7 @@ func listText(list [][2]int, name func(int) string, to string) string {
 		case 1:
 			texts = append(texts, name(r[0]), name(r[1]))
 		default:
-			texts = append(texts, name(r[0])+to+name(r[1]))
+			texts = append(texts, name(r[0])+" to "+name(r[1]))
 		}
 	}
 	return and(texts)

@@ -59,19 +59,18 @@ func (r *rule) boundTexts() (clauses []string) {
 // usualYear is a year in which zones follow only the rule that holds from now on.
 const usualYear = 2037
 
-// changeTexts says what happens when the clock is put forward or back, where that may
-// surprise: an hourly schedule that runs once in two hours, and times that are left out,
-// or come twice, although nothing else runs near them.
+// changeTexts describes the surprising effects of daylight saving time on the rule, in a sample
+// year. It returns nothing if the user has chosen a gap or repeat policy.
 func (r *rule) changeTexts() (clauses []string) {
 	s := r.spec
 	if r.zone == time.UTC || s.Gap != GapShift || s.Repeat != RepeatAuto {
 		return nil
 	}
 	from := time.Date(usualYear, 1, 1, 0, 0, 0, 0, time.UTC)
-	free := *r
-	free.from, free.until = 0, lastNano
-	free.eachShift(from, from.AddDate(1, 0, 0), func(shift Shift) bool {
-		if text := free.changeText(shift); text != "" {
+	unbounded := *r
+	unbounded.from, unbounded.until = 0, lastNano
+	unbounded.eachShift(from, from.AddDate(1, 0, 0), func(shift Shift) bool {
+		if text := unbounded.changeText(shift); text != "" {
 			clauses = append(clauses, text)
 		}
 		return true
@@ -79,17 +78,18 @@ func (r *rule) changeTexts() (clauses []string) {
 	return clauses
 }
 
-// changeText returns the clause for one shift, "" if the shift holds no surprise.
+// changeText describes what one clock change does to the rule, if that may surprise: a frequent job
+// pauses, or a rare one runs twice or not at all. Otherwise it returns "".
 func (r *rule) changeText(shift Shift) string {
 	first := shift.First.Unix()
-	dense := r.cron.wall.next(first+1)-first <= int64(max(shift.By, -shift.By)/time.Second)
+	frequent := r.cron.wall.next(first+1)-first <= int64(max(shift.By, -shift.By)/time.Second) // due again within the size of the change
 	clock := shift.First.Format("15:04")
 	switch {
-	case shift.By < 0 && shift.Repeat == RepeatFirst && dense:
+	case shift.By < 0 && shift.Repeat == RepeatFirst && frequent:
 		return fmt.Sprintf("only in the first of the two hours that begin at %s when the clock is put back", clock)
-	case shift.By < 0 && shift.Repeat == RepeatBoth && !dense:
+	case shift.By < 0 && shift.Repeat == RepeatBoth && !frequent:
 		return fmt.Sprintf("twice at %s when the clock is put back", clock)
-	case shift.By > 0 && !shift.Fill && !dense:
+	case shift.By > 0 && !shift.Fill && !frequent:
 		return fmt.Sprintf("not at %s when the clock is put forward over it", clock)
 	}
 	return ""

@@ -34,7 +34,7 @@ func (x *expression) daysText(andDays bool) string {
 // plainDays reports whether no part of the field depends on the month.
 func (x *expression) plainDays(f field) bool {
 	for _, p := range x.lists[f] {
-		if p.text == "" {
+		if p.dependsOnMonth() {
 			return false
 		}
 	}
@@ -49,21 +49,22 @@ func (x *expression) dayTexts(f field, values []string) []string {
 		if p.text == "*" {
 			return nil
 		}
-		if p.text == "" {
+		if p.dependsOnMonth() {
 			texts = append(texts, monthDayText(p.shape))
 		}
 	}
 	return texts
 }
 
-// monthDays names the days of the month that do not depend on the month.
+// monthDays describes the plain numbers in the day-of-month field: as a list ("the 1st and 15th"),
+// or by their step if the list is long and regular.
 func (x *expression) monthDays() []string {
-	mask, err := maskOf(x.lists[monthday], monthday, 1, 31, func(v int) time.Time { return time.Date(2001, 1, v, 0, 0, 0, 0, time.UTC) })
+	mask, err := maskOf(x.lists[monthday], monthday, 1, 31, monthday.sampleTime)
 	if err != nil || mask == 0 {
 		return nil
 	}
 	if list := runs(mask, 1, 31); len(list) <= 6 {
-		return []string{"the " + listText(list, ordinal, " to ")}
+		return []string{"the " + listText(list, ordinal)}
 	}
 	u := describeMask(mask>>1, 31)
 	for step := 2; step < 8; step++ {
@@ -71,16 +72,16 @@ func (x *expression) monthDays() []string {
 			return []string{fmt.Sprintf("every %s day of the month from the %s on", ordinal(step), ordinal(u.first+1))}
 		}
 	}
-	return []string{"the " + listText(runs(mask, 1, 31), ordinal, " to ")}
+	return []string{"the " + listText(runs(mask, 1, 31), ordinal)}
 }
 
 // weekdays names the days of the week that do not depend on the month.
 func (x *expression) weekdays() []string {
-	mask, err := maskOf(x.lists[weekday], weekday, 0, 6, func(v int) time.Time { return time.Date(2001, 1, 7+v, 0, 0, 0, 0, time.UTC) })
+	mask, err := maskOf(x.lists[weekday], weekday, 0, 6, weekday.sampleTime)
 	if err != nil || mask == 0 {
 		return nil
 	}
-	week := mask>>1 | mask&1<<6 // from Monday on
+	week := mask>>1 | mask&1<<6 // move Sunday from bit 0 to bit 6, so that the week begins on Monday
 	if u := describeMask(week, 7); u.run && u.count > 2 {
 		return []string{weekdayName(u.first+1) + " to " + weekdayName(u.last+1)}
 	}
@@ -153,6 +154,7 @@ func daysText(list string) string {
 	return and(items)
 }
 
+// dayItemText writes "12-25" as "25 December", and "SAT" as "Saturday". A full date stays as it is.
 func dayItemText(item string) string {
 	if t, err := time.Parse("2006-01-02", "2000-"+item); err == nil {
 		return t.Format("2 January")

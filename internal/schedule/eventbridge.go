@@ -79,12 +79,18 @@ func fromEventBridge(expr string) (out, wrong string) {
 	return strings.Join(fields, " "), ""
 }
 
-// weekdaysFromOne replaces numbers for days of the week by names. In EventBridge and Quartz, Sunday
-// is 1; here it is 0. What follows a / or # is not a day, and stays.
+// weekdaysFromOne writes a day-of-week field of EventBridge or Quartz with names. There Sunday is
+// 1, and L is Saturday.
 func weekdaysFromOne(list string) string {
 	if strings.EqualFold(list, "L") {
 		return "SAT"
 	}
+	return nameWeekdays(list, '1')
+}
+
+// nameWeekdays replaces the digits in a day-of-week field by names, given the digit for Sunday: with
+// '0', "1-5" becomes "MON-FRI". What follows a / or # is not a day, and stays.
+func nameWeekdays(list string, sunday byte) string {
 	items := strings.Split(list, ",")
 	for i, item := range items {
 		end := strings.IndexAny(item, "/#")
@@ -93,8 +99,8 @@ func weekdaysFromOne(list string) string {
 		}
 		var b strings.Builder
 		for _, c := range []byte(item[:end]) {
-			if '1' <= c && c <= '7' {
-				b.WriteString(weekday.spec().names[c-'1'])
+			if sunday <= c && c <= '7' {
+				b.WriteString(weekday.spec().names[(c-sunday)%7])
 			} else {
 				b.WriteByte(c)
 			}

@@ -61,7 +61,8 @@ func (s *Schedule) nextCounting(low int64) int64 {
 	return s.nextOwn(s.until)
 }
 
-// Last returns the last due time that counts between two times, both included.
+// Last returns the last due time between two times, both included, as nextCounting defines them. It
+// uses binary search, because a schedule can only compute the next due time.
 func (s *Schedule) Last(from, until time.Time) (time.Time, bool) {
 	last, high := s.nextCounting(unixNano(from)-1), unixNano(until)
 	if last == never || last > high {

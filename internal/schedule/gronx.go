@@ -16,19 +16,16 @@ func compilePlan(x *expression, s Spec) (*plan, error) {
 	if p.cycle, err = compileCycle(s.Cycle); err != nil {
 		return nil, err
 	}
-	mask := func(f field, lo, hi int, at func(v int) time.Time) (bits uint64) {
+	mask := func(f field, lo, hi int) (bits uint64) {
 		if err == nil {
-			bits, err = maskOf(x.lists[f], f, lo, hi, at)
+			bits, err = maskOf(x.lists[f], f, lo, hi, f.sampleTime)
 		}
 		return bits
 	}
-	p.seconds = mask(second, 0, 59, func(v int) time.Time { return time.Date(2001, 1, 1, 0, 0, v, 0, time.UTC) })
-	p.minutes = mask(minute, 0, 59, func(v int) time.Time { return time.Date(2001, 1, 1, 0, v, 0, 0, time.UTC) })
-	p.hours = uint32(mask(hour, 0, 23, func(v int) time.Time { return time.Date(2001, 1, 1, v, 0, 0, 0, time.UTC) }))
-	p.months = uint16(mask(month, 1, 12, func(v int) time.Time { return time.Date(2001, time.Month(v), 1, 0, 0, 0, 0, time.UTC) }))
-	for i := range p.years {
-		from := tableYear + 64*i
-		p.years[i] = mask(year, 0, 63, func(v int) time.Time { return time.Date(from+v, 1, 1, 0, 0, 0, 0, time.UTC) })
+	p.seconds, p.minutes = mask(second, 0, 59), mask(minute, 0, 59)
+	p.hours, p.months = uint32(mask(hour, 0, 23)), uint16(mask(month, 1, 12))
+	for i := 0; i < len(p.years) && err == nil; i++ { // 64 years in each
+		p.years[i], err = maskOf(x.lists[year], year, 0, 63, func(v int) time.Time { return year.sampleTime(tableYear + 64*i + v) })
 	}
 	if err == nil {
 		err = p.compileDays(x, s)
@@ -42,7 +39,7 @@ func compilePlan(x *expression, s Spec) (*plan, error) {
 func maskOf(parts []part, f field, lo, hi int, at func(v int) time.Time) (uint64, error) {
 	var mask uint64
 	for _, p := range parts {
-		if p.text == "" {
+		if p.dependsOnMonth() {
 			continue
 		}
 		for v := lo; v <= hi; v++ {
@@ -75,22 +72,21 @@ func partDue(p part, f field, at time.Time) (bool, error) {
 // compileDays computes which days match, for each kind of month: there are 28, by length and by the
 // weekday on which the month begins.
 func (p *plan) compileDays(x *expression, s Spec) error {
-	// January 2001 has 31 days; 7 January 2001 was a Sunday.
-	plainDays, err := maskOf(x.lists[monthday], monthday, 1, 31, func(v int) time.Time { return time.Date(2001, 1, v, 0, 0, 0, 0, time.UTC) })
+	plainDays, err := maskOf(x.lists[monthday], monthday, 1, 31, monthday.sampleTime)
 	if err != nil {
 		return err
 	}
-	plainWeekdays, err := maskOf(x.lists[weekday], weekday, 0, 6, func(v int) time.Time { return time.Date(2001, 1, 7+v, 0, 0, 0, 0, time.UTC) })
+	plainWeekdays, err := maskOf(x.lists[weekday], weekday, 0, 6, weekday.sampleTime)
 	if err != nil {
 		return err
 	}
-	either := !s.AndDays && !x.star[monthday] && !x.star[weekday]
+	either := !s.AndDays && !x.star[monthday] && !x.star[weekday] // in cron, two restricted day fields mean "or"
 	p.allDays = true
 	for i := range p.days {
-		length, first := 28+i/7, i%7
-		all := uint32(1)<<(length+1) - 2
+		length, first := monthOfShape(i)
+		all := daysUpTo(length)
 		days := uint32(plainDays) | shapedDays(x.lists[monthday], first, length, s.Short)
-		if s.Short == ShortLast && days>>(length+1) != 0 {
+		if s.Short == ShortLast && days&^all != 0 { // a day beyond the end becomes the last one
 			days |= 1 << length
 		}
 		weekdays := spread(plainWeekdays, first) | shapedDays(x.lists[weekday], first, length, s.Short)
@@ -104,7 +100,7 @@ func (p *plan) compileDays(x *expression, s Spec) error {
 	for _, y := range p.years {
 		p.allDays = p.allDays && y == 1<<64-1
 	}
-	p.allDays = p.allDays && p.months == 1<<13-2
+	p.allDays = p.allDays && p.months == allMonths
 	return nil
 }
 
@@ -126,3 +122,16 @@ func spread(mask uint64, first int) uint32 {
 	}
 	return days
 }
+
+// sampleTime returns a time at which the field has the value v, because gronx matches only times.
+func (f field) sampleTime(v int) time.Time {
+	if f == weekday {
+		f, v = monthday, 7+v // 7 January 2001 was a Sunday
+	}
+	t := [fieldCount]int{year: 2001, month: 1, monthday: 1}
+	t[f] = v
+	return time.Date(t[year], time.Month(t[month]), t[monthday], t[hour], t[minute], t[second], 0, time.UTC)
+}
+
+// dependsOnMonth reports whether the part is a day such as L or FRI#2, which gronx is not asked about.
+func (p part) dependsOnMonth() bool { return p.text == "" }

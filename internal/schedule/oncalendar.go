@@ -19,7 +19,7 @@ var calendarWords = map[string]string{
 // ok is false if the text is not one.
 func readCalendarEvent(s *Spec, text string) (ok bool) {
 	words := strings.Fields(text)
-	if n := len(words) - 1; n > 0 && s.Zone == "" && (words[n] == "UTC" || strings.Contains(words[n], "/")) && !strings.ContainsAny(words[n], ":*") {
+	if n := len(words) - 1; n > 0 && s.Zone == "" && looksLikeZone(words[n]) { // "09:00 Europe/Berlin"
 		if zone, err := loadZone(words[n]); err == nil {
 			if ok := readCalendarEvent(s, strings.Join(words[:n], " ")); ok {
 				s.Zone = zone.String()
@@ -42,7 +42,8 @@ func readCalendarEvent(s *Spec, text string) (ok bool) {
 // calendarEvent holds the fields as a cron expression has them.
 type calendarEvent struct{ weekdays, year, month, day, hour, minute, second string }
 
-// read takes the words in their order; each may be left out, but not all.
+// read parses weekdays, date and time, in this order, as in "Mon *-*-01 09:00". Each is optional.
+// It reports whether there was a word, and all words were understood.
 func (c *calendarEvent) read(words []string) bool {
 	some := len(words) > 0
 	for _, read := range []func(string) bool{c.readWeekdays, c.readDate, c.readTime} {
@@ -127,7 +128,7 @@ func daysFromEnd(text string) string {
 	}
 	var days []string
 	for ; n > 0; n -= step {
-		days = append(days, strings.TrimSuffix("L-"+strconv.Itoa(n-1), "-0"))
+		days = append(days, nthLastDay(n))
 	}
 	return strings.Join(days, ",")
 }
@@ -149,25 +150,25 @@ func (c *calendarEvent) readTime(word string) bool {
 	return true
 }
 
-// calendarField translates a list of values, ranges and steps. It returns "" if the text is not
-// one.
+// calendarField translates a field from the syntax of systemd to that of cron: "01..05,10/2"
+// becomes "1-5,10/2". It returns "" if the text is not valid.
 func calendarField(text string) string {
 	var items []string
 	for item := range strings.SplitSeq(text, ",") {
 		base, step, stepped := strings.Cut(item, "/")
 		low, high, ranged := strings.Cut(base, "..")
-		out := plainNumber(low)
-		if low == "*" && !ranged {
+		out, high, step := plainNumber(low), plainNumber(high), plainNumber(step)
+		if base == "*" {
 			out = "*"
 		}
+		if out == "" || ranged && high == "" || stepped && step == "" {
+			return ""
+		}
 		if ranged {
-			out += "-" + plainNumber(high)
+			out += "-" + high
 		}
 		if stepped {
-			out += "/" + plainNumber(step)
-		}
-		if out == "" || strings.HasPrefix(out, "-") || strings.HasSuffix(out, "-") || strings.Contains(out, "-/") || strings.HasPrefix(out, "/") || strings.HasSuffix(out, "/") {
-			return ""
+			out += "/" + step
 		}
 		items = append(items, out)
 	}
@@ -186,14 +187,16 @@ func plainNumber(text string) string {
 // expr returns the event as a cron expression.
 func (c *calendarEvent) expr() string {
 	fields := []string{c.minute, c.hour, c.day, c.month, c.weekdays}
-	if c.second != "0" {
+	if c.second != "0" || c.year != "*" {
 		fields = append([]string{c.second}, fields...)
 	}
 	if c.year != "*" {
-		if c.second == "0" {
-			fields = append([]string{"0"}, fields...)
-		}
 		fields = append(fields, c.year)
 	}
 	return strings.Join(fields, " ")
+}
+
+// looksLikeZone distinguishes Europe/Berlin and UTC from times and steps such as *:0/15.
+func looksLikeZone(word string) bool {
+	return word == "UTC" || strings.Contains(word, "/") && !strings.ContainsAny(word, ":*")
 }

@@ -6,10 +6,8 @@ import (
 	"unicode"
 )
 
-// withoutSurroundings removes what surrounds a schedule that was copied from a file: blanks, line
-// ends, a byte-order mark, quotes, and the key that YAML files of GitHub Actions and Kubernetes
-// or timers of systemd have in front. pos is where the rest begins. A line that has only a time zone, as Jenkins writes
-// it, belongs to the next one.
+// withoutSurroundings removes what surrounds a schedule that was copied from a file: white space, a
+// byte-order mark, quotes, and a key such as "cron:". pos is where the rest begins.
 func withoutSurroundings(text string) (rest string, pos int) {
 	for before := ""; before != text; {
 		before = text
@@ -20,14 +18,21 @@ func withoutSurroundings(text string) (rest string, pos int) {
 		pos += strings.Index(text, trimmed)
 		text = trimmed
 	}
-	if word, next, more := strings.Cut(text, "\n"); more {
-		if word = strings.TrimRight(word, " \t\r"); len(strings.Fields(word)) == 1 {
-			if _, zone := cutZone(word); zone {
-				text = word + strings.Repeat(" ", len(text)-len(word)-len(next)) + next
-			}
-		}
+	return joinZoneLine(text), pos
+}
+
+// joinZoneLine joins a first line that has only a time zone, as Jenkins writes it, to the next one.
+// Blanks replace the line break, so that positions in errors stay right.
+func joinZoneLine(text string) string {
+	line, rest, more := strings.Cut(text, "\n")
+	line = strings.TrimRight(line, " \t\r")
+	if !more || len(strings.Fields(line)) != 1 {
+		return text
 	}
-	return text, pos
+	if _, zone := cutZone(line); !zone {
+		return text
+	}
+	return line + strings.Repeat(" ", len(text)-len(line)-len(rest)) + rest
 }
 
 // unquoted takes off quotes, unless there are more of them inside.
@@ -63,7 +68,7 @@ func lineHint(text string) string {
 			lines = append(lines, line)
 		}
 	}
-	if joined := strings.Join(lines, " | "); joined != text && isDue(joined) {
+	if joined := strings.Join(lines, " | "); joined != text && isEverDue(joined) {
 		return fmt.Sprintf("write %q", joined)
 	}
 	return "a schedule is one line of ASCII"

@@ -42,7 +42,7 @@ func (e *Error) improveHint(s Spec) {
 // so that a copy of it loses nothing.
 func (s Spec) offer(expr string) string {
 	s.Expr, s.Seed = expr, "" // Put sets the seed
-	if whole := s.String(); isDue(whole) {
+	if whole := s.String(); isEverDue(whole) {
 		expr = whole
 	}
 	return fmt.Sprintf("write %q", expr)
@@ -59,15 +59,15 @@ func guessMeant(expr string) string {
 		plainExpr, withoutBlanksAtOperators, withBlanksAtStars, repairFields, minuteFirst, fromLastWorkday,
 		asInterval, asCycle, repairDate, fromPhrase, fromForeignMacro, zoneFirst,
 	} {
-		if repaired := guess(joined); repaired != "" && repaired != plainExpr(expr) && isDue(repaired) {
+		if repaired := guess(joined); repaired != "" && repaired != plainExpr(expr) && isEverDue(repaired) {
 			return repaired
 		}
 	}
 	return ""
 }
 
-// isDue reports whether a text is a schedule that is due at some time.
-func isDue(text string) bool {
+// isEverDue reports whether a text is a schedule that is due at some time.
+func isEverDue(text string) bool {
 	specs, err := parseUnion(text)
 	if err != nil {
 		return false
@@ -110,7 +110,7 @@ func repairFields(expr string) string {
 	case n == 5 || n == 6 && fourDigits(fields[5]):
 		first = minute
 	}
-	if slices.Contains(strings.Split(fields[hour-first], ","), "24") && strings.Trim(strings.Join(fields[monthday-first:], ""), "*?") != "" {
+	if slices.Contains(strings.Split(fields[hour-first], ","), "24") && !allWildcards(fields[monthday-first:]) {
 		return "" // hour 24 of a Friday is hour 0 of another day
 	}
 	for i, list := range fields {
@@ -126,54 +126,80 @@ func repairFields(expr string) string {
 	return strings.Join(fields, " ")
 }
 
-// repairPart writes one part of a field in the syntax of this package, if it is known what other
-// schedulers, or people, mean by it.
+// repairPart guesses what one item of a field's list means, and writes it in valid syntax for an
+// error's hint. For example, "Monday..Friday" becomes "MON-FRI".
 func repairPart(f field, part string) string {
 	part = strings.NewReplacer("..", "-", `\`, "/").Replace(part)
-	if low, high, random := strings.Cut(part, "~"); random { // of OpenBSD and cronie
-		return strings.TrimSuffix("H("+low+"-"+high+")", "(-)")
+	if low, high, random := strings.Cut(part, "~"); random { // a random value in OpenBSD and cronie
+		return strings.TrimSuffix("H("+low+"-"+high+")", "(-)") // "0~30" is "H(0-30)", and "~" is "H"
 	}
 	base, step, stepped := strings.Cut(part, "/")
 	switch {
-	case base == "" && stepped: // "/5"
+	case base == "" && stepped: // "/5" means "*/5"
 		base = "*"
-	case len(base) > 1 && base[0] == '*' && digit(base[1]): // "*5"
+	case len(base) > 1 && base[0] == '*' && digit(base[1]): // so does "*5"
 		base, step, stepped = "*", base[1:], true
 	}
-	switch f {
-	case weekday:
-		if day, week, nth := strings.Cut(base, "#"); nth {
-			if strings.EqualFold(week, "L") || strings.EqualFold(week, "last") || week == "-1" {
-				return repairValue(f, day) + "L"
-			}
-			return repairValue(f, day) + "#" + week
-		}
-		if hasLetter(base, 'L') && len(base) > 1 { // L5 of croniter
-			return repairValue(f, base[1:]) + "L"
-		}
-	case monthday:
-		if strings.EqualFold(base, "WL") {
-			return "LW"
-		}
-		if n, ok := number(strings.TrimPrefix(base, "-")); ok && base[0] == '-' && n > 0 {
-			return strings.TrimSuffix("L-"+strconv.Itoa(n-1), "-0")
-		}
-		if strings.EqualFold(base, "last") {
-			return "L"
-		}
+	if day, ok := repairNthWeekday(base); ok && f == weekday {
+		return day
 	}
-	if low, high, ranged := strings.Cut(base, "-"); ranged {
-		if high = repairValue(f, high); f == hour && high == "24" || f <= minute && high == "60" {
-			high = strconv.Itoa(f.spec().max)
-		}
-		base = repairValue(f, low) + "-" + high
-	} else if base = repairValue(f, base); f == hour && base == "24" || f <= minute && base == "60" {
-		base = "0"
+	if day, ok := repairLastDay(base); ok && f == monthday {
+		return day
 	}
 	if stepped {
-		base += "/" + step
+		return repairRange(f, base) + "/" + step
 	}
-	return base
+	return repairRange(f, base)
+}
+
+// repairNthWeekday rewrites the n-th or last weekday of a month: "Friday#2" becomes "FRI#2", and
+// "FRI#last" becomes "FRIL". It returns false for other texts.
+func repairNthWeekday(text string) (string, bool) {
+	if day, week, nth := strings.Cut(text, "#"); nth {
+		if strings.EqualFold(week, "L") || strings.EqualFold(week, "last") || week == "-1" {
+			return repairValue(weekday, day) + "L", true
+		}
+		return repairValue(weekday, day) + "#" + week, true
+	}
+	if startsWithLetter(text, 'L') && len(text) > 1 { // croniter writes L5 for 5L
+		return repairValue(weekday, text[1:]) + "L", true
+	}
+	return "", false
+}
+
+// repairLastDay rewrites a day that counts from the end of the month: "last" and "-1" become "L".
+// It returns false for other texts.
+func repairLastDay(text string) (string, bool) {
+	digits, negative := strings.CutPrefix(text, "-")
+	switch n, _ := number(digits); {
+	case negative && n > 0:
+		return nthLastDay(n), true
+	case strings.EqualFold(text, "last"):
+		return "L", true
+	case strings.EqualFold(text, "WL"):
+		return "LW", true
+	}
+	return "", false
+}
+
+// nthLastDay writes the n-th day from the end of the month: 1 is "L", and 3 is "L-2".
+func nthLastDay(n int) string { return strings.TrimSuffix("L-"+strconv.Itoa(n-1), "-0") }
+
+// repairRange repairs a value or both ends of a range. Clocks have no hour 24 and no minute or
+// second 60, so the hour "24" becomes "0", and "9-24" becomes "9-23".
+func repairRange(f field, text string) string {
+	onePastMax := func(v string) bool { return f <= hour && v == strconv.Itoa(f.spec().max+1) }
+	low, high, ranged := strings.Cut(text, "-")
+	low, high = repairValue(f, low), repairValue(f, high)
+	switch {
+	case ranged && onePastMax(high):
+		return low + "-" + strconv.Itoa(f.spec().max)
+	case ranged:
+		return low + "-" + high
+	case onePastMax(low):
+		return "0"
+	}
+	return low
 }
 
 // repairValue shortens names that are written out, and turns 9am into 9 and 1st into 1.
@@ -213,8 +239,8 @@ func fromLastWorkday(expr string) string {
 	return ""
 }
 
-// asInterval turns a text that is a duration, or a step that does not fit into its
-// field, into @every.
+// asInterval turns a text that means an interval, such as "every 5 minutes" or "3 months", into a
+// schedule. It returns "" for other texts.
 func asInterval(expr string) string {
 	interval, every := strings.CutPrefix(strings.ToLower(expr), "every ")
 	if !every {
@@ -224,12 +250,21 @@ func asInterval(expr string) string {
 		return calendar
 	}
 	var d time.Duration
-	if readDuration(&d, interval) == nil && d >= MinPeriod || every && readDuration(&d, "1 "+interval) == nil {
+	if readDuration(&d, interval) == nil && d >= MinPeriod {
 		return "@every " + briefDuration(d)
 	}
+	if every && readDuration(&d, "1 "+interval) == nil { // "every hour"
+		return "@every " + briefDuration(d)
+	}
+	return stepAsInterval(expr)
+}
+
+// stepAsInterval turns a step that is too long for its field into an interval: "*/90 * * * *"
+// becomes "@every 1h30m". It returns "" for other expressions.
+func stepAsInterval(expr string) string {
 	fields := strings.Fields(expr)
-	if len(fields) == 6 {
-		if seconds := stepOf(fields[0]); seconds > 60 && strings.Trim(strings.Join(fields[1:], ""), "*?") == "" {
+	if len(fields) == 6 { // the first field is the second
+		if seconds := stepOf(fields[0]); seconds > 60 && allWildcards(fields[1:]) {
 			return "@every " + briefDuration(time.Duration(seconds)*time.Second)
 		}
 		if fields[0] != "0" {
@@ -237,7 +272,7 @@ func asInterval(expr string) string {
 		}
 		fields = fields[1:]
 	}
-	if len(fields) != 5 || strings.Trim(strings.Join(fields[2:], ""), "*?") != "" {
+	if len(fields) != 5 || !allWildcards(fields[2:]) {
 		return ""
 	}
 	switch minutes, hours := stepOf(fields[0]), stepOf(fields[1]); {
@@ -270,10 +305,11 @@ func briefDuration(d time.Duration) string {
 	return text
 }
 
-// repairDate replaces a day that the month does not have by its last one.
+// repairDate replaces day 29, 30 or 31 of a given month by L, its last day: "0 0 30 2 *" becomes "0
+// 0 L 2 *". It returns "" for other expressions.
 func repairDate(expr string) string {
 	fields := strings.Fields(expr)
-	i := len(fields) - 3
+	i := len(fields) - 3 // the day of the month; the month follows
 	if len(fields) < 5 || len(fields) > 6 || fields[i+1] == "*" {
 		return ""
 	}
@@ -290,18 +326,19 @@ func isCrontabLine(text string) bool {
 	tokens := words(text)
 	if len(tokens) > 1 && tokens[0].text[0] == '@' {
 		_, macro := macros()[strings.ToLower(tokens[0].text)]
-		return (macro || strings.EqualFold(tokens[0].text, "@reboot")) && command(tokens[1].text)
+		return (macro || strings.EqualFold(tokens[0].text, "@reboot")) && looksLikeCommand(tokens[1].text)
 	}
 	if len(tokens) < 6 {
 		return false
 	}
 	_, err := readExpression(text[:tokens[5].pos], hasher(""))
-	return err == nil && command(tokens[5].text)
+	return err == nil && looksLikeCommand(tokens[5].text)
 }
 
-// command reports whether a word is the path or the name of a program, or a user, rather than a
-// sixth field.
-func command(word string) bool {
+// looksLikeCommand guesses whether the word after a schedule begins the command of a crontab line. It does
+// if it looks like a path, or begins with three lower-case letters (root, php) and is neither a
+// zone nor a weekday.
+func looksLikeCommand(word string) bool {
 	if strings.IndexByte("/.~$", word[0]) >= 0 {
 		return true
 	}
@@ -311,3 +348,6 @@ func command(word string) bool {
 	name := strings.TrimLeft(word, "abcdefghijklmnopqrstuvwxyz_")
 	return len(word)-len(name) >= 3
 }
+
+// allWildcards reports whether the fields have nothing but * and ?.
+func allWildcards(fields []string) bool { return strings.Trim(strings.Join(fields, ""), "*?") == "" }

@@ -40,48 +40,31 @@ func eventBridgeFields(fields []string) bool {
 func eventBridgeError(s Spec) error {
 	expr := s.Expr
 	hint := "minute hour day-of-month month day-of-week is the order of five fields"
-	if better, wrong := fromEventBridge(expr); wrong == "" && isDue(better) {
+	if better, wrong := fromEventBridge(expr); wrong == "" && isEverDue(better) {
 		hint = s.offer(better)
 	}
 	return &Error{"expression", "? belongs to the day fields, so this is an expression of Amazon EventBridge, which begins with the minute; here six fields begin with the second", hint, strings.Index(expr, "?"), expr}
 }
 
-// weekdayWarning returns a warning about numbers for days of the week next to a ?. Quartz requires
-// a ? in one of the two day fields, and its number 1 is Sunday.
+// weekdayWarning warns about a numeric weekday in an expression that seems to come from Quartz,
+// because its day of the month is "?". There 1 is Sunday, and here it is Monday. It returns "" if
+// there is no such risk.
 func weekdayWarning(fields []string) string {
 	i := len(fields) - 1
 	if len(fields) == 7 || len(fields) == 6 && fourDigits(fields[5]) {
-		i--
+		i-- // the year follows the day of the week
 	}
-	if i < 4 || fields[i-2] != "?" {
+	if i < 4 || fields[i-2] != "?" { // the day of the month
 		return ""
 	}
-	here := weekdaysFromZero(fields[i])
+	if strings.EqualFold(fields[i], "L") { // not a number
+		return ""
+	}
+	here := nameWeekdays(fields[i], '0')
 	if there := weekdaysFromOne(fields[i]); here != there {
 		return fmt.Sprintf("day of the week %s is %s here, and %s in Quartz; write the name", fields[i], here, there)
 	}
 	return ""
-}
-
-// weekdaysFromZero replaces numbers by the names of the days of the week, as numbers count here.
-func weekdaysFromZero(list string) string {
-	items := strings.Split(list, ",")
-	for i, item := range items {
-		end := strings.IndexAny(item, "/#")
-		if end < 0 {
-			end = len(item)
-		}
-		items[i] = strings.Map(func(r rune) rune {
-			if '0' <= r && r <= '6' {
-				return r + 1
-			}
-			if r == '7' {
-				return '1'
-			}
-			return r
-		}, item[:end]) + item[end:]
-	}
-	return weekdaysFromOne(strings.Join(items, ","))
 }
 
 // localInterval says what to write for an interval that follows the clock of a zone.

@@ -113,7 +113,7 @@ func (r *rule) errNeverDue() error {
 		return noDue("except, not", "leave no due time before 2262-04-12", "leave out less")
 	}
 	hint := "a job that only runs when it is triggered has an empty schedule"
-	if better := repairDate(r.spec.Expr); better != "" && isDue(better) {
+	if better := repairDate(r.spec.Expr); better != "" && isEverDue(better) {
 		hint = fmt.Sprintf("for the last day of the month %s; %s", r.spec.offer(better), hint)
 	}
 	return noDue("expression", "is never due before 2262-04-12", hint)
@@ -159,7 +159,7 @@ func (r *rule) nextEvery(low int64) int64 {
 		if at == never || r.except == nil {
 			return at
 		}
-		free := r.afterDays(at)
+		free := r.skipExceptedDays(at)
 		if free == at || free == never {
 			return free
 		}
@@ -181,8 +181,8 @@ func (r *rule) nextAligned(low int64) int64 {
 	return low + step
 }
 
-// afterDays returns the first time from at on whose day, in the zone, is not left out.
-func (r *rule) afterDays(at int64) int64 {
+// skipExceptedDays returns the first time from at on whose day, in the zone, is not left out.
+func (r *rule) skipExceptedDays(at int64) int64 {
 	for t := civil.FloorDiv(at, int64(time.Second)); t <= civil.LastSecond; {
 		r.meter.step()
 		p := civil.PeriodAt(r.zone, t)

@@ -15,7 +15,7 @@ func hashedValues(t *testing.T, f field, text, seed string) (values []int) {
 	if err != nil {
 		t.Fatalf("%s: %v", text, err)
 	}
-	for v := f.spec().min; v <= f.spec().max-f.alias(); v++ {
+	for v := f.spec().min; v <= f.lastDistinct(); v++ {
 		at := map[field]time.Time{
 			minute: time.Date(2001, 1, 1, 0, v, 0, 0, time.UTC), hour: time.Date(2001, 1, 1, v, 0, 0, 0, time.UTC),
 			monthday: time.Date(2001, 1, v, 0, 0, 0, 0, time.UTC), weekday: time.Date(2001, 1, 7+v, 0, 0, 0, 0, time.UTC),

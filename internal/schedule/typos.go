@@ -64,8 +64,8 @@ func minuteFirst(expr string) string {
 	return at + " " + strings.Join(fields[2:], " ")
 }
 
-// asCycle turns a step that does not fit into the days of a month, or the months of a year, into
-// the option every.
+// asCycle turns a step that is too long for the day or month field into the option every: "0 0 */45
+// * *" becomes "0 0 * * *; every=45 days from" and a date. It returns "" for other expressions.
 func asCycle(expr string) string {
 	fields := strings.Fields(expr)
 	if len(fields) != 5 && len(fields) != 6 {
@@ -188,11 +188,16 @@ func clockTime(word string) string {
 	return ""
 }
 
-// zoneFirst moves a time zone from the end of an expression to its beginning.
+// zoneFirst turns "0 9 * * * Europe/Berlin" into "CRON_TZ=Europe/Berlin 0 9 * * *". It returns ""
+// unless a known zone follows at least five fields or a macro.
 func zoneFirst(text string) string {
 	fields := strings.Fields(text)
 	last := len(fields) - 1
-	if last < 5 && !(last == 1 && fields[0][0] == '@') || !strings.Contains(fields[last], "/") && fields[last] != "UTC" || strings.HasPrefix(fields[last], "*") {
+	afterMacro := last == 1 && fields[0][0] == '@' // "@daily UTC"
+	if last < 5 && !afterMacro {
+		return ""
+	}
+	if zone := fields[last]; zone != "UTC" && (!strings.Contains(zone, "/") || zone[0] == '*') {
 		return ""
 	}
 	if _, err := time.LoadLocation(fields[last]); err != nil {

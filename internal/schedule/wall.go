@@ -15,7 +15,7 @@ type wall struct {
 	business *businessDay // nil: the day fields choose
 	except   *civil.Days  // nil: none
 	not      []*plan
-	free     []int // by set of active plans in not: first second of a day that is left, -1 if none is
+	firstDue []int // by set of active plans in not: first second of a day that is left, -1 if none is
 	simple   bool  // only the plan
 	meter    meter
 }
@@ -25,12 +25,12 @@ type wall struct {
 func newWall(p *plan, roll *calendar, except *civil.Days, not []*plan) *wall {
 	w := &wall{plan: p, roll: roll, except: except, not: not, simple: roll == nil && except == nil && len(not) == 0}
 	if len(not) > 0 {
-		w.free = make([]int, 1<<len(not))
+		w.firstDue = make([]int, 1<<len(not))
 	}
-	for active := range w.free {
-		w.free[active] = -1
-		if s, ok := w.nextLeft(0, active); ok {
-			w.free[active] = s
+	for active := range w.firstDue {
+		w.firstDue[active] = -1
+		if s, ok := w.nextNotExcluded(0, active); ok {
+			w.firstDue[active] = s
 		}
 	}
 	return w
@@ -74,7 +74,8 @@ func (w *wall) nextDay(day int64) (int64, bool) {
 	return 0, false
 }
 
-// nextMoved returns the first day at or after day that matches, once moved.
+// nextMoved returns the first due day at or after day, with the rules for business days applied.
+// With roll=, the search begins earlier, because a match on Saturday may move to Monday.
 func (w *wall) nextMoved(day int64) (int64, bool) {
 	switch {
 	case w.business != nil:
@@ -95,9 +96,10 @@ func (w *wall) nextMoved(day int64) (int64, bool) {
 	}
 }
 
-// nextClock returns the first second of the day at or after s that is due.
+// nextClock returns the first second of the day at or after s that is due, and that no expression
+// of not= excludes.
 func (w *wall) nextClock(day int64, s int) (int, bool) {
-	active := 0
+	active := 0 // bit i: w.not[i] applies on this day
 	for i, p := range w.not {
 		if p.hasDay(day) {
 			active |= 1 << i
@@ -106,16 +108,15 @@ func (w *wall) nextClock(day int64, s int) (int, bool) {
 	if active == 0 {
 		return w.plan.nextClock(s)
 	}
-	if first := w.free[active]; first < 0 || s <= first {
+	if first := w.firstDue[active]; first < 0 || s <= first { // precomputed; -1 if the whole day is excluded
 		return first, first >= 0
 	}
-	return w.nextLeft(s, active)
+	return w.nextNotExcluded(s, active)
 }
 
-// nextLeft returns the first second of a day at or after s that the plan
-// matches, and none of the active ones. It looks at hours and minutes, not at
-// each second.
-func (w *wall) nextLeft(s, active int) (int, bool) {
+// nextNotExcluded returns the first second of a day at or after s that the plan matches, and that is not
+// excluded. Bit i of active says that the exclusion w.not[i] applies.
+func (w *wall) nextNotExcluded(s, active int) (int, bool) {
 	for {
 		at, ok := w.plan.nextClock(s)
 		if !ok {
@@ -131,8 +132,8 @@ func (w *wall) nextLeft(s, active int) (int, bool) {
 	}
 }
 
-// secondsLeft returns the seconds of a minute of the day that the plan matches, and none of the
-// active ones. The plan must match the minute.
+// secondsLeft returns as bits the plan's seconds that are not excluded in a minute of the day,
+// which the plan must match. Bit i of active says that the exclusion w.not[i] applies.
 func (w *wall) secondsLeft(minute, active int) uint64 {
 	left := w.plan.seconds
 	for i, p := range w.not {

@@ -89,7 +89,9 @@ func plainWindow(text string) string {
 	return fmt.Sprintf("%02d:%02d..%02d:%02d", from/3600, from/60%60, to/3600, to/60%60)
 }
 
-// next returns the first due time after low, or never.
+// next returns the first due time after low, in Unix nanoseconds, or never. The interval starts
+// again each time the window opens. The search begins before low, because a window may still be
+// open.
 func (w *dayWindow) next(low int64) int64 {
 	second := int64(time.Second)
 	for open := w.opens.next(max(0, civil.FloorDiv(low, second)-longestWindow)); open <= civil.LastSecond; open = w.opens.next(open + 1) {

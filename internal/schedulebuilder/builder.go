@@ -80,6 +80,9 @@ func (b Builder) WithError(field, reason, hint string) Builder {
 	return b.withSpecs(b.specs)
 }
 
+// hasZone reports whether the zone of the i-th schedule was set explicitly.
+func (b Builder) hasZone(i int) bool { return b.zoned>>i&1 != 0 }
+
 // checkZone refuses locations that other machines could not load by name.
 func (b Builder) checkZone(loc *time.Location) Builder {
 	switch {
@@ -164,11 +167,11 @@ func (b Builder) In(loc *time.Location) Builder {
 		return b
 	}
 	for i, spec := range b.specs {
-		if was := cmp.Or(spec.Zone, "UTC"); b.zoned>>i&1 != 0 && was != loc.String() && b.zoneWarning == "" {
+		if was := cmp.Or(spec.Zone, "UTC"); b.hasZone(i) && was != loc.String() && b.zoneWarning == "" {
 			b.zoneWarning = fmt.Sprintf("its text says CRON_TZ=%s, and In sets %s; DefaultZone keeps the zone of the text", was, loc)
 		}
 	}
-	b.zoned = 1<<len(b.specs) - 1
+	b.zoned = 1<<len(b.specs) - 1 // all have a zone now
 	return b.With(func(spec *schedule.Spec) { spec.Zone = loc.String() })
 }
 
@@ -179,11 +182,11 @@ func (b Builder) DefaultZone(loc *time.Location) Builder {
 	}
 	specs := slices.Clone(b.specs)
 	for i := range specs {
-		if b.zoned>>i&1 == 0 {
+		if !b.hasZone(i) {
 			specs[i].Zone = loc.String()
 		}
 	}
-	b.zoned = 1<<len(b.specs) - 1
+	b.zoned = 1<<len(b.specs) - 1 // all have a zone now
 	return b.withSpecs(specs)
 }
 

@@ -34,13 +34,16 @@ func leap(y int) bool { return y%4 == 0 && (y%100 != 0 || y%400 == 0) }
 
 // MonthLength returns the number of days of month m (1 to 12) in year y.
 func MonthLength(y, m int) int {
-	if m == 2 {
+	switch m {
+	case 2:
 		if leap(y) {
 			return 29
 		}
 		return 28
+	case 4, 6, 9, 11:
+		return 30
 	}
-	return 30 + (m+m>>3)&1
+	return 31
 }
 
 // Date returns the Gregorian date of a day. It counts in years that start in
