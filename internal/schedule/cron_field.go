@@ -1,6 +1,10 @@
 package schedule
 
-import "github.com/chronos-go/chronos/internal/schedule/civil"
+import (
+	"strings"
+
+	"github.com/chronos-go/chronos/internal/schedule/civil"
+)
 
 // field is one of the seven fields; its value is the position by which gronx
 // knows it.
@@ -54,3 +58,9 @@ func (f field) lastDistinct() int {
 
 // span is the number of values.
 func (f field) span() int { return f.lastDistinct() - f.spec().min + 1 }
+
+// countsAsStar reports whether a field ranges over all its values, as *, */5, ? and H/5 do. As in
+// Debian's cron, only its beginning decides.
+func countsAsStar(text string) bool {
+	return text[0] == '*' || text[0] == '?' || strings.HasPrefix(text, "H/") || strings.HasPrefix(text, "h/")
+}

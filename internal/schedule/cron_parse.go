@@ -71,7 +71,7 @@ func readExpression(text string, pick picker) (expression, error) {
 	}
 	for f := range fieldCount {
 		list := x.fields[f]
-		x.star[f] = strings.IndexByte("*?", list.text[0]) >= 0 || startsWithLetter(list.text, 'H') && strings.HasPrefix(list.text[1:], "/")
+		x.star[f] = countsAsStar(list.text)
 		if x.lists[f], err = f.parse(list, pick); err != nil {
 			return x, err
 		}

@@ -178,14 +178,14 @@ type clockUnit struct {
 	step        int // distance of the values if they come at equal intervals all the time, else 0
 }
 
-// describeMask finds what is regular about the values in mask, of a field with size values: whether
-// it has all of them, neighbors only, or steps of the same size.
+// describeMask finds the pattern of the values in mask, for a field with size values: all of them,
+// one unbroken run (hours 9-17, or 22-2), or equal steps (minutes 5, 25, 45).
 func describeMask(mask uint64, size int) clockUnit {
 	u := clockUnit{mask: mask, size: size, count: bits.OnesCount64(mask)}
 	u.every = u.count == size
 	u.first, u.last = bits.TrailingZeros64(mask), 63-bits.LeadingZeros64(mask)
 	u.run = u.last-u.first+1 == u.count
-	if !u.run && mask&1 != 0 && mask>>(size-1)&1 != 0 { // does it go round the end?
+	if !u.run && mask&1 != 0 && mask>>(size-1)&1 != 0 { // a run wraps around if the missing values are a run
 		gaps := ^mask & (1<<size - 1)
 		from, to := bits.TrailingZeros64(gaps), 63-bits.LeadingZeros64(gaps)
 		if to-from+1 == size-u.count {
@@ -237,12 +237,8 @@ func (u clockUnit) text(name string) string {
 // yearList returns the runs of years, nothing if all years match.
 func (p *plan) yearList() (list [][2]int) {
 	for y := civil.FirstYear; y <= civil.LastYear; y++ {
-		if n := len(list) - 1; !p.hasYear(y) {
-			continue
-		} else if n >= 0 && list[n][1] == y-1 {
-			list[n][1] = y
-		} else {
-			list = append(list, [2]int{y, y})
+		if p.hasYear(y) {
+			list = addToRuns(list, y)
 		}
 	}
 	if len(list) == 1 && list[0] == [2]int{civil.FirstYear, civil.LastYear} {
@@ -254,16 +250,20 @@ func (p *plan) yearList() (list [][2]int) {
 // runs returns the runs of neighbors among the bits in mask, each with its first and last value.
 func runs(mask uint64, lo, hi int) (list [][2]int) {
 	for v := lo; v <= hi; v++ {
-		if mask>>v&1 == 0 {
-			continue
-		}
-		if n := len(list) - 1; n >= 0 && list[n][1] == v-1 {
-			list[n][1] = v
-		} else {
-			list = append(list, [2]int{v, v})
+		if mask>>v&1 != 0 {
+			list = addToRuns(list, v)
 		}
 	}
 	return list
+}
+
+// addToRuns extends the last run if v follows it directly, and otherwise begins a new run.
+func addToRuns(list [][2]int, v int) [][2]int {
+	if n := len(list) - 1; n >= 0 && list[n][1] == v-1 {
+		list[n][1] = v
+		return list
+	}
+	return append(list, [2]int{v, v})
 }
 
 // listText names runs: "1, 2 and 5 to 9".

@@ -45,18 +45,18 @@ func (s *Schedule) nextCounting(low int64) int64 {
 		return s.nextOwn(low)
 	}
 	for range sharedSteps {
-		mine := s.nextOwn(low)
-		if mine == never || mine > s.until {
-			return mine
+		ownDue := s.nextOwn(low)
+		if ownDue == never || ownDue > s.until {
+			return ownDue
 		}
-		theirs := s.former.nextCounting(mine - 1)
-		if theirs == mine {
-			return mine
+		formerDue := s.former.nextCounting(ownDue - 1)
+		if formerDue == ownDue {
+			return ownDue
 		}
-		if theirs == never || theirs > s.until {
+		if formerDue == never || formerDue > s.until {
 			break
 		}
-		low = theirs - 1
+		low = formerDue - 1
 	}
 	return s.nextOwn(s.until)
 }

@@ -35,8 +35,8 @@ func eventBridgeFields(fields []string) bool {
 	return len(fields) == 6 && (fields[2] == "?" || fields[4] == "?") && !fourDigits(fields[5])
 }
 
-// eventBridgeError returns the error for six fields with a ? where the hour or the month would be,
-// if the first field was the second. Such fields begin with the minute, and end with the year.
+// eventBridgeError returns the error for an expression that was copied from Amazon EventBridge,
+// such as "0 10 * * ? *". Its hint offers the translation, if that is valid.
 func eventBridgeError(s Spec) error {
 	expr := s.Expr
 	hint := "minute hour day-of-month month day-of-week is the order of five fields"

@@ -104,10 +104,10 @@ func (r *rule) errNeverDue() error {
 	if r.next(-1) != never {
 		return nil
 	}
-	free := *r
-	free.from, free.until = 0, lastNano
+	unbounded := *r
+	unbounded.from, unbounded.until = 0, lastNano
 	switch {
-	case free.next(-1) != never:
+	case unbounded.next(-1) != never:
 		return noDue("from, until", "no due time lies between the bounds", "widen them")
 	case r.spec.Except != "" || r.spec.Not != "":
 		return noDue("except, not", "leave no due time before 2262-04-12", "leave out less")
@@ -181,7 +181,8 @@ func (r *rule) nextAligned(low int64) int64 {
 	return low + step
 }
 
-// skipExceptedDays returns the first time from at on whose day, in the zone, is not left out.
+// skipExceptedDays returns at, unless except= excludes its day in the zone. Then it returns the
+// start of the next allowed day, or never. Both are Unix nanoseconds.
 func (r *rule) skipExceptedDays(at int64) int64 {
 	for t := civil.FloorDiv(at, int64(time.Second)); t <= civil.LastSecond; {
 		r.meter.step()
@@ -194,7 +195,7 @@ func (r *rule) skipExceptedDays(at int64) int64 {
 		if free > civil.LastDay && p.End-t > civil.Margin {
 			return never // a clock that is put back comes to no earlier day
 		}
-		t = min(free*civil.DaySeconds-p.Offset, p.End)
+		t = min(free*civil.DaySeconds-p.Offset, p.End) // if the offset changes first, look again from there
 	}
 	return never
 }

@@ -53,6 +53,7 @@ func (c *Compiler) Compile(specs ...Spec) (*Schedule, error) {
 	return s, nil
 }
 
+// rule validates and compiles one schedule of a union.
 func (c *Compiler) rule(spec Spec) (rule, error) {
 	if err := spec.validate(); err != nil {
 		return rule{}, err
@@ -202,7 +203,7 @@ func (s *Schedule) Prev(before time.Time) (time.Time, bool) {
 }
 
 // prev returns the last due time before high, or never. Schedules can only compute the next due
-// time, so prev narrows down where the last one is.
+// time, so each round steps to the next one, and then halves the range that remains.
 func (s *Schedule) prev(high int64) int64 {
 	found := s.someBefore(high)
 	if found == never {

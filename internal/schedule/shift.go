@@ -52,10 +52,12 @@ func (r *rule) eachShift(from, to time.Time, yield func(Shift) bool) bool {
 
 func ceilSecond(nano int64) int64 { return -civil.FloorDiv(-nano, int64(time.Second)) }
 
-// shift returns the Shift for one change of the offset, false if the rule has no due times in it.
+// shift describes how a clock change affects the rule: at the Unix second at, the zone's offset
+// changes from before to after. It returns false if no due time lies in the skipped or repeated
+// span.
 func (r *rule) shift(at, before, after int64) (Shift, bool) {
 	by := after - before
-	low, high := at+before, at+after // the civil times of a gap
+	low, high := at+before, at+after // that span, in wall-clock seconds
 	if by < 0 {
 		low, high = high, low
 	}

@@ -26,7 +26,8 @@ func withoutComment(expr string) string {
 	return before
 }
 
-// withoutBlanksAtOperators joins "1 - 5" and "* /5". The sign in "0 12 -1 * * *" is not an operator.
+// withoutBlanksAtOperators joins "1 - 5" and "* /5". It keeps a blank that probably separates two
+// fields, as in "0 12 -1 * *" and "0 /5 * * *".
 func withoutBlanksAtOperators(expr string) string {
 	return blanksAtOperator.ReplaceAllStringFunc(expr, func(operator string) string {
 		if operator == " -" || operator == " /" && !strings.Contains(expr, "* /") {
@@ -87,17 +88,19 @@ func fromForeignMacro(expr string) string {
 	return calendarWords[strings.ToLower(strings.TrimPrefix(expr, "@"))]
 }
 
-// foreignInterval recognizes the intervals of Spring and systemd, and returns the nearest schedule.
-// They are not accepted, because they count from the start of a program or a unit.
+// foreignInterval recognizes an interval of Spring or systemd, and returns the nearest schedule for
+// a hint: "@every 5m" for OnUnitActiveSec=300. These are not accepted, because they count from the
+// start of a program or a unit.
 func foreignInterval(expr string) (dialect, nearest string) {
 	kind, length, _ := strings.Cut(expr, "=")
-	dialect = "systemd"
+	dialect, defaultUnit := "systemd", "s"
 	if m := springInterval.FindStringSubmatch(expr); m != nil {
-		dialect, kind, length = "Spring", m[1], strings.ReplaceAll(m[2], "_", "")+m[3]
+		dialect, defaultUnit = "Spring", "ms"
+		kind, length = m[1], strings.ReplaceAll(m[2], "_", "")+m[3]
 	}
 	word := map[string]string{"Rate": "@every", "Delay": "@after", "OnUnitActiveSec": "@every", "OnUnitInactiveSec": "@after"}[kind]
 	if strings.Trim(length, "0123456789") == "" {
-		length += map[string]string{"Spring": "ms", "systemd": "s"}[dialect]
+		length += defaultUnit
 	}
 	d, err := ParseDuration(length)
 	if word == "" || err != nil || d < MinPeriod {

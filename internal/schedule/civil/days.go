@@ -94,7 +94,7 @@ func (s *Days) addYearly(low, high string) string {
 		return "is not a day of a year"
 	}
 	for d := from; ; d = d.AddDate(0, 0, 1) {
-		if d.Year() > from.Year() { // round the end of the year, the same one: it has a 29 February
+		if d.Year() > from.Year() { // wrap around within the leap year, so that 29 February is not missed
 			d = d.AddDate(-1, 0, 0)
 		}
 		s.yearly[d.Month()] |= 1 << d.Day()
@@ -171,28 +171,26 @@ func (s *Days) NextFree(day int64) int64 {
 	return day
 }
 
-// LongestRun returns the first day and the length of the longest run of days that are all in the
-// set. It does not compare runs longer than limit.
-//
-// Without ranges the set repeats every week, or every 28 years if it has days of the year. Century
-// years without a leap day add nothing new: 28 years have every year, and pair of years, that
-// occurs there. A range matters only near its own dates.
+// LongestRun returns the first day and the length of the longest run of consecutive days in the
+// set. It stops at the first run longer than limit. Weekdays and yearly days repeat, so it scans
+// one cycle of them, and then the days that lead up to each range of dates.
 func (s *Days) LongestRun(limit int64) (from, length int64) {
-	look := func(day, to int64) {
+	scan := func(day, to int64) {
 		for ; day <= to && length <= limit; day++ {
-			if end := s.runEnd(day, limit); end-day > length {
+			end := s.runEnd(day, limit)
+			if end-day > length {
 				from, length = day, end-day
 			}
-			day = max(day, s.runEnd(day, limit))
+			day = max(day, end)
 		}
 	}
 	cycle := int64(14)
 	if s.yearly != [13]uint32{} {
-		cycle = 28*366 + 366
+		cycle = 28*366 + 366 // 28 years have every kind of year, and pair of years, also those around 2100
 	}
-	look(0, cycle)
+	scan(0, cycle)
 	for _, r := range s.ranges {
-		look(max(0, r.from-limit-1), r.from)
+		scan(max(0, r.from-limit-1), r.from)
 	}
 	return from, length
 }
