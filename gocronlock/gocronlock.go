@@ -28,11 +28,12 @@ type Options struct {
 	Patience time.Duration
 }
 
-func (o Options) check() (Options, error) {
+// withDefaults fills in the options that are not set, and checks Prefix.
+func (o Options) withDefaults() (Options, error) {
 	o.Prefix = cmp.Or(o.Prefix, "gocron")
 	o.Hold = cmp.Or(o.Hold, time.Second)
 	o.Patience = cmp.Or(o.Patience, 5*time.Second)
-	if !valid(o.Prefix) || len(o.Prefix) > maxPrefix {
+	if !isLockName(o.Prefix) || len(o.Prefix) > maxPrefix {
 		return o, fmt.Errorf("gocronlock: Options.Prefix %q is not a lock name; use up to %d letters, digits and ._-/, beginning with a letter or digit", o.Prefix, maxPrefix)
 	}
 	return o, nil
@@ -43,7 +44,9 @@ const (
 	maxName   = 128 // of a lock
 )
 
-func valid(name string) bool {
+// isLockName reports whether name consists of letters, digits and ._-/, and begins with a letter or
+// digit.
+func isLockName(name string) bool {
 	for i, c := range []byte(name) {
 		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
 		if !letter && (i == 0 || strings.IndexByte("._-/", c) < 0) {
@@ -53,10 +56,10 @@ func valid(name string) bool {
 	return name != ""
 }
 
-// lockName is the name of the lock for a key, which may be anything: that of a function,
-// for example, with parentheses and stars.
+// lockName returns "prefix/key". If that is too long or not a valid lock name, as with the key
+// "main.(*T).Run", a hash replaces the key.
 func lockName(prefix, key string) string {
-	if name := prefix + "/" + key; valid(name) && len(name) <= maxName {
+	if name := prefix + "/" + key; isLockName(name) && len(name) <= maxName {
 		return name
 	}
 	sum := sha256.Sum256([]byte(key))
@@ -75,7 +78,7 @@ var _ gocron.Locker = (*Locker)(nil)
 // NewLocker returns a Locker that uses the locks of a scheduler. The scheduler must be open, but
 // need not run.
 func NewLocker(s *chronos.Scheduler, o Options) (*Locker, error) {
-	o, err := o.check()
+	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -87,7 +90,9 @@ func NewLocker(s *chronos.Scheduler, o Options) (*Locker, error) {
 func (l *Locker) Lock(ctx context.Context, key string) (gocron.Lock, error) {
 	patience := l.options.Patience
 	if l.options.Hold > 0 {
-		patience = min(patience, l.options.Hold/2) // the other half is for clocks that differ
+		// A request that takes longer than Hold could get the lock after another process has run
+		// the job, and run it again. Half of Hold is left for clocks that differ.
+		patience = min(patience, l.options.Hold/2)
 	}
 	asking, cancel := context.WithTimeout(ctx, patience)
 	defer cancel()
@@ -134,9 +139,9 @@ type Elector struct {
 	options Options
 	name    string
 
-	turn chan struct{} // who has it may look at what follows; a mutex knows no context
-	held *chronos.Lock
-	over bool
+	turn   chan struct{} // who has it may look at what follows; a mutex knows no context
+	held   *chronos.Lock
+	closed bool
 }
 
 var _ gocron.Elector = (*Elector)(nil)
@@ -144,7 +149,7 @@ var _ gocron.Elector = (*Elector)(nil)
 // NewElector returns an Elector that uses the locks of a scheduler. The scheduler must be open,
 // but need not run.
 func NewElector(s *chronos.Scheduler, o Options) (*Elector, error) {
-	o, err := o.check()
+	o, err := o.withDefaults()
 	if err != nil {
 		return nil, err
 	}
@@ -156,11 +161,11 @@ func NewElector(s *chronos.Scheduler, o Options) (*Elector, error) {
 func (e *Elector) IsLeader(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, e.options.Patience)
 	defer cancel()
-	if err := e.take(ctx); err != nil {
+	if err := e.lock(ctx); err != nil {
 		return err
 	}
-	defer e.give()
-	if e.over {
+	defer e.unlock()
+	if e.closed {
 		return errors.New("gocronlock: the elector was closed")
 	}
 	if e.held != nil && e.held.Context().Err() == nil {
@@ -174,7 +179,8 @@ func (e *Elector) IsLeader(ctx context.Context) error {
 	return nil
 }
 
-func (e *Elector) take(ctx context.Context) error {
+// lock serializes the calls of an Elector, like a mutex whose wait ends with ctx.
+func (e *Elector) lock(ctx context.Context) error {
 	select {
 	case e.turn <- struct{}{}:
 		return nil
@@ -183,15 +189,15 @@ func (e *Elector) take(ctx context.Context) error {
 	}
 }
 
-func (e *Elector) give() { <-e.turn }
+func (e *Elector) unlock() { <-e.turn }
 
 // Close gives up the leadership permanently. A scheduler that closes also does this.
 func (e *Elector) Close(ctx context.Context) error {
-	if err := e.take(ctx); err != nil {
+	if err := e.lock(ctx); err != nil {
 		return err
 	}
-	defer e.give()
-	e.over = true
+	defer e.unlock()
+	e.closed = true
 	if e.held == nil {
 		return nil
 	}

@@ -34,10 +34,11 @@ func withAttempt(ctx context.Context, execution string, number int) (context.Con
 	return context.WithValue(ctx, attemptKey{}, ref), ref
 }
 
-// NewIDs returns the IDs of a root span.
+// NewIDs returns the IDs of a root span. Those of an attempt are derived from its execution and
+// number, so that all nodes agree on them. All others are random.
 func (g *IDs) NewIDs(ctx context.Context) (trace.TraceID, trace.SpanID) {
 	if ref, ok := ctx.Value(attemptKey{}).(*attemptRef); ok {
-		ref.ids = g
+		ref.ids = g // lets startSpan derive the span of the previous attempt
 		return g.trace(ref.execution), g.span(ref.execution, ref.number)
 	}
 	var id trace.TraceID
@@ -67,8 +68,10 @@ func (g *IDs) span(execution string, number int) (id trace.SpanID) {
 	return id
 }
 
-// before is the span of the attempt before one, if these IDs were used for it.
-func (r *attemptRef) before(sc trace.SpanContext) (trace.SpanContext, bool) {
+// previousSpan derives the span of the previous attempt, which may have run on another node, from
+// this attempt's span sc. It reports false for a first attempt, and if the tracer does not use the
+// generator IDs: random IDs cannot be derived.
+func (r *attemptRef) previousSpan(sc trace.SpanContext) (trace.SpanContext, bool) {
 	if r.ids == nil || r.number < 2 {
 		return trace.SpanContext{}, false
 	}

@@ -24,8 +24,9 @@ func always(fn func(st *chronos.NodeStatus) float64) func(*chronos.NodeStatus, t
 	return func(st *chronos.NodeStatus, _ time.Time) (float64, bool) { return fn(st), true }
 }
 
-// clustered is for what only a cluster has.
-func clustered(fn func(st *chronos.NodeStatus) float64) func(*chronos.NodeStatus, time.Time) (float64, bool) {
+// onlyInCluster wraps the function that reads a metric, so that a scheduler without a cluster does
+// not report the metric.
+func onlyInCluster(fn func(st *chronos.NodeStatus) float64) func(*chronos.NodeStatus, time.Time) (float64, bool) {
 	return func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
 		if st.Members == nil {
 			return 0, false
@@ -64,20 +65,20 @@ var readings = []reading{
 	{"chronos.disk.size", "By", "Size of the volume of the directory.", func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
 		return float64(st.DiskTotal), st.DiskTotal > 0
 	}},
-	{"chronos.leading", "", "1 if this node leads.", clustered(func(st *chronos.NodeStatus) float64 { return truth(st.Leading) })},
-	{"chronos.leader_known", "", "1 if this node knows of a leader.", clustered(func(st *chronos.NodeStatus) float64 { return truth(st.Leader != "") })},
+	{"chronos.leading", "", "1 if this node leads.", onlyInCluster(func(st *chronos.NodeStatus) float64 { return truth(st.Leading) })},
+	{"chronos.leader_known", "", "1 if this node knows of a leader.", onlyInCluster(func(st *chronos.NodeStatus) float64 { return truth(st.Leader != "") })},
 	{"chronos.leader_contact_age", "s", "Since when this node has had no word of a leader.", func(st *chronos.NodeStatus, now time.Time) (float64, bool) {
 		return max(now.Sub(st.LastContact).Seconds(), 0), st.Members != nil
 	}},
-	{"chronos.applied_lag_entries", "", "Entries that the leader has applied and this node, by its newest beat, has not.", clustered(func(st *chronos.NodeStatus) float64 { return float64(self(st).Behind) })},
-	{"chronos.applied_lag", "s", "How long ago the leader has applied the first of them.", clustered(func(st *chronos.NodeStatus) float64 { return self(st).Delay.Seconds() })},
-	{"chronos.members", "", "Members of the cluster.", clustered(func(st *chronos.NodeStatus) float64 {
+	{"chronos.applied_lag_entries", "", "Entries that the leader has applied and this node, by its newest beat, has not.", onlyInCluster(func(st *chronos.NodeStatus) float64 { return float64(ownMember(st).Behind) })},
+	{"chronos.applied_lag", "s", "How long ago the leader has applied the first of them.", onlyInCluster(func(st *chronos.NodeStatus) float64 { return ownMember(st).Delay.Seconds() })},
+	{"chronos.members", "", "Members of the cluster.", onlyInCluster(func(st *chronos.NodeStatus) float64 {
 		return count(st, func(chronos.Member) bool { return true })
 	})},
-	{"chronos.members.down", "", "Members that were not heard of for their lease.", clustered(func(st *chronos.NodeStatus) float64 {
+	{"chronos.members.down", "", "Members that were not heard of for their lease.", onlyInCluster(func(st *chronos.NodeStatus) float64 {
 		return count(st, func(m chronos.Member) bool { return m.Expired })
 	})},
-	{"chronos.members.differing", "", "Members whose state is not the leader's.", clustered(func(st *chronos.NodeStatus) float64 {
+	{"chronos.members.differing", "", "Members whose state is not the leader's.", onlyInCluster(func(st *chronos.NodeStatus) float64 {
 		return count(st, func(m chronos.Member) bool { return m.Differs })
 	})},
 	{"chronos.next_due_timestamp", "s", "Earliest time at which something is due.", func(st *chronos.NodeStatus, _ time.Time) (float64, bool) {
@@ -87,8 +88,8 @@ var readings = []reading{
 	{"chronos.jobs.in_trouble", "", "Jobs that cannot be scheduled; the leader knows.", always(func(st *chronos.NodeStatus) float64 { return float64(len(st.Trouble)) })},
 }
 
-// self is what the leader knows of this node.
-func self(st *chronos.NodeStatus) chronos.Member {
+// ownMember returns this node's entry in the list of members, or a zero Member if it has none.
+func ownMember(st *chronos.NodeStatus) chronos.Member {
 	for _, m := range st.Members {
 		if m.Node == st.Node {
 			return m
@@ -227,7 +228,7 @@ func (i *instruments) observeStatus(o metric.Observer, st chronos.NodeStatus, no
 			o.ObserveFloat64(i.readings[n], v)
 		}
 	}
-	for _, e := range ended(st.Ended) {
+	for _, e := range withZeroCounts(st.Ended) {
 		o.ObserveInt64(i.ended, int64(e.Count), metric.WithAttributes(attribute.String("status", string(e.Status)), attribute.String("reason", string(e.Reason))))
 	}
 	length, age := sumQueues(st.Waiting, now)
@@ -238,9 +239,8 @@ func (i *instruments) observeStatus(o metric.Observer, st chronos.NodeStatus, no
 	}
 }
 
-// ends are the ways in which executions end, to begin at zero: of a series that
-// begins at one, nobody sees that it has increased.
-var ends = map[chronos.Status][]chronos.Reason{
+// outcomes are the statuses with which executions end, and the reasons for each.
+var outcomes = map[chronos.Status][]chronos.Reason{
 	chronos.StatusSucceeded:  {chronos.ReasonNone},
 	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck},
 	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck},
@@ -255,10 +255,12 @@ var ends = map[chronos.Status][]chronos.Reason{
 	chronos.StatusDropped: {chronos.ReasonBuffer},
 }
 
-// ended adds to what was counted what was not.
-func ended(counted []chronos.Ended) []chronos.Ended {
+// withZeroCounts returns the counts of ended executions, plus a count of 0 for each status and
+// reason that has not occurred yet. A counter that first appears at 1 shows no increase, so an
+// alert would miss the first failure.
+func withZeroCounts(counted []chronos.Ended) []chronos.Ended {
 	out := slices.Clone(counted)
-	for status, reasons := range ends {
+	for status, reasons := range outcomes {
 		for _, reason := range reasons {
 			if !slices.ContainsFunc(counted, func(e chronos.Ended) bool { return e.Status == status && e.Reason == reason }) {
 				out = append(out, chronos.Ended{Status: status, Reason: reason})
@@ -269,8 +271,8 @@ func ended(counted []chronos.Ended) []chronos.Ended {
 }
 
 // sumQueues returns how many executions wait, and for how long the first has waited, by the reason:
-// no free capacity ("room"), a concurrency key, or no node that can run them ("nobody"). There may
-// be any number of keys, so they are one.
+// no free capacity ("room"), a concurrency key, or no node that can run them ("nobody"). All keys
+// share the label "key", to limit the number of series.
 func sumQueues(waiting []chronos.Backlog, now time.Time) (length map[string]int64, age map[string]float64) {
 	length = map[string]int64{"room": 0, "key": 0, "nobody": 0}
 	age = map[string]float64{}

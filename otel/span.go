@@ -41,10 +41,10 @@ func (t *Telemetry) startSpan(ctx context.Context, c chronos.Call) (context.Cont
 	if known {
 		options = append(options, trace.WithLinks(trace.Link{SpanContext: before}))
 	}
-	inner, ref := withAttempt(ctx, x.ID, x.Attempt) // not for what the handler starts
+	inner, ref := withAttempt(ctx, x.ID, x.Attempt) // for the ID generator; the handler's spans must not inherit it
 	_, span := t.tracer.Start(inner, "attempt "+name, options...)
 	if sc := span.SpanContext(); sc.IsValid() {
-		if before, ok := ref.before(sc); ok && !known {
+		if before, ok := ref.previousSpan(sc); ok && !known {
 			span.AddLink(trace.Link{SpanContext: before})
 		}
 		t.newest.set(x.ID, sc)
@@ -71,7 +71,7 @@ func (t *Telemetry) endSpan(span trace.Span, id string, a chronos.Attempt) {
 	span.SetAttributes(attrs...)
 	switch a.Status {
 	case chronos.StatusSucceeded:
-		t.newest.drop(id) // there is no further one
+		t.newest.drop(id) // no further attempt will link to it
 	case chronos.StatusFailed, chronos.StatusTimedOut:
 		span.SetStatus(codes.Error, a.Error)
 		if a.Stack != "" {
@@ -125,7 +125,8 @@ func (n *latestSpans) drop(id string) {
 	n.compact()
 }
 
-// compact removes the executions from order that were dropped, when they are more than the others.
+// compact removes duplicates and IDs without a span from n.order. To keep set cheap, it waits until
+// they make up more than half of the list.
 func (n *latestSpans) compact() {
 	if len(n.order) < 2*len(n.spans)+64 {
 		return

@@ -90,7 +90,7 @@ func (c *Collector) Around(ctx context.Context, call chronos.Call) (context.Cont
 		c.lateness.WithLabelValues(handler).Observe(max(time.Since(x.ReadyAt), 0).Seconds())
 	}
 	for _, status := range []chronos.Status{chronos.StatusSucceeded, chronos.StatusFailed, chronos.StatusTimedOut} {
-		c.attempts.WithLabelValues(handler, string(status), "") // begins at zero
+		c.attempts.WithLabelValues(handler, string(status), "") // creates the series at 0, so that its first increase shows
 	}
 	return ctx, func(a chronos.Attempt) {
 		c.attempts.WithLabelValues(handler, string(a.Status), string(a.Reason)).Inc()

@@ -51,13 +51,13 @@ type jobSeries struct {
 
 	reading sync.Mutex // one look at the jobs at a time
 
-	mu      sync.Mutex
-	ended   map[string]map[chronos.Status]uint64
-	dropped uint64
-	jobs    []chronos.Job // of the newest look, without what is not shown
-	shown   map[string]bool
-	more    bool
-	read    time.Time
+	mu        sync.Mutex
+	ended     map[string]map[chronos.Status]uint64
+	dropped   uint64
+	jobs      []chronos.Job // of the newest look, without what is not shown
+	shown     map[string]bool
+	truncated bool // there are more than MaxJobs jobs
+	readAt    time.Time
 }
 
 func newJobSeries(o Options) *jobSeries {
@@ -81,15 +81,15 @@ func (js *jobSeries) countEnded(ev chronos.Event) {
 	if ev.Kind != chronos.EventExecutionEnded {
 		return
 	}
-	of := js.ended[ev.Job]
-	if of == nil {
+	byStatus := js.ended[ev.Job]
+	if byStatus == nil {
 		if len(js.ended) >= js.options.MaxJobs && !js.shown[ev.Job] {
-			return // it would not be shown, most probably
+			return // only MaxJobs jobs get series, and this is not one so far
 		}
-		of = map[chronos.Status]uint64{}
-		js.ended[ev.Job] = of
+		byStatus = map[chronos.Status]uint64{}
+		js.ended[ev.Job] = byStatus
 	}
-	of[ev.Execution.Status] += uint64(ev.Instants)
+	byStatus[ev.Execution.Status] += uint64(ev.Instants)
 }
 
 // sendMetrics sends the metrics of each job to Prometheus.
@@ -108,7 +108,7 @@ func (js *jobSeries) sendMetrics(ch chan<- prometheus.Metric, s *chronos.Schedul
 			ch <- prometheus.MustNewConstMetric(jobEndedDesc, prometheus.CounterValue, float64(n), j.ID, string(status))
 		}
 	}
-	ch <- prometheus.MustNewConstMetric(truncatedDesc, prometheus.GaugeValue, truth(js.more))
+	ch <- prometheus.MustNewConstMetric(truncatedDesc, prometheus.GaugeValue, truth(js.truncated))
 	ch <- prometheus.MustNewConstMetric(droppedDesc, prometheus.CounterValue, float64(js.dropped))
 }
 
@@ -126,7 +126,7 @@ func (js *jobSeries) readJobs(s *chronos.Scheduler, now time.Time) {
 	js.reading.Lock()
 	defer js.reading.Unlock()
 	js.mu.Lock()
-	fresh := !js.read.IsZero() && now.Sub(js.read) < js.options.Refresh && now.Sub(js.read) >= 0
+	fresh := !js.readAt.IsZero() && now.Sub(js.readAt) < js.options.Refresh && now.Sub(js.readAt) >= 0
 	js.mu.Unlock()
 	if fresh {
 		return
@@ -147,7 +147,7 @@ func (js *jobSeries) readJobs(s *chronos.Scheduler, now time.Time) {
 	}
 	js.mu.Lock()
 	defer js.mu.Unlock()
-	js.jobs, js.shown, js.more, js.read = jobs, shown, more, now
+	js.jobs, js.shown, js.truncated, js.readAt = jobs, shown, more, now
 	for id := range js.ended {
 		if !shown[id] {
 			delete(js.ended, id)

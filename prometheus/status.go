@@ -30,8 +30,9 @@ func truth(b bool) float64 {
 	return 0
 }
 
-// clustered is for what only a cluster has.
-func clustered(fn func(st *chronos.NodeStatus, now time.Time) float64) func(*chronos.NodeStatus, time.Time) (float64, bool) {
+// onlyInCluster wraps the function that reads a metric, so that a scheduler without a cluster does
+// not report the metric.
+func onlyInCluster(fn func(st *chronos.NodeStatus, now time.Time) float64) func(*chronos.NodeStatus, time.Time) (float64, bool) {
 	return func(st *chronos.NodeStatus, now time.Time) (float64, bool) {
 		if st.Members == nil {
 			return 0, false
@@ -40,8 +41,8 @@ func clustered(fn func(st *chronos.NodeStatus, now time.Time) float64) func(*chr
 	}
 }
 
-// self is what the leader knows of this node.
-func self(st *chronos.NodeStatus) (m chronos.Member) {
+// ownMember returns this node's entry in the list of members, or a zero Member if it has none.
+func ownMember(st *chronos.NodeStatus) (m chronos.Member) {
 	for _, m := range st.Members {
 		if m.Node == st.Node {
 			return m
@@ -68,20 +69,20 @@ var statusMetrics = []statusMetric{
 	{gauge("chronos_disk_free_bytes", "Bytes that may still be written to the volume of the directory."), onDisk(func(st *chronos.NodeStatus) uint64 { return st.DiskFree })},
 	{gauge("chronos_disk_size_bytes", "Size of the volume of the directory."), onDisk(func(st *chronos.NodeStatus) uint64 { return st.DiskTotal })},
 
-	{gauge("chronos_leading", "1 if this node leads."), clustered(func(st *chronos.NodeStatus, _ time.Time) float64 { return truth(st.Leading) })},
-	{gauge("chronos_leader_known", "1 if this node knows of a leader."), clustered(func(st *chronos.NodeStatus, _ time.Time) float64 { return truth(st.Leader != "") })},
-	{gauge("chronos_leader_contact_age_seconds", "Since when this node has had no word of a leader."), clustered(func(st *chronos.NodeStatus, now time.Time) float64 {
+	{gauge("chronos_leading", "1 if this node leads."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 { return truth(st.Leading) })},
+	{gauge("chronos_leader_known", "1 if this node knows of a leader."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 { return truth(st.Leader != "") })},
+	{gauge("chronos_leader_contact_age_seconds", "Since when this node has had no word of a leader."), onlyInCluster(func(st *chronos.NodeStatus, now time.Time) float64 {
 		return max(now.Sub(st.LastContact).Seconds(), 0)
 	})},
-	{gauge("chronos_applied_lag_entries", "Entries that the leader has applied and this node, by its newest beat, has not."), clustered(func(st *chronos.NodeStatus, _ time.Time) float64 { return float64(self(st).Behind) })},
-	{gauge("chronos_applied_lag_seconds", "How long ago the leader has applied the first of them."), clustered(func(st *chronos.NodeStatus, _ time.Time) float64 { return self(st).Delay.Seconds() })},
-	{gauge("chronos_members", "Members of the cluster."), clustered(func(st *chronos.NodeStatus, _ time.Time) float64 {
+	{gauge("chronos_applied_lag_entries", "Entries that the leader has applied and this node, by its newest beat, has not."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 { return float64(ownMember(st).Behind) })},
+	{gauge("chronos_applied_lag_seconds", "How long ago the leader has applied the first of them."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 { return ownMember(st).Delay.Seconds() })},
+	{gauge("chronos_members", "Members of the cluster."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 {
 		return count(st, func(m chronos.Member) bool { return true })
 	})},
-	{gauge("chronos_members_down", "Members that were not heard of for their lease."), clustered(func(st *chronos.NodeStatus, _ time.Time) float64 {
+	{gauge("chronos_members_down", "Members that were not heard of for their lease."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 {
 		return count(st, func(m chronos.Member) bool { return m.Expired })
 	})},
-	{gauge("chronos_members_differing", "Members whose state is not the leader's."), clustered(func(st *chronos.NodeStatus, _ time.Time) float64 {
+	{gauge("chronos_members_differing", "Members whose state is not the leader's."), onlyInCluster(func(st *chronos.NodeStatus, _ time.Time) float64 {
 		return count(st, func(m chronos.Member) bool { return m.Differs })
 	})},
 
@@ -122,7 +123,7 @@ func sendStatus(ch chan<- prometheus.Metric, st chronos.NodeStatus, now time.Tim
 			ch <- prometheus.MustNewConstMetric(m.desc, prometheus.GaugeValue, v)
 		}
 	}
-	for _, e := range ended(st.Ended) {
+	for _, e := range withZeroCounts(st.Ended) {
 		ch <- prometheus.MustNewConstMetric(endedDesc, prometheus.CounterValue, float64(e.Count), string(e.Status), string(e.Reason))
 	}
 	length, age := sumQueues(st.Waiting, now)
@@ -132,9 +133,8 @@ func sendStatus(ch chan<- prometheus.Metric, st chronos.NodeStatus, now time.Tim
 	}
 }
 
-// ends are the ways in which executions end, to begin at zero: of a series that
-// begins at one, nobody sees that it has increased.
-var ends = map[chronos.Status][]chronos.Reason{
+// outcomes are the statuses with which executions end, and the reasons for each.
+var outcomes = map[chronos.Status][]chronos.Reason{
 	chronos.StatusSucceeded:  {chronos.ReasonNone},
 	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck},
 	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck},
@@ -149,10 +149,12 @@ var ends = map[chronos.Status][]chronos.Reason{
 	chronos.StatusDropped: {chronos.ReasonBuffer},
 }
 
-// ended adds to what was counted what was not.
-func ended(counted []chronos.Ended) []chronos.Ended {
+// withZeroCounts returns the counts of ended executions, plus a count of 0 for each status and
+// reason that has not occurred yet. A counter that first appears at 1 shows no increase, so an
+// alert would miss the first failure.
+func withZeroCounts(counted []chronos.Ended) []chronos.Ended {
 	out := slices.Clone(counted)
-	for status, reasons := range ends {
+	for status, reasons := range outcomes {
 		for _, reason := range reasons {
 			if !slices.ContainsFunc(counted, func(e chronos.Ended) bool { return e.Status == status && e.Reason == reason }) {
 				out = append(out, chronos.Ended{Status: status, Reason: reason})
@@ -163,8 +165,8 @@ func ended(counted []chronos.Ended) []chronos.Ended {
 }
 
 // sumQueues returns how many executions wait, and for how long the first has waited, by the reason:
-// no free capacity ("room"), a concurrency key, or no node that can run them ("nobody"). There may
-// be any number of keys, so they are one.
+// no free capacity ("room"), a concurrency key, or no node that can run them ("nobody"). All keys
+// share the label "key", to limit the number of series.
 func sumQueues(waiting []chronos.Backlog, now time.Time) (length, age map[string]float64) {
 	length = map[string]float64{"room": 0, "key": 0, "nobody": 0}
 	age = map[string]float64{}
