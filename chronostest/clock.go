@@ -30,7 +30,7 @@ func (k *Kit) Advance(d time.Duration) {
 func (k *Kit) AdvanceTo(t time.Time) {
 	k.tb.Helper()
 	if time.Until(t) < 0 {
-		k.tb.Fatalf("chronostest: AdvanceTo: it is %s, and past %s already", k.text(time.Now()), k.text(t))
+		k.tb.Fatalf("chronostest: AdvanceTo: it is %s, and past %s already", k.formatTime(time.Now()), k.formatTime(t))
 	}
 	k.Advance(time.Until(t))
 }
@@ -54,32 +54,33 @@ func (k *Kit) AdvanceToTrigger(job string) time.Time {
 	k.tb.Helper()
 	at := k.job(job).State.NextTrigger
 	if at.IsZero() {
-		k.tb.Fatalf("chronostest: AdvanceToTrigger: no trigger of %s waits%s", job, k.about(job, time.Now()))
+		k.tb.Fatalf("chronostest: AdvanceToTrigger: no trigger of %s waits%s", job, k.describeAround(job, time.Now()))
 	}
 	k.AdvanceTo(at)
 	return at.UTC()
 }
 
-// nextDue is the first instant after now that is due, or may be in the ledger as
-// such; and what is to be said if there is none.
+// nextDue returns the earliest future due time of the named jobs, or of all if none is named. If
+// there is none, due is zero, and why gives the reason for each job.
 func (k *Kit) nextDue(jobs []string) (due time.Time, why string) {
 	k.tb.Helper()
 	now := time.Now()
-	earlier := func(t time.Time) {
+	consider := func(t time.Time) {
 		if t.After(now) && (due.IsZero() || t.Before(due)) {
 			due = t
 		}
 	}
 	var reasons []string
 	for _, j := range k.jobs(jobs) {
-		earlier(j.State.NextDue)
+		consider(j.State.NextDue)
+		// Executions are committed ahead of time, so NextDue may already be past a pending one.
 		q := chronos.Query{Job: j.ID, From: now.Add(1), Status: []chronos.Status{chronos.StatusPending}}
 		for x, err := range k.Scheduler().Executions(context.Background(), q) {
 			if err != nil {
 				k.tb.Fatalf("chronostest: reading the ledger of %s: %v", j.ID, err)
 			}
 			if x.Origin == chronos.OriginSchedule {
-				earlier(x.Due)
+				consider(x.Due)
 			}
 		}
 		reasons = append(reasons, j.ID+" "+whyIdle(j))
@@ -145,21 +146,23 @@ func (k *Kit) AdvanceToEnd(job string) chronos.Execution {
 	rows := k.Executions(job)
 	for i := len(rows) - 1; i >= 0; i-- {
 		if !rows[i].Due.After(time.Now()) {
-			return k.toEnd(rows[i].ID)
+			return k.awaitEnd(rows[i].ID)
 		}
 	}
-	k.tb.Fatalf("chronostest: AdvanceToEnd: no execution of %s has come due yet%s", job, k.about(job, time.Now()))
+	k.tb.Fatalf("chronostest: AdvanceToEnd: no execution of %s has come due yet%s", job, k.describeAround(job, time.Now()))
 	return chronos.Execution{}
 }
 
-func (k *Kit) toEnd(id string) chronos.Execution {
+// awaitEnd lets virtual time pass until an execution has ended, and returns it. After a year it
+// ends the test.
+func (k *Kit) awaitEnd(id string) chronos.Execution {
 	k.tb.Helper()
 	ctx, cancel := context.WithTimeout(context.Background(), patience)
 	defer cancel()
 	x, err := k.Scheduler().Wait(ctx, id)
 	if err != nil {
 		row, _ := k.Scheduler().Execution(context.Background(), id)
-		k.tb.Fatalf("chronostest: %s is not over: %s (%v)", id, k.line(row), err)
+		k.tb.Fatalf("chronostest: %s is not over: %s (%v)", id, k.formatRecord(row), err)
 	}
 	synctest.Wait()
 	return x

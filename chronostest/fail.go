@@ -5,8 +5,8 @@ import (
 	"testing/synctest"
 )
 
-// up is a node that is there and runs.
-func (k *Kit) up(name string) *node {
+// mustBeUp returns the named node, and ends the test if it is unknown or down.
+func (k *Kit) mustBeUp(name string) *node {
 	k.tb.Helper()
 	n := k.known(name)
 	if n.s == nil {
@@ -31,8 +31,8 @@ func (k *Kit) known(name string) *node {
 // ends, and nothing is due until Restart.
 func (k *Kit) Stop(name string) {
 	k.tb.Helper()
-	n := k.up(name)
-	err := n.halt()
+	n := k.mustBeUp(name)
+	err := n.stopRun()
 	if err == nil && n.dir != "" {
 		err = n.close(len(k.names) == 1)
 	}
@@ -47,21 +47,21 @@ func (k *Kit) Stop(name string) {
 // end with the cause ErrStopping, and their results are lost. A single scheduler must be OnDisk.
 func (k *Kit) Kill(name string) {
 	k.tb.Helper()
-	n := k.up(name)
+	n := k.mustBeUp(name)
 	if n.dir == "" {
 		k.tb.Fatal("chronostest: Kill: a scheduler in memory would forget everything; set Options.OnDisk")
 	}
 	k.net.Isolate(n.addr)
-	dir, err := n.image()
+	dir, err := n.copyDir()
 	if err != nil {
 		k.tb.Fatalf("chronostest: Kill: copying the directory of %s: %v", name, err)
 	}
 	dead := *n
-	k.gone.Go(func() {
+	k.killed.Go(func() {
 		dead.process.Kill()
-		_ = dead.close(false) // nobody is there to hear of it
+		_ = dead.close(false) // a killed process reports no errors
 	})
-	n.s, n.ran, n.dir, n.cut = nil, nil, dir, false
+	n.s, n.runResult, n.dir, n.cut = nil, nil, dir, false
 	synctest.Wait()
 }
 
@@ -72,25 +72,25 @@ func (k *Kit) Restart(name string) {
 	k.tb.Helper()
 	n := k.known(name)
 	switch {
-	case n.ran != nil:
+	case n.runResult != nil:
 		k.tb.Fatalf("chronostest: Restart: %s is up; Stop or Kill it first", name)
 	case n.s != nil: // in memory
 		n.run()
 		synctest.Wait()
 	default:
-		k.begin(name)
+		k.startNodes(name)
 	}
 }
 
 // RestartAll restarts all nodes that are down, at the same time.
 func (k *Kit) RestartAll() {
 	k.tb.Helper()
-	if n := k.nodes[k.names[0]]; n.s != nil && n.ran == nil { // one in memory
+	if n := k.nodes[k.names[0]]; n.s != nil && n.runResult == nil { // a single scheduler in memory, which Stop leaves open
 		k.Restart(n.name)
 		return
 	}
 	down := slices.DeleteFunc(slices.Clone(k.names), func(name string) bool { return k.nodes[name].s != nil })
-	k.begin(down...)
+	k.startNodes(down...)
 }
 
 // CutOff disconnects a node of a cluster from the network. The node keeps running. It cancels
@@ -112,7 +112,7 @@ func (k *Kit) Reconnect(name string) {
 
 func (k *Kit) member(what, name string) *node {
 	k.tb.Helper()
-	n := k.up(name)
+	n := k.mustBeUp(name)
 	if len(k.names) == 1 {
 		k.tb.Fatalf("chronostest: %s: a single scheduler has no network; set Options.Nodes", what)
 	}

@@ -55,7 +55,7 @@ type Kit struct {
 	names   []string
 	nodes   map[string]*node
 	raised  bool           // useAllFeatures was called
-	gone    sync.WaitGroup // killed nodes that are still being closed
+	killed  sync.WaitGroup // killed nodes that are still being closed
 }
 
 // New opens the schedulers, lets them declare their jobs, and runs them. Call it inside a
@@ -79,7 +79,7 @@ func New(tb testing.TB, options Options) *Kit {
 		k.startAt(options.Start)
 	}
 	if options.Nodes > 1 || options.OnDisk {
-		k.dir = tb.TempDir() // before the cleanup, which comes first then
+		k.dir = tb.TempDir() // before Cleanup below, so that it is removed after the nodes have closed
 	}
 	for i := range options.Nodes {
 		name := fmt.Sprintf("node-%d", i+1)
@@ -87,7 +87,7 @@ func New(tb testing.TB, options Options) *Kit {
 		k.nodes[name] = k.newNode(name)
 	}
 	tb.Cleanup(k.close)
-	k.begin(k.names...)
+	k.startNodes(k.names...)
 	return k
 }
 
@@ -108,22 +108,22 @@ func inBubble() (yes bool) {
 func (k *Kit) startAt(t time.Time) {
 	k.tb.Helper()
 	if time.Until(t) < 0 {
-		k.tb.Fatalf("chronostest: Options.Start is %s, and it is %s already: a bubble begins at 2000-01-01T00:00:00Z, and no clock goes back", k.text(t), k.text(time.Now()))
+		k.tb.Fatalf("chronostest: Options.Start is %s, and it is %s already: a bubble begins at 2000-01-01T00:00:00Z, and no clock goes back", k.formatTime(t), k.formatTime(time.Now()))
 	}
 	time.Sleep(time.Until(t))
 }
 
-// begin opens nodes at the same time, as the first ones of a cluster have to be,
-// has each of them declare its jobs, and lets them run.
-func (k *Kit) begin(names ...string) {
+// startNodes opens nodes, has each declare its jobs, and runs them. They open concurrently, because
+// the first nodes of a cluster wait for each other.
+func (k *Kit) startNodes(names ...string) {
 	k.tb.Helper()
 	for _, name := range names {
-		k.nodes[name].move()
+		k.nodes[name].newAddress()
 	}
 	errs := make([]error, len(names))
 	var opening sync.WaitGroup
 	for i, name := range names {
-		o := k.schedulerOptions(name) // here, and not beside each other: Adjust is the test's
+		o := k.schedulerOptions(name) // outside the goroutine: the test's Adjust need not be safe for concurrent use
 		opening.Go(func() { errs[i] = k.nodes[name].open(o) })
 	}
 	opening.Wait()
@@ -140,8 +140,9 @@ func (k *Kit) begin(names ...string) {
 	synctest.Wait()
 }
 
-// useAllFeatures raises the feature level before the first job is put, so that all changes and
-// events are recorded. CancelTrigger needs that level, and changes nothing without such a trigger.
+// useAllFeatures raises the feature level, once, so that changes and events are recorded from the
+// first job on. The level rises when a call needs it. Canceling a trigger that does not exist is
+// such a call, and has no other effect.
 func (k *Kit) useAllFeatures(s *chronos.Scheduler) {
 	k.tb.Helper()
 	if k.raised {
@@ -153,6 +154,8 @@ func (k *Kit) useAllFeatures(s *chronos.Scheduler) {
 	}
 }
 
+// schedulerOptions returns the options of a node: the kit's defaults, then the test's changes
+// (Adjust), then what the kit must control, such as directory and network.
 func (k *Kit) schedulerOptions(name string) chronos.Options {
 	n := k.nodes[name]
 	o := chronos.Options{Logger: slog.New(slog.DiscardHandler), Retention: chronos.Retention{Age: -1, Count: -1}}
@@ -173,12 +176,13 @@ func (k *Kit) schedulerOptions(name string) chronos.Options {
 	if o.Logger == nil {
 		o.Logger = slog.Default()
 	}
-	n.process = testhook.NewProcess(o.Logger.Handler())
+	n.process = testhook.NewProcess(o.Logger.Handler()) // the logger carries the hook that Kill uses
 	o.Logger = slog.New(n.process)
 	return o
 }
 
-// close stops everything, because a bubble ends with its last goroutine.
+// close closes all nodes at the end of the test. A synctest bubble cannot end while their
+// goroutines run.
 func (k *Kit) close() {
 	k.tb.Helper()
 	errs := make([]error, len(k.names))
@@ -187,7 +191,7 @@ func (k *Kit) close() {
 		closing.Go(func() { errs[i] = k.nodes[name].close(len(k.names) == 1) })
 	}
 	closing.Wait()
-	k.gone.Wait()
+	k.killed.Wait()
 	if err := errors.Join(errs...); err != nil {
 		k.tb.Errorf("chronostest: at the end of the test: %v", err)
 	}
@@ -200,7 +204,7 @@ func (k *Kit) Nodes() []string { return slices.Clone(k.names) }
 // another one.
 func (k *Kit) Node(name string) *chronos.Scheduler {
 	k.tb.Helper()
-	n := k.up(name)
+	n := k.mustBeUp(name)
 	return n.s
 }
 
@@ -245,6 +249,7 @@ func (k *Kit) Leader() string {
 	return ""
 }
 
+// nodesText says which nodes are up, down or cut off, for a failure message.
 func (k *Kit) nodesText() string {
 	up := 0
 	text := ""
@@ -252,7 +257,7 @@ func (k *Kit) nodesText() string {
 		n := k.nodes[name]
 		state := "up"
 		switch {
-		case n.s == nil || n.ran == nil:
+		case n.s == nil || n.runResult == nil:
 			state = "down"
 		case n.cut:
 			state = "cut off"
@@ -275,9 +280,9 @@ type node struct {
 
 	process *testhook.Process
 
-	s   *chronos.Scheduler // nil while it is down
-	end context.CancelFunc
-	ran chan error // nil while Run does not run
+	s         *chronos.Scheduler // nil while it is down
+	cancelRun context.CancelFunc
+	runResult chan error // nil while Run does not run
 }
 
 func (k *Kit) newNode(name string) *node {
@@ -288,9 +293,9 @@ func (k *Kit) newNode(name string) *node {
 	return n
 }
 
-// move gives the node an address of its own for each opening, so that one which
+// newAddress gives the node an address of its own for each opening, so that one which
 // was killed stays cut off while its next one is reached.
-func (n *node) move() {
+func (n *node) newAddress() {
 	n.moves++
 	n.addr = fmt.Sprintf("%s.%d", n.name, n.moves)
 }
@@ -308,30 +313,30 @@ func (n *node) run() {
 	ctx, cancel := context.WithCancel(context.Background())
 	ran, s := make(chan error, 1), n.s
 	go func() { ran <- s.Run(ctx) }()
-	n.end, n.ran = cancel, ran
+	n.cancelRun, n.runResult = cancel, ran
 }
 
-// halt ends Run, with its drain.
-func (n *node) halt() error {
-	if n.ran == nil {
+// stopRun cancels the scheduler's Run, if it runs, and waits until it has drained and returned.
+func (n *node) stopRun() error {
+	if n.runResult == nil {
 		return nil
 	}
-	n.end()
-	err := <-n.ran
-	n.ran = nil
+	n.cancelRun()
+	err := <-n.runResult
+	n.runResult = nil
 	if err != nil {
 		return fmt.Errorf("running %s: %w", n.name, err)
 	}
 	return nil
 }
 
-// close ends everything. What the last nodes of a cluster can not tell anybody is
-// no error.
+// close stops and closes the node's scheduler. In a cluster (alone is false), the last nodes to
+// stop have no majority, so a missing leader or a timeout is not an error.
 func (n *node) close(alone bool) error {
 	if n.s == nil {
 		return nil
 	}
-	err := n.halt()
+	err := n.stopRun()
 	if !alone && (errors.Is(err, chronos.ErrNoLeader) || errors.Is(err, context.DeadlineExceeded)) {
 		err = nil
 	}
@@ -340,9 +345,9 @@ func (n *node) close(alone bool) error {
 	return err
 }
 
-// image is a copy of the directory, as a kill leaves it. Nothing is being written:
-// everything in the bubble waits.
-func (n *node) image() (string, error) {
+// copyDir copies the node's directory as a kill would leave it, and returns the path of the copy.
+// It first waits until all goroutines are blocked, so that no file is being written.
+func (n *node) copyDir() (string, error) {
 	synctest.Wait()
 	dir, err := os.MkdirTemp(n.k.dir, n.name+"-")
 	if err != nil {

@@ -11,11 +11,9 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// around is how many rows of a ledger a message shows on each side of an instant,
-// and most how many of one that differs.
 const (
-	around = 4
-	most   = 60
+	recordsAround = 4  // how many records a message shows on each side of a due time
+	maxLines      = 60 // of a list in a message
 )
 
 // Executions returns a job's records up to now, oldest due time first. If the job never existed,
@@ -23,15 +21,10 @@ const (
 func (k *Kit) Executions(job string) []chronos.Execution {
 	k.tb.Helper()
 	synctest.Wait()
-	var rows []chronos.Execution
-	for x, err := range k.Scheduler().Executions(context.Background(), chronos.Query{Job: job, To: time.Now()}) {
-		if err != nil {
-			k.tb.Fatalf("chronostest: reading the ledger of %s: %v", job, err)
-		}
-		rows = append(rows, x)
-	}
+	q := chronos.Query{Job: job, To: time.Now()}
+	rows := collect(k, "the ledger of "+job, k.Scheduler().Executions(context.Background(), q))
 	if len(rows) == 0 {
-		k.mustHave(job)
+		k.mustHaveExisted(job)
 	}
 	slices.Reverse(rows)
 	return rows
@@ -55,20 +48,22 @@ func (k *Kit) Ledger(job string) []string {
 	rows := k.Executions(job)
 	lines := make([]string, len(rows))
 	for i, x := range rows {
-		lines[i] = k.line(x)
+		lines[i] = k.formatRecord(x)
 	}
 	return lines
 }
 
-func (k *Kit) line(x chronos.Execution) string {
+// formatRecord returns one line of Ledger, such as "2026-03-29T03:05:00+02:00 failed after 3
+// attempts".
+func (k *Kit) formatRecord(x chronos.Execution) string {
 	var b strings.Builder
-	b.WriteString(k.text(x.Due))
+	b.WriteString(k.formatTime(x.Due))
 	if !x.RangeTo.IsZero() && x.Count > 1 {
 		floor := ""
 		if x.CountIsFloor {
 			floor = "at least "
 		}
-		fmt.Fprintf(&b, " to %s, %s%d instants", k.text(x.RangeTo), floor, x.Count)
+		fmt.Fprintf(&b, " to %s, %s%d instants", k.formatTime(x.RangeTo), floor, x.Count)
 	}
 	if x.Origin != chronos.OriginSchedule && x.Origin != "" {
 		b.WriteString(" " + string(x.Origin))
@@ -77,22 +72,22 @@ func (k *Kit) line(x chronos.Execution) string {
 	if x.Waiting != chronos.WaitingNone {
 		b.WriteString("(" + string(x.Waiting) + ")")
 	}
-	b.WriteString(attempts(x))
+	b.WriteString(attemptsSuffix(x))
 	if x.Target != "" {
 		b.WriteString(" on " + x.Target)
 	}
 	return b.String()
 }
 
-// attempts says how many there were, if there was more than one. The next attempt of
-// what waits may be assigned already, and has not begun.
-func attempts(x chronos.Execution) string {
+// attemptsSuffix returns ", attempt 2" for a running execution and " after 2 attempts" for any
+// other, or "" if there was at most one attempt.
+func attemptsSuffix(x chronos.Execution) string {
 	made := x.Attempt
 	switch {
 	case x.Status == chronos.StatusRunning && made > 1:
 		return fmt.Sprintf(", attempt %d", made)
 	case x.Status == chronos.StatusPending:
-		made = 0
+		made = 0 // x.Attempt may count one that is assigned and has not begun
 		if n := len(x.Attempts); n > 0 {
 			made = x.Attempts[n-1].Number
 		}
@@ -103,8 +98,8 @@ func attempts(x chronos.Execution) string {
 	return ""
 }
 
-// text is an instant as messages have it.
-func (k *Kit) text(t time.Time) string { return t.In(k.options.Zone).Format(time.RFC3339Nano) }
+// formatTime formats a time in Options.Zone.
+func (k *Kit) formatTime(t time.Time) string { return t.In(k.options.Zone).Format(time.RFC3339Nano) }
 
 func outcome(status chronos.Status, reason chronos.Reason) string {
 	if reason == chronos.ReasonNone {
@@ -126,19 +121,20 @@ func (k *Kit) AssertLedger(job string, want ...string) {
 		at++
 	}
 	k.tb.Errorf("chronostest: the ledger of %s is not as expected, from line %d on\n\tgot\n%s\n\twant\n%s%s",
-		job, at+1, list(got, at), list(want, at), k.header(job))
+		job, at+1, formatLines(got, at), formatLines(want, at), k.describeJob(job))
 }
 
-// list writes lines below each other, not more than can be read.
-func list(lines []string, at int) string {
+// formatLines indents lines for a failure message. Of more than maxLines, it shows those around
+// lines[focus], and says how many it leaves out.
+func formatLines(lines []string, focus int) string {
 	if len(lines) == 0 {
 		return "\t\tnothing"
 	}
 	from := 0
-	if len(lines) > most {
-		from = max(0, min(at-most/2, len(lines)-most))
+	if len(lines) > maxLines {
+		from = max(0, min(focus-maxLines/2, len(lines)-maxLines))
 	}
-	to := min(from+most, len(lines))
+	to := min(from+maxLines, len(lines))
 	text := "\t\t" + strings.Join(lines[from:to], "\n\t\t")
 	if from > 0 {
 		text = fmt.Sprintf("\t\t(%d before)\n", from) + text
@@ -162,15 +158,15 @@ func (k *Kit) AssertRan(job string, due time.Time) chronos.Execution {
 // have this result.
 func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, reason chronos.Reason) chronos.Execution {
 	k.tb.Helper()
-	rows := k.rowsAt(job, due)
+	rows := k.recordsAt(job, due)
 	if len(rows) == 0 {
-		k.tb.Errorf("chronostest: %s at %s: want %s, but %s%s", job, k.text(due), outcome(status, reason), k.whyNoRow(job, due), k.about(job, due))
+		k.tb.Errorf("chronostest: %s at %s: want %s, but %s%s", job, k.formatTime(due), outcome(status, reason), k.whyNoRecord(job, due), k.describeAround(job, due))
 		return chronos.Execution{}
 	}
 	for _, x := range rows {
 		if x.Status != status || x.Reason != reason {
-			k.tb.Errorf("chronostest: %s at %s: want %s, got %s: %s%s", job, k.text(due), outcome(status, reason),
-				strings.TrimPrefix(k.line(x), k.text(x.Due)+" "), explain(x), k.about(job, due))
+			k.tb.Errorf("chronostest: %s at %s: want %s, got %s: %s%s", job, k.formatTime(due), outcome(status, reason),
+				strings.TrimPrefix(k.formatRecord(x), k.formatTime(x.Due)+" "), explain(x), k.describeAround(job, due))
 			return x
 		}
 	}
@@ -181,21 +177,22 @@ func (k *Kit) AssertStatus(job string, due time.Time, status chronos.Status, rea
 // or not.
 func (k *Kit) AssertNotDue(job string, at time.Time) {
 	k.tb.Helper()
-	if rows := k.rowsAt(job, at); len(rows) > 0 {
-		k.tb.Errorf("chronostest: %s was due at %s, and should not have been: %s%s", job, k.text(at), outcome(rows[0].Status, rows[0].Reason), k.about(job, at))
+	if rows := k.recordsAt(job, at); len(rows) > 0 {
+		k.tb.Errorf("chronostest: %s was due at %s, and should not have been: %s%s", job, k.formatTime(at), outcome(rows[0].Status, rows[0].Reason), k.describeAround(job, at))
 		return
 	}
-	if s := k.job(job).Schedule; at.After(time.Now()) && due(s, at) {
-		k.tb.Errorf("chronostest: %s will be due at %s, and should not be%s", job, k.text(at), k.about(job, at))
+	if s := k.job(job).Schedule; at.After(time.Now()) && isDue(s, at) {
+		k.tb.Errorf("chronostest: %s will be due at %s, and should not be%s", job, k.formatTime(at), k.describeAround(job, at))
 	}
 }
 
-// rowsAt are the rows of the schedule that account for an instant.
-func (k *Kit) rowsAt(job string, at time.Time) (rows []chronos.Execution) {
+// recordsAt returns the records for one due time of a job's schedule. That includes a record for a
+// range of due times, such as ten missed ones, if at is one of them.
+func (k *Kit) recordsAt(job string, at time.Time) (rows []chronos.Execution) {
 	k.tb.Helper()
 	s := k.job(job).Schedule
 	for _, x := range k.Executions(job) {
-		inside := x.Count > 1 && !at.Before(x.Due) && !at.After(x.RangeTo) && due(s, at)
+		inside := x.Count > 1 && !at.Before(x.Due) && !at.After(x.RangeTo) && isDue(s, at)
 		if x.Origin == chronos.OriginSchedule && (x.Due.Equal(at) || inside) {
 			rows = append(rows, x)
 		}
@@ -203,74 +200,87 @@ func (k *Kit) rowsAt(job string, at time.Time) (rows []chronos.Execution) {
 	return rows
 }
 
-func due(s chronos.Schedule, at time.Time) bool {
+func isDue(s chronos.Schedule, at time.Time) bool {
 	t, ok := s.Next(at.Add(-1))
 	return ok && t.Equal(at)
 }
 
-// whyNoRow says why an instant has no row.
-func (k *Kit) whyNoRow(job string, at time.Time) string {
+// whyNoRecord explains, for a failure message, why the ledger of a job has no record for a time.
+func (k *Kit) whyNoRecord(job string, at time.Time) string {
 	k.tb.Helper()
 	j := k.job(job)
 	switch {
-	case !due(j.Schedule, at):
-		return "it was not due then: " + k.neighbours(j.Schedule, at)
+	case !isDue(j.Schedule, at):
+		return "it was not due then: " + k.describeNearestDue(j.Schedule, at)
 	case at.After(time.Now()):
-		return "that is still ahead: it is " + k.text(time.Now())
+		return "that is still ahead: it is " + k.formatTime(time.Now())
 	case j.State.Paused:
-		return fmt.Sprintf("it is paused since %s (%q), and what falls into a pause gets its row at the resume", k.text(j.State.PausedAt), j.State.PauseNote)
+		return fmt.Sprintf("it is paused since %s (%q), and what falls into a pause gets its row at the resume", k.formatTime(j.State.PausedAt), j.State.PauseNote)
 	case !at.After(j.State.CreatedAt):
-		return "the job was put only at " + k.text(j.State.CreatedAt)
+		return "the job was put only at " + k.formatTime(j.State.CreatedAt)
 	case !j.State.NextDue.IsZero() && !j.State.NextDue.After(at):
 		return "nobody has fired it: " + k.nodesText()
 	}
-	return "there is no row: retention has taken it, or the job had its last execution (MaxRuns) before, or it counts from a later change, of " + k.text(j.State.UpdatedAt)
+	return "there is no row: retention has taken it, or the job had its last execution (MaxRuns) before, or it counts from a later change, of " + k.formatTime(j.State.UpdatedAt)
 }
 
-// neighbours are the due instants around one that is not.
-func (k *Kit) neighbours(s chronos.Schedule, at time.Time) string {
+// describeNearestDue names the due times before and after at, for a failure message.
+func (k *Kit) describeNearestDue(s chronos.Schedule, at time.Time) string {
 	if s.IsZero() {
 		return "the job has no schedule"
 	}
 	next, ok := s.Next(at)
 	after := "never afterwards"
 	if ok {
-		after = "next at " + k.text(next)
+		after = "next at " + k.formatTime(next)
 	}
-	for _, back := range []time.Duration{time.Minute, time.Hour, 25 * time.Hour, 32 * 24 * time.Hour, 367 * 24 * time.Hour} {
-		var last time.Time
-		n := 0
-		for t := range s.Between(at.Add(-back), at) {
-			if last = t; n == 10_000 {
-				break
-			}
-			n++
-		}
-		if !last.IsZero() && n < 10_000 {
-			return "it is due at " + k.text(last) + ", and " + after
-		}
+	if last, ok := previousDue(s, at); ok {
+		return "it is due at " + k.formatTime(last) + ", and " + after
 	}
 	return "it is due " + after
 }
 
-// about is what a message says of a job beside what is wrong.
-func (k *Kit) about(job string, at time.Time) string {
+// previousDue finds the last due time up to at. A schedule only iterates forward, so it tries ever
+// longer periods, up to a year, and skips those with too many due times.
+func previousDue(s chronos.Schedule, at time.Time) (time.Time, bool) {
+	const tooMany = 10_000
+	for _, back := range []time.Duration{time.Minute, time.Hour, 25 * time.Hour, 32 * 24 * time.Hour, 367 * 24 * time.Hour} {
+		var last time.Time
+		n := 0
+		for t := range s.Between(at.Add(-back), at) {
+			if last = t; n == tooMany {
+				break
+			}
+			n++
+		}
+		if !last.IsZero() && n < tooMany {
+			return last, true
+		}
+	}
+	return time.Time{}, false
+}
+
+// describeAround returns the end of a failure message: the job's schedule, and its records just
+// before and after at.
+func (k *Kit) describeAround(job string, at time.Time) string {
 	k.tb.Helper()
 	rows := k.Executions(job)
 	i, _ := slices.BinarySearchFunc(rows, at, func(x chronos.Execution, at time.Time) int { return x.Due.Compare(at) })
-	from, to := max(0, i-around), min(len(rows), i+around+1)
+	from, to := max(0, i-recordsAround), min(len(rows), i+recordsAround+1)
 	var lines []string
 	for _, x := range rows[from:to] {
-		line := k.line(x)
+		line := k.formatRecord(x)
 		if x.Error != "" {
 			line += fmt.Sprintf(" (%.200s)", x.Error)
 		}
 		lines = append(lines, line)
 	}
-	return k.header(job) + "\n\tits ledger around then\n" + list(lines, 0)
+	return k.describeJob(job) + "\n\tits ledger around then\n" + formatLines(lines, 0)
 }
 
-func (k *Kit) header(job string) string {
+// describeJob returns a line for a failure message with the job's schedule, its next due time and
+// the current time.
+func (k *Kit) describeJob(job string) string {
 	k.tb.Helper()
 	j := k.job(job)
 	text := "no schedule"
@@ -279,12 +289,12 @@ func (k *Kit) header(job string) string {
 	}
 	next := whyIdle(j)
 	if !j.State.NextDue.IsZero() {
-		next = "is next due at " + k.text(j.State.NextDue)
+		next = "is next due at " + k.formatTime(j.State.NextDue)
 	}
-	return fmt.Sprintf("\n\tthe job: %s; it %s; now it is %s", text, next, k.text(time.Now()))
+	return fmt.Sprintf("\n\tthe job: %s; it %s; now it is %s", text, next, k.formatTime(time.Now()))
 }
 
-// explain says in words what a row says.
+// explain says, for a failure message, why an execution has its status.
 func explain(x chronos.Execution) string {
 	switch {
 	case x.Status == chronos.StatusSucceeded:
@@ -292,7 +302,7 @@ func explain(x chronos.Execution) string {
 	case x.Status == chronos.StatusRunning:
 		return "it is still running; AdvanceToEnd lets it end"
 	case x.Status == chronos.StatusPending:
-		return waits(x)
+		return whyPending(x)
 	case x.Error != "":
 		return fmt.Sprintf("%.300s", x.Error)
 	case x.Status == chronos.StatusSkipped && x.Reason == chronos.ReasonOverlap:
@@ -304,7 +314,8 @@ func explain(x chronos.Execution) string {
 	return "docs/policies.md explains it"
 }
 
-func waits(x chronos.Execution) string {
+// whyPending explains, for a failure message, what a pending execution waits for.
+func whyPending(x chronos.Execution) string {
 	switch x.Waiting {
 	case chronos.WaitingRoom:
 		return "no node that is up has its handler and room for it"

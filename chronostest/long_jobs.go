@@ -18,7 +18,7 @@ func (k *Kit) newestRun(job string) chronos.Execution {
 			return x
 		}
 	}
-	k.tb.Fatalf("chronostest: %s has not run yet%s", job, k.about(job, time.Now()))
+	k.tb.Fatalf("chronostest: %s has not run yet%s", job, k.describeAround(job, time.Now()))
 	return chronos.Execution{}
 }
 
@@ -27,7 +27,7 @@ func (k *Kit) newestRun(job string) chronos.Execution {
 func (k *Kit) AssertProgress(job string, done, total int64) {
 	k.tb.Helper()
 	if x := k.newestRun(job); x.Progress.Done != done || x.Progress.Total != total {
-		k.tb.Errorf("chronostest: %s at %s: want progress %d of %d, got %d of %d", job, k.text(x.Due), done, total, x.Progress.Done, x.Progress.Total)
+		k.tb.Errorf("chronostest: %s at %s: want progress %d of %d, got %d of %d", job, k.formatTime(x.Due), done, total, x.Progress.Done, x.Progress.Total)
 	}
 }
 
@@ -35,7 +35,7 @@ func (k *Kit) AssertProgress(job string, done, total int64) {
 func (k *Kit) AssertCheckpoint(job string) {
 	k.tb.Helper()
 	if x := k.newestRun(job); !x.HasCheckpoint {
-		k.tb.Errorf("chronostest: %s has no checkpoint (%s); chronos.Checkpoint saves one, and success removes it", job, k.line(x))
+		k.tb.Errorf("chronostest: %s has no checkpoint (%s); chronos.Checkpoint saves one, and success removes it", job, k.formatRecord(x))
 	}
 }
 
@@ -60,7 +60,7 @@ func (k *Kit) AssertLogged(job, text string) {
 		}
 		lines = append(lines, strings.Split(strings.TrimSpace(log.Text), "\n")...)
 	}
-	k.tb.Errorf("chronostest: %s has not logged %q with its context through chronos.LogHandler; its ended attempts logged\n%s", job, text, list(lines, 0))
+	k.tb.Errorf("chronostest: %s has not logged %q with its context through chronos.LogHandler; its ended attempts logged\n%s", job, text, formatLines(lines, 0))
 }
 
 // Redrive repeats the newest run of a job, lets time pass until it has ended, and returns it. It
@@ -71,7 +71,7 @@ func (k *Kit) Redrive(job string, o chronos.RedriveOptions) chronos.Execution {
 	if err != nil {
 		k.tb.Fatalf("chronostest: Redrive of %s: %v", job, err)
 	}
-	return k.toEnd(x.ID)
+	return k.awaitEnd(x.ID)
 }
 
 // Backfill starts a backfill, lets time pass until its executions have ended, and returns how they
@@ -85,7 +85,7 @@ func (k *Kit) Backfill(job string, req chronos.BackfillRequest) chronos.Backfill
 	q := chronos.Query{Job: job, From: req.From, To: req.To, Status: []chronos.Status{chronos.StatusPending, chronos.StatusRunning}}
 	for _, x := range collect(k, "the ledger of "+job, k.Scheduler().Executions(context.Background(), q)) {
 		if x.Origin == chronos.OriginBackfill {
-			k.toEnd(x.ID)
+			k.awaitEnd(x.ID)
 		}
 	}
 	progress, err := k.Scheduler().BackfillStatus(context.Background(), job, started.ID)

@@ -31,6 +31,7 @@ func RunNow(tb testing.TB, job chronos.Job, handler chronos.Handler) chronos.Exe
 	return x
 }
 
+// runNow starts a scheduler in memory, runs one attempt of the job in it, and closes it.
 func runNow(job chronos.Job, handler chronos.Handler) (x chronos.Execution, err error) {
 	job.Schedule, job.Retry, job.Version, job.Placement = chronos.Schedule{}, chronos.Retry{}, 0, chronos.Placement{}
 	if job.ID == "" {
@@ -67,11 +68,11 @@ func runNow(job chronos.Job, handler chronos.Handler) (x chronos.Execution, err 
 	if _, err := s.Put(ctx, job); err != nil {
 		return x, err
 	}
-	return attempt(ctx, s, job.ID)
+	return runFirstAttempt(ctx, s, job.ID)
 }
 
-// attempt triggers a job and waits until its first attempt is over.
-func attempt(ctx context.Context, s *chronos.Scheduler, job string) (chronos.Execution, error) {
+// runFirstAttempt triggers a job and waits until its first attempt is over.
+func runFirstAttempt(ctx context.Context, s *chronos.Scheduler, job string) (chronos.Execution, error) {
 	events := s.Events(ctx)
 	x, err := s.Trigger(ctx, job, chronos.TriggerRequest{})
 	if err != nil {
@@ -99,5 +100,5 @@ func (k *Kit) RunNow(job string, payload []byte) chronos.Execution {
 	if err != nil {
 		k.fatalJob("RunNow: triggering", job, err)
 	}
-	return k.toEnd(x.ID)
+	return k.awaitEnd(x.ID)
 }

@@ -54,10 +54,10 @@ func (k *Kit) AssertNoFailures() {
 	k.tb.Helper()
 	var lines []string
 	for _, x := range k.Failures("") {
-		lines = append(lines, fmt.Sprintf("%s %s: %s", x.Job, k.line(x), explain(x)))
+		lines = append(lines, fmt.Sprintf("%s %s: %s", x.Job, k.formatRecord(x), explain(x)))
 	}
 	if len(lines) > 0 {
-		k.tb.Errorf("chronostest: want no failures, got\n%s", list(lines, 0))
+		k.tb.Errorf("chronostest: want no failures, got\n%s", formatLines(lines, 0))
 	}
 }
 
@@ -66,7 +66,7 @@ func (k *Kit) Changes(job string) []chronos.JobChange {
 	k.tb.Helper()
 	changes := collect(k, "the changes of "+job, k.Scheduler().Changes(context.Background(), chronos.ChangeQuery{Job: job}))
 	if len(changes) == 0 {
-		k.mustHave(job)
+		k.mustHaveExisted(job)
 	}
 	slices.Reverse(changes)
 	return changes
@@ -86,7 +86,7 @@ func (k *Kit) AssertChanges(job string, want ...string) {
 		got = append(got, line)
 	}
 	if !slices.Equal(got, want) {
-		k.tb.Errorf("chronostest: the changes of %s are not as expected\n\tgot\n%s\n\twant\n%s", job, list(got, 0), list(want, 0))
+		k.tb.Errorf("chronostest: the changes of %s are not as expected\n\tgot\n%s\n\twant\n%s", job, formatLines(got, 0), formatLines(want, 0))
 	}
 }
 

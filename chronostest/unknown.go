@@ -10,48 +10,48 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// shown is how many job IDs a message names.
-const shown = 10
+// maxSuggestions is how many job IDs a message names.
+const maxSuggestions = 10
 
 // fatalJob ends the test because of an error of a call that names a job. If there is no
 // such job, it says which there are.
 func (k *Kit) fatalJob(what, job string, err error) {
 	k.tb.Helper()
 	if errors.Is(err, chronos.ErrNotFound) {
-		k.tb.Fatalf("chronostest: %s %q: %v; %s", what, job, err, k.nearest(job))
+		k.tb.Fatalf("chronostest: %s %q: %v; %s", what, job, err, k.suggestJobs(job))
 	}
 	k.tb.Fatalf("chronostest: %s %q: %v", what, job, err)
 }
 
-// mustHave ends the test if there never was a job of that ID: what is read of it is
-// empty, and would pass for a job that has not run.
-func (k *Kit) mustHave(job string) {
+// mustHaveExisted ends the test if no job ever had this ID. Otherwise a mistyped ID would look like
+// a job that has not run.
+func (k *Kit) mustHaveExisted(job string) {
 	k.tb.Helper()
 	for _, err := range k.Scheduler().Versions(context.Background(), job) {
 		if err != nil {
 			k.fatalJob("reading job", job, err)
 		}
-		return
+		return // one version is enough
 	}
 }
 
-// nearest names the jobs whose IDs are most like one that is none.
-func (k *Kit) nearest(id string) string {
+// suggestJobs returns a hint for a mistyped job ID: the IDs that exist, most similar first.
+func (k *Kit) suggestJobs(id string) string {
 	k.tb.Helper()
 	type candidate struct {
-		id   string
-		away int
+		id       string
+		distance int
 	}
 	var all []candidate
 	for _, j := range k.Jobs() {
-		all = append(all, candidate{j.ID, distance(strings.ToLower(id), strings.ToLower(j.ID))})
+		all = append(all, candidate{j.ID, editDistance(strings.ToLower(id), strings.ToLower(j.ID))})
 	}
 	if len(all) == 0 {
 		return "there are no jobs: Options.Declare has put none"
 	}
-	slices.SortStableFunc(all, func(a, b candidate) int { return a.away - b.away }) // Jobs come by ID
+	slices.SortStableFunc(all, func(a, b candidate) int { return a.distance - b.distance }) // Jobs come by ID
 	var names []string
-	for _, c := range all[:min(len(all), shown)] {
+	for _, c := range all[:min(len(all), maxSuggestions)] {
 		names = append(names, fmt.Sprintf("%q", c.id))
 	}
 	text := "there are " + strings.Join(names, ", ")
@@ -64,9 +64,10 @@ func (k *Kit) nearest(id string) string {
 	return text
 }
 
-// distance is how many characters have to be put in, left out, replaced or swapped with
-// the next one to make one text of another.
-func distance(a, b string) int {
+// editDistance returns how many insertions, deletions, replacements and swaps of adjacent bytes
+// turn a into b (Damerau-Levenshtein). row[j] is the distance of a[:i] and b[:j]; last and before
+// are the two previous rows.
+func editDistance(a, b string) int {
 	before, last, row := make([]int, len(b)+1), make([]int, len(b)+1), make([]int, len(b)+1)
 	for j := range row {
 		row[j] = j
@@ -75,11 +76,11 @@ func distance(a, b string) int {
 		before, last, row = last, row, before
 		row[0] = i
 		for j := 1; j <= len(b); j++ {
-			same := 1
+			replaceCost := 1
 			if a[i-1] == b[j-1] {
-				same = 0
+				replaceCost = 0
 			}
-			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+same)
+			row[j] = min(last[j]+1, row[j-1]+1, last[j-1]+replaceCost)
 			if i > 1 && j > 1 && a[i-1] == b[j-2] && a[i-2] == b[j-1] {
 				row[j] = min(row[j], before[j-2]+1)
 			}
