@@ -50,7 +50,7 @@ func (m *Manager) restoreFrom(ctx context.Context, scratch *store.Store, r io.Re
 	if err := m.awaitBackupLevel(ctx, scratch.Applied().GetLevel()); err != nil {
 		return err
 	}
-	sequence := scratch.Applied().GetSequence() + tokenGap
+	sequence := scratch.Applied().GetSequence() + tokenGap // above the fencing tokens issued since the backup
 	now := m.Now()
 	settled, err := raftfsm.Settle(ctx, scratch, now.UnixNano(), m.missedSinceBackup(scratch, now))
 	if err != nil {
@@ -189,8 +189,8 @@ func (m *Manager) load(ctx context.Context, scratch *store.Store, sequence uint6
 	}
 	cleaning, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
-	if cleaned := m.unload(cleaning, id[:]); cleaned != nil {
-		m.Logger.Warn("chronos: what a failed restore has left could not be taken away yet", "error", cleaned)
+	if unloadErr := m.unload(cleaning, id[:]); unloadErr != nil {
+		m.Logger.Warn("chronos: what a failed restore has left could not be taken away yet", "error", unloadErr)
 	}
 	return fmt.Errorf("restore: %w", err)
 }
@@ -251,7 +251,7 @@ func (m *Manager) restorerIsAlive(l *store.Loading) (lives bool) {
 		lives = sess != nil && sess.Incarnation == l.Incarnation && !sess.Expired
 		return err
 	})
-	return lives || err != nil
+	return lives || err != nil // if in doubt, leave its data alone
 }
 
 // RemoveAborted removes partly restored data if the process that restored it has ended.

@@ -18,8 +18,8 @@ import (
 const (
 	// batch is how many commands are proposed in one call.
 	batch = 1_000
-	// underWay is how many of these calls wait for their answers at once.
-	underWay = 2
+	// maxInFlight is how many of these calls wait for their answers at once.
+	maxInFlight = 2
 )
 
 // Committer commits changes.
@@ -55,7 +55,7 @@ func (c *Committer) Each(ctx context.Context, all Changes) (err error) {
 		if next, err = c.prepareBatch(ctx, &all, from, min(from+batch, all.Jobs)); err != nil {
 			break
 		}
-		if len(begun) == underWay {
+		if len(begun) == maxInFlight {
 			err = begun[0].finish()
 			begun = begun[1:]
 		}
@@ -70,7 +70,7 @@ func (c *Committer) Each(ctx context.Context, all Changes) (err error) {
 		case err == nil:
 			err = failed
 		case errors.Is(failed, raftfsm.ErrUncertain) && !errors.Is(err, raftfsm.ErrUncertain):
-			err = errors.Join(err, failed)
+			err = errors.Join(err, failed) // the caller must learn that more may be committed
 		}
 	}
 	return err
@@ -80,7 +80,7 @@ func (c *Committer) Each(ctx context.Context, all Changes) (err error) {
 type proposal struct {
 	*Committer
 	ctx     context.Context
-	of      *Changes
+	changes *Changes
 	jobs    []int // which job each command is for
 	cmds    []*raftfsm.Command
 	ended   chan struct{}
@@ -91,7 +91,7 @@ type proposal struct {
 // prepareBatch reads the jobs from..to from one view of the state, and makes the commands that
 // change them. A job without a command is done at once.
 func (c *Committer) prepareBatch(ctx context.Context, all *Changes, from, to int) (*proposal, error) {
-	p := &proposal{Committer: c, ctx: ctx, of: all, ended: make(chan struct{})}
+	p := &proposal{Committer: c, ctx: ctx, changes: all, ended: make(chan struct{})}
 	old := make([]planner.StoredJob, to-from)
 	err := c.View(func(r *store.Reader) (err error) {
 		for i := range old {
@@ -132,11 +132,11 @@ func (p *proposal) begin() {
 	}()
 }
 
-// identify gives a command an ID if it must not be applied twice: if it depends on a version, or if
-// the caller wants to know its result. In a call for many jobs, the other commands may be applied
+// identify gives a command an ID, so that it is applied only once even if it is sent twice. In a
+// call for many jobs, only a Put that expects a version gets one: the other commands may be applied
 // twice.
 func (p *proposal) identify(cmd *raftfsm.Command) error {
-	if cmd.Id != nil || p.of.Jobs > 1 && !cmd.GetPut().GetHasExpect() {
+	if cmd.Id != nil || p.changes.Jobs > 1 && !cmd.GetPut().GetHasExpect() {
 		return nil
 	}
 	id, err := p.NewID()
@@ -151,12 +151,11 @@ func (p *proposal) finish() (err error) {
 	for i, res := range p.results {
 		var failed error
 		switch {
-		case res == nil, res.Code == raftfsm.Code_CODE_STALE && p.err != nil: // the error says more
-		case res.Code == raftfsm.Code_CODE_STALE && err != nil:
-		case res.Code == raftfsm.Code_CODE_STALE:
+		case res == nil: // p.err says why
+		case res.Code != raftfsm.Code_CODE_STALE:
+			failed = p.changes.Done(p.jobs[i], p.cmds[i], res, nil)
+		case err == nil && p.err == nil: // after an error, nothing more is proposed
 			failed = p.retryStale(p.jobs[i], res)
-		default:
-			failed = p.of.Done(p.jobs[i], p.cmds[i], res, nil)
 		}
 		if err == nil {
 			err = failed
@@ -168,24 +167,24 @@ func (p *proposal) finish() (err error) {
 	return err
 }
 
-// retryStale makes the change of a job again that had changed after it was read. It repeats that
-// until the job stays as it was read.
+// retryStale handles a command that was rejected as stale, because job i changed after it was read.
+// It reads the job again and proposes a new command, until the result is not stale.
 func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
 	for {
-		if err := p.finishDeletion(p.of.ID(i), res); err != nil {
+		if err := p.finishDeletion(p.changes.ID(i), res); err != nil {
 			return err
 		}
 		var old planner.StoredJob
 		err := p.View(func(r *store.Reader) (err error) {
-			old, err = planner.ReadStoredJob(r, p.of.ID(i))
+			old, err = planner.ReadStoredJob(r, p.changes.ID(i))
 			return err
 		})
 		if err != nil {
 			return err
 		}
-		cmd, err := p.of.Command(i, old)
+		cmd, err := p.changes.Command(i, old)
 		if cmd == nil || err != nil {
-			return p.of.Done(i, nil, nil, err)
+			return p.changes.Done(i, nil, nil, err)
 		}
 		if err := p.identify(cmd); err != nil {
 			return err
@@ -194,12 +193,13 @@ func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
 			return err
 		}
 		if res.Code != raftfsm.Code_CODE_STALE {
-			return p.of.Done(i, cmd, res, nil)
+			return p.changes.Done(i, cmd, res, nil)
 		}
 	}
 }
 
-// finishDeletion continues the deletion of a job, if a new job with its ID waits for that.
+// finishDeletion helps a command that is stale because an earlier job with the same ID is still
+// being deleted (res.Count > 0): it proposes the next step of that deletion.
 func (p *proposal) finishDeletion(job string, res *raftfsm.Result) error {
 	if res.Count == 0 {
 		return p.ctx.Err()

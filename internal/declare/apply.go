@@ -125,7 +125,7 @@ func (d *declaration) putJobs(ctx context.Context) error {
 }
 
 // putCommand returns the command that adds or changes a job, nil if the job is as it is declared.
-// It also notes which of that it is.
+// The first call for a job notes which case applies: a retry may see the effect of its own command.
 func (d *declaration) putCommand(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
 	if !d.mayChange(d.Jobs[i], old.Job) {
 		return nil, d.Taken(Owned{d.Jobs[i], OwnerOf(old.Job.Definition)})
@@ -167,7 +167,7 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			if raftfsm.Retired(old.Job.Definition) {
 				return nil, nil
 			}
-			d.removed[id(i)] = false
+			d.removed[id(i)] = false // planned; true once it is committed
 			return d.retire(id(i), old), nil
 		},
 		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
@@ -185,7 +185,14 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if err = errors.Join(err, errors.Join(failed...)); err != nil || !paused {
 		return err
 	}
-	return d.Commits.Each(ctx, commit.Changes{ // a pause would keep them
+	return d.resumeRetired(ctx)
+}
+
+// resumeRetired resumes the retired jobs that are paused, because a paused job is never removed. It
+// ignores the result for each job: watchAllRetiring tries again.
+func (d *declaration) resumeRetired(ctx context.Context) error {
+	id := func(i int) string { return d.obsolete[i].id }
+	return d.Commits.Each(ctx, commit.Changes{
 		Jobs: len(d.obsolete), ID: id,
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			return raftfsm.Unpause(id(i), old.Job, old.State, d.Now().UnixNano()), nil

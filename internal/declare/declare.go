@@ -113,7 +113,9 @@ type Result struct {
 	HigherRevision uint64
 }
 
-// Declare makes the owner's jobs those of a list. A list with a revision is for a cluster.
+// Declare adds, changes and retires jobs until the owner's stored jobs match the list. It
+// supersedes the owner's previous declaration. A list with a revision is ignored while a live node
+// has a higher one.
 func (d *Declarer) Declare(ctx context.Context, list List) (Result, error) {
 	call := d.newDeclaration(list)
 	d.revisions.drop(list.Owner)
@@ -180,7 +182,7 @@ func (d *declaration) apply(ctx context.Context) error {
 func (d *declaration) result(err error) (out Result) {
 	for i, step := range d.steps {
 		switch id := d.Jobs[i]; {
-		case step.err != nil || !step.done && err != nil:
+		case step.err != nil || !step.done && err != nil: // failed, or not reached
 		case step.change == added:
 			out.Added = append(out.Added, id)
 		case step.change == changed:

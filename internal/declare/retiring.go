@@ -26,8 +26,9 @@ type retiring struct {
 	jobs map[string]bool // nil: nobody watches
 }
 
-// watchRetiring watches a job until it is removed. A pause would keep the job. So would an
-// execution whose handler was removed from the program together with the job.
+// watchRetiring hands a retired job to the goroutine that helps to remove it, and starts that
+// goroutine if none runs. A job needs this help if it is paused, or if its executions wait for a
+// handler that the program no longer has.
 func (d *Declarer) watchRetiring(job string) {
 	l := &d.retiring
 	l.mu.Lock()
@@ -58,7 +59,7 @@ func (d *Declarer) watchAllRetiring() {
 				d.retiring.forget(job)
 			}
 		}
-		if d.retiring.end() {
+		if d.retiring.stopIfEmpty() {
 			return
 		}
 	}
@@ -85,8 +86,9 @@ func (l *retiring) forget(job string) {
 	delete(l.jobs, job)
 }
 
-// end ends the watch if there is nothing left to watch.
-func (l *retiring) end() bool {
+// stopIfEmpty reports whether no retired job is left to watch. The watching goroutine must then
+// return: a nil map tells watchRetiring to start a new one.
+func (l *retiring) stopIfEmpty() bool {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if len(l.jobs) > 0 {
@@ -96,9 +98,9 @@ func (l *retiring) end() bool {
 	return true
 }
 
-// finishRetiring does for one retired job what its removal needs. It resumes a paused job. If no
-// node has the handler for what is left of the job, it deletes the job with its executions. It
-// reports whether the job was removed, or is declared again.
+// finishRetiring removes what keeps a retired job: it resumes a paused one, and deletes one whose
+// executions no node can run. It reports whether the watch can end, because the job was removed or
+// is declared again.
 func (d *Declarer) finishRetiring(id string) (removed bool, err error) {
 	var old planner.StoredJob
 	nodes, timed := map[string]*store.Session{}, false
@@ -121,16 +123,23 @@ func (d *Declarer) finishRetiring(id string) (removed bool, err error) {
 		_, err := d.Propose(context.Background(), []*raftfsm.Command{cmd})
 		return false, err
 	}
-	if timed { // they run in any case; the status names a handler that is missing when their time comes
+	if timed { // a trigger for a set time keeps the job, even if no node has the handler now
 		return false, nil
 	}
-	def := old.Job.Definition
+	return d.deleteIfNoNodeCanRun(id, old.Job, nodes)
+}
+
+// deleteIfNoNodeCanRun deletes a retired job with its executions if none of the nodes can run them.
+// It does nothing while a node may still be registering its handlers.
+func (d *Declarer) deleteIfNoNodeCanRun(id string, job *store.Job, nodes map[string]*store.Session) (removed bool, err error) {
+	def := job.Definition
 	for _, node := range nodes {
-		if d.Now().Sub(time.Unix(0, node.At)) < settledAfter || canRun(node, def) {
+		mayStillRegister := d.Now().Sub(time.Unix(0, node.At)) < settledAfter
+		if mayStillRegister || canRun(node, def) {
 			return false, nil
 		}
 	}
-	removed, err = d.Delete(id, old.Job.Version)
+	removed, err = d.Delete(id, job.Version)
 	if removed {
 		d.Logger.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", def.Handler)
 	}

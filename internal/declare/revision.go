@@ -25,8 +25,8 @@ const (
 	// revisionSettle is how long no live node may have declared a higher revision before a
 	// lower one counts again: as long as a restart takes.
 	revisionSettle = time.Minute
-	// turnPatience limits the wait for the release of a lock.
-	turnPatience = time.Second
+	// unlockTimeout limits the wait for the release of a lock.
+	unlockTimeout = time.Second
 )
 
 // revisions are the declarations with a revision that this process has made, by owner.
@@ -39,10 +39,10 @@ type revisions struct {
 // higher revision is alive.
 type keptRevision struct {
 	*declaration
-	ctx        context.Context
-	end        context.CancelFunc
-	shown      *Lock // the lock that shows the revision to other nodes
-	unfinished bool  // the jobs were not all declared
+	ctx          context.Context
+	stopWatch    context.CancelFunc
+	announcement *Lock // the lock that shows the revision to other nodes
+	unfinished   bool  // the jobs were not all declared
 }
 
 // declareInTurn applies a declaration that has a revision. The nodes take turns (by a lock), so
@@ -54,14 +54,14 @@ func (d *Declarer) declareInTurn(ctx context.Context, k *keptRevision) (higher u
 		return 0, err
 	}
 	defer func() {
-		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), turnPatience)
+		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 		defer cancel()
 		_ = turn.Unlock(ctx) // if this fails, the lock is released later
 	}()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(turn.Context, func() { cancel(context.Cause(turn.Context)) })()
-	if err := k.show(ctx); err != nil {
+	defer context.AfterFunc(turn.Context, func() { cancel(context.Cause(turn.Context)) })() // stop if the lock is lost
+	if err := k.announce(ctx); err != nil {
 		return 0, err
 	}
 	if err := d.Sync(ctx); err != nil {
@@ -76,9 +76,9 @@ func (d *Declarer) declareInTurn(ctx context.Context, k *keptRevision) (higher u
 	return 0, k.apply(ctx)
 }
 
-// noteRevision commits to which revision the stored jobs belong, whether or not a node with it is
-// alive. Only the node whose turn it is calls it. It does so before any change, so that an
-// incomplete declaration is noticed, too.
+// noteRevision records which revision the owner's stored jobs belong to. The record is a lock whose
+// Holder is the revision, so a release and an acquire replace it. Call it in this node's turn and
+// before changing any job, so that other nodes also notice an incomplete declaration.
 func (d *Declarer) noteRevision(ctx context.Context, owner string, revision uint64) error {
 	noted, err := d.notedRevision(owner)
 	if err != nil || noted.GetHolder() == strconv.FormatUint(revision, 10) {
@@ -106,14 +106,14 @@ func (d *Declarer) notedRevision(owner string) (noted *store.Held, err error) {
 	return noted, err
 }
 
-// show acquires the lock by which other nodes see that this node declares the revision.
-func (k *keptRevision) show(ctx context.Context) error {
-	if k.shown != nil && k.shown.Context.Err() == nil {
+// announce acquires the lock by which other nodes see that this node declares the revision.
+func (k *keptRevision) announce(ctx context.Context) error {
+	if k.announcement != nil && k.announcement.Context.Err() == nil {
 		return nil
 	}
 	l, err := k.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(k.Owner), k.Revision, digest(k.Node)))
 	if err == nil {
-		k.shown = l
+		k.announcement = l
 	}
 	return err
 }
@@ -134,29 +134,31 @@ func (d *Declarer) higherRevision(owner string, than uint64) (higher uint64, err
 		var numbers []uint64
 		prefix := revisionPrefix(owner)
 		err := r.HeldUnder(prefix, func(name string, h *store.Held) {
+			// Each node holds a lock named <prefix><revision>/<node>.
 			text, _, _ := strings.Cut(strings.TrimPrefix(name, prefix), "/")
 			if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > than && h.Node != d.Node {
 				all, numbers = append(all, h), append(numbers, n)
 			}
 		})
 		for i, h := range all {
-			sess, bad := r.Session(h.Node)
+			sess, readErr := r.Session(h.Node)
 			if sess != nil && !sess.Expired && sess.Incarnation == h.Incarnation {
 				higher = max(higher, numbers[i])
 			}
-			err = errors.Join(err, bad)
+			err = errors.Join(err, readErr)
 		}
 		return err
 	})
 	return higher, err
 }
 
-// drop ends the watch over an owner's declaration with a revision.
+// drop forgets an owner's declaration, and stops the goroutine that would repeat it after a
+// rollback.
 func (r *revisions) drop(owner string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if k := r.kept[owner]; k != nil {
-		k.end()
+		k.stopWatch()
 		delete(r.kept, owner)
 	}
 }
@@ -167,9 +169,9 @@ func (r *revisions) replace(ctx context.Context, d *declaration) *keptRevision {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	k := &keptRevision{declaration: d}
-	k.ctx, k.end = context.WithCancel(context.WithoutCancel(ctx)) // with the caller's actor
+	k.ctx, k.stopWatch = context.WithCancel(context.WithoutCancel(ctx)) // with the caller's actor
 	if old := r.kept[d.Owner]; old != nil {
-		old.end()
+		old.stopWatch()
 	}
 	if r.kept == nil {
 		r.kept = map[string]*keptRevision{}
@@ -189,8 +191,8 @@ func (d *Declarer) declareRevision(ctx context.Context, call *declaration) (Resu
 		return err
 	})
 	if err != nil {
-		k.end() // the caller decides what follows
-		k.hide()
+		k.stopWatch() // the caller decides what follows
+		k.endAnnouncement()
 		return call.result(err), err
 	}
 	out := call.result(nil)
@@ -206,7 +208,7 @@ func (d *Declarer) declareRevision(ctx context.Context, call *declaration) (Resu
 // declareWhenHighest repeats the declaration when no live node has had a higher revision for
 // revisionSettle, which happens after a rollback. It ends with another Declare of the same owner.
 func (k *keptRevision) declareWhenHighest() {
-	defer k.hide()
+	defer k.endAnnouncement()
 	for since := time.Now(); ; {
 		select {
 		case <-time.After(revisionCheck):
@@ -215,7 +217,7 @@ func (k *keptRevision) declareWhenHighest() {
 		case <-k.Stopped():
 			return
 		}
-		if counts, err := k.countsAgain(); err != nil || !counts {
+		if needed, err := k.needsRedeclaring(); err != nil || !needed {
 			since = time.Now()
 		} else if time.Since(since) >= revisionSettle {
 			k.declareAgain()
@@ -223,10 +225,11 @@ func (k *keptRevision) declareWhenHighest() {
 	}
 }
 
-// countsAgain reports whether the jobs are those of another revision, and no live node has
-// declared a higher one than this.
-func (k *keptRevision) countsAgain() (bool, error) {
-	if err := k.show(k.ctx); err != nil {
+// needsRedeclaring reports whether this node must declare its jobs again: no live node has a higher
+// revision, and the stored jobs are another revision's or incomplete. It first announces the
+// revision again, in case that lock was lost.
+func (k *keptRevision) needsRedeclaring() (bool, error) {
+	if err := k.announce(k.ctx); err != nil {
 		return false, err
 	}
 	higher, err := k.higherRevision(k.Owner, k.Revision)
@@ -239,11 +242,11 @@ func (k *keptRevision) countsAgain() (bool, error) {
 
 // declareAgain repeats the declaration, and logs what it has changed.
 func (k *keptRevision) declareAgain() {
-	again := &keptRevision{declaration: k.newDeclaration(k.List), shown: k.shown}
+	again := &keptRevision{declaration: k.newDeclaration(k.List), announcement: k.announcement}
 	higher, err := k.declareInTurn(k.ctx, again)
-	k.shown, k.unfinished = again.shown, err != nil
+	k.announcement, k.unfinished = again.announcement, err != nil
 	switch {
-	case higher > 0 || k.ctx.Err() != nil:
+	case higher > 0 || k.ctx.Err() != nil: // superseded or stopped: nothing to log
 	case err != nil:
 		k.Logger.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", k.Owner, "revision", k.Revision, "error", err)
 	default:
@@ -253,14 +256,14 @@ func (k *keptRevision) declareAgain() {
 	}
 }
 
-// hide releases the lock that show has acquired.
-func (k *keptRevision) hide() {
-	if k.shown == nil {
+// endAnnouncement releases the lock by which other nodes see that this node declares the revision.
+func (k *keptRevision) endAnnouncement() {
+	if k.announcement == nil {
 		return
 	}
-	ctx, cancel := context.WithTimeout(context.Background(), turnPatience)
+	ctx, cancel := context.WithTimeout(context.Background(), unlockTimeout)
 	defer cancel()
-	_ = k.shown.Unlock(ctx)
+	_ = k.announcement.Unlock(ctx)
 }
 
 // Close ends the watch over revisions.
@@ -268,6 +271,6 @@ func (d *Declarer) Close() {
 	d.revisions.mu.Lock()
 	defer d.revisions.mu.Unlock()
 	for _, k := range d.revisions.kept {
-		k.end()
+		k.stopWatch()
 	}
 }

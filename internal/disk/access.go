@@ -15,8 +15,8 @@ func ExplainAccess(dir string, err error) error {
 	if err == nil || dir == "" || errors.Is(err, ErrLocked) {
 		return err
 	}
-	dir, abs := filepath.Abs(dir)
-	if abs != nil {
+	dir, absErr := filepath.Abs(dir)
+	if absErr != nil {
 		return err
 	}
 	path, denied := firstDenied(dir)
@@ -42,7 +42,7 @@ func firstDenied(dir string) (path string, found bool) {
 	err := filepath.WalkDir(dir, func(at string, d fs.DirEntry, err error) error {
 		switch {
 		case err != nil && at == dir:
-			return filepath.SkipAll // the loop below finds out why
+			return filepath.SkipAll // deniedParent finds out why
 		case err != nil || denied(at, d.IsDir()):
 			path, found = at, true
 			return filepath.SkipAll
@@ -54,6 +54,12 @@ func firstDenied(dir string) (path string, found bool) {
 	if found || err != nil {
 		return path, found
 	}
+	return deniedParent(dir)
+}
+
+// deniedParent returns the nearest existing parent of a missing dir, and reports whether this
+// process may not use it. If dir exists, it reports false.
+func deniedParent(dir string) (path string, found bool) {
 	for at := dir; ; at = filepath.Dir(at) {
 		if _, err := os.Lstat(at); err == nil {
 			return at, at != dir && denied(at, true)

@@ -29,9 +29,9 @@ const ReserveName = "reserve"
 
 // How often the free space needs a look, see Guard.NextCheck.
 const (
-	othersWrite  = 1 << 30 // bytes per second that other processes may write
-	nextCheckMin = 50 * time.Millisecond
-	nextCheckMax = time.Second
+	fillBytesPerSecond = 1 << 30 // bytes per second that other processes may write
+	nextCheckMin       = 50 * time.Millisecond
+	nextCheckMax       = time.Second
 )
 
 // GuardOptions sets the sizes of a Guard. The zero value suits most programs.
@@ -168,10 +168,10 @@ func (g *Guard) CheckLast(need int64) error {
 func (g *Guard) NextCheck() time.Duration {
 	size, _, err := g.free(g.dir)
 	above := int64(size) - g.floor
-	if err != nil || above > int64(nextCheckMax/time.Second)*othersWrite {
+	if err != nil || above > int64(nextCheckMax/time.Second)*fillBytesPerSecond {
 		return nextCheckMax
 	}
-	return max(nextCheckMin, time.Duration(above)*time.Second/othersWrite)
+	return max(nextCheckMin, time.Duration(above)*time.Second/fillBytesPerSecond)
 }
 
 // Reserve returns the size of the reserve.
@@ -203,7 +203,8 @@ func (g *Guard) release() {
 	g.held = false
 }
 
-// refill creates the reserve, if the floor stays free next to it.
+// refill creates the reserve file if it is missing, unless that would take the free space below the
+// floor.
 func (g *Guard) refill(free int64) {
 	if g.held || g.reserve == 0 || free < g.floor+g.reserve {
 		return

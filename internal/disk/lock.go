@@ -78,7 +78,7 @@ func HoldDir(dir string) (release func(), err error) {
 	return func() { _ = errors.Join(unlock(f), f.Close()) }, nil
 }
 
-// lockWithin locks a file, and waits for up to limit if another process has locked it. Then it
+// lockWithin locks a file, and waits for up to limit if another process has locked it. Meanwhile it
 // calls notice once, with a description of that process. It polls instead of waiting in a system
 // call, so that the wait ends in time, and the clock of a simulated test can continue.
 func lockWithin(path, dir string, limit time.Duration, notice func(holder string)) (*DirLock, error) {
@@ -93,7 +93,7 @@ func lockWithin(path, dir string, limit time.Duration, notice func(holder string
 		}
 		if waited == lockNotice {
 			if h := readHolder(path); h.process == thisProcess() {
-				limit = min(limit, lockWait) // a mistake in the program, not a deployment
+				limit = min(limit, lockWait) // this program has opened it twice: a long wait would not help
 			} else {
 				notice(h.String())
 			}

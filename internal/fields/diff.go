@@ -36,6 +36,8 @@ func Diff[T any](before, after T, ignored map[string]bool) []Change {
 // flatValues has the values of all fields that are set, by path.
 type flatValues map[string]any
 
+// flatten returns the non-zero fields of a struct by path, such as "retry.max_attempts", except the
+// ignored ones.
 func flatten(of any, ignored map[string]bool) flatValues {
 	out := flatValues{}
 	v := reflect.ValueOf(of)

@@ -89,7 +89,7 @@ func Parse(text string) (q Query, err error) {
 		return q, tooLong(text)
 	}
 	p := &parser{text: text}
-	for p.skipSpace(); p.at < len(text) || len(q.terms) > 0; {
+	for p.skipSpace(); p.at < len(text) || len(q.terms) > 0; { // an empty text is valid, a trailing comma is not
 		if len(q.terms) == MaxTerms {
 			return Query{}, p.error("more than %d requirements", MaxTerms)
 		}
@@ -168,7 +168,8 @@ func (p *parser) word(limit int) (string, error) {
 	return word, nil
 }
 
-// term reads one requirement.
+// term reads one requirement: "key", "!key", "key=value", "key!=value", "key in (a,b)" or "key
+// notin (a,b)".
 func (p *parser) term() (t term, err error) {
 	t.not = p.accept("!")
 	from := p.at

@@ -48,7 +48,8 @@ func (c *Condition) Error(log *slog.Logger, message string, args ...any) {
 	c.Log(log, slog.LevelError, message, args...)
 }
 
-// Log notes that the condition holds, at a level that depends on the case.
+// Log notes that the condition holds. It logs the message once, not at every call. If the condition
+// has begun several times since the last line, the field "count" says how often.
 func (c *Condition) Log(log *slog.Logger, level slog.Level, message string, args ...any) {
 	if count, ok := c.holds(level); ok {
 		if count > 1 {
@@ -69,10 +70,10 @@ func (c *Condition) holds(level slog.Level) (count int, due bool) {
 		c.since = now
 		c.count++
 	}
-	if c.logged && level <= c.level || now.Sub(c.since) < c.Patience {
-		return 0, false
-	}
-	if !c.logged && !c.ended.IsZero() && now.Sub(c.ended) < quiet {
+	alreadyLogged := c.logged && level <= c.level
+	tooShort := now.Sub(c.since) < c.Patience
+	flapping := !c.logged && !c.ended.IsZero() && now.Sub(c.ended) < quiet
+	if alreadyLogged || tooShort || flapping {
 		return 0, false
 	}
 	count, c.count = c.count, 0
@@ -110,8 +111,8 @@ func (c *Condition) Forget() {
 	c.since, c.logged, c.count = time.Time{}, false, 0
 }
 
-// Retried notes the outcome of something that is repeated until it works. The condition is that it
-// fails.
+// Retried takes the outcome of each try of an operation. It logs message once when the tries begin
+// to fail, and "recovered" once when one succeeds again.
 func (c *Condition) Retried(log *slog.Logger, level slog.Level, err error, message string, args ...any) {
 	if err == nil {
 		c.End(log, "chronos: recovered", append(slices.Clip(args), "event", message)...)

@@ -12,7 +12,7 @@ type Backfill struct {
 	Waiting, Running int
 }
 
-// Backfills lists the backfills that a job counts, newest first.
+// Backfills lists a job's backfills, newest first, with how many executions of each run and wait.
 func Backfills(r *store.Reader, job string) ([]Backfill, error) {
 	counts, err := r.Backfills(job)
 	if err != nil || len(counts) == 0 {
@@ -40,7 +40,8 @@ func IsCanceled(r *store.Reader, job, id string) (bool, error) {
 	return slices.ContainsFunc(counts, func(c *store.BackfillCount) bool { return c.Id == id && c.Closed }), err
 }
 
-// NotBackfilled returns the due times, of some in order, for which a backfill has no execution yet.
+// NotBackfilled returns those of the sorted due times for which the backfill id has no execution
+// yet.
 func NotBackfilled(r *store.Reader, job, id string, due []int64) ([]int64, error) {
 	if len(due) == 0 {
 		return nil, nil

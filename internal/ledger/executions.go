@@ -58,7 +58,8 @@ func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return ofAllJobs(ctx, s, q)
 }
 
-// ofJob lists the executions of one job. If before is set, it begins after that one.
+// ofJob lists the executions of one job, newest first, and reads at most size records for each
+// page. If before is set, it lists only those with a lower key.
 func ofJob(ctx context.Context, s Source, q Query, job, before string, size int) iter.Seq2[Row, error] {
 	if before == "" && q.To != math.MaxInt64 {
 		before = store.KeyFloor(q.To + 1)
@@ -108,7 +109,8 @@ func (a *Row) before(b *Row) bool {
 	return a.ID > b.ID
 }
 
-// ofAllJobs merges the lists of all jobs.
+// ofAllJobs merges the executions of all jobs into one list, newest first. A heap holds the next
+// execution of each job.
 func ofAllJobs(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		all, err := openAll(ctx, s, q)
@@ -140,7 +142,8 @@ func ofAllJobs(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	}
 }
 
-// openAll begins the list of each job at its first execution after Query.After.
+// openAll returns a heap with an iterator for each job, each at its first execution after
+// Query.After. The caller must stop the iterators, also after an error.
 func openAll(ctx context.Context, s Source, q Query) (*heap.Heap[*position], error) {
 	all := &heap.Heap[*position]{Less: func(a, b *position) bool { return a.head.before(&b.head) }}
 	before := ""

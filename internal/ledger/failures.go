@@ -20,47 +20,47 @@ type failureList struct {
 	size int // of a page
 	// The next page begins with the last execution that is due before this time, or that is due then and
 	// has a lower ID.
-	due int64
-	id  string
+	beforeDue int64
+	beforeID  string
 
-	jobs      *selection
-	unindexed bool // the index is not complete, so the list has ended early
+	jobs            *selection
+	indexIncomplete bool // the index is not complete, so the list has ended early
 }
 
 // failures lists the executions of all jobs that ended with one of Query.Failed. While the index is not
 // complete, it reads the ledgers of all jobs.
 func failures(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		l := &failureList{Source: s, Query: q, size: PageSize, due: math.MaxInt64, jobs: newSelection(q)}
+		l := &failureList{Source: s, Query: q, size: PageSize, beforeDue: math.MaxInt64, jobs: newSelection(q)}
 		if q.Limit > 0 && q.Labels == nil {
 			l.size = min(l.size, q.Limit)
 		}
 		if q.To != math.MaxInt64 {
-			l.due = q.To + 1
+			l.beforeDue = q.To + 1
 		}
-		if q.After != "" && q.AfterDue < l.due {
-			l.due, l.id = q.AfterDue, q.After
+		if q.After != "" && q.AfterDue < l.beforeDue {
+			l.beforeDue, l.beforeID = q.AfterDue, q.After
 		}
 		for row, err := range Pages(ctx, s, l.page) {
 			if !yield(row, err) || err != nil {
 				return
 			}
 		}
-		if !l.unindexed {
+		if !l.indexIncomplete {
 			return
 		}
-		if l.id != "" {
-			q.After, q.AfterDue = l.id, l.due
+		if l.beforeID != "" { // continue where the index has left off
+			q.After, q.AfterDue = l.beforeID, l.beforeDue
 		}
 		ofAllJobs(ctx, s, q)(yield)
 	}
 }
 
 // page reads the next page from the index of failures. While the index is not complete, it returns
-// nothing and sets unindexed: then the ledgers of all jobs are read instead.
+// nothing and sets indexIncomplete: then the ledgers of all jobs are read instead.
 func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	if i, err := r.FailureIndex(); err != nil || !i.GetComplete() {
-		l.unindexed = true
+		l.indexIncomplete = true
 		return nil, false, err
 	}
 	found, err := l.find(r)
@@ -72,7 +72,7 @@ func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		if bytes >= pageBytes {
 			return rows, true, nil
 		}
-		l.due, l.id = f.Due, store.JoinID(f.Job, f.Exec)
+		l.beforeDue, l.beforeID = f.Due, store.JoinID(f.Job, f.Exec)
 		if selected, err := l.jobs.has(r, f.Job); err != nil {
 			return nil, false, err
 		} else if !selected {
@@ -99,7 +99,7 @@ func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 func (l *failureList) find(r *store.Reader) (found []store.Failure, err error) {
 	for _, status := range l.Failed {
 		n := 0
-		err := r.FailuresReverse(status, l.due, l.id, func(f store.Failure) bool {
+		err := r.FailuresReverse(status, l.beforeDue, l.beforeID, func(f store.Failure) bool {
 			if f.Due < l.From {
 				return false
 			}

@@ -56,6 +56,7 @@ const selectionMax = 4096
 
 func newSelection(q Query) *selection { return &selection{query: q, known: map[string]bool{}} }
 
+// has reports whether a job's labels match the query. It caches up to selectionMax answers.
 func (s *selection) has(r *store.Reader, id string) (bool, error) {
 	if s.query.Labels == nil {
 		return true, nil

@@ -119,7 +119,13 @@ func (m *Manager) acquire(name string) acquired {
 	case res.Code != raftfsm.Code_CODE_OK:
 		return acquired{err: m.ResultError(res)}
 	}
-	l := &Lock{Name: name, Token: res.Token, m: m}
+	return m.register(name, res.Token, incarnation)
+}
+
+// register returns a Lock for a request that was granted to an incarnation of this node. It fails
+// if the node has a new incarnation by now, or was closed: nothing would end the lock's context.
+func (m *Manager) register(name string, token, incarnation uint64) acquired {
+	l := &Lock{Name: name, Token: token, m: m}
 	l.Context, l.cancel = context.WithCancelCause(context.Background())
 	if !m.addIfValid(l, func() bool { return m.Incarnation() == incarnation && !m.Closed() }) {
 		l.cancel(m.ErrFenced)

@@ -30,32 +30,42 @@ func (f *Finder) Of(job string, x *store.Execution) (string, error) {
 	if x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_TRIGGER {
 		return f.missingForNode(job, x)
 	}
-	if x.Wait != store.Wait_WAIT_OVERLAP && x.Wait != store.Wait_WAIT_TURN && (x.Status != store.Status_STATUS_SKIPPED || x.Reason != store.Reason_REASON_OVERLAP) {
+	waitsForEarlier := x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
+	skippedForEarlier := x.Status == store.Status_STATUS_SKIPPED && x.Reason == store.Reason_REASON_OVERLAP
+	if !waitsForEarlier && !skippedForEarlier {
 		return "", nil
 	}
-	b, known := f.blockers[job]
-	if !known {
-		err := f.Reader.Active(job, "", "", func(_, exec string, _ *store.Active) (bool, error) {
-			other, err := f.Reader.Execution(job, exec)
-			if err != nil || other == nil || other.Wait != store.Wait_WAIT_ROOM {
-				return err == nil, err
-			}
-			b.created = other.CreatedAt
-			b.lacks, err = f.missingForNode(job, other)
-			return b.lacks == "", err
-		})
-		if err != nil {
-			return "", err
-		}
-		if f.blockers == nil {
-			f.blockers = map[string]blocker{}
-		}
-		f.blockers[job] = b
-	}
-	if b.created > x.CreatedAt {
-		return "", nil
+	b, err := f.blockerOf(job)
+	if err != nil || b.created > x.CreatedAt { // a later execution is not the cause
+		return "", err
 	}
 	return b.lacks, nil
+}
+
+// blockerOf finds the first execution of a job that waits for something that no running node has.
+// If there is none, lacks is empty. The result is cached.
+func (f *Finder) blockerOf(job string) (blocker, error) {
+	b, known := f.blockers[job]
+	if known {
+		return b, nil
+	}
+	err := f.Reader.Active(job, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+		other, err := f.Reader.Execution(job, exec)
+		if err != nil || other == nil || other.Wait != store.Wait_WAIT_ROOM {
+			return err == nil, err
+		}
+		b.created = other.CreatedAt
+		b.lacks, err = f.missingForNode(job, other)
+		return b.lacks == "", err
+	})
+	if err != nil {
+		return b, err
+	}
+	if f.blockers == nil {
+		f.blockers = map[string]blocker{}
+	}
+	f.blockers[job] = b
+	return b, nil
 }
 
 // missingForNode names what is missing for an execution that waits for a node.
@@ -74,9 +84,9 @@ func (f *Finder) missingForNode(job string, x *store.Execution) (string, error) 
 	return Name(f.sessions, rec.Definition.Handler, x.Target, rec.Definition.NodeLabels), err
 }
 
-// Name returns what no running node has: of a handler ("" for a webhook) and of the labels that a
-// job asks for. It returns "" if one node has it all, or if no node runs. If nodes have all of it,
-// but none has it together, it says so. With a target, only that node counts.
+// Name says what keeps the running nodes from taking a job, such as `handler "mail"`. It returns ""
+// if one can take it, or if no node runs. handler is "" for a webhook. With a target, only that
+// node counts.
 func Name(sessions map[string]*store.Session, handler, target string, labels []*store.Label) string {
 	var running []*store.Session
 	for _, sess := range sessions {
@@ -92,30 +102,33 @@ func Name(sessions map[string]*store.Session, handler, target string, labels []*
 		if sess == nil || sess.Capacity == 0 || sess.Expired {
 			return fmt.Sprintf("node %q", target)
 		}
-		running, labels = []*store.Session{sess}, nil // the node was chosen by them
+		return unmet([]*store.Session{sess}, handler, nil) // the target was chosen by its labels
 	}
-	has := []func(*store.Session) bool{func(s *store.Session) bool { return handler == "" || slices.Contains(s.Handlers, handler) }}
-	names := []string{fmt.Sprintf("handler %q", handler)}
+	return unmet(running, handler, labels)
+}
+
+// unmet names the handler and the labels that none of the nodes has, "" if one node has them all.
+// If each is on some node, but no node has all, it returns "one node with" and the whole list.
+func unmet(nodes []*store.Session, handler string, labels []*store.Label) string {
+	var required, nowhere []string
+	eligible := slices.Clone(nodes)
+	require := func(name string, has func(*store.Session) bool) {
+		required = append(required, name)
+		if !slices.ContainsFunc(nodes, has) {
+			nowhere = append(nowhere, name)
+		}
+		eligible = slices.DeleteFunc(eligible, func(s *store.Session) bool { return !has(s) })
+	}
+	if handler != "" {
+		require(fmt.Sprintf("handler %q", handler), func(s *store.Session) bool { return slices.Contains(s.Handlers, handler) })
+	}
 	for _, want := range labels {
-		has = append(has, func(s *store.Session) bool {
+		require(fmt.Sprintf("label %q=%q", want.Key, want.Value), func(s *store.Session) bool {
 			return slices.ContainsFunc(s.Labels, func(l *store.Label) bool { return l.Key == want.Key && l.Value == want.Value })
 		})
-		names = append(names, fmt.Sprintf("label %q=%q", want.Key, want.Value))
 	}
-	var nowhere []string
-	for i := range has {
-		if !slices.ContainsFunc(running, has[i]) {
-			nowhere = append(nowhere, names[i])
-		}
+	if len(eligible) == 0 && len(nowhere) == 0 {
+		return "one node with " + strings.Join(required, ", ")
 	}
-	all := func(s *store.Session) bool {
-		return !slices.ContainsFunc(has, func(one func(*store.Session) bool) bool { return !one(s) })
-	}
-	if len(nowhere) > 0 || slices.ContainsFunc(running, all) {
-		return strings.Join(nowhere, ", ")
-	}
-	if handler == "" {
-		names = names[1:]
-	}
-	return "one node with " + strings.Join(names, ", ")
+	return strings.Join(nowhere, ", ")
 }

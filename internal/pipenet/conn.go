@@ -13,12 +13,12 @@ const window = 1 << 20
 
 // conn is a connection: two lanes, one for each direction, and two ends.
 type conn struct {
-	net    *Network
-	mu     sync.Mutex
-	moved  *sync.Cond // whenever anything has changed
-	lanes  [2]*lane
-	ends   [2]*end
-	broken bool
+	net     *Network
+	mu      sync.Mutex
+	changed *sync.Cond // whenever anything has changed
+	lanes   [2]*lane
+	ends    [2]*end
+	broken  bool
 }
 
 // lane is one direction of a connection.
@@ -39,13 +39,15 @@ type chunk struct {
 
 func newConn(n *Network, from, to string) *conn {
 	c := &conn{net: n}
-	c.moved = sync.NewCond(&c.mu)
+	c.changed = sync.NewCond(&c.mu)
 	c.lanes = [2]*lane{{way: way{from, to}}, {way: way{to, from}}}
 	c.ends = [2]*end{{conn: c, out: c.lanes[0], in: c.lanes[1]}, {conn: c, out: c.lanes[1], in: c.lanes[0]}}
 	return c
 }
 
-func (c *conn) set(w way, held bool, delay time.Duration) {
+// setLink sets the delay of one direction of the connection, and whether its data is held back
+// because the link is cut.
+func (c *conn) setLink(w way, held bool, delay time.Duration) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	for _, l := range c.lanes {
@@ -53,26 +55,26 @@ func (c *conn) set(w way, held bool, delay time.Duration) {
 			l.held, l.delay = held, delay
 		}
 	}
-	c.moved.Broadcast()
+	c.changed.Broadcast()
 }
 
 func (c *conn) reset() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.broken = true
-	c.moved.Broadcast()
+	c.changed.Broadcast()
 }
 
 // wake lets everybody look again.
 func (c *conn) wake() {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.moved.Broadcast()
+	c.changed.Broadcast()
 }
 
-// arrivalTime returns when data that is sent now arrives, and wakes the reader then. Data never
+// scheduleArrival returns when data that is sent now arrives, and wakes the reader then. Data never
 // overtakes earlier data.
-func (c *conn) arrivalTime(l *lane) time.Time {
+func (c *conn) scheduleArrival(l *lane) time.Time {
 	if l.delay == 0 && !l.last.After(time.Now()) {
 		return time.Time{}
 	}
@@ -137,12 +139,12 @@ func (e *end) Read(b []byte) (int, error) {
 			return 0, os.ErrDeadlineExceeded
 		case len(e.in.chunks) > 0 && e.in.arrived(e.in.chunks[0].at):
 			return e.readChunk(b), nil
-		case len(e.in.chunks) == 0 && e.in.ended && e.in.arrived(e.in.last):
+		case len(e.in.chunks) == 0 && e.peerClosed():
 			return 0, io.EOF
 		case len(b) == 0:
 			return 0, nil
 		}
-		c.moved.Wait()
+		c.changed.Wait()
 	}
 }
 
@@ -155,11 +157,14 @@ func (e *end) readChunk(b []byte) int {
 		e.in.chunks = e.in.chunks[1:]
 	}
 	if e.in.size >= window {
-		e.conn.moved.Broadcast()
+		e.conn.changed.Broadcast()
 	}
 	e.in.size -= n
 	return n
 }
+
+// peerClosed reports whether the Close of the other end has arrived.
+func (e *end) peerClosed() bool { return e.in.ended && e.in.arrived(e.in.last) }
 
 // Write implements net.Conn.
 func (e *end) Write(b []byte) (int, error) {
@@ -170,17 +175,17 @@ func (e *end) Write(b []byte) (int, error) {
 		switch {
 		case e.closed:
 			return 0, net.ErrClosed
-		case c.broken, e.in.ended && e.in.arrived(e.in.last):
+		case c.broken, e.peerClosed():
 			return 0, errReset
 		case e.write.passed():
 			return 0, os.ErrDeadlineExceeded
 		case e.out.size < window:
-			e.out.chunks = append(e.out.chunks, chunk{at: c.arrivalTime(e.out), b: append([]byte(nil), b...)})
+			e.out.chunks = append(e.out.chunks, chunk{at: c.scheduleArrival(e.out), b: append([]byte(nil), b...)})
 			e.out.size += len(b)
-			c.moved.Broadcast()
+			c.changed.Broadcast()
 			return len(b), nil
 		}
-		c.moved.Wait()
+		c.changed.Wait()
 	}
 }
 
@@ -195,11 +200,11 @@ func (e *end) Close() error {
 	e.closed = true
 	e.read.set(time.Time{}, nil)
 	e.write.set(time.Time{}, nil)
-	c.arrivalTime(e.out)
+	c.scheduleArrival(e.out) // the EOF is delayed like data
 	e.out.ended = true
-	c.moved.Broadcast()
+	c.changed.Broadcast()
 	if c.ends[0].closed && c.ends[1].closed {
-		go c.net.forget(c) // the network's lock comes before a connection's
+		go c.net.forget(c) // in a goroutine: the network must not be locked while c.mu is held
 	}
 	return nil
 }
@@ -221,7 +226,7 @@ func (e *end) SetReadDeadline(t time.Time) error {
 	e.conn.mu.Lock()
 	defer e.conn.mu.Unlock()
 	e.read.set(t, e.conn.wake)
-	e.conn.moved.Broadcast()
+	e.conn.changed.Broadcast()
 	return nil
 }
 
@@ -230,6 +235,6 @@ func (e *end) SetWriteDeadline(t time.Time) error {
 	e.conn.mu.Lock()
 	defer e.conn.mu.Unlock()
 	e.write.set(t, e.conn.wake)
-	e.conn.moved.Broadcast()
+	e.conn.changed.Broadcast()
 	return nil
 }

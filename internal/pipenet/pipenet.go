@@ -42,7 +42,7 @@ var (
 	errReset  = errors.New("pipenet: connection reset")
 )
 
-// Listen takes connections to an address, in place of who did before.
+// Listen returns a listener for an address. It replaces any earlier one, and undoes Die.
 func (n *Network) Listen(addr string) net.Listener {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -205,7 +205,7 @@ func (n *Network) change(from, to string, how func(*state)) {
 	}
 	how(s)
 	for c := range n.live {
-		c.set(way{from, to}, s.cut, s.delay)
+		c.setLink(way{from, to}, s.cut, s.delay)
 	}
 }
 
@@ -216,8 +216,7 @@ func (n *Network) Break(a, b string) {
 	n.reset(func(w way) bool { return w == way{a, b} || w == way{b, a} })
 }
 
-// Drop ends what an address listens to and is connected with, as the death of its
-// process does.
+// Drop closes the listener of an address and breaks its connections, as if its process had died.
 func (n *Network) Drop(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
@@ -228,8 +227,8 @@ func (n *Network) Drop(addr string) {
 	n.reset(func(w way) bool { return w.from == addr || w.to == addr })
 }
 
-// Die is Drop for a process that the test cannot end: it makes no connections any more. Its address
-// refuses them until somebody listens there again.
+// Die is Drop for a process whose goroutines the test cannot stop: its dials fail, too, until
+// Listen is called for the address again.
 func (n *Network) Die(addr string) {
 	n.Drop(addr)
 	n.mu.Lock()
@@ -240,7 +239,7 @@ func (n *Network) Die(addr string) {
 	n.dead[addr] = true
 }
 
-// reset loses connections. The lock is held.
+// reset breaks the open connections that which selects. The caller holds n.mu.
 func (n *Network) reset(which func(way) bool) {
 	for c := range n.live {
 		if which(c.lanes[0].way) {

@@ -49,20 +49,20 @@ type Event struct {
 
 // Reader reads the events after a position.
 type Reader struct {
-	At      Position // of the last event that was read
-	oldest  bool     // it begins with the oldest event that is kept
-	located bool     // At is a position in this log
-	gap     bool     // the last thing that was read is a gap
+	At        Position // of the last event that was read
+	fromStart bool     // it begins with the oldest event that is kept
+	located   bool     // At is a position in this log
+	inGap     bool     // the last thing that was read is a gap
 }
 
 // FromStart returns a reader of all events that are kept.
-func FromStart() *Reader { return &Reader{oldest: true} }
+func FromStart() *Reader { return &Reader{fromStart: true} }
 
 // After returns a reader of the events after a position.
 func After(p Position) *Reader { return &Reader{At: p} }
 
 // Pass notes that the caller has seen the next event elsewhere.
-func (f *Reader) Pass(p Position) { f.At, f.located, f.gap = p, true, false }
+func (f *Reader) Pass(p Position) { f.At, f.located, f.inGap = p, true, false }
 
 // pageEvents and pageBytes limit what one page reads, because a view holds up Close.
 const (
@@ -88,7 +88,7 @@ func (f *Reader) Page(r *store.Reader) (out []Event, more bool, err error) {
 			return false, fmt.Errorf("events from %d on: %w", first, err)
 		}
 		if first > f.At.Number+1 { // retention was faster than the reader
-			f.lose(&out)
+			f.addGap(&out)
 		}
 		for i := range events {
 			number := first + uint64(i)
@@ -110,36 +110,38 @@ func (f *Reader) Page(r *store.Reader) (out []Event, more bool, err error) {
 	return out, more, err
 }
 
-// locate finds where the reader begins. If its position is not known any more, events are missing, and it
-// begins with the oldest one.
+// locate decides, once, where the reader begins: after its position if it can resume there, else at
+// the oldest stored event. A reader that wanted to resume and cannot gets a gap first.
 func (f *Reader) locate(r *store.Reader, out *[]Event) error {
 	if f.located {
 		return nil
 	}
-	known := false
-	if !f.oldest {
-		var err error
-		if known, err = f.known(r); err != nil {
-			return err
-		}
-	}
-	if !known {
-		removed, err := r.RemovedEvents()
+	if !f.fromStart {
+		ok, err := f.canResume(r)
 		if err != nil {
 			return err
 		}
-		f.At = Position{removed.GetNumber(), removed.GetCheck()}
-		if !f.oldest {
-			f.lose(out)
+		if ok {
+			f.located = true
+			return nil
 		}
+	}
+	lastRemoved, err := r.RemovedEvents()
+	if err != nil {
+		return err
+	}
+	f.At = Position{lastRemoved.GetNumber(), lastRemoved.GetCheck()}
+	if !f.fromStart {
+		f.addGap(out)
 	}
 	f.located = true
 	return nil
 }
 
-// known reports whether the state has the event of the reader's position, or had it last of those that
-// were removed.
-func (f *Reader) known(r *store.Reader) (bool, error) {
+// canResume reports whether no event after the reader's position is lost: the event at that
+// position is still stored, or is the newest one that retention has removed. Check tells it from an
+// event of another log with the same number.
+func (f *Reader) canResume(r *store.Reader) (bool, error) {
 	if f.At.Number == 0 {
 		return false, nil
 	}
@@ -154,19 +156,22 @@ func (f *Reader) known(r *store.Reader) (bool, error) {
 	return removed != nil && removed.Number == f.At.Number && removed.Check == f.At.Check, err
 }
 
-// lose reports a gap, once for all events that are missing in a row. Its position is that of the last one.
-func (f *Reader) lose(out *[]Event) {
+// addGap adds a marker to the page that events up to the reader's position are missing. Consecutive
+// gaps share one marker.
+func (f *Reader) addGap(out *[]Event) {
 	gap := Event{Gap: true, Change: raftfsm.Change{Number: f.At.Number, Check: f.At.Check}}
 	switch last := len(*out) - 1; {
-	case !f.gap:
+	case !f.inGap:
 		*out = append(*out, gap)
-	case last >= 0:
+	case last >= 0: // move the marker forward, unless an earlier page has delivered it
 		(*out)[last] = gap
 	}
-	f.gap = true
+	f.inGap = true
 }
 
-// add adds an event to a page, with its execution from the ledger. It returns the size of that.
+// add appends an event to the page, with its execution as it was then, and returns the size of the
+// execution in bytes. It appends a gap instead if the state was replaced, or if retention has
+// removed the execution.
 func (f *Reader) add(r *store.Reader, out *[]Event, at Position, ev *store.Event) (size int, err error) {
 	f.At = at
 	c := raftfsm.Change{
@@ -174,7 +179,7 @@ func (f *Reader) add(r *store.Reader, out *[]Event, at Position, ev *store.Event
 		Number: at.Number, Check: at.Check,
 	}
 	if c.Kind == raftfsm.StateLoaded {
-		f.lose(out)
+		f.addGap(out)
 		return 0, nil
 	}
 	if ev.Exec != "" {
@@ -182,14 +187,15 @@ func (f *Reader) add(r *store.Reader, out *[]Event, at Position, ev *store.Event
 		if err != nil {
 			return 0, err
 		}
-		if x == nil && (f.gap || c.Kind == raftfsm.ExecutionEnded) { // retention has removed it
-			f.lose(out)
+		// A missing execution counts as removed if it had ended or follows a gap, else as withdrawn.
+		if x == nil && (f.inGap || c.Kind == raftfsm.ExecutionEnded) {
+			f.addGap(out)
 			return 0, nil
 		}
 		size = proto.Size(x)
 		c.Execution = asOf(x, ev)
 	}
-	f.gap = false
+	f.inGap = false
 	*out = append(*out, Event{Change: c})
 	return size, nil
 }
@@ -197,19 +203,27 @@ func (f *Reader) add(r *store.Reader, out *[]Event, at Position, ev *store.Event
 // asOf returns an execution as it was at an event. The ledger may have a later state, or nothing, if the
 // execution was withdrawn.
 func asOf(x *store.Execution, ev *store.Event) *store.Execution {
-	switch {
-	case x == nil:
+	if x == nil {
 		due, _ := store.KeyDue(ev.Exec)
 		return &store.Execution{Due: due, Status: ev.Status, Attempts: ev.Attempts}
-	case x.Status == ev.Status && x.Attempts == ev.Attempts && (ev.Status != store.Status_STATUS_PENDING || x.Wait != store.Wait_WAIT_ASSIGNED || ev.Kind != uint8(raftfsm.ExecutionRetrying)):
-		return x
 	}
+	awaitedRetry := ev.Kind == uint8(raftfsm.ExecutionRetrying) && ev.Status == store.Status_STATUS_PENDING
+	assignedSince := awaitedRetry && x.Wait == store.Wait_WAIT_ASSIGNED
+	if x.Status != ev.Status || x.Attempts != ev.Attempts || assignedSince {
+		return rewind(x, ev)
+	}
+	return x
+}
+
+// rewind returns a copy of an execution as it was at an earlier event: with the status of then, only
+// the attempts that had ended by then, and no output or progress.
+func rewind(x *store.Execution, ev *store.Event) *store.Execution {
 	was := proto.CloneOf(x)
 	was.Status, was.Attempts, was.Wait = ev.Status, ev.Attempts, store.Wait_WAIT_NONE
 	was.History, was.Output, was.Truncated, was.Error, was.Progress = nil, nil, false, "", nil
 	ended := ev.Attempts
 	if ev.Kind == uint8(raftfsm.ExecutionAssigned) {
-		ended--
+		ended-- // the assigned attempt was still to run
 	}
 	for _, a := range x.History {
 		if a.Number <= ended {

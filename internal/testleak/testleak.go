@@ -72,8 +72,8 @@ func fuzzing() bool {
 	return false
 }
 
-// leftBehind is what is left behind: goroutines, what lies in a directory, and what is
-// open or mapped there.
+// leftBehind lists what the tests have leaked: goroutines that do not end in time, files in dir,
+// and files there that are still open or mapped.
 func leftBehind(dir string, allowed []string) (all []string) {
 	for end := time.Now().Add(patience); ; time.Sleep(10 * time.Millisecond) {
 		if all = goroutines(allowed); len(all) == 0 || time.Now().After(end) {
@@ -146,6 +146,7 @@ func expected(stack string) bool {
 	}, func(s string) bool { return strings.Contains(stack, s) })
 }
 
+// files lists the first few files and directories below dir.
 func files(dir string) (left []string) {
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
 		if path != dir && len(left) < shown {

@@ -90,7 +90,8 @@ type dependency struct {
 	packages map[string]bool // directories
 }
 
-// list adds what a module is built from on one system.
+// list adds to found the third-party modules and packages that the module in dir needs on one
+// operating system, including those of its tests and tools.
 func list(dir, system string, found map[string]*dependency) error {
 	const format = `{{with .Module}}{{.Path}} {{.Version}}` + "\t" + `{{.Dir}}` + "\t" + `{{$.Dir}}{{end}}`
 	cmd := exec.Command("go", "list", "-deps", "-test", "-f", format, "./...", "tool") //nolint:noctx // it ends when this program does
