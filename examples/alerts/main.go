@@ -76,7 +76,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	for reported := map[string]int{}; !complete(reported); {
 		select {
 		case m := <-received:
-			reported[m.path] += max(1, strings.Count(m.body, "invoice-")) // each message names a job once
+			reported[m.path] += max(1, strings.Count(m.body, "invoice-")) // the failures that it names, or one heartbeat
 			fmt.Fprintf(out, "%s %s\n", m.path, m.body)
 		case <-ctx.Done():
 			return ctx.Err()
@@ -88,18 +88,18 @@ func show(ctx context.Context, out io.Writer) (err error) {
 
 // services are those that get a message about failures. Put the URL of your own here. That of Slack and
 // Teams is a secret, and whoever can read the jobs sees it.
-func services() map[string]struct {
-	path string
-	body func(failures) any
-} {
-	return map[string]struct {
-		path string
-		body func(failures) any
-	}{
+func services() map[string]service {
+	return map[string]service{
 		"alert-slack":        {"/slack", slack},
 		"alert-teams":        {"/teams", teams},
 		"alert-alertmanager": {"/api/v2/alerts", alertmanager},
 	}
+}
+
+// service is a receiver of alerts.
+type service struct {
+	path string
+	body func(failures) any
 }
 
 // complete reports whether each service knows of all failures, and the heartbeat was heard.
@@ -112,7 +112,8 @@ func complete(reported map[string]int) bool {
 	return reported["/heartbeat"] > 0
 }
 
-// jobs returns the jobs of the team, which are due now, and those that report.
+// jobs returns invoice jobs that fail at once, the job "alerts" that runs after such failures, a
+// webhook job for each service that is alerted, and a heartbeat.
 func jobs(url string) []chronos.Job {
 	team := map[string]string{"team": "billing"}
 	out := []chronos.Job{{
@@ -121,7 +122,7 @@ func jobs(url string) []chronos.Job {
 		// At most one message in this time. Choose minutes in your program.
 		Concurrency: chronos.Concurrency{Key: "alerts", Rate: 1, Per: 2 * time.Second},
 	}, {
-		// The service expects it a little less often. Choose minutes in your program.
+		// A monitor raises an alarm when these calls stop. Choose minutes in your program.
 		ID: "heartbeat", Schedule: chronos.Every(time.Second), Misfire: chronos.MisfireSkip,
 		Webhook: &chronos.Webhook{URL: url + "/heartbeat"},
 	}}

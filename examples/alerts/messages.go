@@ -20,7 +20,7 @@ type failures struct {
 	first []chronos.Parent
 }
 
-// readFailures returns what the current execution follows.
+// readFailures counts the failed executions that caused the current one, and keeps the first few.
 func readFailures(ctx context.Context) (f failures, err error) {
 	for p, err := range chronos.Parents(ctx) {
 		if err != nil {

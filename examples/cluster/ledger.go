@@ -35,9 +35,10 @@ func (o occurrence) String() string { return o.job + " due " + clock(time.Unix(0
 type finding struct {
 	instants, repeated int
 	from, to           time.Time
-	longest            time.Duration // from an instant to its first start
-	next, planned      time.Time     // first start of what was due after the kill, and of what was committed after it
+	maxDelay           time.Duration // from a due time to its first start
 	faults             []string
+
+	firstStartDueAfterKill, firstStartCreatedAfterKill time.Time
 }
 
 func (f *finding) fault(o occurrence, format string, args ...any) {
@@ -73,8 +74,8 @@ func audit(book *ledger, seen []start, kill *failover, to time.Time) *finding {
 		}
 		for due := range job.Schedule.Between(since, to) {
 			o := occurrenceOf(job.ID, due)
-			f.instant(o, rows[o], calls[o])
-			f.times(due, rows[o], calls[o], kill)
+			f.checkDueTime(o, rows[o], calls[o])
+			f.noteTimings(due, rows[o], calls[o], kill)
 			delete(rows, o)
 			delete(calls, o)
 		}
@@ -90,9 +91,9 @@ func audit(book *ledger, seen []start, kill *failover, to time.Time) *finding {
 	return f
 }
 
-// instant checks one due instant: it has one row, which succeeded, and was
-// started once for every attempt at most.
-func (f *finding) instant(o occurrence, rows []row, calls []start) {
+// checkDueTime checks that a due time has exactly one record, which succeeded, and that the handler
+// was called, at most once for each attempt.
+func (f *finding) checkDueTime(o occurrence, rows []row, calls []start) {
 	f.instants++
 	if len(rows) != 1 {
 		f.fault(o, "has %d rows", len(rows))
@@ -117,19 +118,20 @@ func (f *finding) instant(o occurrence, rows []row, calls []start) {
 	}
 }
 
-// times notes what is told of an instant in the summary.
-func (f *finding) times(due time.Time, rows []row, calls []start, kill *failover) {
+// noteTimings adds one due time to the summary's timings: the longest delay of a start, and how soon
+// work resumed after the leader was killed. checkDueTime reports missing records and starts.
+func (f *finding) noteTimings(due time.Time, rows []row, calls []start, kill *failover) {
 	f.from = earlier(f.from, due)
 	if len(rows) != 1 || len(calls) == 0 {
 		return
 	}
 	began := calls[0]
-	f.longest = max(f.longest, began.At.Sub(due))
+	f.maxDelay = max(f.maxDelay, began.At.Sub(due))
 	if due.After(kill.at) {
-		f.next = earlier(f.next, began.At)
+		f.firstStartDueAfterKill = earlier(f.firstStartDueAfterKill, began.At)
 	}
 	if rows[0].Created.After(kill.at) {
-		f.planned = earlier(f.planned, began.At)
+		f.firstStartCreatedAfterKill = earlier(f.firstStartCreatedAfterKill, began.At)
 	}
 }
 

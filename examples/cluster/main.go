@@ -34,7 +34,8 @@ func main() {
 	}
 }
 
-// show is the whole of it; between two events there is so much to watch.
+// show starts three nodes, kills the leader, restarts it, and checks that no due time was lost.
+// Between these steps, the jobs run for the duration pause.
 func show(ctx context.Context, w io.Writer, pause time.Duration) (err error) {
 	dir, err := os.MkdirTemp("", "chronos-cluster-")
 	if err != nil {
@@ -49,7 +50,7 @@ func show(ctx context.Context, w io.Writer, pause time.Duration) (err error) {
 	if err := t.form(ctx); err != nil {
 		return err
 	}
-	if err := t.refuse(ctx); err != nil {
+	if err := t.showRefusal(ctx); err != nil {
 		return err
 	}
 	if err := t.watch(ctx, pause); err != nil {

@@ -143,7 +143,7 @@ func TestStrangers(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if answer, err := hello(t.Context(), conn); err == nil || strings.HasPrefix(string(answer), "CHRM") {
+	if answer, err := sendHello(t.Context(), conn); err == nil || strings.HasPrefix(string(answer), "CHRM") {
 		t.Errorf("no TLS: got %q, %v", answer, err)
 	}
 
@@ -218,7 +218,7 @@ func TestAudit(t *testing.T) {
 		return book, seen
 	}
 	book, seen := good()
-	if f := audit(book, seen, kill, to); f.err() != nil || f.instants != 9 || !f.next.Equal(since.Truncate(time.Second).Add(2*time.Second)) {
+	if f := audit(book, seen, kill, to); f.err() != nil || f.instants != 9 || !f.firstStartDueAfterKill.Equal(since.Truncate(time.Second).Add(2*time.Second)) {
 		t.Errorf("nothing is wrong: %+v", f)
 	}
 	for want, spoil := range map[string]func(*ledger, *[]start){

@@ -24,8 +24,8 @@ const nodeEnv = "CHRONOS_EXAMPLE_NODE"
 // runs. The default is a little longer than one likes to watch.
 const lease = 3 * time.Second
 
-// jobs are the same on every node. What is missed while nobody leads is made up
-// for, so that each due instant runs: the default would run only the last one.
+// jobs returns the jobs that every node declares. MisfireAll runs every due time that passes without a
+// leader; the default would run only the last.
 func jobs() []chronos.Job {
 	var out []chronos.Job
 	for _, id := range []string{"invoices", "mails", "reports"} {
@@ -46,8 +46,8 @@ type node struct {
 	out *json.Encoder
 }
 
-// nodeMain is the whole of a child process. It ends when it is told to, or when
-// its parent has gone: then at once, as if it had been killed, which it survives.
+// nodeMain runs a node in a child process, with orders from stdin, and returns the exit code. If the
+// parent dies, stdin closes and the node exits at once: its data is safe without a clean stop.
 func nodeMain(home string, stdin io.Reader, stdout io.Writer) int {
 	n := &node{name: filepath.Base(home), home: home, out: json.NewEncoder(stdout)}
 	orders, gone := make(chan order), make(chan struct{})
@@ -85,7 +85,7 @@ func (n *node) serve(orders <-chan order) error {
 	if err != nil {
 		return err
 	}
-	n.say(message{Kind: listens, Addr: plain.Addr().String()})
+	n.say(message{Kind: msgListening, Addr: plain.Addr().String()})
 	peers := <-orders
 	n.s, err = chronos.New(options(n.name, n.home, tls.NewListener(plain, config), config, peers.Peers))
 	if err != nil {
@@ -94,7 +94,7 @@ func (n *node) serve(orders <-chan order) error {
 	if err := n.work(orders); err != nil {
 		return errors.Join(err, n.s.Close())
 	}
-	<-orders // stop
+	<-orders // stay in the quorum until doExit
 	return n.s.Close()
 }
 
@@ -126,21 +126,22 @@ func (n *node) work(orders <-chan order) error {
 	watcher.Go(func() { n.watchLeader(ctx) })
 	run := make(chan error, 1)
 	go func() { run <- n.s.Run(ctx) }()
-	n.say(message{Kind: runs})
-	err := n.obey(ctx, orders)
+	n.say(message{Kind: msgRunning})
+	err := n.answerLedgerRequests(ctx, orders)
 	cancel() // Run takes nothing new then, and lets what runs finish
 	watcher.Wait()
 	err = errors.Join(err, <-run)
-	n.say(message{Kind: rests})
+	n.say(message{Kind: msgRunEnded})
 	return err
 }
 
-func (n *node) obey(ctx context.Context, orders <-chan order) error {
+// answerLedgerRequests sends the ledger whenever the parent process asks, until it orders Run to stop.
+func (n *node) answerLedgerRequests(ctx context.Context, orders <-chan order) error {
 	for o := range orders {
-		if o.Do == rest {
+		if o.Do == doStopRun {
 			break
 		}
-		if err := n.tellLedger(ctx, o.To); err != nil {
+		if err := n.sendLedger(ctx, o.To); err != nil {
 			return err
 		}
 	}
@@ -149,7 +150,7 @@ func (n *node) obey(ctx context.Context, orders <-chan order) error {
 
 // handle is the job: it tells that it began, and takes a while.
 func (n *node) handle(ctx context.Context, x chronos.Execution) error {
-	n.say(message{Kind: starts, Start: &start{Job: x.Job, Due: x.Due, At: time.Now(), Attempt: x.Attempt}})
+	n.say(message{Kind: msgHandlerStarted, Start: &start{Job: x.Job, Due: x.Due, At: time.Now(), Attempt: x.Attempt}})
 	select {
 	case <-time.After(200 * time.Millisecond):
 		return nil
@@ -158,13 +159,14 @@ func (n *node) handle(ctx context.Context, x chronos.Execution) error {
 	}
 }
 
+// watchLeader reports to the parent process whenever this node gains or loses leadership.
 func (n *node) watchLeader(ctx context.Context) {
 	tick := time.NewTicker(20 * time.Millisecond)
 	defer tick.Stop()
 	for led := false; ; {
 		if leads := n.s.Status().Leading; leads != led {
 			led = leads
-			n.say(message{Kind: leading, Leads: leads})
+			n.say(message{Kind: msgLeadership, Leads: leads})
 		}
 		select {
 		case <-tick.C:
@@ -174,9 +176,9 @@ func (n *node) watchLeader(ctx context.Context) {
 	}
 }
 
-// tellLedger sends the rows up to an instant, as this node knows them.
-func (n *node) tellLedger(ctx context.Context, to time.Time) error {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// sendLedger sends the parent process the creation time of each job, and all records up to a due time.
+func (n *node) sendLedger(ctx context.Context, to time.Time) error {
+	ctx, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	if err := n.s.Sync(ctx); err != nil { // this node may be a moment behind
 		return err
@@ -196,7 +198,7 @@ func (n *node) tellLedger(ctx context.Context, to time.Time) error {
 			Job: x.Job, Due: x.Due, Created: x.CreatedAt, Status: x.Status, Count: x.Count, Attempts: x.Attempt,
 		})
 	}
-	n.say(message{Kind: tells, Ledger: book})
+	n.say(message{Kind: msgLedger, Ledger: book})
 	return nil
 }
 

@@ -18,13 +18,13 @@ import (
 type kind string
 
 const (
-	listens kind = "listens" // at Addr
-	runs    kind = "runs"    // it has joined, and takes work
-	leading kind = "leading" // or not any more
-	starts  kind = "starts"  // the handler was called
-	tells   kind = "tells"   // the ledger
-	rests   kind = "rests"   // Run has ended
-	ended   kind = "ended"   // the process has, which the parent finds out itself
+	msgListening      kind = "listens" // at Addr
+	msgRunning        kind = "runs"    // it has joined, and takes work
+	msgLeadership     kind = "leading" // or not any more
+	msgHandlerStarted kind = "starts"  // the handler was called
+	msgLedger         kind = "tells"   // the ledger
+	msgRunEnded       kind = "rests"   // Run has ended
+	msgExited         kind = "ended"   // made by the parent, not sent by the node
 )
 
 // message is what a node tells its parent: a line of JSON on its standard output.
@@ -56,9 +56,9 @@ type order struct {
 }
 
 const (
-	tell = "tell" // the ledger up to To
-	rest = "rest" // end Run
-	stop = "stop" // and then the rest
+	doSendLedger = "tell" // the ledger up to To
+	doStopRun    = "rest" // end Run
+	doExit       = "stop" // close the scheduler, and exit
 )
 
 // logFile is where the library logs to. It says so much while a node is away
@@ -74,8 +74,8 @@ type process struct {
 	orders *json.Encoder
 }
 
-// launch starts this program again, as a node. What the node says goes to the
-// inbox, the last of it that it ended; somebody has to read until then.
+// launch starts this program again, as a node whose messages go to inbox. The caller must read inbox
+// until the last one, msgExited.
 func launch(ctx context.Context, home string, inbox chan<- message) (*process, error) {
 	self, err := os.Executable()
 	if err != nil {
@@ -105,7 +105,7 @@ func launch(ctx context.Context, home string, inbox chan<- message) (*process, e
 	return p, nil
 }
 
-// listen passes on what the node says, and ends when the node has.
+// listen forwards the node's messages to inbox, and adds msgExited when its process has exited.
 func (p *process) listen(stdout io.Reader, inbox chan<- message) {
 	lines := json.NewDecoder(stdout)
 	for {
@@ -120,7 +120,7 @@ func (p *process) listen(stdout io.Reader, inbox chan<- message) {
 		m.node = p.name
 		inbox <- m
 	}
-	inbox <- message{Kind: ended, node: p.name, err: p.cmd.Wait()}
+	inbox <- message{Kind: msgExited, node: p.name, err: p.cmd.Wait()}
 }
 
 // lastLog is the end of what the node logged.

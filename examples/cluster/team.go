@@ -17,8 +17,8 @@ import (
 // nodes are the names of the three.
 var nodes = []string{"a", "b", "c"}
 
-// patience is how long anything may take that has to happen.
-const patience = 30 * time.Second
+// waitLimit is how long anything may take that has to happen.
+const waitLimit = 30 * time.Second
 
 // team is the three nodes as their parent has them. One goroutine does all of it.
 type team struct {
@@ -26,31 +26,30 @@ type team struct {
 	dir   string
 	inbox chan message
 
-	alive  map[string]*process
-	going  map[string]bool // it may end: it was told to, or was killed
-	addrs  map[string]string
-	leader string
-	seen   []start
-	book   *ledger // as last told
+	alive        map[string]*process
+	exitExpected map[string]bool // it may end: it was told to, or was killed
+	addrs        map[string]string
+	leader       string
+	seen         []start
+	book         *ledger // as last told
 }
 
 func newTeam(out io.Writer, dir string) *team {
 	return &team{
 		out: out, dir: dir, inbox: make(chan message),
-		alive: map[string]*process{}, going: map[string]bool{}, addrs: map[string]string{},
+		alive: map[string]*process{}, exitExpected: map[string]bool{}, addrs: map[string]string{},
 	}
 }
 
-// hear takes in messages, and prints what is of interest, until one is the last
-// that is wanted or the context ends.
-func (t *team) hear(ctx context.Context, enough func(message) bool) error {
+// receiveUntil handles the nodes' messages until done returns true for one, or ctx ends.
+func (t *team) receiveUntil(ctx context.Context, done func(message) bool) error {
 	for {
 		select {
 		case m := <-t.inbox:
 			if err := t.note(m); err != nil {
 				return err
 			}
-			if enough(m) {
+			if done(m) {
 				return nil
 			}
 		case <-ctx.Done():
@@ -59,22 +58,23 @@ func (t *team) hear(ctx context.Context, enough func(message) bool) error {
 	}
 }
 
-// await waits for something that has to happen.
-func (t *team) await(ctx context.Context, what string, enough func(message) bool) error {
-	limited, cancel := context.WithTimeout(ctx, patience)
+// await handles the nodes' messages until done returns true. After waitLimit it fails, with an error
+// that names what was expected.
+func (t *team) await(ctx context.Context, what string, done func(message) bool) error {
+	limited, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
-	err := t.hear(limited, enough)
+	err := t.receiveUntil(limited, done)
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
-		return fmt.Errorf("after %v there is still no sign that %s", patience, what)
+		return fmt.Errorf("after %v there is still no sign that %s", waitLimit, what)
 	}
 	return err
 }
 
-// watch lets time pass.
+// watch handles and prints the nodes' messages for the duration d.
 func (t *team) watch(ctx context.Context, d time.Duration) error {
 	limited, cancel := context.WithTimeout(ctx, d)
 	defer cancel()
-	err := t.hear(limited, func(message) bool { return false })
+	err := t.receiveUntil(limited, func(message) bool { return false })
 	if errors.Is(err, context.DeadlineExceeded) && ctx.Err() == nil {
 		return nil
 	}
@@ -84,17 +84,17 @@ func (t *team) watch(ctx context.Context, d time.Duration) error {
 // note keeps what a message says.
 func (t *team) note(m message) error {
 	switch m.Kind {
-	case listens:
+	case msgListening:
 		t.addrs[m.node] = m.Addr
-	case leading:
+	case msgLeadership:
 		t.noteLeader(m)
-	case starts:
+	case msgHandlerStarted:
 		m.Start.node = m.node
 		t.seen = append(t.seen, *m.Start)
 		t.event(m.node, "%-8s  starts%s", m.Start.Job, again(m.Start))
-	case tells:
+	case msgLedger:
 		t.book = m.Ledger
-	case ended:
+	case msgExited:
 		return t.noteEnd(m)
 	}
 	return nil
@@ -109,6 +109,7 @@ func (t *team) noteLeader(m message) {
 	}
 }
 
+// noteEnd removes a node whose process has exited. It returns an error if the exit was unexpected.
 func (t *team) noteEnd(m message) error {
 	p := t.alive[m.node]
 	p.stdin.Close()
@@ -116,7 +117,7 @@ func (t *team) noteEnd(m message) error {
 	if t.leader == m.node {
 		t.leader = ""
 	}
-	if !t.going[m.node] {
+	if !t.exitExpected[m.node] {
 		return fmt.Errorf("node %s has ended by itself (%v); it logged last:\n%s", m.node, m.err, p.lastLog())
 	}
 	return nil
@@ -149,7 +150,7 @@ func (t *team) form(ctx context.Context) error {
 	}
 	running := 0
 	return t.await(ctx, "all nodes run, and one leads", func(m message) bool {
-		if m.Kind == runs {
+		if m.Kind == msgRunning {
 			running++
 		}
 		return running == len(nodes) && t.leader != ""
@@ -161,7 +162,7 @@ func (t *team) launch(ctx context.Context, name string) error {
 	if err != nil {
 		return fmt.Errorf("node %s: %w", name, err)
 	}
-	t.alive[name], t.going[name] = p, false
+	t.alive[name], t.exitExpected[name] = p, false
 	return nil
 }
 
@@ -173,9 +174,8 @@ func (t *team) peers() []chronos.Peer {
 	return out
 }
 
-// refuse shows what somebody gets at a node's port who knows the authority, but
-// has no certificate of it.
-func (t *team) refuse(ctx context.Context) error {
+// showRefusal shows that a node refuses a client without a certificate.
+func (t *team) showRefusal(ctx context.Context) error {
 	pool, err := trusted(filepath.Join(t.dir, nodes[0]))
 	if err != nil {
 		return err
@@ -188,23 +188,25 @@ func (t *team) refuse(ctx context.Context) error {
 	return nil
 }
 
-// knock sends the hello of a node and gives what comes back.
+// knock connects to a node with TLS, greets it as another node would, and returns its answer.
 func knock(ctx context.Context, addr string, config *tls.Config) ([]byte, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, waitLimit)
 	defer cancel()
 	conn, err := (&tls.Dialer{Config: config}).DialContext(ctx, "tcp", addr)
 	if err != nil {
 		return nil, err
 	}
-	return hello(ctx, conn)
+	return sendHello(ctx, conn)
 }
 
-// hello is "CHRM", version 1, for commands, and three texts with their lengths:
-// cluster, node, address.
-func hello(ctx context.Context, conn net.Conn) ([]byte, error) {
+// sendHello sends the greeting of the cluster protocol, returns the first 10 bytes of the answer, and
+// closes conn.
+func sendHello(ctx context.Context, conn net.Conn) ([]byte, error) {
 	defer conn.Close()
 	defer context.AfterFunc(ctx, func() { conn.Close() })()
-	if _, err := io.WriteString(conn, "CHRM\x01C\x00\x0b\x07example\x01z\x00"); err != nil {
+	const header = "CHRM\x01C\x00\x0b"    // magic, version 1, C for commands, 11 bytes follow
+	const sender = "\x07example\x01z\x00" // cluster, node and an empty address, each after its length
+	if _, err := io.WriteString(conn, header+sender); err != nil {
 		return nil, err
 	}
 	answer := make([]byte, 10)
@@ -220,22 +222,26 @@ type failover struct {
 	led    time.Duration // from the kill until the others have a leader
 }
 
-// failOver kills the leader while it works, and sees the others go on.
+// failOver kills the leader while it runs a job. It waits until another node leads, and a survivor has
+// started an execution that came due after the kill.
 func (t *team) failOver(ctx context.Context) (*failover, error) {
-	err := t.await(ctx, "the leader works", func(m message) bool { return m.Kind == starts && m.node == t.leader })
+	err := t.await(ctx, "the leader works", func(m message) bool { return m.Kind == msgHandlerStarted && m.node == t.leader })
 	if err != nil {
 		return nil, err
 	}
 	o := &failover{killed: t.leader, at: time.Now()}
-	t.going[o.killed] = true
+	t.exitExpected[o.killed] = true
 	if err := t.alive[o.killed].kill(); err != nil {
 		return nil, fmt.Errorf("node %s cannot be killed: %w", o.killed, err)
 	}
 	t.event(o.killed, "leads, and is killed in the middle of its work")
 	began := false
 	err = t.await(ctx, "the others take over", func(m message) bool {
-		began = began || m.Kind == starts && m.node != o.killed && m.Start.Due.After(o.at)
-		if m.Kind == leading && m.Leads && m.node != o.killed && o.leader == "" {
+		survivor := m.node != o.killed
+		if survivor && m.Kind == msgHandlerStarted && m.Start.Due.After(o.at) {
+			began = true
+		}
+		if survivor && m.Kind == msgLeadership && m.Leads && o.leader == "" {
 			o.leader, o.led = m.node, time.Since(o.at)
 		}
 		return o.leader != "" && began
@@ -255,29 +261,29 @@ func (t *team) restart(ctx context.Context, name string) error {
 	is := func(k kind) func(message) bool {
 		return func(m message) bool { return m.Kind == k && m.node == name }
 	}
-	if err := t.await(ctx, "the node listens again", is(listens)); err != nil {
+	if err := t.await(ctx, "the node listens again", is(msgListening)); err != nil {
 		return err
 	}
 	t.event(name, "is started again, at %s", t.addrs[name])
 	if err := t.alive[name].order(order{Peers: t.peers()}); err != nil {
 		return err
 	}
-	if err := t.await(ctx, "the node has joined", is(runs)); err != nil {
+	if err := t.await(ctx, "the node has joined", is(msgRunning)); err != nil {
 		return err
 	}
 	t.event(name, "has joined, and takes work")
-	return t.await(ctx, "the node works again", is(starts))
+	return t.await(ctx, "the node works again", is(msgHandlerStarted))
 }
 
-// audit asks one node for the ledger until everything up to now is finished, or
-// should be.
+// audit fetches the ledger from the restarted node, and checks every due time up to now. Executions
+// that still run look like faults, so it retries for up to waitLimit.
 func (t *team) audit(ctx context.Context, o *failover) (*finding, error) {
 	to := time.Now()
-	for deadline := to.Add(patience); ; {
-		if err := t.alive[o.killed].order(order{Do: tell, To: to}); err != nil {
+	for deadline := to.Add(waitLimit); ; {
+		if err := t.alive[o.killed].order(order{Do: doSendLedger, To: to}); err != nil {
 			return nil, err
 		}
-		if err := t.await(ctx, "the node tells its ledger", func(m message) bool { return m.Kind == tells }); err != nil {
+		if err := t.await(ctx, "the node tells its ledger", func(m message) bool { return m.Kind == msgLedger }); err != nil {
 			return nil, err
 		}
 		found := audit(t.book, t.seen, o, to)
@@ -290,6 +296,7 @@ func (t *team) audit(ctx context.Context, o *failover) (*finding, error) {
 	}
 }
 
+// summary prints the result of the audit, and how long the failover took.
 func (t *team) summary(o *failover, f *finding) {
 	byNode := map[string]int{}
 	for _, s := range t.seen {
@@ -304,51 +311,51 @@ func (t *team) summary(o *failover, f *finding) {
 	t.line("  starts     %s", strings.Join(shares, ", "))
 	t.line("  repeated   %d, which node %s had when it was killed", f.repeated, o.killed)
 	t.line("  fail-over  %s leads %v after the kill; the next due instant starts %v after it, the first that %s planned %v",
-		o.leader, ms(o.led), ms(f.next.Sub(o.at)), o.leader, ms(f.planned.Sub(o.at)))
-	t.line("  latest     %v after its instant; what a dead node had waits for the end of its lease, %v", ms(f.longest), lease)
+		o.leader, ms(o.led), ms(f.firstStartDueAfterKill.Sub(o.at)), o.leader, ms(f.firstStartCreatedAfterKill.Sub(o.at)))
+	t.line("  latest     %v after its instant; what a dead node had waits for the end of its lease, %v", ms(f.maxDelay), lease)
 }
 
-// stop ends Run on one node after the other, and then the nodes. Each of them
-// has others beside it while it hands over what it ran; all that is left for the
-// last one is to close its files.
+// stop ends Run on all nodes before it ends any process, because a node needs a quorum to record the
+// results of its last attempts.
 func (t *team) stop(ctx context.Context) error {
 	t.line("")
 	for _, name := range nodes {
-		if err := t.rest(ctx, name); err != nil {
+		if err := t.stopRun(ctx, name); err != nil {
 			return err
 		}
 	}
 	for _, name := range nodes {
-		if err := t.leave(ctx, name); err != nil {
+		if err := t.stopProcess(ctx, name); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (t *team) rest(ctx context.Context, name string) error {
-	if err := t.alive[name].order(order{Do: rest}); err != nil {
+func (t *team) stopRun(ctx context.Context, name string) error {
+	if err := t.alive[name].order(order{Do: doStopRun}); err != nil {
 		return err
 	}
-	return t.await(ctx, "node "+name+" takes no more work", func(m message) bool { return m.Kind == rests && m.node == name })
+	return t.await(ctx, "node "+name+" takes no more work", func(m message) bool { return m.Kind == msgRunEnded && m.node == name })
 }
 
-func (t *team) leave(ctx context.Context, name string) error {
+// stopProcess orders a node to exit, and checks that it exits without an error.
+func (t *team) stopProcess(ctx context.Context, name string) error {
 	p := t.alive[name]
-	t.going[name] = true
-	if err := p.order(order{Do: stop}); err != nil {
+	t.exitExpected[name] = true
+	if err := p.order(order{Do: doExit}); err != nil {
 		return err
 	}
-	var how error
+	var exitErr error
 	err := t.await(ctx, "node "+name+" ends", func(m message) bool {
-		how = m.err
-		return m.Kind == ended && m.node == name
+		exitErr = m.err
+		return m.Kind == msgExited && m.node == name
 	})
 	if err != nil {
 		return err
 	}
-	if how != nil {
-		return fmt.Errorf("node %s did not end well (%w); it logged last:\n%s", name, how, p.lastLog())
+	if exitErr != nil {
+		return fmt.Errorf("node %s did not end well (%w); it logged last:\n%s", name, exitErr, p.lastLog())
 	}
 	t.event(name, "has stopped")
 	return nil
@@ -357,7 +364,7 @@ func (t *team) leave(ctx context.Context, name string) error {
 // end kills what still runs and waits until it has ended.
 func (t *team) end() {
 	for _, p := range t.alive {
-		t.going[p.name] = true
+		t.exitExpected[p.name] = true
 		_ = p.kill() // it may just have ended by itself
 	}
 	for len(t.alive) > 0 {

@@ -59,7 +59,7 @@ func serve(ctx context.Context, addr, dir string) error {
 	}
 	s := &service{
 		name: addr, dir: dir, out: &printer{w: os.Stdout}, drain: 5 * time.Second, step: time.Second,
-		notice: func() { time.Sleep(2 * time.Second) }, // a load balancer has to ask again in this time
+		awaitLoadBalancer: func() { time.Sleep(2 * time.Second) }, // a load balancer has to ask again in this time
 	}
 	return s.run(ctx, l)
 }

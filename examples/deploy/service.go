@@ -15,22 +15,22 @@ import (
 
 // service is the program that is deployed.
 type service struct {
-	name, dir string
-	out       *printer
-	notice    func()        // returns when nobody believes any more that this process is ready
-	drain     time.Duration // for what runs; with notice and StuckAfter less than the time before SIGKILL
-	step      time.Duration // of ten that an import takes
+	name, dir         string
+	out               *printer
+	awaitLoadBalancer func()        // returns when nobody believes any more that this process is ready
+	drain             time.Duration // for what runs; with awaitLoadBalancer and StuckAfter less than the time before SIGKILL
+	step              time.Duration // of ten that an import takes
 
 	began chan struct{} // gets a word when an import begins, if somebody waits
 
-	scheduler atomic.Pointer[chronos.Scheduler] // once the directory is ours
-	notYet    atomic.Value                      // why this process takes no work; "": it does
+	scheduler   atomic.Pointer[chronos.Scheduler] // once the directory is ours
+	whyNotReady atomic.Value                      // why this process takes no work; "": it does
 }
 
-// run is the life of the process. It answers probes from the beginning to the end:
-// who waits for the directory is alive, and not ready.
+// run opens the scheduler, and runs it until ctx ends. It serves the probes first, so that the process
+// counts as alive while it waits for its predecessor to release the directory.
 func (s *service) run(ctx context.Context, l net.Listener) (err error) {
-	s.notYet.Store("starting")
+	s.whyNotReady.Store("starting")
 	mux := http.NewServeMux()
 	mux.HandleFunc("/livez", func(http.ResponseWriter, *http.Request) {}) // 200: do not restart me
 	mux.HandleFunc("/readyz", s.readyz)
@@ -55,28 +55,35 @@ func (s *service) run(ctx context.Context, l net.Listener) (err error) {
 	if err := s.declare(ctx, sched); err != nil {
 		return err
 	}
+	return s.runUntilSignal(ctx, sched)
+}
+
+// runUntilSignal runs jobs until a signal ends ctx. Then it fails the readiness probe, waits until the
+// load balancer has noticed, and only then drains.
+func (s *service) runUntilSignal(ctx context.Context, sched *chronos.Scheduler) error {
 	running, end := context.WithCancel(context.WithoutCancel(ctx))
 	defer end()
 	unwatch := context.AfterFunc(ctx, func() { // the signal
 		s.tell("is not ready any more, and goes on until that is known")
-		s.notYet.Store("stopping")
-		s.notice()
+		s.whyNotReady.Store("stopping")
+		s.awaitLoadBalancer()
 		end()
 	})
 	defer unwatch()
 	s.scheduler.Store(sched)
-	s.notYet.CompareAndSwap(waits, "")
-	s.notYet.CompareAndSwap("starting", "")
+	// Become ready, unless a signal has already stored "stopping".
+	s.whyNotReady.CompareAndSwap(waits, "")
+	s.whyNotReady.CompareAndSwap("starting", "")
 	s.tell("runs")
-	err = sched.Run(running) // drains at its end
+	err := sched.Run(running) // drains at its end
 	s.tell("has drained")
 	return err
 }
 
 const waits = "waits: another process has the directory"
 
-// open waits for the process before this one to let go of the directory. New would do that
-// by itself; here a signal ends the wait, and readyz says what it is for.
+// open retries until the previous process has released the directory. LockTimeout -1 turns off the
+// waiting in New, so that a signal can end the wait and /readyz can report it.
 func (s *service) open(ctx context.Context) (*chronos.Scheduler, error) {
 	for told := false; ; told = true {
 		sched, err := chronos.New(chronos.Options{
@@ -88,7 +95,7 @@ func (s *service) open(ctx context.Context) (*chronos.Scheduler, error) {
 		}
 		if !told {
 			s.tell(waits)
-			s.notYet.Store(waits)
+			s.whyNotReady.Store(waits)
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
@@ -101,7 +108,7 @@ func (s *service) open(ctx context.Context) (*chronos.Scheduler, error) {
 // readyz is true while this process takes work: not before it has the directory,
 // not while it drains, and not when it cannot write.
 func (s *service) readyz(w http.ResponseWriter, _ *http.Request) {
-	if why := s.notYet.Load(); why != "" {
+	if why := s.whyNotReady.Load(); why != "" {
 		http.Error(w, fmt.Sprint(why), http.StatusServiceUnavailable)
 		return
 	}
@@ -110,14 +117,15 @@ func (s *service) readyz(w http.ResponseWriter, _ *http.Request) {
 	}
 }
 
-// declare has the jobs follow the code at every start: what a release no longer has is removed.
+// declare registers the handlers and declares the jobs. Declare removes jobs that this release no
+// longer has.
 func (s *service) declare(ctx context.Context, sched *chronos.Scheduler) error {
 	err := errors.Join(
 		sched.Handle("tick", func(context.Context, chronos.Execution) error { return nil }),
 		sched.Handle("import", func(ctx context.Context, x chronos.Execution) error {
 			s.tell("imports, attempt %d", x.Attempt)
 			select {
-			case s.began <- struct{}{}:
+			case s.began <- struct{}{}: // the demo waits for this
 			default:
 			}
 			for range 10 { // work in steps can stop in between
@@ -125,7 +133,7 @@ func (s *service) declare(ctx context.Context, sched *chronos.Scheduler) error {
 				case <-time.After(s.step):
 				case <-ctx.Done():
 					s.tell("stops to import: %v", context.Cause(ctx))
-					return context.Cause(ctx) // handed back: no failure, and no attempt of Job.Retry is used up
+					return context.Cause(ctx) // requeued: not a failure, and no attempt of Job.Retry is used up
 				}
 			}
 			s.tell("has imported")

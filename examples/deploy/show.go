@@ -23,6 +23,8 @@ type process struct {
 	ended   chan error
 }
 
+// start runs a service in a goroutine that stands in for a process. Canceling its context stands in
+// for SIGTERM.
 func start(ctx context.Context, s *service) (*process, error) {
 	l, err := new(net.ListenConfig).Listen(ctx, "tcp", "127.0.0.1:0")
 	if err != nil {
@@ -34,8 +36,8 @@ func start(ctx context.Context, s *service) (*process, error) {
 	return p, nil
 }
 
-// probe asks until the answer is the one that is wanted.
-func (p *process) probe(ctx context.Context, want string) error {
+// awaitReadyz polls /readyz until its status and body are want, such as "503 stopping".
+func (p *process) awaitReadyz(ctx context.Context, want string) error {
 	for {
 		req, err := http.NewRequestWithContext(ctx, http.MethodGet, p.url+"/readyz", nil)
 		if err != nil {
@@ -59,8 +61,8 @@ func (p *process) probe(ctx context.Context, want string) error {
 	}
 }
 
-// show deploys once. The new version does in no time what the old one takes
-// minutes for.
+// show replaces v1 of a service by v2 in the middle of a slow import. v2 repeats the interrupted
+// import, and the job "tick" loses no due time.
 func show(ctx context.Context, w io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
@@ -69,15 +71,15 @@ func show(ctx context.Context, w io.Writer) (err error) {
 		return err
 	}
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
-	out, seen := &printer{w: w}, make(chan struct{})
+	out, balancerNoticed := &printer{w: w}, make(chan struct{})
 	began := make(chan struct{}, 1)
-	v1, err := start(ctx, &service{name: "v1", dir: dir, out: out, drain: 300 * time.Millisecond, step: time.Minute, notice: func() { <-seen }, began: began})
+	v1, err := start(ctx, &service{name: "v1", dir: dir, out: out, drain: 300 * time.Millisecond, step: time.Minute, awaitLoadBalancer: func() { <-balancerNoticed }, began: began})
 	if err != nil {
 		return err
 	}
 	defer func() { v1.sigterm(); err = errors.Join(err, <-v1.ended) }()
-	defer close(seen)
-	if err := v1.probe(ctx, "200"); err != nil {
+	defer close(balancerNoticed)
+	if err := v1.awaitReadyz(ctx, "200"); err != nil {
 		return err
 	}
 	x, err := v1.scheduler.Load().Trigger(ctx, "import", chronos.TriggerRequest{Note: "during a deployment"})
@@ -89,22 +91,22 @@ func show(ctx context.Context, w io.Writer) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	v2, err := start(ctx, &service{name: "v2", dir: dir, out: out, drain: time.Second, step: time.Millisecond, notice: func() {}})
+	v2, err := start(ctx, &service{name: "v2", dir: dir, out: out, drain: time.Second, step: time.Millisecond, awaitLoadBalancer: func() {}})
 	if err != nil {
 		return err
 	}
 	defer func() { v2.sigterm(); err = errors.Join(err, <-v2.ended) }()
-	if err := v2.probe(ctx, "503 "+waits); err != nil {
+	if err := v2.awaitReadyz(ctx, "503 "+waits); err != nil {
 		return err
 	}
 
 	out.line("-- v1 gets SIGTERM")
 	v1.sigterm()
-	if err := v1.probe(ctx, "503 stopping"); err != nil {
+	if err := v1.awaitReadyz(ctx, "503 stopping"); err != nil {
 		return err
 	}
-	seen <- struct{}{}
-	if err := v2.probe(ctx, "200"); err != nil {
+	balancerNoticed <- struct{}{}
+	if err := v2.awaitReadyz(ctx, "200"); err != nil {
 		return err
 	}
 	s := v2.scheduler.Load()
@@ -121,7 +123,8 @@ func show(ctx context.Context, w io.Writer) (err error) {
 	return err
 }
 
-// audit compares when a job was due with what the ledger has.
+// audit checks that each due time of a job, up to a time, has exactly one successful execution. It
+// returns the number of due times.
 func audit(ctx context.Context, s *chronos.Scheduler, id string, to time.Time) (int, error) {
 	job, err := awaitRecords(ctx, s, id, to)
 	if err != nil {

@@ -59,7 +59,7 @@ func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (e
 	defer func() { err = errors.Join(err, s.Close()) }()
 
 	out.line("Chronos keeps everything in %s", dir)
-	if err := remember(ctx, out, s); err != nil {
+	if err := printEarlierStarts(ctx, out, s); err != nil {
 		return err
 	}
 	if err := declare(ctx, out, s); err != nil {
@@ -80,7 +80,7 @@ func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (e
 	if err != nil {
 		return err
 	}
-	return history(context.WithoutCancel(ctx), out, s, dir)
+	return printHistory(context.WithoutCancel(ctx), out, s, dir)
 }
 
 // declare registers the handlers and declares the jobs. A program does this at every start.
@@ -144,8 +144,8 @@ func again(x chronos.Execution) string {
 	return fmt.Sprintf(" (attempt %d: the process died during the one before)", x.Attempt)
 }
 
-// remember shows what the directory has from earlier starts.
-func remember(ctx context.Context, out *printer, s *chronos.Scheduler) error {
+// printEarlierStarts shows what the directory has from earlier starts.
+func printEarlierStarts(ctx context.Context, out *printer, s *chronos.Scheduler) error {
 	var ran, missed int
 	var last time.Time
 	for x, err := range s.Executions(ctx, chronos.Query{}) {
@@ -187,7 +187,7 @@ func watch(out *printer, events <-chan chronos.Event) {
 		switch {
 		case ev.Kind == chronos.EventExecutionRetrying:
 			out.event(ev.Job, "failed (%s), and is retried at %s", x.Error, clock(x.ReadyAt))
-		case ev.Kind != chronos.EventExecutionEnded:
+		case ev.Kind != chronos.EventExecutionEnded: // not printed
 		case x.Status == chronos.StatusSkipped:
 			out.event(ev.Job, "is due, but still running: skipped")
 		case x.Status == chronos.StatusMissed:
@@ -198,8 +198,8 @@ func watch(out *printer, events <-chan chronos.Event) {
 	}
 }
 
-// history prints the newest records.
-func history(ctx context.Context, out *printer, s *chronos.Scheduler, dir string) error {
+// printHistory prints the newest records.
+func printHistory(ctx context.Context, out *printer, s *chronos.Scheduler, dir string) error {
 	out.line("\nThe history, newest first. It has a record for every due time, run or not:")
 	out.line("  %-10s  %-6s  %s", "due", "job", "status")
 	for x, err := range s.Executions(ctx, chronos.Query{Limit: 25}) {

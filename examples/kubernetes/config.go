@@ -44,7 +44,7 @@ func configOf(getenv func(string) string) (config, error) {
 	}
 	c := config{
 		name: env["POD_NAME"], cluster: env["CHRONOS_CLUSTER_ID"],
-		dir:      filepath.Join(env["CHRONOS_VOLUME"], "data"), // made by Chronos, for its user only; a volume's root is not
+		dir:      filepath.Join(env["CHRONOS_VOLUME"], "data"), // a subdirectory, which Chronos creates with private permissions
 		httpAddr: ":" + env["CHRONOS_HTTP_PORT"], clusterAddr: ":" + env["CHRONOS_CLUSTER_PORT"],
 		tls: files(env["CHRONOS_TLS"]),
 	}

@@ -63,13 +63,13 @@ func run(ctx context.Context) error {
 		return errors.Join(err, web.Close())
 	}
 	n := &node{config: c, notice: notice, dial: (&net.Dialer{Timeout: 2 * time.Second}).DialContext, lookup: net.DefaultResolver.LookupHost}
-	defer context.AfterFunc(ctx, n.leave)()
+	defer context.AfterFunc(ctx, n.exitIfStillJoining)()
 	return n.run(ctx, web, port)
 }
 
-// leave ends a process that still waits for the others, which may take minutes and cannot
-// be interrupted otherwise. Nothing runs on it yet, and a directory needs no farewell.
-func (n *node) leave() {
+// exitIfStillJoining exits the process if chronos.New still waits for the other nodes, which may take
+// minutes and cannot be interrupted. No job runs yet, and the directory needs no clean stop.
+func (n *node) exitIfStillJoining() {
 	if n.scheduler.Load() == nil {
 		slog.Info("ends while it waits for the others")
 		os.Exit(0)

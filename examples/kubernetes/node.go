@@ -25,8 +25,8 @@ type node struct {
 	stopping  atomic.Bool
 }
 
-// run answers probes from the beginning to the end: who waits for the others is
-// alive, and not ready.
+// run joins the cluster, and runs jobs until ctx ends. It serves the probes first, so that the pod
+// counts as alive while it waits for the others.
 func (n *node) run(ctx context.Context, web, port net.Listener) (err error) {
 	server := &http.Server{Handler: n.probes(), ReadHeaderTimeout: 5 * time.Second}
 	served := make(chan error, 1)
@@ -47,7 +47,7 @@ func (n *node) run(ctx context.Context, web, port net.Listener) (err error) {
 				if err != nil {
 					return nil, err
 				}
-				return n.tls.dialed(ctx, conn)
+				return n.tls.clientHandshake(ctx, conn)
 			},
 		},
 	})
@@ -63,15 +63,14 @@ func (n *node) run(ctx context.Context, web, port net.Listener) (err error) {
 	defer end()
 	defer context.AfterFunc(ctx, func() { // the pod is deleted, or replaced
 		n.stopping.Store(true)
-		time.Sleep(n.notice)
+		time.Sleep(n.notice) // lets Kubernetes notice that the pod is not ready
 		end()
 	})()
 	return s.Run(running)
 }
 
-// probes are what the kubelet asks. A node without a leader is not ready: a
-// restart would not help it. One that has stopped for good is not alive: opening
-// the directory again is the way on.
+// probes serves the kubelet's probes. /livez fails only if the scheduler has stopped permanently,
+// which takes a restart. A node without a leader fails only /readyz, because a restart would not help.
 func (n *node) probes() http.Handler {
 	mux := http.NewServeMux()
 	mux.HandleFunc("GET /livez", func(w http.ResponseWriter, _ *http.Request) {
@@ -84,8 +83,8 @@ func (n *node) probes() http.Handler {
 		switch {
 		case n.stopping.Load():
 			http.Error(w, "stopping", http.StatusServiceUnavailable)
-		case s != nil && s.Status().Ready && s.Status().Running:
-		case n.awaitsPod(r.Context()):
+		case s != nil && s.Status().Ready && s.Status().Running: // 200
+		case n.laterPodMissing(r.Context()): // 200, or the controller would never create that pod
 		case s == nil:
 			http.Error(w, "waiting for the others", http.StatusServiceUnavailable)
 		default:
@@ -95,10 +94,10 @@ func (n *node) probes() http.Handler {
 	return mux
 }
 
-// awaitsPod reports whether a pod with a higher ordinal does not exist. The controller
-// creates it only when this pod says that it is ready, and this one may need it for a
-// majority. No update deletes a pod meanwhile, because one is missing.
-func (n *node) awaitsPod(ctx context.Context) bool {
+// laterPodMissing reports whether a pod with a higher ordinal is missing from DNS. This pod must then
+// claim to be ready: the controller creates pod 1 only when pod 0 is ready, but pod 0 needs pod 1 for
+// a quorum. That is safe, because an update deletes no pod while one is missing.
+func (n *node) laterPodMissing(ctx context.Context) bool {
 	ctx, cancel := context.WithTimeout(ctx, 500*time.Millisecond)
 	defer cancel()
 	higher := false
@@ -115,7 +114,7 @@ func (n *node) awaitsPod(ctx context.Context) bool {
 	return false
 }
 
-// declare is the same on every node, and at each start.
+// declare registers the handler and puts the job. Every node does this at every start.
 func declare(ctx context.Context, s *chronos.Scheduler) error {
 	err := s.Handle("report", func(_ context.Context, x chronos.Execution) error {
 		slog.Info("report", "execution", x.ID, "attempt", x.Attempt)

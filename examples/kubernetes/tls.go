@@ -18,6 +18,7 @@ const serverName = "chronos"
 // the kubelet replaces them when the secret changes, and nothing has to be restarted.
 type files string
 
+// mutual reads the certificates in the directory f, and returns a configuration for mutual TLS.
 func (f files) mutual() (*tls.Config, error) {
 	cert, err := tls.LoadX509KeyPair(filepath.Join(string(f), "tls.crt"), filepath.Join(string(f), "tls.key"))
 	if err != nil {
@@ -50,7 +51,8 @@ func (f files) listening() *tls.Config {
 	}
 }
 
-func (f files) dialed(ctx context.Context, plain net.Conn) (net.Conn, error) {
+// clientHandshake starts TLS on an outgoing connection, which it closes on failure.
+func (f files) clientHandshake(ctx context.Context, plain net.Conn) (net.Conn, error) {
 	config, err := f.mutual()
 	if err != nil {
 		return nil, errors.Join(err, plain.Close())

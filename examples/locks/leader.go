@@ -24,7 +24,7 @@ func lead(ctx context.Context, s *chronos.Scheduler, name string, work func(ctx 
 			return nil
 		case errors.Is(err, chronos.ErrStopped):
 			return err
-		case err != nil: // this node reaches nobody who leads: it may, in a while
+		case err != nil: // no leader is reachable: retry
 			select {
 			case <-time.After(time.Second):
 			case <-ctx.Done():

@@ -74,8 +74,8 @@ func (l *ledger) token(node string) uint64 {
 	return l.tokens[node]
 }
 
-// next waits until a node begins.
-func (l *ledger) next(ctx context.Context) (string, error) {
+// awaitNextHolder waits until a node has acquired the lock and written once, and returns its name.
+func (l *ledger) awaitNextHolder(ctx context.Context) (string, error) {
 	select {
 	case node := <-l.began:
 		return node, nil

@@ -30,6 +30,8 @@ func main() {
 	}
 }
 
+// show moves a lock between three nodes: it cuts off the first holder, and closes the second. In
+// between, it shows that an old fencing token is refused.
 func show(ctx context.Context, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
@@ -47,14 +49,14 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	for _, n := range t {
 		n.start(ctx, books)
 	}
-	first, err := books.next(ctx)
+	first, err := books.awaitNextHolder(ctx)
 	if err != nil {
 		return err
 	}
 
 	books.printf("-- %s is cut off: it stops on its own, before another node has the lock.\n", first)
-	t.node(first).cable.cut(true)
-	second, err := books.next(ctx)
+	t.node(first).cable.setCut(true)
+	second, err := books.awaitNextHolder(ctx)
 	if err != nil {
 		return err
 	}
@@ -72,7 +74,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	if err := t.node(second).close(); err != nil {
 		return err
 	}
-	if _, err := books.next(ctx); err != nil {
+	if _, err := books.awaitNextHolder(ctx); err != nil {
 		return err
 	}
 	books.printf("-- All are closed.\n")

@@ -69,13 +69,13 @@ func TestFailOver(t *testing.T) {
 						}
 					}()
 				}
-				first, err := books.next(t.Context())
+				first, err := books.awaitNextHolder(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
 				k.Advance(time.Second)
 				fail(k, first)
-				second, err := books.next(t.Context())
+				second, err := books.awaitNextHolder(t.Context())
 				if err != nil {
 					t.Fatal(err)
 				}
@@ -123,7 +123,7 @@ func TestLeadEnds(t *testing.T) {
 		books := newLedger(io.Discard)
 		ended := make(chan error, 1)
 		go func() { ended <- lead(ctx, k.Scheduler(), "books", books.work) }()
-		if _, err := books.next(t.Context()); err != nil {
+		if _, err := books.awaitNextHolder(t.Context()); err != nil {
 			t.Fatal(err)
 		}
 		if l, err := k.Scheduler().TryLock(t.Context(), "books"); err == nil {

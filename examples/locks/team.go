@@ -19,7 +19,7 @@ type node struct {
 	s       *chronos.Scheduler
 	leading sync.WaitGroup
 	resign  context.CancelFunc // ends lead; nil before start
-	led     error              // how lead ended
+	leadErr error              // how lead ended
 }
 
 type team []*node
@@ -43,7 +43,7 @@ func form(ctx context.Context, dir string) (team, error) {
 			n.s, errs[i] = chronos.New(chronos.Options{
 				Dir: filepath.Join(dir, n.name), Node: n.name,
 				Cluster: &chronos.Cluster{ID: "locks-example", Listener: n.cable, Dial: n.cable.dial, Peers: peers, Lease: 3 * time.Second},
-				Logger:  slog.New(slog.DiscardHandler), // it says what was cut off; a host keeps its log
+				Logger:  slog.New(slog.DiscardHandler), // keeps the demo quiet; use a real logger in your program
 			})
 		})
 	}
@@ -83,12 +83,12 @@ func (t team) close() error {
 // start lets the node work whenever it has the lock, until it is closed.
 func (n *node) start(ctx context.Context, books *ledger) {
 	ctx, n.resign = context.WithCancel(context.WithoutCancel(ctx))
-	n.leading.Go(func() { n.led = lead(ctx, n.s, "books", books.work) })
+	n.leading.Go(func() { n.leadErr = lead(ctx, n.s, "books", books.work) })
 }
 
 // rejoin connects a node that was cut off, and waits until it has caught up with the others.
 func (n *node) rejoin(ctx context.Context) error {
-	n.cable.cut(false)
+	n.cable.setCut(false)
 	for {
 		if err := n.s.Sync(ctx); err == nil || ctx.Err() != nil {
 			return err
@@ -107,7 +107,7 @@ func (n *node) close() error {
 		n.resign()
 	}
 	n.leading.Wait()
-	return errors.Join(n.led, n.s.Close())
+	return errors.Join(n.leadErr, n.s.Close())
 }
 
 // cable is what connects a node to the others. It can be cut.
@@ -122,7 +122,7 @@ type cable struct {
 func (c *cable) Accept() (net.Conn, error) {
 	conn, err := c.Listener.Accept()
 	if err == nil {
-		c.plug(conn)
+		c.track(conn)
 	}
 	return conn, err
 }
@@ -130,12 +130,13 @@ func (c *cable) Accept() (net.Conn, error) {
 func (c *cable) dial(ctx context.Context, addr string) (net.Conn, error) {
 	conn, err := (&net.Dialer{Timeout: 2 * time.Second}).DialContext(ctx, "tcp", addr)
 	if err == nil {
-		c.plug(conn)
+		c.track(conn)
 	}
 	return conn, err
 }
 
-func (c *cable) plug(conn net.Conn) {
+// track keeps a new connection for setCut to close. During a simulated failure, it closes it at once.
+func (c *cable) track(conn net.Conn) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if c.isCut {
@@ -145,10 +146,11 @@ func (c *cable) plug(conn net.Conn) {
 	c.conns = append(c.conns, conn)
 }
 
-func (c *cable) cut(yes bool) {
+// setCut begins or ends a simulated network failure. Either way, it closes the open connections.
+func (c *cable) setCut(isCut bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	c.isCut = yes
+	c.isCut = isCut
 	for _, conn := range c.conns {
 		conn.Close()
 	}

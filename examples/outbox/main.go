@@ -83,15 +83,15 @@ func show(ctx context.Context, out io.Writer, postgres string) (err error) {
 			fmt.Fprintf(out, "order %d, %s, was rolled back: %v\n", o.Number, o.Item, err)
 		}
 	}
-	if err := p.confirmed(ctx, out, len(orders)-1); err != nil {
+	if err := p.printConfirmations(ctx, out, len(orders)-1); err != nil {
 		return err
 	}
 	stop()
 	return <-running
 }
 
-// confirmed waits for the confirmations, and prints them.
-func (p *shop) confirmed(ctx context.Context, out io.Writer, orders int) error {
+// printConfirmations waits for the confirmations, and prints them.
+func (p *shop) printConfirmations(ctx context.Context, out io.Writer, orders int) error {
 	for found := 0; found < orders; {
 		select {
 		case <-time.After(100 * time.Millisecond):

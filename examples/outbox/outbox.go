@@ -52,7 +52,7 @@ func drain(ctx context.Context, db *sql.DB, s *chronos.Scheduler) error {
 	var first error
 	failed := 0
 	for last := ""; ; {
-		items, err := read(ctx, db, last)
+		items, err := readAfter(ctx, db, last)
 		if err != nil {
 			return err
 		}
@@ -60,7 +60,7 @@ func drain(ctx context.Context, db *sql.DB, s *chronos.Scheduler) error {
 			break
 		}
 		last = items[len(items)-1].id
-		passed, err := pass(ctx, s, items)
+		passed, err := triggerAll(ctx, s, items)
 		failed += len(items) - len(passed)
 		first = cmp.Or(first, err)
 		if err := remove(ctx, db, passed); err != nil {
@@ -75,9 +75,9 @@ func drain(ctx context.Context, db *sql.DB, s *chronos.Scheduler) error {
 
 type item struct{ id, job, payload string }
 
-// read returns the next items. It finds all of them only over several runs of the job: a
-// transaction that takes long commits an item with an early ID late.
-func read(ctx context.Context, db *sql.DB, last string) (items []item, err error) {
+// readAfter returns up to 100 items with an ID above last. A slow transaction may still commit a lower
+// ID; the next drain finds that item, because it starts from the beginning.
+func readAfter(ctx context.Context, db *sql.DB, last string) (items []item, err error) {
 	rows, err := db.QueryContext(ctx, `SELECT id, job, payload FROM outbox WHERE id > $1 ORDER BY id LIMIT 100`, last)
 	if err != nil {
 		return nil, err
@@ -93,9 +93,9 @@ func read(ctx context.Context, db *sql.DB, last string) (items []item, err error
 	return items, rows.Err()
 }
 
-// pass triggers the jobs of the items, all at once: Chronos then writes them to the disk together. It
-// returns the items that are on disk, and the error of the first other one.
-func pass(ctx context.Context, s *chronos.Scheduler, items []item) (passed []item, first error) {
+// triggerAll triggers the jobs of all items concurrently, so that Chronos can batch the disk writes.
+// It returns the items that were triggered, and the first error.
+func triggerAll(ctx context.Context, s *chronos.Scheduler, items []item) (passed []item, first error) {
 	errs := make([]error, len(items))
 	var all sync.WaitGroup
 	for n, i := range items {

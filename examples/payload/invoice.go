@@ -45,10 +45,10 @@ func decode(payload []byte) (invoice, error) {
 	case head.V > current:
 		return in, fmt.Errorf("%w: %d, and this program knows %d", errNewer, head.V, current)
 	case head.V == current:
-		err = strict(payload, &in)
+		err = decodeStrictly(payload, &in)
 	case head.V == 0: // before there were versions
 		var old invoice1
-		err = strict(payload, &old)
+		err = decodeStrictly(payload, &old)
 		in = invoice{V: current, Customer: old.Customer, Cents: 100 * old.Euros, Currency: "EUR"}
 	default:
 		err = fmt.Errorf("version %d was never written", head.V)
@@ -59,9 +59,9 @@ func decode(payload []byte) (invoice, error) {
 	return in, err
 }
 
-// strict decodes one value, all of whose fields are known. A typing error in a
+// decodeStrictly decodes one value, all of whose fields are known. A typing error in a
 // field's name is noticed then, and not taken for a zero.
-func strict(payload []byte, v any) error {
+func decodeStrictly(payload []byte, v any) error {
 	d := json.NewDecoder(bytes.NewReader(payload))
 	d.DisallowUnknownFields()
 	if err := d.Decode(v); err != nil {

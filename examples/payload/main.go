@@ -48,14 +48,14 @@ func send(ctx context.Context, _ chronos.Execution, in invoice) error {
 	return nil
 }
 
-// versioned makes a handler of a function that takes an invoice. Where there is
-// only one version, chronos.JSON does this, and less strictly.
+// versioned returns a handler that decodes an invoice of any known version for fn. A newer version is
+// retried, because an updated program may soon take over. Any other bad payload fails permanently.
 func versioned(fn func(context.Context, chronos.Execution, invoice) error) chronos.Handler {
 	return func(ctx context.Context, x chronos.Execution) error {
 		in, err := decode(x.Payload)
 		switch {
 		case errors.Is(err, errNewer):
-			return chronos.RetryAfter(time.Second, err) // a minute or more, where deployments take that long
+			return chronos.RetryAfter(time.Second, err) // in your program: as long as a deployment takes
 		case err != nil:
 			return chronos.Permanent(fmt.Errorf("payload of %s: %w", x.Job, err))
 		}
@@ -64,7 +64,7 @@ func versioned(fn func(context.Context, chronos.Execution, invoice) error) chron
 }
 
 func show(ctx context.Context, out io.Writer) (err error) {
-	s, err := chronos.New(chronos.Options{InMemory: true}) // a host gives a Dir
+	s, err := chronos.New(chronos.Options{InMemory: true}) // give a Dir in your program
 	if err != nil {
 		return err
 	}
@@ -108,7 +108,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 // try runs the job now, with a payload in place of its own, and tells how it ended.
 func try(ctx context.Context, out io.Writer, s *chronos.Scheduler, what string, payload []byte) error {
 	if len(payload) == 0 {
-		payload = nil // empty would be an empty payload
+		payload = nil // only nil selects the job's own payload
 	}
 	x, err := s.Trigger(ctx, "invoice", chronos.TriggerRequest{Payload: payload, Note: what})
 	if err != nil {

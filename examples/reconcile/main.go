@@ -66,6 +66,8 @@ func (p *program) say(format string, args ...any) {
 	fmt.Fprintf(p.out, format+"\n", args...)
 }
 
+// run applies the job file, and then runs the jobs while it follows changes of the file. An invalid
+// file is fatal only at the start.
 func (p *program) run(ctx context.Context) (err error) {
 	s, err := chronos.New(chronos.Options{
 		Dir:    p.dir,
@@ -84,7 +86,7 @@ func (p *program) run(ctx context.Context) (err error) {
 		return err
 	}
 	if err := p.apply(ctx, s, text); err != nil || p.dry {
-		return err // at the start a file that is not valid is the end; later it is not
+		return err
 	}
 	var following sync.WaitGroup
 	defer following.Wait()
@@ -107,9 +109,8 @@ func (p *program) apply(ctx context.Context, s *chronos.Scheduler, text []byte) 
 	return err
 }
 
-// follow looks at the file every second, until ctx ends. What could not be done for a
-// reason that is not in the file (nobody leads, another process was faster) is done
-// again: the file stays as it is then, and nobody would come back to it.
+// follow reads the file every second, and applies it if it differs from last. It retries after a
+// temporary error, such as a missing leader, but tries a faulty file only once.
 func (p *program) follow(ctx context.Context, s *chronos.Scheduler, last []byte) {
 	ticker := time.NewTicker(time.Second)
 	defer ticker.Stop()
@@ -121,10 +122,10 @@ func (p *program) follow(ctx context.Context, s *chronos.Scheduler, last []byte)
 		}
 		text, err := os.ReadFile(p.file)
 		if err != nil || bytes.Equal(text, last) {
-			continue // it is being replaced, perhaps
+			continue // unchanged, or unreadable while it is being replaced
 		}
 		err = p.apply(ctx, s, text)
-		if err == nil || forGood(err) {
+		if err == nil || needsFileChange(err) {
 			last = text
 		}
 		if err != nil {
@@ -133,8 +134,8 @@ func (p *program) follow(ctx context.Context, s *chronos.Scheduler, last []byte)
 	}
 }
 
-// forGood tells if only another file helps.
-func forGood(err error) bool {
+// needsFileChange reports whether applying the same file again would fail again.
+func needsFileChange(err error) bool {
 	var theirs *jobfile.ConflictError
 	return errors.Is(err, chronos.ErrInvalid) || errors.Is(err, jobfile.ErrRemovesTooMuch) || errors.As(err, &theirs)
 }

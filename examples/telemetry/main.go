@@ -114,7 +114,7 @@ func declare(ctx context.Context, s *chronos.Scheduler, tracer trace.Tracer) err
 	_, err = s.Put(ctx, chronos.Job{
 		ID: "report", Handler: "report", Schedule: chronos.Every(2 * time.Second),
 		Retry:         chronos.Retry{MaxAttempts: 2, Initial: 100 * time.Millisecond},
-		SucceedWithin: time.Minute, // an alarm, whatever the reason
+		SucceedWithin: time.Minute, // overdue after a minute without a success
 	})
 	return err
 }

@@ -15,9 +15,9 @@ import (
 // Which node answers is found out by the cluster: addresses may change.
 const serverName = "chronos"
 
-// mutual is the configuration of a node for both directions: it shows its
+// mutualTLS is the configuration of a node for both directions: it shows its
 // certificate, and wants one of an authority that it trusts.
-func mutual(cert tls.Certificate, trusted ...*authority) *tls.Config {
+func mutualTLS(cert tls.Certificate, trusted ...*authority) *tls.Config {
 	pool := x509.NewCertPool()
 	for _, a := range trusted {
 		pool.AddCert(a.cert)
@@ -29,7 +29,7 @@ func mutual(cert tls.Certificate, trusted ...*authority) *tls.Config {
 		RootCAs:                pool, // when dialing
 		ServerName:             serverName,
 		SessionTicketsDisabled: true, // a session must not outlive the certificate that began it
-		// The default shows no certificate to who seems not to trust its authority.
+		// Always send the certificate. By default, Go sends none if the server does not list its authority.
 		GetClientCertificate: func(*tls.CertificateRequestInfo) (*tls.Certificate, error) { return &cert, nil },
 	}
 	if cert.Certificate != nil {
@@ -40,7 +40,7 @@ func mutual(cert tls.Certificate, trusted ...*authority) *tls.Config {
 
 // identity is what a node proves itself with. It may be changed while the node
 // works: Chronos leaves listening and dialing to its host, so nothing has to be
-// restarted. In production something watches the files and calls use and hangUp.
+// restarted. In production something watches the files and calls use and closeConnections.
 type identity struct {
 	config atomic.Pointer[tls.Config]
 
@@ -51,7 +51,8 @@ type identity struct {
 // use is for connections from now on.
 func (i *identity) use(config *tls.Config) { i.config.Store(config) }
 
-// listen asks for the configuration anew at each connection.
+// listen returns a TLS listener that loads the current configuration for each connection, so that new
+// certificates need no restart.
 func (i *identity) listen(ctx context.Context, addr string) (net.Listener, error) {
 	plain, err := new(net.ListenConfig).Listen(ctx, "tcp", addr)
 	if err != nil {
@@ -69,6 +70,7 @@ type listener struct {
 	of *identity
 }
 
+// Accept returns the next connection, and tracks it so that a change of certificates can close it.
 func (l *listener) Accept() (net.Conn, error) {
 	conn, err := l.Listener.Accept()
 	if err != nil {
@@ -76,12 +78,13 @@ func (l *listener) Accept() (net.Conn, error) {
 	}
 	l.of.mu.Lock()
 	defer l.of.mu.Unlock()
-	return l.of.keep(conn), nil
+	return l.of.trackLocked(conn), nil
 }
 
 var errRenewed = errors.New("renewed while dialing; dial again")
 
-// dial is for chronos.Cluster.Dial.
+// dial connects to another node with the current TLS configuration. It fails if the configuration was
+// replaced meanwhile, because closeConnections may have missed this connection.
 func (i *identity) dial(ctx context.Context, addr string) (net.Conn, error) {
 	config := i.config.Load()
 	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: 2 * time.Second}, Config: config}
@@ -91,14 +94,14 @@ func (i *identity) dial(ctx context.Context, addr string) (net.Conn, error) {
 	}
 	i.mu.Lock()
 	defer i.mu.Unlock()
-	if i.config.Load() != config { // hangUp has been, and would not come back for this one
+	if i.config.Load() != config {
 		return nil, errors.Join(errRenewed, conn.Close())
 	}
-	return i.keep(conn), nil
+	return i.trackLocked(conn), nil
 }
 
-// keep is called with i.mu held.
-func (i *identity) keep(conn net.Conn) net.Conn {
+// trackLocked registers a connection for closeConnections. The caller holds i.mu.
+func (i *identity) trackLocked(conn net.Conn) net.Conn {
 	if i.conns == nil {
 		i.conns = map[net.Conn]struct{}{}
 	}
@@ -106,10 +109,9 @@ func (i *identity) keep(conn net.Conn) net.Conn {
 	return &counted{Conn: conn, of: i}
 }
 
-// hangUp closes all connections: a certificate is looked at when a connection begins,
-// and those of a cluster last for weeks, also that of somebody who has stolen one.
-// Between nodes this costs a moment, and no work.
-func (i *identity) hangUp() {
+// closeConnections forces all peers to connect again. TLS checks certificates only in the handshake,
+// so a peer that is no longer trusted could otherwise stay connected for weeks. No work is lost.
+func (i *identity) closeConnections() {
 	i.mu.Lock()
 	defer i.mu.Unlock()
 	for conn := range i.conns {

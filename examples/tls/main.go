@@ -32,6 +32,8 @@ func main() {
 	}
 }
 
+// show starts a cluster with mutual TLS, shows that it refuses other clients, and replaces its
+// authority.
 func show(ctx context.Context, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
@@ -44,30 +46,30 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	if err != nil {
 		return err
 	}
-	t, err := form(ctx, dir, first)
+	t, err := startCluster(ctx, dir, first)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, t.close()) }()
 	fmt.Fprintln(out, "Three nodes, each with a certificate of the first authority:")
-	if err := t.work(ctx, out); err != nil {
+	if err := t.triggerFromEachNode(ctx, out); err != nil {
 		return err
 	}
-	if err := refuse(ctx, out, t[0].addr, first); err != nil {
+	if err := showRefusals(ctx, out, t[0].addr, first); err != nil {
 		return err
 	}
 	return rotate(ctx, out, t, first)
 }
 
-// rotate replaces the authority in three steps, each of which is done on all
-// nodes before the next one begins. A renewal of certificates alone is the second
-// step, and the closing of connections.
+// rotate replaces the certificate authority of a running cluster in three steps. All nodes finish a
+// step before the next begins, so they always trust each other. To renew only certificates, step 2 is
+// enough.
 func rotate(ctx context.Context, out io.Writer, t team, old *authority) error {
 	next, err := newAuthority("the second authority")
 	if err != nil {
 		return err
 	}
-	stolen, err := old.issue("a") // valid, and soon worth nothing
+	stolen, err := old.issue("a") // must be refused after the rotation
 	if err != nil {
 		return err
 	}
@@ -86,14 +88,14 @@ func rotate(ctx context.Context, out io.Writer, t team, old *authority) error {
 			if err != nil {
 				return err
 			}
-			n.id.use(mutual(cert, step.trusted...))
+			n.id.use(mutualTLS(cert, step.trusted...))
 		}
 		for _, n := range t {
-			n.id.hangUp() // they dial again, with what is valid now
+			n.id.closeConnections() // they dial again, with what is valid now
 		}
-		if err := t.work(ctx, out); err != nil {
+		if err := t.triggerFromEachNode(ctx, out); err != nil {
 			return err
 		}
 	}
-	return refused(ctx, out, "who has a certificate of the first authority", t[0].addr, mutual(stolen, next))
+	return expectRefusal(ctx, out, "who has a certificate of the first authority", t[0].addr, mutualTLS(stolen, next))
 }

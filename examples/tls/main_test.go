@@ -45,7 +45,7 @@ func TestKnock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	team, err := form(t.Context(), t.TempDir(), ours)
+	team, err := startCluster(t.Context(), t.TempDir(), ours)
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -58,17 +58,17 @@ func TestKnock(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := knock(t.Context(), team[0].addr, mutual(cert, ours)); !errors.Is(err, io.EOF) {
+	if err := knock(t.Context(), team[0].addr, mutualTLS(cert, ours)); !errors.Is(err, io.EOF) {
 		t.Errorf("with a certificate: %v", err)
 	}
 	other, err := newAuthority("other")
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := knock(t.Context(), team[0].addr, mutual(cert, other)); err == nil || !strings.Contains(err.Error(), "unknown authority") {
+	if err := knock(t.Context(), team[0].addr, mutualTLS(cert, other)); err == nil || !strings.Contains(err.Error(), "unknown authority") {
 		t.Errorf("a node of another authority was believed: %v", err)
 	}
-	if err := refused(t.Context(), io.Discard, "a member", team[0].addr, mutual(cert, ours)); err == nil {
+	if err := expectRefusal(t.Context(), io.Discard, "a member", team[0].addr, mutualTLS(cert, ours)); err == nil {
 		t.Error("a member counts as refused")
 	}
 }
@@ -85,7 +85,7 @@ func two(t *testing.T) (id, other *identity, again func() *tls.Config, l net.Lis
 	if err != nil {
 		t.Fatal(err)
 	}
-	again = func() *tls.Config { return mutual(cert, ca) }
+	again = func() *tls.Config { return mutualTLS(cert, ca) }
 	id, other = &identity{}, &identity{}
 	id.use(again())
 	other.use(again())
@@ -121,7 +121,7 @@ func TestHangUp(t *testing.T) {
 	if len(id.conns) != 1 {
 		t.Errorf("%d connections are open", len(id.conns))
 	}
-	id.hangUp()
+	id.closeConnections()
 	if _, err := one.Write([]byte("x")); err == nil {
 		t.Error("it is open after a renewal")
 	}
@@ -135,7 +135,7 @@ func TestHangUp(t *testing.T) {
 	if _, err := thief.Write([]byte("x")); err != nil {
 		t.Fatal(err)
 	}
-	other.hangUp()
+	other.closeConnections()
 	if err := thief.SetReadDeadline(time.Now().Add(5 * time.Second)); err != nil {
 		t.Fatal(err)
 	}
@@ -154,7 +154,7 @@ func TestHangUpWhileDialing(t *testing.T) {
 		}
 		defer conn.Close()
 		id.use(again()) // it is in the middle of the handshake
-		id.hangUp()
+		id.closeConnections()
 		io.Copy(io.Discard, conn)
 	}()
 	if conn, err := id.dial(t.Context(), l.Addr().String()); !errors.Is(err, errRenewed) {

@@ -10,9 +10,9 @@ import (
 	"time"
 )
 
-// refuse shows what strangers get.
-func refuse(ctx context.Context, out io.Writer, addr string, ours *authority) error {
-	other, err := newAuthority(ours.name()) // whatever it calls itself
+// showRefusals shows that a node refuses clients without a certificate of our authority.
+func showRefusals(ctx context.Context, out io.Writer, addr string, ours *authority) error {
+	other, err := newAuthority(ours.name()) // the same name, but another key
 	if err != nil {
 		return err
 	}
@@ -25,18 +25,19 @@ func refuse(ctx context.Context, out io.Writer, addr string, ours *authority) er
 		who    string
 		config *tls.Config
 	}{
-		{"who has no certificate", mutual(tls.Certificate{}, ours)},
-		{"who has one of another authority", mutual(cert, ours)},
+		{"who has no certificate", mutualTLS(tls.Certificate{}, ours)},
+		{"who has one of another authority", mutualTLS(cert, ours)},
 	} {
-		if err := refused(ctx, out, c.who, addr, c.config); err != nil {
+		if err := expectRefusal(ctx, out, c.who, addr, c.config); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// refused fails if somebody is let in.
-func refused(ctx context.Context, out io.Writer, who, addr string, config *tls.Config) error {
+// expectRefusal connects to a node, and prints the TLS alert that refuses the client. Any other result
+// is an error.
+func expectRefusal(ctx context.Context, out io.Writer, who, addr string, config *tls.Config) error {
 	err := knock(ctx, addr, config)
 	if err == nil || !strings.Contains(err.Error(), "remote error: tls:") {
 		return fmt.Errorf("somebody was not refused %s: %v", who, err)
@@ -45,8 +46,8 @@ func refused(ctx context.Context, out io.Writer, who, addr string, config *tls.C
 	return nil
 }
 
-// knock says something to a node's port, and gives how that ends: a stranger is
-// told why it is refused, and a member who is no node is hung up on.
+// knock sends junk to a node's port, and returns the resulting error: a TLS alert if the node refuses
+// the certificate, or io.EOF if it accepts the certificate and then hangs up on the junk.
 func knock(ctx context.Context, addr string, config *tls.Config) error {
 	conn, err := (&tls.Dialer{NetDialer: &net.Dialer{Timeout: 5 * time.Second}, Config: config}).DialContext(ctx, "tcp", addr)
 	if err != nil {

@@ -20,14 +20,14 @@ type node struct {
 	id         *identity
 	s          *chronos.Scheduler
 
-	end func()
-	ran chan error // how Run ended
+	stopRun   func()
+	runResult chan error // nil until Run is started
 }
 
 type team []*node
 
-// form makes a cluster of three and lets it run.
-func form(ctx context.Context, dir string, ca *authority) (team, error) {
+// startCluster makes a cluster of three and lets it run.
+func startCluster(ctx context.Context, dir string, ca *authority) (team, error) {
 	var t team
 	var listeners []net.Listener
 	var peers []chronos.Peer
@@ -37,7 +37,7 @@ func form(ctx context.Context, dir string, ca *authority) (team, error) {
 			return nil, err
 		}
 		n := &node{name: name, id: &identity{}}
-		n.id.use(mutual(cert, ca))
+		n.id.use(mutualTLS(cert, ca))
 		l, err := n.id.listen(ctx, "127.0.0.1:0")
 		if err != nil {
 			return nil, err
@@ -57,11 +57,12 @@ func form(ctx context.Context, dir string, ca *authority) (team, error) {
 	return t, nil
 }
 
+// start opens the node's scheduler, declares the job "work", and calls Run in the background.
 func (n *node) start(ctx context.Context, dir string, l net.Listener, peers []chronos.Peer) error {
 	s, err := chronos.New(chronos.Options{
 		Dir: dir, Node: n.name,
 		Cluster: &chronos.Cluster{ID: "tls-example", Listener: l, Dial: n.id.dial, Peers: peers},
-		Logger:  slog.New(slog.DiscardHandler), // it says what is hung up on; a host keeps its log
+		Logger:  slog.New(slog.DiscardHandler), // keeps the demo quiet; use a real logger in your program
 	})
 	if err != nil {
 		return errors.Join(err, l.Close())
@@ -74,16 +75,16 @@ func (n *node) start(ctx context.Context, dir string, l net.Listener, peers []ch
 		return err
 	}
 	run, end := context.WithCancel(ctx)
-	n.end, n.ran = end, make(chan error, 1)
-	go func() { n.ran <- s.Run(run) }()
+	n.stopRun, n.runResult = end, make(chan error, 1)
+	go func() { n.runResult <- s.Run(run) }()
 	return nil
 }
 
-// work has each node run the job once: all of them reach who leads, and who leads
-// reaches all of them.
-func (t team) work(ctx context.Context, out io.Writer) error {
+// triggerFromEachNode triggers the job once from each node, which shows that each can reach the
+// leader.
+func (t team) triggerFromEachNode(ctx context.Context, out io.Writer) error {
 	for _, n := range t {
-		x, err := n.trigger(ctx)
+		x, err := n.triggerAndWait(ctx)
 		if err != nil {
 			return fmt.Errorf("node %s: %w", n.name, err)
 		}
@@ -92,13 +93,14 @@ func (t team) work(ctx context.Context, out io.Writer) error {
 	return nil
 }
 
-// trigger is repeated where it is left open what came of it: with a key that is safe.
-func (n *node) trigger(ctx context.Context) (chronos.Execution, error) {
+// triggerAndWait runs the job "work" once, and waits for its end. It retries while the cluster has no
+// leader. A failed call may still have taken effect, so all tries use the same idempotency key.
+func (n *node) triggerAndWait(ctx context.Context) (chronos.Execution, error) {
 	req := chronos.TriggerRequest{Key: fmt.Sprint(n.name, time.Now().UnixNano()), Overlap: chronos.OverlapAllowAll}
 	for {
 		x, err := n.s.Trigger(ctx, "work", req)
 		if errors.Is(err, chronos.ErrNoLeader) && ctx.Err() == nil {
-			continue // it has waited for one already
+			continue // no pause is needed: Trigger itself waits a while for a leader
 		}
 		if err != nil {
 			return x, err
@@ -107,18 +109,18 @@ func (n *node) trigger(ctx context.Context) (chronos.Execution, error) {
 	}
 }
 
-// close lets Run end on all nodes before the first of them goes: the last ones
-// would have no majority to tell what came of their work.
+// close stops Run on all nodes before it closes any, because a node needs a quorum to record the
+// results of its last attempts.
 func (t team) close() error {
 	var errs []error
 	for _, n := range t {
-		if n.ran != nil {
-			n.end()
+		if n.runResult != nil {
+			n.stopRun()
 		}
 	}
 	for _, n := range t {
-		if n.ran != nil {
-			errs = append(errs, <-n.ran)
+		if n.runResult != nil {
+			errs = append(errs, <-n.runResult)
 		}
 	}
 	for _, n := range t {

@@ -50,7 +50,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	}
 	defer func() { err = errors.Join(err, receiver.Close()) }()
 
-	// InMemory, because this is a demonstration: a host gives a Dir.
+	// InMemory, because this is a demonstration: give a Dir in your program.
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
 		return err
@@ -141,7 +141,8 @@ func receive(r *receiver) (*http.Server, string, error) {
 	return srv, "http://" + l.Addr().String() + "/hooks/invoices", nil
 }
 
-// ServeHTTP verifies before it believes anything, and acts once per webhook-id.
+// ServeHTTP verifies the signature, and acts once per webhook-id. It refuses the first call, to show a
+// retry.
 func (r *receiver) ServeHTTP(w http.ResponseWriter, req *http.Request) {
 	body, err := io.ReadAll(http.MaxBytesReader(w, req.Body, 1<<20))
 	if err != nil {
