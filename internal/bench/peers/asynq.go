@@ -122,18 +122,10 @@ func (c *child) asynq(stock int) error {
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, c.Settings.Sizes.Rate)
 	defer cancel()
-	made := int64(stock)
-	for each := 2_000; stock == 0 && ctx.Err() == nil; {
-		if made-ran.Load() > 4*int64(each) {
-			pause(ctx, time.Millisecond)
-			continue
-		}
-		if err := q.enqueueMany(each, time.Time{}); err != nil {
-			return err
-		}
-		made += int64(each)
-	}
-	for stock > 0 && ran.Load() < made && pause(ctx, 10*time.Millisecond) {
+	if stock > 0 {
+		awaitCount(ctx, &ran, stock)
+	} else if err := keepQueueFilled(ctx, &ran, 2_000, func(n int) error { return q.enqueueMany(n, time.Time{}) }); err != nil {
+		return err
 	}
 	q.server.Shutdown() // what runs ends
 	took := time.Since(began)
@@ -144,7 +136,7 @@ func (c *child) asynq(stock int) error {
 	if err != nil {
 		return err
 	}
-	c.control("tasks that completed, for as many starts", c.counted(ran.Load()), int64(info.Completed))
+	c.checkCount("tasks that completed, for as many starts", c.counted(ran.Load()), int64(info.Completed))
 	return nil
 }
 
@@ -170,7 +162,7 @@ func putAsynq(c *child, callers int) error {
 		return err
 	}
 	defer q.close()
-	n, err := c.calls(callers, func(_ context.Context, i int) error { return q.enqueue(i, time.Time{}) })
+	n, err := c.measureCalls(callers, func(_ context.Context, i int) error { return q.enqueue(i, time.Time{}) })
 	if err != nil {
 		return err
 	}
@@ -180,7 +172,7 @@ func putAsynq(c *child, callers int) error {
 func (c *child) checkPending(q *asynqQueue, want int64) error {
 	info, err := q.inspector.GetQueueInfo(q.name)
 	if err == nil {
-		c.control("tasks", int64(info.Pending), want)
+		c.checkCount("tasks", int64(info.Pending), want)
 	}
 	return err
 }

@@ -31,7 +31,6 @@ type goal struct {
 	bound  float64 // 0: peers are the bound
 	factor float64
 	peers  string // regular expression
-	of     string // the peers' figure, if it is another one
 }
 
 // benches lists all cases with their engines and goals, in the order of the table in

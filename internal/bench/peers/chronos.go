@@ -20,7 +20,7 @@ const featureLevel = 4
 
 // open opens a directory, and raises its feature level.
 func (c *child) open(o chronos.Options) (*scheduler, error) {
-	s, err := c.openUnraised(o)
+	s, err := c.openAtCurrentLevel(o)
 	if err != nil {
 		return nil, err
 	}
@@ -43,8 +43,8 @@ func (s *scheduler) raiseLevel(ctx context.Context) error {
 	return nil
 }
 
-// openUnraised opens a directory. Nothing is set that makes a write less durable.
-func (c *child) openUnraised(o chronos.Options) (*scheduler, error) {
+// openAtCurrentLevel opens a scheduler with full durability, and does not raise its feature level.
+func (c *child) openAtCurrentLevel(o chronos.Options) (*scheduler, error) {
 	o.Logger = logger()
 	s, err := chronos.New(o)
 	if err != nil {
@@ -61,11 +61,11 @@ func (s *scheduler) run(h chronos.Handler, jobs []chronos.Job) (stop func() erro
 	if _, err := s.PutAll(context.Background(), jobs); err != nil {
 		return nil, err
 	}
-	return s.runAgain()
+	return s.startRun()
 }
 
-// runAgain starts the scheduler with the jobs and handlers that it has, and waits until it runs.
-func (s *scheduler) runAgain() (stop func() error, err error) {
+// startRun starts the scheduler with the jobs and handlers that it has, and waits until it runs.
+func (s *scheduler) startRun() (stop func() error, err error) {
 	ctx, cancel := context.WithCancel(context.Background())
 	done := make(chan error, 1)
 	go func() { done <- s.Run(ctx) }()

@@ -78,7 +78,7 @@ func dbosRate(c *child) error {
 	}
 	c.note("the database's processor time is not in that")
 	ended, err := d.count("workflow_status WHERE status = 'SUCCESS'")
-	c.control("rows that succeeded, for as many starts", c.counted(d.f.ran.Load()), ended)
+	c.checkCount("rows that succeeded, for as many starts", c.counted(d.f.ran.Load()), ended)
 	return err
 }
 
@@ -118,7 +118,7 @@ func bulkDBOS(c *child) error {
 	}
 	c.figure("rate", float64(len(schedules))/time.Since(began).Seconds(), "/s")
 	rows, err := d.count("workflow_schedules")
-	c.control("rows", c.counted(rows), int64(len(schedules)))
+	c.checkCount("rows", c.counted(rows), int64(len(schedules)))
 	return err
 }
 
@@ -129,11 +129,11 @@ func putDBOS(c *child, callers int) error {
 		return err
 	}
 	defer d.close()
-	n, err := c.calls(callers, func(_ context.Context, i int) error { return dbos.CreateSchedule(d.ctx, waitingSchedule(i)) })
+	n, err := c.measureCalls(callers, func(_ context.Context, i int) error { return dbos.CreateSchedule(d.ctx, waitingSchedule(i)) })
 	if err != nil {
 		return err
 	}
 	rows, err := d.count("workflow_schedules")
-	c.control("rows", rows, n)
+	c.checkCount("rows", rows, n)
 	return err
 }

@@ -130,8 +130,8 @@ type failover struct {
 	starts  *starts
 	anchors map[string]time.Time
 
-	first, all, late []time.Duration
-	again, held      int
+	first, all, late            []time.Duration
+	firedAgain, overASecondLate int
 }
 
 // kill kills the leader, and waits until each job has fired for a due time after that. Then it
@@ -193,16 +193,18 @@ func (f *failover) awaitFires(dead time.Time, limit time.Duration) (map[string]m
 	return nil, fmt.Errorf("not all jobs have fired within %v of a leader's death", limit)
 }
 
-// noteRecovery notes how long after a leader's death the jobs fired again, and how late they were.
+// noteRecovery records one failover: the time from the leader's death until the first job and until
+// all jobs fired again, and the longest delay of a job. fired has each job's first start after the
+// death.
 func (f *failover) noteRecovery(dead time.Time, fired map[string]message) {
 	first, all, late := time.Hour, time.Duration(0), time.Duration(0)
 	for job, m := range fired {
 		at := time.Unix(0, m.Values["at"])
-		due := f.anchors[job] // its first due time after the death
-		due = due.Add(dead.Sub(due).Truncate(time.Second) + time.Second)
-		f.again++
+		anchor := f.anchors[job]                                                // the job is due at whole seconds from this
+		due := anchor.Add(dead.Sub(anchor).Truncate(time.Second) + time.Second) // the first after the death
+		f.firedAgain++
 		if at.Sub(due) > time.Second {
-			f.held++
+			f.overASecondLate++
 		}
 		first, all, late = min(first, at.Sub(dead)), max(all, at.Sub(dead)), max(late, at.Sub(due))
 	}
@@ -214,8 +216,8 @@ func (f *failover) report(jobs int) {
 	c.addPercentiles("all ", f.all, 0.5, 1)
 	c.addPercentiles("late ", f.late, 0.5, 1)
 	c.addPercentiles("first ", f.first, 0.5, 1)
-	c.figure("held", 100*float64(f.held)/float64(f.again), "%")
+	c.figure("held", 100*float64(f.overASecondLate)/float64(f.firedAgain), "%")
 	c.note("all: from the death to the first start of the last job, for a due time after the death (that takes up to a second by itself)")
 	c.note("late: how long after its first due time since the death the latest job started; held: jobs that missed that due time")
-	c.control("jobs that fired again, over all kills", c.counted(int64(f.again)), int64(jobs*c.Settings.Sizes.Kills))
+	c.checkCount("jobs that fired again, over all kills", c.counted(int64(f.firedAgain)), int64(jobs*c.Settings.Sizes.Kills))
 }

@@ -27,11 +27,11 @@ func fillWithHistory(c *child) error {
 	if err != nil {
 		return err
 	}
-	under := func() int64 { return f.made.Load() - f.ran.Load() }
+	unfinished := func() int64 { return f.made.Load() - f.ran.Load() }
 	// few at a time, because each caller waits by itself until it may create more
 	for from := 0; from < len(jobs) && err == nil; from += 32 {
 		some := jobs[from:min(from+32, len(jobs))]
-		err = s.backfillWhile(c.ctx, f, some, c.Settings.Sizes.Ahead, c.rowsEach(), under)
+		err = s.backfillWhile(c.ctx, f, some, c.Settings.Sizes.Ahead, c.recordsPerJob(), unfinished)
 	}
 	if err == nil {
 		err = s.awaitEnds(c.ctx, jobs)
@@ -39,10 +39,10 @@ func fillWithHistory(c *child) error {
 	return errors.Join(err, stop(), s.Close())
 }
 
-func (c *child) rowsEach() int { return c.Settings.Sizes.History / c.Settings.Sizes.HistJobs }
+func (c *child) recordsPerJob() int { return c.Settings.Sizes.History / c.Settings.Sizes.HistJobs }
 
-// withPast returns a copy of a directory with a long history.
-func (c *child) withPast() (string, error) {
+// copyOfLongHistory returns a copy of a directory with a long history.
+func (c *child) copyOfLongHistory() (string, error) {
 	z := c.Settings.Sizes
 	from, err := c.prepareOnce("past", fmt.Sprintf("past-%d-%d", z.History, z.HistJobs), nil)
 	if err != nil {
@@ -63,7 +63,7 @@ func secondlyJobs(n int) []chronos.Job {
 }
 
 func historyLong(c *child) error {
-	dir, err := c.withPast()
+	dir, err := c.copyOfLongHistory()
 	if err != nil {
 		return err
 	}
@@ -72,40 +72,52 @@ func historyLong(c *child) error {
 
 func historyEmpty(c *child) error { return c.measureHistory(c.path("data"), false) }
 
-// measureHistory measures a scheduler with a long or an empty history: how late jobs start, and
-// what an execution costs. With a long one, it also measures how fast a page of the history is
-// read.
-func (c *child) measureHistory(dir string, long bool) error {
+// measureHistory opens dir, and measures what the length of its history may slow down: reading a page
+// of executions (if withPages), starting jobs on time, and the processor time per execution.
+func (c *child) measureHistory(dir string, withPages bool) error {
 	s, err := c.open(chronos.Options{Dir: dir, Retention: unbounded})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	if long {
+	if withPages {
 		if err := c.measurePages(s); err != nil {
 			return err
 		}
 	}
 	z := c.Settings.Sizes
-	var noops atomic.Int64
-	if err := c.measurePunctuality(z.HistJobs, int(z.Late.Seconds()), func(c *child, t *ticks) error {
-		// Handle can not be taken back: what is fed later has a handler of its own
-		stop, err := s.run(func(_ context.Context, x chronos.Execution) error {
-			noops.Add(1)
-			if x.Origin == chronos.OriginSchedule {
-				t.startDue(jobNumber(x.Job), x.Due, time.Now())
-			}
-			return nil
-		}, c.withoutSkipsIfShort(secondlyJobs(z.HistJobs)))
-		if err != nil {
-			return err
-		}
-		return errors.Join(c.untilMeasured(), stop())
-	}); err != nil {
+	h := &tickHandler{}
+	err = c.measurePunctuality(z.HistJobs, int(z.Late.Seconds()), func(c *child, t *ticks) error {
+		h.ticks = t
+		return c.fireEverySecond(s, h.handle)
+	})
+	if err != nil {
 		return err
 	}
-	noops.Store(0)
-	return c.saturate(s, &noops)
+	return c.measureCost(s, h)
+}
+
+// tickHandler counts its calls, and notes the scheduled ones in ticks.
+type tickHandler struct {
+	ticks *ticks
+	calls atomic.Int64
+}
+
+func (h *tickHandler) handle(_ context.Context, x chronos.Execution) error {
+	h.calls.Add(1)
+	if x.Origin == chronos.OriginSchedule {
+		h.ticks.startDue(jobNumber(x.Job), x.Due, time.Now())
+	}
+	return nil
+}
+
+// fireEverySecond runs each job of the history once a second, until the measurement has ended.
+func (c *child) fireEverySecond(s *scheduler, h chronos.Handler) error {
+	stop, err := s.run(h, c.withoutSkipsIfShort(secondlyJobs(c.Settings.Sizes.HistJobs)))
+	if err != nil {
+		return err
+	}
+	return errors.Join(c.awaitMeasurement(), stop())
 }
 
 // measurePages measures how fast the first page of a job's executions is read, for jobs at random.
@@ -124,17 +136,19 @@ func (c *child) measurePages(s *scheduler) error {
 		took = append(took, time.Since(began))
 	}
 	c.addPercentiles("page ", took, 0.5, 0.99, 1)
-	c.control("rows on 200 pages", c.counted(rows), int64(200*min(50, c.rowsEach())))
+	c.checkCount("rows on 200 pages", c.counted(rows), int64(200*min(50, c.recordsPerJob())))
 	return nil
 }
 
-// saturate runs as many executions as possible, and measures how much processor time one costs.
-// noops counts the starts of the earlier handler, which still runs executions that a stop has requeued.
-func (c *child) saturate(s *scheduler, noops *atomic.Int64) error {
+// measureCost backfills some jobs as fast as possible, and measures the processor time per execution.
+// The previous measurement's handler may still get requeued executions, which the final check
+// subtracts.
+func (c *child) measureCost(s *scheduler, previous *tickHandler) error {
+	previous.calls.Store(0)
 	jobs, f := jobsToBackfill(c.Settings.Sizes.HistJobs), &feed{lose: int64(c.Settings.Lose)}
 	jobs = jobs[:min(len(jobs), c.Settings.Sizes.Feeds)]
 	for i := range jobs {
-		jobs[i].Handler = "fed"
+		jobs[i].Handler = "fed" // a new name, because a handler cannot be replaced
 	}
 	if err := s.Handle("fed", f.handle); err != nil {
 		return err
@@ -143,10 +157,11 @@ func (c *child) saturate(s *scheduler, noops *atomic.Int64) error {
 	if err != nil {
 		return err
 	}
-	if _, err := s.PutAll(c.ctx, append(jobsToBackfill(c.Settings.Sizes.HistJobs)[len(jobs):], jobs...)); err != nil {
+	others := jobsToBackfill(c.Settings.Sizes.HistJobs)[len(jobs):] // put again so that they stop firing
+	if _, err := s.PutAll(c.ctx, append(others, jobs...)); err != nil {
 		return err
 	}
-	stop, err := s.runAgain()
+	stop, err := s.startRun()
 	if err != nil {
 		return err
 	}
@@ -155,20 +170,16 @@ func (c *child) saturate(s *scheduler, noops *atomic.Int64) error {
 	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
-	for i, x := range c.Figures { // a rate's is another one
-		if x.Name == "cpu" && i == len(c.Figures)-1 {
-			c.Figures[i].Name = "cost"
-		}
-	}
+	c.Figures[len(c.Figures)-1].Name = "cost" // measureRate calls it "cpu", which this case already has
 	after, err := s.countSucceeded(c.ctx)
-	c.control("rows that succeeded, for as many starts", f.counted(), after-before-noops.Load())
+	c.checkCount("rows that succeeded, for as many starts", f.counted(), after-before-previous.calls.Load())
 	return err
 }
 
 // snapshotChronos compares how late jobs start, and how much memory is used, while a snapshot of a
 // long history is written and at other times.
 func snapshotChronos(c *child) error {
-	dir, err := c.withPast()
+	dir, err := c.copyOfLongHistory()
 	if err != nil {
 		return err
 	}
@@ -177,7 +188,7 @@ func snapshotChronos(c *child) error {
 		return err
 	}
 	defer s.Close()
-	w := &snapshots{dir: filepath.Join(dir, "snapshots")}
+	w := &disturbances{dir: filepath.Join(dir, "snapshots")}
 	jobs := secondlyJobs(c.Settings.Sizes.HistJobs)
 	jobs = append(jobs, chronos.Job{ID: "ballast", Handler: "noop", Overlap: chronos.OverlapAllowAll})
 	stop, err := s.run(w.handle, jobs)
@@ -193,17 +204,17 @@ func snapshotChronos(c *child) error {
 	}
 	w.report(c, samples)
 	ended, err := s.countSucceeded(c.ctx)
-	c.control("rows that succeeded, for what ran before and as many starts", c.counted(w.ran.Load()), ended-int64(c.rowsEach()*c.Settings.Sizes.HistJobs))
+	c.checkCount("rows that succeeded, for what ran before and as many starts", c.counted(w.ran.Load()), ended-int64(c.recordsPerJob()*c.Settings.Sizes.HistJobs))
 	return err
 }
 
-// snapshots are the times when one was written, and how late jobs were.
-type snapshots struct {
-	dir  string
-	ran  atomic.Int64
-	mu   sync.Mutex
-	late []lateStart
-	when []span
+// disturbances records the periods of background work (snapshots or pruning), and how late jobs started.
+type disturbances struct {
+	dir     string
+	ran     atomic.Int64
+	mu      sync.Mutex
+	late    []lateStart
+	periods []span
 }
 
 type lateStart struct {
@@ -213,7 +224,8 @@ type lateStart struct {
 
 type span struct{ from, to time.Time }
 
-func (w *snapshots) handle(_ context.Context, x chronos.Execution) error {
+// handle counts a start and, for a scheduled one, notes how late it is.
+func (w *disturbances) handle(_ context.Context, x chronos.Execution) error {
 	w.ran.Add(1)
 	if x.Origin == chronos.OriginSchedule {
 		late := time.Since(x.Due)
@@ -224,12 +236,9 @@ func (w *snapshots) handle(_ context.Context, x chronos.Execution) error {
 	return nil
 }
 
-// fillLog triggers a job again and again until three snapshots were written, and notes when. One is
-// written every 8,192 log entries.
-//
-// In a short run, large payloads make the log grow faster, and one snapshot is enough. The memory
-// that they take then hides what a snapshot needs.
-func (w *snapshots) fillLog(c *child, s *scheduler) error {
+// fillLog triggers a job until the growing log has caused three snapshots, and records when each was
+// written. A short run forces a single one with large payloads, which spoils its memory figures.
+func (w *disturbances) fillLog(c *child, s *scheduler) error {
 	wanted, every, payload := 3, 2*time.Millisecond, []byte(nil)
 	if c.Settings.Short {
 		wanted, payload = 1, make([]byte, 256<<10)
@@ -237,9 +246,9 @@ func (w *snapshots) fillLog(c *child, s *scheduler) error {
 	last := s.Status().SnapshotIndex
 	var writing time.Time
 	calls, began := 0, time.Now()
-	for len(w.when) < wanted {
+	for len(w.periods) < wanted {
 		if time.Since(began) > 10*time.Minute {
-			return fmt.Errorf("%d snapshots within ten minutes", len(w.when))
+			return fmt.Errorf("%d snapshots within ten minutes", len(w.periods))
 		}
 		at := time.Now()
 		if _, err := s.Trigger(c.ctx, "ballast", chronos.TriggerRequest{Payload: payload}); err != nil {
@@ -255,7 +264,7 @@ func (w *snapshots) fillLog(c *child, s *scheduler) error {
 			}
 			c.note("a snapshot took %d ms", time.Since(writing).Milliseconds())
 			// three seconds more: the log is cut, files are merged
-			w.when = append(w.when, span{writing, time.Now().Add(3 * time.Second)})
+			w.periods = append(w.periods, span{writing, time.Now().Add(3 * time.Second)})
 			last, writing = now, time.Time{}
 		}
 		pause(c.ctx, every-time.Since(at))
@@ -266,7 +275,7 @@ func (w *snapshots) fillLog(c *child, s *scheduler) error {
 }
 
 // writing tells if a snapshot is half-written.
-func (w *snapshots) writing() bool {
+func (w *disturbances) writing() bool {
 	list, _ := os.ReadDir(w.dir) // there may be none yet
 	for _, e := range list {
 		if strings.HasSuffix(e.Name(), ".tmp") {
@@ -276,8 +285,8 @@ func (w *snapshots) writing() bool {
 	return false
 }
 
-func (w *snapshots) during(t time.Time) bool {
-	for _, x := range w.when {
+func (w *disturbances) during(t time.Time) bool {
+	for _, x := range w.periods {
 		if !t.Before(x.from) && !t.After(x.to) {
 			return true
 		}
@@ -285,11 +294,8 @@ func (w *snapshots) during(t time.Time) bool {
 	return false
 }
 
-// report adds the figures: how late jobs started with and without a snapshot, and how much more
-// memory a snapshot took.
-func (w *snapshots) report(c *child, samples []sample) {
-	var quiet, during []time.Duration
-	from := samples[0].at
+// latenessSince returns how late the starts due since a time were, outside and during background work.
+func (w *disturbances) latenessSince(from time.Time) (quiet, during []time.Duration) {
 	for _, l := range w.late {
 		if l.due.Before(from) {
 			continue
@@ -300,6 +306,13 @@ func (w *snapshots) report(c *child, samples []sample) {
 			quiet = append(quiet, l.late)
 		}
 	}
+	return quiet, during
+}
+
+// report adds the figures: how late jobs started with and without a snapshot, and how much more
+// memory a snapshot took.
+func (w *disturbances) report(c *child, samples []sample) {
+	quiet, during := w.latenessSince(samples[0].at)
 	c.addPercentiles("quiet ", quiet, 0.5, 0.99)
 	c.addPercentiles("during ", during, 0.5, 0.99, 1)
 	q, _ := c.value("quiet p99")
@@ -307,34 +320,39 @@ func (w *snapshots) report(c *child, samples []sample) {
 	if q > 0 {
 		c.figure("slower", d/q, "×")
 	}
-	var most, peak, mostOwn, peakOwn int64 // own: not backed by files
+	w.reportMemory(c, samples)
+}
+
+// reportMemory adds by how much the peak memory during snapshots exceeds the peak at other times.
+func (w *disturbances) reportMemory(c *child, samples []sample) {
+	var quiet, during, quietAnon, duringAnon int64
 	for _, x := range samples {
 		if w.during(x.at) {
-			peak, peakOwn = max(peak, x.resident), max(peakOwn, x.anonymous)
+			during, duringAnon = max(during, x.resident), max(duringAnon, x.anonymous)
 		} else {
-			most, mostOwn = max(most, x.resident), max(mostOwn, x.anonymous)
+			quiet, quietAnon = max(quiet, x.resident), max(quietAnon, x.anonymous)
 		}
 	}
-	c.figure("extra memory", float64(max(peak-most, 0))/1024, "MiB")
-	c.figure("extra anonymous", float64(max(peakOwn-mostOwn, 0))/1024, "MiB")
+	c.figure("extra memory", float64(max(during-quiet, 0))/1024, "MiB")
+	c.figure("extra anonymous", float64(max(duringAnon-quietAnon, 0))/1024, "MiB")
 	c.note("%.1f MiB resident at the most without a snapshot, %.1f during one; not backed by files %.1f and %.1f",
-		float64(most)/1024, float64(peak)/1024, float64(mostOwn)/1024, float64(peakOwn)/1024)
+		float64(quiet)/1024, float64(during)/1024, float64(quietAnon)/1024, float64(duringAnon)/1024)
 }
 
 // retentionChronos opens a long history with a retention that keeps half of it, while jobs go on
 // firing. It measures how fast old records are removed, and how many are left.
 func retentionChronos(c *child) error {
-	dir, err := c.withPast()
+	dir, err := c.copyOfLongHistory()
 	if err != nil {
 		return err
 	}
-	keep := max(c.rowsEach()/2, 1)
+	keep := max(c.recordsPerJob()/2, 1)
 	s, err := c.open(chronos.Options{Dir: dir, Retention: chronos.Retention{Age: -1, Count: keep}})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	w := &snapshots{}
+	w := &disturbances{}
 	began := time.Now()
 	before := s.Status().Records
 	stop, err := s.run(w.handle, secondlyJobs(c.Settings.Sizes.HistJobs))
@@ -357,7 +375,7 @@ func retentionChronos(c *child) error {
 	if all < int64(c.Settings.Sizes.History) {
 		within = 1
 	}
-	c.control("ledgers that became smaller", c.counted(within), 1)
+	c.checkCount("ledgers that became smaller", c.counted(within), 1)
 	return err
 }
 
@@ -365,25 +383,25 @@ func retentionChronos(c *child) error {
 // On a busy machine, the first sweep may end later than a short run.
 func (c *child) awaitSweep(s *scheduler) error {
 	for began := time.Now(); time.Since(began) < 2*time.Minute && pause(c.ctx, time.Second); {
-		if most, _, err := c.countRows(s); err != nil || most < int64(c.rowsEach()) {
+		if most, _, err := c.countRows(s); err != nil || most < int64(c.recordsPerJob()) {
 			return err
 		}
 	}
 	return c.ctx.Err()
 }
 
-// watchPruning notes when old records are removed, until a time. It returns how many are removed in
-// a second of that.
-func (c *child) watchPruning(s *scheduler, w *snapshots, end time.Time) float64 {
+// watchPruning polls the number of records until end, and notes in w when it drops. It returns how
+// many records were removed per second of pruning.
+func (c *child) watchPruning(s *scheduler, w *disturbances, end time.Time) float64 {
 	const every = 50 * time.Millisecond
 	var gone uint64
 	var took time.Duration
 	last, at := s.Status().Records, time.Now()
 	for time.Now().Before(end) && pause(c.ctx, every) {
 		now, seen := time.Now(), s.Status().Records
-		if seen+500 < last {
+		if seen+500 < last { // only a drop of over 500 counts as pruning
 			gone, took = gone+last-seen, took+now.Sub(at)
-			w.when = append(w.when, span{at, now.Add(time.Second)})
+			w.periods = append(w.periods, span{at, now.Add(time.Second)})
 		}
 		last, at = seen, now
 	}
@@ -394,15 +412,8 @@ func (c *child) watchPruning(s *scheduler, w *snapshots, end time.Time) float64 
 }
 
 // reportPruning adds how late jobs started while records were removed, and at other times.
-func (w *snapshots) reportPruning(c *child) {
-	var quiet, during []time.Duration
-	for _, l := range w.late {
-		if w.during(l.due) {
-			during = append(during, l.late)
-		} else {
-			quiet = append(quiet, l.late)
-		}
-	}
+func (w *disturbances) reportPruning(c *child) {
+	quiet, during := w.latenessSince(time.Time{})
 	c.addPercentiles("quiet ", quiet, 0.99)
 	c.addPercentiles("during ", during, 0.99, 1)
 }

@@ -36,13 +36,13 @@ func idleChronos(c *child) error {
 			c.figure("per job", (kib-before)*1024/float64(n), "B")
 			c.figure("a tenth", tenth*1024/float64(n/10), "B")
 			if tenth > 0 {
-				c.figure("growth", (kib-before)/tenth/10, "")
+				c.figure("growth", (kib-before)/tenth/10, "") // 1 means linear
 			}
 		default:
 			tenth = kib - before
 		}
 		for _, seen := range o.Controls {
-			c.control("jobs found", c.counted(seen.Got), int64(jobs))
+			c.checkCount("jobs found", c.counted(seen.Got), int64(jobs))
 		}
 	}
 	return nil
@@ -91,14 +91,14 @@ func measureAtRest(c *child) error {
 		}
 		n++
 	}
-	c.control("jobs", n, n)
+	c.checkCount("jobs", n, n) // only passes n to the parent, which checks it
 	return stop()
 }
 
 func idleRobfig(c *child) error {
 	r := cron.New()
 	return c.idlePeer(func() error {
-		_, err := r.AddFunc("30 2 1 1 *", func() {})
+		_, err := r.AddFunc(onceAYear, func() {})
 		return err
 	}, func() { r.Start() }, func() int { return len(r.Entries()) })
 }
@@ -109,7 +109,7 @@ func idleGocron(c *child) error {
 		return err
 	}
 	err = c.idlePeer(func() error {
-		_, err := s.NewJob(gocron.CronJob("30 2 1 1 *", false), gocron.NewTask(func() {}))
+		_, err := s.NewJob(gocron.CronJob(onceAYear, false), gocron.NewTask(func() {}))
 		return err
 	}, s.Start, func() int { return len(s.Jobs()) })
 	return errors.Join(err, s.Shutdown())
@@ -133,7 +133,7 @@ func (c *child) idlePeer(add func() error, start func(), count func() int) error
 	time.Sleep(time.Second)
 	now, _ := memoryAtRest()
 	c.figure("per job", float64(now-before)*1024/float64(n), "B")
-	c.control("jobs", c.counted(int64(count())), int64(n))
+	c.checkCount("jobs", c.counted(int64(count())), int64(n))
 	return nil
 }
 
@@ -154,14 +154,14 @@ func emptyChronos(c *child) error {
 	if st := s.Status(); st.Running && st.Ready {
 		running = 1
 	}
-	c.control("schedulers that are ready and run", c.counted(running), 1)
+	c.checkCount("schedulers that are ready and run", c.counted(running), 1)
 	return errors.Join(stop(), s.Close())
 }
 
 func emptyRobfig(c *child) error {
 	r := cron.New()
 	r.Start()
-	c.control("schedulers", c.counted(1), 1)
+	c.checkCount("schedulers", c.counted(1), 1)
 	return c.watchIdleness()
 }
 
@@ -171,13 +171,13 @@ func emptyGocron(c *child) error {
 		return err
 	}
 	s.Start()
-	c.control("schedulers", c.counted(1), 1)
+	c.checkCount("schedulers", c.counted(1), 1)
 	return errors.Join(c.watchIdleness(), s.Shutdown())
 }
 
 // emptyNothing is this program without any scheduler, but with all of them linked in.
 func emptyNothing(c *child) error {
-	c.control("programs", c.counted(1), 1)
+	c.checkCount("programs", c.counted(1), 1)
 	return c.watchIdleness()
 }
 

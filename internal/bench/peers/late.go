@@ -47,14 +47,14 @@ func lateChronos(c *child, t *ticks) error {
 	if err != nil {
 		return err
 	}
-	if err := c.untilMeasured(); err != nil {
+	if err := c.awaitMeasurement(); err != nil {
 		return err
 	}
 	if err := stop(); err != nil {
 		return err
 	}
 	ended, err := s.countSucceeded(c.ctx)
-	c.control("rows that succeeded, for as many starts", ended, t.all.Load())
+	c.checkCount("rows that succeeded, for as many starts", ended, t.all.Load())
 	return err
 }
 
@@ -78,7 +78,7 @@ func lateRobfig(c *child, t *ticks) error {
 	}
 	r.Start()
 	defer r.Stop()
-	return c.untilMeasured()
+	return c.awaitMeasurement()
 }
 
 // lateGocron is lateChronos for gocron.
@@ -93,7 +93,7 @@ func lateGocron(c *child, t *ticks) error {
 		}
 	}
 	s.Start()
-	if err := c.untilMeasured(); err != nil {
+	if err := c.awaitMeasurement(); err != nil {
 		return err
 	}
 	return s.Shutdown()
@@ -114,7 +114,7 @@ func lateTimer(c *child, t *ticks) error {
 		}
 		time.AfterFunc(time.Until(due), fire)
 	}
-	return c.untilMeasured()
+	return c.awaitMeasurement()
 }
 
 type secondly struct{}
@@ -136,14 +136,14 @@ func lateRiver(c *child, t *ticks) error {
 	if err := r.client.Start(c.ctx); err != nil {
 		return err
 	}
-	if err := c.untilMeasured(); err != nil {
+	if err := c.awaitMeasurement(); err != nil {
 		return err
 	}
 	if err := r.stop(); err != nil {
 		return err
 	}
 	ended, err := r.countCompleted(c.ctx)
-	c.control("rows that completed, for as many starts", ended, t.all.Load())
+	c.checkCount("rows that completed, for as many starts", ended, t.all.Load())
 	return err
 }
 
@@ -156,9 +156,9 @@ func lateAsynq(c *child, t *ticks) error {
 	}
 	defer q.close()
 	z := c.Settings.Sizes
-	// as long as the measurement, and as enqueueing may take
-	rounds := t.rounds - spareRounds + 2
-	t.rebase(time.Now().Add(z.Warm + time.Duration(rounds*t.jobs)*200*time.Microsecond))
+	rounds := t.rounds - spareRounds + 2 // seconds of warm-up and measurement, and a margin of two
+	timeToEnqueue := time.Duration(rounds*t.jobs) * 200 * time.Microsecond
+	t.rebase(time.Now().Add(z.Warm + timeToEnqueue))
 	for i := range rounds {
 		if err := q.enqueueMany(t.jobs, time.Unix(t.epoch+int64(i), 0)); err != nil {
 			return err
@@ -176,5 +176,5 @@ func lateAsynq(c *child, t *ticks) error {
 	}); err != nil {
 		return err
 	}
-	return c.untilMeasured()
+	return c.awaitMeasurement()
 }

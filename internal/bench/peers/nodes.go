@@ -78,7 +78,7 @@ func (m *member) join() error {
 		}
 	}
 	// The level is raised with the first jobs, when all members are there.
-	s, err := m.c.openUnraised(chronos.Options{Dir: m.c.Dir, Node: name, Retention: unbounded, Cluster: cluster})
+	s, err := m.c.openAtCurrentLevel(chronos.Options{Dir: m.c.Dir, Node: name, Retention: unbounded, Cluster: cluster})
 	m.s = s
 	return err
 }
@@ -133,7 +133,7 @@ func (m *member) feed() error {
 	began := time.Now()
 	ctx, cancel := context.WithTimeout(m.c.ctx, m.c.Settings.Sizes.Rate)
 	defer cancel()
-	var given atomic.Int64
+	var unfinished atomic.Int64 // running or waiting, in the whole cluster
 	go func() {
 		for pause(ctx, 2*time.Millisecond) {
 			n := 0
@@ -144,10 +144,10 @@ func (m *member) feed() error {
 			for _, w := range st.Waiting {
 				n += w.Count
 			}
-			given.Store(int64(n))
+			unfinished.Store(int64(n))
 		}
 	}()
-	if err := m.s.backfillWhile(ctx, &m.f, jobs, m.c.Settings.Sizes.Ahead, -1, given.Load); err != nil && ctx.Err() == nil {
+	if err := m.s.backfillWhile(ctx, &m.f, jobs, m.c.Settings.Sizes.Ahead, unlimited, unfinished.Load); err != nil && ctx.Err() == nil {
 		return err
 	}
 	if err := m.s.awaitEnds(m.c.ctx, jobs); err != nil {
@@ -292,6 +292,6 @@ func nodesThree(c *child) error {
 		c.note("%s ran %d", t.peers[i].Node, st.Values["ran"])
 	}
 	c.figure("rate", float64(m.Values["ended"])/time.Duration(m.Values["took"]).Seconds(), "/s")
-	c.control("rows that succeeded, for as many starts on three nodes", ran, m.Values["ended"])
+	c.checkCount("rows that succeeded, for as many starts on three nodes", ran, m.Values["ended"])
 	return nil
 }

@@ -38,7 +38,7 @@ func (o *outcome) note(format string, args ...any) {
 	o.Notes = append(o.Notes, fmt.Sprintf(format, args...))
 }
 
-func (o *outcome) control(what string, got, want int64) {
+func (o *outcome) checkCount(what string, got, want int64) {
 	o.Controls = append(o.Controls, control{what, got, want})
 }
 

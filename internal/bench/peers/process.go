@@ -127,7 +127,7 @@ func (c *child) start(step, dir string, args map[string]string) (*process, error
 	return launch(c.ctx, t, os.Stderr)
 }
 
-// step runs one to its end.
+// step runs a named part of a measurement in a child process, and returns its outcome.
 func (c *child) step(step, dir string, args map[string]string) (*outcome, error) {
 	p, err := c.start(step, dir, args)
 	if err != nil {
@@ -144,14 +144,14 @@ func (c *child) step(step, dir string, args map[string]string) (*outcome, error)
 // unless several run at once.
 func (c *child) prepareOnce(step, name string, args map[string]string) (string, error) {
 	dir := filepath.Join(c.Prepared, name)
-	if c.Settings.Parallel > 1 { // nobody else is to have it
+	if c.Settings.Parallel > 1 { // a private directory
 		dir = c.path(name)
 	}
 	done := dir + ".done"
 	if _, err := os.Stat(done); err == nil {
 		return dir, nil
 	}
-	if err := os.RemoveAll(dir); err != nil { // half of it
+	if err := os.RemoveAll(dir); err != nil { // left by an interrupted step
 		return "", err
 	}
 	if _, err := c.step(step, dir, args); err != nil {

@@ -21,6 +21,9 @@ func (c *child) counted(n int64) int64 {
 	return n
 }
 
+// onceAYear is the schedule of jobs that only wait.
+const onceAYear = "30 2 1 1 *"
+
 // waitingJobs returns jobs that are not due during the measurement.
 func waitingJobs(from, n int) []chronos.Job {
 	jobs := make([]chronos.Job, n)
@@ -31,7 +34,7 @@ func waitingJobs(from, n int) []chronos.Job {
 }
 
 func waitingJob(i int) chronos.Job {
-	return chronos.Job{ID: jobName(i), Schedule: chronos.Cron("30 2 1 1 *"), Handler: "noop"}
+	return chronos.Job{ID: jobName(i), Schedule: chronos.Cron(onceAYear), Handler: "noop"}
 }
 
 // countStored opens a directory again, and counts its jobs.
@@ -77,7 +80,7 @@ func (c *child) putAll(jobs []chronos.Job) error {
 	c.figure("rate", float64(len(jobs))/took.Seconds(), "/s")
 	c.figure("cpu", float64(used.Microseconds())/float64(len(jobs)), "µs/job")
 	n, err := c.countStored(dir)
-	c.control("jobs after the next start", c.counted(n), int64(len(jobs)))
+	c.checkCount("jobs after the next start", c.counted(n), int64(len(jobs)))
 	return err
 }
 
@@ -86,12 +89,12 @@ func bulkRobfig(c *child) error {
 	r, n := cron.New(), c.Settings.Sizes.Bulk
 	began := time.Now()
 	for range n {
-		if _, err := r.AddFunc("30 2 1 1 *", func() {}); err != nil {
+		if _, err := r.AddFunc(onceAYear, func() {}); err != nil {
 			return err
 		}
 	}
 	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
-	c.control("entries", c.counted(int64(len(r.Entries()))), int64(n))
+	c.checkCount("entries", c.counted(int64(len(r.Entries()))), int64(n))
 	return nil
 }
 
@@ -104,18 +107,18 @@ func bulkGocron(c *child) error {
 	n := c.Settings.Sizes.Bulk
 	began := time.Now()
 	for range n {
-		if _, err := s.NewJob(gocron.CronJob("30 2 1 1 *", false), gocron.NewTask(func() {})); err != nil {
+		if _, err := s.NewJob(gocron.CronJob(onceAYear, false), gocron.NewTask(func() {})); err != nil {
 			return err
 		}
 	}
 	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
-	c.control("jobs", c.counted(int64(len(s.Jobs()))), int64(n))
+	c.checkCount("jobs", c.counted(int64(len(s.Jobs()))), int64(n))
 	return s.Shutdown()
 }
 
-// calls measures single calls: each caller makes one after the other, for the time that is set for
+// measureCalls measures single calls: each caller makes one after the other, for the time that is set for
 // this case. It returns how many succeeded.
-func (c *child) calls(callers int, call func(ctx context.Context, i int) error) (int64, error) {
+func (c *child) measureCalls(callers int, call func(ctx context.Context, i int) error) (int64, error) {
 	var next atomic.Int64
 	errs, took := make([]error, callers), make([][]time.Duration, callers)
 	var working sync.WaitGroup
@@ -150,7 +153,7 @@ func putChronos(c *child, callers int) error {
 	if err != nil {
 		return err
 	}
-	n, err := c.calls(callers, func(ctx context.Context, i int) error {
+	n, err := c.measureCalls(callers, func(ctx context.Context, i int) error {
 		_, err := s.Put(ctx, waitingJob(i))
 		return err
 	})
@@ -158,6 +161,6 @@ func putChronos(c *child, callers int) error {
 		return err
 	}
 	found, err := c.countStored(dir)
-	c.control("jobs after the next start", found, n)
+	c.checkCount("jobs after the next start", found, n)
 	return err
 }

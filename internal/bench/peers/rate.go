@@ -26,8 +26,8 @@ func (f *feed) count() {
 	f.ran.Add(1)
 }
 
-// counted returns how many executions ran. With -lose it is too small, which has to make every
-// measurement fail.
+// counted returns how many executions ran. The self-test flag -lose n drops every n-th, to prove that
+// a measurement with a wrong count is refused.
 func (f *feed) counted() int64 {
 	n := f.ran.Load()
 	if f.lose > 0 {
@@ -72,6 +72,28 @@ func (c *child) measureRate(f *feed, work func(context.Context) error, finish fu
 	return nil
 }
 
+// keepQueueFilled enqueues batches of tasks until ctx ends. It pauses while more than four batches
+// have yet to run.
+func keepQueueFilled(ctx context.Context, ran *atomic.Int64, batch int, enqueue func(n int) error) error {
+	for enqueued := 0; ctx.Err() == nil; {
+		if enqueued-int(ran.Load()) > 4*batch {
+			pause(ctx, time.Millisecond)
+			continue
+		}
+		if err := enqueue(batch); err != nil {
+			return err
+		}
+		enqueued += batch
+	}
+	return nil
+}
+
+// awaitCount waits until count reaches want, or ctx ends.
+func awaitCount(ctx context.Context, count *atomic.Int64, want int) {
+	for count.Load() < int64(want) && pause(ctx, 10*time.Millisecond) {
+	}
+}
+
 // worker feeds until its context ends.
 type worker func(context.Context, *scheduler, *feed) error
 
@@ -97,7 +119,7 @@ func (c *child) rate(jobs []chronos.Job, work worker, settle bool) error {
 		return err
 	}
 	ended, err := s.countSucceeded(c.ctx)
-	c.control("rows that succeeded, for as many starts", f.counted(), ended)
+	c.checkCount("rows that succeeded, for as many starts", f.counted(), ended)
 	return err
 }
 
@@ -112,16 +134,19 @@ func rateBackfill(c *child) error {
 
 // backfill keeps as many executions under way as is said.
 func (s *scheduler) backfill(ctx context.Context, f *feed, jobs []chronos.Job, ahead int) error {
-	return s.backfillWhile(ctx, f, jobs, ahead, -1, func() int64 { return f.made.Load() - f.ran.Load() })
+	return s.backfillWhile(ctx, f, jobs, ahead, unlimited, func() int64 { return f.made.Load() - f.ran.Load() })
 }
 
 // perCall is what one call may backfill.
 const perCall = 1000
 
-// backfillWhile creates executions of each job, in calls of perCall, whenever fewer than ahead are
-// unfinished. each is how many it creates of every job; if that is negative, it goes on until ctx
-// ends. under returns how many are unfinished.
-func (s *scheduler) backfillWhile(ctx context.Context, f *feed, jobs []chronos.Job, ahead, each int, under func() int64) error {
+// unlimited makes backfillWhile go on until its context ends.
+const unlimited = -1
+
+// backfillWhile creates perJob executions of each job, which may be unlimited, and stops when ctx
+// ends. It pauses while the unfinished executions, with those of calls in flight, number ahead or
+// more.
+func (s *scheduler) backfillWhile(ctx context.Context, f *feed, jobs []chronos.Job, ahead, perJob int, unfinished func() int64) error {
 	errs := make([]error, len(jobs))
 	var working sync.WaitGroup
 	var calling atomic.Int64
@@ -129,7 +154,7 @@ func (s *scheduler) backfillWhile(ctx context.Context, f *feed, jobs []chronos.J
 	beginCall := func() bool {
 		polling.Lock()
 		defer polling.Unlock()
-		for ctx.Err() == nil && under()+perCall*calling.Load() >= int64(ahead) {
+		for ctx.Err() == nil && unfinished()+perCall*calling.Load() >= int64(ahead) {
 			pause(ctx, time.Millisecond)
 		}
 		calling.Add(1)
@@ -138,7 +163,7 @@ func (s *scheduler) backfillWhile(ctx context.Context, f *feed, jobs []chronos.J
 	base := time.Now().AddDate(-2, 0, 0).Truncate(time.Second)
 	for i, j := range jobs {
 		working.Go(func() {
-			for from, left := base, each; ctx.Err() == nil && left != 0 && errs[i] == nil; {
+			for from, left := base, perJob; ctx.Err() == nil && left != 0 && errs[i] == nil; {
 				if !beginCall() {
 					return
 				}

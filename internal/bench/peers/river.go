@@ -134,17 +134,10 @@ func (c *child) river(stock int) error {
 	if err := r.client.Start(c.ctx); err != nil {
 		return err
 	}
-	for made := 0; stock == 0 && ctx.Err() == nil; {
-		if int64(made)-ran.Load() > 4*each {
-			pause(ctx, time.Millisecond)
-			continue
-		}
-		if err := r.insert(c.ctx, each); err != nil {
-			return err
-		}
-		made += each
-	}
-	for stock > 0 && ran.Load() < int64(stock) && pause(ctx, 10*time.Millisecond) {
+	if stock > 0 {
+		awaitCount(ctx, &ran, stock)
+	} else if err := keepQueueFilled(ctx, &ran, each, func(n int) error { return r.insert(c.ctx, n) }); err != nil {
+		return err
 	}
 	if err := r.stop(); err != nil {
 		return err
@@ -154,7 +147,7 @@ func (c *child) river(stock int) error {
 	c.figure("cpu", float64((processorTime()-used).Microseconds())/float64(max(ran.Load(), 1)), "µs/exec")
 	c.note("the database's processor time is not in that")
 	ended, err := r.countCompleted(c.ctx)
-	c.control("rows that completed, for as many starts", c.counted(ran.Load()), ended)
+	c.checkCount("rows that completed, for as many starts", c.counted(ran.Load()), ended)
 	return err
 }
 
@@ -171,7 +164,7 @@ func bulkRiver(c *child) error {
 	}
 	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
 	rows, err := r.countRows(c.ctx)
-	c.control("rows", rows, int64(n))
+	c.checkCount("rows", rows, int64(n))
 	return err
 }
 
@@ -182,7 +175,7 @@ func putRiver(c *child, callers int) error {
 		return err
 	}
 	defer r.close()
-	n, err := c.calls(callers, func(ctx context.Context, i int) error {
+	n, err := c.measureCalls(callers, func(ctx context.Context, i int) error {
 		_, err := r.client.Insert(ctx, noopArgs{Job: i}, nil)
 		return err
 	})
@@ -190,6 +183,6 @@ func putRiver(c *child, callers int) error {
 		return err
 	}
 	rows, err := r.countRows(c.ctx)
-	c.control("rows", rows, n)
+	c.checkCount("rows", rows, n)
 	return err
 }

@@ -64,7 +64,7 @@ var short = sizes{
 // parse reads the command line. With -short, all sizes are small unless they are set.
 func parse(args []string) (settings, error) {
 	s := settings{Sizes: full}
-	for _, a := range args { // the others override what it sets
+	for _, a := range args { // -short comes first, because it changes the defaults of other flags
 		if a = strings.TrimLeft(a, "-"); a == "short" || a == "short=true" {
 			s.Sizes, s.Parallel = short, 4
 		}

@@ -67,7 +67,7 @@ func (c *child) startOnce(dir string) error {
 		return err
 	}
 	for _, k := range o.Controls {
-		c.control(k.What, c.counted(k.Got), int64(c.Settings.Sizes.Idle+1))
+		c.checkCount(k.What, c.counted(k.Got), int64(c.Settings.Sizes.Idle+1))
 	}
 	return nil
 }
@@ -83,7 +83,7 @@ func leaveDueJob(c *child) error {
 	if _, err = s.Put(c.ctx, job); err == nil {
 		err = c.say(message{Kind: "left", Values: map[string]int64{"due": due.UnixNano()}})
 	}
-	c.nextOrder() // it ends, or this process does
+	c.nextOrder() // blocks until the parent closes stdin or kills this process
 	return errors.Join(err, s.Close())
 }
 
@@ -108,8 +108,8 @@ func awaitFirstFire(c *child) error {
 	if err != nil {
 		return err
 	}
-	c.control("jobs, the one that fired among them", <-jobs, 1)
-	c.nextOrder()
+	c.checkCount("jobs, the one that fired among them", <-jobs, 1) // the parent replaces the 1 by the count it expects
+	c.nextOrder()                                                  // blocks until the parent closes stdin
 	return errors.Join(stop(), s.Close())
 }
 
@@ -134,12 +134,13 @@ func (a *atOnce) Next(t time.Time) time.Time {
 	return t
 }
 
-// startRobfig measures the same for robfig/cron: a program has to add all jobs again at each start.
+// startRobfig measures the time from a start to the first fire for robfig/cron. That includes adding
+// all jobs, because it stores none.
 func startRobfig(c *child) error {
 	began, r := time.Now(), cron.New()
 	fired := make(chan time.Time, 1)
 	for range c.Settings.Sizes.Idle {
-		if _, err := r.AddFunc("30 2 1 1 *", func() {}); err != nil {
+		if _, err := r.AddFunc(onceAYear, func() {}); err != nil {
 			return err
 		}
 	}
@@ -149,7 +150,8 @@ func startRobfig(c *child) error {
 	return c.awaitFirst(began, fired, func() int { return len(r.Entries()) })
 }
 
-// startGocron measures the same for gocron: a program has to add all jobs again at each start.
+// startGocron measures the time from a start to the first fire for gocron. That includes adding all
+// jobs, because it stores none.
 func startGocron(c *child) error {
 	began := time.Now()
 	s, err := gocron.NewScheduler()
@@ -158,7 +160,7 @@ func startGocron(c *child) error {
 	}
 	fired := make(chan time.Time, 1)
 	for range c.Settings.Sizes.Idle {
-		if _, err := s.NewJob(gocron.CronJob("30 2 1 1 *", false), gocron.NewTask(func() {})); err != nil {
+		if _, err := s.NewJob(gocron.CronJob(onceAYear, false), gocron.NewTask(func() {})); err != nil {
 			return err
 		}
 	}
@@ -171,6 +173,8 @@ func startGocron(c *child) error {
 	return errors.Join(err, s.Shutdown())
 }
 
+// awaitFirst reports the time from began to the first fire, and checks that the scheduler has all
+// jobs.
 func (c *child) awaitFirst(began time.Time, fired <-chan time.Time, count func() int) error {
 	select {
 	case at := <-fired:
@@ -179,7 +183,7 @@ func (c *child) awaitFirst(began time.Time, fired <-chan time.Time, count func()
 		return errors.New("nothing was fired")
 	}
 	time.Sleep(100 * time.Millisecond)
-	c.control("jobs, the one that fired among them", c.counted(int64(count())), int64(c.Settings.Sizes.Idle+1))
+	c.checkCount("jobs, the one that fired among them", c.counted(int64(count())), int64(c.Settings.Sizes.Idle+1))
 	return nil
 }
 
@@ -188,7 +192,7 @@ func openChronos(c *child) error {
 	var took []time.Duration
 	for i := range c.Settings.Sizes.Opens {
 		began := time.Now()
-		s, err := c.openUnraised(chronos.Options{Dir: c.path("data-" + strconv.Itoa(i))})
+		s, err := c.openAtCurrentLevel(chronos.Options{Dir: c.path("data-" + strconv.Itoa(i))})
 		if err != nil {
 			return err
 		}
@@ -200,7 +204,7 @@ func openChronos(c *child) error {
 			return err
 		}
 	}
-	c.control("schedulers that were ready when New returned", c.counted(int64(len(took))), int64(c.Settings.Sizes.Opens))
+	c.checkCount("schedulers that were ready when New returned", c.counted(int64(len(took))), int64(c.Settings.Sizes.Opens))
 	c.addPercentiles("", took, 0.5, 1)
 	return nil
 }

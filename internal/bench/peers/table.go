@@ -23,7 +23,7 @@ type row struct {
 	all    []*outcome
 }
 
-// values are those of a figure, sorted.
+// values returns a figure's values from all rounds that count, sorted.
 func (r row) values(figure string) []float64 {
 	var out []float64
 	for _, o := range r.all {
@@ -86,22 +86,17 @@ func (g goal) judge(name string, rs []row) (verdict, bool) {
 	if v.Engine, v.Value, ok = g.findBest(rs, ours, g.figure); !ok {
 		return v, false
 	}
-	text, unit := "", unitOf(rs, g.figure)
-	if v.Known = true; g.bound == 0 {
-		of := g.figure
-		if g.of != "" {
-			of = g.of
-		}
-		var peer string
-		var theirs float64
-		if peer, theirs, v.Known = g.findBest(rs, regexp.MustCompile(g.peers), of); !v.Known {
+	origin, unit := "", unitOf(rs, g.figure)
+	if g.bound == 0 { // the best peer sets the bound
+		peer, theirs, measured := g.findBest(rs, regexp.MustCompile(g.peers), g.figure)
+		if !measured {
 			v.Text = fmt.Sprintf("%s: not known, %s took no part", g.figure, strings.Trim(g.peers, "^$"))
 			return v, true
 		}
 		v.Bound = g.factor * theirs
-		text = fmt.Sprintf(", %g × %s", g.factor, peer)
+		origin = fmt.Sprintf(", %g × %s", g.factor, peer)
 	}
-	v.Met = g.rate && v.Value >= v.Bound || !g.rate && v.Value <= v.Bound
+	v.Known, v.Met = true, v.Value == v.Bound || g.isBetter(v.Value, v.Bound)
 	word, than := "MISSED", "at most"
 	if v.Met {
 		word = "met"
@@ -109,7 +104,7 @@ func (g goal) judge(name string, rs []row) (verdict, bool) {
 	if g.rate {
 		than = "at least"
 	}
-	v.Text = fmt.Sprintf("%s: %s of %s is %s; wanted: %s %s%s", word, g.figure, v.Engine, amount(v.Value, unit), than, amount(v.Bound, unit), text)
+	v.Text = fmt.Sprintf("%s: %s of %s is %s; wanted: %s %s%s", word, g.figure, v.Engine, amount(v.Value, unit), than, amount(v.Bound, unit), origin)
 	return v, true
 }
 
@@ -120,11 +115,19 @@ func (g goal) findBest(rs []row, who *regexp.Regexp, figure string) (engine stri
 		if !has || !who.MatchString(r.engine) {
 			continue
 		}
-		if !ok || g.rate && m > value || !g.rate && m < value {
+		if !ok || g.isBetter(m, value) {
 			engine, value, ok = r.engine, m, true
 		}
 	}
 	return engine, value, ok
+}
+
+// isBetter reports whether a beats b: higher for a rate, lower for any other figure.
+func (g goal) isBetter(a, b float64) bool {
+	if g.rate {
+		return a > b
+	}
+	return a < b
 }
 
 // unitOf returns the unit of a figure.
@@ -169,7 +172,7 @@ func (r *run) printTable(verdicts []verdict) {
 	}
 }
 
-// figures are the names of all in a case, in the order of the first who has them.
+// figures returns the names of the figures in the rows, each once, in order of first appearance.
 func figures(rs []row) []string {
 	var out []string
 	for _, r := range rs {

@@ -33,8 +33,8 @@ func (t *ticks) rebase(to time.Time) { t.epoch = to.Unix() }
 // spareRounds are seconds beyond those that are wanted, before and after.
 const spareRounds = 60
 
-// countAndForget counts a start, and tells if it is one that is to be forgotten.
-func (t *ticks) countAndForget() bool {
+// countAndMaybeDrop counts a start, and tells if it is one that is to be forgotten.
+func (t *ticks) countAndMaybeDrop() bool {
 	n := t.all.Add(1)
 	if n == 1 {
 		close(t.first)
@@ -44,7 +44,7 @@ func (t *ticks) countAndForget() bool {
 
 // startDue notes that the handler of a job was called for a due time.
 func (t *ticks) startDue(job int, due, at time.Time) {
-	if t.countAndForget() {
+	if t.countAndMaybeDrop() {
 		return
 	}
 	i := int(due.Unix() - t.epoch)
@@ -56,7 +56,7 @@ func (t *ticks) startDue(job int, due, at time.Time) {
 // start notes that the handler of a job was called, by an engine that does not say for which due
 // time.
 func (t *ticks) start(job int, at time.Time) {
-	if t.countAndForget() {
+	if t.countAndMaybeDrop() {
 		return
 	}
 	i := int(t.counts[job].Add(1)) - 1
@@ -72,7 +72,7 @@ func (t *ticks) start(job int, at time.Time) {
 func (t *ticks) lateness(from, to time.Time) (late []time.Duration, missing int) {
 	for job := range t.jobs {
 		base, gaps := t.epoch, 0
-		if n := min(int(t.counts[job].Load()), t.rounds); n > 0 {
+		if n := min(int(t.counts[job].Load()), t.rounds); n > 0 { // the engine reports no due times
 			base, gaps = t.firstSecond(job, n)
 		}
 		missing += gaps
@@ -91,12 +91,9 @@ func (t *ticks) lateness(from, to time.Time) (late []time.Duration, missing int)
 	return late, missing
 }
 
-// firstSecond finds for which second the first start of a job was, if the engine does not say so.
-// Starts come in the order of their seconds and never too early, so the n-th start belongs to the
-// n-th second from some first one.
-//
-// If an engine leaves out a second, all later starts seem to be late by a second. gaps is how many
-// were left out.
+// firstSecond infers the Unix second in which the first of a job's n starts was due, for engines that
+// do not report it. Start i is due at base+i, and is never early: starts at 11.2 and 11.3 give base
+// 10. gaps counts skipped seconds, each of which makes all later starts look a second later.
 func (t *ticks) firstSecond(job, n int) (base int64, gaps int) {
 	const second = int64(time.Second)
 	at := func(i int) int64 { return t.starts[job*t.rounds+i].Load() }
@@ -106,14 +103,15 @@ func (t *ticks) firstSecond(job, n int) (base int64, gaps int) {
 			base--
 		}
 	}
-	least := func(from, to int) int64 {
+	minDelay := func(from, to int) int64 {
 		v := int64(math.MaxInt64)
 		for i := max(from, 0); i < min(to, n); i++ {
 			v = min(v, at(i)-(base+int64(i))*second)
 		}
 		return v
 	}
-	return base, int(max(least(n-3, n)-least(0, 3)+second/2, 0) / second)
+	drift := minDelay(n-3, n) - minDelay(0, 3) // the best of three ignores a single slow start
+	return base, int(max(drift+second/2, 0) / second)
 }
 
 // measurePunctuality measures how late an engine calls its handlers. run starts the engine and has
@@ -148,18 +146,18 @@ func (c *child) measurePunctuality(jobs, seconds int, run func(*child, *ticks) e
 	late, missing := t.lateness(from, to)
 	c.addPercentiles("", late, 0.5, 0.99, 1)
 	c.figure("cpu", float64(used.Microseconds())/float64(max(n, 1)), "µs/start")
-	c.control("starts within the measured seconds", int64(len(late)), int64(jobs*seconds))
+	c.checkCount("starts within the measured seconds", int64(len(late)), int64(jobs*seconds))
 	if missing > 0 || t.extra.Load() > 0 {
 		return fmt.Errorf("%d due times have no start, %d starts are too many", missing, t.extra.Load())
 	}
 	return nil
 }
 
-// awaitLastStarts gives the last handlers time to start, and a second start for a due time to show.
-// A short run shares the machine with others, so it also waits for starts that are still missing.
+// awaitLastStarts waits 1.5 s for late or duplicate starts. A short run shares the machine, so it goes
+// on waiting while starts are missing, until 30 s after to.
 func (c *child) awaitLastStarts(t *ticks, from, to time.Time) {
 	time.Sleep(1500 * time.Millisecond)
-	if !c.Settings.Short || t.lose > 0 { // forgotten starts never come
+	if !c.Settings.Short || t.lose > 0 { // starts that -lose has dropped never come
 		return
 	}
 	for time.Since(to) < spareRounds/2*time.Second {
@@ -169,8 +167,8 @@ func (c *child) awaitLastStarts(t *ticks, from, to time.Time) {
 	}
 }
 
-// untilMeasured waits until the measured seconds are over, and then a little for the last handlers.
-func (c *child) untilMeasured() error {
+// awaitMeasurement waits until the measured seconds are over, and then a little for the last handlers.
+func (c *child) awaitMeasurement() error {
 	select {
 	case err := <-c.measured:
 		return err

@@ -16,7 +16,8 @@ func residentMemory() (all, anonymous int64) {
 	return procField(status, "VmRSS"), procField(status, "RssAnon")
 }
 
-// memoryAtRest is resident after the garbage has gone.
+// memoryAtRest collects garbage, and returns the resident memory in KiB: all, and the part not backed
+// by files.
 func memoryAtRest() (all, anonymous int64) {
 	for range 3 {
 		runtime.GC()
@@ -26,8 +27,8 @@ func memoryAtRest() (all, anonymous int64) {
 	return residentMemory()
 }
 
-// watchOthers returns how many cores all other processes used in between, as far as
-// Linux tells.
+// watchOthers returns a function that reports how many cores other processes have used on average
+// since this call. It needs Linux.
 func watchOthers() (cores func() float64) {
 	began, all, own := time.Now(), busyTime(), familyTime()
 	return func() float64 {

@@ -65,7 +65,7 @@ func hooksPlain(c *child) error {
 	}
 	working.Wait()
 	c.reportRequests(r, time.Since(began), processorTime()-used)
-	c.control("requests that arrived", c.counted(r.got.Load()), sent.Load())
+	c.checkCount("requests that arrived", c.counted(r.got.Load()), sent.Load())
 	return errors.Join(errs...)
 }
 
@@ -132,7 +132,7 @@ func (c *child) hooks(o chronos.Options) error {
 	ctx, cancel := context.WithTimeout(c.ctx, c.Settings.Sizes.Hooks)
 	defer cancel()
 	began, used := time.Now(), processorTime()
-	err = s.backfillWhile(ctx, f, jobs, 8*perCall, -1, func() int64 { return f.made.Load() - r.got.Load() })
+	err = s.backfillWhile(ctx, f, jobs, 8*perCall, unlimited, func() int64 { return f.made.Load() - r.got.Load() })
 	if err == nil {
 		err = s.awaitEnds(c.ctx, jobs)
 	}
@@ -141,6 +141,6 @@ func (c *child) hooks(o chronos.Options) error {
 		return err
 	}
 	ended, err := s.countSucceeded(c.ctx)
-	c.control("rows that succeeded, for as many requests", c.counted(r.got.Load()), ended)
+	c.checkCount("rows that succeeded, for as many requests", c.counted(r.got.Load()), ended)
 	return err
 }
