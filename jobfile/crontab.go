@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"io"
 	"maps"
+	"regexp"
 	"strings"
 	"time"
 	"unicode/utf8"
@@ -88,14 +89,14 @@ func ParseCrontab(r io.Reader, o CrontabOptions) ([]chronos.Job, []Note, error) 
 		c.line++
 		c.readLine(strings.Trim(lines.Text(), " \t\r\ufeff")) // files that were joined have several byte-order marks
 		if c.envCopied > maxEnvCopied {
-			return nil, nil, whole(c.line, 0, "gives its commands more than %d MiB of variables in all; split the crontab", maxEnvCopied>>20)
+			return nil, nil, fileError(c.line, 0, "gives its commands more than %d MiB of variables in all; split the crontab", maxEnvCopied>>20)
 		}
 		if len(c.entries) > maxEntries {
-			return nil, nil, whole(c.line, 0, "runs more than %d commands; split the crontab", maxEntries)
+			return nil, nil, fileError(c.line, 0, "runs more than %d commands; split the crontab", maxEntries)
 		}
 	}
 	if err := lines.Err(); err != nil {
-		return nil, nil, whole(c.line+1, 0, "cannot be read: %v", err)
+		return nil, nil, fileError(c.line+1, 0, "cannot be read: %v", err)
 	}
 	jobs := c.makeJobs()
 	if len(c.problems) > 0 {
@@ -211,7 +212,8 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 	}
 	if c.options.System {
 		user, command := firstWords(rest, 1)
-		if rest = command; len(user) == 1 {
+		rest = command
+		if len(user) == 1 {
 			e.command.User = user[0]
 		}
 	}
@@ -223,11 +225,17 @@ func (c *crontab) readEntry(line string) (entry, bool) {
 		c.note("what follows the first %% is standard input of the command; BusyBox's cron takes it as a part of the command. Write \\%% for a percent sign")
 	}
 	if e.command.Command == "" {
-		c.problem("has no command%s", map[bool]string{true: " behind the user", false: ""}[c.options.System])
+		if c.options.System {
+			c.problem("has no command behind the user")
+		} else {
+			c.problem("has no command")
+		}
 		return e, false
 	}
 	return e, c.compileSchedule(&e)
 }
+
+var cronFlags = regexp.MustCompile(`^-[nsq]+$`)
 
 // withoutFlags removes the flags that OpenBSD's cron, and others like it, allow before a
 // command.
@@ -239,7 +247,7 @@ func (c *crontab) withoutFlags(command string) string {
 	}
 	for {
 		flag, rest := firstWords(command, 1)
-		if len(flag) == 0 || flag[0] == "-" || strings.TrimRight(flag[0], "nsq") != "-" {
+		if len(flag) == 0 || !cronFlags.MatchString(flag[0]) {
 			return command
 		}
 		for _, letter := range []string{"n", "s", "q"} { // -ns is two flags
@@ -291,8 +299,8 @@ func splitStdin(text string) (command, stdin string) {
 	return command, stdin
 }
 
-// compileSchedule converts the time fields of a line to a schedule. It returns false if cron or
-// Chronos does not know them.
+// compileSchedule sets an entry's schedule from its time fields, and gives its command the
+// variables set so far. If the fields are not valid, it records a problem and returns false.
 func (c *crontab) compileSchedule(e *entry) bool {
 	if strings.HasPrefix(e.timing, "@") && !crontabWords[strings.ToLower(e.timing)] {
 		c.problem("%.40q is not a word that a crontab has; use @hourly, @daily, @weekly, @monthly, @yearly or five fields", e.timing)
@@ -315,7 +323,7 @@ func (c *crontab) compileSchedule(e *entry) bool {
 		c.problem("%s", reason)
 	}
 	if !c.options.CommandIsHandler {
-		e.command.Env, c.envShared = c.env, true
+		e.command.Env, c.envShared = c.env, true // setVariable clones a shared map before it writes
 		c.envCopied += c.envSize
 	}
 	return err == nil
@@ -337,7 +345,7 @@ func (c *crontab) scheduleFor(timing string) (chronos.Schedule, error) {
 		s = s.In(zone)
 	}
 	if err := s.Err(); err != nil {
-		return s, cmp.Or(chronos.Cron(timing).Err(), err) // a hint with CRON_TZ= does not fit into the line
+		return s, cmp.Or(chronos.Cron(timing).Err(), err) // prefer the error without the zone, which the line does not have
 	}
 	c.schedules[key] = s
 	return s, nil
@@ -350,14 +358,14 @@ var crontabWords = map[string]bool{
 // makeJobs converts all commands of the file to jobs. It runs last, because the ID of a job depends
 // on whether other lines run the same command.
 func (c *crontab) makeJobs() []chronos.Job {
-	same := map[string]int{}
+	linesPerCommand := map[string]int{}
 	for _, e := range c.entries {
-		same[e.base()]++
+		linesPerCommand[e.commandKey()]++
 	}
 	jobs, lines := []chronos.Job{}, map[string]int{}
 	for _, e := range c.entries {
 		c.line = e.line
-		id := e.id(c.options.Prefix, same[e.base()] > 1)
+		id := e.id(c.options.Prefix, linesPerCommand[e.commandKey()] > 1)
 		if line, taken := lines[id]; taken {
 			c.problem("is the same as line %d; cron would start it twice at once. Take one of them out", line)
 			continue

@@ -1,6 +1,7 @@
 package jobfile
 
 import (
+	"cmp"
 	"fmt"
 	"slices"
 	"strconv"
@@ -8,8 +9,9 @@ import (
 	"unicode"
 )
 
-// timeField reports whether a word of a crontab can only be a time field.
-func timeField(word string) bool {
+// isTimeField reports whether a word looks like a time field: it has only digits, cron's symbols,
+// and names of months or weekdays, as in */5 or mon-fri.
+func isTimeField(word string) bool {
 	if strings.Trim(word, "*?0123456789,/-~#()HLWhlw") == "" {
 		return word != "-"
 	}
@@ -30,9 +32,9 @@ func cronName(letters string) bool {
 	return letters == "h" || letters == "l" || begins(letters) || begins(strings.TrimSuffix(letters, "l"))
 }
 
-// extraField reports whether a time field after the fifth cannot be a user or a command, as jan,
-// /mon and the parenthesis of a subshell can.
-func extraField(word string) bool {
+// isSurplusField reports whether a word after the fifth time field is surely another one, such as
+// 2027, MON or mon-fri. Words such as jan, /mon or ( may be a user or begin a command.
+func isSurplusField(word string) bool {
 	if !strings.ContainsFunc(word, unicode.IsLetter) {
 		return !strings.ContainsAny(word, "()")
 	}
@@ -78,8 +80,8 @@ func (c *crontab) checkFields(line string) bool {
 	n := 0
 	words := strings.Fields(line)
 	for _, word := range words {
-		isCommand := n >= 5 && (!extraField(word) || len(words) == 6 && unicode.IsLetter(rune(word[0])))
-		if !timeField(word) || isCommand {
+		onlyCommand := len(words) == 6 && unicode.IsLetter(rune(word[0])) // as MON in "0 0 * * * MON"
+		if !isTimeField(word) || n >= 5 && (onlyCommand || !isSurplusField(word)) {
 			break
 		}
 		if strings.Trim(word, ",") != word {
@@ -88,7 +90,7 @@ func (c *crontab) checkFields(line string) bool {
 		}
 		n++
 	}
-	names := []string{2: "two", "three", "four", 6: "six", "seven"}
+	names := map[int]string{2: "two", 3: "three", 4: "four", 6: "six", 7: "seven"}
 	switch {
 	case n < 2:
 		c.problem("is neither NAME=value nor five time fields and a command")
@@ -97,53 +99,59 @@ func (c *crontab) checkFields(line string) bool {
 	case n < 5:
 		c.problem("has %s time fields, and needs five: minute, hour, day of the month, month, day of the week", names[n])
 	default:
-		text := fmt.Sprint(n)
-		if n < len(names) {
-			text = names[n]
-		}
-		c.problem("has %s time fields; a crontab has five, which begin with the minute, and cron would run %q", text, strings.Fields(line)[5])
+		text := cmp.Or(names[n], strconv.Itoa(n))
+		c.problem("has %s time fields; a crontab has five, which begin with the minute, and cron would run %q", text, words[5])
 	}
 	return false
 }
 
-// shortenSteps rewrites steps that are longer than their field. Cron runs */90 in the minute field
-// at minute 0 of each hour, and so does the job.
+// cronField describes one of the five time fields.
+type cronField struct {
+	name         string
+	lowest, size int    // its first value, and how many it has
+	everyUnit    string // its unit in @every, if it has one
+}
+
+var cronFields = []cronField{{"minute", 0, 60, "m"}, {"hour", 0, 24, "h"}, {"day-of-month", 1, 31, ""}, {"month", 1, 12, ""}, {"day-of-week", 0, 7, ""}}
+
+// shortenSteps rewrites steps that are longer than their field, such as */90 in the minute field.
 func (c *crontab) shortenSteps(timing string) string {
+	const dayOfMonth, dayOfWeek = 2, 4
 	fields := strings.Fields(timing)
-	if len(fields) != 5 {
+	if len(fields) != len(cronFields) {
 		return timing
 	}
-	for i, bounds := range [][2]int{{0, 59}, {0, 23}, {1, 31}, {1, 12}, {0, 6}} {
+	for i, field := range cronFields {
 		items := strings.Split(fields[i], ",")
+		// If neither day field begins with *, cron needs only one of them to match. So the last * stays.
+		keepStar := i == dayOfMonth && !strings.HasPrefix(fields[dayOfWeek], "*") || i == dayOfWeek && !strings.HasPrefix(fields[dayOfMonth], "*")
 		for j, item := range items {
-			base, text, _ := strings.Cut(item, "/")
-			step, err := strconv.Atoi(text)
-			if err != nil || step <= bounds[1]-bounds[0]+1 {
-				continue
-			}
-			first, _, _ := strings.Cut(base, "-")
-			if base == "*" {
-				first = strconv.Itoa(bounds[0])
-			}
-			items[j] = first
-			// A day field that begins with * makes cron ask for both day fields, not for one of them.
-			if base == "*" && (i == 2 && fields[4][0] != '*' || i == 4 && fields[2][0] != '*') {
-				items[j] = fmt.Sprintf("*/%d", bounds[1]-bounds[0]+1)
-			}
-			c.note("cron runs %s in the %s field only at %s, and so does the job%s", item, [...]string{"minute", "hour", "day-of-month", "month", "day-of-week"}[i], first, everyText(i, step))
+			items[j] = c.shortenStep(field, item, keepStar)
 		}
 		fields[i] = strings.Join(items, ",")
 	}
 	return strings.Join(fields, " ")
 }
 
-// everyText suggests how to write the interval that was probably meant.
-func everyText(field, step int) string {
-	switch field {
-	case 0:
-		return fmt.Sprintf("; if every %d minutes was meant, write @every %dm", step, step)
-	case 1:
-		return fmt.Sprintf("; if every %d hours was meant, write @every %dh", step, step)
+// shortenStep replaces a step that is longer than its field by the one value at which cron runs it,
+// and adds a note. As a day of the month, */40 becomes 1, or with keepStar the equivalent */31.
+func (c *crontab) shortenStep(field cronField, item string, keepStar bool) string {
+	values, stepText, _ := strings.Cut(item, "/")
+	step, err := strconv.Atoi(stepText)
+	if err != nil || step <= field.size {
+		return item
 	}
-	return ""
+	first, _, _ := strings.Cut(values, "-")
+	if values == "*" {
+		first = strconv.Itoa(field.lowest)
+	}
+	hint := ""
+	if field.everyUnit != "" {
+		hint = fmt.Sprintf("; if every %d %ss was meant, write @every %d%s", step, field.name, step, field.everyUnit)
+	}
+	c.note("cron runs %s in the %s field only at %s, and so does the job%s", item, field.name, first, hint)
+	if values == "*" && keepStar {
+		return fmt.Sprintf("*/%d", field.size)
+	}
+	return first
 }

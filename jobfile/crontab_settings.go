@@ -6,7 +6,8 @@ import (
 	"time"
 )
 
-// setting splits a line of the form NAME = value, with or without quotes.
+// setting splits a line of the form NAME = value, with or without quotes. It returns false if what
+// precedes the = looks like time fields, as in "0 * * * * run --mode=fast".
 func setting(line string) (name, value string, ok bool) {
 	name, value, ok = strings.Cut(line, "=")
 	name = unquote(strings.Trim(name, " \t"))
@@ -37,7 +38,7 @@ var notCarried = map[string]string{
 
 // applySetting applies a setting, such as PATH or CRON_TZ, to the lines below it.
 func (c *crontab) applySetting(name, value string) {
-	switch instead, cron := notCarried[name]; {
+	switch instead, onlyForCron := notCarried[name]; {
 	case name == "CRON_TZ":
 		zone, err := time.LoadLocation(value)
 		if err != nil || value == "" || value == "Local" {
@@ -45,7 +46,7 @@ func (c *crontab) applySetting(name, value string) {
 			return
 		}
 		c.zone = zone
-	case cron:
+	case onlyForCron:
 		c.note("%s is not carried over: %s", name, instead)
 	case c.options.CommandIsHandler:
 		c.note("%s is not carried over: handlers have the environment of the process", name)

@@ -33,17 +33,17 @@ func (d *decoder) decode(v Value) ([]chronos.Job, error) {
 	return d.jobs, nil
 }
 
-// spot is a value with its path in the file.
-type spot struct {
+// located is a value with its path in the file.
+type located struct {
 	d    *decoder
 	path string
 	v    Value
 }
 
 // fields maps the names that an object may have to the functions that read them.
-type fields map[string]func(spot)
+type fields map[string]func(located)
 
-func (p spot) problem(format string, args ...any) {
+func (p located) problem(format string, args ...any) {
 	if len(p.d.problems) >= MaxProblems {
 		return
 	}
@@ -53,7 +53,7 @@ func (p spot) problem(format string, args ...any) {
 }
 
 // is reports whether the value has the given kind, and records a problem if not.
-func (p spot) is(kind Kind) bool {
+func (p located) is(kind Kind) bool {
 	if p.v.Kind == kind {
 		return true
 	}
@@ -67,13 +67,13 @@ func (p spot) is(kind Kind) bool {
 
 // readFields reads the fields of an object, each with its function in known. It records a problem
 // for each field that is unknown or occurs twice.
-func (p spot) readFields(known fields) {
+func (p located) readFields(known fields) {
 	if !p.is(Object) {
 		return
 	}
 	seen := map[string]bool{}
 	for _, f := range p.v.Fields {
-		at := spot{p.d, join(p.path, f.Name), f.Value}
+		at := located{p.d, join(p.path, f.Name), f.Value}
 		read, ok := known[f.Name]
 		switch {
 		case !ok:
@@ -131,18 +131,17 @@ func editDistance(a, b string) int {
 	return row[len(b)]
 }
 
-// text, truth, integer, number, duration and oneOf return functions that read a value of their
-// kind into a variable.
-func text[T ~string](to *T) func(spot) {
-	return func(p spot) {
+// text returns a function that reads a string into to.
+func text[T ~string](to *T) func(located) {
+	return func(p located) {
 		if p.is(String) {
 			*to = T(p.v.Text)
 		}
 	}
 }
 
-func truth(to *bool) func(spot) {
-	return func(p spot) {
+func boolean(to *bool) func(located) {
+	return func(p located) {
 		if p.is(Bool) {
 			*to = p.v.Text == "true"
 		}
@@ -150,8 +149,8 @@ func truth(to *bool) func(spot) {
 }
 
 // integer returns a function that reads a whole number into to.
-func integer(to *int) func(spot) {
-	return func(p spot) {
+func integer(to *int) func(located) {
+	return func(p located) {
 		if !p.is(Number) {
 			return
 		}
@@ -165,8 +164,8 @@ func integer(to *int) func(spot) {
 }
 
 // number returns a function that reads a number into to.
-func number(to *float64) func(spot) {
-	return func(p spot) {
+func number(to *float64) func(located) {
+	return func(p located) {
 		if !p.is(Number) {
 			return
 		}
@@ -180,8 +179,8 @@ func number(to *float64) func(spot) {
 }
 
 // duration returns a function that reads a duration, such as "5m", into to.
-func duration(to *time.Duration) func(spot) {
-	return func(p spot) {
+func duration(to *time.Duration) func(located) {
+	return func(p located) {
 		if p.v.Kind == Number {
 			p.problem("has no unit; write it as a text, such as \"5m\" or \"1h30m\"")
 			return
@@ -198,8 +197,9 @@ func duration(to *time.Duration) func(spot) {
 	}
 }
 
-func oneOf[T ~string](to *T, all ...T) func(spot) {
-	return func(p spot) {
+// oneOf returns a function that reads a text into to, and records a problem unless it is among all.
+func oneOf[T ~string](to *T, all ...T) func(located) {
+	return func(p located) {
 		if !p.is(String) {
 			return
 		}
@@ -209,15 +209,15 @@ func oneOf[T ~string](to *T, all ...T) func(spot) {
 	}
 }
 
-// named returns a function that reads an object with arbitrary names, such as labels, into to.
-func named[T any](to *map[string]T, read func(*T) func(spot)) func(spot) {
-	return func(p spot) {
+// mapOf returns a function that reads an object with arbitrary names, such as labels, into to.
+func mapOf[T any](to *map[string]T, read func(*T) func(located)) func(located) {
+	return func(p located) {
 		if !p.is(Object) {
 			return
 		}
 		*to = make(map[string]T, len(p.v.Fields))
 		for _, f := range p.v.Fields {
-			at := spot{p.d, p.path + "[" + f.Name + "]", f.Value}
+			at := located{p.d, p.path + "[" + f.Name + "]", f.Value}
 			if _, twice := (*to)[f.Name]; twice {
 				at.problem("is there twice; leave one of them out")
 			}
@@ -229,14 +229,14 @@ func named[T any](to *map[string]T, read func(*T) func(spot)) func(spot) {
 }
 
 // list returns a function that reads a list into to, and each item with the function read.
-func list[T any](to *[]T, read func(*T) func(spot)) func(spot) {
-	return func(p spot) {
+func list[T any](to *[]T, read func(*T) func(located)) func(located) {
+	return func(p located) {
 		if !p.is(List) {
 			return
 		}
 		for i, item := range p.v.Items {
 			var v T
-			read(&v)(spot{p.d, fmt.Sprintf("%s[%d]", p.path, i), item})
+			read(&v)(located{p.d, fmt.Sprintf("%s[%d]", p.path, i), item})
 			*to = append(*to, v)
 		}
 	}

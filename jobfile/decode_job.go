@@ -13,13 +13,14 @@ import (
 // JSON reader passes each job to addJob as soon as it has read it.
 func (d *decoder) readTopLevel(v Value) {
 	found := false
-	top := spot{d, "", v}
+	top := located{d, "", v}
 	if v.Kind != Object {
 		top.problem(`the file is %s; it has to be an object with a list of jobs: {"jobs": [...]}`, v.Kind)
 		return
 	}
-	top.readFields(fields{"jobs": func(p spot) {
-		if found = true; p.is(List) {
+	top.readFields(fields{"jobs": func(p located) {
+		found = true
+		if p.is(List) {
 			for _, item := range p.v.Items {
 				d.addJob(item)
 			}
@@ -35,7 +36,7 @@ func (d *decoder) addJob(v Value) {
 	if len(d.problems) >= MaxProblems {
 		return
 	}
-	at := spot{d, fmt.Sprintf("jobs[%d]", len(d.jobs)), v}
+	at := located{d, fmt.Sprintf("jobs[%d]", len(d.jobs)), v}
 	job := d.decodeJob(at)
 	if line, taken := d.lines[job.ID]; taken && job.ID != "" {
 		at.problem("has the same ID as the job on line %d; IDs are unique", line)
@@ -46,7 +47,7 @@ func (d *decoder) addJob(v Value) {
 }
 
 // decodeJob reads the fields of one job.
-func (d *decoder) decodeJob(p spot) chronos.Job {
+func (d *decoder) decodeJob(p located) chronos.Job {
 	var j chronos.Job
 	if id, ok := p.v.field("id"); ok && id.Kind == String {
 		d.job = id.Text
@@ -55,9 +56,9 @@ func (d *decoder) decodeJob(p spot) chronos.Job {
 	}
 	var load payload
 	p.readFields(fields{
-		"id": text(&j.ID), "schedule": timetable(&j.Schedule), "handler": text(&j.Handler), "webhook": webhook(&j.Webhook),
+		"id": text(&j.ID), "schedule": cachedSchedule(&j.Schedule), "handler": text(&j.Handler), "webhook": webhook(&j.Webhook),
 		"payload": load.text, "payload_json": load.json, "payload_base64": load.base64,
-		"labels": named(&j.Labels, text[string]), "description": text(&j.Description), "note": text(&j.Note),
+		"labels": mapOf(&j.Labels, text[string]), "description": text(&j.Description), "note": text(&j.Note),
 		"overlap": oneOf(&j.Overlap, chronos.OverlapSkip, chronos.OverlapBufferOne, chronos.OverlapBufferAll,
 			chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapQueue),
 		"trigger_overlap": oneOf(&j.TriggerOverlap, chronos.OverlapSkip, chronos.OverlapBufferOne, chronos.OverlapBufferAll,
@@ -67,22 +68,22 @@ func (d *decoder) decodeJob(p spot) chronos.Job {
 		"catch_up_max": integer(&j.CatchUpMax), "catch_up_window": duration(&j.CatchUpWindow), "start_deadline": duration(&j.StartDeadline),
 		"retry": retry(&j.Retry), "delivery": oneOf(&j.Delivery, chronos.AtLeastOnce, chronos.AtMostOnce), "timeout": duration(&j.Timeout),
 		"placement": placement(&j.Placement), "follow": follow(&j.Follow), "concurrency": concurrency(&j.Concurrency), "priority": integer(&j.Priority),
-		"max_runs": integer(&j.MaxRuns), "remove_after": truth(&j.RemoveAfter), "pause_on_failure": truth(&j.PauseOnFailure),
+		"max_runs": integer(&j.MaxRuns), "remove_after": boolean(&j.RemoveAfter), "pause_on_failure": boolean(&j.PauseOnFailure),
 		"pause_after_failures": integer(&j.PauseAfterFailures),
-		"run_on_full_disk":     truth(&j.RunOnFullDisk),
+		"run_on_full_disk":     boolean(&j.RunOnFullDisk),
 		"succeed_within":       duration(&j.SucceedWithin), "retention": retention(&j.Retention),
 	})
-	if load.set > 1 {
+	if load.forms > 1 {
 		p.problem("has more than one of payload, payload_json and payload_base64; choose one")
 	}
 	j.Payload = load.bytes
 	return j
 }
 
-// timetable returns a function that reads a schedule into to. It parses the same text only once,
+// cachedSchedule returns a function that reads a schedule into to. It parses the same text only once,
 // because many jobs share one.
-func timetable(to *chronos.Schedule) func(spot) {
-	return func(p spot) {
+func cachedSchedule(to *chronos.Schedule) func(located) {
+	return func(p located) {
 		if !p.is(String) {
 			return
 		}
@@ -112,17 +113,18 @@ func timetable(to *chronos.Schedule) func(spot) {
 // many of them were used.
 type payload struct {
 	bytes []byte
-	set   int
+	forms int
 }
 
-func (l *payload) text(p spot) {
-	if l.set++; p.is(String) {
+func (l *payload) text(p located) {
+	if l.forms++; p.is(String) {
 		l.bytes = []byte(p.v.Text)
 	}
 }
 
-func (l *payload) json(p spot) {
-	l.set++
+// json reads the field payload_json: any JSON value, whose compact text becomes the payload.
+func (l *payload) json(p located) {
+	l.forms++
 	if path, ok := duplicateName(p.path, p.v); ok {
 		p.problem("has %s twice; leave one of them out", path)
 		return
@@ -153,8 +155,9 @@ func duplicateName(path string, v Value) (string, bool) {
 	return "", false
 }
 
-func (l *payload) base64(p spot) {
-	if l.set++; !p.is(String) {
+// base64 reads the field payload_base64, and decodes it into the payload.
+func (l *payload) base64(p located) {
+	if l.forms++; !p.is(String) {
 		return
 	}
 	b, err := base64.StdEncoding.DecodeString(p.v.Text)
@@ -164,54 +167,55 @@ func (l *payload) base64(p spot) {
 	l.bytes = b
 }
 
-func retry(to *chronos.Retry) func(spot) {
-	return func(p spot) {
+// retry returns a function that reads the fields of a retry policy into to.
+func retry(to *chronos.Retry) func(located) {
+	return func(p located) {
 		p.readFields(fields{
 			"max_attempts": integer(&to.MaxAttempts), "initial": duration(&to.Initial), "multiplier": number(&to.Multiplier),
-			"max": duration(&to.Max), "max_elapsed": duration(&to.MaxElapsed), "no_jitter": truth(&to.NoJitter),
+			"max": duration(&to.Max), "max_elapsed": duration(&to.MaxElapsed), "no_jitter": boolean(&to.NoJitter),
 			"max_lost": integer(&to.MaxLost),
 		})
 	}
 }
 
-func placement(to *chronos.Placement) func(spot) {
-	return func(p spot) {
-		p.readFields(fields{"labels": named(&to.Labels, text[string]), "every_node": truth(&to.EveryNode), "sticky": truth(&to.Sticky)})
+func placement(to *chronos.Placement) func(located) {
+	return func(p located) {
+		p.readFields(fields{"labels": mapOf(&to.Labels, text[string]), "every_node": boolean(&to.EveryNode), "sticky": boolean(&to.Sticky)})
 	}
 }
 
-func follow(to *chronos.Follow) func(spot) {
-	return func(p spot) {
+func follow(to *chronos.Follow) func(located) {
+	return func(p located) {
 		p.readFields(fields{
-			"job": text(&to.Job), "labels": named(&to.Labels, text[string]), "each": truth(&to.Each),
+			"job": text(&to.Job), "labels": mapOf(&to.Labels, text[string]), "each": boolean(&to.Each),
 			"on": oneOf(&to.On, chronos.FollowSuccess, chronos.FollowFailure, chronos.FollowAny),
 		})
 	}
 }
 
-func concurrency(to *chronos.Concurrency) func(spot) {
-	return func(p spot) {
+func concurrency(to *chronos.Concurrency) func(located) {
+	return func(p located) {
 		p.readFields(fields{"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per)})
 	}
 }
 
-func retention(to *chronos.Retention) func(spot) {
-	return func(p spot) {
+func retention(to *chronos.Retention) func(located) {
+	return func(p located) {
 		p.readFields(fields{"age": duration(&to.Age), "count": integer(&to.Count), "versions": integer(&to.Versions)})
 	}
 }
 
 // webhook returns a function that reads the fields of a webhook into to.
-func webhook(to **chronos.Webhook) func(spot) {
-	return func(p spot) {
+func webhook(to **chronos.Webhook) func(located) {
+	return func(p located) {
 		w := &chronos.Webhook{}
 		*to = w
 		p.readFields(fields{
-			"url": text(&w.URL), "method": text(&w.Method), "headers": named(&w.Headers, text[string]),
-			"secret_headers": named(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": secret(&w.BasicPassword),
+			"url": text(&w.URL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
+			"secret_headers": mapOf(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": secret(&w.BasicPassword),
 			"bearer": secret(&w.Bearer), "secrets": list(&w.Secrets, secret), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
 			"max_response": integer(&w.MaxResponse), "follow_redirects": integer(&w.FollowRedirects),
-			"pause_on_gone": truth(&w.PauseOnGone), "content_type": text(&w.ContentType),
+			"pause_on_gone": boolean(&w.PauseOnGone), "content_type": text(&w.ContentType),
 		})
 	}
 }

@@ -9,41 +9,45 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// hadLastRun reports whether a job that does not exist had already had its last run, and was
-// removed after it (RemoveAfter). Adding it again would run it again, or fail because its last due
-// time has passed. The text says how that run ended.
-//
-// If the schedule has no further due time, that is so even if the history has expired: the file may
-// be older than the history. If only MaxRuns ended the job, the schedule continues, so the
-// scheduler must know whether the job had all its runs.
-func (r *reconciler) hadLastRun(ctx context.Context, job chronos.Job) (bool, string, error) {
-	if valid := job.Schedule.Err() == nil; !valid || !job.RemoveAfter || job.Schedule.IsZero() {
+// hadLastRun reports whether a missing job was removed after its last run (RemoveAfter), and so must
+// not be added again. That is so if its schedule has ended, or if it has used up MaxRuns.
+func (r *reconciler) hadLastRun(ctx context.Context, job chronos.Job) (had bool, outcome string, err error) {
+	if job.Schedule.Err() != nil || job.Schedule.IsZero() || !job.RemoveAfter {
 		return false, "", nil
 	}
-	before, err := r.readDeleted(ctx, job.ID)
+	deleted, err := r.readDeleted(ctx, job.ID)
 	if err != nil {
 		return false, "", err
 	}
-	_, ahead := job.Schedule.HashKey(job.ID).Next(time.Now())
-	switch known := before.wasSame(job, r.Owner); {
-	case !ahead && !known:
-		return true, unknown, nil
-	case ahead && (!known || job.MaxRuns == 0):
+	_, dueAgain := job.Schedule.HashKey(job.ID).Next(time.Now())
+	inHistory := deleted.wasSame(job, r.Owner)
+	switch {
+	case !inHistory && dueAgain: // a new job
 		return false, "", nil
-	case ahead:
-		// Check only the schedule: a webhook may refer to a secret that is no longer stored.
-		stored, changes, err := r.s.Check(ctx, chronos.Job{
-			ID: job.ID, Handler: "any", Schedule: job.Schedule, MaxRuns: job.MaxRuns, RemoveAfter: true, Labels: job.Labels,
-		})
-		if err != nil || changes || !stored.State.Exhausted {
+	case !inHistory: // its schedule has ended, and its history may have expired
+		return true, noteOutcomeUnknown, nil
+	case dueAgain:
+		if usedUp, err := r.usedUpMaxRuns(ctx, job); !usedUp {
 			return false, "", err
 		}
 	}
-	text, err := r.lastOutcome(ctx, job.ID, before)
-	return true, text, err
+	outcome, err = r.lastOutcome(ctx, job.ID, deleted.createdAt)
+	return true, outcome, err
 }
 
-const unknown = "its last due time has passed; its outcome is not known"
+// usedUpMaxRuns asks the scheduler whether a deleted job had all its runs. It checks the job with a
+// placeholder for a handler, because its webhook may refer to a secret that is no longer stored.
+func (r *reconciler) usedUpMaxRuns(ctx context.Context, job chronos.Job) (bool, error) {
+	if job.MaxRuns == 0 {
+		return false, nil
+	}
+	stored, changes, err := r.s.Check(ctx, chronos.Job{
+		ID: job.ID, Handler: "any", Schedule: job.Schedule, MaxRuns: job.MaxRuns, RemoveAfter: true, Labels: job.Labels,
+	})
+	return err == nil && !changes && stored.State.Exhausted, err
+}
+
+const noteOutcomeUnknown = "its last due time has passed; its outcome is not known"
 
 const noteUnchanged = "its last due time has passed; it is left unchanged"
 
@@ -57,9 +61,9 @@ func (r *reconciler) hasNoDueLeft(before, job chronos.Job) bool {
 
 // deletedJob is what is known about a job that no longer exists.
 type deletedJob struct {
-	job    chronos.Job // its last definition
-	put    time.Time   // when its last generation was created
-	buried time.Time   // when it was deleted
+	job       chronos.Job // its last definition
+	createdAt time.Time   // when its last generation was created
+	deletedAt time.Time   // when it was deleted
 }
 
 // readDeleted reads what is known about a deleted job from its versions. It returns the zero value
@@ -72,11 +76,10 @@ func (r *reconciler) readDeleted(ctx context.Context, id string) (f deletedJob, 
 		case err != nil:
 			return deletedJob{}, err
 		case v.Deleted:
-			f.buried = v.At
-		default:
-			if f.put.IsZero() || !f.buried.IsZero() {
-				f = deletedJob{put: v.At}
-			}
+			f.deletedAt = v.At
+		case f.createdAt.IsZero(), !f.deletedAt.IsZero(): // created, or created again after a deletion
+			f = deletedJob{job: v.Job, createdAt: v.At}
+		default: // edited
 			f.job = v.Job
 		}
 	}
@@ -86,24 +89,24 @@ func (r *reconciler) readDeleted(ctx context.Context, id string) (f deletedJob, 
 // wasSame reports whether the deleted job belonged to this owner and had the same schedule and
 // MaxRuns. Other differences do not matter for a job that had its last run.
 func (f deletedJob) wasSame(job chronos.Job, owner string) bool {
-	return !f.buried.IsZero() && f.job.RemoveAfter && f.job.Labels[OwnerLabel] == owner && f.job.MaxRuns == job.MaxRuns &&
+	return !f.deletedAt.IsZero() && f.job.RemoveAfter && f.job.Labels[OwnerLabel] == owner && f.job.MaxRuns == job.MaxRuns &&
 		f.job.Schedule.HashKey(job.ID).String() == job.Schedule.HashKey(job.ID).String()
 }
 
 // lastOutcome says how the newest scheduled execution of a deleted job ended.
-func (r *reconciler) lastOutcome(ctx context.Context, id string, f deletedJob) (string, error) {
+func (r *reconciler) lastOutcome(ctx context.Context, id string, jobCreatedAt time.Time) (string, error) {
 	for x, err := range r.s.Executions(ctx, chronos.Query{Job: id}) {
 		if err != nil {
 			return "", err
 		}
-		if x.CreatedAt.Before(f.put) {
+		if x.CreatedAt.Before(jobCreatedAt) { // it belongs to an earlier job with this ID
 			break
 		}
 		if x.Origin == chronos.OriginSchedule && x.Reason != chronos.ReasonDeleted {
 			return outcomeText(x), nil
 		}
 	}
-	return unknown, nil
+	return noteOutcomeUnknown, nil
 }
 
 // outcomeText says in words how an execution ended.

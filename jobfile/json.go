@@ -23,29 +23,29 @@ type jsonReader struct {
 	seen   int // the offset up to which lines were counted
 	line   int
 	lineAt int // offset at which the line begins
-	job    func(Value)
+	onJob  func(Value)
 }
 
 // parseJSON parses a text that consists of one JSON value. If job is set, it receives the items of
 // the list "jobs" one by one. They are not kept, because values take many times the memory of their
 // text.
 func parseJSON(b []byte, job func(Value)) (Value, error) {
-	r := &jsonReader{text: b, dec: json.NewDecoder(bytes.NewReader(b)), line: 1, job: job}
+	r := &jsonReader{text: b, dec: json.NewDecoder(bytes.NewReader(b)), line: 1, onJob: job}
 	r.dec.UseNumber()
 	v, err := r.readValue(0, nil)
 	if err != nil {
 		return Value{}, r.locateError(err)
 	}
 	if _, err := r.dec.Token(); !errors.Is(err, io.EOF) {
-		line, column := r.next()
-		return Value{}, whole(line, column, "goes on behind its end; a file is one object with the list \"jobs\"")
+		line, column := r.nextPosition()
+		return Value{}, fileError(line, column, "goes on behind its end; a file is one object with the list \"jobs\"")
 	}
 	return v, nil
 }
 
-// next returns the line and column of the next token.
-func (r *jsonReader) next() (line, column int) {
-	i := r.token(int(r.dec.InputOffset()))
+// nextPosition returns the line and column of the next token.
+func (r *jsonReader) nextPosition() (line, column int) {
+	i := r.skipSeparators(int(r.dec.InputOffset()))
 	for ; r.seen < i; r.seen++ {
 		if r.text[r.seen] == '\n' {
 			r.line++
@@ -55,8 +55,8 @@ func (r *jsonReader) next() (line, column int) {
 	return r.line, i - r.lineAt + 1
 }
 
-// token returns the offset of the first token at or after i.
-func (r *jsonReader) token(i int) int {
+// skipSeparators returns the offset of the first token at or after i.
+func (r *jsonReader) skipSeparators(i int) int {
 	for i < len(r.text) && strings.IndexByte(" \t\r\n,:", r.text[i]) >= 0 {
 		i++
 	}
@@ -75,16 +75,16 @@ func (r *jsonReader) locateError(err error) error {
 	if errors.As(err, &syntax) && int(syntax.Offset) > 0 {
 		at = max(at, int(syntax.Offset)-1)
 	}
-	at = r.token(at) // versions of encoding/json differ in whether the offset includes a comma
+	at = r.skipSeparators(at) // versions of encoding/json differ in whether the offset includes a comma
 	if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) || at >= len(r.text) {
-		line, column := place(r.text, len(r.text))
+		line, column := lineAndColumn(r.text, len(r.text))
 		if len(bytes.TrimSpace(r.text)) == 0 {
-			return whole(line, column, `is empty; no jobs at all are written as {"jobs": []}`)
+			return fileError(line, column, `is empty; no jobs at all are written as {"jobs": []}`)
 		}
-		return whole(line, column, "ends too early: something is not closed")
+		return fileError(line, column, "ends too early: something is not closed")
 	}
-	line, column := place(r.text, at)
-	return whole(line, column, "is not JSON at column %d; %s", column, syntaxHint(r.text, at))
+	line, column := lineAndColumn(r.text, at)
+	return fileError(line, column, "is not JSON at column %d; %s", column, syntaxHint(r.text, at))
 }
 
 // syntaxHint says how to fix the mistake at an offset. It quotes no text, which may be a secret.
@@ -100,15 +100,15 @@ func syntaxHint(text []byte, at int) string {
 	return `look for a comma, a quote or a bracket that is missing, write \ as \\, and leave out comments`
 }
 
-// readToken reads the next token. It refuses half a character, which encoding/json would replace
-// by U+FFFD.
+// readToken reads the next token. It refuses an unpaired surrogate such as \ud800. encoding/json
+// silently decodes that to U+FFFD, so the token then has more of those than its source.
 func (r *jsonReader) readToken(line, column int) (json.Token, error) {
 	from := r.dec.InputOffset()
 	token, err := r.dec.Token()
 	if text, _ := token.(string); strings.Contains(text, "\ufffd") {
 		written := strings.ToLower(string(r.text[from:r.dec.InputOffset()]))
 		if strings.Count(text, "\ufffd") > strings.Count(written, "\ufffd")+strings.Count(written, `\ufffd`) {
-			return nil, whole(line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
+			return nil, fileError(line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
 		}
 	}
 	return token, err
@@ -117,9 +117,9 @@ func (r *jsonReader) readToken(line, column int) (json.Token, error) {
 // readValue reads the next value. If it is a list and each is set, each receives the items, and
 // they are not kept.
 func (r *jsonReader) readValue(depth int, each func(Value)) (Value, error) {
-	line, column := r.next()
+	line, column := r.nextPosition()
 	if depth > maxDepth {
-		return Value{}, whole(line, column, "is nested more than %d deep", maxDepth)
+		return Value{}, fileError(line, column, "is nested more than %d deep", maxDepth)
 	}
 	token, err := r.readToken(line, column)
 	if err != nil {
@@ -166,7 +166,7 @@ func (r *jsonReader) readItems(depth int, each func(Value)) (items []Value, err 
 // readFields reads the fields of an object, up to its end.
 func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 	for r.dec.More() {
-		line, column := r.next()
+		line, column := r.nextPosition()
 		name, err := r.readToken(line, column)
 		if err != nil {
 			return nil, err
@@ -174,7 +174,7 @@ func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 		f := Field{Name: name.(string), Line: line, Column: column}
 		var each func(Value)
 		if depth == 0 && f.Name == "jobs" {
-			each = r.job
+			each = r.onJob // jobs are passed on one by one, to save memory
 		}
 		if f.Value, err = r.readValue(depth+1, each); err != nil {
 			return nil, err

@@ -107,8 +107,9 @@ func (p Plan) String() string {
 	return b.String()
 }
 
-// changedFields returns the names of the fields in which two jobs differ. Both jobs must be as a
-// read shows them. Only labels are split by key.
+// changedFields returns the sorted names that a job file has for the differences between two jobs,
+// such as "labels[env]" and "timeout". The jobs must differ, and come from the scheduler, which
+// fills in defaults and hides secrets.
 func changedFields(before, after chronos.Job) []string {
 	var out []string
 	for _, change := range before.Diff(after) {
@@ -122,7 +123,7 @@ func changedFields(before, after chronos.Job) []string {
 		out = append(out, name)
 	}
 	if len(out) == 0 {
-		return []string{"a secret of webhook"}
+		return []string{"a secret of webhook"} // the only change that Diff cannot see
 	}
 	slices.Sort(out)
 	return slices.Compact(out)

@@ -65,7 +65,7 @@ func (e *Error) Error() string {
 // Is makes errors.Is(err, chronos.ErrInvalid) true.
 func (e *Error) Is(target error) bool { return target == chronos.ErrInvalid }
 
-// whole returns an error about the whole file, or about a position in it.
-func whole(line, column int, format string, args ...any) *Error {
+// fileError returns an error about the whole file, or about a position in it.
+func fileError(line, column int, format string, args ...any) *Error {
 	return &Error{Problems: []Problem{{Line: line, Column: column, Reason: fmt.Sprintf(format, args...)}}}
 }

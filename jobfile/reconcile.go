@@ -65,12 +65,12 @@ func Reconcile(ctx context.Context, s *chronos.Scheduler, owner string, jobs []c
 	if err := r.makePlan(ctx, jobs); err != nil {
 		return r.Plan, err
 	}
-	if err := r.guard(len(jobs)); err != nil || o.DryRun {
+	if err := r.checkRemovals(len(jobs)); err != nil || o.DryRun {
 		return r.Plan, err
 	}
 	if r.Changes() {
-		r.others(Add)
-		r.others(Remove)
+		r.runTestHook(Add)
+		r.runTestHook(Remove)
 		r.carryOut(ctx)
 	}
 	return r.Plan, r.Err()
@@ -104,8 +104,8 @@ type reconciler struct {
 	foreign  []Conflict
 }
 
-// others runs the hook with which tests simulate other processes.
-func (r *reconciler) others(next Action) {
+// runTestHook runs the hook with which tests simulate other processes.
+func (r *reconciler) runTestHook(next Action) {
 	if r.options.before != nil {
 		r.options.before(next)
 	}
@@ -144,59 +144,72 @@ func (r *reconciler) makePlan(ctx context.Context, jobs []chronos.Job) error {
 // tries is how often a job is read again if it changes while it is being planned.
 const tries = 5
 
-// planJob decides what to do with one job of the list: add it, change it or leave it. If the job
-// changes meanwhile, it looks again.
+// planJob adds the step for one declared job to the plan. If somebody changes the stored job
+// meanwhile, it reads that again.
 func (r *reconciler) planJob(ctx context.Context, job chronos.Job) (err error) {
 	for range tries {
-		var before, after chronos.Job
-		var changes bool
-		before, err = r.s.Get(ctx, job.ID)
-		exists := err == nil
-		if err != nil && !errors.Is(err, chronos.ErrNotFound) {
-			return err
-		}
-		if whose := before.Labels[OwnerLabel]; exists && whose != r.Owner && (r.options.Adopt == nil || !r.options.Adopt(before)) {
-			r.foreign = append(r.foreign, Conflict{Job: job.ID, Owner: whose})
-			return nil
-		}
-		if job.Version = before.Version; !exists {
-			job.Version = chronos.MustNotExist
-			over, note, err := r.hadLastRun(ctx, job)
-			if err != nil {
-				return err
+		var stored chronos.Job
+		switch stored, err = r.s.Get(ctx, job.ID); {
+		case errors.Is(err, chronos.ErrNotFound):
+			over, outcome, historyErr := r.hadLastRun(ctx, job)
+			if historyErr != nil {
+				return historyErr
 			}
 			if over {
-				r.Steps = append(r.Steps, Step{Job: job.ID, Action: Over, Note: note, Done: true})
+				r.Steps = append(r.Steps, Step{Job: job.ID, Action: Over, Note: outcome, Done: true})
 				return nil
 			}
+			err = r.planAdd(ctx, job)
+		case err != nil:
+			return err
+		default:
+			err = r.planExisting(ctx, stored, job)
 		}
-		after, changes, err = r.s.Check(ctx, job)
-		if errors.Is(err, chronos.ErrConflict) {
-			continue // it has changed in between
-		}
-		if err != nil {
+		if !errors.Is(err, chronos.ErrConflict) {
 			return err
 		}
-		if exists && changes && r.hasNoDueLeft(before, job) {
-			r.Steps = append(r.Steps, Step{Job: job.ID, Action: Over, Note: noteUnchanged, Version: before.Version, Done: true})
-			return nil
-		}
-		step := Step{Job: job.ID, Action: Unchanged, Version: before.Version, job: job}
-		switch {
-		case !exists:
-			step.Action = Add
-		case changes:
-			step.Action, step.Fields = Update, changedFields(before, after)
-		}
-		step.Done = step.Action == Unchanged
-		r.Steps = append(r.Steps, step)
-		return nil
 	}
 	return err
 }
 
-// guard refuses a plan that removes too many jobs.
-func (r *reconciler) guard(declared int) error {
+// planAdd checks a new job, and plans to add it.
+func (r *reconciler) planAdd(ctx context.Context, job chronos.Job) error {
+	job.Version = chronos.MustNotExist
+	if _, _, err := r.s.Check(ctx, job); err != nil {
+		return err
+	}
+	r.Steps = append(r.Steps, Step{Job: job.ID, Action: Add, job: job})
+	return nil
+}
+
+// planExisting compares a declared job with the stored one, and plans to update or leave it. A job
+// of another owner is recorded as a conflict, unless ReconcileOptions.Adopt takes it over.
+func (r *reconciler) planExisting(ctx context.Context, stored, job chronos.Job) error {
+	owner := stored.Labels[OwnerLabel]
+	ours := owner == r.Owner || r.options.Adopt != nil && r.options.Adopt(stored)
+	if !ours {
+		r.foreign = append(r.foreign, Conflict{Job: job.ID, Owner: owner})
+		return nil
+	}
+	job.Version = stored.Version
+	after, changes, err := r.s.Check(ctx, job)
+	step := Step{Job: job.ID, Version: stored.Version}
+	switch {
+	case err != nil:
+		return err
+	case !changes:
+		step.Action, step.job, step.Done = Unchanged, job, true
+	case r.hasNoDueLeft(stored, job):
+		step.Action, step.Note, step.Done = Over, noteUnchanged, true
+	default:
+		step.Action, step.job, step.Fields = Update, job, changedFields(stored, after)
+	}
+	r.Steps = append(r.Steps, step)
+	return nil
+}
+
+// checkRemovals refuses a plan that removes too many jobs.
+func (r *reconciler) checkRemovals(declared int) error {
 	removes := r.Count(Remove)
 	switch most := r.options.MaxRemove; {
 	case declared == 0 && removes > 0 && !r.options.AllowEmpty:
@@ -207,10 +220,65 @@ func (r *reconciler) guard(declared int) error {
 	return nil
 }
 
-// carryOut adds and changes jobs as planned, and then removes others. A job that somebody has
-// changed after the plan was made stays as it is. If that change was the planned one, carryOut
-// continues; otherwise the step gets an error.
+// carryOut applies the plan, and records in each step whether it is done or why not. If only jobs
+// fail that another process has already changed as planned, it applies the remaining steps again.
 func (r *reconciler) carryOut(ctx context.Context) {
+	applied, err := r.declare(ctx)
+	if partial := (*chronos.DeclareError)(nil); errors.As(err, &partial) {
+		if retry := r.recordPartialFailure(ctx, applied, partial); retry {
+			r.carryOut(ctx)
+		}
+		return
+	}
+	for i := range r.Steps {
+		switch step := &r.Steps[i]; {
+		case step.Done:
+		case applied[step.Job]:
+			r.finish(ctx, step)
+		case err != nil:
+			step.Err = err
+		case step.Action == Remove:
+			r.confirmRemoved(ctx, step)
+		default: // another process has made the same change
+			r.finish(ctx, step)
+		}
+	}
+}
+
+// recordPartialFailure updates the steps after the scheduler has refused some jobs, and so skipped
+// removals. It asks for a retry if steps remain and each refusal was harmless: another process had
+// made the planned change first.
+func (r *reconciler) recordPartialFailure(ctx context.Context, applied map[string]bool, partial *chronos.DeclareError) (retry bool) {
+	refusals := map[string]error{}
+	for _, job := range partial.Jobs {
+		refusals[job.Job] = job.Err
+	}
+	for i := range r.Steps {
+		step := &r.Steps[i]
+		switch err := refusals[step.Job]; {
+		case step.Done:
+		case applied[step.Job]:
+			r.finish(ctx, step)
+		case errors.Is(err, chronos.ErrConflict):
+			if r.finishIfAsPlanned(ctx, step) {
+				retry = true
+			} else {
+				step.Err = fmt.Errorf("somebody has changed it meanwhile, reconcile again: %w", err)
+			}
+		case err != nil:
+			step.Err = err
+		case step.Action != Remove: // the job needed no change any more
+			r.finish(ctx, step)
+		case r.Err() != nil: // otherwise the retry removes the job
+			step.Err = errors.New("other jobs could not be put, so nothing is removed; fix them and reconcile again")
+		}
+	}
+	return retry && r.Err() == nil && slices.ContainsFunc(r.Steps, func(s Step) bool { return !s.Done })
+}
+
+// declare passes the plan to the scheduler, and returns the IDs of the jobs that it added, changed
+// or removed. A job that no longer has the planned version stays as it is.
+func (r *reconciler) declare(ctx context.Context) (applied map[string]bool, err error) {
 	var jobs []chronos.Job
 	planned := map[string]uint64{} // versions of the jobs to remove
 	for _, step := range r.Steps {
@@ -226,52 +294,20 @@ func (r *reconciler) carryOut(ctx context.Context) {
 	}
 	declared, err := r.s.DeclareWith(ctx, r.Owner, jobs, chronos.DeclareOptions{
 		AllowEmpty: true,
-		Adopt:      func(chronos.Job) bool { return true }, // plan has already called ReconcileOptions.Adopt
+		Adopt:      func(chronos.Job) bool { return true }, // planExisting has already called ReconcileOptions.Adopt
 		Remove:     func(existing chronos.Job) bool { return planned[existing.ID] == existing.Version },
 	})
-	failed := map[string]error{}
-	var some *chronos.DeclareError
-	if errors.As(err, &some) {
-		for _, job := range some.Jobs {
-			failed[job.Job] = job.Err
-		}
-	}
-	done, again := map[string]bool{}, false
+	applied = map[string]bool{}
 	for _, id := range slices.Concat(declared.Added, declared.Changed, declared.Removed) {
-		done[id] = true
+		applied[id] = true
 	}
-	for i := range r.Steps {
-		switch step := &r.Steps[i]; {
-		case step.Done:
-		case done[step.Job]:
-			r.finish(ctx, step)
-		case failed[step.Job] != nil && r.isAsPlanned(ctx, step, failed[step.Job]):
-			again = true
-		case failed[step.Job] != nil:
-			step.Err = failed[step.Job]
-			if errors.Is(step.Err, chronos.ErrConflict) {
-				step.Err = fmt.Errorf("somebody has changed it meanwhile, reconcile again: %w", step.Err)
-			}
-		case some != nil && step.Action == Remove && r.Err() == nil: // it is removed in the next round
-		case some != nil && step.Action == Remove:
-			step.Err = errors.New("other jobs could not be put, so nothing is removed; fix them and reconcile again")
-		case err != nil && some == nil:
-			step.Err = err
-		case step.Action == Remove:
-			r.removed(ctx, step)
-		default: // another call has done the same
-			r.finish(ctx, step)
-		}
-	}
-	if again && r.Err() == nil && slices.ContainsFunc(r.Steps, func(s Step) bool { return !s.Done }) {
-		r.carryOut(ctx)
-	}
+	return applied, err
 }
 
-// isAsPlanned reports whether a job that somebody has changed after the plan was made is now as
-// planned. If so, its step is done.
-func (r *reconciler) isAsPlanned(ctx context.Context, step *Step, err error) bool {
-	if !errors.Is(err, chronos.ErrConflict) || r.s.Sync(ctx) != nil {
+// finishIfAsPlanned marks a step as done if another process has already made its change, and
+// reports whether it did.
+func (r *reconciler) finishIfAsPlanned(ctx context.Context, step *Step) bool {
+	if r.s.Sync(ctx) != nil {
 		return false
 	}
 	now, err := r.s.Get(ctx, step.Job)
@@ -298,9 +334,9 @@ func (r *reconciler) finish(ctx context.Context, step *Step) {
 	}
 }
 
-// removed decides about a job that this call did not remove: another call has removed it, or it
-// has changed.
-func (r *reconciler) removed(ctx context.Context, step *Step) {
+// confirmRemoved handles a planned removal that this call did not make. The step is done if another
+// call has removed the job, and gets a conflict if the job is still there.
+func (r *reconciler) confirmRemoved(ctx context.Context, step *Step) {
 	switch now, err := r.s.Get(ctx, step.Job); {
 	case errors.Is(err, chronos.ErrNotFound), now.State.Retiring: // another call has removed it
 		step.Done = true

@@ -20,8 +20,8 @@ const secretForm = `write {"env": "NAME"}, {"file": "PATH"} or, to keep what is 
 // secret returns a function that reads a reference to a secret, and fetches the secret into to. Its
 // problems never quote a value. So a secret that was written in the file by mistake does not get
 // into a log.
-func secret(to *chronos.Secret) func(spot) {
-	return func(p spot) {
+func secret(to *chronos.Secret) func(located) {
+	return func(p located) {
 		if p.v.Kind == String {
 			p.problem("is written out, and secrets do not belong in a job file; %s", secretForm)
 			return
@@ -31,7 +31,7 @@ func secret(to *chronos.Secret) func(spot) {
 			return
 		}
 		f := p.v.Fields[0]
-		at := spot{p.d, join(p.path, f.Name), f.Value}
+		at := located{p.d, join(p.path, f.Name), f.Value}
 		switch {
 		case f.Name == "env" && f.Value.Kind == String:
 			*to = at.fromEnv()
@@ -46,7 +46,7 @@ func secret(to *chronos.Secret) func(spot) {
 }
 
 // fromEnv reads a secret from the environment variable that the reference names.
-func (p spot) fromEnv() chronos.Secret {
+func (p located) fromEnv() chronos.Secret {
 	value, ok := p.d.options.LookupEnv(p.v.Text)
 	switch {
 	case !ok:
@@ -54,11 +54,11 @@ func (p spot) fromEnv() chronos.Secret {
 	case value == "":
 		p.problem("names the environment variable %.80q, which is empty; set it for this process", p.v.Text)
 	}
-	return p.value(value)
+	return p.checkedSecret(value)
 }
 
 // fromFile reads a secret from the file that the reference names.
-func (p spot) fromFile() chronos.Secret {
+func (p located) fromFile() chronos.Secret {
 	b, err := p.d.options.ReadFile(p.v.Text)
 	if err != nil {
 		p.problem("cannot be read: %v", err)
@@ -68,11 +68,11 @@ func (p spot) fromFile() chronos.Secret {
 	if value == "" {
 		p.problem("names the file %.200q, which is empty", p.v.Text)
 	}
-	return p.value(value)
+	return p.checkedSecret(value)
 }
 
-// value refuses the text that stands for a secret in reads.
-func (p spot) value(v string) chronos.Secret {
+// checkedSecret refuses the text that stands for a secret in reads.
+func (p located) checkedSecret(v string) chronos.Secret {
 	if chronos.Secret(v) == chronos.SecretKept {
 		p.problem(`leads to the text that stands for a secret, not to one; write {"keep": true} to keep what is stored`)
 	}

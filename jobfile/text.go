@@ -24,10 +24,10 @@ func ReadText(r io.Reader) ([]byte, error) {
 		return nil, fmt.Errorf("chronos: job file: %w", err)
 	}
 	if len(b) > maxFile {
-		return nil, whole(0, 0, "has more than %d MiB; split it, and give each part an owner of its own", maxFile>>20)
+		return nil, fileError(0, 0, "has more than %d MiB; split it, and give each part an owner of its own", maxFile>>20)
 	}
 	if bytes.HasPrefix(b, []byte("\xff\xfe\x00\x00")) || bytes.HasPrefix(b, []byte("\x00\x00\xfe\xff")) {
-		return nil, whole(1, 1, "is UTF-32; save the file as UTF-8")
+		return nil, fileError(1, 1, "is UTF-32; save the file as UTF-8")
 	}
 	return unixLines(toUTF8(b)), nil
 }
@@ -89,8 +89,8 @@ func unixLines(b []byte) []byte {
 // onlyUTF8 refuses text in other encodings. The error has the position.
 func onlyUTF8(b []byte) error {
 	if i := invalidUTF8(b); i >= 0 {
-		line, column := place(b, i)
-		return whole(line, column, "is not UTF-8: save the file as UTF-8, and write bytes that are not text as payload_base64")
+		line, column := lineAndColumn(b, i)
+		return fileError(line, column, "is not UTF-8: save the file as UTF-8, and write bytes that are not text as payload_base64")
 	}
 	return nil
 }
@@ -107,8 +107,8 @@ func invalidUTF8(b []byte) int {
 	return -1
 }
 
-// place returns the line and the column of an offset. Columns count bytes.
-func place(b []byte, offset int) (line, column int) {
+// lineAndColumn returns the line and the column of an offset. Columns count bytes.
+func lineAndColumn(b []byte, offset int) (line, column int) {
 	offset = min(offset, len(b))
 	line = 1 + bytes.Count(b[:offset], []byte("\n"))
 	return line, offset - bytes.LastIndexByte(b[:offset], '\n')

@@ -211,16 +211,16 @@ func (j *jobJSON) setPayload(b []byte) {
 	case len(b) == 0:
 	case !utf8.Valid(b):
 		j.PayloadBase64 = base64.StdEncoding.EncodeToString(b)
-	case sameJSON(b):
+	case roundTripsAsJSON(b):
 		j.PayloadJSON = b
 	default:
 		j.Payload = string(b)
 	}
 }
 
-// sameJSON reports whether b is a JSON object or list that gives the same bytes when it is read and
+// roundTripsAsJSON reports whether b is a JSON object or list that gives the same bytes when it is read and
 // written again. Then the payload can be written as JSON.
-func sameJSON(b []byte) bool {
+func roundTripsAsJSON(b []byte) bool {
 	v, err := parseJSON(b, nil)
 	if err != nil || v.Kind != Object && v.Kind != List {
 		return false
@@ -258,8 +258,8 @@ func (r *references) referenceTo(path string, s chronos.Secret) Reference {
 	return ref
 }
 
-// one is find for an optional secret. It returns nil if none is set.
-func (r *references) one(path string, s chronos.Secret) *Reference {
+// optional is referenceTo for a secret that may be unset. Then it returns nil.
+func (r *references) optional(path string, s chronos.Secret) *Reference {
 	if s == "" {
 		return nil
 	}
@@ -274,7 +274,7 @@ func webhookToJSON(job string, w *chronos.Webhook, o WriteOptions) (*webhookJSON
 	out := &webhookJSON{
 		URL: w.URL, Method: w.Method, Headers: w.Headers, BasicUser: w.BasicUser, SuccessCodes: w.SuccessCodes, RetryCodes: w.RetryCodes,
 		MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
-		BasicPassword: refs.one("webhook.basic_password", w.BasicPassword), Bearer: refs.one("webhook.bearer", w.Bearer),
+		BasicPassword: refs.optional("webhook.basic_password", w.BasicPassword), Bearer: refs.optional("webhook.bearer", w.Bearer),
 	}
 	if out.Method == "POST" {
 		out.Method = ""

@@ -47,7 +47,7 @@ func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	c := &converter{named: map[*yaml.Node]*anchored{}}
+	c := &converter{anchors: map[*yaml.Node]*anchored{}}
 	v, err := c.value(top, 0)
 	if err != nil {
 		return nil, err
@@ -62,21 +62,22 @@ func document(text string) (*yaml.Node, error) {
 	if err := dec.Decode(&doc); errors.Is(err, io.EOF) {
 		return nil, problem(nil, "is empty; no jobs at all are written as jobs: []")
 	} else if err != nil {
-		return nil, syntax(err)
+		return nil, syntaxProblem(err)
 	}
 	switch err := dec.Decode(&more); {
 	case err == nil:
 		return nil, problem(&more, "has a second document (---); a file is one, with the list jobs")
 	case !errors.Is(err, io.EOF):
-		return nil, syntax(err)
+		return nil, syntaxProblem(err)
 	}
 	return doc.Content[0], nil
 }
 
 var lineOf = regexp.MustCompile(`^yaml: (?:line (\d+): )?`)
 
-// syntax gives an error of the parser the line that is in its text.
-func syntax(err error) error {
+// syntaxProblem converts an error of the YAML parser to a problem, with the line number from its
+// text.
+func syntaxProblem(err error) error {
 	text := err.Error()
 	m := lineOf.FindStringSubmatch(text)
 	if m == nil {
@@ -94,7 +95,7 @@ func problem(n *yaml.Node, format string, args ...any) error {
 	return &jobfile.Error{Problems: []jobfile.Problem{p}}
 }
 
-// withoutExtras takes away what begins with x- at the top: there is room for anchors.
+// withoutExtras drops the top-level fields that begin with "x-". Files use them to define anchors.
 func withoutExtras(v jobfile.Value) jobfile.Value {
 	var kept []jobfile.Field
 	for _, f := range v.Fields {
@@ -108,35 +109,37 @@ func withoutExtras(v jobfile.Value) jobfile.Value {
 
 // converter makes values of nodes.
 type converter struct {
-	values   int
-	aliased  int // of those, what stands there by an alias
-	bytes    int // of texts and names
-	repeated int // of those, what stands there by an alias
-	named    map[*yaml.Node]*anchored
+	values        int
+	aliasedValues int // of those, what stands there by an alias
+	bytes         int // of texts and names
+	aliasedBytes  int // of those, what stands there by an alias
+	anchors       map[*yaml.Node]*anchored
 }
 
 // anchored is what an alias stands for, once that is known.
 type anchored struct {
 	value         jobfile.Value
 	values, bytes int
-	known         bool
+	complete      bool
 }
 
+// value converts a node. If the node has an anchor (&name), it remembers the result and its size,
+// so that aliases can reuse the result and count against the limits.
 func (c *converter) value(n *yaml.Node, depth int) (jobfile.Value, error) {
 	if n.Anchor == "" {
-		return c.plain(n, depth)
+		return c.convertNode(n, depth)
 	}
-	a, values, bytes := &anchored{}, c.values, c.bytes
-	c.named[n] = a
-	v, err := c.plain(n, depth)
-	a.value, a.values, a.bytes, a.known = v, c.values-values, c.bytes-bytes, true
+	a, valuesBefore, bytesBefore := &anchored{}, c.values, c.bytes
+	c.anchors[n] = a
+	v, err := c.convertNode(n, depth)
+	a.value, a.values, a.bytes, a.complete = v, c.values-valuesBefore, c.bytes-bytesBefore, true
 	return v, err
 }
 
-// plain converts a YAML node to a value, with all that is in it. It limits how many values there
+// convertNode converts a YAML node to a value, with all that is in it. It limits how many values there
 // may be and how deep they are nested, because a small file could stand for millions.
-func (c *converter) plain(n *yaml.Node, depth int) (jobfile.Value, error) {
-	if c.values++; c.values-c.aliased > maxValues {
+func (c *converter) convertNode(n *yaml.Node, depth int) (jobfile.Value, error) {
+	if c.values++; c.values-c.aliasedValues > maxValues {
 		return jobfile.Value{}, problem(n, "is behind %d values, which is the most that a file may have; split it", maxValues)
 	}
 	if depth > maxDepth {
@@ -169,16 +172,16 @@ func (c *converter) plain(n *yaml.Node, depth int) (jobfile.Value, error) {
 // alias returns the value that an alias (*name) stands for, with the position of the alias. It
 // limits how much a file may repeat in this way.
 func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
-	a := c.named[n.Alias]
-	if a == nil || !a.known {
+	a := c.anchors[n.Alias]
+	if a == nil || !a.complete {
 		return jobfile.Value{}, problem(n, "*%.40s is within what it stands for", n.Value)
 	}
-	c.values, c.aliased = c.values+a.values, c.aliased+a.values
-	if c.aliased > maxAliased {
+	c.values, c.aliasedValues = c.values+a.values, c.aliasedValues+a.values
+	if c.aliasedValues > maxAliased {
 		return jobfile.Value{}, problem(n, "comes to more than %d values by aliases", maxAliased)
 	}
-	c.bytes, c.repeated = c.bytes+a.bytes, c.repeated+a.bytes
-	if c.repeated > maxRepeated {
+	c.bytes, c.aliasedBytes = c.bytes+a.bytes, c.aliasedBytes+a.bytes
+	if c.aliasedBytes > maxRepeated {
 		return jobfile.Value{}, problem(n, "repeats more than %d MiB of text by aliases", maxRepeated>>20)
 	}
 	v := a.value
@@ -186,8 +189,8 @@ func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
 	return v, nil
 }
 
-// fields converts the fields of a YAML mapping. With the key <<, it adds the fields of another
-// mapping. Those that are written out count.
+// fields converts the fields of a YAML mapping, including those that the key << merges in. The
+// mapping's own fields override merged ones.
 func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 	var own, merged []jobfile.Field
 	for i := 0; i+1 < len(n.Content); i += 2 {
