@@ -31,7 +31,7 @@ func backfillJob(c *call) error {
 	req := chronos.BackfillRequest{
 		From: body.From, To: body.To, Overlap: body.Overlap, Key: c.r.Header.Get("Idempotency-Key"), Note: body.Note, DryRun: body.DryRun,
 	}
-	if !body.DryRun && !body.Track { // it must work while a cluster is upgraded
+	if !body.DryRun && !body.Track { // Backfill needs no record of progress, so it also works during an upgrade
 		n, err := c.sched().Backfill(c.ctx, c.id, req)
 		if err != nil {
 			return err
@@ -87,6 +87,7 @@ type canceledBackfillJSON struct {
 	Count int `json:"count" doc:"how many executions were canceled"`
 }
 
+// cancelBackfill cancels executions of a backfill, and answers with their number.
 func cancelBackfill(c *call) error {
 	var body cancelBackfillJSON
 	if err := c.readBody(&body); err != nil {

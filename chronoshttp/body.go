@@ -97,8 +97,8 @@ type bodyCheck struct {
 	dec  *json.Decoder
 }
 
-// readToken reads the next token. It refuses half a character, which encoding/json would replace
-// by U+FFFD.
+// readToken reads the next token. It refuses an unpaired surrogate such as \ud800. encoding/json
+// silently decodes that to U+FFFD, so the token then has more of those than its source.
 func (c bodyCheck) readToken(path string) (json.Token, error) {
 	from := c.dec.InputOffset()
 	token, err := c.dec.Token()
@@ -111,6 +111,7 @@ func (c bodyCheck) readToken(path string) (json.Token, error) {
 	return token, err
 }
 
+// checkBody checks that a body is exactly one JSON value that fits type t.
 func checkBody(body []byte, t reflect.Type) error {
 	c := bodyCheck{body: body, dec: json.NewDecoder(bytes.NewReader(body))}
 	c.dec.UseNumber()
@@ -124,50 +125,50 @@ func checkBody(body []byte, t reflect.Type) error {
 }
 
 var (
-	timeType = reflect.TypeFor[time.Time]()
-	spanType = reflect.TypeFor[duration]()
-	rawType  = reflect.TypeFor[json.RawMessage]()
-	textType = reflect.TypeFor[encoding.TextUnmarshaler]()
+	timeType     = reflect.TypeFor[time.Time]()
+	durationType = reflect.TypeFor[duration]()
+	rawType      = reflect.TypeFor[json.RawMessage]()
+	textType     = reflect.TypeFor[encoding.TextUnmarshaler]()
 )
 
-// checkValue checks that the next JSON value of a body is what the type t is decoded from. Its
-// errors name the field, and say what to write. A nil type accepts any value.
+// checkValue checks that the next JSON value, with all that is in it, can be decoded into type t.
+// null fits every type.
 func (c bodyCheck) checkValue(path string, t reflect.Type) error {
-	for t != nil && t.Kind() == reflect.Pointer {
+	for t.Kind() == reflect.Pointer {
 		t = t.Elem()
-	}
-	if t == rawType || t != nil && t.Kind() == reflect.Interface {
-		t = nil
 	}
 	token, err := c.readToken(path)
 	if err != nil {
 		return err
 	}
-	if token == nil || t == nil {
-		if delim, ok := token.(json.Delim); ok {
-			return c.checkItems(path, nil, delim)
+	if token != nil && !acceptsAny(t) {
+		if err := checkToken(cmp.Or(path, "body"), token, t); err != nil {
+			return err
 		}
-		return nil
 	}
-	name := path
-	if name == "" {
-		name = "body"
+	switch token {
+	case json.Delim('{'):
+		return c.checkObject(path, t)
+	case json.Delim('['):
+		return c.checkList(path, t)
 	}
-	delim, nested := token.(json.Delim)
+	return nil
+}
+
+// checkToken checks that the first token of a JSON value fits type t, and that a time or duration
+// can be parsed. Its errors name the field, and say what to write.
+func checkToken(name string, token json.Token, t reflect.Type) error {
 	if want := kindFor(t); kindOf(token) != want {
-		if t == spanType && kindOf(token) == "a number" {
+		if t == durationType && kindOf(token) == "a number" {
 			return invalid(name, `has no unit; write it as text, such as "90s" or "5m"`)
 		}
 		return invalid(name, fmt.Sprintf("is %s where %s is wanted", kindOf(token), want))
-	}
-	if nested {
-		return c.checkItems(path, t, delim)
 	}
 	if text, _ := token.(string); t == timeType {
 		if _, err := time.Parse(time.RFC3339Nano, text); err != nil {
 			return invalid(name, "needs RFC 3339, as in 2026-01-02T15:04:05Z")
 		}
-	} else if t == spanType {
+	} else if t == durationType {
 		if _, err := jobfile.ParseDuration(text); err != nil {
 			return invalid(name, "is not a duration; write it like 90s, 5m or 1h30m")
 		}
@@ -209,43 +210,60 @@ func kindOf(token json.Token) string {
 	return "a number"
 }
 
-// checkItems checks the fields of an object or the items of a list, up to its end. It refuses
-// unknown fields, and those that occur twice.
-func (c bodyCheck) checkItems(path string, t reflect.Type, open json.Delim) error {
-	seen := map[string]bool{}
+// checkList checks the items of a JSON list against the element type of t, and reads the closing
+// bracket.
+func (c bodyCheck) checkList(path string, t reflect.Type) error {
 	for i := 0; c.dec.More(); i++ {
-		at, of := fmt.Sprintf("%s[%d]", path, i), t
-		if open == '{' {
-			token, err := c.readToken(path)
-			if err != nil {
-				return err
-			}
-			name, _ := token.(string)
-			at = strings.TrimPrefix(path+"."+name, ".")
-			if t != nil && t.Kind() == reflect.Struct {
-				name = strings.ToUpper(name) // encoding/json ignores the case of fields
-			}
-			if seen[name] {
-				return invalid(at, "appears twice; leave one of them out")
-			}
-			seen[name] = true
-			if t != nil && t.Kind() == reflect.Struct {
-				var known bool
-				if of, known = fieldType(t, name); !known {
-					return invalid(at, "is not a field of this call")
-				}
-			} else if t != nil {
-				of = t.Elem()
-			}
-		} else if t != nil {
-			of = t.Elem()
-		}
-		if err := c.checkValue(at, of); err != nil {
+		if err := c.checkValue(fmt.Sprintf("%s[%d]", path, i), elemType(t)); err != nil {
 			return err
 		}
 	}
 	_, err := c.dec.Token()
 	return err
+}
+
+// checkObject checks the fields of a JSON object against t, and reads the closing brace. It refuses
+// names that occur twice and, if t is a struct, names that it lacks.
+func (c bodyCheck) checkObject(path string, t reflect.Type) error {
+	seen := map[string]bool{}
+	for c.dec.More() {
+		token, err := c.readToken(path)
+		if err != nil {
+			return err
+		}
+		name, _ := token.(string)
+		fieldPath := strings.TrimPrefix(path+"."+name, ".")
+		var valueType reflect.Type
+		if t.Kind() == reflect.Struct {
+			name = strings.ToUpper(name) // encoding/json ignores the case of fields
+			var known bool
+			if valueType, known = fieldType(t, name); !known {
+				return invalid(fieldPath, "is not a field of this call")
+			}
+		} else {
+			valueType = elemType(t)
+		}
+		if seen[name] {
+			return invalid(fieldPath, "appears twice; leave one of them out")
+		}
+		seen[name] = true
+		if err := c.checkValue(fieldPath, valueType); err != nil {
+			return err
+		}
+	}
+	_, err := c.dec.Token()
+	return err
+}
+
+// acceptsAny reports whether every JSON value can be decoded into t.
+func acceptsAny(t reflect.Type) bool { return t == rawType || t.Kind() == reflect.Interface }
+
+// elemType returns the type of the values within a list or map of type t.
+func elemType(t reflect.Type) reflect.Type {
+	if acceptsAny(t) {
+		return t
+	}
+	return t.Elem()
 }
 
 // fieldType returns the type of the struct field that a JSON name is decoded into.

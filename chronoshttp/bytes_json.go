@@ -8,6 +8,7 @@ import (
 // Payloads and outputs are bytes. Most are text, and are written as such; what is
 // no UTF-8 is written in base64, in a field of its own.
 
+// asText returns bytes for a JSON answer: as text if they are valid UTF-8, and otherwise in base64.
 func asText(b []byte) (text *string, encoded string) {
 	switch {
 	case len(b) == 0:

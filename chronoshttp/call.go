@@ -17,6 +17,12 @@ func (c *call) param(name string) string { return c.r.URL.Query().Get(name) }
 
 func (c *call) params(name string) []string { return c.r.URL.Query()[name] }
 
+// isTrue reads a parameter that is true or false, and false by default.
+func (c *call) isTrue(name string) (bool, error) {
+	value, err := c.flag(name)
+	return value != nil && *value, err
+}
+
 // flag reads a parameter that is true or false, nil if it is not there.
 func (c *call) flag(name string) (*bool, error) {
 	text := c.param(name)
@@ -30,6 +36,7 @@ func (c *call) flag(name string) (*bool, error) {
 	return nil, invalid(name, fmt.Sprintf("is %q; use true or false", text))
 }
 
+// number reads an integer parameter between least and most. It returns fallback if there is none.
 func (c *call) number(name string, fallback, least, most int) (int, error) {
 	text := c.param(name)
 	if text == "" {
@@ -52,7 +59,8 @@ func (c *call) version(name string) (uint64, error) {
 	return n, nil
 }
 
-func (c *call) instant(name string) (time.Time, error) {
+// timeParam reads a parameter in RFC 3339. It returns the zero time if there is none.
+func (c *call) timeParam(name string) (time.Time, error) {
 	text := c.param(name)
 	if text == "" {
 		return time.Time{}, nil
@@ -64,8 +72,8 @@ func (c *call) instant(name string) (time.Time, error) {
 	return t, nil
 }
 
-// page reads how many items are asked for.
-func (c *call) page() (int, error) { return c.number("limit", 100, 1, 1000) }
+// pageSize reads how many items are asked for.
+func (c *call) pageSize() (int, error) { return c.number("limit", 100, 1, 1000) }
 
 // send answers with a value as JSON.
 func (c *call) send(v any) error {

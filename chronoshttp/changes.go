@@ -26,14 +26,14 @@ type changesJSON struct {
 
 // listChanges lists who changed jobs.
 func listChanges(c *call) error {
-	limit, err := c.page()
+	limit, err := c.pageSize()
 	if err != nil {
 		return err
 	}
 	out, last := changesJSON{Recorded: true, Items: []jobChangeJSON{}}, ""
 	for change, err := range c.sched().Changes(c.ctx, chronos.ChangeQuery{Job: c.param("job"), After: c.param("cursor"), Limit: limit + 1}) {
 		if errors.Is(err, chronos.ErrConflict) {
-			out.Recorded = false
+			out.Recorded = false // the cluster is below feature level 4, and records no changes
 			break
 		}
 		if err != nil {

@@ -94,12 +94,12 @@ func New(c Config) (*Handler, error) {
 	for _, origin := range c.AllowedOrigins {
 		h.origins[origin] = true
 		if err := h.guard.AddTrustedOrigin(origin); err != nil {
-			return nil, wrong("AllowedOrigins", err.Error())
+			return nil, configError("AllowedOrigins", err.Error())
 		}
 	}
 	for _, origin := range c.TrustedOrigins {
 		if err := h.guard.AddTrustedOrigin(origin); err != nil {
-			return nil, wrong("TrustedOrigins", err.Error())
+			return nil, configError("TrustedOrigins", err.Error())
 		}
 	}
 	if !c.NoDashboard {
@@ -113,13 +113,13 @@ func New(c Config) (*Handler, error) {
 func (c *Config) checkAndFill() error {
 	switch {
 	case c.Scheduler == nil:
-		return wrong("Scheduler", "is required: pass what chronos.New gave")
+		return configError("Scheduler", "is required: pass what chronos.New gave")
 	case c.MaxBody < 0:
-		return wrong("MaxBody", "is negative")
+		return configError("MaxBody", "is negative")
 	case c.MaxStreams < 0:
-		return wrong("MaxStreams", "is negative")
+		return configError("MaxStreams", "is negative")
 	case c.Heartbeat != 0 && c.Heartbeat < time.Second:
-		return wrong("Heartbeat", fmt.Sprintf("%v is below 1s", c.Heartbeat))
+		return configError("Heartbeat", fmt.Sprintf("%v is below 1s", c.Heartbeat))
 	}
 	if c.MaxBody == 0 {
 		c.MaxBody = defaultMaxBody
@@ -136,8 +136,8 @@ func (c *Config) checkAndFill() error {
 	return nil
 }
 
-// wrong is an error about a field of Config.
-func wrong(field, reason string) error {
+// configError is an error about a field of Config.
+func configError(field, reason string) error {
 	return &chronos.FieldError{Field: "Config." + field, Reason: reason}
 }
 
@@ -157,12 +157,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 			Detail: "a page of another origin sent this; if a proxy serves the dashboard under another host, name it in Config.TrustedOrigins"})
 		return
 	}
-	if h.origins[r.Header.Get("Origin")] && !mustAskFirst(r) {
+	if h.origins[r.Header.Get("Origin")] && !needsPreflight(r) {
 		h.sendProblem(w, r, problem{Status: http.StatusForbidden, Code: codeCrossOrigin,
 			Detail: "a page of another origin has to send Content-Type: application/json, X-Requested-With or Idempotency-Key with a POST"})
 		return
 	}
-	rt, call, refused := findRoute(r)
+	call, refused := findRoute(r)
 	if refused != nil {
 		if refused.Status == http.StatusNotFound && h.serveDashboard(w, r) {
 			return
@@ -170,11 +170,12 @@ func (h *Handler) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		h.sendProblem(w, r, *refused)
 		return
 	}
-	h.runRoute(w, r, rt, call)
+	h.runRoute(w, r, call)
 }
 
 // runRoute carries out a call of the API, if the caller is allowed to make it.
-func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, rt *route, call call) {
+func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, call call) {
+	rt := call.route
 	w.Header().Set("Cache-Control", "no-store")
 	call.h, call.w, call.r = h, w, r
 	access := Access{Action: rt.action, Job: call.jobID(), Execution: call.execution()}
@@ -187,6 +188,9 @@ func (h *Handler) runRoute(w http.ResponseWriter, r *http.Request, rt *route, ca
 	call.ctx = chronos.WithActor(r.Context(), actor)
 	r.Body = http.MaxBytesReader(w, r.Body, h.config.MaxBody)
 	err := rt.checkParams(&call)
+	if err == nil {
+		err = call.syncIfAsked()
+	}
 	if err == nil {
 		err = rt.run(&call)
 	}

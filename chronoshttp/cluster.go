@@ -1,6 +1,7 @@
 package chronoshttp
 
 import (
+	"fmt"
 	"time"
 )
 
@@ -14,6 +15,8 @@ type sessionJSON struct {
 	Now     time.Time `json:"now" doc:"the clock of the node that answers"`
 }
 
+// session answers with who the caller is and which actions it may take, so that the dashboard can
+// offer only those.
 func session(c *call) error {
 	out := sessionJSON{Actor: c.actor, Actions: []Action{}, Node: c.sched().Status().Node, Now: time.Now().UTC()}
 	for _, action := range actions {
@@ -49,14 +52,7 @@ func (c *call) statusSummary() statusMark {
 	st := c.sched().Status()
 	m := statusMark{leader: st.Leader, term: st.Term, ready: st.Ready, running: st.Running}
 	for _, n := range st.Members {
-		m.members += n.Node
-		for _, is := range []bool{n.Voter, n.Removed, n.Held, n.Expired, n.Differs, n.Capacity > 0} {
-			if is {
-				m.members += "1"
-			} else {
-				m.members += "0"
-			}
-		}
+		m.members += fmt.Sprintln(n.Node, n.Voter, n.Removed, n.Held, n.Expired, n.Differs, n.Capacity > 0)
 	}
 	return m
 }

@@ -41,10 +41,10 @@ type beatJSON struct {
 // stream is one connection that events are written to.
 type stream struct {
 	*call
-	control *http.ResponseController
-	after   string // the ID of the last event that the caller has seen, as it says
-	id      string // of the newest event, empty if there was none yet
-	only    string // events of this job, if it is set
+	control     *http.ResponseController
+	resumeAfter string // the ID of the last event that the caller has seen, as it says
+	id          string // of the newest event, empty if there was none yet
+	onlyJob     string // events of this job, if it is set
 }
 
 // streamEvents sends the scheduler's events to the caller as they happen (server-sent events).
@@ -60,9 +60,9 @@ func streamEvents(c *call) error {
 		return c.done()
 	}
 	s := &stream{
-		call: c, control: http.NewResponseController(c.w), only: c.param("job"), after: cmp.Or(c.r.Header.Get("Last-Event-ID"), c.param("after")),
+		call: c, control: http.NewResponseController(c.w), onlyJob: c.param("job"), resumeAfter: cmp.Or(c.r.Header.Get("Last-Event-ID"), c.param("after")),
 	}
-	feed := s.open() // before the headers: what is done after them is in the stream
+	feed := s.open() // subscribe first, so that a caller that has the headers misses no event
 	header := c.w.Header()
 	header.Set("Content-Type", "text/event-stream")
 	header.Set("Cache-Control", "no-store, no-transform")
@@ -77,19 +77,21 @@ func streamEvents(c *call) error {
 
 // open begins to read events, after the last one that the caller has seen.
 func (s *stream) open() <-chan chronos.Event {
-	if s.after != "" {
-		return s.sched().EventsAfter(s.r.Context(), s.after)
+	if s.resumeAfter != "" {
+		return s.sched().EventsAfter(s.r.Context(), s.resumeAfter)
 	}
 	s.id = s.sched().Status().Cursor // first: the caller may leave before it has seen what is in the feed
 	return s.sched().Events(s.r.Context())
 }
 
+// begin tells the caller how soon to reconnect. Unless the stream resumes an earlier one, it also
+// sends the node's status.
 func (s *stream) begin() error {
 	if err := s.write(reconnectText); err != nil {
 		return err
 	}
-	if s.after != "" {
-		return nil // it continues, and copyEvents sends the status soon
+	if s.resumeAfter != "" {
+		return nil // copyEvents sends the status soon
 	}
 	return s.event("status", showStatus(s.sched().Status()))
 }
@@ -101,8 +103,8 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 	defer beat.Stop()
 	look := time.NewTicker(statusEvery)
 	defer look.Stop()
-	var mark statusMark // of the status that the caller has; one that was away has an old one
-	if s.after == "" {
+	var mark statusMark // of the last status sent; zero after a reconnect, so that the next tick sends one
+	if s.resumeAfter == "" {
 		mark = s.statusSummary()
 	}
 	for {
@@ -119,7 +121,7 @@ func (s *stream) copyEvents(feed <-chan chronos.Event) {
 				err = s.event("status", showStatus(s.sched().Status()))
 			}
 		case <-beat.C:
-			if _, refused := s.h.authorize(s.r, Access{Action: ActionRead, Job: s.only}); refused != nil {
+			if _, refused := s.h.authorize(s.r, Access{Action: ActionRead, Job: s.onlyJob}); refused != nil {
 				return
 			}
 			err = s.beat()
@@ -148,7 +150,7 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 			return err
 		}
 	}
-	if s.only != "" && s.only != ev.Job {
+	if s.onlyJob != "" && s.onlyJob != ev.Job {
 		return nil
 	}
 	out := eventJSON{Kind: ev.Kind, At: ev.At, Job: ev.Job, Version: ev.Version}
@@ -159,6 +161,7 @@ func (s *stream) sendEvent(ev chronos.Event) error {
 	return s.event(string(ev.Kind), out)
 }
 
+// event sends one server-sent event, with data as JSON.
 func (s *stream) event(name string, data any) error {
 	b, err := json.Marshal(data)
 	if err != nil {

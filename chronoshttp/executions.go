@@ -24,10 +24,10 @@ func (c *call) executionQuery() (q chronos.Query, err error) {
 		}
 		q.Status = append(q.Status, chronos.Status(s))
 	}
-	if q.From, err = c.instant("from"); err != nil {
+	if q.From, err = c.timeParam("from"); err != nil {
 		return q, err
 	}
-	q.To, err = c.instant("to")
+	q.To, err = c.timeParam("to")
 	return q, err
 }
 
@@ -39,7 +39,7 @@ var statuses = map[chronos.Status]bool{
 
 // listExecutions answers with one page of executions, newest first.
 func listExecutions(c *call) error {
-	limit, err := c.page()
+	limit, err := c.pageSize()
 	if err != nil {
 		return err
 	}
@@ -54,7 +54,7 @@ func listExecutions(c *call) error {
 		return invalid("origin", fmt.Sprintf("%q is none", origin))
 	}
 	if origin == "" && node == "" {
-		q.Limit = limit + 1
+		q.Limit = limit + 1 // nothing is filtered out below; one more shows whether there is a next page
 	}
 	out := executionsJSON{Items: []executionJSON{}}
 	for x, err := range c.sched().Executions(c.ctx, q) {
@@ -73,6 +73,7 @@ func listExecutions(c *call) error {
 	return c.send(out)
 }
 
+// getExecution answers with an execution, including its output and the log of each attempt.
 func getExecution(c *call) error {
 	x, err := c.sched().Execution(c.ctx, c.id)
 	if err != nil {
@@ -93,24 +94,27 @@ func getExecution(c *call) error {
 	return c.send(out)
 }
 
+// cancelExecution cancels an execution. With unless_started=true, it cancels only a trigger that
+// has not started.
 func cancelExecution(c *call) error {
-	waiting, err := c.flag("unless_started")
+	unlessStarted, err := c.isTrue("unless_started")
 	if err != nil {
 		return err
 	}
-	if waiting != nil && *waiting {
-		return c.ended(c.sched().CancelTrigger(c.ctx, c.id))
+	if unlessStarted {
+		return c.sendExecutionAfter(c.sched().CancelTrigger(c.ctx, c.id))
 	}
-	return c.ended(c.sched().Cancel(c.ctx, c.id))
+	return c.sendExecutionAfter(c.sched().Cancel(c.ctx, c.id))
 }
 
-func terminateExecution(c *call) error { return c.ended(c.sched().Terminate(c.ctx, c.id)) }
+func terminateExecution(c *call) error { return c.sendExecutionAfter(c.sched().Terminate(c.ctx, c.id)) }
 
 // redriveJSON is the body of a redrive.
 type redriveJSON struct {
 	StartOver bool `json:"start_over,omitempty" doc:"remove its checkpoint, and start from the beginning; by default it continues from there"`
 }
 
+// redriveExecution runs an ended execution again, and answers with the execution that will run.
 func redriveExecution(c *call) error {
 	var body redriveJSON
 	if err := c.readBody(&body); err != nil {
@@ -120,11 +124,11 @@ func redriveExecution(c *call) error {
 	if err == nil {
 		c.id = x.ID // a trigger for every node is replaced by one execution for each
 	}
-	return c.ended(err)
+	return c.sendExecutionAfter(err)
 }
 
-// ended answers with the execution as it is after a call.
-func (c *call) ended(err error) error {
+// sendExecutionAfter answers with the execution as it is after a call.
+func (c *call) sendExecutionAfter(err error) error {
 	if err != nil {
 		return err
 	}

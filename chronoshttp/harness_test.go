@@ -204,10 +204,11 @@ func (a *reply) conforms(req *http.Request, body []byte) {
 		spec.validate(a.t, a.what, map[string]any{"$ref": "#/components/schemas/Problem"}, a.body)
 		return
 	}
-	rt, _, refused := findRoute(req)
+	found, refused := findRoute(req)
 	if refused != nil {
 		a.t.Fatalf("%s: %v", a.what, refused)
 	}
+	rt := found.route
 	spec.answer(a.t, a.what, rt, a)
 	if len(body) > 0 {
 		spec.accepted(a.t, a.what, rt, body)

@@ -62,7 +62,7 @@ func (f jobFilter) wants(j chronos.Job) bool {
 
 // listJobs answers with one page of jobs.
 func listJobs(c *call) error {
-	limit, err := c.page()
+	limit, err := c.pageSize()
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func listJobs(c *call) error {
 	out := jobsJSON{Items: []jobJSON{}}
 	for j, err := range c.sched().JobsAfter(c.ctx, filter.labels, c.param("cursor")) {
 		if err != nil {
-			return renamed(err, "id", "cursor")
+			return renameField(err, "id", "cursor")
 		}
 		if !filter.wants(j) {
 			continue
@@ -82,7 +82,7 @@ func listJobs(c *call) error {
 			out.NextCursor = out.Items[limit-1].ID
 			break
 		}
-		shown, err := c.showJob(j)
+		shown, err := c.showJobWithError(j)
 		if err != nil {
 			return err
 		}
@@ -91,8 +91,8 @@ func listJobs(c *call) error {
 	return c.send(out)
 }
 
-// renamed lets an error be about another field.
-func renamed(err error, from, to string) error {
+// renameField lets an error be about another field.
+func renameField(err error, from, to string) error {
 	var bad *chronos.FieldError
 	if errors.As(err, &bad) && bad.Field == from {
 		return invalid(to, bad.Reason)
@@ -108,11 +108,12 @@ func getJob(c *call) error {
 	return c.sendJob(j)
 }
 
+// sendJob answers with a job, and with its version as the ETag.
 func (c *call) sendJob(j chronos.Job) error {
-	if j.Version != 0 { // 0: there was nothing to do, and there is no such job
+	if j.Version != 0 { // 0 means that the job is not stored
 		c.w.Header().Set("ETag", etag(j.Version))
 	}
-	shown, err := c.showJob(j)
+	shown, err := c.showJobWithError(j)
 	if err != nil {
 		return err
 	}
@@ -148,7 +149,8 @@ func (c *call) compareAndPut(j chronos.Job) (chronos.Job, error) {
 	case match != "" && none != "":
 		return j, invalid("If-Match", "and If-None-Match exclude each other; send one")
 	case none != "":
-		if j.Version = chronos.MustNotExist; none != "*" {
+		j.Version = chronos.MustNotExist
+		if none != "*" {
 			return j, invalid("If-None-Match", "has to be *, which lets the job be put only if there is none")
 		}
 	case match == "*":
@@ -159,11 +161,11 @@ func (c *call) compareAndPut(j chronos.Job) (chronos.Job, error) {
 		}
 	}
 	stored, err := c.sched().Put(c.ctx, j)
-	return stored, c.explainConflict(err, j.ID)
+	return stored, c.asFailedPrecondition(err, j.ID)
 }
 
 // expectedVersion returns the version that a job must have according to If-Match. If the header
-// lists several, it is the one that the job has.
+// lists several, it picks the job's current one, or else the first, which then causes a conflict.
 func (c *call) expectedVersion(match, id string) (uint64, error) {
 	versions, ok := parseIfMatch(match)
 	if !ok {
@@ -182,7 +184,7 @@ func (c *call) putExisting(j chronos.Job) (chronos.Job, error) {
 	for {
 		now, err := c.sched().Get(c.ctx, j.ID)
 		if err != nil {
-			return j, c.explainConflict(err, j.ID)
+			return j, c.asFailedPrecondition(err, j.ID)
 		}
 		j.Version = now.Version
 		stored, err := c.sched().Put(c.ctx, j)
@@ -192,8 +194,9 @@ func (c *call) putExisting(j chronos.Job) (chronos.Job, error) {
 	}
 }
 
-// explainConflict makes a conflict about the version a failed precondition.
-func (c *call) explainConflict(err error, id string) error {
+// asFailedPrecondition converts ErrConflict and ErrNotFound of a conditional request to status 412,
+// with the job's current version. Other errors, and nil, pass through.
+func (c *call) asFailedPrecondition(err error, id string) error {
 	if !errors.Is(err, chronos.ErrConflict) && !errors.Is(err, chronos.ErrNotFound) {
 		return err
 	}
@@ -214,11 +217,11 @@ func deleteJob(c *call) error {
 
 // compareAndDelete deletes a job, if that is at the version that the header If-Match asks for.
 func (c *call) compareAndDelete() error {
-	drop, err := c.flag("drop_triggers")
+	drop, err := c.isTrue("drop_triggers")
 	if err != nil {
 		return err
 	}
-	o := chronos.DeleteOptions{DropTriggers: drop != nil && *drop}
+	o := chronos.DeleteOptions{DropTriggers: drop}
 	match := strings.Join(c.r.Header.Values("If-Match"), ", ")
 	switch match {
 	case "":
@@ -230,9 +233,9 @@ func (c *call) compareAndDelete() error {
 		}
 	}
 	if err = c.sched().DeleteWith(c.ctx, c.id, o); errors.Is(err, chronos.ErrTriggersWaiting) {
-		return err // the version is right
+		return err // a conflict, but not about the version
 	}
-	return c.explainConflict(err, c.id)
+	return c.asFailedPrecondition(err, c.id)
 }
 
 // noteJSON is the body of a pause. The published schema has its name.
@@ -241,15 +244,16 @@ type noteJSON struct {
 	Until time.Time `json:"until,omitzero" doc:"when the job resumes by itself; default: it does not"`
 }
 
+// pauseJob pauses a job, indefinitely or until the time in the body.
 func pauseJob(c *call) error {
 	var body noteJSON
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
 	if body.Until.IsZero() {
-		return c.changed(c.sched().Pause(c.ctx, c.id, body.Note))
+		return c.sendJobAfter(c.sched().Pause(c.ctx, c.id, body.Note))
 	}
-	return c.changed(c.sched().PauseUntil(c.ctx, c.id, body.Until, body.Note))
+	return c.sendJobAfter(c.sched().PauseUntil(c.ctx, c.id, body.Until, body.Note))
 }
 
 // skipJSON is the body of a request to skip a run.
@@ -262,13 +266,13 @@ func skipRun(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	return c.changed(c.sched().SkipRun(c.ctx, c.id, body.Due))
+	return c.sendJobAfter(c.sched().SkipRun(c.ctx, c.id, body.Due))
 }
 
-func resumeJob(c *call) error { return c.changed(c.sched().Resume(c.ctx, c.id)) }
+func resumeJob(c *call) error { return c.sendJobAfter(c.sched().Resume(c.ctx, c.id)) }
 
-// changed answers with the job as it is after a call.
-func (c *call) changed(err error) error {
+// sendJobAfter answers with the job as it is after a call.
+func (c *call) sendJobAfter(err error) error {
 	if err != nil {
 		return err
 	}
@@ -286,7 +290,7 @@ func nextDue(c *call) error {
 	if err != nil {
 		return err
 	}
-	from, err := c.instant("from")
+	from, err := c.timeParam("from")
 	if err != nil {
 		return err
 	}
@@ -297,11 +301,11 @@ func nextDue(c *call) error {
 	if from.IsZero() {
 		from = time.Now()
 	}
-	return c.send(nextJSON{first(n, simulatedDue(c.ctx, j, from.Add(1), time.Time{}, 0))})
+	return c.send(nextJSON{firstN(n, simulatedDue(c.ctx, j, from.Add(time.Nanosecond), time.Time{}, 0))})
 }
 
-// first are the first n instants.
-func first(n int, of iter.Seq[time.Time]) []time.Time {
+// firstN returns the first n times of a sequence.
+func firstN(n int, of iter.Seq[time.Time]) []time.Time {
 	out := []time.Time{}
 	for at := range of {
 		if len(out) == n {
@@ -318,18 +322,20 @@ func first(n int, of iter.Seq[time.Time]) []time.Time {
 func simulatedDue(ctx context.Context, j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[time.Time] {
 	return func(yield func(time.Time) bool) {
 		until := j.State.PausedUntil
-		if j.State.Paused && until.IsZero() || j.State.Exhausted || j.Schedule.IsZero() {
+		pausedIndefinitely := j.State.Paused && until.IsZero()
+		if pausedIndefinitely || j.State.Exhausted || j.Schedule.IsZero() {
 			return
 		}
 		if j.State.Paused && !from.After(until) {
-			from = until.Add(1)
+			from = until.Add(time.Nanosecond)
 		}
 		left := j.MaxRuns - j.State.Runs
 		for at := range dueTimes(j, from, to, takes) {
 			if j.MaxRuns > 0 && left <= 0 || ctx.Err() != nil {
 				return
 			}
-			if left--; at.Before(from) {
+			left-- // runs before from count against MaxRuns, too
+			if at.Before(from) {
 				continue
 			}
 			if !yield(at) {
@@ -339,12 +345,15 @@ func simulatedDue(ctx context.Context, j chronos.Job, from, to time.Time, takes 
 	}
 }
 
-// dueTimes returns the due times of a job's schedule up to a time. It may begin before from; see
-// firesFrom. For a schedule that counts from the end of the last run, it assumes that each run takes
-// the given time.
+// dueTimes returns a job's due times up to to. A job with MaxRuns or a fixed delay begins at its
+// next due time, even before from, because later runs depend on earlier ones. For a fixed delay,
+// each run is assumed to last for takes.
 func dueTimes(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[time.Time] {
 	if !fixedDelay(j) {
-		return j.Schedule.Between(firesFrom(j, from), to)
+		if next := j.State.NextDue; j.MaxRuns != 0 && !next.IsZero() && next.Before(from) {
+			from = next
+		}
+		return j.Schedule.Between(from, to)
 	}
 	return func(yield func(time.Time) bool) {
 		at, ok := j.State.NextDue, true
@@ -358,14 +367,3 @@ func dueTimes(j chronos.Job, from, to time.Time, takes time.Duration) iter.Seq[t
 }
 
 func fixedDelay(j chronos.Job) bool { return strings.HasPrefix(j.Schedule.String(), "@after") }
-
-// firesFrom returns the time from which to walk through the due times of a job. That is usually the
-// time asked for. A job with MaxRuns begins at its next due time, because the runs between that and
-// the time asked for use up its number, too.
-func firesFrom(j chronos.Job, from time.Time) time.Time {
-	next := j.State.NextDue
-	if next.IsZero() || !next.Before(from) || j.MaxRuns == 0 {
-		return from
-	}
-	return next
-}

@@ -29,7 +29,7 @@ type parentsJSON struct {
 
 // listParents lists the executions that another one follows. The cursor is how many have been seen.
 func listParents(c *call) error {
-	limit, err := c.page()
+	limit, err := c.pageSize()
 	if err != nil {
 		return err
 	}

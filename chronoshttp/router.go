@@ -75,9 +75,8 @@ func (c *call) execution() string {
 	return ""
 }
 
-// findRoute returns the route of the API that a request is for. If there is none, it returns the
-// answer.
-func findRoute(r *http.Request) (*route, call, *problem) {
+// findRoute returns the call of the API that a request is for, or a problem with status 404 or 405.
+func findRoute(r *http.Request) (call, *problem) {
 	method := r.Method
 	if method == http.MethodHead {
 		method = http.MethodGet
@@ -90,24 +89,23 @@ func findRoute(r *http.Request) (*route, call, *problem) {
 			continue
 		}
 		if rt.method == method {
-			return rt, call{route: rt, id: id}, nil
+			return call{route: rt, id: id}, nil
 		}
 		allowed = append(allowed, rt.method)
 	}
 	if len(allowed) == 0 {
-		return nil, call{}, &problem{Status: http.StatusNotFound, Code: codeNotFound, Detail: "there is nothing at this path; openapi.json has all there is"}
+		return call{}, &problem{Status: http.StatusNotFound, Code: codeNotFound, Detail: "there is nothing at this path; openapi.json has all there is"}
 	}
 	if slices.Contains(allowed, http.MethodGet) {
 		allowed = append(allowed, http.MethodHead)
 	}
 	slices.Sort(allowed)
 	allow := strings.Join(allowed, ", ")
-	return nil, call{}, &problem{Status: http.StatusMethodNotAllowed, Code: codeMethod, Detail: "use " + allow, allow: allow}
+	return call{}, &problem{Status: http.StatusMethodNotAllowed, Code: codeMethod, Detail: "use " + allow, allow: allow}
 }
 
-// matchPath reports whether a path belongs to this route, and returns the ID in it. IDs of jobs and
-// executions may have slashes and colons. What follows the last colon is part of the path if some
-// route has that word there, and else part of the ID.
+// matchPath reports whether a path belongs to this route, and returns the ID in it. IDs may have
+// colons, so only a known action is split off: "a:b:cancel" is the ID "a:b" and ":cancel".
 func (rt *route) matchPath(path string) (id string, ok bool) {
 	prefix, suffix, has := strings.Cut(rt.path, "{id}")
 	if !has {
@@ -135,8 +133,8 @@ var words = func() map[string]bool {
 	return out
 }()
 
-// checkParams refuses parameters that the call does not have: a filter with a misspelled name would
-// not filter. It also waits for the newest state if the caller asks for that.
+// checkParams refuses query parameters and conditional or idempotency headers that the route does
+// not support. Otherwise a misspelled filter, for example, would be ignored silently.
 func (rt *route) checkParams(c *call) error {
 	for name, values := range c.r.URL.Query() {
 		i := slices.IndexFunc(rt.query, func(p param) bool { return p.name == name })
@@ -153,12 +151,13 @@ func (rt *route) checkParams(c *call) error {
 			return invalid(name, "has no meaning for this call, and must not be taken for one")
 		}
 	}
-	if slices.ContainsFunc(rt.query, func(p param) bool { return p.name == paramSync.name }) {
-		sync, err := c.flag(paramSync.name)
-		if err == nil && sync != nil && *sync {
-			err = c.h.config.Scheduler.Sync(c.ctx)
-		}
+	return nil
+}
+
+// syncIfAsked waits until this node has the newest state, if the request has sync=true.
+func (c *call) syncIfAsked() error {
+	if asked, err := c.isTrue(paramSync.name); !asked {
 		return err
 	}
-	return nil
+	return c.sched().Sync(c.ctx)
 }

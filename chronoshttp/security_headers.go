@@ -22,10 +22,10 @@ func secure(h http.Header) {
 	h.Set("Permissions-Policy", "camera=(), geolocation=(), microphone=()")
 }
 
-// mustAskFirst reports whether a browser asks the server before a page of another origin may send
-// such a request. A form, or a POST without a body, is sent without asking, with the user's cookies
-// and the password that the browser knows. Requests other than POST always count as asked.
-func mustAskFirst(r *http.Request) bool {
+// needsPreflight reports whether a page of another origin can send this request only after a CORS
+// preflight. A plain POST, as of a form, needs none, yet carries the user's credentials. Other
+// methods and same-origin requests always pass.
+func needsPreflight(r *http.Request) bool {
 	if r.Method != http.MethodPost || r.Header.Get("Sec-Fetch-Site") == "same-origin" {
 		return true
 	}

@@ -10,12 +10,12 @@ import (
 )
 
 const (
-	simulateSpan = 366 * 24 * time.Hour
-	busiestMost  = 10
-	firstMost    = 5
-	pastMost     = 20_000 // rows of the ledger that are read for how long jobs take
-	pastEach     = 200    // and of one job
-	pastLeast    = 10     // however many jobs there are
+	simulateSpan     = 366 * 24 * time.Hour
+	maxBusiest       = 10
+	maxFirstDue      = 5
+	historyBudget    = 20_000 // rows of the ledger that are read for how long jobs take
+	maxHistoryPerJob = 200    // and of one job
+	minHistoryPerJob = 10     // however many jobs there are
 )
 
 // simulateJSON is the body of a simulation.
@@ -95,12 +95,12 @@ func simulate(c *call) error {
 	if err != nil {
 		return err
 	}
-	sim, refused := chronos.Simulate(jobs, body.From, body.To.Add(-1), past...)
+	sim, refused := chronos.Simulate(jobs, body.From, body.To.Add(-time.Nanosecond), past...)
 	if err := c.ctx.Err(); err != nil {
 		return err
 	}
 	out := showSimulation(body, sim)
-	if refused != nil { // stored by another release, perhaps; the simulation is that of the others
+	if refused != nil { // some jobs are invalid, and sim covers the others
 		out.Cut = append(out.Cut, refused.Error())
 	}
 	out.Jobs = c.showSimulatedJobs(body, sim, jobs)
@@ -179,14 +179,14 @@ func (d draftJSON) toJob() (chronos.Job, error) {
 	}
 	j.Schedule = j.Schedule.For(d.ID)
 	now := time.Now()
-	_, err = chronos.Simulate([]chronos.Job{j}, now, now)
+	_, err = chronos.Simulate([]chronos.Job{j}, now, now) // only to validate the job
 	return j, err
 }
 
 // recentExecutions returns the newest executions of jobs, which show how long they take. Each job
 // has an equal share of what is read, so that one that runs all the time does not hide the others.
 func (c *call) recentExecutions(jobs []chronos.Job) (out []chronos.Execution, err error) {
-	each := min(pastEach, max(pastLeast, pastMost/max(1, len(jobs))))
+	each := min(maxHistoryPerJob, max(minHistoryPerJob, historyBudget/max(1, len(jobs))))
 	for _, j := range jobs {
 		n := 0
 		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: j.ID}) {
@@ -209,10 +209,10 @@ func showSimulation(body simulateJSON, sim chronos.Simulation) simulationJSON {
 		Load: []loadJSON{}, Busiest: []loadJSON{}, Clock: []shiftJSON{},
 	}
 	if sim.Until.Before(sim.To) {
-		out.Complete, out.CountedTo = false, sim.Until.Add(1)
+		out.Complete, out.CountedTo = false, sim.Until.Add(time.Nanosecond)
 	}
 	for _, text := range sim.Cut {
-		if !strings.HasSuffix(text, "are in Fires") { // which nobody gets to see here
+		if !strings.HasSuffix(text, "are in Fires") { // skip the note that Fires was cut: the API omits that list
 			out.Cut = append(out.Cut, text)
 		}
 	}
@@ -227,7 +227,7 @@ func showSimulation(body simulateJSON, sim chronos.Simulation) simulationJSON {
 func (s *simulationJSON) addLoad(minutes []chronos.SimulatedMinute) {
 	size := int64(time.Duration(s.Bucket) / time.Minute)
 	for _, m := range minutes {
-		if m.Due == 0 { // what was due earlier starts in it
+		if m.Due == 0 { // the minute has only late starts
 			continue
 		}
 		s.Busiest = append(s.Busiest, loadJSON{m.At, m.Due})
@@ -239,7 +239,7 @@ func (s *simulationJSON) addLoad(minutes []chronos.SimulatedMinute) {
 		s.Load[len(s.Load)-1].Count += m.Due
 	}
 	slices.SortStableFunc(s.Busiest, func(a, b loadJSON) int { return cmp.Compare(b.Count, a.Count) })
-	s.Busiest = s.Busiest[:min(busiestMost, len(s.Busiest))]
+	s.Busiest = s.Busiest[:min(maxBusiest, len(s.Busiest))]
 }
 
 // showSimulatedJobs converts the results of a simulation for each job to the form that the API
@@ -254,11 +254,11 @@ func (c *call) showSimulatedJobs(body simulateJSON, sim chronos.Simulation, jobs
 		j := byID[row.Job]
 		line := simulatedJobJSON{
 			ID: row.Job, Count: row.Instants, Paused: j.State.Paused, Estimated: fixedDelay(j), Note: row.Note,
-			First:   first(min(firstMost, row.Instants), simulatedDue(c.ctx, j, body.From, body.To.Add(-1), row.Typical)),
+			First:   firstN(min(maxFirstDue, row.Instants), simulatedDue(c.ctx, j, body.From, body.To.Add(-time.Nanosecond), row.Typical)),
 			Typical: duration(row.Typical), Slow: duration(row.Slow), Overlaps: row.Overlaps, Lost: row.Lost,
 		}
 		if row.Until.Before(sim.To) {
-			line.CountedTo = row.Until.Add(1)
+			line.CountedTo = row.Until.Add(time.Nanosecond)
 		}
 		out = append(out, line)
 	}

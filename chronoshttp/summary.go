@@ -15,7 +15,7 @@ type summaryJSON struct {
 // summarizeJobs answers with how many jobs there are, fail, are overdue or paused, and with the
 // failing ones. So the dashboard can show these first, and read the list of all jobs page by page.
 func summarizeJobs(c *call) error {
-	limit, err := c.page()
+	limit, err := c.pageSize()
 	if err != nil {
 		return err
 	}
@@ -35,7 +35,7 @@ func summarizeJobs(c *call) error {
 		if j.State.Failures == 0 || len(out.Items) == limit {
 			continue
 		}
-		shown, err := c.showJob(j)
+		shown, err := c.showJobWithError(j)
 		if err != nil {
 			return err
 		}
@@ -61,8 +61,8 @@ func (s *summaryJSON) count(st chronos.JobState) {
 	}
 }
 
-// showJob shows a job with the error that it failed with last.
-func (c *call) showJob(j chronos.Job) (jobJSON, error) {
+// showJobWithError is showJob, plus the newest error if the job is failing.
+func (c *call) showJobWithError(j chronos.Job) (jobJSON, error) {
 	out := showJob(j)
 	if j.State.Failures == 0 {
 		return out, nil
@@ -75,7 +75,7 @@ func (c *call) showJob(j chronos.Job) (jobJSON, error) {
 // lastError returns the error of a job's newest failed execution, "" if there is none among the
 // newest 100. It does not look further, because a list needs this for every failing job.
 func (c *call) lastError(job string) (string, error) {
-	for _, limit := range []int{5, 100} {
+	for _, limit := range []int{5, 100} { // a short read usually finds it
 		n := 0
 		for x, err := range c.sched().Executions(c.ctx, chronos.Query{Job: job, Limit: limit}) {
 			if err != nil {

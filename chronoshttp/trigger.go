@@ -45,5 +45,5 @@ func moveTrigger(c *call) error {
 		return err
 	}
 	_, err := c.sched().MoveTrigger(c.ctx, c.id, body.At)
-	return c.ended(err)
+	return c.sendExecutionAfter(err)
 }

@@ -2,6 +2,7 @@ package chronoshttp
 
 import (
 	"fmt"
+	"math"
 	"slices"
 	"strconv"
 	"time"
@@ -30,13 +31,14 @@ func showVersion(v chronos.Version) versionJSON {
 }
 
 // listVersions answers with one page of a job's versions, newest first. The library returns them
-// oldest first, so this keeps those that may be on the page.
+// oldest first, so this keeps the last limit+1 below the cursor; the extra one shows that another
+// page follows.
 func listVersions(c *call) error {
-	limit, err := c.page()
+	limit, err := c.pageSize()
 	if err != nil {
 		return err
 	}
-	below := ^uint64(0)
+	below := uint64(math.MaxUint64)
 	if c.param("cursor") != "" {
 		if below, err = c.version("cursor"); err != nil {
 			return err
