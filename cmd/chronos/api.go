@@ -43,14 +43,19 @@ func (e *apiError) Error() string {
 	return text
 }
 
-// connect returns the API of the scheduler that the flags and the environment name. Close it after
-// use. If changes is true, a directory does not do, because it is only read.
-func (c *command) connect(ctx context.Context, changes bool) (*api, error) {
-	if c.dir != "" && changes {
-		return nil, usageError("this needs a running program: --dir only reads. Start the program, and give its --server")
-	}
+// connect returns an API to read from: that of a copy of --dir, or else that of the server. Close
+// it after use.
+func (c *command) connect(ctx context.Context) (*api, error) {
 	if c.dir != "" {
 		return c.openCopy(ctx)
+	}
+	return c.connectToServer()
+}
+
+// connectToServer returns the API of the running program that --server or CHRONOS_SERVER names.
+func (c *command) connectToServer() (*api, error) {
+	if c.dir != "" {
+		return nil, usageError("this needs a running program: --dir only reads. Start the program, and give its --server")
 	}
 	server := c.server
 	if server == "" {
@@ -134,13 +139,14 @@ func (a *api) send(ctx context.Context, method, path string, body any, header ht
 	}
 	defer resp.Body.Close()
 	if resp.StatusCode == http.StatusUnauthorized {
-		return nil, &apiError{Status: resp.StatusCode, Detail: a.refused(resp.Header.Get("WWW-Authenticate")).Error()}
+		return nil, &apiError{Status: resp.StatusCode, Detail: a.credentialsError(resp.Header.Get("WWW-Authenticate")).Error()}
 	}
 	return nil, problemOf(resp)
 }
 
-// refused says what a server misses that does not know the caller. challenge is what it asks for.
-func (a *api) refused(challenge string) error {
+// credentialsError explains a 401 answer: which credentials are missing or wrong. challenge is the
+// header WWW-Authenticate.
+func (a *api) credentialsError(challenge string) error {
 	scheme, _, _ := strings.Cut(challenge, " ")
 	basic := strings.EqualFold(scheme, "Basic")
 	switch {
@@ -157,7 +163,7 @@ func (a *api) refused(challenge string) error {
 // problemOf reads the error that a server has answered with. A server that is not a scheduler, or a
 // proxy in front of one, answers with something else.
 func problemOf(resp *http.Response) error {
-	b, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // what is missing is not JSON
+	b, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // a partial body fails to parse below
 	var p apiError
 	if json.Unmarshal(b, &p) != nil || p.Code == "" {
 		return fmt.Errorf("the server answered %q; is --server the address of the dashboard?", resp.Status)

@@ -24,7 +24,7 @@ backups (chronoshttp.Config.AllowBackup).`,
   chronos backup jobs.backup --dir /var/lib/billing/chronos`,
 		Args: needs("a file to write"),
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.connect(cmd.Context(), false)
+			a, err := c.connect(cmd.Context())
 			if err != nil {
 				return err
 			}

@@ -57,41 +57,7 @@ Notes say what is valid, but left out or probably meant otherwise.`,
   chronos check jobs.yaml --secrets   # where the program runs`,
 		Args: needsSome("a file"),
 		RunE: func(_ *cobra.Command, args []string) error {
-			found, doubtful := []mistake{}, []mistake{}
-			for _, name := range args {
-				jobs, notes, err := c.parseFile(name, secrets, system)
-				var wrong *jobfile.Error
-				if err != nil && !errors.As(err, &wrong) {
-					return err
-				}
-				doubtful = append(doubtful, notes...)
-				if wrong == nil {
-					if c.json {
-						continue
-					}
-					if err := c.say("%s: %s, no mistakes%s", name, plural(len(jobs), "job"), andNotes(len(notes))); err != nil {
-						return err
-					}
-					if err := c.sayEach(notes, "note: "); err != nil {
-						return err
-					}
-					continue
-				}
-				for _, p := range wrong.Problems {
-					found = append(found, mistake{name, p.Line, p.Column, p.Path, p.Job, p.Reason})
-				}
-			}
-			if c.json {
-				if err := c.printJSON(map[string]any{"mistakes": found, "notes": doubtful}); err != nil {
-					return err
-				}
-			} else if err := c.sayEach(found, ""); err != nil {
-				return err
-			}
-			if len(found) > 0 {
-				return badResult("")
-			}
-			return nil
+			return c.checkFiles(args, secrets, system)
 		},
 	}
 	cmd.Flags().BoolVar(&secrets, "secrets", false, "also check that the secrets are there, in the environment and in files")
@@ -106,10 +72,47 @@ func andNotes(n int) string {
 	return ", " + plural(n, "note")
 }
 
+// checkFiles prints a summary and the notes for each valid file, and then the mistakes of the others.
+// With --json, it prints one object instead. Any mistake makes it return a badResult.
+func (c *command) checkFiles(names []string, secrets, system bool) error {
+	mistakes, allNotes := []mistake{}, []mistake{}
+	for _, name := range names {
+		jobs, notes, err := c.parseFile(name, secrets, system)
+		allNotes = append(allNotes, notes...)
+		var invalid *jobfile.Error
+		switch {
+		case errors.As(err, &invalid):
+			for _, p := range invalid.Problems {
+				mistakes = append(mistakes, mistake{name, p.Line, p.Column, p.Path, p.Job, p.Reason})
+			}
+		case err != nil:
+			return err
+		case !c.json:
+			if err := c.say("%s: %s, no mistakes%s", name, plural(len(jobs), "job"), andNotes(len(notes))); err != nil {
+				return err
+			}
+			if err := c.sayEach(notes, "note: "); err != nil {
+				return err
+			}
+		}
+	}
+	if c.json {
+		if err := c.printJSON(map[string]any{"mistakes": mistakes, "notes": allNotes}); err != nil {
+			return err
+		}
+	} else if err := c.sayEach(mistakes, ""); err != nil {
+		return err
+	}
+	if len(mistakes) > 0 {
+		return badResult("")
+	}
+	return nil
+}
+
 // sayEach writes mistakes or notes, each in a line.
-func (c *command) sayEach(found []mistake, kind string) error {
+func (c *command) sayEach(found []mistake, prefix string) error {
 	for _, m := range found {
-		m.Reason = kind + m.Reason
+		m.Reason = prefix + m.Reason
 		if err := c.say("%s", m); err != nil {
 			return err
 		}
@@ -126,9 +129,9 @@ func (c *command) parseFile(name string, secrets, system bool) (jobs []chronos.J
 	}
 	o := jobfile.Options{}
 	if !secrets {
-		const any = "a secret that only the program can read"
-		o.LookupEnv = func(string) (string, bool) { return any, true }
-		o.ReadFile = func(string) ([]byte, error) { return []byte(any), nil }
+		const placeholder = "a secret that only the program can read"
+		o.LookupEnv = func(string) (string, bool) { return placeholder, true }
+		o.ReadFile = func(string) ([]byte, error) { return []byte(placeholder), nil }
 	}
 	switch kindOf(name, text) {
 	case "json":
@@ -143,14 +146,14 @@ func (c *command) parseFile(name string, secrets, system bool) (jobs []chronos.J
 		}
 	}
 	for _, j := range jobs {
-		for _, text := range doubts(j.Schedule) {
+		for _, text := range scheduleWarnings(j.Schedule) {
 			notes = append(notes, mistake{File: name, Job: j.ID, Reason: text})
 		}
 	}
 	return jobs, notes, err
 }
 
-// kindOf returns the format of a file. The name decides, and without an extension the content.
+// kindOf returns the format of a file, judging by its extension and its content.
 func kindOf(name string, text []byte) string {
 	switch ext := strings.ToLower(filepath.Ext(name)); {
 	case ext == ".json" || bytes.HasPrefix(bytes.TrimSpace(text), []byte("{")):

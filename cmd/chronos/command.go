@@ -53,7 +53,7 @@ type command struct {
 	dir       string
 	tokenFile string
 
-	started   bool              // the arguments are right
+	argsValid bool              // the arguments are right
 	transport http.RoundTripper // replaced by tests
 }
 
@@ -68,7 +68,7 @@ func (c *command) run(ctx context.Context, args []string) int {
 	var usage usageError
 	var bad badResult
 	switch {
-	case err == nil, errors.Is(err, syscall.EPIPE): // who reads has read enough
+	case err == nil, errors.Is(err, syscall.EPIPE): // the reader, such as head, has closed the pipe
 		return exitDone
 	case errors.As(err, &bad):
 		if bad != "" {
@@ -80,7 +80,7 @@ func (c *command) run(ctx context.Context, args []string) int {
 		return exitFailed
 	}
 	fmt.Fprintln(c.errOut, "chronos: "+cleanLines(strings.TrimPrefix(err.Error(), "chronos: ")))
-	if !c.started || errors.As(err, &usage) {
+	if !c.argsValid || errors.As(err, &usage) {
 		return exitUsage
 	}
 	return exitFailed
@@ -109,7 +109,7 @@ func (c *command) root() *cobra.Command {
 			if err := notBoth(cmd, "server", "dir"); err != nil {
 				return err
 			}
-			c.started = true
+			c.argsValid = true
 			return nil
 		},
 	}

@@ -50,12 +50,13 @@ func (c *command) triggerCommand() *cobra.Command {
 				if err != nil {
 					return err
 				}
-				if body["payload_base64"] = b; utf8.Valid(b) {
-					delete(body, "payload_base64")
+				if utf8.Valid(b) {
 					body["payload"] = string(b)
+				} else {
+					body["payload_base64"] = b
 				}
 			}
-			a, err := c.connect(cmd.Context(), true)
+			a, err := c.connectToServer()
 			if err != nil {
 				return err
 			}
@@ -90,24 +91,35 @@ func (c *command) readFile(name string) ([]byte, error) {
 // silentWait is how long a command waits for a run before it says what the run waits for.
 const silentWait = 3 * time.Second
 
-// followRun reports a run that was asked for, and waits for its end if it should. begun is the report
-// if the run has not ended.
-func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, begun string) error {
-	start, told := time.Now(), ""
-	for pause := 50 * time.Millisecond; wait && !x.Final; pause = min(2*pause, time.Second) {
+// waitForEnd polls a run until it has ended, and returns it. After silentWait, it says what the run
+// waits for, and again whenever that changes.
+func (c *command) waitForEnd(ctx context.Context, a *api, x run) (run, error) {
+	start, reported := time.Now(), ""
+	for pause := 50 * time.Millisecond; !x.Final; pause = min(2*pause, time.Second) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
-			return ctx.Err()
+			return x, ctx.Err()
 		}
 		var now run // a new one, because the answer leaves out what is empty
 		if err := a.get(ctx, "/executions/"+escaped(x.ID), &now); err != nil {
-			return err
+			return x, err
 		}
 		x = now
-		if state := fmt.Sprint(x.Status, x.Waiting, x.Missing, x.Attempt); time.Since(start) >= silentWait && state != told {
-			told = state
+		if state := fmt.Sprint(x.Status, x.Waiting, x.Missing, x.Attempt); time.Since(start) >= silentWait && state != reported {
+			reported = state
 			c.sayWaiting(ctx, a, x)
+		}
+	}
+	return x, nil
+}
+
+// followRun prints the result of a run, or unfinishedText if it has none yet. With wait, it first
+// waits for the end. A run that ended without success is a badResult.
+func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, unfinishedText string) (err error) {
+	if wait {
+		if x, err = c.waitForEnd(ctx, a, x); err != nil {
+			return err
 		}
 	}
 	if c.json {
@@ -118,7 +130,7 @@ func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, begun
 		if err := c.printJSON(whole); err != nil {
 			return err
 		}
-	} else if err := c.reportRun(x, begun); err != nil {
+	} else if err := c.reportRun(x, unfinishedText); err != nil {
 		return err
 	}
 	if x.Final && x.Status != "succeeded" {
@@ -132,7 +144,7 @@ func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 	var s status
 	var j job
 	if x.Final || x.Status == "running" || a.get(ctx, "/cluster", &s) != nil || a.get(ctx, jobPath(x.Job, ""), &j) != nil {
-		return // it is only a hint, and the next question reports a lost connection
+		return // it is only a hint, and the next poll reports a lost connection
 	}
 	e := &explanation{c: c, job: j}
 	e.aboutScheduler(s)
@@ -146,13 +158,13 @@ func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 }
 
 // reportRun says how a run stands, and shows the end of its output if it failed.
-func (c *command) reportRun(x run, begun string) error {
-	text := ended(x)
+func (c *command) reportRun(x run, unfinishedText string) error {
+	text := outcomeText(x)
 	switch {
 	case !x.Final && x.ReadyAt.After(time.Now().Add(time.Second)):
 		text = x.Job + " runs " + fromNow(x.ReadyAt)
 	case !x.Final:
-		text = begun
+		text = unfinishedText
 	}
 	if err := c.say("%s", text); err != nil || !x.Final || x.Status == "succeeded" {
 		return err
@@ -160,8 +172,8 @@ func (c *command) reportRun(x run, begun string) error {
 	return c.printBelow(x.lastLines())
 }
 
-// ended says how a run has ended.
-func ended(x run) string {
+// outcomeText says how a run has ended.
+func outcomeText(x run) string {
 	text := x.Job + " " + x.Status
 	if took(x) != "" {
 		text += " after " + took(x)
@@ -214,20 +226,16 @@ func (c *command) resumeCommand() *cobra.Command {
 	}
 }
 
-// changeJobs does the same with several jobs, and reports how each is then.
-func (c *command) changeJobs(ctx context.Context, ids []string, action string, body map[string]any) error {
-	a, err := c.connect(ctx, true)
+// changeJobs posts an action, such as ":pause", for each job, and prints the job's new state.
+func (c *command) changeJobs(ctx context.Context, ids []string, action string, body any) error {
+	a, err := c.connectToServer()
 	if err != nil {
 		return err
 	}
 	defer a.close()
 	for _, id := range ids {
-		var content any
-		if body != nil {
-			content = body
-		}
 		var now map[string]any
-		if err := a.call(ctx, http.MethodPost, jobPath(id, action), content, &now, nil); err != nil {
+		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &now, nil); err != nil {
 			return err
 		}
 		if c.json {
@@ -240,15 +248,15 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 		if err := a.get(ctx, jobPath(id, ""), &j); err != nil {
 			return err
 		}
-		if err := c.say("%s", standing(c, j)); err != nil {
+		if err := c.say("%s", pauseText(c, j)); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// standing says whether a job is paused, and when it runs next.
-func standing(c *command, j job) string {
+// pauseText says whether a job is paused, and when it runs next.
+func pauseText(c *command, j job) string {
 	switch s := j.State; {
 	case s.Paused && !s.PausedUntil.IsZero():
 		return fmt.Sprintf("%s is paused until %s", j.ID, c.clock(s.PausedUntil))

@@ -67,12 +67,11 @@ Jobs that exist already stay as they are.`,
 
 // importCrontab shows or adds the jobs of a crontab.
 func (c *command) importCrontab(ctx context.Context, name string, o *crontabImport) (err error) {
-	if o.options.Zone, err = chronos.LocalZone(); o.zone != "" {
+	if o.zone != "" {
 		if o.options.Zone, err = time.LoadLocation(o.zone); err != nil {
 			return usageError(fmt.Sprintf("--zone is %q; use a name such as Europe/Berlin", o.zone))
 		}
-	}
-	if err != nil {
+	} else if o.options.Zone, err = chronos.LocalZone(); err != nil {
 		return fmt.Errorf("%w; give --zone", err)
 	}
 	if o.likeCron {
@@ -105,7 +104,7 @@ func (c *command) importCrontab(ctx context.Context, name string, o *crontabImpo
 	if c.json {
 		return jobfile.Write(c.out, jobs, jobfile.WriteOptions{})
 	}
-	t := c.table([]int{2, 1, 0}, "JOB", "SCHEDULE", "COMMAND")
+	t := c.table([]string{"COMMAND", "SCHEDULE", "JOB"}, "JOB", "SCHEDULE", "COMMAND")
 	for _, j := range jobs {
 		t.add(cell{text: j.ID}, cell{text: j.Schedule.Describe()}, cell{text: commandOf(j)})
 	}
@@ -136,7 +135,7 @@ func (c *command) writeJobs(name string, jobs []chronos.Job) error {
 
 // addJobs adds jobs to the scheduler, except those whose IDs exist.
 func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
-	a, err := c.connect(ctx, true)
+	a, err := c.connectToServer()
 	if err != nil {
 		return err
 	}

@@ -46,7 +46,7 @@ func (c *command) jobsCommand() *cobra.Command {
 					query.Set(name, "true")
 				}
 			}
-			a, err := c.connect(cmd.Context(), false)
+			a, err := c.connect(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -56,15 +56,15 @@ func (c *command) jobsCommand() *cobra.Command {
 			if c.json {
 				return c.printItems(items, &more)
 			}
-			t := c.table([]int{1, 3, 2, 0}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
+			t := c.table([]string{"SCHEDULE", "LAST RUN", "NEXT", "JOB"}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
 			if a.stopped {
 				c.warn("No program is running, so nothing runs until it starts.")
 			}
 			err = eachItem(items, func(j job) error {
-				t.add(cell{text: j.ID}, cell{text: scheduleOf(j)}, nextOf(j), lastOf(j))
+				t.add(cell{text: j.ID}, cell{text: scheduleOf(j)}, nextRunCell(j), lastRunCell(j))
 				return nil
 			})
-			return c.printTable(t, err, noneOf("no job", cmd, args), more)
+			return c.printTable(t, err, emptyListText("no job", cmd, args), more)
 		},
 	}
 	flags := cmd.Flags()
@@ -78,8 +78,8 @@ func (c *command) jobsCommand() *cobra.Command {
 	return cmd
 }
 
-// labelQuery adds label selectors to a query. A plain KEY=VALUE can have any value, also one that a
-// selector would need quotes for.
+// labelQuery adds the values of --label to a query. A plain KEY=VALUE goes into the parameter
+// "label", which needs no quoting. Selectors such as env!=prod are checked, and joined in "labels".
 func labelQuery(query url.Values, labels []string) error {
 	var selectors []string
 	for _, l := range labels {
@@ -103,8 +103,9 @@ func labelQuery(query url.Values, labels []string) error {
 	return nil
 }
 
-// noneOf says that a list is empty, and what has selected it.
-func noneOf(none string, cmd *cobra.Command, args []string) string {
+// emptyListText returns the message for an empty list, with the filters that the user gave: "no
+// job" becomes "no job matches report --failing".
+func emptyListText(none string, cmd *cobra.Command, args []string) string {
 	filters := slices.Clone(args)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch f.Name {
@@ -144,12 +145,13 @@ func eachItem[T any](items iter.Seq2[json.RawMessage, error], do func(T) error) 
 	return nil
 }
 
-// printTable writes a table, or none if it has no rows.
+// printTable writes a table, or the message none if it is empty. err is from filling the table, and
+// more says that --limit has cut it.
 func (c *command) printTable(t *table, err error, none string, more bool) error {
 	if err != nil {
 		return err
 	}
-	if len(t.rows) == 1 {
+	if len(t.rows) == 1 { // only the header
 		c.warn("%s", none)
 		return nil
 	}
@@ -194,7 +196,8 @@ func scheduleOf(j job) string {
 	return "when triggered"
 }
 
-func nextOf(j job) cell {
+// nextRunCell says when a job runs next, or that it is paused or busy.
+func nextRunCell(j job) cell {
 	switch s := j.State; {
 	case s.Paused:
 		return cell{"paused", warns}
@@ -209,7 +212,8 @@ func nextOf(j job) cell {
 	}
 }
 
-func lastOf(j job) cell {
+// lastRunCell says how and when a job's last run ended: "failed 5m ago, 3 in a row".
+func lastRunCell(j job) cell {
 	s := j.State
 	if s.LastStatus == "" {
 		return cell{"-", faint}
@@ -242,7 +246,7 @@ func (c *command) completeJobs(cmd *cobra.Command, args []string, begun string) 
 	const none = cobra.ShellCompDirectiveNoFileComp
 	ctx, cancel := contextWithin(cmd.Context(), completionMax)
 	defer cancel()
-	a, err := c.connect(ctx, false)
+	a, err := c.connect(ctx)
 	if err != nil {
 		return nil, none
 	}

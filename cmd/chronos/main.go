@@ -18,8 +18,7 @@ import (
 )
 
 func main() {
-	// Without these signals, a copy of a directory would stay when the terminal is closed, or when
-	// "head" has read enough.
+	// Do not die of a closed terminal or pipe: the temporary copy of --dir must still be removed.
 	signal.Ignore(syscall.SIGPIPE)
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM, syscall.SIGHUP)
 	c := &command{out: os.Stdout, errOut: os.Stderr, in: os.Stdin, env: os.Getenv, zone: time.Local}

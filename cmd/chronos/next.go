@@ -42,7 +42,7 @@ shell replaces *.`,
 				}
 				return err
 			}
-			for _, text := range doubts(s) {
+			for _, text := range scheduleWarnings(s) {
 				c.warn("Note: %s.", text)
 			}
 			if id != "" {
@@ -70,9 +70,9 @@ shell replaces *.`,
 	return cmd
 }
 
-// doubts says how a schedule probably means something else than its author thinks. A program logs
-// that when it puts a job.
-func doubts(s chronos.Schedule) []string {
+// scheduleWarnings returns warnings about a schedule that probably does not mean what its author
+// intends.
+func scheduleWarnings(s chronos.Schedule) []string {
 	specs, err := schedule.Parse(s.String())
 	if err != nil {
 		return nil // for the zero Schedule

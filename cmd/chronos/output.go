@@ -51,8 +51,8 @@ func (c *command) printBelow(lines []string) error {
 	return nil
 }
 
-// whole reads each run of a list again, because lists leave out outputs and logs.
-func (a *api) whole(ctx context.Context, items iter.Seq2[json.RawMessage, error]) iter.Seq2[json.RawMessage, error] {
+// withDetails reads each run of a list again, because lists leave out outputs and logs.
+func (a *api) withDetails(ctx context.Context, items iter.Seq2[json.RawMessage, error]) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
 		for item, err := range items {
 			var x run

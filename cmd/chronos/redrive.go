@@ -26,13 +26,13 @@ With --wait, the exit code is 3 if the run does not succeed.`,
   chronos redrive orders:0d5c2e6f0b1f8000-7k2m`,
 		Args: needs("the ID of a job or an execution"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.connect(cmd.Context(), true)
+			a, err := c.connectToServer()
 			if err != nil {
 				return err
 			}
 			defer a.close()
 			id := args[0]
-			if !strings.Contains(id, ":") { // which no job's ID has
+			if !strings.Contains(id, ":") { // a job: only the IDs of executions have a colon
 				if id, err = a.newestFailure(cmd.Context(), id); err != nil {
 					return err
 				}
@@ -62,7 +62,7 @@ func (a *api) newestFailure(ctx context.Context, id string) (string, error) {
 	if err := a.get(ctx, jobPath(id, ""), nil); err != nil { // there may be no such job
 		return "", err
 	}
-	failed, err := a.openFailures(ctx, id, s.keepsPayloads())
+	failed, err := a.unresolvedFailures(ctx, id, s.keepsPayloads())
 	if err != nil {
 		return "", err
 	}
@@ -79,18 +79,22 @@ const failuresMax = 100
 // level 4.
 func (s status) keepsPayloads() bool { return s.Level >= 4 }
 
-// openFailures returns the failed runs of a job that still need somebody, newest first. A later
-// success of the same origin makes up for a failure, unless that has kept a payload of its own.
-func (a *api) openFailures(ctx context.Context, id string, kept bool) (out []run, err error) {
+// unresolvedFailures returns the failed runs of a job after which no run of the same origin
+// succeeded, newest first. A run whose own payload is kept always counts, because no other run did
+// its work.
+func (a *api) unresolvedFailures(ctx context.Context, id string, keepsPayloads bool) (out []run, err error) {
 	failed, err := a.runs(ctx, url.Values{"job": {id}, "status": unsuccessful}, failuresMax)
 	if err != nil {
 		return nil, err
 	}
-	successes := map[string]time.Time{}
+	lastSuccess := map[string]time.Time{} // by origin; zero if there is none
 	for _, x := range failed {
-		success, known := successes[x.Origin]
-		own := kept && x.HasPayload
-		if !known && !own {
+		if keepsPayloads && x.HasPayload {
+			out = append(out, x)
+			continue
+		}
+		success, known := lastSuccess[x.Origin]
+		if !known {
 			newest, err := a.runs(ctx, url.Values{"job": {id}, "status": {"succeeded"}, "origin": {x.Origin}}, 1)
 			if err != nil {
 				return nil, err
@@ -98,9 +102,9 @@ func (a *api) openFailures(ctx context.Context, id string, kept bool) (out []run
 			if len(newest) > 0 {
 				success = newest[0].EndedAt
 			}
-			successes[x.Origin] = success
+			lastSuccess[x.Origin] = success
 		}
-		if own || x.EndedAt.After(success) {
+		if x.EndedAt.After(success) {
 			out = append(out, x)
 		}
 	}

@@ -42,7 +42,7 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 			if one {
 				query.Set("job", args[0])
 			}
-			a, err := c.connect(cmd.Context(), false)
+			a, err := c.connect(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -50,13 +50,13 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 			more := false
 			items := a.list(cmd.Context(), "/executions", query, limit, &more)
 			if verbose {
-				items = a.whole(cmd.Context(), items)
+				items = a.withDetails(cmd.Context(), items)
 			}
 			if c.json {
 				return c.printItems(items, &more)
 			}
 			t, err := c.runsTable(items, one, verbose, a.stopped)
-			return c.printTable(t, err, noneOf("no run", cmd, args), more)
+			return c.printTable(t, err, emptyListText("no run", cmd, args), more)
 		},
 	}
 	cmd.Flags().StringArrayVar(&statuses, "status", nil, "only runs with this `STATUS`, such as running; can be repeated")
@@ -73,17 +73,19 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 // runsTable makes a table of runs. stopped says that they are from the directory of a program that is
 // not running. After an error, the table has the runs before it.
 func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, verbose, stopped bool) (*table, error) {
-	head, hidden, cut := []string{"DUE", "JOB", "STATUS", "TOOK", "WHY"}, 0, []int{4, 1}
+	t := c.table([]string{"WHY", "JOB"}, "DUE", "JOB", "STATUS", "TOOK", "WHY")
 	if oneJob {
-		hidden, cut = 1, []int{3} // each row would have the same job
+		t = c.table([]string{"WHY"}, "DUE", "STATUS", "TOOK", "WHY")
 	}
-	t := c.table(cut, slices.Delete(head, 1, 1+hidden)...)
 	err := eachItem(items, func(x run) error {
 		if stopped && wasInterrupted(x) {
 			x.Status, x.Waiting, x.Missing = "interrupted", "", ""
 		}
 		row := []cell{{text: c.clock(x.Due)}, {text: x.Job}, {x.Status, toneOf(x.Status)}, {text: took(x)}, {text: reasonOf(x)}}
-		t.add(slices.Delete(row, 1, 1+hidden)...)
+		if oneJob {
+			row = slices.Delete(row, 1, 2) // the column JOB
+		}
+		t.add(row...)
 		if verbose {
 			t.addBelow(append([]string{x.ID}, x.lastLines()...))
 		}
@@ -98,13 +100,13 @@ func wasInterrupted(x run) bool { return !x.Final && x.Attempt > 0 && x.Error ==
 // took says how long the newest attempt of a run has taken. A redrive can be days after the first.
 func took(x run) string {
 	if x.Status == "running" {
-		return lasts(time.Since(x.ReadyAt))
+		return shortDuration(time.Since(x.ReadyAt))
 	}
 	n := len(x.Attempts) - 1
 	if n < 0 || x.Attempts[n].Started.IsZero() || x.Attempts[n].Ended.IsZero() {
 		return ""
 	}
-	return lasts(x.Attempts[n].Ended.Sub(x.Attempts[n].Started))
+	return shortDuration(x.Attempts[n].Ended.Sub(x.Attempts[n].Started))
 }
 
 // reasonOf says in a few words why a run has its status.

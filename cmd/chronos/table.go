@@ -1,6 +1,7 @@
 package main
 
 import (
+	"slices"
 	"strings"
 
 	"github.com/mattn/go-runewidth"
@@ -32,10 +33,13 @@ type table struct {
 	below map[int][]string // lines below a row
 }
 
-// table returns a table with these heads. cut has the columns that can be cut, in this order. What
-// people copy, such as an ID, comes last or is missing.
-func (c *command) table(cut []int, head ...string) *table {
-	t := &table{c: c, cut: cut, below: map[int][]string{}}
+// table returns a table with the column titles in head. If the terminal is too narrow, the columns
+// named in cutOrder are shortened, in that order. What people copy, such as an ID, belongs last.
+func (c *command) table(cutOrder []string, head ...string) *table {
+	t := &table{c: c, below: map[int][]string{}}
+	for _, name := range cutOrder {
+		t.cut = append(t.cut, slices.Index(head, name))
+	}
 	row := make([]cell, len(head))
 	for i, text := range head {
 		row[i] = cell{text, faint}
@@ -86,18 +90,18 @@ func (t *table) print() error {
 	widths := t.widths()
 	var b strings.Builder
 	for n, row := range t.rows {
-		line := 0 // columns that are still to be filled with blanks
+		padding := 0 // written only before a text, so that no line ends in blanks
 		for i, cell := range row {
 			if cell.text == "" {
-				line += widths[i] + columnGap
+				padding += widths[i] + columnGap
 				continue
 			}
 			text := cell.text
 			if t.c.width > 0 {
 				text = shorten(text, widths[i])
 			}
-			b.WriteString(strings.Repeat(" ", line))
-			line = widths[i] - runewidth.StringWidth(text) + columnGap
+			b.WriteString(strings.Repeat(" ", padding))
+			padding = widths[i] - runewidth.StringWidth(text) + columnGap
 			b.WriteString(t.c.paint(cell.tone, text))
 		}
 		b.WriteByte('\n')

@@ -127,7 +127,7 @@ func TestTableWidths(t *testing.T) {
 	for _, width := range []int{0, 40, 80} {
 		out := &buffer{}
 		c := &command{out: out, width: width}
-		table := c.table([]int{2, 0}, "A", "B", "C")
+		table := c.table([]string{"C", "A"}, "A", "B", "C")
 		table.add(cell{text: long}, cell{text: "x"}, cell{text: long})
 		table.add(cell{text: "short"}, cell{text: "y"}, cell{text: "z"})
 		if err := table.print(); err != nil {

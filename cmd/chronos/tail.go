@@ -34,7 +34,7 @@ func (c *command) tailCommand() *cobra.Command {
   chronos tail --json | jq -r 'select(.kind == "execution.ended") | .job'`,
 		Args: mayHave("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.connect(cmd.Context(), true)
+			a, err := c.connectToServer()
 			if err != nil {
 				return err
 			}
@@ -50,8 +50,9 @@ func (c *command) tailCommand() *cobra.Command {
 	return cmd
 }
 
-// tail reads streams of events until ctx ends. The first one must be there. Each further one
-// continues after the last event that was read.
+// tail prints the server's events until ctx ends. If the connection is lost, it reconnects with
+// backoff and continues after the last event. It fails if the first connection fails, the server
+// refuses, or the output cannot be written.
 func (c *command) tail(ctx context.Context, a *api, path string, all bool) error {
 	connected, last := false, ""
 	for pause := time.Second; ; pause = min(2*pause, 30*time.Second) {
@@ -79,7 +80,7 @@ func (c *command) tail(ctx context.Context, a *api, path string, all bool) error
 		case errors.As(err, new(writeError)):
 			return err
 		}
-		c.warn("the connection was lost; trying again in %s", lasts(pause))
+		c.warn("the connection was lost; trying again in %s", shortDuration(pause))
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
@@ -162,7 +163,7 @@ func (e event) describe() (text string, t tone, minor bool) {
 	case "execution.retrying":
 		return fmt.Sprintf("attempt %d failed, repeated %s: %s", x.Attempt, fromNow(x.ReadyAt), firstLine(x.Error)), warns, false
 	case "execution.ended":
-		return strings.TrimPrefix(ended(*x), x.Job+" "), toneOf(x.Status), false
+		return strings.TrimPrefix(outcomeText(*x), x.Job+" "), toneOf(x.Status), false
 	}
 	return strings.TrimPrefix(e.Kind, "execution.") + ", due " + fromNow(x.Due), faint, true
 }

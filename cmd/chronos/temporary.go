@@ -16,7 +16,8 @@ const (
 	copyName   = "temporary-copy"
 )
 
-// newTemporary creates an empty directory for a copy, which only this user can read.
+// newTemporary creates an empty directory for a copy, which only this user can read. Its parent
+// stays locked until remove, so that other commands do not remove it as abandoned.
 func newTemporary() (dir string, remove func(), err error) {
 	outer, err := os.MkdirTemp("", copyPrefix)
 	if err != nil {
@@ -51,7 +52,7 @@ func removeAbandoned(keep string) {
 		if inner, err := os.Lstat(filepath.Join(outer, copyName)); err != nil || os.SameFile(inner, kept) {
 			continue
 		}
-		if release, err := disk.HoldDir(outer); err == nil {
+		if release, err := disk.HoldDir(outer); err == nil { // a running command would hold the lock
 			release()
 			_ = os.RemoveAll(outer) // the next command tries again
 		}

@@ -67,8 +67,8 @@ func cleanAll(args []any) []any {
 	return out
 }
 
-// cleanJSON writes the characters that clean makes visible as JSON escapes, so that the value stays
-// the same.
+// cleanJSON replaces unprintable characters in JSON by \u escapes. They then cannot control the
+// terminal, and the JSON keeps its value.
 func cleanJSON(b []byte) []byte {
 	if strings.IndexFunc(string(b), func(r rune) bool { return r != '\n' && hidden(r) }) < 0 {
 		return b
@@ -129,14 +129,15 @@ func (c *command) paragraph(text, indent string) error {
 	return err
 }
 
-// printAdvice writes what helps. A command at its end stays in one line, so that it can be copied.
+// printAdvice writes the advice of a finding, wrapped and indented. A chronos command at its end
+// stays in one line, so that it can be copied.
 func (c *command) printAdvice(text string) error {
 	const indent = "  "
 	start := strings.Index(text, "chronos ")
-	if text == "" || start < 0 {
-		if text == "" {
-			return nil
-		}
+	if text == "" {
+		return nil
+	}
+	if start < 0 {
 		return c.paragraph(text, indent)
 	}
 	if start > 0 && c.width > 0 && runewidth.StringWidth(indent+text) > c.width {
@@ -148,8 +149,8 @@ func (c *command) printAdvice(text string) error {
 	return c.say("%s", indent+text)
 }
 
-// lasts writes a duration with the precision that people need: 1.2s, 45s, 12m, 5h, 12d.
-func lasts(d time.Duration) string {
+// shortDuration writes a duration with the precision that people need: 1.2s, 45s, 12m, 5h, 12d.
+func shortDuration(d time.Duration) string {
 	switch d = max(d, 0); {
 	case d < time.Second:
 		return strconv.Itoa(int(d.Milliseconds())) + "ms"
@@ -171,11 +172,11 @@ func fromNow(t time.Time) string {
 	case t.IsZero():
 		return "never"
 	case d > 0:
-		return "in " + lasts(d)
+		return "in " + shortDuration(d)
 	case d > -time.Second:
 		return "now"
 	default:
-		return lasts(-d) + " ago"
+		return shortDuration(-d) + " ago"
 	}
 }
 

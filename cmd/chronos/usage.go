@@ -15,7 +15,8 @@ func needsSome(what string) cobra.PositionalArgs { return takes(what, 1, 0) }
 // mayHave takes one argument or none.
 func mayHave(what string) cobra.PositionalArgs { return takes(what, 0, 1) }
 
-// takes takes at least low arguments and at most high; 0 means any number.
+// takes accepts between low and high arguments; a high of 0 means no limit. what names them in
+// errors.
 func takes(what string, low, high int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch n := len(args); {

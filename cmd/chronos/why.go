@@ -29,7 +29,7 @@ func (c *command) whyCommand() *cobra.Command {
   chronos why nightly-report --dir /var/lib/billing/chronos`,
 		Args: needs("the ID of a job"), ValidArgsFunction: c.completeJobs,
 		RunE: func(cmd *cobra.Command, args []string) error {
-			a, err := c.connect(cmd.Context(), false)
+			a, err := c.connect(cmd.Context())
 			if err != nil {
 				return err
 			}
@@ -78,7 +78,7 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if err != nil {
 		return nil, err
 	}
-	failed, err := a.openFailures(ctx, id, s.keepsPayloads())
+	failed, err := a.unresolvedFailures(ctx, id, s.keepsPayloads())
 	if err != nil {
 		return nil, err
 	}
@@ -97,7 +97,8 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &x); err != nil {
 			return nil, err
 		}
-		e.aboutFailure(x, failed[1:], s.keepsPayloads())
+		e.aboutFailure(x, s.keepsPayloads())
+		e.aboutEarlierFailures(failed[1:])
 	}
 	e.aboutNext(len(unfinished) > 0 || len(failed) > 0)
 	return e.found, nil
@@ -257,7 +258,7 @@ func (e *explanation) aboutLast(newest []run) {
 
 // aboutFailure says why a run failed, and how to run it again. A trigger of the job would not do:
 // it lacks the payload and the due time of the run.
-func (e *explanation) aboutFailure(x run, others []run, kept bool) {
+func (e *explanation) aboutFailure(x run, keepsPayloads bool) {
 	text := fmt.Sprintf("The run of %s %s", e.c.clock(x.Due), strings.ReplaceAll(strings.ReplaceAll(x.Status, "lost", "was lost"), "_", " "))
 	if n := e.job.State.Failures; n > 1 {
 		text += fmt.Sprintf(", %d in a row", n)
@@ -269,12 +270,16 @@ func (e *explanation) aboutFailure(x run, others []run, kept bool) {
 	switch {
 	case e.stopped:
 		do = ""
-	case x.HasPayload && !kept:
+	case x.HasPayload && !keepsPayloads:
 		do = "fix the cause, then run it with the same payload: chronos trigger " + e.job.ID + " --wait --payload-file FILE"
 	}
 	e.add("failed", do, "%s", sentence(text))
 	last := &e.found[len(e.found)-1]
 	last.Execution, last.Output = x.ID, x.lastLines()
+}
+
+// aboutEarlierFailures says how many of the other failed runs had a payload of their own.
+func (e *explanation) aboutEarlierFailures(others []run) {
 	payloads := 0
 	for _, o := range others {
 		if o.HasPayload {
@@ -286,7 +291,7 @@ func (e *explanation) aboutFailure(x run, others []run, kept bool) {
 	}
 }
 
-// aboutNext says when the job runs next. busy is set if there was something to say about its runs.
+// aboutNext says when the job runs next. busy means that it has unfinished or failed runs.
 func (e *explanation) aboutNext(busy bool) {
 	s := e.job.State
 	switch {
