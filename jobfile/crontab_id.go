@@ -4,7 +4,6 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"path"
-	"regexp"
 	"strings"
 )
 
@@ -25,21 +24,35 @@ func (e entry) id(prefix string, withSchedule bool) string {
 	return prefix + e.name() + "-" + hex.EncodeToString(sum[:4])
 }
 
-// maxName is the maximum length of the readable part of an ID.
+// maxName is the length at which the readable part of an ID is cut. If a word begins exactly there, its first
+// letter stays. That must not change, because stored jobs have such IDs.
 const maxName = 40
 
 // name returns the readable part of a job's ID, from the program and its arguments: "backup-db" for
 // "/usr/bin/backup db".
 func (e entry) name() string {
-	words := strings.Fields(e.command.Command)
-	if len(words) > 0 {
-		words[0] = path.Base(words[0])
+	var b strings.Builder
+	for i, word := range strings.Fields(e.command.Command) {
+		if i == 0 {
+			word = path.Base(word)
+		}
+		for _, r := range word {
+			switch {
+			case r >= 'a' && r <= 'z' || r >= 'A' && r <= 'Z' || r >= '0' && r <= '9':
+				b.WriteRune(r)
+			case b.Len() > 0 && !strings.HasSuffix(b.String(), "-"):
+				b.WriteByte('-')
+			}
+			if b.Len() >= maxName {
+				return strings.TrimRight(b.String(), "-")
+			}
+		}
+		if b.Len() > 0 && !strings.HasSuffix(b.String(), "-") {
+			b.WriteByte('-')
+		}
 	}
-	name := strings.Join(lettersAndDigits.FindAllString(strings.Join(words, " "), maxName), "-")
-	if name == "" {
+	if b.Len() == 0 {
 		return "job"
 	}
-	return strings.TrimRight(name[:min(len(name), maxName)], "-")
+	return strings.TrimRight(b.String(), "-")
 }
-
-var lettersAndDigits = regexp.MustCompile(`[a-zA-Z0-9]+`)

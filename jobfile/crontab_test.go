@@ -288,6 +288,7 @@ func TestCrontabReconcile(t *testing.T) {
 // job file and read again, or an error that names a line.
 func FuzzParseCrontab(f *testing.F) {
 	for _, seed := range []string{
+		"0 0 /40 * */8 cmd", // a step without a range, and too large for its field
 		"", "# c\nA=b\n* * * * * x\n", "CRON_TZ=Europe/Berlin\n1-5/2 0 1,2 jan sun a%b\\%c\n", "@reboot x\n@daily y", "-0 0 * * * root z", "\"A\" = ' b '\n",
 	} {
 		f.Add(seed, false, false)
@@ -320,4 +321,13 @@ func FuzzParseCrontab(f *testing.F) {
 			}
 		}
 	})
+}
+
+// Another ID would be another job, so a long name is always cut at the same place.
+func TestCrontabIDOfALongCommand(t *testing.T) {
+	const line, want = "0 0 * * * rsync -a /var/lib/postgresql/data /backups now\n", "rsync-a-var-lib-postgresql-data-backups-n-"
+	jobs, _, err := jobfile.ParseCrontab(strings.NewReader(line), jobfile.CrontabOptions{Zone: time.UTC})
+	if err != nil || len(jobs) != 1 || !strings.Contains(jobs[0].ID, want) {
+		t.Errorf("%v, %v; want an ID with %q", jobs, err, want)
+	}
 }

@@ -12,7 +12,8 @@ import (
 // hadLastRun reports whether a missing job was removed after its last run (RemoveAfter), and so must
 // not be added again. That is so if its schedule has ended, or if it has used up MaxRuns.
 func (r *reconciler) hadLastRun(ctx context.Context, job chronos.Job) (had bool, outcome string, err error) {
-	if job.Schedule.Err() != nil || job.Schedule.IsZero() || !job.RemoveAfter {
+	hasValidSchedule := !job.Schedule.IsZero() && job.Schedule.Err() == nil
+	if !hasValidSchedule || !job.RemoveAfter {
 		return false, "", nil
 	}
 	deleted, err := r.readDeleted(ctx, job.ID)
