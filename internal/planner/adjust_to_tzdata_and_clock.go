@@ -202,11 +202,7 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 	err = p.cfg.View(func(r *store.Reader) error {
 		for id := range jobs {
 			decode := func() (*store.Job, error) { return r.Job(id) }
-			cmds, err := p.dueTimeCorrections(r, id, decode, now, setBack)
-			if err != nil {
-				return err
-			}
-			work = append(work, cmds...)
+			work = append(work, p.dueTimeCorrections(r, id, decode, now, setBack)...)
 		}
 		return nil
 	})
@@ -226,9 +222,8 @@ func (p *Planner) correctJobsOfFastNode(ctx context.Context, jobs map[string]boo
 func (p *Planner) findCorrections(from string, now int64, setBack *clockSetBack) (work []*raftfsm.Command, next string, err error) {
 	err = p.cfg.View(func(r *store.Reader) (err error) {
 		next, err = visitSomeJobs(r, from, func(id string, decode func() (*store.Job, error)) error {
-			cmds, err := p.dueTimeCorrections(r, id, decode, now, setBack)
-			work = append(work, cmds...)
-			return err
+			work = append(work, p.dueTimeCorrections(r, id, decode, now, setBack)...)
+			return nil
 		})
 		return err
 	})
@@ -252,23 +247,19 @@ func visitSomeJobs(r *store.Reader, from string, visit func(id string, decode fu
 
 // dueTimeCorrections reads a job, and returns the commands that correct its next due time, if that is wrong.
 // setBack is nil unless the clock was set back.
-func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (*store.Job, error), now int64, setBack *clockSetBack) (_ []*raftfsm.Command, err error) {
+func (p *Planner) dueTimeCorrections(r *store.Reader, id string, decode func() (*store.Job, error), now int64, setBack *clockSetBack) []*raftfsm.Command {
 	c, ok := p.newJobCorrector(r, id, decode, now)
 	if !ok {
-		return nil, nil
+		return nil
 	}
 	aboutToFire := c.st.NextDue != 0 && c.st.NextDue <= now+int64(p.cfg.LookAhead)
 	switch {
 	case isPausedForMove(c.st): // an earlier correction has stopped halfway
-		return c.finishMoveByPause(), nil
+		return c.finishMoveByPause()
 	case c.st.Paused || aboutToFire: // resuming or firing computes a new due time anyway
-		return nil, nil
-	case setBack != nil:
-		if c.lastChange, err = readLastChange(r, id, c.job); err != nil {
-			return nil, err
-		}
+		return nil
 	}
-	return c.correct(setBack), nil
+	return c.correct(setBack)
 }
 
 // newJobCorrector reads a job and its schedule. ok is false if it has no schedule, or cannot be read: the
@@ -288,14 +279,13 @@ func (p *Planner) newJobCorrector(r *store.Reader, id string, decode func() (*st
 
 // jobCorrector makes the commands that adjust one job to a corrected clock or to new time-zone data.
 type jobCorrector struct {
-	r          *store.Reader
-	schedules  *schedule.Cache
-	id         string
-	job        *store.Job
-	st         *store.Schedule
-	sched      *schedule.Schedule
-	now        int64
-	lastChange moment // read only if the clock was set back
+	r         *store.Reader
+	schedules *schedule.Cache
+	id        string
+	job       *store.Job
+	st        *store.Schedule
+	sched     *schedule.Schedule
+	now       int64
 }
 
 // correct returns the commands that adjust the job to a clock that was set back (setBack, nil if it was

@@ -71,7 +71,7 @@ func (p *Planner) now() int64 { return p.cfg.time().UnixNano() }
 // presentMoment returns the time and the newest sequence number. If that cannot be read, it returns the
 // highest possible one, so that no change is mistaken for a later one.
 func (p *Planner) presentMoment() moment {
-	now := moment{at: p.now()}
+	var now moment
 	err := p.cfg.View(func(r *store.Reader) error {
 		now.sequence = r.Applied().GetSequence()
 		return nil
@@ -79,6 +79,7 @@ func (p *Planner) presentMoment() moment {
 	if err != nil {
 		now.sequence = math.MaxUint64
 	}
+	now.at = p.now() // read last, so that no change up to that sequence has a later time by this clock
 	return now
 }
 

@@ -18,7 +18,7 @@ func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, ownCloc
 		newestInLog := r.Applied().GetLogTime()
 		ownClockUnset = p.detectUnsetClock(r, now)
 		if newestInLog > now+clockSlack {
-			setBack = &clockSetBack{rewindTo: now, amount: newestInLog - now, noticed: moment{now, r.Applied().GetSequence()}}
+			setBack = &clockSetBack{rewindTo: now, amount: newestInLog - now, noticed: moment{p.now(), r.Applied().GetSequence()}}
 		}
 		return nil
 	})
@@ -34,7 +34,7 @@ func (c *jobCorrector) rewind(setBack *clockSetBack) []*raftfsm.Command {
 	if c.job.Definition.FixedDelay > 0 {
 		return c.rewindFixedDelay(setBack.amount)
 	}
-	return c.rewindSchedule(setBack.rewindLimit(c.lastChange, c.now))
+	return c.rewindSchedule(setBack.rewindLimit(c.lastChange(), c.now))
 }
 
 // A moment says when something happened: by a clock, which may be wrong, and by the order of the log.
@@ -43,19 +43,20 @@ type moment struct {
 	sequence uint64
 }
 
-// readLastChange returns when a job was last changed, for example put or resumed. Below feature level 4 there
-// are no records of changes: it then returns the time of the last put, and the sequence of the creation.
-func readLastChange(r *store.Reader, id string, job *store.Job) (moment, error) {
-	last := moment{job.UpdatedAt, job.Generation}
-	err := r.ChangesReverse(id, nil, func(_ string, sequence store.ChangeID, newest *store.JobChange) (more bool, _ error) {
+// lastChange returns when the job was last changed, for example put or resumed. Without a readable record of
+// that, as below feature level 4, it returns the time of the last put and the sequence of the creation.
+func (c *jobCorrector) lastChange() moment {
+	last := moment{c.job.UpdatedAt, c.job.Generation}
+	// An error is ignored, so that one damaged record does not keep all jobs from being corrected.
+	_ = c.r.ChangesReverse(c.id, nil, func(_ string, sequence store.ChangeID, newest *store.JobChange) (more bool, _ error) {
 		last = moment{newest.At, uint64(sequence)}
 		return false, nil
 	})
-	return last, err
+	return last
 }
 
 // rewindLimit returns how far a job may move back after the clock was set back. With a step at 12:00, a job
-// that is resumed at 12:01 must not run earlier due times. A change that a fast clock has dated sets no limit.
+// that is created at 12:01 must not run earlier due times. A change that a fast clock has dated sets no limit.
 func (b *clockSetBack) rewindLimit(lastChange moment, now int64) int64 {
 	wasInFuture := lastChange.sequence <= b.noticed.sequence && lastChange.at > b.noticed.at // made earlier, but dated later
 	isInFuture := lastChange.at > now+clockSlack

@@ -154,8 +154,8 @@ func TestJobChangedAfterFailedScan(t *testing.T) {
 	})
 }
 
-// Without its last change, nobody knows how far a job may move back. The scan fails, so that it is repeated.
-func TestUnreadableChangeFailsScan(t *testing.T) {
+// A job whose last change cannot be read is corrected nevertheless.
+func TestUnreadableChangeDoesNotStopScan(t *testing.T) {
 	st := storeAhead(t)
 	tx := st.Begin()
 	mustCommit(t, tx, tx.PutChange("j", 2, &store.JobChange{}))
@@ -167,8 +167,8 @@ func TestUnreadableChangeFailsScan(t *testing.T) {
 	})
 	mustCommit(t, tx, err, tx.Put([]byte(malformedKey), &store.JobChange{}))
 	p := New(Config{View: st.View, Schedules: new(schedule.Cache), Logger: slog.New(slog.DiscardHandler)})
-	if work, _, err := p.findCorrections("", p.now(), &clockSetBack{rewindTo: p.now(), trustOwnClock: true}); err == nil {
-		t.Errorf("no error, and the commands %v", work)
+	if work, _, err := p.findCorrections("", p.now(), &clockSetBack{rewindTo: p.now(), trustOwnClock: true}); err != nil || len(work) == 0 {
+		t.Errorf("commands %v, error %v", work, err)
 	}
 }
 

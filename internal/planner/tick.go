@@ -88,7 +88,7 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 }
 
 // omitRunEndedDuringRecall takes a Fire's only run out if its execution exists, and has ended while an edit or
-// pause was asking it back from its node (a recall). The state machine would wait for that node's answer,
+// pause was asking it back from its node (a recall). The state machine may still wait for that node's answer,
 // and refuse the Fire for as long as the job has any active execution.
 func omitRunEndedDuringRecall(r *store.Reader, fire *raftfsm.Fire, st *store.Schedule) error {
 	if st.Active == 0 || len(fire.Runs) != 1 || fire.Runs[0].Due > st.LastDue { // no record is later than LastDue
