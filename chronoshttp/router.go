@@ -133,8 +133,8 @@ var words = func() map[string]bool {
 	return out
 }()
 
-// checkParams refuses query parameters and conditional or idempotency headers that the route does
-// not support. Otherwise a misspelled filter, for example, would be ignored silently.
+// checkParams refuses query parameters that the route does not support, and except for GET also
+// such conditional or idempotency headers. Otherwise a misspelled filter, for example, would be ignored silently.
 func (rt *route) checkParams(c *call) error {
 	for name, values := range c.r.URL.Query() {
 		i := slices.IndexFunc(rt.query, func(p param) bool { return p.name == name })

@@ -19,16 +19,18 @@
 //
 //	TestKill      -cycles 5      kill -9 at random moments, also while New runs
 //	TestPowerCut  -cuts 2        a disk that loses what was not flushed
-//	TestCluster   -cluster-kills 0    kill -9 of one of three nodes, at random moments
+//	TestCluster   -cluster-kills 3    kill -9 of one of three nodes, at random moments
 //	TestClusterFrozen  -cluster-freezes 1  SIGSTOP for about the lease; only on Linux
 //	TestClusterCut     -cluster-cuts 1     the network between them is cut, one way or both
 //	TestClusterHistory -cluster-history 5000  a node joins, by a snapshot, while jobs are due; only on Linux
-//	TestClusterLoad    -cluster-load 5m    1,000 jobs a second, a kill every ten; off by default
-//	TestClusterLeaders -cluster-leaders 100  kills of leaders only; off by default
+//	TestClusterLoad    -cluster-load 5m    1,000 jobs a second, a kill every ten
+//	TestClusterLeaders -cluster-leaders 100  kills of leaders only
 //	TestBitRot    -flips 40      flipped bits and truncations in every kind of file
 //	TestFullDisk  -fills 1       a volume that fills up while it is written to
 //	TestLeaks     -reopens 30    goroutines, descriptors and files after Close
-//	TestSoak      -soak 10m      1,000 jobs a second for real time; off by default
+//	TestSoak      -soak 10m      1,000 jobs a second for real time
+//
+// TestSoak and the tests of a cluster run only if their flag is given.
 //
 // Each proof has a control, in which the fault is one that must be noticed: an
 // answer given before the write, a disk without fsync, a ledger with a row

@@ -39,7 +39,7 @@ func (w *world) startCallers() {
 func (c *caller) declare(fixed []*plan) {
 	for left := fixed; len(left) > 0 && !c.w.over(); {
 		k := c.put(left[0], 0)
-		young := now()-c.w.born < int64(4*c.w.pro.Lease) // a handler may be unknown until all members have announced theirs
+		young := now()-c.w.born < int64(4*c.w.pro.Lease) // a field may be refused until all members have announced their feature level
 		if k != nil && (k.acked() || errors.Is(k.err, chronos.ErrInvalid) && !young) {
 			if !k.acked() {
 				c.w.log.fault("workload", k.job, now(), "a plan that cannot be: %v: %s", k.err, k.plan)
