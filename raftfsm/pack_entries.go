@@ -3,6 +3,7 @@ package raftfsm
 import (
 	"context"
 	"fmt"
+	"runtime"
 	"sync/atomic"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -60,6 +61,42 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 		cur.body, cur.commandCount, cur.weight = append(cur.body, body...), cur.commandCount+1, cur.weight+weight
 	}
 	return out, nil
+}
+
+// pack makes the next batch. It waits for a request, and adds the others that wait, as long as they
+// fit into one log entry. It returns false when the proposer closes.
+func (p *proposer) pack() ([]*request, bool) {
+	select {
+	case p.packing <- struct{}{}: // a lock: one goroutine packs at a time
+	case <-p.closing:
+		return nil, false
+	}
+	defer func() { <-p.packing }()
+	first := p.leftOver // it did not fit into the previous batch
+	p.leftOver = nil
+	for first == nil || !first.take() { // skips requests whose callers no longer wait
+		select {
+		case first = <-p.queue:
+			runtime.Gosched() // lets callers that are about to propose share the entry
+		case <-p.closing:
+			return nil, false
+		}
+	}
+	batch, size, weight := []*request{first}, len(first.body), first.weight // weight: records that it may write
+	for {
+		select {
+		case r := <-p.queue:
+			if size+len(r.body) > command.MaxBytes || weight+r.weight > command.MaxWeight {
+				p.leftOver = r
+				return batch, true
+			}
+			if r.take() {
+				batch, size, weight = append(batch, r), size+len(r.body), weight+r.weight
+			}
+		default:
+			return batch, true
+		}
+	}
 }
 
 // take claims the request for an entry. It returns false if the caller no longer waits.
