@@ -48,7 +48,7 @@ func newCalendar(roll Roll, holidays string) (*calendar, error) {
 	}
 	closed.AddDefaultWeekend()
 	if from, length := closed.LongestRun(maxClosed + 1); length > maxClosed {
-		return nil, &Error{"holidays", "leave no business day for more than a month, from " + civil.DayText(from), "name the days that are closed; the others are business days", -1, ""}
+		return nil, &Error{"holidays", "leave no business day for more than a month, from " + civil.DayText(from), "name the days that are closed; the others are business days", noPos, ""}
 	}
 	return &calendar{roll, closed}, nil
 }
@@ -91,9 +91,9 @@ func (c *calendar) moveToBusinessDay(day int64) int64 {
 	return after
 }
 
-// first returns the first day that may move to day or to a later one: no earlier
+// earliestMovingTo returns the first day that may move to day or to a later one: no earlier
 // one does.
-func (c *calendar) first(day int64) int64 { return c.preceding(day-1) + 1 }
+func (c *calendar) earliestMovingTo(day int64) int64 { return c.preceding(day-1) + 1 }
 
 // maxBusinessDay is more business days than any month has.
 const maxBusinessDay = 31
@@ -112,10 +112,10 @@ func compileBusinessDay(s Spec, x *expression) (*businessDay, error) {
 		return nil, nil
 	}
 	if s.BusinessDay < -maxBusinessDay || s.BusinessDay > maxBusinessDay {
-		return nil, &Error{"business-day", fmt.Sprintf("%d is not between 1 and %d, or -1 and -%[2]d", s.BusinessDay, maxBusinessDay), "write 1 for the first business day of the month, and -1 for the last", -1, ""}
+		return nil, &Error{"business-day", fmt.Sprintf("%d is not between 1 and %d, or -1 and -%[2]d", s.BusinessDay, maxBusinessDay), "write 1 for the first business day of the month, and -1 for the last", noPos, ""}
 	}
 	if s.Roll != RollNone {
-		return nil, &Error{"roll", "moves nothing: the n-th business day is one", "leave it out, or leave business-day out", -1, ""}
+		return nil, &Error{"roll", "moves nothing: the n-th business day is one", "leave it out, or leave business-day out", noPos, ""}
 	}
 	for _, f := range []field{monthday, weekday} {
 		if t := x.fields[f].text; t != "*" && t != "?" {
@@ -130,8 +130,8 @@ func compileBusinessDay(s Spec, x *expression) (*businessDay, error) {
 }
 
 // next returns the first day at or after day that is the chosen business day of its month, such as
-// the third. It looks only at the months of the plan.
-func (b *businessDay) next(day int64, p *plan) (int64, bool) {
+// the third. It looks only at the months that p matches.
+func (b *businessDay) next(day int64, p *cronMasks) (int64, bool) {
 	for y, m, _ := civil.Date(day); y <= civil.LastYear; {
 		if p.hasYear(y) && p.months>>m&1 != 0 {
 			if found, ok := b.inMonth(y, m); ok && found >= day && p.cycle.has(found) {

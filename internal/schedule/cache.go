@@ -26,8 +26,9 @@ type cached struct {
 	choices     []choice
 }
 
-// keyFor returns the key of the schedule that a text with H describes for a job. Jobs for which H
-// stands for the same values share a schedule.
+// keyFor returns the cache key for a text with H, the cron value that is chosen by a hash of the
+// job's ID. The key is the text, a zero byte, and one byte for each choice, so jobs with the same
+// choices share a schedule.
 func (c *cached) keyFor(text, job string) string {
 	key := make([]byte, 0, len(text)+1+len(c.choices))
 	key = append(append(key, text...), 0)
@@ -37,11 +38,12 @@ func (c *cached) keyFor(text, job string) string {
 	return string(key)
 }
 
-// cacheKept limits the memory: beyond it, each new schedule replaces some other one.
-const cacheKept = 10_000
+// maxCacheEntries limits the memory: beyond it, each new schedule replaces some other one.
+const maxCacheEntries = 10_000
 
-// Get returns the schedule that a text describes for a job. It compiles each text only once. With H
-// in it, it does so once for each combination of values that H stands for.
+// Get returns the compiled schedule for a text, and caches it. In a text such as "H * * * *", H
+// stands for a value that is chosen by a hash of the job's ID. Such a text has one entry for its
+// parsed Specs, and one schedule for each combination of chosen values.
 func (c *Cache) Get(text, job string) (*Schedule, error) {
 	found, zoneVersion, ok := c.cachedFor(text)
 	if ok && found.hashedSpecs == nil {
@@ -96,7 +98,7 @@ func (c *Cache) Specs(text string) ([]Spec, error) {
 // compares them because invalid Specs can have the same text as valid ones.
 func (c *Cache) Knows(text, job string, specs []Spec) bool {
 	found, _, ok := c.cachedFor(text)
-	if ok && found.hashedSpecs != nil {
+	if ok && found.hashedSpecs != nil { // the text has an H, so its schedule depends on the job
 		shared, _, compiled := c.cachedFor(found.keyFor(text, job))
 		return compiled && shared.sched != nil && slices.Equal(found.hashedSpecs, specs)
 	}
@@ -140,8 +142,9 @@ func (c *Cache) cachedFor(key string) (found cached, zoneVersion int, ok bool) {
 	return found, c.zoneVersion, ok
 }
 
-// keep stores a schedule, unless Refresh has found new time-zone data since zoneVersion.
-func (c *Cache) keep(key string, v cached, zoneVersion int) {
+// keep stores an entry, and evicts an arbitrary one if the cache is full. It stores nothing if the
+// time-zone data has changed since the caller read zoneVersion, because the entry may be stale.
+func (c *Cache) keep(key string, entry cached, zoneVersion int) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	if zoneVersion != c.zoneVersion {
@@ -150,11 +153,11 @@ func (c *Cache) keep(key string, v cached, zoneVersion int) {
 	if c.byText == nil {
 		c.byText = map[string]cached{}
 	}
-	if len(c.byText) >= cacheKept {
+	if len(c.byText) >= maxCacheEntries {
 		for other := range c.byText {
 			delete(c.byText, other)
 			break
 		}
 	}
-	c.byText[key] = v
+	c.byText[key] = entry
 }

@@ -6,67 +6,73 @@ import (
 	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
-// cron computes the due times of a cron expression in a time zone. The wall has the civil times at
-// which it is due.
+// cron computes the due times of a cron expression in a time zone. It converts the local times
+// at which the rule is due to Unix times.
 type cron struct {
-	wall   *wall
-	zone   *time.Location
-	fill   bool   // a due time in a gap is due right after it
-	repeat Repeat // RepeatFirst, RepeatBoth or RepeatLast
+	localTimes     *localTimes
+	zone           *time.Location
+	catchUpSkipped bool   // a due time in a gap is due right after it
+	repeat         Repeat // RepeatFirst, RepeatBoth or RepeatLast
 }
 
-// next returns the first due second at or after t, or one beyond civil.LastSecond. While a zone keeps its
-// offset (a period), civil time and elapsed time advance together. So next looks for the next civil
-// match. If that lies beyond the period, it continues in the next one.
+// next returns the first due Unix second at or after t, or a value beyond civil.LastSecond. It
+// searches in local time, one period (a span in which the zone keeps its UTC offset) after the
+// other.
 func (c *cron) next(t int64) int64 {
 	for t <= civil.LastSecond {
-		c.wall.meter.step()
-		p := civil.PeriodAt(c.zone, t)
-		from, gap := c.searchStart(p, t)
-		if gap {
+		c.localTimes.searchSteps.increment()
+		period := civil.PeriodAt(c.zone, t)
+		localFrom, dueNow := c.searchStart(period, t)
+		if dueNow {
 			return t
 		}
-		match := c.wall.next(from)
-		if match < c.passEnd(p, match) {
-			return match - p.Offset
+		localMatch := c.localTimes.next(localFrom)
+		if localMatch < c.matchLimit(period, localMatch) {
+			return localMatch - period.Offset
 		}
-		if p.End-t > civil.Margin {
-			// Nothing before match is due: no later repeat reaches back to
-			// where this search began.
-			t = max(p.End, match-civil.Margin)
+		if period.End-t > civil.Margin {
+			// Skip ahead to shortly before the match. Margin exceeds every change of offset,
+			// so no later change puts the clock back to before localFrom.
+			t = max(period.End, localMatch-civil.Margin)
 		} else {
-			t = p.End
+			t = period.End
 		}
 	}
 	return civil.Forever
 }
 
-// searchStart returns the wall-clock second from which to search for due times at or after t. That is
-// what the clock shows at t, except in the second pass of a repeated hour, which RepeatFirst skips.
-// gap reports that t itself is due, because the clock has just jumped over a due time.
-func (c *cron) searchStart(p civil.Period, t int64) (from int64, gap bool) {
-	from = t + p.Offset
-	start, oldOffset := civil.ChangeBefore(c.zone, p, t)
-	switch shift := p.Offset - oldOffset; {
-	case 0 < shift && shift <= civil.MaxShift && c.fill && t == start: // put forward, as from 02:00 to 03:00
-		return from, c.wall.next(start+oldOffset) < from
-	case -civil.MaxShift <= shift && shift < 0 && c.repeat == RepeatFirst: // put back
-		return max(from, start+oldOffset), false
+// searchStart converts the Unix second t to the local time (Unix seconds plus UTC offset) at which
+// the search for a due time begins. period has the zone's offset at t. dueNow reports that t
+// itself is due, because daylight saving time has just skipped a due time.
+func (c *cron) searchStart(period civil.Period, t int64) (local int64, dueNow bool) {
+	local = t + period.Offset
+	changedAt, oldOffset := civil.ChangeBefore(c.zone, period, t)
+	jump := period.Offset - oldOffset
+	putForward := 0 < jump && jump <= civil.MaxShift
+	putBack := -civil.MaxShift <= jump && jump < 0
+	jumpedFrom := changedAt + oldOffset // in local time
+	switch {
+	case putForward && c.catchUpSkipped && t == changedAt:
+		// After a jump from 02:00 to 03:00, a job for 02:30 is due at 03:00.
+		return local, c.localTimes.next(jumpedFrom) < local
+	case putBack && c.repeat == RepeatFirst:
+		// After a jump from 03:00 to 02:00, begin at 03:00, so that 02:30 is not due twice.
+		return max(local, jumpedFrom), false
 	}
-	return from, false
+	return local, false
 }
 
-// passEnd returns the wall-clock second before which a match counts in period p: usually the end of
-// p. If the clock then goes back from 03:00 to 02:00, it is 02:00 for RepeatLast, so that 02:30 is
-// due only in the next period.
-func (c *cron) passEnd(p civil.Period, match int64) int64 {
-	own := p.End + p.Offset
-	if c.repeat != RepeatLast || match >= own {
-		return own
+// matchLimit returns the local time before which match must lie to be due in period, a span with one
+// UTC offset. That is usually the period's end. But if the clock then goes back from 03:00 to
+// 02:00, it is 02:00 for RepeatLast, so that only the second 02:30 is due.
+func (c *cron) matchLimit(period civil.Period, match int64) int64 {
+	localEnd := period.End + period.Offset
+	if c.repeat != RepeatLast || match >= localEnd {
+		return localEnd
 	}
-	end, after := civil.ChangeAfter(c.zone, p, match-p.Offset)
-	if shift := p.Offset - after; 0 < shift && shift <= civil.MaxShift {
-		return min(own, end+after)
+	changeAt, nextOffset := civil.ChangeAfter(c.zone, period, match-period.Offset)
+	if putBackBy := period.Offset - nextOffset; 0 < putBackBy && putBackBy <= civil.MaxShift {
+		return min(localEnd, changeAt+nextOffset)
 	}
-	return own
+	return localEnd
 }

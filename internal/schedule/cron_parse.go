@@ -12,17 +12,17 @@ import (
 // expression is a parsed cron expression: one list of parts for each field, in the order second to
 // year.
 type expression struct {
-	fields [fieldCount]token
-	lists  [fieldCount][]part
-	star   [fieldCount]bool // the field starts with *, ? or H/
-	second bool             // it has a seconds field
+	fields             [fieldCount]token
+	lists              [fieldCount][]part
+	startsWithWildcard [fieldCount]bool // the field starts with *, ? or H/
+	hasSeconds         bool             // it has a seconds field
 }
 
 // part is one element of a list: either written with numbers only, so that
-// gronx reads it in one way, or days that depend on the shape of the month.
+// gronx reads it in one way, or days that depend on the layout of the month.
 type part struct {
-	text  string
-	shape civil.MonthDay
+	text        string
+	relativeDay civil.MonthDay
 }
 
 // token is a piece of the expression and where it stands.
@@ -44,8 +44,10 @@ func macros() map[string]string {
 	}
 }
 
-// fixed reports whether this is a fixed-time job, as Debian's cron defines it.
-func (x *expression) fixed() bool { return !x.star[minute] && !x.star[hour] }
+// fixedTimeOfDay reports whether this is a fixed-time job, as Debian's cron defines it.
+func (x *expression) fixedTimeOfDay() bool {
+	return !x.startsWithWildcard[minute] && !x.startsWithWildcard[hour]
+}
 
 // parseExpression reads a cron expression by the grammar in the package
 // documentation. H is taken from the hash of the seed. An error offers what was
@@ -66,12 +68,12 @@ func readExpression(text string, pick picker) (expression, error) {
 		return x, &Error{"expression", fmt.Sprintf("is longer than %d bytes", MaxExpr), "split the job in two, or write lists as ranges", MaxExpr, ""}
 	}
 	var err error
-	if x.fields, x.second, err = splitFields(text); err != nil {
+	if x.fields, x.hasSeconds, err = splitFields(text); err != nil {
 		return x, err
 	}
 	for f := range fieldCount {
 		list := x.fields[f]
-		x.star[f] = countsAsStar(list.text)
+		x.startsWithWildcard[f] = countsAsStar(list.text)
 		if x.lists[f], err = f.parse(list, pick); err != nil {
 			return x, err
 		}
@@ -79,8 +81,9 @@ func readExpression(text string, pick picker) (expression, error) {
 	return x, nil
 }
 
-// hashes reports whether a part of the list is taken from the hash.
-func hashes(list string) bool {
+// hasHashItem reports whether an item of a comma-separated cron field begins with H, which stands for a
+// value chosen by a hash of the job's ID.
+func hasHashItem(list string) bool {
 	for item := range strings.SplitSeq(list, ",") {
 		if startsWithLetter(item, 'H') {
 			return true
@@ -117,17 +120,17 @@ func splitFields(text string) (fields [fieldCount]token, seconds bool, err error
 		}
 		tokens = words(macro)
 	}
-	first := second
+	firstField := second
 	switch n := len(tokens); {
 	case n < 5 || n > 7:
 		return fields, false, &Error{"expression", "has " + plural(n, "field"),
-			"write 5 (minute hour day-of-month month day-of-week), 6 or 7 fields, @daily or another macro, or @every 5m", -1, ""}
+			"write 5 (minute hour day-of-month month day-of-week), 6 or 7 fields, @daily or another macro, or @every 5m", noPos, ""}
 	case n == 5 || n == 6 && fourDigits(tokens[5].text):
-		first = minute
+		firstField = minute // there is no seconds field; a sixth field is the year
 	}
 	fields[second].text, fields[year].text = "0", "*"
-	copy(fields[first:], tokens)
-	return fields, first == second, nil
+	copy(fields[firstField:], tokens)
+	return fields, firstField == second, nil
 }
 
 // words splits a text at blanks.
@@ -173,7 +176,8 @@ func fourDigits(text string) bool {
 	return false
 }
 
-// parse reads one field of an expression: a list of parts.
+// parse parses one comma-separated field of a cron expression, such as "1,10-20/5". A lone ? means
+// the same as *. pick chooses the value for an H (hash) item.
 func (f field) parse(list token, pick picker) ([]part, error) {
 	if list.text == "?" {
 		return []part{{text: "*"}}, nil
@@ -191,17 +195,18 @@ func (f field) parse(list token, pick picker) ([]part, error) {
 	return parts, nil
 }
 
-// parsePart reads one part of a list. A range that goes round the end of the field becomes two
+// parsePart parses one item of a comma-separated cron field, such as 5, 1-10/2, L or H. pick
+// chooses the value for H (hash). A range that wraps around, such as the hours 22-2, becomes two
 // parts.
 func (f field) parsePart(t token, pick picker) ([]part, error) {
 	if t.text == "" {
-		return nil, f.wrong(t, "a part of the list is empty", "remove the extra comma")
+		return nil, f.errorAt(t, "a part of the list is empty", "remove the extra comma")
 	}
 	if day, ok, err := f.parseDay(t); ok || err != nil {
-		return []part{{shape: day}}, err
+		return []part{{relativeDay: day}}, err
 	}
 	if hint := f.unsupported(t.text); hint != "" {
-		return nil, f.wrong(t, fmt.Sprintf("%q is not supported", t.text), hint)
+		return nil, f.errorAt(t, fmt.Sprintf("%q is not supported", t.text), hint)
 	}
 	base, stepText, stepped := strings.Cut(t.text, "/")
 	from, to, err := f.parseRange(token{base, t.pos}, stepped)
@@ -213,7 +218,7 @@ func (f field) parsePart(t token, pick picker) ([]part, error) {
 		step, ok = number(stepText)
 	}
 	if !ok || step < 1 || step > f.span() {
-		return nil, f.wrong(token{stepText, t.pos + len(base) + 1}, fmt.Sprintf("step %q is not between 1 and %d", stepText, f.span()),
+		return nil, f.errorAt(token{stepText, t.pos + len(base) + 1}, fmt.Sprintf("step %q is not between 1 and %d", stepText, f.span()),
 			"an interval that does not fit into the field is @every")
 	}
 	if base == "*" {
@@ -225,24 +230,25 @@ func (f field) parsePart(t token, pick picker) ([]part, error) {
 	return f.partsFor(from, to, step), nil
 }
 
-// parseRange reads *, a value, a-b, H or H(a-b). A value with a step runs to the
-// end of the field.
+// parseRange returns the first and last value of a cron item without its step: *, 5, 1-5, H or
+// H(1-5). For H, that is the range from which a hash later picks. If a step follows (stepped), a
+// single value extends to the end of the field: minute 5/10 means 5-59/10.
 func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
-	s := f.spec()
+	limits := f.spec()
 	if t.text == "*" {
-		return s.min, s.max, nil
+		return limits.min, limits.max, nil
 	}
 	if startsWithLetter(t.text, 'H') {
 		inner := t.text[1:]
 		switch n := len(inner); {
 		case f == year:
-			return 0, 0, f.wrong(t, "H has no meaning for years", "write the years, or * for every year")
+			return 0, 0, f.errorAt(t, "H has no meaning for years", "write the years, or * for every year")
 		case n == 0 && f == monthday:
-			return s.min, 28, nil // the days that every month has
+			return limits.min, 28, nil // the days that every month has
 		case n == 0:
-			return s.min, f.lastDistinct(), nil
-		case n < 5 || inner[0] != '(' || inner[n-1] != ')' || !strings.Contains(inner, "-"):
-			return 0, 0, f.wrong(t, fmt.Sprintf("%q is not a hash", t.text), fmt.Sprintf("write H, H/5 or H(%d-%d)", s.min, f.lastDistinct()))
+			return limits.min, f.lastDistinct(), nil
+		case n < len("(1-5)") || inner[0] != '(' || inner[n-1] != ')' || !strings.Contains(inner, "-"):
+			return 0, 0, f.errorAt(t, fmt.Sprintf("%q is not a hash", t.text), fmt.Sprintf("write H, H/5 or H(%d-%d)", limits.min, f.lastDistinct()))
 		}
 		t = token{inner[1 : len(inner)-1], t.pos + 2}
 	}
@@ -260,10 +266,10 @@ func (f field) parseRange(t token, stepped bool) (from, to int, err error) {
 		return 0, 0, err
 	}
 	if f == weekday && from == 7 && to < 7 {
-		from = 0
+		from = 0 // 7 and 0 both mean Sunday
 	}
 	if f == year && from > to {
-		return 0, 0, f.wrong(t, fmt.Sprintf("the range %q runs backwards", t.text), "years do not come round again: write the earlier one first")
+		return 0, 0, f.errorAt(t, fmt.Sprintf("the range %q runs backwards", t.text), "years do not come round again: write the earlier one first")
 	}
 	return from, to, nil
 }
@@ -279,15 +285,15 @@ func (f field) hashValues(t token, from, to, step int, stepped bool, pick picker
 		}
 	}
 	size := to - from + 1
-	if from > to {
+	if from > to { // the range wraps around, as the hours 22-2 do
 		size += f.span()
 	}
 	choices := size
 	if stepped {
-		choices = step
+		choices = step // the hash picks only where the steps begin
 	}
 	if choices > size {
-		return nil, f.wrong(t, fmt.Sprintf("step %d is longer than the range of %d", step, size), "choose a shorter step, or leave it out")
+		return nil, f.errorAt(t, fmt.Sprintf("step %d is longer than the range of %d", step, size), "choose a shorter step, or leave it out")
 	}
 	first := f.spec().min + (from-f.spec().min+pick(f, choices))%f.span()
 	if !stepped {
@@ -304,12 +310,14 @@ func (f field) partsFor(from, to, step int) []part {
 	}
 	top := f.lastDistinct()
 	parts := []part{{text: formatRange(from, top, step)}}
-	if next := from + step*((top-from)/step+1) - f.span(); next <= to {
+	firstBeyondTop := from + step*((top-from)/step+1)
+	if next := firstBeyondTop - f.span(); next <= to {
 		parts = append(parts, part{text: formatRange(next, to, step)})
 	}
 	return parts
 }
 
+// formatRange writes a range in the shortest cron syntax: "5", "5-20" or "5-20/3".
 func formatRange(from, to, step int) string {
 	switch {
 	case from == to:
@@ -331,12 +339,12 @@ func (f field) parseValue(t token) (int, error) {
 	n, ok := number(t.text)
 	switch {
 	case t.text == "":
-		return 0, f.wrong(t, "a value is missing", "write a range as 1-5 and a step as */5, without blanks")
+		return 0, f.errorAt(t, "a value is missing", "write a range as 1-5 and a step as */5, without blanks")
 	case !ok:
-		return 0, f.wrong(t, fmt.Sprintf("%.40q is not a value of this field", t.text), f.valueHint(t.text))
+		return 0, f.errorAt(t, fmt.Sprintf("%.40q is not a value of this field", t.text), f.valueHint(t.text))
 	}
 	if n < s.min || n > s.max {
-		return 0, f.wrong(t, fmt.Sprintf("%s is not between %d and %d", t.text, s.min, s.max),
+		return 0, f.errorAt(t, fmt.Sprintf("%s is not between %d and %d", t.text, s.min, s.max),
 			"the order of the fields is (second) minute hour day-of-month month day-of-week (year)")
 	}
 	return n, nil
@@ -360,8 +368,9 @@ func (f field) valueHint(text string) string {
 	return hint
 }
 
-// parseDay reads the parts that only the day fields have, and that depend on the
-// month: L, L-3, LW, L-3W, 15W; 5L, FRI#2.
+// parseDay parses an item whose date differs from month to month, such as L (last day), 5L (last
+// Friday) or FRI#2 (second Friday). ok reports whether t has such a form, even if it is invalid.
+// Weekday 7 is stored as 0, since both mean Sunday.
 func (f field) parseDay(t token) (day civil.MonthDay, ok bool, err error) {
 	switch f {
 	case monthday:
@@ -375,7 +384,7 @@ func (f field) parseDay(t token) (day civil.MonthDay, ok bool, err error) {
 			n, err := f.parseValue(token{name, t.pos})
 			week, isNumber := number(nth)
 			if err == nil && (!isNumber || week < 1 || week > 5) {
-				err = f.wrong(token{nth, t.pos + len(name) + 1}, fmt.Sprintf("week %q is not between 1 and 5", nth), "write FRI#2 for the second Friday")
+				err = f.errorAt(token{nth, t.pos + len(name) + 1}, fmt.Sprintf("week %q is not between 1 and 5", nth), "write FRI#2 for the second Friday")
 			}
 			return civil.MonthDay{Kind: civil.NthWeekday, N: n % 7, Week: week}, true, err
 		}
@@ -383,7 +392,9 @@ func (f field) parseDay(t token) (day civil.MonthDay, ok bool, err error) {
 	return civil.MonthDay{}, false, nil
 }
 
-// parseMonthDay is parseDay for the day-of-month field.
+// parseMonthDay parses the special items of the day-of-month field: L (last day), L-3 (three days
+// before it), 15W (the workday nearest to the 15th), LW and L-3W. ok reports whether t has such a
+// form, even if its number is invalid.
 func (f field) parseMonthDay(t token) (day civil.MonthDay, ok bool, err error) {
 	text, workday := cutLetter(t.text, 'W')
 	switch {
@@ -397,7 +408,7 @@ func (f field) parseMonthDay(t token) (day civil.MonthDay, ok bool, err error) {
 		}
 		n, isNumber := number(text[2:])
 		if !isNumber || n < 1 || n > 30 {
-			return day, true, f.wrong(token{text[2:], t.pos + 2}, fmt.Sprintf("%q is not between 1 and 30", text[2:]), "write L-3 for three days before the last one")
+			return day, true, f.errorAt(token{text[2:], t.pos + 2}, fmt.Sprintf("%q is not between 1 and 30", text[2:]), "write L-3 for three days before the last one")
 		}
 		day.N = n
 		return day, true, nil
@@ -421,7 +432,7 @@ func (f field) unsupported(text string) string {
 	return ""
 }
 
-func (f field) wrong(t token, reason, hint string) error {
+func (f field) errorAt(t token, reason, hint string) error {
 	return &Error{f.spec().name, reason, hint, t.pos, ""}
 }
 

@@ -13,42 +13,42 @@ const (
 	tableYears = 320
 )
 
-// plan is a compiled cron expression. It finds the next civil second that matches, and knows
+// cronMasks is a compiled cron expression. It finds the next civil second that matches, and knows
 // nothing of zones.
-type plan struct {
+type cronMasks struct {
 	seconds, minutes uint64
 	hours            uint32
 	firstSecond      int // of a matching day
 	months           uint16
-	allDays          bool           // every day of every month and year matches
-	days             [shapes]uint32 // bit d: day d of a month of that shape matches
+	allDays          bool                 // every day of every month and year matches
+	daysByLayout     [monthLayouts]uint32 // bit d: day d of a month of that layout matches
 	years            [tableYears / 64]uint64
 	cycle            *cycle // nil: every day, week and month counts
 }
 
-// shapes is the number of kinds of month: 28 to 31 days, starting on one of
+// monthLayouts is the number of kinds of month: 28 to 31 days, starting on one of
 // seven weekdays.
-const shapes = 4 * 7
+const monthLayouts = 4 * 7
 
 // allMonths has the bits 1 to 12.
 const allMonths = 1<<13 - 2
 
-// monthOfShape returns the kind of month that an index of plan.days stands for.
-func monthOfShape(i int) (length, firstWeekday int) { return 28 + i/7, i % 7 }
+// monthOfLayout returns the kind of month that an index of daysByLayout stands for.
+func monthOfLayout(i int) (length, firstWeekday int) { return 28 + i/7, i % 7 }
 
 // daysUpTo returns a mask with the bits 1 to last.
 func daysUpTo(last int) uint32 { return 1<<(last+1) - 2 }
 
-// next returns the first second at or after c that matches. Both are civil times: what a clock on
-// the wall shows, in seconds. It returns civil.Forever if there is none.
-func (p *plan) next(c int64) int64 {
-	day := civil.FloorDiv(c, civil.DaySeconds)
+// next returns the first time at or after local that the cron expression matches, or
+// civil.Forever. Both are in seconds since 1970-01-01 00:00 on the local clock.
+func (p *cronMasks) next(local int64) int64 {
+	day := civil.FloorDiv(local, civil.DaySeconds)
 	found, ok := p.nextDay(day)
 	if !ok {
 		return civil.Forever
 	}
 	if found == day {
-		if s, ok := p.nextClock(int(c - day*civil.DaySeconds)); ok {
+		if s, ok := p.nextTimeOfDay(int(local - day*civil.DaySeconds)); ok {
 			return day*civil.DaySeconds + int64(s)
 		}
 		if found, ok = p.nextDay(day + 1); !ok {
@@ -58,30 +58,35 @@ func (p *plan) next(c int64) int64 {
 	return found*civil.DaySeconds + int64(p.firstSecond)
 }
 
-// nextClock returns the first matching second of the day at or after s.
-func (p *plan) nextClock(s int) (int, bool) {
-	h, m := s/3600, s/60%60
+// nextTimeOfDay returns the first matching time at or after from, both in seconds since midnight, or
+// false if none is left that day. It tries the current minute, then later minutes of this hour,
+// then later hours. In a shifted mask, the number of trailing zeros is the distance to the next
+// match.
+func (p *cronMasks) nextTimeOfDay(from int) (int, bool) {
+	h, m := from/3600, from/60%60
 	if p.hours>>h&1 != 0 {
 		if p.minutes>>m&1 != 0 {
-			if left := p.seconds >> (s % 60); left != 0 {
-				return s + bits.TrailingZeros64(left), true
+			if remaining := p.seconds >> (from % 60); remaining != 0 {
+				return from + bits.TrailingZeros64(remaining), true
 			}
 		}
-		if left := p.minutes >> (m + 1); left != 0 {
-			m += 1 + bits.TrailingZeros64(left)
+		if remaining := p.minutes >> (m + 1); remaining != 0 {
+			m += 1 + bits.TrailingZeros64(remaining)
 			return h*3600 + m*60 + bits.TrailingZeros64(p.seconds), true
 		}
 	}
-	left := p.hours >> (h + 1)
-	if left == 0 {
+	remaining := p.hours >> (h + 1)
+	if remaining == 0 {
 		return 0, false
 	}
-	h += 1 + bits.TrailingZeros32(left)
+	h += 1 + bits.TrailingZeros32(remaining)
 	return h*3600 + bits.TrailingZeros64(p.minutes)*60 + bits.TrailingZeros64(p.seconds), true
 }
 
-// nextDay returns the first matching day at or after day.
-func (p *plan) nextDay(day int64) (int64, bool) {
+// nextDay returns the first day at or after day that matches both the cron date fields and the
+// optional cycle, such as "every=2 weeks". It advances by each in turn until they agree. Days
+// count from 1970-01-01; false means that there is none.
+func (p *cronMasks) nextDay(day int64) (int64, bool) {
 	for {
 		found, ok := p.nextDate(p.cycle.next(day))
 		if !ok || p.cycle.has(found) {
@@ -91,9 +96,10 @@ func (p *plan) nextDay(day int64) (int64, bool) {
 	}
 }
 
-// nextDate returns the first matching day at or after day, by year, month and day of the month. It
-// ignores business days and cycles of weeks; see nextDay.
-func (p *plan) nextDate(day int64) (int64, bool) {
+// nextDate returns the first day at or after day (counted from 1970-01-01) that the year, month
+// and day fields match, or false. The fields are bit masks: after a shift, the number of trailing
+// zeros is the distance to the next match.
+func (p *cronMasks) nextDate(day int64) (int64, bool) {
 	if p.allDays {
 		return day, true
 	}
@@ -102,13 +108,14 @@ func (p *plan) nextDate(day int64) (int64, bool) {
 		if !p.hasYear(y) {
 			continue
 		}
-		for left := p.months >> m; left != 0; left = p.months >> m {
-			if skip := bits.TrailingZeros16(left); skip > 0 {
+		for monthsLeft := p.months >> m; monthsLeft != 0; monthsLeft = p.months >> m {
+			if skip := bits.TrailingZeros16(monthsLeft); skip > 0 {
 				m, d = m+skip, 1
 			}
-			first := civil.DayOf(y, m, 1)
-			if days := p.days[shape(first, civil.MonthLength(y, m))] >> d; days != 0 {
-				return first + int64(d+bits.TrailingZeros32(days)) - 1, true
+			firstOfMonth := civil.DayOf(y, m, 1)
+			layout := monthLayout(firstOfMonth, civil.MonthLength(y, m)) // months of equal length and first weekday share a mask
+			if days := p.daysByLayout[layout] >> d; days != 0 {
+				return firstOfMonth + int64(d+bits.TrailingZeros32(days)) - 1, true
 			}
 			m, d = m+1, 1
 		}
@@ -116,10 +123,12 @@ func (p *plan) nextDate(day int64) (int64, bool) {
 	return 0, false
 }
 
-// everyDay reports whether the day fields match every day of a month.
-func (p *plan) everyDay() bool {
-	for i, days := range p.days {
-		if length, _ := monthOfShape(i); days != daysUpTo(length) {
+// matchesEveryDay reports whether the day-of-month and day-of-week fields together exclude no day. It
+// checks the bit mask of matching days for each possible layout of a month: 28 to 31 days long,
+// and beginning on any weekday.
+func (p *cronMasks) matchesEveryDay() bool {
+	for layout, matchingDays := range p.daysByLayout {
+		if length, _ := monthOfLayout(layout); matchingDays != daysUpTo(length) {
 			return false
 		}
 	}
@@ -127,17 +136,17 @@ func (p *plan) everyDay() bool {
 }
 
 // hasDay reports whether day matches.
-func (p *plan) hasDay(day int64) bool {
+func (p *cronMasks) hasDay(day int64) bool {
 	y, m, d := civil.Date(day)
-	return p.hasYear(y) && p.months>>m&1 != 0 && p.days[shape(civil.DayOf(y, m, 1), civil.MonthLength(y, m))]>>d&1 != 0
+	return p.hasYear(y) && p.months>>m&1 != 0 && p.daysByLayout[monthLayout(civil.DayOf(y, m, 1), civil.MonthLength(y, m))]>>d&1 != 0
 }
 
-func (p *plan) hasYear(y int) bool {
+func (p *cronMasks) hasYear(y int) bool {
 	i := y - tableYear
 	return i >= 0 && i < tableYears && p.years[i/64]>>(i%64)&1 != 0
 }
 
-// shape returns the index of a month's shape, given its first day and length.
-func shape(first int64, length int) int {
-	return (length-28)*7 + civil.WeekdayOf(first)
+// monthLayout returns a month's index in cronMasks.daysByLayout, given its first day and length.
+func monthLayout(firstOfMonth int64, length int) int {
+	return (length-28)*7 + civil.WeekdayOf(firstOfMonth)
 }

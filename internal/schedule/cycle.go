@@ -70,10 +70,10 @@ func readCycle(s *Spec, v string) error {
 
 // cycle is a compiled Cycle. The nil cycle lets every day through.
 type cycle struct {
-	n     int64
-	unit  Unit
-	first int64 // day
-	begin int64 // index of the unit that holds it
+	n          int64
+	unit       Unit
+	firstDay   int64 // counted from 1970-01-01
+	firstIndex int64 // index of the unit that holds it
 }
 
 // compileCycle compiles a condition such as "only every second week". It returns nil if there is
@@ -83,14 +83,14 @@ func compileCycle(c Cycle) (*cycle, error) {
 		return nil, nil
 	}
 	if c.N < 1 || c.N > MaxCycle || c.Unit > Month {
-		return nil, &Error{"every", fmt.Sprintf("%q does not count from 1 to %d days, weeks or months", c, MaxCycle), "write every=2 weeks from 2027-01-05", -1, ""}
+		return nil, &Error{"every", fmt.Sprintf("%q does not count from 1 to %d days, weeks or months", c, MaxCycle), "write every=2 weeks from 2027-01-05", noPos, ""}
 	}
 	first, err := parseDate("every", c.First)
 	if err != nil {
 		return nil, err
 	}
-	out := &cycle{n: int64(c.N), unit: c.Unit, first: first}
-	out.begin = out.index(first)
+	out := &cycle{n: int64(c.N), unit: c.Unit, firstDay: first}
+	out.firstIndex = out.index(first)
 	return out, nil
 }
 
@@ -98,23 +98,24 @@ func compileCycle(c Cycle) (*cycle, error) {
 func parseDate(field, text string) (int64, error) {
 	t, err := time.Parse(time.DateOnly, text)
 	if err != nil {
-		return 0, &Error{field, fmt.Sprintf("%.40q is not a date", text), "write it as 2027-01-05", -1, ""}
+		return 0, &Error{field, fmt.Sprintf("%.40q is not a date", text), "write it as 2027-01-05", noPos, ""}
 	}
 	if t.Year() < civil.FirstYear || t.Year() > civil.LastYear {
-		return 0, &Error{field, text + " is out of range", fmt.Sprintf("choose a year from %d to %d", civil.FirstYear, civil.LastYear), -1, ""}
+		return 0, &Error{field, text + " is out of range", fmt.Sprintf("choose a year from %d to %d", civil.FirstYear, civil.LastYear), noPos, ""}
 	}
 	return t.Unix() / civil.DaySeconds, nil
 }
 
-// next returns the first day at or after day that lies in a unit which counts.
+// next returns the first day at or after day that the cycle allows. "every=2 weeks" allows the
+// days of every second week, from c.firstDay on. A nil cycle allows all days.
 func (c *cycle) next(day int64) int64 {
 	if c == nil {
 		return day
 	}
-	day = max(day, c.first)
+	day = max(day, c.firstDay)
 	index := c.index(day)
-	if past := (index - c.begin) % c.n; past != 0 {
-		return c.start(index + c.n - past)
+	if unitsIntoCycle := (index - c.firstIndex) % c.n; unitsIntoCycle != 0 {
+		return c.start(index + c.n - unitsIntoCycle)
 	}
 	return day
 }
@@ -124,7 +125,8 @@ func (c *cycle) has(day int64) bool { return c.next(day) == day }
 // daysToMonday is how long before 1970-01-01, a Thursday, that week began.
 const daysToMonday = 3
 
-// index returns the number of the unit that a day lies in.
+// index returns the serial number of the day, week or month (by c.unit) that contains day. Days
+// count from 1970-01-01, and weeks begin on Monday.
 func (c *cycle) index(day int64) int64 {
 	switch c.unit {
 	case Week:
@@ -135,7 +137,9 @@ func (c *cycle) index(day int64) int64 {
 	return day
 }
 
-// start returns the first day of a unit.
+// start returns the first day (counted from 1970-01-01) of the day, week or month with the given
+// serial number. It is the inverse of cycle.index: weeks begin on Monday, and a month's number is
+// 12*year + month.
 func (c *cycle) start(index int64) int64 {
 	switch c.unit {
 	case Week:

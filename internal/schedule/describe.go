@@ -65,7 +65,7 @@ func (r *rule) describeCron() []string {
 	if s.Not != "" {
 		clauses = append(clauses, notTexts(s)...)
 	}
-	if s.hashed() {
+	if s.needsSeed() {
 		clauses = append(clauses, "with H still to be taken from a job's ID")
 	}
 	if s.Gap == GapSkip {
@@ -77,30 +77,32 @@ func (r *rule) describeCron() []string {
 	return append(clauses, r.changeTexts()...)
 }
 
-// notTexts returns the clauses for the expressions of Not.
+// notTexts describes in English the option not=, a list of cron expressions joined by "+" whose
+// times are excluded: "but not at 12:00", "nor at 13:00".
 func notTexts(s Spec) (clauses []string) {
-	word := "but not "
+	conjunction := "but not "
 	for item := range strings.SplitSeq(s.Not, "+") {
-		expr, and := cutAnd(item)
-		text := strings.Join(describeExpr(Spec{Expr: expr, Seed: s.Seed, AndDays: and}), ", ")
-		clauses = append(clauses, word+lowerFirst(text))
-		word = "nor "
+		expr, andDays := cutAndDaysMark(item)
+		text := strings.Join(describeExpr(Spec{Expr: expr, Seed: s.Seed, AndDays: andDays}), ", ")
+		clauses = append(clauses, conjunction+lowerFirst(text))
+		conjunction = "nor "
 	}
 	return clauses
 }
 
-// describeExpr describes an expression that has been compiled before.
+// describeExpr returns English clauses for the cron expression of s: times of day, days, months
+// and years. If the expression is invalid, it returns it unchanged.
 func describeExpr(s Spec) []string {
-	x, err := parseExpression(s)
+	expr, err := parseExpression(s)
 	if err != nil {
 		return []string{s.Expr}
 	}
-	p, err := compilePlan(&x, s)
+	masks, err := compileMasks(&expr, s)
 	if err != nil {
 		return []string{s.Expr}
 	}
-	clauses := []string{p.clockText()}
-	if text := x.daysText(s.AndDays); text != "" && !p.everyDay() {
+	clauses := []string{masks.clockText()}
+	if text := expr.daysText(s.AndDays); text != "" && !masks.matchesEveryDay() {
 		clauses = append(clauses, text)
 	}
 	if s.Short == ShortLast {
@@ -109,10 +111,10 @@ func describeExpr(s Spec) []string {
 	if c := s.Cycle; c != (Cycle{}) {
 		clauses = append(clauses, fmt.Sprintf("only in every %s %s, counted from %s", ordinal(c.N), unitNames()[c.Unit], c.First))
 	}
-	if p.months != allMonths {
-		clauses = append(clauses, "in "+listText(runs(uint64(p.months), 1, 12), monthName))
+	if masks.months != allMonths {
+		clauses = append(clauses, "in "+listText(rangesOf(uint64(masks.months), 1, 12), monthName))
 	}
-	if years := p.yearList(); len(years) > 0 {
+	if years := masks.yearList(); len(years) > 0 {
 		clauses = append(clauses, "in "+listText(years, func(y int) string { return fmt.Sprint(y) }))
 	}
 	return clauses
@@ -120,24 +122,24 @@ func describeExpr(s Spec) []string {
 
 // clockText describes the times of the day: as a list if they are few, and otherwise by a rule such
 // as "Every 5 minutes".
-func (p *plan) clockText() string {
-	seconds, minutes, hours := describeMask(p.seconds, 60), describeMask(p.minutes, 60), describeMask(uint64(p.hours), 24)
+func (p *cronMasks) clockText() string {
+	seconds, minutes, hours := patternOf(p.seconds, 60), patternOf(p.minutes, 60), patternOf(uint64(p.hours), 24)
 	if seconds.count*minutes.count*hours.count <= 6 {
 		return "At " + p.clockList()
 	}
 	onFullMinute := p.seconds == 1 // only the bit of second 0
 	onFullHour := onFullMinute && p.minutes == 1
 	window := ""
-	if !hours.every {
+	if !hours.isAll {
 		window = fmt.Sprintf(" from %02d:00 to %02d:59", hours.first, hours.last)
 	}
 	switch {
-	case !hours.every && !hours.run: // neither all hours nor neighbours
-	case !onFullMinute && seconds.step > 0 && minutes.every:
+	case !hours.isAll && !hours.isRange: // neither all hours nor neighbours
+	case !onFullMinute && seconds.step > 0 && minutes.isAll:
 		return "Every " + counted(seconds.step, "second") + seconds.start("second") + window
 	case onFullMinute && minutes.step > 0:
 		return "Every " + counted(minutes.step, "minute") + minutes.start("minute") + window
-	case onFullHour && hours.every:
+	case onFullHour && hours.isAll:
 		return "Every hour"
 	case onFullHour:
 		return fmt.Sprintf("Every hour from %02d:00 to %02d:00", hours.first, hours.last)
@@ -152,12 +154,12 @@ func (p *plan) clockText() string {
 	return "At " + text
 }
 
-// clockList lists all times of the day.
-func (p *plan) clockList() string {
+// clockList lists every time of day that the cron expression matches: "09:00 and 17:30".
+func (p *cronMasks) clockList() string {
 	var times []string
-	for s, ok := p.nextClock(0); ok; s, ok = p.nextClock(s + 1) {
+	for s, ok := p.nextTimeOfDay(0); ok; s, ok = p.nextTimeOfDay(s + 1) {
 		text := fmt.Sprintf("%02d:%02d", s/3600, s/60%60)
-		if p.seconds != 1 {
+		if p.seconds != 1 { // the mask has a second other than 0
 			text += fmt.Sprintf(":%02d", s%60)
 		}
 		times = append(times, text)
@@ -165,40 +167,46 @@ func (p *plan) clockList() string {
 			break
 		}
 	}
-	return and(times)
+	return joinWithAnd(times)
 }
 
-// clockUnit describes the values of a clock field.
-type clockUnit struct {
+// valuePattern describes the values of a clock field.
+type valuePattern struct {
 	mask        uint64
 	size, count int
-	every       bool
-	run         bool // neighbours, perhaps round the end; from first to last
+	isAll       bool
+	isRange     bool // neighbours, perhaps round the end; from first to last
 	first, last int
 	step        int // distance of the values if they come at equal intervals all the time, else 0
 }
 
-// describeMask finds the pattern of the values in mask, for a field with size values: all of them,
-// one unbroken run (hours 9-17, or 22-2), or equal steps (minutes 5, 25, 45).
-func describeMask(mask uint64, size int) clockUnit {
-	u := clockUnit{mask: mask, size: size, count: bits.OnesCount64(mask)}
-	u.every = u.count == size
-	u.first, u.last = bits.TrailingZeros64(mask), 63-bits.LeadingZeros64(mask)
-	u.run = u.last-u.first+1 == u.count
-	if !u.run && mask&1 != 0 && mask>>(size-1)&1 != 0 { // a run wraps around if the missing values are a run
-		gaps := ^mask & (1<<size - 1)
-		from, to := bits.TrailingZeros64(gaps), 63-bits.LeadingZeros64(gaps)
-		if to-from+1 == size-u.count {
-			u.run, u.first, u.last = true, to+1, from-1
+// patternOf classifies the values of a cron field, so that they can be put into words. Bit v of
+// mask is set if value v (0 to size-1) matches. It recognizes all values, one range (hours 9-17,
+// or 22-2), and equal steps (minutes 5, 25, 45).
+func patternOf(mask uint64, size int) valuePattern {
+	pattern := valuePattern{mask: mask, size: size, count: bits.OnesCount64(mask)}
+	pattern.isAll = pattern.count == size
+	pattern.first, pattern.last = bits.TrailingZeros64(mask), 63-bits.LeadingZeros64(mask)
+	pattern.isRange = pattern.last-pattern.first+1 == pattern.count
+	hasBothEnds := mask&1 != 0 && mask>>(size-1)&1 != 0
+	if !pattern.isRange && hasBothEnds {
+		// Hours 22-2 are one range across midnight, because the missing hours 3-21 are one range.
+		missing := ^mask & (1<<size - 1)
+		firstMissing, lastMissing := bits.TrailingZeros64(missing), 63-bits.LeadingZeros64(missing)
+		if lastMissing-firstMissing+1 == size-pattern.count {
+			pattern.isRange, pattern.first, pattern.last = true, lastMissing+1, firstMissing-1
 		}
 	}
-	if step := size / u.count; u.count > 1 && size%u.count == 0 && u.first < step && mask == steps64(u.first, step, size) {
-		u.step = step
+	step := size / pattern.count
+	dividesEvenly := pattern.count > 1 && size%pattern.count == 0 // so the step from the last value to the first can be the same
+	if dividesEvenly && pattern.first < step && mask == steppedMask(pattern.first, step, size) {
+		pattern.step = step
 	}
-	return u
+	return pattern
 }
 
-func steps64(from, step, size int) (mask uint64) {
+// steppedMask returns a mask with the bits from, from+step, from+2*step and so on, below size.
+func steppedMask(from, step, size int) (mask uint64) {
 	for v := from; v < size; v += step {
 		mask |= 1 << v
 	}
@@ -206,22 +214,24 @@ func steps64(from, step, size int) (mask uint64) {
 }
 
 // start says where the steps begin, if not at zero.
-func (u clockUnit) start(name string) string {
-	if u.first == 0 || u.every {
+func (u valuePattern) start(name string) string {
+	if u.first == 0 || u.isAll {
 		return ""
 	}
 	return fmt.Sprintf(" from %s %d on", name, u.first)
 }
 
-// text names the values: "minutes 5 and 10", "every 7th minute", "every hour".
-func (u clockUnit) text(name string) string {
-	if u.every {
-		return "every " + name
+// text describes the values of a cron field in English. For the unit "minute", it returns
+// "every minute", "every 7th minute" (more than three evenly spaced values), or a list such as
+// "minutes 5 and 10".
+func (u valuePattern) text(unit string) string {
+	if u.isAll {
+		return "every " + unit
 	}
-	if u.count > 3 && !u.run {
-		second := bits.TrailingZeros64(u.mask &^ (1 << u.first))
-		if step := second - u.first; u.mask == steps64(u.first, step, u.size) {
-			text := fmt.Sprintf("every %s %s", ordinal(step), name)
+	if u.count > 3 && !u.isRange {
+		secondValue := bits.TrailingZeros64(u.mask &^ (1 << u.first))
+		if step := secondValue - u.first; u.mask == steppedMask(u.first, step, u.size) {
+			text := fmt.Sprintf("every %s %s", ordinal(step), unit)
 			if u.first > 0 {
 				text += fmt.Sprintf(" from %d on", u.first)
 			}
@@ -229,13 +239,13 @@ func (u clockUnit) text(name string) string {
 		}
 	}
 	if u.count > 1 {
-		name += "s"
+		unit += "s"
 	}
-	return name + " " + listText(runs(u.mask, 0, u.size-1), func(v int) string { return fmt.Sprint(v) })
+	return unit + " " + listText(rangesOf(u.mask, 0, u.size-1), func(v int) string { return fmt.Sprint(v) })
 }
 
 // yearList returns the runs of years, nothing if all years match.
-func (p *plan) yearList() (list [][2]int) {
+func (p *cronMasks) yearList() (list [][2]int) {
 	for y := civil.FirstYear; y <= civil.LastYear; y++ {
 		if p.hasYear(y) {
 			list = addToRuns(list, y)
@@ -247,8 +257,9 @@ func (p *plan) yearList() (list [][2]int) {
 	return list
 }
 
-// runs returns the runs of neighbors among the bits in mask, each with its first and last value.
-func runs(mask uint64, lo, hi int) (list [][2]int) {
+// rangesOf groups the set bits of mask, from bit lo to bit hi, into ranges of consecutive values. The
+// bits 1, 2, 3 and 7 give {1, 3} and {7, 7}.
+func rangesOf(mask uint64, lo, hi int) (list [][2]int) {
 	for v := lo; v <= hi; v++ {
 		if mask>>v&1 != 0 {
 			list = addToRuns(list, v)
@@ -266,10 +277,11 @@ func addToRuns(list [][2]int, v int) [][2]int {
 	return append(list, [2]int{v, v})
 }
 
-// listText names runs: "1, 2 and 5 to 9".
-func listText(list [][2]int, name func(int) string) string {
+// listText writes ranges, each given as its first and last value, as an English list:
+// "1, 2 and 5 to 9". name formats one value.
+func listText(ranges [][2]int, name func(int) string) string {
 	var texts []string
-	for _, r := range list {
+	for _, r := range ranges {
 		switch r[1] - r[0] {
 		case 0:
 			texts = append(texts, name(r[0]))
@@ -279,10 +291,10 @@ func listText(list [][2]int, name func(int) string) string {
 			texts = append(texts, name(r[0])+" to "+name(r[1]))
 		}
 	}
-	return and(texts)
+	return joinWithAnd(texts)
 }
 
-func and(texts []string) string { return joinText(texts, " and ") }
+func joinWithAnd(texts []string) string { return joinText(texts, " and ") }
 
 func joinText(texts []string, last string) string {
 	if len(texts) < 2 {

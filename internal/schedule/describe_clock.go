@@ -11,6 +11,8 @@ func (s Spec) usesZone() bool {
 	return s.Kind == KindCron || s.Except != "" || s.Window != "" || s.FirstDay != "" || s.LastDay != ""
 }
 
+// describeEvery returns English clauses for an @every rule, such as
+// "Every 45 minutes from 11:00 to 02:00".
 func (r *rule) describeEvery() []string {
 	s := r.spec
 	text := "Every " + everyText(s.Period)
@@ -23,6 +25,8 @@ func (r *rule) describeEvery() []string {
 	return []string{text, "counted from " + instantText(s.Anchor)}
 }
 
+// businessDayText describes the n-th business day of the month in English. A negative n counts
+// from the end.
 func businessDayText(n int) string {
 	switch {
 	case n == -1:
@@ -33,8 +37,8 @@ func businessDayText(n int) string {
 	return "on the " + ordinal(n) + " business day of the month"
 }
 
-// boundTexts says when the schedule begins and ends, and when it is due first if that
-// is not when it begins.
+// boundTexts returns English clauses for the rule's start and end, such as "from 2027-01-05". If
+// the rule has a start but is first due later, a clause names that first due time.
 func (r *rule) boundTexts() (clauses []string) {
 	s := r.spec
 	switch {
@@ -43,8 +47,8 @@ func (r *rule) boundTexts() (clauses []string) {
 	case !s.From.IsZero():
 		clauses = append(clauses, "from "+instantText(s.From))
 	}
-	begins := len(clauses) > 0 || s.Cycle != Cycle{}
-	if first := r.next(-1); begins && s.Kind != KindAfter && first != r.from {
+	hasStart := len(clauses) > 0 || s.Cycle != Cycle{}
+	if first := r.next(-1); hasStart && s.Kind != KindAfter && first != r.from {
 		clauses = append(clauses, "first due at "+time.Unix(0, first).In(r.zone).Format("2006-01-02 15:04:05.999999999 MST"))
 	}
 	switch {
@@ -82,14 +86,16 @@ func (r *rule) changeTexts() (clauses []string) {
 // pauses, or a rare one runs twice or not at all. Otherwise it returns "".
 func (r *rule) changeText(shift Shift) string {
 	first := shift.First.Unix()
-	frequent := r.cron.wall.next(first+1)-first <= int64(max(shift.By, -shift.By)/time.Second) // due again within the size of the change
+	frequent := r.cron.localTimes.next(first+1)-first <= int64(max(shift.By, -shift.By)/time.Second) // due again within the size of the change
 	clock := shift.First.Format("15:04")
+	putBack, putForward := shift.By < 0, shift.By > 0
+	dueAfterJump := shift.Fill // a skipped time is caught up
 	switch {
-	case shift.By < 0 && shift.Repeat == RepeatFirst && frequent:
+	case putBack && shift.Repeat == RepeatFirst && frequent:
 		return fmt.Sprintf("only in the first of the two hours that begin at %s when the clock is put back", clock)
-	case shift.By < 0 && shift.Repeat == RepeatBoth && !frequent:
+	case putBack && shift.Repeat == RepeatBoth && !frequent:
 		return fmt.Sprintf("twice at %s when the clock is put back", clock)
-	case shift.By > 0 && !shift.Fill && !frequent:
+	case putForward && !dueAfterJump && !frequent:
 		return fmt.Sprintf("not at %s when the clock is put forward over it", clock)
 	}
 	return ""

@@ -12,7 +12,9 @@ func monthName(m int) string { return time.Month(m).String() }
 
 func weekdayName(d int) string { return time.Weekday(d % 7).String() }
 
-// daysText describes the two day fields together.
+// daysText describes the day-of-month and day-of-week fields in English, such as
+// "on the 13th if that is Friday". In cron, either field may match, unless andDays is set or one
+// of them begins with a wildcard.
 func (x *expression) daysText(andDays bool) string {
 	days := x.dayTexts(monthday, x.monthDays())
 	weekdays := x.dayTexts(weekday, x.weekdays())
@@ -20,18 +22,19 @@ func (x *expression) daysText(andDays bool) string {
 	case len(days) == 0 && len(weekdays) == 0:
 		return ""
 	case len(weekdays) == 0:
-		return "on " + and(days)
+		return "on " + joinWithAnd(days)
 	case len(days) == 0 && x.plainDays(weekday):
-		return and(weekdays)
+		return joinWithAnd(weekdays)
 	case len(days) == 0:
-		return "on " + and(weekdays)
-	case !andDays && !x.star[monthday] && !x.star[weekday]:
-		return "on " + and(days) + ", and also on " + and(weekdays)
+		return "on " + joinWithAnd(weekdays)
+	case !andDays && !x.startsWithWildcard[monthday] && !x.startsWithWildcard[weekday]:
+		return "on " + joinWithAnd(days) + ", and also on " + joinWithAnd(weekdays)
 	}
-	return "on " + and(days) + " if that is " + joinText(weekdays, " or ")
+	return "on " + joinWithAnd(days) + " if that is " + joinText(weekdays, " or ")
 }
 
-// plainDays reports whether no part of the field depends on the month.
+// plainDays reports whether the day field f has no item such as L, 15W or FRI#2, whose date
+// differs from month to month.
 func (x *expression) plainDays(f field) bool {
 	for _, p := range x.lists[f] {
 		if p.dependsOnMonth() {
@@ -41,16 +44,17 @@ func (x *expression) plainDays(f field) bool {
 	return true
 }
 
-// dayTexts describes the day-of-month or the day-of-week field. values are the days that are the
-// same in every month. It returns nothing if every day matches.
-func (x *expression) dayTexts(f field, values []string) []string {
-	texts := values
+// dayTexts completes the English description of the day field f. To plainTexts, which describe its
+// plain values, it appends a phrase for each item such as L or FRI#2. It returns nil if the field
+// has a *, which needs no description.
+func (x *expression) dayTexts(f field, plainTexts []string) []string {
+	texts := plainTexts
 	for _, p := range x.lists[f] {
 		if p.text == "*" {
 			return nil
 		}
 		if p.dependsOnMonth() {
-			texts = append(texts, monthDayText(p.shape))
+			texts = append(texts, monthDayText(p.relativeDay))
 		}
 	}
 	return texts
@@ -63,16 +67,16 @@ func (x *expression) monthDays() []string {
 	if err != nil || mask == 0 {
 		return nil
 	}
-	if list := runs(mask, 1, 31); len(list) <= 6 {
+	if list := rangesOf(mask, 1, 31); len(list) <= 6 {
 		return []string{"the " + listText(list, ordinal)}
 	}
-	u := describeMask(mask>>1, 31)
+	pattern := patternOf(mask>>1, 31) // shifted so that the 1st is bit 0
 	for step := 2; step < 8; step++ {
-		if mask>>1 == steps64(u.first, step, 31) {
-			return []string{fmt.Sprintf("every %s day of the month from the %s on", ordinal(step), ordinal(u.first+1))}
+		if mask>>1 == steppedMask(pattern.first, step, 31) {
+			return []string{fmt.Sprintf("every %s day of the month from the %s on", ordinal(step), ordinal(pattern.first+1))}
 		}
 	}
-	return []string{"the " + listText(runs(mask, 1, 31), ordinal)}
+	return []string{"the " + listText(rangesOf(mask, 1, 31), ordinal)}
 }
 
 // weekdays names the days of the week that do not depend on the month.
@@ -82,11 +86,11 @@ func (x *expression) weekdays() []string {
 		return nil
 	}
 	week := mask>>1 | mask&1<<6 // move Sunday from bit 0 to bit 6, so that the week begins on Monday
-	if u := describeMask(week, 7); u.run && u.count > 2 {
+	if u := patternOf(week, 7); u.isRange && u.count > 2 {
 		return []string{weekdayName(u.first+1) + " to " + weekdayName(u.last+1)}
 	}
 	var names []string
-	for _, r := range runs(week, 0, 6) {
+	for _, r := range rangesOf(week, 0, 6) {
 		for d := r[0]; d <= r[1]; d++ {
 			names = append(names, weekdayName(d+1))
 		}
@@ -128,8 +132,8 @@ func rollText(r Roll) string {
 	}[r]
 }
 
-// closedText names the days without business: the weekend is among them, unless
-// the list names days of the week itself.
+// closedText describes in English the days that are not business days, given the option holidays=.
+// Saturday and Sunday are added, unless the option lists weekdays of its own.
 func closedText(holidays string) string {
 	if holidays == "" {
 		return "Saturday and Sunday"
@@ -151,7 +155,7 @@ func daysText(list string) string {
 			items[i] += " to " + dayItemText(high)
 		}
 	}
-	return and(items)
+	return joinWithAnd(items)
 }
 
 // dayItemText writes "12-25" as "25 December", and "SAT" as "Saturday". A full date stays as it is.

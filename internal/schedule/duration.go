@@ -32,26 +32,28 @@ func ParseDuration(text string) (time.Duration, error) {
 	return 0, err
 }
 
-// sumOfTerms adds up a text such as "2 hours 30 min".
+// sumOfTerms adds up a duration such as "2 hours 30 min". It returns false if the text is empty or
+// malformed, has an unknown unit, or overflows.
 func sumOfTerms(text string) (sum time.Duration, ok bool) {
 	for rest := text; rest != ""; {
-		m := durationTerm.FindStringSubmatch(rest)
-		if m == nil || m[2] == "M" && rest == text { // 1M is a month in systemd
+		term := durationTerm.FindStringSubmatch(rest)      // [1] is the number, [2] the unit
+		if term == nil || term[2] == "M" && rest == text { // 1M is a month in systemd
 			return 0, false
 		}
-		unit, times := goUnit(m[2])
-		d, err := time.ParseDuration(m[1] + unit)
-		if unit == "" || err != nil || int64(d) > (math.MaxInt64-int64(sum))/times {
+		unit, factor := goUnit(term[2])
+		d, err := time.ParseDuration(term[1] + unit)
+		if unit == "" || err != nil || int64(d) > (math.MaxInt64-int64(sum))/factor {
 			return 0, false
 		}
-		sum += time.Duration(int64(d) * times)
-		rest = rest[len(m[0]):]
+		sum += time.Duration(int64(d) * factor)
+		rest = rest[len(term[0]):]
 	}
 	return sum, text != ""
 }
 
-// goUnit returns a unit as a multiple of one that Go knows, or "".
-func goUnit(word string) (unit string, times int64) {
+// goUnit converts a unit word to a unit of time.ParseDuration and a factor: "days" gives "h" and
+// 24. It returns "" for an unknown word.
+func goUnit(word string) (unit string, factor int64) {
 	switch strings.ToLower(word) {
 	case "w", "week", "weeks":
 		return "h", 7 * 24

@@ -14,6 +14,9 @@ type Error struct {
 	Text   string // what was read: the text (Parse) or the expression (Compile), if it is known
 }
 
+// noPos is the Pos of an Error that is not about one place in the text.
+const noPos = -1
+
 // ErrNeverDue is matched by the error of a schedule that is valid but has no due time.
 var ErrNeverDue = errors.New("schedule is never due")
 
@@ -21,7 +24,7 @@ var ErrNeverDue = errors.New("schedule is never due")
 type neverError struct{ reason *Error }
 
 func noDue(field, reason, hint string) error {
-	return neverError{&Error{field, reason, hint, -1, ""}}
+	return neverError{&Error{field, reason, hint, noPos, ""}}
 }
 
 func (e neverError) Error() string   { return e.reason.Error() }

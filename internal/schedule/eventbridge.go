@@ -26,29 +26,29 @@ func readEventBridge(s *Spec, text string) (ok bool, err error) {
 		}
 		expr, wrong := fromEventBridge(argument)
 		if wrong != "" {
-			return true, &Error{"cron(…)", wrong, "Amazon EventBridge writes it as cron(0 10 * * ? *)", -1, ""}
+			return true, &Error{"cron(…)", wrong, "Amazon EventBridge writes it as cron(0 10 * * ? *)", noPos, ""}
 		}
 		s.Expr = expr
 	case "rate":
 		s.Kind = KindEvery
 		if err := readDuration(&s.Period, argument); err != nil {
-			return true, &Error{"rate(…)", fmt.Sprintf("%.40q is not a rate", argument), "write rate(5 minutes), or @every 5m", -1, ""}
+			return true, &Error{"rate(…)", fmt.Sprintf("%.40q is not a rate", argument), "write rate(5 minutes), or @every 5m", noPos, ""}
 		}
 	case "at":
 		at, err := time.Parse("2006-01-02T15:04:05", argument)
 		if err != nil {
-			return true, &Error{"at(…)", fmt.Sprintf("%.40q is not a time", argument), "write at(2026-11-20T13:00:00), or @at 2026-11-20T13:00:00Z", -1, ""}
+			return true, &Error{"at(…)", fmt.Sprintf("%.40q is not a time", argument), "write at(2026-11-20T13:00:00), or @at 2026-11-20T13:00:00Z", noPos, ""}
 		}
 		zone, err := loadZone(s.Zone)
 		if err != nil {
 			return true, err
 		}
 		if s.Zone == "" {
-			return true, &Error{"at(…)", "names no time zone", fmt.Sprintf("write \"@at %sZ\" for UTC, or CRON_TZ=Europe/Berlin in front", argument), -1, ""}
+			return true, &Error{"at(…)", "names no time zone", fmt.Sprintf("write \"@at %sZ\" for UTC, or CRON_TZ=Europe/Berlin in front", argument), noPos, ""}
 		}
 		at = time.Date(at.Year(), at.Month(), at.Day(), at.Hour(), at.Minute(), at.Second(), 0, zone)
-		if !inHorizon(at) {
-			return true, &Error{"at(…)", argument + " is out of range", "choose a time from " + timeRange, -1, ""}
+		if !inSupportedRange(at) {
+			return true, &Error{"at(…)", argument + " is out of range", "choose a time from " + timeRange, noPos, ""}
 		}
 		s.Kind, s.Anchor, s.Zone = KindAt, at, ""
 	default:

@@ -18,44 +18,45 @@ func (s Spec) AsNot() string {
 	return s.Expr
 }
 
-// cutAnd takes off the mark of an expression whose day fields must both match.
-func cutAnd(item string) (expr string, and bool) {
+// cutAndDaysMark takes off the mark of an expression whose day fields must both match.
+func cutAndDaysMark(item string) (expr string, and bool) {
 	item, _ = trim(item, 0)
 	return strings.CutPrefix(item, "& ")
 }
 
-// compileNot compiles the expressions whose times are left out.
-func compileNot(s Spec) (plans []*plan, err error) {
+// compileNot compiles the option not=, a list of cron expressions joined by "+" at whose times the
+// rule is not due. An expression without a seconds field excludes whole minutes.
+func compileNot(s Spec) (exclusions []*cronMasks, err error) {
 	if s.Not == "" {
 		return nil, nil
 	}
 	items := strings.Split(s.Not, "+")
 	if len(items) > maxNot {
-		return nil, &Error{"not", "leaves out more than 6 expressions", "join some of them: lists and ranges in one expression", -1, ""}
+		return nil, &Error{"not", "leaves out more than 6 expressions", "join some of them: lists and ranges in one expression", noPos, ""}
 	}
 	for _, item := range items {
-		expr, and := cutAnd(item)
-		x, err := parseExpression(Spec{Expr: expr, Seed: s.Seed})
+		expr, andDays := cutAndDaysMark(item)
+		parsed, err := parseExpression(Spec{Expr: expr, Seed: s.Seed})
 		if err != nil {
 			return nil, withText(err, "not: ", expr)
 		}
-		p, err := compilePlan(&x, Spec{AndDays: and})
+		masks, err := compileMasks(&parsed, Spec{AndDays: andDays})
 		if err != nil {
 			return nil, withText(err, "not: ", expr)
 		}
-		if !x.second {
-			p.seconds = 1<<60 - 1 // the whole minute
+		if !parsed.hasSeconds {
+			masks.seconds = 1<<60 - 1 // the bits of all 60 seconds
 		}
-		plans = append(plans, p)
+		exclusions = append(exclusions, masks)
 	}
-	return plans, nil
+	return exclusions, nil
 }
 
 // parseDays reads the list of days in a field of a Spec, such as "except".
 func parseDays(field, text string) (*civil.Days, error) {
 	set, problem := civil.ParseDays(text)
 	if problem != nil {
-		return nil, &Error{field, problem.Reason, problem.Hint, -1, ""}
+		return nil, &Error{field, problem.Reason, problem.Hint, noPos, ""}
 	}
 	return set, nil
 }

@@ -5,15 +5,15 @@ import (
 	"time"
 )
 
-// sharedSteps limits the search for a due time that two schedules share. Beyond it, they count as
+// maxSharedSteps limits the search for a due time that two schedules share. Beyond it, they count as
 // sharing none.
-const sharedSteps = 100_000
+const maxSharedSteps = 100_000
 
 // WithFormer returns s as the schedule of a job that had a former one up to and including until. Up
 // to then, the result is due when the former one is. Of these due times, only those count that s
 // has, too.
 func (s *Schedule) WithFormer(former *Schedule, until time.Time) *Schedule {
-	return &Schedule{rules: s.rules, former: former, until: until.UnixNano()}
+	return &Schedule{rules: s.rules, former: former, replacedAt: until.UnixNano()}
 }
 
 // HasFormer reports whether the schedule has replaced another one; see WithFormer.
@@ -22,14 +22,14 @@ func (s *Schedule) HasFormer() bool { return s.former != nil }
 // Counts reports whether a due time of the schedule counts. All of them do, unless the schedule has
 // replaced another one.
 func (s *Schedule) Counts(at time.Time) bool {
-	return s.former == nil || at.UnixNano() > s.until || s.nextOwn(at.UnixNano()-1) == at.UnixNano() && s.former.Counts(at)
+	return s.former == nil || at.UnixNano() > s.replacedAt || s.nextOwn(at.UnixNano()-1) == at.UnixNano() && s.former.Counts(at)
 }
 
 func (s *Schedule) nextReplacing(low int64) int64 {
-	if at := s.former.next(low); at != never && at <= s.until {
+	if at := s.former.next(low); at != never && at <= s.replacedAt {
 		return at
 	}
-	return s.nextOwn(s.until)
+	return s.nextOwn(s.replacedAt)
 }
 
 // NextInBoth is like Next, but skips due times that do not count.
@@ -38,31 +38,33 @@ func (s *Schedule) NextInBoth(after time.Time) (time.Time, bool) {
 	return time.Unix(0, next).UTC(), next != never
 }
 
-// nextCounting returns the first due time after low that counts, or never. After an edit, due times
-// before it count only if the former schedule has them, too (WithFormer).
-func (s *Schedule) nextCounting(low int64) int64 {
-	if s.former == nil || low >= s.until {
-		return s.nextOwn(low)
+// nextCounting returns the first due time later than after (Unix nanoseconds), or never. If s has
+// replaced a job's former schedule, a time up to replacedAt counts only if both schedules are due
+// then. It advances the two in turn until they agree.
+func (s *Schedule) nextCounting(after int64) int64 {
+	if s.former == nil || after >= s.replacedAt {
+		return s.nextOwn(after)
 	}
-	for range sharedSteps {
-		ownDue := s.nextOwn(low)
-		if ownDue == never || ownDue > s.until {
+	for range maxSharedSteps {
+		ownDue := s.nextOwn(after)
+		if ownDue == never || ownDue > s.replacedAt {
 			return ownDue
 		}
 		formerDue := s.former.nextCounting(ownDue - 1)
 		if formerDue == ownDue {
 			return ownDue
 		}
-		if formerDue == never || formerDue > s.until {
+		if formerDue == never || formerDue > s.replacedAt {
 			break
 		}
-		low = formerDue - 1
+		after = formerDue - 1
 	}
-	return s.nextOwn(s.until)
+	return s.nextOwn(s.replacedAt)
 }
 
-// Last returns the last due time between two times, both included, as nextCounting defines them. It
-// uses binary search, because a schedule can only compute the next due time.
+// Last returns the last due time in [from, until], or false. If the schedule has replaced another
+// one, times up to the replacement count only if both have them. It uses binary search, because a
+// schedule can only compute the next due time.
 func (s *Schedule) Last(from, until time.Time) (time.Time, bool) {
 	last, high := s.nextCounting(unixNano(from)-1), unixNano(until)
 	if last == never || last > high {
@@ -79,8 +81,9 @@ func (s *Schedule) Last(from, until time.Time) (time.Time, bool) {
 	return time.Unix(0, last).UTC(), true
 }
 
-// LastDate returns the last time that a Spec of KindAt names between two times, both included. It
-// returns false if there is none, or if the schedule is due again after it and up to until.
+// LastDate returns the last due time in [from, until], provided that it comes from a one-time rule
+// (@at). It returns false if no such rule is due in that range, or if another due time follows
+// within the range.
 func (s *Schedule) LastDate(from, until time.Time) (time.Time, bool) {
 	last, high := never, unixNano(until)
 	for i := range s.rules {

@@ -29,7 +29,7 @@ func FuzzParse(f *testing.F) {
 		if again, err := Parse(Format(specs)); err != nil || !slices.Equal(again, specs) {
 			t.Fatalf("%q: %q gives %+v, %v", text, Format(specs), again, err)
 		}
-		c := Compiler{meter: meter{new(int64)}}
+		c := Compiler{searchSteps: stepCounter{new(int64)}}
 		s, err := c.Compile(specs...)
 		if err != nil {
 			checkError(t, err, len(text))
@@ -38,7 +38,7 @@ func FuzzParse(f *testing.F) {
 		if !slices.Equal(s.Specs(), specs) {
 			t.Fatalf("%q: Compile changed %+v to %+v", text, specs, s.Specs())
 		}
-		checkNext(t, s, time.Time{}, c.meter.count)
+		checkNext(t, s, time.Time{}, c.searchSteps.count)
 	})
 }
 
@@ -48,7 +48,7 @@ func FuzzCompile(f *testing.F) {
 	f.Add("0 0 1W,31W,L 2 5L,FRI#5", "Pacific/Apia", "2011-12-01..2012-02-03", "", int64(1325239200), uint8(1))
 	f.Add("0 0 30 2 *", "Australia/Lord_Howe", "", "0 0 * * * + & * * 13 * FRI", int64(-1), uint8(7))
 	f.Fuzz(func(t *testing.T, expr, zone, days, not string, at int64, policy uint8) {
-		c := Compiler{meter: meter{new(int64)}}
+		c := Compiler{searchSteps: stepCounter{new(int64)}}
 		s, err := c.Compile(Spec{Expr: expr, Zone: zone, Gap: Gap(policy & 1), Repeat: Repeat(policy >> 1 & 3), AndDays: policy&8 != 0,
 			Except: days, Not: not, Roll: Roll(policy >> 4 % 6)})
 		if err != nil {
@@ -58,7 +58,7 @@ func FuzzCompile(f *testing.F) {
 		if again, err := Parse(Format(s.Specs())); err != nil || !slices.Equal(again, s.Specs()) {
 			t.Fatalf("%q gives %+v, %v", s.Specs(), again, err)
 		}
-		checkNext(t, s, time.Unix(at, 0), c.meter.count)
+		checkNext(t, s, time.Unix(at, 0), c.searchSteps.count)
 	})
 }
 
@@ -84,7 +84,7 @@ func checkNext(t *testing.T, s *Schedule, at time.Time, steps *int64) {
 		if !ok {
 			break
 		}
-		if !next.After(at) || !inHorizon(next) {
+		if !next.After(at) || !inSupportedRange(next) {
 			t.Fatalf("%v after %v: got %v", s.Specs(), at, next)
 		}
 		at = next

@@ -7,43 +7,43 @@ import (
 	"github.com/adhocore/gronx"
 )
 
-// compilePlan turns an expression into tables of bits, in which the next match is found quickly.
-// gronx decides which values a part matches, one by one, at reference times in UTC. This package
-// decides how the fields combine.
-func compilePlan(x *expression, s Spec) (*plan, error) {
-	p := &plan{}
+// compileMasks turns a parsed cron expression into one bit mask per field, so that the next match
+// is found quickly. It fills the masks by asking the cron library gronx about each possible value.
+func compileMasks(expr *expression, s Spec) (*cronMasks, error) {
+	p := &cronMasks{}
 	var err error
 	if p.cycle, err = compileCycle(s.Cycle); err != nil {
 		return nil, err
 	}
 	mask := func(f field, lo, hi int) (bits uint64) {
 		if err == nil {
-			bits, err = maskOf(x.lists[f], f, lo, hi, f.sampleTime)
+			bits, err = maskOf(expr.lists[f], f, lo, hi, f.sampleTime)
 		}
 		return bits
 	}
 	p.seconds, p.minutes = mask(second, 0, 59), mask(minute, 0, 59)
 	p.hours, p.months = uint32(mask(hour, 0, 23)), uint16(mask(month, 1, 12))
 	for i := 0; i < len(p.years) && err == nil; i++ { // 64 years in each
-		p.years[i], err = maskOf(x.lists[year], year, 0, 63, func(v int) time.Time { return year.sampleTime(tableYear + 64*i + v) })
+		p.years[i], err = maskOf(expr.lists[year], year, 0, 63, func(v int) time.Time { return year.sampleTime(tableYear + 64*i + v) })
 	}
 	if err == nil {
-		err = p.compileDays(x, s)
+		err = p.compileDays(expr, s)
 	}
-	p.firstSecond, _ = p.nextClock(0)
+	p.firstSecond, _ = p.nextTimeOfDay(0)
 	return p, err
 }
 
-// maskOf returns as bits which of the values from lo to hi a field matches. It ignores parts that
-// depend on the month, such as L.
-func maskOf(parts []part, f field, lo, hi int, at func(v int) time.Time) (uint64, error) {
+// maskOf returns a mask in which bit v is set if one of the parts of the cron field f matches the
+// value v, for v from lo to hi. Matching needs a whole time, which timeWithValue supplies. Parts
+// that depend on the month, such as L, are ignored.
+func maskOf(parts []part, f field, lo, hi int, timeWithValue func(v int) time.Time) (uint64, error) {
 	var mask uint64
 	for _, p := range parts {
 		if p.dependsOnMonth() {
 			continue
 		}
 		for v := lo; v <= hi; v++ {
-			due, err := partDue(p, f, at(v))
+			due, err := partDue(p, f, timeWithValue(v))
 			if err != nil {
 				return 0, err
 			}
@@ -55,7 +55,8 @@ func maskOf(parts []part, f field, lo, hi int, at func(v int) time.Time) (uint64
 	return mask, nil
 }
 
-// partDue reports whether a part matches the value that the field has at a time.
+// partDue asks the cron library gronx whether p, one item of the field f (such as the hours 9-17),
+// matches the time at.
 func partDue(p part, f field, at time.Time) (bool, error) {
 	if p.text == "*" {
 		return true, nil
@@ -64,66 +65,68 @@ func partDue(p part, f field, at time.Time) (bool, error) {
 	c.SetRef(at)
 	due, err := c.CheckDue(p.text, int(f))
 	if err != nil {
-		return false, &Error{f.spec().name, fmt.Sprintf("%q cannot be read: %v", p.text, err), "", -1, ""}
+		return false, &Error{f.spec().name, fmt.Sprintf("%q cannot be read: %v", p.text, err), "", noPos, ""}
 	}
 	return due, nil
 }
 
-// compileDays computes which days match, for each kind of month: there are 28, by length and by the
-// weekday on which the month begins.
-func (p *plan) compileDays(x *expression, s Spec) error {
-	plainDays, err := maskOf(x.lists[monthday], monthday, 1, 31, monthday.sampleTime)
+// compileDays computes the mask of matching days (bit d for day d) for each of the 28 layouts of a
+// month: four lengths times seven first weekdays. It also sets allDays, a shortcut for expressions
+// that match every date.
+func (p *cronMasks) compileDays(expr *expression, s Spec) error {
+	plainDays, err := maskOf(expr.lists[monthday], monthday, 1, 31, monthday.sampleTime)
 	if err != nil {
 		return err
 	}
-	plainWeekdays, err := maskOf(x.lists[weekday], weekday, 0, 6, weekday.sampleTime)
+	plainWeekdays, err := maskOf(expr.lists[weekday], weekday, 0, 6, weekday.sampleTime)
 	if err != nil {
 		return err
 	}
-	either := !s.AndDays && !x.star[monthday] && !x.star[weekday] // in cron, two restricted day fields mean "or"
+	either := !s.AndDays && !expr.startsWithWildcard[monthday] && !expr.startsWithWildcard[weekday] // in cron, two restricted day fields mean "or"
 	p.allDays = true
-	for i := range p.days {
-		length, first := monthOfShape(i)
-		all := daysUpTo(length)
-		days := uint32(plainDays) | shapedDays(x.lists[monthday], first, length, s.Short)
-		if s.Short == ShortLast && days&^all != 0 { // a day beyond the end becomes the last one
+	for layout := range p.daysByLayout {
+		length, weekdayOfFirst := monthOfLayout(layout)
+		wholeMonth := daysUpTo(length)
+		days := uint32(plainDays) | relativeDays(expr.lists[monthday], weekdayOfFirst, length, s.Short)
+		if s.Short == ShortLast && days&^wholeMonth != 0 { // a day beyond the end becomes the last one
 			days |= 1 << length
 		}
-		weekdays := spread(plainWeekdays, first) | shapedDays(x.lists[weekday], first, length, s.Short)
+		weekdays := daysOnWeekdays(plainWeekdays, weekdayOfFirst) | relativeDays(expr.lists[weekday], weekdayOfFirst, length, s.Short)
 		if either {
-			p.days[i] = (days | weekdays) & all
+			p.daysByLayout[layout] = (days | weekdays) & wholeMonth
 		} else {
-			p.days[i] = days & weekdays & all
+			p.daysByLayout[layout] = days & weekdays & wholeMonth
 		}
-		p.allDays = p.allDays && p.days[i] == all
+		p.allDays = p.allDays && p.daysByLayout[layout] == wholeMonth
 	}
-	for _, y := range p.years {
-		p.allDays = p.allDays && y == 1<<64-1
+	for _, yearBits := range p.years {
+		p.allDays = p.allDays && yearBits == 1<<64-1
 	}
 	p.allDays = p.allDays && p.months == allMonths
 	return nil
 }
 
-// shapedDays returns the days of a month of the given shape that match one of
-// the parts that depend on it.
-func shapedDays(parts []part, first, length int, short Short) (days uint32) {
+// relativeDays returns the days that parts such as L or FRI#2 select in one month. Bit d stands for
+// day d.
+func relativeDays(parts []part, weekdayOfFirst, monthLength int, short Short) (days uint32) {
 	for _, p := range parts {
-		days |= p.shape.DaysInMonth(first, length, short == ShortLast)
+		days |= p.relativeDay.DaysInMonth(weekdayOfFirst, monthLength, short == ShortLast)
 	}
 	return days
 }
 
-// spread sets the bits of the days 1 to 31 whose weekday is in mask, in a month
-// that starts on the weekday first.
-func spread(mask uint64, first int) uint32 {
+// daysOnWeekdays converts a mask of weekdays (bit 0 is Sunday) to a mask of days of the month (bit 1 is
+// the 1st). In a month that begins on a Sunday, Monday becomes the days 2, 9, 16, 23 and 30.
+func daysOnWeekdays(weekdays uint64, weekdayOfFirst int) uint32 {
 	var days uint32
 	for d := range 31 {
-		days |= uint32(mask>>((first+d)%7)&1) << (d + 1)
+		days |= uint32(weekdays>>((weekdayOfFirst+d)%7)&1) << (d + 1)
 	}
 	return days
 }
 
-// sampleTime returns a time at which the field has the value v, because gronx matches only times.
+// sampleTime returns some time at which the cron field f has the value v, such as 09:00 for hour
+// 9. The cron library gronx can test a field only against a whole time, not against a number.
 func (f field) sampleTime(v int) time.Time {
 	if f == weekday {
 		f, v = monthday, 7+v // 7 January 2001 was a Sunday

@@ -21,8 +21,9 @@ func (s *Schedule) Offset(job string, due, next time.Time) time.Duration {
 	return time.Duration(scaled)
 }
 
-// jitter returns the jitter of the first rule that has one and is due then, limited by the end of
-// that rule.
+// jitter returns the longest random delay allowed for a start at due. Of several rules, the first
+// one decides that has jitter and is due at that time. The delay never reaches beyond that rule's
+// end (until).
 func (s *Schedule) jitter(due time.Time) time.Duration {
 	for i := range s.rules {
 		r := &s.rules[i]

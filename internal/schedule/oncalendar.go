@@ -72,8 +72,8 @@ func (c *calendarEvent) readWeekdays(word string) bool {
 	return true
 }
 
-// shortName returns the three letters of a name that is written out or not, "" if the
-// field has no such name.
+// shortName returns cron's name for a month or weekday: "monday" and "Mon" both give "MON". It
+// returns "" if the field has no such name.
 func shortName(f field, text string) string {
 	for i, name := range f.spec().names {
 		if strings.EqualFold(text, name) || strings.EqualFold(text, longName(f, i)) {
@@ -114,8 +114,9 @@ func (c *calendarEvent) readDate(word string) bool {
 	return true
 }
 
-// daysFromEnd translates what follows the ~ in a date: 1 is the last day of the month, and 7/1 are
-// the last seven. It returns "" for other forms.
+// daysFromEnd translates systemd's days from the end of the month (after the ~ in "*-*~3") to
+// cron, where L is the last day. "3" becomes "L-2", and "3/1", with a step, becomes "L-2,L-1,L".
+// It returns "" for other forms.
 func daysFromEnd(text string) string {
 	first, stepText, stepped := strings.Cut(text, "/")
 	n, _ := number(first)

@@ -174,21 +174,21 @@ func TestOracleCatches(t *testing.T) {
 	all := zones(t)
 	names := slices.DeleteFunc(sortedKeys(all), func(name string) bool { return len(all[name]) == 0 })
 	for mistake, make := range map[string]func(r *rule){
-		"a gap is skipped":            func(r *rule) { r.cron.fill = false },
-		"a gap is always made up":     func(r *rule) { r.cron.fill = true },
+		"a gap is skipped":            func(r *rule) { r.cron.catchUpSkipped = false },
+		"a gap is always made up":     func(r *rule) { r.cron.catchUpSkipped = true },
 		"both passes":                 func(r *rule) { r.cron.repeat = RepeatBoth },
 		"the first pass":              func(r *rule) { r.cron.repeat = RepeatFirst },
 		"the last pass":               func(r *rule) { r.cron.repeat = RepeatLast },
 		"UTC":                         func(r *rule) { r.cron.zone = time.UTC },
-		"no day is left out":          func(r *rule) { r.cron.wall.except = nil },
-		"no expression is left out":   func(r *rule) { r.cron.wall.not = nil },
-		"no day moves":                func(r *rule) { r.cron.wall.roll = nil },
-		"a value of the hours is off": func(r *rule) { r.cron.wall.plan.hours ^= 1 << 2 },
-		"every week counts":           func(r *rule) { r.cron.wall.plan.cycle = nil },
-		"weeks begin on Sunday":       func(r *rule) { shiftWeeks(r.cron.wall.plan.cycle) },
+		"no day is left out":          func(r *rule) { r.cron.localTimes.except = nil },
+		"no expression is left out":   func(r *rule) { r.cron.localTimes.exclusions = nil },
+		"no day moves":                func(r *rule) { r.cron.localTimes.roll = nil },
+		"a value of the hours is off": func(r *rule) { r.cron.localTimes.masks.hours ^= 1 << 2 },
+		"every week counts":           func(r *rule) { r.cron.localTimes.masks.cycle = nil },
+		"weeks begin on Sunday":       func(r *rule) { shiftWeeks(r.cron.localTimes.masks.cycle) },
 		"the next business day": func(r *rule) {
-			if r.cron.wall.business != nil {
-				r.cron.wall.business.n++
+			if r.cron.localTimes.nthBusinessDay != nil {
+				r.cron.localTimes.nthBusinessDay.n++
 			}
 		},
 	} {
@@ -220,7 +220,7 @@ func TestOracleCatches(t *testing.T) {
 
 func shiftWeeks(c *cycle) {
 	if c != nil && c.unit == Week {
-		c.begin++
+		c.firstIndex++
 	}
 }
 

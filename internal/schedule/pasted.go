@@ -11,7 +11,7 @@ import (
 func withoutSurroundings(text string) (rest string, pos int) {
 	for before := ""; before != text; {
 		before = text
-		trimmed := unquoted(strings.TrimFunc(text, around))
+		trimmed := unquoted(strings.TrimFunc(text, isSpaceOrBOM))
 		if value, ok := keyedValue(trimmed); ok {
 			trimmed = value
 		}
@@ -44,7 +44,7 @@ func unquoted(text string) string {
 	return text[1 : n-1]
 }
 
-func around(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' }
+func isSpaceOrBOM(r rune) bool { return unicode.IsSpace(r) || r == '\uFEFF' }
 
 // keyedValue finds the schedule in a line such as "- cron: '30 5 * * 1,3'  # comment".
 func keyedValue(line string) (string, bool) {
@@ -56,11 +56,12 @@ func keyedValue(line string) (string, bool) {
 		return "", false
 	}
 	value, _, _ = strings.Cut(value, " #")
-	return strings.TrimFunc(value, around), true
+	return strings.TrimFunc(value, isSpaceOrBOM), true
 }
 
-// lineHint returns the hint for a text that is not one line of ASCII: the same in ASCII, or the union
-// of its lines, if that is a schedule.
+// lineHint returns the error hint for a schedule with line breaks or non-ASCII characters. It
+// converts the text to ASCII, drops comment lines, and joins the others with " | ". It suggests
+// the result if that is a valid schedule.
 func lineHint(text string) string {
 	var lines []string
 	for line := range strings.Lines(asASCII(text)) {
@@ -74,9 +75,10 @@ func lineHint(text string) string {
 	return "a schedule is one line of ASCII"
 }
 
-// readAnnotation reads Spring's @Scheduled(cron = "0 0 9 * * MON-FRI", zone = "Europe/Berlin").
-// Its day fields have to match both.
-func readAnnotation(s *Spec, text string) bool {
+// readSpringAnnotation parses Spring's @Scheduled(cron = "0 0 9 * * MON-FRI", zone = "Europe/Berlin")
+// into s, and reports whether text has that form. Unlike cron, Spring requires both the day of the
+// month and the weekday to match, so it sets AndDays if both are restricted.
+func readSpringAnnotation(s *Spec, text string) bool {
 	expr, ok := quotedAttribute(text, "cron")
 	if !ok || !strings.HasPrefix(text, "@Scheduled(") {
 		return false
@@ -86,8 +88,8 @@ func readAnnotation(s *Spec, text string) bool {
 	}
 	s.Expr = expr
 	if fields := strings.Fields(expr); len(fields) == 6 {
-		free := func(field string) bool { return field == "*" || field == "?" }
-		s.AndDays = !free(fields[3]) && !free(fields[5])
+		isWildcard := func(field string) bool { return field == "*" || field == "?" }
+		s.AndDays = !isWildcard(fields[3]) && !isWildcard(fields[5])
 	}
 	return true
 }
@@ -109,16 +111,17 @@ func quotedAttribute(text, name string) (string, bool) {
 	}
 }
 
-// Zoned returns which of the schedules that Parse has read from a text name a time zone, one bit
-// for each. The Specs alone do not show that for UTC.
+// Zoned returns a mask in which bit i is set if the i-th "|"-separated rule of text names a time
+// zone. specs is the result of Parse(text). The text is needed too, because Parse stores an
+// explicit UTC as "", the same as no zone.
 func Zoned(text string, specs []Spec) (mask uint64) {
-	utc := strings.Contains(text, "UTC")
-	if utc {
+	mentionsUTC := strings.Contains(text, "UTC")
+	if mentionsUTC {
 		text, _ = withoutSurroundings(text)
 	}
 	for i, s := range specs {
 		rule, rest, _ := strings.Cut(text, "|")
-		if s.Zone != "" || utc && strings.Contains(rule, "UTC") {
+		if s.Zone != "" || mentionsUTC && strings.Contains(rule, "UTC") {
 			mask |= 1 << i
 		}
 		text = rest

@@ -116,12 +116,12 @@ func TestWorkIsBounded(t *testing.T) {
 		{Spec{Kind: KindEvery, Period: 24 * time.Hour, Except: "01-01..12-31", Zone: "Australia/Lord_Howe"}, 10},
 		{Spec{Kind: KindEvery, Period: 7 * 24 * time.Hour, Except: "THU"}, maxSteps},
 	} {
-		compiler := Compiler{meter: meter{new(int64)}}
+		compiler := Compiler{searchSteps: stepCounter{new(int64)}}
 		// A schedule that is refused has been searched twice, to say why.
-		if _, err := compiler.Compile(c.spec); err == nil || *compiler.meter.count > 2*c.limit {
-			t.Errorf("%v took %d steps, more than twice %d: %v", c.spec, *compiler.meter.count, c.limit, err)
+		if _, err := compiler.Compile(c.spec); err == nil || *compiler.searchSteps.count > 2*c.limit {
+			t.Errorf("%v took %d steps, more than twice %d: %v", c.spec, *compiler.searchSteps.count, c.limit, err)
 		}
-		t.Logf("%7d steps: %v", *compiler.meter.count, c.spec)
+		t.Logf("%7d steps: %v", *compiler.searchSteps.count, c.spec)
 	}
 }
 

@@ -15,7 +15,7 @@ import (
 func (e *Error) improveHint(s Spec) {
 	expr := s.Expr
 	if dialect, nearest := foreignInterval(plainExpr(expr)); dialect != "" {
-		e.Field, e.Reason, e.Hint = "expression", "is an interval of "+dialect, s.offer(nearest)
+		e.Field, e.Reason, e.Hint = "expression", "is an interval of "+dialect, s.hintToWrite(nearest)
 		return
 	}
 	if isCrontabLine(expr) {
@@ -32,16 +32,16 @@ func (e *Error) improveHint(s Spec) {
 	if better == "" {
 		return
 	}
-	e.Hint = s.offer(better)
+	e.Hint = s.hintToWrite(better)
 	if better == withoutBlanksAtCommas(expr) && better != plainExpr(expr) {
 		e.Field, e.Reason, e.Pos = "expression", "has a blank next to a comma", strings.Index(expr, ",")
 	}
 }
 
-// offer returns the hint to write another expression. It includes the time zone and the options,
-// so that a copy of it loses nothing.
-func (s Spec) offer(expr string) string {
-	s.Expr, s.Seed = expr, "" // Put sets the seed
+// hintToWrite returns the error hint `write "..."` for the corrected expression expr. If the result is
+// valid, the hint includes the zone and options of s, so that the user can paste it.
+func (s Spec) hintToWrite(expr string) string {
+	s.Expr, s.Seed = expr, "" // the seed usually comes from the job's ID, not from the user
 	if whole := s.String(); isEverDue(whole) {
 		expr = whole
 	}
@@ -56,7 +56,7 @@ func guessMeant(expr string) string {
 	}
 	joined := withoutBlanksAtCommas(withoutComment(expr))
 	for _, guess := range []func(string) string{
-		plainExpr, withoutBlanksAtOperators, withBlanksAtStars, repairFields, minuteFirst, fromLastWorkday,
+		plainExpr, withoutBlanksAtOperators, withBlanksAtStars, repairFields, swapHourAndMinute, fromLastWorkday,
 		asInterval, asCycle, repairDate, fromPhrase, fromForeignMacro, zoneFirst,
 	} {
 		if repaired := guess(joined); repaired != "" && repaired != plainExpr(expr) && isEverDue(repaired) {
@@ -66,7 +66,8 @@ func guessMeant(expr string) string {
 	return ""
 }
 
-// isEverDue reports whether a text is a schedule that is due at some time.
+// isEverDue reports whether text parses as a schedule, and each cron expression in it matches at
+// least once. Error hints use it to avoid suggesting a schedule such as 30 February.
 func isEverDue(text string) bool {
 	specs, err := parseUnion(text)
 	if err != nil {
@@ -74,12 +75,12 @@ func isEverDue(text string) bool {
 	}
 	for _, s := range specs {
 		if s.Kind == KindCron {
-			x, err := readExpression(s.Expr, hasher(s.Seed))
+			expr, err := readExpression(s.Expr, hasher(s.Seed))
 			if err != nil {
 				return false
 			}
-			w, err := compileWall(s, &x)
-			if err != nil || w.next(0) == civil.Forever {
+			times, err := compileLocalTimes(s, &expr)
+			if err != nil || times.next(0) == civil.Forever {
 				return false
 			}
 		}
@@ -97,20 +98,22 @@ func withoutBlanksAtCommas(expr string) string {
 	return joined
 }
 
-// repairFields repairs each field by itself, and adds a day of the week that is missing.
+// repairFields suggests a correction for an invalid cron expression. It repairs each item of each
+// field, drops empty items, and adds * if the day of the week is missing. It returns "" if it has
+// no safe guess.
 func repairFields(expr string) string {
 	fields := strings.Fields(expr)
 	if len(fields) == 4 {
 		fields = append(fields, "*")
 	}
-	first := second
+	firstField := second
 	switch n := len(fields); {
 	case n < 5 || n > 7:
 		return ""
 	case n == 5 || n == 6 && fourDigits(fields[5]):
-		first = minute
+		firstField = minute // there is no seconds field; a sixth field is the year
 	}
-	if slices.Contains(strings.Split(fields[hour-first], ","), "24") && !allWildcards(fields[monthday-first:]) {
+	if slices.Contains(strings.Split(fields[hour-firstField], ","), "24") && !allWildcards(fields[monthday-firstField:]) {
 		return "" // hour 24 of a Friday is hour 0 of another day
 	}
 	for i, list := range fields {
@@ -118,7 +121,7 @@ func repairFields(expr string) string {
 		kept := items[:0]
 		for _, item := range items {
 			if item != "" {
-				kept = append(kept, repairPart(first+field(i), item))
+				kept = append(kept, repairPart(firstField+field(i), item))
 			}
 		}
 		fields[i] = strings.Join(kept, ",")
@@ -226,7 +229,9 @@ func repairValue(f field, text string) string {
 	return text
 }
 
-// fromLastWorkday turns LW-2, two working days before the last one, into business-day=-3.
+// fromLastWorkday suggests a replacement for the unsupported item LW-n, n working days before the
+// month's last one. "0 9 LW-2 * *" becomes "0 9 * * *; business-day=-3", since -1 is the last. It
+// returns "" for other expressions.
 func fromLastWorkday(expr string) string {
 	fields := strings.Fields(expr)
 	for i, text := range fields {

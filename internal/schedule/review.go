@@ -6,14 +6,13 @@ import (
 	"time"
 )
 
-// Review finds expressions that are valid, but mean something else in other schedulers, if that was
-// probably meant. It returns an error for what nobody writes who knows the meaning here. It returns
-// a warning for what some people do write on purpose. Schedules that are stored already keep their
-// meaning and need no review.
+// Review checks new schedules for syntax that is valid but probably misunderstood. It returns an
+// error for an expression in the field order of Amazon EventBridge. It warns of weekday numbers
+// that differ in Quartz, and of a time zone without effect. Stored schedules need no review.
 func Review(specs []Spec) (warnings []string, err error) {
 	for _, s := range specs {
 		if s.Kind == KindEvery && s.Zone != "" && !s.usesZone() {
-			warnings = append(warnings, fmt.Sprintf("the time zone %s has no effect on @every, which counts elapsed time; %s", s.Zone, localInterval(s)))
+			warnings = append(warnings, fmt.Sprintf("the time zone %s has no effect on @every, which counts elapsed time; %s", s.Zone, zonedIntervalHint(s)))
 		}
 		if s.Kind != KindCron || !strings.Contains(s.Expr, "?") {
 			continue
@@ -41,7 +40,7 @@ func eventBridgeError(s Spec) error {
 	expr := s.Expr
 	hint := "minute hour day-of-month month day-of-week is the order of five fields"
 	if better, wrong := fromEventBridge(expr); wrong == "" && isEverDue(better) {
-		hint = s.offer(better)
+		hint = s.hintToWrite(better)
 	}
 	return &Error{"expression", "? belongs to the day fields, so this is an expression of Amazon EventBridge, which begins with the minute; here six fields begin with the second", hint, strings.Index(expr, "?"), expr}
 }
@@ -67,8 +66,9 @@ func weekdayWarning(fields []string) string {
 	return ""
 }
 
-// localInterval says what to write for an interval that follows the clock of a zone.
-func localInterval(s Spec) string {
+// zonedIntervalHint returns advice for a user who gave @every a time zone, where it has no effect. It
+// suggests a cron expression with the same interval in that zone, or else to leave the zone out.
+func zonedIntervalHint(s Spec) string {
 	const day = 24 * time.Hour
 	switch hours := int(s.Period / time.Hour); {
 	case s.Period == day:

@@ -9,37 +9,38 @@ import (
 
 // rule is a compiled Spec.
 type rule struct {
-	spec        Spec
-	from, until int64 // inclusive bounds, Unix nanoseconds
-	zone        *time.Location
-	cron        cron        // KindCron
-	fixed       bool        // KindCron: a fixed-time job
-	except      *civil.Days // KindEvery; a cron has them in its wall
-	window      *dayWindow  // KindEvery: nil for the whole day
-	meter       meter
+	spec           Spec
+	from, until    int64 // inclusive bounds, Unix nanoseconds
+	zone           *time.Location
+	cron           cron        // KindCron
+	fixedTimeOfDay bool        // KindCron: a fixed-time job
+	except         *civil.Days // KindEvery; a cron has them in its localTimes
+	window         *dayWindow  // KindEvery: nil for the whole day
+	searchSteps    stepCounter
 }
 
 // never is the answer of a rule that is not due any more.
 const never = int64(-1)
 
-// compileRule compiles a Spec. It returns an error if the rule is never due.
-func compileRule(s Spec, zone *time.Location, m meter) (rule, error) {
-	r := rule{spec: s.normalized(), until: lastNano, zone: zone, meter: m}
+// compileRule compiles one Spec for its time zone. It returns an error if the Spec is invalid or
+// never due. steps lets tests measure the cost of searches for due times.
+func compileRule(s Spec, zone *time.Location, steps stepCounter) (rule, error) {
+	r := rule{spec: s.normalized(), until: lastNano, zone: zone, searchSteps: steps}
 	err := r.setBounds(s)
 	switch {
 	case err != nil:
 	case s.Kind == KindCron:
-		r.cron, r.fixed, err = compileCron(s, zone)
+		r.cron, r.fixedTimeOfDay, err = compileCron(s, zone)
 	case s.Window != "":
-		r.window, err = compileWindow(r.spec, zone, m)
+		r.window, err = compileWindow(r.spec, zone, steps)
 	case s.Except != "":
 		r.except, err = parseDays("except", s.Except)
 	}
 	if err != nil {
 		return r, err
 	}
-	if r.cron.wall != nil {
-		r.cron.wall.meter = m
+	if r.cron.localTimes != nil {
+		r.cron.localTimes.searchSteps = steps
 	}
 	return r, r.errNeverDue()
 }
@@ -48,16 +49,16 @@ func compileRule(s Spec, zone *time.Location, m meter) (rule, error) {
 // is due at fixed times of the day, in contrast to every hour or minute. That decides what happens
 // when clocks are put forward or back.
 func compileCron(s Spec, zone *time.Location) (c cron, fixed bool, err error) {
-	x, err := parseExpression(s)
+	expr, err := parseExpression(s)
 	if err != nil {
 		return cron{}, false, withText(err, "", s.Expr)
 	}
-	w, err := compileWall(s, &x)
+	times, err := compileLocalTimes(s, &expr)
 	if err != nil {
 		return cron{}, false, err
 	}
-	fixed = x.fixed()
-	c = cron{wall: w, zone: zone, fill: fixed && s.Gap == GapShift, repeat: s.Repeat}
+	fixed = expr.fixedTimeOfDay()
+	c = cron{localTimes: times, zone: zone, catchUpSkipped: fixed && s.Gap == GapShift, repeat: s.Repeat}
 	if c.repeat == RepeatAuto {
 		c.repeat = RepeatBoth
 		if fixed {
@@ -67,9 +68,10 @@ func compileCron(s Spec, zone *time.Location) (c cron, fixed bool, err error) {
 	return c, fixed, nil
 }
 
-// compileWall compiles everything about a cron schedule that does not depend on the zone.
-func compileWall(s Spec, x *expression) (*wall, error) {
-	p, err := compilePlan(x, s)
+// compileLocalTimes combines a parsed cron expression with the options that move or exclude its times:
+// roll=, except=, not= and business-day=. The result works in local time, and knows no time zone.
+func compileLocalTimes(s Spec, expr *expression) (*localTimes, error) {
+	masks, err := compileMasks(expr, s)
 	if err != nil {
 		return nil, err
 	}
@@ -85,15 +87,15 @@ func compileWall(s Spec, x *expression) (*wall, error) {
 			return nil, err
 		}
 	}
-	not, err := compileNot(s)
+	exclusions, err := compileNot(s)
 	if err != nil {
 		return nil, err
 	}
-	w := newWall(p, roll, except, not)
-	if w.business, err = compileBusinessDay(s, x); w.business != nil {
-		w.simple = false
+	times := newLocalTimes(masks, roll, except, exclusions)
+	if times.nthBusinessDay, err = compileBusinessDay(s, expr); times.nthBusinessDay != nil {
+		times.masksOnly = false
 	}
-	return w, err
+	return times, err
 }
 
 // errNeverDue returns an error if the rule has no due time at all, and says what to change.
@@ -114,27 +116,28 @@ func (r *rule) errNeverDue() error {
 	}
 	hint := "a job that only runs when it is triggered has an empty schedule"
 	if better := repairDate(r.spec.Expr); better != "" && isEverDue(better) {
-		hint = fmt.Sprintf("for the last day of the month %s; %s", r.spec.offer(better), hint)
+		hint = fmt.Sprintf("for the last day of the month %s; %s", r.spec.hintToWrite(better), hint)
 	}
 	return noDue("expression", "is never due before 2262-04-12", hint)
 }
 
-// next returns the first due time after low, or never.
-func (r *rule) next(low int64) int64 {
+// next returns the rule's first due time later than after, in Unix nanoseconds. It returns never
+// if there is none within the inclusive bounds r.from and r.until.
+func (r *rule) next(after int64) int64 {
 	next := never
 	switch r.spec.Kind {
 	case KindCron:
-		next = r.nextCron(max(low, r.from-1))
+		next = r.nextCron(max(after, r.from-1))
 	case KindEvery:
-		if low = max(low, r.from-1); r.window != nil {
-			next = r.window.next(low)
+		if after = max(after, r.from-1); r.window != nil {
+			next = r.window.next(after)
 		} else {
-			next = r.nextEvery(low)
+			next = r.nextEvery(after)
 		}
 	case KindAfter:
-		next = r.nextAfter(max(low, 0))
+		next = r.nextAfter(max(after, 0))
 	case KindAt:
-		next = r.nextAt(max(low, r.from-1))
+		next = r.nextAt(max(after, r.from-1))
 	}
 	if next > r.until {
 		return never
@@ -150,52 +153,54 @@ func (r *rule) nextCron(low int64) int64 {
 	return t * int64(time.Second)
 }
 
-// nextEvery returns the first due time of an interval after low. It skips the days that are left
-// out.
-func (r *rule) nextEvery(low int64) int64 {
+// nextEvery returns the first due time of an @every rule later than after (Unix nanoseconds), or
+// never. It skips the days that the option except= excludes.
+func (r *rule) nextEvery(after int64) int64 {
 	for {
-		r.meter.step()
-		at := r.nextAligned(low)
+		r.searchSteps.increment()
+		at := r.nextAligned(after)
 		if at == never || r.except == nil {
 			return at
 		}
-		free := r.skipExceptedDays(at)
-		if free == at || free == never {
-			return free
+		allowed := r.skipExceptedDays(at)
+		if allowed == at || allowed == never {
+			return allowed
 		}
-		low = free - 1
+		after = allowed - 1
 	}
 }
 
-// nextAligned returns the first time after low that is a whole number of periods from the anchor.
-func (r *rule) nextAligned(low int64) int64 {
+// nextAligned returns the first time later than after that is a whole number of periods from the
+// rule's anchor (by default the Unix epoch). Times are Unix nanoseconds; on overflow it returns
+// never.
+func (r *rule) nextAligned(after int64) int64 {
 	period, anchor := int64(r.spec.Period), int64(0)
 	if !r.spec.Anchor.IsZero() {
 		anchor = r.spec.Anchor.UnixNano()
 	}
-	since := low - anchor
-	step := period - (since - civil.FloorDiv(since, period)*period)
-	if low > lastNano-step {
+	sinceAnchor := after - anchor
+	untilNext := period - (sinceAnchor - civil.FloorDiv(sinceAnchor, period)*period)
+	if after > lastNano-untilNext {
 		return never
 	}
-	return low + step
+	return after + untilNext
 }
 
 // skipExceptedDays returns at, unless except= excludes its day in the zone. Then it returns the
 // start of the next allowed day, or never. Both are Unix nanoseconds.
 func (r *rule) skipExceptedDays(at int64) int64 {
 	for t := civil.FloorDiv(at, int64(time.Second)); t <= civil.LastSecond; {
-		r.meter.step()
-		p := civil.PeriodAt(r.zone, t)
-		day := civil.FloorDiv(t+p.Offset, civil.DaySeconds)
-		free := r.except.NextFree(day)
-		if free == day {
+		r.searchSteps.increment()
+		period := civil.PeriodAt(r.zone, t)
+		day := civil.FloorDiv(t+period.Offset, civil.DaySeconds)
+		allowedDay := r.except.NextFree(day)
+		if allowedDay == day {
 			return max(at, t*int64(time.Second))
 		}
-		if free > civil.LastDay && p.End-t > civil.Margin {
-			return never // a clock that is put back comes to no earlier day
+		if allowedDay > civil.LastDay && period.End-t > civil.Margin {
+			return never // all later days are excluded, and no clock change is near that could return to an earlier one
 		}
-		t = min(free*civil.DaySeconds-p.Offset, p.End) // if the offset changes first, look again from there
+		t = min(allowedDay*civil.DaySeconds-period.Offset, period.End) // if the offset changes first, look again from there
 	}
 	return never
 }
@@ -218,7 +223,7 @@ func (r *rule) nextAt(low int64) int64 {
 // which begin and end in the zone of the rule.
 func (r *rule) setBounds(s Spec) error {
 	if s.FirstDay != "" && !s.From.IsZero() || s.LastDay != "" && !s.Until.IsZero() {
-		return &Error{"from, until", "is given as a day and as a time", "keep one", -1, ""}
+		return &Error{"from, until", "is given as a day and as a time", "keep one", noPos, ""}
 	}
 	if !s.From.IsZero() {
 		r.from = s.From.UnixNano()
@@ -243,7 +248,7 @@ func (r *rule) setBounds(s Spec) error {
 		}
 	}
 	if r.until < r.from {
-		return &Error{"until", "is before from", "swap them, or leave one out", -1, ""}
+		return &Error{"until", "is before from", "swap them, or leave one out", noPos, ""}
 	}
 	return nil
 }

@@ -14,15 +14,15 @@ import (
 type Schedule struct {
 	rules []rule
 
-	former *Schedule // see WithFormer
-	until  int64
+	former     *Schedule // see WithFormer
+	replacedAt int64
 }
 
 // Compiler compiles many Specs and loads each time zone once for all of them.
 // The zero value is ready, and safe for concurrent use. It keeps the zones it
 // has loaded: to see new time-zone data, use a new Compiler.
 type Compiler struct {
-	meter meter // of what it compiles; for tests
+	searchSteps stepCounter // of what it compiles; for tests
 
 	mu    sync.Mutex
 	zones map[string]*time.Location
@@ -62,23 +62,23 @@ func (c *Compiler) rule(spec Spec) (rule, error) {
 	if err != nil {
 		return rule{}, err
 	}
-	return compileRule(spec, zone, c.meter)
+	return compileRule(spec, zone, c.searchSteps)
 }
 
-// checkUnion checks the number of Specs and the length of their text form, and that a delay stands
-// alone.
+// checkUnion checks the Specs that together form one schedule: their number, the length of their
+// text, and that an @after rule is not combined with others.
 func checkUnion(specs []Spec) error {
 	if n := len(specs); n == 0 || n > MaxRules {
-		return &Error{"union", fmt.Sprintf("has %d schedules", n), fmt.Sprintf("join 1 to %d", MaxRules), -1, ""}
+		return &Error{"union", fmt.Sprintf("has %d schedules", n), fmt.Sprintf("join 1 to %d", MaxRules), noPos, ""}
 	}
 	if n := len(Format(specs)); n > MaxText {
-		return &Error{"schedule", fmt.Sprintf("has %d bytes as a text, of at most %d", n, MaxText), "list fewer days, write neighbours as ranges, or split the job", -1, ""}
+		return &Error{"schedule", fmt.Sprintf("has %d bytes as a text, of at most %d", n, MaxText), "list fewer days, write neighbours as ranges, or split the job", noPos, ""}
 	}
 	if len(specs) == 1 {
 		return nil
 	}
 	if slices.ContainsFunc(specs, func(s Spec) bool { return s.Kind == KindAfter }) {
-		return &Error{"union", "holds a delay after completion", "it counts from the end of the last execution and stands alone: use @every", -1, ""}
+		return &Error{"union", "holds a delay after completion", "it counts from the end of the last execution and stands alone: use @every", noPos, ""}
 	}
 	return nil
 }
@@ -142,7 +142,7 @@ func (s *Schedule) Next(after time.Time) (time.Time, bool) {
 
 // Due reports whether the schedule is due at a time. For KindAfter it has no meaning.
 func (s *Schedule) Due(at time.Time) bool {
-	if !inHorizon(at) {
+	if !inSupportedRange(at) {
 		return false
 	}
 	low := at.UnixNano() - 1
@@ -150,18 +150,18 @@ func (s *Schedule) Due(at time.Time) bool {
 }
 
 func (s *Schedule) next(low int64) int64 {
-	if s.former != nil && low < s.until {
+	if s.former != nil && low < s.replacedAt {
 		return s.nextReplacing(low)
 	}
 	return s.nextOwn(low)
 }
 
-// nextOwn returns the first due time after low by the schedule's own rules, without a former
-// schedule.
-func (s *Schedule) nextOwn(low int64) int64 {
-	next := s.rules[0].next(low)
+// nextOwn returns the earliest time later than after (Unix nanoseconds) at which a rule of s is
+// due, or never. It ignores any former schedule that s has replaced.
+func (s *Schedule) nextOwn(after int64) int64 {
+	next := s.rules[0].next(after)
 	for i := 1; i < len(s.rules); i++ {
-		if other := s.rules[i].next(low); next == never || other != never && other < next {
+		if other := s.rules[i].next(after); next == never || other != never && other < next {
 			next = other
 		}
 	}
@@ -171,7 +171,7 @@ func (s *Schedule) nextOwn(low int64) int64 {
 // unixNano returns t within the range of due times, where -1 stands for every time before 1970.
 func unixNano(t time.Time) int64 {
 	switch {
-	case inHorizon(t):
+	case inSupportedRange(t):
 		return t.UnixNano()
 	case t.Unix() < 0:
 		return -1
@@ -183,7 +183,7 @@ func unixNano(t time.Time) int64 {
 func loadZone(name string) (*time.Location, error) {
 	zone, problem := civil.LoadZone(name)
 	if problem != nil {
-		return nil, &Error{"zone", problem.Reason, problem.Hint, -1, ""}
+		return nil, &Error{"zone", problem.Reason, problem.Hint, noPos, ""}
 	}
 	return zone, nil
 }
@@ -209,15 +209,15 @@ func (s *Schedule) prev(high int64) int64 {
 	if found == never {
 		return never
 	}
-	for none := high; ; { // nothing is due from none up to high
+	for emptyFrom := high; ; { // nothing is due in [emptyFrom, high)
 		next := s.next(found)
 		if next == never || next >= high {
 			return found
 		}
 		found = next
-		if middle := found + (none-found)/2; middle > found {
+		if middle := found + (emptyFrom-found)/2; middle > found {
 			if next = s.next(middle); next == never || next >= high {
-				none = middle + 1
+				emptyFrom = middle + 1
 			} else {
 				found = next
 			}
@@ -225,23 +225,23 @@ func (s *Schedule) prev(high int64) int64 {
 	}
 }
 
-// someBefore returns a due time before high, or never. The distance between the next two is a good
-// guess of how far back to look; from there it doubles.
+// someBefore returns any one due time before high (Unix nanoseconds), or never. It first looks
+// back as far as the next two due times are apart, and doubles that distance until it finds one.
 func (s *Schedule) someBefore(high int64) int64 {
 	const shortest = int64(time.Minute)
-	back := int64(24 * time.Hour)
+	lookBack := int64(24 * time.Hour)
 	if next := s.next(high - 1); next != never {
 		if after := s.next(next); after != never {
-			back = max(after-next, shortest)
+			lookBack = max(after-next, shortest)
 		}
 	}
 	for low := high; low > 0; {
-		low = max(low-back, 0)
+		low = max(low-lookBack, 0)
 		if next := s.next(low - 1); next != never && next < high {
 			return next
 		}
-		if back < lastNano/4 {
-			back *= 2
+		if lookBack < lastNano/4 { // avoids overflow
+			lookBack *= 2
 		}
 	}
 	return never

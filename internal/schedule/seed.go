@@ -25,15 +25,16 @@ func (c choice) of(seed string) int {
 	return int(pick)
 }
 
-// choicesOf returns the choices in expressions that depend on the job. Two jobs for which they have
-// the same results are due at the same times. ok is false if an expression is not valid.
+// choicesOf lists each H in specs whose value is chosen by a hash of the job's ID, with its field
+// and its number of possible values. It finds them by parsing with a callback that only records
+// them. ok is false if an expression is invalid.
 func choicesOf(specs []Spec) (out []choice, ok bool) {
-	note := func(f field, n int) int {
+	record := func(f field, n int) int {
 		out = append(out, choice{f, n})
 		return 0
 	}
 	for _, s := range specs {
-		if !s.hashed() {
+		if !s.needsSeed() {
 			continue
 		}
 		exprs := []string{s.Expr}
@@ -41,8 +42,8 @@ func choicesOf(specs []Spec) (out []choice, ok bool) {
 			exprs = append(exprs, strings.Split(s.Not, "+")...)
 		}
 		for _, expr := range exprs {
-			expr, _ = cutAnd(expr)
-			if _, err := readExpression(expr, note); err != nil {
+			expr, _ = cutAndDaysMark(expr)
+			if _, err := readExpression(expr, record); err != nil {
 				return nil, false
 			}
 		}
@@ -51,27 +52,28 @@ func choicesOf(specs []Spec) (out []choice, ok bool) {
 }
 
 // Hashed reports whether an H in the expressions depends on the job.
-func Hashed(specs []Spec) bool { return slices.ContainsFunc(specs, Spec.hashed) }
+func Hashed(specs []Spec) bool { return slices.ContainsFunc(specs, Spec.needsSeed) }
 
 // For returns the Specs as they are for a job: where an H has no seed yet, the
 // job's ID is its seed.
 func For(job string, specs []Spec) []Spec {
 	out := slices.Clone(specs)
 	for i := range out {
-		if out[i].hashed() {
+		if out[i].needsSeed() {
 			out[i].Seed = job
 		}
 	}
 	return out
 }
 
-// hashed reports whether an expression of s has an H, and no seed for it yet.
-func (s Spec) hashed() bool {
+// needsSeed reports whether s still needs a job's ID as its seed. It does if it has no seed and uses
+// H, the cron value that is chosen by a hash of the seed.
+func (s Spec) needsSeed() bool {
 	if s.Kind != KindCron || s.Seed != "" {
 		return false
 	}
 	for _, word := range append(words(s.Expr), words(s.Not)...) {
-		if hashes(word.text) {
+		if hasHashItem(word.text) {
 			return true
 		}
 	}

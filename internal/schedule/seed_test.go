@@ -159,10 +159,10 @@ func TestCache(t *testing.T) {
 			t.Error("a wrong text was accepted")
 		}
 	}
-	for i := range 2 * cacheKept {
+	for i := range 2 * maxCacheEntries {
 		get(fmt.Sprintf("@every %ds", i+1), "a")
 	}
-	if n := len(c.byText); n > cacheKept {
+	if n := len(c.byText); n > maxCacheEntries {
 		t.Errorf("%d are kept", n)
 	}
 }

@@ -6,8 +6,8 @@ import (
 	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
-// shiftTimes limits how many due times of one shift are counted.
-const shiftTimes = 1_000
+// maxCountedTimes limits how many due times of one shift are counted.
+const maxCountedTimes = 1_000
 
 // Shift is a change of a zone's offset that a rule has due times in: civil times
 // that do not exist, or that occur twice.
@@ -24,58 +24,61 @@ type Shift struct {
 	Correction bool   // it is too long for daylight saving: neither policy applies
 }
 
-// Shifts calls yield for each shift in [from, to] and each rule that has due times in it, rule by
-// rule, until yield returns false. Only cron rules have such due times.
+// Shifts calls yield for each clock change in [from, to], such as the start of daylight saving
+// time, that skips or repeats a due time. It goes through the schedule's rules one by one, and
+// stops when yield returns false.
 func (s *Schedule) Shifts(from, to time.Time, yield func(Shift) bool) {
 	for i := range s.rules {
-		if r := &s.rules[i]; r.spec.Kind == KindCron && r.zone != time.UTC && !r.eachShift(from, to, yield) {
+		r := &s.rules[i]
+		followsLocalClock := r.spec.Kind == KindCron && r.zone != time.UTC
+		if followsLocalClock && !r.eachShift(from, to, yield) {
 			return
 		}
 	}
 }
 
-// eachShift calls yield with each change of the zone's offset that concerns due times of this rule.
-// It returns false if yield did.
+// eachShift calls yield for each change of the zone's UTC offset in [from, to] that skips or
+// repeats a due time of the rule. It stops and returns false if yield returns false.
 func (r *rule) eachShift(from, to time.Time, yield func(Shift) bool) bool {
-	low, high := ceilSecond(unixNano(from)), civil.FloorDiv(unixNano(to), int64(time.Second))
-	for p := civil.PeriodAt(r.zone, low-1); p.End <= high; {
-		q := civil.PeriodAt(r.zone, p.End)
-		if q.Offset != p.Offset {
-			if s, ok := r.shift(p.End, p.Offset, q.Offset); ok && !yield(s) {
+	firstSecond, lastSecond := ceilSecond(unixNano(from)), civil.FloorDiv(unixNano(to), int64(time.Second))
+	for period := civil.PeriodAt(r.zone, firstSecond-1); period.End <= lastSecond; {
+		following := civil.PeriodAt(r.zone, period.End)
+		if following.Offset != period.Offset {
+			if change, ok := r.shift(period.End, period.Offset, following.Offset); ok && !yield(change) {
 				return false
 			}
 		}
-		p = q
+		period = following
 	}
 	return true
 }
 
 func ceilSecond(nano int64) int64 { return -civil.FloorDiv(-nano, int64(time.Second)) }
 
-// shift describes how a clock change affects the rule: at the Unix second at, the zone's offset
-// changes from before to after. It returns false if no due time lies in the skipped or repeated
-// span.
-func (r *rule) shift(at, before, after int64) (Shift, bool) {
-	by := after - before
-	low, high := at+before, at+after // that span, in wall-clock seconds
+// shift describes how a change of the zone's UTC offset, at the Unix second at, affects the rule.
+// The change skips or repeats a span of local time, such as 02:00 to 03:00. It returns false if no
+// due time lies in that span.
+func (r *rule) shift(at, oldOffset, newOffset int64) (Shift, bool) {
+	by := newOffset - oldOffset
+	spanStart, spanEnd := at+oldOffset, at+newOffset // that span, in wall-clock seconds
 	if by < 0 {
-		low, high = high, low
+		spanStart, spanEnd = spanEnd, spanStart
 	}
-	length := (high - low) * int64(time.Second)
-	if nano := at * int64(time.Second); nano+length < r.from || nano-length > r.until {
+	length := (spanEnd - spanStart) * int64(time.Second)
+	if nano := at * int64(time.Second); nano+length < r.from || nano-length > r.until { // the rule has not begun, or has ended
 		return Shift{}, false
 	}
-	first := r.cron.wall.next(low)
-	if first >= high {
+	firstDue := r.cron.localTimes.next(spanStart)
+	if firstDue >= spanEnd {
 		return Shift{}, false
 	}
-	s := Shift{
-		At: time.Unix(at, 0).In(r.zone), Zone: r.zone.String(), By: time.Duration(by) * time.Second, First: time.Unix(first, 0).UTC(),
-		Fill: r.cron.fill, Repeat: r.cron.repeat, Correction: high-low > civil.MaxShift,
+	change := Shift{
+		At: time.Unix(at, 0).In(r.zone), Zone: r.zone.String(), By: time.Duration(by) * time.Second, First: time.Unix(firstDue, 0).UTC(),
+		Fill: r.cron.catchUpSkipped, Repeat: r.cron.repeat, Correction: spanEnd-spanStart > civil.MaxShift,
 	}
-	s.Skip = r.spec.Gap == GapSkip && r.fixed
-	for c := first; c < high && s.Times < shiftTimes; c = r.cron.wall.next(c + 1) {
-		s.Times++
+	change.Skip = r.spec.Gap == GapSkip && r.fixedTimeOfDay
+	for due := firstDue; due < spanEnd && change.Times < maxCountedTimes; due = r.cron.localTimes.next(due + 1) {
+		change.Times++
 	}
-	return s, true
+	return change, true
 }

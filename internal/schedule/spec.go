@@ -166,25 +166,25 @@ func plainTime(t time.Time) time.Time {
 // validate checks everything but the expression and the zone.
 func (s Spec) validate() error {
 	if s.Kind > KindAt {
-		return &Error{"kind", fmt.Sprintf("%d is not a kind of schedule", s.Kind), "use KindCron, KindEvery, KindAfter or KindAt", -1, ""}
+		return &Error{"kind", fmt.Sprintf("%d is not a kind of schedule", s.Kind), "use KindCron, KindEvery, KindAfter or KindAt", noPos, ""}
 	}
 	if err := s.validateTimes(); err != nil {
 		return err
 	}
 	if s.Jitter < 0 || s.Jitter > MaxJitter {
-		return &Error{"jitter", s.Jitter.String() + " is not between 0 and 24h", "spread due times by at most a day", -1, ""}
+		return &Error{"jitter", s.Jitter.String() + " is not between 0 and 24h", "spread due times by at most a day", noPos, ""}
 	}
 	if s.Gap > GapSkip {
-		return &Error{"gap", fmt.Sprintf("%d is not a gap policy", s.Gap), "use GapShift or GapSkip", -1, ""}
+		return &Error{"gap", fmt.Sprintf("%d is not a gap policy", s.Gap), "use GapShift or GapSkip", noPos, ""}
 	}
 	if s.Repeat > RepeatLast {
-		return &Error{"repeat", fmt.Sprintf("%d is not a repeat policy", s.Repeat), "use RepeatAuto, RepeatFirst, RepeatBoth or RepeatLast", -1, ""}
+		return &Error{"repeat", fmt.Sprintf("%d is not a repeat policy", s.Repeat), "use RepeatAuto, RepeatFirst, RepeatBoth or RepeatLast", noPos, ""}
 	}
 	if s.Short > ShortLast {
-		return &Error{"short", fmt.Sprintf("%d is not a policy for short months", s.Short), "use ShortSkip or ShortLast", -1, ""}
+		return &Error{"short", fmt.Sprintf("%d is not a policy for short months", s.Short), "use ShortSkip or ShortLast", noPos, ""}
 	}
 	if s.Roll > RollNearest {
-		return &Error{"roll", fmt.Sprintf("%d is not a business day convention", s.Roll), "use " + strings.Join(rollNames()[1:], ", "), -1, ""}
+		return &Error{"roll", fmt.Sprintf("%d is not a business day convention", s.Roll), "use " + strings.Join(rollNames()[1:], ", "), noPos, ""}
 	}
 	if s.Kind == KindCron {
 		return s.validateCron()
@@ -198,12 +198,12 @@ func (s Spec) validateTimes() error {
 		field string
 		at    time.Time
 	}{{"anchor", s.Anchor}, {"from", s.From}, {"until", s.Until}} {
-		if !v.at.IsZero() && !inHorizon(v.at) {
-			return &Error{v.field, v.at.UTC().Format(time.RFC3339) + " is out of range", "choose a time from " + timeRange, -1, ""}
+		if !v.at.IsZero() && !inSupportedRange(v.at) {
+			return &Error{v.field, v.at.UTC().Format(time.RFC3339) + " is out of range", "choose a time from " + timeRange, noPos, ""}
 		}
 	}
 	if !s.From.IsZero() && !s.Until.IsZero() && s.Until.Before(s.From) {
-		return &Error{"until", "is before from", "swap them, or leave one out", -1, ""}
+		return &Error{"until", "is before from", "swap them, or leave one out", noPos, ""}
 	}
 	return nil
 }
@@ -211,19 +211,19 @@ func (s Spec) validateTimes() error {
 // validateCron refuses options that a cron schedule cannot have.
 func (s Spec) validateCron() error {
 	if s.Period != 0 {
-		return &Error{"period", "a cron schedule has none", "use KindEvery for a period, or leave it out", -1, ""}
+		return &Error{"period", "a cron schedule has none", "use KindEvery for a period, or leave it out", noPos, ""}
 	}
 	if !s.Anchor.IsZero() {
-		return &Error{"anchor", "a cron schedule has none", "use From for the first due time, or leave it out", -1, ""}
+		return &Error{"anchor", "a cron schedule has none", "use From for the first due time, or leave it out", noPos, ""}
 	}
 	if s.Holidays != "" && s.Roll == RollNone && s.BusinessDay == 0 {
-		return &Error{"holidays", "change nothing without roll", "say where due times on these days move, or leave the days out with except", -1, ""}
+		return &Error{"holidays", "change nothing without roll", "say where due times on these days move, or leave the days out with except", noPos, ""}
 	}
 	if s.Window != "" {
-		return &Error{"window", "is for an interval, and this is a cron expression", "write @every 45m; window=11:00..02:00, or name the hours in the expression", -1, ""}
+		return &Error{"window", "is for an interval, and this is a cron expression", "write @every 45m; window=11:00..02:00, or name the hours in the expression", noPos, ""}
 	}
 	if !seedText(s.Seed) {
-		return &Error{"seed", fmt.Sprintf("%.40q is not allowed", s.Seed), fmt.Sprintf("use up to %d letters, digits and ._-/", MaxSeed), -1, ""}
+		return &Error{"seed", fmt.Sprintf("%.40q is not allowed", s.Seed), fmt.Sprintf("use up to %d letters, digits and ._-/", MaxSeed), noPos, ""}
 	}
 	return nil
 }
@@ -241,10 +241,10 @@ func seedText(seed string) bool {
 // time, whatever clocks show.
 func (s Spec) validateElapsed() error {
 	if s.Expr != "" {
-		return &Error{"expression", "only a cron schedule has one", "leave it out, or use KindCron", -1, ""}
+		return &Error{"expression", "only a cron schedule has one", "leave it out, or use KindCron", noPos, ""}
 	}
 	if s.Gap != GapShift || s.Repeat != RepeatAuto || s.AndDays {
-		return &Error{"gap, repeat, days", "only a cron schedule has these", "leave them out: " + s.Kind.String() + " does not depend on civil time", -1, ""}
+		return &Error{"gap, repeat, days", "only a cron schedule has these", "leave them out: " + s.Kind.String() + " does not depend on civil time", noPos, ""}
 	}
 	for _, o := range []struct {
 		field string
@@ -254,34 +254,34 @@ func (s Spec) validateElapsed() error {
 		{"every", s.Cycle != Cycle{}}, {"short", s.Short != ShortSkip},
 	} {
 		if o.set {
-			return &Error{o.field, "only a cron schedule has it, and this is @" + s.Kind.String(), "leave it out, or write a cron expression", -1, ""}
+			return &Error{o.field, "only a cron schedule has it, and this is @" + s.Kind.String(), "leave it out, or write a cron expression", noPos, ""}
 		}
 	}
 	if s.Window != "" && s.Kind != KindEvery {
-		return &Error{"window", "only an interval has it, and this is @" + s.Kind.String(), "leave it out, or write @every 45m", -1, ""}
+		return &Error{"window", "only an interval has it, and this is @" + s.Kind.String(), "leave it out, or write @every 45m", noPos, ""}
 	}
 	if s.Except != "" && s.Kind != KindEvery {
-		return &Error{"except", "only a cron schedule and a period have days to leave out, and this is @" + s.Kind.String(), "leave it out", -1, ""}
+		return &Error{"except", "only a cron schedule and a period have days to leave out, and this is @" + s.Kind.String(), "leave it out", noPos, ""}
 	}
 	if s.Kind == KindAt {
 		if s.Anchor.IsZero() {
-			return &Error{"anchor", "is missing", "set it to the time at which the job is due", -1, ""}
+			return &Error{"anchor", "is missing", "set it to the time at which the job is due", noPos, ""}
 		}
 		if s.Period != 0 {
-			return &Error{"period", "a one-shot has none", "use KindEvery for a period, or leave it out", -1, ""}
+			return &Error{"period", "a one-shot has none", "use KindEvery for a period, or leave it out", noPos, ""}
 		}
 		return nil
 	}
 	if s.Period < MinPeriod {
-		return &Error{"period", s.Period.String() + " is too short", "use at least " + MinPeriod.String(), -1, ""}
+		return &Error{"period", s.Period.String() + " is too short", "use at least " + MinPeriod.String(), noPos, ""}
 	}
 	if s.Kind == KindAfter && !s.Anchor.IsZero() {
-		return &Error{"anchor", "a delay after completion has none", "use From for the first due time, or leave it out", -1, ""}
+		return &Error{"anchor", "a delay after completion has none", "use From for the first due time, or leave it out", noPos, ""}
 	}
 	return nil
 }
 
-func inHorizon(t time.Time) bool {
+func inSupportedRange(t time.Time) bool {
 	s := t.Unix()
 	return s >= 0 && (s < civil.LastSecond || s == civil.LastSecond && int64(t.Nanosecond()) <= lastNano%int64(time.Second))
 }

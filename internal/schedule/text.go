@@ -121,35 +121,36 @@ func parseBody(text string, pos int) (Spec, error) {
 		err = &Error{"schedule", "is empty", "write a cron expression, @every, @after or @at", pos, ""}
 	case "@every":
 		s.Kind = KindEvery
-		err = located(readDuration(&s.Period, argument), "period", at)
+		err = withPosition(readDuration(&s.Period, argument), "period", at)
 	case "@after":
 		s.Kind = KindAfter
-		err = located(readDuration(&s.Period, argument), "period", at)
+		err = withPosition(readDuration(&s.Period, argument), "period", at)
 	case "@at":
 		s.Kind = KindAt
-		err = located(readTime(&s.Anchor, argument), "instant", at)
+		err = withPosition(readTime(&s.Anchor, argument), "instant", at)
 	default:
-		err = located(parseForeign(&s, body), "schedule", pos)
+		err = withPosition(parseCronOrDialect(&s, body), "schedule", pos)
 	}
 	return s, err
 }
 
-// parseForeign reads a cron expression, or what another scheduler writes in its place. It checks a
-// translated expression at once, so that an error is about what was written.
-func parseForeign(s *Spec, text string) error {
-	foreign, err := readEventBridge(s, text)
+// parseCronOrDialect stores in s a schedule in the syntax of Amazon EventBridge, Spring or systemd. It
+// checks the translation at once, so that an error quotes what the user wrote. Any other text is
+// stored as a cron expression, which Compile checks later.
+func parseCronOrDialect(s *Spec, text string) error {
+	isEventBridge, err := readEventBridge(s, text)
 	if err != nil {
 		return err
 	}
-	if !foreign && !readAnnotation(s, text) && !readCalendarEvent(s, text) {
+	if !isEventBridge && !readSpringAnnotation(s, text) && !readCalendarEvent(s, text) {
 		s.Expr = text
 		return nil
 	}
-	if strings.ContainsAny(s.Zone, " \t") { // the text form could not hold it
+	if strings.ContainsAny(s.Zone, " \t") { // in "CRON_TZ=zone expr", a blank ends the zone
 		return &Error{Reason: fmt.Sprintf("has a blank in its time zone %q", s.Zone), Hint: "write an IANA name such as America/New_York"}
 	}
 	if s.Kind == KindCron {
-		_, err = readExpression(s.Expr, hasher(""))
+		_, err = readExpression(s.Expr, hasher("")) // checks only the syntax, so H needs no seed
 	}
 	return err
 }
@@ -168,7 +169,7 @@ func parseOption(s *Spec, item string, pos int, seen map[string]bool) error {
 	seen[name] = true
 	for _, o := range options() {
 		if o.name == name {
-			return located(o.read(s, value), name, pos+len(name)+1)
+			return withPosition(o.read(s, value), name, pos+len(name)+1)
 		}
 	}
 	hint := "use " + optionNames()
@@ -219,8 +220,8 @@ func (s Spec) String() string {
 	return b.String()
 }
 
-// located gives an error of a value its field and position.
-func located(err error, field string, pos int) error {
+// withPosition gives an error of a value its field and position.
+func withPosition(err error, field string, pos int) error {
 	var e *Error
 	if errors.As(err, &e) {
 		e.Field, e.Pos = field, pos
@@ -228,12 +229,14 @@ func located(err error, field string, pos int) error {
 	return err
 }
 
+// readTime parses the RFC 3339 time v into *to. It refuses a time outside the range that schedules
+// support.
 func readTime(to *time.Time, v string) error {
 	t, err := time.Parse(time.RFC3339Nano, v)
 	if err != nil {
 		return &Error{Reason: fmt.Sprintf("%q is not an RFC 3339 time", v), Hint: timeHint(v)}
 	}
-	if !inHorizon(t) {
+	if !inSupportedRange(t) {
 		return &Error{Reason: fmt.Sprintf("%q is out of range", v), Hint: "choose a time from " + timeRange}
 	}
 	*to = t
@@ -249,6 +252,8 @@ func readBound(to *time.Time, day *string, v string) error {
 	return readTime(to, v)
 }
 
+// readBusinessDay parses the value of the option business-day= into s: 1 is the first business day
+// of the month, and -1 the last.
 func readBusinessDay(s *Spec, v string) error {
 	n, ok := number(strings.TrimPrefix(v, "-"))
 	if !ok || n == 0 {
@@ -336,7 +341,9 @@ func readRoll(s *Spec, v string) error {
 	return err
 }
 
-// readText returns a function that stores a value unchecked, because Compile checks it.
+// readText returns a parser for an option with a string value, such as except=. The parser stores
+// the value in the Spec field that field selects. It refuses only an empty value; Compile checks
+// the rest.
 func readText(field func(*Spec) *string) func(*Spec, string) error {
 	return func(s *Spec, v string) error {
 		if strings.Trim(v, " \t") == "" {
@@ -367,7 +374,8 @@ func readName(names []string, v string) (int, error) {
 	return 0, &Error{Reason: fmt.Sprintf("%q is unknown", v), Hint: "use " + strings.Join(names, ", ")}
 }
 
-// writeName writes nothing for the first name, which is the default.
+// writeName returns names[i], the text of an option's value. It returns "" for the default (0), so
+// that the option is omitted, and the number itself for an unknown value.
 func writeName(names []string, i int) string {
 	if i == 0 {
 		return ""

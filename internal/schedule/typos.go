@@ -48,35 +48,39 @@ func withBlanksAtStars(expr string) string {
 	return expr
 }
 
-// minuteFirst turns "9:30 * * *" and "9 30 * * *" into "30 9 * * *".
-func minuteFirst(expr string) string {
+// swapHourAndMinute suggests a correction for an invalid expression that has the hour before the minute:
+// "9:30 * * *" and "9 30 * * *" become "30 9 * * *". It returns "" for other expressions.
+func swapHourAndMinute(expr string) string {
 	fields := strings.Fields(strings.Replace(expr, ":", " ", 1))
 	if len(fields) != 5 {
 		return ""
 	}
-	// 24 and 25 are more likely hours after midnight than minutes.
-	if n, _ := number(fields[1]); n < 30 && !strings.Contains(expr, ":") {
+	// Without a colon, only a number far too large for an hour shows a swap:
+	// "0 24 * * *" probably means midnight, not 00:24.
+	const lowestLikelyMinute = 30
+	if secondNumber, _ := number(fields[1]); secondNumber < lowestLikelyMinute && !strings.Contains(expr, ":") {
 		return ""
 	}
-	at := clockTime(fields[0] + ":" + fields[1])
-	if at == "" {
+	minuteAndHour := clockTime(fields[0] + ":" + fields[1])
+	if minuteAndHour == "" {
 		return ""
 	}
-	return at + " " + strings.Join(fields[2:], " ")
+	return minuteAndHour + " " + strings.Join(fields[2:], " ")
 }
 
-// asCycle turns a step that is too long for the day or month field into the option every: "0 0 */45
-// * *" becomes "0 0 * * *; every=45 days from" and a date. It returns "" for other expressions.
+// asCycle suggests a correction for a step that is too long for the day or month field. For
+// example, "0 0 */45 * *" becomes "0 0 * * *; every=45 days from" and a date. It returns "" for
+// other expressions.
 func asCycle(expr string) string {
 	fields := strings.Fields(expr)
 	if len(fields) != 5 && len(fields) != 6 {
 		return ""
 	}
 	for i, unit := range []string{"days", "months"} {
-		at := len(fields) - 3 + i
-		step, stepped := strings.CutPrefix(fields[at], "*/")
+		index := len(fields) - 3 + i // the last three fields are day, month and weekday
+		step, stepped := strings.CutPrefix(fields[index], "*/")
 		if n, _ := number(step); stepped && n > (monthday+field(i)).span() {
-			fields[at] = "*"
+			fields[index] = "*"
 			return fmt.Sprintf("%s; every=%d %s from %s", strings.Join(fields, " "), n, unit, exampleDate)
 		}
 	}
@@ -96,17 +100,17 @@ func foreignInterval(expr string) (dialect, nearest string) {
 	dialect, defaultUnit := "systemd", "s"
 	if m := springInterval.FindStringSubmatch(expr); m != nil {
 		dialect, defaultUnit = "Spring", "ms"
-		kind, length = m[1], strings.ReplaceAll(m[2], "_", "")+m[3]
+		kind, length = m[1], strings.ReplaceAll(m[2], "_", "")+m[3] // Rate or Delay; the amount and its optional TimeUnit
 	}
-	word := map[string]string{"Rate": "@every", "Delay": "@after", "OnUnitActiveSec": "@every", "OnUnitInactiveSec": "@after"}[kind]
+	keyword := map[string]string{"Rate": "@every", "Delay": "@after", "OnUnitActiveSec": "@every", "OnUnitInactiveSec": "@after"}[kind]
 	if strings.Trim(length, "0123456789") == "" {
 		length += defaultUnit
 	}
 	d, err := ParseDuration(length)
-	if word == "" || err != nil || d < MinPeriod {
+	if keyword == "" || err != nil || d < MinPeriod {
 		return "", ""
 	}
-	return dialect, word + " " + briefDuration(d)
+	return dialect, keyword + " " + briefDuration(d)
 }
 
 // asASCII replaces the characters that word processors and web pages put into a schedule.
@@ -142,12 +146,12 @@ func timeHint(text string) string {
 // fromPhrase turns a few words, such as "every Monday at 5pm", into an expression. It returns ""
 // unless it knows each word and there is exactly one time of day.
 func fromPhrase(text string) string {
-	var clock, before string
+	var clock, lastFiller string
 	var days []string
 	for word := range strings.FieldsSeq(strings.ToLower(strings.ReplaceAll(text, ",", " "))) {
 		switch strings.TrimSuffix(strings.TrimPrefix(word, "@"), "s") {
 		case "every", "each", "at", "on", "and", "day", "daily":
-			before = word
+			lastFiller = word
 			continue
 		case "weekday":
 			days = append(days, "MON-FRI")
@@ -161,7 +165,7 @@ func fromPhrase(text string) string {
 			continue
 		}
 		at := clockTime(word)
-		if _, bare := number(word); at == "" || clock != "" || bare && before != "at" {
+		if _, isBareNumber := number(word); at == "" || clock != "" || isBareNumber && lastFiller != "at" { // "at 5" is a time, "every 5" is not
 			return ""
 		}
 		clock = at

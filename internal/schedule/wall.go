@@ -6,86 +6,91 @@ import (
 	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
-// wall is the set of civil seconds at which a rule is due: those that its expression matches, on
+// localTimes is the set of civil seconds at which a rule is due: those that its expression matches, on
 // days moved to business days, without the days and times that are left out. It does not depend on
 // the zone.
-type wall struct {
-	plan     *plan
-	roll     *calendar    // nil: days stay
-	business *businessDay // nil: the day fields choose
-	except   *civil.Days  // nil: none
-	not      []*plan
-	firstDue []int // by set of active plans in not: first second of a day that is left, -1 if none is
-	simple   bool  // only the plan
-	meter    meter
+type localTimes struct {
+	masks          *cronMasks
+	roll           *calendar    // nil: days stay
+	nthBusinessDay *businessDay // nil: the day fields choose
+	except         *civil.Days  // nil: none
+	exclusions     []*cronMasks
+	firstDue       []int // by set of active exclusions: first second of a day that is left, -1 if none is
+	masksOnly      bool  // no option moves or excludes times
+	searchSteps    stepCounter
 }
 
-// newWall returns a wall. For each combination of expressions in not, it computes the first second
-// of a day that remains.
-func newWall(p *plan, roll *calendar, except *civil.Days, not []*plan) *wall {
-	w := &wall{plan: p, roll: roll, except: except, not: not, simple: roll == nil && except == nil && len(not) == 0}
-	if len(not) > 0 {
-		w.firstDue = make([]int, 1<<len(not))
+// newLocalTimes combines a cron expression (masks) with the options roll=, except= and not=
+// (exclusions), each of which may be nil. Different exclusions apply on different days, so it
+// precomputes a day's first due second for each subset of them.
+func newLocalTimes(masks *cronMasks, roll *calendar, except *civil.Days, exclusions []*cronMasks) *localTimes {
+	w := &localTimes{masks: masks, roll: roll, except: except, exclusions: exclusions, masksOnly: roll == nil && except == nil && len(exclusions) == 0}
+	if len(exclusions) > 0 {
+		w.firstDue = make([]int, 1<<len(exclusions))
 	}
-	for active := range w.firstDue {
-		w.firstDue[active] = -1
-		if s, ok := w.nextNotExcluded(0, active); ok {
-			w.firstDue[active] = s
+	for active := range w.firstDue { // bit i: exclusions[i] is in the subset
+		w.firstDue[active] = -1 // the whole day is excluded
+		if first, ok := w.nextNotExcluded(0, active); ok {
+			w.firstDue[active] = first
 		}
 	}
 	return w
 }
 
-// next returns the first civil second at or after c that is due, or civil.Forever.
-func (w *wall) next(c int64) int64 {
-	if w.simple {
-		return w.plan.next(c)
+// next returns the first due time at or after local, or civil.Forever if there is none. Both are
+// local times, in seconds since 1970-01-01 00:00 on the local clock.
+func (w *localTimes) next(local int64) int64 {
+	if w.masksOnly {
+		return w.masks.next(local)
 	}
-	day := civil.FloorDiv(c, civil.DaySeconds)
-	clock := int(c - day*civil.DaySeconds)
+	day := civil.FloorDiv(local, civil.DaySeconds)
+	secondOfDay := int(local - day*civil.DaySeconds)
 	for {
-		w.meter.step()
-		found, ok := w.nextDay(day)
+		w.searchSteps.increment()
+		dueDay, ok := w.nextDay(day)
 		if !ok {
 			return civil.Forever
 		}
-		if found > day {
-			clock = 0
+		if dueDay > day {
+			secondOfDay = 0
 		}
-		if s, ok := w.nextClock(found, clock); ok {
-			return found*civil.DaySeconds + int64(s)
+		if dueSecond, ok := w.nextTimeOfDay(dueDay, secondOfDay); ok {
+			return dueDay*civil.DaySeconds + int64(dueSecond)
 		}
-		day, clock = found+1, 0
+		day, secondOfDay = dueDay+1, 0
 	}
 }
 
-// nextDay returns the first day at or after day on which something may be due.
-func (w *wall) nextDay(day int64) (int64, bool) {
+// nextDay returns the first day at or after day that the rule selects and that the option except=
+// does not exclude. Days count from 1970-01-01. It returns false if there is none.
+func (w *localTimes) nextDay(day int64) (int64, bool) {
 	for day <= civil.LastDay {
-		w.meter.step()
-		found, ok := w.nextMoved(day)
+		w.searchSteps.increment()
+		candidate, ok := w.nextSelectedDay(day)
 		if !ok {
 			return 0, false
 		}
-		if day = w.except.NextFree(found); day == found {
+		day = w.except.NextFree(candidate) // skips excluded days
+		if day == candidate {
 			return day, true
 		}
 	}
 	return 0, false
 }
 
-// nextMoved returns the first due day at or after day, with the rules for business days applied.
-// With roll=, the search begins earlier, because a match on Saturday may move to Monday.
-func (w *wall) nextMoved(day int64) (int64, bool) {
+// nextSelectedDay returns the first day at or after day that the expression selects, after business-day=
+// or roll= is applied. roll= moves a match to a business day. The search then begins before day,
+// because a match on Saturday may move to Monday.
+func (w *localTimes) nextSelectedDay(day int64) (int64, bool) {
 	switch {
-	case w.business != nil:
-		return w.business.next(day, w.plan)
+	case w.nthBusinessDay != nil:
+		return w.nthBusinessDay.next(day, w.masks)
 	case w.roll == nil:
-		return w.plan.nextDay(day)
+		return w.masks.nextDay(day)
 	}
-	for from := w.roll.first(day); ; {
-		w.meter.step()
-		found, ok := w.plan.nextDay(from)
+	for from := w.roll.earliestMovingTo(day); ; {
+		w.searchSteps.increment()
+		found, ok := w.masks.nextDay(from)
 		if !ok {
 			return 0, false
 		}
@@ -96,29 +101,31 @@ func (w *wall) nextMoved(day int64) (int64, bool) {
 	}
 }
 
-// nextClock returns the first second of the day at or after s that is due, and that no expression
-// of not= excludes.
-func (w *wall) nextClock(day int64, s int) (int, bool) {
-	active := 0 // bit i: w.not[i] applies on this day
-	for i, p := range w.not {
-		if p.hasDay(day) {
+// nextTimeOfDay returns the first due time on day at or after from, both in seconds since midnight. It
+// skips times that match an exclusion, a cron expression in the option not=. It returns false if
+// none is left that day.
+func (w *localTimes) nextTimeOfDay(day int64, from int) (int, bool) {
+	active := 0 // bit i: w.exclusions[i] applies on this day
+	for i, exclusion := range w.exclusions {
+		if exclusion.hasDay(day) {
 			active |= 1 << i
 		}
 	}
 	if active == 0 {
-		return w.plan.nextClock(s)
+		return w.masks.nextTimeOfDay(from)
 	}
-	if first := w.firstDue[active]; first < 0 || s <= first { // precomputed; -1 if the whole day is excluded
+	if first := w.firstDue[active]; first < 0 || from <= first { // precomputed; -1 if the whole day is excluded
 		return first, first >= 0
 	}
-	return w.nextNotExcluded(s, active)
+	return w.nextNotExcluded(from, active)
 }
 
-// nextNotExcluded returns the first second of a day at or after s that the plan matches, and that is not
-// excluded. Bit i of active says that the exclusion w.not[i] applies.
-func (w *wall) nextNotExcluded(s, active int) (int, bool) {
+// nextNotExcluded returns the first time at or after from that the cron expression matches and no
+// active exclusion (option not=) does. Times are seconds since midnight. Bit i of active is set if
+// w.exclusions[i] applies on that day.
+func (w *localTimes) nextNotExcluded(from, active int) (int, bool) {
 	for {
-		at, ok := w.plan.nextClock(s)
+		at, ok := w.masks.nextTimeOfDay(from)
 		if !ok {
 			return 0, false
 		}
@@ -126,19 +133,20 @@ func (w *wall) nextNotExcluded(s, active int) (int, bool) {
 		if left := w.secondsLeft(minute, active) >> (at % 60); left != 0 {
 			return at + bits.TrailingZeros64(left), true
 		}
-		if s = (minute + 1) * 60; s >= civil.DaySeconds {
+		if from = (minute + 1) * 60; from >= civil.DaySeconds {
 			return 0, false
 		}
 	}
 }
 
-// secondsLeft returns as bits the plan's seconds that are not excluded in a minute of the day,
-// which the plan must match. Bit i of active says that the exclusion w.not[i] applies.
-func (w *wall) secondsLeft(minute, active int) uint64 {
-	left := w.plan.seconds
-	for i, p := range w.not {
-		if active>>i&1 != 0 && p.hours>>(minute/60)&1 != 0 && p.minutes>>(minute%60)&1 != 0 {
-			left &^= p.seconds
+// secondsLeft returns the due seconds (bit s for second s) of a minute that the cron expression
+// matches. It removes those that an active exclusion (option not=) matches. Bit i of active is set
+// if w.exclusions[i] applies on that day.
+func (w *localTimes) secondsLeft(minuteOfDay, active int) uint64 {
+	left := w.masks.seconds
+	for i, exclusion := range w.exclusions {
+		if active>>i&1 != 0 && exclusion.hours>>(minuteOfDay/60)&1 != 0 && exclusion.minutes>>(minuteOfDay%60)&1 != 0 {
+			left &^= exclusion.seconds
 		}
 	}
 	return left
@@ -148,11 +156,11 @@ func (w *wall) secondsLeft(minute, active int) uint64 {
 // however many due times are moved or left out. Tests hold every search to it.
 const maxSteps = 8 * civil.LastDay
 
-// meter counts the steps of searches, if it has been given something to count
-// in.
-type meter struct{ count *int64 }
+// stepCounter counts the steps of searches, so that tests can limit their cost. The zero value
+// counts nothing.
+type stepCounter struct{ count *int64 }
 
-func (m meter) step() {
+func (m stepCounter) increment() {
 	if m.count != nil {
 		*m.count++
 	}

@@ -20,8 +20,9 @@ type dayWindow struct {
 // longestWindow is how long a window lasts at most: a day, and a shift of the clock.
 const longestWindow = civil.DaySeconds + civil.MaxShift
 
-// compileWindow returns the window of a Spec, nil if it has none.
-func compileWindow(s Spec, zone *time.Location, m meter) (*dayWindow, error) {
+// compileWindow compiles the option window=, which limits an @every rule to a part of each day,
+// such as 11:00..02:00. It returns nil if s has no window.
+func compileWindow(s Spec, zone *time.Location, steps stepCounter) (*dayWindow, error) {
 	if s.Window == "" {
 		return nil, nil
 	}
@@ -30,11 +31,11 @@ func compileWindow(s Spec, zone *time.Location, m meter) (*dayWindow, error) {
 		return nil, err
 	}
 	if !s.Anchor.IsZero() {
-		return nil, &Error{"anchor", "and window both say from when the interval counts", "leave anchor out: it counts from when the window opens", -1, ""}
+		return nil, &Error{"anchor", "and window both say from when the interval counts", "leave anchor out: it counts from when the window opens", noPos, ""}
 	}
 	length := time.Duration((to-from+civil.DaySeconds)%civil.DaySeconds) * time.Second
 	if s.Period > length {
-		return nil, &Error{"window", fmt.Sprintf("%s is shorter than the interval of %s", s.Window, writeDuration(s.Period)), fmt.Sprintf("for once a day write %q", clockExpr(from)), -1, ""}
+		return nil, &Error{"window", fmt.Sprintf("%s is shorter than the interval of %s", s.Window, writeDuration(s.Period)), fmt.Sprintf("for once a day write %q", clockExpr(from)), noPos, ""}
 	}
 	var except *civil.Days
 	if s.Except != "" {
@@ -43,25 +44,27 @@ func compileWindow(s Spec, zone *time.Location, m meter) (*dayWindow, error) {
 		}
 	}
 	out := &dayWindow{period: int64(s.Period)}
-	if out.opens, err = dailyAt(from, except, zone, m); err != nil {
+	if out.opens, err = dailyAt(from, except, zone, steps); err != nil {
 		return nil, err
 	}
-	out.closes, err = dailyAt(to, nil, zone, m)
+	out.closes, err = dailyAt(to, nil, zone, steps)
 	return out, err
 }
 
 func clockExpr(second int64) string { return fmt.Sprintf("%d %d * * *", second/60%60, second/3600) }
 
-// dailyAt returns a cron that is due at one time of each day that is not left out.
-func dailyAt(second int64, except *civil.Days, zone *time.Location, m meter) (cron, error) {
-	x, err := parseExpression(Spec{Expr: clockExpr(second)})
+// dailyAt returns a cron that is due once a day, at secondOfDay in the zone, but not on the days
+// in except. It marks when a window such as 11:00..02:00 opens or closes. So it is due once even
+// if daylight saving time skips or repeats that time.
+func dailyAt(secondOfDay int64, except *civil.Days, zone *time.Location, steps stepCounter) (cron, error) {
+	expr, err := parseExpression(Spec{Expr: clockExpr(secondOfDay)})
 	if err != nil {
 		return cron{}, err
 	}
-	p, err := compilePlan(&x, Spec{})
-	w := newWall(p, nil, except, nil)
-	w.meter = m
-	return cron{wall: w, zone: zone, fill: true, repeat: RepeatFirst}, err
+	masks, err := compileMasks(&expr, Spec{})
+	times := newLocalTimes(masks, nil /* no roll= */, except, nil /* no not= */)
+	times.searchSteps = steps
+	return cron{localTimes: times, zone: zone, catchUpSkipped: true, repeat: RepeatFirst}, err
 }
 
 // parseWindow reads 11:00..02:00 as seconds of the day.
@@ -70,10 +73,10 @@ func parseWindow(text string) (from, to int64, err error) {
 	opens, errFrom := time.Parse("15:04", low)
 	closes, errTo := time.Parse("15:04", high)
 	if !ranged || errFrom != nil || errTo != nil {
-		return 0, 0, &Error{"window", fmt.Sprintf("%.40q is not a window", text), "write two times of day: 11:00..02:00", -1, ""}
+		return 0, 0, &Error{"window", fmt.Sprintf("%.40q is not a window", text), "write two times of day: 11:00..02:00", noPos, ""}
 	}
 	if opens.Equal(closes) {
-		return 0, 0, &Error{"window", fmt.Sprintf("%q opens when it closes", text), "leave it out for the whole day", -1, ""}
+		return 0, 0, &Error{"window", fmt.Sprintf("%q opens when it closes", text), "leave it out for the whole day", noPos, ""}
 	}
 	seconds := func(t time.Time) int64 { return int64(t.Hour()*3600 + t.Minute()*60) }
 	return seconds(opens), seconds(closes), nil

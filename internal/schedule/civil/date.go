@@ -65,15 +65,18 @@ func Date(day int64) (y, m, d int) {
 	return y + 1, fromMarch - 9, d
 }
 
-// DayOf is the inverse of Date, for years from 1 on.
+// DayOf returns the number of days from 1970-01-01 to a date, for years from 1 on. It counts in
+// years that begin in March, so that the leap day comes last (H. Hinnant's days_from_civil).
 func DayOf(y, m, d int) int64 {
-	const toMarch0000 = 719468
+	const toMarch0000 = 719468 // days from 0000-03-01 to 1970-01-01
 	fromMarch := m - 3
 	if m < 3 {
 		y--
 		fromMarch = m + 9
 	}
-	return int64(365*y+y/4-y/100+y/400+(153*fromMarch+2)/5+d-1) - toMarch0000
+	daysBeforeYear := 365*y + y/4 - y/100 + y/400
+	daysBeforeMonth := (153*fromMarch + 2) / 5 // from March on, every five months have 153 days
+	return int64(daysBeforeYear+daysBeforeMonth+d-1) - toMarch0000
 }
 
 // DayText writes a day as 2026-12-24.

@@ -149,8 +149,8 @@ func (s *Days) Has(day int64) bool {
 	return s.rangeEnd(day) >= day
 }
 
-// rangeEnd returns the last day of the range that day lies in, or one before
-// day if there is none.
+// rangeEnd returns the last day of the set's date range that contains day. It returns day-1 if no
+// range contains it.
 func (s *Days) rangeEnd(day int64) int64 {
 	i, found := slices.BinarySearchFunc(s.ranges, day, func(r dayRange, day int64) int { return int(r.from - day) })
 	if !found {
@@ -184,9 +184,9 @@ func (s *Days) LongestRun(limit int64) (from, length int64) {
 			day = max(day, end)
 		}
 	}
-	cycle := int64(14)
+	cycle := int64(14) // two weeks include a run across the end of a week
 	if s.yearly != [13]uint32{} {
-		cycle = 28*366 + 366 // 28 years have every kind of year, and pair of years, also those around 2100
+		cycle = 28*366 + 366 // dates and weekdays realign after 28 years; one more covers runs across New Year
 	}
 	scan(0, cycle)
 	for _, r := range s.ranges {

@@ -21,30 +21,30 @@ const (
 	NthWeekday                  // n#week: the week-th weekday n
 )
 
-// DaysInMonth returns the day that this stands for (such as the last Friday) in a month that starts
-// on the weekday first. The result has bit d for day d. With orLast, 31W counts from the last
-// day of a shorter month.
-func (m MonthDay) DaysInMonth(first, length int, orLast bool) uint32 {
+// DaysInMonth resolves m, such as "the last Friday", for one month. It returns a mask with only
+// bit d set for day d, or 0 if the month has no such day. With orLast,
+// "the workday nearest to the 31st" uses the last day of a shorter month.
+func (m MonthDay) DaysInMonth(weekdayOfFirst, monthLength int, orLast bool) uint32 {
 	day := 0
 	if m.Kind == NearestWorkday && orLast {
-		m.N = min(m.N, length)
+		m.N = min(m.N, monthLength)
 	}
 	switch m.Kind {
 	case FromEnd:
-		day = length - m.N
+		day = monthLength - m.N
 	case NearestWorkday:
-		day = workdayNear(m.N, first, length)
+		day = workdayNear(m.N, weekdayOfFirst, monthLength)
 	case WorkdayFromEnd:
-		day = workdayNear(length-m.N, first, length)
+		day = workdayNear(monthLength-m.N, weekdayOfFirst, monthLength)
 	case LastWeekday:
-		day = weekdayInMonth(m.N, 5, first)
-		if day > length {
+		day = weekdayInMonth(m.N, 5, weekdayOfFirst)
+		if day > monthLength {
 			day -= 7
 		}
 	case NthWeekday:
-		day = weekdayInMonth(m.N, m.Week, first)
+		day = weekdayInMonth(m.N, m.Week, weekdayOfFirst)
 	}
-	if day < 1 || day > length {
+	if day < 1 || day > monthLength {
 		return 0
 	}
 	return 1 << day
@@ -56,21 +56,22 @@ func weekdayInMonth(weekday, week, first int) int {
 	return 1 + (weekday-first+7)%7 + 7*(week-1)
 }
 
-// workdayNear returns the day from Monday to Friday nearest to a day, 0 if the
-// month has no such day.
-func workdayNear(day, first, length int) int {
-	if day < 1 || day > length {
+// workdayNear implements cron's W, as in 15W: it moves a day of the month from Saturday to Friday,
+// and from Sunday to Monday, but never into another month. weekdayOfFirst is the weekday of the
+// 1st (0 is Sunday). It returns 0 if day is not in the month.
+func workdayNear(day, weekdayOfFirst, monthLength int) int {
+	if day < 1 || day > monthLength {
 		return 0
 	}
-	switch (first + day - 1) % 7 {
+	switch (weekdayOfFirst + day - 1) % 7 {
 	case 6: // Saturday
 		if day == 1 {
-			return 3
+			return 3 // Friday is in the previous month, so take Monday the 3rd
 		}
 		return day - 1
 	case 0: // Sunday
-		if day == length {
-			return day - 2
+		if day == monthLength {
+			return day - 2 // Monday is in the next month, so take Friday
 		}
 		return day + 1
 	}

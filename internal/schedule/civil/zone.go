@@ -20,7 +20,8 @@ type Period struct {
 	Start, End, Offset int64 // in seconds
 }
 
-// PeriodAt returns the period of a zone that t lies in.
+// PeriodAt returns a span of time around the Unix second t in which the zone keeps one UTC offset,
+// such as one summer.
 func PeriodAt(zone *time.Location, t int64) Period {
 	if zone == time.UTC {
 		return Period{-Forever, Forever, 0}
@@ -36,21 +37,21 @@ func PeriodAt(zone *time.Location, t int64) Period {
 		p.End = end.Unix()
 	}
 	if p.End <= t {
-		// Beyond the zone's table ZoneBounds ends a year after 365 days, also on
-		// the 366th. There is no transition before the year does end.
+		// After the zone's last listed transition, ZoneBounds ends a leap year one day early.
+		// The offset does not change on that day, so extend the period to its end.
 		p.End = t - t%DaySeconds + DaySeconds
 	}
 	return p
 }
 
-// Fixed reports whether the program has made a location itself: it has only one offset, and is not
-// the zone that the machine knows by its name.
+// Fixed reports whether zone is a custom location with one constant offset, as time.FixedZone
+// makes, which cannot be loaded again by its name.
 func Fixed(zone *time.Location) bool {
 	name := zone.String()
-	if zone == time.UTC || name == "Local" { // which is refused for what it is
+	if zone == time.UTC || name == "Local" { // LoadZone refuses Local with an error of its own
 		return false
 	}
-	if start, end := time.Unix(0, 0).In(zone).ZoneBounds(); !start.IsZero() || !end.IsZero() {
+	if start, end := time.Unix(0, 0).In(zone).ZoneBounds(); !start.IsZero() || !end.IsZero() { // the zone has transitions
 		return false
 	}
 	known, problem := LoadZone(name)
@@ -70,30 +71,32 @@ func SameZone(a, b *time.Location, now int64) bool {
 	return true
 }
 
-// ChangeBefore returns since when the zone has had the offset of p, and which
-// one it had before. A change more than MaxShift before t is not looked for.
-func ChangeBefore(zone *time.Location, p Period, t int64) (start, before int64) {
-	for start = p.Start; t-start <= MaxShift; {
-		q := PeriodAt(zone, start-1)
-		if q.Offset != p.Offset {
-			return start, q.Offset
+// ChangeBefore returns when the zone changed to the UTC offset of p, the period that contains t,
+// and the offset before that. It loops because adjacent periods can have equal offsets. If no
+// change lies within MaxShift seconds before t, oldOffset is p.Offset.
+func ChangeBefore(zone *time.Location, p Period, t int64) (changedAt, oldOffset int64) {
+	for changedAt = p.Start; t-changedAt <= MaxShift; {
+		earlier := PeriodAt(zone, changedAt-1)
+		if earlier.Offset != p.Offset {
+			return changedAt, earlier.Offset
 		}
-		start = q.Start
+		changedAt = earlier.Start
 	}
-	return start, p.Offset
+	return changedAt, p.Offset
 }
 
-// ChangeAfter returns until when the zone has the offset of p, and which one it
-// has then. A change more than MaxShift after t is not looked for.
-func ChangeAfter(zone *time.Location, p Period, t int64) (end, after int64) {
-	for end = p.End; end-t <= MaxShift; {
-		q := PeriodAt(zone, end)
-		if q.Offset != p.Offset {
-			return end, q.Offset
+// ChangeAfter returns when the zone leaves the UTC offset of period p, and the offset after that.
+// It loops because adjacent periods can have equal offsets. If no change comes until MaxShift
+// seconds after t, newOffset is p.Offset.
+func ChangeAfter(zone *time.Location, p Period, t int64) (changeAt, newOffset int64) {
+	for changeAt = p.End; changeAt-t <= MaxShift; {
+		later := PeriodAt(zone, changeAt)
+		if later.Offset != p.Offset {
+			return changeAt, later.Offset
 		}
-		end = q.End
+		changeAt = later.End
 	}
-	return end, p.Offset
+	return changeAt, p.Offset
 }
 
 // LoadZone finds a zone by a name that means the same on every machine.
@@ -127,15 +130,15 @@ func zoneName(name string) bool {
 	return len(name) <= 64
 }
 
-// DayStart returns the first second of which the zone's clock shows the day, or a later
-// one if the zone leaves the day out.
+// DayStart returns the Unix second at which day (counted from 1970-01-01) begins in the zone. If a
+// clock change skips midnight or the whole day, it returns the first second after the jump.
 func DayStart(day int64, zone *time.Location) int64 {
-	t := day*DaySeconds - Margin/2
+	t := day*DaySeconds - Margin/2 // before that midnight in every zone
 	for {
-		p := PeriodAt(zone, t)
-		if begin := max(t, day*DaySeconds-p.Offset); begin < p.End {
+		period := PeriodAt(zone, t)
+		if begin := max(t, day*DaySeconds-period.Offset); begin < period.End {
 			return begin
 		}
-		t = p.End
+		t = period.End
 	}
 }
