@@ -18,13 +18,14 @@ type backup struct {
 // backups takes backups to a slow writer until the simulation ends. It keeps a random successful
 // one, to be restored afterwards.
 func (c *caller) backups() {
-	for c.w.sleep(between(c.r, c.w.pro.Length/20, c.w.pro.Length/5)) {
-		to := &slowWriter{sleep: between(c.r, 0, c.w.pro.Heartbeat)}
-		k := c.call("backup", "", "", func(ctx context.Context, s *chronos.Scheduler, _ *call) (func(), error) {
-			return nil, s.Backup(ctx, to)
+	for c.w.sleep(randomDuration(c.rand, c.w.profile.Length/20, c.w.profile.Length/5)) {
+		writer := &slowWriter{sleep: randomDuration(c.rand, 0, c.w.profile.Heartbeat)}
+		logged := c.call("backup", "", "", func(ctx context.Context, s *chronos.Scheduler, _ *call) (func(), error) {
+			return nil, s.Backup(ctx, writer)
 		})
-		if k != nil && k.acked() {
-			c.w.keep(&backup{call: k, content: to.Bytes()}, c.r.IntN(2) == 0)
+		if logged != nil && logged.acked() {
+			replaceEarlier := c.rand.IntN(2) == 0
+			c.w.keepBackup(&backup{call: logged, content: writer.Bytes()}, replaceEarlier)
 		}
 	}
 }
@@ -39,7 +40,7 @@ func (s *slowWriter) Write(p []byte) (int, error) {
 	return s.Buffer.Write(p)
 }
 
-func (w *world) keep(b *backup, newer bool) {
+func (w *world) keepBackup(b *backup, newer bool) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.log.count("backups taken", 1)
@@ -48,68 +49,70 @@ func (w *world) keep(b *backup, newer bool) {
 	}
 }
 
-// revival is a new world of one node into which a backup was restored.
+// restoredRun is a new world of one node into which a backup was restored.
 type restoredRun struct {
-	w      *world
-	backup *backup
-	begun  int64 // when Restore was called
-	ended  int64
-	dumps  *dumps
-	again  map[string]string // what triggers with old keys answered, by call
+	w                *world
+	backup           *backup
+	begun            int64 // when Restore was called
+	ended            int64
+	dumps            *dumps
+	repeatedTriggers map[string]string // what triggers with old keys answered, by call
 }
 
-// restoreBackup restores the backup that a caller has made, after the simulation has ended. The new
-// scheduler then runs for a while, so that it can be checked, too. It returns nil if there is no
-// backup.
+// restoreBackup restores the simulation's backup into a new simulation with a single node, and lets
+// that run briefly. It returns the run for checking, or nil if no backup was taken.
 func (w *world) restoreBackup() *restoredRun {
 	if w.backup == nil {
 		return nil
 	}
-	pro := w.pro
-	pro.Length = 20 * pro.Unit
-	v := &restoredRun{w: newWorld(w.seed, pro, w.dir), backup: w.backup, again: map[string]string{}}
-	v.w.log.out, v.w.verbose, v.w.dirs, v.w.puts = w.log.out, w.verbose, w.dirs, w.puts
-	v.w.log.calls = w.log.calls // they are what the plans are known by
-	v.w.addFirstMembers(1)
-	v.w.clustered = false
-	v.w.start("a")
-	if !v.w.allUp() {
-		return v
+	shortProfile := w.profile
+	shortProfile.Length = 20 * shortProfile.Unit
+	restored := &restoredRun{w: newWorld(w.seed, shortProfile, w.dir), backup: w.backup, repeatedTriggers: map[string]string{}}
+	restored.w.log.out, restored.w.verbose, restored.w.dirCount, restored.w.puts = w.log.out, w.verbose, w.dirCount, w.puts
+	restored.w.log.calls = w.log.calls // the checker finds job definitions through the original calls
+	restored.w.addFirstMembers(1)
+	restored.w.clustered = false
+	restored.w.start("a")
+	if !restored.w.allUp() {
+		return restored
 	}
-	s := v.w.up()[0].s
-	time.Sleep(between(random(w.seed, "revive"), 0, 50*pro.Unit))
-	v.begun = now()
-	err := s.Restore(context.Background(), bytes.NewReader(v.backup.content))
-	v.ended = now()
+	s := restored.w.upProcs()[0].scheduler
+	time.Sleep(randomDuration(random(w.seed, "revive"), 0, 50*shortProfile.Unit)) // let the backup age
+	restored.begun = now()
+	err := s.Restore(context.Background(), bytes.NewReader(restored.backup.content))
+	restored.ended = now()
 	if err != nil {
-		v.w.log.fault("restore", "", now(), "%s does not come back: %v", v.backup.call.seq, err)
-		v.w.closeAll()
-		return v
+		restored.w.log.violation("restore", noJob, now(), "%s does not come back: %v", restored.backup.call.id, err)
+		restored.w.closeAll()
+		return restored
 	}
-	v.repeatTriggers(s)
-	time.Sleep(pro.Length)
-	if v.w.pauseAll() && v.w.awaitFinished() {
-		v.dumps = v.w.dumpAll()
+	restored.repeatTriggers(s)
+	time.Sleep(shortProfile.Length)
+	if restored.w.pauseAll() && restored.w.awaitFinished() {
+		restored.dumps = restored.w.dumpAll()
 	}
-	v.w.closeAll()
-	v.w.running.Wait()
-	return v
+	restored.w.closeAll()
+	restored.w.running.Wait()
+	return restored
 }
 
-// repeatTriggers repeats triggers with idempotency keys that the backup knows. They must get the
-// first answer.
+// repeatTriggers repeats, on the restored scheduler s, up to 20 triggers that succeeded with an
+// idempotency key before the backup. It saves the returned execution IDs, which checkRestored
+// compares with the original ones.
 func (v *restoredRun) repeatTriggers(s *chronos.Scheduler) {
 	for _, c := range v.w.log.calls {
-		if c.op != "trigger" || c.arg == "" || !c.acked() || c.end >= v.backup.call.begin || !isFixedJob(c.job) {
+		triggerWithKey := c.op == "trigger" && c.arg != ""
+		inBackup := c.acked() && c.end < v.backup.call.begin
+		if !triggerWithKey || !inBackup || !isNeverEdited(c.job) {
 			continue
 		}
 		x, err := s.Trigger(context.Background(), c.job, chronos.TriggerRequest{Key: c.arg})
 		if err != nil {
-			v.w.log.fault("restore", c.job, now(), "key %s of %s is answered with %v", c.arg, c.seq, err)
+			v.w.log.violation("restore", c.job, now(), "key %s of %s is answered with %v", c.arg, c.id, err)
 			continue
 		}
-		v.again[c.seq] = x.ID
-		if len(v.again) == 20 {
+		v.repeatedTriggers[c.id] = x.ID
+		if len(v.repeatedTriggers) == 20 {
 			return
 		}
 	}

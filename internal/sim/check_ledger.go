@@ -20,68 +20,70 @@ const lookAhead = int64(1100 * time.Millisecond)
 // maxLatePut is how old the date of a new job may be that runs all the same.
 const maxLatePut = 15 * time.Minute
 
-// expectedRecords lists the due times that must have a record in the ledger of a job, and those
-// that may have one.
-func (k *checker) expectedRecords(id string, j *jobDump) []*ledgercheck.Generation {
+// expectedRecords lists the due times that must or may have a record in a job's ledger. It groups
+// them by generation: the versions from a creation of the job up to its deletion.
+func (k *checker) expectedRecords(id string, dump *jobDump) []*ledgercheck.Generation {
 	var out []*ledgercheck.Generation
-	var g *ledgercheck.Generation
-	maybePaused := k.maybePaused(id, j)
-	for i, v := range j.versions {
+	var generation *ledgercheck.Generation
+	maybePaused := k.maybePaused(id, dump)
+	for i, v := range dump.versions {
 		if v.Deleted {
-			g = nil
+			generation = nil
 			continue
 		}
-		if g == nil {
-			g = ledgercheck.NewGeneration(v.Number)
-			out = append(out, g)
+		if generation == nil {
+			generation = ledgercheck.NewGeneration(v.Number)
+			out = append(out, generation)
 		}
-		g.Last = v.Number
-		if p := k.planOf(j, v.Number); p != nil {
-			if i+1 < len(j.versions) {
-				g.Last = j.versions[i+1].Number // also if that is the deletion
+		generation.Last = v.Number
+		if p := k.planOf(dump, v.Number); p != nil {
+			if i+1 < len(dump.versions) {
+				generation.Last = dump.versions[i+1].Number // also if that is the deletion
 			}
-			k.addVersion(g, p, j, i, maybePaused)
+			k.addVersion(generation, p, dump, i, maybePaused)
 		}
 	}
 	return out
 }
 
-// addVersion tells g which due times of j.versions[i], whose plan is p, need a record: those while
-// the version was certainly in force. Those around its end may have one.
-func (k *checker) addVersion(g *ledgercheck.Generation, p *plan, j *jobDump, i int, maybePaused []ledgercheck.Interval) {
-	putAt := nanos(j.versions[i].At)
-	requiredUntil, allowedUntil := k.versionEnd(j, i, p)
-	if p.MaxRuns > 0 {
-		requiredUntil = min(requiredUntil, lastRun(j))
+// addVersion adds the due times of dump.versions[i], defined by p, to the expected records. A record is
+// required while the version was certainly current, except in the maybePaused intervals. Around the
+// version's end, a record is allowed but not required.
+func (k *checker) addVersion(expected *ledgercheck.Generation, p *plan, dump *jobDump, i int, maybePaused []ledgercheck.Interval) {
+	putAt := nanos(dump.versions[i].At)
+	requiredUntil, allowedUntil := k.versionEnd(dump, i, p)
+	if p.MaxRuns > 0 { // the schedule may have ended with the last run
+		requiredUntil = min(requiredUntil, lastRun(dump))
 	}
 	requiredUntil = max(requiredUntil, putAt)
-	g.Require(p.dueTimes(putAt, requiredUntil), maybePaused)
-	g.Allow(p.dueTimes(requiredUntil, allowedUntil))
+	expected.Require(p.dueTimes(putAt, requiredUntil), maybePaused)
+	expected.Allow(p.dueTimes(requiredUntil, allowedUntil))
 	if p.At != 0 { // a one-time job also runs if it is put shortly after its time
-		g.Allow(p.dueTimes(putAt-int64(maxLatePut), putAt))
+		expected.Allow(p.dueTimes(putAt-int64(maxLatePut), putAt))
 	}
 }
 
-// versionEnd returns up to when the due times of j.versions[i] must have a record, and up to when
-// they may. A replaced version can fire, lookAhead in advance, until the edit is committed.
-func (k *checker) versionEnd(j *jobDump, i int, p *plan) (requiredUntil, allowedUntil int64) {
-	if i == len(j.versions)-1 {
-		return k.completeUntil(j, p)
+// versionEnd returns until when the due times of dump.versions[i] must have a record, and until when
+// they may. They must until the next version's time. They may for longer, because that edit takes
+// time to commit, and records are created up to lookAhead early.
+func (k *checker) versionEnd(dump *jobDump, i int, p *plan) (requiredUntil, allowedUntil int64) {
+	if i == len(dump.versions)-1 {
+		return k.completeUntil(dump, p)
 	}
-	next := j.versions[i+1]
+	next := dump.versions[i+1]
 	committedBy := nanos(next.At)
 	if edit := k.calls[next.Actor]; edit != nil && edit.endPos != 0 {
 		committedBy = max(committedBy, edit.end)
-		if edit.unsure { // it may take effect after it has returned
-			committedBy += int64(4 * k.w.pro.Lease)
+		if edit.uncertain { // it may take effect after it has returned
+			committedBy += int64(4 * k.w.profile.Lease)
 		}
 	}
 	return nanos(next.At), committedBy + lookAhead
 }
 
 // lastRun returns the latest due time at which the job ran by its schedule, 0 if there is none.
-func lastRun(j *jobDump) (at int64) {
-	for _, r := range j.rows {
+func lastRun(dump *jobDump) (at int64) {
+	for _, r := range dump.records {
 		if r.Origin == chronos.OriginSchedule && r.Ran() {
 			at = max(at, nanos(r.Due))
 		}
@@ -89,38 +91,38 @@ func lastRun(j *jobDump) (at int64) {
 	return at
 }
 
-// completeUntil returns up to when the ledger of a job must have a record for each due time
-// and up to when it may have one. A job that was paused at the end is up to date.
-// In one that somebody had paused before, missed due times may still wait for the resume.
-func (k *checker) completeUntil(j *jobDump, p *plan) (requiredUntil, allowedUntil int64) {
-	st := j.job.State
-	switch paused := nanos(st.PausedAt); {
-	case st.Paused && st.PausedBy == settler:
-		return paused - int64(time.Second), paused + lookAhead
-	case st.Paused:
-		last := int64(0)
-		for _, r := range j.rows {
+// completeUntil returns until when the due times of a job's last version must have a record, and
+// until when they may. Records can lie after a pause, because they are created up to lookAhead
+// early.
+func (k *checker) completeUntil(dump *jobDump, p *plan) (requiredUntil, allowedUntil int64) {
+	state := dump.job.State
+	switch pausedAt := nanos(state.PausedAt); {
+	case state.Paused && state.PausedBy == finalPauseActor: // it was active until the simulation ended
+		return pausedAt - int64(time.Second), pausedAt + lookAhead
+	case state.Paused: // paused earlier: missed due times may get their records only at a resume
+		lastRecorded := int64(0)
+		for _, r := range dump.records {
 			if r.Origin == chronos.OriginSchedule {
-				last = max(last, nanos(r.Due), nanos(r.RangeTo))
+				lastRecorded = max(lastRecorded, nanos(r.Due), nanos(r.RangeTo))
 			}
 		}
-		return min(last, paused), paused + lookAhead + int64(4*k.w.pro.Lease)
-	case p.At != 0:
+		return min(lastRecorded, pausedAt), pausedAt + lookAhead + int64(4*k.w.profile.Lease)
+	case p.At != 0: // a one-time job
 		return p.At, p.At
 	}
 	return k.dumps.at - int64(time.Second), k.dumps.at
 }
 
-// maybePaused returns the intervals in which due times need no record, because the job may have
-// been paused. It leaves out a pause of an active job that a resume follows directly, both
-// acknowledged: the ledger must account for that time.
-func (k *checker) maybePaused(id string, j *jobDump) []ledgercheck.Interval {
+// maybePaused returns the intervals in which the job may have been paused, so that its due times
+// need no record. A pause is left out if the job was active and the next call resumed it, both
+// acknowledged. The ledger must have records for such a pause.
+func (k *checker) maybePaused(id string, dump *jobDump) []ledgercheck.Interval {
 	var ops []*call
 	for _, c := range k.byJob[id] {
 		if c.op == "put" || c.op == "delete" || c.op == "pause" || c.op == "resume" || c.op == "rollback" {
 			ops = append(ops, c)
 		}
-		if c.plan != nil && c.plan.PauseFail {
+		if c.plan != nil && c.plan.PauseFail { // the job may pause itself at any time
 			return []ledgercheck.Interval{{From: 0, To: k.dumps.at}}
 		}
 	}
@@ -152,7 +154,7 @@ func (k *checker) pauseEnd(pause *call, later []*call) int64 {
 func mayLeavePaused(ops []*call) bool {
 	for _, c := range slices.Backward(ops) {
 		switch {
-		case c.op == "put", c.op == "rollback", c.refused():
+		case c.op == "put", c.op == "rollback", c.refused(): // these neither pause nor resume: look further back
 		case c.op == "pause":
 			return true
 		case c.acked(): // a resume or a delete
@@ -162,11 +164,12 @@ func mayLeavePaused(ops []*call) bool {
 	return false
 }
 
-// checkLedger checks that every due time has exactly one record.
-func (k *checker) checkLedger(id string, j *jobDump) {
+// checkLedger checks that every due time of a job has exactly one record in its history (ledger). It
+// ignores unscheduled executions, and After schedules, whose due times depend on the previous run.
+func (k *checker) checkLedger(id string, dump *jobDump) {
 	var records []ledgercheck.Record
-	for _, r := range j.rows {
-		if p := k.planOf(j, r.Version); r.Origin != chronos.OriginSchedule || p != nil && p.After > 0 {
+	for _, r := range dump.records {
+		if p := k.planOf(dump, r.Version); r.Origin != chronos.OriginSchedule || p != nil && p.After > 0 {
 			continue
 		}
 		records = append(records, ledgercheck.Record{
@@ -174,8 +177,8 @@ func (k *checker) checkLedger(id string, j *jobDump) {
 			Count: r.Count, CountIsFloor: r.CountIsFloor, Target: r.Target, Text: rowText(r),
 		})
 	}
-	checked := ledgercheck.Check(k.expectedRecords(id, j), records, func(at int64, format string, args ...any) {
-		k.fault("ledger", id, at, format, args...)
+	checked := ledgercheck.Check(k.expectedRecords(id, dump), records, func(at int64, format string, args ...any) {
+		k.violation("ledger", id, at, format, args...)
 	})
 	k.log.count("due times checked", checked)
 }
@@ -183,4 +186,4 @@ func (k *checker) checkLedger(id string, j *jobDump) {
 // rowText is an execution that describes itself.
 type rowText chronos.Execution
 
-func (r rowText) String() string { return row(chronos.Execution(r)) }
+func (r rowText) String() string { return formatRecord(chronos.Execution(r)) }

@@ -11,83 +11,87 @@ import (
 
 // checkPlacement checks that attempts start only on nodes with the labels that their job asks for.
 // The attempts of a job for every node are each pinned to a node, and must start there.
-func (k *checker) checkPlacement(id string, j *jobDump) {
+func (k *checker) checkPlacement(id string, dump *jobDump) {
 	for _, a := range k.attempts[id] {
-		p := k.planOf(j, a.version)
+		p := k.planOf(dump, a.version)
 		if p == nil {
 			continue
 		}
 		pinned := a.target != ""
-		mayPredateEdit := pinned && !isFixedJob(id) // then an older version's labels chose the node
-		if !a.proc.meets(p.Needs) && !mayPredateEdit {
-			k.fault("placement", id, a.start, "asks for nodes with %v, and began on one with %v: %s", p.Needs, a.proc.labels, a)
+		mayPredateEdit := pinned && !isNeverEdited(id) // then an older version's labels chose the node
+		if !a.proc.hasLabels(p.Needs) && !mayPredateEdit {
+			k.violation("placement", id, a.start, "asks for nodes with %v, and began on one with %v: %s", p.Needs, a.proc.labels, a)
 		}
-		if (isFixedJob(id) && pinned != p.EveryNode) || (pinned && a.target != a.node) {
-			k.fault("placement", id, a.start, "is for node %q: %s", a.target, a)
+		if (isNeverEdited(id) && pinned != p.EveryNode) || (pinned && a.target != a.node) {
+			k.violation("placement", id, a.start, "is for node %q: %s", a.target, a)
 		}
 	}
 }
 
-// checkTargets checks that each record for one node was run by that node, and that the due times of
-// a fixed job for every node leave no node out.
-func (k *checker) checkTargets(id string, j *jobDump) {
-	occurrences := map[int64][]chronos.Execution{}
-	for _, r := range j.rows {
-		if r.Target != "" && r.Node != "" && r.Node != r.Target {
-			k.fault("placement", id, nanos(r.Due), "is for %s, and was on %s: %s", r.Target, r.Node, row(r))
+// checkTargets checks jobs that run on every node. At each due time, such a job gets one record per
+// node, which names that node as its Target. No other node may run the record. If the job is never
+// edited, checkEveryNode also checks that no node was left out.
+func (k *checker) checkTargets(id string, dump *jobDump) {
+	recordsByDueTime := map[int64][]chronos.Execution{}
+	for _, record := range dump.records {
+		if record.Target != "" && record.Node != "" && record.Node != record.Target {
+			k.violation("placement", id, nanos(record.Due), "is for %s, and was on %s: %s", record.Target, record.Node, formatRecord(record))
 		}
-		if p := k.planOf(j, r.Version); p != nil && p.EveryNode && isFixedJob(id) && r.Origin == chronos.OriginSchedule {
-			occurrences[nanos(r.Due)] = append(occurrences[nanos(r.Due)], r)
+		jobPlan := k.planOf(dump, record.Version)
+		runsOnEveryNode := jobPlan != nil && jobPlan.EveryNode
+		if runsOnEveryNode && isNeverEdited(id) && record.Origin == chronos.OriginSchedule {
+			recordsByDueTime[nanos(record.Due)] = append(recordsByDueTime[nanos(record.Due)], record)
 		}
 	}
-	for _, rows := range occurrences {
-		k.checkEveryNode(id, k.planOf(j, rows[0].Version), rows)
+	for _, records := range recordsByDueTime {
+		k.checkEveryNode(id, k.planOf(dump, records[0].Version), records)
 	}
 }
 
-// checkEveryNode checks that a due time has records for all nodes that certainly took part. These
-// are nodes on which an attempt began before that time, and succeeded after it.
-func (k *checker) checkEveryNode(id string, p *plan, rows []chronos.Execution) {
-	if rows[0].Target == "" && rows[0].Reason != chronos.ReasonNode {
-		return // it was not fired
+// checkEveryNode checks the records of one due time of a job that runs on every node. Each node that
+// was certainly available, with the required labels, must have a record. A node was available if it
+// ran a successful attempt of any job throughout the creation of the records.
+func (k *checker) checkEveryNode(id string, p *plan, records []chronos.Execution) {
+	if records[0].Target == "" && records[0].Reason != chronos.ReasonNode {
+		return // the due time was skipped or missed as a whole
 	}
-	fired, seen := k.firedBetween(id, rows)
-	if seen == 0 {
+	earliest, latest := k.firedBetween(id, records)
+	if latest == 0 { // none started, so the time of their commit is unknown
 		return
 	}
-	for _, a := range k.succeededAcross(fired, seen) {
+	for _, a := range k.succeededAcross(earliest, latest) {
 		stopAt := a.proc.stopped.Load()
-		wasStopping := stopAt != 0 && stopAt <= seen
-		if wasStopping || !k.knownToHave(a.proc, p.Needs, fired) {
+		wasStopping := stopAt != 0 && stopAt <= latest
+		if wasStopping || !k.knownToHave(a.proc, p.Needs, earliest) {
 			continue
 		}
 		k.log.count("parts of nodes in an instant checked", 1)
-		if !slices.ContainsFunc(rows, func(r chronos.Execution) bool { return r.Target == a.node }) {
-			k.fault("placement", id, fired, "instant %s was fired at %s, and has no row for %s, which ran %s", clock(nanos(rows[0].Due)), clock(fired), a.node, a)
+		if !slices.ContainsFunc(records, func(r chronos.Execution) bool { return r.Target == a.node }) {
+			k.violation("placement", id, earliest, "instant %s was fired at %s, and has no row for %s, which ran %s", formatTime(nanos(records[0].Due)), formatTime(earliest), a.node, a)
 		}
 	}
 }
 
-// firedBetween returns when the executions of a due time were created, at the earliest and at the
-// latest: when the command was made, and when the first of them began. seen is 0 if none has begun.
-func (k *checker) firedBetween(id string, rows []chronos.Execution) (fired, seen int64) {
-	fired = nanos(rows[0].CreatedAt)
-	for _, r := range rows {
-		fired = min(fired, nanos(r.CreatedAt))
+// firedBetween returns bounds for when the given records, all of one due time, were committed. That
+// was after their CreatedAt, and before the first of them started. latest is 0 if none has started.
+func (k *checker) firedBetween(id string, records []chronos.Execution) (earliest, latest int64) {
+	earliest = nanos(records[0].CreatedAt)
+	for _, r := range records {
+		earliest = min(earliest, nanos(r.CreatedAt))
 	}
 	for _, a := range k.attempts[id] {
-		if slices.ContainsFunc(rows, func(r chronos.Execution) bool { return r.ID == a.exec }) {
-			return fired, max(a.start, nanos(rows[0].CreatedAt))
+		if slices.ContainsFunc(records, func(r chronos.Execution) bool { return r.ID == a.exec }) {
+			return earliest, max(a.start, nanos(records[0].CreatedAt))
 		}
 	}
-	return fired, 0
+	return earliest, 0
 }
 
 // succeededAcross returns one successful attempt for each process that has one which began before from and
 // ended after to.
 func (k *checker) succeededAcross(from, to int64) (out []*attempt) {
 	done := map[*proc]bool{}
-	for _, a := range k.spans.over(from, to) {
+	for _, a := range k.successes.covering(from, to) {
 		if !done[a.proc] {
 			done[a.proc] = true
 			out = append(out, a)
@@ -96,15 +100,16 @@ func (k *checker) succeededAcross(from, to int64) (out []*attempt) {
 	return out
 }
 
-// knownToHave reports whether the cluster knew before a time that p has the labels in needs. The proof is
-// that it had chosen p for an attempt that needs the same labels.
+// knownToHave reports whether the cluster knew, before the given time, that process p has the labels
+// in needs. It did if it had already chosen p for an attempt of a job that needs the same labels.
 func (k *checker) knownToHave(p *proc, needs []string, before int64) bool {
 	if len(needs) == 0 {
 		return true
 	}
-	return p.meets(needs) && slices.ContainsFunc(k.log.attempts, func(a *attempt) bool {
-		put := k.planOf(k.jobs[a.job], a.version)
-		return a.proc == p && a.start < before && a.target == "" && put != nil && slices.Equal(put.Needs, needs)
+	return p.hasLabels(needs) && slices.ContainsFunc(k.log.attempts, func(a *attempt) bool {
+		jobPlan := k.planOf(k.jobs[a.job], a.version)
+		chosenEarlier := a.proc == p && a.start < before && a.target == "" // a target leaves no choice
+		return chosenEarlier && jobPlan != nil && slices.Equal(jobPlan.Needs, needs)
 	})
 }
 
@@ -114,18 +119,20 @@ type spans struct {
 	longest int64
 }
 
-// succeededAttempts returns the attempts whose success is in the ledger, by their start.
+// succeededAttempts returns the attempts that succeeded according to both their handler and the
+// ledger, sorted by start time.
 func (k *checker) succeededAttempts() *spans {
 	s := &spans{}
-	for id, j := range k.jobs {
-		tokens := map[uint64]bool{}
-		for _, r := range j.rows {
+	for id, dump := range k.jobs {
+		succeededTokens := map[uint64]bool{}
+		for _, r := range dump.records {
 			if r.Status == chronos.StatusSucceeded {
-				tokens[r.FencingToken] = true
+				succeededTokens[r.FencingToken] = true
 			}
 		}
 		for _, a := range k.attempts[id] {
-			if tokens[a.token] && a.endPos != 0 && a.how == "ok" && a.cause == "" && !a.canceledAtStart {
+			succeededUncanceled := a.endPos != 0 && a.outcome == "ok" && a.cancelCause == "" && !a.canceledAtStart
+			if succeededTokens[a.token] && succeededUncanceled {
 				s.list = append(s.list, a)
 				s.longest = max(s.longest, a.end-a.start)
 			}
@@ -135,62 +142,65 @@ func (k *checker) succeededAttempts() *spans {
 	return s
 }
 
-// over lists those that began before from and ended after to.
-func (s *spans) over(from, to int64) (out []*attempt) {
-	at, _ := slices.BinarySearchFunc(s.list, to-s.longest, func(a *attempt, t int64) int { return cmp.Compare(a.start, t) })
-	for ; at < len(s.list) && s.list[at].start < from; at++ {
-		if s.list[at].end > to {
-			out = append(out, s.list[at])
+// covering returns the attempts that started before from and ended after to.
+func (s *spans) covering(from, to int64) (out []*attempt) {
+	// The list is sorted by start. Skip the starts from which even the longest attempt would end too early.
+	i, _ := slices.BinarySearchFunc(s.list, to-s.longest, func(a *attempt, t int64) int { return cmp.Compare(a.start, t) })
+	for ; i < len(s.list) && s.list[i].start < from; i++ {
+		if s.list[i].end > to {
+			out = append(out, s.list[i])
 		}
 	}
 	return out
 }
 
-// checkSlots checks that no more executions of a concurrency key are unfinished at the same time
-// than it has slots. An execution has its slot from before its first attempt until it ends, also
-// while it waits for a retry. Those that were repeated by a redrive are left out, because they had
-// no slot in between.
+// checkSlots checks the limit of each concurrency key: with a limit of 2, at most two executions may
+// be between their first start and their end. It collects these starts and ends for each key, and
+// replays them in the order of time.
 func (k *checker) checkSlots() {
-	type edge struct {
+	type event struct {
 		at     int64
 		begins bool
-		r      *chronos.Execution
+		exec   string
 	}
-	edges, places := map[string][]edge{}, map[string]int{}
-	for id, j := range k.jobs {
-		first := map[string]int64{}
+	eventsByKey, limits := map[string][]event{}, map[string]int{}
+	for id, dump := range k.jobs {
+		firstStart := map[string]int64{} // by execution ID
 		for _, a := range k.attempts[id] {
-			if first[a.exec] == 0 {
-				first[a.exec] = a.start
+			if firstStart[a.exec] == 0 {
+				firstStart[a.exec] = a.start
 			}
 		}
-		for i := range j.rows {
-			r := &j.rows[i]
-			p := k.planOf(j, r.Version)
-			if p == nil || p.Places == 0 || !isFixedJob(id) || first[r.ID] == 0 || k.redriven[r.ID] || nanos(r.EndedAt) <= first[r.ID] {
+		for i := range dump.records {
+			r := &dump.records[i]
+			p := k.planOf(dump, r.Version)
+			hasConstantLimit := p != nil && p.Places != 0 && isNeverEdited(id)
+			// An execution that Redrive ran again did not count against the limit between its runs.
+			ranInOneInterval := firstStart[r.ID] != 0 && !k.redriven[r.ID] && nanos(r.EndedAt) > firstStart[r.ID]
+			if !hasConstantLimit || !ranInOneInterval {
 				continue
 			}
-			places[p.Key] = p.Places
-			edges[p.Key] = append(edges[p.Key], edge{first[r.ID], true, r}, edge{nanos(r.EndedAt), false, r})
+			limits[p.Key] = p.Places
+			eventsByKey[p.Key] = append(eventsByKey[p.Key], event{at: firstStart[r.ID], begins: true, exec: r.ID}, event{at: nanos(r.EndedAt), exec: r.ID})
 		}
 	}
-	for key, list := range edges {
-		slices.SortStableFunc(list, func(a, b edge) int { // an end first: its place is free then
+	for key, events := range eventsByKey {
+		slices.SortStableFunc(events, func(a, b event) int { // at equal times, ends come before starts
 			return cmp.Or(cmp.Compare(a.at, b.at), boolCompare(a.begins, b.begins))
 		})
-		holders := map[string]bool{}
-		for _, e := range list {
+		inProgress := map[string]bool{}
+		for _, e := range events {
 			if !e.begins {
-				delete(holders, e.r.ID)
+				delete(inProgress, e.exec)
 				continue
 			}
-			holders[e.r.ID] = true
+			inProgress[e.exec] = true
 			k.log.count("places of concurrency keys checked", 1)
-			if len(holders) == places[key] {
+			if len(inProgress) == limits[key] { // the report shows how often a limit was reached
 				k.log.count("... of which the last one there is", 1)
 			}
-			if len(holders) > places[key] {
-				k.fault("key", jobOf(e.r.ID), e.at, "%d executions of %s are unfinished, it has %d places: %v", len(holders), key, places[key], slices.Sorted(maps.Keys(holders)))
+			if len(inProgress) > limits[key] {
+				k.violation("key", jobOf(e.exec), e.at, "%d executions of %s are unfinished, it has %d places: %v", len(inProgress), key, limits[key], slices.Sorted(maps.Keys(inProgress)))
 			}
 		}
 	}
@@ -207,26 +217,26 @@ func boolCompare(a, b bool) int {
 	return 1
 }
 
-// checkRates checks that no more attempts with a concurrency key start within a period than its rate
-// allows. The period counts from when the log gives an attempt to a node, and a node may be late by a
-// lease. So the checker looks at periods that are shorter by that.
+// checkRates checks each concurrency key's rate limit: at most Rate attempts may start within Per.
+// The limit applies when an attempt is assigned, and its handler may start up to a lease later. So
+// Rate+1 consecutive starts must span at least Per minus a lease.
 func (k *checker) checkRates() {
 	starts, plans := map[string][]*attempt{}, map[string]*plan{}
-	for id, j := range k.jobs {
+	for id, dump := range k.jobs {
 		for _, a := range k.attempts[id] {
-			if p := k.planOf(j, a.version); p != nil && p.Rate > 0 && isFixedJob(id) {
+			if p := k.planOf(dump, a.version); p != nil && p.Rate > 0 && isNeverEdited(id) {
 				starts[p.Key], plans[p.Key] = append(starts[p.Key], a), p
 			}
 		}
 	}
-	for key, list := range starts {
+	for key, attempts := range starts {
 		p := plans[key]
-		slices.SortFunc(list, func(a, b *attempt) int { return cmp.Compare(a.start, b.start) })
-		for i := p.Rate; i < len(list); i++ {
+		slices.SortFunc(attempts, func(a, b *attempt) int { return cmp.Compare(a.start, b.start) })
+		for i := p.Rate; i < len(attempts); i++ {
 			k.log.count("starts checked against a rate", 1)
-			first, last := list[i-p.Rate], list[i]
-			if within := time.Duration(last.start - first.start); within < p.Per-k.w.pro.Lease {
-				k.fault("rate", last.job, last.start, "%d attempts with the key %s start within %v, and %d may within %v: from %s to %s", p.Rate+1, key, within, p.Rate, p.Per, first, last)
+			first, last := attempts[i-p.Rate], attempts[i]
+			if span := time.Duration(last.start - first.start); span < p.Per-k.w.profile.Lease {
+				k.violation("rate", last.job, last.start, "%d attempts with the key %s start within %v, and %d may within %v: from %s to %s", p.Rate+1, key, span, p.Rate, p.Per, first, last)
 			}
 		}
 	}

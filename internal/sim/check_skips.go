@@ -12,15 +12,16 @@ import (
 
 // pauseForAWhile pauses a job until a time that is not far away.
 func (c *caller) pauseForAWhile(job string) *call {
-	until := time.Now().Add(between(c.r, c.w.pro.Unit, 20*c.w.pro.Unit))
-	return c.call("pause", job, "until "+clock(until.UnixNano()), func(ctx context.Context, s *chronos.Scheduler, _ *call) (func(), error) {
+	until := time.Now().Add(randomDuration(c.rand, c.w.profile.Unit, 20*c.w.profile.Unit))
+	return c.call("pause", job, "until "+formatTime(until.UnixNano()), func(ctx context.Context, s *chronos.Scheduler, _ *call) (func(), error) {
 		return nil, s.PauseUntil(ctx, job, until, "simulated")
 	})
 }
 
-// skipRun skips the next run of a job, as a node shows it.
+// skipRun reads a job's next due time from a random node, and calls SkipRun for it. It saves that
+// time in the logged call, so that checkSkipRun can verify the skip.
 func (c *caller) skipRun(job string) *call {
-	return c.call("skip", job, "", func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
+	return c.call("skip", job, "", func(ctx context.Context, s *chronos.Scheduler, logged *call) (func(), error) {
 		got, err := s.Get(ctx, job)
 		if err != nil {
 			return nil, err
@@ -29,20 +30,23 @@ func (c *caller) skipRun(job string) *call {
 		if due.IsZero() {
 			return nil, fmt.Errorf("%w: it has no next run", chronos.ErrConflict)
 		}
-		return func() { k.expect = uint64(nanos(due)) }, s.SkipRun(ctx, job, due)
+		saveDue := func() { logged.expect = uint64(nanos(due)) }
+		return saveDue, s.SkipRun(ctx, job, due)
 	})
 }
 
-// checkSkipRun checks that a run which was to be skipped did not take place.
-func (k *checker) checkSkipRun(id string, j *jobDump) {
+// checkSkipRun checks that no attempt started for a due time that an acknowledged SkipRun had
+// skipped. It ignores skips that a Resume may have undone.
+func (k *checker) checkSkipRun(id string, dump *jobDump) {
 	for _, c := range k.byJob[id] {
 		if c.op != "skip" || !c.acked() || k.mayHaveResumed(id, c) {
 			continue
 		}
 		k.log.count("skipped runs checked", 1)
-		for _, r := range j.rows {
-			if r.Origin == chronos.OriginSchedule && uint64(nanos(r.Due)) == c.expect && r.Attempt > 0 {
-				k.fault("skip", id, nanos(r.Due), "%s skipped this run, and it took place: %s", c.seq, row(r))
+		skippedDue := c.expect
+		for _, r := range dump.records {
+			if r.Origin == chronos.OriginSchedule && uint64(nanos(r.Due)) == skippedDue && r.Attempt > 0 {
+				k.violation("skip", id, nanos(r.Due), "%s skipped this run, and it took place: %s", c.id, formatRecord(r))
 			}
 		}
 	}
@@ -51,19 +55,20 @@ func (k *checker) checkSkipRun(id string, j *jobDump) {
 // mayHaveResumed reports whether a Resume may have taken effect after a skip, which it ends.
 func (k *checker) mayHaveResumed(id string, skip *call) bool {
 	return slices.ContainsFunc(k.byJob[id], func(c *call) bool {
-		return c.op == "resume" && (c.end >= skip.begin || c.unsure || c.endPos == 0)
+		return c.op == "resume" && (c.end >= skip.begin || c.uncertain || c.endPos == 0)
 	})
 }
 
-// checkOverlapSkips checks that a due time is skipped if an earlier execution of the job is unfinished,
-// which is the default. It looks only at jobs that were put once, because an edit may allow both.
-func (k *checker) checkOverlapSkips(id string, j *jobDump) {
-	p := k.planOf(j, 1)
-	if len(j.versions) != 1 || p == nil || p.Overlap != "" || p.After > 0 {
+// checkOverlapSkips checks the default overlap policy: no scheduled execution may run that was
+// created while the previous one was unfinished. It ignores edited jobs, whose policy may have
+// changed.
+func (k *checker) checkOverlapSkips(id string, dump *jobDump) {
+	p := k.planOf(dump, 1)
+	if len(dump.versions) != 1 || p == nil || p.Overlap != "" || p.After > 0 {
 		return
 	}
-	byTarget := map[string][]chronos.Execution{}
-	for _, r := range j.rows {
+	byTarget := map[string][]chronos.Execution{} // a job for every node applies the policy per node
+	for _, r := range dump.records {
 		if r.Origin == chronos.OriginSchedule && r.Ran() && !k.redriven[r.ID] {
 			byTarget[r.Target] = append(byTarget[r.Target], r)
 		}
@@ -72,8 +77,8 @@ func (k *checker) checkOverlapSkips(id string, j *jobDump) {
 		slices.SortFunc(rows, func(a, b chronos.Execution) int { return cmp.Compare(nanos(a.CreatedAt), nanos(b.CreatedAt)) })
 		for i := 1; i < len(rows); i++ {
 			k.log.count("skips checked", 1)
-			if before := rows[i-1]; before.CreatedAt.Before(rows[i].CreatedAt) && before.EndedAt.After(rows[i].CreatedAt) {
-				k.fault("overlap", id, nanos(rows[i].CreatedAt), "was let in while another one was unfinished: %s, and before %s", row(rows[i]), row(before))
+			if previous := rows[i-1]; previous.CreatedAt.Before(rows[i].CreatedAt) && previous.EndedAt.After(rows[i].CreatedAt) {
+				k.violation("overlap", id, nanos(rows[i].CreatedAt), "was let in while another one was unfinished: %s, and before %s", formatRecord(rows[i]), formatRecord(previous))
 			}
 		}
 	}

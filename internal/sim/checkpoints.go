@@ -13,17 +13,18 @@ type checkpoint struct {
 	step  int
 }
 
-// checkpoint finds how far earlier attempts had come, and saves that this one has come further.
-// An attempt must find what was acknowledged to an earlier one, whatever has happened since.
+// checkpoint reads a counter from the execution's last checkpoint, and saves it increased by one. It
+// reports a violation if the counter is below one that an earlier attempt saved successfully.
 func (p *proc) checkpoint(ctx context.Context, a *attempt) {
-	known := p.w.log.acknowledged(a.exec)
+	saved := p.w.log.acknowledged(a.exec)
 	step := 0
 	last, found := chronos.LastCheckpoint(ctx)
 	if found {
 		step, _ = strconv.Atoi(string(last.Data))
 	}
-	if known.token < a.token && step < known.step && !p.killed() {
-		p.w.log.fault("checkpoint", a.job, now(), "step %d was acknowledged to token %d, and %s finds step %d", known.step, known.token, a, step)
+	fromEarlierAttempt := saved.token < a.token
+	if fromEarlierAttempt && step < saved.step && !p.killed() {
+		p.w.log.violation("checkpoint", a.job, now(), "step %d was acknowledged to token %d, and %s finds step %d", saved.step, saved.token, a, step)
 	}
 	if found {
 		p.w.log.count("checkpoints found", 1)

@@ -24,34 +24,34 @@ type jobDump struct {
 	exists   bool
 	job      chronos.Job
 	versions []chronos.Version
-	rows     []chronos.Execution // oldest first
+	records  []chronos.Execution // oldest first
 }
 
 // dumpAll reads all that each node says of all jobs.
 func (w *world) dumpAll() *dumps {
 	d := &dumps{at: now(), byNode: map[string]map[string]*jobDump{}}
 	ids := w.jobs()
-	for _, p := range w.up() {
-		if err := p.s.Sync(context.Background()); err != nil {
-			w.log.fault("stuck", "", now(), "%s cannot synchronize: %v", p, err)
+	for _, p := range w.upProcs() {
+		if err := p.scheduler.Sync(context.Background()); err != nil {
+			w.log.violation("stuck", noJob, now(), "%s cannot synchronize: %v", p, err)
 			return nil
 		}
 		jobs := map[string]*jobDump{}
 		for _, id := range ids {
-			j, err := dumpJob(p.s, id)
+			j, err := dumpJob(p.scheduler, id)
 			if err != nil {
-				w.log.fault("read", id, now(), "%s: %v", p, err)
+				w.log.violation("read", id, now(), "%s: %v", p, err)
 				return nil
 			}
 			jobs[id] = j
 		}
 		d.nodes = append(d.nodes, p.name)
 		d.byNode[p.name] = jobs
-		if err := p.s.Status().Err; err != nil {
-			w.log.fault("stopped", "", now(), "%s has stopped itself: %v", p, err)
+		if err := p.scheduler.Status().Err; err != nil {
+			w.log.violation("stopped", noJob, now(), "%s has stopped itself: %v", p, err)
 		}
-		for job, trouble := range p.s.Status().Trouble {
-			w.log.fault("trouble", job, now(), "%s", trouble)
+		for job, trouble := range p.scheduler.Status().Trouble {
+			w.log.violation("trouble", job, now(), "%s", trouble)
 		}
 	}
 	slices.Sort(d.nodes)
@@ -97,9 +97,9 @@ func dumpJob(s *chronos.Scheduler, id string) (*jobDump, error) {
 		if err != nil {
 			return nil, err
 		}
-		d.rows = append(d.rows, x)
+		d.records = append(d.records, x)
 	}
-	slices.Reverse(d.rows)
+	slices.Reverse(d.records)
 	return d, nil
 }
 
@@ -112,11 +112,11 @@ func (w *world) compareDigests() {
 	states := map[string]state{}
 	for range 50 { // somebody may still have to hear of the newest entry
 		clear(states)
-		w.atRest(func() {
-			for _, p := range w.up() {
+		w.whenAllBlocked(func() {
+			for _, p := range w.upProcs() {
 				st, err := computeDigest(w.newDir("digest"), p.dir)
 				if err != nil {
-					w.log.fault("digest", "", now(), "%s: %v", p, err)
+					w.log.violation("digest", noJob, now(), "%s: %v", p, err)
 				}
 				states[p.name] = state{st.GetIndex(), st.GetDigest(), st.GetRecords()}
 			}
@@ -125,9 +125,9 @@ func (w *world) compareDigests() {
 			w.log.count("digests compared", len(states))
 			return
 		}
-		time.Sleep(w.pro.Commit + w.pro.Heartbeat)
+		time.Sleep(w.profile.Commit + w.profile.Heartbeat)
 	}
-	w.log.fault("digest", "", now(), "the nodes' states differ: %+v", states)
+	w.log.violation("digest", noJob, now(), "the nodes' states differ: %+v", states)
 }
 
 // same reports whether all values of a map are equal.
@@ -144,17 +144,19 @@ func same[T comparable](m map[string]T) bool {
 	return true
 }
 
-// computeDigest opens a copy of a state, and verifies its digest.
-func computeDigest(copied, dir string) (*store.Applied, error) {
-	if err := copyTree(dir, copied); err != nil {
+// computeDigest copies a node's directory to scratchDir, opens the store there, and verifies its
+// checksum (digest). It returns that checksum with the index of the last applied log entry.
+func computeDigest(scratchDir, dir string) (*store.Applied, error) {
+	if err := copyTree(dir, scratchDir); err != nil {
 		return nil, err
 	}
-	defer os.RemoveAll(copied)
-	guard, err := store.NewGuard(copied, store.GuardOptions{Reserve: -1, Free: func(string) (uint64, uint64, error) { return plenty, plenty, nil }})
+	defer os.RemoveAll(scratchDir)
+	// The copy needs no protection from a full disk.
+	guard, err := store.NewGuard(scratchDir, store.GuardOptions{Reserve: noReserveFile, Free: func(string) (uint64, uint64, error) { return ampleSpace, ampleSpace, nil }})
 	if err != nil {
 		return nil, err
 	}
-	st, err := store.Open(store.Options{Dir: copied, Guard: guard, NoCompaction: true, NoSync: true})
+	st, err := store.Open(store.Options{Dir: scratchDir, Guard: guard, NoCompaction: true, NoSync: true})
 	if err != nil {
 		return nil, fmt.Errorf("its state does not open: %w", err)
 	}

@@ -24,8 +24,8 @@ func random(seed uint64, parts ...any) *rand.Rand {
 	return rand.New(rand.NewPCG(seed, h.Sum64()))
 }
 
-// between draws from [a, b].
-func between(r *rand.Rand, a, b time.Duration) time.Duration {
+// randomDuration draws from [a, b].
+func randomDuration(r *rand.Rand, a, b time.Duration) time.Duration {
 	if b <= a {
 		return a
 	}
@@ -36,25 +36,25 @@ func between(r *rand.Rand, a, b time.Duration) time.Duration {
 // the job's payload says. Random choices depend only on the seed, the execution and the attempt, so
 // that a simulation can be repeated.
 func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
-	var w work
-	if err := json.Unmarshal(x.Payload, &w); err != nil {
+	var behavior work
+	if err := json.Unmarshal(x.Payload, &behavior); err != nil {
 		return chronos.Permanent(err)
 	}
 	a := &attempt{
-		node: p.name, proc: p, job: x.Job, exec: x.ID, gen: x.Generation, version: x.Version, token: x.FencingToken, number: x.Attempt,
+		node: p.name, proc: p, job: x.Job, exec: x.ID, generation: x.Generation, version: x.Version, token: x.FencingToken, number: x.Attempt,
 		due: nanos(x.Due), ready: nanos(x.ReadyAt), origin: string(x.Origin), ctx: ctx, target: targetOf(x.ID),
 	}
-	if put := p.w.putBy(w.Seq); put != nil {
-		a.exclusive = put.exclusive()
-		if isFixedJob(x.Job) && put.Places > 0 {
-			a.key, a.places = put.Key, put.Places
+	if jobPlan := p.w.planOfCall(behavior.Seq); jobPlan != nil {
+		a.exclusive = jobPlan.exclusive()
+		if isNeverEdited(x.Job) && jobPlan.Places > 0 {
+			a.key, a.keyLimit = jobPlan.Key, jobPlan.Places
 		}
 	}
-	if at := p.w.fencedSince(p); at != 0 && ctx.Err() == nil {
-		p.w.log.fault("fence", x.Job, now(), "cut off since %s, and begins %s", clock(at), a)
+	if cutAt := p.w.fencedSince(p); cutAt != 0 && ctx.Err() == nil {
+		p.w.log.violation("fence", x.Job, now(), "cut off since %s, and begins %s", formatTime(cutAt), a)
 	}
 	if early := time.Until(x.At); !x.At.IsZero() && early > 0 {
-		p.w.log.fault("early", x.Job, now(), "%s begins %v before the time of its trigger", a, early)
+		p.w.log.violation("early", x.Job, now(), "%s begins %v before the time of its trigger", a, early)
 	}
 	p.w.log.beginAttempt(a)
 	defer func() {
@@ -62,11 +62,11 @@ func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
 			p.w.log.endAttempt(a, "panic")
 			panic(r)
 		}
-		how := "ok"
+		outcome := "ok"
 		if err != nil {
-			how = err.Error()
+			outcome = err.Error()
 		}
-		p.w.log.endAttempt(a, how)
+		p.w.log.endAttempt(a, outcome)
 	}()
 	r := random(p.w.seed, x.ID, x.Attempt)
 	if r.IntN(4) == 0 {
@@ -75,43 +75,43 @@ func (p *proc) handler(ctx context.Context, x chronos.Execution) (err error) {
 	if x.Parents > 0 {
 		p.readParents(ctx, x)
 	}
-	if w.Out > 0 {
-		out, _ := json.Marshal(map[string]any{"exec": x.ID, "attempt": x.Attempt, "fill": fmt.Sprintf("%*d", w.Out, 0)})
+	if behavior.Out > 0 { // set an output, padded with this many bytes
+		out, _ := json.Marshal(map[string]any{"exec": x.ID, "attempt": x.Attempt, "fill": fmt.Sprintf("%*d", behavior.Out, 0)})
 		chronos.SetOutput(ctx, out)
 	}
-	if err := p.work(ctx, w, between(r, w.Min, w.Max)); err != nil {
+	if err := p.work(ctx, behavior, randomDuration(r, behavior.Min, behavior.Max)); err != nil {
 		return err
 	}
+	// Panic, Perm, Later and Fail are the percentages of attempts that end in each way.
 	switch n := r.IntN(100); {
-	case n < w.Panic:
+	case n < behavior.Panic:
 		panic("work panics")
-	case n < w.Panic+w.Perm:
+	case n < behavior.Panic+behavior.Perm:
 		return chronos.Permanent(errWork)
-	case n < w.Panic+w.Perm+w.Later:
-		return chronos.RetryAfter(p.w.pro.Lease/4, errWork)
-	case n < w.Panic+w.Perm+w.Later+w.Fail:
+	case n < behavior.Panic+behavior.Perm+behavior.Later:
+		return chronos.RetryAfter(p.w.profile.Lease/4, errWork)
+	case n < behavior.Panic+behavior.Perm+behavior.Later+behavior.Fail:
 		return errWork
 	}
 	return nil
 }
 
-// work waits as long as an attempt is to take. Some attempts ignore the end of their context
-// (Deaf), and some wait for it (Hold).
-func (p *proc) work(ctx context.Context, w work, d time.Duration) error {
-	ended := ctx.Done()
-	if w.Deaf {
-		ended = nil
+// work simulates a handler's work by waiting for d, or until ctx ends or the process is killed.
+func (p *proc) work(ctx context.Context, behavior work, d time.Duration) error {
+	canceled := ctx.Done()
+	if behavior.Deaf {
+		canceled = nil // this handler ignores cancellation
 	}
-	done := time.NewTimer(d)
-	defer done.Stop()
-	finished := done.C
-	if w.Hold {
-		finished = nil
+	timer := time.NewTimer(d)
+	defer timer.Stop()
+	finished := timer.C
+	if behavior.Hold {
+		finished = nil // this handler never finishes by itself
 	}
 	select {
 	case <-finished:
 		return nil
-	case <-ended:
+	case <-canceled:
 		return context.Cause(ctx)
 	case <-p.dead:
 		return errDead

@@ -12,9 +12,9 @@ import (
 // know in a form of its own.
 type plan struct {
 	Job   string
-	When  []when        `json:",omitempty"` // none, After and At 0: only triggered
-	After time.Duration `json:",omitempty"`
-	At    int64         `json:",omitempty"`
+	When  []scheduleSpec `json:",omitempty"` // none, After and At 0: only triggered
+	After time.Duration  `json:",omitempty"`
+	At    int64          `json:",omitempty"`
 
 	Handler    string           `json:",omitempty"`
 	Jitter     time.Duration    `json:",omitempty"`
@@ -113,18 +113,21 @@ func (p *plan) job() chronos.Job {
 	}
 }
 
+// placement returns the rules for which nodes may run the job. Each label in p.Needs must have the
+// value "yes" on the node.
 func (p *plan) placement() chronos.Placement {
-	at := chronos.Placement{EveryNode: p.EveryNode, Sticky: p.Sticky}
-	for _, d := range p.Needs {
-		if at.Labels == nil {
-			at.Labels = map[string]string{}
+	rules := chronos.Placement{EveryNode: p.EveryNode, Sticky: p.Sticky}
+	for _, label := range p.Needs {
+		if rules.Labels == nil {
+			rules.Labels = map[string]string{}
 		}
-		at.Labels[d] = "yes"
+		rules.Labels[label] = "yes"
 	}
-	return at
+	return rules
 }
 
-// dueTimes lists the due instants in (from, to], by counting.
+// dueTimes returns the job's due times in (from, to], sorted, in Unix nanoseconds. A job has either
+// a single time (At) or repeating schedules (When).
 func (p *plan) dueTimes(from, to int64) []int64 {
 	if p.At > from && p.At <= to {
 		return []int64{p.At}
@@ -143,7 +146,7 @@ func (p *plan) exclusive() bool {
 	return p.Overlap != chronos.OverlapAllowAll && p.Overlap != chronos.OverlapTerminateOther
 }
 
-func clock(ns int64) string {
+func formatTime(ns int64) string {
 	if ns == 0 {
 		return "-"
 	}

@@ -8,50 +8,53 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// locks acquires and releases one of two locks, again and again.
+// locks acquires, holds and releases one of two distributed locks until the simulation ends. It
+// chooses at random between Lock, which waits, and TryLock.
 func (c *caller) locks() {
-	for c.idle() {
+	for c.waitBetweenCalls() {
 		p := c.pickProc()
 		if p == nil {
 			return
 		}
-		name := fmt.Sprintf("lock/%d", c.r.IntN(2))
-		wait := c.r.IntN(2) == 0
+		name := fmt.Sprintf("lock/%d", c.rand.IntN(2))
+		wait := c.rand.IntN(2) == 0
 		op := "trylock"
 		if wait {
 			op = "lock"
 		}
-		var got *chronos.Lock
-		k := c.callOn(p, op, name, "", func(ctx context.Context, s *chronos.Scheduler, k *call) (func(), error) {
-			take := s.TryLock
+		var acquired *chronos.Lock
+		logged := c.callOn(p, op, name, "", func(ctx context.Context, s *chronos.Scheduler, logged *call) (func(), error) {
+			acquire := s.TryLock
 			if wait {
-				take = s.Lock
+				acquire = s.Lock
 			}
-			have, err := take(ctx, name)
-			return func() { got = have; k.version = have.FencingToken() }, err
+			lock, err := acquire(ctx, name)
+			// The returned function runs only after a success. checkLocks reads the token from version.
+			return func() { acquired = lock; logged.version = lock.FencingToken() }, err
 		})
-		if k.acked() {
-			c.hold(p, k, got)
+		if logged.acked() {
+			c.hold(p, logged, acquired)
 		}
 	}
 }
 
-// hold keeps a lock for a while, and releases it.
-func (c *caller) hold(p *proc, k *call, l *chronos.Lock) {
-	h := &holding{name: l.Name(), node: p.String(), proc: p, token: l.FencingToken(), ctx: l.Context(), call: k}
-	c.w.log.noteLock(h)
+// hold keeps a distributed lock for a random time, or until it is lost, and then unlocks it.
+// Unlocking a lost lock must return an error.
+func (c *caller) hold(p *proc, logged *call, lock *chronos.Lock) {
+	held := &holding{name: lock.Name(), node: p.String(), proc: p, token: lock.FencingToken(), ctx: lock.Context(), call: logged}
+	c.w.log.noteLock(held)
 	select {
-	case <-l.Context().Done():
+	case <-lock.Context().Done():
 	case <-p.dead:
 		return
-	case <-c.w.after(between(c.r, 0, 2*c.w.pro.Pause)):
+	case <-c.w.after(randomDuration(c.rand, 0, 2*c.w.profile.Pause)):
 	}
-	c.w.log.releasing(h)
-	u := c.callOn(p, "unlock", h.name, fmt.Sprint(h.token), func(ctx context.Context, _ *chronos.Scheduler, k *call) (func(), error) {
-		k.expect = h.token
-		return nil, l.Unlock(ctx)
+	c.w.log.releasing(held)
+	unlock := c.callOn(p, "unlock", held.name, fmt.Sprint(held.token), func(ctx context.Context, _ *chronos.Scheduler, logged *call) (func(), error) {
+		logged.expect = held.token
+		return nil, lock.Unlock(ctx)
 	})
-	if u.acked() && errors.Is(context.Cause(l.Context()), chronos.ErrFenced) {
-		c.w.log.fault("lock", h.name, now(), "unlock of a lost lock was answered without an error: token %d", h.token)
+	if unlock.acked() && errors.Is(context.Cause(lock.Context()), chronos.ErrFenced) {
+		c.w.log.violation("lock", held.name, now(), "unlock of a lost lock was answered without an error: token %d", held.token)
 	}
 }

@@ -13,23 +13,26 @@ import (
 // log is what the simulation notes, in the order in which it happened. The
 // checker has nothing else, beside the ledgers.
 type log struct {
-	mu       sync.Mutex
-	pos      int
-	lines    []line
-	calls    []*call
-	attempts []*attempt
-	live     map[string]map[*attempt]bool // of exclusive jobs, by job, generation and target
-	keyed    map[string]map[*attempt]bool // by concurrency key
-	ending   map[string]bool              // executions that somebody terminates
-	holders  map[string]map[*holding]bool // of locks, by name
-	alarms   []alarm                      // that a job is overdue
-	found    []violation
-	counts   map[string]int
-	closed   bool
+	mu              sync.Mutex
+	pos             int
+	lines           []line
+	calls           []*call
+	attempts        []*attempt
+	live            map[string]map[*attempt]bool // of exclusive jobs, by job, generation and target
+	keyed           map[string]map[*attempt]bool // by concurrency key
+	beingTerminated map[string]bool              // executions that somebody terminates
+	holders         map[string]map[*holding]bool // of locks, by name
+	alarms          []alarm                      // that a job is overdue
+	violations      []violation
+	counts          map[string]int
+	closed          bool
 
 	checkpoints map[string]checkpoint // by execution
 	out         io.Writer             // gets every line at once, if it is there
 }
+
+// noNode and noJob mark an event that is not about a particular node or job.
+const noNode, noJob = "", ""
 
 // line is one event of the timeline.
 type line struct {
@@ -49,7 +52,7 @@ type violation struct {
 }
 
 func newLog() *log {
-	return &log{live: map[string]map[*attempt]bool{}, keyed: map[string]map[*attempt]bool{}, ending: map[string]bool{}, holders: map[string]map[*holding]bool{}, counts: map[string]int{}, checkpoints: map[string]checkpoint{}}
+	return &log{live: map[string]map[*attempt]bool{}, keyed: map[string]map[*attempt]bool{}, beingTerminated: map[string]bool{}, holders: map[string]map[*holding]bool{}, counts: map[string]int{}, checkpoints: map[string]checkpoint{}}
 }
 
 func now() int64 { return time.Now().UnixNano() }
@@ -60,7 +63,7 @@ func (l *log) note(node, job, format string, args ...any) int {
 	n := line{pos: l.pos, at: now(), node: node, job: job, text: fmt.Sprintf(format, args...)}
 	l.lines = append(l.lines, n)
 	if l.out != nil {
-		fmt.Fprintf(l.out, "%s %-6s %-14s %s\n", clock(n.at), n.node, n.job, n.text)
+		fmt.Fprintf(l.out, "%s %-6s %-14s %s\n", formatTime(n.at), n.node, n.job, n.text)
 	}
 	return l.pos
 }
@@ -78,16 +81,16 @@ func (l *log) count(what string, n int) {
 	l.counts[what] += n
 }
 
-// fault is a promise that was seen broken.
-func (l *log) fault(kind, job string, at int64, format string, args ...any) {
+// violation records that the scheduler broke one of its guarantees.
+func (l *log) violation(kind, job string, at int64, format string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.faultLocked(kind, job, at, format, args...)
+	l.violationLocked(kind, job, at, format, args...)
 }
 
-func (l *log) faultLocked(kind, job string, at int64, format string, args ...any) {
+func (l *log) violationLocked(kind, job string, at int64, format string, args ...any) {
 	v := violation{kind: kind, job: job, at: at, text: fmt.Sprintf(format, args...)}
-	l.found = append(l.found, v)
+	l.violations = append(l.violations, v)
 	if l.closed {
 		return // the bubble's clock has stopped
 	}
@@ -96,14 +99,14 @@ func (l *log) faultLocked(kind, job string, at int64, format string, args ...any
 
 // call is one call of the public API.
 type call struct {
-	seq, op, job, node string
-	plan               *plan  // of a put
-	arg                string // an execution, a key, a number
-	expect             uint64 // Job.Version
-	begin, end         int64
-	beginPos, endPos   int // endPos is 0 until it has ended
-	err                error
-	unsure             bool // it may have taken effect, or may yet
+	id, op, job, node string
+	plan              *plan  // of a put
+	arg               string // an execution, a key, a number
+	expect            uint64 // Job.Version
+	begin, end        int64
+	beginPos, endPos  int // endPos is 0 until it has ended
+	err               error
+	uncertain         bool // it may have taken effect, or may yet
 
 	version uint64 // what it answered
 	exec    string
@@ -124,10 +127,11 @@ type reading struct {
 func (c *call) acked() bool { return c.endPos != 0 && c.err == nil }
 
 // refused reports whether the call failed and certainly had no effect.
-func (c *call) refused() bool { return c.err != nil && !c.unsure }
+func (c *call) refused() bool { return c.err != nil && !c.uncertain }
 
+// String describes the call for the timeline: its ID, operation and arguments.
 func (c *call) String() string {
-	s := fmt.Sprintf("%s %s", c.seq, c.op)
+	s := fmt.Sprintf("%s %s", c.id, c.op)
 	if c.arg != "" {
 		s += " " + c.arg
 	}
@@ -145,14 +149,15 @@ func (l *log) beginCall(c *call) {
 	l.calls = append(l.calls, c)
 }
 
-// endCall notes the end of a call. fill adds the answer.
-func (l *log) endCall(c *call, fill func()) {
+// endCall adds the end of a call and its result to the timeline. It first runs saveResult, which
+// writes the result into c, under the log's lock.
+func (l *log) endCall(c *call, saveResult func()) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	fill()
+	saveResult()
 	text := "ok"
 	switch {
-	case c.unsure:
+	case c.uncertain:
 		text = fmt.Sprintf("uncertain: %v", c.err)
 		l.counts["calls uncertain"]++
 	case c.err != nil:
@@ -164,7 +169,7 @@ func (l *log) endCall(c *call, fill func()) {
 	case c.exec != "":
 		text = c.exec
 	}
-	c.end, c.endPos = now(), l.note(c.node, c.job, "  %s %s: %s", c.seq, c.op, text)
+	c.end, c.endPos = now(), l.note(c.node, c.job, "  %s %s: %s", c.id, c.op, text)
 }
 
 // attempt is one call of a handler, as it notes it itself.
@@ -172,7 +177,7 @@ type attempt struct {
 	node            string
 	proc            *proc
 	job, exec       string
-	gen             uint64
+	generation      uint64
 	version         uint64
 	token           uint64
 	number          int
@@ -182,29 +187,30 @@ type attempt struct {
 	startPos        int
 	endPos          int // 0: it did not come back while its process lived
 	ctx             context.Context
-	how             string // "ok" or the error
-	cause           string // why its context had ended
+	outcome         string // "ok" or the error
+	cancelCause     string // why its context had ended
 	exclusive       bool
 	target          string // the node that it is for
 	key             string // the concurrency key of a job that was put once
-	places          int
+	keyLimit        int
 	canceledAtStart bool // given up before it came to note its start
 }
 
 func (a *attempt) String() string {
-	s := fmt.Sprintf("%s attempt %d token %d on %s, began %s", a.exec, a.number, a.token, a.proc, clock(a.start))
+	s := fmt.Sprintf("%s attempt %d token %d on %s, began %s", a.exec, a.number, a.token, a.proc, formatTime(a.start))
 	if a.endPos != 0 {
-		s += fmt.Sprintf(", ended %s (%s)", clock(a.end), a.how)
+		s += fmt.Sprintf(", ended %s (%s)", formatTime(a.end), a.outcome)
 	}
 	return s
 }
 
-// over reports whether nothing of the attempt counts any more: it has returned, its
+// hasEnded reports whether nothing of the attempt counts any more: it has returned, its
 // process is dead, or its context has ended.
-func (a *attempt) over() bool { return a.endPos != 0 || a.proc.killed() || a.ctx.Err() != nil }
+func (a *attempt) hasEnded() bool { return a.endPos != 0 || a.proc.killed() || a.ctx.Err() != nil }
 
-// beginAttempt notes the start of an attempt. It checks at once whether another attempt of the same
-// job is running that should not be, because their contexts can be asked only now.
+// beginAttempt logs the start of an attempt, and checks that it is not early and breaks no overlap
+// policy or concurrency limit. These checks cannot wait, because they depend on which attempts are
+// canceled right now.
 func (l *log) beginAttempt(a *attempt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
@@ -213,18 +219,18 @@ func (l *log) beginAttempt(a *attempt) {
 	}
 	l.counts["starts"]++
 	a.start = now()
-	a.startPos = l.note(a.node, a.job, "start %s attempt %d token %d due %s", a.exec, a.number, a.token, clock(a.due))
+	a.startPos = l.note(a.node, a.job, "start %s attempt %d token %d due %s", a.exec, a.number, a.token, formatTime(a.due))
 	l.attempts = append(l.attempts, a)
 	if a.start < a.ready {
-		l.faultLocked("early", a.job, a.start, "began before its instant %s: %s", clock(a.ready), a)
+		l.violationLocked("early", a.job, a.start, "began before its instant %s: %s", formatTime(a.ready), a)
 	}
 	a.canceledAtStart = a.ctx.Err() != nil
 	if a.canceledAtStart {
 		return
 	}
-	if a.exclusive {
-		for _, other := range l.addToGroup(l.live, fmt.Sprint(a.job, " ", a.gen, " ", a.target), a) {
-			l.faultLocked("exclusive", a.job, a.start, "two live attempts: %s, and %s", other, a)
+	if a.exclusive { // the job's policy forbids overlapping attempts
+		for _, other := range l.addToGroup(l.live, fmt.Sprint(a.job, " ", a.generation, " ", a.target), a) {
+			l.violationLocked("exclusive", a.job, a.start, "two live attempts: %s, and %s", other, a)
 		}
 	}
 	if a.key != "" {
@@ -232,14 +238,14 @@ func (l *log) beginAttempt(a *attempt) {
 	}
 }
 
-// addToGroup adds an attempt to a group, and returns the others of the group that are still
-// running.
+// addToGroup adds an attempt to a group, such as those with one concurrency key, and returns the
+// others that are still running. It drops attempts that have ended or are being terminated.
 func (l *log) addToGroup(groups map[string]map[*attempt]bool, group string, a *attempt) (others []*attempt) {
 	if groups[group] == nil {
 		groups[group] = map[*attempt]bool{}
 	}
 	for other := range groups[group] {
-		if other.over() || l.ending[other.exec] {
+		if other.hasEnded() || l.beingTerminated[other.exec] {
 			delete(groups[group], other)
 			continue
 		}
@@ -256,8 +262,8 @@ func (l *log) enterKey(a *attempt) {
 	for _, other := range l.addToGroup(l.keyed, a.key, a) {
 		holders[other.exec] = other
 	}
-	if len(holders) > a.places {
-		l.faultLocked("key", a.job, a.start, "%d executions of %s are live, it has %d places: %v", len(holders), a.key, a.places, slices.Collect(maps.Values(holders)))
+	if len(holders) > a.keyLimit {
+		l.violationLocked("key", a.job, a.start, "%d executions of %s are live, it has %d places: %v", len(holders), a.key, a.keyLimit, slices.Collect(maps.Values(holders)))
 	}
 }
 
@@ -266,21 +272,22 @@ func (l *log) enterKey(a *attempt) {
 func (l *log) terminating(exec string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.ending[exec] = true
+	l.beingTerminated[exec] = true
 }
 
-// endAttempt notes how an attempt has ended.
-func (l *log) endAttempt(a *attempt, how string) {
+// endAttempt logs the end of an attempt with its outcome: "ok", "panic" or the text of an error. It
+// ignores attempts of a killed process, and those whose start was not logged.
+func (l *log) endAttempt(a *attempt, outcome string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if a.proc.killed() || a.startPos == 0 {
 		return
 	}
 	if a.ctx.Err() != nil {
-		a.cause = fmt.Sprint(context.Cause(a.ctx))
+		a.cancelCause = fmt.Sprint(context.Cause(a.ctx))
 	}
-	a.end, a.how = now(), how
-	a.endPos = l.note(a.node, a.job, "end   %s attempt %d token %d: %s %s", a.exec, a.number, a.token, how, a.cause)
+	a.end, a.outcome = now(), outcome
+	a.endPos = l.note(a.node, a.job, "end   %s attempt %d token %d: %s %s", a.exec, a.number, a.token, outcome, a.cancelCause)
 }
 
 // liveOn lists the attempts that are still running on a process.
@@ -288,7 +295,7 @@ func (l *log) liveOn(p *proc) (out []*attempt) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	for _, a := range l.attempts {
-		if a.proc == p && !a.over() {
+		if a.proc == p && !a.hasEnded() {
 			out = append(out, a)
 		}
 	}
@@ -305,27 +312,28 @@ type holding struct {
 	call       *call
 }
 
-// noteLock notes that a lock was acquired. It is a fault if somebody else still has it.
-func (l *log) noteLock(h *holding) {
+// noteLock logs that a caller has acquired a distributed lock. It reports a violation if another
+// caller still holds that lock, or if the fencing token has not grown.
+func (l *log) noteLock(acquired *holding) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.counts["locks taken"]++
-	l.note(h.node, h.name, "lock %s token %d", h.name, h.token)
-	if l.holders[h.name] == nil {
-		l.holders[h.name] = map[*holding]bool{}
+	l.note(acquired.node, acquired.name, "lock %s token %d", acquired.name, acquired.token)
+	if l.holders[acquired.name] == nil {
+		l.holders[acquired.name] = map[*holding]bool{}
 	}
-	for other := range l.holders[h.name] {
+	for other := range l.holders[acquired.name] {
 		switch {
-		case other.releasing || other.proc.killed() || other.ctx.Err() != nil:
-			delete(l.holders[h.name], other)
-		case h.ctx.Err() == nil:
-			l.faultLocked("lock", h.name, now(), "%s has it with token %d, and %s with token %d", other.node, other.token, h.node, h.token)
+		case other.releasing || other.proc.killed() || other.ctx.Err() != nil: // the other caller no longer holds it
+			delete(l.holders[acquired.name], other)
+		case acquired.ctx.Err() == nil: // both hold it: a lock's context ends when the lock is lost
+			l.violationLocked("lock", acquired.name, now(), "%s has it with token %d, and %s with token %d", other.node, other.token, acquired.node, acquired.token)
 		}
-		if other.token >= h.token && h.ctx.Err() == nil {
-			l.faultLocked("lock", h.name, now(), "token %d comes after %d", h.token, other.token)
+		if other.token >= acquired.token && acquired.ctx.Err() == nil {
+			l.violationLocked("lock", acquired.name, now(), "token %d comes after %d", acquired.token, other.token)
 		}
 	}
-	l.holders[h.name][h] = true
+	l.holders[acquired.name][acquired] = true
 }
 
 func (l *log) releasing(h *holding) {

@@ -11,10 +11,10 @@ import (
 
 // fault is something that the nemesis can do. It returns when it is over.
 type fault struct {
-	name   string
-	weight int
-	many   bool // needs companions
-	do     func(w *world, r *rand.Rand, target string) bool
+	name       string
+	weight     int
+	needsPeers bool
+	inject     func(w *world, r *rand.Rand, target string) bool
 }
 
 var faults = []fault{
@@ -26,8 +26,8 @@ var faults = []fault{
 	{"connections lost", 6, true, (*world).breakConnections},
 	{"kill", 12, false, (*world).crash},
 	{"restart", 6, false, (*world).restart},
-	{"leader stopped", 6, true, (*world).retire},
-	{"leader killed", 6, true, (*world).behead},
+	{"leader stopped", 6, true, (*world).restartLeader},
+	{"leader killed", 6, true, (*world).crashLeader},
 	{"all killed", 3, false, (*world).crashAll},
 	{"all killed and moved", 2, true, (*world).crashAndMove},
 	{"slow disk", 6, false, (*world).slowDisk},
@@ -41,41 +41,45 @@ var faults = []fault{
 	{"worker added", 2, true, (*world).addWorker},
 }
 
-// chosen are the faults that this simulation has.
-func (w *world) chosen() (out []fault) {
+// enabledFaults returns the kinds of fault that the -faults flag lists, or all if it is empty.
+func (w *world) enabledFaults() (out []fault) {
 	for _, f := range faults {
-		if w.only == "" || slices.Contains(strings.Split(w.only, ","), f.name) {
+		if w.onlyFaults == "" || slices.Contains(strings.Split(w.onlyFaults, ","), f.name) {
 			out = append(out, f)
 		}
 	}
 	return out
 }
 
-// nemesis causes one random fault after the other, sometimes two at the same time, until the
-// simulation's time has passed.
-func (w *world) nemesis() {
+// injectFaults injects random faults, such as crashes and network cuts, until the simulation ends. Each
+// fault runs in its own goroutine, and at most two are active at the same time.
+func (w *world) injectFaults() {
 	r := random(w.seed, "nemesis")
-	slots := make(chan struct{}, 2)
-	faults, total := w.chosen(), 0
+	const maxActive = 2
+	active := make(chan struct{}, maxActive)
+	faults, totalWeight := w.enabledFaults(), 0
 	for _, f := range faults {
-		total += f.weight
+		totalWeight += f.weight
 	}
-	for w.sleep(between(r, w.pro.Fault/4, w.pro.Fault*7/4)) {
-		f, n := faults[0], r.IntN(total)
+	meanInterval := w.profile.Fault
+	for w.sleep(randomDuration(r, meanInterval/4, meanInterval*7/4)) {
+		// Choose the fault f, with a probability that is proportional to its weight.
+		f, draw := faults[0], r.IntN(totalWeight)
 		for _, f = range faults {
-			if n -= f.weight; n < 0 {
+			if draw -= f.weight; draw < 0 {
 				break
 			}
 		}
 		members := w.members()
-		target, mine := members[r.IntN(len(members))], rand.New(rand.NewPCG(r.Uint64(), 0))
-		if f.many && len(members) < 2 {
+		target := members[r.IntN(len(members))]
+		faultRand := rand.New(rand.NewPCG(r.Uint64(), 0)) // goroutines cannot share r
+		if f.needsPeers && len(members) < 2 {
 			continue
 		}
-		slots <- struct{}{}
+		active <- struct{}{}
 		w.working.Go(func() {
-			defer func() { <-slots }()
-			if f.do(w, mine, target) {
+			defer func() { <-active }()
+			if injected := f.inject(w, faultRand, target); injected {
 				w.log.count("fault: "+f.name, 1)
 			}
 		})
@@ -84,7 +88,7 @@ func (w *world) nemesis() {
 
 // faultDuration is how long a fault lasts: shorter or longer than the lease.
 func (w *world) faultDuration(r *rand.Rand) time.Duration {
-	return between(r, w.pro.Heartbeat, w.pro.Lease/2+time.Duration(r.IntN(3))*w.pro.Lease)
+	return randomDuration(r, w.profile.Heartbeat, w.profile.Lease/2+time.Duration(r.IntN(3))*w.profile.Lease)
 }
 
 func (w *world) others(name string) (out []string) {
@@ -106,7 +110,7 @@ type link struct{ from, to string }
 
 // cutFor cuts links of the network for a while.
 func (w *world) cutFor(links []link, d time.Duration, format string, args ...any) bool {
-	w.log.say("", "", "NEMESIS %s for %v", fmt.Sprintf(format, args...), d.Round(time.Millisecond))
+	w.log.say(noNode, noJob, "NEMESIS %s for %v", fmt.Sprintf(format, args...), d.Round(time.Millisecond))
 	for _, l := range links {
 		w.cut(l.from, l.to)
 	}
@@ -114,43 +118,44 @@ func (w *world) cutFor(links []link, d time.Duration, format string, args ...any
 	for _, l := range links {
 		w.mend(l.from, l.to)
 	}
-	w.log.say("", "", "NEMESIS mends %s", fmt.Sprintf(format, args...))
+	w.log.say(noNode, noJob, "NEMESIS mends %s", fmt.Sprintf(format, args...))
 	return true
 }
 
-// cutOff separates a node from all others, for a while. If that is longer than a lease, it is like
-// a frozen process.
+// cutOff separates a node from all others for a while. In half of all cases it takes the leader
+// instead of target.
 func (w *world) cutOff(r *rand.Rand, target string) bool {
 	if r.IntN(2) == 0 {
-		if l := w.leader(); l != "" {
-			target = l
+		if leader := w.leader(); leader != "" {
+			target = leader
 		}
 	}
 	var links []link
-	at := w.addr(target)
-	for _, o := range w.others(target) {
-		links = append(links, link{at, w.addr(o)}, link{w.addr(o), at})
+	addr := w.addr(target)
+	for _, other := range w.others(target) {
+		links = append(links, link{addr, w.addr(other)}, link{w.addr(other), addr})
 	}
 	return w.cutFor(links, w.faultDuration(r), "%s is cut off", target)
 }
 
-// cutOneWay lets a node only send or only receive, for a while.
+// cutOneWay blocks either the outgoing or the incoming messages of a node for a while. In half of
+// all cases it takes the leader instead of target.
 func (w *world) cutOneWay(r *rand.Rand, target string) bool {
 	if r.IntN(2) == 0 {
-		if l := w.leader(); l != "" {
-			target = l
+		if leader := w.leader(); leader != "" {
+			target = leader
 		}
 	}
 	var links []link
-	at, out := w.addr(target), r.IntN(2) == 0
-	for _, o := range w.others(target) {
-		if out {
-			links = append(links, link{at, w.addr(o)})
+	addr, outgoing := w.addr(target), r.IntN(2) == 0
+	for _, other := range w.others(target) {
+		if outgoing {
+			links = append(links, link{addr, w.addr(other)})
 		} else {
-			links = append(links, link{w.addr(o), at})
+			links = append(links, link{w.addr(other), addr})
 		}
 	}
-	return w.cutFor(links, w.faultDuration(r), "%s is cut off one way (out: %v)", target, out)
+	return w.cutFor(links, w.faultDuration(r), "%s is cut off one way (out: %v)", target, outgoing)
 }
 
 // cutLink cuts the link from target to a random other node for a while, in half of all cases in
@@ -182,16 +187,16 @@ func (w *world) split(r *rand.Rand, _ string) bool {
 // slowLinks delays the messages of a node for a while, but not so much that a leader must be
 // replaced.
 func (w *world) slowLinks(r *rand.Rand, target string) bool {
-	d, most := w.faultDuration(r), between(r, time.Millisecond, w.pro.Heartbeat/2)
-	w.log.say("", "", "NEMESIS links of %s are delayed by up to %v for %v", target, most, d)
+	duration, maxDelay := w.faultDuration(r), randomDuration(r, time.Millisecond, w.profile.Heartbeat/2)
+	w.log.say(noNode, noJob, "NEMESIS links of %s are delayed by up to %v for %v", target, maxDelay, duration)
 	var links []link
-	for _, o := range w.others(target) {
-		links = append(links, link{w.addr(target), w.addr(o)}, link{w.addr(o), w.addr(target)})
+	for _, other := range w.others(target) {
+		links = append(links, link{w.addr(target), w.addr(other)}, link{w.addr(other), w.addr(target)})
 	}
 	for _, l := range links {
-		w.net.Delay(l.from, l.to, between(r, 0, most))
+		w.net.Delay(l.from, l.to, randomDuration(r, 0, maxDelay))
 	}
-	w.sleep(d)
+	w.sleep(duration)
 	for _, l := range links {
 		w.net.Delay(l.from, l.to, 0)
 	}
@@ -200,30 +205,31 @@ func (w *world) slowLinks(r *rand.Rand, target string) bool {
 
 // breakConnections breaks all connections of a node, a few times.
 func (w *world) breakConnections(r *rand.Rand, target string) bool {
-	w.log.say("", "", "NEMESIS connections of %s are lost", target)
+	w.log.say(noNode, noJob, "NEMESIS connections of %s are lost", target)
 	for range 1 + r.IntN(5) {
 		for _, o := range w.others(target) {
 			w.net.Break(w.addr(target), w.addr(o))
 		}
-		if !w.sleep(between(r, 0, w.pro.Heartbeat)) {
+		if !w.sleep(randomDuration(r, 0, w.profile.Heartbeat)) {
 			break
 		}
 	}
 	return true
 }
 
-// takeDown ends a node with the function end, and starts it again after a while.
-func (w *world) takeDown(r *rand.Rand, name string, end func(string)) bool {
+// takeDown ends a node with stopOrKill, and starts it again: at once in one case of three, otherwise
+// after a while. It returns false if another fault has reserved the node.
+func (w *world) takeDown(r *rand.Rand, name string, stopOrKill func(string)) bool {
 	if !w.reserveNode(name) {
 		return false
 	}
 	defer w.releaseNode(name)
-	end(name)
-	d := time.Duration(0)
+	stopOrKill(name)
+	downtime := time.Duration(0)
 	if r.IntN(3) > 0 {
-		d = w.faultDuration(r)
+		downtime = w.faultDuration(r)
 	}
-	w.sleep(d)
+	w.sleep(downtime)
 	w.start(name)
 	return true
 }
@@ -231,12 +237,12 @@ func (w *world) takeDown(r *rand.Rand, name string, end func(string)) bool {
 func (w *world) crash(r *rand.Rand, target string) bool   { return w.takeDown(r, target, w.kill) }
 func (w *world) restart(r *rand.Rand, target string) bool { return w.takeDown(r, target, w.stop) }
 
-func (w *world) retire(r *rand.Rand, _ string) bool {
+func (w *world) restartLeader(r *rand.Rand, _ string) bool {
 	l := w.leader()
 	return l != "" && w.takeDown(r, l, w.stop)
 }
 
-func (w *world) behead(r *rand.Rand, _ string) bool {
+func (w *world) crashLeader(r *rand.Rand, _ string) bool {
 	l := w.leader()
 	return l != "" && w.takeDown(r, l, w.kill)
 }
@@ -247,33 +253,34 @@ func (w *world) crashAll(r *rand.Rand, _ string) bool { return w.outage(r, false
 // crashAndMove has them come back under other addresses.
 func (w *world) crashAndMove(r *rand.Rand, _ string) bool { return w.outage(r, true) }
 
-// outage kills all nodes at once, and starts them again after a while. If moved is set, they have
-// new addresses then.
-func (w *world) outage(r *rand.Rand, moved bool) bool {
-	var mine []string
+// outage kills all nodes that no other fault has reserved, and restarts them after a while. With
+// newAddrs they come back under new addresses. That needs all nodes, so it returns false if one is
+// reserved.
+func (w *world) outage(r *rand.Rand, newAddrs bool) bool {
+	var reserved []string
 	for _, n := range w.members() {
 		if w.reserveNode(n) {
-			mine = append(mine, n)
+			reserved = append(reserved, n)
 			defer w.releaseNode(n)
 		}
 	}
-	if moved && len(mine) < len(w.members()) {
+	if newAddrs && len(reserved) < len(w.members()) {
 		return false
 	}
-	w.log.say("", "", "NEMESIS all of %v are killed", mine)
-	r.Shuffle(len(mine), func(i, j int) { mine[i], mine[j] = mine[j], mine[i] })
-	for _, n := range mine {
+	w.log.say(noNode, noJob, "NEMESIS all of %v are killed", reserved)
+	r.Shuffle(len(reserved), func(i, j int) { reserved[i], reserved[j] = reserved[j], reserved[i] })
+	for _, n := range reserved {
 		w.kill(n)
 	}
 	w.sleep(w.faultDuration(r))
-	if moved {
+	if newAddrs {
 		w.heal()
 		w.mu.Lock()
 		w.assignNewAddrs()
 		w.findCutOff()
 		w.mu.Unlock()
 	}
-	for _, n := range mine {
+	for _, n := range reserved {
 		w.start(n)
 	}
 	return true
@@ -294,13 +301,13 @@ func (w *world) slowDisk(r *rand.Rand, target string) bool {
 	if d == nil {
 		return false
 	}
-	most := between(r, time.Millisecond, w.pro.Heartbeat*2)
-	w.log.say("", "", "NEMESIS the disk of %s is slow, up to %v", target, most)
+	maxDelay := randomDuration(r, time.Millisecond, w.profile.Heartbeat*2)
+	w.log.say(noNode, noJob, "NEMESIS the disk of %s is slow, up to %v", target, maxDelay)
 	seed := r.Uint64()
-	mine := rand.New(rand.NewPCG(seed, 1))
-	d.set(plenty, func() error {
-		d.mu.Lock()
-		wait := between(mine, 0, most)
+	delayRand := rand.New(rand.NewPCG(seed, 1))
+	d.setSpaceAndWriteHook(ampleSpace, func() error {
+		d.mu.Lock() // protects the random generator
+		wait := randomDuration(delayRand, 0, maxDelay)
 		d.mu.Unlock()
 		time.Sleep(wait)
 		return nil
@@ -309,48 +316,51 @@ func (w *world) slowDisk(r *rand.Rand, target string) bool {
 	if r.IntN(3) == 0 { // it ends by a kill, perhaps within a write
 		return w.takeDown(r, target, w.kill)
 	}
-	d.set(plenty, nil)
+	d.setSpaceAndWriteHook(ampleSpace, nil)
 	return true
 }
 
-// hungDisk lets the disk of a node hang for a while.
+// hungDisk blocks all writes to a node's Raft log for 5 to 15 heartbeats. It returns false if the
+// node is down.
 func (w *world) hungDisk(r *rand.Rand, target string) bool {
 	d := w.diskOf(target)
 	if d == nil {
 		return false
 	}
-	w.log.say("", "", "NEMESIS the disk of %s hangs", target)
-	back := make(chan struct{})
-	d.set(plenty, func() error { <-back; return nil })
-	w.sleep(between(r, w.pro.Heartbeat*5, w.pro.Heartbeat*15))
-	d.set(plenty, nil)
-	close(back)
+	w.log.say(noNode, noJob, "NEMESIS the disk of %s hangs", target)
+	unblock := make(chan struct{})
+	d.setSpaceAndWriteHook(ampleSpace, func() error { <-unblock; return nil })
+	w.sleep(randomDuration(r, w.profile.Heartbeat*5, w.profile.Heartbeat*15))
+	d.setSpaceAndWriteHook(ampleSpace, nil)
+	close(unblock)
 	return true
 }
 
-// failingDisk has one write to the log fail. The node stops itself, and is started
-// again after a while.
+// failingDisk makes writes to a node's Raft log fail, so that the node stops itself. After a while,
+// it kills and restarts the node. It reports whether it did all that.
 func (w *world) failingDisk(r *rand.Rand, target string) bool {
 	d := w.diskOf(target)
 	if d == nil || !w.reserveNode(target) {
 		return false
 	}
-	w.log.say("", "", "NEMESIS the disk of %s fails", target)
-	d.set(plenty, func() error { return syscall.EIO })
+	w.log.say(noNode, noJob, "NEMESIS the disk of %s fails", target)
+	d.setSpaceAndWriteHook(ampleSpace, func() error { return syscall.EIO })
 	w.sleep(w.faultDuration(r))
-	w.releaseNode(target)
+	w.releaseNode(target) // takeDown reserves it again
 	return w.takeDown(r, target, w.kill)
 }
 
+// fullDisk leaves a node only 1 MiB of free disk space for a while. It returns false if the node is
+// down.
 func (w *world) fullDisk(r *rand.Rand, target string) bool {
 	d := w.diskOf(target)
 	if d == nil {
 		return false
 	}
-	w.log.say("", "", "NEMESIS the disk of %s is full", target)
-	d.set(1<<20, nil)
+	w.log.say(noNode, noJob, "NEMESIS the disk of %s is full", target)
+	d.setSpaceAndWriteHook(1<<20, nil)
 	w.sleep(w.faultDuration(r))
-	d.set(plenty, nil)
+	d.setSpaceAndWriteHook(ampleSpace, nil)
 	return true
 }
 
@@ -361,15 +371,15 @@ func (w *world) lostDisk(r *rand.Rand, target string) bool {
 		return false
 	}
 	defer w.releaseNode(target)
-	w.log.say("", "", "NEMESIS the disk of %s is lost", target)
+	w.log.say(noNode, noJob, "NEMESIS the disk of %s is lost", target)
 	w.kill(target)
 	w.sleep(w.faultDuration(r))
 	w.mu.Lock()
 	w.gone[target] = true
-	w.homes[target] = w.newDir(target)
+	w.dataDirs[target] = w.newDir(target)
 	w.mu.Unlock()
 	w.start(target)
-	w.awaitUp(target, 10*w.pro.Lease)
+	w.awaitUp(target, 10*w.profile.Lease)
 	return true
 }
 
@@ -379,7 +389,7 @@ func (w *world) healthyExcept(but string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, n := range w.names {
-		if p := w.procs[n]; n != but && (p == nil || !p.up || w.busy[n]) {
+		if p := w.procs[n]; n != but && (p == nil || !p.up || w.reserved[n]) {
 			return false
 		}
 	}
@@ -388,12 +398,12 @@ func (w *world) healthyExcept(but string) bool {
 
 // awaitUp waits until a node is up. It returns false if the time limit or the end of the simulation
 // comes first.
-func (w *world) awaitUp(name string, most time.Duration) bool {
-	for begun := time.Now(); time.Since(begun) < most; {
+func (w *world) awaitUp(name string, timeout time.Duration) bool {
+	for begun := time.Now(); time.Since(begun) < timeout; {
 		if w.isUp(name) {
 			return true
 		}
-		if !w.sleep(w.pro.Heartbeat) {
+		if !w.sleep(w.profile.Heartbeat) {
 			return false
 		}
 	}

@@ -20,7 +20,7 @@ func (w *world) restartAll(r *rand.Rand, _ string) bool {
 	names, last := w.members(), w.leader()
 	r.Shuffle(len(names), func(i, j int) { names[i], names[j] = names[j], names[i] })
 	slices.SortStableFunc(names, func(a, b string) int { return boolCompare(a == last, b == last) })
-	w.log.say("", "", "NEMESIS %v are restarted one by one", names)
+	w.log.say(noNode, noJob, "NEMESIS %v are restarted one by one", names)
 	for _, n := range names {
 		if !w.reserveNode(n) {
 			return false
@@ -28,7 +28,7 @@ func (w *world) restartAll(r *rand.Rand, _ string) bool {
 		w.stop(n)
 		w.start(n)
 		w.releaseNode(n)
-		if !w.awaitUp(n, 10*w.pro.Lease) {
+		if !w.awaitUp(n, 10*w.profile.Lease) {
 			return false
 		}
 	}
@@ -53,7 +53,7 @@ func (w *world) loseMajorityForever(r *rand.Rand, _ string) bool {
 	if lost == nil {
 		return false
 	}
-	w.log.say("", "", "NEMESIS %v are lost for ever; %v are recovered", lost, survivors)
+	w.log.say(noNode, noJob, "NEMESIS %v are lost for ever; %v are recovered", lost, survivors)
 	w.sleep(w.faultDuration(r))
 	for _, n := range survivors {
 		w.kill(n)
@@ -63,11 +63,11 @@ func (w *world) loseMajorityForever(r *rand.Rand, _ string) bool {
 		w.start(n)
 	}
 	for _, n := range survivors {
-		w.awaitAnyway(func() bool { return w.isUp(n) })
+		w.awaitEvenAfterEnd(func() bool { return w.isUp(n) })
 	}
 	w.mu.Lock()
 	for _, n := range lost {
-		w.homes[n], w.gone[n] = w.newDir(n), true
+		w.dataDirs[n], w.gone[n] = w.newDir(n), true
 	}
 	w.mu.Unlock()
 	for _, home := range lostDirs {
@@ -76,14 +76,14 @@ func (w *world) loseMajorityForever(r *rand.Rand, _ string) bool {
 	for _, n := range lost {
 		w.start(n)
 	}
-	w.awaitAnyway(func() bool { return w.allVote(names) })
+	w.awaitEvenAfterEnd(func() bool { return w.allVote(names) })
 	return true
 }
 
 // loseMajority kills, at one moment, all nodes but a minority that includes the leader. It does
 // nothing unless all nodes are up, connected, and agree on the leader.
 func (w *world) loseMajority(r *rand.Rand, names []string) (lost, survivors, lostDirs []string) {
-	w.atRest(func() {
+	w.whenAllBlocked(func() {
 		leader := w.agreedLeader(names)
 		if leader == "" {
 			return
@@ -111,7 +111,7 @@ func (w *world) loseMajority(r *rand.Rand, names []string) (lost, survivors, los
 // agreedLeader returns the leader. It returns "" unless all nodes are up, can reach each other and
 // know the same leader.
 func (w *world) agreedLeader(names []string) string {
-	up := w.up()
+	up := w.upProcs()
 	w.mu.Lock()
 	cut := len(w.cuts)
 	w.mu.Unlock()
@@ -120,7 +120,7 @@ func (w *world) agreedLeader(names []string) string {
 	}
 	leader := w.leader()
 	for _, p := range up {
-		if s := p.s.Status(); s.Leader != leader || s.Err != nil || s.Leading != (p.name == leader) {
+		if s := p.scheduler.Status(); s.Leader != leader || s.Err != nil || s.Leading != (p.name == leader) {
 			return ""
 		}
 	}
@@ -149,24 +149,25 @@ func (w *world) writePeers(survivors []string) {
 		entries = append(entries, fmt.Sprintf(`{"node": %q, "addr": %q, "worker": %v}`, n, w.addrs[n], w.worker[n]))
 	}
 	for _, n := range survivors {
-		if err := os.WriteFile(filepath.Join(w.homes[n], "peers.json"), []byte("["+strings.Join(entries, ",")+"]"), 0o600); err != nil {
+		if err := os.WriteFile(filepath.Join(w.dataDirs[n], "peers.json"), []byte("["+strings.Join(entries, ",")+"]"), 0o600); err != nil {
 			panic(err)
 		}
 	}
 }
 
 func (w *world) isUp(name string) bool {
-	return slices.ContainsFunc(w.up(), func(p *proc) bool { return p.name == name })
+	return slices.ContainsFunc(w.upProcs(), func(p *proc) bool { return p.name == name })
 }
 
-// allVote reports whether all members are back and have their votes.
+// allVote reports whether the named nodes agree on a leader, and that leader lists every member as a
+// voter. Workers, which never vote, and removed members do not count.
 func (w *world) allVote(names []string) bool {
 	leader := w.agreedLeader(names)
-	for _, p := range w.up() {
+	for _, p := range w.upProcs() {
 		if p.name != leader {
 			continue
 		}
-		for _, m := range p.s.Status().Members {
+		for _, m := range p.scheduler.Status().Members {
 			if !m.Voter && !w.isWorker(m.Node) && !m.Removed {
 				return false
 			}
@@ -183,55 +184,58 @@ func (w *world) isWorker(name string) bool {
 	return w.worker[name]
 }
 
-// awaitAnyway waits for something that has to come, also when the time is over: the
+// awaitEvenAfterEnd waits for something that has to come, also when the time is over: the
 // cluster must not be left in the middle of it. What does not come is noted when
 // everything is mended.
-func (w *world) awaitAnyway(done func() bool) {
-	for begun := time.Now(); !done() && time.Since(begun) < 20*w.pro.Lease; {
-		time.Sleep(w.pro.Heartbeat)
+func (w *world) awaitEvenAfterEnd(done func() bool) {
+	for begun := time.Now(); !done() && time.Since(begun) < 20*w.profile.Lease; {
+		time.Sleep(w.profile.Heartbeat)
 	}
 }
 
-// replaceMember removes a member permanently, and lets a new one join in its place.
+// replaceMember removes a member permanently, and lets a new one join in its place. The old process
+// is killed either before or after its removal. It returns false if the cluster cannot spare the
+// member, or the removal fails.
 func (w *world) replaceMember(r *rand.Rand, target string) bool {
 	if len(w.members()) < 3 || !w.healthyExcept(target) || !w.reserveNode(target) {
 		return false
 	}
 	defer w.releaseNode(target)
-	down := r.IntN(2) == 0
-	w.log.say("", "", "NEMESIS %s is replaced (down before: %v)", target, down)
-	if down {
+	killFirst := r.IntN(2) == 0
+	w.log.say(noNode, noJob, "NEMESIS %s is replaced (down before: %v)", target, killFirst)
+	if killFirst {
 		w.kill(target)
 	}
 	if !w.remove(r, target) {
-		w.log.say("", "", "NEMESIS %s is not replaced after all", target)
-		if down {
+		w.log.say(noNode, noJob, "NEMESIS %s is not replaced after all", target)
+		if killFirst {
 			w.start(target)
 		}
 		return false
 	}
-	if !down {
+	if !killFirst {
 		w.sleep(w.faultDuration(r))
 		w.kill(target)
 	}
 	w.mu.Lock()
-	was := w.worker[target]
+	wasWorker := w.worker[target]
 	w.mu.Unlock()
-	w.join(was)
+	w.join(wasWorker)
 	return true
 }
 
-// remove removes a member from the cluster, and asks again until the answer is certain.
+// remove asks random other nodes to remove target from the cluster, and reports whether it was
+// removed. It gives up when the simulation ends, unless an earlier request may have taken effect.
 func (w *world) remove(r *rand.Rand, target string) bool {
-	for unsure := false; unsure || !w.over(); time.Sleep(w.pro.Heartbeat) {
-		all := w.up()
-		all = slices.DeleteFunc(all, func(p *proc) bool { return p.name == target })
-		if len(all) == 0 {
+	for maybeRemoved := false; maybeRemoved || !w.hasEnded(); time.Sleep(w.profile.Heartbeat) {
+		others := w.upProcs()
+		others = slices.DeleteFunc(others, func(p *proc) bool { return p.name == target })
+		if len(others) == 0 {
 			continue
 		}
-		p := all[r.IntN(len(all))]
-		c := &call{seq: w.nextCallID("nemesis"), op: "remove", arg: target}
-		w.makeCall(p, c, 4*w.pro.Lease, func(ctx context.Context, s *chronos.Scheduler) (func(), error) {
+		p := others[r.IntN(len(others))]
+		c := &call{id: w.nextCallID("nemesis"), op: "remove", arg: target}
+		w.makeCall(p, c, 4*w.profile.Lease, func(ctx context.Context, s *chronos.Scheduler) (func(), error) {
 			return nil, s.RemoveMember(ctx, target)
 		})
 		if c.err == nil || errors.Is(c.err, chronos.ErrNotFound) {
@@ -243,36 +247,38 @@ func (w *world) remove(r *rand.Rand, target string) bool {
 			w.mu.Unlock()
 			return true
 		}
-		unsure = unsure || c.unsure
+		maybeRemoved = maybeRemoved || c.uncertain
 	}
 	return false
 }
 
-// addWorker lets a node join that does not vote. There is one at most.
+// addWorker adds a worker, a node without a vote in Raft. It returns false if one was added before.
 func (w *world) addWorker(_ *rand.Rand, _ string) bool {
 	w.mu.Lock()
-	some := len(w.worker) > 0
+	hasWorker := len(w.worker) > 0
 	w.mu.Unlock()
-	if some {
+	if hasWorker {
 		return false
 	}
-	w.join(true)
+	const asWorker = true
+	w.join(asWorker)
 	return true
 }
 
-// join lets a new node join the cluster.
+// join starts a new node that joins the cluster, without a vote if worker is set. It waits up to ten
+// leases for the node to come up.
 func (w *world) join(worker bool) {
 	w.mu.Lock()
-	w.dirs++
-	name := fmt.Sprintf("n%d", w.dirs)
-	w.log.say("", "", "NEMESIS %s joins (worker: %v)", name, worker)
+	w.dirCount++ // this counter also makes the name unique
+	name := fmt.Sprintf("n%d", w.dirCount)
+	w.log.say(noNode, noJob, "NEMESIS %s joins (worker: %v)", name, worker)
 	if worker {
 		w.worker[name] = true
 	}
 	w.names = append(w.names, name)
-	w.addrs[name] = fmt.Sprintf("%s.%d", name, w.moves)
-	w.homes[name] = w.newDir(name)
+	w.addrs[name] = fmt.Sprintf("%s.%d", name, w.addrGeneration)
+	w.dataDirs[name] = w.newDir(name)
 	w.mu.Unlock()
 	w.start(name)
-	w.awaitUp(name, 10*w.pro.Lease)
+	w.awaitUp(name, 10*w.profile.Lease)
 }

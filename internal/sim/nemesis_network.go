@@ -39,59 +39,62 @@ func (w *world) heal() {
 	w.findCutOff()
 }
 
-// findCutOff finds nodes that cannot exchange messages with any other, and lets checkFencing look
-// at them later. The lock is held.
+// findCutOff updates w.cutOffAt, which records since when a node cannot exchange messages with any
+// other. For a newly isolated node, it schedules the check that the node cancels its attempts. The
+// caller holds w.mu.
 func (w *world) findCutOff() {
 	for name, addr := range w.addrs {
-		off := len(w.addrs) > 1
+		isolated := len(w.addrs) > 1
 		for _, other := range slices.Sorted(maps.Values(w.addrs)) {
 			if other != addr && !w.cuts[[2]string{addr, other}] && !w.cuts[[2]string{other, addr}] {
-				off = false
+				isolated = false
 			}
 		}
-		switch was := w.cutOffAt[name]; {
-		case off && was == 0:
+		switch since := w.cutOffAt[name]; {
+		case isolated && since == 0:
 			w.cutOffAt[name] = now()
 			w.checkFencing(name, w.cutOffAt[name])
-		case !off:
+		case !isolated:
 			delete(w.cutOffAt, name)
 		}
 	}
 }
 
-// checkFencing sets a timer for a node that was cut off at a time. If the same process is still cut
-// off shortly after fenceAfter, it must have canceled all its attempts. The caller holds w.mu.
-func (w *world) checkFencing(name string, at int64) {
+// checkFencing checks that a node which lost all network links at cutAt cancels its attempts by
+// itself. It sets a timer for shortly after fenceAfter, the time that a node may work without a
+// leader. The caller holds w.mu.
+func (w *world) checkFencing(name string, cutAt int64) {
 	p := w.procs[name]
 	if p == nil {
 		return
 	}
-	patience := w.fenceAfter() + w.pro.Lease/40 + time.Millisecond
-	time.AfterFunc(patience, func() {
+	tolerance := w.profile.Lease/40 + time.Millisecond
+	delay := w.fenceAfter() + tolerance
+	time.AfterFunc(delay, func() {
 		w.mu.Lock()
-		same := w.cutOffAt[name] == at && w.procs[name] == p
+		stillCutOff := w.cutOffAt[name] == cutAt && w.procs[name] == p
 		w.mu.Unlock()
-		if !same {
+		if !stillCutOff {
 			return
 		}
 		for _, a := range w.log.liveOn(p) {
-			w.log.fault("fence", a.job, now(), "cut off since %s, and still runs %s", clock(at), a)
+			w.log.violation("fence", a.job, now(), "cut off since %s, and still runs %s", formatTime(cutAt), a)
 		}
 		w.log.count("self-fencings checked", 1)
 	})
 }
 
-// fencedSince returns when a process was cut off, if that is so long ago that it must not start
-// attempts. Otherwise it returns 0.
+// fencedSince returns when a process lost all its network links, if that is longer ago than it may
+// work without a leader. Otherwise it returns 0.
 func (w *world) fencedSince(p *proc) int64 {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	at := w.cutOffAt[p.name]
-	if at == 0 || w.procs[p.name] != p || now()-at <= int64(w.fenceAfter()) {
+	cutAt := w.cutOffAt[p.name]
+	if cutAt == 0 || w.procs[p.name] != p || now()-cutAt <= int64(w.fenceAfter()) {
 		return 0
 	}
-	return at
+	return cutAt
 }
 
 // fenceAfter returns how long a node may work without contact to a leader.
-func (w *world) fenceAfter() time.Duration { return w.pro.Lease * 7 / 10 }
+func (w *world) fenceAfter() time.Duration { return w.profile.Lease * 7 / 10 }

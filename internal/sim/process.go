@@ -19,27 +19,27 @@ import (
 
 // proc is a process: one opening of one node's directory.
 type proc struct {
-	w       *world
-	name    string
-	n       int // how many there were of this name before
-	dir     string
-	labels  map[string]string
-	opened  int64        // when New had returned
-	stopped atomic.Int64 // when it was told to stop, 0: not yet
-	died    atomic.Int64 // when it was stopped or killed
-	disk    *disk
-	cut     atomic.Bool   // it has no network any more
-	deaf    atomic.Bool   // it has lost events
-	dead    chan struct{} // closed when it was killed
-	once    sync.Once
+	w             *world
+	name          string
+	startNumber   int // how many there were of this name before
+	dir           string
+	labels        map[string]string
+	opened        int64        // when New had returned
+	stopped       atomic.Int64 // when it was told to stop, 0: not yet
+	died          atomic.Int64 // when it was stopped or killed
+	disk          *disk
+	disconnected  atomic.Bool   // it has no network any more
+	droppedEvents atomic.Bool   // it has lost events
+	dead          chan struct{} // closed when it was killed
+	once          sync.Once
 
-	up   bool               // the world's lock: New has returned, Run runs
-	s    *chronos.Scheduler // nil until New has returned
-	stop context.CancelFunc // ends Run
-	ran  chan error
+	up        bool               // the world's lock: New has returned, Run runs
+	scheduler *chronos.Scheduler // nil until New has returned
+	stop      context.CancelFunc // ends Run
+	runResult chan error
 }
 
-func (p *proc) String() string { return fmt.Sprintf("%s#%d", p.name, p.n) }
+func (p *proc) String() string { return fmt.Sprintf("%s#%d", p.name, p.startNumber) }
 
 func (p *proc) killed() bool {
 	select {
@@ -57,21 +57,22 @@ func (p *proc) die() {
 	})
 }
 
-// open starts the scheduler of the process. It returns when New does.
+// open creates the scheduler of the process, registers its handlers, and runs it in the background.
 func (p *proc) open() error {
 	w := p.w
-	o := chronos.Options{
-		Dir: p.dir, Node: p.name, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: w.logger(p),
-		Labels: p.labels, Concurrency: w.pro.Room, DrainTimeout: w.pro.Drain, StuckAfter: w.pro.Stuck,
+	const unlimited = -1 // the checker needs the whole history
+	options := chronos.Options{
+		Dir: p.dir, Node: p.name, Retention: chronos.Retention{Age: unlimited, Count: unlimited}, Logger: w.logger(p),
+		Labels: p.labels, Concurrency: w.profile.Room, DrainTimeout: w.profile.Drain, StuckAfter: w.profile.Stuck,
 	}
 	if w.clustered {
-		o.Cluster = w.membership(p)
+		options.Cluster = w.membership(p)
 	}
-	s, err := chronos.New(o)
+	s, err := chronos.New(options)
 	if err != nil {
 		return err
 	}
-	p.s, p.opened = s, now()
+	p.scheduler, p.opened = s, now()
 	p.listen()
 	handlers := []string{"work"}
 	if w.hasRareHandler(p.name) {
@@ -83,23 +84,23 @@ func (p *proc) open() error {
 		}
 	}
 	ctx, cancel := context.WithCancel(context.Background())
-	p.stop, p.ran = cancel, make(chan error, 1)
-	go func() { p.ran <- s.Run(ctx) }()
+	p.stop, p.runResult = cancel, make(chan error, 1)
+	go func() { p.runResult <- s.Run(ctx) }()
 	return nil
 }
 
 // close stops the scheduler of the process, as a program does that ends normally.
 func (p *proc) close() error {
-	if p.s == nil {
+	if p.scheduler == nil {
 		return nil
 	}
 	p.stopped.Store(now())
 	p.stop()
-	runErr := <-p.ran
-	err := p.s.Close()
+	runErr := <-p.runResult
+	err := p.scheduler.Close()
 	for errors.Is(err, chronos.ErrDiskFull) { // it keeps its directory until there is room
-		time.Sleep(p.w.pro.Heartbeat)
-		err = p.s.Close()
+		time.Sleep(p.w.profile.Heartbeat)
+		err = p.scheduler.Close()
 	}
 	return cmp.Or(err, runErr)
 }
@@ -111,7 +112,10 @@ type disk struct {
 	free  uint64
 }
 
-const plenty = 1 << 40
+const ampleSpace = 1 << 40
+
+// noReserveFile, as GuardOptions.Reserve, sets no space aside for a full disk.
+const noReserveFile = -1
 
 // beforeWrite runs the injected fault, if there is one, before a write to the Raft log.
 func (d *disk) beforeWrite() error {
@@ -124,21 +128,21 @@ func (d *disk) beforeWrite() error {
 	return f()
 }
 
-func (d *disk) room(string) (free, total uint64, err error) {
+func (d *disk) freeSpace(string) (free, total uint64, err error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	return d.free, plenty, nil
+	return d.free, ampleSpace, nil
 }
 
-func (d *disk) set(free uint64, write func() error) {
+func (d *disk) setSpaceAndWriteHook(free uint64, write func() error) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.free, d.write = free, write
 }
 
 func (w *world) newDir(name string) string {
-	w.dirs++
-	return filepath.Join(w.dir, fmt.Sprintf("%s-%d", name, w.dirs))
+	w.dirCount++
+	return filepath.Join(w.dir, fmt.Sprintf("%s-%d", name, w.dirCount))
 }
 
 // copyTree copies a directory. Blocks of zeros become holes in the files, because Badger's files
@@ -162,9 +166,9 @@ func copyTree(from, to string) error {
 	})
 }
 
-var nothing [64 << 10]byte
+var zeroBlock [64 << 10]byte
 
-// copyFile copies a file, and leaves out blocks of zeros.
+// copyFile copies a file. It skips blocks of zeros, which become holes in a sparse file.
 func copyFile(from, to string) error {
 	in, err := os.Open(from)
 	if err != nil {
@@ -176,18 +180,18 @@ func copyFile(from, to string) error {
 		return err
 	}
 	defer out.Close()
-	block, at := make([]byte, len(nothing)), int64(0)
+	block, offset := make([]byte, len(zeroBlock)), int64(0)
 	for {
 		n, err := io.ReadFull(in, block)
-		if n > 0 && !bytes.Equal(block[:n], nothing[:n]) {
-			if _, err := out.WriteAt(block[:n], at); err != nil {
+		if n > 0 && !bytes.Equal(block[:n], zeroBlock[:n]) {
+			if _, err := out.WriteAt(block[:n], offset); err != nil {
 				return err
 			}
 		}
-		at += int64(n)
+		offset += int64(n)
 		if err != nil {
 			break
 		}
 	}
-	return out.Truncate(at)
+	return out.Truncate(offset)
 }

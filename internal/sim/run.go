@@ -13,20 +13,20 @@ import (
 // passed. Then it ends all faults, waits until nothing is left to do, and returns what the nodes
 // say.
 func (w *world) runSimulation() *dumps {
-	w.born = now()
+	w.startedAt = now()
 	for _, n := range w.names {
 		w.start(n)
 	}
 	w.startCallers()
-	w.working.Go(w.nemesis)
+	w.working.Go(w.injectFaults)
 	w.working.Go(w.reportProgress)
-	if w.lies > 0 {
+	if w.lostWritesWindow > 0 {
 		w.working.Go(w.keepOldStates)
 	}
-	time.Sleep(w.pro.Length)
+	time.Sleep(w.profile.Length)
 	close(w.ended)
 	w.working.Wait()
-	w.log.say("", "", "the simulation's time is over; everything is mended")
+	w.log.say(noNode, noJob, "the simulation's time is over; everything is mended")
 	w.heal()
 	d := w.settle()
 	w.closeAll()
@@ -37,15 +37,17 @@ func (w *world) runSimulation() *dumps {
 // reportProgress notes how far the simulation is.
 func (w *world) reportProgress() {
 	begun := time.Now()
-	for w.sleep(w.pro.Length / 1000) {
+	for w.sleep(w.profile.Length / 1000) {
 		w.progress.Store(int64(time.Since(begun)))
 	}
 }
 
-// keepOldStates keeps copies of the directories, for disks that lose acknowledged writes.
+// keepOldStates periodically copies the directory of each running node. A killed node then restarts
+// from its outdated copy, as if its disk had lost acknowledged writes. This tests that the checker
+// notices such a loss.
 func (w *world) keepOldStates() {
-	for w.sleep(w.lies) {
-		w.atRest(func() {
+	for w.sleep(w.lostWritesWindow) {
+		w.whenAllBlocked(func() {
 			w.mu.Lock()
 			defer w.mu.Unlock()
 			for n, p := range w.procs {
@@ -56,24 +58,24 @@ func (w *world) keepOldStates() {
 				if err := copyTree(p.dir, dir); err != nil {
 					panic(err)
 				}
-				w.old[n] = dir
+				w.outdatedDirs[n] = dir
 			}
 		})
 	}
 }
 
-// settle brings everybody up and waits until nothing is unfinished. It answers with
-// what each node says then, nil if it does not come to that.
+// settle brings the cluster to rest after the faults: it starts all nodes, pauses all jobs, and
+// waits for all executions to end. It returns each node's data, or nil if a step fails.
 func (w *world) settle() *dumps {
 	if !w.allUp() {
 		return nil
 	}
-	// A pause holds triggers that wait for their time, so the last of them has to be due first.
-	time.Sleep(w.maxTriggerDelay() + 2*w.pro.Lease + 5*time.Second)
+	// Let triggers for a future time become due first. In a paused job they would never finish.
+	time.Sleep(w.maxTriggerDelay() + 2*w.profile.Lease + 5*time.Second)
 	if !w.pauseAll() || !w.awaitFinished() {
 		return nil
 	}
-	time.Sleep(2*w.pro.Commit + w.pro.Heartbeat)
+	time.Sleep(2*w.profile.Commit + w.profile.Heartbeat) // followers learn of the last commit
 	return w.dumpAll()
 }
 
@@ -84,10 +86,10 @@ func (w *world) allUp() bool {
 		p := w.procs[n]
 		w.mu.Unlock()
 		if p != nil {
-			p.disk.set(plenty, nil)
+			p.disk.setSpaceAndWriteHook(ampleSpace, nil)
 		}
-		if p != nil && p.up && p.s.Status().Err != nil {
-			w.log.say(p.String(), "", "had stopped: %v", p.s.Status().Err)
+		if p != nil && p.up && p.scheduler.Status().Err != nil {
+			w.log.say(p.String(), noJob, "had stopped: %v", p.scheduler.Status().Err)
 			w.kill(n)
 			p = nil
 		}
@@ -95,56 +97,63 @@ func (w *world) allUp() bool {
 			w.start(n)
 		}
 	}
-	for begun := time.Now(); len(w.up()) < len(w.members()); time.Sleep(w.pro.Heartbeat) {
-		if time.Since(begun) > 30*w.pro.Lease+5*time.Minute {
-			w.log.fault("stuck", "", now(), "not all nodes come up: %d of %v", len(w.up()), w.members())
+	for begun := time.Now(); len(w.upProcs()) < len(w.members()); time.Sleep(w.profile.Heartbeat) {
+		if time.Since(begun) > 30*w.profile.Lease+5*time.Minute {
+			w.log.violation("stuck", noJob, now(), "not all nodes come up: %d of %v", len(w.upProcs()), w.members())
 			return false
 		}
 	}
 	return true
 }
 
-// settler is the actor of the pause that ends everything.
-const settler = "settler"
+// finalPauseActor is the actor of the pause that ends everything.
+const finalPauseActor = "settler"
 
-// pauseAll pauses all jobs, so that nothing new starts.
+// pauseAll pauses all jobs at the end of the simulation, so that nothing new starts. It retries
+// while the cluster recovers from the faults. If that takes too long, it reports a violation and
+// returns false.
 func (w *world) pauseAll() bool {
-	ctx := chronos.WithActor(context.Background(), settler)
+	ctx := chronos.WithActor(context.Background(), finalPauseActor)
+	timeout := 20*w.profile.Lease + time.Minute
+	var allJobs chronos.Selector // an empty selector matches every job
 	var err error
-	for begun := time.Now(); time.Since(begun) < 20*w.pro.Lease+time.Minute; time.Sleep(w.pro.Heartbeat) {
-		s := w.up()[0].s
+	for begun := time.Now(); time.Since(begun) < timeout; time.Sleep(w.profile.Heartbeat) {
+		s := w.upProcs()[0].scheduler
 		if err = s.Sync(ctx); err != nil {
 			continue
 		}
-		if w.pausedAt == 0 { // what is answered with an error may have been done
+		// Keep the time of the first try: a call that returns an error may still have paused jobs.
+		if w.pausedAt == 0 {
 			w.pausedAt = now()
 		}
-		if _, err = s.PauseAll(ctx, nil, ""); err == nil {
+		if _, err = s.PauseAll(ctx, allJobs, ""); err == nil {
 			return true
 		}
 	}
-	w.log.fault("stuck", "", now(), "everything is mended, and calls fail: %v", err)
+	w.log.violation("stuck", noJob, now(), "everything is mended, and calls fail: %v", err)
 	return false
 }
 
-// awaitFinished waits until no execution is unfinished.
+// awaitFinished waits until all executions have ended. After a generous time limit, it reports a
+// violation and returns false.
 func (w *world) awaitFinished() bool {
-	limit := 20*w.pro.Lease + 10*w.pro.Stuck + 500*w.pro.Unit
-	for begun := time.Now(); ; time.Sleep(w.pro.Lease / 4) {
-		n, example, err := w.unfinished()
+	limit := 20*w.profile.Lease + 10*w.profile.Stuck + 500*w.profile.Unit
+	for begun := time.Now(); ; time.Sleep(w.profile.Lease / 4) {
+		n, exampleJob, err := w.unfinished()
 		if err == nil && n == 0 {
 			return true
 		}
 		if time.Since(begun) > limit {
-			w.log.fault("stuck", jobOf(example), now(), "after %v %d executions are unfinished, such as of %s (%v): %s", limit, n, example, err, w.waiting(example))
+			w.log.violation("stuck", jobOf(exampleJob), now(), "after %v %d executions are unfinished, such as of %s (%v): %s", limit, n, exampleJob, err, w.describeUnfinished(exampleJob))
 			return false
 		}
 	}
 }
 
-// waiting says what the unfinished executions of a job wait for.
-func (w *world) waiting(job string) (out string) {
-	s := w.up()[0].s
+// describeUnfinished returns a job's state and its unfinished executions as text, for the report about a stuck
+// job.
+func (w *world) describeUnfinished(job string) (out string) {
+	s := w.upProcs()[0].scheduler
 	j, err := s.Get(context.Background(), job)
 	out = fmt.Sprintf("%+v %v", j.State, err)
 	for x, err := range s.Executions(context.Background(), chronos.Query{Job: job}) {
@@ -157,7 +166,7 @@ func (w *world) waiting(job string) (out string) {
 
 // unfinished counts the unfinished executions, and returns a job that has some.
 func (w *world) unfinished() (n int, example string, err error) {
-	s := w.up()[0].s
+	s := w.upProcs()[0].scheduler
 	if err := s.Sync(context.Background()); err != nil {
 		return 0, "", err
 	}
@@ -173,7 +182,7 @@ func (w *world) unfinished() (n int, example string, err error) {
 	return n, example, nil
 }
 
-// closeAll stops all nodes at the same time.
+// closeAll stops all nodes at the same time. It kills those that are still starting.
 func (w *world) closeAll() {
 	var wg sync.WaitGroup
 	for _, n := range w.members() {
@@ -192,7 +201,7 @@ func (w *world) closeAll() {
 			continue
 		}
 		wg.Go(func() {
-			_ = p.close() // the last ones have nobody to tell
+			_ = p.close() // may fail, because the last nodes have no quorum
 			p.die()
 		})
 	}

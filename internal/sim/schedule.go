@@ -9,9 +9,9 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// when is a schedule as the simulation knows it: what it takes to count its
+// scheduleSpec is a schedule as the simulation knows it: what it takes to count its
 // instants by looking at every second.
-type when struct {
+type scheduleSpec struct {
 	Every  time.Duration `json:",omitempty"`
 	Anchor int64         `json:",omitempty"`
 
@@ -28,19 +28,19 @@ type when struct {
 }
 
 // cron returns the schedule as a cron expression.
-func (w *when) cron() string {
+func (w *scheduleSpec) cron() string {
 	minute, hour, day := "*", "*", "*"
 	if w.MinuteStep > 1 {
 		minute = fmt.Sprintf("*/%d", w.MinuteStep)
 	}
 	if len(w.Minutes) > 0 {
-		minute = list(w.Minutes)
+		minute = joinInts(w.Minutes)
 	}
 	if len(w.Hours) > 0 {
-		hour = list(w.Hours)
+		hour = joinInts(w.Hours)
 	}
 	if len(w.Days) > 0 {
-		day = list(w.Days)
+		day = joinInts(w.Days)
 	}
 	expr := strings.Join([]string{minute, hour, "*", "*", day}, " ")
 	if w.SecondStep > 0 {
@@ -49,7 +49,7 @@ func (w *when) cron() string {
 	return expr
 }
 
-func list(of []int) string {
+func joinInts(of []int) string {
 	var out []string
 	for _, n := range of {
 		out = append(out, fmt.Sprint(n))
@@ -57,7 +57,8 @@ func list(of []int) string {
 	return strings.Join(out, ",")
 }
 
-func (w *when) location() *time.Location {
+// location returns the schedule's time zone, UTC by default.
+func (w *scheduleSpec) location() *time.Location {
 	if w.Zone == "" {
 		return time.UTC
 	}
@@ -71,7 +72,7 @@ func (w *when) location() *time.Location {
 var dayNames = []string{"SUN", "MON", "TUE", "WED", "THU", "FRI", "SAT"}
 
 // schedule returns the schedule that is put.
-func (w *when) schedule() chronos.Schedule {
+func (w *scheduleSpec) schedule() chronos.Schedule {
 	if w.Every > 0 {
 		s := chronos.Every(w.Every)
 		if w.Anchor != 0 {
@@ -81,7 +82,7 @@ func (w *when) schedule() chronos.Schedule {
 	}
 	s := chronos.Cron(w.cron())
 	if len(w.NotHours) > 0 {
-		s = s.Except(chronos.Cron("* " + list(w.NotHours) + " * * *"))
+		s = s.Except(chronos.Cron("* " + joinInts(w.NotHours) + " * * *"))
 	}
 	for _, d := range w.NotDays {
 		s = s.ExceptDays(dayNames[d])
@@ -92,11 +93,13 @@ func (w *when) schedule() chronos.Schedule {
 	return s
 }
 
-// dueTimes lists the due times in (from, to], by counting.
-func (w *when) dueTimes(from, to int64) (out []int64) {
+// dueTimes returns the due times in (from, to], in Unix nanoseconds. An interval schedule is due at
+// Anchor plus multiples of Every. For a cron schedule it tests every minute or second, to stay
+// independent of the library's algorithm.
+func (w *scheduleSpec) dueTimes(from, to int64) (out []int64) {
 	if w.Every > 0 {
 		step := int64(w.Every)
-		first := w.Anchor + (from-w.Anchor)/step*step - step
+		first := w.Anchor + (from-w.Anchor)/step*step - step // a due time that is not after from
 		for t := first; t <= to; t += step {
 			if t > from {
 				out = append(out, t)
@@ -117,16 +120,17 @@ func (w *when) dueTimes(from, to int64) (out []int64) {
 	return out
 }
 
-// due reports whether the schedule is due at a time. When clocks are put forward or back, it
-// follows the rules of Debian's cron(8).
-func (w *when) due(t time.Time, step time.Duration) bool {
-	fixed := len(w.Minutes) > 0 && len(w.Hours) > 0
+// due reports whether the cron schedule is due at t; the caller tests times that are step apart. As
+// in Debian's cron(8), a fixed time of day such as 02:30 runs once despite daylight saving changes.
+// If the clock skips it, it runs right after the jump; if the clock repeats it, only the first time.
+func (w *scheduleSpec) due(t time.Time, step time.Duration) bool {
+	fixedTimeOfDay := len(w.Minutes) > 0 && len(w.Hours) > 0
 	before := t.Add(-step)
-	_, now := t.Zone()
-	_, was := before.Zone()
-	if fixed && now > was { // the clock was put forward to t: what was passed over is due here
+	_, offset := t.Zone()
+	_, previousOffset := before.Zone()
+	if fixedTimeOfDay && offset > previousOffset { // the clock jumped forward: test the skipped times, in UTC, where they exist
 		end := time.Date(t.Year(), t.Month(), t.Day(), t.Hour(), t.Minute(), t.Second(), 0, time.UTC)
-		for skipped := end.Add(-time.Duration(now-was) * time.Second); skipped.Before(end); skipped = skipped.Add(step) {
+		for skipped := end.Add(-time.Duration(offset-previousOffset) * time.Second); skipped.Before(end); skipped = skipped.Add(step) {
 			if w.matches(skipped) {
 				return true
 			}
@@ -135,23 +139,25 @@ func (w *when) due(t time.Time, step time.Duration) bool {
 	if !w.matches(t) {
 		return false
 	}
-	return !fixed || !isRepeatedTime(t)
+	return !fixedTimeOfDay || !isRepeatedTime(t)
 }
 
-// isRepeatedTime reports whether the local clock shows t for the second time, because it was put back.
+// isRepeatedTime reports whether the local clock shows t for the second time, as at the end of
+// daylight saving time. It tests for clock changes of 30 minutes to 3 hours.
 func isRepeatedTime(t time.Time) bool {
-	for d := 30 * time.Minute; d <= 3*time.Hour; d += 30 * time.Minute {
-		if wall(t.Add(-d)) == wall(t) {
+	for setBack := 30 * time.Minute; setBack <= 3*time.Hour; setBack += 30 * time.Minute {
+		if localClockText(t.Add(-setBack)) == localClockText(t) {
 			return true
 		}
 	}
 	return false
 }
 
-func wall(t time.Time) string { return t.Format("2006-01-02 15:04:05") }
+func localClockText(t time.Time) string { return t.Format("2006-01-02 15:04:05") }
 
-// matches reports whether a time on the clock matches all fields of the schedule.
-func (w *when) matches(t time.Time) bool {
+// matches reports whether a local time matches all cron fields of the schedule. Each empty case
+// below is a mismatch.
+func (w *scheduleSpec) matches(t time.Time) bool {
 	switch {
 	case w.SecondStep > 0 && t.Second()%w.SecondStep != 0, w.SecondStep == 0 && t.Second() != 0:
 	case w.MinuteStep > 0 && t.Minute()%w.MinuteStep != 0:

@@ -78,7 +78,7 @@ func simulate(t *testing.T, seed uint64, change func(*world)) *world {
 	go watch(fmt.Sprintf("seed %d (%s, %d nodes)", seed, pro.Name, nodes), at, watched)
 	synctest.Test(t, func(*testing.T) {
 		w = newWorld(seed, pro, dir)
-		w.only = *faultsFlag
+		w.onlyFaults = *faultsFlag
 		w.addFirstMembers(nodes)
 		if *traceFlag != "" {
 			f, err := os.Create(*traceFlag)
@@ -91,7 +91,7 @@ func simulate(t *testing.T, seed uint64, change func(*world)) *world {
 		change(w)
 		time.Sleep(w.startOffset())
 		w.progress = at
-		if d = w.runSimulation(); d != nil && len(w.log.found) == 0 {
+		if d = w.runSimulation(); d != nil && len(w.log.violations) == 0 {
 			v = w.restoreBackup()
 		}
 	})
@@ -136,11 +136,11 @@ func TestSim(t *testing.T) {
 		}
 		for range *repeatFlag {
 			began := time.Now()
-			w := simulate(t, seed, func(w *world) { w.lies = *liesFlag })
+			w := simulate(t, seed, func(w *world) { w.lostWritesWindow = *liesFlag })
 			sum.add(w)
-			t.Logf("seed %d: %s, %d nodes, %v simulated in %v, %d starts", seed, w.pro.Name, len(w.founded), w.pro.Length, time.Since(began).Round(time.Millisecond), w.log.counts["starts"])
-			if len(w.log.found) > 0 {
-				t.Fatalf("seed %d (%s, %d nodes):\n%s\n%s\n%d violations\n%sAgain: make sim SEED=%d COUNT=20", seed, w.pro.Name, len(w.founded), w.report(), figures(w.log.counts), len(w.log.found), w.briefly(), seed)
+			t.Logf("seed %d: %s, %d nodes, %v simulated in %v, %d starts", seed, w.profile.Name, len(w.founders), w.profile.Length, time.Since(began).Round(time.Millisecond), w.log.counts["starts"])
+			if len(w.log.violations) > 0 {
+				t.Fatalf("seed %d (%s, %d nodes):\n%s\n%s\n%d violations\n%sAgain: make sim SEED=%d COUNT=20", seed, w.profile.Name, len(w.founders), w.report(), formatCounts(w.log.counts), len(w.log.violations), w.briefly(), seed)
 			}
 		}
 	}

@@ -25,39 +25,39 @@ import (
 
 // world is one simulation.
 type world struct {
-	seed      uint64
-	pro       profile
-	log       *log
-	net       pipenet.Network
-	dir       string
-	clustered bool
-	verbose   io.Writer // what the nodes log, nil: nothing
-	lies      time.Duration
-	born      int64         // when the first processes were started
-	pausedAt  int64         // when all jobs were paused at the end
-	only      string        // names of faults, with commas; "": all
-	progress  *atomic.Int64 // how far the simulation is, for who watches it from outside
+	seed             uint64
+	profile          profile
+	log              *log
+	net              pipenet.Network
+	dir              string
+	clustered        bool
+	verbose          io.Writer // what the nodes log, nil: nothing
+	lostWritesWindow time.Duration
+	startedAt        int64         // when the first processes were started
+	pausedAt         int64         // when all jobs were paused at the end
+	onlyFaults       string        // names of faults, with commas; "": all
+	progress         *atomic.Int64 // how far the simulation is, for who watches it from outside
 
 	still chan struct{} // taken by who waits for a moment of rest
 
-	mu       sync.Mutex
-	founded  []string // the first members
-	names    []string // those that are to be there
-	worker   map[string]bool
-	addrs    map[string]string
-	homes    map[string]string // directories
-	old      map[string]string // earlier copies of them, for the control that loses writes
-	procs    map[string]*proc
-	all      []*proc // that there ever were
-	opens    map[string]int
-	busy     map[string]bool // somebody starts or ends it
-	cuts     map[[2]string]bool
-	cutOffAt map[string]int64 // since when a node has been cut off
-	dirs     int
-	moves    int
-	puts     map[string]*plan // by call
-	backup   *backup
-	gone     map[string]bool // names that were taken out of the cluster, or lost their disk
+	mu             sync.Mutex
+	founders       []string // the first members
+	names          []string // those that are to be there
+	worker         map[string]bool
+	addrs          map[string]string
+	dataDirs       map[string]string // directories
+	outdatedDirs   map[string]string // earlier copies of them, for the control that loses writes
+	procs          map[string]*proc
+	allProcs       []*proc // that there ever were
+	startCounts    map[string]int
+	reserved       map[string]bool // somebody starts or ends it
+	cuts           map[[2]string]bool
+	cutOffAt       map[string]int64 // since when a node has been cut off
+	dirCount       int
+	addrGeneration int
+	puts           map[string]*plan // by call
+	backup         *backup
+	gone           map[string]bool // names that were taken out of the cluster, or lost their disk
 
 	running sync.WaitGroup // processes being opened or closed
 	ended   chan struct{}  // no more calls, no more faults
@@ -67,49 +67,53 @@ type world struct {
 // newWorld returns a simulation that has no nodes yet.
 func newWorld(seed uint64, pro profile, dir string) *world {
 	w := &world{
-		seed: seed, pro: pro, log: newLog(), dir: dir, still: make(chan struct{}, 1), ended: make(chan struct{}),
-		worker: map[string]bool{}, addrs: map[string]string{}, homes: map[string]string{}, old: map[string]string{}, procs: map[string]*proc{},
-		opens: map[string]int{}, busy: map[string]bool{}, cuts: map[[2]string]bool{}, cutOffAt: map[string]int64{}, puts: map[string]*plan{}, gone: map[string]bool{},
+		seed: seed, profile: pro, log: newLog(), dir: dir, still: make(chan struct{}, 1), ended: make(chan struct{}),
+		worker: map[string]bool{}, addrs: map[string]string{}, dataDirs: map[string]string{}, outdatedDirs: map[string]string{}, procs: map[string]*proc{},
+		startCounts: map[string]int{}, reserved: map[string]bool{}, cuts: map[[2]string]bool{}, cutOffAt: map[string]int64{}, puts: map[string]*plan{}, gone: map[string]bool{},
 	}
 	return w
 }
 
-// addFirstMembers creates the first members of the cluster.
+// addFirstMembers gives the founding nodes names ("a", "b" and so on), addresses and directories,
+// and installs the test hooks. It does not start the nodes.
 func (w *world) addFirstMembers(nodes int) {
+	// A single node runs in cluster mode in one simulation of three.
 	w.clustered = nodes > 1 || random(w.seed, "solo").IntN(3) == 0
 	for i := range nodes {
-		w.founded = append(w.founded, string(rune('a'+i)))
+		w.founders = append(w.founders, string(rune('a'+i)))
 	}
-	w.names = slices.Clone(w.founded)
+	w.names = slices.Clone(w.founders)
 	w.assignNewAddrs()
 	for _, n := range w.names {
-		w.homes[n] = w.newDir(n)
+		w.dataDirs[n] = w.newDir(n)
 	}
 	testhook.Raft = w.configureRaft
+	// In three of four, even small flushes of the store postpone records, as only large ones normally do.
 	storehook.HoldBackAlways.Store(random(w.seed, "holds back").IntN(4) > 0)
 }
 
-// configureRaft sets the options of a node that only tests can set, for example for its simulated
-// disk.
+// configureRaft sets the Raft options that only tests can set. It turns off fsync and compaction,
+// sets how often snapshots are taken, and connects the node to its simulated disk.
 func (w *world) configureRaft(c *raftfsm.Config) {
-	c.NoCompaction, c.NoSync, c.CommitTimeout = true, true, w.pro.Commit
-	c.SnapshotThreshold, c.SnapshotInterval = w.pro.Snapshot, max(w.pro.Fault, 10*time.Second)
+	c.NoCompaction, c.NoSync, c.CommitTimeout = true, true, w.profile.Commit
+	c.SnapshotThreshold, c.SnapshotInterval = w.profile.Snapshot, max(w.profile.Fault, 10*time.Second)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := w.procs[c.ID]
-	if p != nil && random(w.seed, "compacts", p).IntN(4) == 0 { // a snapshot is always under way
-		c.SnapshotThreshold, c.SnapshotInterval = 20, max(w.pro.Heartbeat, time.Second)
+	if p != nil && random(w.seed, "compacts", p).IntN(4) == 0 { // one process in four takes snapshots very often
+		c.SnapshotThreshold, c.SnapshotInterval = 20, max(w.profile.Heartbeat, time.Second)
 	}
 	if p != nil && p.dir == c.Dir {
-		c.LogWrite, c.Guard.Free, c.Guard.Reserve = p.disk.beforeWrite, p.disk.room, -1
+		c.LogWrite = p.disk.beforeWrite
+		c.Guard.Free, c.Guard.Reserve = p.disk.freeSpace, noReserveFile
 	}
 }
 
 // assignNewAddrs gives every member a new address.
 func (w *world) assignNewAddrs() {
-	w.moves++
+	w.addrGeneration++
 	for _, n := range w.names {
-		w.addrs[n] = fmt.Sprintf("%s.%d", n, w.moves)
+		w.addrs[n] = fmt.Sprintf("%s.%d", n, w.addrGeneration)
 	}
 }
 
@@ -123,29 +127,31 @@ func (w *world) logger(p *proc) *slog.Logger {
 	return slog.New(slog.NewTextHandler(w.verbose, &slog.HandlerOptions{Level: slog.LevelInfo})).With("on", p.String())
 }
 
-// membership returns the cluster options of a process.
+// membership returns the cluster options of a process on the simulated network. Once killed, the
+// process cannot dial. A founding node's first start lists the founders as peers; all other starts
+// list the current members.
 func (w *world) membership(p *proc) *chronos.Cluster {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	addr := w.addrs[p.name]
 	dial := w.net.Dialer(addr)
 	c := &chronos.Cluster{
-		ID: "sim", Listener: w.net.Listen(addr), Heartbeat: w.pro.Heartbeat, Lease: w.pro.Lease, Worker: w.worker[p.name],
-		JoinTimeout: max(time.Minute, 4*w.pro.Lease),
+		ID: "sim", Listener: w.net.Listen(addr), Heartbeat: w.profile.Heartbeat, Lease: w.profile.Lease, Worker: w.worker[p.name],
+		JoinTimeout: max(time.Minute, 4*w.profile.Lease),
 		Dial: func(ctx context.Context, to string) (net.Conn, error) {
-			if p.cut.Load() {
+			if p.disconnected.Load() {
 				return nil, errDead
 			}
 			conn, err := dial(ctx, to)
-			if err == nil && p.cut.Load() {
+			if err == nil && p.disconnected.Load() {
 				return nil, errors.Join(errDead, conn.Close())
 			}
 			return conn, err
 		},
 	}
 	names := w.names
-	if slices.Contains(w.founded, p.name) && w.opens[p.name] == 1 {
-		names = w.founded
+	if slices.Contains(w.founders, p.name) && w.startCounts[p.name] == 1 {
+		names = w.founders
 	}
 	for _, n := range names {
 		c.Peers = append(c.Peers, chronos.Peer{Node: n, Addr: w.addrs[n]})
@@ -157,9 +163,9 @@ func (w *world) membership(p *proc) *chronos.Cluster {
 // retries until it is up.
 func (w *world) start(name string) {
 	w.mu.Lock()
-	w.opens[name]++
-	p := &proc{w: w, name: name, n: w.opens[name], dir: w.homes[name], labels: w.labelsOf(name), dead: make(chan struct{}), disk: &disk{free: plenty}}
-	w.procs[name], w.all = p, append(w.all, p)
+	w.startCounts[name]++
+	p := &proc{w: w, name: name, startNumber: w.startCounts[name], dir: w.dataDirs[name], labels: w.labelsOf(name), dead: make(chan struct{}), disk: &disk{free: ampleSpace}}
+	w.procs[name], w.allProcs = p, append(w.allProcs, p)
 	w.mu.Unlock()
 	w.running.Go(func() { w.openUntilUp(p) })
 }
@@ -167,7 +173,7 @@ func (w *world) start(name string) {
 // openUntilUp starts a process, and tries again until that succeeds or the process is killed.
 func (w *world) openUntilUp(p *proc) {
 	for {
-		w.log.say(p.String(), "", "opens")
+		w.log.say(p.String(), noJob, "opens")
 		err := p.open()
 		if p.killed() {
 			_ = p.close()
@@ -177,9 +183,9 @@ func (w *world) openUntilUp(p *proc) {
 		if err == nil {
 			break
 		}
-		w.log.say(p.String(), "", "did not open: %v", err)
+		w.log.say(p.String(), noJob, "did not open: %v", err)
 		select {
-		case <-time.After(w.pro.Lease / 4):
+		case <-time.After(w.profile.Lease / 4):
 		case <-p.dead:
 			return
 		}
@@ -187,14 +193,14 @@ func (w *world) openUntilUp(p *proc) {
 	w.mu.Lock()
 	p.up = true
 	w.mu.Unlock()
-	w.log.say(p.String(), "", "is up")
+	w.log.say(p.String(), noJob, "is up")
 }
 
-// atRest waits until nothing moves, and does something then.
-func (w *world) atRest(what func()) {
+// whenAllBlocked waits until all other goroutines of the simulation are blocked, and then runs fn.
+func (w *world) whenAllBlocked(fn func()) {
 	w.still <- struct{}{}
 	synctest.Wait()
-	what()
+	fn()
 	<-w.still
 }
 
@@ -207,45 +213,46 @@ func (w *world) kill(name string) {
 	if p == nil {
 		return
 	}
-	w.atRest(func() {
+	w.whenAllBlocked(func() {
 		w.mu.Lock()
 		defer w.mu.Unlock()
 		w.killLocked(name)
 	})
-	w.log.say(p.String(), "", "KILLED")
+	w.log.say(p.String(), noJob, "KILLED")
 }
 
-// killLocked kills a node's process, and returns the copy of its directory that the next start uses.
-// The caller holds w.mu, and has waited in atRest until all goroutines are blocked.
-func (w *world) killLocked(name string) (home string) {
+// killLocked simulates the crash of a node's process. The goroutines cannot be killed and may keep
+// writing, so it copies the directory for the next start, and returns the copy. The caller holds
+// w.mu, and runs in whenAllBlocked.
+func (w *world) killLocked(name string) (nextDir string) {
 	p := w.procs[name]
 	if p == nil {
-		return w.homes[name]
+		return w.dataDirs[name]
 	}
 	if _, err := os.Stat(filepath.Join(p.dir, "quarantine")); err == nil {
 		w.log.count("kills of a node that had rebuilt its state", 1)
 	}
-	home = w.newDir(name)
-	if err := copyTree(w.survivingDir(p), home); err != nil {
+	nextDir = w.newDir(name)
+	if err := copyTree(w.survivingDir(p), nextDir); err != nil {
 		panic(err)
 	}
-	p.cut.Store(true)
-	w.net.Drop(w.addrs[name]) // first: what the dead process does from now on, nobody hears
+	p.disconnected.Store(true)
+	w.net.Drop(w.addrs[name]) // disconnect first, so that no peer sees the shutdown
 	p.die()
-	w.homes[name], w.procs[name] = home, nil
+	w.dataDirs[name], w.procs[name] = nextDir, nil
 	if p.up {
 		w.running.Go(func() {
 			_ = p.close()
 			_ = os.RemoveAll(p.dir)
 		})
 	}
-	return home
+	return nextDir
 }
 
 // survivingDir is what is left of a directory: all of it, or, on a disk that lies, an
 // earlier state.
 func (w *world) survivingDir(p *proc) string {
-	if old := w.old[p.name]; w.lies > 0 && old != "" {
+	if old := w.outdatedDirs[p.name]; w.lostWritesWindow > 0 && old != "" {
 		return old
 	}
 	return p.dir
@@ -262,20 +269,20 @@ func (w *world) stop(name string) {
 		w.kill(name)
 		return
 	}
-	w.log.say(p.String(), "", "stops")
+	w.log.say(p.String(), noJob, "stops")
 	err := p.close()
-	w.log.say(p.String(), "", "has stopped: %v", err)
+	w.log.say(p.String(), noJob, "has stopped: %v", err)
 	p.die()
 	w.net.Drop(addr)
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.procs[name] = nil
-	if p.s.Status().Err != nil || err != nil { // the directory may still be locked
+	if p.scheduler.Status().Err != nil || err != nil { // the directory may still be locked
 		home := w.newDir(name)
 		if err := copyTree(p.dir, home); err != nil {
 			panic(err)
 		}
-		w.homes[name] = home
+		w.dataDirs[name] = home
 	}
 }
 
@@ -284,17 +291,17 @@ func (w *world) stop(name string) {
 func (w *world) reserveNode(name string) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if w.busy[name] {
+	if w.reserved[name] {
 		return false
 	}
-	w.busy[name] = true
+	w.reserved[name] = true
 	return true
 }
 
 func (w *world) releaseNode(name string) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.busy, name)
+	delete(w.reserved, name)
 }
 
 // members lists who is to be there.
@@ -304,8 +311,8 @@ func (w *world) members() []string {
 	return slices.Clone(w.names)
 }
 
-// up lists the processes that can be called.
-func (w *world) up() (out []*proc) {
+// upProcs lists the processes that can be called.
+func (w *world) upProcs() (out []*proc) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	for _, n := range w.names {
@@ -318,7 +325,7 @@ func (w *world) up() (out []*proc) {
 
 // pick draws a process, nil if none is up.
 func (w *world) pick(r *rand.Rand) *proc {
-	all := w.up()
+	all := w.upProcs()
 	if len(all) == 0 {
 		return nil
 	}
@@ -327,16 +334,16 @@ func (w *world) pick(r *rand.Rand) *proc {
 
 // leader is the node that leads, "" if none says so.
 func (w *world) leader() string {
-	for _, p := range w.up() {
-		if p.s.Status().Leading {
+	for _, p := range w.upProcs() {
+		if p.scheduler.Status().Leading {
 			return p.name
 		}
 	}
 	return ""
 }
 
-// over reports whether the time of the simulation has run out.
-func (w *world) over() bool {
+// hasEnded reports whether the time of the simulation has run out.
+func (w *world) hasEnded() bool {
 	select {
 	case <-w.ended:
 		return true
@@ -345,31 +352,31 @@ func (w *world) over() bool {
 	}
 }
 
-// sleep waits; false if the simulation ends meanwhile.
+// sleep waits for d. It returns false as soon as the simulation has ended.
 func (w *world) sleep(d time.Duration) bool {
 	select {
 	case <-time.After(d):
-		return !w.over()
+		return !w.hasEnded()
 	case <-w.ended:
 		return false
 	}
 }
 
-// planned remembers what a call puts.
-func (w *world) planned(seq string, p *plan) {
+// rememberPlan remembers what a call puts.
+func (w *world) rememberPlan(seq string, p *plan) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	w.puts[seq] = p
 }
 
-// putBy is the plan that a call has put, nil if there is none.
-func (w *world) putBy(seq string) *plan {
+// planOfCall is the plan that a call has put, nil if there is none.
+func (w *world) planOfCall(seq string) *plan {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	return w.puts[seq]
 }
 
-// after is time.After, but no longer than the simulation.
+// after returns a channel that is closed after d, or earlier if the simulation ends.
 func (w *world) after(d time.Duration) <-chan time.Time {
 	out := make(chan time.Time)
 	w.working.Go(func() {
@@ -379,17 +386,18 @@ func (w *world) after(d time.Duration) <-chan time.Time {
 	return out
 }
 
-// startOffset returns at what time the simulation starts: in half of all cases just before clocks
-// are put forward or back, and at any time of a year otherwise.
+// startOffset returns how far to advance the fake clock, which begins on 1 January 2000, before the
+// simulation starts. Half of all simulations then run across a daylight saving change. The others
+// start at a random time of the year.
 func (w *world) startOffset() time.Duration {
 	r := random(w.seed, "begins")
 	start := time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
-	night := []time.Time{
+	dstChange := []time.Time{
 		time.Date(2000, 3, 26, 1, 0, 0, 0, time.UTC), time.Date(2000, 10, 29, 1, 0, 0, 0, time.UTC), // Berlin
 		time.Date(2000, 4, 2, 7, 0, 0, 0, time.UTC), time.Date(2000, 10, 29, 6, 0, 0, 0, time.UTC), // New York
 	}[r.IntN(4)]
 	if r.IntN(2) == 0 {
-		return night.Add(-between(r, 0, w.pro.Length)).Sub(start)
+		return dstChange.Add(-randomDuration(r, 0, w.profile.Length)).Sub(start)
 	}
-	return between(r, 0, 365*24*time.Hour)
+	return randomDuration(r, 0, 365*24*time.Hour)
 }
