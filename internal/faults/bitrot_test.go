@@ -202,7 +202,7 @@ func TestBitRot(t *testing.T) {
 			t.Fatal(err)
 		}
 		cfg := configIn(copied, rng)
-		cfg.Mode = modeLook
+		cfg.Mode = modeCheckOnly
 		what, err := damage(filepath.Join(cfg.Dir, name), rng)
 		if err != nil {
 			t.Fatal(err)

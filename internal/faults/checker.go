@@ -25,13 +25,13 @@ func (c *call) acked() bool { return c.end != nil && c.end.Kind == "ack" }
 
 // checker holds what a directory says against what the journal says.
 type checker struct {
-	dump    *dump
-	journal []event
-	calls   map[string]*call
-	byJob   map[string][]event
-	settled bool       // nothing may be unfinished
-	nodes   *nodesSeen // not nil: the journal is that of a cluster
-	found   []violation
+	dump       *dump
+	journal    []event
+	calls      map[string]*call
+	byJob      map[string][]event
+	settled    bool            // nothing may be unfinished
+	nodes      *overlapTracker // not nil: the journal is that of a cluster
+	violations []violation
 }
 
 // check is the whole of it. The dump was taken by a process after every one
@@ -71,6 +71,8 @@ func newChecker(journal []event, d *dump, settled bool) *checker {
 	return k
 }
 
+// checkJobs compares each job's stored state with what the test observed, and sorts the violations
+// so that reports are stable.
 func (k *checker) checkJobs() {
 	for id, j := range k.dump.Jobs {
 		k.checkVersions(id, j)
@@ -80,17 +82,18 @@ func (k *checker) checkJobs() {
 		k.checkStarts(id, j)
 		k.checkRows(id, j)
 	}
-	slices.SortFunc(k.found, func(a, b violation) int { return strings.Compare(a.Job+a.Text, b.Job+b.Text) })
+	slices.SortFunc(k.violations, func(a, b violation) int { return strings.Compare(a.Job+a.Text, b.Job+b.Text) })
 }
 
 func (k *checker) fault(kind, job string, at int64, format string, args ...any) {
-	k.found = append(k.found, violation{kind, job, fmt.Sprintf(format, args...), at})
+	k.violations = append(k.violations, violation{kind, job, fmt.Sprintf(format, args...), at})
 }
 
 // checkVersions checks the history of a job's definitions. Every acknowledged put and delete must
-// be in it once, with what was put, and nothing else may be there.
+// be in it once, with what was put. Each version names as its Actor the ID of the call that made
+// it, and that call must exist.
 func (k *checker) checkVersions(id string, j *jobDump) {
-	bySeq := map[string]versionDump{}
+	byCallID := map[string]versionDump{}
 	for i, v := range j.Versions {
 		if v.Number != uint64(i+1) {
 			k.fault("lost", id, v.At, "version %d follows %d versions", v.Number, i)
@@ -103,31 +106,33 @@ func (k *checker) checkVersions(id string, j *jobDump) {
 			k.fault("ledger", id, v.At, "version %d comes from %q, which was no such call", v.Number, v.Actor)
 			continue
 		}
-		if _, ok := bySeq[v.Actor]; ok {
+		if _, ok := byCallID[v.Actor]; ok {
 			k.fault("double", id, v.At, "call %s made two versions", v.Actor)
 		}
-		bySeq[v.Actor] = v
+		byCallID[v.Actor] = v
 		if !v.Deleted && v.Payload != string(c.begin.Plan.payload()) {
 			k.fault("lost", id, v.At, "version %d has payload %s, put was %s", v.Number, v.Payload, c.begin.Plan.payload())
 		}
 	}
-	for seq, c := range k.calls {
-		if c.begin.Job != id || !c.acked() || c.begin.Op != "put" && c.begin.Op != "delete" {
+	for callID, c := range k.calls {
+		makesVersion := c.begin.Op == "put" || c.begin.Op == "delete"
+		if c.begin.Job != id || !c.acked() || !makesVersion {
 			continue
 		}
-		v, ok := bySeq[seq]
+		v, ok := byCallID[callID]
 		switch {
 		case !ok && c.begin.Op == "put" && c.end.Version == 0 && c.begin.Plan.Remove: // a self-removing job whose schedule had already ended
 		case !ok:
-			k.fault("lost", id, c.begin.T, "acknowledged %s %s made no version", c.begin.Op, seq)
+			k.fault("lost", id, c.begin.T, "acknowledged %s %s made no version", c.begin.Op, callID)
 		case c.begin.Op == "put" && c.end.Version != 0 && c.end.Version != v.Number:
-			k.fault("lost", id, c.begin.T, "put %s was answered with version %d, and is version %d", seq, c.end.Version, v.Number)
+			k.fault("lost", id, c.begin.T, "put %s was answered with version %d, and is version %d", callID, c.end.Version, v.Number)
 		}
 	}
 	k.checkCurrent(id, j)
 }
 
-// checkCurrent checks that a job is as its newest version says.
+// checkCurrent checks that a job's current state matches the newest entry of its version history.
+// The job must be gone if that is a deletion, and otherwise have that number and payload.
 func (k *checker) checkCurrent(id string, j *jobDump) {
 	if len(j.Versions) == 0 {
 		if j.Exists {
@@ -136,7 +141,9 @@ func (k *checker) checkCurrent(id string, j *jobDump) {
 		return
 	}
 	last := j.Versions[len(j.Versions)-1]
-	if j.Exists == last.Deleted || j.Exists && (j.Version != last.Number || j.Payload != last.Payload) {
+	shouldExist := !last.Deleted
+	contentDiffers := j.Version != last.Number || j.Payload != last.Payload
+	if j.Exists != shouldExist || j.Exists && contentDiffers {
 		k.fault("lost", id, last.At, "the job is not as its last version %d (exists %v, version %d)", last.Number, j.Exists, j.Version)
 	}
 }
@@ -164,8 +171,9 @@ func (k *checker) checkPause(id string, j *jobDump) {
 	}
 }
 
-// checkRequests checks that every acknowledged trigger and backfill has its executions, none of
-// them twice.
+// checkRequests checks that every acknowledged trigger and backfill of a job has its executions,
+// none of them twice. An execution carries the ID of the call that made it: a trigger's as Key, a
+// backfill's as Actor.
 func (k *checker) checkRequests(id string, j *jobDump) {
 	byKey, byActor, byID := map[string]int{}, map[string]int{}, map[string]bool{}
 	for _, r := range j.Rows {
@@ -182,15 +190,16 @@ func (k *checker) checkRequests(id string, j *jobDump) {
 			k.fault("double", id, 0, "trigger %s has %d executions", key, n)
 		}
 	}
-	for seq, c := range k.calls {
+	for callID, c := range k.calls {
 		if c.begin.Job != id || !c.acked() {
 			continue
 		}
+		returnedExecMissing := c.end.Exec != "" && !byID[c.end.Exec]
 		switch {
-		case c.begin.Op == "trigger" && c.end.Exec != "" && !byID[c.end.Exec], c.begin.Op == "trigger" && byKey[seq] == 0:
-			k.fault("lost", id, c.begin.T, "acknowledged trigger %s has no row %s", seq, c.end.Exec)
-		case c.begin.Op == "backfill" && byActor[seq] != c.end.Count:
-			k.fault("lost", id, c.begin.T, "backfill %s was answered with %d and has %d rows", seq, c.end.Count, byActor[seq])
+		case c.begin.Op == "trigger" && (returnedExecMissing || byKey[callID] == 0):
+			k.fault("lost", id, c.begin.T, "acknowledged trigger %s has no row %s", callID, c.end.Exec)
+		case c.begin.Op == "backfill" && byActor[callID] != c.end.Count:
+			k.fault("lost", id, c.begin.T, "backfill %s was answered with %d and has %d rows", callID, c.end.Count, byActor[callID])
 		}
 	}
 }
@@ -217,26 +226,27 @@ func (k *checker) checkRows(id string, j *jobDump) {
 	}
 }
 
-// planOf is what was put as a version of a job, nil if unknown.
+// planOf returns the definition that the test put as a given version of a job, or nil if it is
+// unknown. Versions count from 1, and a version's Actor is the ID of the call that made it.
 func (k *checker) planOf(j *jobDump, version uint64) *plan {
 	if version == 0 || version > uint64(len(j.Versions)) {
 		return nil
 	}
-	c := k.calls[j.Versions[version-1].Actor]
-	if c == nil {
+	put := k.calls[j.Versions[version-1].Actor]
+	if put == nil {
 		return nil
 	}
-	return c.begin.Plan
+	return put.begin.Plan
 }
 
 // report describes the mistakes that were found, with what happened to the jobs at that time.
 func (k *checker) report() string {
 	var b strings.Builder
 	shown := map[string]bool{}
-	for i, v := range k.found {
+	for i, v := range k.violations {
 		fmt.Fprintf(&b, "%s: %s: %s\n", v.Kind, v.Job, v.Text)
 		if i >= 20 {
-			fmt.Fprintf(&b, "... and %d more\n", len(k.found)-i-1)
+			fmt.Fprintf(&b, "... and %d more\n", len(k.violations)-i-1)
 			break
 		}
 		if !shown[v.Job] && len(shown) < 4 {

@@ -8,8 +8,9 @@ type attempt struct {
 	end   *event
 }
 
-// checkStarts compares what really ran with the ledger, and checks what the library promises about
-// it.
+// checkStarts compares the handler calls that the test observed for a job with the scheduler's own
+// records. Each call needs a record, and each recorded success needs a successful call. If the job
+// forbids overlaps, its calls must also keep their order and not overlap.
 func (k *checker) checkStarts(id string, j *jobDump) {
 	ran := k.collectAttempts(id)
 	rows := map[string]*rowDump{}
@@ -70,26 +71,28 @@ func (k *checker) collectAttempts(id string) []*attempt {
 	return ran
 }
 
-// checkAttempts checks all attempts of one execution: how many there may be, and that their fencing
-// tokens grow.
-func (k *checker) checkAttempts(id string, j *jobDump, r *rowDump, list []*attempt) {
-	if p := k.planOf(j, r.Version); p != nil && p.AtMostOnce && len(list) > 1 {
-		k.fault("double", id, list[1].start.T, "at most once, and started %d times: %s", len(list), list[1].start)
+// checkAttempts compares the observed handler calls of one execution with its record r. An
+// at-most-once job may have only one call. Fencing tokens must grow from call to call, and the
+// record must know each of them.
+func (k *checker) checkAttempts(id string, j *jobDump, r *rowDump, observed []*attempt) {
+	if p := k.planOf(j, r.Version); p != nil && p.AtMostOnce && len(observed) > 1 {
+		k.fault("double", id, observed[1].start.T, "at most once, and started %d times: %s", len(observed), observed[1].start)
 	}
 	if r.Attempt == 0 {
-		k.fault("ledger", id, r.Due, "never ran, but was started: %s: %s", r, list[0].start)
+		k.fault("ledger", id, r.Due, "never ran, but was started: %s: %s", r, observed[0].start)
 	}
-	last := uint64(0)
-	for _, a := range list {
+	previousToken := uint64(0)
+	for _, a := range observed {
 		e := a.start
-		if e.Token <= last {
-			k.fault("fence", id, e.T, "token %d comes after %d: %s", e.Token, last, e)
+		if e.Token <= previousToken {
+			k.fault("fence", id, e.T, "token %d comes after %d: %s", e.Token, previousToken, e)
 		}
-		last = e.Token
+		previousToken = e.Token
 		if e.Token > r.Token {
 			k.fault("lost", id, e.T, "token %d was given out, the row is at %d: %s", e.Token, r.Token, e)
 		}
-		if r.Elided == 0 && e.Token != r.Token && !slices.Contains(r.Tokens, e.Token) {
+		historyComplete := r.Elided == 0 // a long list of attempts is shortened
+		if historyComplete && e.Token != r.Token && !slices.Contains(r.Tokens, e.Token) {
 			k.fault("ledger", id, e.T, "attempt is not in the history %v: %s", r.Tokens, e)
 		}
 	}

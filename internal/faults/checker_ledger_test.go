@@ -42,18 +42,18 @@ func TestCheckerFinalPause(t *testing.T) {
 	for seed := range uint64(200) {
 		rng := rand.New(rand.NewPCG(seed, 5))
 		journal, d, even := paused(rng)
-		if k := check(journal, d, true); len(k.found) > 0 {
+		if k := check(journal, d, true); len(k.violations) > 0 {
 			t.Fatalf("seed %d: a good world is refused:\n%s", seed, k.report())
 		}
 		tick := d.Jobs["tick"]
 		lost := len(tick.Rows) - 1 - rng.IntN(4)
 		tick.Rows = slices.Delete(tick.Rows, lost, lost+1)
 		k := check(journal, d, true)
-		if !slices.ContainsFunc(k.found, func(v violation) bool { return v.Kind == "ledger" }) {
-			t.Fatalf("seed %d: a row too few before %s is not seen: %+v", seed, clock(even), k.found)
+		if !slices.ContainsFunc(k.violations, func(v violation) bool { return v.Kind == "ledger" }) {
+			t.Fatalf("seed %d: a row too few before %s is not seen: %+v", seed, clock(even), k.violations)
 		}
 		without := slices.DeleteFunc(journal, func(e event) bool { return e.Kind == "even" })
-		if len(check(without, d, true).found) == 0 {
+		if len(check(without, d, true).violations) == 0 {
 			unseen++
 		}
 	}

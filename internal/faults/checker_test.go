@@ -74,7 +74,7 @@ func story() ([]event, *dump) {
 // fault that is put into it.
 func TestChecker(t *testing.T) {
 	journal, d := story()
-	if k := check(journal, d, true); len(k.found) > 0 {
+	if k := check(journal, d, true); len(k.violations) > 0 {
 		t.Fatalf("a good world is refused:\n%s", k.report())
 	}
 	for _, c := range []struct {
@@ -179,12 +179,12 @@ func TestChecker(t *testing.T) {
 			journal, d := story()
 			journal = c.spoil(journal, d.Jobs["tick"], d.Jobs["amo"])
 			k := check(journal, d, true)
-			for _, v := range k.found {
+			for _, v := range k.violations {
 				if v.Kind == c.kind && strings.Contains(k.report(), "timeline of "+v.Job) {
 					return
 				}
 			}
-			t.Fatalf("not caught as %q: %+v", c.kind, k.found)
+			t.Fatalf("not caught as %q: %+v", c.kind, k.violations)
 		})
 	}
 }

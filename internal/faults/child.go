@@ -29,7 +29,7 @@ type childConfig struct {
 	Journal string // outside of Dir
 	Dump    string // where to leave what was found
 	Log     string // what the library logs; appended
-	Mode    string // modeWork or modeLook
+	Mode    string // modeWork or modeCheckOnly
 	Seed    uint64
 
 	NoSync   bool // control: nothing is fsynced
@@ -41,8 +41,8 @@ type childConfig struct {
 }
 
 const (
-	modeWork = "work" // dump, then run and change jobs until told to stop
-	modeLook = "look" // dump, see if writing works, close
+	modeWork      = "work" // dump, then run and change jobs until told to stop
+	modeCheckOnly = "look" // dump, see if writing works, close
 )
 
 // What a parent tells a working child. Both stop the changes and wait until
@@ -61,10 +61,11 @@ type refusal struct {
 	Corrupt, Full, Stopped bool
 }
 
-// childMain runs a scheduler in a process of its own, so that a test can kill it.
-func childMain(text string) int {
+// childMain is the main function of the process that a test starts in order to kill it. It runs a
+// single scheduler or a cluster node, as configJSON says, and returns the exit code.
+func childMain(configJSON string) int {
 	var cfg childConfig
-	if err := json.Unmarshal([]byte(text), &cfg); err != nil {
+	if err := json.Unmarshal([]byte(configJSON), &cfg); err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 2
 	}
@@ -76,13 +77,13 @@ func childMain(text string) int {
 			c.SnapshotThreshold, c.SnapshotInterval = cfg.Cluster.Snapshot, time.Second
 		}
 	}
-	storehook.HoldBackAlways.Store(cfg.HoldBack)
+	storehook.HoldBackAlways.Store(cfg.HoldBack) // makes the store defer writes as it does under load
 	rec, err := openRecorder(cfg.Journal)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
 		return 2
 	}
-	c := &child{cfg: cfg, rec: rec, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(os.Getpid())))}
+	c := &child{cfg: cfg, journal: rec, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(os.Getpid())))}
 	if cfg.Cluster != nil {
 		rec.node = cfg.Cluster.Node
 		return c.runNode()
@@ -91,12 +92,12 @@ func childMain(text string) int {
 }
 
 type child struct {
-	cfg   childConfig
-	rec   *recorder
-	s     *chronos.Scheduler
-	mu    sync.Mutex
-	rng   *rand.Rand
-	calls int
+	cfg       childConfig
+	journal   *recorder
+	scheduler *chronos.Scheduler
+	mu        sync.Mutex
+	rng       *rand.Rand
+	calls     int
 }
 
 func (c *child) random(n int) int {
@@ -105,7 +106,7 @@ func (c *child) random(n int) int {
 	return c.rng.IntN(n)
 }
 
-func (c *child) seq() string {
+func (c *child) nextCallID() string {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.calls++
@@ -120,31 +121,32 @@ func (c *child) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(f, nil)).With("pid", os.Getpid())
 }
 
-// run opens a scheduler and writes down what its directory has. Then it does what the test wants:
-// work until it is stopped, or only check that the directory can be used.
+// run opens a single scheduler, saves the state it finds to a file for the parent test, and returns
+// an exit code. In between it either only checks that writing works, or runs a workload until it is
+// stopped. Retention is unlimited (-1), because the test checks the whole history.
 func (c *child) run() int {
 	s, err := chronos.New(chronos.Options{
 		Dir: c.cfg.Dir, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
 	})
 	if err != nil {
-		return refuse(err)
+		return reportRefusal(err)
 	}
-	c.s = s
+	c.scheduler = s
 	if err := s.Handle("work", c.handle); err != nil {
 		return fail("handle", err)
 	}
 	if err := c.dump(c.cfg.Dump); err != nil {
 		return fail("dump", err)
 	}
-	c.rec.write(event{Kind: "open"})
+	c.journal.write(event{Kind: "open"})
 	fmt.Println("ready")
-	if c.cfg.Mode == modeLook {
+	if c.cfg.Mode == modeCheckOnly {
 		return c.checkAndClose()
 	}
 	return c.work()
 }
 
-func refuse(err error) int {
+func reportRefusal(err error) int {
 	answer, _ := json.Marshal(refusal{
 		Text: err.Error(), Corrupt: errors.Is(err, chronos.ErrCorrupt), Full: errors.Is(err, chronos.ErrDiskFull),
 		Stopped: errors.Is(err, chronos.ErrStopped),
@@ -158,16 +160,17 @@ func fail(what string, err error) int {
 	return 1
 }
 
-// checkAndClose checks that a directory which opened can also be used, and closes it. An error that
-// reports damage is a right answer, too.
+// checkAndClose tries a few writes on a scheduler whose files the test may have damaged, closes it,
+// and returns an exit code. ErrCorrupt and ErrStopped are proper reactions to damage, so it reports
+// them apart from other failures.
 func (c *child) checkAndClose() int {
 	err := c.probe()
-	closed := c.s.Close()
+	closeErr := c.scheduler.Close()
 	if err == nil {
-		err = closed
+		err = closeErr
 	}
 	if errors.Is(err, chronos.ErrCorrupt) || errors.Is(err, chronos.ErrStopped) {
-		return refuse(err)
+		return reportRefusal(err)
 	}
 	if err != nil {
 		return fail("using it after opening", err)
@@ -179,26 +182,28 @@ func (c *child) checkAndClose() int {
 func (c *child) probe() error {
 	ctx, cancel := context.WithTimeout(context.Background(), 30*time.Second)
 	defer cancel()
-	p := &plan{Job: "probe", Work: work{Seq: c.seq()}}
-	if _, err := c.s.Put(ctx, p.job()); err != nil {
+	p := &plan{Job: "probe", Work: work{Seq: c.nextCallID()}}
+	if _, err := c.scheduler.Put(ctx, p.job()); err != nil {
 		return err
 	}
-	if _, err := c.s.Trigger(ctx, "probe", chronos.TriggerRequest{}); err != nil {
+	if _, err := c.scheduler.Trigger(ctx, "probe", chronos.TriggerRequest{}); err != nil {
 		return err
 	}
-	return c.s.Delete(ctx, "probe")
+	return c.scheduler.Delete(ctx, "probe")
 }
 
-// work runs jobs and makes calls until the test sends an order, or kills the process.
+// work runs the scheduler under a random workload until the parent test writes a line to standard
+// input, or closes it. After a line, it lets all executions finish and saves the state to a file.
+// Then it returns an exit code or, for orderSettle, waits to be killed.
 func (c *child) work() int {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
-	run := make(chan error, 1)
-	go func() { run <- c.s.Run(ctx) }()
-	busy, stopWorkers := context.WithCancel(ctx)
+	runResult := make(chan error, 1)
+	go func() { runResult <- c.scheduler.Run(ctx) }()
+	workersCtx, stopWorkers := context.WithCancel(ctx)
 	defer stopWorkers()
 	var workers sync.WaitGroup
-	c.startWorkers(busy, &workers)
+	c.startWorkers(workersCtx, &workers)
 	order, err := bufio.NewReader(os.Stdin).ReadString('\n')
 	if err != nil && err != io.EOF {
 		return fail("stdin", err)
@@ -218,10 +223,10 @@ func (c *child) work() int {
 		select {} // the parent kills this process
 	}
 	cancel()
-	if err := <-run; err != nil {
+	if err := <-runResult; err != nil {
 		return fail("run", err)
 	}
-	if err := c.s.Close(); err != nil {
+	if err := c.scheduler.Close(); err != nil {
 		return fail("close", err)
 	}
 	return 0
@@ -232,29 +237,29 @@ const settleLimit = 60 * time.Second
 
 // behind reports whether an instant of a job passed a while ago and has no row yet.
 func behind(j chronos.Job) bool {
-	return !j.State.NextDue.IsZero() && time.Since(j.State.NextDue) > behindBy
+	return !j.State.NextDue.IsZero() && time.Since(j.State.NextDue) > toleratedLag
 }
 
-// catchUp waits until no job has due times that were missed and not handled yet, and notes when
-// that was.
+// catchUp polls until the scheduler is no longer behind with the due times of any job, and logs
+// that time for the checker. It fails if ctx ends first.
 func (c *child) catchUp(ctx context.Context) error {
 	for {
-		late, now := "", time.Now()
-		for j, err := range c.s.Jobs(ctx, nil) {
+		lateJob, now := "", time.Now()
+		for j, err := range c.scheduler.Jobs(ctx, nil) {
 			if err != nil {
-				return fmt.Errorf("behind after %v: %s (%w)", settleLimit, late, err)
+				return fmt.Errorf("behind after %v: %s (%w)", settleLimit, lateJob, err)
 			}
 			if behind(j) {
-				late = j.ID
+				lateJob = j.ID
 			}
 		}
-		if late == "" {
-			c.rec.even(now)
+		if lateJob == "" {
+			c.journal.writeCaughtUp(now)
 			return nil
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("behind after %v: %s", settleLimit, late)
+			return fmt.Errorf("behind after %v: %s", settleLimit, lateJob)
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -268,19 +273,19 @@ func (c *child) settle() error {
 	if err := c.catchUp(ctx); err != nil {
 		return err
 	}
-	for j, err := range c.s.Jobs(ctx, nil) {
+	for j, err := range c.scheduler.Jobs(ctx, nil) {
 		if err != nil {
 			return err
 		}
 		if !j.State.Paused {
-			c.call("pause", j.ID, nil, func(ctx context.Context, _ string, e *event) error {
-				return c.s.Pause(ctx, j.ID, "settling")
+			c.loggedCall("pause", j.ID, nil, func(ctx context.Context, _ string, e *event) error {
+				return c.scheduler.Pause(ctx, j.ID, "settling")
 			})
 		}
 	}
 	for {
 		open := ""
-		for j, err := range c.s.Jobs(ctx, nil) {
+		for j, err := range c.scheduler.Jobs(ctx, nil) {
 			if err != nil {
 				return fmt.Errorf("unfinished after %v: %s (%w)", settleLimit, open, err)
 			}
@@ -309,7 +314,7 @@ func (c *child) handle(ctx context.Context, x chronos.Execution) (err error) {
 	e := event{Job: x.Job, Exec: x.ID, Attempt: x.Attempt, Token: x.FencingToken, Gen: x.Generation, Version: x.Version, Due: nanos(x.Due)}
 	start, end := e, e
 	start.Kind, end.Kind = "start", "end"
-	c.rec.write(start)
+	c.journal.write(start)
 	defer func() {
 		end.Text = "ok"
 		if err != nil {
@@ -318,10 +323,10 @@ func (c *child) handle(ctx context.Context, x chronos.Execution) (err error) {
 		if ctx.Err() != nil {
 			end.Cause = context.Cause(ctx).Error()
 		}
-		c.rec.write(end)
+		c.journal.write(end)
 	}()
 	var done <-chan time.Time
-	if !w.Hold {
+	if !w.Hold { // with Hold, done stays nil and only ctx ends the attempt
 		done = time.After(time.Duration(w.Min+c.random(w.Max-w.Min+1)) * time.Millisecond)
 	}
 	select {
@@ -329,7 +334,7 @@ func (c *child) handle(ctx context.Context, x chronos.Execution) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	if c.random(100) < w.Fail {
+	if c.random(100) < w.Fail { // a percentage
 		return errors.New("told to fail")
 	}
 	return nil

@@ -56,7 +56,7 @@ func (w *callers) start() {
 			}
 		})
 	}
-	for i := range min(edited, len(w.plans)) { // one caller a job: the order of its calls is known
+	for i := range min(editedJobs, len(w.plans)) { // one caller a job: the order of its calls is known
 		w.wg.Go(func() {
 			for sleep(ctx, time.Duration(200+rand.IntN(800))*time.Millisecond) {
 				w.call(opPut, w.plans[i], rand.IntN(3))

@@ -7,7 +7,7 @@ import (
 
 // A node that died holds what it ran for the lease at the most; then it is
 // resolved, and started again where it may be.
-const resolveLimit = 10 * time.Second
+const recoveryLimit = 10 * time.Second
 
 // checkCluster checks the state of all nodes of a cluster against the journal, which the test and
 // all nodes share, and against each other.
@@ -17,10 +17,11 @@ func checkCluster(journal []event, dumps map[string]*dump, lease time.Duration) 
 		names = append(names, name)
 	}
 	slices.Sort(names)
-	k := newChecker(journal, dumps[names[0]], true)
-	k.nodes = newNodesSeen(k.journal)
+	const settled = true // nothing was running when the dumps were made
+	k := newChecker(journal, dumps[names[0]], settled)
+	k.nodes = newOverlapTracker(k.journal)
 	k.checkJobs()
-	k.checkPace(lease + resolveLimit)
+	k.checkPace(lease + recoveryLimit)
 	for _, name := range names[1:] {
 		k.checkSame(names[0], name, dumps[name])
 	}
@@ -40,15 +41,16 @@ func (k *checker) checkPace(limit time.Duration) {
 	}
 }
 
-// longestOutage returns how long, at most, no majority of the nodes could communicate.
+// longestOutage returns the longest time for which the test had cut all nodes off from each other,
+// so that there was no majority.
 func (k *checker) longestOutage() (longest time.Duration) {
-	since := int64(0)
+	cutAt := int64(0)
 	for _, e := range k.journal {
 		switch {
 		case e.Kind == "cut" && e.Text == cutAll:
-			since = e.Mono
-		case e.Kind == "heal" && since != 0:
-			longest, since = max(longest, time.Duration(e.Mono-since)), 0
+			cutAt = e.Mono
+		case e.Kind == "heal" && cutAt != 0:
+			longest, cutAt = max(longest, time.Duration(e.Mono-cutAt)), 0
 		}
 	}
 	return longest
@@ -61,24 +63,28 @@ func (k *checker) longestGap(j *jobDump, r rowDump) time.Duration {
 	if r.Attempt == 0 || r.Ended == 0 {
 		return 0
 	}
-	from := max(r.Due, r.Created)
+	waitingSince := max(r.Due, r.Created)
 	if p := k.planOf(j, r.Version); p != nil && p.exclusive() { // it had to wait for earlier executions
-		for _, q := range j.Rows {
-			if q.Gen == r.Gen && q.Attempt > 0 && q.Created <= r.Created && q.Ended < r.Ended {
-				from = max(from, q.Ended)
+		for _, other := range j.Rows {
+			ranBefore := other.Gen == r.Gen && other.Attempt > 0 && other.Created <= r.Created && other.Ended < r.Ended
+			if ranBefore {
+				waitingSince = max(waitingSince, other.Ended)
 			}
 		}
 	}
+	attemptEnds := slices.Sorted(slices.Values(r.Overs))
 	longest := int64(0)
-	for _, end := range append(slices.Sorted(slices.Values(r.Overs)), r.Ended) {
-		longest, from = max(longest, end-from), max(from, end)
+	for _, end := range append(attemptEnds, r.Ended) {
+		longest, waitingSince = max(longest, end-waitingSince), max(waitingSince, end)
 	}
 	return time.Duration(longest)
 }
 
-// checkSame: two nodes have the same ledger.
-func (k *checker) checkSame(name, other string, d *dump) {
-	for _, pair := range []struct{ a, b *dump }{{k.dump, d}, {d, k.dump}} {
+// checkSame reports a fault if two nodes disagree on the jobs or their history. k.dump is the state
+// of the node name, and otherDump that of the node other. It compares both ways, to find jobs that
+// only one of them has.
+func (k *checker) checkSame(name, other string, otherDump *dump) {
+	for _, pair := range []struct{ a, b *dump }{{k.dump, otherDump}, {otherDump, k.dump}} {
 		if text := differences(pair.a, pair.b); text != "" {
 			k.fault("ledger", "", 0, "nodes %s and %s differ: %.2000s", name, other, text)
 			return

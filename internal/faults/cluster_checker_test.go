@@ -18,7 +18,7 @@ func clusterControl(t *testing.T, k *checker) {
 	}
 	id := k.journal[start].Job
 	again := func(journal []event, d *dump) bool {
-		found := checkCluster(journal, map[string]*dump{"a": d}, time.Hour).found
+		found := checkCluster(journal, map[string]*dump{"a": d}, time.Hour).violations
 		return slices.ContainsFunc(found, func(v violation) bool { return v.Job == id })
 	}
 	small := &dump{At: k.dump.At, Jobs: map[string]*jobDump{id: k.dump.Jobs[id]}}
@@ -104,7 +104,7 @@ func clusterStory() ([]event, map[string]*dump) {
 func TestClusterChecker(t *testing.T) {
 	const lease = 3 * time.Second
 	journal, dumps := clusterStory()
-	if k := checkCluster(journal, dumps, lease); len(k.found) > 0 || len(k.nodes.overlaps) > 0 {
+	if k := checkCluster(journal, dumps, lease); len(k.violations) > 0 || len(k.nodes.overlaps) > 0 {
 		t.Fatalf("a good world is refused: %v\n%s", k.nodes.overlaps, k.report())
 	}
 	find := func(j []event, kind, node string, token uint64) int {
@@ -199,8 +199,8 @@ func TestClusterChecker(t *testing.T) {
 		t.Run(c.name, func(t *testing.T) {
 			journal, dumps := clusterStory()
 			k := checkCluster(c.spoil(journal, dumps), dumps, lease)
-			if !slices.ContainsFunc(k.found, func(v violation) bool { return v.Kind == c.kind }) {
-				t.Fatalf("not caught as %q: %+v", c.kind, k.found)
+			if !slices.ContainsFunc(k.violations, func(v violation) bool { return v.Kind == c.kind }) {
+				t.Fatalf("not caught as %q: %+v", c.kind, k.violations)
 			}
 		})
 	}
@@ -228,7 +228,7 @@ func TestClusterBacklog(t *testing.T) {
 			d.Jobs["tick"].Rows = change(backlog(d.Jobs["tick"].Rows, 20))
 		}
 		k := checkCluster(journal, dumps, 3*time.Second)
-		return slices.ContainsFunc(k.found, func(v violation) bool { return v.Kind == "stuck" })
+		return slices.ContainsFunc(k.violations, func(v violation) bool { return v.Kind == "stuck" })
 	}
 	if stuck(func(r []rowDump) []rowDump { return r }) {
 		t.Error("a backlog that is worked off is called stuck")
@@ -244,7 +244,7 @@ func TestClusterOverlap(t *testing.T) {
 	journal, dumps := clusterStory()
 	journal = slices.DeleteFunc(journal, func(e event) bool { return e.Kind == "down" })
 	k := checkCluster(journal, dumps, 3*time.Second)
-	if len(k.found) > 0 || len(k.nodes.overlaps) != 1 {
+	if len(k.violations) > 0 || len(k.nodes.overlaps) != 1 {
 		t.Fatalf("%v\n%s", k.nodes.overlaps, k.report())
 	}
 }

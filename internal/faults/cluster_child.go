@@ -42,8 +42,8 @@ func (c *nodeConfig) addr() string {
 	return ""
 }
 
-// listen takes the node's port, which a stranger's connection may hold for a
-// moment while the node is down.
+// listen listens on the node's address, and retries for up to orderLimit. While the node was down,
+// the system may have given its port to an unrelated connection.
 func (c *nodeConfig) listen() (net.Listener, error) {
 	for begun := time.Now(); ; time.Sleep(50 * time.Millisecond) {
 		l, err := net.Listen("tcp", c.addr())
@@ -72,7 +72,7 @@ func (c *child) openNode() error {
 	if err != nil {
 		return err
 	}
-	c.s, err = chronos.New(chronos.Options{
+	c.scheduler, err = chronos.New(chronos.Options{
 		Dir: c.cfg.Dir, Node: n.Node, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
 		Cluster: &chronos.Cluster{
 			ID: "faults", Listener: tls.NewListener(l, config), Dial: n.dialer(config),
@@ -86,16 +86,16 @@ func (c *child) openNode() error {
 // ends.
 func (c *child) runNode() int {
 	if err := c.openNode(); err != nil {
-		return refuse(err)
+		return reportRefusal(err)
 	}
-	if err := errors.Join(c.s.Handle("work", c.handle), c.s.Handle("quiet", quiet)); err != nil {
+	if err := errors.Join(c.scheduler.Handle("work", c.handle), c.scheduler.Handle("quiet", quiet)); err != nil {
 		return fail("handle", err)
 	}
-	c.rec.write(event{Kind: "open"})
+	c.journal.write(event{Kind: "open"})
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	run := make(chan error, 1)
-	go func() { run <- c.s.Run(ctx) }()
+	go func() { run <- c.scheduler.Run(ctx) }()
 	fmt.Println("ready")
 	if err := c.carryOutOrders(os.Stdin, os.Stdout); err != nil {
 		return fail("orders", err)
@@ -104,7 +104,7 @@ func (c *child) runNode() int {
 	if err := <-run; err != nil {
 		return fail("run", err)
 	}
-	if err := c.s.Close(); err != nil {
+	if err := c.scheduler.Close(); err != nil {
 		return fail("close", err)
 	}
 	return 0

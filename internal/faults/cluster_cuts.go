@@ -18,78 +18,86 @@ const (
 	cutAll   = "all"   // nobody hears anybody
 )
 
-// waysOf lists which connections a cut of some kind interrupts, each with its direction. with is
-// the other node if a pair is separated.
-func waysOf(kind, node, with string, names []string) (ways []way) {
-	for _, a := range names {
-		for _, b := range names {
+// blockedDirections lists the directions between the named nodes that a kind of network partition blocks. node
+// is the one that is cut off; for cutPair it is cut off only from peer.
+func blockedDirections(kind, node, peer string, names []string) (blocked []direction) {
+	for _, from := range names {
+		for _, to := range names {
 			switch {
-			case a == b:
-			case kind == cutAll, kind == cutAlone && (a == node || b == node), kind == cutDeaf && b == node, kind == cutMute && a == node,
-				kind == cutPair && (a == node && b == with || a == with && b == node):
-				ways = append(ways, way{a, b})
+			case from == to:
+			case kind == cutAll,
+				kind == cutAlone && (from == node || to == node),
+				kind == cutDeaf && to == node,   // it cannot receive
+				kind == cutMute && from == node, // it cannot send
+				kind == cutPair && (from == node && to == peer || from == peer && to == node):
+				blocked = append(blocked, direction{from, to})
 			}
 		}
 	}
-	return ways
+	return blocked
 }
 
-// severed is what became of the nodes while the network was cut.
-type severed struct {
-	cut, heal  event
-	kept       int           // attempts that the node began, or went on to begin, while it was alone
-	last       time.Duration // after the cut
-	untilStart time.Duration // until the first start committed after the cut by those who have a majority; 0: none
-	wrong      []string
+// partition is what became of the nodes while the network was cut.
+type partition struct {
+	cut, heal         event
+	isolatedStarts    int           // attempts that the node began, or went on to begin, while it was alone
+	lastIsolatedStart time.Duration // after the cut
+	untilNewWork      time.Duration // until the first start committed after the cut by those who have a majority; 0: none
+	violations        []string
 }
 
-// findCuts finds every time in the journal at which the network was cut, and checks what happened
-// then.
-func findCuts(k *checker, lease time.Duration) (all []*severed) {
+// findPartitions returns the network partitions in the event log of a test, each from a "cut" event to
+// the next "heal". It checks which attempts started during each, and stores any violations in the
+// result.
+func findPartitions(k *checker, lease time.Duration) (all []*partition) {
 	for i, e := range k.journal {
 		if e.Kind != "cut" {
 			continue
 		}
-		to := slices.IndexFunc(k.journal[i:], func(h event) bool { return h.Kind == "heal" })
-		if to < 0 {
+		healOffset := slices.IndexFunc(k.journal[i:], func(h event) bool { return h.Kind == "heal" })
+		if healOffset < 0 {
 			continue
 		}
-		s := &severed{cut: e, heal: k.journal[i+to]}
+		s := &partition{cut: e, heal: k.journal[i+healOffset]}
 		s.checkStarts(k, lease)
 		all = append(all, s)
 	}
 	return all
 }
 
-// checkStarts checks which attempts started during a cut. A node that was cut off may not start
-// anything after its lease has expired, nor anything that was committed after the cut. The others
-// must start something.
-func (s *severed) checkStarts(k *checker, lease time.Duration) {
-	firstNewToken := k.firstTokenAfter(s.cut.T)
+// checkStarts checks the attempts that started during a network partition. A node without a
+// majority may start nothing after its lease has expired, nor anything committed after the cut. The
+// majority must start new work if the partition lasts long enough.
+func (s *partition) checkStarts(k *checker, lease time.Duration) {
+	kind := s.cut.Text
+	firstNewToken := k.firstTokenAfter(s.cut.T) // from this fencing token on, work is newer than the cut
 	for _, e := range k.journal[s.cut.pos:s.heal.pos] {
 		if e.Kind != "start" {
 			continue
 		}
-		since := time.Duration(e.Mono - s.cut.Mono)
-		switch alone := s.cut.Text == cutAll || s.cut.Text != cutPair && e.Node == s.cut.Node; {
-		case !alone && e.Token >= firstNewToken && s.untilStart == 0:
-			s.untilStart = since
-		case !alone:
-		case since > lease:
-			s.wrong = append(s.wrong, fmt.Sprintf("started %v after the cut, beyond its lease: %s", since, e))
-		case e.Token >= firstNewToken && s.cut.Text != cutMute: // a mute one hears what the others commit
-			s.wrong = append(s.wrong, fmt.Sprintf("started what was committed after the cut: %s", e))
-		default:
-			s.kept, s.last = s.kept+1, since
+		sinceCut := time.Duration(e.Mono - s.cut.Mono)
+		// If only a pair is separated, both still reach the third node.
+		isolated := kind == cutAll || kind != cutPair && e.Node == s.cut.Node
+		switch {
+		case !isolated && e.Token >= firstNewToken && s.untilNewWork == 0:
+			s.untilNewWork = sinceCut
+		case !isolated:
+		case sinceCut > lease:
+			s.violations = append(s.violations, fmt.Sprintf("started %v after the cut, beyond its lease: %s", sinceCut, e))
+		case e.Token >= firstNewToken && kind != cutMute: // a node that only cannot send still learns of commits
+			s.violations = append(s.violations, fmt.Sprintf("started what was committed after the cut: %s", e))
+		default: // legal: older work, or a mute node, within the lease
+			s.isolatedStarts, s.lastIsolatedStart = s.isolatedStarts+1, sinceCut
 		}
 	}
-	if s.cut.Text != cutAll && s.untilStart == 0 && time.Duration(s.heal.Mono-s.cut.Mono) > lease+resolveLimit {
-		s.wrong = append(s.wrong, "the majority started nothing")
+	if kind != cutAll && s.untilNewWork == 0 && time.Duration(s.heal.Mono-s.cut.Mono) > lease+recoveryLimit {
+		s.violations = append(s.violations, "the majority started nothing")
 	}
 }
 
-// firstTokenAfter returns the lowest fencing token of the executions created after t, or
-// math.MaxUint64. Tokens grow with the log, so all from this one on were committed after t.
+// firstTokenAfter returns the lowest fencing token among the executions created after the time t,
+// or math.MaxUint64 if there is none. Tokens grow with the Raft log, so any attempt with this token
+// or a higher one was committed after t.
 func (k *checker) firstTokenAfter(t int64) uint64 {
 	first := uint64(math.MaxUint64)
 	for _, j := range k.dump.Jobs {
@@ -102,28 +110,33 @@ func (k *checker) firstTokenAfter(t int64) uint64 {
 	return first
 }
 
-func (s *severed) String() string {
+// String describes a network partition for the test log: which node was cut off, how and for how
+// long, what it still started, and how soon the other nodes started new work.
+func (s *partition) String() string {
 	who := s.cut.Node
 	if who == "" {
 		who = "everybody"
 	}
 	return fmt.Sprintf("%s %s for %v: %d starts there, the last after %v; the others' first one committed after the cut: %v",
-		who, s.cut.Text, time.Duration(s.heal.Mono-s.cut.Mono).Round(time.Millisecond), s.kept, s.last.Round(time.Millisecond),
-		s.untilStart.Round(time.Millisecond))
+		who, s.cut.Text, time.Duration(s.heal.Mono-s.cut.Mono).Round(time.Millisecond), s.isolatedStarts, s.lastIsolatedStart.Round(time.Millisecond),
+		s.untilNewWork.Round(time.Millisecond))
 }
 
-// cutFigures describes all cuts in a few figures, for the log of the test.
-func cutFigures(all []*severed) string {
-	leaderCut, otherCut, kinds := []time.Duration{}, []time.Duration{}, map[string]int{}
-	for _, s := range all {
-		kinds[s.cut.Text]++
+// summarizePartitions summarizes the network partitions of a test for its log. It counts them by kind, and
+// shows how long the majority of the nodes took to start new work, separately for partitions that
+// cut off the leader and for the rest.
+func summarizePartitions(partitions []*partition) string {
+	leaderDelays, otherDelays, kinds := []time.Duration{}, []time.Duration{}, map[string]int{}
+	for _, s := range partitions {
+		kind, roleOfCutNode := s.cut.Text, s.cut.Op
+		kinds[kind]++
 		switch {
-		case s.untilStart == 0:
-		case strings.Contains(s.cut.Op, "leader"):
-			leaderCut = append(leaderCut, s.untilStart)
+		case s.untilNewWork == 0: // no new work started during it, so there is no delay to show
+		case strings.Contains(roleOfCutNode, "leader"):
+			leaderDelays = append(leaderDelays, s.untilNewWork)
 		default:
-			otherCut = append(otherCut, s.untilStart)
+			otherDelays = append(otherDelays, s.untilNewWork)
 		}
 	}
-	return fmt.Sprintf("cuts: %v\nthe leader cut off, to the first start committed after it: %s\nanother one: %s", kinds, distribution(leaderCut), distribution(otherCut))
+	return fmt.Sprintf("cuts: %v\nthe leader cut off, to the first start committed after it: %s\nanother one: %s", kinds, distribution(leaderDelays), distribution(otherDelays))
 }

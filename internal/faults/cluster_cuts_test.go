@@ -23,7 +23,7 @@ var clusterCuts = flag.Int("cluster-cuts", 0, "times that the network is cut in 
 // wire has the nodes' connections go through wires.
 func (c *cluster) wire() {
 	c.t.Helper()
-	w, via, err := newWires(c.peers)
+	w, via, err := newProxyNetwork(c.peers)
 	if err != nil {
 		c.t.Fatal(err)
 	}
@@ -33,7 +33,7 @@ func (c *cluster) wire() {
 		m.cfg.Cluster.Via = map[string]string{}
 		for _, p := range c.peers {
 			if p.Node != m.name() {
-				m.cfg.Cluster.Via[p.Addr] = via[way{m.name(), p.Node}]
+				m.cfg.Cluster.Via[p.Addr] = via[direction{m.name(), p.Node}]
 			}
 		}
 	}
@@ -72,7 +72,7 @@ func (n *cutter) round(i int) {
 	if i > 0 && n.rng.IntN(2) == 0 {
 		away = n.span(n.c.lease/6, n.c.lease)
 	}
-	n.c.wires.setCuts(waysOf(kind, m.name(), leader.name(), clusterNames)...)
+	n.c.wires.setCuts(blockedDirections(kind, m.name(), leader.name(), clusterNames)...)
 	n.c.rec.write(cut)
 	time.Sleep(away)
 	n.c.rec.write(event{Kind: "heal"})
@@ -103,17 +103,17 @@ func TestClusterCut(t *testing.T) {
 	c.settle()
 	k := c.examine()
 	c.checkTakeovers(k)
-	all := findCuts(k, c.lease)
+	all := findPartitions(k, c.lease)
 	if len(all) != *clusterCuts {
 		t.Errorf("%d cuts are in the journal", len(all))
 	}
 	for _, s := range all {
 		t.Log(s)
-		for _, text := range s.wrong {
+		for _, text := range s.violations {
 			t.Error(text)
 		}
 	}
-	t.Log(cutFigures(all))
+	t.Log(summarizePartitions(all))
 	c.identical()
 }
 
@@ -173,11 +173,11 @@ func TestWires(t *testing.T) {
 		t.Fatal(err)
 	}
 	defer l.Close()
-	w, via, err := newWires([]chronos.Peer{{Node: "a", Addr: "127.0.0.1:1"}, {Node: "b", Addr: l.Addr().String()}})
+	w, via, err := newProxyNetwork([]chronos.Peer{{Node: "a", Addr: "127.0.0.1:1"}, {Node: "b", Addr: l.Addr().String()}})
 	if err != nil {
 		t.Fatal(err)
 	}
-	near, err := net.Dial("tcp", via[way{"a", "b"}])
+	near, err := net.Dial("tcp", via[direction{"a", "b"}])
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -197,7 +197,7 @@ func TestWires(t *testing.T) {
 	if !says(near, far, "one", time.Minute) || !says(far, near, "two", time.Minute) {
 		t.Fatal("they do not hear each other")
 	}
-	w.setCuts(way{"a", "b"})
+	w.setCuts(direction{"a", "b"})
 	if says(near, far, "lost", 50*time.Millisecond) || !says(far, near, "three", time.Minute) {
 		t.Fatal("one direction is not cut, or both are")
 	}
@@ -229,35 +229,35 @@ func TestSevered(t *testing.T) {
 		return []event{at(500, "start", "a", 9), cut, at(1500, "start", "a", 10), at(2500, "start", "b", 12), at(9000, "heal", "", 0)}
 	}
 	made := &dump{Jobs: map[string]*jobDump{"x": {Rows: []rowDump{{Created: 2000e6, Tokens: []uint64{12}}, {Created: 1, Tokens: []uint64{10}}}}}}
-	judge := func(journal []event) *severed {
+	judge := func(journal []event) *partition {
 		k := newChecker(journal, made, true)
-		return findCuts(k, lease)[0]
+		return findPartitions(k, lease)[0]
 	}
 	for _, kind := range []string{cutAlone, cutDeaf, cutMute} {
-		if s := judge(story(kind)); len(s.wrong) > 0 || s.untilStart != 1500*time.Millisecond || s.kept != 1 {
-			t.Errorf("%s: %v, %s", kind, s.wrong, s)
+		if s := judge(story(kind)); len(s.violations) > 0 || s.untilNewWork != 1500*time.Millisecond || s.isolatedStarts != 1 {
+			t.Errorf("%s: %v, %s", kind, s.violations, s)
 		}
 		late := story(kind)
 		late[2].Mono = 4500e6
-		if s := judge(late); len(s.wrong) != 1 {
-			t.Errorf("%s: a start beyond the lease: %v", kind, s.wrong)
+		if s := judge(late); len(s.violations) != 1 {
+			t.Errorf("%s: a start beyond the lease: %v", kind, s.violations)
 		}
 		fresh := story(kind)
 		fresh[2].Token = 13
-		if s := judge(fresh); len(s.wrong) != 1 && kind != cutMute {
-			t.Errorf("%s: a start of what was committed after the cut: %v", kind, s.wrong)
+		if s := judge(fresh); len(s.violations) != 1 && kind != cutMute {
+			t.Errorf("%s: a start of what was committed after the cut: %v", kind, s.violations)
 		}
 	}
 	quiet := slices.Delete(story(cutAlone), 3, 4)
 	quiet[3].Mono = int64(time.Minute)
-	if s := judge(quiet); len(s.wrong) != 1 {
-		t.Errorf("a majority that does nothing: %v", s.wrong)
+	if s := judge(quiet); len(s.violations) != 1 {
+		t.Errorf("a majority that does nothing: %v", s.violations)
 	}
-	if s := judge(story(cutAll)); len(s.wrong) != 1 {
-		t.Errorf("a start without a majority: %v", s.wrong)
+	if s := judge(story(cutAll)); len(s.violations) != 1 {
+		t.Errorf("a start without a majority: %v", s.violations)
 	}
-	if n := len(waysOf(cutAlone, "a", "", clusterNames)) + 10*len(waysOf(cutPair, "a", "b", clusterNames)) + 100*len(waysOf(cutAll, "", "", clusterNames)) +
-		1000*len(waysOf(cutDeaf, "a", "", clusterNames)); n != 2624 {
+	if n := len(blockedDirections(cutAlone, "a", "", clusterNames)) + 10*len(blockedDirections(cutPair, "a", "b", clusterNames)) + 100*len(blockedDirections(cutAll, "", "", clusterNames)) +
+		1000*len(blockedDirections(cutDeaf, "a", "", clusterNames)); n != 2624 {
 		t.Error(fmt.Sprint("ways ", n))
 	}
 }

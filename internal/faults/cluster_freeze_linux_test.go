@@ -93,8 +93,8 @@ func judgeFrozen(t *testing.T, k *checker) {
 	held := 0
 	for _, f := range findFreezes(k) {
 		t.Log(f)
-		held += len(f.held)
-		for _, text := range f.wrong {
+		held += len(f.running)
+		for _, text := range f.violations {
 			t.Error(text)
 		}
 	}

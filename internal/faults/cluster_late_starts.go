@@ -10,12 +10,14 @@ import (
 // lateStarts is how long after their instants first attempts of scheduled
 // executions began. Nothing is demanded of it.
 type lateStarts struct {
-	all  []time.Duration
-	calm []time.Duration // due when no node had died in the last five seconds
+	all         []time.Duration
+	undisturbed []time.Duration // due when no node had died in the last five seconds
 }
 
-// startsOf measures how late attempts started, in all and without those shortly after a kill.
-func startsOf(k *checker) *lateStarts {
+// measureLateStarts measures how long after its due time the first attempt of each scheduled execution
+// started. It also lists separately those that were due over five seconds after the test last
+// killed a node.
+func measureLateStarts(k *checker) *lateStarts {
 	s := &lateStarts{}
 	scheduled := map[string]bool{}
 	for _, j := range k.dump.Jobs {
@@ -23,23 +25,23 @@ func startsOf(k *checker) *lateStarts {
 			scheduled[r.ID] = r.Origin == chronos.OriginSchedule
 		}
 	}
-	killed := int64(0)
+	lastKillAt := int64(0)
 	for _, e := range k.journal {
 		if e.Kind == "kill" {
-			killed = e.T
+			lastKillAt = e.T
 		}
 		if e.Kind != "start" || e.Attempt != 1 || !scheduled[e.Exec] {
 			continue
 		}
 		late := time.Duration(e.T - e.Due)
 		s.all = append(s.all, late)
-		if e.Due > killed+int64(5*time.Second) {
-			s.calm = append(s.calm, late)
+		if e.Due > lastKillAt+int64(5*time.Second) {
+			s.undisturbed = append(s.undisturbed, late)
 		}
 	}
 	return s
 }
 
 func (s *lateStarts) String() string {
-	return fmt.Sprintf("lateness of first starts: %s\n… of those due when nobody had died for 5 s: %s", distribution(s.all), distribution(s.calm))
+	return fmt.Sprintf("lateness of first starts: %s\n… of those due when nobody had died for 5 s: %s", distribution(s.all), distribution(s.undisturbed))
 }

@@ -70,7 +70,7 @@ func TestClusterLoad(t *testing.T) {
 	took := time.Since(opened)
 	k := c.examine()
 	t.Log(failoversOf(k))
-	t.Log(startsOf(k))
+	t.Log(measureLateStarts(k))
 	clusterControl(t, k)
 	c.identical()
 	used := childrenTime() - before
@@ -115,8 +115,8 @@ func TestClusterLeaders(t *testing.T) {
 	k := c.examine()
 	f := failoversOf(k)
 	t.Log(f)
-	if f.leaders < *clusterLeaders*9/10 {
-		t.Errorf("%d of %d kills met the leader", f.leaders, *clusterLeaders)
+	if f.leaderKills < *clusterLeaders*9/10 {
+		t.Errorf("%d of %d kills met the leader", f.leaderKills, *clusterLeaders)
 	}
 	c.identical()
 }
@@ -151,8 +151,8 @@ func TestClusterTakeover(t *testing.T) {
 	k := c.examine()
 	f := failoversOf(k)
 	t.Log(f)
-	if len(f.all) < *clusterDeaths*9/10 {
-		t.Errorf("after %d of %d deaths all jobs ran again", len(f.all), *clusterDeaths)
+	if len(f.untilAllJobs) < *clusterDeaths*9/10 {
+		t.Errorf("after %d of %d deaths all jobs ran again", len(f.untilAllJobs), *clusterDeaths)
 	}
 	clusterControl(t, k)
 	c.identical()

@@ -10,32 +10,33 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// wires carry the connections between the nodes of a cluster, each direction by
+// proxyNetwork carries the connections between the nodes of a cluster, each direction by
 // itself, and can be cut as a network is: what was sent is not lost, and comes
 // when the cut has healed, as TCP would have sent it again by then.
-type wires struct {
-	mu      sync.Mutex
-	changed *sync.Cond
-	cuts    map[way]bool
-	passing map[way]int // what is on its way
-	closed  bool
-	ends    map[net.Conn]way
-	ports   map[way]net.Listener
+type proxyNetwork struct {
+	mu        sync.Mutex
+	changed   *sync.Cond
+	cuts      map[direction]bool
+	inFlight  map[direction]int // what is on its way
+	closed    bool
+	conns     map[net.Conn]direction
+	listeners map[direction]net.Listener
 
-	targets map[string]string // addresses of the nodes
-	owned   sync.WaitGroup
+	targets    map[string]string // addresses of the nodes
+	goroutines sync.WaitGroup
 }
 
-// way is a direction from one node to another.
-type way struct{ from, to string }
+// direction is a direction from one node to another.
+type direction struct{ from, to string }
 
-// newWires opens a port for each direction between two nodes, so that a test can cut each of them.
-func newWires(peers []chronos.Peer) (w *wires, via map[way]string, err error) {
-	w = &wires{
-		cuts: map[way]bool{}, passing: map[way]int{}, ends: map[net.Conn]way{},
-		ports: map[way]net.Listener{}, targets: map[string]string{},
+// newProxyNetwork starts a TCP proxy for each ordered pair of nodes, so that a test can cut each direction
+// separately. proxyAddrs holds the address that one node must dial to reach the other.
+func newProxyNetwork(peers []chronos.Peer) (w *proxyNetwork, proxyAddrs map[direction]string, err error) {
+	w = &proxyNetwork{
+		cuts: map[direction]bool{}, inFlight: map[direction]int{}, conns: map[net.Conn]direction{},
+		listeners: map[direction]net.Listener{}, targets: map[string]string{},
 	}
-	w.changed, via = sync.NewCond(&w.mu), map[way]string{}
+	w.changed, proxyAddrs = sync.NewCond(&w.mu), map[direction]string{}
 	for _, from := range peers {
 		w.targets[from.Node] = from.Addr
 	}
@@ -44,39 +45,39 @@ func newWires(peers []chronos.Peer) (w *wires, via map[way]string, err error) {
 			if from == to {
 				continue
 			}
-			on := way{from.Node, to.Node}
-			if err := w.open(on, "127.0.0.1:0"); err != nil {
+			dir := direction{from.Node, to.Node}
+			if err := w.open(dir, "127.0.0.1:0"); err != nil {
 				return nil, nil, errors.Join(err, w.close())
 			}
-			via[on] = w.ports[on].Addr().String()
+			proxyAddrs[dir] = w.listeners[dir].Addr().String()
 		}
 	}
-	return w, via, nil
+	return w, proxyAddrs, nil
 }
 
-// open accepts connections of one direction at an address.
-func (w *wires) open(on way, addr string) error {
+// open starts a TCP proxy at addr, through which node dir.from reaches node dir.to.
+func (w *proxyNetwork) open(dir direction, addr string) error {
 	l, err := net.Listen("tcp", addr)
 	if err != nil {
 		return err
 	}
 	w.mu.Lock()
-	w.ports[on] = l
+	w.listeners[dir] = l
 	w.mu.Unlock()
-	w.owned.Go(func() { w.accept(l, on) })
+	w.goroutines.Go(func() { w.accept(l, dir) })
 	return nil
 }
 
 // refuse hangs up the connections of these directions and refuses new ones, as a proxy does that has
 // no target. reopen ends that.
-func (w *wires) refuse(ways ...way) (reopen func() error, err error) {
+func (w *proxyNetwork) refuse(ways ...direction) (reopen func() error, err error) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	var errs []error
 	for _, on := range ways {
-		errs = append(errs, w.ports[on].Close())
+		errs = append(errs, w.listeners[on].Close())
 	}
-	for conn, on := range w.ends {
+	for conn, on := range w.conns {
 		if slices.Contains(ways, on) {
 			conn.Close()
 		}
@@ -84,132 +85,138 @@ func (w *wires) refuse(ways ...way) (reopen func() error, err error) {
 	return func() error {
 		var errs []error
 		for _, on := range ways {
-			errs = append(errs, w.open(on, w.ports[on].Addr().String()))
+			errs = append(errs, w.open(on, w.listeners[on].Addr().String()))
 		}
 		return errors.Join(errs...)
 	}, errors.Join(errs...)
 }
 
 // close closes all ports and connections.
-func (w *wires) close() error {
+func (w *proxyNetwork) close() error {
 	w.mu.Lock()
 	var errs []error
-	for _, l := range w.ports {
+	for _, l := range w.listeners {
 		if err := l.Close(); !errors.Is(err, net.ErrClosed) {
 			errs = append(errs, err)
 		}
 	}
 	w.closed = true
-	for conn := range w.ends {
+	for conn := range w.conns {
 		conn.Close()
 	}
 	w.changed.Broadcast()
 	w.mu.Unlock()
-	w.owned.Wait()
+	w.goroutines.Wait()
 	return errors.Join(errs...)
 }
 
-// setCuts cuts these directions, and no others. When it returns, no data passes there.
-func (w *wires) setCuts(ways ...way) {
+// setCuts blocks traffic in these directions between nodes, and unblocks all others. It waits for
+// writes that are in flight, so no data passes there once it returns.
+func (w *proxyNetwork) setCuts(dirs ...direction) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	clear(w.cuts)
-	for _, one := range ways {
-		w.cuts[one] = true
+	for _, dir := range dirs {
+		w.cuts[dir] = true
 	}
 	w.changed.Broadcast()
-	for _, one := range ways {
-		for w.passing[one] > 0 && !w.closed {
+	for _, dir := range dirs {
+		for w.inFlight[dir] > 0 && !w.closed {
 			w.changed.Wait()
 		}
 	}
 }
 
-func (w *wires) accept(l net.Listener, on way) {
+// accept proxies each connection that arrives at l to the node dir.to, until l is closed.
+func (w *proxyNetwork) accept(l net.Listener, dir direction) {
 	for {
 		conn, err := l.Accept()
 		if err != nil {
 			return
 		}
-		w.owned.Go(func() { w.connectNodes(conn, on) })
+		w.goroutines.Go(func() { w.connectNodes(conn, dir) })
 	}
 }
 
-// connectNodes connects two nodes, and copies data in both directions until one of them hangs up.
-func (w *wires) connectNodes(near net.Conn, on way) {
-	defer near.Close()
-	back := way{on.to, on.from}
-	if !w.keep(near, on) || !w.passOrWait(on, nil) || !w.passOrWait(back, nil) {
+// connectNodes proxies a connection from node dir.from to node dir.to, until both directions have
+// ended. Like a TCP handshake, it first waits until the test's network is not cut in either
+// direction.
+func (w *proxyNetwork) connectNodes(caller net.Conn, dir direction) {
+	defer caller.Close()
+	back := direction{dir.to, dir.from}
+	if !w.track(caller, dir) || !w.whenConnected(dir, nil) || !w.whenConnected(back, nil) {
 		return
 	}
-	defer w.forget(near)
-	far, err := net.Dial("tcp", w.targets[on.to])
+	defer w.forget(caller)
+	target, err := net.Dial("tcp", w.targets[dir.to])
 	if err != nil {
 		return
 	}
-	defer far.Close()
-	if !w.keep(far, on) {
+	defer target.Close()
+	if !w.track(target, dir) {
 		return
 	}
-	defer w.forget(far)
+	defer w.forget(target)
 	var both sync.WaitGroup
-	both.Go(func() { w.copyData(on, near, far) })
-	both.Go(func() { w.copyData(back, far, near) })
+	both.Go(func() { w.copyData(dir, caller, target) })
+	both.Go(func() { w.copyData(back, target, caller) })
 	both.Wait()
 }
 
-// copyData copies the data of one direction. While that is cut, it waits, also with the end of the
-// connection.
-func (w *wires) copyData(on way, from, to net.Conn) {
+// copyData forwards one direction of a proxied connection. While the test has cut that direction,
+// it holds back both the data and the EOF. An EOF closes only the writing half of dst, so that
+// replies still arrive.
+func (w *proxyNetwork) copyData(dir direction, src, dst net.Conn) {
 	buf := make([]byte, 32<<10)
 	for {
-		n, err := from.Read(buf)
-		passed := w.passOrWait(on, func() error {
-			_, err := to.Write(buf[:n])
+		n, err := src.Read(buf)
+		passed := w.whenConnected(dir, func() error {
+			_, err := dst.Write(buf[:n])
 			return err
 		})
 		if err != nil || !passed {
-			_ = to.(*net.TCPConn).CloseWrite()
+			_ = dst.(*net.TCPConn).CloseWrite()
 			if !errors.Is(err, io.EOF) {
-				to.Close()
+				dst.Close()
 			}
 			return
 		}
 	}
 }
 
-// passOrWait waits until a direction is not cut, and then calls do. A cut waits until do has
-// returned. passOrWait returns false if do failed or the wires are closed.
-func (w *wires) passOrWait(on way, do func() error) bool {
+// whenConnected blocks while the test has cut the network in a direction, and then calls send, unless
+// that is nil. It counts the send as in flight, so that a new cut can wait for it. It returns false
+// if send failed or the network is closed.
+func (w *proxyNetwork) whenConnected(dir direction, send func() error) bool {
 	w.mu.Lock()
-	for w.cuts[on] && !w.closed {
+	for w.cuts[dir] && !w.closed {
 		w.changed.Wait()
 	}
 	closed := w.closed
-	w.passing[on]++
+	w.inFlight[dir]++
 	w.mu.Unlock()
 	defer func() {
 		w.mu.Lock()
-		w.passing[on]--
+		w.inFlight[dir]--
 		w.changed.Broadcast()
 		w.mu.Unlock()
 	}()
-	return !closed && (do == nil || do() == nil)
+	return !closed && (send == nil || send() == nil)
 }
 
-// keep registers a connection, so that close and refuse can end it. It returns false after close.
-func (w *wires) keep(conn net.Conn, on way) bool {
+// track registers a connection, so that close and refuse can end it. It returns false after close.
+func (w *proxyNetwork) track(conn net.Conn, on direction) bool {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	if w.closed {
 		return false
 	}
-	w.ends[conn] = on
+	w.conns[conn] = on
 	return true
 }
 
-func (w *wires) forget(conn net.Conn) {
+func (w *proxyNetwork) forget(conn net.Conn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	delete(w.ends, conn)
+	delete(w.conns, conn)
 }

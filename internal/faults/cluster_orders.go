@@ -69,21 +69,21 @@ func (c *child) carryOut(o order, a *answer) error {
 	defer cancel()
 	switch o.Op {
 	case opPut:
-		job, err := c.s.Put(ctx, o.Plan.job())
+		job, err := c.scheduler.Put(ctx, o.Plan.job())
 		a.Version = job.Version
 		return err
 	case opTrigger:
-		x, err := c.s.Trigger(ctx, o.Job, chronos.TriggerRequest{Key: o.Seq})
+		x, err := c.scheduler.Trigger(ctx, o.Job, chronos.TriggerRequest{Key: o.Seq})
 		a.Exec = x.ID
 		return err
 	case opBackfill:
-		n, err := c.s.Backfill(ctx, o.Job, chronos.BackfillRequest{
+		n, err := c.scheduler.Backfill(ctx, o.Job, chronos.BackfillRequest{
 			From: time.Unix(0, o.From), To: time.Unix(0, o.To), Overlap: chronos.OverlapAllowAll, Key: o.Seq,
 		})
 		a.Count = n
 		return err
 	case opPause:
-		_, err := c.s.PauseAll(ctx, nil, "settling")
+		_, err := c.scheduler.PauseAll(ctx, nil, "settling")
 		return err
 	}
 	return c.answerQuestion(ctx, o, a)
@@ -95,11 +95,11 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 	case opStatus:
 		return c.status(a)
 	case opSync:
-		return c.s.Sync(ctx)
+		return c.scheduler.Sync(ctx)
 	case opBehind:
 		return c.sumOverJobs(ctx, a, func(j chronos.Job) int { return btoi(behind(j)) })
 	case opUnfinishedOf:
-		j, err := c.s.Get(ctx, o.Job)
+		j, err := c.scheduler.Get(ctx, o.Job)
 		a.Count = j.State.Unfinished
 		return err
 	case opUnfinished:
@@ -107,7 +107,7 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 	case opDump:
 		return c.dumpNode(ctx, o.Path)
 	case opRows:
-		return c.rows(o.Job, a)
+		return c.countBackfilled(o.Job, a)
 	case opMemory:
 		var m runtime.MemStats
 		runtime.ReadMemStats(&m)
@@ -120,7 +120,7 @@ func (c *child) answerQuestion(ctx context.Context, o order, a *answer) error {
 }
 
 func (c *child) status(a *answer) error {
-	st := c.s.Status()
+	st := c.scheduler.Status()
 	a.Ready, a.Leading, a.Applied = st.Ready && st.Running, st.Leading, st.AppliedIndex
 	for _, m := range st.Members {
 		a.Voters += btoi(m.Voter)
@@ -128,9 +128,9 @@ func (c *child) status(a *answer) error {
 	return st.Err
 }
 
-// rows counts what backfills of a job ran, by its ledger.
-func (c *child) rows(job string, a *answer) error {
-	for x, err := range c.s.Executions(context.Background(), chronos.Query{Job: job}) {
+// countBackfilled adds to a.Count the number of backfill executions of a job that have succeeded.
+func (c *child) countBackfilled(job string, a *answer) error {
+	for x, err := range c.scheduler.Executions(context.Background(), chronos.Query{Job: job}) {
 		if err != nil {
 			return err
 		}
@@ -166,10 +166,10 @@ func btoi(b bool) int {
 
 // sumOverJobs adds something up over all jobs, in the newest state of the cluster.
 func (c *child) sumOverJobs(ctx context.Context, a *answer, of func(chronos.Job) int) error {
-	if err := c.s.Sync(ctx); err != nil {
+	if err := c.scheduler.Sync(ctx); err != nil {
 		return err
 	}
-	for j, err := range c.s.Jobs(ctx, nil) {
+	for j, err := range c.scheduler.Jobs(ctx, nil) {
 		if err != nil {
 			return err
 		}
@@ -178,13 +178,15 @@ func (c *child) sumOverJobs(ctx context.Context, a *answer, of func(chronos.Job)
 	return nil
 }
 
-// dumpNode writes down what this node's own state says of all jobs that the journal knows.
+// dumpNode waits until this node has caught up with the cluster, and saves its jobs and their
+// history to a file. It leaves out jobs with the handler "quiet", which logs no calls to compare
+// the history with.
 func (c *child) dumpNode(ctx context.Context, path string) error {
-	if err := c.s.Sync(ctx); err != nil {
+	if err := c.scheduler.Sync(ctx); err != nil {
 		return err
 	}
 	var ids []string
-	for j, err := range c.s.Jobs(ctx, nil) {
+	for j, err := range c.scheduler.Jobs(ctx, nil) {
 		if err != nil {
 			return err
 		}

@@ -8,13 +8,13 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// nodesSeen is what the checker of a cluster keeps beside that of one node. The
+// overlapTracker is what the checker of a cluster keeps beside that of one node. The
 // order of the journal's lines is its clock: all processes append to one file,
 // a start before the handler's body and an end after it, and the parent notes a
 // node's death once it is dead. So what overlaps there may have overlapped, and
 // what does not overlap there has not.
-type nodesSeen struct {
-	downs    map[string][]int      // where each node died
+type overlapTracker struct {
+	deaths   map[string][]int      // where each node died
 	running  map[string][]*attempt // of exclusive jobs, by job and generation
 	overlaps []overlap
 }
@@ -27,11 +27,13 @@ func (o overlap) String() string {
 	return fmt.Sprintf("%s, revoked: [%s] beside [%s]", o.older.start.Job, o.older.start, o.newer.start)
 }
 
-func newNodesSeen(journal []event) *nodesSeen {
-	n := &nodesSeen{downs: map[string][]int{}, running: map[string][]*attempt{}}
+// newOverlapTracker prepares the check for overlapping attempts in a cluster. It notes at which indexes
+// of the event log each node died, because a death ends the node's attempts.
+func newOverlapTracker(journal []event) *overlapTracker {
+	n := &overlapTracker{deaths: map[string][]int{}, running: map[string][]*attempt{}}
 	for i, e := range journal {
 		if e.Kind == "down" {
-			n.downs[e.Node] = append(n.downs[e.Node], i)
+			n.deaths[e.Node] = append(n.deaths[e.Node], i)
 		}
 	}
 	return n
@@ -39,11 +41,11 @@ func newNodesSeen(journal []event) *nodesSeen {
 
 // endPos returns the journal position by which an attempt had ended: that of its end, or else of its
 // node's next death. It is math.MaxInt if there is neither.
-func (n *nodesSeen) endPos(a *attempt) int {
+func (n *overlapTracker) endPos(a *attempt) int {
 	if a.end != nil {
 		return a.end.pos
 	}
-	for _, at := range n.downs[a.start.Node] {
+	for _, at := range n.deaths[a.start.Node] {
 		if at > a.start.pos {
 			return at
 		}
@@ -58,19 +60,20 @@ func (k *checker) checkNotFenced(id string, j *jobDump, a *attempt) {
 	}
 }
 
-// addAttempt compares an attempt of an exclusive job with those that were still running when it
-// started. That is a fault unless the older one had been revoked.
-func (n *nodesSeen) addAttempt(k *checker, id string, j *jobDump, a *attempt) {
+// addAttempt checks an attempt of a job that forbids overlaps against those still running when it
+// started. An overlap is legal only if the scheduler revoked the older attempt, the one with the
+// lower fencing token. Attempts must be added in the order of their starts.
+func (n *overlapTracker) addAttempt(k *checker, id string, j *jobDump, a *attempt) {
 	key := fmt.Sprintf("%s %d", id, a.start.Gen)
-	var still []*attempt
-	for _, b := range n.running[key] {
-		if n.endPos(b) < a.start.pos {
+	var stillRunning []*attempt
+	for _, earlier := range n.running[key] {
+		if n.endPos(earlier) < a.start.pos {
 			continue
 		}
-		still = append(still, b)
-		o := overlap{older: b, newer: a}
-		if a.start.Token < b.start.Token {
-			o = overlap{older: a, newer: b}
+		stillRunning = append(stillRunning, earlier)
+		o := overlap{older: earlier, newer: a}
+		if a.start.Token < earlier.start.Token {
+			o = overlap{older: a, newer: earlier}
 		}
 		if !revoked(j, o.older) {
 			k.fault("double", id, a.start.T, "two live attempts, and the older one was not revoked: %s and %s", o.older.start, o.newer.start)
@@ -78,7 +81,7 @@ func (n *nodesSeen) addAttempt(k *checker, id string, j *jobDump, a *attempt) {
 		}
 		n.overlaps = append(n.overlaps, o)
 	}
-	n.running[key] = append(still, a)
+	n.running[key] = append(stillRunning, a)
 }
 
 // revoked reports whether the ledger took an attempt away from its node.
@@ -87,9 +90,10 @@ func revoked(j *jobDump, a *attempt) bool {
 	return s == chronos.StatusLost || s == chronos.StatusTerminated
 }
 
-// ledgerEnd is how and when an attempt ended by the ledger, empty if that has no
-// end of it.
-func ledgerEnd(j *jobDump, a *attempt) (how chronos.Status, at int64) {
+// ledgerEnd returns the outcome and the end time that the scheduler recorded for an attempt, or
+// zero values if there are none. A record's Tokens, Ends and Overs are parallel lists of its
+// attempts' fencing tokens, outcomes and end times.
+func ledgerEnd(j *jobDump, a *attempt) (outcome chronos.Status, endedAt int64) {
 	for _, r := range j.Rows {
 		if r.ID != a.start.Exec {
 			continue

@@ -99,19 +99,19 @@ func overlapsByRefusal(k *checker) map[string]int {
 }
 
 // waysTo are the directions from the other nodes to one.
-func (c *cluster) waysTo(m *member) (ways []way) {
+func (c *cluster) waysTo(m *member) (ways []direction) {
 	for _, other := range c.members {
 		if other != m {
-			ways = append(ways, way{other.name(), m.name()})
+			ways = append(ways, direction{other.name(), m.name()})
 		}
 	}
 	return ways
 }
 
 // waysFrom are the directions from one node to the others.
-func (c *cluster) waysFrom(m *member) (ways []way) {
+func (c *cluster) waysFrom(m *member) (ways []direction) {
 	for _, on := range c.waysTo(m) {
-		ways = append(ways, way{on.to, on.from})
+		ways = append(ways, direction{on.to, on.from})
 	}
 	return ways
 }

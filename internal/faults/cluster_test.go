@@ -33,7 +33,7 @@ type cluster struct {
 	snapshot uint64 // entries between snapshots
 	peers    []chronos.Peer
 	ca       *authority.Authority
-	wires    *wires // where connections go through them
+	wires    *proxyNetwork // where connections go through them
 
 	members []*member
 }
@@ -165,7 +165,7 @@ func (c *cluster) settle() {
 		if err != nil || n > 0 {
 			return false
 		}
-		c.rec.even(now)
+		c.rec.writeCaughtUp(now)
 		return true
 	})
 	c.eventually("all jobs are paused", time.Minute, func() bool {
@@ -187,7 +187,7 @@ func (c *cluster) drain(unfinished func() (int, error)) {
 			return
 		case err == nil && n < least:
 			least, since = n, time.Now()
-		case time.Since(since) > c.lease+resolveLimit:
+		case time.Since(since) > c.lease+recoveryLimit:
 			c.t.Fatalf("%d executions stay unfinished for %v (%v)", least, time.Since(since), err)
 		}
 	}
@@ -219,8 +219,8 @@ func (c *cluster) examine() *checker {
 	}
 	dumps := c.dumps()
 	k := checkCluster(journal, dumps, c.lease)
-	if len(k.found) > 0 {
-		c.t.Fatalf("%d violations\n%s", len(k.found), k.report())
+	if len(k.violations) > 0 {
+		c.t.Fatalf("%d violations\n%s", len(k.violations), k.report())
 	}
 	for i, o := range k.nodes.overlaps {
 		if i < 5 {

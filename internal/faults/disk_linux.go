@@ -22,10 +22,10 @@ type disk struct {
 	done chan struct{}
 
 	mu             sync.Mutex
-	now            []byte
+	content        []byte
 	durable        []byte
 	pending        []write // since the last flush
-	cutAt          int64   // when it was cut: nothing counts any more
+	powerCutAt     int64   // when it was cut: nothing counts any more
 	writesUntilCut int     // the cut comes with so many more writes; 0 is none
 	powerOff       chan struct{}
 }
@@ -45,7 +45,7 @@ func newDisk(path string, image []byte) (*disk, error) {
 	if err != nil {
 		return nil, fmt.Errorf("/dev/fuse: %w", err)
 	}
-	d := &disk{path: path, fd: fd, done: make(chan struct{}), powerOff: make(chan struct{}), now: image, durable: sparseCopy(image)}
+	d := &disk{path: path, fd: fd, done: make(chan struct{}), powerOff: make(chan struct{}), content: image, durable: sparseCopy(image)}
 	options := fmt.Sprintf("fd=%d,rootmode=100000,user_id=0,group_id=0", fd)
 	if err := syscall.Mount("chronos-faults", path, "fuse", syscall.MS_NOSUID|syscall.MS_NODEV, options); err != nil {
 		return nil, errors.Join(fmt.Errorf("mount FUSE: %w", err), syscall.Close(fd))
@@ -92,58 +92,64 @@ func (d *disk) cutAtWrite(n int, limit time.Duration) {
 }
 
 func (d *disk) cutNow() {
-	if d.cutAt == 0 {
-		d.cutAt = time.Now().UnixNano()
+	if d.powerCutAt == 0 {
+		d.powerCutAt = time.Now().UnixNano()
 		close(d.powerOff)
 	}
 }
 
-// afterCut returns what the disk has after the power cut. mode says how much of what was not
-// flushed is there: all, some blocks, or only the beginning.
+// afterCut cuts the power of the simulated disk, if it is still on. It returns the surviving
+// content, the time of the cut and the number of unflushed writes. mode says which of those
+// survive: all, none, random pages, or (cutTears) all before a random write and the first sectors
+// of that one.
 func (d *disk) afterCut(mode cutMode, rng *rand.Rand) (image []byte, at int64, unflushed int) {
+	const sectorSize, pageSize = 512, 4096
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	d.cutNow()
 	image = d.durable
-	upTo := len(d.pending)
-	if mode == cutTears && upTo > 0 {
-		upTo = rng.IntN(upTo)
+	tornWrite := len(d.pending)
+	if mode == cutTears && tornWrite > 0 {
+		tornWrite = rng.IntN(tornWrite)
 	}
 	for i, w := range d.pending {
 		switch {
-		case mode == cutKeepsAll, mode == cutTears && i < upTo:
+		case mode == cutKeepsAll, mode == cutTears && i < tornWrite:
 			copy(image[w.at:], w.data)
-		case mode == cutTears && i == upTo:
-			copy(image[w.at:], w.data[:rng.IntN(len(w.data)/512+1)*512])
+		case mode == cutTears && i == tornWrite:
+			copy(image[w.at:], w.data[:rng.IntN(len(w.data)/sectorSize+1)*sectorSize])
 		case mode == cutKeepsSome:
-			for off := 0; off < len(w.data); off += 4096 {
+			for off := 0; off < len(w.data); off += pageSize {
 				if rng.IntN(2) == 0 {
-					copy(image[w.at+int64(off):], w.data[off:min(off+4096, len(w.data))])
+					copy(image[w.at+int64(off):], w.data[off:min(off+pageSize, len(w.data))])
 				}
 			}
 		}
 	}
-	return image, d.cutAt, len(d.pending)
+	return image, d.powerCutAt, len(d.pending)
 }
 
-// write keeps written data as pending until the next flush. After a power cut it does nothing.
-func (d *disk) write(at int64, data []byte) {
+// write applies a write to the simulated disk, where it is readable at once but durable only after
+// the next flush. It ignores writes after a power cut or beyond the end.
+func (d *disk) write(offset int64, data []byte) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.cutAt != 0 || at+int64(len(data)) > int64(len(d.now)) {
+	if d.powerCutAt != 0 || offset+int64(len(data)) > int64(len(d.content)) {
 		return
 	}
-	copy(d.now[at:], data)
-	d.pending = append(d.pending, write{at, append([]byte(nil), data...)})
-	if d.writesUntilCut--; d.writesUntilCut == 0 {
+	copy(d.content[offset:], data)
+	d.pending = append(d.pending, write{offset, append([]byte(nil), data...)})
+	if d.writesUntilCut--; d.writesUntilCut == 0 { // the test asked for a power cut at this write
 		d.cutNow()
 	}
 }
 
+// flush makes all pending writes to the simulated disk durable, as fsync does. After a power cut it
+// does nothing.
 func (d *disk) flush() {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if d.cutAt != 0 {
+	if d.powerCutAt != 0 {
 		return
 	}
 	for _, w := range d.pending {
@@ -155,13 +161,14 @@ func (d *disk) flush() {
 func (d *disk) read(at int64, n int) []byte {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if at >= int64(len(d.now)) {
+	if at >= int64(len(d.content)) {
 		return nil
 	}
-	return append([]byte(nil), d.now[at:min(at+int64(n), int64(len(d.now)))]...)
+	return append([]byte(nil), d.content[at:min(at+int64(n), int64(len(d.content)))]...)
 }
 
-// sparseCopy leaves blocks of zeros untouched, so that they cost no memory.
+// sparseCopy returns a copy of a disk image. It skips pages that are all zeros, so that the
+// operating system need not allocate memory for them.
 func sparseCopy(image []byte) []byte {
 	out := make([]byte, len(image))
 	for off := 0; off < len(image); off += 4096 {
@@ -210,61 +217,64 @@ func (d *disk) serve() {
 	}
 }
 
-// answer answers one request of the kernel.
+// answer handles one FUSE request for the file that simulates the disk, and writes the reply to the
+// kernel. Sizes and offsets are those of the structs in <linux/fuse.h>.
 func (d *disk) answer(req []byte) {
-	ne := binary.NativeEndian
-	unique, body := ne.Uint64(req[8:]), req[fuseHeader:]
+	native := binary.NativeEndian
+	requestID, body := native.Uint64(req[8:]), req[fuseHeader:]
 	var out []byte
 	errno := syscall.Errno(0)
-	switch ne.Uint32(req[4:]) {
+	switch opcode := native.Uint32(req[4:]); opcode {
 	case fuseForget, fuseBatchForget, fuseInterrupt:
 		return // no answer is expected
 	case fuseInit:
-		out = make([]byte, 64)
-		ne.PutUint32(out[0:], 7)
-		ne.PutUint32(out[4:], min(ne.Uint32(body[4:]), 31))
-		ne.PutUint32(out[8:], ne.Uint32(body[8:]))
-		ne.PutUint32(out[12:], 1<<5|1<<22) // big writes, max_pages
-		ne.PutUint32(out[20:], fuseMaxWrite)
-		ne.PutUint32(out[24:], 1)
-		out[28], out[29] = 0, 1 // 256 pages
+		out = make([]byte, 64)                                      // fuse_init_out
+		native.PutUint32(out[0:], 7)                                // major version
+		native.PutUint32(out[4:], min(native.Uint32(body[4:]), 31)) // minor version
+		native.PutUint32(out[8:], native.Uint32(body[8:]))          // max_readahead, as the kernel proposes
+		native.PutUint32(out[12:], 1<<5|1<<22)                      // big writes, max_pages
+		native.PutUint32(out[20:], fuseMaxWrite)
+		native.PutUint32(out[24:], 1) // time granularity in nanoseconds
+		out[28], out[29] = 0, 1       // 256 pages
 	case fuseGetattr, fuseSetattr:
 		out = d.attributes()
 	case fuseOpen:
-		out = make([]byte, 16)
+		out = make([]byte, 16) // fuse_open_out
 	case fuseRead:
-		out = d.read(int64(ne.Uint64(body[8:])), int(ne.Uint32(body[16:])))
+		offset, size := native.Uint64(body[8:]), native.Uint32(body[16:])
+		out = d.read(int64(offset), int(size))
 	case fuseWrite:
-		size := ne.Uint32(body[16:])
-		d.write(int64(ne.Uint64(body[8:])), body[40:40+size])
-		out = make([]byte, 8)
-		ne.PutUint32(out, size)
+		offset, size := native.Uint64(body[8:]), native.Uint32(body[16:])
+		d.write(int64(offset), body[40:40+size]) // the data follows fuse_write_in
+		out = make([]byte, 8)                    // fuse_write_out
+		native.PutUint32(out, size)
 	case fuseFsync:
 		d.flush()
 	case fuseFlush, fuseRelease, fuseDestroy:
 	case fuseStatfs:
-		out = make([]byte, 80)
+		out = make([]byte, 80) // fuse_statfs_out
 	default:
 		errno = syscall.EOPNOTSUPP
 	}
-	head := make([]byte, 16, 16+len(out))
-	ne.PutUint32(head, uint32(16+len(out)))
-	ne.PutUint32(head[4:], uint32(-int32(errno)))
-	ne.PutUint64(head[8:], unique)
+	head := make([]byte, 16, 16+len(out)) // fuse_out_header: length, error, request ID
+	native.PutUint32(head, uint32(16+len(out)))
+	native.PutUint32(head[4:], uint32(-int32(errno)))
+	native.PutUint64(head[8:], requestID)
 	_, _ = syscall.Write(d.fd, append(head, out...)) // ENOENT: the request was given up
 }
 
-// attributes returns size and mode of the file, in the format of FUSE.
+// attributes describes the file that simulates the disk, encoded as struct fuse_attr_out of
+// <linux/fuse.h>.
 func (d *disk) attributes() []byte {
-	ne := binary.NativeEndian
+	native := binary.NativeEndian
 	out := make([]byte, 104)
-	ne.PutUint64(out, 3600) // valid for an hour
-	a := out[16:]
-	ne.PutUint64(a, 1)
-	ne.PutUint64(a[8:], uint64(len(d.now)))
-	ne.PutUint64(a[16:], uint64(len(d.now)/512))
-	ne.PutUint32(a[60:], syscall.S_IFREG|0o600)
-	ne.PutUint32(a[64:], 1)
-	ne.PutUint32(a[80:], 4096)
+	native.PutUint64(out, 3600) // valid for an hour
+	attr := out[16:]
+	native.PutUint64(attr, 1)                               // inode number
+	native.PutUint64(attr[8:], uint64(len(d.content)))      // size in bytes
+	native.PutUint64(attr[16:], uint64(len(d.content)/512)) // size in blocks
+	native.PutUint32(attr[60:], syscall.S_IFREG|0o600)      // mode
+	native.PutUint32(attr[64:], 1)                          // number of links
+	native.PutUint32(attr[80:], 4096)                       // preferred I/O size
 	return out
 }

@@ -31,6 +31,9 @@ type jobDump struct {
 	Rows              []rowDump // oldest first
 }
 
+// lastEditedAt returns when the newest version of the job was stored.
+func (j *jobDump) lastEditedAt() int64 { return j.Versions[len(j.Versions)-1].At }
+
 type versionDump struct {
 	Number  uint64
 	At      int64
@@ -88,7 +91,7 @@ func (c *child) dump(path string) error {
 func (c *child) dumpJobs(path string, ids []string) (err error) {
 	out := dump{At: time.Now().UnixNano(), Jobs: map[string]*jobDump{}}
 	for _, id := range ids {
-		if out.Jobs[id], err = dumpJob(c.s, id); err != nil {
+		if out.Jobs[id], err = dumpJob(c.scheduler, id); err != nil {
 			return fmt.Errorf("job %s: %w", id, err)
 		}
 	}
@@ -105,7 +108,7 @@ func (c *child) dumpJobs(path string, ids []string) (err error) {
 // jobIDs lists all jobs that exist, and those that existed according to the journal.
 func (c *child) jobIDs() ([]string, error) {
 	seen := map[string]bool{}
-	for j, err := range c.s.Jobs(context.Background(), nil) {
+	for j, err := range c.scheduler.Jobs(context.Background(), nil) {
 		if err != nil {
 			return nil, err
 		}
@@ -162,7 +165,9 @@ func dumpJob(s *chronos.Scheduler, id string) (*jobDump, error) {
 	return out, nil
 }
 
-// rowFrom converts an execution to the form that the checker reads.
+// rowFrom converts an execution to the form that the checker reads, with times in Unix nanoseconds.
+// The attempts become three parallel lists: fencing tokens (Tokens), outcomes (Ends) and end times
+// (Overs).
 func rowFrom(x chronos.Execution) rowDump {
 	r := rowDump{
 		ID: x.ID, Gen: x.Generation, Version: x.Version, Due: nanos(x.Due), To: nanos(x.RangeTo), Count: x.Count,
@@ -205,7 +210,8 @@ func readDump(path string) (*dump, error) {
 	return &d, json.Unmarshal(text, &d)
 }
 
-// differences describes how two dumps differ, "" if they do not.
+// differences describes the jobs of want that are missing or different in got, or returns "". The
+// job "probe" may differ, because the test writes it to see whether a reopened directory works.
 func differences(want, got *dump) string {
 	var out []string
 	for id, a := range want.Jobs {
@@ -215,8 +221,8 @@ func differences(want, got *dump) string {
 		}
 		if b := got.Jobs[id]; b == nil {
 			out = append(out, "job "+id+" is missing")
-		} else if x, y := text(a), text(b); x != y && id != "probe" {
-			out = append(out, fmt.Sprintf("job %s:\n  want %.400s\n  got  %.400s", id, x, y))
+		} else if wantJSON, gotJSON := text(a), text(b); wantJSON != gotJSON && id != "probe" {
+			out = append(out, fmt.Sprintf("job %s:\n  want %.400s\n  got  %.400s", id, wantJSON, gotJSON))
 		}
 	}
 	slices.Sort(out)

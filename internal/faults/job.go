@@ -75,7 +75,7 @@ func (p *plan) payload() []byte {
 	return b
 }
 
-// job returns the plan as a job for the scheduler.
+// job converts the test's description of a job to a chronos.Job.
 func (p *plan) job() chronos.Job {
 	j := chronos.Job{
 		ID: p.Job, Schedule: p.schedule(), Handler: "work", Payload: p.payload(),
@@ -83,22 +83,25 @@ func (p *plan) job() chronos.Job {
 		RemoveAfter: p.Remove, Timeout: p.Timeout,
 		Retry: chronos.Retry{MaxAttempts: p.Attempts, Initial: 20 * time.Millisecond, Max: 200 * time.Millisecond},
 	}
-	if p.Quiet {
+	if p.Quiet { // use the handler that does nothing and logs nothing
 		j.Handler = "quiet"
 	}
 	if p.AtMostOnce {
 		j.Delivery = chronos.AtMostOnce
 	}
-	if p.Bulk > 0 {
+	if p.Bulk > 0 { // pad the job by about Bulk bytes, to make log entries large
+		const labelBytes, maxLabels = 256, 32
 		j.Labels = map[string]string{}
-		for i := range min(p.Bulk/256+1, 32) {
+		for i := range min(p.Bulk/labelBytes+1, maxLabels) {
 			j.Labels[fmt.Sprintf("bulk-%02d", i)] = fmt.Sprintf("%-256d", i)
 		}
 	}
 	return j
 }
 
-// dueTimes lists the due times in (from, to], by counting.
+// dueTimes lists the times in (from, to] at which the job is due, in Unix nanoseconds. A job is due
+// once (At), at each multiple of an interval (Every), or at each second of the minute that CronStep
+// divides.
 func (p *plan) dueTimes(from, to int64) []int64 {
 	step := p.Every
 	if p.CronStep > 0 {
@@ -107,7 +110,7 @@ func (p *plan) dueTimes(from, to int64) []int64 {
 	if p.At > from && p.At <= to {
 		return []int64{p.At}
 	}
-	if step == 0 {
+	if step == 0 { // no repeating schedule
 		return nil
 	}
 	var out []int64

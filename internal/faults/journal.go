@@ -89,8 +89,8 @@ func (r *recorder) write(e event) {
 	r.put(e)
 }
 
-// even notes that at an instant no job was behind.
-func (r *recorder) even(at time.Time) {
+// writeCaughtUp notes that at an instant no job was behind.
+func (r *recorder) writeCaughtUp(at time.Time) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	r.put(event{T: at.UnixNano(), Mono: elapsed(), PID: os.Getpid(), Node: r.node, Kind: "even"})

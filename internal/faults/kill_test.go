@@ -99,7 +99,7 @@ func TestKillControl(t *testing.T) {
 		if err := p.ready(30 * time.Second); err != nil {
 			t.Fatal(err)
 		}
-		for _, v := range audit(t, cfg, false).found {
+		for _, v := range audit(t, cfg, false).violations {
 			if v.Kind == "lost" && strings.HasPrefix(v.Text, "acknowledged put") {
 				t.Log("caught: ", v.Job, v.Text)
 				return

@@ -119,7 +119,7 @@ func TestPowerCutControl(t *testing.T) {
 		if _, err := os.Stat(cfg.Dump); err != nil {
 			continue
 		}
-		for _, v := range audit(t, cfg, false).found {
+		for _, v := range audit(t, cfg, false).violations {
 			if v.Kind == "lost" {
 				t.Logf("caught: %s: %s", v.Job, v.Text)
 				return

@@ -209,8 +209,8 @@ func (p *process) wait(limit time.Duration) error {
 // examine checks the newest dump, and fails the test with what it found.
 func examine(t *testing.T, cfg childConfig, settled bool) {
 	t.Helper()
-	if found := audit(t, cfg, settled); len(found.found) > 0 {
-		t.Fatalf("%d violations\n%s", len(found.found), found.report())
+	if found := audit(t, cfg, settled); len(found.violations) > 0 {
+		t.Fatalf("%d violations\n%s", len(found.violations), found.report())
 	}
 }
 

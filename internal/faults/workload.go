@@ -36,13 +36,15 @@ func fixedPlans() []*plan {
 	}
 }
 
-// edited are the jobs that are put anew, paused, resumed and deleted all the
+// editedJobs counts the jobs that are put anew, paused, resumed and deleted all the
 // time. Each has one worker, so the order of its calls is known.
-const edited = 4
+const editedJobs = 4
 
-// startWorkers puts the fixed jobs and lets the workers go until ctx ends.
+// startWorkers starts the goroutines that keep the scheduler busy until ctx ends. Several edit one
+// job each, one creates one-time jobs, and one creates a constant set of jobs and keeps triggering
+// them.
 func (c *child) startWorkers(ctx context.Context, wg *sync.WaitGroup) {
-	for i := range edited {
+	for i := range editedJobs {
 		wg.Go(func() { c.edit(ctx, fmt.Sprintf("edit/%d", i)) })
 	}
 	wg.Go(func() { c.oneShots(ctx) })
@@ -52,54 +54,57 @@ func (c *child) startWorkers(ctx context.Context, wg *sync.WaitGroup) {
 	})
 }
 
-// call makes one call to the scheduler, and writes it to the journal before and after.
-func (c *child) call(op, job string, p *plan, fn func(ctx context.Context, seq string, ack *event) error) {
-	seq := c.seq()
+// loggedCall runs fn, which makes one call to the scheduler, and logs its beginning and its outcome for
+// the later check. fn gets a unique ID for the call, and may add results to ack. p is the job
+// definition for a put, and otherwise nil.
+func (c *child) loggedCall(op, job string, p *plan, fn func(ctx context.Context, callID string, ack *event) error) {
+	callID := c.nextCallID()
 	if p != nil {
-		p.Work.Seq = seq
+		p.Work.Seq = callID // so the payload shows which call stored it
 	}
-	ctx, cancel := context.WithTimeout(chronos.WithActor(context.Background(), seq), 30*time.Second)
+	ctx, cancel := context.WithTimeout(chronos.WithActor(context.Background(), callID), 30*time.Second)
 	defer cancel()
-	c.rec.write(event{Kind: "begin", Seq: seq, Op: op, Job: job, Plan: p})
-	ack := event{Kind: "ack", Seq: seq, Op: op, Job: job}
-	if c.cfg.AckEarly {
-		c.rec.write(ack)
+	c.journal.write(event{Kind: "begin", Seq: callID, Op: op, Job: job, Plan: p})
+	ack := event{Kind: "ack", Seq: callID, Op: op, Job: job}
+	if c.cfg.AckEarly { // a deliberate bug, to prove that the checker notices lost writes
+		c.journal.write(ack)
 		time.Sleep(20 * time.Millisecond)
 	}
-	if err := fn(ctx, seq, &ack); err != nil {
+	if err := fn(ctx, callID, &ack); err != nil {
 		ack.Kind, ack.Text = "err", err.Error()
 	}
 	if !c.cfg.AckEarly {
-		c.rec.write(ack)
+		c.journal.write(ack)
 	}
 }
 
 func (c *child) put(p *plan) {
-	c.call("put", p.Job, p, func(ctx context.Context, seq string, ack *event) error {
-		job, err := c.s.Put(ctx, p.job())
+	c.loggedCall("put", p.Job, p, func(ctx context.Context, seq string, ack *event) error {
+		job, err := c.scheduler.Put(ctx, p.job())
 		ack.Version = job.Version
 		return err
 	})
 }
 
-// putFixed puts the fixed jobs that do not exist yet, and resumes those that an earlier process has
-// paused.
+// putFixed creates those test jobs whose definitions never change, unless they exist. It resumes
+// any that the previous process on this directory left paused.
 func (c *child) putFixed(ctx context.Context) {
 	for _, p := range fixedPlans() {
 		if ctx.Err() != nil {
 			return
 		}
-		j, err := c.s.Get(ctx, p.Job)
+		j, err := c.scheduler.Get(ctx, p.Job)
 		switch {
 		case err != nil:
 			c.put(p)
 		case j.State.Paused:
-			c.call("resume", p.Job, nil, func(ctx context.Context, _ string, _ *event) error { return c.s.Resume(ctx, p.Job) })
+			c.loggedCall("resume", p.Job, nil, func(ctx context.Context, _ string, _ *event) error { return c.scheduler.Resume(ctx, p.Job) })
 		}
 	}
 }
 
-// triggers triggers, and sometimes backfills, random fixed jobs until ctx ends.
+// triggers picks one of the test jobs whose definitions never change, about every 30 ms until ctx
+// ends. It triggers the job or, one time in twelve, backfills it.
 func (c *child) triggers(ctx context.Context) {
 	plans := fixedPlans()
 	for sleep(ctx, time.Duration(c.random(60))*time.Millisecond) {
@@ -113,60 +118,68 @@ func (c *child) triggers(ctx context.Context) {
 }
 
 func (c *child) trigger(job string) {
-	c.call("trigger", job, nil, func(ctx context.Context, seq string, ack *event) error {
-		x, err := c.s.Trigger(ctx, job, chronos.TriggerRequest{Key: seq})
+	c.loggedCall("trigger", job, nil, func(ctx context.Context, seq string, ack *event) error {
+		x, err := c.scheduler.Trigger(ctx, job, chronos.TriggerRequest{Key: seq})
 		ack.Exec = x.ID
 		return err
 	})
 }
 
+// backfill asks the scheduler to run a job for its due times in a two-second range that ended a
+// minute ago. It logs the call and the number of executions created, so that the test can later
+// check that none was lost.
 func (c *child) backfill(job string) {
-	if job == "manual" {
+	if job == "manual" { // the one test job that has no schedule, and thus no due times
 		return
 	}
-	c.call("backfill", job, nil, func(ctx context.Context, seq string, ack *event) error {
+	c.loggedCall("backfill", job, nil, func(ctx context.Context, _ string, ack *event) error {
 		to := time.Now().Add(-time.Minute)
-		n, err := c.s.Backfill(ctx, job, chronos.BackfillRequest{From: to.Add(-2 * time.Second), To: to})
-		ack.Count = n
+		created, err := c.scheduler.Backfill(ctx, job, chronos.BackfillRequest{From: to.Add(-2 * time.Second), To: to})
+		ack.Count = created
 		return err
 	})
 }
 
-// oneShots puts jobs that run once, most of which then delete themselves.
+// oneShots keeps creating one-time jobs, each due within about 1.5 seconds, until ctx ends. Three
+// in four delete themselves afterwards.
 func (c *child) oneShots(ctx context.Context) {
 	for sleep(ctx, time.Duration(100+c.random(300))*time.Millisecond) {
 		at := time.Now().Add(time.Duration(50+c.random(1500)) * time.Millisecond)
 		c.put(&plan{
-			Job: "shot/" + c.seq(), At: at.UnixNano(), Remove: c.random(4) > 0,
+			Job: "shot/" + c.nextCallID(), At: at.UnixNano(), Remove: c.random(4) > 0,
 			AtMostOnce: c.random(2) == 0, Work: work{Max: 50},
 		})
 	}
 }
 
-// edit changes one job again and again, in every possible way.
+// edit makes random calls on one job until ctx ends: 55% put a new definition, 10% delete, 10%
+// pause, 15% resume and 10% trigger it.
 func (c *child) edit(ctx context.Context, job string) {
 	for ctx.Err() == nil {
-		switch n := c.random(20); {
-		case n < 11:
+		switch roll := c.random(20); {
+		case roll < 11:
 			c.put(c.randomPlan(job))
-		case n < 13:
-			c.call("delete", job, nil, func(ctx context.Context, _ string, _ *event) error { return c.s.Delete(ctx, job) })
-		case n < 15:
-			c.call("pause", job, nil, func(ctx context.Context, _ string, _ *event) error { return c.s.Pause(ctx, job, "") })
-		case n < 18:
-			c.call("resume", job, nil, func(ctx context.Context, _ string, _ *event) error { return c.s.Resume(ctx, job) })
+		case roll < 13:
+			c.loggedCall("delete", job, nil, func(ctx context.Context, _ string, _ *event) error { return c.scheduler.Delete(ctx, job) })
+		case roll < 15:
+			c.loggedCall("pause", job, nil, func(ctx context.Context, _ string, _ *event) error { return c.scheduler.Pause(ctx, job, "") })
+		case roll < 18:
+			c.loggedCall("resume", job, nil, func(ctx context.Context, _ string, _ *event) error { return c.scheduler.Resume(ctx, job) })
 		default:
 			c.trigger(job)
 		}
 		// Mostly at once, sometimes long enough for the job to come due.
-		pause := c.random(30)
+		waitMillis := c.random(30)
 		if c.random(4) == 0 {
-			pause = c.random(900)
+			waitMillis = c.random(900)
 		}
-		sleep(ctx, time.Duration(pause)*time.Millisecond)
+		sleep(ctx, time.Duration(waitMillis)*time.Millisecond)
 	}
 }
 
+// randomPlan returns a random definition for a test job. It is due every 1 to 3 seconds by cron, or
+// every 100 to 550 ms by interval, and its handler takes less than 300 ms. cfg.Fill pads it by
+// about that many bytes, for tests that fill the disk.
 func (c *child) randomPlan(job string) *plan {
 	p := &plan{Job: job, Work: work{Max: c.random(300)}, Bulk: c.cfg.Fill}
 	if c.random(2) == 0 {

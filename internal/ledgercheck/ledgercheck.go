@@ -118,7 +118,7 @@ func (c *checker) generationOf(r Record) *Generation {
 		if r.Version < g.First || r.Version > g.Last {
 			continue
 		}
-		if g.number == 0 {
+		if g.number == 0 { // the first record sets the number, and all others must agree
 			g.number = r.Generation
 		}
 		if g.number != r.Generation {
@@ -153,26 +153,28 @@ func (c *checker) assignRecord(r Record) {
 // rangeMark goes before the IDs of records for a range.
 const rangeMark = "range "
 
-// assignRange notes that the due times of a range have a record. Some of them may have a record of
-// their own, because an edit came after they were fired: the range must not count them.
+// assignRange handles a record that stands for all due times from r.Due to r.To, and marks them as
+// recorded. It skips those with a record of their own, fired before an edit of the job. Some due
+// times are optional, so r.Count must lie between the number of required ones and of all, unless it
+// is only a lower bound.
 func (c *checker) assignRange(r Record) {
 	g := c.generationOf(r)
 	if g == nil {
 		return
 	}
-	surely, maybe := 0, 0
+	minCount, maxCount := 0, 0
 	for t, s := range g.slots {
 		hasOwnRecord := len(s.records) > 0 && !strings.HasPrefix(s.records[0], rangeMark)
 		if t < r.Due || t > r.To || hasOwnRecord {
 			continue
 		}
 		s.records = append(s.records, rangeMark+r.ID)
-		if maybe++; s.required {
-			surely++
+		if maxCount++; s.required {
+			minCount++
 		}
 	}
-	if !r.CountIsFloor && (r.Count < surely || r.Count > maybe) {
-		c.fault(r.Due, "record counts %d due times, there are %d to %d: %s", r.Count, surely, maybe, r.Text)
+	if !r.CountIsFloor && (r.Count < minCount || r.Count > maxCount) {
+		c.fault(r.Due, "record counts %d due times, there are %d to %d: %s", r.Count, minCount, maxCount, r.Text)
 	}
 }
 

@@ -24,12 +24,12 @@ type conn struct {
 // lane is one direction of a connection.
 type lane struct {
 	way
-	held   bool // the link is cut
-	delay  time.Duration
-	chunks []chunk
-	size   int
-	ended  bool      // by its writer
-	last   time.Time // when the newest chunk, or the end, is there
+	held        bool // the link is cut
+	delay       time.Duration
+	chunks      []chunk
+	size        int
+	ended       bool      // by its writer
+	lastArrival time.Time // when the newest chunk, or the end, is there
 }
 
 type chunk struct {
@@ -75,14 +75,14 @@ func (c *conn) wake() {
 // scheduleArrival returns when data that is sent now arrives, and wakes the reader then. Data never
 // overtakes earlier data.
 func (c *conn) scheduleArrival(l *lane) time.Time {
-	if l.delay == 0 && !l.last.After(time.Now()) {
-		return time.Time{}
+	if l.delay == 0 && !l.lastArrival.After(time.Now()) {
+		return time.Time{} // at once
 	}
 	at := time.Now().Add(l.delay)
-	if at.Before(l.last) {
-		at = l.last
+	if at.Before(l.lastArrival) {
+		at = l.lastArrival
 	}
-	l.last = at
+	l.lastArrival = at
 	time.AfterFunc(time.Until(at), c.wake)
 	return at
 }
@@ -94,11 +94,11 @@ func (l *lane) arrived(at time.Time) bool {
 
 // end is one of the two ends.
 type end struct {
-	conn    *conn
-	in, out *lane
-	closed  bool
-	read    deadline
-	write   deadline
+	conn          *conn
+	in, out       *lane
+	closed        bool
+	readDeadline  deadline
+	writeDeadline deadline
 }
 
 type deadline struct {
@@ -135,7 +135,7 @@ func (e *end) Read(b []byte) (int, error) {
 			return 0, net.ErrClosed
 		case c.broken:
 			return 0, errReset
-		case e.read.passed():
+		case e.readDeadline.passed():
 			return 0, os.ErrDeadlineExceeded
 		case len(e.in.chunks) > 0 && e.in.arrived(e.in.chunks[0].at):
 			return e.readChunk(b), nil
@@ -148,8 +148,8 @@ func (e *end) Read(b []byte) (int, error) {
 	}
 }
 
-// readChunk copies data that has arrived to b. If the sender waits because too much is under way,
-// it can continue.
+// readChunk moves bytes from the oldest unread write into b, and returns their number. If the
+// buffer was full, it wakes the writer, which may be waiting for space.
 func (e *end) readChunk(b []byte) int {
 	first := &e.in.chunks[0]
 	n := copy(b, first.b)
@@ -164,9 +164,10 @@ func (e *end) readChunk(b []byte) int {
 }
 
 // peerClosed reports whether the Close of the other end has arrived.
-func (e *end) peerClosed() bool { return e.in.ended && e.in.arrived(e.in.last) }
+func (e *end) peerClosed() bool { return e.in.ended && e.in.arrived(e.in.lastArrival) }
 
-// Write implements net.Conn.
+// Write implements net.Conn. It queues a copy of b, which the peer can read after the link's delay.
+// It blocks while the queue is full.
 func (e *end) Write(b []byte) (int, error) {
 	c := e.conn
 	c.mu.Lock()
@@ -177,7 +178,7 @@ func (e *end) Write(b []byte) (int, error) {
 			return 0, net.ErrClosed
 		case c.broken, e.peerClosed():
 			return 0, errReset
-		case e.write.passed():
+		case e.writeDeadline.passed():
 			return 0, os.ErrDeadlineExceeded
 		case e.out.size < window:
 			e.out.chunks = append(e.out.chunks, chunk{at: c.scheduleArrival(e.out), b: append([]byte(nil), b...)})
@@ -198,8 +199,8 @@ func (e *end) Close() error {
 		return nil
 	}
 	e.closed = true
-	e.read.set(time.Time{}, nil)
-	e.write.set(time.Time{}, nil)
+	e.readDeadline.set(time.Time{}, nil)
+	e.writeDeadline.set(time.Time{}, nil)
 	c.scheduleArrival(e.out) // the EOF is delayed like data
 	e.out.ended = true
 	c.changed.Broadcast()
@@ -225,7 +226,7 @@ func (e *end) SetDeadline(t time.Time) error {
 func (e *end) SetReadDeadline(t time.Time) error {
 	e.conn.mu.Lock()
 	defer e.conn.mu.Unlock()
-	e.read.set(t, e.conn.wake)
+	e.readDeadline.set(t, e.conn.wake)
 	e.conn.changed.Broadcast()
 	return nil
 }
@@ -234,7 +235,7 @@ func (e *end) SetReadDeadline(t time.Time) error {
 func (e *end) SetWriteDeadline(t time.Time) error {
 	e.conn.mu.Lock()
 	defer e.conn.mu.Unlock()
-	e.write.set(t, e.conn.wake)
+	e.writeDeadline.set(t, e.conn.wake)
 	e.conn.changed.Broadcast()
 	return nil
 }

@@ -17,22 +17,22 @@ import (
 
 // Network connects addresses. The zero value is ready.
 type Network struct {
-	mu   sync.Mutex
-	open map[string]*listener
-	away map[string]bool // isolated
-	dead map[string]bool // their processes have died
-	ways map[way]*state
-	live map[*conn]struct{}
+	mu        sync.Mutex
+	listeners map[string]*listener
+	isolated  map[string]bool // from Isolate until Join
+	dead      map[string]bool // their processes have died
+	links     map[way]*linkState
+	conns     map[*conn]struct{}
 }
 
 // way is one direction of a link.
 type way struct{ from, to string }
 
-// state is how a way is when it is not as usual.
-type state struct {
-	cut     bool
-	delay   time.Duration
-	changed chan struct{} // closed when it is mended
+// linkState is how a way is when it is not as usual.
+type linkState struct {
+	cut    bool
+	delay  time.Duration
+	mended chan struct{} // closed when it is mended
 }
 
 var (
@@ -47,10 +47,10 @@ func (n *Network) Listen(addr string) net.Listener {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	l := &listener{addr: address(addr), in: make(chan net.Conn), done: make(chan struct{})}
-	if n.open == nil {
-		n.open = map[string]*listener{}
+	if n.listeners == nil {
+		n.listeners = map[string]*listener{}
 	}
-	n.open[addr] = l
+	n.listeners[addr] = l
 	delete(n.dead, addr)
 	return l
 }
@@ -64,7 +64,7 @@ func (n *Network) Dialer(from string) func(ctx context.Context, to string) (net.
 			return nil, err
 		}
 		n.mu.Lock()
-		l, dead := n.open[to], n.dead[from]
+		l, dead := n.listeners[to], n.dead[from]
 		n.mu.Unlock()
 		if dead {
 			return nil, errDead
@@ -86,29 +86,29 @@ func (n *Network) Dialer(from string) func(ctx context.Context, to string) (net.
 	}
 }
 
-// awaitRoundTrip waits as long as a first packet and its answer take. While the link is cut, it
-// waits until that ends.
+// awaitRoundTrip simulates the handshake of a dial: it waits until neither direction of the link is
+// cut, and then for the delays of both. If either address is isolated, it hangs until ctx ends.
 func (n *Network) awaitRoundTrip(ctx context.Context, from, to string) error {
 	for {
 		n.mu.Lock()
-		there, back, away := n.ways[way{from, to}], n.ways[way{to, from}], n.away[from] || n.away[to]
-		trip := there.lag() + back.lag()
-		var mended chan struct{}
-		for _, s := range []*state{there, back} {
+		there, back, isolated := n.links[way{from, to}], n.links[way{to, from}], n.isolated[from] || n.isolated[to]
+		roundTrip := there.lag() + back.lag()
+		var mended chan struct{} // stays nil unless a direction is cut
+		for _, s := range []*linkState{there, back} {
 			if s != nil && s.cut {
-				mended = s.changed
+				mended = s.mended
 			}
 		}
 		n.mu.Unlock()
 		switch {
-		case away:
+		case isolated:
 			<-ctx.Done()
 			return ctx.Err()
-		case mended == nil && trip == 0:
+		case mended == nil && roundTrip == 0:
 			return nil
 		case mended == nil:
 			select {
-			case <-time.After(trip):
+			case <-time.After(roundTrip):
 				return nil
 			case <-ctx.Done():
 				return ctx.Err()
@@ -122,44 +122,46 @@ func (n *Network) awaitRoundTrip(ctx context.Context, from, to string) error {
 	}
 }
 
-func (s *state) lag() time.Duration {
+func (s *linkState) lag() time.Duration {
 	if s == nil {
 		return 0
 	}
 	return s.delay
 }
 
-// connect makes the two ends of a connection.
+// connect creates and registers a connection between two addresses. Each of its two directions
+// (lanes) inherits any cut or delay that the test has set for that link.
 func (n *Network) connect(from, to string) *conn {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	c := newConn(n, from, to)
 	for _, l := range c.lanes {
-		if s := n.ways[l.way]; s != nil {
+		if s := n.links[l.way]; s != nil {
 			l.held, l.delay = s.cut, s.delay
 		}
 	}
-	if n.live == nil {
-		n.live = map[*conn]struct{}{}
+	if n.conns == nil {
+		n.conns = map[*conn]struct{}{}
 	}
-	n.live[c] = struct{}{}
+	n.conns[c] = struct{}{}
 	return c
 }
 
 func (n *Network) forget(c *conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	delete(n.live, c)
+	delete(n.conns, c)
 }
 
-// Isolate cuts an address off, its open connections too, which are lost.
+// Isolate disconnects an address from the network until Join is called. Its open connections break,
+// and dials to or from it hang.
 func (n *Network) Isolate(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.away == nil {
-		n.away = map[string]bool{}
+	if n.isolated == nil {
+		n.isolated = map[string]bool{}
 	}
-	n.away[addr] = true
+	n.isolated[addr] = true
 	n.reset(func(w way) bool { return w.from == addr || w.to == addr })
 }
 
@@ -167,19 +169,20 @@ func (n *Network) Isolate(addr string) {
 func (n *Network) Join(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	delete(n.away, addr)
+	delete(n.isolated, addr)
 }
 
 // Cut stops what is sent from one address to another, in this direction only.
 // Connections stay: what is written to them waits, as TCP has it.
-func (n *Network) Cut(from, to string) { n.change(from, to, func(s *state) { s.cut = true }) }
+func (n *Network) Cut(from, to string) { n.change(from, to, func(s *linkState) { s.cut = true }) }
 
-// Mend undoes Cut.
+// Mend lets data flow again from one address to another, after Cut has blocked it. It wakes the
+// dials that wait for this link.
 func (n *Network) Mend(from, to string) {
-	n.change(from, to, func(s *state) {
+	n.change(from, to, func(s *linkState) {
 		if s.cut {
-			close(s.changed)
-			s.changed = make(chan struct{})
+			close(s.mended)
+			s.mended = make(chan struct{})
 		}
 		s.cut = false
 	})
@@ -187,24 +190,24 @@ func (n *Network) Mend(from, to string) {
 
 // Delay lets what is sent from now on from one address to another take d.
 func (n *Network) Delay(from, to string, d time.Duration) {
-	n.change(from, to, func(s *state) { s.delay = d })
+	n.change(from, to, func(s *linkState) { s.delay = d })
 }
 
 // change changes the state of one direction of a link: whether it is cut, and its delay. That also
 // applies to open connections.
-func (n *Network) change(from, to string, how func(*state)) {
+func (n *Network) change(from, to string, how func(*linkState)) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if n.ways == nil {
-		n.ways = map[way]*state{}
+	if n.links == nil {
+		n.links = map[way]*linkState{}
 	}
-	s := n.ways[way{from, to}]
+	s := n.links[way{from, to}]
 	if s == nil {
-		s = &state{changed: make(chan struct{})}
-		n.ways[way{from, to}] = s
+		s = &linkState{mended: make(chan struct{})}
+		n.links[way{from, to}] = s
 	}
 	how(s)
-	for c := range n.live {
+	for c := range n.conns {
 		c.setLink(way{from, to}, s.cut, s.delay)
 	}
 }
@@ -220,15 +223,16 @@ func (n *Network) Break(a, b string) {
 func (n *Network) Drop(addr string) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
-	if l := n.open[addr]; l != nil {
+	if l := n.listeners[addr]; l != nil {
 		_ = l.Close()
-		delete(n.open, addr)
+		delete(n.listeners, addr)
 	}
 	n.reset(func(w way) bool { return w.from == addr || w.to == addr })
 }
 
-// Die is Drop for a process whose goroutines the test cannot stop: its dials fail, too, until
-// Listen is called for the address again.
+// Die simulates the death of the process at an address: it closes its listener and breaks its
+// connections. Its goroutines may still run in the test, so their dials fail until Listen is called
+// for the address again.
 func (n *Network) Die(addr string) {
 	n.Drop(addr)
 	n.mu.Lock()
@@ -239,12 +243,13 @@ func (n *Network) Die(addr string) {
 	n.dead[addr] = true
 }
 
-// reset breaks the open connections that which selects. The caller holds n.mu.
-func (n *Network) reset(which func(way) bool) {
-	for c := range n.live {
-		if which(c.lanes[0].way) {
+// reset breaks each open connection for which matches, given its direction from dialer to listener,
+// returns true. The caller holds n.mu.
+func (n *Network) reset(matches func(way) bool) {
+	for c := range n.conns {
+		if matches(c.lanes[0].way) {
 			c.reset()
-			delete(n.live, c)
+			delete(n.conns, c)
 		}
 	}
 }

@@ -26,17 +26,17 @@ import (
 )
 
 const (
-	// within names the directory to the programs that tests run.
-	within   = "CHRONOS_TESTLEAK"
-	patience = 5 * time.Second // for goroutines that are on their way out
-	shown    = 10              // places at which something was left
+	// tempDirEnv names the directory to the programs that tests run.
+	tempDirEnv = "CHRONOS_TESTLEAK"
+	patience   = 5 * time.Second // for goroutines that are on their way out
+	maxShown   = 10              // places at which something was left
 )
 
 // Run runs the tests of a package in a temporary directory of their own, and returns the exit code.
 // If they succeed, but leave goroutines or files behind, they fail. Failed tests are not checked: a
 // test that was aborted leaves what it had.
 func Run(m *testing.M, allowed ...string) int {
-	if os.Getenv(within) != "" {
+	if os.Getenv(tempDirEnv) != "" {
 		return m.Run() // a test runs this program, and may kill it; what it leaves, the parent sees
 	}
 	home, err := os.MkdirTemp("", "chronos-test-")
@@ -45,7 +45,7 @@ func Run(m *testing.M, allowed ...string) int {
 		return 1
 	}
 	defer os.RemoveAll(home)
-	for _, name := range []string{"TMPDIR", "TMP", "TEMP", within} {
+	for _, name := range []string{"TMPDIR", "TMP", "TEMP", tempDirEnv} {
 		if err := os.Setenv(name, home); err != nil {
 			fmt.Fprintln(os.Stderr, "testleak:", err)
 			return 1
@@ -93,8 +93,8 @@ func report(w io.Writer, left []string) {
 		count[commonStack(what)]++
 	}
 	for i, what := range slices.Sorted(maps.Keys(count)) {
-		if i == shown {
-			fmt.Fprintf(w, "... at %d more places\n", len(count)-shown)
+		if i == maxShown {
+			fmt.Fprintf(w, "... at %d more places\n", len(count)-maxShown)
 			break
 		}
 		fmt.Fprintf(w, "%d times\n\t%s\n", count[what], what)
@@ -149,7 +149,7 @@ func expected(stack string) bool {
 // files lists the first few files and directories below dir.
 func files(dir string) (left []string) {
 	_ = filepath.WalkDir(dir, func(path string, _ fs.DirEntry, err error) error {
-		if path != dir && len(left) < shown {
+		if path != dir && len(left) < maxShown {
 			left = append(left, fmt.Sprintf("file %s %s", path, errText(err)))
 		}
 		return nil

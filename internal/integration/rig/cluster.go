@@ -29,12 +29,12 @@ type Cluster struct {
 	Labels  map[string]map[string]string // of nodes
 	Change  func(*chronos.Options)       // adjusts the options of each node that is opened
 
-	mu     sync.Mutex
-	ends   map[string]func() error // ends Run, by node
-	starts []Start
-	live   map[string]int    // handlers that run now, by job
-	most   map[string]int    // and the most that ran at once
-	groups map[string]string // of jobs, counted as one more job
+	mu          sync.Mutex
+	ends        map[string]func() error // ends Run, by node
+	starts      []Start
+	running     map[string]int    // handlers that run now, by job
+	peakRunning map[string]int    // and the most that ran at once
+	groups      map[string]string // of jobs, counted as one more job
 }
 
 // Start is one call of a handler.
@@ -47,7 +47,7 @@ type Start struct {
 // NewCluster makes a cluster of which no node is open yet.
 func NewCluster(t *testing.T, names ...string) *Cluster {
 	return &Cluster{T: t, Dir: t.TempDir(), Names: names, Nodes: map[string]*chronos.Scheduler{}, ends: map[string]func() error{},
-		Workers: map[string]bool{}, live: map[string]int{}, most: map[string]int{}}
+		Workers: map[string]bool{}, running: map[string]int{}, peakRunning: map[string]int{}}
 }
 
 // InCluster runs a test with nodes that have formed a cluster and run.
@@ -66,11 +66,12 @@ func InClusterWithLabels(t *testing.T, labels map[string]map[string]string, name
 	}, test)
 }
 
-// WithNodes is InCluster with a cluster that make has prepared. It opens and runs the nodes.
-func WithNodes(t *testing.T, make func(t *testing.T) *Cluster, test func(t *testing.T, c *Cluster)) {
+// WithNodes runs a test on a fake clock, with the cluster that newCluster returns. It opens all
+// nodes, runs them with a handler called "h", and closes them afterwards.
+func WithNodes(t *testing.T, newCluster func(t *testing.T) *Cluster, test func(t *testing.T, c *Cluster)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		c := make(t)
+		c := newCluster(t)
 		c.Open(c.Names...)
 		for _, name := range c.Names {
 			c.Run(name, "h")
@@ -188,22 +189,25 @@ func (c *Cluster) EndRun(name string) error {
 	return end()
 }
 
-// begin notes the start of an execution, and how many of its job run at the same time.
+// begin records that a handler has started on a node, and updates the peak number of concurrent
+// handlers of its job. An execution that targets one node must start there, and only such
+// executions have an "@" in their ID.
 func (c *Cluster) begin(node string, x chronos.Execution) {
-	if x.Target != "" && x.Target != node || (x.Target != "") != strings.Contains(x.ID, "@") {
+	targeted := x.Target != ""
+	if targeted && x.Target != node || targeted != strings.Contains(x.ID, "@") {
 		c.T.Errorf("%s begins on %s, and says that it is for %q", x.ID, node, x.Target)
 	}
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	c.starts = append(c.starts, Start{node, x.Job, x.Due, time.Now(), x.FencingToken})
-	for _, name := range c.counted(x.Job) {
-		c.live[name]++
-		c.most[name] = max(c.most[name], c.live[name])
+	for _, name := range c.jobAndGroup(x.Job) {
+		c.running[name]++
+		c.peakRunning[name] = max(c.peakRunning[name], c.running[name])
 	}
 }
 
-// counted lists what a start of a job counts for: the job, and its group if it has one.
-func (c *Cluster) counted(job string) []string {
+// jobAndGroup lists what a start of a job counts for: the job, and its group if it has one.
+func (c *Cluster) jobAndGroup(job string) []string {
 	if g := c.groups[job]; g != "" {
 		return []string{job, g}
 	}
@@ -221,8 +225,8 @@ func (c *Cluster) CountTogether(group string, jobs []chronos.Job) {
 func (c *Cluster) end(x chronos.Execution) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	for _, name := range c.counted(x.Job) {
-		c.live[name]--
+	for _, name := range c.jobAndGroup(x.Job) {
+		c.running[name]--
 	}
 }
 
@@ -237,7 +241,7 @@ func (c *Cluster) Starts() []Start {
 func (c *Cluster) MostAtOnce(job string) int {
 	c.mu.Lock()
 	defer c.mu.Unlock()
-	return c.most[job]
+	return c.peakRunning[job]
 }
 
 // Close stops one node in order.
@@ -325,8 +329,9 @@ func (c *Cluster) StartsByNode(job string) map[string]int {
 	return out
 }
 
-// Kill ends nodes as a kill would, as far as others can tell: they are cut off at once, and what
-// they have on disk then is what is left of them.
+// Kill simulates the crash of machines. It disconnects the nodes before it closes them, so that the
+// others see no orderly shutdown. Then it reconnects their addresses, so that the test can open
+// them again.
 func (c *Cluster) Kill(names ...string) {
 	c.T.Helper()
 	for _, name := range names {

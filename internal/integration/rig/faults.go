@@ -10,8 +10,8 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// FullDisks lets a test fill the disk of a node: it stores the node's name in the result. Until
-// then, no disk is full.
+// FullDisks lets a test simulate a full disk on nodes that are opened afterwards. The node whose
+// name the test stores in the returned pointer sees no free space; all others see 1 TiB.
 func FullDisks(t *testing.T) *atomic.Pointer[string] {
 	before := testhook.Raft
 	t.Cleanup(func() { testhook.Raft = before })
@@ -19,7 +19,7 @@ func FullDisks(t *testing.T) *atomic.Pointer[string] {
 	testhook.Raft = func(c *raftfsm.Config) {
 		before(c)
 		node := c.ID
-		c.Guard.Reserve = -1
+		c.Guard.Reserve = -1 // no reserve file to delete when the disk is full
 		c.Guard.Free = func(string) (free, total uint64, err error) {
 			if p := full.Load(); p != nil && *p == node {
 				return 0, 1 << 40, nil
@@ -30,8 +30,9 @@ func FullDisks(t *testing.T) *atomic.Pointer[string] {
 	return &full
 }
 
-// PlayOlder makes nodes that are opened afterwards act as an older program, which knows feature
-// levels only up to one. The result upgrades the program of a node.
+// PlayOlder makes the named nodes act as an older release, which supports features only up to the
+// given level, when they are next opened. After upgrade(node), that node opens as the current
+// release again.
 func PlayOlder(t *testing.T, level uint32, nodes ...string) (upgrade func(node string)) {
 	t.Helper()
 	old := map[string]bool{}
@@ -51,8 +52,9 @@ func PlayOlder(t *testing.T, level uint32, nodes ...string) (upgrade func(node s
 	return func(node string) { delete(old, node) }
 }
 
-// Upgraded is OnDisk with a directory that a program of feature level 2 has just created. The node
-// is called "one".
+// Upgraded runs a test on a node called "one" that has just been upgraded. The node creates its
+// directory while it acts as an older release (feature level 2), and then reopens it as the current
+// one.
 func Upgraded(t *testing.T, opts chronos.Options, test func(r *Node)) {
 	t.Helper()
 	opts.Node = "one"

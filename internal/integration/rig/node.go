@@ -33,14 +33,16 @@ func InMemory(t *testing.T, opts chronos.Options, test func(r *Node)) {
 	InMemoryWith(t, opts, func(*chronos.Options) {}, test)
 }
 
-// InMemoryWith is InMemory with options that can be made only while the fake clock runs.
-func InMemoryWith(t *testing.T, opts chronos.Options, inside func(*chronos.Options), test func(r *Node)) {
+// InMemoryWith runs a test with one scheduler on a fake clock, in memory unless opts.Dir is set.
+// adjust changes the options inside the synctest bubble, where channels and servers must be
+// created.
+func InMemoryWith(t *testing.T, opts chronos.Options, adjust func(*chronos.Options), test func(r *Node)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
 		if opts.Dir == "" {
 			opts.InMemory = true
 		}
-		inside(&opts)
+		adjust(&opts)
 		r := &Node{T: t, Opts: opts, Ctx: context.Background()}
 		r.Open()
 		test(r)
@@ -206,7 +208,8 @@ func (r *Node) MustHandle(h chronos.Handler) {
 	r.MustHandleAs("h", h)
 }
 
-// MustHandleAs is MustHandle with another name.
+// MustHandleAs registers h as the handler with this name, or fails the test. It records the
+// execution and the time of each call.
 func (r *Node) MustHandleAs(name string, h chronos.Handler) {
 	r.T.Helper()
 	err := r.Handle(name, func(ctx context.Context, x chronos.Execution) error {

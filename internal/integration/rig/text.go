@@ -42,7 +42,8 @@ var Epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 // Quiet is a logger that writes nothing.
 var Quiet = slog.New(slog.DiscardHandler)
 
-// At returns a time of the first day ("15:04:05"), or of another one ("2 15:04:05").
+// At parses a time on the fake clock, which starts at Epoch. "15:04:05" is on the first day, and "2
+// 15:04:05" on the second. It panics on other input.
 func At(clock string) time.Time {
 	day := 1
 	if d, rest, ok := strings.Cut(clock, " "); ok {

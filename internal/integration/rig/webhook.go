@@ -96,7 +96,8 @@ func (rc *Receiver) Starts() string {
 	return strings.Join(out, " ")
 }
 
-// WithReceiver is InMemory with a receiver that the scheduler's webhooks reach.
+// WithReceiver runs a test with one scheduler on a fake clock, whose webhooks go to an in-memory
+// HTTP server. answer writes the response to the n-th request, counted from 1.
 func WithReceiver(t *testing.T, opts chronos.Options, answer func(n int, w http.ResponseWriter, r *http.Request), test func(r *Node, rc *Receiver)) {
 	t.Helper()
 	rc := NewReceiver(answer)

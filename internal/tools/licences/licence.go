@@ -17,9 +17,9 @@ import (
 // which asks for the source of changed files.
 var allowed = []string{"Apache-2.0", "BSD-2-Clause", "BSD-3-Clause", "MIT", "ISC", "MPL-2.0", "MPL-2.0-no-copyleft-exception"}
 
-// least is how much of a file's text has to be that of known licences. The rest is
+// minKnownPercent is how much of a file's text has to be that of known licences. The rest is
 // names, years, and headings.
-const least = 75
+const minKnownPercent = 75
 
 var (
 	errNone    = errors.New("has no licence file")
@@ -29,11 +29,12 @@ var (
 
 var licenceFile = regexp.MustCompile(`(?i)^(licen[cs]e|copying|unlicense)([-_.].*)?$`)
 
-// licences returns the licences of a module. It includes those in directories of used packages,
-// because some modules contain other people's code.
+// licences returns the licences of a module, and fails if one is not allowed or the module's root
+// has none. It searches from each used package up to the root, because some modules contain other
+// people's code.
 func (d *dependency) licences(allowed []string) ([]string, error) {
 	var all []string
-	top := 0
+	filesAtRoot := 0
 	seen := map[string]bool{}
 	for dir := range d.packages {
 		for ; !seen[dir] && strings.HasPrefix(dir, d.dir); dir = filepath.Dir(dir) {
@@ -43,7 +44,7 @@ func (d *dependency) licences(allowed []string) ([]string, error) {
 				return nil, err
 			}
 			if dir == d.dir {
-				top = len(files)
+				filesAtRoot = len(files)
 			}
 			for _, file := range files {
 				text, err := os.ReadFile(file)
@@ -58,7 +59,7 @@ func (d *dependency) licences(allowed []string) ([]string, error) {
 			}
 		}
 	}
-	if top == 0 {
+	if filesAtRoot == 0 {
 		return nil, fmt.Errorf("%w in %s", errNone, d.dir)
 	}
 	slices.Sort(all)
@@ -97,7 +98,7 @@ func judge(text []byte, allowed []string) ([]string, error) {
 			return ids, fmt.Errorf("%w (%s)", errRefused, id)
 		}
 	}
-	if len(ids) == 0 || cover.Percent < least {
+	if len(ids) == 0 || cover.Percent < minKnownPercent {
 		return ids, fmt.Errorf("%w (%.0f %% of its text is that of %q)", errUnknown, cover.Percent, ids)
 	}
 	return ids, nil
