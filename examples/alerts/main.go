@@ -41,6 +41,9 @@ func main() {
 	}
 }
 
+// show runs invoice jobs that fail, and prints the alerts that reach a local stand-in for the
+// alerting services. It returns when each service has received all failures, and a heartbeat has
+// arrived.
 func show(ctx context.Context, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()
@@ -86,8 +89,9 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	return <-running
 }
 
-// services are those that get a message about failures. Put the URL of your own here. That of Slack and
-// Teams is a secret, and whoever can read the jobs sees it.
+// services returns the URL path and message format of each alerting service, by the ID of its webhook
+// job. Use your own URLs in your program. Those of Slack and Teams are secrets, and anyone who can
+// read the jobs sees them.
 func services() map[string]service {
 	return map[string]service{
 		"alert-slack":        {"/slack", slack},
@@ -140,8 +144,9 @@ func jobs(url string) []chronos.Job {
 	return out
 }
 
-// alert is the handler of the job that follows the others. It gives each service a message of its own,
-// which is repeated until the service takes it. With the key, a repeated attempt sends nothing twice.
+// alert is the handler that runs after other jobs have failed. It triggers one webhook job for each
+// alerting service, so that each delivery is retried separately. The idempotency key keeps a retry of
+// this handler from sending a message twice.
 func alert(ctx context.Context, s *chronos.Scheduler, x chronos.Execution) error {
 	f, err := readFailures(ctx)
 	if err != nil {

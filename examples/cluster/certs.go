@@ -130,7 +130,8 @@ func mutualTLS(home string) (*tls.Config, error) {
 	}, nil
 }
 
-// trusted holds the cluster's authority, and no other.
+// trusted returns a pool with only the cluster's CA certificate, which it reads from a node's
+// directory.
 func trusted(home string) (*x509.CertPool, error) {
 	text, err := os.ReadFile(filepath.Join(home, caFile))
 	if err != nil {

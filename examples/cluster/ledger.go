@@ -33,7 +33,7 @@ func (o occurrence) String() string { return o.job + " due " + clock(time.Unix(0
 
 // finding is what an audit has found, the faults first of all.
 type finding struct {
-	instants, repeated int
+	dueTimes, repeated int
 	from, to           time.Time
 	maxDelay           time.Duration // from a due time to its first start
 	faults             []string
@@ -94,7 +94,7 @@ func audit(book *ledger, seen []start, kill *failover, to time.Time) *finding {
 // checkDueTime checks that a due time has exactly one record, which succeeded, and that the handler
 // was called, at most once for each attempt.
 func (f *finding) checkDueTime(o occurrence, rows []row, calls []start) {
-	f.instants++
+	f.dueTimes++
 	if len(rows) != 1 {
 		f.fault(o, "has %d rows", len(rows))
 		return

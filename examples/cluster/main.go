@@ -21,7 +21,7 @@ import (
 )
 
 func main() {
-	if dir := os.Getenv(nodeEnv); dir != "" {
+	if dir := os.Getenv(nodeEnv); dir != "" { // the demo starts this program again for each node
 		os.Exit(nodeMain(dir, os.Stdin, os.Stdout))
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)

@@ -218,7 +218,7 @@ func TestAudit(t *testing.T) {
 		return book, seen
 	}
 	book, seen := good()
-	if f := audit(book, seen, kill, to); f.err() != nil || f.instants != 9 || !f.firstStartDueAfterKill.Equal(since.Truncate(time.Second).Add(2*time.Second)) {
+	if f := audit(book, seen, kill, to); f.err() != nil || f.dueTimes != 9 || !f.firstStartDueAfterKill.Equal(since.Truncate(time.Second).Add(2*time.Second)) {
 		t.Errorf("nothing is wrong: %+v", f)
 	}
 	for want, spoil := range map[string]func(*ledger, *[]start){

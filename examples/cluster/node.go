@@ -112,8 +112,8 @@ func options(name, home string, listener net.Listener, config *tls.Config, peers
 	}
 }
 
-// work runs the scheduler until the parent says that it is enough. Every node
-// declares the jobs at every start, because an unchanged one makes no new version.
+// work puts the jobs, and runs the scheduler until the parent process orders it to stop. Every node
+// puts the jobs at every start, which leaves unchanged jobs as they are.
 func (n *node) work(orders <-chan order) error {
 	if err := n.s.Handle("work", n.handle); err != nil {
 		return err

@@ -30,8 +30,8 @@ type team struct {
 	exitExpected map[string]bool // it may end: it was told to, or was killed
 	addrs        map[string]string
 	leader       string
-	seen         []start
-	book         *ledger // as last told
+	seenStarts   []start
+	lastLedger   *ledger // as last told
 }
 
 func newTeam(out io.Writer, dir string) *team {
@@ -81,7 +81,8 @@ func (t *team) watch(ctx context.Context, d time.Duration) error {
 	return err
 }
 
-// note keeps what a message says.
+// note updates the parent's view of the cluster with a message from a node. It returns an error if
+// the node has exited unexpectedly.
 func (t *team) note(m message) error {
 	switch m.Kind {
 	case msgListening:
@@ -90,10 +91,10 @@ func (t *team) note(m message) error {
 		t.noteLeader(m)
 	case msgHandlerStarted:
 		m.Start.node = m.node
-		t.seen = append(t.seen, *m.Start)
+		t.seenStarts = append(t.seenStarts, *m.Start)
 		t.event(m.node, "%-8s  starts%s", m.Start.Job, again(m.Start))
 	case msgLedger:
-		t.book = m.Ledger
+		t.lastLedger = m.Ledger
 	case msgExited:
 		return t.noteEnd(m)
 	}
@@ -216,10 +217,10 @@ func sendHello(ctx context.Context, conn net.Conn) ([]byte, error) {
 
 // failover is the kill of a leader, and what followed.
 type failover struct {
-	killed string
-	at     time.Time
-	leader string
-	led    time.Duration // from the kill until the others have a leader
+	killed         string
+	at             time.Time
+	newLeader      string
+	untilNewLeader time.Duration // from the kill until the others have a leader
 }
 
 // failOver kills the leader while it runs a job. It waits until another node leads, and a survivor has
@@ -229,24 +230,24 @@ func (t *team) failOver(ctx context.Context) (*failover, error) {
 	if err != nil {
 		return nil, err
 	}
-	o := &failover{killed: t.leader, at: time.Now()}
-	t.exitExpected[o.killed] = true
-	if err := t.alive[o.killed].kill(); err != nil {
-		return nil, fmt.Errorf("node %s cannot be killed: %w", o.killed, err)
+	result := &failover{killed: t.leader, at: time.Now()}
+	t.exitExpected[result.killed] = true
+	if err := t.alive[result.killed].kill(); err != nil {
+		return nil, fmt.Errorf("node %s cannot be killed: %w", result.killed, err)
 	}
-	t.event(o.killed, "leads, and is killed in the middle of its work")
-	began := false
+	t.event(result.killed, "leads, and is killed in the middle of its work")
+	workResumed := false
 	err = t.await(ctx, "the others take over", func(m message) bool {
-		survivor := m.node != o.killed
-		if survivor && m.Kind == msgHandlerStarted && m.Start.Due.After(o.at) {
-			began = true
+		survivor := m.node != result.killed
+		if survivor && m.Kind == msgHandlerStarted && m.Start.Due.After(result.at) {
+			workResumed = true
 		}
-		if survivor && m.Kind == msgLeadership && m.Leads && o.leader == "" {
-			o.leader, o.led = m.node, time.Since(o.at)
+		if survivor && m.Kind == msgLeadership && m.Leads && result.newLeader == "" {
+			result.newLeader, result.untilNewLeader = m.node, time.Since(result.at)
 		}
-		return o.leader != "" && began
+		return result.newLeader != "" && workResumed
 	})
-	return o, err
+	return result, err
 }
 
 // restart starts a node again, on its directory and wherever there is a free
@@ -286,7 +287,7 @@ func (t *team) audit(ctx context.Context, o *failover) (*finding, error) {
 		if err := t.await(ctx, "the node tells its ledger", func(m message) bool { return m.Kind == msgLedger }); err != nil {
 			return nil, err
 		}
-		found := audit(t.book, t.seen, o, to)
+		found := audit(t.lastLedger, t.seenStarts, o, to)
 		if len(found.faults) == 0 || time.Now().After(deadline) {
 			return found, found.err()
 		}
@@ -297,22 +298,22 @@ func (t *team) audit(ctx context.Context, o *failover) (*finding, error) {
 }
 
 // summary prints the result of the audit, and how long the failover took.
-func (t *team) summary(o *failover, f *finding) {
+func (t *team) summary(kill *failover, found *finding) {
 	byNode := map[string]int{}
-	for _, s := range t.seen {
+	for _, s := range t.seenStarts {
 		byNode[s.node]++
 	}
 	var shares []string
 	for _, name := range nodes {
 		shares = append(shares, fmt.Sprintf("%s %d", name, byNode[name]))
 	}
-	t.line("\nThe ledger, as node %s has it, from %s to %s:", o.killed, clock(f.from), clock(f.to))
-	t.line("  instants   %d of %d jobs, each has one row and succeeded: none is lost, none doubled", f.instants, len(jobs()))
+	t.line("\nThe ledger, as node %s has it, from %s to %s:", kill.killed, clock(found.from), clock(found.to))
+	t.line("  instants   %d of %d jobs, each has one row and succeeded: none is lost, none doubled", found.dueTimes, len(jobs()))
 	t.line("  starts     %s", strings.Join(shares, ", "))
-	t.line("  repeated   %d, which node %s had when it was killed", f.repeated, o.killed)
+	t.line("  repeated   %d, which node %s had when it was killed", found.repeated, kill.killed)
 	t.line("  fail-over  %s leads %v after the kill; the next due instant starts %v after it, the first that %s planned %v",
-		o.leader, ms(o.led), ms(f.firstStartDueAfterKill.Sub(o.at)), o.leader, ms(f.firstStartCreatedAfterKill.Sub(o.at)))
-	t.line("  latest     %v after its instant; what a dead node had waits for the end of its lease, %v", ms(f.maxDelay), lease)
+		kill.newLeader, ms(kill.untilNewLeader), ms(found.firstStartDueAfterKill.Sub(kill.at)), kill.newLeader, ms(found.firstStartCreatedAfterKill.Sub(kill.at)))
+	t.line("  latest     %v after its instant; what a dead node had waits for the end of its lease, %v", ms(found.maxDelay), lease)
 }
 
 // stop ends Run on all nodes before it ends any process, because a node needs a quorum to record the

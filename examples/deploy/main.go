@@ -58,7 +58,7 @@ func serve(ctx context.Context, addr, dir string) error {
 		return err
 	}
 	s := &service{
-		name: addr, dir: dir, out: &printer{w: os.Stdout}, drain: 5 * time.Second, step: time.Second,
+		name: addr, dir: dir, out: &printer{w: os.Stdout}, drainTimeout: 5 * time.Second, importStepTime: time.Second,
 		awaitLoadBalancer: func() { time.Sleep(2 * time.Second) }, // a load balancer has to ask again in this time
 	}
 	return s.run(ctx, l)

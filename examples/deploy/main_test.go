@@ -51,7 +51,7 @@ func TestShow(t *testing.T) {
 // for a while, and is back before the next one goes. Every instant has its run.
 func TestRollingRestart(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &service{name: "node", out: &printer{w: io.Discard}, step: time.Second}
+		s := &service{name: "node", out: &printer{w: io.Discard}, importStepTime: time.Second}
 		k := chronostest.New(t, chronostest.Options{
 			Nodes:   3,
 			Declare: func(sched *chronos.Scheduler) error { return s.declare(t.Context(), sched) },
@@ -89,7 +89,7 @@ func TestRollingRestart(t *testing.T) {
 // Each of the ways in which the audit can fail does make it fail.
 func TestAudit(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s := &service{name: "node", out: &printer{w: io.Discard}, step: time.Second}
+		s := &service{name: "node", out: &printer{w: io.Discard}, importStepTime: time.Second}
 		k := chronostest.New(t, chronostest.Options{Declare: func(sched *chronos.Scheduler) error { return s.declare(t.Context(), sched) }})
 		k.Advance(2 * time.Second)
 		if err := k.Scheduler().Pause(t.Context(), "tick", ""); err != nil {

@@ -18,10 +18,10 @@ type service struct {
 	name, dir         string
 	out               *printer
 	awaitLoadBalancer func()        // returns when nobody believes any more that this process is ready
-	drain             time.Duration // for what runs; with awaitLoadBalancer and StuckAfter less than the time before SIGKILL
-	step              time.Duration // of ten that an import takes
+	drainTimeout      time.Duration // for what runs; with awaitLoadBalancer and StuckAfter less than the time before SIGKILL
+	importStepTime    time.Duration // of ten that an import takes
 
-	began chan struct{} // gets a word when an import begins, if somebody waits
+	importBegan chan struct{} // gets a word when an import begins, if somebody waits
 
 	scheduler   atomic.Pointer[chronos.Scheduler] // once the directory is ours
 	whyNotReady atomic.Value                      // why this process takes no work; "": it does
@@ -72,7 +72,7 @@ func (s *service) runUntilSignal(ctx context.Context, sched *chronos.Scheduler) 
 	defer unwatch()
 	s.scheduler.Store(sched)
 	// Become ready, unless a signal has already stored "stopping".
-	s.whyNotReady.CompareAndSwap(waits, "")
+	s.whyNotReady.CompareAndSwap(waitsForDirectory, "")
 	s.whyNotReady.CompareAndSwap("starting", "")
 	s.tell("runs")
 	err := sched.Run(running) // drains at its end
@@ -80,22 +80,22 @@ func (s *service) runUntilSignal(ctx context.Context, sched *chronos.Scheduler) 
 	return err
 }
 
-const waits = "waits: another process has the directory"
+const waitsForDirectory = "waits: another process has the directory"
 
 // open retries until the previous process has released the directory. LockTimeout -1 turns off the
 // waiting in New, so that a signal can end the wait and /readyz can report it.
 func (s *service) open(ctx context.Context) (*chronos.Scheduler, error) {
 	for told := false; ; told = true {
 		sched, err := chronos.New(chronos.Options{
-			Dir: s.dir, LockTimeout: -1, DrainTimeout: s.drain, StuckAfter: 2 * time.Second,
+			Dir: s.dir, LockTimeout: -1, DrainTimeout: s.drainTimeout, StuckAfter: 2 * time.Second,
 			Logger: slog.Default().With("service", s.name),
 		})
 		if !errors.Is(err, chronos.ErrLocked) {
 			return sched, err
 		}
 		if !told {
-			s.tell(waits)
-			s.whyNotReady.Store(waits)
+			s.tell(waitsForDirectory)
+			s.whyNotReady.Store(waitsForDirectory)
 		}
 		select {
 		case <-time.After(100 * time.Millisecond):
@@ -105,8 +105,8 @@ func (s *service) open(ctx context.Context) (*chronos.Scheduler, error) {
 	}
 }
 
-// readyz is true while this process takes work: not before it has the directory,
-// not while it drains, and not when it cannot write.
+// readyz answers the readiness probe with 200 while this process takes work. It answers 503 while the
+// process waits for the data directory, drains, or cannot write.
 func (s *service) readyz(w http.ResponseWriter, _ *http.Request) {
 	if why := s.whyNotReady.Load(); why != "" {
 		http.Error(w, fmt.Sprint(why), http.StatusServiceUnavailable)
@@ -125,12 +125,12 @@ func (s *service) declare(ctx context.Context, sched *chronos.Scheduler) error {
 		sched.Handle("import", func(ctx context.Context, x chronos.Execution) error {
 			s.tell("imports, attempt %d", x.Attempt)
 			select {
-			case s.began <- struct{}{}: // the demo waits for this
+			case s.importBegan <- struct{}{}: // the demo waits for this
 			default:
 			}
 			for range 10 { // work in steps can stop in between
 				select {
-				case <-time.After(s.step):
+				case <-time.After(s.importStepTime):
 				case <-ctx.Done():
 					s.tell("stops to import: %v", context.Cause(ctx))
 					return context.Cause(ctx) // requeued: not a failure, and no attempt of Job.Retry is used up

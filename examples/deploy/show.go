@@ -73,7 +73,7 @@ func show(ctx context.Context, w io.Writer) (err error) {
 	defer func() { err = errors.Join(err, os.RemoveAll(dir)) }()
 	out, balancerNoticed := &printer{w: w}, make(chan struct{})
 	began := make(chan struct{}, 1)
-	v1, err := start(ctx, &service{name: "v1", dir: dir, out: out, drain: 300 * time.Millisecond, step: time.Minute, awaitLoadBalancer: func() { <-balancerNoticed }, began: began})
+	v1, err := start(ctx, &service{name: "v1", dir: dir, out: out, drainTimeout: 300 * time.Millisecond, importStepTime: time.Minute, awaitLoadBalancer: func() { <-balancerNoticed }, importBegan: began})
 	if err != nil {
 		return err
 	}
@@ -91,12 +91,12 @@ func show(ctx context.Context, w io.Writer) (err error) {
 	case <-ctx.Done():
 		return ctx.Err()
 	}
-	v2, err := start(ctx, &service{name: "v2", dir: dir, out: out, drain: time.Second, step: time.Millisecond, awaitLoadBalancer: func() {}})
+	v2, err := start(ctx, &service{name: "v2", dir: dir, out: out, drainTimeout: time.Second, importStepTime: time.Millisecond, awaitLoadBalancer: func() {}})
 	if err != nil {
 		return err
 	}
 	defer func() { v2.sigterm(); err = errors.Join(err, <-v2.ended) }()
-	if err := v2.awaitReadyz(ctx, "503 "+waits); err != nil {
+	if err := v2.awaitReadyz(ctx, "503 "+waitsForDirectory); err != nil {
 		return err
 	}
 

@@ -47,6 +47,8 @@ func defaultDir() string {
 	return filepath.Join(os.TempDir(), "chronos-hello")
 }
 
+// show runs the demo's jobs in dir for the given time, and prints their events and then their
+// history.
 func show(ctx context.Context, w io.Writer, dir string, length time.Duration) (err error) {
 	out := &printer{w: w}
 	s, err := chronos.New(chronos.Options{

@@ -56,8 +56,8 @@ func configOf(getenv func(string) string) (config, error) {
 	return c, err
 }
 
-// peersOf are the pods of a StatefulSet of n, by their ordinals: a pod keeps its
-// name and its volume for good, whatever its address is.
+// peersOf returns the names and DNS addresses of all n pods in this pod's StatefulSet. For the pod
+// "app-1" and n = 3, they are app-0, app-1 and app-2.
 func peersOf(pod, service, port string, n int) ([]chronos.Peer, error) {
 	at := strings.LastIndexByte(pod, '-')
 	if at < 0 {

@@ -48,23 +48,25 @@ func main() {
 	}
 }
 
+// run reads the pod's configuration, opens the ports for probes and for the cluster, and runs the
+// node until ctx ends.
 func run(ctx context.Context) error {
 	c, err := configOf(os.Getenv)
 	if err != nil {
 		return err
 	}
 	var lc net.ListenConfig
-	web, err := lc.Listen(ctx, "tcp", c.httpAddr)
+	probeListener, err := lc.Listen(ctx, "tcp", c.httpAddr)
 	if err != nil {
 		return err
 	}
-	port, err := lc.Listen(ctx, "tcp", c.clusterAddr)
+	clusterListener, err := lc.Listen(ctx, "tcp", c.clusterAddr)
 	if err != nil {
-		return errors.Join(err, web.Close())
+		return errors.Join(err, probeListener.Close())
 	}
 	n := &node{config: c, notice: notice, dial: (&net.Dialer{Timeout: 2 * time.Second}).DialContext, lookup: net.DefaultResolver.LookupHost}
 	defer context.AfterFunc(ctx, n.exitIfStillJoining)()
-	return n.run(ctx, web, port)
+	return n.run(ctx, probeListener, clusterListener)
 }
 
 // exitIfStillJoining exits the process if chronos.New still waits for the other nodes, which may take

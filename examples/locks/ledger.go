@@ -37,7 +37,8 @@ func (l *ledger) write(node string, token uint64) error {
 	return nil
 }
 
-// work writes until the lock is lost.
+// work is what a node does while it holds the lock. It writes to the shared ledger with its fencing
+// token every 50 ms, until ctx ends or the ledger refuses the token.
 func (l *ledger) work(ctx context.Context, node string, token uint64) {
 	l.tell(node, token, "leads", fmt.Sprintf("leads, with token %d", token))
 	err := l.write(node, token)

@@ -8,6 +8,8 @@ import (
 	"github.com/hibiken/asynq"
 )
 
+// asynqBefore sets up a nightly report in asynq. One process runs the returned scheduler, and all run
+// a server with the returned mux on the queue "reports". asynqAfter is the Chronos version.
 func asynqBefore(redis asynq.RedisConnOpt) (*asynq.Scheduler, *asynq.ServeMux, error) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
@@ -26,5 +28,5 @@ func asynqBefore(redis asynq.RedisConnOpt) (*asynq.Scheduler, *asynq.ServeMux, e
 		}
 		return reportAs(ctx, args)
 	})
-	return scheduler, mux, nil // scheduler.Run() in one process, asynq.NewServer(...).Run(mux) in all, with the queue reports
+	return scheduler, mux, nil
 }

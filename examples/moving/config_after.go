@@ -10,8 +10,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// configAfter declares the backups of a file that users write: a schedule for each name. Call it at
-// the start and after each reload.
+// configAfter declares a backup job for each entry of schedules, which maps names from a user's
+// configuration to cron expressions. Call it at the start and after each reload.
 func configAfter(ctx context.Context, s *chronos.Scheduler, schedules map[string]string) error {
 	zone, err := chronos.LocalZone() // needs TZ on Windows, and where /etc/localtime is a copy
 	if err != nil {

@@ -14,13 +14,15 @@ import (
 	"github.com/chronos-go/chronos/jobfile"
 )
 
+// crontabAfter turns the entries of a crontab into jobs, and registers a handler that runs their
+// commands in a shell. It returns the parser's notes about the crontab.
 func crontabAfter(ctx context.Context, s *chronos.Scheduler, crontab io.Reader) ([]jobfile.Note, error) {
 	err := s.Handle("shell", chronos.JSON(func(ctx context.Context, _ chronos.Execution, c jobfile.Command) error {
 		cmd := exec.CommandContext(ctx, cmp.Or(c.Env["SHELL"], "/bin/sh"), "-c", c.Command)
 		cmd.Dir = cmp.Or(c.Env["HOME"], os.Getenv("HOME")) // where cron starts it
 		cmd.Stdin = strings.NewReader(c.Stdin)
-		cmd.WaitDelay = 10 * time.Second // what the shell has started may hold its output when it is gone
-		cmd.Env = os.Environ()           // HOME and PATH, which cron gave, too; secrets of the process do not belong there
+		cmd.WaitDelay = 10 * time.Second // the shell's children may keep its output open after it exits
+		cmd.Env = os.Environ()           // for HOME and PATH; commands see every variable, so keep secrets out
 		for name, value := range c.Env {
 			cmd.Env = append(cmd.Env, name+"="+value)
 		}

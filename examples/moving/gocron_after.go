@@ -8,6 +8,7 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
+// gocronAfter shows a report and a polling job after their move from gocron to Chronos.
 func gocronAfter(ctx context.Context, s *chronos.Scheduler) error {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
@@ -27,5 +28,5 @@ func gocronAfter(ctx context.Context, s *chronos.Scheduler) error {
 		},
 		{ID: "poll", Handler: "poll", Schedule: chronos.Every(90 * time.Second), MaxRuns: 1000},
 	})
-	return err // Options.Cluster takes the place of the locker
+	return err // Options.Cluster takes the place of gocron's distributed locker
 }

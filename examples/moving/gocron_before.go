@@ -7,6 +7,7 @@ import (
 	"github.com/go-co-op/gocron/v2"
 )
 
+// gocronBefore schedules a report and a polling job in gocron. gocronAfter is the Chronos version.
 func gocronBefore(ctx context.Context, locker gocron.Locker) (gocron.Scheduler, error) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
@@ -29,5 +30,5 @@ func gocronBefore(ctx context.Context, locker gocron.Locker) (gocron.Scheduler, 
 		gocron.NewTask(poll),
 		gocron.WithName("poll"), gocron.WithSingletonMode(gocron.LimitModeReschedule), gocron.WithLimitedRuns(1000), gocron.WithContext(ctx),
 	)
-	return s, err // s.Start(), and at the end s.Shutdown()
+	return s, err // the caller calls s.Start(), and at the end s.Shutdown()
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
+// riverAfter shows a nightly report after its move from the River job queue to Chronos. The report
+// also runs once when the program first starts.
 func riverAfter(ctx context.Context, s *chronos.Scheduler) error {
 	err := s.Handle("report", chronos.JSON(func(ctx context.Context, _ chronos.Execution, args reportArgs) error {
 		return reportAs(ctx, args)
@@ -22,8 +24,8 @@ func riverAfter(ctx context.Context, s *chronos.Scheduler) error {
 	if err != nil {
 		return err
 	}
-	// RunOnStart was a hedge against a schedule that begins anew with each leader.
-	// Here it does not; a first run is a trigger, once for its key.
+	// River's option RunOnStart makes up for runs lost in a restart. Chronos stores its schedule, so
+	// only the first run needs a trigger. While Chronos retains the key, repeating this call runs nothing.
 	_, err = s.Trigger(ctx, "report", chronos.TriggerRequest{Key: "first"})
 	return err
 }

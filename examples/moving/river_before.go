@@ -21,6 +21,7 @@ func (*reportWorker) Work(ctx context.Context, job *river.Job[reportArgs]) error
 
 func (*reportWorker) Timeout(*river.Job[reportArgs]) time.Duration { return time.Hour }
 
+// riverBefore configures a nightly report in River. riverAfter is the Chronos version.
 func riverBefore() (*river.Config, error) {
 	workers := river.NewWorkers()
 	river.AddWorker(workers, &reportWorker{})
@@ -36,5 +37,5 @@ func riverBefore() (*river.Config, error) {
 				return reportArgs{Format: "pdf"}, &river.InsertOpts{MaxAttempts: 3, UniqueOpts: river.UniqueOpts{ByArgs: true}}
 			}, &river.PeriodicJobOpts{ID: "report", RunOnStart: true}),
 		},
-	}, nil // river.NewClient(riverpgxv5.New(pool), config), client.Start(ctx), client.Stop(ctx)
+	}, nil // the caller passes this to river.NewClient, and starts and stops the client
 }

@@ -7,6 +7,8 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
+// robfigBefore schedules a report and a polling job in robfig/cron. robfigAfter is the Chronos
+// version.
 func robfigBefore(logger cron.Logger) (*cron.Cron, error) {
 	berlin, err := time.LoadLocation("Europe/Berlin")
 	if err != nil {
@@ -16,7 +18,7 @@ func robfigBefore(logger cron.Logger) (*cron.Cron, error) {
 	run := func(work func(context.Context) error) func() {
 		return func() {
 			if err := work(context.Background()); err != nil {
-				logger.Error(err, "failed") // and that is all that becomes of it
+				logger.Error(err, "failed") // robfig/cron neither retries nor records a failure
 			}
 		}
 	}
@@ -24,5 +26,5 @@ func robfigBefore(logger cron.Logger) (*cron.Cron, error) {
 		return nil, err
 	}
 	_, err = c.AddFunc("@every 90s", run(poll))
-	return c, err // c.Start(), and at the end <-c.Stop().Done()
+	return c, err // the caller calls c.Start(), and at the end <-c.Stop().Done()
 }

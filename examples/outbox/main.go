@@ -46,6 +46,9 @@ func sqlite(file string) string {
 	return "file:" + file + "?_txlock=immediate&_pragma=busy_timeout(10000)&_pragma=journal_mode(WAL)"
 }
 
+// show places four orders, and prints the confirmations that their jobs write. One order repeats a
+// number, so it is rolled back and gets no confirmation. Without a PostgreSQL address, show uses
+// SQLite.
 func show(ctx context.Context, out io.Writer, postgres string) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

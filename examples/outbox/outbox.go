@@ -114,6 +114,7 @@ func triggerAll(ctx context.Context, s *chronos.Scheduler, items []item) (passed
 	return passed, first
 }
 
+// remove deletes items from the outbox in one transaction.
 func remove(ctx context.Context, db *sql.DB, items []item) error {
 	tx, err := db.BeginTx(ctx, nil)
 	if err != nil {

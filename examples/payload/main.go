@@ -63,6 +63,8 @@ func versioned(fn func(context.Context, chronos.Execution, invoice) error) chron
 	}
 }
 
+// show triggers an invoice job with current, older, newer and invalid payloads, and prints how each
+// execution ends.
 func show(ctx context.Context, out io.Writer) (err error) {
 	s, err := chronos.New(chronos.Options{InMemory: true}) // give a Dir in your program
 	if err != nil {

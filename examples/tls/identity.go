@@ -67,7 +67,7 @@ func (i *identity) listen(ctx context.Context, addr string) (net.Listener, error
 // listener keeps what it has taken. The handshake comes later, with what is valid then.
 type listener struct {
 	net.Listener
-	of *identity
+	identity *identity
 }
 
 // Accept returns the next connection, and tracks it so that a change of certificates can close it.
@@ -76,9 +76,9 @@ func (l *listener) Accept() (net.Conn, error) {
 	if err != nil {
 		return nil, err
 	}
-	l.of.mu.Lock()
-	defer l.of.mu.Unlock()
-	return l.of.trackLocked(conn), nil
+	l.identity.mu.Lock()
+	defer l.identity.mu.Unlock()
+	return l.identity.trackLocked(conn), nil
 }
 
 var errRenewed = errors.New("renewed while dialing; dial again")

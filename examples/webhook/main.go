@@ -37,6 +37,8 @@ func main() {
 	}
 }
 
+// show sends a signed webhook to a local receiver, and prints its attempts. Then it shows that the
+// receiver refuses a forged request.
 func show(ctx context.Context, out io.Writer) (err error) {
 	ctx, cancel := context.WithTimeout(ctx, 30*time.Second)
 	defer cancel()

@@ -113,7 +113,7 @@ func (c *child) asynq(stock int) error {
 		return err
 	}
 	var ran atomic.Int64
-	began, used := time.Now(), processorTime()
+	began, cpuTime := time.Now(), processorTime()
 	if err := q.start(func(context.Context, *asynq.Task) error {
 		ran.Add(1)
 		return nil
@@ -129,14 +129,14 @@ func (c *child) asynq(stock int) error {
 	}
 	q.server.Shutdown() // what runs ends
 	took := time.Since(began)
-	c.figure("rate", float64(ran.Load())/took.Seconds(), "/s")
-	c.figure("cpu", float64((processorTime()-used).Microseconds())/float64(max(ran.Load(), 1)), "µs/exec")
+	c.addFigure("rate", float64(ran.Load())/took.Seconds(), "/s")
+	c.addFigure("cpu", float64((processorTime()-cpuTime).Microseconds())/float64(max(ran.Load(), 1)), "µs/exec")
 	c.note("Redis' processor time is not in that")
 	info, err := q.inspector.GetQueueInfo(q.name)
 	if err != nil {
 		return err
 	}
-	c.checkCount("tasks that completed, for as many starts", c.counted(ran.Load()), int64(info.Completed))
+	c.checkCount("tasks that completed, for as many starts", c.minusSimulatedLoss(ran.Load()), int64(info.Completed))
 	return nil
 }
 
@@ -151,7 +151,7 @@ func bulkAsynq(c *child) error {
 	if err := q.enqueueMany(n, time.Time{}); err != nil {
 		return err
 	}
-	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
+	c.addFigure("rate", float64(n)/time.Since(began).Seconds(), "/s")
 	return c.checkPending(q, int64(n))
 }
 

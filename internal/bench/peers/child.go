@@ -45,31 +45,33 @@ type child struct {
 	out *os.File
 }
 
-// childMain is what a child process does: one measurement, or a step of one. text is its task as
-// JSON. It sends the outcome to the parent process.
-func childMain(ctx context.Context, text string) error {
+// childMain is the main function of a child process. The benchmark starts one for each measurement,
+// so that measurements share no heap. It runs the measurement or step that taskJSON names, and sends
+// the outcome to the parent process, including any error of the measurement.
+func childMain(ctx context.Context, taskJSON string) error {
 	c := &child{ctx: ctx, orders: bufio.NewScanner(os.Stdin), out: os.Stdout}
-	if err := json.Unmarshal([]byte(text), &c.task); err != nil {
+	if err := json.Unmarshal([]byte(taskJSON), &c.task); err != nil {
 		return err
 	}
 	c.outcome.Case, c.outcome.Engine = c.task.Case, c.task.Engine
-	run, err := c.findMeasurement()
+	measurement, err := c.findMeasurement()
 	if err != nil {
 		return err
 	}
-	stop, err := c.profile()
+	stopProfile, err := c.startCPUProfile()
 	if err != nil {
 		return err
 	}
-	c.Load = load()
-	others := watchOthers()
-	err = run(c)
-	c.Others = others()
-	stop()
+	// Record how busy the machine is, because other processes distort the figures.
+	c.Load = loadAverage()
+	coresUsedByOthers := watchOthers()
+	err = measurement(c)
+	c.Others = coresUsedByOthers()
+	stopProfile()
 	if err != nil {
 		c.Err = err.Error()
 	}
-	return c.say(message{Kind: "outcome", Outcome: &c.outcome})
+	return c.sendToParent(message{Kind: "outcome", Outcome: &c.outcome})
 }
 
 // steps lists the parts of measurements that run in a process of their own.
@@ -97,8 +99,8 @@ func (c *child) findMeasurement() (func(*child) error, error) {
 	return nil, fmt.Errorf("no measurement of %s by %s", c.task.Case, c.task.Engine)
 }
 
-// profile writes a CPU profile until stop is called, if -cpuprofile is set.
-func (c *child) profile() (stop func(), err error) {
+// startCPUProfile writes a CPU profile until stop is called, if -cpuprofile is set.
+func (c *child) startCPUProfile() (stop func(), err error) {
 	if c.Settings.CPUProfile == "" {
 		return func() {}, nil
 	}
@@ -119,8 +121,8 @@ func (c *child) profile() (stop func(), err error) {
 	}, nil
 }
 
-// say sends a message to the parent. The pipe keeps it when this process is killed.
-func (c *child) say(m message) error {
+// sendToParent sends a message to the parent. The pipe keeps it when this process is killed.
+func (c *child) sendToParent(m message) error {
 	line, err := json.Marshal(m)
 	if err != nil {
 		return err

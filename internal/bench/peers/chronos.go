@@ -18,7 +18,8 @@ type scheduler struct {
 // featureLevel is the level at which Chronos is measured.
 const featureLevel = 4
 
-// open opens a directory, and raises its feature level.
+// open opens a scheduler, and raises its feature level, so that the figures include the cost of all
+// features.
 func (c *child) open(o chronos.Options) (*scheduler, error) {
 	s, err := c.openAtCurrentLevel(o)
 	if err != nil {
@@ -30,13 +31,14 @@ func (c *child) open(o chronos.Options) (*scheduler, error) {
 	return s, nil
 }
 
-// raiseLevel enables featureLevel with a call that needs it. The call names a job that does not
-// exist, so it changes nothing else.
+// raiseLevel brings the scheduler to the feature level at which it is measured. Chronos raises its
+// level when a call first needs a newer feature, as PauseUntil does. That call names no existing job,
+// so its error matters only if the level stays too low.
 func (s *scheduler) raiseLevel(ctx context.Context) error {
 	if s.Status().Level >= featureLevel {
 		return nil
 	}
-	err := s.PauseUntil(ctx, "no-such-job", far(), "")
+	err := s.PauseUntil(ctx, "no-such-job", inAYear(), "")
 	if level := s.Status().Level; level < featureLevel {
 		return errors.Join(fmt.Errorf("the feature level is %d instead of %d", level, featureLevel), err)
 	}
@@ -53,8 +55,9 @@ func (c *child) openAtCurrentLevel(o chronos.Options) (*scheduler, error) {
 	return &scheduler{s}, nil
 }
 
-// run puts jobs and fires them until stop is called.
-func (s *scheduler) run(h chronos.Handler, jobs []chronos.Job) (stop func() error, err error) {
+// putAndRun registers h as the handler "noop", puts the jobs, and runs the scheduler until stop is
+// called.
+func (s *scheduler) putAndRun(h chronos.Handler, jobs []chronos.Job) (stop func() error, err error) {
 	if err := s.Handle("noop", h); err != nil {
 		return nil, err
 	}
@@ -131,5 +134,5 @@ func pause(ctx context.Context, d time.Duration) bool {
 	}
 }
 
-// far returns a time after the end of every measurement.
-func far() time.Time { return time.Now().AddDate(1, 0, 0).Truncate(time.Second) }
+// inAYear returns a time after the end of every measurement.
+func inAYear() time.Time { return time.Now().AddDate(1, 0, 0).Truncate(time.Second) }

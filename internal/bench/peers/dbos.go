@@ -13,9 +13,9 @@ import (
 // dbosClient is DBOS Transact in a schema of its own. It takes no part in the cases about lateness,
 // because it delays each scheduled start on purpose, by up to a tenth of the interval.
 type dbosClient struct {
-	db  *database
-	ctx dbos.Context
-	f   feed
+	db      *database
+	ctx     dbos.Context
+	counter execCounter
 }
 
 // openDBOS prepares DBOS with one workflow, which has no steps. It does not launch it.
@@ -38,7 +38,7 @@ func (c *child) openDBOS() (*dbosClient, error) {
 }
 
 func (d *dbosClient) noop(dbos.Context, dbos.ScheduledWorkflowInput) (any, error) {
-	d.f.count()
+	d.counter.count()
 	return true, nil
 }
 
@@ -65,7 +65,7 @@ func dbosRate(c *child) error {
 		return err
 	}
 	errs := make([]error, c.Settings.Sizes.Callers)
-	err = c.measureRate(&d.f, func(ctx context.Context) error {
+	err = c.measureRate(&d.counter, func(ctx context.Context) error {
 		var working sync.WaitGroup
 		for i := range errs {
 			working.Go(func() { errs[i] = d.runWorkflows(ctx) })
@@ -78,7 +78,7 @@ func dbosRate(c *child) error {
 	}
 	c.note("the database's processor time is not in that")
 	ended, err := d.count("workflow_status WHERE status = 'SUCCESS'")
-	c.checkCount("rows that succeeded, for as many starts", c.counted(d.f.ran.Load()), ended)
+	c.checkCount("rows that succeeded, for as many starts", c.minusSimulatedLoss(d.counter.ran.Load()), ended)
 	return err
 }
 
@@ -116,9 +116,9 @@ func bulkDBOS(c *child) error {
 	if err := dbos.ApplySchedules(d.ctx, schedules); err != nil {
 		return err
 	}
-	c.figure("rate", float64(len(schedules))/time.Since(began).Seconds(), "/s")
+	c.addFigure("rate", float64(len(schedules))/time.Since(began).Seconds(), "/s")
 	rows, err := d.count("workflow_schedules")
-	c.checkCount("rows", c.counted(rows), int64(len(schedules)))
+	c.checkCount("rows", c.minusSimulatedLoss(rows), int64(len(schedules)))
 	return err
 }
 

@@ -30,28 +30,27 @@ type starts struct {
 	all []message
 }
 
-// since returns the starts after a time, in the order in which they were reported. It looks two
-// seconds further back, because reports of several processes do not come in the order of their
-// times.
-func (s *starts) since(t int64) []message {
+// since returns the reports of handlers that started at or after a time, in order of arrival. Reports
+// of several processes arrive slightly out of order, so the backward search goes two seconds further.
+func (s *starts) since(unixNano int64) []message {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	i := len(s.all)
-	for i > 0 && s.all[i-1].Values["at"] >= t-int64(2*time.Second) {
+	for i > 0 && s.all[i-1].Values["at"] >= unixNano-int64(2*time.Second) {
 		i--
 	}
 	var out []message
 	for _, m := range s.all[i:] {
-		if m.Values["at"] >= t {
+		if m.Values["at"] >= unixNano {
 			out = append(out, m)
 		}
 	}
 	return out
 }
 
-// takeFrom keeps the messages of a process that report a start. All others can still be read from
-// the process.
-func (s *starts) takeFrom(p *process) {
+// collectFrom diverts a node's reports of handler starts into s. It replaces p.messages by a channel
+// that carries all other messages.
+func (s *starts) collectFrom(p *process) {
 	rest := make(chan message, 1024)
 	go func(from chan message) {
 		defer close(rest)
@@ -86,22 +85,22 @@ func staggeredJobs(n int, overlap chronos.Overlap) (jobs []chronos.Job, anchors 
 // how long it takes until every job fires again.
 func (c *child) failover(overlap chronos.Overlap, args map[string]string) error {
 	jobs, anchors := staggeredJobs(c.Settings.Sizes.KillJobs, overlap)
-	text, err := json.Marshal(jobs)
+	jobsJSON, err := json.Marshal(jobs)
 	if err != nil {
 		return err
 	}
-	all := map[string]string{"starts": "yes", "jobs": string(text)}
+	nodeArgs := map[string]string{"starts": "yes", "jobs": string(jobsJSON)} // the nodes report each handler start
 	for k, v := range args {
-		all[k] = v
+		nodeArgs[k] = v
 	}
-	t, err := c.newTeam(3, all)
+	t, err := c.newTeam(3, nodeArgs)
 	if err != nil {
 		return err
 	}
 	defer t.end()
-	f := &failover{c: c, team: t, starts: &starts{}, anchors: anchors}
+	f := &failover{c: c, team: t, starts: &starts{}, anchorByJob: anchors}
 	for i := range t.nodes {
-		f.starts.takeFrom(t.nodes[i])
+		f.starts.collectFrom(t.nodes[i])
 	}
 	for i := range t.nodes {
 		if _, err := t.nodes[i].await("ready", time.Minute); err != nil {
@@ -112,7 +111,7 @@ func (c *child) failover(overlap chronos.Overlap, args map[string]string) error 
 	if err != nil {
 		return err
 	}
-	if _, err := t.ask(leader, "jobs", "put", time.Minute); err != nil {
+	if _, err := t.ask(leader, "jobs", "put", time.Minute); err != nil { // the leader puts the jobs, and answers "put"
 		return err
 	}
 	for range c.Settings.Sizes.Kills {
@@ -125,13 +124,13 @@ func (c *child) failover(overlap chronos.Overlap, args map[string]string) error 
 }
 
 type failover struct {
-	c       *child
-	team    *team
-	starts  *starts
-	anchors map[string]time.Time
+	c           *child
+	team        *team
+	starts      *starts
+	anchorByJob map[string]time.Time
 
-	first, all, late            []time.Duration
-	firedAgain, overASecondLate int
+	untilFirstFired, untilAllFired, maxDelays []time.Duration
+	firedAgain, overASecondLate               int
 }
 
 // kill kills the leader, and waits until each job has fired for a due time after that. Then it
@@ -140,7 +139,7 @@ func (f *failover) kill() error {
 	if err := f.awaitSteady(); err != nil {
 		return err
 	}
-	time.Sleep(rand.N(time.Second))
+	time.Sleep(rand.N(time.Second)) // vary where the kill falls between due times
 	leader, err := f.team.leader()
 	if err != nil {
 		return err
@@ -155,19 +154,19 @@ func (f *failover) kill() error {
 	if err := f.team.launch(leader); err != nil {
 		return err
 	}
-	f.starts.takeFrom(f.team.nodes[leader])
+	f.starts.collectFrom(f.team.nodes[leader])
 	_, err = f.team.nodes[leader].await("ready", time.Minute)
 	return err
 }
 
-// awaitSteady waits until all jobs have fired within the last second and a half.
+// awaitSteady waits until all jobs have fired within the last 1.5 s. It fails after about 30 s.
 func (f *failover) awaitSteady() error {
 	for range 600 {
 		seen := map[string]bool{}
 		for _, m := range f.starts.since(time.Now().Add(-1500 * time.Millisecond).UnixNano()) {
-			seen[m.Text] = true
+			seen[m.Text] = true // Text is the job's ID
 		}
-		if len(seen) == len(f.anchors) {
+		if len(seen) == len(f.anchorByJob) {
 			return nil
 		}
 		time.Sleep(50 * time.Millisecond)
@@ -181,11 +180,12 @@ func (f *failover) awaitFires(dead time.Time, limit time.Duration) (map[string]m
 	for time.Since(dead) < limit {
 		fired := map[string]message{}
 		for _, m := range f.starts.since(dead.UnixNano()) {
-			if _, ok := fired[m.Text]; !ok && m.Values["due"] >= dead.UnixNano() {
-				fired[m.Text] = m
+			job := m.Text
+			if _, ok := fired[job]; !ok && m.Values["due"] >= dead.UnixNano() {
+				fired[job] = m
 			}
 		}
-		if len(fired) == len(f.anchors) {
+		if len(fired) == len(f.anchorByJob) {
 			return fired, nil
 		}
 		time.Sleep(20 * time.Millisecond)
@@ -196,28 +196,31 @@ func (f *failover) awaitFires(dead time.Time, limit time.Duration) (map[string]m
 // noteRecovery records one failover: the time from the leader's death until the first job and until
 // all jobs fired again, and the longest delay of a job. fired has each job's first start after the
 // death.
-func (f *failover) noteRecovery(dead time.Time, fired map[string]message) {
-	first, all, late := time.Hour, time.Duration(0), time.Duration(0)
+func (f *failover) noteRecovery(killedAt time.Time, fired map[string]message) {
+	untilFirst, untilAll, maxDelay := time.Hour, time.Duration(0), time.Duration(0)
 	for job, m := range fired {
 		at := time.Unix(0, m.Values["at"])
-		anchor := f.anchors[job]                                                // the job is due at whole seconds from this
-		due := anchor.Add(dead.Sub(anchor).Truncate(time.Second) + time.Second) // the first after the death
+		anchor := f.anchorByJob[job]                                                // one due time; the others are whole seconds apart
+		due := anchor.Add(killedAt.Sub(anchor).Truncate(time.Second) + time.Second) // the first after the death
 		f.firedAgain++
 		if at.Sub(due) > time.Second {
 			f.overASecondLate++
 		}
-		first, all, late = min(first, at.Sub(dead)), max(all, at.Sub(dead)), max(late, at.Sub(due))
+		untilFirst, untilAll, maxDelay = min(untilFirst, at.Sub(killedAt)), max(untilAll, at.Sub(killedAt)), max(maxDelay, at.Sub(due))
 	}
-	f.first, f.all, f.late = append(f.first, first), append(f.all, all), append(f.late, late)
+	f.untilFirstFired, f.untilAllFired, f.maxDelays = append(f.untilFirstFired, untilFirst), append(f.untilAllFired, untilAll), append(f.maxDelays, maxDelay)
 }
 
+// report adds the figures over all leader kills: how long the jobs took to fire again, and the
+// percentage that started over a second late ("held"). It checks that every job fired again after
+// each kill.
 func (f *failover) report(jobs int) {
 	c := f.c
-	c.addPercentiles("all ", f.all, 0.5, 1)
-	c.addPercentiles("late ", f.late, 0.5, 1)
-	c.addPercentiles("first ", f.first, 0.5, 1)
-	c.figure("held", 100*float64(f.overASecondLate)/float64(f.firedAgain), "%")
+	c.addPercentiles("all ", f.untilAllFired, 0.5, 1)
+	c.addPercentiles("late ", f.maxDelays, 0.5, 1)
+	c.addPercentiles("first ", f.untilFirstFired, 0.5, 1)
+	c.addFigure("held", 100*float64(f.overASecondLate)/float64(f.firedAgain), "%")
 	c.note("all: from the death to the first start of the last job, for a due time after the death (that takes up to a second by itself)")
 	c.note("late: how long after its first due time since the death the latest job started; held: jobs that missed that due time")
-	c.checkCount("jobs that fired again, over all kills", c.counted(int64(f.firedAgain)), int64(jobs*c.Settings.Sizes.Kills))
+	c.checkCount("jobs that fired again, over all kills", c.minusSimulatedLoss(int64(f.firedAgain)), int64(jobs*c.Settings.Sizes.Kills))
 }

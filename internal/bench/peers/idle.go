@@ -11,38 +11,39 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// idleChronos measures how much memory a waiting job takes. It compares processes with no jobs,
-// with a tenth of the jobs, and with all.
+// idleChronos measures how much memory a waiting job takes. A process with no jobs is the baseline.
+// Processes with a tenth of the jobs and with all show whether memory grows linearly.
 func idleChronos(c *child) error {
 	n := c.Settings.Sizes.Idle
-	var before, tenth float64
+	var baselineKiB, tenthExtraKiB float64
 	for _, jobs := range []int{0, n / 10, n} {
+		// One child process stores the jobs, and a fresh one measures its memory while idle.
 		dir, err := c.prepareOnce("fill", "idle-"+strconv.Itoa(jobs), map[string]string{"jobs": strconv.Itoa(jobs)})
 		if err != nil {
 			return err
 		}
-		o, err := c.step("rest", dir, nil)
+		result, err := c.runStep("rest", dir, nil)
 		if err != nil {
 			return err
 		}
-		kib, _ := o.value("resident")
-		anonymous, _ := o.value("anonymous")
+		kib, _ := result.value("resident")
+		anonymous, _ := result.value("anonymous")
 		c.note("%d jobs: %.1f MiB resident, %.1f of them not backed by files", jobs, kib/1024, anonymous/1024)
 		switch jobs {
 		case 0:
-			before = kib
+			baselineKiB = kib
 			continue
 		case n:
-			c.figure("per job", (kib-before)*1024/float64(n), "B")
-			c.figure("a tenth", tenth*1024/float64(n/10), "B")
-			if tenth > 0 {
-				c.figure("growth", (kib-before)/tenth/10, "") // 1 means linear
+			c.addFigure("per job", (kib-baselineKiB)*1024/float64(n), "B")
+			c.addFigure("a tenth", tenthExtraKiB*1024/float64(n/10), "B")
+			if tenthExtraKiB > 0 {
+				c.addFigure("growth", (kib-baselineKiB)/tenthExtraKiB/10, "") // 1 means linear
 			}
 		default:
-			tenth = kib - before
+			tenthExtraKiB = kib - baselineKiB
 		}
-		for _, seen := range o.Controls {
-			c.checkCount("jobs found", c.counted(seen.Got), int64(jobs))
+		for _, seen := range result.Controls { // the child's count of its jobs
+			c.checkCount("jobs found", c.minusSimulatedLoss(seen.Got), int64(jobs))
 		}
 	}
 	return nil
@@ -64,9 +65,9 @@ func fillWithJobs(c *child) error {
 	return errors.Join(err, s.Close())
 }
 
-// atRest is how long a scheduler runs before its memory is looked at: longer than until a million
+// settleTime is how long a scheduler runs before its memory is looked at: longer than until a million
 // jobs are verified and the store dozes.
-const atRest = 15 * time.Second
+const settleTime = 15 * time.Second
 
 // measureAtRest runs a scheduler on a filled directory, and measures its memory while nothing is
 // due.
@@ -76,14 +77,14 @@ func measureAtRest(c *child) error {
 		return err
 	}
 	defer s.Close()
-	stop, err := s.run(func(context.Context, chronos.Execution) error { return nil }, nil)
+	stop, err := s.putAndRun(func(context.Context, chronos.Execution) error { return nil }, nil)
 	if err != nil {
 		return err
 	}
-	time.Sleep(atRest)
+	time.Sleep(settleTime)
 	all, anonymous := memoryAtRest()
-	c.figure("resident", float64(all), "KiB")
-	c.figure("anonymous", float64(anonymous), "KiB")
+	c.addFigure("resident", float64(all), "KiB")
+	c.addFigure("anonymous", float64(anonymous), "KiB")
 	var n int64
 	for _, err := range s.Jobs(c.ctx, nil) {
 		if err != nil {
@@ -103,6 +104,7 @@ func idleRobfig(c *child) error {
 	}, func() { r.Start() }, func() int { return len(r.Entries()) })
 }
 
+// idleGocron measures how much memory a waiting job takes in gocron.
 func idleGocron(c *child) error {
 	s, err := gocron.NewScheduler()
 	if err != nil {
@@ -126,24 +128,24 @@ func (c *child) idlePeer(add func() error, start func(), count func() int) error
 		}
 		if i+1 == n/10 {
 			now, _ := memoryAtRest()
-			c.figure("a tenth", float64(now-before)*1024/float64(n/10), "B")
+			c.addFigure("a tenth", float64(now-before)*1024/float64(n/10), "B")
 		}
 	}
 	start()
 	time.Sleep(time.Second)
 	now, _ := memoryAtRest()
-	c.figure("per job", float64(now-before)*1024/float64(n), "B")
-	c.checkCount("jobs", c.counted(int64(count())), int64(n))
+	c.addFigure("per job", float64(now-before)*1024/float64(n), "B")
+	c.checkCount("jobs", c.minusSimulatedLoss(int64(count())), int64(n))
 	return nil
 }
 
-// emptyChronos measures a scheduler without jobs.
+// emptyChronos measures the memory and processor time of Chronos without jobs.
 func emptyChronos(c *child) error {
 	s, err := c.open(chronos.Options{Dir: c.path("data")})
 	if err != nil {
 		return err
 	}
-	stop, err := s.run(func(context.Context, chronos.Execution) error { return nil }, nil)
+	stop, err := s.putAndRun(func(context.Context, chronos.Execution) error { return nil }, nil)
 	if err != nil {
 		return err
 	}
@@ -154,45 +156,46 @@ func emptyChronos(c *child) error {
 	if st := s.Status(); st.Running && st.Ready {
 		running = 1
 	}
-	c.checkCount("schedulers that are ready and run", c.counted(running), 1)
+	c.checkCount("schedulers that are ready and run", c.minusSimulatedLoss(running), 1)
 	return errors.Join(stop(), s.Close())
 }
 
 func emptyRobfig(c *child) error {
 	r := cron.New()
 	r.Start()
-	c.checkCount("schedulers", c.counted(1), 1)
+	c.checkCount("schedulers", c.minusSimulatedLoss(1), 1)
 	return c.watchIdleness()
 }
 
+// emptyGocron measures the memory and processor time of gocron without jobs.
 func emptyGocron(c *child) error {
 	s, err := gocron.NewScheduler()
 	if err != nil {
 		return err
 	}
 	s.Start()
-	c.checkCount("schedulers", c.counted(1), 1)
+	c.checkCount("schedulers", c.minusSimulatedLoss(1), 1) // a measurement without any count is refused
 	return errors.Join(c.watchIdleness(), s.Shutdown())
 }
 
 // emptyNothing is this program without any scheduler, but with all of them linked in.
 func emptyNothing(c *child) error {
-	c.checkCount("programs", c.counted(1), 1)
+	c.checkCount("programs", c.minusSimulatedLoss(1), 1)
 	return c.watchIdleness()
 }
 
 // watchIdleness measures how much memory and processor time this process needs while nothing is
 // due.
 func (c *child) watchIdleness() error {
-	time.Sleep(c.Settings.Sizes.Empty / 10)
-	began, used := time.Now(), processorTime()
+	time.Sleep(c.Settings.Sizes.Empty / 10) // let the work of starting up end
+	began, cpuTime := time.Now(), processorTime()
 	if !pause(c.ctx, c.Settings.Sizes.Empty) {
 		return c.ctx.Err()
 	}
-	used = processorTime() - used
-	c.figure("cpu", 100*used.Seconds()/time.Since(began).Seconds(), "% of a core")
+	cpuTime = processorTime() - cpuTime
+	c.addFigure("cpu", 100*cpuTime.Seconds()/time.Since(began).Seconds(), "% of a core")
 	all, anonymous := residentMemory()
-	c.figure("resident", float64(all)/1024, "MiB")
-	c.figure("anonymous", float64(anonymous)/1024, "MiB")
+	c.addFigure("resident", float64(all)/1024, "MiB")
+	c.addFigure("anonymous", float64(anonymous)/1024, "MiB")
 	return nil
 }

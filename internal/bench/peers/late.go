@@ -29,21 +29,21 @@ func jobNumber(name string) int {
 
 // lateChronos has Chronos fire a job every second, and notes each start in t. The other functions
 // here do the same with other schedulers.
-func lateChronos(c *child, t *ticks) error {
+func lateChronos(c *child, t *startLog) error {
 	s, err := c.open(chronos.Options{Dir: c.path("data")})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
 	handle := func(_ context.Context, x chronos.Execution) error {
-		t.startDue(jobNumber(x.Job), x.Due, time.Now())
+		t.recordForDue(jobNumber(x.Job), x.Due, time.Now())
 		return nil
 	}
 	jobs := make([]chronos.Job, t.jobs)
 	for i := range jobs {
 		jobs[i] = chronos.Job{ID: jobName(i), Schedule: chronos.Cron(everySecond), Handler: "noop"}
 	}
-	stop, err := s.run(handle, c.withoutSkipsIfShort(jobs))
+	stop, err := s.putAndRun(handle, c.withoutSkipsIfShort(jobs))
 	if err != nil {
 		return err
 	}
@@ -54,12 +54,12 @@ func lateChronos(c *child, t *ticks) error {
 		return err
 	}
 	ended, err := s.countSucceeded(c.ctx)
-	c.checkCount("rows that succeeded, for as many starts", ended, t.all.Load())
+	c.checkCount("rows that succeeded, for as many starts", ended, t.totalStarts.Load())
 	return err
 }
 
-// withoutSkipsIfShort has jobs run for every due time in a short run. Its measurements share the
-// machine, and with the default policies a stall of a second skips a due time.
+// withoutSkipsIfShort makes the jobs run for every due time if -short is set. Several measurements
+// then share the machine, and with the default policies a stall of one second would skip a due time.
 func (c *child) withoutSkipsIfShort(jobs []chronos.Job) []chronos.Job {
 	if c.Settings.Short {
 		for i := range jobs {
@@ -69,10 +69,12 @@ func (c *child) withoutSkipsIfShort(jobs []chronos.Job) []chronos.Job {
 	return jobs
 }
 
-func lateRobfig(c *child, t *ticks) error {
+// lateRobfig has robfig/cron fire each job every second, and records the starts in t until the
+// measurement ends.
+func lateRobfig(c *child, t *startLog) error {
 	r := cron.New(cron.WithSeconds(), cron.WithLocation(time.UTC))
 	for i := range t.jobs {
-		if _, err := r.AddFunc(everySecond, func() { t.start(i, time.Now()) }); err != nil {
+		if _, err := r.AddFunc(everySecond, func() { t.recordNext(i, time.Now()) }); err != nil {
 			return err
 		}
 	}
@@ -81,14 +83,15 @@ func lateRobfig(c *child, t *ticks) error {
 	return c.awaitMeasurement()
 }
 
-// lateGocron is lateChronos for gocron.
-func lateGocron(c *child, t *ticks) error {
+// lateGocron has gocron fire each job every second, and records the starts in t until the measurement
+// ends.
+func lateGocron(c *child, t *startLog) error {
 	s, err := gocron.NewScheduler(gocron.WithLocation(time.UTC))
 	if err != nil {
 		return err
 	}
 	for i := range t.jobs {
-		if _, err := s.NewJob(gocron.CronJob(everySecond, true), gocron.NewTask(func() { t.start(i, time.Now()) })); err != nil {
+		if _, err := s.NewJob(gocron.CronJob(everySecond, true), gocron.NewTask(func() { t.recordNext(i, time.Now()) })); err != nil {
 			return err
 		}
 	}
@@ -101,7 +104,7 @@ func lateGocron(c *child, t *ticks) error {
 
 // lateTimer fires jobs with Go's timers alone, as a lower limit for all schedulers. Each job sets
 // its next timer.
-func lateTimer(c *child, t *ticks) error {
+func lateTimer(c *child, t *startLog) error {
 	first := time.Now().Truncate(time.Second).Add(2 * time.Second)
 	for i := range t.jobs {
 		due := first
@@ -110,7 +113,7 @@ func lateTimer(c *child, t *ticks) error {
 			now, was := time.Now(), due
 			due = due.Add(time.Second)
 			time.AfterFunc(due.Sub(now), fire)
-			t.startDue(i, was, now)
+			t.recordForDue(i, was, now)
 		}
 		time.AfterFunc(time.Until(due), fire)
 	}
@@ -121,14 +124,15 @@ type secondly struct{}
 
 func (secondly) Next(t time.Time) time.Time { return t.Truncate(time.Second).Add(time.Second) }
 
-// lateRiver is lateChronos for River, whose leader inserts a row for each job when it is due.
-func lateRiver(c *child, t *ticks) error {
+// lateRiver has River fire each job every second, and records the starts in t until the measurement
+// ends. It checks that River's database has a completed row for each start.
+func lateRiver(c *child, t *startLog) error {
 	var periodic []*river.PeriodicJob
 	for i := range t.jobs {
 		periodic = append(periodic, river.NewPeriodicJob(secondly{},
 			func() (river.JobArgs, *river.InsertOpts) { return noopArgs{Job: i}, nil }, &river.PeriodicJobOpts{}))
 	}
-	r, err := c.openRiver(func(a noopArgs, due time.Time) { t.startDue(a.Job, due, time.Now()) }, periodic)
+	r, err := c.openRiver(func(a noopArgs, due time.Time) { t.recordForDue(a.Job, due, time.Now()) }, periodic)
 	if err != nil {
 		return err
 	}
@@ -143,35 +147,36 @@ func lateRiver(c *child, t *ticks) error {
 		return err
 	}
 	ended, err := r.countCompleted(c.ctx)
-	c.checkCount("rows that completed, for as many starts", ended, t.all.Load())
+	c.checkCount("rows that completed, for as many starts", ended, t.totalStarts.Load())
 	return err
 }
 
-// lateAsynq is lateChronos for asynq. Because it has no periodic jobs of a second, all tasks are
-// enqueued before, each for its second.
-func lateAsynq(c *child, t *ticks) error {
+// lateAsynq has asynq run a task for each job every second, and records the starts in t until the
+// measurement ends. It enqueues all tasks in advance, and sets the first due time late enough to
+// finish that.
+func lateAsynq(c *child, t *startLog) error {
 	q, err := c.openAsynq()
 	if err != nil {
 		return err
 	}
 	defer q.close()
-	z := c.Settings.Sizes
-	rounds := t.rounds - spareRounds + 2 // seconds of warm-up and measurement, and a margin of two
-	timeToEnqueue := time.Duration(rounds*t.jobs) * 200 * time.Microsecond
-	t.rebase(time.Now().Add(z.Warm + timeToEnqueue))
-	for i := range rounds {
-		if err := q.enqueueMany(t.jobs, time.Unix(t.epoch+int64(i), 0)); err != nil {
+	size := c.Settings.Sizes
+	seconds := t.slotsPerJob - spareSeconds + 2                             // seconds of warm-up and measurement, and a margin of two
+	timeToEnqueue := time.Duration(seconds*t.jobs) * 200 * time.Microsecond // an estimate
+	t.setFirstDue(time.Now().Add(size.Warm + timeToEnqueue))
+	for i := range seconds {
+		if err := q.enqueueMany(t.jobs, time.Unix(t.firstDueSecond+int64(i), 0)); err != nil {
 			return err
 		}
 	}
-	if time.Now().Unix() >= t.epoch {
+	if time.Now().Unix() >= t.firstDueSecond {
 		return errors.New("enqueueing took so long that the first tasks were due before the last were there")
 	}
 	if err := q.start(func(_ context.Context, task *asynq.Task) error {
 		at := time.Now()
 		var a noopArgs
 		err := json.Unmarshal(task.Payload(), &a)
-		t.startDue(a.Job, time.Unix(a.Due, 0), at)
+		t.recordForDue(a.Job, time.Unix(a.Due, 0), at)
 		return err
 	}); err != nil {
 		return err

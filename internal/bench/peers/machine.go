@@ -20,24 +20,24 @@ type machine struct {
 	FsyncP50, FsyncP99    time.Duration
 }
 
-func survey(dir string) machine {
+func describeMachine(dir string) machine {
 	m := machine{
 		OS: runtime.GOOS, Arch: runtime.GOARCH, Go: runtime.Version(), Cores: runtime.GOMAXPROCS(0),
-		Memory: procField("/proc/meminfo", "MemTotal") << 10, LoadBefore: load(), Dir: dir, FileSystem: fileSystem(dir),
+		Memory: procField("/proc/meminfo", "MemTotal") << 10, LoadBefore: loadAverage(), Dir: dir, FileSystem: fileSystem(dir),
 	}
 	m.FsyncP50, m.FsyncP99 = fsyncTime(dir)
 	return m
 }
 
-func (m *machine) after() { m.LoadAfter = load() }
+func (m *machine) recordLoadAfter() { m.LoadAfter = loadAverage() }
 
 func (m machine) String() string {
 	return fmt.Sprintf("%s/%s, %d cores, %.1f GiB, %s, load %.2f\ndata on %s (%s): write of 4 KiB and fsync p50 %v, p99 %v\n",
 		m.OS, m.Arch, m.Cores, float64(m.Memory)/(1<<30), m.Go, m.LoadBefore, m.FileSystem, m.Dir, m.FsyncP50, m.FsyncP99)
 }
 
-// load is the machine's average over the last minute, 0 if that is not known.
-func load() float64 {
+// loadAverage is the machine's average over the last minute, 0 if that is not known.
+func loadAverage() float64 {
 	var one float64
 	text, _ := os.ReadFile("/proc/loadavg") // Linux has it
 	_, _ = fmt.Sscan(string(text), &one)
@@ -68,7 +68,8 @@ func fsyncTime(dir string) (p50, p99 time.Duration) {
 	return percentile(all, 0.5).Round(time.Microsecond), percentile(all, 0.99).Round(time.Microsecond)
 }
 
-// fileSystem returns the kind of file system on which a directory is, from the mount table.
+// fileSystem returns the type of a directory's file system, such as ext4. It uses the longest mount
+// point that contains the directory.
 func fileSystem(dir string) string {
 	text, err := os.ReadFile("/proc/mounts")
 	if err != nil {
@@ -79,7 +80,7 @@ func fileSystem(dir string) string {
 	}
 	best, kind := "", "an unknown file system"
 	for line := range strings.Lines(string(text)) {
-		f := strings.Fields(line)
+		f := strings.Fields(line) // device, mount point, type, ...
 		if len(f) < 3 || len(f[1]) < len(best) {
 			continue
 		}

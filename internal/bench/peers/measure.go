@@ -42,7 +42,7 @@ func measure(ctx context.Context, s settings, w io.Writer) (err error) {
 		}
 		defer os.RemoveAll(r.dir)
 	}
-	m := survey(r.dir)
+	m := describeMachine(r.dir)
 	fmt.Fprintln(w, m)
 	fmt.Fprintf(w, "Chronos is raised to feature level %d before each measurement, except in the case open.\n\n", featureLevel)
 	r.measureAll(ctx)
@@ -54,7 +54,7 @@ func measure(ctx context.Context, s settings, w io.Writer) (err error) {
 	if err := ctx.Err(); err != nil {
 		return err
 	}
-	m.after()
+	m.recordLoadAfter()
 	verdicts := judge(r.outcomes)
 	r.printTable(verdicts)
 	fmt.Fprintf(w, "\nload %.2f before, %.2f after\n", m.LoadBefore, m.LoadAfter)
@@ -72,16 +72,16 @@ func measure(ctx context.Context, s settings, w io.Writer) (err error) {
 
 // measureAll runs all measurements in order, with -parallel some at once.
 func (r *run) measureAll(ctx context.Context) {
-	places := make(chan struct{}, r.settings.Parallel)
+	slots := make(chan struct{}, r.settings.Parallel)
 	var working sync.WaitGroup
 	defer working.Wait()
 	for _, t := range r.tasks() {
-		places <- struct{}{}
+		slots <- struct{}{}
 		if ctx.Err() != nil {
 			return
 		}
 		working.Go(func() {
-			defer func() { <-places }()
+			defer func() { <-slots }()
 			r.measureOne(ctx, t)
 		})
 	}
@@ -98,7 +98,8 @@ func (r *run) tasks() []task {
 		}
 		for round := range r.settings.Count {
 			for _, e := range b.engines {
-				if !engines.MatchString(e.name) || e.needs == needPostgres && r.settings.Postgres == "" || e.needs == needRedis && r.settings.Redis == "" {
+				lacksDatabase := e.needs == needPostgres && r.settings.Postgres == "" || e.needs == needRedis && r.settings.Redis == ""
+				if !engines.MatchString(e.name) || lacksDatabase {
 					continue
 				}
 				t := task{Case: b.name, Engine: e.name, Settings: r.settings, Prepared: filepath.Join(r.dir, "prepared")}
@@ -107,7 +108,7 @@ func (r *run) tasks() []task {
 			}
 		}
 	}
-	if r.settings.Parallel > 1 { // the longest first
+	if r.settings.Parallel > 1 { // move the slow case "retention" to the front, so that the others run meanwhile
 		i := slices.IndexFunc(out, func(t task) bool { return t.Case == "retention" })
 		if i > 0 {
 			out = slices.Insert(slices.Delete(slices.Clone(out), i, i+1), 0, out[i])
@@ -146,6 +147,8 @@ type tail struct {
 	text []byte
 }
 
+// Write appends b, and keeps at least the last 4000 bytes. It trims only at twice that size, to copy
+// less often.
 func (t *tail) Write(b []byte) (int, error) {
 	t.mu.Lock()
 	defer t.mu.Unlock()
@@ -208,6 +211,7 @@ func firstLine(text string) string {
 	return line
 }
 
+// write saves the report to the file that -json names, if any.
 func (r *run) write(report report) error {
 	if r.settings.JSON == "" {
 		return nil

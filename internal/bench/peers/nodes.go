@@ -15,29 +15,29 @@ import (
 
 // member is a process that is a node of a cluster.
 type member struct {
-	c *child
-	s *scheduler
-	f feed
+	c       *child
+	s       *scheduler
+	counter execCounter
 }
 
 // node runs one node of a cluster, and does what the parent process orders, until there are no more
 // orders.
 func node(c *child) (err error) {
-	m := &member{c: c, f: feed{lose: int64(c.Settings.Lose)}}
+	m := &member{c: c, counter: execCounter{loseEvery: int64(c.Settings.Lose)}}
 	if err := m.join(); err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, m.s.Close()) }()
-	handle := m.f.handle
-	if c.Args["starts"] != "" {
+	handle := m.counter.handle
+	if c.Args["starts"] != "" { // the failover measurement needs each start, not only their number
 		handle = m.reportStart
 	}
-	stop, err := m.s.run(handle, nil)
+	stop, err := m.s.putAndRun(handle, nil)
 	if err != nil {
 		return err
 	}
 	defer func() { err = errors.Join(err, stop()) }()
-	if err := c.say(message{Kind: "ready"}); err != nil {
+	if err := c.sendToParent(message{Kind: "ready"}); err != nil {
 		return err
 	}
 	for {
@@ -77,33 +77,34 @@ func (m *member) join() error {
 			*d = v
 		}
 	}
-	// The level is raised with the first jobs, when all members are there.
-	s, err := m.c.openAtCurrentLevel(chronos.Options{Dir: m.c.Dir, Node: name, Retention: unbounded, Cluster: cluster})
+	// Raising the feature level needs all members, so that waits until the first jobs are put.
+	s, err := m.c.openAtCurrentLevel(chronos.Options{Dir: m.c.Dir, Node: name, Retention: keepAllRecords, Cluster: cluster})
 	m.s = s
 	return err
 }
 
 // reportStart says that a handler was called.
 func (m *member) reportStart(_ context.Context, x chronos.Execution) error {
-	return m.c.say(message{Kind: "start", Text: x.Job, Values: map[string]int64{"due": x.Due.UnixNano(), "at": time.Now().UnixNano()}})
+	return m.c.sendToParent(message{Kind: "start", Text: x.Job, Values: map[string]int64{"due": x.Due.UnixNano(), "at": time.Now().UnixNano()}})
 }
 
-// obey carries out an order of the parent process: report the status, run many executions, or put
-// jobs.
+// obey carries out an order of the parent process on this node, and sends the answer. "status"
+// reports the node's state, with 1 for true. "feed" runs the throughput measurement, and "jobs" puts
+// the jobs from the process's arguments.
 func (m *member) obey(order string) error {
 	switch order {
 	case "status":
 		st := m.s.Status()
-		v := map[string]int64{"ran": m.f.counted(), "leading": 0, "ready": 0}
+		v := map[string]int64{"ran": m.counter.reportedRuns(), "leading": 0, "ready": 0}
 		if st.Leading {
 			v["leading"] = 1
 		}
 		if st.Ready && st.Running {
 			v["ready"] = 1
 		}
-		return m.c.say(message{Kind: "status", Values: v})
+		return m.c.sendToParent(message{Kind: "status", Values: v})
 	case "feed":
-		return m.feed()
+		return m.measureThroughput()
 	case "jobs":
 		if err := m.s.raiseLevel(m.c.ctx); err != nil {
 			return err
@@ -115,14 +116,14 @@ func (m *member) obey(order string) error {
 		if _, err := m.s.PutAll(m.c.ctx, jobs); err != nil {
 			return err
 		}
-		return m.c.say(message{Kind: "put"})
+		return m.c.sendToParent(message{Kind: "put"})
 	}
 	return fmt.Errorf("no order %q", order)
 }
 
-// feed creates executions from this node as fast as the cluster runs them, and reports how many
+// measureThroughput creates executions from this node as fast as the cluster runs them, and reports how many
 // have ended. Every node of the cluster may run them.
-func (m *member) feed() error {
+func (m *member) measureThroughput() error {
 	if err := m.s.raiseLevel(m.c.ctx); err != nil {
 		return err
 	}
@@ -147,7 +148,7 @@ func (m *member) feed() error {
 			unfinished.Store(int64(n))
 		}
 	}()
-	if err := m.s.backfillWhile(ctx, &m.f, jobs, m.c.Settings.Sizes.Ahead, unlimited, unfinished.Load); err != nil && ctx.Err() == nil {
+	if err := m.s.backfillWhile(ctx, &m.counter, jobs, m.c.Settings.Sizes.Ahead, unlimited, unfinished.Load); err != nil && ctx.Err() == nil {
 		return err
 	}
 	if err := m.s.awaitEnds(m.c.ctx, jobs); err != nil {
@@ -158,7 +159,7 @@ func (m *member) feed() error {
 	if err != nil {
 		return err
 	}
-	return m.c.say(message{Kind: "fed", Values: map[string]int64{"took": int64(took), "ended": ended}})
+	return m.c.sendToParent(message{Kind: "fed", Values: map[string]int64{"took": int64(took), "ended": ended}})
 }
 
 // team are the processes of a cluster on this machine.
@@ -213,10 +214,11 @@ func (t *team) launch(i int) error {
 	for k, v := range t.args {
 		args[k] = v
 	}
-	t.nodes[i], err = t.c.start("node", t.c.path(t.peers[i].Node), args)
+	t.nodes[i], err = t.c.startStep("node", t.c.path(t.peers[i].Node), args)
 	return err
 }
 
+// ask sends an order to node i, and waits for a message of the kind answer.
 func (t *team) ask(i int, order, answer string, limit time.Duration) (message, error) {
 	if err := t.nodes[i].tell(order); err != nil {
 		return message{}, err
@@ -224,7 +226,8 @@ func (t *team) ask(i int, order, answer string, limit time.Duration) (message, e
 	return t.nodes[i].await(answer, limit)
 }
 
-// end stops all nodes at the same time, because each waits for the others a little.
+// end stops all node processes, and kills those that do not exit in time. It first closes every
+// stdin, which tells a node to stop, so that they shut down in parallel.
 func (t *team) end() {
 	for _, p := range t.nodes {
 		if p != nil {
@@ -278,7 +281,8 @@ func nodesThree(c *child) error {
 	if err != nil {
 		return err
 	}
-	m, err := t.ask(leader, "feed", "fed", c.Settings.Sizes.Rate+5*time.Minute)
+	// The leader creates executions, and answers with how many succeeded and how long that took.
+	result, err := t.ask(leader, "feed", "fed", c.Settings.Sizes.Rate+5*time.Minute)
 	if err != nil {
 		return err
 	}
@@ -291,7 +295,7 @@ func nodesThree(c *child) error {
 		ran += st.Values["ran"]
 		c.note("%s ran %d", t.peers[i].Node, st.Values["ran"])
 	}
-	c.figure("rate", float64(m.Values["ended"])/time.Duration(m.Values["took"]).Seconds(), "/s")
-	c.checkCount("rows that succeeded, for as many starts on three nodes", ran, m.Values["ended"])
+	c.addFigure("rate", float64(result.Values["ended"])/time.Duration(result.Values["took"]).Seconds(), "/s")
+	c.checkCount("rows that succeeded, for as many starts on three nodes", ran, result.Values["ended"])
 	return nil
 }

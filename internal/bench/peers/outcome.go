@@ -30,7 +30,7 @@ type control struct {
 	Got, Want int64
 }
 
-func (o *outcome) figure(name string, value float64, unit string) {
+func (o *outcome) addFigure(name string, value float64, unit string) {
 	o.Figures = append(o.Figures, figure{name, value, unit})
 }
 
@@ -38,12 +38,15 @@ func (o *outcome) note(format string, args ...any) {
 	o.Notes = append(o.Notes, fmt.Sprintf(format, args...))
 }
 
+// checkCount records a count and its expected value. If they differ, whyRefused later rejects the
+// measurement.
 func (o *outcome) checkCount(what string, got, want int64) {
 	o.Controls = append(o.Controls, control{what, got, want})
 }
 
-// whyRefused returns why a measurement does not count, nil if it does. It needs at least one
-// control, and each control must have counted what it should.
+// whyRefused returns why a measurement is invalid, or nil if it is valid. A control compares a count,
+// such as handler calls, with its expected value. To prove that work was done, there must be a
+// control, and each must match and be above zero.
 func (o *outcome) whyRefused() error {
 	if o.Err != "" {
 		return errors.New(o.Err)
@@ -68,18 +71,19 @@ func (o *outcome) value(name string) (float64, bool) {
 	return 0, false
 }
 
-// addPercentiles adds percentiles of durations as figures, in milliseconds.
-func (o *outcome) addPercentiles(prefix string, all []time.Duration, percentiles ...float64) {
-	if len(all) == 0 {
+// addPercentiles sorts the durations, and adds the given percentiles as figures in milliseconds. For
+// example, 0.99 adds prefix+"p99", and 1 adds prefix+"max".
+func (o *outcome) addPercentiles(prefix string, durations []time.Duration, percentiles ...float64) {
+	if len(durations) == 0 {
 		return
 	}
-	slices.Sort(all)
+	slices.Sort(durations)
 	for _, p := range percentiles {
 		name := fmt.Sprintf("%sp%g", prefix, p*100)
 		if p == 1 {
 			name = prefix + "max"
 		}
-		o.figure(name, float64(percentile(all, p))/1e6, "ms")
+		o.addFigure(name, float64(percentile(durations, p))/1e6, "ms")
 	}
 }
 

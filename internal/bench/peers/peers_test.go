@@ -75,11 +75,11 @@ func TestRefused(t *testing.T) {
 func TestTicks(t *testing.T) {
 	from := time.Unix(1_800_000_000, 0)
 	to := from.Add(10 * time.Second)
-	fill := func(late time.Duration, skip int) *ticks {
-		k := newTicks(1, 12, 0)
+	fill := func(late time.Duration, skip int) *startLog {
+		k := newStartLog(1, 12, 0)
 		for i := range 11 {
 			if i != skip {
-				k.start(0, from.Add(time.Duration(i)*time.Second+late))
+				k.recordNext(0, from.Add(time.Duration(i)*time.Second+late))
 			}
 			late -= late / 4
 		}
@@ -95,13 +95,13 @@ func TestTicks(t *testing.T) {
 	if _, missing := fill(time.Millisecond, 4).lateness(from, to); missing != 1 {
 		t.Errorf("a start that was left out: %d missing", missing)
 	}
-	k := newTicks(2, 12, 0)
-	k.epoch = from.Unix()
+	k := newStartLog(2, 12, 0)
+	k.firstDueSecond = from.Unix()
 	for i := range 10 {
-		k.startDue(0, from.Add(time.Duration(i)*time.Second), from.Add(time.Duration(i)*time.Second+time.Millisecond))
+		k.recordForDue(0, from.Add(time.Duration(i)*time.Second), from.Add(time.Duration(i)*time.Second+time.Millisecond))
 	}
-	k.startDue(0, from, from.Add(time.Hour))
-	if k.extra.Load() != 1 {
+	k.recordForDue(0, from, from.Add(time.Hour))
+	if k.surplusStarts.Load() != 1 {
 		t.Error("a due time that fired twice was not noticed")
 	}
 	if _, missing := k.lateness(from, to); missing != 10 {
@@ -120,11 +120,11 @@ func TestVerdicts(t *testing.T) {
 		g          goal
 		known, met bool
 	}{
-		{goal{figure: "rate", rate: true, factor: 2, peers: "river|asynq"}, true, true},
-		{goal{figure: "rate", engine: "chronos", rate: true, factor: 2, peers: "river|asynq"}, true, false},
-		{goal{figure: "p99", factor: 1, peers: "river"}, true, false},
-		{goal{figure: "p99", factor: 1, peers: "robfig"}, false, false},
-		{goal{figure: "p99", bound: 5}, true, true},
+		{goal{figure: "rate", higherIsBetter: true, timesPeer: 2, peerPattern: "river|asynq"}, true, true},
+		{goal{figure: "rate", engine: "chronos", higherIsBetter: true, timesPeer: 2, peerPattern: "river|asynq"}, true, false},
+		{goal{figure: "p99", timesPeer: 1, peerPattern: "river"}, true, false},
+		{goal{figure: "p99", timesPeer: 1, peerPattern: "robfig"}, false, false},
+		{goal{figure: "p99", limit: 5}, true, true},
 	} {
 		v, ok := c.g.judge("x", rows)
 		if !ok || v.Known != c.known || v.Met != c.met {
@@ -137,12 +137,12 @@ func TestVerdicts(t *testing.T) {
 func TestGoalsNameEngines(t *testing.T) {
 	for _, b := range benches() {
 		for _, g := range b.goals {
-			found := g.peers == ""
+			found := g.peerPattern == ""
 			for _, e := range b.engines {
-				found = found || regexp.MustCompile(g.peers).MatchString(e.name)
+				found = found || regexp.MustCompile(g.peerPattern).MatchString(e.name)
 			}
 			if !found {
-				t.Errorf("%s: nobody is called %q", b.name, g.peers)
+				t.Errorf("%s: nobody is called %q", b.name, g.peerPattern)
 			}
 		}
 	}

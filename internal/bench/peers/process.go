@@ -50,12 +50,13 @@ func launch(ctx context.Context, t task, stderr io.Writer) (*process, error) {
 	if err := p.cmd.Start(); err != nil {
 		return nil, err
 	}
-	go read(out, p.messages)
+	go readMessages(out, p.messages)
 	return p, nil
 }
 
-// read passes on what a process says.
-func read(out io.Reader, to chan<- message) {
+// readMessages decodes a child's output, one JSON message per line, and skips other lines. It closes
+// the channel when the output ends.
+func readMessages(out io.Reader, to chan<- message) {
 	defer close(to)
 	lines := bufio.NewScanner(out)
 	lines.Buffer(nil, 16<<20)
@@ -120,16 +121,16 @@ func (p *process) end(limit time.Duration) (*outcome, error) {
 	return m.Outcome, nil
 }
 
-// start begins a step.
-func (c *child) start(step, dir string, args map[string]string) (*process, error) {
+// startStep begins a step.
+func (c *child) startStep(step, dir string, args map[string]string) (*process, error) {
 	t := c.task
 	t.Step, t.Dir, t.Args = step, dir, args
 	return launch(c.ctx, t, os.Stderr)
 }
 
-// step runs a named part of a measurement in a child process, and returns its outcome.
-func (c *child) step(step, dir string, args map[string]string) (*outcome, error) {
-	p, err := c.start(step, dir, args)
+// runStep runs a named part of a measurement in a child process, and returns its outcome.
+func (c *child) runStep(step, dir string, args map[string]string) (*outcome, error) {
+	p, err := c.startStep(step, dir, args)
 	if err != nil {
 		return nil, err
 	}
@@ -140,8 +141,9 @@ func (c *child) step(step, dir string, args map[string]string) (*outcome, error)
 	return o, nil
 }
 
-// prepareOnce returns a directory that a step has filled. Later measurements use the same one,
-// unless several run at once.
+// prepareOnce returns a directory of test data, which the named step creates in a child process. A
+// ".done" file marks it as complete, so that later measurements reuse it. Parallel measurements each
+// create their own.
 func (c *child) prepareOnce(step, name string, args map[string]string) (string, error) {
 	dir := filepath.Join(c.Prepared, name)
 	if c.Settings.Parallel > 1 { // a private directory
@@ -154,7 +156,7 @@ func (c *child) prepareOnce(step, name string, args map[string]string) (string, 
 	if err := os.RemoveAll(dir); err != nil { // left by an interrupted step
 		return "", err
 	}
-	if _, err := c.step(step, dir, args); err != nil {
+	if _, err := c.runStep(step, dir, args); err != nil {
 		return "", err
 	}
 	return dir, os.WriteFile(done, nil, 0o600)

@@ -12,9 +12,9 @@ import (
 	"github.com/robfig/cron/v3"
 )
 
-// counted returns a count as the measurement reports it. With -lose it is too small, which has to
-// make every measurement fail.
-func (c *child) counted(n int64) int64 {
+// minusSimulatedLoss returns n unchanged in a normal run. The self-test flag -lose k subtracts one in
+// k, to prove that a measurement with a wrong count is refused.
+func (c *child) minusSimulatedLoss(n int64) int64 {
 	if c.Settings.Lose > 0 {
 		n -= n / int64(c.Settings.Lose)
 	}
@@ -71,16 +71,16 @@ func (c *child) putAll(jobs []chronos.Job) error {
 	if err != nil {
 		return err
 	}
-	began, used := time.Now(), processorTime()
+	began, cpuTime := time.Now(), processorTime()
 	_, err = s.PutAll(c.ctx, jobs)
-	took, used := time.Since(began), processorTime()-used
+	took, cpuTime := time.Since(began), processorTime()-cpuTime
 	if err := errors.Join(err, s.Close()); err != nil {
 		return err
 	}
-	c.figure("rate", float64(len(jobs))/took.Seconds(), "/s")
-	c.figure("cpu", float64(used.Microseconds())/float64(len(jobs)), "µs/job")
+	c.addFigure("rate", float64(len(jobs))/took.Seconds(), "/s")
+	c.addFigure("cpu", float64(cpuTime.Microseconds())/float64(len(jobs)), "µs/job")
 	n, err := c.countStored(dir)
-	c.checkCount("jobs after the next start", c.counted(n), int64(len(jobs)))
+	c.checkCount("jobs after the next start", c.minusSimulatedLoss(n), int64(len(jobs)))
 	return err
 }
 
@@ -93,8 +93,8 @@ func bulkRobfig(c *child) error {
 			return err
 		}
 	}
-	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
-	c.checkCount("entries", c.counted(int64(len(r.Entries()))), int64(n))
+	c.addFigure("rate", float64(n)/time.Since(began).Seconds(), "/s")
+	c.checkCount("entries", c.minusSimulatedLoss(int64(len(r.Entries()))), int64(n))
 	return nil
 }
 
@@ -111,8 +111,8 @@ func bulkGocron(c *child) error {
 			return err
 		}
 	}
-	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
-	c.checkCount("jobs", c.counted(int64(len(s.Jobs()))), int64(n))
+	c.addFigure("rate", float64(n)/time.Since(began).Seconds(), "/s")
+	c.checkCount("jobs", c.minusSimulatedLoss(int64(len(s.Jobs()))), int64(n))
 	return s.Shutdown()
 }
 
@@ -141,9 +141,9 @@ func (c *child) measureCalls(callers int, call func(ctx context.Context, i int) 
 	for _, t := range took {
 		all = append(all, t...)
 	}
-	c.figure("rate", float64(len(all))/elapsed.Seconds(), "/s")
+	c.addFigure("rate", float64(len(all))/elapsed.Seconds(), "/s")
 	c.addPercentiles("", all, 0.5, 0.99)
-	return c.counted(int64(len(all))), errors.Join(errs...)
+	return c.minusSimulatedLoss(int64(len(all))), errors.Join(errs...)
 }
 
 // putChronos measures single calls of Put, and checks that all jobs are stored.

@@ -11,27 +11,27 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// feed makes executions of one job for as long as it lasts.
-type feed struct {
-	made, ran atomic.Int64
-	lose      int64
+// execCounter counts the executions that a measurement has created, and those that have run.
+type execCounter struct {
+	created, ran atomic.Int64
+	loseEvery    int64
 }
 
-func (f *feed) handle(context.Context, chronos.Execution) error {
-	f.count()
+func (counter *execCounter) handle(context.Context, chronos.Execution) error {
+	counter.count()
 	return nil
 }
 
-func (f *feed) count() {
-	f.ran.Add(1)
+func (counter *execCounter) count() {
+	counter.ran.Add(1)
 }
 
-// counted returns how many executions ran. The self-test flag -lose n drops every n-th, to prove that
+// reportedRuns returns how many executions ran. The self-test flag -lose n drops every n-th, to prove that
 // a measurement with a wrong count is refused.
-func (f *feed) counted() int64 {
-	n := f.ran.Load()
-	if f.lose > 0 {
-		n -= n / f.lose
+func (counter *execCounter) reportedRuns() int64 {
+	n := counter.ran.Load()
+	if counter.loseEvery > 0 {
+		n -= n / counter.loseEvery
 	}
 	return n
 }
@@ -40,21 +40,21 @@ func (f *feed) counted() int64 {
 // of the past, so that they can be backfilled.
 func jobsToBackfill(n int) []chronos.Job {
 	jobs := make([]chronos.Job, n)
-	schedule := chronos.Union(chronos.Every(time.Second).Until(time.Now().AddDate(0, -1, 0)), chronos.At(far()))
+	schedule := chronos.Union(chronos.Every(time.Second).Until(time.Now().AddDate(0, -1, 0)), chronos.At(inAYear()))
 	for i := range jobs {
 		jobs[i] = chronos.Job{ID: jobName(i), Handler: "noop", Overlap: chronos.OverlapAllowAll, Schedule: schedule}
 	}
 	return jobs
 }
 
-// unbounded keeps all rows: nothing else would be old enough to go within a
+// keepAllRecords keeps all rows: nothing else would be old enough to go within a
 // measurement either, but the jobs that are fed are few.
-var unbounded = chronos.Retention{Age: -1, Count: -1}
+var keepAllRecords = chronos.Retention{Age: -1, Count: -1}
 
 // measureRate measures how many executions run in a second. work creates them until its context
 // ends, and finish returns when every end is committed.
-func (c *child) measureRate(f *feed, work func(context.Context) error, finish func() error) error {
-	began, used := time.Now(), processorTime()
+func (c *child) measureRate(counter *execCounter, work func(context.Context) error, finish func() error) error {
+	began, cpuTime := time.Now(), processorTime()
 	ctx, cancel := context.WithTimeout(c.ctx, c.Settings.Sizes.Rate)
 	defer cancel()
 	if err := work(ctx); err != nil && ctx.Err() == nil {
@@ -65,10 +65,10 @@ func (c *child) measureRate(f *feed, work func(context.Context) error, finish fu
 		return err
 	}
 	took := time.Since(began)
-	used = processorTime() - used
-	c.figure("rate", float64(f.ran.Load())/took.Seconds(), "/s")
-	c.figure("cpu", float64(used.Microseconds())/float64(max(f.ran.Load(), 1)), "µs/exec")
-	c.note("fed for %.1f s, the last end was committed %d ms later; %.2f cores", fed.Seconds(), (took - fed).Milliseconds(), used.Seconds()/took.Seconds())
+	cpuTime = processorTime() - cpuTime
+	c.addFigure("rate", float64(counter.ran.Load())/took.Seconds(), "/s")
+	c.addFigure("cpu", float64(cpuTime.Microseconds())/float64(max(counter.ran.Load(), 1)), "µs/exec")
+	c.note("fed for %.1f s, the last end was committed %d ms later; %.2f cores", fed.Seconds(), (took - fed).Milliseconds(), cpuTime.Seconds()/took.Seconds())
 	return nil
 }
 
@@ -94,32 +94,33 @@ func awaitCount(ctx context.Context, count *atomic.Int64, want int) {
 	}
 }
 
-// worker feeds until its context ends.
-type worker func(context.Context, *scheduler, *feed) error
+// producer feeds until its context ends.
+type producer func(context.Context, *scheduler, *execCounter) error
 
-// rate opens a scheduler and measures how many executions it runs in a second. work creates them.
-// With settle, it waits until all have ended; otherwise what has not started is given back.
-func (c *child) rate(jobs []chronos.Job, work worker, settle bool) error {
-	s, err := c.open(chronos.Options{Dir: c.path("data"), Retention: unbounded})
+// measureChronosRate opens a scheduler and measures how many executions it runs per second, while
+// produce creates them. With awaitAll, the measurement lasts until all have ended. Otherwise it stops
+// the scheduler, and leaves the backlog.
+func (c *child) measureChronosRate(jobs []chronos.Job, produce producer, awaitAll bool) error {
+	s, err := c.open(chronos.Options{Dir: c.path("data"), Retention: keepAllRecords})
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	f := &feed{lose: int64(c.Settings.Lose)}
-	stop, err := s.run(f.handle, jobs)
+	counter := &execCounter{loseEvery: int64(c.Settings.Lose)}
+	stop, err := s.putAndRun(counter.handle, jobs)
 	if err != nil {
 		return err
 	}
-	finish := stop // what has not begun is given back
-	if settle {
+	finish := stop
+	if awaitAll {
 		finish = func() error { return s.awaitEnds(c.ctx, jobs) }
 	}
-	err = c.measureRate(f, func(ctx context.Context) error { return work(ctx, s, f) }, finish)
+	err = c.measureRate(counter, func(ctx context.Context) error { return produce(ctx, s, counter) }, finish)
 	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
 	ended, err := s.countSucceeded(c.ctx)
-	c.checkCount("rows that succeeded, for as many starts", f.counted(), ended)
+	c.checkCount("rows that succeeded, for as many starts", counter.reportedRuns(), ended)
 	return err
 }
 
@@ -127,53 +128,53 @@ func (c *child) rate(jobs []chronos.Job, work worker, settle bool) error {
 // assigned and ended by itself.
 func rateBackfill(c *child) error {
 	jobs := jobsToBackfill(c.Settings.Sizes.Feeds)
-	return c.rate(jobs, func(ctx context.Context, s *scheduler, f *feed) error {
-		return s.backfill(ctx, f, jobs, c.Settings.Sizes.Ahead)
+	return c.measureChronosRate(jobs, func(ctx context.Context, s *scheduler, counter *execCounter) error {
+		return s.backfill(ctx, counter, jobs, c.Settings.Sizes.Ahead)
 	}, true)
 }
 
 // backfill keeps as many executions under way as is said.
-func (s *scheduler) backfill(ctx context.Context, f *feed, jobs []chronos.Job, ahead int) error {
-	return s.backfillWhile(ctx, f, jobs, ahead, unlimited, func() int64 { return f.made.Load() - f.ran.Load() })
+func (s *scheduler) backfill(ctx context.Context, counter *execCounter, jobs []chronos.Job, ahead int) error {
+	return s.backfillWhile(ctx, counter, jobs, ahead, unlimited, func() int64 { return counter.created.Load() - counter.ran.Load() })
 }
 
-// perCall is what one call may backfill.
-const perCall = 1000
+// backfillBatch is what one call may backfill.
+const backfillBatch = 1000
 
 // unlimited makes backfillWhile go on until its context ends.
 const unlimited = -1
 
-// backfillWhile creates perJob executions of each job, which may be unlimited, and stops when ctx
-// ends. It pauses while the unfinished executions, with those of calls in flight, number ahead or
-// more.
-func (s *scheduler) backfillWhile(ctx context.Context, f *feed, jobs []chronos.Job, ahead, perJob int, unfinished func() int64) error {
+// backfillWhile keeps the scheduler busy by backfilling past seconds in batches, with one goroutine
+// for each job. It stops after perJob executions of each job (negative: no limit), or when ctx ends.
+// It pauses while the backlog, including batches being created, is maxBacklog or more.
+func (s *scheduler) backfillWhile(ctx context.Context, counter *execCounter, jobs []chronos.Job, maxBacklog, perJob int, unfinished func() int64) error {
 	errs := make([]error, len(jobs))
 	var working sync.WaitGroup
-	var calling atomic.Int64
-	var polling sync.Mutex // one caller polls at a time, because its processor time counts for the engine
+	var callsInFlight atomic.Int64
+	var polling sync.Mutex // one caller polls at a time, because polling adds to the measured processor time
 	beginCall := func() bool {
 		polling.Lock()
 		defer polling.Unlock()
-		for ctx.Err() == nil && unfinished()+perCall*calling.Load() >= int64(ahead) {
+		for ctx.Err() == nil && unfinished()+backfillBatch*callsInFlight.Load() >= int64(maxBacklog) {
 			pause(ctx, time.Millisecond)
 		}
-		calling.Add(1)
+		callsInFlight.Add(1)
 		return ctx.Err() == nil
 	}
-	base := time.Now().AddDate(-2, 0, 0).Truncate(time.Second)
+	firstDue := time.Now().AddDate(-2, 0, 0).Truncate(time.Second)
 	for i, j := range jobs {
 		working.Go(func() {
-			for from, left := base, perJob; ctx.Err() == nil && left != 0 && errs[i] == nil; {
+			for from, left := firstDue, perJob; ctx.Err() == nil && left != 0 && errs[i] == nil; {
 				if !beginCall() {
 					return
 				}
-				n := perCall
+				n := backfillBatch
 				if left > 0 {
 					n = min(n, left)
 					left -= n
 				}
-				errs[i] = s.backfillOnce(f, j.ID, from, n)
-				calling.Add(-1)
+				errs[i] = s.backfillOnce(counter, j.ID, from, n)
+				callsInFlight.Add(-1)
 				from = from.Add(time.Duration(n) * time.Second)
 			}
 		})
@@ -182,13 +183,13 @@ func (s *scheduler) backfillWhile(ctx context.Context, f *feed, jobs []chronos.J
 	return errors.Join(errs...)
 }
 
-// backfillOnce creates executions in one call. It takes no context, because a call that has begun
-// must be counted.
-func (s *scheduler) backfillOnce(f *feed, job string, from time.Time, n int) error {
+// backfillOnce creates n executions of a job, one for each second starting at from, and counts them.
+// It takes no context, because a canceled call could create executions that are not counted.
+func (s *scheduler) backfillOnce(counter *execCounter, job string, from time.Time, n int) error {
 	made, err := s.Backfill(context.Background(), job, chronos.BackfillRequest{
 		From: from, To: from.Add(time.Duration(n-1) * time.Second), Overlap: chronos.OverlapAllowAll,
 	})
-	f.made.Add(int64(made))
+	counter.created.Add(int64(made))
 	if err == nil && made != n {
 		err = fmt.Errorf("%s: %d executions instead of %d", job, made, n)
 	}
@@ -198,7 +199,8 @@ func (s *scheduler) backfillOnce(f *feed, job string, from time.Time, n int) err
 // rateTrigger measures executions that are triggered one by one, from many callers.
 func rateTrigger(c *child) error {
 	jobs := jobsToBackfill(c.Settings.Sizes.Feeds)
-	return c.rate(jobs, func(ctx context.Context, s *scheduler, f *feed) error {
+	const awaitAll = true
+	return c.measureChronosRate(jobs, func(ctx context.Context, s *scheduler, counter *execCounter) error {
 		callers := 32 * c.Settings.Sizes.Callers
 		errs := make([]error, callers)
 		var working sync.WaitGroup
@@ -211,11 +213,11 @@ func rateTrigger(c *child) error {
 		}
 		working.Wait()
 		return errors.Join(errs...)
-	}, true)
+	}, awaitAll)
 }
 
-// rateDue has more jobs due each second than can be fired. The due times that are too many are
-// recorded as missed.
+// rateDue measures executions per second under overload: more jobs are due each second than Chronos
+// can fire. The schedules create all executions, so the producer only waits.
 func rateDue(c *child) error {
 	jobs := make([]chronos.Job, 2500*c.Settings.Sizes.Feeds)
 	if c.Settings.Short {
@@ -224,8 +226,9 @@ func rateDue(c *child) error {
 	for i := range jobs {
 		jobs[i] = chronos.Job{ID: jobName(i), Handler: "noop", Schedule: chronos.Every(time.Second)}
 	}
-	return c.rate(jobs, func(ctx context.Context, _ *scheduler, _ *feed) error {
+	const awaitAll = false // the jobs never stop coming due
+	return c.measureChronosRate(jobs, func(ctx context.Context, _ *scheduler, _ *execCounter) error {
 		<-ctx.Done()
 		return nil
-	}, false)
+	}, awaitAll)
 }

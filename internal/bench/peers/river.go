@@ -91,6 +91,7 @@ func (r *riverClient) countRows(ctx context.Context) (n int64, err error) {
 	return n, err
 }
 
+// insert adds n jobs that do nothing, in one call.
 func (r *riverClient) insert(ctx context.Context, n int) error {
 	params := make([]river.InsertManyParams, n)
 	for i := range params {
@@ -122,13 +123,13 @@ func (c *child) river(stock int) error {
 		return err
 	}
 	defer r.close()
-	const each = 5_000
-	for n := 0; n < stock; n += 10 * each {
-		if err := r.insert(c.ctx, min(10*each, stock-n)); err != nil {
+	const batch = 5_000
+	for n := 0; n < stock; n += 10 * batch {
+		if err := r.insert(c.ctx, min(10*batch, stock-n)); err != nil {
 			return err
 		}
 	}
-	began, used := time.Now(), processorTime()
+	began, cpuTime := time.Now(), processorTime()
 	ctx, cancel := context.WithTimeout(c.ctx, c.Settings.Sizes.Rate)
 	defer cancel()
 	if err := r.client.Start(c.ctx); err != nil {
@@ -136,24 +137,24 @@ func (c *child) river(stock int) error {
 	}
 	if stock > 0 {
 		awaitCount(ctx, &ran, stock)
-	} else if err := keepQueueFilled(ctx, &ran, each, func(n int) error { return r.insert(c.ctx, n) }); err != nil {
+	} else if err := keepQueueFilled(ctx, &ran, batch, func(n int) error { return r.insert(c.ctx, n) }); err != nil {
 		return err
 	}
 	if err := r.stop(); err != nil {
 		return err
 	}
 	took := time.Since(began)
-	c.figure("rate", float64(ran.Load())/took.Seconds(), "/s")
-	c.figure("cpu", float64((processorTime()-used).Microseconds())/float64(max(ran.Load(), 1)), "µs/exec")
+	c.addFigure("rate", float64(ran.Load())/took.Seconds(), "/s")
+	c.addFigure("cpu", float64((processorTime()-cpuTime).Microseconds())/float64(max(ran.Load(), 1)), "µs/exec")
 	c.note("the database's processor time is not in that")
 	ended, err := r.countCompleted(c.ctx)
-	c.checkCount("rows that completed, for as many starts", c.counted(ran.Load()), ended)
+	c.checkCount("rows that completed, for as many starts", c.minusSimulatedLoss(ran.Load()), ended)
 	return err
 }
 
 // bulkRiver measures how fast River takes many jobs in one call.
 func bulkRiver(c *child) error {
-	r, err := c.openRiver(nil, nil)
+	r, err := c.openRiver(nil, nil) // no worker and no periodic jobs
 	if err != nil {
 		return err
 	}
@@ -162,7 +163,7 @@ func bulkRiver(c *child) error {
 	if err := r.insert(c.ctx, n); err != nil {
 		return err
 	}
-	c.figure("rate", float64(n)/time.Since(began).Seconds(), "/s")
+	c.addFigure("rate", float64(n)/time.Since(began).Seconds(), "/s")
 	rows, err := r.countRows(c.ctx)
 	c.checkCount("rows", rows, int64(n))
 	return err
@@ -170,7 +171,7 @@ func bulkRiver(c *child) error {
 
 // putRiver measures single calls that insert a job.
 func putRiver(c *child, callers int) error {
-	r, err := c.openRiver(nil, nil)
+	r, err := c.openRiver(nil, nil) // no worker and no periodic jobs
 	if err != nil {
 		return err
 	}

@@ -16,15 +16,15 @@ import (
 
 // startClosed starts a process on a directory with many jobs, one of which came due
 // while nothing ran. The process before was closed.
-func startClosed(c *child) error { return c.startAgain(false) }
+func startClosed(c *child) error { return c.measureRestart(false) }
 
 // startKilled does the same after the process before was killed.
-func startKilled(c *child) error { return c.startAgain(true) }
+func startKilled(c *child) error { return c.measureRestart(true) }
 
-// startAgain measures how long a process takes from its start to its first fire, on a directory
-// with many jobs. One job comes due while no process runs. kill says whether the process before is
-// killed or ends in order.
-func (c *child) startAgain(kill bool) error {
+// measureRestart measures how long a process takes from its start to its first fire, on a directory
+// with many jobs. A previous process puts one more job, which is overdue at the restart. kill says
+// whether that process is killed or stops cleanly.
+func (c *child) measureRestart(kill bool) error {
 	n := strconv.Itoa(c.Settings.Sizes.Idle)
 	dir, err := c.prepareOnce("fill", "idle-"+n, map[string]string{"jobs": n})
 	if err != nil {
@@ -33,17 +33,17 @@ func (c *child) startAgain(kill bool) error {
 	if c.Settings.CPUProfile != "" {
 		kill = false // a profile is written at an orderly end
 	}
-	p, err := c.start("leave", dir, nil)
+	previous, err := c.startStep("leave", dir, nil) // runs leaveDueJob
 	if err != nil {
 		return err
 	}
-	m, err := p.await("left", time.Minute)
+	m, err := previous.await("left", time.Minute)
 	if err != nil {
 		return err
 	}
 	if kill {
-		p.kill()
-	} else if _, err := p.end(time.Minute); err != nil {
+		previous.kill()
+	} else if _, err := previous.end(time.Minute); err != nil {
 		return err
 	}
 	time.Sleep(time.Until(time.Unix(0, m.Values["due"]).Add(100 * time.Millisecond)))
@@ -52,27 +52,30 @@ func (c *child) startAgain(kill bool) error {
 
 // startOnce starts a process on a directory, and measures the time until its first fire.
 func (c *child) startOnce(dir string) error {
-	p, err := c.start("first", dir, nil)
+	p, err := c.startStep("first", dir, nil) // runs awaitFirstFire
 	if err != nil {
 		return err
 	}
-	m, err := p.await("fired", 10*time.Minute)
+	fired, err := p.await("fired", 10*time.Minute)
 	if err != nil {
 		return err
 	}
-	c.figure("first", float64(m.Values["at"]-p.began.UnixNano())/1e6, "ms")
-	c.figure("new", float64(m.Values["new"])/1e6, "ms")
-	o, err := p.end(time.Minute)
+	c.addFigure("first", float64(fired.Values["at"]-p.began.UnixNano())/1e6, "ms")
+	c.addFigure("new", float64(fired.Values["new"])/1e6, "ms") // the time to open the scheduler
+	result, err := p.end(time.Minute)
 	if err != nil {
 		return err
 	}
-	for _, k := range o.Controls {
-		c.checkCount(k.What, c.counted(k.Got), int64(c.Settings.Sizes.Idle+1))
+	// The process must have found all waiting jobs, and the one that fired.
+	for _, jobCount := range result.Controls {
+		c.checkCount(jobCount.What, c.minusSimulatedLoss(jobCount.Got), int64(c.Settings.Sizes.Idle+1))
 	}
 	return nil
 }
 
-// leaveDueJob puts a job that is due in a second, when this process has ended.
+// leaveDueJob prepares the start-up measurement in a child process. It puts a job that is due in a
+// second, and sends the due time to the parent. It never runs the job, so the next process finds it
+// overdue.
 func leaveDueJob(c *child) error {
 	s, err := c.open(chronos.Options{Dir: c.Dir})
 	if err != nil {
@@ -81,38 +84,41 @@ func leaveDueJob(c *child) error {
 	due := time.Now().Add(time.Second)
 	job := chronos.Job{ID: fmt.Sprintf("once-%d", os.Getpid()), Schedule: chronos.At(due), Handler: "noop", RemoveAfter: true}
 	if _, err = s.Put(c.ctx, job); err == nil {
-		err = c.say(message{Kind: "left", Values: map[string]int64{"due": due.UnixNano()}})
+		err = c.sendToParent(message{Kind: "left", Values: map[string]int64{"due": due.UnixNano()}})
 	}
 	c.nextOrder() // blocks until the parent closes stdin or kills this process
 	return errors.Join(err, s.Close())
 }
 
-// awaitFirstFire opens a directory and runs, and reports when the first handler was called.
+// awaitFirstFire is the child process of the start-up measurement. It opens a directory with an
+// overdue job, and tells the parent when the first handler was called ("at") and how long opening
+// took ("new"). Its outcome carries the number of stored jobs, for the parent to check.
 func awaitFirstFire(c *child) error {
 	began := time.Now()
 	s, err := c.open(chronos.Options{Dir: c.Dir})
 	if err != nil {
 		return err
 	}
-	opened := time.Since(began)
-	jobs := make(chan int64, 1)
+	timeToOpen := time.Since(began)
+	jobCount := make(chan int64, 1)
 	var once sync.Once
-	stop, err := s.run(func(context.Context, chronos.Execution) (err error) {
+	stop, err := s.putAndRun(func(context.Context, chronos.Execution) (err error) {
 		at := time.Now()
 		once.Do(func() {
-			err = c.say(message{Kind: "fired", Values: map[string]int64{"at": at.UnixNano(), "new": int64(opened)}})
-			jobs <- s.countJobs(c.ctx)
+			err = c.sendToParent(message{Kind: "fired", Values: map[string]int64{"at": at.UnixNano(), "new": int64(timeToOpen)}})
+			jobCount <- s.countJobs(c.ctx)
 		})
 		return err
 	}, nil)
 	if err != nil {
 		return err
 	}
-	c.checkCount("jobs, the one that fired among them", <-jobs, 1) // the parent replaces the 1 by the count it expects
-	c.nextOrder()                                                  // blocks until the parent closes stdin
+	c.checkCount("jobs, the one that fired among them", <-jobCount, 1) // the parent replaces the 1 by the count it expects
+	c.nextOrder()                                                      // blocks until the parent closes stdin
 	return errors.Join(stop(), s.Close())
 }
 
+// countJobs returns the number of stored jobs, or -1 if they cannot be read.
 func (s *scheduler) countJobs(ctx context.Context) (n int64) {
 	for _, err := range s.Jobs(ctx, nil) {
 		if err != nil {
@@ -178,12 +184,12 @@ func startGocron(c *child) error {
 func (c *child) awaitFirst(began time.Time, fired <-chan time.Time, count func() int) error {
 	select {
 	case at := <-fired:
-		c.figure("first", float64(at.Sub(began))/1e6, "ms")
+		c.addFigure("first", float64(at.Sub(began))/1e6, "ms")
 	case <-time.After(10 * time.Minute):
 		return errors.New("nothing was fired")
 	}
 	time.Sleep(100 * time.Millisecond)
-	c.checkCount("jobs, the one that fired among them", c.counted(int64(count())), int64(c.Settings.Sizes.Idle+1))
+	c.checkCount("jobs, the one that fired among them", c.minusSimulatedLoss(int64(count())), int64(c.Settings.Sizes.Idle+1))
 	return nil
 }
 
@@ -204,7 +210,7 @@ func openChronos(c *child) error {
 			return err
 		}
 	}
-	c.checkCount("schedulers that were ready when New returned", c.counted(int64(len(took))), int64(c.Settings.Sizes.Opens))
+	c.checkCount("schedulers that were ready when New returned", c.minusSimulatedLoss(int64(len(took))), int64(c.Settings.Sizes.Opens))
 	c.addPercentiles("", took, 0.5, 1)
 	return nil
 }

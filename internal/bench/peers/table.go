@@ -19,14 +19,14 @@ type verdict struct {
 
 // row is all measurements of one engine in one case.
 type row struct {
-	engine string
-	all    []*outcome
+	engine   string
+	outcomes []*outcome
 }
 
 // values returns a figure's values from all rounds that count, sorted.
 func (r row) values(figure string) []float64 {
 	var out []float64
-	for _, o := range r.all {
+	for _, o := range r.outcomes {
 		if v, ok := o.value(figure); ok && o.whyRefused() == nil {
 			out = append(out, v)
 		}
@@ -50,10 +50,10 @@ func rows(b bench, all []*outcome) []row {
 		r := row{engine: e.name}
 		for _, o := range all {
 			if o.Case == b.name && o.Engine == e.name {
-				r.all = append(r.all, o)
+				r.outcomes = append(r.outcomes, o)
 			}
 		}
-		if len(r.all) > 0 {
+		if len(r.outcomes) > 0 {
 			out = append(out, r)
 		}
 	}
@@ -81,42 +81,43 @@ func (g goal) judge(name string, rs []row) (verdict, bool) {
 	if g.engine != "" {
 		ours = regexp.MustCompile("^" + regexp.QuoteMeta(g.engine) + "$")
 	}
-	v := verdict{Case: name, Figure: g.figure, Bound: g.bound}
+	v := verdict{Case: name, Figure: g.figure, Bound: g.limit}
 	var ok bool
 	if v.Engine, v.Value, ok = g.findBest(rs, ours, g.figure); !ok {
 		return v, false
 	}
 	origin, unit := "", unitOf(rs, g.figure)
-	if g.bound == 0 { // the best peer sets the bound
-		peer, theirs, measured := g.findBest(rs, regexp.MustCompile(g.peers), g.figure)
+	if g.limit == 0 { // the best peer sets the bound
+		peer, theirs, measured := g.findBest(rs, regexp.MustCompile(g.peerPattern), g.figure)
 		if !measured {
-			v.Text = fmt.Sprintf("%s: not known, %s took no part", g.figure, strings.Trim(g.peers, "^$"))
+			v.Text = fmt.Sprintf("%s: not known, %s took no part", g.figure, strings.Trim(g.peerPattern, "^$"))
 			return v, true
 		}
-		v.Bound = g.factor * theirs
-		origin = fmt.Sprintf(", %g × %s", g.factor, peer)
+		v.Bound = g.timesPeer * theirs
+		origin = fmt.Sprintf(", %g × %s", g.timesPeer, peer)
 	}
 	v.Known, v.Met = true, v.Value == v.Bound || g.isBetter(v.Value, v.Bound)
 	word, than := "MISSED", "at most"
 	if v.Met {
 		word = "met"
 	}
-	if g.rate {
+	if g.higherIsBetter {
 		than = "at least"
 	}
 	v.Text = fmt.Sprintf("%s: %s of %s is %s; wanted: %s %s%s", word, g.figure, v.Engine, amount(v.Value, unit), than, amount(v.Bound, unit), origin)
 	return v, true
 }
 
-// findBest returns which of some engines has the best median of a figure.
-func (g goal) findBest(rs []row, who *regexp.Regexp, figure string) (engine string, value float64, ok bool) {
+// findBest returns the engine with the best median of a figure, among those whose name matches
+// pattern. ok is false if none of them has the figure.
+func (g goal) findBest(rs []row, pattern *regexp.Regexp, figure string) (engine string, value float64, ok bool) {
 	for _, r := range rs {
-		m, has := r.median(figure)
-		if !has || !who.MatchString(r.engine) {
+		median, has := r.median(figure)
+		if !has || !pattern.MatchString(r.engine) {
 			continue
 		}
-		if !ok || g.isBetter(m, value) {
-			engine, value, ok = r.engine, m, true
+		if !ok || g.isBetter(median, value) {
+			engine, value, ok = r.engine, median, true
 		}
 	}
 	return engine, value, ok
@@ -124,7 +125,7 @@ func (g goal) findBest(rs []row, who *regexp.Regexp, figure string) (engine stri
 
 // isBetter reports whether a beats b: higher for a rate, lower for any other figure.
 func (g goal) isBetter(a, b float64) bool {
-	if g.rate {
+	if g.higherIsBetter {
 		return a > b
 	}
 	return a < b
@@ -133,7 +134,7 @@ func (g goal) isBetter(a, b float64) bool {
 // unitOf returns the unit of a figure.
 func unitOf(rs []row, figure string) string {
 	for _, r := range rs {
-		for _, o := range r.all {
+		for _, o := range r.outcomes {
 			for _, f := range o.Figures {
 				if f.Name == figure {
 					return f.Unit
@@ -176,7 +177,7 @@ func (r *run) printTable(verdicts []verdict) {
 func figures(rs []row) []string {
 	var out []string
 	for _, r := range rs {
-		for _, f := range r.all[0].Figures {
+		for _, f := range r.outcomes[0].Figures {
 			if !slices.Contains(out, f.Name) {
 				out = append(out, f.Name)
 			}
@@ -200,16 +201,17 @@ func cell(r row, rs []row, name string) string {
 }
 
 func ratio(b bench, r row, rs []row) string {
-	ours, ok := rs[0].median(b.key)
-	theirs, has := r.median(b.key)
+	ours, ok := rs[0].median(b.mainFigure)
+	theirs, has := r.median(b.mainFigure)
 	if !ok || !has || ours == 0 || r.engine == rs[0].engine {
 		return ""
 	}
-	return fmt.Sprintf("%s %.2f × %s's", b.key, theirs/ours, rs[0].engine)
+	return fmt.Sprintf("%s %.2f × %s's", b.mainFigure, theirs/ours, rs[0].engine)
 }
 
 func amount(v float64, unit string) string { return strings.TrimSpace(number(v) + " " + unit) }
 
+// number formats a figure with fewer decimals the larger it is, and groups the digits from 1000 on.
 func number(v float64) string {
 	switch {
 	case v >= 1000 || v <= -1000:

@@ -8,135 +8,142 @@ import (
 	"time"
 )
 
-// ticks are the starts of jobs that are due together at every full second.
-type ticks struct {
-	jobs, rounds int
-	lose         int64
-	all          atomic.Int64   // starts, before any are lost
-	counts       []atomic.Int32 // of each job, if nobody says what a start is for
-	epoch        int64          // the second of round 0, if somebody does
-	starts       []atomic.Int64 // rounds of each job, in nanoseconds
-	extra        atomic.Int64   // starts beyond the last round, or a second one for the same due time
-	first        chan struct{}  // closed at the first start
+// startLog records when the handlers started, for jobs that are all due at every full second.
+type startLog struct {
+	jobs, slotsPerJob int
+	loseEvery         int64
+	totalStarts       atomic.Int64   // starts, before any are lost
+	startsPerJob      []atomic.Int32 // used only if the engine reports no due times
+	firstDueSecond    int64          // Unix second of slot 0, if the engine reports due times
+	startTimes        []atomic.Int64 // a row for each job, a slot for each second; Unix nanoseconds, 0: no start
+	surplusStarts     atomic.Int64   // starts beyond the last slot, or a second one for the same due time
+	firstStart        chan struct{}  // closed at the first start
 }
 
-func newTicks(jobs, rounds, lose int) *ticks {
-	return &ticks{
-		jobs: jobs, rounds: rounds, lose: int64(lose), counts: make([]atomic.Int32, jobs),
-		epoch: time.Now().Unix(), starts: make([]atomic.Int64, jobs*rounds), first: make(chan struct{}),
+func newStartLog(jobs, slotsPerJob, loseEvery int) *startLog {
+	return &startLog{
+		jobs: jobs, slotsPerJob: slotsPerJob, loseEvery: int64(loseEvery), startsPerJob: make([]atomic.Int32, jobs),
+		firstDueSecond: time.Now().Unix(), startTimes: make([]atomic.Int64, jobs*slotsPerJob), firstStart: make(chan struct{}),
 	}
 }
 
-// rebase moves the first second.
-func (t *ticks) rebase(to time.Time) { t.epoch = to.Unix() }
+// setFirstDue moves the first second.
+func (t *startLog) setFirstDue(to time.Time) { t.firstDueSecond = to.Unix() }
 
-// spareRounds are seconds beyond those that are wanted, before and after.
-const spareRounds = 60
+// spareSeconds are seconds beyond those that are wanted, before and after.
+const spareSeconds = 60
 
-// countAndMaybeDrop counts a start, and tells if it is one that is to be forgotten.
-func (t *ticks) countAndMaybeDrop() bool {
-	n := t.all.Add(1)
+// countAndMaybeDrop counts a start, and reports whether the self-test flag -lose drops it.
+func (t *startLog) countAndMaybeDrop() bool {
+	n := t.totalStarts.Add(1)
 	if n == 1 {
-		close(t.first)
+		close(t.firstStart)
 	}
-	return t.lose > 0 && n%t.lose == 0
+	return t.loseEvery > 0 && n%t.loseEvery == 0
 }
 
-// startDue notes that the handler of a job was called for a due time.
-func (t *ticks) startDue(job int, due, at time.Time) {
+// recordForDue records when a job's handler started for a due time. startTimes has a row for each
+// job, with a slot for each second. A start outside the row, or a second one for a slot, counts as
+// surplus, which fails the measurement.
+func (t *startLog) recordForDue(job int, due, at time.Time) {
 	if t.countAndMaybeDrop() {
-		return
+		return // the self-test flag -lose simulates a lost start
 	}
-	i := int(due.Unix() - t.epoch)
-	if i < 0 || i >= t.rounds || !t.starts[job*t.rounds+i].CompareAndSwap(0, at.UnixNano()) {
-		t.extra.Add(1)
+	slot := int(due.Unix() - t.firstDueSecond)
+	if slot < 0 || slot >= t.slotsPerJob || !t.startTimes[job*t.slotsPerJob+slot].CompareAndSwap(0, at.UnixNano()) {
+		t.surplusStarts.Add(1)
 	}
 }
 
-// start notes that the handler of a job was called, by an engine that does not say for which due
-// time.
-func (t *ticks) start(job int, at time.Time) {
+// recordNext records when a job's handler started, for schedulers that do not tell it the due time.
+// startTimes has a row of slots for each job, and the job's n-th start goes into its n-th slot. If
+// the row is full, the start counts as surplus, which fails the measurement.
+func (t *startLog) recordNext(job int, at time.Time) {
 	if t.countAndMaybeDrop() {
+		return // the self-test flag -lose simulates a lost start
+	}
+	slot := int(t.startsPerJob[job].Add(1)) - 1
+	if slot >= t.slotsPerJob {
+		t.surplusStarts.Add(1)
 		return
 	}
-	i := int(t.counts[job].Add(1)) - 1
-	if i >= t.rounds {
-		t.extra.Add(1)
-		return
-	}
-	t.starts[job*t.rounds+i].Store(at.UnixNano())
+	t.startTimes[job*t.slotsPerJob+slot].Store(at.UnixNano())
 }
 
-// lateness returns how late each start was, for all due times between two seconds, and how many due
-// times have no start.
-func (t *ticks) lateness(from, to time.Time) (late []time.Duration, missing int) {
+// lateness returns how late each start was, and how many starts are missing. Every job is due at each
+// full second in [from, to). startTimes has a row for each job, with a slot for each second, which is
+// 0 if the job did not start.
+func (t *startLog) lateness(from, to time.Time) (late []time.Duration, missing int) {
 	for job := range t.jobs {
-		base, gaps := t.epoch, 0
-		if n := min(int(t.counts[job].Load()), t.rounds); n > 0 { // the engine reports no due times
-			base, gaps = t.firstSecond(job, n)
+		firstDue, skipped := t.firstDueSecond, 0
+		if n := min(int(t.startsPerJob[job].Load()), t.slotsPerJob); n > 0 { // the engine reports no due times
+			firstDue, skipped = t.inferFirstDue(job, n)
 		}
-		missing += gaps
-		for s := from.Unix(); s < to.Unix(); s++ {
-			at := int64(0)
-			if i := s - base; i >= 0 && i < int64(t.rounds) {
-				at = t.starts[job*t.rounds+int(i)].Load()
+		missing += skipped
+		for dueSecond := from.Unix(); dueSecond < to.Unix(); dueSecond++ {
+			startedAt := int64(0)
+			if slot := dueSecond - firstDue; slot >= 0 && slot < int64(t.slotsPerJob) {
+				startedAt = t.startTimes[job*t.slotsPerJob+int(slot)].Load()
 			}
-			if at == 0 {
+			if startedAt == 0 {
 				missing++
 				continue
 			}
-			late = append(late, time.Duration(at-s*int64(time.Second)))
+			late = append(late, time.Duration(startedAt-dueSecond*int64(time.Second)))
 		}
 	}
 	return late, missing
 }
 
-// firstSecond infers the Unix second in which the first of a job's n starts was due, for engines that
-// do not report it. Start i is due at base+i, and is never early: starts at 11.2 and 11.3 give base
-// 10. gaps counts skipped seconds, each of which makes all later starts look a second later.
-func (t *ticks) firstSecond(job, n int) (base int64, gaps int) {
+// inferFirstDue infers the Unix second in which the first of a job's n starts was due, for schedulers
+// that do not report it. Start i is due at firstDue+i, and is never early: starts at 11.2 and 11.3
+// give 10. It also estimates how many due times the scheduler skipped.
+func (t *startLog) inferFirstDue(job, n int) (firstDue int64, skipped int) {
 	const second = int64(time.Second)
-	at := func(i int) int64 { return t.starts[job*t.rounds+i].Load() }
-	base = at(0) / second
+	startTime := func(i int) int64 { return t.startTimes[job*t.slotsPerJob+i].Load() }
+	firstDue = startTime(0) / second
 	for i := range n {
-		if at(i) < (base+int64(i))*second {
-			base--
+		if startTime(i) < (firstDue+int64(i))*second {
+			firstDue--
 		}
 	}
 	minDelay := func(from, to int) int64 {
-		v := int64(math.MaxInt64)
+		least := int64(math.MaxInt64)
 		for i := max(from, 0); i < min(to, n); i++ {
-			v = min(v, at(i)-(base+int64(i))*second)
+			least = min(least, startTime(i)-(firstDue+int64(i))*second)
 		}
-		return v
+		return least
 	}
-	drift := minDelay(n-3, n) - minDelay(0, 3) // the best of three ignores a single slow start
-	return base, int(max(drift+second/2, 0) / second)
+	// Each skipped due time makes all later starts look a second later, so compare the last with the first.
+	drift := minDelay(n-3, n) - minDelay(0, 3)            // the best of three ignores a single slow start
+	return firstDue, int(max(drift+second/2, 0) / second) // rounded to whole seconds
 }
 
-// measurePunctuality measures how late an engine calls its handlers. run starts the engine and has
-// it note each start. The first seconds are not measured.
-func (c *child) measurePunctuality(jobs, seconds int, run func(*child, *ticks) error) error {
-	warm := int(c.Settings.Sizes.Warm.Seconds())
-	t := newTicks(jobs, warm+seconds+spareRounds, c.Settings.Lose)
-	var used time.Duration
-	var n int64
+// measurePunctuality measures how late a scheduler starts jobs that are due every second. run starts
+// the scheduler, records each start, and blocks in awaitMeasurement. Meanwhile a goroutine waits out
+// the warm-up and the measured seconds, and then releases run.
+func (c *child) measurePunctuality(jobs, seconds int, run func(*child, *startLog) error) error {
+	warmUpSeconds := int(c.Settings.Sizes.Warm.Seconds())
+	t := newStartLog(jobs, warmUpSeconds+seconds+spareSeconds, c.Settings.Lose)
+	var cpuTime time.Duration
+	var startCount int64
 	var from, to time.Time
 	measured := make(chan error, 1)
 	go func() {
 		defer close(measured)
 		select {
-		case <-t.first:
+		case <-t.firstStart:
 		case <-time.After(3 * time.Minute):
 			measured <- errors.New("nothing was started within three minutes")
 			return
 		}
-		from = time.Now().Truncate(time.Second).Add(time.Duration(warm+1) * time.Second)
+		from = time.Now().Truncate(time.Second).Add(time.Duration(warmUpSeconds+1) * time.Second)
 		to = from.Add(time.Duration(seconds) * time.Second)
+		// Read the counters just before the full second, when the next jobs start.
 		time.Sleep(time.Until(from.Add(-time.Millisecond)))
-		used, n = processorTime(), t.all.Load()
+		cpuTime, startCount = processorTime(), t.totalStarts.Load()
 		time.Sleep(time.Until(to.Add(-time.Millisecond)))
-		used, n = processorTime()-used, t.all.Load()-n
+		cpuTime, startCount = processorTime()-cpuTime, t.totalStarts.Load()-startCount
 		c.awaitLastStarts(t, from, to)
 	}()
 	c.measured = measured
@@ -145,22 +152,24 @@ func (c *child) measurePunctuality(jobs, seconds int, run func(*child, *ticks) e
 	}
 	late, missing := t.lateness(from, to)
 	c.addPercentiles("", late, 0.5, 0.99, 1)
-	c.figure("cpu", float64(used.Microseconds())/float64(max(n, 1)), "µs/start")
+	c.addFigure("cpu", float64(cpuTime.Microseconds())/float64(max(startCount, 1)), "µs/start")
 	c.checkCount("starts within the measured seconds", int64(len(late)), int64(jobs*seconds))
-	if missing > 0 || t.extra.Load() > 0 {
-		return fmt.Errorf("%d due times have no start, %d starts are too many", missing, t.extra.Load())
+	if missing > 0 || t.surplusStarts.Load() > 0 {
+		return fmt.Errorf("%d due times have no start, %d starts are too many", missing, t.surplusStarts.Load())
 	}
 	return nil
 }
 
-// awaitLastStarts waits 1.5 s for late or duplicate starts. A short run shares the machine, so it goes
-// on waiting while starts are missing, until 30 s after to.
-func (c *child) awaitLastStarts(t *ticks, from, to time.Time) {
+// awaitLastStarts waits 1.5 s for late or duplicate starts of the measured period [from, to). With
+// -short, several measurements slow each other down, so it waits for missing starts until 30 s after
+// the period.
+func (c *child) awaitLastStarts(t *startLog, from, to time.Time) {
 	time.Sleep(1500 * time.Millisecond)
-	if !c.Settings.Short || t.lose > 0 { // starts that -lose has dropped never come
+	if !c.Settings.Short || t.loseEvery > 0 { // starts that -lose has dropped never come
 		return
 	}
-	for time.Since(to) < spareRounds/2*time.Second {
+	const maxWait = spareSeconds / 2 * time.Second
+	for time.Since(to) < maxWait {
 		if _, missing := t.lateness(from, to); missing == 0 || !pause(c.ctx, time.Second) {
 			return
 		}

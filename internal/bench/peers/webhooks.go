@@ -54,7 +54,7 @@ func hooksPlain(c *child) error {
 	var sent atomic.Int64
 	errs := make([]error, callers)
 	var working sync.WaitGroup
-	began, used := time.Now(), processorTime()
+	began, cpuTime := time.Now(), processorTime()
 	for i := range callers {
 		working.Go(func() {
 			for ctx.Err() == nil && errs[i] == nil {
@@ -64,8 +64,8 @@ func hooksPlain(c *child) error {
 		})
 	}
 	working.Wait()
-	c.reportRequests(r, time.Since(began), processorTime()-used)
-	c.checkCount("requests that arrived", c.counted(r.got.Load()), sent.Load())
+	c.reportRequests(r, time.Since(began), processorTime()-cpuTime)
+	c.checkCount("requests that arrived", c.minusSimulatedLoss(r.got.Load()), sent.Load())
 	return errors.Join(errs...)
 }
 
@@ -87,8 +87,8 @@ func post(client *http.Client, url string) error {
 
 func (c *child) reportRequests(r *receiver, took, used time.Duration) {
 	n := r.got.Load()
-	c.figure("rate", float64(n)/took.Seconds(), "/s")
-	c.figure("cpu", float64(used.Microseconds())/float64(max(n, 1)), "µs/request")
+	c.addFigure("rate", float64(n)/took.Seconds(), "/s")
+	c.addFigure("cpu", float64(used.Microseconds())/float64(max(n, 1)), "µs/request")
 }
 
 // hooksChronos limits how many requests run at once by the connections of the HTTP client.
@@ -118,29 +118,31 @@ func (c *child) hooks(o chronos.Options) error {
 	for i := range jobs {
 		jobs[i].Handler, jobs[i].Webhook, jobs[i].Payload = "", &chronos.Webhook{URL: r.url}, []byte(`{"hello":"world"}`)
 	}
-	o.Dir, o.Retention = c.path("data"), unbounded
+	o.Dir, o.Retention = c.path("data"), keepAllRecords
 	s, err := c.open(o)
 	if err != nil {
 		return err
 	}
 	defer s.Close()
-	f := &feed{}
-	stop, err := s.run(f.handle, jobs)
+	counter := &execCounter{}
+	stop, err := s.putAndRun(counter.handle, jobs)
 	if err != nil {
 		return err
 	}
 	ctx, cancel := context.WithTimeout(c.ctx, c.Settings.Sizes.Hooks)
 	defer cancel()
-	began, used := time.Now(), processorTime()
-	err = s.backfillWhile(ctx, f, jobs, 8*perCall, unlimited, func() int64 { return f.made.Load() - r.got.Load() })
+	began, cpuTime := time.Now(), processorTime()
+	const maxBacklog = 8 * backfillBatch
+	undelivered := func() int64 { return counter.created.Load() - r.got.Load() }
+	err = s.backfillWhile(ctx, counter, jobs, maxBacklog, unlimited, undelivered)
 	if err == nil {
 		err = s.awaitEnds(c.ctx, jobs)
 	}
-	c.reportRequests(r, time.Since(began), processorTime()-used)
+	c.reportRequests(r, time.Since(began), processorTime()-cpuTime)
 	if err := errors.Join(err, stop()); err != nil {
 		return err
 	}
 	ended, err := s.countSucceeded(c.ctx)
-	c.checkCount("rows that succeeded, for as many requests", c.counted(r.got.Load()), ended)
+	c.checkCount("rows that succeeded, for as many requests", c.minusSimulatedLoss(r.got.Load()), ended)
 	return err
 }
