@@ -193,7 +193,7 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err := s.requireJobLevels(ctx, jobs); err != nil {
 		return Declared{}, err
 	}
-	list.Put = func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	list.BuildPut = func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.putOwned(ctx, &jobs[i], owner, old)
 	}
 	s.setAdoptAndRemove(list, o)
@@ -203,11 +203,11 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 }
 
 // setAdoptAndRemove passes on the caller's functions that decide which jobs are taken over and which
-// are removed. They take a Job, and the declarer has only its ID. Remove also returns the version that
+// are removed. They take a Job, and the declarer has only its ID. ShouldRemove also returns the version that
 // was judged, so that a job which is edited meanwhile is not removed on that answer.
 func (s *Scheduler) setAdoptAndRemove(list *declare.List, o DeclareOptions) {
 	if o.Adopt != nil {
-		list.Adopt = func(ctx context.Context, id string) (adopt, exists bool, err error) {
+		list.ShouldAdopt = func(ctx context.Context, id string) (adopt, exists bool, err error) {
 			job, err := s.Get(ctx, id)
 			if errors.Is(err, ErrNotFound) {
 				return false, false, nil
@@ -216,7 +216,7 @@ func (s *Scheduler) setAdoptAndRemove(list *declare.List, o DeclareOptions) {
 		}
 	}
 	if o.Remove != nil {
-		list.Remove = func(ctx context.Context, id string) (remove bool, version uint64, err error) {
+		list.ShouldRemove = func(ctx context.Context, id string) (remove bool, version uint64, err error) {
 			job, err := s.Get(ctx, id)
 			if errors.Is(err, ErrNotFound) {
 				return false, 0, nil
@@ -228,9 +228,9 @@ func (s *Scheduler) setAdoptAndRemove(list *declare.List, o DeclareOptions) {
 
 // setErrorConstructors gives the declarer the functions that make this package's errors.
 func setErrorConstructors(list *declare.List) {
-	list.Foreign = ownerErrorFor(list.Owner) // jobs belong to other owners
-	list.Taken = jobTakenError               // another owner has put a job during the call
-	list.Failed = failedJobsError            // jobs could not be put
+	list.ForeignJobsError = ownerErrorFor(list.Owner) // jobs belong to other owners
+	list.JobTakenError = jobTakenError                // another owner has put a job during the call
+	list.FailedJobsError = failedJobsError            // jobs could not be put
 }
 
 // buildList validates the arguments of a Declare, and returns them as a list for the declarer.

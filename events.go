@@ -358,12 +358,12 @@ func eventFrom(c raftfsm.Change) Event {
 }
 
 // overdueListeners connects the listeners with the monitor that detects overdue jobs. A listener is new
-// until Greet has sent it the jobs that are already overdue. Only then does it count for Any.
+// until ReportToNew has sent it the jobs that are already overdue. Only then does it count for Any.
 func (h *hub) overdueListeners() overdue.Listeners {
 	return overdue.Listeners{
-		Any:   func() bool { return h.hasListener(func(sub *subscriber) bool { return sub.knowsOverdue }) },
-		New:   func() bool { return h.hasListener(func(sub *subscriber) bool { return !sub.knowsOverdue }) },
-		Greet: h.sendOverdueToNew, Report: h.reportOverdue,
+		Any:         func() bool { return h.hasListener(func(sub *subscriber) bool { return sub.knowsOverdue }) },
+		AnyNew:      func() bool { return h.hasListener(func(sub *subscriber) bool { return !sub.knowsOverdue }) },
+		ReportToNew: h.sendOverdueToNew, Report: h.reportOverdue,
 	}
 }
 

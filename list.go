@@ -43,7 +43,7 @@ func (s *Scheduler) jobWithState(id string, rec *store.Job, st *store.Schedule) 
 
 // source gives the ledger package what it needs to list records page by page.
 func (s *Scheduler) source() ledger.Source {
-	return ledger.Source{Begin: s.begin, View: s.view, Now: s.now}
+	return ledger.Source{CheckOpen: s.begin, View: s.view, Now: s.now}
 }
 
 // Jobs lists the jobs that the selector picks, sorted by ID.
@@ -249,8 +249,8 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
 	}
 	if len(q.Status) > 0 {
-		out.Failed = q.indexedFailures() // if only failures are wanted, their index saves reading all records
-		out.Wants = func(x *store.Execution, now time.Time) bool { return slices.Contains(q.Status, statusAt(x, now)) }
+		out.FailedStatuses = q.indexedFailures() // if only failures are wanted, their index saves reading all records
+		out.Filter = func(x *store.Execution, now time.Time) bool { return slices.Contains(q.Status, statusAt(x, now)) }
 	}
 	return out, nil
 }

@@ -285,7 +285,7 @@ func (s *Scheduler) eventLogConfig() eventlog.Config {
 	wasLeaderAtLastEntry := func() bool { return s.node.Led(s.node.Store().Applied().GetTerm()) }
 	isLeaderNow := func() bool { return s.node.IsLeader() }
 	return eventlog.Config{
-		Logger: s.log, Leads: isLeaderNow, Led: wasLeaderAtLastEntry, Alone: s.options.Cluster == nil,
+		Logger: s.log, Leads: isLeaderNow, WasLeaderAtLastEntry: wasLeaderAtLastEntry, Alone: s.options.Cluster == nil,
 		Missing: s.missing, // handlers and labels that no node has
 	}
 }

@@ -36,11 +36,11 @@ func (m *Manager) Restore(ctx context.Context, r io.Reader) error {
 	return errors.Join(err, m.dropScratch(scratch))
 }
 
-// restoreFrom reads a backup into scratch, closes what was unfinished in it, and commits the
-// result.
+// restoreFrom reads a backup into the temporary store scratch, brings it up to the present, and commits it
+// to all nodes.
 func (m *Manager) restoreFrom(ctx context.Context, scratch *store.Store, r io.Reader) error {
 	in := bufio.NewReaderSize(contextReader{ctx, r}, backupBuffer)
-	head, err := store.ReadBackup(in)
+	header, err := store.ReadBackup(in)
 	if err == nil {
 		err = scratch.Restore(in) // also checks the whole backup
 	}
@@ -50,16 +50,17 @@ func (m *Manager) restoreFrom(ctx context.Context, scratch *store.Store, r io.Re
 	if err := m.awaitBackupLevel(ctx, scratch.Applied().GetLevel()); err != nil {
 		return err
 	}
-	sequence := scratch.Applied().GetSequence() + tokenGap // above the fencing tokens issued since the backup
+	tokenFloor := scratch.Applied().GetSequence() + tokenGap // above the fencing tokens issued since the backup
 	now := m.Now()
+	// Unfinished executions end as lost, and due times since the backup are recorded as missed.
 	settled, err := raftfsm.Settle(ctx, scratch, now.UnixNano(), m.missedSinceBackup(scratch, now))
 	if err != nil {
 		return m.Translate(fmt.Errorf("restore: nothing was changed: %w", err))
 	}
-	if err := m.load(ctx, scratch, sequence); err != nil {
+	if err := m.load(ctx, scratch, tokenFloor); err != nil {
 		return err
 	}
-	m.Logger.Info("chronos: a backup was restored", "of", time.Unix(0, head.At).UTC(), "node", head.Node, "jobs", settled.Jobs,
+	m.Logger.Info("chronos: a backup was restored", "of", time.Unix(0, header.At).UTC(), "node", header.Node, "jobs", settled.Jobs,
 		"lost", settled.Lost, "missed", settled.Missed, "paused", settled.Held)
 	return nil
 }
@@ -68,31 +69,31 @@ func (m *Manager) restoreFrom(ctx context.Context, scratch *store.Store, r io.Re
 // old scheduler issued after the backup.
 const tokenGap = 1 << 32
 
-// awaitBackupLevel refuses a backup with features that this program, or a member of this
-// cluster, does not know.
+// awaitBackupLevel enables the feature level (the version of the stored data and commands) that a backup
+// needs. It fails if this program, or another member of the cluster, is too old for that level.
 func (m *Manager) awaitBackupLevel(ctx context.Context, level uint32) error {
-	if knows := m.Node.Knows(); level > knows {
+	if supported := m.Node.Knows(); level > supported {
 		return fmt.Errorf("%w: the backup is of feature level %d, this program knows %d: upgrade the module "+
-			"github.com/chronos-go/chronos", m.ErrConflict, level, knows)
+			"github.com/chronos-go/chronos", m.ErrConflict, level, supported)
 	}
 	return m.RequireLevel(ctx, level, "Restore")
 }
 
-// requireEmpty refuses a scheduler that is not new. Before that, it removes what a failed restore
-// has left.
+// requireEmpty returns an error if the scheduler has jobs or history, or if another live node is restoring
+// a backup. It first removes the partial data of a restore that has failed.
 func (m *Manager) requireEmpty(ctx context.Context) error {
 	if err := m.Sync(ctx); err != nil {
 		return err
 	}
-	l, err := m.currentRestore()
+	restore, err := m.currentRestore()
 	if err != nil {
 		return err
 	}
-	if l != nil && l.Node != m.Name && m.restorerIsAlive(l) {
-		return m.errRestoring(l)
+	if restore != nil && restore.Node != m.Name && m.restorerIsAlive(restore) {
+		return m.errRestoring(restore)
 	}
-	if l != nil {
-		if err := m.unload(ctx, l.Id); err != nil {
+	if restore != nil {
+		if err := m.unload(ctx, restore.Id); err != nil {
 			return err
 		}
 	}
@@ -111,7 +112,8 @@ func (m *Manager) requireEmpty(ctx context.Context) error {
 	return nil
 }
 
-// missedSinceBackup returns the function that records a job's due times between the backup and now.
+// missedSinceBackup returns a callback for restoring the backup in scratch. For one job, the callback
+// computes the span of due times that have passed between the backup and now, and the next due time.
 func (m *Manager) missedSinceBackup(scratch *store.Store, now time.Time) raftfsm.Passed {
 	return func(job string, rec *store.Job, st *store.Schedule) (span *raftfsm.Span, next int64, err error) {
 		err = scratch.View(func(r *store.Reader) error {
@@ -125,16 +127,16 @@ func (m *Manager) missedSinceBackup(scratch *store.Store, now time.Time) raftfsm
 // scratchDir is the directory that holds a backup while it is read. It is removed afterwards.
 func (m *Manager) scratchDir() string { return filepath.Join(m.Dir, "restore") }
 
-// openScratch opens an empty store for reading a backup.
+// openScratch opens an empty, temporary store into which a backup is read before it is restored.
 func (m *Manager) openScratch() (*store.Store, error) {
-	o := store.Options{InMemory: m.InMemory, Logger: m.Logger, NoSync: true, SmallCache: true}
-	if !o.InMemory {
-		o.Dir, o.Guard = m.scratchDir(), m.Node.Store().Guard()
-		if err := errors.Join(os.RemoveAll(o.Dir), os.MkdirAll(o.Dir, 0o700)); err != nil {
+	options := store.Options{InMemory: m.InMemory, Logger: m.Logger, NoSync: true, SmallCache: true}
+	if !options.InMemory {
+		options.Dir, options.Guard = m.scratchDir(), m.Node.Store().Guard() // both stores share the guard against a full disk
+		if err := errors.Join(os.RemoveAll(options.Dir), os.MkdirAll(options.Dir, 0o700)); err != nil {
 			return nil, m.Translate(err)
 		}
 	}
-	scratch, err := store.Open(o)
+	scratch, err := store.Open(options)
 	if err != nil {
 		return nil, errors.Join(m.Translate(err), m.RemoveScratch())
 	}
@@ -165,31 +167,32 @@ const (
 // loader collects the records of a restored state and commits them in parts.
 type loader struct {
 	m    *Manager
-	body *raftfsm.Load
+	part *raftfsm.Load
 	size int
 }
 
-// load commits all records of the scratch store. If that fails, it removes those that were
-// committed.
-func (m *Manager) load(ctx context.Context, scratch *store.Store, sequence uint64) error {
-	id, err := m.NewID()
+// load copies a backup from the temporary store scratch to all nodes, by committing its records in parts.
+// The last part makes new fencing tokens begin above tokenFloor. After a failure, it removes the parts
+// that were committed.
+func (m *Manager) load(ctx context.Context, scratch *store.Store, tokenFloor uint64) error {
+	restoreID, err := m.NewID()
 	if err != nil {
 		return err
 	}
-	l := &loader{m: m, body: &raftfsm.Load{Restore: id[:], Node: m.Name, Incarnation: m.Incarnation()}}
+	sender := &loader{m: m, part: &raftfsm.Load{Restore: restoreID[:], Node: m.Name, Incarnation: m.Incarnation()}}
 	err = scratch.View(func(r *store.Reader) error {
-		return r.Loadable(func(key, payload []byte) error { return l.add(ctx, key, payload) })
+		return r.Loadable(func(key, payload []byte) error { return sender.add(ctx, key, payload) })
 	})
 	if err == nil {
-		l.body.Last, l.body.Sequence = true, sequence
-		err = l.send(ctx)
+		sender.part.Last, sender.part.Sequence = true, tokenFloor
+		err = sender.send(ctx)
 	}
 	if err == nil {
 		return nil
 	}
-	cleaning, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
 	defer cancel()
-	if unloadErr := m.unload(cleaning, id[:]); unloadErr != nil {
+	if unloadErr := m.unload(cleanupCtx, restoreID[:]); unloadErr != nil {
 		m.Logger.Warn("chronos: what a failed restore has left could not be taken away yet", "error", unloadErr)
 	}
 	return fmt.Errorf("restore: %w", err)
@@ -197,24 +200,24 @@ func (m *Manager) load(ctx context.Context, scratch *store.Store, sequence uint6
 
 // add collects one record. It first sends the current part if that is full.
 func (l *loader) add(ctx context.Context, key, payload []byte) error {
-	if n := len(l.body.Records); n > 0 && (n == partRecords || l.size+len(key)+len(payload) > partBytes) {
+	if n := len(l.part.Records); n > 0 && (n == partRecords || l.size+len(key)+len(payload) > partBytes) {
 		if err := l.send(ctx); err != nil {
 			return err
 		}
 	}
-	l.body.Records = append(l.body.Records, &raftfsm.Loaded{Key: bytes.Clone(key), Payload: bytes.Clone(payload)})
+	l.part.Records = append(l.part.Records, &raftfsm.Loaded{Key: bytes.Clone(key), Payload: bytes.Clone(payload)})
 	l.size += len(key) + len(payload)
 	return nil
 }
 
-// send commits the current part. It repeats the command if the leader is lost: parts are
-// numbered, so one whose answer was lost is not applied twice.
+// send commits the backup records collected so far as one part of a restore, and begins the next part. It
+// retries while there is no leader. Parts are numbered, so one whose answer was lost is not applied twice.
 func (l *loader) send(ctx context.Context) error {
 	id, err := l.m.NewID()
 	if err != nil {
 		return err
 	}
-	cmd := &raftfsm.Command{Id: id[:], Body: &raftfsm.Command_Load{Load: l.body}}
+	cmd := &raftfsm.Command{Id: id[:], Body: &raftfsm.Command_Load{Load: l.part}}
 	for try := 1; ; try++ {
 		res, err := l.m.Propose(ctx, cmd)
 		if errors.Is(err, l.m.ErrNoLeader) && try < loadTries && ctx.Err() == nil {
@@ -223,14 +226,14 @@ func (l *loader) send(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		if err := l.m.ResultError(res); errors.Is(err, l.m.ErrConflict) && l.body.Part == 0 {
+		if err := l.m.ResultError(res); errors.Is(err, l.m.ErrConflict) && l.part.Part == 0 { // somebody else wrote first
 			return fmt.Errorf("%w; until Restore returns, no other node may call Declare, Put or Restore: "+
 				"start again, with new directories on all nodes", err)
 		} else if err != nil {
 			return err
 		}
-		l.body.Part++
-		l.body.Records, l.size = nil, 0
+		l.part.Part++
+		l.part.Records, l.size = nil, 0
 		return nil
 	}
 }
@@ -256,15 +259,16 @@ func (m *Manager) restorerIsAlive(l *store.Loading) (lives bool) {
 
 // RemoveAborted removes partly restored data if the process that restored it has ended.
 func (m *Manager) RemoveAborted(ctx context.Context) error {
-	l, err := m.currentRestore()
-	if err != nil || l == nil || m.restorerIsAlive(l) {
+	restore, err := m.currentRestore()
+	if err != nil || restore == nil || m.restorerIsAlive(restore) {
 		return err
 	}
-	m.Logger.Warn("chronos: a restore was given up by its node; what it had brought is taken away", "node", l.Node)
-	return m.unload(ctx, l.Id)
+	m.Logger.Warn("chronos: a restore was given up by its node; what it had brought is taken away", "node", restore.Node)
+	return m.unload(ctx, restore.Id)
 }
 
-// unload aborts a restore and removes its data, in several steps.
+// unload aborts the restore with the given ID and removes its data. One command removes only a limited
+// number of records, so it repeats the command until the result's Count is 0.
 func (m *Manager) unload(ctx context.Context, id []byte) error {
 	for {
 		res, err := m.Propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Unload{Unload: &raftfsm.Unload{Restore: id}}})

@@ -16,8 +16,8 @@ import (
 )
 
 const (
-	// batch is how many commands are proposed in one call.
-	batch = 1_000
+	// batchSize is how many commands are proposed in one call.
+	batchSize = 1_000
 	// maxInFlight is how many of these calls wait for their answers at once.
 	maxInFlight = 2
 )
@@ -48,29 +48,29 @@ type Changes struct {
 //
 // It returns the first error of Done, or the error that prevents further commits. Some changes may
 // be committed then.
-func (c *Committer) Each(ctx context.Context, all Changes) (err error) {
-	var begun []*proposal
-	for from := 0; from < all.Jobs && err == nil; from += batch {
+func (c *Committer) Each(ctx context.Context, changes Changes) (err error) {
+	var inFlight []*proposal
+	for from := 0; from < changes.Jobs && err == nil; from += batchSize {
 		var next *proposal
-		if next, err = c.prepareBatch(ctx, &all, from, min(from+batch, all.Jobs)); err != nil {
+		if next, err = c.prepareBatch(ctx, &changes, from, min(from+batchSize, changes.Jobs)); err != nil {
 			break
 		}
-		if len(begun) == maxInFlight {
-			err = begun[0].finish()
-			begun = begun[1:]
+		if len(inFlight) == maxInFlight {
+			err = inFlight[0].finish()
+			inFlight = inFlight[1:]
 		}
 		if err == nil {
 			next.begin()
-			begun = append(begun, next)
+			inFlight = append(inFlight, next)
 		}
 	}
-	for _, p := range begun {
-		failed := p.finish()
+	for _, p := range inFlight {
+		batchErr := p.finish()
 		switch {
 		case err == nil:
-			err = failed
-		case errors.Is(failed, raftfsm.ErrUncertain) && !errors.Is(err, raftfsm.ErrUncertain):
-			err = errors.Join(err, failed) // the caller must learn that more may be committed
+			err = batchErr
+		case errors.Is(batchErr, raftfsm.ErrUncertain) && !errors.Is(err, raftfsm.ErrUncertain):
+			err = errors.Join(err, batchErr) // the caller must learn that more may be committed
 		}
 	}
 	return err
@@ -79,13 +79,13 @@ func (c *Committer) Each(ctx context.Context, all Changes) (err error) {
 // proposal is a batch of commands while it is committed.
 type proposal struct {
 	*Committer
-	ctx     context.Context
-	changes *Changes
-	jobs    []int // which job each command is for
-	cmds    []*raftfsm.Command
-	ended   chan struct{}
-	results []*raftfsm.Result
-	err     error // with an error, results are what was applied before it
+	ctx        context.Context
+	changes    *Changes
+	jobIndexes []int // which job each command is for
+	cmds       []*raftfsm.Command
+	ended      chan struct{}
+	results    []*raftfsm.Result
+	batchErr   error // with an error, results are what was applied before it
 }
 
 // prepareBatch reads the jobs from..to from one view of the state, and makes the commands that
@@ -112,10 +112,10 @@ func (c *Committer) prepareBatch(ctx context.Context, all *Changes, from, to int
 			}
 			continue
 		}
-		if err := p.identify(cmd); err != nil {
+		if err := p.assignID(cmd); err != nil {
 			return nil, err
 		}
-		p.jobs, p.cmds = append(p.jobs, from+i), append(p.cmds, cmd)
+		p.jobIndexes, p.cmds = append(p.jobIndexes, from+i), append(p.cmds, cmd)
 	}
 	return p, nil
 }
@@ -128,15 +128,16 @@ func (p *proposal) begin() {
 	}
 	go func() {
 		defer close(p.ended)
-		p.results, p.err = p.Propose(p.ctx, p.cmds)
+		p.results, p.batchErr = p.Propose(p.ctx, p.cmds)
 	}()
 }
 
-// identify gives a command an ID, so that it is applied only once even if it is sent twice. In a
-// call for many jobs, only a Put that expects a version gets one: the other commands may be applied
-// twice.
-func (p *proposal) identify(cmd *raftfsm.Command) error {
-	if cmd.Id != nil || p.changes.Jobs > 1 && !cmd.GetPut().GetHasExpect() {
+// assignID gives a command an ID, so that it is applied only once even if it is sent twice. In a call for
+// many jobs, only a Put that expects a certain job version gets one: repeated, it would conflict with its
+// own effect.
+func (p *proposal) assignID(cmd *raftfsm.Command) error {
+	mayApplyTwice := p.changes.Jobs > 1 && !cmd.GetPut().GetHasExpect()
+	if cmd.Id != nil || mayApplyTwice {
 		return nil
 	}
 	id, err := p.NewID()
@@ -144,34 +145,34 @@ func (p *proposal) identify(cmd *raftfsm.Command) error {
 	return err
 }
 
-// finish waits for the results of a batch and passes them to Done. If a job had changed after it
-// was read, its change is made again from the new state.
-func (p *proposal) finish() (err error) {
+// finish waits for the results of a batch of commands, and passes each to the caller's Done. A command
+// that is stale, because its job changed after it was read, is built and proposed again.
+func (p *proposal) finish() (firstErr error) {
 	<-p.ended
 	for i, res := range p.results {
-		var failed error
+		var jobErr error
 		switch {
-		case res == nil: // p.err says why
+		case res == nil: // the batch failed before this command had a result
 		case res.Code != raftfsm.Code_CODE_STALE:
-			failed = p.changes.Done(p.jobs[i], p.cmds[i], res, nil)
-		case err == nil && p.err == nil: // after an error, nothing more is proposed
-			failed = p.retryStale(p.jobs[i], res)
+			jobErr = p.changes.Done(p.jobIndexes[i], p.cmds[i], res, nil)
+		case firstErr == nil && p.batchErr == nil: // after an error, nothing more is proposed
+			jobErr = p.retryStale(p.jobIndexes[i], res)
 		}
-		if err == nil {
-			err = failed
+		if firstErr == nil {
+			firstErr = jobErr
 		}
 	}
-	if err == nil {
-		err = p.err
+	if firstErr == nil {
+		firstErr = p.batchErr
 	}
-	return err
+	return firstErr
 }
 
 // retryStale handles a command that was rejected as stale, because job i changed after it was read.
 // It reads the job again and proposes a new command, until the result is not stale.
 func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
 	for {
-		if err := p.finishDeletion(p.changes.ID(i), res); err != nil {
+		if err := p.continueDeletion(p.changes.ID(i), res); err != nil {
 			return err
 		}
 		var old planner.StoredJob
@@ -186,7 +187,7 @@ func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
 		if cmd == nil || err != nil {
 			return p.changes.Done(i, nil, nil, err)
 		}
-		if err := p.identify(cmd); err != nil {
+		if err := p.assignID(cmd); err != nil {
 			return err
 		}
 		if res, err = p.propose(cmd); err != nil {
@@ -198,15 +199,16 @@ func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
 	}
 }
 
-// finishDeletion helps a command that is stale because an earlier job with the same ID is still
-// being deleted (res.Count > 0): it proposes the next step of that deletion.
-func (p *proposal) finishDeletion(job string, res *raftfsm.Result) error {
-	if res.Count == 0 {
+// continueDeletion proposes the next step of a deletion that blocks a command. A large job is deleted in
+// several steps, and until the last one, a new job with its ID is rejected as stale. If the rejection has
+// another cause, it only checks the context.
+func (p *proposal) continueDeletion(job string, rejection *raftfsm.Result) error {
+	if blockedByDeletion := rejection.Count > 0; !blockedByDeletion {
 		return p.ctx.Err()
 	}
-	// Version 0: should somebody have put the job again meanwhile, it stays.
-	help := &raftfsm.Delete{Job: job, HasExpect: true}
-	_, err := p.propose(&raftfsm.Command{Now: p.Now().UnixNano(), Body: &raftfsm.Command_Delete{Delete: help}})
+	// Expecting version 0 ("no such job") protects a job that somebody has created meanwhile.
+	nextStep := &raftfsm.Delete{Job: job, HasExpect: true}
+	_, err := p.propose(&raftfsm.Command{Now: p.Now().UnixNano(), Body: &raftfsm.Command_Delete{Delete: nextStep}})
 	return err
 }
 

@@ -24,12 +24,13 @@ func (d *declaration) findChanges(ctx context.Context) error {
 				return nil
 			}
 			owner := job.Label(OwnerLabel)
-			mine := string(owner) == d.Owner
+			ownedByCaller := string(owner) == d.Owner
 			_, declared := d.Index[string(job.ID)]
+			needsConsent := len(owner) > 0 || d.ShouldAdopt != nil // by default, a job without an owner is taken over
 			switch {
-			case mine && !declared:
+			case ownedByCaller && !declared:
 				d.obsolete = append(d.obsolete, obsolete{string(job.ID), job.Version})
-			case !mine && declared && (len(owner) > 0 || d.Adopt != nil):
+			case !ownedByCaller && declared && needsConsent:
 				foreign = append(foreign, Owned{string(job.ID), string(owner)})
 			}
 			return nil
@@ -44,54 +45,54 @@ func (d *declaration) findChanges(ctx context.Context) error {
 	if foreign, err = d.adoptForeign(ctx, foreign); err != nil || len(foreign) == 0 {
 		return err
 	}
-	slices.SortFunc(foreign, func(a, b Owned) int { return d.Index[a.Job] - d.Index[b.Job] })
-	return d.Foreign(foreign)
+	slices.SortFunc(foreign, func(a, b Owned) int { return d.Index[a.Job] - d.Index[b.Job] }) // in the order of the list
+	return d.ForeignJobsError(foreign)
 }
 
-// chooseObsolete asks the caller (Remove) which of the jobs that are no longer declared are
-// removed. Without Remove, all of them are.
+// chooseObsolete narrows d.obsolete, the stored jobs that are no longer declared, to those that the
+// caller's ShouldRemove agrees to remove. Without that callback, all of them stay on the list.
 func (d *declaration) chooseObsolete(ctx context.Context) error {
-	if d.Remove == nil {
+	if d.ShouldRemove == nil {
 		return nil
 	}
-	var out []obsolete
-	for _, one := range d.obsolete {
-		remove, version, err := d.Remove(ctx, one.id)
+	var toRemove []obsolete
+	for _, job := range d.obsolete {
+		remove, version, err := d.ShouldRemove(ctx, job.id)
 		if err != nil {
 			return err
 		}
 		if remove {
-			out = append(out, obsolete{one.id, version})
+			toRemove = append(toRemove, obsolete{job.id, version})
 		}
 	}
-	d.obsolete = out
+	d.obsolete = toRemove
 	return nil
 }
 
-// adoptForeign asks the caller (Adopt) for each declared job of another owner whether this owner
-// takes it. It returns those that keep their owner.
-func (d *declaration) adoptForeign(ctx context.Context, foreign []Owned) (rest []Owned, err error) {
-	if d.Adopt == nil {
+// adoptForeign asks the caller's ShouldAdopt whether to take over each declared job that does not belong
+// to this owner. It notes the accepted jobs in d.adopted, and returns the refused ones.
+func (d *declaration) adoptForeign(ctx context.Context, foreign []Owned) (refused []Owned, err error) {
+	if d.ShouldAdopt == nil {
 		return foreign, nil
 	}
-	for _, one := range foreign {
-		adopt, exists, err := d.Adopt(ctx, one.Job)
+	for _, owned := range foreign {
+		adopt, exists, err := d.ShouldAdopt(ctx, owned.Job)
 		switch {
 		case err != nil:
 			return nil, err
 		case adopt:
-			d.adopted[one.Job] = true
-		case exists:
-			rest = append(rest, one)
+			d.adopted[owned.Job] = true
+		case exists: // a job that was deleted meanwhile is not a conflict
+			refused = append(refused, owned)
 		}
 	}
-	return rest, nil
+	return refused, nil
 }
 
 // mayChange reports whether the owner may change a job.
 func (d *declaration) mayChange(id string, job *store.Job) bool {
 	owner := OwnerOf(job.GetDefinition())
-	return job == nil || owner == d.Owner || owner == "" && d.Adopt == nil || d.adopted[id]
+	return job == nil || owner == d.Owner || owner == "" && d.ShouldAdopt == nil || d.adopted[id]
 }
 
 // putJobs adds the declared jobs that do not exist, and changes those that differ. A job that fails
@@ -105,7 +106,7 @@ func (d *declaration) putJobs(ctx context.Context) error {
 			if err == nil {
 				err = d.ResultError(res)
 			}
-			d.steps[i].done, d.steps[i].err = true, err
+			d.outcomes[i].done, d.outcomes[i].err = true, err
 			return nil
 		},
 	})
@@ -113,34 +114,37 @@ func (d *declaration) putJobs(ctx context.Context) error {
 		return err
 	}
 	var failed []Failure
-	for i, step := range d.steps {
+	for i, step := range d.outcomes {
 		if step.err != nil {
 			failed = append(failed, Failure{i, d.Jobs[i], step.err})
 		}
 	}
 	if len(failed) > 0 {
-		return d.Failed(failed)
+		return d.FailedJobsError(failed)
 	}
 	return nil
 }
 
-// putCommand returns the command that adds or changes a job, nil if the job is as it is declared.
-// The first call for a job notes which case applies: a retry may see the effect of its own command.
-func (d *declaration) putCommand(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
-	if !d.mayChange(d.Jobs[i], old.Job) {
-		return nil, d.Taken(Owned{d.Jobs[i], OwnerOf(old.Job.Definition)})
+// putCommand returns the command that adds or changes the declared job i, or nil if there is nothing to
+// store. It fails if another owner has the job. It also notes for the Result whether the job is added,
+// changed or unchanged.
+func (d *declaration) putCommand(ctx context.Context, i int, stored planner.StoredJob) (*raftfsm.Command, error) {
+	if !d.mayChange(d.Jobs[i], stored.Job) {
+		return nil, d.JobTakenError(Owned{Job: d.Jobs[i], Owner: OwnerOf(stored.Job.Definition)})
 	}
-	cmd, err := d.Put(ctx, i, old)
-	if err != nil || d.steps[i].change != unseen {
+	cmd, err := d.BuildPut(ctx, i, stored)
+	// Only the first answer counts: a retry may find the job that this call has added, and call it unchanged.
+	alreadyNoted := d.outcomes[i].change != notNoted
+	if err != nil || alreadyNoted {
 		return cmd, err
 	}
 	switch {
-	case cmd == nil: // or it has ended
-		d.steps[i].change = unchanged
-	case old.Job == nil:
-		d.steps[i].change = added
+	case cmd == nil: // the stored job is the same, or the schedule has already ended
+		d.outcomes[i].change = unchanged
+	case stored.Job == nil:
+		d.outcomes[i].change = added
 	default:
-		d.steps[i].change = changed
+		d.outcomes[i].change = changed
 	}
 	return cmd, nil
 }
@@ -151,7 +155,7 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if d.removed == nil {
 		d.removed = make(map[string]bool, len(d.obsolete))
 	}
-	paused := false
+	anyPaused := false
 	var failed []error
 	id := func(i int) string { return d.obsolete[i].id }
 	err := d.Commits.Each(ctx, commit.Changes{
@@ -160,11 +164,11 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			if old.Job == nil || old.Job.Version != d.obsolete[i].version {
 				return nil, nil // somebody has removed it, or declared it again
 			}
-			paused = paused || old.State.Paused
+			anyPaused = anyPaused || old.State.Paused
 			if old.State.Paused || store.Unfinished(old.State) > 0 {
-				d.watchRetiring(id(i))
+				d.watchRetiring(id(i)) // it may get stuck, so check on it in the background
 			}
-			if raftfsm.Retired(old.Job.Definition) {
+			if raftfsm.Retired(old.Job.Definition) { // by an earlier call or try
 				return nil, nil
 			}
 			d.removed[id(i)] = false // planned; true once it is committed
@@ -182,10 +186,10 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			return nil
 		},
 	})
-	if err = errors.Join(err, errors.Join(failed...)); err != nil || !paused {
+	if err = errors.Join(err, errors.Join(failed...)); err != nil || !anyPaused {
 		return err
 	}
-	return d.resumeRetired(ctx)
+	return d.resumeRetired(ctx) // a paused job would never be removed
 }
 
 // resumeRetired resumes the retired jobs that are paused, because a paused job is never removed. It
@@ -201,14 +205,16 @@ func (d *declaration) resumeRetired(ctx context.Context) error {
 	})
 }
 
-// retire returns the command after which a job starts nothing new, and is removed when its
-// executions have ended. Like a deletion, it records due times that have passed without a fire.
-func (d *declaration) retire(id string, old planner.StoredJob) *raftfsm.Command {
+// retire returns the command that retires a job which is no longer declared: it starts nothing new, and is
+// removed when its executions have ended.
+func (d *declaration) retire(id string, stored planner.StoredJob) *raftfsm.Command {
 	now := d.Now()
 	put := &raftfsm.Put{
-		Job: id, Definition: raftfsm.Retire(old.Job.Definition),
-		BaseVersion: old.Job.Version, BaseDue: old.Due(), BaseWithdrawn: old.State.Withdrawn,
-		Overdue: d.DueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED),
+		Job: id, Definition: raftfsm.Retire(stored.Job.Definition),
+		// The command is rejected as stale if these three values have changed since they were read.
+		BaseVersion: stored.Job.Version, BaseDue: stored.Due(), BaseWithdrawn: stored.State.Withdrawn,
+		// Due times that have passed without an execution still get a record in the history.
+		Overdue: d.DueTimes.UnrecordedUpTo(id, stored, now, store.Reason_REASON_DELETED),
 	}
 	note := fmt.Sprintf("%s no longer declares it", d.Owner)
 	return &raftfsm.Command{Now: now.UnixNano(), Actor: d.Actor, Note: note, Body: &raftfsm.Command_Put{Put: put}}

@@ -77,21 +77,20 @@ type List struct {
 	// Revision is the revision of the program, 0 if it has none.
 	Revision uint64
 
-	// Put returns the command that gives a job its definition, nil if the job already has it.
-	Put func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error)
-	// Adopt decides whether a job of another owner, or of none, becomes this one's; exists is
+	// BuildPut returns the command that gives a job its definition, nil if the job already has it.
+	BuildPut func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error)
+	// ShouldAdopt decides whether a job of another owner, or of none, becomes this one's; exists is
 	// false if it was deleted meanwhile. Nil: only a job without an owner does.
-	Adopt func(ctx context.Context, job string) (adopt, exists bool, err error)
-	// Remove decides whether a job that is no longer declared is removed, and at which
+	ShouldAdopt func(ctx context.Context, job string) (adopt, exists bool, err error)
+	// ShouldRemove decides whether a job that is no longer declared is removed, and at which
 	// version. Nil: it is.
-	Remove func(ctx context.Context, job string) (remove bool, version uint64, err error)
+	ShouldRemove func(ctx context.Context, job string) (remove bool, version uint64, err error)
 
-	// Foreign returns the error for jobs that belong to other owners. Taken returns the one for a
-	// job that another owner has taken meanwhile, and Failed the one for jobs that could not be
-	// put.
-	Foreign func([]Owned) error
-	Taken   func(Owned) error
-	Failed  func([]Failure) error
+	// These return the errors for jobs that belong to other owners, for a job that another owner has
+	// taken meanwhile, and for jobs that could not be put.
+	ForeignJobsError func([]Owned) error
+	JobTakenError    func(Owned) error
+	FailedJobsError  func([]Failure) error
 }
 
 // Owned is a job and its owner.
@@ -113,12 +112,12 @@ type Result struct {
 	HigherRevision uint64
 }
 
-// Declare adds, changes and retires jobs until the owner's stored jobs match the list. It
-// supersedes the owner's previous declaration. A list with a revision is ignored while a live node
-// has a higher one.
+// Declare adds, changes and removes jobs until the stored jobs of the list's owner match the list. A list
+// may have a revision, the release number of the program. It is then ignored while a live node has a
+// higher one, so that an old release cannot undo an upgrade.
 func (d *Declarer) Declare(ctx context.Context, list List) (Result, error) {
 	call := d.newDeclaration(list)
-	d.revisions.drop(list.Owner)
+	d.revisions.forget(list.Owner) // the owner's previous list must not be repeated any more
 	if list.Revision > 0 {
 		return d.declareRevision(ctx, call)
 	}
@@ -130,18 +129,18 @@ func (d *Declarer) Declare(ctx context.Context, list List) (Result, error) {
 type declaration struct {
 	*Declarer
 	List
-	steps    []step          // of Jobs
-	adopted  map[string]bool // as Adopt has decided
+	outcomes []jobOutcome    // of Jobs
+	adopted  map[string]bool // as ShouldAdopt has decided
 	obsolete []obsolete      // jobs that are no longer declared, by ID
 	removed  map[string]bool // of these, whether it is done
 }
 
 func (d *Declarer) newDeclaration(list List) *declaration {
-	return &declaration{Declarer: d, List: list, steps: make([]step, len(list.Jobs))}
+	return &declaration{Declarer: d, List: list, outcomes: make([]jobOutcome, len(list.Jobs))}
 }
 
-// step is the outcome for one job.
-type step struct {
+// jobOutcome is what a declaration has done to one job.
+type jobOutcome struct {
 	change change // by the first look: a later one may see what this call did
 	done   bool
 	err    error
@@ -150,7 +149,7 @@ type step struct {
 type change uint8
 
 const (
-	unseen change = iota
+	notNoted change = iota
 	unchanged
 	added
 	changed
@@ -177,22 +176,22 @@ func (d *declaration) apply(ctx context.Context) error {
 	return d.retireObsolete(ctx)
 }
 
-// result lists what apply has done. err is the error of apply. Without one, everything that was
-// planned is done.
-func (d *declaration) result(err error) (out Result) {
-	for i, step := range d.steps {
+// result lists the jobs that a Declare call has added, changed and removed. If the call has failed with
+// applyErr, it lists only the changes that are known to be committed.
+func (d *declaration) result(applyErr error) (out Result) {
+	for i, outcome := range d.outcomes {
 		switch id := d.Jobs[i]; {
-		case step.err != nil || !step.done && err != nil: // failed, or not reached
-		case step.change == added:
+		case outcome.err != nil || !outcome.done && applyErr != nil: // failed, or not reached
+		case outcome.change == added:
 			out.Added = append(out.Added, id)
-		case step.change == changed:
+		case outcome.change == changed:
 			out.Changed = append(out.Changed, id)
 		default:
 			out.Unchanged++
 		}
 	}
-	for id, done := range d.removed {
-		if done || err == nil {
+	for id, committed := range d.removed {
+		if committed || applyErr == nil {
 			out.Removed = append(out.Removed, id)
 		}
 	}

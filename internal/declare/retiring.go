@@ -15,9 +15,9 @@ import (
 const (
 	// retiringEvery is how often retired jobs are looked at.
 	retiringEvery = time.Minute
-	// settledAfter is how long a node must have reported the same handlers before an execution is
+	// registrationGrace is how long a node must have reported the same handlers before an execution is
 	// canceled for lack of one. A program that starts registers its handlers one by one.
-	settledAfter = time.Minute
+	registrationGrace = time.Minute
 )
 
 // retiring are jobs that are no longer declared, and that had executions.
@@ -26,18 +26,18 @@ type retiring struct {
 	jobs map[string]bool // nil: nobody watches
 }
 
-// watchRetiring hands a retired job to the goroutine that helps to remove it, and starts that
-// goroutine if none runs. A job needs this help if it is paused, or if its executions wait for a
-// handler that the program no longer has.
+// watchRetiring adds a job that is no longer declared to those that a background goroutine checks, and
+// starts that goroutine if none runs. Such a job is normally removed after its last execution. It gets
+// stuck if it is paused, or if the program no longer has its handler.
 func (d *Declarer) watchRetiring(job string) {
-	l := &d.retiring
-	l.mu.Lock()
-	defer l.mu.Unlock()
-	if l.jobs == nil {
-		l.jobs = map[string]bool{}
+	watched := &d.retiring
+	watched.mu.Lock()
+	defer watched.mu.Unlock()
+	if watched.jobs == nil { // no goroutine runs
+		watched.jobs = map[string]bool{}
 		d.Go(d.watchAllRetiring)
 	}
-	l.jobs[job] = true
+	watched.jobs[job] = true
 }
 
 // watchAllRetiring removes retired jobs that the state machine cannot remove by itself, because
@@ -98,17 +98,17 @@ func (l *retiring) stopIfEmpty() bool {
 	return true
 }
 
-// finishRetiring removes what keeps a retired job: it resumes a paused one, and deletes one whose
-// executions no node can run. It reports whether the watch can end, because the job was removed or
-// is declared again.
-func (d *Declarer) finishRetiring(id string) (removed bool, err error) {
-	var old planner.StoredJob
-	nodes, timed := map[string]*store.Session{}, false
+// finishRetiring unblocks the removal of a retired job, one that is no longer declared and is removed
+// after its last execution. It resumes the job if it is paused, and deletes it if no node can run its
+// executions. done is true if the job is gone or is declared again.
+func (d *Declarer) finishRetiring(id string) (done bool, err error) {
+	var stored planner.StoredJob
+	nodes, hasTriggers := map[string]*store.Session{}, false
 	err = d.View(func(r *store.Reader) (err error) {
-		if old, err = planner.ReadStoredJob(r, id); err != nil {
+		if stored, err = planner.ReadStoredJob(r, id); err != nil {
 			return err
 		}
-		if timed, err = hasTimedTriggers(r, id, old.State); err != nil {
+		if hasTriggers, err = hasTimedTriggers(r, id, stored.State); err != nil {
 			return err
 		}
 		return r.Sessions(func(node string, sess *store.Session) (bool, error) {
@@ -116,25 +116,25 @@ func (d *Declarer) finishRetiring(id string) (removed bool, err error) {
 			return true, nil
 		})
 	})
-	if err != nil || !raftfsm.Retired(old.Job.GetDefinition()) {
+	if err != nil || !raftfsm.Retired(stored.Job.GetDefinition()) {
 		return err == nil, err
 	}
-	if cmd := raftfsm.Unpause(id, old.Job, old.State, d.Now().UnixNano()); cmd != nil {
+	if cmd := raftfsm.Unpause(id, stored.Job, stored.State, d.Now().UnixNano()); cmd != nil { // it is paused
 		_, err := d.Propose(context.Background(), []*raftfsm.Command{cmd})
 		return false, err
 	}
-	if timed { // a trigger for a set time keeps the job, even if no node has the handler now
+	if hasTriggers { // a trigger for a set time keeps the job, even if no node has the handler now
 		return false, nil
 	}
-	return d.deleteIfNoNodeCanRun(id, old.Job, nodes)
+	return d.deleteIfNoNodeCanRun(id, stored.Job, nodes)
 }
 
-// deleteIfNoNodeCanRun deletes a retired job with its executions if none of the nodes can run them.
-// It does nothing while a node may still be registering its handlers.
+// deleteIfNoNodeCanRun deletes a job that is no longer declared, if none of the nodes can run its
+// remaining executions. It does nothing while a node may still be registering its handlers.
 func (d *Declarer) deleteIfNoNodeCanRun(id string, job *store.Job, nodes map[string]*store.Session) (removed bool, err error) {
 	def := job.Definition
 	for _, node := range nodes {
-		mayStillRegister := d.Now().Sub(time.Unix(0, node.At)) < settledAfter
+		mayStillRegister := d.Now().Sub(time.Unix(0, node.At)) < registrationGrace
 		if mayStillRegister || canRun(node, def) {
 			return false, nil
 		}
@@ -146,11 +146,13 @@ func (d *Declarer) deleteIfNoNodeCanRun(id string, job *store.Job, nodes map[str
 	return removed, err
 }
 
-// hasTimedTriggers reports whether a job has triggers with a time of their own that have not ended.
-func hasTimedTriggers(r *store.Reader, id string, st *store.Schedule) (found bool, err error) {
-	if st.WaitingTriggers > 0 || st.Queued > 0 {
+// hasTimedTriggers reports whether a job has unfinished executions that were triggered for a set time,
+// such as "tomorrow at 9". Executions that wait in the job's queue count as well.
+func hasTimedTriggers(r *store.Reader, id string, state *store.Schedule) (found bool, err error) {
+	if state.WaitingTriggers > 0 || state.Queued > 0 {
 		return true, nil
 	}
+	// A trigger whose time has come is among the job's active executions. Scan them from the start.
 	err = r.Active(id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		x, err := r.Execution(id, exec)
 		found = x.GetTriggerTime() != 0

@@ -20,100 +20,102 @@ import (
 // highest revision stay.
 
 const (
-	// revisionCheck is how often a node looks whether its revision counts again.
-	revisionCheck = 5 * time.Second
-	// revisionSettle is how long no live node may have declared a higher revision before a
+	// rollbackCheckEvery is how often a node looks whether its revision counts again.
+	rollbackCheckEvery = 5 * time.Second
+	// rollbackDelay is how long no live node may have declared a higher revision before a
 	// lower one counts again: as long as a restart takes.
-	revisionSettle = time.Minute
+	rollbackDelay = time.Minute
 	// unlockTimeout limits the wait for the release of a lock.
 	unlockTimeout = time.Second
 )
 
 // revisions are the declarations with a revision that this process has made, by owner.
 type revisions struct {
-	mu   sync.Mutex
-	kept map[string]*keptRevision
+	mu      sync.Mutex
+	byOwner map[string]*rememberedCall
 }
 
-// keptRevision is a declaration that may have to be repeated: it counts again when no node with a
+// rememberedCall is a declaration that may have to be repeated: it counts again when no node with a
 // higher revision is alive.
-type keptRevision struct {
+type rememberedCall struct {
 	*declaration
-	ctx          context.Context
-	stopWatch    context.CancelFunc
-	announcement *Lock // the lock that shows the revision to other nodes
-	unfinished   bool  // the jobs were not all declared
+	ctx           context.Context
+	stopWatcher   context.CancelFunc
+	revisionLock  *Lock // the lock that shows the revision to other nodes
+	lastTryFailed bool  // the jobs were not all declared
 }
 
-// declareInTurn applies a declaration that has a revision. The nodes take turns (by a lock), so
-// that the jobs of the highest revision stay. If another live node has declared a higher one,
-// declareInTurn changes nothing and returns that revision.
-func (d *Declarer) declareInTurn(ctx context.Context, k *keptRevision) (higher uint64, err error) {
-	turn, err := d.Lock(ctx, "chronos.declaring/"+digest(k.Owner))
+// declareUnderLock applies a list of jobs while it holds a cluster-wide lock, so that only one node at a time
+// declares for the owner. If another live node has a higher revision (a newer release of the program), it
+// changes no job and returns that revision.
+func (d *Declarer) declareUnderLock(ctx context.Context, call *rememberedCall) (higher uint64, err error) {
+	lock, err := d.Lock(ctx, "chronos.declaring/"+digest(call.Owner))
 	if err != nil {
 		return 0, err
 	}
 	defer func() {
 		ctx, cancel := context.WithTimeout(context.WithoutCancel(ctx), unlockTimeout)
 		defer cancel()
-		_ = turn.Unlock(ctx) // if this fails, the lock is released later
+		_ = lock.Unlock(ctx) // if this fails, the lock is released later
 	}()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	defer context.AfterFunc(turn.Context, func() { cancel(context.Cause(turn.Context)) })() // stop if the lock is lost
-	if err := k.announce(ctx); err != nil {
+	stopWatchingLock := context.AfterFunc(lock.Context, func() { cancel(context.Cause(lock.Context)) }) // abort if it is lost
+	defer stopWatchingLock()
+	if err := call.announceRevision(ctx); err != nil {
 		return 0, err
 	}
-	if err := d.Sync(ctx); err != nil {
+	if err := d.Sync(ctx); err != nil { // catch up with what other nodes have declared
 		return 0, err
 	}
-	if higher, err = d.higherRevision(k.Owner, k.Revision); err != nil || higher > 0 {
+	if higher, err = d.higherRevision(call.Owner, call.Revision); err != nil || higher > 0 {
 		return higher, err
 	}
-	if err := d.noteRevision(ctx, k.Owner, k.Revision); err != nil {
+	if err := d.recordRevision(ctx, call.Owner, call.Revision); err != nil {
 		return 0, err
 	}
-	return 0, k.apply(ctx)
+	return 0, call.apply(ctx)
 }
 
-// noteRevision records which revision the owner's stored jobs belong to. The record is a lock whose
-// Holder is the revision, so a release and an acquire replace it. Call it in this node's turn and
-// before changing any job, so that other nodes also notice an incomplete declaration.
-func (d *Declarer) noteRevision(ctx context.Context, owner string, revision uint64) error {
-	noted, err := d.notedRevision(owner)
-	if err != nil || noted.GetHolder() == strconv.FormatUint(revision, 10) {
+// recordRevision records which revision (release number of the program) the owner's stored jobs belong to. A
+// named lock serves as the record, with the revision as its Holder, so an update is a release and an
+// acquire. It is called before any job changes, so that other nodes also notice a half-applied list.
+func (d *Declarer) recordRevision(ctx context.Context, owner string, revision uint64) error {
+	record, err := d.revisionRecord(owner)
+	if err != nil || record.GetHolder() == strconv.FormatUint(revision, 10) {
 		return err
 	}
 	now := d.Now().UnixNano()
-	release := &raftfsm.Release{Name: noteName(owner), Token: noted.GetToken()}
-	acquire := &raftfsm.Acquire{Name: noteName(owner), Node: d.Node, Incarnation: d.Incarnation(), Holder: strconv.FormatUint(revision, 10)}
+	release := &raftfsm.Release{Name: revisionRecordName(owner), Token: record.GetToken()}
+	acquire := &raftfsm.Acquire{Name: revisionRecordName(owner), Node: d.Node, Incarnation: d.Incarnation(), Holder: strconv.FormatUint(revision, 10)}
 	results, err := d.Propose(ctx, []*raftfsm.Command{
 		{Now: now, Body: &raftfsm.Command_Release{Release: release}}, {Now: now, Body: &raftfsm.Command_Acquire{Acquire: acquire}},
 	})
 	if err != nil {
 		return err
 	}
-	return d.ResultError(results[1])
+	return d.ResultError(results[1]) // of the acquire
 }
 
-func noteName(owner string) string { return "chronos.revision/" + digest(owner) }
+func revisionRecordName(owner string) string { return "chronos.revision/" + digest(owner) }
 
-func (d *Declarer) notedRevision(owner string) (noted *store.Held, err error) {
+func (d *Declarer) revisionRecord(owner string) (noted *store.Held, err error) {
 	err = d.View(func(r *store.Reader) error {
-		noted, err = r.Held(noteName(owner))
+		noted, err = r.Held(revisionRecordName(owner))
 		return err
 	})
 	return noted, err
 }
 
-// announce acquires the lock by which other nodes see that this node declares the revision.
-func (k *keptRevision) announce(ctx context.Context) error {
-	if k.announcement != nil && k.announcement.Context.Err() == nil {
+// announceRevision shows other nodes which revision (release number of the program) this node runs, so that older
+// releases do not overwrite its jobs. It does so by holding a lock named <prefix><revision>/<node>.
+func (call *rememberedCall) announceRevision(ctx context.Context) error {
+	if call.revisionLock != nil && call.revisionLock.Context.Err() == nil { // the lock is still held
 		return nil
 	}
-	l, err := k.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(k.Owner), k.Revision, digest(k.Node)))
+	lock, err := call.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(call.Owner), call.Revision, digest(call.Node)))
 	if err == nil {
-		k.announcement = l
+		call.revisionLock = lock
 	}
 	return err
 }
@@ -126,24 +128,25 @@ func digest(text string) string {
 	return fmt.Sprintf("%x", sum[:12])
 }
 
-// higherRevision returns the highest revision that another live node has declared, 0 if none is
-// higher than this one.
-func (d *Declarer) higherRevision(owner string, than uint64) (higher uint64, err error) {
+// higherRevision returns the highest revision (release number of the program) with which another live node
+// has declared the owner's jobs. It returns 0 if none is above own.
+func (d *Declarer) higherRevision(owner string, own uint64) (higher uint64, err error) {
 	err = d.View(func(r *store.Reader) error {
-		var all []*store.Held
-		var numbers []uint64
+		var locks []*store.Held
+		var lockRevisions []uint64
 		prefix := revisionPrefix(owner)
-		err := r.HeldUnder(prefix, func(name string, h *store.Held) {
+		err := r.HeldUnder(prefix, func(name string, lock *store.Held) {
 			// Each node holds a lock named <prefix><revision>/<node>.
 			text, _, _ := strings.Cut(strings.TrimPrefix(name, prefix), "/")
-			if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > than && h.Node != d.Node {
-				all, numbers = append(all, h), append(numbers, n)
+			if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > own && lock.Node != d.Node {
+				locks, lockRevisions = append(locks, lock), append(lockRevisions, n)
 			}
 		})
-		for i, h := range all {
-			sess, readErr := r.Session(h.Node)
-			if sess != nil && !sess.Expired && sess.Incarnation == h.Incarnation {
-				higher = max(higher, numbers[i])
+		for i, lock := range locks {
+			sess, readErr := r.Session(lock.Node)
+			holderIsAlive := sess != nil && !sess.Expired && sess.Incarnation == lock.Incarnation
+			if holderIsAlive {
+				higher = max(higher, lockRevisions[i])
 			}
 			err = errors.Join(err, readErr)
 		}
@@ -152,125 +155,132 @@ func (d *Declarer) higherRevision(owner string, than uint64) (higher uint64, err
 	return higher, err
 }
 
-// drop forgets an owner's declaration, and stops the goroutine that would repeat it after a
-// rollback.
-func (r *revisions) drop(owner string) {
+// forget drops an owner's latest Declare call, and stops the goroutine that would repeat it if a newer
+// release of the program were rolled back.
+func (r *revisions) forget(owner string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	if k := r.kept[owner]; k != nil {
-		k.stopWatch()
-		delete(r.kept, owner)
+	if entry := r.byOwner[owner]; entry != nil {
+		entry.stopWatcher()
+		delete(r.byOwner, owner)
 	}
 }
 
-// replace stores a declaration in place of the owner's previous one, which is not repeated any
-// more.
-func (r *revisions) replace(ctx context.Context, d *declaration) *keptRevision {
+// remember stores a Declare call as its owner's latest, so that a background watcher can repeat it if a
+// newer release of the program is rolled back. It stops the watcher of the owner's previous call, and
+// returns the new entry.
+func (r *revisions) remember(ctx context.Context, call *declaration) *rememberedCall {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	k := &keptRevision{declaration: d}
-	k.ctx, k.stopWatch = context.WithCancel(context.WithoutCancel(ctx)) // with the caller's actor
-	if old := r.kept[d.Owner]; old != nil {
-		old.stopWatch()
+	entry := &rememberedCall{declaration: call}
+	// The watcher outlives the call, but needs the values of ctx, such as who makes the change.
+	entry.ctx, entry.stopWatcher = context.WithCancel(context.WithoutCancel(ctx))
+	if previous := r.byOwner[call.Owner]; previous != nil {
+		previous.stopWatcher()
 	}
-	if r.kept == nil {
-		r.kept = map[string]*keptRevision{}
+	if r.byOwner == nil {
+		r.byOwner = map[string]*rememberedCall{}
 	}
-	r.kept[d.Owner] = k
-	return k
+	r.byOwner[call.Owner] = entry
+	return entry
 }
 
-// declareRevision does the work of Declare for a call with a revision. If a live node has a higher
-// revision, the jobs of this one are ignored. In any case this node goes on watching, because its
-// revision may count later.
+// declareRevision declares a list of jobs that has a revision, the release number of the program. If a
+// live node runs a higher revision, it changes no job and reports that revision. Unless it fails, it
+// leaves a background watcher, which declares the list again if a higher revision is rolled back.
 func (d *Declarer) declareRevision(ctx context.Context, call *declaration) (Result, error) {
-	k := d.revisions.replace(ctx, call)
-	var higher uint64
+	remembered := d.revisions.remember(ctx, call)
+	var higherRevision uint64
 	err := d.Retry(ctx, func() (err error) {
-		higher, err = d.declareInTurn(ctx, k)
+		higherRevision, err = d.declareUnderLock(ctx, remembered)
 		return err
 	})
 	if err != nil {
-		k.stopWatch() // the caller decides what follows
-		k.endAnnouncement()
+		// A failed call is not repeated in the background, and must not block lower revisions.
+		remembered.stopWatcher()
+		remembered.releaseRevisionLock()
 		return call.result(err), err
 	}
 	out := call.result(nil)
-	if higher > 0 {
+	if higherRevision > 0 {
 		d.Logger.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
-			"owner", k.Owner, "revision", k.Revision, "higher_revision", higher)
-		out = Result{HigherRevision: higher}
+			"owner", remembered.Owner, "revision", remembered.Revision, "higher_revision", higherRevision)
+		out = Result{HigherRevision: higherRevision}
 	}
-	d.Go(k.declareWhenHighest)
+	d.Go(remembered.watchForRollback)
 	return out, nil
 }
 
-// declareWhenHighest repeats the declaration when no live node has had a higher revision for
-// revisionSettle, which happens after a rollback. It ends with another Declare of the same owner.
-func (k *keptRevision) declareWhenHighest() {
-	defer k.endAnnouncement()
-	for since := time.Now(); ; {
+// watchForRollback runs in the background, and brings this node's jobs back after a newer release of the
+// program is rolled back. It first waits for rollbackDelay, because the newer nodes may only be
+// restarting. It ends with the owner's next Declare, or when the node stops.
+func (call *rememberedCall) watchForRollback() {
+	defer call.releaseRevisionLock()
+	for neededSince := time.Now(); ; {
 		select {
-		case <-time.After(revisionCheck):
-		case <-k.ctx.Done():
+		case <-time.After(rollbackCheckEvery):
+		case <-call.ctx.Done():
 			return
-		case <-k.Stopped():
+		case <-call.Stopped():
 			return
 		}
-		if needed, err := k.needsRedeclaring(); err != nil || !needed {
-			since = time.Now()
-		} else if time.Since(since) >= revisionSettle {
-			k.declareAgain()
+		if needed, err := call.needsRedeclaring(); err != nil || !needed {
+			neededSince = time.Now()
+		} else if time.Since(neededSince) >= rollbackDelay {
+			call.declareAgain()
 		}
 	}
 }
 
-// needsRedeclaring reports whether this node must declare its jobs again: no live node has a higher
-// revision, and the stored jobs are another revision's or incomplete. It first announces the
-// revision again, in case that lock was lost.
-func (k *keptRevision) needsRedeclaring() (bool, error) {
-	if err := k.announce(k.ctx); err != nil {
+// needsRedeclaring reports whether this node must declare its jobs again, as after the rollback of a newer
+// revision (release) of the program. It must if no live node has a higher revision, and the stored jobs
+// come from another revision or its own last try failed.
+func (call *rememberedCall) needsRedeclaring() (bool, error) {
+	if err := call.announceRevision(call.ctx); err != nil { // in case the lock that shows this revision was lost
 		return false, err
 	}
-	higher, err := k.higherRevision(k.Owner, k.Revision)
+	higher, err := call.higherRevision(call.Owner, call.Revision)
 	if err != nil || higher > 0 {
 		return false, err
 	}
-	noted, err := k.notedRevision(k.Owner)
-	return k.unfinished || noted.GetHolder() != strconv.FormatUint(k.Revision, 10), err
+	record, err := call.revisionRecord(call.Owner)
+	storedRevision := record.GetHolder()
+	return call.lastTryFailed || storedRevision != strconv.FormatUint(call.Revision, 10), err
 }
 
-// declareAgain repeats the declaration, and logs what it has changed.
-func (k *keptRevision) declareAgain() {
-	again := &keptRevision{declaration: k.newDeclaration(k.List), announcement: k.announcement}
-	higher, err := k.declareInTurn(k.ctx, again)
-	k.announcement, k.unfinished = again.announcement, err != nil
+// declareAgain applies this node's list of jobs once more, after the nodes with a higher revision (a newer
+// release of the program) have gone. It logs the outcome.
+func (call *rememberedCall) declareAgain() {
+	// A fresh declaration counts its results from zero. It takes over the lock that shows the revision.
+	again := &rememberedCall{declaration: call.newDeclaration(call.List), revisionLock: call.revisionLock}
+	higher, err := call.declareUnderLock(call.ctx, again)
+	call.revisionLock, call.lastTryFailed = again.revisionLock, err != nil
 	switch {
-	case higher > 0 || k.ctx.Err() != nil: // superseded or stopped: nothing to log
+	case higher > 0 || call.ctx.Err() != nil: // superseded or stopped: nothing to log
 	case err != nil:
-		k.Logger.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", k.Owner, "revision", k.Revision, "error", err)
+		call.Logger.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", call.Owner, "revision", call.Revision, "error", err)
 	default:
 		out := again.result(nil)
-		k.Logger.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", "owner", k.Owner, "revision", k.Revision,
+		call.Logger.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", "owner", call.Owner, "revision", call.Revision,
 			"added", len(out.Added), "changed", len(out.Changed), "removed", len(out.Removed), "unchanged", out.Unchanged)
 	}
 }
 
-// endAnnouncement releases the lock by which other nodes see that this node declares the revision.
-func (k *keptRevision) endAnnouncement() {
-	if k.announcement == nil {
+// releaseRevisionLock releases the lock by which other nodes see that this node declares the revision.
+func (call *rememberedCall) releaseRevisionLock() {
+	if call.revisionLock == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), unlockTimeout)
 	defer cancel()
-	_ = k.announcement.Unlock(ctx)
+	_ = call.revisionLock.Unlock(ctx)
 }
 
 // Close ends the watch over revisions.
 func (d *Declarer) Close() {
 	d.revisions.mu.Lock()
 	defer d.revisions.mu.Unlock()
-	for _, k := range d.revisions.kept {
-		k.stopWatch()
+	for _, call := range d.revisions.byOwner {
+		call.stopWatcher()
 	}
 }

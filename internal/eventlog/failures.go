@@ -10,23 +10,23 @@ import (
 )
 
 const (
-	// ownLinesMax is how many failures of a job are logged one by one. Further failures are counted, and
+	// loggedSinglyMax is how many failures of a job are logged one by one. Further failures are counted, and
 	// logged together once in summaryEvery. A job that has not failed for that time starts over.
-	ownLinesMax  = 3
-	summaryEvery = 10 * time.Minute
-	// seriesMax limits how many failing jobs are tracked. For other jobs each failure is a line,
+	loggedSinglyMax = 3
+	summaryEvery    = 10 * time.Minute
+	// failingJobsMax limits how many failing jobs are tracked. For other jobs each failure is a line,
 	// within the limits for all lines.
-	seriesMax = 10_000
+	failingJobsMax = 10_000
 	// adviceAfter is how many attempts an execution has lost when the log says what to do about it.
 	adviceAfter = 3
 )
 
-// series is what is known about a job that fails.
-type series struct {
+// jobFailures is what is known about a job that fails.
+type jobFailures struct {
 	since           time.Time // when the first execution failed since the newest success
 	failuresInRow   int       // executions that failed since then
 	loggedAsFailing bool      // the log has a line about it
-	ownLines        int       // written one by one
+	loggedSingly    int       // written one by one
 	lastFailureAt   time.Time
 	lastLineAt      time.Time
 	unlogged        int // failures after that, which are only counted
@@ -35,21 +35,21 @@ type series struct {
 	error           string
 }
 
-// seriesOf returns what is known about the failures of a job. It returns nil if too many other jobs
-// fail.
-func (l *Log) seriesOf(now time.Time, job string) *series {
-	s := l.failing[job]
-	if s == nil {
-		if len(l.failing) >= seriesMax {
+// failuresOf returns the record of a job's recent failures, and creates it if needed. It returns nil if
+// failingJobsMax other jobs are tracked already.
+func (l *Log) failuresOf(now time.Time, job string) *jobFailures {
+	failures := l.failing[job]
+	if failures == nil {
+		if len(l.failing) >= failingJobsMax {
 			return nil
 		}
-		s = &series{}
-		l.failing[job] = s
+		failures = &jobFailures{}
+		l.failing[job] = failures
 	}
-	if s.failuresInRow == 0 {
-		s.since = now
+	if failures.failuresInRow == 0 { // a new run of failures begins
+		failures.since = now
 	}
-	return s
+	return failures
 }
 
 // logEnded logs how an execution has ended, if that is news for an operator: it failed, it was
@@ -71,88 +71,89 @@ func (l *Log) logEnded(now time.Time, c *raftfsm.Change) {
 }
 
 // logFailure logs the failure of an execution. After the first few of a job it only counts them,
-// for a summary (sumFailures). A first panic is always logged, because its stack helps.
+// for a summary (summarizeFailures). A first panic is always logged, because its stack helps.
 func (l *Log) logFailure(now time.Time, c *raftfsm.Change, level slog.Level, message string) {
-	x, s := c.Execution, l.seriesOf(now, c.Job)
-	if s == nil {
-		s = &series{} // too many jobs fail to track this one, so each failure counts as its first
+	x, failures := c.Execution, l.failuresOf(now, c.Job)
+	if failures == nil {
+		failures = &jobFailures{} // too many jobs fail to track this one, so each failure counts as its first
 	}
-	s.addFailure(now, c)
-	hasNewStack := stackOf(x) != "" && !s.stackLogged
-	if s.ownLines >= ownLinesMax && !hasNewStack {
-		s.unlogged++
-		l.wakeBy(s.lastLineAt.Add(summaryEvery))
+	failures.addFailure(now, c)
+	hasNewStack := stackOf(x) != "" && !failures.stackLogged
+	if failures.loggedSingly >= loggedSinglyMax && !hasNewStack {
+		failures.unlogged++
+		l.scheduleSummaries(failures.lastLineAt.Add(summaryEvery))
 		return
 	}
-	s.ownLines++
-	s.lastLineAt, s.loggedAsFailing = now, true
-	args := []any{"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "attempts", int(x.Attempts), "error", s.error}
+	failures.loggedSingly++
+	failures.lastLineAt, failures.loggedAsFailing = now, true
+	args := []any{"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "attempts", int(x.Attempts), "error", failures.error}
 	if x.Reason != store.Reason_REASON_NONE {
 		args = append(args, "reason", reasonName(x.Reason))
 	}
 	if hasNewStack {
-		s.stackLogged = true
+		failures.stackLogged = true
 		args = append(args, "stack", stackOf(x))
 	}
-	l.write(now, level, message, 1, args...)
+	l.write(now, level, message, oneEvent, args...)
 }
 
 // addFailure counts a failed execution. After a quiet period, the job's failures get their own lines again.
-func (s *series) addFailure(now time.Time, c *raftfsm.Change) {
+func (s *jobFailures) addFailure(now time.Time, c *raftfsm.Change) {
 	if wasQuiet := now.Sub(s.lastFailureAt) >= summaryEvery && s.unlogged == 0; wasQuiet {
-		s.ownLines, s.stackLogged = 0, false
+		s.loggedSingly, s.stackLogged = 0, false
 	}
 	s.failuresInRow++
 	s.lastFailureAt, s.exec, s.error = now, c.Exec, errorOf(c.Execution)
 }
 
-// logPanic logs a failed attempt that is repeated, but only if the handler panicked: that is a
-// fault, whatever the next attempt does.
+// logPanic logs the stack of an attempt that has panicked and will be retried; other retries are not
+// logged. A job that keeps panicking does not repeat its stack within summaryEvery.
 func (l *Log) logPanic(now time.Time, c *raftfsm.Change) {
-	if stackOf(c.Execution) == "" {
+	if stackOf(c.Execution) == "" { // not a panic
 		return
 	}
-	s := l.seriesOf(now, c.Job)
-	if s == nil || s.stackLogged && now.Sub(s.lastFailureAt) < summaryEvery {
+	failures := l.failuresOf(now, c.Job)
+	tooManyJobsFail := failures == nil
+	if tooManyJobsFail || failures.stackLogged && now.Sub(failures.lastFailureAt) < summaryEvery {
 		return
 	}
-	s.stackLogged, s.lastFailureAt = true, now
-	l.write(now, slog.LevelWarn, "chronos: handler panicked; trying again", 1, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
+	failures.stackLogged, failures.lastFailureAt = true, now
+	l.write(now, slog.LevelWarn, "chronos: handler panicked; trying again", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
 		"attempt", int(c.Execution.Attempts), "error", errorOf(c.Execution), "stack", stackOf(c.Execution))
 }
 
-// logRecovery notes that a job has succeeded. If the log has a line about failures of the job, it
-// gets one about the success.
+// logRecovery ends a job's run of failures, because it has succeeded. It logs "succeeds again" only if the
+// log has shown the job as failing.
 func (l *Log) logRecovery(now time.Time, job string) {
-	s := l.failing[job]
-	if s == nil || s.failuresInRow == 0 {
+	failures := l.failing[job]
+	if failures == nil || failures.failuresInRow == 0 {
 		return
 	}
-	if s.loggedAsFailing {
-		l.write(now, slog.LevelInfo, "chronos: job succeeds again", 1, "job", job, "failures", s.failuresInRow, "duration", now.Sub(s.since).Round(time.Millisecond))
-		s.unlogged = max(0, s.unlogged-s.failuresInRow) // this line has counted them
+	if failures.loggedAsFailing {
+		l.write(now, slog.LevelInfo, "chronos: job succeeds again", oneEvent, "job", job, "failures", failures.failuresInRow, "duration", now.Sub(failures.since).Round(time.Millisecond))
+		failures.unlogged = max(0, failures.unlogged-failures.failuresInRow) // this line has counted them
 	}
-	s.failuresInRow, s.loggedAsFailing = 0, false
-	l.wakeBy(s.lastFailureAt.Add(summaryEvery))
+	failures.failuresInRow, failures.loggedAsFailing = 0, false
+	l.scheduleSummaries(failures.lastFailureAt.Add(summaryEvery)) // to forget the job if it does not fail again
 }
 
-// sumFailures writes a summary for each job whose failures were only counted, once in summaryEvery. If
-// all is set, it does so at once. It forgets jobs that no longer fail.
-func (l *Log) sumFailures(now time.Time, all bool) {
-	for job, s := range l.failing {
-		due := s.lastLineAt.Add(summaryEvery)
+// summarizeFailures writes "job keeps failing" for each job with failures that got no line of their own. It does
+// so summaryEvery after the job's last line, or at once with flush. It forgets jobs that have recovered.
+func (l *Log) summarizeFailures(now time.Time, flush bool) {
+	for job, failures := range l.failing {
+		due := failures.lastLineAt.Add(summaryEvery)
 		switch {
-		case s.unlogged > 0 && (all || !now.Before(due)):
-			l.write(now, slog.LevelWarn, "chronos: job keeps failing", s.unlogged, "job", job, "count", s.unlogged,
-				"execution", store.JoinID(job, s.exec), "error", s.error)
-			s.unlogged, s.lastLineAt, s.loggedAsFailing = 0, now, s.failuresInRow > 0
-			l.wakeBy(now.Add(summaryEvery))
-		case s.unlogged > 0:
-			l.wakeBy(due)
-		case s.failuresInRow == 0 && now.Sub(s.lastFailureAt) >= summaryEvery:
+		case failures.unlogged > 0 && (flush || !now.Before(due)):
+			l.write(now, slog.LevelWarn, "chronos: job keeps failing", failures.unlogged, "job", job, "count", failures.unlogged,
+				"execution", store.JoinID(job, failures.exec), "error", failures.error)
+			failures.unlogged, failures.lastLineAt, failures.loggedAsFailing = 0, now, failures.failuresInRow > 0
+			l.scheduleSummaries(now.Add(summaryEvery))
+		case failures.unlogged > 0: // too early for the summary
+			l.scheduleSummaries(due)
+		case failures.failuresInRow == 0 && now.Sub(failures.lastFailureAt) >= summaryEvery:
 			delete(l.failing, job)
-		case s.failuresInRow == 0:
-			l.wakeBy(s.lastFailureAt.Add(summaryEvery))
+		case failures.failuresInRow == 0: // recovered, but too recently to forget
+			l.scheduleSummaries(failures.lastFailureAt.Add(summaryEvery))
 		}
 	}
 }
@@ -162,7 +163,7 @@ func (l *Log) logAttemptLost(now time.Time, c *raftfsm.Change) {
 	if c.Execution.Losses != adviceAfter || c.Definition.GetRetry().GetMaxLost() > 0 || c.Definition.GetDelivery() == store.Delivery_DELIVERY_AT_MOST_ONCE {
 		return
 	}
-	l.write(now, slog.LevelError, "chronos: execution keeps losing its process and is repeated; set Job.Retry.MaxLost to limit this", 1,
+	l.write(now, slog.LevelError, "chronos: execution keeps losing its process and is repeated; set Job.Retry.MaxLost to limit this", oneEvent,
 		"job", c.Job, "execution", store.JoinID(c.Job, c.Exec), "count", int(c.Execution.Losses))
 }
 

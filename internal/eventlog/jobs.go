@@ -10,22 +10,23 @@ import (
 const (
 	// bulkMin is how many jobs a batch must change for the log to sum them up.
 	bulkMin = 20
-	// bulkQuiet is how long the log waits for another such batch before it writes the summary.
-	// bulkMax limits the whole wait.
-	bulkQuiet = time.Second
-	bulkMax   = time.Minute
+	// bulkQuietPeriod is how long the log waits for another such batch before it writes the summary.
+	// bulkWaitMax limits the whole wait.
+	bulkQuietPeriod = time.Second
+	bulkWaitMax     = time.Minute
 )
 
 // bulk sums up many changes of jobs, as PutAll makes them.
 type bulk struct {
-	began, newest time.Time
-	counts        map[string]int // by what was done
-	actor         string
-	severalActors bool
+	began, lastAddedAt time.Time
+	counts             map[string]int // by what was done
+	actor              string
+	severalActors      bool
 }
 
-// manyJobs reports whether a batch changes so many jobs that they are summed up.
-func manyJobs(changes []raftfsm.Change) bool {
+// changesManyJobs reports whether a batch changes so many jobs that the log gets one summary instead of a line
+// for each. Jobs that pause or remove themselves (Self) do not count.
+func changesManyJobs(changes []raftfsm.Change) bool {
 	n := 0
 	for i := range changes {
 		if c := &changes[i]; jobChange(c) != "" && !c.Self {
@@ -53,19 +54,19 @@ func jobChange(c *raftfsm.Change) string {
 	return ""
 }
 
-// logJobChange logs who has changed a job, and how. If many jobs change at once, it only counts
-// them, for a summary (sumBulk).
-func (l *Log) logJobChange(now time.Time, c *raftfsm.Change, many bool) {
+// logJobChange logs who has changed a job, and how. If summarize is set, because many jobs change at once,
+// it only counts the change for a later summary line.
+func (l *Log) logJobChange(now time.Time, c *raftfsm.Change, summarize bool) {
 	if c.Kind == raftfsm.JobDeleted {
 		l.forgetJob(now, c.Job)
 	}
-	if c.Self {
+	if c.Self { // no caller did it: the job has paused or removed itself
 		l.logSelfChange(now, c)
 		return
 	}
-	if many {
+	if summarize {
 		l.bulk.add(now, c)
-		l.wakeBy(now.Add(bulkQuiet))
+		l.scheduleSummaries(now.Add(bulkQuietPeriod))
 		return
 	}
 	args := []any{"job", c.Job, "version", c.Version}
@@ -91,19 +92,19 @@ func (l *Log) logJobChange(now time.Time, c *raftfsm.Change, many bool) {
 	case "resumed":
 		message = "chronos: job resumed"
 	}
-	l.write(now, slog.LevelInfo, message, 1, args...)
+	l.write(now, slog.LevelInfo, message, oneEvent, args...)
 }
 
 // logSelfChange logs what a job has done to itself.
 func (l *Log) logSelfChange(now time.Time, c *raftfsm.Change) {
 	if c.Kind == raftfsm.JobPaused {
-		l.write(now, slog.LevelWarn, "chronos: job paused itself; nothing runs until Resume", 1, "job", c.Job, "reason", c.Note)
+		l.write(now, slog.LevelWarn, "chronos: job paused itself; nothing runs until Resume", oneEvent, "job", c.Job, "reason", c.Note)
 		return
 	}
-	l.write(now, slog.LevelDebug, "chronos: job removed after its last execution", 1, "job", c.Job)
+	l.write(now, slog.LevelDebug, "chronos: job removed after its last execution", oneEvent, "job", c.Job)
 }
 
-// forgetJob ends the series of a job that was deleted.
+// forgetJob drops the failure counts of a job that was deleted.
 func (l *Log) forgetJob(now time.Time, job string) {
 	if s := l.failing[job]; s != nil && s.unlogged == 0 {
 		delete(l.failing, job)
@@ -114,31 +115,31 @@ func (b *bulk) add(now time.Time, c *raftfsm.Change) {
 	if b.began.IsZero() {
 		*b = bulk{began: now, counts: map[string]int{}, actor: c.Actor}
 	}
-	b.newest = now
+	b.lastAddedAt = now
 	b.counts[jobChange(c)]++
 	b.severalActors = b.severalActors || b.actor != c.Actor
 }
 
-// sumBulk writes one line about many changed jobs, when no further one has come for bulkQuiet. If
-// all is set, it does so at once.
-func (l *Log) sumBulk(now time.Time, all bool) {
-	b := &l.bulk
-	if b.began.IsZero() {
+// summarizeBulkChange writes one line for a mass change of jobs, such as "created=500". It waits until no job has been
+// added to the count for bulkQuietPeriod, but at most bulkWaitMax in all. With flush it does not wait.
+func (l *Log) summarizeBulkChange(now time.Time, flush bool) {
+	pending := &l.bulk
+	if pending.began.IsZero() { // nothing was counted
 		return
 	}
-	if due := earlier(b.newest.Add(bulkQuiet), b.began.Add(bulkMax)); !all && now.Before(due) {
-		l.wakeBy(due)
+	if due := earlier(pending.lastAddedAt.Add(bulkQuietPeriod), pending.began.Add(bulkWaitMax)); !flush && now.Before(due) {
+		l.scheduleSummaries(due)
 		return
 	}
 	var args []any
 	for _, what := range []string{"created", "changed", "deleted", "paused", "resumed"} {
-		if n := b.counts[what]; n > 0 {
+		if n := pending.counts[what]; n > 0 {
 			args = append(args, what, n)
 		}
 	}
-	if !b.severalActors && b.actor != "" {
-		args = append(args, "actor", b.actor)
+	if !pending.severalActors && pending.actor != "" {
+		args = append(args, "actor", pending.actor)
 	}
-	l.write(now, slog.LevelInfo, "chronos: many jobs changed", 1, args...)
-	*b = bulk{}
+	l.write(now, slog.LevelInfo, "chronos: many jobs changed", oneEvent, args...)
+	*pending = bulk{}
 }

@@ -32,9 +32,9 @@ type Config struct {
 	Logger *slog.Logger
 	// Leads reports whether this node leads now. It writes the summaries.
 	Leads func() bool
-	// Led reports whether this process led the cluster when the batch that was committed
+	// WasLeaderAtLastEntry reports whether this process led the cluster when the batch that was committed
 	// last was written to Raft's log.
-	Led func() bool
+	WasLeaderAtLastEntry func() bool
 	// Missing counts the executions that wait for what no running node has, by what that
 	// is, and reports whether any execution waits for a node.
 	Missing func() (counts map[string]int, waits bool)
@@ -44,10 +44,10 @@ type Config struct {
 
 // Log follows committed changes and writes lines about them.
 type Log struct {
-	cfg     Config
-	writer  *writer
-	missing *missing
-	wake    chan struct{}
+	cfg            Config
+	writer         *writer
+	missingWatcher *missingWatcher
+	wake           chan struct{}
 
 	started atomic.Bool
 	quit    chan struct{}
@@ -57,8 +57,8 @@ type Log struct {
 	stopped        bool
 	thisNodeWrites bool      // this node logs the current change
 	nextSummaryAt  time.Time // when the next summary is due, zero if none is open
-	floods         map[string]*flood
-	failing        map[string]*series // by job
+	lineLimits     map[string]*lineLimit
+	failing        map[string]*jobFailures // by job
 	outage         outage
 	bulk           bulk
 }
@@ -66,8 +66,8 @@ type Log struct {
 // New returns a Log. It does nothing until Start.
 func New(cfg Config) *Log {
 	return &Log{
-		cfg: cfg, writer: newWriter(cfg.Logger), missing: newMissing(cfg), wake: make(chan struct{}, 1), quit: make(chan struct{}),
-		floods: map[string]*flood{}, failing: map[string]*series{},
+		cfg: cfg, writer: newWriter(cfg.Logger), missingWatcher: newMissing(cfg), wake: make(chan struct{}, 1), quit: make(chan struct{}),
+		lineLimits: map[string]*lineLimit{}, failing: map[string]*jobFailures{},
 	}
 }
 
@@ -76,11 +76,11 @@ func (l *Log) Start() {
 	l.started.Store(true)
 	l.writer.start()
 	l.done.Go(l.writeSummariesInTime)
-	l.done.Go(func() { l.missing.run(l.quit) })
+	l.done.Go(func() { l.missingWatcher.run(l.quit) })
 }
 
-// Stop ends the Log. It first writes the summaries that are not complete, if no other node will. It
-// does not wait long for a log handler that hangs.
+// Stop ends the Log's goroutines. Without a cluster, it first writes the pending summary lines, such as
+// "job keeps failing", because no other node will. It does not wait long for a log handler that hangs.
 func (l *Log) Stop() {
 	l.mu.Lock()
 	if l.stopped {
@@ -90,7 +90,8 @@ func (l *Log) Stop() {
 	l.stopped = true
 	if l.cfg.Alone {
 		l.thisNodeWrites = true
-		l.writeSummaries(time.Now(), true)
+		const flush = true // also those that are not due yet
+		l.writeSummaries(time.Now(), flush)
 	}
 	l.mu.Unlock()
 	close(l.quit)
@@ -98,42 +99,43 @@ func (l *Log) Stop() {
 	l.writer.stop()
 }
 
-// Observe logs a committed batch. It runs in the state machine's goroutine. Before Start it does
-// nothing, because what is applied until then was committed earlier.
+// Observe writes log lines for operators about a batch of committed changes. The state machine calls it on
+// every node. All nodes count the changes, but only the leader of that time writes the lines, so that each
+// appears once.
 func (l *Log) Observe(eff *raftfsm.Effects) {
-	l.missing.observe(eff)
-	if len(eff.Changes) == 0 || !l.started.Load() {
+	l.missingWatcher.observe(eff)                   // executions may now wait for a handler that no node has
+	if len(eff.Changes) == 0 || !l.started.Load() { // changes before Start are replayed ones, not news
 		return
 	}
-	mine := l.cfg.Led()
+	wasLeader := l.cfg.WasLeaderAtLastEntry()
 	now := time.Now()
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	if l.stopped {
 		return
 	}
-	l.thisNodeWrites = mine
-	many := manyJobs(eff.Changes)
+	l.thisNodeWrites = wasLeader
+	summarizeJobs := changesManyJobs(eff.Changes)
 	for i := range eff.Changes {
-		l.logChange(now, &eff.Changes[i], many)
+		l.logChange(now, &eff.Changes[i], summarizeJobs)
 	}
 }
 
-// Say writes a line about something that is not committed, within the same limits. It does not wait
-// for a log handler, either. mine means that this node writes the line.
-func (l *Log) Say(mine bool, level slog.Level, message string, args ...any) {
+// Say writes a line about something that is not committed, within the same limits. It does not wait for a
+// log handler, either. Unless thisNodeWrites is set, the line is only counted.
+func (l *Log) Say(thisNodeWrites bool, level slog.Level, message string, args ...any) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
-	l.thisNodeWrites = mine
-	l.write(time.Now(), level, message, 1, args...)
+	l.thisNodeWrites = thisNodeWrites
+	l.write(time.Now(), level, message, oneEvent, args...)
 }
 
-// logChange logs one change of a job or an execution. many says that the same batch changes many
-// jobs.
-func (l *Log) logChange(now time.Time, c *raftfsm.Change, many bool) {
+// logChange logs one change of a job or an execution. If summarizeJobs is set, a change of a job is
+// counted for a summary instead of getting its own line.
+func (l *Log) logChange(now time.Time, c *raftfsm.Change, summarizeJobs bool) {
 	switch c.Kind {
 	case raftfsm.JobPut, raftfsm.JobDeleted, raftfsm.JobPaused, raftfsm.JobResumed:
-		l.logJobChange(now, c, many)
+		l.logJobChange(now, c, summarizeJobs)
 	case raftfsm.ExecutionCreated:
 		l.logIfLate(now, c)
 	case raftfsm.ExecutionRetrying:
@@ -145,9 +147,10 @@ func (l *Log) logChange(now time.Time, c *raftfsm.Change, many bool) {
 	}
 }
 
-// wakeBy makes writeSummariesInTime look at the summaries at the given time, or earlier.
-func (l *Log) wakeBy(at time.Time) {
-	if !l.nextSummaryAt.IsZero() && !at.Before(l.nextSummaryAt) {
+// scheduleSummaries makes sure that the goroutine which writes summary lines wakes no later than at. The caller holds
+// l.mu.
+func (l *Log) scheduleSummaries(at time.Time) {
+	if wakesInTime := !l.nextSummaryAt.IsZero() && !at.Before(l.nextSummaryAt); wakesInTime {
 		return
 	}
 	l.nextSummaryAt = at
@@ -157,8 +160,8 @@ func (l *Log) wakeBy(at time.Time) {
 	}
 }
 
-// writeSummariesInTime writes the summaries when their time has come. It sleeps while there are
-// none.
+// writeSummariesInTime is the goroutine that writes summary lines, such as "job keeps failing", until
+// Stop. It sleeps until l.nextSummaryAt, which is zero while no summary is pending.
 func (l *Log) writeSummariesInTime() {
 	timer := time.NewTimer(0)
 	defer timer.Stop()
@@ -173,7 +176,8 @@ func (l *Log) writeSummariesInTime() {
 		now := time.Now()
 		if !l.nextSummaryAt.IsZero() && !now.Before(l.nextSummaryAt) {
 			l.thisNodeWrites = l.cfg.Leads()
-			l.writeSummaries(now, false)
+			const flush = false // only those that are due
+			l.writeSummaries(now, flush)
 		}
 		next := l.nextSummaryAt
 		l.mu.Unlock()
@@ -184,10 +188,10 @@ func (l *Log) writeSummariesInTime() {
 }
 
 // writeSummaries writes the summaries whose time has come, or all of them.
-func (l *Log) writeSummaries(now time.Time, all bool) {
+func (l *Log) writeSummaries(now time.Time, flush bool) {
 	l.nextSummaryAt = time.Time{}
-	l.sumFailures(now, all)
-	l.sumOutage(now, all)
-	l.sumBulk(now, all)
-	l.sumFloods(now, all)
+	l.summarizeFailures(now, flush)
+	l.summarizeOutage(now, flush)
+	l.summarizeBulkChange(now, flush)
+	l.summarizeLeftOut(now, flush)
 }

@@ -16,45 +16,46 @@ import (
 const (
 	// lateAfter is how late a due time must be to count as missed, as in the planner.
 	lateAfter = int64(time.Second)
-	// outageQuiet is how long the log waits for more missed due times before it writes the summary.
-	// outageMax limits the whole wait.
-	outageQuiet = 2 * time.Second
-	outageMax   = 10 * time.Minute
-	// outageJobs limits how many jobs are counted, and outageNamed how many are named.
-	outageJobs  = 10_000
-	outageNamed = 10
+	// outageQuietPeriod is how long the log waits for more missed due times before it writes the summary.
+	// outageWaitMax limits the whole wait.
+	outageQuietPeriod = 2 * time.Second
+	outageWaitMax     = 10 * time.Minute
+	// outageJobsMax limits how many jobs are counted, and outageNamed how many are named.
+	outageJobsMax = 10_000
+	outageNamed   = 10
 )
 
 // outage collects the due times that passed while no node could fire them, and their outcomes.
 type outage struct {
-	began, newest time.Time
-	first, last   int64 // due times
-	late          int   // how many of them run late
-	notRun        map[store.Reason]uint64
-	jobs          map[string]*missedJob
+	began, lastAddedAt time.Time
+	firstDue, lastDue  int64
+	late               int // how many due times run late
+	notRun             map[store.Reason]uint64
+	jobs               map[string]*missedJob
 }
 
 type missedJob struct {
 	job      string
 	priority int32
-	runs     bool // late
+	runsLate bool
 }
 
-// logIfLate logs an execution that runs late, and the policy that makes it run.
+// logIfLate logs a new execution that its schedule has created more than lateAfter past its due time, as
+// after downtime. It also counts the execution for the summary line about that outage.
 func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 	x := c.Execution
 	if x.Origin != store.Origin_ORIGIN_SCHEDULE || c.At-x.Due <= lateAfter || x.Status != store.Status_STATUS_PENDING {
 		return
 	}
-	j := l.addToOutage(now, c.Job, x.Due, x.Due)
+	entry := l.addToOutage(now, c.Job, x.Due, x.Due)
 	l.outage.late++
-	j.runs, j.priority = true, x.Priority
-	l.write(now, slog.LevelInfo, "chronos: running late; the due time was missed", 1, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
+	entry.runsLate, entry.priority = true, x.Priority
+	l.write(now, slog.LevelInfo, "chronos: running late; the due time was missed", oneEvent, "job", c.Job, "execution", store.JoinID(c.Job, c.Exec),
 		"due", time.Unix(0, x.Due).UTC(), "late", time.Duration(c.At-x.Due).Round(time.Millisecond), "policy", policyOf(c.Definition))
 }
 
-// policyOf names what made a missed due time run late: the job's misfire policy, or its schedule if
-// that has no other due time.
+// policyOf names, for a log line, why a missed due time still runs. For a one-time schedule (At or After)
+// that is the kind of the schedule. For any other it is the job's misfire policy, in lower case.
 func policyOf(def *store.Definition) string {
 	specs, err := schedule.Parse(def.GetSchedule())
 	if err == nil && len(specs) == 1 && (specs[0].Kind == schedule.KindAt || specs[0].Kind == schedule.KindAfter) {
@@ -63,67 +64,70 @@ func policyOf(def *store.Definition) string {
 	return strings.ToLower(strings.TrimPrefix(def.GetMisfire().String(), "MISFIRE_"))
 }
 
-// logMissed counts due times that do not run, because no node could fire them in time.
+// logMissed counts due times that passed during an outage and will not run, for the outage's summary line.
+// One record may stand for several: c.Instants due times (0 means one), from x.Due to x.RangeTo.
 func (l *Log) logMissed(now time.Time, c *raftfsm.Change) {
 	x := c.Execution
 	switch x.Reason {
 	case store.Reason_REASON_CATCH_UP, store.Reason_REASON_CATCH_UP_MAX, store.Reason_REASON_WINDOW:
-	default:
+		// The job's rules for catching up have dropped them.
+	default: // not caused by an outage
 		return
 	}
 	l.addToOutage(now, c.Job, x.Due, max(x.Due, x.RangeTo))
 	l.outage.notRun[x.Reason] += max(c.Instants, 1)
 }
 
-// addToOutage adds missed due times of a job to the next summary (sumOutage), and returns what the
-// summary has about the job.
-func (l *Log) addToOutage(now time.Time, job string, first, last int64) *missedJob {
-	o := &l.outage
-	if o.began.IsZero() {
-		*o = outage{began: now, first: first, last: last, notRun: map[store.Reason]uint64{}, jobs: map[string]*missedJob{}}
+// addToOutage notes that a job has missed the due times from firstDue to lastDue. An outage, such as a
+// time when no node ran, gets one summary line for all jobs. It returns the job's entry in that summary
+// for the caller to fill in.
+func (l *Log) addToOutage(now time.Time, job string, firstDue, lastDue int64) *missedJob {
+	summary := &l.outage
+	if summary.began.IsZero() { // the first miss of this outage
+		*summary = outage{began: now, firstDue: firstDue, lastDue: lastDue, notRun: map[store.Reason]uint64{}, jobs: map[string]*missedJob{}}
 	}
-	o.newest, o.first, o.last = now, min(o.first, first), max(o.last, last)
-	l.wakeBy(now.Add(outageQuiet))
-	j := o.jobs[job]
-	if j == nil {
-		j = &missedJob{job: job}
-		if len(o.jobs) < outageJobs {
-			o.jobs[job] = j
+	summary.lastAddedAt, summary.firstDue, summary.lastDue = now, min(summary.firstDue, firstDue), max(summary.lastDue, lastDue)
+	l.scheduleSummaries(now.Add(outageQuietPeriod))
+	entry := summary.jobs[job]
+	if entry == nil {
+		entry = &missedJob{job: job}
+		if len(summary.jobs) < outageJobsMax { // limits memory; further jobs are not listed
+			summary.jobs[job] = entry
 		}
 	}
-	return j
+	return entry
 }
 
-// sumOutage writes one line about all due times that were missed while nothing could be fired, for
-// example because no node was running. It waits until no further one has come for outageQuiet. If
-// all is set, it does so at once.
-func (l *Log) sumOutage(now time.Time, all bool) {
-	o := &l.outage
-	if o.began.IsZero() {
+// summarizeOutage writes one line about all due times that were missed in an outage, such as a time when no node
+// ran. It waits until no miss has been added for outageQuietPeriod, but at most outageWaitMax in all. With
+// flush it does not wait.
+func (l *Log) summarizeOutage(now time.Time, flush bool) {
+	summary := &l.outage
+	if summary.began.IsZero() {
 		return
 	}
-	if due := earlier(o.newest.Add(outageQuiet), o.began.Add(outageMax)); !all && now.Before(due) {
-		l.wakeBy(due)
+	if due := earlier(summary.lastAddedAt.Add(outageQuietPeriod), summary.began.Add(outageWaitMax)); !flush && now.Before(due) {
+		l.scheduleSummaries(due)
 		return
 	}
-	total, level := uint64(o.late), slog.LevelInfo
-	for _, n := range o.notRun {
+	total, level := uint64(summary.late), slog.LevelInfo
+	for _, n := range summary.notRun {
 		total += n
 	}
-	args := []any{"count", total, "first", time.Unix(0, o.first).UTC(), "last", time.Unix(0, o.last).UTC(), "run_late", o.late}
-	for _, reason := range slices.Sorted(maps.Keys(o.notRun)) {
-		args = append(args, reasonName(reason), o.notRun[reason])
+	args := []any{"count", total, "first", time.Unix(0, summary.firstDue).UTC(), "last", time.Unix(0, summary.lastDue).UTC(), "run_late", summary.late}
+	for _, reason := range slices.Sorted(maps.Keys(summary.notRun)) {
+		args = append(args, reasonName(reason), summary.notRun[reason])
 	}
-	jobs := slices.SortedFunc(maps.Values(o.jobs), byImportance)
-	if slices.ContainsFunc(jobs, func(j *missedJob) bool { return !j.runs }) {
-		level = slog.LevelWarn
+	jobs := slices.SortedFunc(maps.Values(summary.jobs), byImportance)
+	if slices.ContainsFunc(jobs, func(j *missedJob) bool { return !j.runsLate }) {
+		level = slog.LevelWarn // some job does not even run late
 	}
 	var names []string
 	for _, j := range jobs[:min(len(jobs), outageNamed)] {
 		names = append(names, j.job)
 	}
-	l.write(now, level, "chronos: due times were missed while nothing could be fired", 1, append(args, "jobs", len(jobs), "most_important", names)...)
-	*o = outage{}
+	l.write(now, level, "chronos: due times were missed while nothing could be fired", oneEvent, append(args, "jobs", len(jobs), "most_important", names)...)
+	*summary = outage{}
 }
 
 func earlier(a, b time.Time) time.Time {
@@ -133,10 +137,11 @@ func earlier(a, b time.Time) time.Time {
 	return b
 }
 
-// byImportance orders jobs: first those of which nothing runs, then by priority.
+// byImportance orders jobs that have missed due times, for a log line that names only the first few. Jobs
+// that do not even run late come first, then those with a higher priority, then lower IDs.
 func byImportance(a, b *missedJob) int {
-	if a.runs != b.runs {
-		if b.runs {
+	if a.runsLate != b.runsLate {
+		if b.runsLate {
 			return -1
 		}
 		return 1

@@ -11,26 +11,28 @@ import (
 // node may take that long to register its handlers after others have begun.
 const missingEvery = 10 * time.Second
 
-// missing logs what executions wait for that no running node has: once when that begins, and once
+// missingWatcher logs what executions wait for that no running node has: once when that begins, and once
 // when it ends. All nodes keep track of it, and the leader writes.
-type missing struct {
+type missingWatcher struct {
 	cfg   Config
 	wake  chan struct{}
 	since map[string]time.Time // by what is missing
 }
 
-func newMissing(cfg Config) *missing {
-	return &missing{cfg: cfg, wake: make(chan struct{}, 1), since: map[string]time.Time{}}
+func newMissing(cfg Config) *missingWatcher {
+	return &missingWatcher{cfg: cfg, wake: make(chan struct{}, 1), since: map[string]time.Time{}}
 }
 
-// observe wakes run if a committed batch may have changed what executions lack: one may have begun
-// to wait for a node, or a node came or went.
-func (m *missing) observe(eff *raftfsm.Effects) {
-	look := len(eff.Opened)+len(eff.Expired)+len(eff.Forgotten) > 0 || eff.Restored
-	for i := 0; i < len(eff.Changes) && !look; i++ {
-		look = eff.Changes[i].Execution.GetWait() == store.Wait_WAIT_ROOM
+// observe wakes the goroutine that warns about executions which no node can run, for example for lack of a
+// handler. It does so if a committed batch changes the nodes, replaces the whole state, or makes an
+// execution wait for a node (WAIT_ROOM).
+func (m *missingWatcher) observe(eff *raftfsm.Effects) {
+	nodeCameOrWent := len(eff.Opened)+len(eff.Expired)+len(eff.Forgotten) > 0
+	mustCheck := nodeCameOrWent || eff.Restored
+	for i := 0; i < len(eff.Changes) && !mustCheck; i++ {
+		mustCheck = eff.Changes[i].Execution.GetWait() == store.Wait_WAIT_ROOM
 	}
-	if look {
+	if mustCheck {
 		select {
 		case m.wake <- struct{}{}:
 		default:
@@ -40,7 +42,7 @@ func (m *missing) observe(eff *raftfsm.Effects) {
 
 // run looks for executions that wait for something which no running node has, such as a handler. It
 // begins when observe wakes it, and looks at intervals until no execution waits.
-func (m *missing) run(quit <-chan struct{}) {
+func (m *missingWatcher) run(quit <-chan struct{}) {
 	for {
 		select {
 		case <-m.wake:
@@ -58,28 +60,29 @@ func (m *missing) run(quit <-chan struct{}) {
 	}
 }
 
-// logChanges logs what executions lack since the last look, and what they do not lack any more. It
-// reports whether any execution waits for a node.
-func (m *missing) logChanges(now time.Time) (waits bool) {
-	counts, waits := m.cfg.Missing()
-	leads := m.cfg.Leads()
-	for what, count := range counts {
-		if _, known := m.since[what]; known {
+// logChanges warns once when executions begin to wait for something that no running node has, such as
+// `handler "mail"`, and logs once when that ends. Only the leader writes. It reports whether any execution
+// still waits for a node.
+func (m *missingWatcher) logChanges(now time.Time) (anyWaiting bool) {
+	counts, anyWaiting := m.cfg.Missing()
+	isLeader := m.cfg.Leads()
+	for requirement, count := range counts {
+		if _, known := m.since[requirement]; known {
 			continue
 		}
-		m.since[what] = now
-		if leads {
-			m.cfg.Logger.Warn("chronos: executions wait for what no running node has", "missing", what, "count", count)
+		m.since[requirement] = now
+		if isLeader {
+			m.cfg.Logger.Warn("chronos: executions wait for what no running node has", "missing", requirement, "count", count)
 		}
 	}
-	for what, since := range m.since {
-		if counts[what] > 0 {
+	for requirement, since := range m.since {
+		if counts[requirement] > 0 {
 			continue
 		}
-		delete(m.since, what)
-		if leads {
-			m.cfg.Logger.Info("chronos: executions no longer wait for what no node had", "missing", what, "duration", now.Sub(since).Round(time.Second))
+		delete(m.since, requirement)
+		if isLeader {
+			m.cfg.Logger.Info("chronos: executions no longer wait for what no node had", "missing", requirement, "duration", now.Sub(since).Round(time.Second))
 		}
 	}
-	return waits
+	return anyWaiting
 }

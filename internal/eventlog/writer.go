@@ -11,39 +11,42 @@ import (
 const (
 	// linesPerMinuteMax is how many lines with the same message are written in a minute.
 	linesPerMinuteMax = 50
+	// oneEvent is the count of a line that stands for a single event.
+	oneEvent = 1
 	// queueMax is how many lines wait for a slow log handler.
 	queueMax = 1_000
-	// stopPatience is how long Stop waits for a log handler.
-	stopPatience = 2 * time.Second
+	// stopTimeout is how long Stop waits for a log handler.
+	stopTimeout = 2 * time.Second
 )
 
-// flood limits the lines with the same message.
-type flood struct {
-	from    time.Time // when the minute began
-	lines   int
-	leftOut int // what was left out since
-	level   slog.Level
+// lineLimit limits the lines with the same message.
+type lineLimit struct {
+	minuteStart time.Time // when the minute began
+	lines       int
+	leftOut     int // what was left out since
+	level       slog.Level
 }
 
-// write logs a line that stands for count events. If its message is too frequent, or the log handler too
-// slow, the events are only counted for a summary. All nodes count, but only one writes.
+// write logs a line that stands for count events. Each message may appear linesPerMinuteMax times a
+// minute. Beyond that, or if the output queue is full, the events are only counted for a later "left out"
+// line. All nodes count, but only one writes.
 func (l *Log) write(now time.Time, level slog.Level, message string, count int, args ...any) {
-	f := l.floods[message]
-	if f == nil {
-		f = &flood{from: now, level: level}
-		l.floods[message] = f
+	limit := l.lineLimits[message]
+	if limit == nil {
+		limit = &lineLimit{minuteStart: now, level: level}
+		l.lineLimits[message] = limit
 	}
-	if now.Sub(f.from) >= time.Minute && f.leftOut == 0 { // otherwise the summary begins the next minute
-		f.from, f.lines = now, 0
+	if now.Sub(limit.minuteStart) >= time.Minute && limit.leftOut == 0 { // with events left out, their summary resets the limit
+		limit.minuteStart, limit.lines = now, 0
 	}
-	f.lines++
-	fits := f.lines <= linesPerMinuteMax
-	if fits && l.thisNodeWrites {
-		fits = l.writer.add(record(now, level, message, args))
+	limit.lines++
+	accepted := limit.lines <= linesPerMinuteMax
+	if accepted && l.thisNodeWrites {
+		accepted = l.writer.add(record(now, level, message, args))
 	}
-	if !fits {
-		f.leftOut += count
-		l.wakeBy(f.from.Add(time.Minute))
+	if !accepted {
+		limit.leftOut += count
+		l.scheduleSummaries(limit.minuteStart.Add(time.Minute))
 	}
 }
 
@@ -53,20 +56,21 @@ func record(now time.Time, level slog.Level, message string, args []any) slog.Re
 	return r
 }
 
-// sumFloods writes how many lines were left out, once a minute. If all is set, it does so at once.
-func (l *Log) sumFloods(now time.Time, all bool) {
-	for message, f := range l.floods {
-		if f.leftOut == 0 {
+// summarizeLeftOut logs, for each message that has exceeded its limit of lines per minute, how many events were
+// left out. It waits for the end of that minute, unless flush is set.
+func (l *Log) summarizeLeftOut(now time.Time, flush bool) {
+	for message, limit := range l.lineLimits {
+		if limit.leftOut == 0 {
 			continue
 		}
-		if end := f.from.Add(time.Minute); !all && now.Before(end) {
-			l.wakeBy(end)
+		if end := limit.minuteStart.Add(time.Minute); !flush && now.Before(end) {
+			l.scheduleSummaries(end)
 			continue
 		}
 		if l.thisNodeWrites {
-			l.writer.add(record(now, f.level, "chronos: left out events to keep the log short", []any{"event", message, "count", f.leftOut}))
+			l.writer.add(record(now, limit.level, "chronos: left out events to keep the log short", []any{"event", message, "count", limit.leftOut}))
 		}
-		f.from, f.lines, f.leftOut = now, 0, 0
+		limit.minuteStart, limit.lines, limit.leftOut = now, 0, 0
 	}
 }
 
@@ -95,11 +99,11 @@ func (w *writer) add(r slog.Record) bool {
 		return false
 	}
 	w.lines = append(w.lines, r)
-	w.poke()
+	w.wakeUp()
 	return true
 }
 
-func (w *writer) poke() {
+func (w *writer) wakeUp() {
 	select {
 	case w.wake <- struct{}{}:
 	default:
@@ -130,14 +134,15 @@ func (w *writer) run() {
 	}
 }
 
-// stop writes what waits and ends.
+// stop tells the writer's goroutine to write the queued lines and end. It waits at most stopTimeout for
+// that, because the log handler may hang.
 func (w *writer) stop() {
 	w.mu.Lock()
 	w.closing = true
-	w.poke()
+	w.wakeUp()
 	w.mu.Unlock()
 	select {
 	case <-w.ended:
-	case <-time.After(stopPatience):
+	case <-time.After(stopTimeout):
 	}
 }

@@ -59,10 +59,10 @@ func (c *Condition) Log(log *slog.Logger, level slog.Level, message string, args
 	}
 }
 
-// holds notes that the condition holds. It reports whether that has to be logged now, and how often
-// the condition has begun since the last line. If the condition was logged at a lower level, it is
-// logged again.
-func (c *Condition) holds(level slog.Level) (count int, due bool) {
+// holds notes that a lasting problem, such as a full disk, is present. It reports whether to log that now,
+// and how often the problem has begun since its last log line. A problem is logged only once, unless its
+// level rises.
+func (c *Condition) holds(level slog.Level) (count int, mustLog bool) {
 	c.mu.Lock()
 	defer c.mu.Unlock()
 	now := time.Now()
@@ -72,7 +72,7 @@ func (c *Condition) holds(level slog.Level) (count int, due bool) {
 	}
 	alreadyLogged := c.logged && level <= c.level
 	tooShort := now.Sub(c.since) < c.Patience
-	flapping := !c.logged && !c.ended.IsZero() && now.Sub(c.ended) < quiet
+	flapping := !c.logged && !c.ended.IsZero() && now.Sub(c.ended) < quiet // it is back soon after its end was logged
 	if alreadyLogged || tooShort || flapping {
 		return 0, false
 	}
@@ -81,8 +81,8 @@ func (c *Condition) holds(level slog.Level) (count int, due bool) {
 	return count, true
 }
 
-// End notes that the condition does not hold. If its beginning was logged, so is the
-// end, with the field "duration": at Info, or at Debug if the beginning was.
+// End notes that a lasting problem, such as a full disk, is over. If its beginning was logged, End logs
+// message with the problem's duration. It uses the level of the beginning, but at most Info.
 func (c *Condition) End(log *slog.Logger, message string, args ...any) {
 	c.mu.Lock()
 	now, since, logged, level := time.Now(), c.since, c.logged, min(c.level, slog.LevelInfo)

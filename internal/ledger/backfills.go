@@ -12,24 +12,25 @@ type Backfill struct {
 	Waiting, Running int
 }
 
-// Backfills lists a job's backfills, newest first, with how many executions of each run and wait.
+// Backfills lists a job's backfills (requests to run it for past due times), newest first, with how many
+// executions of each are running and waiting.
 func Backfills(r *store.Reader, job string) ([]Backfill, error) {
 	counts, err := r.Backfills(job)
 	if err != nil || len(counts) == 0 {
 		return nil, err
 	}
 	running := map[string]int{}
-	err = r.Active(job, "", "", func(_, exec string, a *store.Active) (bool, error) {
-		if a.Node != "" {
+	err = r.Active(job, "", "", func(_, exec string, active *store.Active) (bool, error) {
+		if active.Node != "" { // assigned to a node, which counts as running
 			running[store.KeyBackfill(exec)]++
 		}
 		return true, nil
 	})
 	var out []Backfill
 	for _, count := range slices.Backward(counts) {
-		left := int(store.UnfinishedOf(count))
-		runs := min(running[count.Id], left)
-		out = append(out, Backfill{Count: count, Running: runs, Waiting: left - runs})
+		unfinished := int(store.UnfinishedOf(count))
+		runs := min(running[count.Id], unfinished)
+		out = append(out, Backfill{Count: count, Running: runs, Waiting: unfinished - runs})
 	}
 	return out, err
 }
@@ -40,17 +41,18 @@ func IsCanceled(r *store.Reader, job, id string) (bool, error) {
 	return slices.ContainsFunc(counts, func(c *store.BackfillCount) bool { return c.Id == id && c.Closed }), err
 }
 
-// NotBackfilled returns those of the sorted due times for which the backfill id has no execution
-// yet.
-func NotBackfilled(r *store.Reader, job, id string, due []int64) ([]int64, error) {
+// NotBackfilled returns those of the sorted due times for which a backfill, a request to run a job for
+// past times, has no execution yet. It reads only the keys of executions, which sort by due time and name
+// their backfill.
+func NotBackfilled(r *store.Reader, job, backfillID string, due []int64) ([]int64, error) {
 	if len(due) == 0 {
 		return nil, nil
 	}
-	has := map[int64]bool{}
+	backfilled := map[int64]bool{}
 	err := r.ExecutionKeys(job, store.KeyFloor(due[0]), func(exec string) bool {
 		at, _ := store.KeyDue(exec)
-		has[at] = has[at] || store.KeyBackfill(exec) == id
-		return at <= due[len(due)-1]
+		backfilled[at] = backfilled[at] || store.KeyBackfill(exec) == backfillID
+		return at <= due[len(due)-1] // stop after the last due time
 	})
-	return slices.DeleteFunc(slices.Clone(due), func(at int64) bool { return has[at] }), err
+	return slices.DeleteFunc(slices.Clone(due), func(at int64) bool { return backfilled[at] }), err
 }

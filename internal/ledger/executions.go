@@ -28,57 +28,58 @@ type Query struct {
 	// begins with the newest one if After is empty.
 	After    string
 	AfterDue int64
-	// Wants reports whether an execution belongs to the list. Nil: they all do.
-	Wants func(x *store.Execution, now time.Time) bool
+	// Filter reports whether an execution belongs to the list. Nil: they all do.
+	Filter func(x *store.Execution, now time.Time) bool
 	// Labels reports whether executions belong to the list whose job has these labels. Nil: they all do.
 	Labels func([]*store.Label) bool
-	// Failed selects executions that ended with one of these statuses. It requires that the index of
+	// FailedStatuses selects executions that ended with one of these statuses. It requires that the index of
 	// failures has them all (store.InFailureIndex). Nil: the ledgers are read.
-	Failed []store.Status
+	FailedStatuses []store.Status
 	// Limit is how many executions the caller reads at most; 0 is any number. It saves reading more.
 	Limit int
 }
 
-// Executions lists the executions that a query selects. It may list more than Query.Limit.
+// Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
+// read at a time, so the caller must stop at the limit itself.
 func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	switch {
 	case q.Job != "":
-		before := ""
-		if q.After != "" {
-			_, before, _ = store.SplitID(q.After)
+		beforeKey := ""
+		if q.After != "" { // continue an earlier list after this execution
+			_, beforeKey, _ = store.SplitID(q.After)
 		}
-		size := PageSize
-		if q.Limit > 0 && q.Wants == nil {
-			size = min(size, q.Limit)
+		pageSize := PageSize
+		if q.Limit > 0 && q.Filter == nil { // with a filter, more than Limit records may be needed
+			pageSize = min(pageSize, q.Limit)
 		}
-		return ifSelected(ctx, s, q, ofJob(ctx, s, q, q.Job, before, size))
-	case q.Failed != nil:
+		return ifSelected(ctx, s, q, ofJob(ctx, s, q, q.Job, beforeKey, pageSize))
+	case q.FailedStatuses != nil:
 		return failures(ctx, s, q)
 	}
 	return ofAllJobs(ctx, s, q)
 }
 
-// ofJob lists the executions of one job, newest first, and reads at most size records for each
-// page. If before is set, it lists only those with a lower key.
-func ofJob(ctx context.Context, s Source, q Query, job, before string, size int) iter.Seq2[Row, error] {
-	if before == "" && q.To != math.MaxInt64 {
-		before = store.KeyFloor(q.To + 1)
+// ofJob lists the executions of one job that are due from q.From to q.To, newest first, reading at most
+// pageSize records at a time. Keys sort by due time. If beforeKey is set, the list begins below that key.
+func ofJob(ctx context.Context, s Source, q Query, job, beforeKey string, pageSize int) iter.Seq2[Row, error] {
+	if beforeKey == "" && q.To != math.MaxInt64 {
+		beforeKey = store.KeyFloor(q.To + 1)
 	}
 	return Pages(ctx, s, func(r *store.Reader) (rows []Row, more bool, err error) {
 		read, bytes, now := 0, 0, s.Now()
-		missingFinder := missing.Finder{Reader: r}
-		err = r.ExecutionsReverse(job, before, func(exec string, x *store.Execution) (bool, error) {
+		missingFinder := missing.Finder{Reader: r} // explains why no node can run a waiting execution
+		err = r.ExecutionsReverse(job, beforeKey, func(exec string, x *store.Execution) (bool, error) {
 			if x.Due < q.From {
 				return false, nil
 			}
-			if read == size || bytes >= pageBytes {
+			if read == pageSize || bytes >= pageBytes {
 				more = true
 				return false, nil
 			}
 			read++
 			bytes += len(x.Output)
-			before = exec
-			if x.Due > q.To || q.Wants != nil && !q.Wants(x, now) {
+			beforeKey = exec // where the next page continues
+			if x.Due > q.To || q.Filter != nil && !q.Filter(x, now) {
 				return true, nil
 			}
 			row, err := newRow(&missingFinder, job, exec, x, now)
@@ -94,11 +95,11 @@ func newRow(missingFinder *missing.Finder, job, exec string, x *store.Execution,
 	return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Record: x, Missing: lack, ReadAt: now}, err
 }
 
-// position is where the list of one job stands while those of all jobs are merged.
-type position struct {
-	head Row
-	next func() (Row, error, bool)
-	stop func()
+// jobCursor is where the list of one job stands while those of all jobs are merged.
+type jobCursor struct {
+	current Row
+	next    func() (Row, error, bool)
+	stop    func()
 }
 
 // before reports whether a comes before b in the list of all jobs.
@@ -113,48 +114,50 @@ func (a *Row) before(b *Row) bool {
 // execution of each job.
 func ofAllJobs(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		all, err := openAll(ctx, s, q)
+		cursors, err := openCursors(ctx, s, q)
 		defer func() {
-			for _, p := range all.All() {
-				p.stop()
+			for _, cursor := range cursors.All() {
+				cursor.stop()
 			}
 		}()
 		if err != nil {
 			yield(Row{}, err)
 			return
 		}
-		for all.Len() > 0 {
-			p := all.First()
-			if !yield(p.head, nil) {
+		for cursors.Len() > 0 {
+			cursor := cursors.First()
+			if !yield(cursor.current, nil) {
 				return
 			}
-			row, err, ok := p.next()
+			row, err, ok := cursor.next()
 			if err != nil {
 				yield(Row{}, err)
 				return
 			}
-			if p.head = row; ok {
-				all.Fix(0)
+			if cursor.current = row; ok {
+				cursors.Fix(0)
 			} else {
-				all.Pop().stop()
+				cursors.Pop().stop()
 			}
 		}
 	}
 }
 
-// openAll returns a heap with an iterator for each job, each at its first execution after
-// Query.After. The caller must stop the iterators, also after an error.
-func openAll(ctx context.Context, s Source, q Query) (*heap.Heap[*position], error) {
-	all := &heap.Heap[*position]{Less: func(a, b *position) bool { return a.head.before(&b.head) }}
-	before := ""
+// openCursors prepares the merge of all jobs' executions. It returns a heap with one cursor for each job, with
+// the newest execution on top. If the query continues an earlier list, the cursors begin after its last
+// execution, q.After. The caller must stop them, also after an error.
+func openCursors(ctx context.Context, s Source, q Query) (*heap.Heap[*jobCursor], error) {
+	cursors := &heap.Heap[*jobCursor]{Less: func(a, b *jobCursor) bool { return a.current.before(&b.current) }}
+	beforeKey := ""
 	if q.After != "" {
-		before = store.KeyFloor(q.AfterDue + 1)
+		beforeKey = store.KeyFloor(q.AfterDue + 1) // includes AfterDue, which other executions may share
 	}
+	const pageSize = 1 // keeps only one execution of each job in memory
 	for job, err := range jobs(ctx, s, q) {
 		if err != nil {
-			return all, err
+			return cursors, err
 		}
-		next, stop := iter.Pull2(ofJob(ctx, s, q, job, before, 1))
+		next, stop := iter.Pull2(ofJob(ctx, s, q, job, beforeKey, pageSize))
 		row, err, ok := next()
 		for err == nil && ok && q.After != "" && row.Record.Due == q.AfterDue && row.ID >= q.After {
 			row, err, ok = next() // it was listed before
@@ -162,16 +165,17 @@ func openAll(ctx context.Context, s Source, q Query) (*heap.Heap[*position], err
 		if err != nil || !ok {
 			stop()
 			if err != nil {
-				return all, err
+				return cursors, err
 			}
 			continue
 		}
-		all.Push(&position{head: row, next: next, stop: stop})
+		cursors.Push(&jobCursor{current: row, next: next, stop: stop})
 	}
-	return all, nil
+	return cursors, nil
 }
 
-// jobs lists the IDs of all jobs that have executions for a query, deleted ones included.
+// jobs lists the IDs of the jobs whose labels match a query. It includes deleted jobs, because their
+// executions may still be stored.
 func jobs(ctx context.Context, s Source, q Query) iter.Seq2[string, error] {
 	from := ""
 	return Pages(ctx, s, func(r *store.Reader) (ids []string, more bool, err error) {
@@ -181,7 +185,7 @@ func jobs(ctx context.Context, s Source, q Query) iter.Seq2[string, error] {
 				return false, nil
 			}
 			read++
-			from = id + "\x00"
+			from = id + "\x00" // the lowest ID after this one, where the next page begins
 			if q.Labels != nil {
 				job, err := decode()
 				if err != nil {

@@ -17,49 +17,51 @@ import (
 type failureList struct {
 	Source
 	Query
-	size int // of a page
+	pageSize int
 	// The next page begins with the last execution that is due before this time, or that is due then and
 	// has a lower ID.
 	beforeDue int64
 	beforeID  string
 
-	jobs            *selection
+	labelFilter     *selection
 	indexIncomplete bool // the index is not complete, so the list has ended early
 }
 
-// failures lists the executions of all jobs that ended with one of Query.Failed. While the index is not
-// complete, it reads the ledgers of all jobs.
+// failures lists the executions of all jobs that ended with one of q.FailedStatuses, newest first. It uses
+// the store's index of failures. While that index is incomplete, it falls back to reading the executions
+// of every job.
 func failures(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
-		l := &failureList{Source: s, Query: q, size: PageSize, beforeDue: math.MaxInt64, jobs: newSelection(q)}
+		list := &failureList{Source: s, Query: q, pageSize: PageSize, beforeDue: math.MaxInt64, labelFilter: newSelection(q)}
 		if q.Limit > 0 && q.Labels == nil {
-			l.size = min(l.size, q.Limit)
+			list.pageSize = min(list.pageSize, q.Limit)
 		}
+		// The list goes back in time from q.To or from q.After, where an earlier list ended, whichever is older.
 		if q.To != math.MaxInt64 {
-			l.beforeDue = q.To + 1
+			list.beforeDue = q.To + 1
 		}
-		if q.After != "" && q.AfterDue < l.beforeDue {
-			l.beforeDue, l.beforeID = q.AfterDue, q.After
+		if q.After != "" && q.AfterDue < list.beforeDue {
+			list.beforeDue, list.beforeID = q.AfterDue, q.After
 		}
-		for row, err := range Pages(ctx, s, l.page) {
+		for row, err := range Pages(ctx, s, list.page) {
 			if !yield(row, err) || err != nil {
 				return
 			}
 		}
-		if !l.indexIncomplete {
+		if !list.indexIncomplete {
 			return
 		}
-		if l.beforeID != "" { // continue where the index has left off
-			q.After, q.AfterDue = l.beforeID, l.beforeDue
+		if list.beforeID != "" { // continue where the index has left off
+			q.After, q.AfterDue = list.beforeID, list.beforeDue
 		}
 		ofAllJobs(ctx, s, q)(yield)
 	}
 }
 
-// page reads the next page from the index of failures. While the index is not complete, it returns
-// nothing and sets indexIncomplete: then the ledgers of all jobs are read instead.
+// page reads the next page of failed executions from the index of failures, newest first. If the index is
+// incomplete, it returns nothing and sets indexIncomplete, so that the caller scans all jobs instead.
 func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
-	if i, err := r.FailureIndex(); err != nil || !i.GetComplete() {
+	if index, err := r.FailureIndex(); err != nil || !index.GetComplete() {
 		l.indexIncomplete = true
 		return nil, false, err
 	}
@@ -68,36 +70,37 @@ func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		return nil, false, err
 	}
 	now, bytes, missingFinder := l.Now(), 0, missing.Finder{Reader: r}
-	for _, f := range found {
+	for _, failure := range found {
 		if bytes >= pageBytes {
 			return rows, true, nil
 		}
-		l.beforeDue, l.beforeID = f.Due, store.JoinID(f.Job, f.Exec)
-		if selected, err := l.jobs.has(r, f.Job); err != nil {
+		l.beforeDue, l.beforeID = failure.Due, store.JoinID(failure.Job, failure.Exec) // where the next page continues
+		if selected, err := l.labelFilter.matches(r, failure.Job); err != nil {
 			return nil, false, err
 		} else if !selected {
 			continue
 		}
-		x, err := r.Execution(f.Job, f.Exec)
+		x, err := r.Execution(failure.Job, failure.Exec)
 		if err == nil && x == nil {
-			err = fmt.Errorf("%w: the index of failures has execution %s, and the ledger does not", store.ErrCorrupt, store.JoinID(f.Job, f.Exec))
+			err = fmt.Errorf("%w: the index of failures has execution %s, and the ledger does not", store.ErrCorrupt, store.JoinID(failure.Job, failure.Exec))
 		}
 		if err != nil {
 			return nil, false, err
 		}
-		row, err := newRow(&missingFinder, f.Job, f.Exec, x, now)
+		row, err := newRow(&missingFinder, failure.Job, failure.Exec, x, now)
 		if err != nil {
 			return nil, false, err
 		}
 		rows = append(rows, row)
 		bytes += len(x.Output)
 	}
-	return rows, len(found) == l.size, nil
+	return rows, len(found) == l.pageSize, nil
 }
 
-// find returns the entries of the index for the next page: the newest of all statuses.
+// find returns the next l.pageSize entries from the index of failures, newest first. The index is split by
+// status, such as failed or timed out, so it reads a page of each wanted status and keeps the newest.
 func (l *failureList) find(r *store.Reader) (found []store.Failure, err error) {
-	for _, status := range l.Failed {
+	for _, status := range l.FailedStatuses {
 		n := 0
 		err := r.FailuresReverse(status, l.beforeDue, l.beforeID, func(f store.Failure) bool {
 			if f.Due < l.From {
@@ -105,7 +108,7 @@ func (l *failureList) find(r *store.Reader) (found []store.Failure, err error) {
 			}
 			found = append(found, f)
 			n++
-			return n < l.size
+			return n < l.pageSize
 		})
 		if err != nil {
 			return nil, err
@@ -114,5 +117,5 @@ func (l *failureList) find(r *store.Reader) (found []store.Failure, err error) {
 	slices.SortFunc(found, func(a, b store.Failure) int {
 		return cmp.Or(cmp.Compare(b.Due, a.Due), cmp.Compare(store.JoinID(b.Job, b.Exec), store.JoinID(a.Job, a.Exec)))
 	})
-	return found[:min(len(found), l.size)], nil
+	return found[:min(len(found), l.pageSize)], nil
 }

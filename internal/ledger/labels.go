@@ -21,18 +21,18 @@ func (q Query) selects(r *store.Reader, id string, job *store.Job) (bool, error)
 	return q.Labels(def.GetLabels()), nil
 }
 
-// ifSelected returns the list of one job, or an empty one if the job does not have the labels that the
-// query asks for.
+// ifSelected returns list, the executions of the job q.Job, if that job has the labels that the query asks
+// for. Otherwise the sequence is empty.
 func ifSelected(ctx context.Context, s Source, q Query, list iter.Seq2[Row, error]) iter.Seq2[Row, error] {
 	if q.Labels == nil {
 		return list
 	}
 	return func(yield func(Row, error) bool) {
-		err := s.Begin(ctx)
+		err := s.CheckOpen(ctx)
 		selected := false
 		if err == nil {
 			err = s.View(func(r *store.Reader) error {
-				selected, err = newSelection(q).has(r, q.Job)
+				selected, err = newSelection(q).matches(r, q.Job)
 				return err
 			})
 		}
@@ -56,8 +56,8 @@ const selectionMax = 4096
 
 func newSelection(q Query) *selection { return &selection{query: q, known: map[string]bool{}} }
 
-// has reports whether a job's labels match the query. It caches up to selectionMax answers.
-func (s *selection) has(r *store.Reader, id string) (bool, error) {
+// matches reports whether a job's labels match the query. It caches up to selectionMax answers.
+func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	if s.query.Labels == nil {
 		return true, nil
 	}

@@ -19,10 +19,10 @@ const (
 
 // Source is the state from which lists read.
 type Source struct {
-	// Begin refuses to read a page if the scheduler is closed or the context has ended.
-	Begin func(context.Context) error
-	View  func(func(*store.Reader) error) error
-	Now   func() time.Time
+	// CheckOpen refuses to read a page if the scheduler is closed or the context has ended.
+	CheckOpen func(context.Context) error
+	View      func(func(*store.Reader) error) error
+	Now       func() time.Time
 }
 
 // Pages returns the items of all pages as one sequence. Each call of page reads the next page, and
@@ -31,7 +31,7 @@ func Pages[T any](ctx context.Context, s Source, page func(r *store.Reader) (ite
 	return func(yield func(T, error) bool) {
 		var none T
 		for more := true; more; {
-			if err := s.Begin(ctx); err != nil {
+			if err := s.CheckOpen(ctx); err != nil {
 				yield(none, err)
 				return
 			}

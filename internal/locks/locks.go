@@ -73,18 +73,18 @@ func (l *Lock) Unlock(ctx context.Context) error {
 	return m.ResultError(res)
 }
 
-// TryLock takes a lock if it is free. The request continues in the background when ctx ends,
-// because the log may still grant it.
+// TryLock takes a cluster-wide lock if it is free. If ctx ends first, the request continues in the
+// background, because it may still be committed.
 func (m *Manager) TryLock(ctx context.Context, name string) (*Lock, error) {
 	got := make(chan acquired, 1)
 	m.Background.Go(func() { got <- m.acquire(name) })
 	select {
-	case c := <-got:
-		return c.lock, c.err
+	case result := <-got:
+		return result.lock, result.err
 	case <-ctx.Done():
 		m.Background.Go(func() { // the lock may still be granted: release it then
-			if c := <-got; c.err == nil {
-				_ = c.lock.Unlock(context.Background())
+			if result := <-got; result.err == nil {
+				_ = result.lock.Unlock(context.Background())
 			}
 		})
 		return nil, ctx.Err()
@@ -101,15 +101,15 @@ type acquired struct {
 // granted.
 func (m *Manager) acquire(name string) acquired {
 	incarnation := m.Incarnation()
-	body := &raftfsm.Acquire{Name: name, Node: m.Name, Incarnation: incarnation, Holder: uuid.NewString()}
-	res, err := m.Propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: body}})
+	request := &raftfsm.Acquire{Name: name, Node: m.Name, Incarnation: incarnation, Holder: uuid.NewString()}
+	res, err := m.Propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}})
 	for wait := 10 * time.Millisecond; errors.Is(err, m.ErrUncertain) && !m.Closed(); wait = min(2*wait, time.Second) {
 		select {
-		case <-time.After(wait): // a full disk is full for a while
+		case <-time.After(wait): // back off: the cause, such as a full disk, may last
 		case <-m.Node.Stopped():
 		}
-		// The same holder gets the same answer.
-		res, err = m.Propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: body}})
+		// Repeating is safe: if this Holder ID already has the lock, the request succeeds again.
+		res, err = m.Propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}})
 	}
 	switch {
 	case err != nil:
@@ -122,15 +122,17 @@ func (m *Manager) acquire(name string) acquired {
 	return m.register(name, res.Token, incarnation)
 }
 
-// register returns a Lock for a request that was granted to an incarnation of this node. It fails
-// if the node has a new incarnation by now, or was closed: nothing would end the lock's context.
+// register records a lock that the cluster has granted, and returns it. The grant is tied to the node's
+// incarnation, a number that changes when the node starts a new session, as after losing its lease. If
+// that has changed or the node has closed meanwhile, register fails: nothing would end the lock's context.
 func (m *Manager) register(name string, token, incarnation uint64) acquired {
 	l := &Lock{Name: name, Token: token, m: m}
 	l.Context, l.cancel = context.WithCancelCause(context.Background())
-	if !m.addIfValid(l, func() bool { return m.Incarnation() == incarnation && !m.Closed() }) {
+	stillValid := func() bool { return m.Incarnation() == incarnation && !m.Closed() }
+	if !m.addIfValid(l, stillValid) {
 		l.cancel(m.ErrFenced)
 		if m.Closed() {
-			m.releaseLocks([]*Lock{l})
+			m.releaseLocks([]*Lock{l}) // so that other nodes need not wait for the lease to end
 		}
 		return acquired{err: fmt.Errorf("%w: the node was given up while it took lock %q", m.ErrFenced, name)}
 	}

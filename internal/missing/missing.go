@@ -23,11 +23,12 @@ type blocker struct {
 	lacks   string
 }
 
-// Of names what an execution waits for that no running node has, such as a handler. It returns ""
-// if there is no such thing. If the execution waits for an earlier one of its job, or was skipped
-// because of that, it names what the earlier one waits for.
+// Of names what an execution needs that no running node has, such as `handler "mail"`, or returns "". If
+// the execution waits behind an earlier one of its job, or was skipped because of one, it names what that
+// earlier one needs.
 func (f *Finder) Of(job string, x *store.Execution) (string, error) {
-	if x.Wait == store.Wait_WAIT_ROOM || x.Wait == store.Wait_WAIT_TRIGGER {
+	waitsForNode, waitsForTriggerTime := x.Wait == store.Wait_WAIT_ROOM, x.Wait == store.Wait_WAIT_TRIGGER
+	if waitsForNode || waitsForTriggerTime {
 		return f.missingForNode(job, x)
 	}
 	waitsForEarlier := x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
@@ -35,46 +36,48 @@ func (f *Finder) Of(job string, x *store.Execution) (string, error) {
 	if !waitsForEarlier && !skippedForEarlier {
 		return "", nil
 	}
-	b, err := f.blockerOf(job)
-	if err != nil || b.created > x.CreatedAt { // a later execution is not the cause
+	earlier, err := f.blockerOf(job)
+	if err != nil || earlier.created > x.CreatedAt { // a later execution is not the cause
 		return "", err
 	}
-	return b.lacks, nil
+	return earlier.lacks, nil
 }
 
-// blockerOf finds the first execution of a job that waits for something that no running node has.
-// If there is none, lacks is empty. The result is cached.
+// blockerOf finds a job's first unfinished execution that waits for a node (WAIT_ROOM) and that no running
+// node can run. The field blocker.lacks gives the cause, such as `handler "mail"`, and is empty if there
+// is no such execution. Results are cached.
 func (f *Finder) blockerOf(job string) (blocker, error) {
-	b, known := f.blockers[job]
+	found, known := f.blockers[job]
 	if known {
-		return b, nil
+		return found, nil
 	}
 	err := f.Reader.Active(job, "", "", func(_, exec string, _ *store.Active) (bool, error) {
 		other, err := f.Reader.Execution(job, exec)
 		if err != nil || other == nil || other.Wait != store.Wait_WAIT_ROOM {
-			return err == nil, err
+			return err == nil, err // skip this one
 		}
-		b.created = other.CreatedAt
-		b.lacks, err = f.missingForNode(job, other)
-		return b.lacks == "", err
+		found.created = other.CreatedAt
+		found.lacks, err = f.missingForNode(job, other)
+		return found.lacks == "", err // stop at the first that lacks something
 	})
 	if err != nil {
-		return b, err
+		return found, err
 	}
 	if f.blockers == nil {
 		f.blockers = map[string]blocker{}
 	}
-	f.blockers[job] = b
-	return b, nil
+	f.blockers[job] = found
+	return found, nil
 }
 
-// missingForNode names what is missing for an execution that waits for a node.
+// missingForNode names the handler, labels or target node that an execution needs and that the running
+// nodes lack, such as `handler "mail"`. It returns "" if nothing is missing, or if the job is deleted.
 func (f *Finder) missingForNode(job string, x *store.Execution) (string, error) {
 	rec, err := f.Reader.Job(job)
 	if err != nil || rec == nil || rec.Deleted {
 		return "", err
 	}
-	if f.sessions == nil {
+	if f.sessions == nil { // read once: a session lists the handlers and labels of a node
 		f.sessions = map[string]*store.Session{}
 		err = f.Reader.Sessions(func(node string, sess *store.Session) (bool, error) {
 			f.sessions[node] = sess

@@ -11,24 +11,26 @@ import (
 
 // watchedJob is a job that has to succeed in time.
 type watchedJob struct {
-	id             string
-	version        uint64
-	deadline       int64 // by when it has to succeed; 0: it does not have to at the moment
-	reported       int64 // the missed deadline that listeners know of
-	reportedBefore int64 // the one that an earlier process has reported
-	logged         int64 // the missed deadline that is in the log; 0: the log does not call the job overdue
-	queued         bool  // in Monitor.unreported
-	index          int   // in Monitor.queue, -1 outside
+	id                    string
+	version               uint64
+	deadline              int64 // by when it has to succeed; 0: it does not have to at the moment
+	reportedDeadline      int64 // the missed deadline that listeners know of
+	reportedBeforeRestart int64 // the one that an earlier process has reported
+	loggedDeadline        int64 // the missed deadline that is in the log; 0: the log does not call the job overdue
+	alertPending          bool  // in Monitor.unreported
+	heapIndex             int   // in Monitor.deadlines, or notInHeap
 }
 
 const (
 	pageSize  = 1_000            // jobs that are read at a time
 	pagePause = time.Millisecond // between two pages, to let due jobs start
+	// notInHeap is the heapIndex of a job that is not in Monitor.deadlines.
+	notInHeap = -1
 	// overdueShown is how many jobs NodeStatus names.
 	overdueShown = 100
 )
 
-func hasLimit(rec *store.Job) bool {
+func hasSucceedWithin(rec *store.Job) bool {
 	return rec != nil && !rec.Deleted && rec.Definition.GetSucceedWithin() > 0
 }
 
@@ -36,42 +38,42 @@ func hasLimit(rec *store.Job) bool {
 // may see the job change meanwhile. The job is then queued to be read again.
 func (m *Monitor) check(job string) error {
 	m.mu.Lock()
-	m.reading, m.changedDuringRead = job, false
+	m.jobBeingRead, m.changedDuringRead = job, false
 	m.mu.Unlock()
 	var rec *store.Job
-	var st *store.Schedule
+	var state *store.Schedule
 	err := m.cfg.View(func(r *store.Reader) (err error) {
-		if rec, err = r.Job(job); err == nil && hasLimit(rec) {
-			st, err = m.scheduleIgnoringFutureSuccess(r, job)
+		if rec, err = r.Job(job); err == nil && hasSucceedWithin(rec) {
+			state, err = m.scheduleIgnoringFutureSuccess(r, job)
 		}
 		return err
 	})
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.reading = ""
+	m.jobBeingRead = ""
 	if err != nil {
 		return err
 	}
 	if m.changedDuringRead {
-		m.changed[job] = true
+		m.toReread[job] = true
 		return nil
 	}
-	if w := m.update(job, rec, st); w != nil {
-		m.setOverdue(w, m.isOverdue(w))
-		m.logOverdue(w)
+	if watched := m.update(job, rec, state); watched != nil {
+		m.setOverdue(watched, m.isOverdue(watched))
+		m.logOverdue(watched)
 	}
 	return nil
 }
 
 // isOverdue reports whether a job has missed its deadline, and this node can be sure of that.
-func (m *Monitor) isOverdue(w *watchedJob) bool {
-	if missed := w.deadline != 0 && w.deadline < m.cfg.Now().UnixNano(); !missed {
+func (m *Monitor) isOverdue(job *watchedJob) bool {
+	if missed := job.deadline != 0 && job.deadline < m.cfg.Now().UnixNano(); !missed {
 		return false
 	}
-	if !w.isReported() && !m.clock.settled() {
+	if !job.isReported() && !m.clock.isSteady() {
 		return false // the clock has just jumped ahead, so the job gets time to run
 	}
-	return m.isCurrent()
+	return m.isCurrent() // a node that lags behind the cluster may not know of a success
 }
 
 // setOverdue notes whether a job is overdue. Each missed deadline is queued once for the listeners.
@@ -81,67 +83,75 @@ func (m *Monitor) setOverdue(w *watchedJob, overdue bool) {
 		return
 	}
 	m.overdue[w.id] = true
-	m.queue.Remove(w.index) // it has no deadline to wait for until it succeeds or is changed
-	if !w.isReported() && !w.queued {
-		w.queued = true
+	m.deadlines.Remove(w.heapIndex) // it has no deadline to wait for until it succeeds or is changed
+	if !w.isReported() && !w.alertPending {
+		w.alertPending = true
 		m.unreported = append(m.unreported, w)
 	}
 }
 
 // isReported reports whether listeners know that the job has missed its present deadline.
-func (w *watchedJob) isReported() bool { return w.reported == w.deadline }
+func (w *watchedJob) isReported() bool { return w.reportedDeadline == w.deadline }
 
-// update stores by when a job has to succeed. It returns nil if the job has no such limit.
-func (m *Monitor) update(job string, rec *store.Job, st *store.Schedule) *watchedJob {
-	w := m.jobs[job]
-	if !hasLimit(rec) {
-		if w != nil && w.index >= 0 {
-			m.queue.Remove(w.index)
+// update computes the deadline for a job's next success (0: none at present), and keeps the job's place in
+// the heap of deadlines in step. If the job is deleted or has no SucceedWithin, it stops watching the job
+// and returns nil.
+func (m *Monitor) update(job string, rec *store.Job, state *store.Schedule) *watchedJob {
+	watched := m.jobs[job]
+	if !hasSucceedWithin(rec) {
+		if watched != nil && watched.heapIndex >= 0 {
+			m.deadlines.Remove(watched.heapIndex)
 		}
 		delete(m.jobs, job)
 		delete(m.overdue, job)
 		return nil
 	}
-	if w == nil {
-		before := m.reportedBefore[job]
-		w = &watchedJob{id: job, reported: before, reportedBefore: before, logged: m.loggedBefore[job], index: -1}
-		m.jobs[job] = w
+	if watched == nil {
+		// Take over the alerts of the previous process, so that they are not repeated.
+		before := m.reportedBeforeRestart[job]
+		watched = &watchedJob{id: job, reportedDeadline: before, reportedBeforeRestart: before, loggedDeadline: m.loggedBeforeRestart[job], heapIndex: notInHeap}
+		m.jobs[job] = watched
 	}
-	w.version, w.deadline = rec.Version, raftfsm.SucceedBy(rec.Definition, st)
+	watched.version, watched.deadline = rec.Version, raftfsm.SucceedBy(rec.Definition, state)
+	inHeap := watched.heapIndex >= 0
 	switch {
-	case w.deadline == 0 && w.index >= 0:
-		m.queue.Remove(w.index)
-	case w.deadline != 0 && w.index >= 0:
-		m.queue.Fix(w.index)
-	case w.deadline != 0:
-		m.queue.Push(w)
+	case watched.deadline == 0 && inHeap:
+		m.deadlines.Remove(watched.heapIndex)
+	case watched.deadline != 0 && inHeap:
+		m.deadlines.Fix(watched.heapIndex)
+	case watched.deadline != 0:
+		m.deadlines.Push(watched)
 	}
-	return w
+	return watched
 }
 
-// readAll reads all jobs when the monitor starts, and whenever this node has received the state as
-// a whole. Otherwise it does nothing.
-func (m *Monitor) readAll() error {
+// readAllIfNeeded scans the store for all jobs that must succeed by a deadline, if m.mustReadAll asks for that. It
+// is set at the start, after a snapshot or backup has replaced the state, and after the clock was set
+// back.
+func (m *Monitor) readAllIfNeeded() error {
 	m.mu.Lock()
-	all := m.mustReadAll
-	if all {
+	needed := m.mustReadAll
+	if needed {
 		m.mustReadAll = false
+		// The scan only adds unknown jobs. Known ones may have changed or gone, so each is read again later.
 		for job := range m.jobs {
-			m.changed[job] = true
+			m.toReread[job] = true
 		}
 	}
 	m.mu.Unlock()
-	if !all {
+	if !needed {
 		return nil
 	}
 	err := m.readPages()
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if err != nil {
-		m.mustReadAll = true
+		m.mustReadAll = true // try again at the next call
 		return err
 	}
-	m.hasReadAll, m.reportedBefore, m.loggedBefore = true, nil, nil
+	m.hasReadAll = true
+	// The scan has copied the alerts of the previous process into m.jobs, so these maps can be freed.
+	m.reportedBeforeRestart, m.loggedBeforeRestart = nil, nil
 	return nil
 }
 
@@ -162,29 +172,30 @@ func (m *Monitor) readPages() error {
 	}
 }
 
-// readPage reads some jobs, starting at the ID from, and returns where the next page starts. A job
-// that changes meanwhile may be stored as it was: it is read again before it is reported.
+// readPage reads up to pageSize jobs, starting at the ID from, and begins to watch those that must succeed
+// by a deadline. It returns the ID at which the next page starts, "" at the end. An outdated deadline does
+// no harm, because a job is read again before it is reported as overdue.
 func (m *Monitor) readPage(from string) (next string, err error) {
-	n := 0
+	read := 0
 	err = m.cfg.View(func(r *store.Reader) error {
 		return r.Jobs(from, func(id string, decode func() (*store.Job, error)) (bool, error) {
-			if n == pageSize {
+			if read == pageSize {
 				next = id
 				return false, nil
 			}
-			n++
+			read++
 			rec, err := decode()
-			if err != nil || !hasLimit(rec) {
+			if err != nil || !hasSucceedWithin(rec) {
 				return true, err
 			}
-			st, err := m.scheduleIgnoringFutureSuccess(r, id)
+			state, err := m.scheduleIgnoringFutureSuccess(r, id)
 			if err != nil {
 				return false, err
 			}
 			m.mu.Lock()
 			defer m.mu.Unlock()
 			if m.jobs[id] == nil {
-				m.update(id, rec, st)
+				m.update(id, rec, state)
 			}
 			return true, nil
 		})
@@ -193,10 +204,10 @@ func (m *Monitor) readPage(from string) (next string, err error) {
 }
 
 // Overdue returns how many jobs are overdue, and the IDs of those that have been so the longest.
-func (m *Monitor) Overdue() (count int, first []string) {
+func (m *Monitor) Overdue() (count int, ids []string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	var top []*watchedJob
+	var oldest []*watchedJob // sorted by deadline; at most overdueShown
 	now := m.cfg.Now().UnixNano()
 	for job := range m.overdue {
 		w := m.jobs[job]
@@ -204,17 +215,17 @@ func (m *Monitor) Overdue() (count int, first []string) {
 			continue
 		}
 		count++
-		if len(top) == overdueShown && byDeadline(w, top[overdueShown-1]) > 0 {
+		if len(oldest) == overdueShown && byDeadline(w, oldest[overdueShown-1]) > 0 {
 			continue
 		}
-		at, _ := slices.BinarySearchFunc(top, w, byDeadline)
-		top = slices.Insert(top, at, w)
-		top = top[:min(len(top), overdueShown)]
+		at, _ := slices.BinarySearchFunc(oldest, w, byDeadline)
+		oldest = slices.Insert(oldest, at, w)
+		oldest = oldest[:min(len(oldest), overdueShown)]
 	}
-	for _, w := range top {
-		first = append(first, w.id)
+	for _, w := range oldest {
+		ids = append(ids, w.id)
 	}
-	return count, first
+	return count, ids
 }
 
 // byDeadline compares two jobs: the one whose deadline is earlier comes first.

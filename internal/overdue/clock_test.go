@@ -10,12 +10,12 @@ import (
 func TestClockThatKeepsStepping(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		c := wallClock{now: time.Now}
-		c.settled()
+		c.isSteady()
 		settled := 0
 		for range 60 { // ten minutes
 			time.Sleep(10 * time.Second)
-			c.wall -= int64(2 * time.Second)
-			if c.settled() {
+			c.lastWallNanos -= int64(2 * time.Second)
+			if c.isSteady() {
 				settled++
 			}
 		}

@@ -6,59 +6,63 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// futureMax is how far ahead of the clock a success may lie, because the clocks of two nodes
+// clockSkewMax is how far ahead of the clock a success may lie, because the clocks of two nodes
 // differ. A later one was recorded by a clock that ran ahead.
-const futureMax = time.Minute
+const clockSkewMax = time.Minute
 
 // futureSearchMax limits how many executions are read to find the newest success.
 const futureSearchMax = 1_000
 
-// scheduleIgnoringFutureSuccess reads the state from which a job's deadline is computed. If a fast clock has
-// dated the last success tomorrow, no alert would come until then, so the result has an earlier time instead.
+// scheduleIgnoringFutureSuccess reads a job's schedule state. The deadline for the job's next success
+// counts from the later of LastSuccess and SucceedFrom (such as its creation). If a wrong clock has put
+// either in the future, alerts would come late, so the result has a plausible time instead.
 func (m *Monitor) scheduleIgnoringFutureSuccess(r *store.Reader, job string) (*store.Schedule, error) {
-	st, err := r.Schedule(job)
-	if err != nil || st == nil {
-		return st, err
+	state, err := r.Schedule(job)
+	if err != nil || state == nil {
+		return state, err
 	}
 	now := m.cfg.Now().UnixNano()
-	latest := now + int64(futureMax)
-	finalRunSucceeded := st.Exhausted && st.LastSuccess >= st.LastDue
-	if max(st.LastSuccess, st.SucceedFrom) <= latest || finalRunSucceeded {
-		return st, nil
+	latestPlausible := now + int64(clockSkewMax)
+	finalRunSucceeded := state.Exhausted && state.LastSuccess >= state.LastDue // so it has no deadline
+	if max(state.LastSuccess, state.SucceedFrom) <= latestPlausible || finalRunSucceeded {
+		return state, nil
 	}
-	from, err := withoutSuccessSince(r, job, latest)
-	if from == 0 {
-		from = m.fastClockNoticedAt(now)
+	countFrom, err := withoutSuccessSince(r, job, latestPlausible)
+	if countFrom == 0 { // the history has no usable time
+		countFrom = m.substituteSuccessTime(now)
 	}
-	st.LastSuccess, st.SucceedFrom = from, min(st.SucceedFrom, from)
-	return st, err
+	state.LastSuccess, state.SucceedFrom = countFrom, min(state.SucceedFrom, countFrom)
+	return state, err
 }
 
-// withoutSuccessSince returns when a job last succeeded, ignoring times after latest. If it finds no success,
-// it returns when the oldest execution that it has read was created, 0 if there is none.
-func withoutSuccessSince(r *store.Reader, job string, latest int64) (from int64, err error) {
+// withoutSuccessSince searches a job's executions, newest first, for the time since which it has not
+// succeeded. That is the end of its last success or, without one, the creation of the oldest execution
+// searched; 0 if there is none. Times after latestPlausible come from a wrong clock and are ignored.
+func withoutSuccessSince(r *store.Reader, job string, latestPlausible int64) (since int64, err error) {
 	seen := 0
-	err = r.ExecutionsReverse(job, store.KeyFloor(latest), func(_ string, x *store.Execution) (bool, error) {
+	err = r.ExecutionsReverse(job, store.KeyFloor(latestPlausible), func(_ string, x *store.Execution) (bool, error) {
 		seen++
-		if x.Status == store.Status_STATUS_SUCCEEDED && x.EndedAt <= latest {
-			from = x.EndedAt
+		if x.Status == store.Status_STATUS_SUCCEEDED && x.EndedAt <= latestPlausible {
+			since = x.EndedAt
 			return false, nil
 		}
-		if x.CreatedAt <= latest {
-			from = x.CreatedAt
+		if x.CreatedAt <= latestPlausible {
+			since = x.CreatedAt
 		}
 		return seen < futureSearchMax, nil
 	})
-	return from, err
+	return since, err
 }
 
-// fastClockNoticedAt returns when the monitor first found a success that is dated in the future: now, at
-// the first call. Deadlines count from it, so it stays fixed unless the clock is set back before it.
-func (m *Monitor) fastClockNoticedAt(now int64) int64 {
+// substituteSuccessTime returns the time to use as a job's last success when the recorded one lies in the
+// future, because a clock was wrong. The first call stores now, and later calls return that same time. If
+// it moved along with now, the job would never become overdue.
+func (m *Monitor) substituteSuccessTime(now int64) int64 {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.firstFuture == 0 || m.firstFuture > now {
-		m.firstFuture = now
+	isFirstCall, clockWasSetBack := m.substituteSuccess == 0, m.substituteSuccess > now
+	if isFirstCall || clockWasSetBack {
+		m.substituteSuccess = now
 	}
-	return m.firstFuture
+	return m.substituteSuccess
 }

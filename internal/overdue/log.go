@@ -12,16 +12,16 @@ const loggedFile = "overdue.logged"
 // logOverdue logs once that a job is overdue, and once that it no longer is. All nodes keep track
 // of that, but only the leader writes the line, or a node that has lost its leader.
 func (m *Monitor) logOverdue(w *watchedJob) {
-	var missedDeadline int64 // 0 if the job is not overdue, as in w.logged
+	var missedDeadline int64 // 0 if the job is not overdue, as in w.loggedDeadline
 	if m.overdue[w.id] {
 		missedDeadline = w.deadline
 	}
-	previous := w.logged
+	previous := w.loggedDeadline
 	if missedDeadline == previous {
 		return
 	}
 	writes := m.cfg.Leads() || m.cfg.Contact != nil && !m.cfg.Contact().Alive
-	w.logged, m.unsaved = missedDeadline, true
+	w.loggedDeadline, m.loggedListChanged = missedDeadline, true
 	switch {
 	case missedDeadline == 0:
 		lasted := time.Since(time.Unix(0, previous)).Round(time.Second)
@@ -31,19 +31,19 @@ func (m *Monitor) logOverdue(w *watchedJob) {
 	}
 }
 
-// saveLogged saves which jobs the log calls overdue, if that has changed. So a restart does not log
-// them again.
+// saveLogged writes to a file which jobs have been logged as overdue, so that a restart does not log them
+// again. It does nothing if that list is unchanged, or is incomplete because not all jobs have been read.
 func (m *Monitor) saveLogged() {
 	m.mu.Lock()
-	if !m.unsaved || !m.hasReadAll {
+	if !m.loggedListChanged || !m.hasReadAll {
 		m.mu.Unlock()
 		return
 	}
-	m.unsaved = false
+	m.loggedListChanged = false
 	logged := map[string]int64{}
-	for job, w := range m.jobs {
-		if w.logged != 0 && len(logged) < reportedMax {
-			logged[job] = w.logged
+	for job, watched := range m.jobs {
+		if watched.loggedDeadline != 0 && len(logged) < reportedMax {
+			logged[job] = watched.loggedDeadline
 		}
 	}
 	m.mu.Unlock()

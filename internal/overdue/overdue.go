@@ -38,10 +38,10 @@ type Config struct {
 // Listeners are the functions that reach those who listen for overdue jobs. A new listener first
 // receives the jobs that were reported before.
 type Listeners struct {
-	Any    func() bool // reports whether there is a listener that has received those
-	New    func() bool // reports whether there is a new listener
-	Greet  func([]Job) // reports the earlier jobs to the new listeners
-	Report func(Job)   // reports a job to the other listeners
+	Any         func() bool // reports whether there is a listener that has received those
+	AnyNew      func() bool // reports whether there is a new listener
+	ReportToNew func([]Job) // reports the earlier jobs to the new listeners
+	Report      func(Job)   // reports a job to the other listeners
 }
 
 // Job is a job that is overdue.
@@ -69,34 +69,34 @@ type Monitor struct {
 
 	mu                sync.Mutex
 	jobs              map[string]*watchedJob
-	queue             heap.Heap[*watchedJob] // jobs that have a deadline and are not overdue, by deadline
+	deadlines         heap.Heap[*watchedJob] // jobs that have a deadline and are not overdue, by deadline
 	overdue           map[string]bool        // by job
 	unreported        []*watchedJob          // overdue jobs that no listener knows of yet
-	changed           map[string]bool        // jobs to be read again
+	toReread          map[string]bool        // jobs to be read again
 	mustReadAll       bool                   // all jobs are to be read
 	hasReadAll        bool                   // all jobs have been read once
-	reading           string                 // the job that is being read
-	changedDuringRead bool                   // and it has changed since
+	jobBeingRead      string
+	changedDuringRead bool // jobBeingRead has changed since the read began
 
-	reportedBefore map[string]int64  // by an earlier process, until hasReadAll
-	loggedBefore   map[string]int64  // the same of the log
-	unsaved        bool              // what is in the log has changed
-	unreadable     lasting.Condition // the state cannot be read
+	reportedBeforeRestart map[string]int64  // by an earlier process, until hasReadAll
+	loggedBeforeRestart   map[string]int64  // the same of the log
+	loggedListChanged     bool              // what is in the log has changed
+	unreadable            lasting.Condition // the state cannot be read
 
-	stale       staleness
-	clock       wallClock
-	firstFuture int64 // see fastClockNoticedAt
+	stale             staleness
+	clock             wallClock
+	substituteSuccess int64 // see substituteSuccessTime
 }
 
 // New returns a Monitor. It does nothing until Start.
 func New(cfg Config) *Monitor {
 	m := &Monitor{
 		cfg: cfg, wake: make(chan struct{}, 1), mustReadAll: true,
-		jobs: map[string]*watchedJob{}, overdue: map[string]bool{}, changed: map[string]bool{},
+		jobs: map[string]*watchedJob{}, overdue: map[string]bool{}, toReread: map[string]bool{},
 		clock: wallClock{now: cfg.Now},
-		queue: heap.Heap[*watchedJob]{
+		deadlines: heap.Heap[*watchedJob]{
 			Less:  func(a, b *watchedJob) bool { return byDeadline(a, b) < 0 },
-			Moved: func(w *watchedJob, index int) { w.index = index },
+			Moved: func(w *watchedJob, index int) { w.heapIndex = index },
 		},
 	}
 	m.ctx, m.end = context.WithCancel(context.Background())
@@ -106,8 +106,8 @@ func New(cfg Config) *Monitor {
 // Start starts the Monitor. The node must have applied what was committed before: otherwise jobs
 // are reported whose success it has not seen yet.
 func (m *Monitor) Start() {
-	m.reportedBefore, m.loggedBefore = m.loadReportedOverdue(reportedFile), m.loadReportedOverdue(loggedFile)
-	m.clock.settled()
+	m.reportedBeforeRestart, m.loggedBeforeRestart = m.loadReportedOverdue(reportedFile), m.loadReportedOverdue(loggedFile)
+	m.clock.isSteady()
 	m.done.Go(m.run)
 }
 
@@ -128,13 +128,13 @@ func (m *Monitor) Wake() {
 	}
 }
 
-// Observe notes which jobs a committed batch concerns. It runs in the state machine's
-// goroutine, so the jobs are read elsewhere.
+// Observe marks the jobs whose deadline for a success may have moved in a committed batch, and wakes the
+// monitor to read them. It reads nothing itself, because that would hold up the state machine.
 func (m *Monitor) Observe(eff *raftfsm.Effects) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	wake := false
-	if eff.Restored || eff.Loaded {
+	if eff.Restored || eff.Loaded { // a snapshot or a backup has replaced all jobs
 		m.mustReadAll, m.changedDuringRead, wake = true, true, true
 	}
 	for i := range eff.Changes {
@@ -142,11 +142,11 @@ func (m *Monitor) Observe(eff *raftfsm.Effects) {
 		if !mayMoveDeadline(c) {
 			continue
 		}
-		if c.Job == m.reading {
+		if c.Job == m.jobBeingRead { // the monitor must discard what it is reading
 			m.changedDuringRead = true
 		}
 		if m.mustReadAgain(c) {
-			m.changed[c.Job] = true
+			m.toReread[c.Job] = true
 			wake = true
 		}
 	}
@@ -166,10 +166,11 @@ func mayMoveDeadline(c *raftfsm.Change) bool {
 	return false
 }
 
-// mustReadAgain reports whether a job's deadline has to be read at once after c, a success or a change of
-// the job. A success only postpones the deadline, so the read can wait until the old one has passed.
+// mustReadAgain reports whether the deadline for a job's next success must be recomputed at once after c,
+// which is a successful execution or a change of the job.
 func (m *Monitor) mustReadAgain(c *raftfsm.Change) bool {
 	if c.Kind == raftfsm.ExecutionEnded {
+		// A success ends an alert. Otherwise it only postpones the deadline, which is checked when it passes.
 		return m.overdue[c.Job]
 	}
 	hadTimeLimit, hasTimeLimit := m.jobs[c.Job] != nil, c.Limited
@@ -201,7 +202,7 @@ func (m *Monitor) run() {
 // readAndReport reads the jobs that have changed or whose time has passed, and reports those that
 // are overdue. It returns how long to sleep after that, or false to sleep until something changes.
 func (m *Monitor) readAndReport() (wait time.Duration, ok bool) {
-	if err := m.readAll(); err != nil {
+	if err := m.readAllIfNeeded(); err != nil {
 		return m.retry(err)
 	}
 	for job, more := m.nextToRead(); more; job, more = m.nextToRead() {
@@ -220,14 +221,14 @@ func (m *Monitor) readAndReport() (wait time.Duration, ok bool) {
 func (m *Monitor) untilNextCheck() (wait time.Duration, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	if m.queue.Len() == 0 {
+	if m.deadlines.Len() == 0 {
 		return 0, false
 	}
-	switch untilDeadline := time.Unix(0, m.queue.First().deadline+1).Sub(m.cfg.Now()); {
+	switch untilDeadline := time.Unix(0, m.deadlines.First().deadline+1).Sub(m.cfg.Now()); {
 	case untilDeadline > 0:
 		return min(untilDeadline, sleepMax), true
-	case !m.clock.settled(): // the clock has jumped past the deadline, so the job gets time to run
-		return m.clock.untilSettled(), true
+	case !m.clock.isSteady(): // the clock has jumped past the deadline, so the job gets time to run
+		return m.clock.untilSteady(), true
 	case m.cfg.Contact != nil: // a node of a cluster may not have learned of a success yet
 		return m.untilCurrent(), true
 	}
@@ -241,35 +242,36 @@ func (m *Monitor) retry(err error) (time.Duration, bool) {
 	return retryDelay, true
 }
 
-// nextToRead returns the next job to read: one that has changed, or whose time has passed. It
-// returns false if there is none, or if all jobs have to be read first.
+// nextToRead returns the next job to check for being overdue: one that has changed, or else the one whose
+// deadline passed first. It returns false if there is none, or if all jobs have to be read first.
 func (m *Monitor) nextToRead() (job string, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	if m.ctx.Err() != nil || m.mustReadAll {
 		return "", false
 	}
-	for job := range m.changed {
-		delete(m.changed, job)
+	for job := range m.toReread {
+		delete(m.toReread, job)
 		return job, true
 	}
-	settled := m.clock.settled() // asked each time, so that a step is seen when it comes
-	if m.clock.wentBack() {      // successes that were in the past may lie ahead now
+	// After the clock jumps ahead, jobs get time to run. This call also detects a jump back.
+	clockIsSteady := m.clock.isSteady()
+	if m.clock.wentBack() { // recorded successes may now lie in the future
 		m.mustReadAll = true
 		m.Wake()
 		return "", false
 	}
-	if m.queue.Len() == 0 || m.queue.First().deadline >= m.cfg.Now().UnixNano() || !settled {
+	if m.deadlines.Len() == 0 || m.deadlines.First().deadline >= m.cfg.Now().UnixNano() || !clockIsSteady {
 		return "", false
 	}
-	if wasStale := !m.stale.since.IsZero(); wasStale && !m.isCurrent() { // this node may still lack a success
+	if nodeLagged := !m.stale.since.IsZero(); nodeLagged && !m.isCurrent() { // it may not know of a success yet
 		return "", false
 	}
-	return m.queue.First().id, true
+	return m.deadlines.First().id, true
 }
 
 func (m *Monitor) readAgain(job string) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	m.changed[job] = true
+	m.toReread[job] = true
 }

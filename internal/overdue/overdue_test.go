@@ -25,7 +25,7 @@ func TestDeletedJobsAreDropped(t *testing.T) {
 		no := func() bool { return false }
 		m := New(Config{
 			View: st.View, Leads: no, Now: time.Now, Logger: log, EventLog: eventlog.New(eventlog.Config{Logger: log}),
-			Listeners: Listeners{Any: no, New: no},
+			Listeners: Listeners{Any: no, AnyNew: no},
 		})
 		m.Start()
 		defer m.Stop()

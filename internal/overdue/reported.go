@@ -18,56 +18,57 @@ import (
 // removes them.
 const unreportedSlack = 100
 
-// report brings all listeners up to date about overdue jobs, unless all jobs have to be read again first.
+// report sends listeners the alerts about overdue jobs that they have not received yet.
 func (m *Monitor) report() {
 	m.mu.Lock()
 	defer m.mu.Unlock()
+	// While nobody listens, pending alerts pile up. Prune them when most are obsolete.
 	if mostHaveRecovered := len(m.unreported) > 2*len(m.overdue)+unreportedSlack; mostHaveRecovered {
 		m.dropRecovered()
 	}
-	if m.mustReadAll {
+	if m.mustReadAll { // the list of overdue jobs may be outdated
 		return
 	}
 	m.reportToNewListeners()
 	m.reportQueued()
 }
 
-// reportQueued reports the jobs in m.unreported that are still overdue, if anybody listens. Only jobs that
-// have changed since they were read stay in the list.
+// reportQueued sends the pending alerts about overdue jobs to the listeners, if there are any. It drops
+// the alerts of jobs that have recovered.
 func (m *Monitor) reportQueued() {
 	if len(m.unreported) == 0 || !m.cfg.Listeners.Any() {
 		return
 	}
-	rest := m.unreported[:0]
-	for _, w := range m.unreported {
+	stillPending := m.unreported[:0]
+	for _, watched := range m.unreported {
 		switch {
-		case m.jobs[w.id] != w: // the job was deleted, or lost its limit
-		case m.changed[w.id]:
-			rest = append(rest, w)
+		case m.jobs[watched.id] != watched: // the job was deleted, or no longer has a deadline
+		case m.toReread[watched.id]: // it may have recovered: keep the alert until the job is read
+			stillPending = append(stillPending, watched)
 			continue
-		case m.overdue[w.id] && !w.isReported():
-			w.reported = w.deadline
-			m.cfg.Listeners.Report(w.job())
+		case m.overdue[watched.id] && !watched.isReported():
+			watched.reportedDeadline = watched.deadline
+			m.cfg.Listeners.Report(watched.job())
 		}
-		w.queued = false
+		watched.alertPending = false
 	}
-	clear(m.unreported[len(rest):])
-	m.unreported = rest
+	clear(m.unreported[len(stillPending):])
+	m.unreported = stillPending
 }
 
 // reportToNewListeners gives listeners that have just subscribed the alerts that they have missed: those
 // which this process has sent about jobs that are still overdue, oldest first.
 func (m *Monitor) reportToNewListeners() {
-	if !m.cfg.Listeners.New() {
+	if !m.cfg.Listeners.AnyNew() {
 		return
 	}
 	var known []*watchedJob
 	for id := range m.overdue {
-		if m.changed[id] {
+		if m.toReread[id] {
 			return // it may have recovered; the next round reads it, and calls this again
 		}
 		w := m.jobs[id]
-		if sentBeforeRestart := w.reportedBefore == w.deadline; w.isReported() && !sentBeforeRestart {
+		if sentBeforeRestart := w.reportedBeforeRestart == w.deadline; w.isReported() && !sentBeforeRestart {
 			known = append(known, w)
 		}
 	}
@@ -76,7 +77,7 @@ func (m *Monitor) reportToNewListeners() {
 	for i, w := range known {
 		jobs[i] = w.job()
 	}
-	m.cfg.Listeners.Greet(jobs)
+	m.cfg.Listeners.ReportToNew(jobs)
 }
 
 func (w *watchedJob) job() Job {
@@ -87,8 +88,8 @@ func (w *watchedJob) job() Job {
 // would accumulate.
 func (m *Monitor) dropRecovered() {
 	m.unreported = slices.DeleteFunc(m.unreported, func(w *watchedJob) bool {
-		w.queued = m.jobs[w.id] == w && m.overdue[w.id]
-		return !w.queued
+		w.alertPending = m.jobs[w.id] == w && m.overdue[w.id]
+		return !w.alertPending
 	})
 }
 
@@ -100,15 +101,16 @@ const reportedFile = "overdue"
 // reportedMax limits that list. Jobs beyond it are reported again.
 const reportedMax = 10_000
 
-// reportedOverdue returns the deadlines that were reported and are still missed, by job. It
-// returns false if this process has not read all jobs yet.
+// reportedOverdue returns the overdue jobs that listeners have been alerted to, each with its missed
+// deadline. They are saved so that a restart does not repeat the alerts. ok is false if the list is
+// incomplete, because not all jobs have been read yet.
 func (m *Monitor) reportedOverdue() (reported map[string]int64, ok bool) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
 	reported = map[string]int64{}
 	for job := range m.overdue {
-		if w := m.jobs[job]; w.isReported() && len(reported) < reportedMax {
-			reported[job] = w.reported
+		if watched := m.jobs[job]; watched.isReported() && len(reported) < reportedMax {
+			reported[job] = watched.reportedDeadline
 		}
 	}
 	return reported, m.hasReadAll

@@ -13,15 +13,15 @@ type Contact struct {
 // looksPerLease is how often a node that is not current checks whether it is again.
 const looksPerLease = 10
 
-// isCurrent reports whether this node is current enough to report overdue jobs. Without its leader,
-// or behind it, the node may have missed a success: then it waits for one lease before it trusts
-// its own state. A removed node never learns of another success, so it reports nothing.
+// isCurrent reports whether this node may report overdue jobs. A node that has lost its leader or lags
+// behind may not know of a success, so it first waits for the duration cfg.Lease. A node that was removed
+// from the cluster reports nothing.
 func (m *Monitor) isCurrent() bool {
-	if m.cfg.Contact == nil {
+	if m.cfg.Contact == nil { // no cluster
 		return true
 	}
-	c := m.cfg.Contact()
-	return m.stale.isTrusted(c, m.cfg.Lease) && !c.Removed
+	contact := m.cfg.Contact()
+	return m.stale.isTrusted(contact, m.cfg.Lease) && !contact.Removed
 }
 
 // untilCurrent returns how long to wait before asking isCurrent again.
@@ -34,26 +34,26 @@ func (m *Monitor) untilCurrent() time.Duration {
 
 // staleness records how long this node may have missed successes.
 type staleness struct {
-	since time.Time // zero: it has missed none
-	asked time.Time // when it was stale most recently
+	since         time.Time // zero: it has missed none
+	lastSeenStale time.Time // when it was stale most recently
 }
 
-// isTrusted reports whether this node may call jobs overdue. A node that has lost its leader, or is
-// behind it, may have missed a success, and waits for a lease. After that it reports all the same,
-// because nobody else may be there to do so.
-func (s *staleness) isTrusted(c Contact, lease time.Duration) bool {
+// isTrusted reports whether this node may call jobs overdue. A node that has lost its leader or lags
+// behind is stale: it may not know of a success. It then stays silent for the duration lease. After that
+// it reports anyway, because no other node may be left to do so.
+func (s *staleness) isTrusted(contact Contact, lease time.Duration) bool {
 	now := time.Now()
-	alive := c.Alive && !c.Removed
-	if alive && !c.Behind {
+	hasLeader := contact.Alive && !contact.Removed
+	if hasLeader && !contact.Behind {
 		s.since = time.Time{}
 		return true
 	}
 	// The wait starts over if the node may have been current in between, unnoticed.
-	leaderAnsweredSince := c.Last.After(s.since)
-	behindAllAlong := alive && now.Sub(s.asked) <= lease/2 // the last call, a moment ago, found it stale, too
+	leaderAnsweredSince := contact.Last.After(s.since)
+	behindAllAlong := hasLeader && now.Sub(s.lastSeenStale) <= lease/2 // the last call, a moment ago, found it stale, too
 	if s.since.IsZero() || leaderAnsweredSince && !behindAllAlong {
 		s.since = now
 	}
-	s.asked = now
+	s.lastSeenStale = now
 	return now.Sub(s.since) >= lease
 }

@@ -23,7 +23,8 @@ func (p Position) String() string {
 	return strconv.FormatUint(p.Number, 36) + "-" + strconv.FormatUint(uint64(p.Check), 36)
 }
 
-// Parse reads what String has written. Any other text is the position of no event.
+// Parse reads a position as Position.String writes it: the event number and a checksum, both in base 36,
+// such as "2s-1x9k". For any other text it returns the zero Position, which matches no event.
 func Parse(text string) Position {
 	number, check, _ := strings.Cut(text, "-")
 	n, err := strconv.ParseUint(number, 36, 64)
@@ -49,10 +50,10 @@ type Event struct {
 
 // Reader reads the events after a position.
 type Reader struct {
-	At        Position // of the last event that was read
-	fromStart bool     // it begins with the oldest event that is kept
-	located   bool     // At is a position in this log
-	inGap     bool     // the last thing that was read is a gap
+	At         Position // of the last event that was read
+	fromStart  bool     // it begins with the oldest event that is kept
+	startFound bool     // At is a position in this log
+	inGap      bool     // the last thing that was read is a gap
 }
 
 // FromStart returns a reader of all events that are kept.
@@ -62,7 +63,7 @@ func FromStart() *Reader { return &Reader{fromStart: true} }
 func After(p Position) *Reader { return &Reader{At: p} }
 
 // Pass notes that the caller has seen the next event elsewhere.
-func (f *Reader) Pass(p Position) { f.At, f.located, f.inGap = p, true, false }
+func (f *Reader) Pass(p Position) { f.At, f.startFound, f.inGap = p, true, false }
 
 // pageEvents and pageBytes limit what one page reads, because a view holds up Close.
 const (
@@ -70,50 +71,54 @@ const (
 	pageBytes  = 1 << 20
 )
 
-// Page reads the next events. more is false once the reader is as far as the state.
-func (f *Reader) Page(r *store.Reader) (out []Event, more bool, err error) {
-	if err := f.locate(r, &out); err != nil {
+// Page returns the next stored events after the position f.At, up to pageEvents or about pageBytes, and
+// advances f.At. more reports whether events remain. Events are numbered consecutively and stored in
+// batches; where some were deleted unread, the page has a gap marker.
+func (f *Reader) Page(r *store.Reader) (page []Event, more bool, err error) {
+	if err := f.seekStart(r, &page); err != nil {
 		return nil, false, err
 	}
+	// A batch is stored under the number of its first event, so the scan must begin at that number.
 	from := f.At.Number + 1
-	if first, rec, err := r.EventsWith(from); err != nil {
+	if batchStart, batch, err := r.EventsWith(from); err != nil {
 		return nil, false, err
-	} else if rec != nil && first+uint64(rec.Count) > from { // the next event is within this record
-		from = first
+	} else if batch != nil && batchStart+uint64(batch.Count) > from { // the next event is within this batch
+		from = batchStart
 	}
-	read, size := 0, 0
-	err = r.Events(from, func(first uint64, rec *store.Events) (bool, error) {
-		events, err := store.EventList(rec)
+	eventsRead, bytesRead := 0, 0
+	err = r.Events(from, func(batchStart uint64, batch *store.Events) (bool, error) {
+		events, err := store.EventList(batch)
 		if err != nil {
-			return false, fmt.Errorf("events from %d on: %w", first, err)
+			return false, fmt.Errorf("events from %d on: %w", batchStart, err)
 		}
-		if first > f.At.Number+1 { // retention was faster than the reader
-			f.addGap(&out)
+		if batchStart > f.At.Number+1 { // the events before this batch were deleted unread
+			f.addGap(&page)
 		}
 		for i := range events {
-			number := first + uint64(i)
-			if number <= f.At.Number {
+			number := batchStart + uint64(i)
+			if number <= f.At.Number { // the reader has had it
 				continue
 			}
-			if more = read >= pageEvents || size >= pageBytes; more {
-				return false, nil
+			if more = eventsRead >= pageEvents || bytesRead >= pageBytes; more {
+				return false, nil // the page is full: stop the scan
 			}
-			n, err := f.add(r, &out, Position{number, rec.Check}, &events[i])
+			size, err := f.addEvent(r, &page, Position{Number: number, Check: batch.Check}, &events[i])
 			if err != nil {
 				return false, err
 			}
-			read++
-			size += n
+			eventsRead++
+			bytesRead += size
 		}
 		return true, nil
 	})
-	return out, more, err
+	return page, more, err
 }
 
-// locate decides, once, where the reader begins: after its position if it can resume there, else at
-// the oldest stored event. A reader that wanted to resume and cannot gets a gap first.
-func (f *Reader) locate(r *store.Reader, out *[]Event) error {
-	if f.located {
+// seekStart sets the reader's position before its first page. The reader stays at the requested position if
+// all later events are still stored, and otherwise moves to just before the oldest stored event. Unless it
+// asked to start there, the page gets a marker that events are missing.
+func (f *Reader) seekStart(r *store.Reader, page *[]Event) error {
+	if f.startFound {
 		return nil
 	}
 	if !f.fromStart {
@@ -122,7 +127,7 @@ func (f *Reader) locate(r *store.Reader, out *[]Event) error {
 			return err
 		}
 		if ok {
-			f.located = true
+			f.startFound = true
 			return nil
 		}
 	}
@@ -132,25 +137,25 @@ func (f *Reader) locate(r *store.Reader, out *[]Event) error {
 	}
 	f.At = Position{lastRemoved.GetNumber(), lastRemoved.GetCheck()}
 	if !f.fromStart {
-		f.addGap(out)
+		f.addGap(page)
 	}
-	f.located = true
+	f.startFound = true
 	return nil
 }
 
-// canResume reports whether no event after the reader's position is lost: the event at that
-// position is still stored, or is the newest one that retention has removed. Check tells it from an
-// event of another log with the same number.
+// canResume reports whether all events after the reader's position are still stored. That is so if the
+// event at the position is stored itself, or is the newest one that was deleted. Its checksum (Check) must
+// match too, because another cluster uses the same event numbers.
 func (f *Reader) canResume(r *store.Reader) (bool, error) {
-	if f.At.Number == 0 {
+	if f.At.Number == 0 { // not a valid position
 		return false, nil
 	}
-	first, rec, err := r.EventsWith(f.At.Number)
+	batchStart, batch, err := r.EventsWith(f.At.Number)
 	if err != nil {
 		return false, err
 	}
-	if rec != nil && f.At.Number < first+uint64(rec.Count) {
-		return rec.Check == f.At.Check, nil
+	if batch != nil && f.At.Number < batchStart+uint64(batch.Count) {
+		return batch.Check == f.At.Check, nil
 	}
 	removed, err := r.RemovedEvents()
 	return removed != nil && removed.Number == f.At.Number && removed.Check == f.At.Check, err
@@ -169,17 +174,17 @@ func (f *Reader) addGap(out *[]Event) {
 	f.inGap = true
 }
 
-// add appends an event to the page, with its execution as it was then, and returns the size of the
-// execution in bytes. It appends a gap instead if the state was replaced, or if retention has
-// removed the execution.
-func (f *Reader) add(r *store.Reader, out *[]Event, at Position, ev *store.Event) (size int, err error) {
+// addEvent appends a stored event to the page, with its execution as it was then, and returns the size of the
+// execution in bytes. If a backup was loaded, or the execution was deleted as old history, it appends a
+// gap instead: a marker that events are missing.
+func (f *Reader) addEvent(r *store.Reader, page *[]Event, at Position, ev *store.Event) (size int, err error) {
 	f.At = at
-	c := raftfsm.Change{
+	change := raftfsm.Change{
 		Kind: raftfsm.ChangeKind(ev.Kind), At: ev.At, Job: ev.Job, Exec: ev.Exec, Version: ev.Version, Instants: ev.Instants,
 		Number: at.Number, Check: at.Check,
 	}
-	if c.Kind == raftfsm.StateLoaded {
-		f.addGap(out)
+	if change.Kind == raftfsm.StateLoaded {
+		f.addGap(page)
 		return 0, nil
 	}
 	if ev.Exec != "" {
@@ -187,32 +192,36 @@ func (f *Reader) add(r *store.Reader, out *[]Event, at Position, ev *store.Event
 		if err != nil {
 			return 0, err
 		}
-		// A missing execution counts as removed if it had ended or follows a gap, else as withdrawn.
-		if x == nil && (f.inGap || c.Kind == raftfsm.ExecutionEnded) {
-			f.addGap(out)
+		// An execution also has no record if it was withdrawn before it started. That is not a gap.
+		deletedAsOld := x == nil && (f.inGap || change.Kind == raftfsm.ExecutionEnded)
+		if deletedAsOld {
+			f.addGap(page)
 			return 0, nil
 		}
 		size = proto.Size(x)
-		c.Execution = asOf(x, ev)
+		change.Execution = executionAtEvent(x, ev)
 	}
 	f.inGap = false
-	*out = append(*out, Event{Change: c})
+	*page = append(*page, Event{Change: change})
 	return size, nil
 }
 
-// asOf returns an execution as it was at an event. The ledger may have a later state, or nothing, if the
-// execution was withdrawn.
-func asOf(x *store.Execution, ev *store.Event) *store.Execution {
-	if x == nil {
-		due, _ := store.KeyDue(ev.Exec)
-		return &store.Execution{Due: due, Status: ev.Status, Attempts: ev.Attempts}
+// executionAtEvent returns an execution as it was when a past event happened. The store keeps only its current record,
+// which may say "succeeded" although the event says "retrying". current is nil if the execution was
+// withdrawn before it started; the result then has only what the event itself tells.
+func executionAtEvent(current *store.Execution, event *store.Event) *store.Execution {
+	if current == nil {
+		due, _ := store.KeyDue(event.Exec) // the key of an execution contains its due time
+		return &store.Execution{Due: due, Status: event.Status, Attempts: event.Attempts}
 	}
-	awaitedRetry := ev.Kind == uint8(raftfsm.ExecutionRetrying) && ev.Status == store.Status_STATUS_PENDING
-	assignedSince := awaitedRetry && x.Wait == store.Wait_WAIT_ASSIGNED
-	if x.Status != ev.Status || x.Attempts != ev.Attempts || assignedSince {
-		return rewind(x, ev)
+	hasMovedOn := current.Status != event.Status || current.Attempts != event.Attempts
+	// Status and attempts may be the same although a node has received the retry since.
+	awaitedRetry := event.Kind == uint8(raftfsm.ExecutionRetrying) && event.Status == store.Status_STATUS_PENDING
+	assignedSince := awaitedRetry && current.Wait == store.Wait_WAIT_ASSIGNED
+	if hasMovedOn || assignedSince {
+		return rewind(current, event)
 	}
-	return x
+	return current
 }
 
 // rewind returns a copy of an execution as it was at an earlier event: with the status of then, only
