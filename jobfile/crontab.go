@@ -88,8 +88,8 @@ func ParseCrontab(r io.Reader, o CrontabOptions) ([]chronos.Job, []Note, error) 
 	for lines.Scan() && len(c.problems) < MaxProblems {
 		c.line++
 		c.readLine(strings.Trim(lines.Text(), " \t\r\ufeff")) // files that were joined have several byte-order marks
-		if c.envCopied > maxEnvCopied {
-			return nil, nil, fileError(c.line, 0, "gives its commands more than %d MiB of variables in all; split the crontab", maxEnvCopied>>20)
+		if c.totalEnvBytes > maxTotalEnvBytes {
+			return nil, nil, fileError(c.line, 0, "gives its commands more than %d MiB of variables in all; split the crontab", maxTotalEnvBytes>>20)
 		}
 		if len(c.entries) > maxEntries {
 			return nil, nil, fileError(c.line, 0, "runs more than %d commands; split the crontab", maxEntries)
@@ -122,9 +122,9 @@ func (o CrontabOptions) check() error {
 const maxEntries = 100_000
 
 const (
-	// maxEnvCopied bounds the memory for the variables of all jobs, which is not linear in the size
+	// maxTotalEnvBytes bounds the memory for the variables of all jobs, which is not linear in the size
 	// of the file.
-	maxEnvCopied = 128 << 20
+	maxTotalEnvBytes = 128 << 20
 	// envOverhead is about what a variable takes in addition to its name and value.
 	envOverhead = 64
 )
@@ -139,18 +139,18 @@ type entry struct {
 
 // crontab is the state while a crontab is read from top to bottom.
 type crontab struct {
-	options   CrontabOptions
-	line      int
-	env       map[string]string
-	envShared bool           // an entry has env
-	envSize   int            // bytes of env
-	envCopied int            // bytes of the variables of all entries
-	zone      *time.Location // set by CRON_TZ
-	continued bool           // the line before ends in a backslash
-	schedules map[string]chronos.Schedule
-	entries   []entry
-	notes     []Note
-	problems  []Problem
+	options         CrontabOptions
+	line            int
+	env             map[string]string
+	envShared       bool           // an entry has env
+	envBytes        int            // bytes of env
+	totalEnvBytes   int            // bytes of the variables of all entries
+	zone            *time.Location // set by CRON_TZ
+	endsInBackslash bool           // the line before ends in a backslash
+	schedules       map[string]chronos.Schedule
+	entries         []entry
+	notes           []Note
+	problems        []Problem
 }
 
 func (c *crontab) problem(format string, args ...any) {
@@ -163,15 +163,15 @@ func (c *crontab) note(format string, args ...any) {
 
 // readLine reads one line of a crontab: a comment, a setting (NAME=value) or a command.
 func (c *crontab) readLine(line string) {
-	continued := c.continued
-	c.continued = strings.HasSuffix(line, "\\")
+	continuesPrevious := c.endsInBackslash
+	c.endsInBackslash = strings.HasSuffix(line, "\\")
 	switch {
 	case line == "" || line[0] == '#':
-		c.continued = false
+		c.endsInBackslash = false
 		return
-	case continued: // part of a line that was refused
+	case continuesPrevious: // the line above ends in a backslash, which is already reported
 		return
-	case c.continued:
+	case c.endsInBackslash:
 		c.problem("ends in a backslash, and a crontab has no continuation lines; write the command in one line, or in a script")
 		return
 	case !utf8.ValidString(line):
@@ -194,23 +194,23 @@ func (c *crontab) readLine(line string) {
 // returns false if the line cannot become a job.
 func (c *crontab) readEntry(line string) (entry, bool) {
 	e := entry{line: c.line}
-	if rest, ok := strings.CutPrefix(line, "-"); ok { // in cronie, it disables logging of the line
+	if rest, ok := strings.CutPrefix(line, "-"); ok { // some crons do not log a line that begins with -
 		c.note("the - in front is not carried over: it kept cron from logging the line")
 		line = strings.TrimLeft(rest, " \t")
 	}
-	count := 5
+	timeFields := 5
 	if strings.HasPrefix(line, "@") {
-		count = 1
+		timeFields = 1 // a word such as @daily replaces all five
 	} else if !c.checkCharacters(line) || !c.checkFields(line) {
 		return e, false
 	}
-	timing, rest := firstWords(line, count)
+	timing, rest := firstWords(line, timeFields)
 	e.timing = strings.Join(timing, " ")
 	if strings.EqualFold(e.timing, "@reboot") {
 		c.note("@reboot is not imported: call %.80q when your program starts, or Trigger a job without a Schedule there", rest)
 		return e, false
 	}
-	if c.options.System {
+	if c.options.System { // as in /etc/crontab, a user precedes the command
 		user, command := firstWords(rest, 1)
 		rest = command
 		if len(user) == 1 {
@@ -299,8 +299,9 @@ func splitStdin(text string) (command, stdin string) {
 	return command, stdin
 }
 
-// compileSchedule sets an entry's schedule from its time fields, and gives its command the
-// variables set so far. If the fields are not valid, it records a problem and returns false.
+// compileSchedule parses the time fields of a crontab line, such as "0 3 * * *" or "@daily", into
+// e.schedule. It also gives the command the environment variables set above the line. If the fields
+// are not valid, it records a problem and returns false.
 func (c *crontab) compileSchedule(e *entry) bool {
 	if strings.HasPrefix(e.timing, "@") && !crontabWords[strings.ToLower(e.timing)] {
 		c.problem("%.40q is not a word that a crontab has; use @hourly, @daily, @weekly, @monthly, @yearly or five fields", e.timing)
@@ -322,15 +323,15 @@ func (c *crontab) compileSchedule(e *entry) bool {
 		}
 		c.problem("%s", reason)
 	}
-	if !c.options.CommandIsHandler {
+	if !c.options.CommandIsHandler { // a command that names a Go handler gets no variables
 		e.command.Env, c.envShared = c.env, true // setVariable clones a shared map before it writes
-		c.envCopied += c.envSize
+		c.totalEnvBytes += c.envBytes            // ParseCrontab limits this total
 	}
 	return err == nil
 }
 
-// scheduleFor returns the schedule for time fields. It compiles the same fields only once, because
-// many lines share them.
+// scheduleFor parses time fields, such as "0 3 * * *", in the zone of the last CRON_TZ line or else
+// that of the options. It caches the result, because many lines have the same fields.
 func (c *crontab) scheduleFor(timing string) (chronos.Schedule, error) {
 	zone := c.options.Zone
 	if c.zone != nil {
@@ -345,7 +346,8 @@ func (c *crontab) scheduleFor(timing string) (chronos.Schedule, error) {
 		s = s.In(zone)
 	}
 	if err := s.Err(); err != nil {
-		return s, cmp.Or(chronos.Cron(timing).Err(), err) // prefer the error without the zone, which the line does not have
+		// Parse again without the zone, so that the error quotes only what the user wrote.
+		return s, cmp.Or(chronos.Cron(timing).Err(), err)
 	}
 	c.schedules[key] = s
 	return s, nil
@@ -362,15 +364,16 @@ func (c *crontab) makeJobs() []chronos.Job {
 	for _, e := range c.entries {
 		linesPerCommand[e.commandKey()]++
 	}
-	jobs, lines := []chronos.Job{}, map[string]int{}
+	jobs, lineOfID := []chronos.Job{}, map[string]int{}
 	for _, e := range c.entries {
-		c.line = e.line
-		id := e.id(c.options.Prefix, linesPerCommand[e.commandKey()] > 1)
-		if line, taken := lines[id]; taken {
+		c.line = e.line                                     // the line that c.problem reports
+		withSchedule := linesPerCommand[e.commandKey()] > 1 // only the schedule tells such lines apart
+		id := e.id(c.options.Prefix, withSchedule)
+		if line, taken := lineOfID[id]; taken {
 			c.problem("is the same as line %d; cron would start it twice at once. Take one of them out", line)
 			continue
 		}
-		lines[id] = e.line
+		lineOfID[id] = e.line
 		job, err := c.makeJob(e, id)
 		if err != nil {
 			c.problem("%v", err)
@@ -381,8 +384,9 @@ func (c *crontab) makeJobs() []chronos.Job {
 	return jobs
 }
 
-// makeJob converts one line to a job. Its handler gets the command in the payload or, with
-// CommandIsHandler, has the command as its name.
+// makeJob converts a crontab line to a job, with options.Job as the template. Normally the command
+// becomes a JSON payload for a handler that runs it. With CommandIsHandler, the command is instead
+// the name of the Go handler to call.
 func (c *crontab) makeJob(e entry, id string) (chronos.Job, error) {
 	job := c.options.Job
 	job.Labels = maps.Clone(job.Labels)

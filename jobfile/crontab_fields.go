@@ -12,9 +12,11 @@ import (
 // isTimeField reports whether a word looks like a time field: it has only digits, cron's symbols,
 // and names of months or weekdays, as in */5 or mon-fri.
 func isTimeField(word string) bool {
-	if strings.Trim(word, "*?0123456789,/-~#()HLWhlw") == "" {
+	const cronCharacters = "*?0123456789,/-~#()HLWhlw" // H is hashed, L is last, W is nearest weekday
+	if strings.Trim(word, cronCharacters) == "" {
 		return word != "-"
 	}
+	// Whatever stands between the digits and symbols must be a name.
 	for part := range strings.FieldsFuncSeq(word, func(r rune) bool { return strings.ContainsRune(",/-#()0123456789*", r) }) {
 		if !cronName(strings.ToLower(part)) {
 			return false
@@ -54,17 +56,19 @@ func (c *crontab) checkCharacters(line string) bool {
 	return true
 }
 
-// checkUser reports whether the user column of a system crontab can be a user. It adds a note if
-// CrontabOptions.System is probably wrong.
+// checkUser records a problem and returns false if the user column of a line looks like a command.
+// Only system crontabs have that column; for others, user is empty. If a user is named like a common
+// program, or the reverse, it notes that CrontabOptions.System may be wrong.
 func (c *crontab) checkUser(user, command string) bool {
-	switch first, rest := firstWords(command, 1); {
-	case strings.ContainsAny(user, "/|&;<>()$'\"=[") || user == "." || strings.HasSuffix(user, ".sh"):
+	looksLikeCommand := strings.ContainsAny(user, "/|&;<>()$'\"=[") || user == "." || strings.HasSuffix(user, ".sh")
+	switch program, arguments := firstWords(command, 1); {
+	case looksLikeCommand:
 		c.problem("names the user %.60q, which is not a name; is this the crontab of one user (System: false)?", user)
 		return false
 	case slices.Contains(commonPrograms, user):
 		c.note("names the user %q, which is also a program; is this the crontab of one user (System: false)?", user)
-	case user == "" && rest != "" && slices.Contains(commonUsers, first[0]):
-		c.note("runs the program %q, which is also a user; is this a crontab with a user column (System: true)?", first[0])
+	case user == "" && arguments != "" && slices.Contains(commonUsers, program[0]):
+		c.note("runs the program %q, which is also a user; is this a crontab with a user column (System: true)?", program[0])
 	}
 	return true
 }
@@ -77,29 +81,31 @@ var (
 // checkFields reports whether a line begins with exactly five time fields, as a crontab has. If
 // not, it records a problem that says what is wrong.
 func (c *crontab) checkFields(line string) bool {
-	n := 0
+	count := 0
 	words := strings.Fields(line)
 	for _, word := range words {
-		onlyCommand := len(words) == 6 && unicode.IsLetter(rune(word[0])) // as MON in "0 0 * * * MON"
-		if !isTimeField(word) || n >= 5 && (onlyCommand || !isSurplusField(word)) {
+		// After five fields, count a word only if it is clearly another time field, such as a year.
+		// In "0 0 * * * MON", nothing follows MON, so it is taken as the command.
+		mayBeWholeCommand := len(words) == 6 && unicode.IsLetter(rune(word[0]))
+		if !isTimeField(word) || count >= 5 && (mayBeWholeCommand || !isSurplusField(word)) {
 			break
 		}
 		if strings.Trim(word, ",") != word {
 			c.problem("has a blank next to the comma in %.40q; write a list as 0,30", word)
 			return false
 		}
-		n++
+		count++
 	}
-	names := map[int]string{2: "two", 3: "three", 4: "four", 6: "six", 7: "seven"}
+	numerals := map[int]string{2: "two", 3: "three", 4: "four", 6: "six", 7: "seven"}
 	switch {
-	case n < 2:
+	case count < 2:
 		c.problem("is neither NAME=value nor five time fields and a command")
-	case n == 5:
+	case count == 5:
 		return true
-	case n < 5:
-		c.problem("has %s time fields, and needs five: minute, hour, day of the month, month, day of the week", names[n])
+	case count < 5:
+		c.problem("has %s time fields, and needs five: minute, hour, day of the month, month, day of the week", numerals[count])
 	default:
-		text := cmp.Or(names[n], strconv.Itoa(n))
+		text := cmp.Or(numerals[count], strconv.Itoa(count))
 		c.problem("has %s time fields; a crontab has five, which begin with the minute, and cron would run %q", text, words[5])
 	}
 	return false
@@ -114,7 +120,8 @@ type cronField struct {
 
 var cronFields = []cronField{{"minute", 0, 60, "m"}, {"hour", 0, 24, "h"}, {"day-of-month", 1, 31, ""}, {"month", 1, 12, ""}, {"day-of-week", 0, 7, ""}}
 
-// shortenSteps rewrites steps that are longer than their field, such as */90 in the minute field.
+// shortenSteps rewrites steps that are longer than their time field, so that the job runs when cron
+// would. For example, "*/90 * * * *" becomes "0 * * * *", because cron restarts counting each hour.
 func (c *crontab) shortenSteps(timing string) string {
 	const dayOfMonth, dayOfWeek = 2, 4
 	fields := strings.Fields(timing)
@@ -123,8 +130,10 @@ func (c *crontab) shortenSteps(timing string) string {
 	}
 	for i, field := range cronFields {
 		items := strings.Split(fields[i], ",")
-		// If neither day field begins with *, cron needs only one of them to match. So the last * stays.
-		keepStar := i == dayOfMonth && !strings.HasPrefix(fields[dayOfWeek], "*") || i == dayOfWeek && !strings.HasPrefix(fields[dayOfMonth], "*")
+		// Cron requires both day fields to match if one begins with *, and otherwise just one of them.
+		// Removing the only * of the two would therefore change the days.
+		keepStar := i == dayOfMonth && !strings.HasPrefix(fields[dayOfWeek], "*") ||
+			i == dayOfWeek && !strings.HasPrefix(fields[dayOfMonth], "*")
 		for j, item := range items {
 			items[j] = c.shortenStep(field, item, keepStar)
 		}
@@ -133,16 +142,18 @@ func (c *crontab) shortenSteps(timing string) string {
 	return strings.Join(fields, " ")
 }
 
-// shortenStep replaces a step that is longer than its field by the one value at which cron runs it,
-// and adds a note. As a day of the month, */40 becomes 1, or with keepStar the equivalent */31.
+// shortenStep rewrites an item of a time field, such as */40 for the day of the month, if its step
+// exceeds the size of the field. Cron then matches only the first value, so shortenStep returns that
+// (1), and adds a note for the user. If the result must still begin with * (keepStar), it returns
+// the equivalent */31.
 func (c *crontab) shortenStep(field cronField, item string, keepStar bool) string {
-	values, stepText, _ := strings.Cut(item, "/")
+	valueRange, stepText, _ := strings.Cut(item, "/")
 	step, err := strconv.Atoi(stepText)
 	if err != nil || step <= field.size {
 		return item
 	}
-	first, _, _ := strings.Cut(values, "-")
-	if values == "*" {
+	first, _, _ := strings.Cut(valueRange, "-")
+	if valueRange == "*" {
 		first = strconv.Itoa(field.lowest)
 	}
 	hint := ""
@@ -150,7 +161,7 @@ func (c *crontab) shortenStep(field cronField, item string, keepStar bool) strin
 		hint = fmt.Sprintf("; if every %d %ss was meant, write @every %d%s", step, field.name, step, field.everyUnit)
 	}
 	c.note("cron runs %s in the %s field only at %s, and so does the job%s", item, field.name, first, hint)
-	if values == "*" && keepStar {
+	if valueRange == "*" && keepStar {
 		return fmt.Sprintf("*/%d", field.size)
 	}
 	return first

@@ -12,15 +12,15 @@ func (e entry) commandKey() string {
 	return e.command.User + "\x00" + e.command.Command + "\x00" + e.command.Stdin
 }
 
-// id returns an ID that consists of a readable name and a hash, which makes it unique. A test
-// ensures that IDs never change, because another ID would be another job. With withSchedule set, the
-// ID also depends on the schedule.
+// id returns the job ID for a crontab line: the prefix, a readable name, and a hash of user, command
+// and input. withSchedule adds the schedule to the hash, to tell apart lines with the same command.
+// The formula must not change, because stored jobs have these IDs.
 func (e entry) id(prefix string, withSchedule bool) string {
-	of := e.commandKey()
+	hashInput := e.commandKey()
 	if withSchedule {
-		of += "\x00" + e.schedule.String()
+		hashInput += "\x00" + e.schedule.String()
 	}
-	sum := sha256.Sum256([]byte(of))
+	sum := sha256.Sum256([]byte(hashInput))
 	return prefix + e.name() + "-" + hex.EncodeToString(sum[:4])
 }
 

@@ -24,8 +24,8 @@ func unquote(s string) string {
 	return s
 }
 
-// notCarried lists the settings for cron itself, with what Chronos offers instead.
-var notCarried = map[string]string{
+// cronOnlySettings lists the settings for cron itself, with what Chronos offers instead.
+var cronOnlySettings = map[string]string{
 	"MAILTO":                    "the error and the output of each execution are in the ledger, and Events and the metrics tell of failures",
 	"MAILFROM":                  "no mail is sent",
 	"CONTENT_TYPE":              "no mail is sent",
@@ -36,9 +36,11 @@ var notCarried = map[string]string{
 	"USER":                      "the process runs as the user that it has",
 }
 
-// applySetting applies a setting, such as PATH or CRON_TZ, to the lines below it.
+// applySetting applies a NAME=value line of a crontab to the lines below it. CRON_TZ sets their time
+// zone, and most other names become environment variables. Settings for cron itself, such as MAILTO,
+// only cause a note for the user.
 func (c *crontab) applySetting(name, value string) {
-	switch instead, onlyForCron := notCarried[name]; {
+	switch alternative, onlyForCron := cronOnlySettings[name]; {
 	case name == "CRON_TZ":
 		zone, err := time.LoadLocation(value)
 		if err != nil || value == "" || value == "Local" {
@@ -47,8 +49,8 @@ func (c *crontab) applySetting(name, value string) {
 		}
 		c.zone = zone
 	case onlyForCron:
-		c.note("%s is not carried over: %s", name, instead)
-	case c.options.CommandIsHandler:
+		c.note("%s is not carried over: %s", name, alternative)
+	case c.options.CommandIsHandler: // commands name Go handlers, and start no process
 		c.note("%s is not carried over: handlers have the environment of the process", name)
 	default:
 		if name == "TZ" {
@@ -58,15 +60,17 @@ func (c *crontab) applySetting(name, value string) {
 	}
 }
 
-// setVariable sets a variable for the lines below. Those above keep theirs.
+// setVariable sets an environment variable for the crontab lines below. If lines above share the
+// map, it clones the map first, so that they keep their values. It also updates the estimate of the
+// memory that the variables take.
 func (c *crontab) setVariable(name, value string) {
 	if c.envShared {
 		c.env, c.envShared = maps.Clone(c.env), false
 	}
 	old, known := c.env[name]
 	if !known {
-		c.envSize += len(name) + envOverhead
+		c.envBytes += len(name) + envOverhead
 	}
-	c.envSize += len(value) - len(old)
+	c.envBytes += len(value) - len(old)
 	c.env[name] = value
 }

@@ -13,16 +13,16 @@ import (
 
 // decoder converts values to jobs and collects their problems.
 type decoder struct {
-	options   Options
-	problems  []Problem
-	job       string // the ID of the job that is being read
-	jobs      []chronos.Job
-	lines     map[string]int              // of each job, by its ID
-	schedules map[string]chronos.Schedule // by text: many jobs share one
+	options      Options
+	problems     []Problem
+	currentJobID string // the ID of the job that is being read
+	jobs         []chronos.Job
+	lineOfJob    map[string]int              // of each job, by its ID
+	schedules    map[string]chronos.Schedule // by text: many jobs share one
 }
 
 func newDecoder(o Options) *decoder {
-	return &decoder{options: o.withDefaults(), jobs: []chronos.Job{}, lines: map[string]int{}, schedules: map[string]chronos.Schedule{}}
+	return &decoder{options: o.withDefaults(), jobs: []chronos.Job{}, lineOfJob: map[string]int{}, schedules: map[string]chronos.Schedule{}}
 }
 
 func (d *decoder) decode(v Value) ([]chronos.Job, error) {
@@ -35,55 +35,55 @@ func (d *decoder) decode(v Value) ([]chronos.Job, error) {
 
 // located is a value with its path in the file.
 type located struct {
-	d    *decoder
-	path string
-	v    Value
+	decoder *decoder
+	path    string
+	value   Value
 }
 
 // fields maps the names that an object may have to the functions that read them.
 type fields map[string]func(located)
 
 func (p located) problem(format string, args ...any) {
-	if len(p.d.problems) >= MaxProblems {
+	if len(p.decoder.problems) >= MaxProblems {
 		return
 	}
-	p.d.problems = append(p.d.problems, Problem{
-		Line: p.v.Line, Column: p.v.Column, Path: p.path, Job: p.d.job, Reason: fmt.Sprintf(format, args...),
+	p.decoder.problems = append(p.decoder.problems, Problem{
+		Line: p.value.Line, Column: p.value.Column, Path: p.path, Job: p.decoder.currentJobID, Reason: fmt.Sprintf(format, args...),
 	})
 }
 
-// is reports whether the value has the given kind, and records a problem if not.
-func (p located) is(kind Kind) bool {
-	if p.v.Kind == kind {
+// expectKind reports whether the value has the given kind, and records a problem if not.
+func (p located) expectKind(kind Kind) bool {
+	if p.value.Kind == kind {
 		return true
 	}
-	if p.v.Kind == Null {
+	if p.value.Kind == Null {
 		p.problem("is null; leave it out for the default")
 		return false
 	}
-	p.problem("is %s where %s is wanted", p.v.Kind, kind)
+	p.problem("is %s where %s is wanted", p.value.Kind, kind)
 	return false
 }
 
 // readFields reads the fields of an object, each with its function in known. It records a problem
 // for each field that is unknown or occurs twice.
 func (p located) readFields(known fields) {
-	if !p.is(Object) {
+	if !p.expectKind(Object) {
 		return
 	}
 	seen := map[string]bool{}
-	for _, f := range p.v.Fields {
-		at := located{p.d, join(p.path, f.Name), f.Value}
+	for _, f := range p.value.Fields {
+		child := located{p.decoder, join(p.path, f.Name), f.Value}
 		read, ok := known[f.Name]
 		switch {
 		case !ok:
-			at.v.Line, at.v.Column = f.Line, f.Column
-			at.problem("is not a field that a job file knows; %s", suggest(f.Name, known))
+			child.value.Line, child.value.Column = f.Line, f.Column // point at the name, not at its value
+			child.problem("is not a field that a job file knows; %s", suggest(f.Name, known))
 		case seen[f.Name]:
-			at.v.Line, at.v.Column = f.Line, f.Column
-			at.problem("is there twice; leave one of them out")
+			child.value.Line, child.value.Column = f.Line, f.Column
+			child.problem("is there twice; leave one of them out")
 		default:
-			read(at)
+			read(child)
 		}
 		seen[f.Name] = true
 	}
@@ -107,13 +107,15 @@ func suggest(name string, known fields) string {
 	return "it knows " + strings.Join(all, ", ")
 }
 
-// editDistance returns how many letters must be changed, added or removed to turn a into b. If that
-// is clearly more than two, it returns 64.
+// editDistance returns how many letters must be changed, added or removed to turn a into b (the
+// Levenshtein distance). It serves to find typos, so it returns tooFar at once if a is very long or
+// the lengths differ much.
 func editDistance(a, b string) int {
-	if len(a) > 64 || len(a)-len(b) > 2 || len(b)-len(a) > 2 {
-		return 64
+	const maxLength, maxLengthGap, tooFar = 64, 2, 64
+	if len(a) > maxLength || len(a)-len(b) > maxLengthGap || len(b)-len(a) > maxLengthGap {
+		return tooFar
 	}
-	row := make([]int, len(b)+1)
+	row := make([]int, len(b)+1) // row[j] is the distance from the letters of a read so far to b[:j]
 	for j := range row {
 		row[j] = j
 	}
@@ -134,16 +136,16 @@ func editDistance(a, b string) int {
 // text returns a function that reads a string into to.
 func text[T ~string](to *T) func(located) {
 	return func(p located) {
-		if p.is(String) {
-			*to = T(p.v.Text)
+		if p.expectKind(String) {
+			*to = T(p.value.Text)
 		}
 	}
 }
 
 func boolean(to *bool) func(located) {
 	return func(p located) {
-		if p.is(Bool) {
-			*to = p.v.Text == "true"
+		if p.expectKind(Bool) {
+			*to = p.value.Text == "true"
 		}
 	}
 }
@@ -151,12 +153,12 @@ func boolean(to *bool) func(located) {
 // integer returns a function that reads a whole number into to.
 func integer(to *int) func(located) {
 	return func(p located) {
-		if !p.is(Number) {
+		if !p.expectKind(Number) {
 			return
 		}
-		n, err := strconv.Atoi(p.v.Text)
+		n, err := strconv.Atoi(p.value.Text)
 		if err != nil {
-			p.problem("is %s where a whole number is wanted", p.v.Text)
+			p.problem("is %s where a whole number is wanted", p.value.Text)
 			return
 		}
 		*to = n
@@ -166,12 +168,12 @@ func integer(to *int) func(located) {
 // number returns a function that reads a number into to.
 func number(to *float64) func(located) {
 	return func(p located) {
-		if !p.is(Number) {
+		if !p.expectKind(Number) {
 			return
 		}
-		n, err := strconv.ParseFloat(p.v.Text, 64)
+		n, err := strconv.ParseFloat(p.value.Text, 64)
 		if err != nil {
-			p.problem("is %s, which is too large", p.v.Text)
+			p.problem("is %s, which is too large", p.value.Text)
 			return
 		}
 		*to = n
@@ -181,16 +183,16 @@ func number(to *float64) func(located) {
 // duration returns a function that reads a duration, such as "5m", into to.
 func duration(to *time.Duration) func(located) {
 	return func(p located) {
-		if p.v.Kind == Number {
+		if p.value.Kind == Number {
 			p.problem("has no unit; write it as a text, such as \"5m\" or \"1h30m\"")
 			return
 		}
-		if !p.is(String) {
+		if !p.expectKind(String) {
 			return
 		}
-		d, err := ParseDuration(p.v.Text)
+		d, err := ParseDuration(p.value.Text)
 		if err != nil {
-			p.problem("is %.40q, which is not a duration; write it like 90s, 5m, 1h30m or 2 days", p.v.Text)
+			p.problem("is %.40q, which is not a duration; write it like 90s, 5m, 1h30m or 2 days", p.value.Text)
 			return
 		}
 		*to = d
@@ -200,44 +202,46 @@ func duration(to *time.Duration) func(located) {
 // oneOf returns a function that reads a text into to, and records a problem unless it is among all.
 func oneOf[T ~string](to *T, all ...T) func(located) {
 	return func(p located) {
-		if !p.is(String) {
+		if !p.expectKind(String) {
 			return
 		}
-		if *to = T(p.v.Text); !slices.Contains(all, *to) {
-			p.problem("is %.40q; use one of %s", p.v.Text, strings.Trim(fmt.Sprint(all), "[]"))
+		if *to = T(p.value.Text); !slices.Contains(all, *to) {
+			p.problem("is %.40q; use one of %s", p.value.Text, strings.Trim(fmt.Sprint(all), "[]"))
 		}
 	}
 }
 
 // mapOf returns a function that reads an object with arbitrary names, such as labels, into to.
-func mapOf[T any](to *map[string]T, read func(*T) func(located)) func(located) {
+// readerFor, such as secret, makes the function that reads one value into a given variable.
+func mapOf[T any](to *map[string]T, readerFor func(*T) func(located)) func(located) {
 	return func(p located) {
-		if !p.is(Object) {
+		if !p.expectKind(Object) {
 			return
 		}
-		*to = make(map[string]T, len(p.v.Fields))
-		for _, f := range p.v.Fields {
-			at := located{p.d, p.path + "[" + f.Name + "]", f.Value}
+		*to = make(map[string]T, len(p.value.Fields))
+		for _, f := range p.value.Fields {
+			child := located{p.decoder, p.path + "[" + f.Name + "]", f.Value}
 			if _, twice := (*to)[f.Name]; twice {
-				at.problem("is there twice; leave one of them out")
+				child.problem("is there twice; leave one of them out")
 			}
-			var v T
-			read(&v)(at)
-			(*to)[f.Name] = v
+			var element T
+			readerFor(&element)(child)
+			(*to)[f.Name] = element
 		}
 	}
 }
 
-// list returns a function that reads a list into to, and each item with the function read.
-func list[T any](to *[]T, read func(*T) func(located)) func(located) {
+// list returns a function that reads a list into to. readerFor, such as integer, makes the function
+// that reads one item into a given variable.
+func list[T any](to *[]T, readerFor func(*T) func(located)) func(located) {
 	return func(p located) {
-		if !p.is(List) {
+		if !p.expectKind(List) {
 			return
 		}
-		for i, item := range p.v.Items {
-			var v T
-			read(&v)(located{p.d, fmt.Sprintf("%s[%d]", p.path, i), item})
-			*to = append(*to, v)
+		for i, item := range p.value.Items {
+			var element T
+			readerFor(&element)(located{p.decoder, fmt.Sprintf("%s[%d]", p.path, i), item})
+			*to = append(*to, element)
 		}
 	}
 }

@@ -9,55 +9,58 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// readTopLevel reads the object that a file consists of. Its list "jobs" may be empty here: the
-// JSON reader passes each job to addJob as soon as it has read it.
+// readTopLevel reads the outermost object of a job file, {"jobs": [...]}, and adds each job. For a
+// JSON file the list arrives empty, because the parser has already passed its items to addJob to
+// save memory.
 func (d *decoder) readTopLevel(v Value) {
-	found := false
+	hasJobList := false
 	top := located{d, "", v}
 	if v.Kind != Object {
 		top.problem(`the file is %s; it has to be an object with a list of jobs: {"jobs": [...]}`, v.Kind)
 		return
 	}
 	top.readFields(fields{"jobs": func(p located) {
-		found = true
-		if p.is(List) {
-			for _, item := range p.v.Items {
+		hasJobList = true
+		if p.expectKind(List) {
+			for _, item := range p.value.Items {
 				d.addJob(item)
 			}
 		}
 	}})
-	if !found && len(d.problems) == 0 {
+	if !hasJobList && len(d.problems) == 0 {
 		top.problem(`the file has no list "jobs"; no jobs at all are written as {"jobs": []}`)
 	}
 }
 
-// addJob reads one job. It records a problem if an earlier job has the same ID.
+// addJob decodes one item of the list "jobs" and appends it to d.jobs. It records a problem if an
+// earlier job has the same ID.
 func (d *decoder) addJob(v Value) {
 	if len(d.problems) >= MaxProblems {
 		return
 	}
-	at := located{d, fmt.Sprintf("jobs[%d]", len(d.jobs)), v}
-	job := d.decodeJob(at)
-	if line, taken := d.lines[job.ID]; taken && job.ID != "" {
-		at.problem("has the same ID as the job on line %d; IDs are unique", line)
+	item := located{d, fmt.Sprintf("jobs[%d]", len(d.jobs)), v}
+	job := d.decodeJob(item)
+	if line, taken := d.lineOfJob[job.ID]; taken && job.ID != "" {
+		item.problem("has the same ID as the job on line %d; IDs are unique", line)
 	}
-	d.lines[job.ID] = v.Line
+	d.lineOfJob[job.ID] = v.Line
 	d.jobs = append(d.jobs, job)
-	d.job = ""
+	d.currentJobID = "" // decodeJob has set it, so that problems name the job
 }
 
 // decodeJob reads the fields of one job.
 func (d *decoder) decodeJob(p located) chronos.Job {
 	var j chronos.Job
-	if id, ok := p.v.field("id"); ok && id.Kind == String {
-		d.job = id.Text
-	} else if !ok && p.v.Kind == Object {
+	// Read the ID first, so that the problems of all fields can name the job.
+	if id, ok := p.value.field("id"); ok && id.Kind == String {
+		d.currentJobID = id.Text
+	} else if !ok && p.value.Kind == Object {
 		p.problem("has no id; every job has one of its own")
 	}
-	var load payload
+	var content payload
 	p.readFields(fields{
 		"id": text(&j.ID), "schedule": cachedSchedule(&j.Schedule), "handler": text(&j.Handler), "webhook": webhook(&j.Webhook),
-		"payload": load.text, "payload_json": load.json, "payload_base64": load.base64,
+		"payload": content.text, "payload_json": content.json, "payload_base64": content.base64,
 		"labels": mapOf(&j.Labels, text[string]), "description": text(&j.Description), "note": text(&j.Note),
 		"overlap": oneOf(&j.Overlap, chronos.OverlapSkip, chronos.OverlapBufferOne, chronos.OverlapBufferAll,
 			chronos.OverlapCancelOther, chronos.OverlapTerminateOther, chronos.OverlapAllowAll, chronos.OverlapQueue),
@@ -73,10 +76,10 @@ func (d *decoder) decodeJob(p located) chronos.Job {
 		"run_on_full_disk":     boolean(&j.RunOnFullDisk),
 		"succeed_within":       duration(&j.SucceedWithin), "retention": retention(&j.Retention),
 	})
-	if load.forms > 1 {
+	if content.fieldsGiven > 1 {
 		p.problem("has more than one of payload, payload_json and payload_base64; choose one")
 	}
-	j.Payload = load.bytes
+	j.Payload = content.bytes
 	return j
 }
 
@@ -84,17 +87,17 @@ func (d *decoder) decodeJob(p located) chronos.Job {
 // because many jobs share one.
 func cachedSchedule(to *chronos.Schedule) func(located) {
 	return func(p located) {
-		if !p.is(String) {
+		if !p.expectKind(String) {
 			return
 		}
-		if p.v.Text == "" {
+		if p.value.Text == "" {
 			p.problem("is empty; leave it out of a job that only runs when it is triggered")
 			return
 		}
-		s, known := p.d.schedules[p.v.Text]
+		s, known := p.decoder.schedules[p.value.Text]
 		if !known {
 			var err error
-			s, err = chronos.ParseSchedule(p.v.Text)
+			s, err = chronos.ParseSchedule(p.value.Text)
 			var bad *chronos.FieldError
 			switch {
 			case errors.As(err, &bad):
@@ -102,36 +105,36 @@ func cachedSchedule(to *chronos.Schedule) func(located) {
 			case err != nil:
 				p.problem("%v", err)
 			default:
-				p.d.schedules[p.v.Text] = s
+				p.decoder.schedules[p.value.Text] = s
 			}
 		}
 		*to = s
 	}
 }
 
-// payload collects the payload of a job, which can be written in three ways. set counts how
+// payload collects the payload of a job, which can be written in three ways. fieldsGiven counts how
 // many of them were used.
 type payload struct {
-	bytes []byte
-	forms int
+	bytes       []byte
+	fieldsGiven int
 }
 
-func (l *payload) text(p located) {
-	if l.forms++; p.is(String) {
-		l.bytes = []byte(p.v.Text)
+func (content *payload) text(field located) {
+	if content.fieldsGiven++; field.expectKind(String) {
+		content.bytes = []byte(field.value.Text)
 	}
 }
 
 // json reads the field payload_json: any JSON value, whose compact text becomes the payload.
-func (l *payload) json(p located) {
-	l.forms++
-	if path, ok := duplicateName(p.path, p.v); ok {
-		p.problem("has %s twice; leave one of them out", path)
+func (content *payload) json(field located) {
+	content.fieldsGiven++ // decodeJob refuses a job with more than one payload field
+	if path, ok := duplicateName(field.path, field.value); ok {
+		field.problem("has %s twice; leave one of them out", path)
 		return
 	}
 	var b bytes.Buffer
-	p.v.appendJSON(&b)
-	l.bytes = b.Bytes()
+	field.value.appendJSON(&b)
+	content.bytes = b.Bytes()
 }
 
 // duplicateName returns the path of a name that occurs twice in an object, at any depth.
@@ -156,15 +159,16 @@ func duplicateName(path string, v Value) (string, bool) {
 }
 
 // base64 reads the field payload_base64, and decodes it into the payload.
-func (l *payload) base64(p located) {
-	if l.forms++; !p.is(String) {
+func (content *payload) base64(field located) {
+	content.fieldsGiven++ // decodeJob refuses a job with more than one payload field
+	if !field.expectKind(String) {
 		return
 	}
-	b, err := base64.StdEncoding.DecodeString(p.v.Text)
+	b, err := base64.StdEncoding.DecodeString(field.value.Text)
 	if err != nil {
-		p.problem("is not base64 (the standard alphabet, with padding)")
+		field.problem("is not base64 (the standard alphabet, with padding)")
 	}
-	l.bytes = b
+	content.bytes = b
 }
 
 // retry returns a function that reads the fields of a retry policy into to.

@@ -9,9 +9,10 @@ import (
 	"github.com/chronos-go/chronos"
 )
 
-// hadLastRun reports whether a missing job was removed after its last run (RemoveAfter), and so must
-// not be added again. That is so if its schedule has ended, or if it has used up MaxRuns.
-func (r *reconciler) hadLastRun(ctx context.Context, job chronos.Job) (had bool, outcome string, err error) {
+// hadLastRun reports whether a job that is in the file, but not stored, has ended and must not be
+// added again. A job with RemoveAfter removes itself when its schedule ends or it has run MaxRuns
+// times. outcome tells the user how the last run went.
+func (r *reconciler) hadLastRun(ctx context.Context, job chronos.Job) (ended bool, outcome string, err error) {
 	hasValidSchedule := !job.Schedule.IsZero() && job.Schedule.Err() == nil
 	if !hasValidSchedule || !job.RemoveAfter {
 		return false, "", nil
@@ -20,14 +21,15 @@ func (r *reconciler) hadLastRun(ctx context.Context, job chronos.Job) (had bool,
 	if err != nil {
 		return false, "", err
 	}
+	// HashKey picks the values for H in a cron expression, which depend on the ID.
 	_, dueAgain := job.Schedule.HashKey(job.ID).Next(time.Now())
-	inHistory := deleted.wasSame(job, r.Owner)
+	existedBefore := deleted.wasSame(job, r.Owner)
 	switch {
-	case !inHistory && dueAgain: // a new job
+	case !existedBefore && dueAgain: // a new job
 		return false, "", nil
-	case !inHistory: // its schedule has ended, and its history may have expired
+	case !existedBefore: // its schedule has ended, and its history may have expired
 		return true, noteOutcomeUnknown, nil
-	case dueAgain:
+	case dueAgain: // its schedule continues, so only MaxRuns can have ended it
 		if usedUp, err := r.usedUpMaxRuns(ctx, job); !usedUp {
 			return false, "", err
 		}
@@ -36,28 +38,33 @@ func (r *reconciler) hadLastRun(ctx context.Context, job chronos.Job) (had bool,
 	return true, outcome, err
 }
 
-// usedUpMaxRuns asks the scheduler whether a deleted job had all its runs. It checks the job with a
-// placeholder for a handler, because its webhook may refer to a secret that is no longer stored.
+// usedUpMaxRuns reports whether a job that is no longer stored has already run MaxRuns times. It
+// finds out with Check, a dry run of Put. The scheduler remembers such a job: it would not store it
+// again, and returns it with State.Exhausted set.
 func (r *reconciler) usedUpMaxRuns(ctx context.Context, job chronos.Job) (bool, error) {
-	if job.MaxRuns == 0 {
+	if job.MaxRuns == 0 { // no limit
 		return false, nil
 	}
-	stored, changes, err := r.s.Check(ctx, chronos.Job{
-		ID: job.ID, Handler: "any", Schedule: job.Schedule, MaxRuns: job.MaxRuns, RemoveAfter: true, Labels: job.Labels,
-	})
-	return err == nil && !changes && stored.State.Exhausted, err
+	// Check requires a webhook or a handler. The real webhook may refer to a secret that was deleted
+	// with the job, so the probe names a handler, which never runs.
+	const placeholderHandler = "any"
+	probe := chronos.Job{
+		ID: job.ID, Handler: placeholderHandler, Schedule: job.Schedule, MaxRuns: job.MaxRuns, RemoveAfter: true, Labels: job.Labels,
+	}
+	result, wouldStore, err := r.scheduler.Check(ctx, probe)
+	return err == nil && !wouldStore && result.State.Exhausted, err
 }
 
 const noteOutcomeUnknown = "its last due time has passed; its outcome is not known"
 
-const noteUnchanged = "its last due time has passed; it is left unchanged"
+const noteScheduleEnded = "its last due time has passed; it is left unchanged"
 
-// hasNoDueLeft reports whether an existing job has no further due time. It may still be running, or
-// about to run late, so it is left as it is.
-func (r *reconciler) hasNoDueLeft(before, job chronos.Job) bool {
-	_, ahead := job.Schedule.HashKey(job.ID).Next(time.Now())
-	return !ahead && !job.Schedule.IsZero() && before.Labels[OwnerLabel] == r.Owner &&
-		before.Schedule.HashKey(job.ID).String() == job.Schedule.HashKey(job.ID).String()
+// hasNoDueLeft reports whether a stored job of this owner keeps its schedule, and that schedule has
+// no further due time. The job may still be running, or about to run late, so it is left as it is.
+func (r *reconciler) hasNoDueLeft(stored, job chronos.Job) bool {
+	_, dueAgain := job.Schedule.HashKey(job.ID).Next(time.Now())
+	return !dueAgain && !job.Schedule.IsZero() && stored.Labels[OwnerLabel] == r.Owner &&
+		stored.Schedule.HashKey(job.ID).String() == job.Schedule.HashKey(job.ID).String()
 }
 
 // deletedJob is what is known about a job that no longer exists.
@@ -67,24 +74,25 @@ type deletedJob struct {
 	deletedAt time.Time   // when it was deleted
 }
 
-// readDeleted reads what is known about a deleted job from its versions. It returns the zero value
-// if the scheduler knows nothing of the job.
-func (r *reconciler) readDeleted(ctx context.Context, id string) (f deletedJob, err error) {
-	for v, err := range r.s.Versions(ctx, id) {
+// readDeleted returns a deleted job's last definition, and when it was created and deleted. It goes
+// through the job's versions from oldest to newest. It returns the zero value if the scheduler knows
+// nothing of the job.
+func (r *reconciler) readDeleted(ctx context.Context, id string) (found deletedJob, err error) {
+	for version, err := range r.scheduler.Versions(ctx, id) {
 		switch {
 		case errors.Is(err, chronos.ErrNotFound):
 			return deletedJob{}, nil
 		case err != nil:
 			return deletedJob{}, err
-		case v.Deleted:
-			f.deletedAt = v.At
-		case f.createdAt.IsZero(), !f.deletedAt.IsZero(): // created, or created again after a deletion
-			f = deletedJob{job: v.Job, createdAt: v.At}
+		case version.Deleted:
+			found.deletedAt = version.At
+		case found.createdAt.IsZero(), !found.deletedAt.IsZero(): // created, or created again after a deletion
+			found = deletedJob{job: version.Job, createdAt: version.At}
 		default: // edited
-			f.job = v.Job
+			found.job = version.Job
 		}
 	}
-	return f, nil
+	return found, nil
 }
 
 // wasSame reports whether the deleted job belonged to this owner and had the same schedule and
@@ -94,17 +102,18 @@ func (f deletedJob) wasSame(job chronos.Job, owner string) bool {
 		f.job.Schedule.HashKey(job.ID).String() == job.Schedule.HashKey(job.ID).String()
 }
 
-// lastOutcome says how the newest scheduled execution of a deleted job ended.
+// lastOutcome describes how the newest scheduled execution of a deleted job ended. It ignores
+// executions that the deletion itself ended, and those from outside the schedule, such as triggers.
 func (r *reconciler) lastOutcome(ctx context.Context, id string, jobCreatedAt time.Time) (string, error) {
-	for x, err := range r.s.Executions(ctx, chronos.Query{Job: id}) {
+	for execution, err := range r.scheduler.Executions(ctx, chronos.Query{Job: id}) { // newest first
 		if err != nil {
 			return "", err
 		}
-		if x.CreatedAt.Before(jobCreatedAt) { // it belongs to an earlier job with this ID
+		if execution.CreatedAt.Before(jobCreatedAt) { // it belongs to an earlier job with this ID
 			break
 		}
-		if x.Origin == chronos.OriginSchedule && x.Reason != chronos.ReasonDeleted {
-			return outcomeText(x), nil
+		if execution.Origin == chronos.OriginSchedule && execution.Reason != chronos.ReasonDeleted {
+			return outcomeText(execution), nil
 		}
 	}
 	return noteOutcomeUnknown, nil

@@ -18,19 +18,19 @@ const maxDepth = 100
 // jsonReader converts JSON to Values. encoding/json alone accepts names that occur twice, and
 // reports no lines.
 type jsonReader struct {
-	text   []byte
-	dec    *json.Decoder
-	seen   int // the offset up to which lines were counted
-	line   int
-	lineAt int // offset at which the line begins
-	onJob  func(Value)
+	text        []byte
+	dec         *json.Decoder
+	countedUpTo int // the offset up to which lines were counted
+	line        int
+	lineStart   int // offset at which the line begins
+	onJob       func(Value)
 }
 
-// parseJSON parses a text that consists of one JSON value. If job is set, it receives the items of
-// the list "jobs" one by one. They are not kept, because values take many times the memory of their
-// text.
-func parseJSON(b []byte, job func(Value)) (Value, error) {
-	r := &jsonReader{text: b, dec: json.NewDecoder(bytes.NewReader(b)), line: 1, onJob: job}
+// parseJSON parses a text that consists of one JSON value. If onJob is not nil, it receives the
+// items of the top-level list "jobs" one by one, and the result lacks them. That saves memory for
+// large files.
+func parseJSON(b []byte, onJob func(Value)) (Value, error) {
+	r := &jsonReader{text: b, dec: json.NewDecoder(bytes.NewReader(b)), line: 1, onJob: onJob}
 	r.dec.UseNumber()
 	v, err := r.readValue(0, nil)
 	if err != nil {
@@ -43,16 +43,17 @@ func parseJSON(b []byte, job func(Value)) (Value, error) {
 	return v, nil
 }
 
-// nextPosition returns the line and column of the next token.
+// nextPosition returns the line and column of the next token, both counted from 1. It continues
+// counting line ends where the previous call stopped.
 func (r *jsonReader) nextPosition() (line, column int) {
-	i := r.skipSeparators(int(r.dec.InputOffset()))
-	for ; r.seen < i; r.seen++ {
-		if r.text[r.seen] == '\n' {
+	tokenStart := r.skipSeparators(int(r.dec.InputOffset()))
+	for ; r.countedUpTo < tokenStart; r.countedUpTo++ {
+		if r.text[r.countedUpTo] == '\n' {
 			r.line++
-			r.lineAt = r.seen + 1
+			r.lineStart = r.countedUpTo + 1
 		}
 	}
-	return r.line, i - r.lineAt + 1
+	return r.line, tokenStart - r.lineStart + 1
 }
 
 // skipSeparators returns the offset of the first token at or after i.
@@ -88,35 +89,36 @@ func (r *jsonReader) locateError(err error) error {
 }
 
 // syntaxHint says how to fix the mistake at an offset. It quotes no text, which may be a secret.
-func syntaxHint(text []byte, at int) string {
-	switch c, _ := utf8.DecodeRune(text[at:]); {
-	case (c == '}' || c == ']') && bytes.HasSuffix(bytes.TrimSpace(text[:at]), []byte(",")):
+func syntaxHint(text []byte, offset int) string {
+	switch c, _ := utf8.DecodeRune(text[offset:]); {
+	case (c == '}' || c == ']') && bytes.HasSuffix(bytes.TrimSpace(text[:offset]), []byte(",")):
 		return "remove the comma before the bracket"
-	case c == '\'' || unicode.In(c, unicode.Pi, unicode.Pf):
+	case c == '\'' || unicode.In(c, unicode.Pi, unicode.Pf): // single or typographic quotes
 		return `use straight double quotes (")`
-	case unicode.In(c, unicode.Zs, unicode.Cf):
+	case unicode.In(c, unicode.Zs, unicode.Cf): // such as a no-break or zero-width space
 		return fmt.Sprintf("remove the invisible character %U", c)
 	}
 	return `look for a comma, a quote or a bracket that is missing, write \ as \\, and leave out comments`
 }
 
-// readToken reads the next token. It refuses an unpaired surrogate such as \ud800. encoding/json
-// silently decodes that to U+FFFD, so the token then has more of those than its source.
+// readToken reads the next JSON token, and refuses a string with half a UTF-16 pair, such as \ud800.
+// encoding/json silently turns that into the replacement character U+FFFD. readToken detects it by
+// counting: the decoded string has more replacement characters than the file spells out.
 func (r *jsonReader) readToken(line, column int) (json.Token, error) {
 	from := r.dec.InputOffset()
 	token, err := r.dec.Token()
-	if text, _ := token.(string); strings.Contains(text, "\ufffd") {
-		written := strings.ToLower(string(r.text[from:r.dec.InputOffset()]))
-		if strings.Count(text, "\ufffd") > strings.Count(written, "\ufffd")+strings.Count(written, `\ufffd`) {
+	if decoded, _ := token.(string); strings.Contains(decoded, "\ufffd") {
+		source := strings.ToLower(string(r.text[from:r.dec.InputOffset()]))
+		if strings.Count(decoded, "\ufffd") > strings.Count(source, "\ufffd")+strings.Count(source, `\ufffd`) {
 			return nil, fileError(line, column, `has half a character (\ud800 to \udfff without its partner); complete or remove it`)
 		}
 	}
 	return token, err
 }
 
-// readValue reads the next value. If it is a list and each is set, each receives the items, and
-// they are not kept.
-func (r *jsonReader) readValue(depth int, each func(Value)) (Value, error) {
+// readValue reads the next JSON value, with its line and column. If it is a list and onItem is not
+// nil, the items go to onItem instead of into the result.
+func (r *jsonReader) readValue(depth int, onItem func(Value)) (Value, error) {
 	line, column := r.nextPosition()
 	if depth > maxDepth {
 		return Value{}, fileError(line, column, "is nested more than %d deep", maxDepth)
@@ -127,7 +129,7 @@ func (r *jsonReader) readValue(depth int, each func(Value)) (Value, error) {
 	}
 	v := Value{Line: line, Column: column}
 	switch token := token.(type) {
-	case nil:
+	case nil: // the zero Kind is Null
 	case bool:
 		v.Kind, v.Text = Bool, fmt.Sprint(token)
 	case json.Number:
@@ -137,7 +139,7 @@ func (r *jsonReader) readValue(depth int, each func(Value)) (Value, error) {
 	case json.Delim:
 		if token == '[' {
 			v.Kind = List
-			v.Items, err = r.readItems(depth, each)
+			v.Items, err = r.readItems(depth, onItem)
 		} else {
 			v.Kind = Object
 			v.Fields, err = r.readFields(depth)
@@ -146,15 +148,16 @@ func (r *jsonReader) readValue(depth int, each func(Value)) (Value, error) {
 	return v, err
 }
 
-// readItems reads the items of a list, up to its end.
-func (r *jsonReader) readItems(depth int, each func(Value)) (items []Value, err error) {
+// readItems reads the items of a list, and its closing bracket. If onItem is not nil, it passes each
+// item to onItem instead of returning it.
+func (r *jsonReader) readItems(depth int, onItem func(Value)) (items []Value, err error) {
 	for r.dec.More() {
 		item, err := r.readValue(depth+1, nil)
 		if err != nil {
 			return nil, err
 		}
-		if each != nil {
-			each(item)
+		if onItem != nil {
+			onItem(item)
 			continue
 		}
 		items = append(items, item)
@@ -172,15 +175,15 @@ func (r *jsonReader) readFields(depth int) (fields []Field, err error) {
 			return nil, err
 		}
 		f := Field{Name: name.(string), Line: line, Column: column}
-		var each func(Value)
+		var onItem func(Value)
 		if depth == 0 && f.Name == "jobs" {
-			each = r.onJob // jobs are passed on one by one, to save memory
+			onItem = r.onJob // jobs are passed on one by one, to save memory
 		}
-		if f.Value, err = r.readValue(depth+1, each); err != nil {
+		if f.Value, err = r.readValue(depth+1, onItem); err != nil {
 			return nil, err
 		}
 		fields = append(fields, f)
 	}
-	_, err = r.dec.Token()
+	_, err = r.dec.Token() // the closing brace
 	return fields, err
 }

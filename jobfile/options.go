@@ -15,6 +15,7 @@ type Options struct {
 	ReadFile func(path string) ([]byte, error)
 }
 
+// withDefaults returns the options with unset functions replaced by those of package os.
 func (o Options) withDefaults() Options {
 	if o.LookupEnv == nil {
 		o.LookupEnv = os.LookupEnv

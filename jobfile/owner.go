@@ -41,8 +41,8 @@ func (e *ConflictError) Error() string {
 // Is makes errors.Is(err, chronos.ErrConflict) true.
 func (e *ConflictError) Is(target error) bool { return target == chronos.ErrConflict }
 
-// owned returns a copy of a job with its owner's label.
-func owned(job chronos.Job, owner string) chronos.Job {
+// withOwnerLabel returns a copy of a job with its owner's label.
+func withOwnerLabel(job chronos.Job, owner string) chronos.Job {
 	labels := maps.Clone(job.Labels)
 	if labels == nil {
 		labels = map[string]string{}

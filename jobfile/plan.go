@@ -70,13 +70,13 @@ func (p Plan) Err() error {
 	var all []error
 	for _, s := range p.Steps {
 		if s.Err != nil {
-			all = append(all, fmt.Errorf("job %q was not %s: %w", s.Job, past[s.Action], s.Err))
+			all = append(all, fmt.Errorf("job %q was not %s: %w", s.Job, pastTense[s.Action], s.Err))
 		}
 	}
 	return errors.Join(all...)
 }
 
-var past = map[Action]string{Add: "added", Update: "changed", Remove: "removed", Unchanged: "looked at", Over: "looked at"}
+var pastTense = map[Action]string{Add: "added", Update: "changed", Remove: "removed", Unchanged: "looked at", Over: "looked at"}
 
 var signs = map[Action]string{Add: "+", Update: "~", Remove: "-", Over: "."}
 
@@ -107,26 +107,26 @@ func (p Plan) String() string {
 	return b.String()
 }
 
-// changedFields returns the sorted names that a job file has for the differences between two jobs,
-// such as "labels[env]" and "timeout". The jobs must differ, and come from the scheduler, which
-// fills in defaults and hides secrets.
+// changedFields returns the sorted names of the fields in which two versions of a job differ, such
+// as "labels[env]" and "timeout". The caller knows that they differ. Both come from the scheduler,
+// which hides secrets, so if no difference shows, a secret has changed.
 func changedFields(before, after chronos.Job) []string {
-	var out []string
+	var names []string
 	for _, change := range before.Diff(after) {
-		name, _, _ := strings.Cut(change.Field, "[")
+		name, _, _ := strings.Cut(change.Field, "[") // drop the key of a map
 		switch name {
 		case "labels":
-			name = change.Field
+			name = change.Field // only labels are listed with their key
 		case "payload":
-			name = payloadField(after.Payload)
+			name = payloadField(after.Payload) // "payload" or "payload_json"
 		}
-		out = append(out, name)
+		names = append(names, name)
 	}
-	if len(out) == 0 {
+	if len(names) == 0 {
 		return []string{"a secret of webhook"} // the only change that Diff cannot see
 	}
-	slices.Sort(out)
-	return slices.Compact(out)
+	slices.Sort(names)
+	return slices.Compact(names)
 }
 
 // payloadField returns the name of the field that has a payload in a job file.

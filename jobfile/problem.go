@@ -16,6 +16,8 @@ type Problem struct {
 	Reason       string
 }
 
+// String formats the problem as its line, path, job and reason, and omits the parts that are not
+// set.
 func (p Problem) String() string {
 	var b strings.Builder
 	if p.Line > 0 {

@@ -61,7 +61,7 @@ func Reconcile(ctx context.Context, s *chronos.Scheduler, owner string, jobs []c
 	if err := s.Sync(ctx); err != nil { // another node may have done this a moment ago
 		return Plan{Owner: owner}, err
 	}
-	r := &reconciler{Plan: Plan{Owner: owner}, s: s, options: o, declared: map[string]bool{}}
+	r := &reconciler{Plan: Plan{Owner: owner}, scheduler: s, options: o, declared: map[string]bool{}}
 	if err := r.makePlan(ctx, jobs); err != nil {
 		return r.Plan, err
 	}
@@ -98,10 +98,10 @@ func checkOwner(owner string, jobs []chronos.Job) error {
 // reconciler is the state of one call of Reconcile.
 type reconciler struct {
 	Plan
-	s        *chronos.Scheduler
-	options  ReconcileOptions
-	declared map[string]bool
-	foreign  []Conflict
+	scheduler      *chronos.Scheduler
+	options        ReconcileOptions
+	declared       map[string]bool
+	ownerConflicts []Conflict
 }
 
 // runTestHook runs the hook with which tests simulate other processes.
@@ -111,51 +111,53 @@ func (r *reconciler) runTestHook(next Action) {
 	}
 }
 
-// makePlan decides for all jobs what to do, before anything is changed. It returns an error if a
-// job is not valid or belongs to another owner.
+// makePlan fills r.Steps with a step for each of the given jobs, and a removal for each other job of
+// the owner. It changes no job. It returns an error if a job is not valid or belongs to another
+// owner.
 func (r *reconciler) makePlan(ctx context.Context, jobs []chronos.Job) error {
-	var wrong []error
+	var jobErrors []error
 	for _, job := range jobs {
 		r.declared[job.ID] = true
 		if job.Note == "" {
 			job.Note = r.options.Note
 		}
-		if err := r.planJob(ctx, owned(job, r.Owner)); err != nil {
-			wrong = append(wrong, fmt.Errorf("job %q: %w", job.ID, err))
+		if err := r.planJob(ctx, withOwnerLabel(job, r.Owner)); err != nil {
+			jobErrors = append(jobErrors, fmt.Errorf("job %q: %w", job.ID, err))
 		}
 	}
-	if err := errors.Join(wrong...); err != nil {
+	if err := errors.Join(jobErrors...); err != nil {
 		return fmt.Errorf("chronos: job file: nothing was changed: %w", err)
 	}
-	for existing, err := range r.s.Jobs(ctx, chronos.Selector{OwnerLabel: r.Owner}) {
+	for existing, err := range r.scheduler.Jobs(ctx, chronos.Selector{OwnerLabel: r.Owner}) {
 		if err != nil {
 			return err
 		}
-		if !r.declared[existing.ID] && !existing.State.Retiring {
+		if !r.declared[existing.ID] && !existing.State.Retiring { // a retiring job is already being removed
 			r.Steps = append(r.Steps, Step{Job: existing.ID, Action: Remove, Version: existing.Version})
 		}
 	}
-	if len(r.foreign) > 0 {
-		return &ConflictError{Owner: r.Owner, Conflicts: r.foreign}
+	if len(r.ownerConflicts) > 0 {
+		return &ConflictError{Owner: r.Owner, Conflicts: r.ownerConflicts}
 	}
 	return nil
 }
 
-// tries is how often a job is read again if it changes while it is being planned.
-const tries = 5
+// maxPlanAttempts is how often a job is read again if it changes while it is being planned.
+const maxPlanAttempts = 5
 
-// planJob adds the step for one declared job to the plan. If somebody changes the stored job
-// meanwhile, it reads that again.
+// planJob plans the step for one job of the file. A job that is not stored is added, unless the
+// scheduler removed it after its last run: then its action is Over, which does nothing. If somebody
+// changes the stored job meanwhile (ErrConflict), planJob tries again.
 func (r *reconciler) planJob(ctx context.Context, job chronos.Job) (err error) {
-	for range tries {
+	for range maxPlanAttempts {
 		var stored chronos.Job
-		switch stored, err = r.s.Get(ctx, job.ID); {
+		switch stored, err = r.scheduler.Get(ctx, job.ID); {
 		case errors.Is(err, chronos.ErrNotFound):
-			over, outcome, historyErr := r.hadLastRun(ctx, job)
+			ended, outcome, historyErr := r.hadLastRun(ctx, job)
 			if historyErr != nil {
 				return historyErr
 			}
-			if over {
+			if ended {
 				r.Steps = append(r.Steps, Step{Job: job.ID, Action: Over, Note: outcome, Done: true})
 				return nil
 			}
@@ -174,54 +176,62 @@ func (r *reconciler) planJob(ctx context.Context, job chronos.Job) (err error) {
 
 // planAdd checks a new job, and plans to add it.
 func (r *reconciler) planAdd(ctx context.Context, job chronos.Job) error {
-	job.Version = chronos.MustNotExist
-	if _, _, err := r.s.Check(ctx, job); err != nil {
+	job.Version = chronos.MustNotExist // causes a conflict if somebody else adds the job first
+	if _, _, err := r.scheduler.Check(ctx, job); err != nil {
 		return err
 	}
 	r.Steps = append(r.Steps, Step{Job: job.ID, Action: Add, job: job})
 	return nil
 }
 
-// planExisting compares a declared job with the stored one, and plans to update or leave it. A job
-// of another owner is recorded as a conflict, unless ReconcileOptions.Adopt takes it over.
-func (r *reconciler) planExisting(ctx context.Context, stored, job chronos.Job) error {
+// planExisting plans what to do with a job of the file whose ID is already stored: update the stored
+// job, or leave it. If it does not belong to the file's owner, planExisting records a conflict
+// instead, unless ReconcileOptions.Adopt allows taking it over.
+func (r *reconciler) planExisting(ctx context.Context, stored, wanted chronos.Job) error {
 	owner := stored.Labels[OwnerLabel]
-	ours := owner == r.Owner || r.options.Adopt != nil && r.options.Adopt(stored)
-	if !ours {
-		r.foreign = append(r.foreign, Conflict{Job: job.ID, Owner: owner})
+	mayChange := owner == r.Owner || r.options.Adopt != nil && r.options.Adopt(stored)
+	if !mayChange {
+		r.ownerConflicts = append(r.ownerConflicts, Conflict{Job: wanted.ID, Owner: owner})
 		return nil
 	}
-	job.Version = stored.Version
-	after, changes, err := r.s.Check(ctx, job)
-	step := Step{Job: job.ID, Version: stored.Version}
+	// Check is a dry run of Put. With Version set, it fails if the stored job has changed meanwhile.
+	wanted.Version = stored.Version
+	updated, differs, err := r.scheduler.Check(ctx, wanted)
+	step := Step{Job: wanted.ID, Version: stored.Version}
 	switch {
 	case err != nil:
 		return err
-	case !changes:
-		step.Action, step.job, step.Done = Unchanged, job, true
-	case r.hasNoDueLeft(stored, job):
-		step.Action, step.Note, step.Done = Over, noteUnchanged, true
+	case !differs:
+		step.Action, step.job = Unchanged, wanted
+		step.Done = true
+	case r.hasNoDueLeft(stored, wanted):
+		// The job differs, but is never due again. Over reports it as ended, and leaves it as it is.
+		step.Action, step.Note = Over, noteScheduleEnded
+		step.Done = true
 	default:
-		step.Action, step.job, step.Fields = Update, job, changedFields(stored, after)
+		step.Action, step.job = Update, wanted
+		step.Fields = changedFields(stored, updated)
 	}
 	r.Steps = append(r.Steps, step)
 	return nil
 }
 
-// checkRemovals refuses a plan that removes too many jobs.
-func (r *reconciler) checkRemovals(declared int) error {
-	removes := r.Count(Remove)
-	switch most := r.options.MaxRemove; {
-	case declared == 0 && removes > 0 && !r.options.AllowEmpty:
-		return fmt.Errorf("%w: it declares no job, so that all %d of owner %q would go; set ReconcileOptions.AllowEmpty if that is meant", ErrRemovesTooMuch, removes, r.Owner)
-	case most > 0 && removes > most:
-		return fmt.Errorf("%w: %d jobs of owner %q would go, and ReconcileOptions.MaxRemove is %d", ErrRemovesTooMuch, removes, r.Owner, most)
+// checkRemovals refuses a plan that removes more than MaxRemove jobs. Unless AllowEmpty is set, it
+// also refuses removals by a file without jobs, which may be empty by accident.
+func (r *reconciler) checkRemovals(jobsInFile int) error {
+	removals := r.Count(Remove)
+	switch limit := r.options.MaxRemove; {
+	case jobsInFile == 0 && removals > 0 && !r.options.AllowEmpty:
+		return fmt.Errorf("%w: it declares no job, so that all %d of owner %q would go; set ReconcileOptions.AllowEmpty if that is meant", ErrRemovesTooMuch, removals, r.Owner)
+	case limit > 0 && removals > limit:
+		return fmt.Errorf("%w: %d jobs of owner %q would go, and ReconcileOptions.MaxRemove is %d", ErrRemovesTooMuch, removals, r.Owner, limit)
 	}
 	return nil
 }
 
-// carryOut applies the plan, and records in each step whether it is done or why not. If only jobs
-// fail that another process has already changed as planned, it applies the remaining steps again.
+// carryOut adds, updates and removes the jobs of the plan, and marks each step as done or failed. If
+// the scheduler refuses jobs, but another process has already changed them all as planned, carryOut
+// calls itself for the remaining steps.
 func (r *reconciler) carryOut(ctx context.Context) {
 	applied, err := r.declare(ctx)
 	if partial := (*chronos.DeclareError)(nil); errors.As(err, &partial) {
@@ -232,113 +242,119 @@ func (r *reconciler) carryOut(ctx context.Context) {
 	}
 	for i := range r.Steps {
 		switch step := &r.Steps[i]; {
-		case step.Done:
+		case step.Done: // nothing is left to record
 		case applied[step.Job]:
-			r.finish(ctx, step)
+			r.markDone(ctx, step)
 		case err != nil:
 			step.Err = err
-		case step.Action == Remove:
+		case step.Action == Remove: // this call did not remove the job, but another may have
 			r.confirmRemoved(ctx, step)
 		default: // another process has made the same change
-			r.finish(ctx, step)
+			r.markDone(ctx, step)
 		}
 	}
 }
 
-// recordPartialFailure updates the steps after the scheduler has refused some jobs, and so skipped
-// removals. It asks for a retry if steps remain and each refusal was harmless: another process had
-// made the planned change first.
+// recordPartialFailure marks the steps of the plan as done or failed, after the scheduler has stored
+// the jobs in applied and refused those in partial. The scheduler skips all removals when it refuses
+// a job. If every refusal only means that another process made the same change first, retry tells
+// the caller to apply the plan again for these removals.
 func (r *reconciler) recordPartialFailure(ctx context.Context, applied map[string]bool, partial *chronos.DeclareError) (retry bool) {
 	refusals := map[string]error{}
 	for _, job := range partial.Jobs {
 		refusals[job.Job] = job.Err
 	}
+	doneByOthers := false
 	for i := range r.Steps {
 		step := &r.Steps[i]
 		switch err := refusals[step.Job]; {
-		case step.Done:
+		case step.Done: // nothing is left to record
 		case applied[step.Job]:
-			r.finish(ctx, step)
-		case errors.Is(err, chronos.ErrConflict):
-			if r.finishIfAsPlanned(ctx, step) {
-				retry = true
+			r.markDone(ctx, step)
+		case errors.Is(err, chronos.ErrConflict): // another process has written the job since the plan was made
+			if r.markDoneIfAlreadyStored(ctx, step) {
+				doneByOthers = true
 			} else {
 				step.Err = fmt.Errorf("somebody has changed it meanwhile, reconcile again: %w", err)
 			}
 		case err != nil:
 			step.Err = err
-		case step.Action != Remove: // the job needed no change any more
-			r.finish(ctx, step)
-		case r.Err() != nil: // otherwise the retry removes the job
+		case step.Action != Remove: // neither stored nor refused: the job was already as planned
+			r.markDone(ctx, step)
+		case r.Err() != nil: // a skipped removal, and an earlier step has failed
 			step.Err = errors.New("other jobs could not be put, so nothing is removed; fix them and reconcile again")
 		}
 	}
-	return retry && r.Err() == nil && slices.ContainsFunc(r.Steps, func(s Step) bool { return !s.Done })
+	refusalsHarmless := doneByOthers && r.Err() == nil
+	return refusalsHarmless && slices.ContainsFunc(r.Steps, func(s Step) bool { return !s.Done })
 }
 
-// declare passes the plan to the scheduler, and returns the IDs of the jobs that it added, changed
-// or removed. A job that no longer has the planned version stays as it is.
+// declare asks the scheduler to add, update and remove jobs as planned, and returns the IDs of the
+// jobs that this changed. The scheduler leaves a job alone if its version has changed since the plan
+// was made.
 func (r *reconciler) declare(ctx context.Context) (applied map[string]bool, err error) {
-	var jobs []chronos.Job
-	planned := map[string]uint64{} // versions of the jobs to remove
+	var toStore []chronos.Job
+	versionsToRemove := map[string]uint64{} // by job ID
 	for _, step := range r.Steps {
 		switch step.Action {
 		case Add, Update:
 			if step.Done {
 				continue
 			}
-			jobs = append(jobs, step.job)
+			toStore = append(toStore, step.job)
 		case Remove:
-			planned[step.Job] = step.Version
+			versionsToRemove[step.Job] = step.Version
 		}
 	}
-	declared, err := r.s.DeclareWith(ctx, r.Owner, jobs, chronos.DeclareOptions{
-		AllowEmpty: true,
+	result, err := r.scheduler.DeclareWith(ctx, r.Owner, toStore, chronos.DeclareOptions{
+		AllowEmpty: true,                                   // a plan may consist of removals only
 		Adopt:      func(chronos.Job) bool { return true }, // planExisting has already called ReconcileOptions.Adopt
-		Remove:     func(existing chronos.Job) bool { return planned[existing.ID] == existing.Version },
+		Remove:     func(existing chronos.Job) bool { return versionsToRemove[existing.ID] == existing.Version },
 	})
 	applied = map[string]bool{}
-	for _, id := range slices.Concat(declared.Added, declared.Changed, declared.Removed) {
+	for _, id := range slices.Concat(result.Added, result.Changed, result.Removed) {
 		applied[id] = true
 	}
 	return applied, err
 }
 
-// finishIfAsPlanned marks a step as done if another process has already made its change, and
-// reports whether it did.
-func (r *reconciler) finishIfAsPlanned(ctx context.Context, step *Step) bool {
-	if r.s.Sync(ctx) != nil {
+// markDoneIfAlreadyStored reports whether the stored job already is what the step would write, because
+// another process made the same change. If so, it marks the step as done. After an error it reports
+// false.
+func (r *reconciler) markDoneIfAlreadyStored(ctx context.Context, step *Step) bool {
+	if r.scheduler.Sync(ctx) != nil { // catch up with the writes of other nodes
 		return false
 	}
-	now, err := r.s.Get(ctx, step.Job)
-	if err != nil || now.Labels[OwnerLabel] != r.Owner {
+	stored, err := r.scheduler.Get(ctx, step.Job)
+	if err != nil || stored.Labels[OwnerLabel] != r.Owner {
 		return false
 	}
-	job := step.job
-	job.Version = now.Version
-	if _, changes, err := r.s.Check(ctx, job); err != nil || changes {
+	wanted := step.job
+	wanted.Version = stored.Version // Check, a dry run of Put, refuses an outdated version
+	if _, differs, err := r.scheduler.Check(ctx, wanted); err != nil || differs {
 		return false
 	}
-	step.Done, step.Version = true, now.Version
+	step.Done, step.Version = true, stored.Version
 	return true
 }
 
-// finish marks a step as done and stores the job's new version.
-func (r *reconciler) finish(ctx context.Context, step *Step) {
+// markDone marks a step as done and notes the job's new version in it, if that can be read. It reads
+// even after ctx is canceled, because the change has been made.
+func (r *reconciler) markDone(ctx context.Context, step *Step) {
 	step.Done = true
 	if step.Action == Remove {
 		return
 	}
-	if now, err := r.s.Get(context.WithoutCancel(ctx), step.Job); err == nil {
-		step.Version = now.Version
+	if stored, err := r.scheduler.Get(context.WithoutCancel(ctx), step.Job); err == nil {
+		step.Version = stored.Version
 	}
 }
 
 // confirmRemoved handles a planned removal that this call did not make. The step is done if another
 // call has removed the job, and gets a conflict if the job is still there.
 func (r *reconciler) confirmRemoved(ctx context.Context, step *Step) {
-	switch now, err := r.s.Get(ctx, step.Job); {
-	case errors.Is(err, chronos.ErrNotFound), now.State.Retiring: // another call has removed it
+	switch stored, err := r.scheduler.Get(ctx, step.Job); {
+	case errors.Is(err, chronos.ErrNotFound), stored.State.Retiring: // removed, or will be when its runs have ended
 		step.Done = true
 	case err != nil:
 		step.Err = err

@@ -17,26 +17,26 @@ type Reference struct {
 
 const secretForm = `write {"env": "NAME"}, {"file": "PATH"} or, to keep what is stored, {"keep": true}`
 
-// secret returns a function that reads a reference to a secret, and fetches the secret into to. Its
-// problems never quote a value. So a secret that was written in the file by mistake does not get
-// into a log.
+// secret returns a function that reads {"env": NAME} or {"file": PATH}, and loads the secret from
+// there into to. {"keep": true} means that the stored secret stays. Problems never quote a value, so
+// a secret written in the file by mistake does not get into a log.
 func secret(to *chronos.Secret) func(located) {
 	return func(p located) {
-		if p.v.Kind == String {
+		if p.value.Kind == String {
 			p.problem("is written out, and secrets do not belong in a job file; %s", secretForm)
 			return
 		}
-		if p.v.Kind != Object || len(p.v.Fields) != 1 {
+		if p.value.Kind != Object || len(p.value.Fields) != 1 {
 			p.problem("is not a reference to a secret; %s", secretForm)
 			return
 		}
-		f := p.v.Fields[0]
-		at := located{p.d, join(p.path, f.Name), f.Value}
+		f := p.value.Fields[0]
+		source := located{p.decoder, join(p.path, f.Name), f.Value}
 		switch {
 		case f.Name == "env" && f.Value.Kind == String:
-			*to = at.fromEnv()
+			*to = source.fromEnv()
 		case f.Name == "file" && f.Value.Kind == String:
-			*to = at.fromFile()
+			*to = source.fromFile()
 		case f.Name == "keep" && f.Value.Kind == Bool && f.Value.Text == "true":
 			*to = chronos.SecretKept
 		default:
@@ -47,26 +47,26 @@ func secret(to *chronos.Secret) func(located) {
 
 // fromEnv reads a secret from the environment variable that the reference names.
 func (p located) fromEnv() chronos.Secret {
-	value, ok := p.d.options.LookupEnv(p.v.Text)
+	value, ok := p.decoder.options.LookupEnv(p.value.Text)
 	switch {
 	case !ok:
-		p.problem("names the environment variable %.80q, which is not set; set it for this process", p.v.Text)
+		p.problem("names the environment variable %.80q, which is not set; set it for this process", p.value.Text)
 	case value == "":
-		p.problem("names the environment variable %.80q, which is empty; set it for this process", p.v.Text)
+		p.problem("names the environment variable %.80q, which is empty; set it for this process", p.value.Text)
 	}
 	return p.checkedSecret(value)
 }
 
 // fromFile reads a secret from the file that the reference names.
 func (p located) fromFile() chronos.Secret {
-	b, err := p.d.options.ReadFile(p.v.Text)
+	b, err := p.decoder.options.ReadFile(p.value.Text)
 	if err != nil {
 		p.problem("cannot be read: %v", err)
 		return ""
 	}
 	value := strings.TrimSuffix(strings.TrimSuffix(string(toUTF8(b)), "\n"), "\r")
 	if value == "" {
-		p.problem("names the file %.200q, which is empty", p.v.Text)
+		p.problem("names the file %.200q, which is empty", p.value.Text)
 	}
 	return p.checkedSecret(value)
 }

@@ -66,7 +66,7 @@ func toUTF8(b []byte) []byte {
 				r, b = pair, b[2:]
 			}
 		}
-		if utf16.IsSurrogate(r) {
+		if utf16.IsSurrogate(r) { // half a pair: write an invalid byte, which the parser reports
 			out = append(out, notUTF8)
 			continue
 		}

@@ -65,11 +65,11 @@ type jobJSON struct {
 	BufferMax      int               `json:"buffer_max,omitempty"`
 	Misfire        chronos.Misfire   `json:"misfire,omitempty"`
 	CatchUpMax     int               `json:"catch_up_max,omitempty"`
-	CatchUpWindow  span              `json:"catch_up_window,omitzero"`
-	StartDeadline  span              `json:"start_deadline,omitzero"`
+	CatchUpWindow  durationJSON      `json:"catch_up_window,omitzero"`
+	StartDeadline  durationJSON      `json:"start_deadline,omitzero"`
 	Retry          retryJSON         `json:"retry,omitzero"`
 	Delivery       chronos.Delivery  `json:"delivery,omitempty"`
-	Timeout        span              `json:"timeout,omitzero"`
+	Timeout        durationJSON      `json:"timeout,omitzero"`
 	Placement      *placementJSON    `json:"placement,omitempty"`
 	Follow         *followJSON       `json:"follow,omitempty"`
 	Concurrency    concurrencyJSON   `json:"concurrency,omitzero"`
@@ -79,7 +79,7 @@ type jobJSON struct {
 	PauseOnFailure bool              `json:"pause_on_failure,omitempty"`
 	PauseAfter     int               `json:"pause_after_failures,omitempty"`
 	RunOnFullDisk  bool              `json:"run_on_full_disk,omitempty"`
-	SucceedWithin  span              `json:"succeed_within,omitzero"`
+	SucceedWithin  durationJSON      `json:"succeed_within,omitzero"`
 	Retention      retentionJSON     `json:"retention,omitzero"`
 	Note           string            `json:"note,omitempty"`
 }
@@ -102,13 +102,13 @@ type webhookJSON struct {
 }
 
 type retryJSON struct {
-	MaxAttempts int     `json:"max_attempts,omitempty"`
-	Initial     span    `json:"initial,omitzero"`
-	Multiplier  float64 `json:"multiplier,omitempty"`
-	Max         span    `json:"max,omitzero"`
-	MaxElapsed  span    `json:"max_elapsed,omitzero"`
-	NoJitter    bool    `json:"no_jitter,omitempty"`
-	MaxLost     int     `json:"max_lost,omitempty"`
+	MaxAttempts int          `json:"max_attempts,omitempty"`
+	Initial     durationJSON `json:"initial,omitzero"`
+	Multiplier  float64      `json:"multiplier,omitempty"`
+	Max         durationJSON `json:"max,omitzero"`
+	MaxElapsed  durationJSON `json:"max_elapsed,omitzero"`
+	NoJitter    bool         `json:"no_jitter,omitempty"`
+	MaxLost     int          `json:"max_lost,omitempty"`
 }
 
 type placementJSON struct {
@@ -125,22 +125,22 @@ type followJSON struct {
 }
 
 type concurrencyJSON struct {
-	Key   string `json:"key,omitempty"`
-	Limit int    `json:"limit,omitempty"`
-	Rate  int    `json:"rate,omitempty"`
-	Per   span   `json:"per,omitzero"`
+	Key   string       `json:"key,omitempty"`
+	Limit int          `json:"limit,omitempty"`
+	Rate  int          `json:"rate,omitempty"`
+	Per   durationJSON `json:"per,omitzero"`
 }
 
 type retentionJSON struct {
-	Age      span `json:"age,omitzero"`
-	Count    int  `json:"count,omitempty"`
-	Versions int  `json:"versions,omitempty"`
+	Age      durationJSON `json:"age,omitzero"`
+	Count    int          `json:"count,omitempty"`
+	Versions int          `json:"versions,omitempty"`
 }
 
-// span is a duration as text.
-type span time.Duration
+// durationJSON is a duration as text.
+type durationJSON time.Duration
 
-func (s span) MarshalText() ([]byte, error) { return []byte(time.Duration(s).String()), nil }
+func (s durationJSON) MarshalText() ([]byte, error) { return []byte(time.Duration(s).String()), nil }
 
 // jobToJSON converts a job to the form that it has in a job file.
 func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
@@ -154,12 +154,12 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	out := jobJSON{
 		ID: j.ID, Description: j.Description, Schedule: string(text), Handler: j.Handler, Labels: j.Labels, Note: j.Note,
 		Overlap: j.Overlap, TriggerOverlap: j.TriggerOverlap, BufferMax: j.BufferMax, Misfire: j.Misfire, CatchUpMax: j.CatchUpMax, Delivery: j.Delivery,
-		CatchUpWindow: span(j.CatchUpWindow), StartDeadline: span(j.StartDeadline), Timeout: span(j.Timeout), SucceedWithin: span(j.SucceedWithin),
+		CatchUpWindow: durationJSON(j.CatchUpWindow), StartDeadline: durationJSON(j.StartDeadline), Timeout: durationJSON(j.Timeout), SucceedWithin: durationJSON(j.SucceedWithin),
 		Retry: retryJSON{
-			MaxAttempts: j.Retry.MaxAttempts, Initial: span(j.Retry.Initial), Multiplier: j.Retry.Multiplier,
-			Max: span(j.Retry.Max), MaxElapsed: span(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
+			MaxAttempts: j.Retry.MaxAttempts, Initial: durationJSON(j.Retry.Initial), Multiplier: j.Retry.Multiplier,
+			Max: durationJSON(j.Retry.Max), MaxElapsed: durationJSON(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
 		},
-		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, span(j.Concurrency.Per)}, Retention: retentionJSON{span(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
+		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per)}, Retention: retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
 		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk,
 	}
 	if _, owned := j.Labels[OwnerLabel]; owned {
@@ -180,7 +180,8 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 	return out, err
 }
 
-// leaveOutDefaults removes the values that a job has anyway when they are not in the file.
+// leaveOutDefaults clears the fields that have their default value, so that the written file omits
+// them.
 func (j *jobJSON) leaveOutDefaults() {
 	if j.Overlap == chronos.OverlapSkip {
 		j.Overlap = ""
@@ -191,17 +192,18 @@ func (j *jobJSON) leaveOutDefaults() {
 	if j.Delivery == chronos.AtLeastOnce {
 		j.Delivery = ""
 	}
-	if r := j.Retry; r == (retryJSON{MaxAttempts: 1, Initial: span(time.Second), Multiplier: 2, Max: span(time.Hour)}) {
+	defaultRetry := retryJSON{MaxAttempts: 1, Initial: durationJSON(time.Second), Multiplier: 2, Max: durationJSON(time.Hour)}
+	if j.Retry == defaultRetry {
 		j.Retry = retryJSON{}
 	}
 	if j.Follow != nil && j.Follow.On == chronos.FollowSuccess {
 		j.Follow.On = ""
 	}
-	if j.Concurrency.Rate != 0 && j.Concurrency.Per == span(time.Minute) {
-		j.Concurrency.Per = 0
+	if j.Concurrency.Rate != 0 && j.Concurrency.Per == durationJSON(time.Minute) {
+		j.Concurrency.Per = 0 // a rate is per minute by default
 	}
 	if j.Concurrency.Key != "" && j.Concurrency.Limit == 1 && j.Concurrency.Rate == 0 {
-		j.Concurrency.Limit = 0
+		j.Concurrency.Limit = 0 // a key without a rate allows one run at a time by default
 	}
 }
 
@@ -240,9 +242,12 @@ type references struct {
 	err     error
 }
 
-// referenceTo returns what to write in place of a secret, so that a reader can find it.
-func (r *references) referenceTo(path string, s chronos.Secret) Reference {
-	if s == chronos.SecretKept && r.options.Secret == nil {
+// referenceTo returns what a job file has in place of the secret field at path, such as the name of
+// an environment variable. The callback WriteOptions.Secret supplies it. The first error is saved in
+// r.err.
+func (r *references) referenceTo(path string, value chronos.Secret) Reference {
+	if value == chronos.SecretKept && r.options.Secret == nil {
+		// The scheduler has masked the value, so the file can say to keep the stored secret.
 		return Reference{Keep: true}
 	}
 	if r.options.Secret == nil {
@@ -276,7 +281,7 @@ func webhookToJSON(job string, w *chronos.Webhook, o WriteOptions) (*webhookJSON
 		MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
 		BasicPassword: refs.optional("webhook.basic_password", w.BasicPassword), Bearer: refs.optional("webhook.bearer", w.Bearer),
 	}
-	if out.Method == "POST" {
+	if out.Method == "POST" { // the default is not written
 		out.Method = ""
 	}
 	for _, name := range slices.Sorted(maps.Keys(w.SecretHeaders)) {

@@ -18,13 +18,13 @@ import (
 
 // api calls the HTTP API of a scheduler.
 type api struct {
-	client  *http.Client
-	base    string // up to /api/v1
-	user    string // for basic authentication; "" for a bearer token
-	token   string
-	from    string // where the token comes from
-	stopped bool   // it is the API of a copy of a directory: no program is running there
-	close   func()
+	client         *http.Client
+	base           string // up to /api/v1
+	user           string // for basic authentication; "" for a bearer token
+	token          string
+	tokenSource    string // where the token comes from
+	programStopped bool   // it is the API of a copy of a directory: no program is running there
+	close          func()
 }
 
 // apiError is a problem that the API reports.
@@ -75,9 +75,9 @@ func (c *command) connectToServer() (*api, error) {
 	if err != nil {
 		return nil, err
 	}
-	out := &api{user: at.User.Username(), token: token, from: "CHRONOS_TOKEN", close: func() {}}
+	out := &api{user: at.User.Username(), token: token, tokenSource: "CHRONOS_TOKEN", close: func() {}}
 	if c.tokenFile != "" {
-		out.from = "--token-file"
+		out.tokenSource = "--token-file"
 	}
 	at.User, at.RawQuery, at.Fragment = nil, "", ""
 	out.base = strings.TrimSuffix(strings.TrimSuffix(at.String(), "/"), "/api/v1") + "/api/v1"
@@ -155,13 +155,13 @@ func (a *api) credentialsError(challenge string) error {
 	case a.token == "":
 		return errors.New("the server wants to know who you are: set CHRONOS_TOKEN or --token-file")
 	case a.user != "":
-		return fmt.Errorf("the server refuses the user %s with the password in %s", a.user, a.from)
+		return fmt.Errorf("the server refuses the user %s with the password in %s", a.user, a.tokenSource)
 	}
-	return fmt.Errorf("the server refuses the token in %s", a.from)
+	return fmt.Errorf("the server refuses the token in %s", a.tokenSource)
 }
 
-// problemOf reads the error that a server has answered with. A server that is not a scheduler, or a
-// proxy in front of one, answers with something else.
+// problemOf converts a failed HTTP response to an *apiError. If the body is not an error of the
+// Chronos API, it probably comes from a proxy or a wrong server, so the error asks about --server.
 func problemOf(resp *http.Response) error {
 	b, _ := io.ReadAll(io.LimitReader(resp.Body, 1<<20)) // a partial body fails to parse below
 	var p apiError
@@ -193,13 +193,14 @@ func (a *api) get(ctx context.Context, path string, out any) error {
 
 const pageMax = 1_000 // items that the API gives at once
 
-// list returns the items of a list, up to a limit; 0 means all. more is set if there are others.
-func (a *api) list(ctx context.Context, path string, query url.Values, limit int, more *bool) iter.Seq2[json.RawMessage, error] {
+// list iterates over the items of a list of the API, and fetches them page by page. It stops after
+// limit items, unless limit is 0, and then sets *truncated if the server has more.
+func (a *api) list(ctx context.Context, path string, query url.Values, limit int, truncated *bool) iter.Seq2[json.RawMessage, error] {
 	return func(yield func(json.RawMessage, error) bool) {
-		for n := 0; ; {
+		for yielded := 0; ; {
 			size := pageMax
 			if limit > 0 {
-				size = min(size, limit-n)
+				size = min(size, limit-yielded)
 			}
 			query.Set("limit", strconv.Itoa(size))
 			var page struct {
@@ -211,15 +212,15 @@ func (a *api) list(ctx context.Context, path string, query url.Values, limit int
 				return
 			}
 			for _, item := range page.Items {
-				if n++; !yield(item, nil) {
+				if yielded++; !yield(item, nil) {
 					return
 				}
 			}
 			if page.Next == "" {
 				return
 			}
-			if limit > 0 && n >= limit {
-				*more = true
+			if limit > 0 && yielded >= limit {
+				*truncated = true
 				return
 			}
 			query.Set("cursor", page.Next)

@@ -25,6 +25,7 @@ type mistake struct {
 	Reason string `json:"reason"`
 }
 
+// String formats the mistake as a compiler would, beginning with file:line:column.
 func (m mistake) String() string {
 	text := m.File
 	if m.Line > 0 {
@@ -74,10 +75,10 @@ func andNotes(n int) string {
 
 // checkFiles prints a summary and the notes for each valid file, and then the mistakes of the others.
 // With --json, it prints one object instead. Any mistake makes it return a badResult.
-func (c *command) checkFiles(names []string, secrets, system bool) error {
+func (c *command) checkFiles(names []string, checkSecrets, systemCrontab bool) error {
 	mistakes, allNotes := []mistake{}, []mistake{}
 	for _, name := range names {
-		jobs, notes, err := c.parseFile(name, secrets, system)
+		jobs, notes, err := c.parseFile(name, checkSecrets, systemCrontab)
 		allNotes = append(allNotes, notes...)
 		var invalid *jobfile.Error
 		switch {
@@ -104,7 +105,7 @@ func (c *command) checkFiles(names []string, secrets, system bool) error {
 		return err
 	}
 	if len(mistakes) > 0 {
-		return badResult("")
+		return badResult("") // exit code 3, without a further message
 	}
 	return nil
 }
@@ -120,15 +121,16 @@ func (c *command) sayEach(found []mistake, prefix string) error {
 	return nil
 }
 
-// parseFile reads a job file or a crontab, by its name and content. The notes say what is valid, but
-// needs a look.
-func (c *command) parseFile(name string, secrets, system bool) (jobs []chronos.Job, notes []mistake, err error) {
+// parseFile parses a JSON or YAML job file, or a crontab; notes are warnings about valid content.
+// Unless checkSecrets is set, every secret resolves to a placeholder, so the check works on any
+// machine. systemCrontab means that crontab lines have a user column.
+func (c *command) parseFile(name string, checkSecrets, systemCrontab bool) (jobs []chronos.Job, notes []mistake, err error) {
 	text, err := c.readFile(name)
 	if err != nil {
 		return nil, nil, err
 	}
 	o := jobfile.Options{}
-	if !secrets {
+	if !checkSecrets {
 		const placeholder = "a secret that only the program can read"
 		o.LookupEnv = func(string) (string, bool) { return placeholder, true }
 		o.ReadFile = func(string) ([]byte, error) { return []byte(placeholder), nil }
@@ -139,9 +141,9 @@ func (c *command) parseFile(name string, secrets, system bool) (jobs []chronos.J
 	case "yaml":
 		jobs, err = yaml.Parse(bytes.NewReader(text), o)
 	default:
-		var left []jobfile.Note
-		jobs, left, err = jobfile.ParseCrontab(bytes.NewReader(text), jobfile.CrontabOptions{Zone: time.UTC, System: system})
-		for _, n := range left {
+		var crontabNotes []jobfile.Note
+		jobs, crontabNotes, err = jobfile.ParseCrontab(bytes.NewReader(text), jobfile.CrontabOptions{Zone: time.UTC, System: systemCrontab})
+		for _, n := range crontabNotes {
 			notes = append(notes, mistake{File: name, Line: n.Line, Reason: n.Text})
 		}
 	}

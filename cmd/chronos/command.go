@@ -40,13 +40,13 @@ func (e usageError) Error() string { return string(e) }
 
 // command is one call of the program: where it reads and writes, and its global flags.
 type command struct {
-	in          io.Reader
-	out, errOut io.Writer
-	env         func(string) string
-	zone        *time.Location // of the times that it shows
-	terminal    bool           // out is one
-	width       int            // columns of the terminal; 0: texts are not shortened
-	color       bool
+	in            io.Reader
+	out, errOut   io.Writer
+	env           func(string) string
+	zone          *time.Location // of the times that it shows
+	terminal      bool           // out is one
+	terminalWidth int            // columns of the terminal; 0: texts are not shortened
+	color         bool
 
 	json      bool
 	server    string
@@ -70,17 +70,17 @@ func (c *command) run(ctx context.Context, args []string) int {
 	switch {
 	case err == nil, errors.Is(err, syscall.EPIPE): // the reader, such as head, has closed the pipe
 		return exitDone
-	case errors.As(err, &bad):
+	case errors.As(err, &bad): // the command worked, but a run failed or a file has mistakes
 		if bad != "" {
-			fmt.Fprintln(c.errOut, cleanLines(bad.Error()))
+			fmt.Fprintln(c.errOut, escapeLines(bad.Error()))
 		}
 		return exitBad
 	case ctx.Err() != nil && errors.Is(err, context.Canceled):
 		fmt.Fprintln(c.errOut, "interrupted")
 		return exitFailed
 	}
-	fmt.Fprintln(c.errOut, "chronos: "+cleanLines(strings.TrimPrefix(err.Error(), "chronos: ")))
-	if !c.argsValid || errors.As(err, &usage) {
+	fmt.Fprintln(c.errOut, "chronos: "+escapeLines(strings.TrimPrefix(err.Error(), "chronos: ")))
+	if !c.argsValid || errors.As(err, &usage) { // argsValid is set once the command line is accepted
 		return exitUsage
 	}
 	return exitFailed
@@ -109,7 +109,7 @@ func (c *command) root() *cobra.Command {
 			if err := notBoth(cmd, "server", "dir"); err != nil {
 				return err
 			}
-			c.argsValid = true
+			c.argsValid = true // from here on, an error is not taken for wrong usage by default
 			return nil
 		},
 	}
@@ -123,6 +123,7 @@ func (c *command) root() *cobra.Command {
 		c.jobsCommand(), c.runsCommand(), c.whyCommand(), c.nextCommand(), c.triggerCommand(), c.redriveCommand(), c.pauseCommand(), c.resumeCommand(),
 		c.tailCommand(), c.backupCommand(), c.checkCommand(), c.crontabCommand(),
 	)
+	// Make --help wrap the flags at 80 columns, and end with the exit codes.
 	cobra.AddTemplateFunc("wrappedFlags", func(f *pflag.FlagSet) string { return strings.TrimRight(f.FlagUsagesWrapped(80), "\n") })
 	template := strings.NewReplacer(
 		".LocalFlags.FlagUsages | trimTrailingWhitespaces", "wrappedFlags .LocalFlags",
@@ -134,11 +135,11 @@ func (c *command) root() *cobra.Command {
 
 // say writes a line. Arguments that are texts or errors cannot control the terminal.
 func (c *command) say(format string, args ...any) error {
-	_, err := fmt.Fprintf(c.out, format+"\n", cleanAll(args)...)
+	_, err := fmt.Fprintf(c.out, format+"\n", escapeArgs(args)...)
 	return err
 }
 
 // warn writes a line to standard error.
 func (c *command) warn(format string, args ...any) {
-	fmt.Fprintf(c.errOut, format+"\n", cleanAll(args)...)
+	fmt.Fprintf(c.errOut, format+"\n", escapeArgs(args)...)
 }

@@ -12,8 +12,8 @@ import (
 	"github.com/spf13/cobra"
 )
 
-// completionMax limits how long the shell waits for the IDs of jobs.
-const completionMax = 2 * time.Second
+// completionTimeout limits how long the shell waits for the IDs of jobs.
+const completionTimeout = 2 * time.Second
 
 func contextWithin(ctx context.Context, d time.Duration) (context.Context, context.CancelFunc) {
 	if ctx == nil { // cobra has none when it completes
@@ -91,31 +91,32 @@ func (c *command) readFile(name string) ([]byte, error) {
 // silentWait is how long a command waits for a run before it says what the run waits for.
 const silentWait = 3 * time.Second
 
-// waitForEnd polls a run until it has ended, and returns it. After silentWait, it says what the run
-// waits for, and again whenever that changes.
+// waitForEnd polls a run, with backoff, until it has ended, and returns it. If that takes more than
+// a few seconds, it tells the user what the run waits for, and again whenever that changes.
 func (c *command) waitForEnd(ctx context.Context, a *api, x run) (run, error) {
-	start, reported := time.Now(), ""
+	start, reportedState := time.Now(), ""
 	for pause := 50 * time.Millisecond; !x.Final; pause = min(2*pause, time.Second) {
 		select {
 		case <-time.After(pause):
 		case <-ctx.Done():
 			return x, ctx.Err()
 		}
-		var now run // a new one, because the answer leaves out what is empty
-		if err := a.get(ctx, "/executions/"+escaped(x.ID), &now); err != nil {
+		var latest run // decoding into x would keep old values of fields that the answer omits
+		if err := a.get(ctx, "/executions/"+escaped(x.ID), &latest); err != nil {
 			return x, err
 		}
-		x = now
-		if state := fmt.Sprint(x.Status, x.Waiting, x.Missing, x.Attempt); time.Since(start) >= silentWait && state != reported {
-			reported = state
+		x = latest
+		if state := fmt.Sprint(x.Status, x.Waiting, x.Missing, x.Attempt); time.Since(start) >= silentWait && state != reportedState {
+			reportedState = state
 			c.sayWaiting(ctx, a, x)
 		}
 	}
 	return x, nil
 }
 
-// followRun prints the result of a run, or unfinishedText if it has none yet. With wait, it first
-// waits for the end. A run that ended without success is a badResult.
+// followRun reports on a run that the user has just requested; with wait, it first waits for the
+// end. It prints the outcome, or unfinishedText if the run is still under way. If the run ended
+// without success, the returned error sets exit code 3.
 func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, unfinishedText string) (err error) {
 	if wait {
 		if x, err = c.waitForEnd(ctx, a, x); err != nil {
@@ -123,7 +124,7 @@ func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, unfin
 		}
 	}
 	if c.json {
-		var whole map[string]any
+		var whole map[string]any // fetched again, because x has only some of the fields
 		if err := a.get(ctx, "/executions/"+escaped(x.ID), &whole); err != nil {
 			return err
 		}
@@ -134,22 +135,23 @@ func (c *command) followRun(ctx context.Context, a *api, x run, wait bool, unfin
 		return err
 	}
 	if x.Final && x.Status != "succeeded" {
-		return badResult("")
+		return badResult("") // no message, because the outcome is already printed
 	}
 	return nil
 }
 
-// sayWaiting says on standard error what keeps a run from starting.
+// sayWaiting prints on standard error what keeps a run from starting, with the findings and advice
+// of "chronos why". It prints nothing if the run is running or has ended, or if a request fails.
 func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 	var s status
 	var j job
 	if x.Final || x.Status == "running" || a.get(ctx, "/cluster", &s) != nil || a.get(ctx, jobPath(x.Job, ""), &j) != nil {
 		return // it is only a hint, and the next poll reports a lost connection
 	}
-	e := &explanation{c: c, job: j}
+	e := &explanation{command: c, job: j}
 	e.aboutScheduler(s)
 	e.aboutUnfinished(x)
-	for _, f := range e.found {
+	for _, f := range e.findings {
 		if f.Do != "" {
 			f.Text += " To do: " + f.Do + "."
 		}
@@ -157,7 +159,9 @@ func (c *command) sayWaiting(ctx context.Context, a *api, x run) {
 	}
 }
 
-// reportRun says how a run stands, and shows the end of its output if it failed.
+// reportRun prints the outcome of a run that has ended (Final), with the last lines of its log and
+// output unless it succeeded. For a run that starts later, it prints when. For any other run, it
+// prints unfinishedText.
 func (c *command) reportRun(x run, unfinishedText string) error {
 	text := outcomeText(x)
 	switch {
@@ -175,8 +179,8 @@ func (c *command) reportRun(x run, unfinishedText string) error {
 // outcomeText says how a run has ended.
 func outcomeText(x run) string {
 	text := x.Job + " " + x.Status
-	if took(x) != "" {
-		text += " after " + took(x)
+	if attemptDuration(x) != "" {
+		text += " after " + attemptDuration(x)
 	}
 	if why := reasonOf(x); x.Final && x.Status != "succeeded" && why != "" {
 		text += ": " + why
@@ -234,12 +238,12 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 	}
 	defer a.close()
 	for _, id := range ids {
-		var now map[string]any
-		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &now, nil); err != nil {
+		var response map[string]any
+		if err := a.call(ctx, http.MethodPost, jobPath(id, action), body, &response, nil); err != nil {
 			return err
 		}
 		if c.json {
-			if err := c.printJSON(now); err != nil {
+			if err := c.printJSON(response); err != nil {
 				return err
 			}
 			continue
@@ -259,12 +263,12 @@ func (c *command) changeJobs(ctx context.Context, ids []string, action string, b
 func pauseText(c *command, j job) string {
 	switch s := j.State; {
 	case s.Paused && !s.PausedUntil.IsZero():
-		return fmt.Sprintf("%s is paused until %s", j.ID, c.clock(s.PausedUntil))
+		return fmt.Sprintf("%s is paused until %s", j.ID, c.formatTime(s.PausedUntil))
 	case s.Paused:
 		return j.ID + " is paused"
 	case s.NextDue.IsZero():
 		return j.ID + " is not paused"
 	default:
-		return fmt.Sprintf("%s is due next at %s", j.ID, c.clock(s.NextDue))
+		return fmt.Sprintf("%s is due next at %s", j.ID, c.formatTime(s.NextDue))
 	}
 }

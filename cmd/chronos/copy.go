@@ -19,18 +19,19 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// leftOut are the parts of a directory that its state does not depend on. A copy of peers.json would
+// notCopied are the parts of a directory that its state does not depend on. A copy of peers.json would
 // ask for a recovery of the cluster.
-var leftOut = map[string]bool{"chronos.lock": true, "reserve": true, "quarantine": true, "restore": true, "peers.json": true, "diverged": true}
+var notCopied = map[string]bool{"chronos.lock": true, "reserve": true, "quarantine": true, "restore": true, "peers.json": true, "diverged": true}
 
 const (
-	copySpare  = 64 << 20  // bytes that opening a copy writes at most
-	copyNotice = 256 << 20 // a larger copy takes seconds, and is announced
+	copyHeadroom  = 64 << 20  // bytes that opening a copy writes at most
+	largeCopySize = 256 << 20 // a larger copy takes seconds, and is announced
 )
 
-// openCopy returns the API of a directory whose program is not running. The engines write when they
-// open a directory, so openCopy opens a copy, which close removes. Its scheduler has no handlers and
-// never runs, so it starts nothing, sends nothing and listens on no port.
+// openCopy serves --dir: it returns an in-process API client for the data of a program that is not
+// running. Raft and Badger write to a directory when they open it, so openCopy opens a temporary
+// copy, which the client's close removes. The scheduler on the copy is never started, so it runs no
+// jobs and uses no network.
 func (c *command) openCopy(ctx context.Context) (_ *api, err error) {
 	dir, err := filepath.EvalSymlinks(c.dir)
 	if err != nil {
@@ -39,8 +40,8 @@ func (c *command) openCopy(ctx context.Context) (_ *api, err error) {
 	if _, err := os.Stat(filepath.Join(dir, "raft.db")); errors.Is(err, fs.ErrNotExist) {
 		return nil, fmt.Errorf("%q is not the directory of a scheduler (Options.Dir): it has no raft.db", c.dir)
 	}
-	removeAbandoned(dir)
-	temporary, remove, err := newTemporary()
+	removeAbandonedCopies(dir)
+	temporary, remove, err := newCopyDir()
 	if err != nil {
 		return nil, err
 	}
@@ -52,19 +53,19 @@ func (c *command) openCopy(ctx context.Context) (_ *api, err error) {
 	if err := c.copyDirectory(ctx, dir, temporary); err != nil {
 		return nil, err
 	}
-	s, err := openDetached(temporary)
+	scheduler, err := openDetached(temporary)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read %q: %w", c.dir, err)
 	}
-	h, err := chronoshttp.New(chronoshttp.Config{
-		Scheduler: s, NoDashboard: true, AllowBackup: true, Logger: slog.New(slog.DiscardHandler),
+	handler, err := chronoshttp.New(chronoshttp.Config{
+		Scheduler: scheduler, NoDashboard: true, AllowBackup: true, Logger: slog.New(slog.DiscardHandler),
 		Authorize: func(*http.Request, chronoshttp.Access) (string, error) { return "", nil },
 	})
 	if err != nil {
-		return nil, errors.Join(err, s.Close())
+		return nil, errors.Join(err, scheduler.Close())
 	}
-	return &api{client: &http.Client{Transport: inProcess{h}}, base: "http://copy/api/v1", stopped: true, close: func() {
-		_ = s.Close() // of a copy nothing can be lost
+	return &api{client: &http.Client{Transport: inProcess{handler}}, base: "http://copy/api/v1", programStopped: true, close: func() {
+		_ = scheduler.Close() // an error does not matter, because the copy is deleted next
 		remove()
 	}}, ctx.Err()
 }
@@ -78,7 +79,8 @@ func openDetached(dir string) (*chronos.Scheduler, error) {
 	return chronos.New(chronos.Options{Dir: dir, Node: node, LockTimeout: -1, Logger: slog.New(slog.DiscardHandler)})
 }
 
-// copyDirectory copies the directory of a scheduler. No program can open it meanwhile.
+// copyDirectory copies a scheduler's data directory, after checking that the copy fits on the disk.
+// It locks the source meanwhile, and fails if a running program has it open.
 func (c *command) copyDirectory(ctx context.Context, from, to string) error {
 	release, err := disk.HoldDir(from)
 	if errors.Is(err, disk.ErrLocked) {
@@ -92,15 +94,16 @@ func (c *command) copyDirectory(ctx context.Context, from, to string) error {
 	if err != nil {
 		return err
 	}
-	guard, err := store.NewGuard(to, store.GuardOptions{Reserve: -1})
+	const noReserveFile = -1 // the guard only serves to measure the free space
+	guard, err := store.NewGuard(to, store.GuardOptions{Reserve: noReserveFile})
 	if err != nil {
 		return err
 	}
-	if free, total := guard.Space(); total > 0 && free < uint64(size+copySpare) {
+	if free, total := guard.Space(); total > 0 && free < uint64(size+copyHeadroom) {
 		return fmt.Errorf("--dir reads a copy, which needs %d MiB, and %q has %d MiB free; name another place in the environment variable TMPDIR",
-			(size+copySpare)>>20, os.TempDir(), free>>20)
+			(size+copyHeadroom)>>20, os.TempDir(), free>>20)
 	}
-	if size > copyNotice {
+	if size > largeCopySize {
 		c.warn("copying %d MiB to %s", size>>20, to)
 	}
 	return eachFile(from, func(path string, info fs.FileInfo) error {
@@ -111,8 +114,9 @@ func (c *command) copyDirectory(ctx context.Context, from, to string) error {
 	})
 }
 
-// eachFile calls do for each file and directory below dir that a copy needs, with its path from
-// there. It follows links, because a part of the directory may be on another disk.
+// eachFile calls do for each file and directory below a scheduler's directory, with its relative
+// path. It skips what is not copied, such as the lock file. It follows symbolic links, because a
+// part of the directory may be on another disk.
 func eachFile(dir string, do func(path string, info fs.FileInfo) error) error {
 	var walk func(path string) error
 	walk = func(path string) error {
@@ -121,22 +125,22 @@ func eachFile(dir string, do func(path string, info fs.FileInfo) error) error {
 			return err
 		}
 		for _, e := range entries {
-			at := filepath.Join(path, e.Name())
-			if leftOut[at] {
+			relative := filepath.Join(path, e.Name())
+			if notCopied[relative] {
 				continue
 			}
-			info, err := os.Stat(filepath.Join(dir, at))
+			info, err := os.Stat(filepath.Join(dir, relative))
 			if err != nil {
 				return err
 			}
 			if !info.IsDir() && !info.Mode().IsRegular() {
 				continue
 			}
-			if err := do(at, info); err != nil {
+			if err := do(relative, info); err != nil {
 				return err
 			}
 			if info.IsDir() {
-				if err := walk(at); err != nil {
+				if err := walk(relative); err != nil {
 					return err
 				}
 			}
@@ -146,6 +150,7 @@ func eachFile(dir string, do func(path string, info fs.FileInfo) error) error {
 	return walk("")
 }
 
+// sizeOf returns the total size in bytes of the files that a copy of dir includes.
 func sizeOf(dir string) (size int64, err error) {
 	err = eachFile(dir, func(_ string, info fs.FileInfo) error {
 		if !info.IsDir() {
@@ -156,8 +161,8 @@ func sizeOf(dir string) (size int64, err error) {
 	return size, err
 }
 
-// copyFile copies a file. Long runs of zeros take no space in the copy: the engines allocate their
-// files in advance.
+// copyFile copies a file as a sparse file: it skips blocks of zeros, which then take no disk space.
+// The databases preallocate their files, so these have many such blocks.
 func copyFile(ctx context.Context, from, to string) (err error) {
 	in, err := os.Open(from)
 	if err != nil {
@@ -183,7 +188,7 @@ func copyFile(ctx context.Context, from, to string) (err error) {
 		}
 		size += int64(n)
 		if errors.Is(err, io.EOF) || errors.Is(err, io.ErrUnexpectedEOF) {
-			return out.Truncate(size)
+			return out.Truncate(size) // extends the copy if its last blocks were skipped
 		}
 		if err != nil {
 			return err
@@ -194,22 +199,23 @@ func copyFile(ctx context.Context, from, to string) (err error) {
 // inProcess sends requests to a handler of this process, without a connection.
 type inProcess struct{ handler http.Handler }
 
-// RoundTrip answers a request. The body of the answer can be read while the handler still writes it.
+// RoundTrip serves a request by calling the handler in a goroutine, without a network. It returns as
+// soon as the handler has set the status; the body then streams through a pipe.
 func (t inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
-	body, to := io.Pipe()
-	w := &answer{header: http.Header{}, body: to, begun: make(chan struct{})}
+	body, bodyWriter := io.Pipe()
+	w := &answer{header: http.Header{}, body: bodyWriter, statusSet: make(chan struct{})}
 	go func() {
 		defer func() {
-			if p := recover(); p != nil { // http.ErrAbortHandler
-				_ = to.CloseWithError(io.ErrUnexpectedEOF)
+			if p := recover(); p != nil { // a handler aborts its response by a panic
+				_ = bodyWriter.CloseWithError(io.ErrUnexpectedEOF)
 				w.WriteHeader(http.StatusInternalServerError)
 			}
 		}()
 		t.handler.ServeHTTP(w, r)
-		w.WriteHeader(http.StatusOK)
-		_ = to.Close()
+		w.WriteHeader(http.StatusOK) // has no effect if the handler has set a status
+		_ = bodyWriter.Close()
 	}()
-	<-w.begun
+	<-w.statusSet
 	return &http.Response{
 		Status: http.StatusText(w.status), StatusCode: w.status, Header: w.header.Clone(), Body: body, Request: r,
 		Proto: "HTTP/1.1", ProtoMajor: 1, ProtoMinor: 1, ContentLength: -1,
@@ -218,10 +224,10 @@ func (t inProcess) RoundTrip(r *http.Request) (*http.Response, error) {
 
 // answer is the http.ResponseWriter of inProcess.
 type answer struct {
-	header http.Header
-	status int
-	body   *io.PipeWriter
-	begun  chan struct{} // closed when the status is known
+	header    http.Header
+	status    int
+	body      *io.PipeWriter
+	statusSet chan struct{} // closed when the status is known
 }
 
 func (w *answer) Header() http.Header { return w.header }
@@ -229,7 +235,7 @@ func (w *answer) Header() http.Header { return w.header }
 func (w *answer) WriteHeader(status int) {
 	if w.status == 0 {
 		w.status = status
-		close(w.begun)
+		close(w.statusSet)
 	}
 }
 

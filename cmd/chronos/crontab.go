@@ -133,7 +133,8 @@ func (c *command) writeJobs(name string, jobs []chronos.Job) error {
 	return c.say("%s has %s", name, plural(len(jobs), "job"))
 }
 
-// addJobs adds jobs to the scheduler, except those whose IDs exist.
+// addJobs adds imported jobs to the scheduler, and prints "+ ID" for each. If a job with that ID
+// exists, it stays unchanged, and the line is "= ID".
 func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
 	a, err := c.connectToServer()
 	if err != nil {
@@ -147,7 +148,8 @@ func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
 			return err
 		}
 		body := map[string]any{"definition": definition, "note": "imported from a crontab"}
-		err = a.call(ctx, http.MethodPut, jobPath(j.ID, ""), body, nil, http.Header{"If-None-Match": {"*"}})
+		onlyIfNew := http.Header{"If-None-Match": {"*"}}
+		err = a.call(ctx, http.MethodPut, jobPath(j.ID, ""), body, nil, onlyIfNew)
 		var refused *apiError
 		sign := "+"
 		switch {
@@ -162,15 +164,16 @@ func (c *command) addJobs(ctx context.Context, jobs []chronos.Job) error {
 			return err
 		}
 	}
-	var s status
-	if len(jobs) > 0 && a.get(ctx, "/cluster", &s) == nil && !s.has(jobs[0].Handler) { // all have the same
+	var cluster status
+	if len(jobs) > 0 && a.get(ctx, "/cluster", &cluster) == nil && !cluster.hasHandler(jobs[0].Handler) { // imported jobs share one handler
 		c.warn("No running node has handler %q, so these jobs wait: start a program that has it.", jobs[0].Handler)
 	}
 	return c.say("%s added, %d existed already", plural(added, "job"), len(jobs)-added)
 }
 
-// definitionOf returns a job as the API takes it. That is the form of a job file, except for the ID
-// and the payload.
+// definitionOf converts a job to the JSON object that the HTTP API expects. That is nearly the
+// format of a job file, so it writes such a file and decodes it again. The API takes the ID in the
+// URL instead, and the payload as a string.
 func definitionOf(j chronos.Job) (map[string]any, error) {
 	payload := j.Payload
 	j.Payload = nil
@@ -184,8 +187,8 @@ func definitionOf(j chronos.Job) (map[string]any, error) {
 	if err := json.Unmarshal(b.Bytes(), &file); err != nil {
 		return nil, err
 	}
-	out := file.Jobs[0]
-	delete(out, "id")
-	out["payload"] = strings.ToValidUTF8(string(payload), "\ufffd") // a crontab is UTF-8
-	return out, nil
+	definition := file.Jobs[0]
+	delete(definition, "id")
+	definition["payload"] = strings.ToValidUTF8(string(payload), "\ufffd") // a crontab is UTF-8
+	return definition, nil
 }

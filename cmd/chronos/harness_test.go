@@ -55,7 +55,7 @@ func (w *terminal) call(args ...string) (string, int) {
 func (w *terminal) callInto(ctx context.Context, out, errOut *buffer, args ...string) (string, int) {
 	c := &command{
 		in: strings.NewReader(w.in), out: out, errOut: errOut, env: func(name string) string { return w.env[name] },
-		zone: time.UTC, terminal: true, width: w.width, color: w.color, transport: w.transport,
+		zone: time.UTC, terminal: true, terminalWidth: w.width, color: w.color, transport: w.transport,
 	}
 	code := c.run(ctx, args)
 	return out.String(), code

@@ -57,7 +57,7 @@ func (c *command) jobsCommand() *cobra.Command {
 				return c.printItems(items, &more)
 			}
 			t := c.table([]string{"SCHEDULE", "LAST RUN", "NEXT", "JOB"}, "JOB", "SCHEDULE", "NEXT", "LAST RUN")
-			if a.stopped {
+			if a.programStopped {
 				c.warn("No program is running, so nothing runs until it starts.")
 			}
 			err = eachItem(items, func(j job) error {
@@ -82,20 +82,21 @@ func (c *command) jobsCommand() *cobra.Command {
 // "label", which needs no quoting. Selectors such as env!=prod are checked, and joined in "labels".
 func labelQuery(query url.Values, labels []string) error {
 	var selectors []string
-	for _, l := range labels {
-		key, value, found := strings.Cut(l, "=")
-		if found && key != "" && !strings.ContainsAny(key, " !,()\"") && !strings.ContainsAny(value, "=!()\"") {
-			query.Add("label", l)
+	for _, label := range labels {
+		key, value, found := strings.Cut(label, "=")
+		isPlainPair := found && key != "" && !strings.ContainsAny(key, " !,()\"") && !strings.ContainsAny(value, "=!()\"")
+		if isPlainPair {
+			query.Add("label", label)
 			continue
 		}
-		if _, err := chronos.ParseLabels(l); err != nil {
+		if _, err := chronos.ParseLabels(label); err != nil {
 			reason := err.Error()
 			if bad := (*chronos.FieldError)(nil); errors.As(err, &bad) {
 				reason = bad.Reason
 			}
-			return usageError(fmt.Sprintf("--label is %q: %s; write it like env=prod, env!=prod, team in (a,b) or !old", l, reason))
+			return usageError(fmt.Sprintf("--label is %q: %s; write it like env=prod, env!=prod, team in (a,b) or !old", label, reason))
 		}
-		selectors = append(selectors, l)
+		selectors = append(selectors, label)
 	}
 	if len(selectors) > 0 {
 		query.Set("labels", strings.Join(selectors, ","))
@@ -105,11 +106,11 @@ func labelQuery(query url.Values, labels []string) error {
 
 // emptyListText returns the message for an empty list, with the filters that the user gave: "no
 // job" becomes "no job matches report --failing".
-func emptyListText(none string, cmd *cobra.Command, args []string) string {
+func emptyListText(message string, cmd *cobra.Command, args []string) string {
 	filters := slices.Clone(args)
 	cmd.Flags().Visit(func(f *pflag.Flag) {
 		switch f.Name {
-		case "server", "dir", "token-file", "limit", "json", "verbose":
+		case "server", "dir", "token-file", "limit", "json", "verbose": // these are not filters
 		default:
 			value := " " + strings.Trim(f.Value.String(), "[]")
 			if f.Value.Type() == "bool" {
@@ -119,9 +120,9 @@ func emptyListText(none string, cmd *cobra.Command, args []string) string {
 		}
 	})
 	if len(filters) == 0 {
-		return none
+		return message
 	}
-	return none + " matches " + strings.Join(filters, " ")
+	return message + " matches " + strings.Join(filters, " ")
 }
 
 func limitFlag(cmd *cobra.Command, limit *int, standard int) {
@@ -145,41 +146,43 @@ func eachItem[T any](items iter.Seq2[json.RawMessage, error], do func(T) error) 
 	return nil
 }
 
-// printTable writes a table, or the message none if it is empty. err is from filling the table, and
-// more says that --limit has cut it.
-func (c *command) printTable(t *table, err error, none string, more bool) error {
-	if err != nil {
-		return err
+// printTable prints a table, or emptyText if it has no rows. If fetching the rows has failed, it
+// only returns that error, fetchErr. truncated adds a hint that --limit has cut the list.
+func (c *command) printTable(t *table, fetchErr error, emptyText string, truncated bool) error {
+	if fetchErr != nil {
+		return fetchErr
 	}
 	if len(t.rows) == 1 { // only the header
-		c.warn("%s", none)
+		c.warn("%s", emptyText)
 		return nil
 	}
 	if err := t.print(); err != nil {
 		return err
 	}
-	if more {
+	if truncated {
 		c.warn("There are more: --limit 0 lists all.")
 	}
 	return nil
 }
 
-// printItems writes a list as the API gives it, with all pages in one, and each item in a line.
-func (c *command) printItems(items iter.Seq2[json.RawMessage, error], more *bool) error {
-	before := `{"items":[` + "\n"
+// printItems streams items as one JSON object, {"items":[...],"more":false}, with each item on its
+// own line. truncated says that --limit has cut the list. It is a pointer because the iterator sets
+// it only at its end.
+func (c *command) printItems(items iter.Seq2[json.RawMessage, error], truncated *bool) error {
+	pending := `{"items":[` + "\n" // printed before the next item, or before the closing bracket
 	for item, err := range items {
 		if err != nil {
 			return err
 		}
-		if _, err := c.out.Write(append([]byte(before), cleanJSON(item)...)); err != nil {
+		if _, err := c.out.Write(append([]byte(pending), escapeJSON(item)...)); err != nil {
 			return err
 		}
-		before = ",\n"
+		pending = ",\n"
 	}
-	if before == ",\n" {
-		before = "\n"
+	if pending == ",\n" { // no comma after the last item
+		pending = "\n"
 	}
-	_, err := fmt.Fprintf(c.out, "%s],\"more\":%t}\n", before, *more)
+	_, err := fmt.Fprintf(c.out, "%s],\"more\":%t}\n", pending, *truncated)
 	return err
 }
 
@@ -200,13 +203,13 @@ func scheduleOf(j job) string {
 func nextRunCell(j job) cell {
 	switch s := j.State; {
 	case s.Paused:
-		return cell{"paused", warns}
+		return cell{"paused", yellow}
 	case s.Unfinished > 0:
 		return cell{"busy", plain} // it runs, or waits for something
 	case s.NextDue.IsZero():
 		return cell{"-", faint}
 	case s.NextDue.Before(time.Now().Add(-time.Second)): // no program is running, or it is late
-		return cell{"due " + fromNow(s.NextDue), warns}
+		return cell{"due " + fromNow(s.NextDue), yellow}
 	default:
 		return cell{fromNow(s.NextDue), plain}
 	}
@@ -232,32 +235,33 @@ func lastRunCell(j job) cell {
 func toneOf(status string) tone {
 	switch status {
 	case "succeeded":
-		return good
+		return green
 	case "failed", "timed_out", "lost", "dropped":
-		return bad
+		return red
 	case "missed", "skipped", "canceled", "terminated":
-		return warns
+		return yellow
 	}
 	return plain
 }
 
-// completeJobs completes the ID of a job, if the scheduler answers fast.
-func (c *command) completeJobs(cmd *cobra.Command, args []string, begun string) ([]string, cobra.ShellCompDirective) {
-	const none = cobra.ShellCompDirectiveNoFileComp
-	ctx, cancel := contextWithin(cmd.Context(), completionMax)
+// completeJobs returns the job IDs that begin with prefix, for the shell's tab completion. It
+// ignores errors and gives up after a short time, so that the shell does not hang.
+func (c *command) completeJobs(cmd *cobra.Command, args []string, prefix string) ([]string, cobra.ShellCompDirective) {
+	const noFileNames = cobra.ShellCompDirectiveNoFileComp
+	ctx, cancel := contextWithin(cmd.Context(), completionTimeout)
 	defer cancel()
 	a, err := c.connect(ctx)
 	if err != nil {
-		return nil, none
+		return nil, noFileNames
 	}
 	defer a.close()
 	more := false
-	var out []string
-	_ = eachItem(a.list(ctx, "/jobs", url.Values{"q": {begun}}, pageMax, &more), func(j job) error {
-		if strings.HasPrefix(j.ID, begun) {
-			out = append(out, j.ID)
+	var ids []string
+	_ = eachItem(a.list(ctx, "/jobs", url.Values{"q": {prefix}}, pageMax, &more), func(j job) error {
+		if strings.HasPrefix(j.ID, prefix) {
+			ids = append(ids, j.ID)
 		}
 		return nil
 	})
-	return out, none
+	return ids, noFileNames
 }

@@ -26,7 +26,7 @@ func main() {
 		c.terminal = true
 		c.color = os.Getenv("NO_COLOR") == "" && os.Getenv("TERM") != "dumb"
 		if width, _, err := term.GetSize(fd); err == nil {
-			c.width = width
+			c.terminalWidth = width
 		}
 	}
 	code := c.run(ctx, os.Args[1:])

@@ -12,31 +12,32 @@ import (
 // a failure.
 const outputMax = 10
 
-// lastLines returns the end of what the newest attempt of a run has logged and written. Lists of
-// runs do not have it.
+// lastLines returns the last lines of the newest attempt's log and of the run's output, ready to
+// print. The run must have been fetched by its ID, because the API omits both from lists.
 func (x run) lastLines() []string {
 	var out []string
 	if n := len(x.Attempts); n > 0 {
-		out = endOf("log", x.Attempts[n-1].Log)
+		out = titledTail("log", x.Attempts[n-1].Log)
 	}
-	return append(out, endOf("output", x.Output)...)
+	return append(out, titledTail("output", x.Output)...)
 }
 
-// endOf returns the last lines of a text, under a line that says what it is.
-func endOf(what, text string) []string {
+// titledTail returns a heading, such as "log:", followed by the last lines of text, indented and
+// safe to print. The heading says how many lines were omitted. A blank text gives nil.
+func titledTail(title, text string) []string {
 	text = strings.TrimRight(text, " \t\r\n")
 	if text == "" {
 		return nil
 	}
 	lines := strings.Split(text, "\n")
-	head := what + ":"
-	if more := len(lines) - outputMax; more > 0 {
-		lines = lines[more:]
-		head = fmt.Sprintf("%s, without the first %s:", what, plural(more, "line"))
+	heading := title + ":"
+	if omitted := len(lines) - outputMax; omitted > 0 {
+		lines = lines[omitted:]
+		heading = fmt.Sprintf("%s, without the first %s:", title, plural(omitted, "line"))
 	}
-	out := []string{head}
+	out := []string{heading}
 	for _, line := range lines {
-		out = append(out, "  "+clean(strings.ReplaceAll(strings.TrimRight(line, "\r"), "\t", "  ")))
+		out = append(out, "  "+escapeUnprintable(strings.ReplaceAll(strings.TrimRight(line, "\r"), "\t", "  ")))
 	}
 	return out
 }
@@ -60,7 +61,7 @@ func (a *api) withDetails(ctx context.Context, items iter.Seq2[json.RawMessage, 
 				err = json.Unmarshal(item, &x)
 			}
 			if err == nil {
-				item = nil
+				item = nil // decode into a new buffer
 				err = a.get(ctx, "/executions/"+escaped(x.ID), &item)
 			}
 			if !yield(item, err) || err != nil {

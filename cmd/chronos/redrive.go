@@ -45,7 +45,7 @@ With --wait, the exit code is 3 if the run does not succeed.`,
 			if err := a.call(cmd.Context(), http.MethodPost, "/executions/"+escaped(id)+":redrive", body, &x, nil); err != nil {
 				return err
 			}
-			return c.followRun(cmd.Context(), a, x, wait, fmt.Sprintf("%s runs again for %s", x.Job, c.clock(x.Due)))
+			return c.followRun(cmd.Context(), a, x, wait, fmt.Sprintf("%s runs again for %s", x.Job, c.formatTime(x.Due)))
 		},
 	}
 	cmd.Flags().BoolVarP(&wait, "wait", "w", false, "wait until the run has ended")
@@ -53,21 +53,24 @@ With --wait, the exit code is 3 if the run does not succeed.`,
 	return cmd
 }
 
-// newestFailure returns the ID of the execution that a redrive of a job is about.
-func (a *api) newestFailure(ctx context.Context, id string) (string, error) {
-	var s status
-	if err := a.get(ctx, "/cluster", &s); err != nil {
+// newestFailure returns the ID of the run that "chronos redrive JOB" repeats: the newest failed run
+// of the job whose work no later run has done. It returns an error if there is none.
+func (a *api) newestFailure(ctx context.Context, jobID string) (string, error) {
+	var cluster status
+	if err := a.get(ctx, "/cluster", &cluster); err != nil {
 		return "", err
 	}
-	if err := a.get(ctx, jobPath(id, ""), nil); err != nil { // there may be no such job
+	// Fetch the job and discard it, so that a wrong ID is reported as such, not as "no failed run".
+	if err := a.get(ctx, jobPath(jobID, ""), nil); err != nil {
 		return "", err
 	}
-	failed, err := a.unresolvedFailures(ctx, id, s.keepsPayloads())
+	// If the cluster keeps the payloads of failed triggers, those count even after a later success.
+	failed, err := a.unresolvedFailures(ctx, jobID, cluster.keepsPayloads())
 	if err != nil {
 		return "", err
 	}
 	if len(failed) == 0 {
-		return "", fmt.Errorf("%s has no failed run that a later one has not made up for; to repeat another, give its ID, from: chronos runs %s --verbose", id, id)
+		return "", fmt.Errorf("%s has no failed run that a later one has not made up for; to repeat another, give its ID, from: chronos runs %s --verbose", jobID, jobID)
 	}
 	return failed[0].ID, nil
 }
@@ -79,34 +82,35 @@ const failuresMax = 100
 // level 4.
 func (s status) keepsPayloads() bool { return s.Level >= 4 }
 
-// unresolvedFailures returns the failed runs of a job after which no run of the same origin
-// succeeded, newest first. A run whose own payload is kept always counts, because no other run did
-// its work.
-func (a *api) unresolvedFailures(ctx context.Context, id string, keepsPayloads bool) (out []run, err error) {
-	failed, err := a.runs(ctx, url.Values{"job": {id}, "status": unsuccessful}, failuresMax)
+// unresolvedFailures returns the failed runs of a job whose work is still undone, newest first. A
+// later success resolves a failure if both have the same origin, such as the schedule or a trigger.
+// It does not resolve a run that was triggered with its own payload, provided that the scheduler
+// keeps such payloads (keepsPayloads).
+func (a *api) unresolvedFailures(ctx context.Context, jobID string, keepsPayloads bool) (unresolved []run, err error) {
+	failed, err := a.runs(ctx, url.Values{"job": {jobID}, "status": unsuccessful}, failuresMax)
 	if err != nil {
 		return nil, err
 	}
 	lastSuccess := map[string]time.Time{} // by origin; zero if there is none
-	for _, x := range failed {
-		if keepsPayloads && x.HasPayload {
-			out = append(out, x)
+	for _, failure := range failed {
+		if keepsPayloads && failure.HasPayload {
+			unresolved = append(unresolved, failure)
 			continue
 		}
-		success, known := lastSuccess[x.Origin]
+		succeededAt, known := lastSuccess[failure.Origin]
 		if !known {
-			newest, err := a.runs(ctx, url.Values{"job": {id}, "status": {"succeeded"}, "origin": {x.Origin}}, 1)
+			newest, err := a.runs(ctx, url.Values{"job": {jobID}, "status": {"succeeded"}, "origin": {failure.Origin}}, 1)
 			if err != nil {
 				return nil, err
 			}
 			if len(newest) > 0 {
-				success = newest[0].EndedAt
+				succeededAt = newest[0].EndedAt
 			}
-			lastSuccess[x.Origin] = success
+			lastSuccess[failure.Origin] = succeededAt
 		}
-		if x.EndedAt.After(success) {
-			out = append(out, x)
+		if failure.EndedAt.After(succeededAt) {
+			unresolved = append(unresolved, failure)
 		}
 	}
-	return out, nil
+	return unresolved, nil
 }

@@ -38,8 +38,8 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 			if node != "" {
 				query.Set("node", node)
 			}
-			one := len(args) == 1
-			if one {
+			oneJob := len(args) == 1
+			if oneJob {
 				query.Set("job", args[0])
 			}
 			a, err := c.connect(cmd.Context())
@@ -47,16 +47,16 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 				return err
 			}
 			defer a.close()
-			more := false
-			items := a.list(cmd.Context(), "/executions", query, limit, &more)
+			truncated := false
+			items := a.list(cmd.Context(), "/executions", query, limit, &truncated)
 			if verbose {
 				items = a.withDetails(cmd.Context(), items)
 			}
 			if c.json {
-				return c.printItems(items, &more)
+				return c.printItems(items, &truncated)
 			}
-			t, err := c.runsTable(items, one, verbose, a.stopped)
-			return c.printTable(t, err, emptyListText("no run", cmd, args), more)
+			t, err := c.runsTable(items, oneJob, verbose, a.programStopped)
+			return c.printTable(t, err, emptyListText("no run", cmd, args), truncated)
 		},
 	}
 	cmd.Flags().StringArrayVar(&statuses, "status", nil, "only runs with this `STATUS`, such as running; can be repeated")
@@ -70,18 +70,19 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 	return cmd
 }
 
-// runsTable makes a table of runs. stopped says that they are from the directory of a program that is
-// not running. After an error, the table has the runs before it.
-func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, verbose, stopped bool) (*table, error) {
+// runsTable makes a table with a row for each run; oneJob omits the column JOB, and verbose adds IDs
+// and logs. If the scheduler's program is not running (programStopped), runs that it had begun show
+// as "interrupted". After an error, the table has the runs read so far.
+func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, verbose, programStopped bool) (*table, error) {
 	t := c.table([]string{"WHY", "JOB"}, "DUE", "JOB", "STATUS", "TOOK", "WHY")
 	if oneJob {
 		t = c.table([]string{"WHY"}, "DUE", "STATUS", "TOOK", "WHY")
 	}
 	err := eachItem(items, func(x run) error {
-		if stopped && wasInterrupted(x) {
+		if programStopped && wasInterrupted(x) {
 			x.Status, x.Waiting, x.Missing = "interrupted", "", ""
 		}
-		row := []cell{{text: c.clock(x.Due)}, {text: x.Job}, {x.Status, toneOf(x.Status)}, {text: took(x)}, {text: reasonOf(x)}}
+		row := []cell{{text: c.formatTime(x.Due)}, {text: x.Job}, {x.Status, toneOf(x.Status)}, {text: attemptDuration(x)}, {text: reasonOf(x)}}
 		if oneJob {
 			row = slices.Delete(row, 1, 2) // the column JOB
 		}
@@ -97,24 +98,28 @@ func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, ver
 // wasInterrupted reports whether a run was running when its program stopped, if no program runs now.
 func wasInterrupted(x run) bool { return !x.Final && x.Attempt > 0 && x.Error == "" }
 
-// took says how long the newest attempt of a run has taken. A redrive can be days after the first.
-func took(x run) string {
+// attemptDuration formats how long the newest attempt of a run took, or has been running. It returns
+// "" if that is not known. Earlier attempts do not count, because a user may repeat a failed run
+// days later.
+func attemptDuration(x run) string {
 	if x.Status == "running" {
-		return shortDuration(time.Since(x.ReadyAt))
+		return shortDuration(time.Since(x.ReadyAt)) // ReadyAt is when the attempt was allowed to start
 	}
-	n := len(x.Attempts) - 1
-	if n < 0 || x.Attempts[n].Started.IsZero() || x.Attempts[n].Ended.IsZero() {
+	last := len(x.Attempts) - 1
+	if last < 0 || x.Attempts[last].Started.IsZero() || x.Attempts[last].Ended.IsZero() {
 		return ""
 	}
-	return shortDuration(x.Attempts[n].Ended.Sub(x.Attempts[n].Started))
+	return shortDuration(x.Attempts[last].Ended.Sub(x.Attempts[last].Started))
 }
 
-// reasonOf says in a few words why a run has its status.
+// reasonOf says in a few words why a run has its status: its error, what it waits for, or the reason
+// that the scheduler gives. Failing that, it says what started a run outside the schedule, such as
+// "trigger".
 func reasonOf(x run) string {
 	switch {
 	case x.Error != "" && x.Status != "succeeded":
 		return firstLine(x.Error)
-	case x.Missing != "":
+	case x.Missing != "": // what the run needs, such as `handler "report"`
 		return "no node has " + x.Missing
 	case x.Waiting != "":
 		return "waits for " + waitsFor[x.Waiting]

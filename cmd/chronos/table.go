@@ -11,11 +11,11 @@ import (
 type tone string
 
 const (
-	plain tone = ""
-	good  tone = "\x1b[32m"
-	bad   tone = "\x1b[31m"
-	warns tone = "\x1b[33m"
-	faint tone = "\x1b[2m"
+	plain  tone = ""
+	green  tone = "\x1b[32m"
+	red    tone = "\x1b[31m"
+	yellow tone = "\x1b[33m"
+	faint  tone = "\x1b[2m"
 
 	toneEnd = "\x1b[0m"
 )
@@ -27,21 +27,22 @@ type cell struct {
 
 // table collects rows, and aligns them when all are there.
 type table struct {
-	c     *command
-	cut   []int // the columns that can be cut, in this order
-	rows  [][]cell
-	below map[int][]string // lines below a row
+	command     *command
+	shrinkOrder []int // the columns that can be cut, in this order
+	rows        [][]cell
+	linesBelow  map[int][]string // lines below a row
 }
 
-// table returns a table with the column titles in head. If the terminal is too narrow, the columns
-// named in cutOrder are shortened, in that order. What people copy, such as an ID, belongs last.
-func (c *command) table(cutOrder []string, head ...string) *table {
-	t := &table{c: c, below: map[int][]string{}}
-	for _, name := range cutOrder {
-		t.cut = append(t.cut, slices.Index(head, name))
+// table returns an empty table with the given column titles. If the terminal is too narrow, the
+// columns named in shrinkOrder are shortened, in that order. Callers name columns with IDs last,
+// because users copy those.
+func (c *command) table(shrinkOrder []string, titles ...string) *table {
+	t := &table{command: c, linesBelow: map[int][]string{}}
+	for _, name := range shrinkOrder {
+		t.shrinkOrder = append(t.shrinkOrder, slices.Index(titles, name))
 	}
-	row := make([]cell, len(head))
-	for i, text := range head {
+	row := make([]cell, len(titles))
+	for i, text := range titles {
 		row[i] = cell{text, faint}
 	}
 	t.rows = append(t.rows, row)
@@ -51,38 +52,38 @@ func (c *command) table(cutOrder []string, head ...string) *table {
 // add adds a row. Its texts cannot control the terminal.
 func (t *table) add(row ...cell) {
 	for i := range row {
-		row[i].text = clean(row[i].text)
+		row[i].text = escapeUnprintable(row[i].text)
 	}
 	t.rows = append(t.rows, row)
 }
 
 // addBelow adds lines below the last row. They are not cut.
-func (t *table) addBelow(lines []string) { t.below[len(t.rows)-1] = lines }
+func (t *table) addBelow(lines []string) { t.linesBelow[len(t.rows)-1] = lines }
 
 const (
-	columnGap = 2
-	narrowest = 10 // to which columns are cut
+	columnGap      = 2
+	minColumnWidth = 10 // to which columns are cut
 )
 
-// widths returns the width of each column. On a terminal, columns are cut until a row fits into a
-// line.
+// widths returns the width of each column, which is that of its widest cell. If the table is wider
+// than the terminal, it narrows the columns in t.shrinkOrder one by one, down to a minimum.
 func (t *table) widths() []int {
-	out := make([]int, len(t.rows[0]))
-	total := columnGap * (len(out) - 1)
-	for i := range out {
+	widths := make([]int, len(t.rows[0]))
+	total := columnGap * (len(widths) - 1)
+	for i := range widths {
 		for _, row := range t.rows {
-			out[i] = max(out[i], runewidth.StringWidth(row[i].text))
+			widths[i] = max(widths[i], runewidth.StringWidth(row[i].text))
 		}
-		total += out[i]
+		total += widths[i]
 	}
-	for _, i := range t.cut {
-		if t.c.width > 0 && total > t.c.width && out[i] > narrowest {
-			less := min(total-t.c.width, out[i]-narrowest)
-			out[i] -= less
-			total -= less
+	for _, i := range t.shrinkOrder {
+		if t.command.terminalWidth > 0 && total > t.command.terminalWidth && widths[i] > minColumnWidth {
+			reduction := min(total-t.command.terminalWidth, widths[i]-minColumnWidth)
+			widths[i] -= reduction
+			total -= reduction
 		}
 	}
-	return out
+	return widths
 }
 
 // print writes the table.
@@ -97,23 +98,23 @@ func (t *table) print() error {
 				continue
 			}
 			text := cell.text
-			if t.c.width > 0 {
+			if t.command.terminalWidth > 0 {
 				text = shorten(text, widths[i])
 			}
 			b.WriteString(strings.Repeat(" ", padding))
 			padding = widths[i] - runewidth.StringWidth(text) + columnGap
-			b.WriteString(t.c.paint(cell.tone, text))
+			b.WriteString(t.command.paint(cell.tone, text))
 		}
 		b.WriteByte('\n')
-		for _, text := range t.below[n] {
+		for _, text := range t.linesBelow[n] {
 			b.WriteString("  " + text + "\n")
 		}
 	}
-	_, err := t.c.out.Write([]byte(b.String()))
+	_, err := t.command.out.Write([]byte(b.String()))
 	return err
 }
 
-// paint colors a text that is clean, if the terminal shows colors.
+// paint colors a text that is already escaped, if the terminal shows colors.
 func (c *command) paint(t tone, text string) string {
 	if !c.color || t == plain {
 		return text

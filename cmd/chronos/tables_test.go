@@ -115,7 +115,7 @@ func TestColor(t *testing.T) {
 			t.Errorf("colors: %q", out)
 		}
 		i.color = true
-		if out := i.want(exitDone, "jobs"); !strings.Contains(out, string(bad)+"failed") {
+		if out := i.want(exitDone, "jobs"); !strings.Contains(out, string(red)+"failed") {
 			t.Errorf("no colors: %q", out)
 		}
 	})
@@ -126,7 +126,7 @@ func TestTableWidths(t *testing.T) {
 	long := strings.Repeat("日本", 60)
 	for _, width := range []int{0, 40, 80} {
 		out := &buffer{}
-		c := &command{out: out, width: width}
+		c := &command{out: out, terminalWidth: width}
 		table := c.table([]string{"C", "A"}, "A", "B", "C")
 		table.add(cell{text: long}, cell{text: "x"}, cell{text: long})
 		table.add(cell{text: "short"}, cell{text: "y"}, cell{text: "z"})

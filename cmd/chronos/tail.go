@@ -53,29 +53,29 @@ func (c *command) tailCommand() *cobra.Command {
 // tail prints the server's events until ctx ends. If the connection is lost, it reconnects with
 // backoff and continues after the last event. It fails if the first connection fails, the server
 // refuses, or the output cannot be written.
-func (c *command) tail(ctx context.Context, a *api, path string, all bool) error {
-	connected, last := false, ""
+func (c *command) tail(ctx context.Context, a *api, path string, showMinor bool) error {
+	everConnected, lastID := false, ""
 	for pause := time.Second; ; pause = min(2*pause, 30*time.Second) {
 		header := http.Header{}
-		if last != "" {
-			header.Set("Last-Event-ID", last)
+		if lastID != "" {
+			header.Set("Last-Event-ID", lastID)
 		}
 		resp, err := a.send(ctx, http.MethodGet, path, nil, header)
 		if err == nil {
-			if last != "" {
+			if lastID != "" {
 				c.warn("connected again")
-			} else if connected {
+			} else if everConnected {
 				c.warn("connected again; events may be missing")
 			}
-			connected, pause = true, time.Second
-			last, err = c.readEvents(resp.Body, last, all)
+			everConnected, pause = true, time.Second
+			lastID, err = c.readEvents(resp.Body, lastID, showMinor)
 			resp.Body.Close()
 		}
 		var refused *apiError
 		switch {
 		case ctx.Err() != nil:
 			return nil //nolint:nilerr // Ctrl-C is how it ends
-		case !connected, errors.As(err, &refused) && refused.Status < 500:
+		case !everConnected, errors.As(err, &refused) && refused.Status < 500:
 			return err
 		case errors.As(err, new(writeError)):
 			return err
@@ -94,15 +94,16 @@ type writeError struct{ error }
 
 func (e writeError) Unwrap() error { return e.error }
 
-// readEvents shows the events of a stream until it ends. It returns the ID of the last complete
-// event, or last if none had an ID.
-func (c *command) readEvents(stream io.Reader, last string, all bool) (string, error) {
+// readEvents prints the server-sent events of a stream until it ends; showMinor includes routine
+// ones. It returns the ID of the last event that it handled, or else lastID, so that the caller can
+// reconnect from there.
+func (c *command) readEvents(stream io.Reader, lastID string, showMinor bool) (string, error) {
 	lines := bufio.NewReader(stream)
-	name, id := "", last
+	name, id := "", lastID
 	for {
 		line, err := lines.ReadString('\n')
 		if err != nil {
-			return last, err
+			return lastID, err
 		}
 		field, value, _ := strings.Cut(strings.TrimRight(line, "\r\n"), ": ")
 		switch field {
@@ -111,47 +112,49 @@ func (c *command) readEvents(stream io.Reader, last string, all bool) (string, e
 		case "event":
 			name = value
 		case "data":
-			if err := c.showEvent(name, []byte(value), all); err != nil {
-				return last, writeError{err}
+			if err := c.showEvent(name, []byte(value), showMinor); err != nil {
+				return lastID, writeError{err}
 			}
-			last = id
+			lastID = id
 		}
 	}
 }
 
-// showEvent writes an event, unless it only says that the stream is alive.
-func (c *command) showEvent(name string, data []byte, all bool) error {
+// showEvent prints one server-sent event, as JSON or as a line with time, job and description. It
+// skips heartbeats and status reports. Routine events get a line only with showMinor.
+func (c *command) showEvent(name string, data []byte, showMinor bool) error {
 	switch name {
 	case "beat", "status":
 		return nil
-	case "reset":
+	case "reset": // the server cannot continue from the last event
 		c.warn("events are missing here")
 		return nil
 	}
 	if c.json {
-		_, err := c.out.Write(append(cleanJSON(data), '\n'))
+		_, err := c.out.Write(append(escapeJSON(data), '\n'))
 		return err
 	}
 	var e event
 	if err := json.Unmarshal(data, &e); err != nil {
 		return err
 	}
-	text, t, minor := e.describe()
-	if minor && !all {
+	text, color, minor := e.describe()
+	if minor && !showMinor {
 		return nil
 	}
 	if x := e.Execution; e.Kind == "execution.assigned" && x != nil && x.ReadyAt.After(e.At) {
-		e.At = x.ReadyAt // a node gets its runs a moment before they are due
+		e.At = x.ReadyAt // show the start time, because a run is assigned shortly before it
 	}
-	_, err := fmt.Fprintf(c.out, "%s  %s  %s\n", c.paint(faint, e.At.In(c.zone).Format("15:04:05")), clean(e.Job), c.paint(t, clean(text)))
+	_, err := fmt.Fprintf(c.out, "%s  %s  %s\n", c.paint(faint, e.At.In(c.zone).Format("15:04:05")), escapeUnprintable(e.Job), c.paint(color, escapeUnprintable(text)))
 	return err
 }
 
-// describe says what an event means. minor is set for what only --all shows.
-func (e event) describe() (text string, t tone, minor bool) {
+// describe returns the text and the color with which "chronos tail" prints an event. minor is true
+// for routine events, which only --all shows.
+func (e event) describe() (text string, color tone, minor bool) {
 	x := e.Execution
-	if x == nil {
-		return strings.TrimPrefix(e.Kind, "job."), warns, e.Kind == "job.put"
+	if x == nil { // the event is about the job itself, not about a run
+		return strings.TrimPrefix(e.Kind, "job."), yellow, e.Kind == "job.put"
 	}
 	switch e.Kind {
 	case "execution.assigned":
@@ -161,7 +164,7 @@ func (e event) describe() (text string, t tone, minor bool) {
 		}
 		return text, plain, false
 	case "execution.retrying":
-		return fmt.Sprintf("attempt %d failed, repeated %s: %s", x.Attempt, fromNow(x.ReadyAt), firstLine(x.Error)), warns, false
+		return fmt.Sprintf("attempt %d failed, repeated %s: %s", x.Attempt, fromNow(x.ReadyAt), firstLine(x.Error)), yellow, false
 	case "execution.ended":
 		return strings.TrimPrefix(outcomeText(*x), x.Job+" "), toneOf(x.Status), false
 	}

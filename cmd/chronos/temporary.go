@@ -16,22 +16,23 @@ const (
 	copyName   = "temporary-copy"
 )
 
-// newTemporary creates an empty directory for a copy, which only this user can read. Its parent
-// stays locked until remove, so that other commands do not remove it as abandoned.
-func newTemporary() (dir string, remove func(), err error) {
-	outer, err := os.MkdirTemp("", copyPrefix)
+// newCopyDir creates a private, empty temporary directory, into which --dir is then copied. It
+// locks the directory's parent, because other chronos commands delete unlocked copies as leftovers.
+// remove releases the lock and deletes both directories.
+func newCopyDir() (dir string, remove func(), err error) {
+	parent, err := os.MkdirTemp("", copyPrefix)
 	if err != nil {
 		return "", nil, err
 	}
-	lock, err := disk.LockDir(outer)
+	lock, err := disk.LockDir(parent)
 	if err != nil {
-		return "", nil, errors.Join(err, os.RemoveAll(outer))
+		return "", nil, errors.Join(err, os.RemoveAll(parent))
 	}
 	remove = func() {
 		lock.Unlock() // Windows does not remove an open file
-		_ = os.RemoveAll(outer)
+		_ = os.RemoveAll(parent)
 	}
-	dir = filepath.Join(outer, copyName)
+	dir = filepath.Join(parent, copyName)
 	if err := os.Mkdir(dir, 0o700); err != nil {
 		remove()
 		return "", nil, err
@@ -39,22 +40,25 @@ func newTemporary() (dir string, remove func(), err error) {
 	return dir, remove, nil
 }
 
-// removeAbandoned removes the copies of commands that were killed. The directory keep stays, even if
-// it is such a copy.
-func removeAbandoned(keep string) {
-	kept, _ := os.Stat(keep)
-	entries, _ := os.ReadDir(os.TempDir()) // a TMPDIR that cannot be listed may still take a copy
+// removeAbandonedCopies cleans up after chronos commands that were killed. A command with --dir
+// works on a temporary copy of the scheduler's directory, and locks the copy's parent while it runs.
+// So a copy whose parent is not locked is left over, and is deleted, unless it is inUse: the
+// directory that this command reads.
+func removeAbandonedCopies(inUse string) {
+	inUseInfo, _ := os.Stat(inUse)
+	entries, _ := os.ReadDir(os.TempDir()) // a failed cleanup must not fail the command
 	for _, e := range entries {
 		if !e.IsDir() || !strings.HasPrefix(e.Name(), copyPrefix) {
 			continue
 		}
-		outer := filepath.Join(os.TempDir(), e.Name())
-		if inner, err := os.Lstat(filepath.Join(outer, copyName)); err != nil || os.SameFile(inner, kept) {
+		parent := filepath.Join(os.TempDir(), e.Name())
+		// A parent without a copy may belong to a command that is just about to lock it.
+		if copyInfo, err := os.Lstat(filepath.Join(parent, copyName)); err != nil || os.SameFile(copyInfo, inUseInfo) {
 			continue
 		}
-		if release, err := disk.HoldDir(outer); err == nil { // a running command would hold the lock
+		if release, err := disk.HoldDir(parent); err == nil { // the lock is free, so its command has ended
 			release()
-			_ = os.RemoveAll(outer) // the next command tries again
+			_ = os.RemoveAll(parent) // if this fails, the next command tries again
 		}
 	}
 }

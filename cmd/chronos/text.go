@@ -13,10 +13,11 @@ import (
 	"github.com/mattn/go-runewidth"
 )
 
-// clean returns a text that a terminal shows as it is. Errors, notes and outputs of jobs can have
-// line ends and escape sequences, which become visible: "\x1b[2J".
-func clean(s string) string {
-	if strings.IndexFunc(s, hidden) < 0 && utf8.ValidString(s) {
+// escapeUnprintable replaces control characters, other unprintable characters and invalid UTF-8 by
+// visible escapes such as \n or \x1b. The errors and outputs of jobs then cannot control the
+// terminal.
+func escapeUnprintable(s string) string {
+	if strings.IndexFunc(s, isUnprintable) < 0 && utf8.ValidString(s) {
 		return s
 	}
 	var b strings.Builder
@@ -25,7 +26,7 @@ func clean(s string) string {
 		switch {
 		case r == utf8.RuneError && n == 1:
 			fmt.Fprintf(&b, `\x%02x`, s[0])
-		case hidden(r):
+		case isUnprintable(r):
 			quoted := strconv.QuoteRuneToASCII(r)
 			b.WriteString(quoted[1 : len(quoted)-1])
 		default:
@@ -36,30 +37,31 @@ func clean(s string) string {
 	return b.String()
 }
 
-// hidden reports whether a character controls the terminal or the direction of the text, or cannot
+// isUnprintable reports whether a character controls the terminal or the direction of the text, or cannot
 // be seen.
-func hidden(r rune) bool { return !unicode.IsPrint(r) }
+func isUnprintable(r rune) bool { return !unicode.IsPrint(r) }
 
-// cleanLines is clean for a text of several lines.
-func cleanLines(s string) string {
+// escapeLines is escapeUnprintable for a text of several lines.
+func escapeLines(s string) string {
 	lines := strings.Split(strings.ReplaceAll(s, "\t", "  "), "\n")
 	for i := range lines {
-		lines[i] = clean(lines[i])
+		lines[i] = escapeUnprintable(lines[i])
 	}
 	return strings.Join(lines, "\n")
 }
 
-// cleanAll is clean for the arguments of a format.
-func cleanAll(args []any) []any {
+// escapeArgs returns the arguments for a Printf call with unprintable characters escaped, so that
+// they cannot control the terminal.
+func escapeArgs(args []any) []any {
 	out := make([]any, len(args))
 	for i, a := range args {
 		switch v := a.(type) {
 		case string:
-			out[i] = clean(v)
+			out[i] = escapeUnprintable(v)
 		case error:
-			out[i] = clean(v.Error())
+			out[i] = escapeUnprintable(v.Error())
 		case fmt.Stringer:
-			out[i] = clean(v.String())
+			out[i] = escapeUnprintable(v.String())
 		default:
 			out[i] = a
 		}
@@ -67,16 +69,16 @@ func cleanAll(args []any) []any {
 	return out
 }
 
-// cleanJSON replaces unprintable characters in JSON by \u escapes. They then cannot control the
+// escapeJSON replaces unprintable characters in JSON by \u escapes. They then cannot control the
 // terminal, and the JSON keeps its value.
-func cleanJSON(b []byte) []byte {
-	if strings.IndexFunc(string(b), func(r rune) bool { return r != '\n' && hidden(r) }) < 0 {
+func escapeJSON(b []byte) []byte {
+	if strings.IndexFunc(string(b), func(r rune) bool { return r != '\n' && isUnprintable(r) }) < 0 {
 		return b
 	}
 	out := make([]byte, 0, len(b)+16)
 	for _, r := range string(b) {
 		switch {
-		case r == '\n' || !hidden(r):
+		case r == '\n' || !isUnprintable(r):
 			out = utf8.AppendRune(out, r)
 		case r > 0xffff:
 			high, low := utf16.EncodeRune(r)
@@ -94,7 +96,7 @@ func (c *command) printJSON(v any) error {
 	if err != nil {
 		return err
 	}
-	_, err = c.out.Write(append(cleanJSON(b), '\n'))
+	_, err = c.out.Write(append(escapeJSON(b), '\n'))
 	return err
 }
 
@@ -110,41 +112,42 @@ func shorten(s string, columns int) string {
 func (c *command) paragraph(text, indent string) error {
 	var b strings.Builder
 	b.WriteString(indent)
-	at := len(indent)
-	for i, word := range strings.Fields(clean(text)) {
-		n := runewidth.StringWidth(word)
+	column := len(indent)
+	for i, word := range strings.Fields(escapeUnprintable(text)) {
+		wordWidth := runewidth.StringWidth(word)
 		switch {
 		case i == 0:
-		case c.width > 0 && at+1+n > c.width:
+		case c.terminalWidth > 0 && column+1+wordWidth > c.terminalWidth:
 			b.WriteString("\n" + indent)
-			at = len(indent)
+			column = len(indent)
 		default:
 			b.WriteByte(' ')
-			at++
+			column++
 		}
 		b.WriteString(word)
-		at += n
+		column += wordWidth
 	}
 	_, err := fmt.Fprintln(c.out, b.String())
 	return err
 }
 
-// printAdvice writes the advice of a finding, wrapped and indented. A chronos command at its end
-// stays in one line, so that it can be copied.
+// printAdvice prints a hint such as "fix the cause, then: chronos redrive report", indented and
+// wrapped to the terminal. It never wraps the chronos command at the end, so that the user can copy
+// it.
 func (c *command) printAdvice(text string) error {
 	const indent = "  "
-	start := strings.Index(text, "chronos ")
+	commandStart := strings.Index(text, "chronos ")
 	if text == "" {
 		return nil
 	}
-	if start < 0 {
+	if commandStart < 0 {
 		return c.paragraph(text, indent)
 	}
-	if start > 0 && c.width > 0 && runewidth.StringWidth(indent+text) > c.width {
-		if err := c.paragraph(text[:start], indent); err != nil {
+	if commandStart > 0 && c.terminalWidth > 0 && runewidth.StringWidth(indent+text) > c.terminalWidth {
+		if err := c.paragraph(text[:commandStart], indent); err != nil {
 			return err
 		}
-		text = text[start:]
+		text = text[commandStart:]
 	}
 	return c.say("%s", indent+text)
 }
@@ -180,8 +183,8 @@ func fromNow(t time.Time) string {
 	}
 }
 
-// clock writes a time in the zone of the user.
-func (c *command) clock(t time.Time) string { return t.In(c.zone).Format("2006-01-02 15:04:05") }
+// formatTime writes a time in the zone of the user.
+func (c *command) formatTime(t time.Time) string { return t.In(c.zone).Format("2006-01-02 15:04:05") }
 
 // plural writes a number with its noun.
 func plural(n int, one string) string {

@@ -15,15 +15,15 @@ func needsSome(what string) cobra.PositionalArgs { return takes(what, 1, 0) }
 // mayHave takes one argument or none.
 func mayHave(what string) cobra.PositionalArgs { return takes(what, 0, 1) }
 
-// takes accepts between low and high arguments; a high of 0 means no limit. what names them in
-// errors.
-func takes(what string, low, high int) cobra.PositionalArgs {
+// takes returns a check that a command has between minArgs and maxArgs arguments; a maxArgs of 0
+// means no limit. Errors name the arguments by description, such as "the ID of a job".
+func takes(description string, minArgs, maxArgs int) cobra.PositionalArgs {
 	return func(cmd *cobra.Command, args []string) error {
 		switch n := len(args); {
-		case n < low:
-			return usageError(fmt.Sprintf("%s needs %s; see %s --help", cmd.Name(), what, cmd.CommandPath()))
-		case high > 0 && n > high:
-			return usageError(fmt.Sprintf("%s takes only %s, and %q is too much", cmd.Name(), what, args[high]))
+		case n < minArgs:
+			return usageError(fmt.Sprintf("%s needs %s; see %s --help", cmd.Name(), description, cmd.CommandPath()))
+		case maxArgs > 0 && n > maxArgs:
+			return usageError(fmt.Sprintf("%s takes only %s, and %q is too much", cmd.Name(), description, args[maxArgs]))
 		}
 		return nil
 	}

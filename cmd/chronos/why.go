@@ -60,10 +60,11 @@ func (c *command) whyCommand() *cobra.Command {
 	}
 }
 
-// explain reads what the scheduler knows about a job, and says what follows from it.
+// explain answers "chronos why". It fetches the status of the scheduler, the job and its recent
+// runs, and returns findings: sentences that say why the job runs, waits or fails.
 func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, error) {
-	var s status
-	if err := a.get(ctx, "/cluster", &s); err != nil {
+	var cluster status
+	if err := a.get(ctx, "/cluster", &cluster); err != nil {
 		return nil, err
 	}
 	var j job
@@ -74,34 +75,35 @@ func (c *command) explain(ctx context.Context, a *api, id string) ([]finding, er
 	if err != nil {
 		return nil, err
 	}
-	unfinished, err := a.runs(ctx, url.Values{"job": {id}, "status": {"running", "pending"}}, 3)
+	const maxUnfinishedShown = 3
+	unfinished, err := a.runs(ctx, url.Values{"job": {id}, "status": {"running", "pending"}}, maxUnfinishedShown)
 	if err != nil {
 		return nil, err
 	}
-	failed, err := a.unresolvedFailures(ctx, id, s.keepsPayloads())
+	failed, err := a.unresolvedFailures(ctx, id, cluster.keepsPayloads())
 	if err != nil {
 		return nil, err
 	}
-	e := &explanation{c: c, job: j, stopped: a.stopped}
-	e.aboutScheduler(s)
+	e := &explanation{command: c, job: j, programStopped: a.programStopped}
+	e.aboutScheduler(cluster)
 	e.aboutSchedule()
-	for _, x := range unfinished {
-		e.aboutUnfinished(x)
+	for _, execution := range unfinished {
+		e.aboutUnfinished(execution)
 	}
-	if len(unfinished) == 0 {
-		e.aboutHandler(s)
+	if len(unfinished) == 0 { // otherwise a waiting run reports a missing handler
+		e.aboutHandler(cluster)
 	}
 	e.aboutLast(newest)
 	if len(failed) > 0 {
-		var x run
-		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &x); err != nil {
+		var execution run // fetched again, because lists omit logs and output
+		if err := a.get(ctx, "/executions/"+escaped(failed[0].ID), &execution); err != nil {
 			return nil, err
 		}
-		e.aboutFailure(x, s.keepsPayloads())
+		e.aboutFailure(execution, cluster.keepsPayloads())
 		e.aboutEarlierFailures(failed[1:])
 	}
 	e.aboutNext(len(unfinished) > 0 || len(failed) > 0)
-	return e.found, nil
+	return e.findings, nil
 }
 
 // runs returns the newest runs that a query selects.
@@ -116,108 +118,115 @@ func (a *api) runs(ctx context.Context, query url.Values, limit int) (out []run,
 
 // explanation collects what is found out about a job.
 type explanation struct {
-	c       *command
-	job     job
-	stopped bool // no program is running
-	blocked bool // something keeps the job from running
-	found   []finding
+	command        *command
+	job            job
+	programStopped bool // no program is running
+	blocked        bool // something keeps the job from running
+	findings       []finding
 }
 
-func (e *explanation) add(code, do, format string, args ...any) {
-	e.found = append(e.found, finding{Code: code, Text: fmt.Sprintf(format, args...), Do: do})
+// noAdvice is the advice of a finding that asks nothing of the user.
+const noAdvice = ""
+
+// addFinding appends a finding: a code for programs, advice for the user (or noAdvice), and a
+// sentence.
+func (e *explanation) addFinding(code, advice, format string, args ...any) {
+	e.findings = append(e.findings, finding{Code: code, Text: fmt.Sprintf(format, args...), Do: advice})
 }
 
-// block adds what keeps the job from running.
-func (e *explanation) block(code, do, format string, args ...any) {
+// addBlocker adds a finding about something that keeps the job from running.
+func (e *explanation) addBlocker(code, advice, format string, args ...any) {
 	e.blocked = true
-	e.add(code, do, format, args...)
+	e.addFinding(code, advice, format, args...)
 }
 
-// aboutScheduler says what keeps all jobs from running.
+// aboutScheduler adds findings about problems of the scheduler that keep the job from running, such
+// as a stopped program, a missing leader or a full disk.
 func (e *explanation) aboutScheduler(s status) {
-	runs := s.Running
-	for _, m := range s.Members {
-		runs = runs || m.Capacity > 0 && !m.Expired && !m.Removed
+	anyNodeRunsJobs := s.Running
+	for _, member := range s.Members {
+		anyNodeRunsJobs = anyNodeRunsJobs || member.Capacity > 0 && !member.Expired && !member.Removed
 	}
 	switch {
-	case e.stopped:
-		e.block("stopped", "start the program", "No program is running with this directory, so no job runs.")
+	case e.programStopped:
+		e.addBlocker("stopped", "start the program", "No program is running with this directory, so no job runs.")
 	case s.Error != "":
-		e.block("scheduler-error", "fix the cause, and restart the program", "The scheduler has stopped: %s", s.Error)
+		e.addBlocker("scheduler-error", "fix the cause, and restart the program", "The scheduler has stopped: %s", s.Error)
 	case s.Clustered && s.Leader == "":
-		e.block("no-leader", "start the missing nodes", "The cluster has no leader, because a majority of its nodes cannot be reached.")
-	case !runs:
-		e.block("not-running", "look for the error that Run returned", "The program is up, but runs no jobs: it has not called Run, or Run has ended.")
+		e.addBlocker("no-leader", "start the missing nodes", "The cluster has no leader, because a majority of its nodes cannot be reached.")
+	case !anyNodeRunsJobs:
+		e.addBlocker("not-running", "look for the error that Run returned", "The program is up, but runs no jobs: it has not called Run, or Run has ended.")
 	}
 	if s.DiskFull {
-		e.block("disk-full", "free space; jobs continue by themselves", "The disk is full, so no job starts.")
+		e.addBlocker("disk-full", "free space; jobs continue by themselves", "The disk is full, so no job starts.")
 	}
-	if why := s.Trouble[e.job.ID]; why != "" {
-		e.block("trouble", "", "The job cannot be scheduled: %s", why)
+	if why := s.Trouble[e.job.ID]; why != "" { // Trouble lists the jobs that cannot be scheduled
+		e.addBlocker("trouble", noAdvice, "The job cannot be scheduled: %s", why)
 	}
 }
 
-// aboutSchedule says what keeps the job from becoming due.
+// aboutSchedule adds findings for "chronos why" if the job does not become due. It may be paused or
+// being removed, or its schedule has ended, or it has none.
 func (e *explanation) aboutSchedule() {
-	j, s := e.job, e.job.State
-	switch f := j.Definition.Follow; {
-	case s.Retiring:
-		e.block("retiring", "declare it again to keep it", "No program declares the job any more. It is removed when its runs have ended.")
-	case s.Exhausted:
-		e.block("exhausted", "", "Its schedule has ended: it has no further due time.")
-	case j.Definition.Schedule == "" && f != nil:
-		e.add("follows", "", "It has no schedule of its own: it runs %s.", scheduleOf(j))
+	j, state := e.job, e.job.State
+	switch follows := j.Definition.Follow; {
+	case state.Retiring:
+		e.addBlocker("retiring", "declare it again to keep it", "No program declares the job any more. It is removed when its runs have ended.")
+	case state.Exhausted:
+		e.addBlocker("exhausted", noAdvice, "Its schedule has ended: it has no further due time.")
+	case j.Definition.Schedule == "" && follows != nil:
+		e.addFinding("follows", noAdvice, "It has no schedule of its own: it runs %s.", scheduleOf(j))
 	case j.Definition.Schedule == "":
-		e.add("no-schedule", "chronos trigger "+j.ID, "It has no schedule: it runs only when it is triggered.")
+		e.addFinding("no-schedule", "chronos trigger "+j.ID, "It has no schedule: it runs only when it is triggered.")
 	}
-	if !s.Paused {
+	if !state.Paused {
 		return
 	}
-	text := "It is paused since " + e.c.clock(s.PausedAt)
-	if s.PausedBy != "" {
-		text += " by " + s.PausedBy
+	text := "It is paused since " + e.command.formatTime(state.PausedAt)
+	if state.PausedBy != "" {
+		text += " by " + state.PausedBy
 	}
-	if s.PauseNote != "" {
-		text += ": " + s.PauseNote
+	if state.PauseNote != "" {
+		text += ": " + state.PauseNote
 	}
-	if !s.PausedUntil.IsZero() {
-		text += ". It resumes at " + e.c.clock(s.PausedUntil)
+	if !state.PausedUntil.IsZero() {
+		text += ". It resumes at " + e.command.formatTime(state.PausedUntil)
 	}
-	e.block("paused", "chronos resume "+j.ID, "%s", sentence(text))
+	e.addBlocker("paused", "chronos resume "+j.ID, "%s", sentence(text))
 }
 
-// aboutUnfinished says what an unfinished run does.
+// aboutUnfinished adds a finding that says where an unfinished run is running, or what it waits for.
 func (e *explanation) aboutUnfinished(x run) {
-	which := "The run of " + e.c.clock(x.Due)
+	subject := "The run of " + e.command.formatTime(x.Due)
 	switch {
 	case x.Status == "running":
-		text := which + " has been running for " + took(x)
+		text := subject + " has been running for " + attemptDuration(x)
 		if x.Attempt > 1 {
 			text += fmt.Sprintf(", in attempt %d", x.Attempt)
 		}
-		e.add("running", "", "%s on node %s.", text, x.Node)
-	case x.Missing != "":
-		e.block("nobody", "start a program that has it", "%s waits: no running node has %s.", which, x.Missing)
-	case x.Waiting == "room" && !e.stopped:
-		e.block("capacity", "wait, or raise Options.Concurrency", "%s waits until a node has capacity.", which)
+		e.addFinding("running", noAdvice, "%s on node %s.", text, x.Node)
+	case x.Missing != "": // what the run needs, such as `handler "report"`
+		e.addBlocker("nobody", "start a program that has it", "%s waits: no running node has %s.", subject, x.Missing)
+	case x.Waiting == "room" && !e.programStopped: // "room" is the API's word for free capacity
+		e.addBlocker("capacity", "wait, or raise Options.Concurrency", "%s waits until a node has capacity.", subject)
 	case x.Waiting == "key":
-		e.block("concurrency-key", "wait, or raise the limit or rate of the key",
-			"%s waits for others with the concurrency key %q.", which, e.job.Definition.Concurrency.Key)
+		e.addBlocker("concurrency-key", "wait, or raise the limit or rate of the key",
+			"%s waits for others with the concurrency key %q.", subject, e.job.Definition.Concurrency.Key)
 	case x.Waiting == "overlap":
-		e.block("overlap", "", "%s waits until the one before it has ended.", which)
-	case e.stopped && wasInterrupted(x):
-		e.add("interrupted", "", "%s was interrupted in attempt %d. It starts again with the program.", which, x.Attempt)
+		e.addBlocker("overlap", noAdvice, "%s waits until the one before it has ended.", subject)
+	case e.programStopped && wasInterrupted(x):
+		e.addFinding("interrupted", noAdvice, "%s was interrupted in attempt %d. It starts again with the program.", subject, x.Attempt)
 	case x.Attempt > 0:
-		e.add("retry", "", "%s failed in attempt %d, and is repeated %s: %s", which, x.Attempt, fromNow(x.ReadyAt), sentence(firstLine(x.Error)))
+		e.addFinding("retry", noAdvice, "%s failed in attempt %d, and is repeated %s: %s", subject, x.Attempt, fromNow(x.ReadyAt), sentence(firstLine(x.Error)))
 	case x.ReadyAt.After(time.Now()):
-		e.add("later", "", "%s starts %s.", which, fromNow(x.ReadyAt))
+		e.addFinding("later", noAdvice, "%s starts %s.", subject, fromNow(x.ReadyAt))
 	default:
-		e.add("due", "", "%s is due.", which)
+		e.addFinding("due", noAdvice, "%s is due.", subject)
 	}
 }
 
-// neverRan says for each reason why nothing ran at a due time.
-var neverRan = map[string]string{
+// notRunReasons says for each reason why nothing ran at a due time.
+var notRunReasons = map[string]string{
 	"overlap": "an earlier run had not ended", "paused": "the job was paused", "deadline": "it could not start within start_deadline",
 	"window": "the program was down for longer than catch_up_window", "catch_up": "no program was running then, and the misfire policy chose another due time",
 	"catch_up_max": "more due times were missed than catch_up_max", "buffer": "too many runs were waiting", "edit": "the job was changed",
@@ -227,13 +236,13 @@ var neverRan = map[string]string{
 
 // aboutHandler says that no node could run the job, before it is due.
 func (e *explanation) aboutHandler(s status) {
-	if name := e.job.Definition.Handler; !e.blocked && name != "" && !s.has(name) {
-		e.block("nobody", "start a program that has it", "No running node has handler %q.", name)
+	if name := e.job.Definition.Handler; !e.blocked && name != "" && !s.hasHandler(name) {
+		e.addBlocker("nobody", "start a program that has it", "No running node has handler %q.", name)
 	}
 }
 
-// has reports whether a running node has a handler.
-func (s status) has(handler string) bool {
+// hasHandler reports whether a running node has a handler.
+func (s status) hasHandler(handler string) bool {
 	has := s.Running && slices.Contains(s.Handlers, handler)
 	for _, m := range s.Members {
 		has = has || m.Capacity > 0 && !m.Expired && !m.Removed && slices.Contains(m.Handlers, handler)
@@ -241,73 +250,79 @@ func (s status) has(handler string) bool {
 	return has
 }
 
-// aboutLast says why nothing ran at the newest due time.
+// aboutLast adds a finding if the job did not run at its latest due time, with the reason. newest
+// holds the latest record of the job's history, or is empty if there is none.
 func (e *explanation) aboutLast(newest []run) {
 	if len(newest) == 0 {
 		return
 	}
-	x := newest[0]
-	if x.Status == "skipped" || x.Status == "missed" || x.Status == "dropped" {
-		why := neverRan[x.Reason]
+	record := newest[0]
+	if record.Status == "skipped" || record.Status == "missed" || record.Status == "dropped" {
+		why := notRunReasons[record.Reason]
 		if why == "" {
-			why = x.Reason
+			why = record.Reason
 		}
-		e.add(x.Status, "", "Nothing ran at %s, because %s.", e.c.clock(x.Due), why)
+		e.addFinding(record.Status, noAdvice, "Nothing ran at %s, because %s.", e.command.formatTime(record.Due), why)
 	}
 }
 
-// aboutFailure says why a run failed, and how to run it again. A trigger of the job would not do:
-// it lacks the payload and the due time of the run.
-func (e *explanation) aboutFailure(x run, keepsPayloads bool) {
-	text := fmt.Sprintf("The run of %s %s", e.c.clock(x.Due), strings.ReplaceAll(strings.ReplaceAll(x.Status, "lost", "was lost"), "_", " "))
+// aboutFailure adds a finding with the error of a failed run, and the command that repeats it. That
+// is normally "chronos redrive", which reuses the run's payload and due time. If the run had its own
+// payload and the scheduler does not keep those, the user must supply it again with "chronos
+// trigger".
+func (e *explanation) aboutFailure(failed run, keepsPayloads bool) {
+	verb := strings.ReplaceAll(strings.ReplaceAll(failed.Status, "lost", "was lost"), "_", " ") // such as "timed out"
+	text := fmt.Sprintf("The run of %s %s", e.command.formatTime(failed.Due), verb)
 	if n := e.job.State.Failures; n > 1 {
 		text += fmt.Sprintf(", %d in a row", n)
 	}
-	if x.Error != "" {
-		text += ": " + firstLine(x.Error)
+	if failed.Error != "" {
+		text += ": " + firstLine(failed.Error)
 	}
-	do := "fix the cause, then: chronos redrive " + e.job.ID + " --wait"
+	advice := "fix the cause, then: chronos redrive " + e.job.ID + " --wait"
 	switch {
-	case e.stopped:
-		do = ""
-	case x.HasPayload && !keepsPayloads:
-		do = "fix the cause, then run it with the same payload: chronos trigger " + e.job.ID + " --wait --payload-file FILE"
+	case e.programStopped:
+		advice = noAdvice // both commands need a running program
+	case failed.HasPayload && !keepsPayloads:
+		advice = "fix the cause, then run it with the same payload: chronos trigger " + e.job.ID + " --wait --payload-file FILE"
 	}
-	e.add("failed", do, "%s", sentence(text))
-	last := &e.found[len(e.found)-1]
-	last.Execution, last.Output = x.ID, x.lastLines()
+	e.addFinding("failed", advice, "%s", sentence(text))
+	added := &e.findings[len(e.findings)-1]
+	added.Execution, added.Output = failed.ID, failed.lastLines()
 }
 
-// aboutEarlierFailures says how many of the other failed runs had a payload of their own.
-func (e *explanation) aboutEarlierFailures(others []run) {
-	payloads := 0
-	for _, o := range others {
-		if o.HasPayload {
-			payloads++
+// aboutEarlierFailures adds a finding that counts the older failed runs which were triggered with
+// their own payload. They matter because no later run processes that payload.
+func (e *explanation) aboutEarlierFailures(older []run) {
+	withPayload := 0
+	for _, failure := range older {
+		if failure.HasPayload {
+			withPayload++
 		}
 	}
-	if payloads > 0 {
-		e.add("failed-before", "chronos runs "+e.job.ID+" --failed --verbose", "%s with a payload of its own failed before, and did not run again.", plural(payloads, "trigger"))
+	if withPayload > 0 {
+		e.addFinding("failed-before", "chronos runs "+e.job.ID+" --failed --verbose", "%s with a payload of its own failed before, and did not run again.", plural(withPayload, "trigger"))
 	}
 }
 
-// aboutNext says when the job runs next. busy means that it has unfinished or failed runs.
-func (e *explanation) aboutNext(busy bool) {
-	s := e.job.State
+// aboutNext adds the last finding of "chronos why": when the job is due next. If no earlier finding
+// blocks the job, and it has no unfinished or failed runs, the text also says that nothing is wrong.
+func (e *explanation) aboutNext(hasUnfinishedOrFailed bool) {
+	state := e.job.State
 	switch {
-	case s.NextDue.IsZero() || s.Paused:
+	case state.NextDue.IsZero() || state.Paused:
 		return
-	case !s.SkipDue.IsZero():
-		e.add("skip", "", "Somebody asked to skip the run of %s.", e.c.clock(s.SkipDue))
-	case e.stopped && s.NextDue.Before(time.Now()):
-		e.add("next", "", "It was due at %s. When the program starts, its misfire policy decides whether it runs late.", e.c.clock(s.NextDue))
+	case !state.SkipDue.IsZero():
+		e.addFinding("skip", noAdvice, "Somebody asked to skip the run of %s.", e.command.formatTime(state.SkipDue))
+	case e.programStopped && state.NextDue.Before(time.Now()):
+		e.addFinding("next", noAdvice, "It was due at %s. When the program starts, its misfire policy decides whether it runs late.", e.command.formatTime(state.NextDue))
 		return
 	}
-	text := "It"
-	if !e.blocked && !busy {
-		text = "Nothing keeps it from running: it"
+	opening := "It"
+	if !e.blocked && !hasUnfinishedOrFailed {
+		opening = "Nothing keeps it from running: it"
 	}
-	e.add("next", "", "%s is due next at %s, %s.", text, e.c.clock(s.NextDue), fromNow(s.NextDue))
+	e.addFinding("next", noAdvice, "%s is due next at %s, %s.", opening, e.command.formatTime(state.NextDue), fromNow(state.NextDue))
 }
 
 // sentence ends a text with a period.

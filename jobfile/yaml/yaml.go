@@ -37,11 +37,11 @@ func Parse(r io.Reader, o jobfile.Options) ([]chronos.Job, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !utf8.Valid(b) { // the same problem as in JSON, with its line
+	if !utf8.Valid(b) { // the JSON parser reports the line of the invalid byte
 		return jobfile.ParseWith(bytes.NewReader(b), o)
 	}
 	top, err := document(string(b))
-	if err != nil && json.Valid(b) { // with escapes that YAML lacks: "\ud83d\ude80" or "\/"
+	if err != nil && json.Valid(b) { // the file is JSON with an escape that the YAML parser refuses: "\ud83d\ude80" or "\/"
 		return jobfile.ParseWith(bytes.NewReader(b), o)
 	}
 	if err != nil {
@@ -109,37 +109,40 @@ func withoutExtras(v jobfile.Value) jobfile.Value {
 
 // converter makes values of nodes.
 type converter struct {
-	values        int
+	valueCount    int
 	aliasedValues int // of those, what stands there by an alias
-	bytes         int // of texts and names
+	byteCount     int // of texts and names
 	aliasedBytes  int // of those, what stands there by an alias
 	anchors       map[*yaml.Node]*anchored
 }
 
 // anchored is what an alias stands for, once that is known.
 type anchored struct {
-	value         jobfile.Value
-	values, bytes int
-	complete      bool
+	value                 jobfile.Value
+	valueCount, byteCount int
+	complete              bool
 }
 
-// value converts a node. If the node has an anchor (&name), it remembers the result and its size,
-// so that aliases can reuse the result and count against the limits.
+// value converts a YAML node. If the node has an anchor (&name), it saves the result for aliases
+// (*name) to reuse. It also saves how many values and bytes the node contains, because each alias
+// counts them against the size limits.
 func (c *converter) value(n *yaml.Node, depth int) (jobfile.Value, error) {
 	if n.Anchor == "" {
 		return c.convertNode(n, depth)
 	}
-	a, valuesBefore, bytesBefore := &anchored{}, c.values, c.bytes
-	c.anchors[n] = a
+	anchor, valuesBefore, bytesBefore := &anchored{}, c.valueCount, c.byteCount
+	c.anchors[n] = anchor
 	v, err := c.convertNode(n, depth)
-	a.value, a.values, a.bytes, a.complete = v, c.values-valuesBefore, c.bytes-bytesBefore, true
+	anchor.value, anchor.valueCount, anchor.byteCount = v, c.valueCount-valuesBefore, c.byteCount-bytesBefore
+	anchor.complete = true // until now, an alias to this node would be a cycle
 	return v, err
 }
 
-// convertNode converts a YAML node to a value, with all that is in it. It limits how many values there
-// may be and how deep they are nested, because a small file could stand for millions.
+// convertNode converts a YAML node and its children to a jobfile.Value. It limits the nesting depth
+// and the number of values written out in the file. Values that aliases (*name) repeat have their
+// own limit.
 func (c *converter) convertNode(n *yaml.Node, depth int) (jobfile.Value, error) {
-	if c.values++; c.values-c.aliasedValues > maxValues {
+	if c.valueCount++; c.valueCount-c.aliasedValues > maxValues {
 		return jobfile.Value{}, problem(n, "is behind %d values, which is the most that a file may have; split it", maxValues)
 	}
 	if depth > maxDepth {
@@ -153,38 +156,39 @@ func (c *converter) convertNode(n *yaml.Node, depth int) (jobfile.Value, error) 
 	case yaml.SequenceNode:
 		v.Kind = jobfile.List
 		for _, item := range n.Content {
-			one, err := c.value(item, depth+1)
+			child, err := c.value(item, depth+1)
 			if err != nil {
 				return v, err
 			}
-			v.Items = append(v.Items, one)
+			v.Items = append(v.Items, child)
 		}
 	case yaml.MappingNode:
 		v.Kind = jobfile.Object
 		v.Fields, err = c.fields(n, depth)
 	default:
-		c.bytes += len(n.Value)
+		c.byteCount += len(n.Value)
 		err = scalar(n, &v)
 	}
 	return v, err
 }
 
-// alias returns the value that an alias (*name) stands for, with the position of the alias. It
-// limits how much a file may repeat in this way.
+// alias returns the value of the anchor (&name) that an alias (*name) refers to, with the position
+// of the alias. It limits the values and bytes that all aliases repeat, because a small file could
+// otherwise expand to fill the memory.
 func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
-	a := c.anchors[n.Alias]
-	if a == nil || !a.complete {
+	anchor := c.anchors[n.Alias]
+	if anchor == nil || !anchor.complete { // an incomplete anchor contains this alias: a cycle
 		return jobfile.Value{}, problem(n, "*%.40s is within what it stands for", n.Value)
 	}
-	c.values, c.aliasedValues = c.values+a.values, c.aliasedValues+a.values
+	c.valueCount, c.aliasedValues = c.valueCount+anchor.valueCount, c.aliasedValues+anchor.valueCount
 	if c.aliasedValues > maxAliased {
 		return jobfile.Value{}, problem(n, "comes to more than %d values by aliases", maxAliased)
 	}
-	c.bytes, c.aliasedBytes = c.bytes+a.bytes, c.aliasedBytes+a.bytes
+	c.byteCount, c.aliasedBytes = c.byteCount+anchor.byteCount, c.aliasedBytes+anchor.byteCount
 	if c.aliasedBytes > maxRepeated {
 		return jobfile.Value{}, problem(n, "repeats more than %d MiB of text by aliases", maxRepeated>>20)
 	}
-	v := a.value
+	v := anchor.value
 	v.Line, v.Column = n.Line, n.Column
 	return v, nil
 }
@@ -193,12 +197,12 @@ func (c *converter) alias(n *yaml.Node) (jobfile.Value, error) {
 // mapping's own fields override merged ones.
 func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 	var own, merged []jobfile.Field
-	for i := 0; i+1 < len(n.Content); i += 2 {
+	for i := 0; i+1 < len(n.Content); i += 2 { // keys and values alternate
 		key := n.Content[i]
 		if key.Kind == yaml.AliasNode {
 			key = key.Alias
 		}
-		c.bytes += len(key.Value)
+		c.byteCount += len(key.Value) // for the limit on text that aliases repeat
 		if key.Kind != yaml.ScalarNode || key.ShortTag() == "!!null" {
 			return nil, problem(n.Content[i], "has a name that is not a text")
 		}
@@ -220,7 +224,7 @@ func (c *converter) fields(n *yaml.Node, depth int) ([]jobfile.Field, error) {
 	for _, f := range own {
 		seen[f.Name] = true
 	}
-	for _, f := range merged { // what is written here wins, and then the first
+	for _, f := range merged { // among merged fields with the same name, the first wins
 		if !seen[f.Name] {
 			own = append(own, f)
 		}
