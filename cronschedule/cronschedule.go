@@ -54,16 +54,16 @@ func parse(text string, zone *time.Location) (*schedule.Schedule, error) {
 	if err != nil {
 		return nil, err
 	}
-	if _, err := schedule.Review(specs); err != nil {
+	if _, err := schedule.Review(specs); err != nil { // refuses what was probably written for another scheduler
 		return nil, err
 	}
 	name, err := zoneName(zone)
 	if err != nil {
 		return nil, err
 	}
-	zoned := schedule.Zoned(text, specs)
+	hasZoneBits := schedule.Zoned(text, specs)
 	for i := range specs {
-		if zoned>>i&1 == 0 {
+		if namesZone := hasZoneBits>>i&1 != 0; !namesZone {
 			specs[i].Zone = name
 		}
 		switch {

@@ -37,7 +37,7 @@ func Guard(blockPrivate bool) func(network, address string, c syscall.RawConn) e
 	var private *ssrf.Guardian
 	if blockPrivate {
 		private = ssrf.New(ssrf.WithAnyPort(), ssrf.WithAnyNetwork(),
-			ssrf.WithDeniedV4Prefixes(netip.MustParsePrefix("168.63.129.16/32")))
+			ssrf.WithDeniedV4Prefixes(netip.MustParsePrefix("168.63.129.16/32"))) // Azure's platform address
 	}
 	metadata := metadataRules()
 	return func(network, address string, _ syscall.RawConn) error {
@@ -73,6 +73,7 @@ func refusePrivate(g *ssrf.Guardian, addr netip.Addr) error {
 	if err == nil {
 		return nil
 	}
+	// Keep only the part of the library's error text that describes the range.
 	rule := err.Error()
 	if _, after, ok := strings.Cut(rule, "destination "); ok {
 		rule = strings.TrimPrefix(after, "as ")
@@ -125,13 +126,13 @@ func embeddedIPv4(addr netip.Addr) []netip.Addr {
 	last := netip.AddrFrom4([4]byte(b[12:16]))
 	in := func(prefix string) bool { return netip.MustParsePrefix(prefix).Contains(addr) }
 	switch {
-	case in("64:ff9b::/96"), in("::ffff:0:0:0/96"), in("::/96"):
+	case in("64:ff9b::/96"), in("::ffff:0:0:0/96"), in("::/96"): // NAT64, SIIT, IPv4-compatible
 		return []netip.Addr{last}
-	case in("64:ff9b:1::/48"):
+	case in("64:ff9b:1::/48"): // local NAT64: after a prefix of 96 bits, or of 48, where byte 8 is reserved
 		return []netip.Addr{last, netip.AddrFrom4([4]byte{b[6], b[7], b[9], b[10]})}
-	case in("2002::/16"):
+	case in("2002::/16"): // 6to4
 		return []netip.Addr{netip.AddrFrom4([4]byte(b[2:6]))}
-	case in("2001::/32"):
+	case in("2001::/32"): // Teredo, which inverts the bits
 		return []netip.Addr{netip.AddrFrom4([4]byte{^b[12], ^b[13], ^b[14], ^b[15]})}
 	}
 	return nil

@@ -15,23 +15,23 @@ func (d *Dispatcher) callBeforeAttempt(a *Attempt) context.Context {
 		return ctx
 	}
 	if a.Webhook != nil {
-		a.header = http.Header{}
+		a.header = http.Header{} // the functions may add request headers to it
 	}
-	var ended []func(Result)
+	var afterFuncs []func(Result)
 	for _, fn := range d.cfg.Around {
-		d.guarded(a, func() {
-			inner, done := fn(ctx, a, a.header)
+		d.callLoggingPanic(a, func() {
+			inner, after := fn(ctx, a, a.header)
 			if inner != nil {
 				ctx = inner
 			}
-			if done != nil {
-				ended = append(ended, done)
+			if after != nil {
+				afterFuncs = append(afterFuncs, after)
 			}
 		})
 	}
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.ended = ended
+	a.afterFuncs = afterFuncs
 	return ctx
 }
 
@@ -39,19 +39,19 @@ func (d *Dispatcher) callBeforeAttempt(a *Attempt) context.Context {
 // attempt's result. The last one comes first, as with deferred calls.
 func (d *Dispatcher) callAfterAttempt(a *Attempt, result *Result) {
 	a.mu.Lock()
-	ended := a.ended
-	a.ended = nil
+	afterFuncs := a.afterFuncs
+	a.afterFuncs = nil // so that they are called only once
 	res := *result
 	res.Revoked = a.revoked
 	a.mu.Unlock()
-	for i := len(ended) - 1; i >= 0; i-- {
-		d.guarded(a, func() { ended[i](res) })
+	for i := len(afterFuncs) - 1; i >= 0; i-- {
+		d.callLoggingPanic(a, func() { afterFuncs[i](res) })
 	}
 }
 
-// guarded calls fn and logs its panic, so that a function of Config.Around cannot fail an
+// callLoggingPanic calls fn and logs its panic, so that a function of Config.Around cannot fail an
 // attempt.
-func (d *Dispatcher) guarded(a *Attempt, fn func()) {
+func (d *Dispatcher) callLoggingPanic(a *Attempt, fn func()) {
 	defer func() {
 		if p := recover(); p != nil {
 			d.log.Error("chronos: Around panicked; the attempt continues", append(a.logAttrs(), "panic", fmt.Sprint(p))...)

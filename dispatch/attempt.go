@@ -49,12 +49,12 @@ type Attempt struct {
 	header http.Header // what Config.Around adds to a webhook's request
 
 	// Set by Assign and by the timer, before the attempt's goroutine exists.
-	at     time.Time // StartAt on the monotonic clock
-	cancel context.CancelCauseFunc
-	call   Handler // nil: no handler of that name when the attempt came due
+	monotonicStart time.Time // StartAt on the monotonic clock
+	cancel         context.CancelCauseFunc
+	handlerFunc    Handler // nil: no handler of that name when the attempt came due
 
-	moment *moment // the group of attempts that it waits in; guarded by Dispatcher.mu
-	index  int     // its position in that group
+	group        *startGroup // the group of attempts that it waits in; guarded by Dispatcher.mu
+	indexInGroup int         // its position in that group
 
 	// mu guards the following fields until the state is ending or stuck; after that they do not
 	// change. Only the attempt's own goroutine may read ctx without it. Take it after
@@ -64,8 +64,8 @@ type Attempt struct {
 	ctx          context.Context // what the handler gets
 	started      time.Time
 	state        state
-	stop         stop
-	ended        []func(Result) // from Config.Around; to be called once
+	stopReason   stopReason
+	afterFuncs   []func(Result) // from Config.Around; to be called once
 	revoked      bool           // the result is not to be reported
 	abandonTimer *time.Timer    // abandons the running attempt when it fires
 	abandonAt    time.Time
@@ -85,14 +85,14 @@ const (
 	stuck                 // reported, but the handler has not returned
 )
 
-// stop says who asked a running attempt to end. The timeout is not listed here, because the
+// stopReason says who asked a running attempt to end. The timeout is not listed here, because the
 // context shows it.
-type stop uint8
+type stopReason uint8
 
 const (
-	stopNone   stop = iota
-	stopDrain       // the node stops
-	stopCancel      // the execution was canceled; takes precedence over stopDrain
+	stopNone   stopReason = iota
+	stopDrain             // the node stops
+	stopCancel            // the execution was canceled; takes precedence over stopDrain
 )
 
 // key identifies an attempt.
@@ -106,7 +106,7 @@ type key struct {
 func (a *Attempt) prepare(now time.Time, maxOutput int) {
 	a.setState(waiting)
 	a.StartAt = a.StartAt.Round(0) // the wall clock's reading only
-	a.at = now.Add(a.StartAt.Sub(now))
+	a.monotonicStart = now.Add(a.StartAt.Sub(now))
 	a.output.max = maxOutput
 	a.ctx, a.cancel = context.WithCancelCause(context.Background())
 }

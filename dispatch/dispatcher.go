@@ -77,30 +77,30 @@ type Config struct {
 
 // Dispatcher runs the attempts of one node. Its methods are safe for concurrent use.
 type Dispatcher struct {
-	cfg    Config
-	log    *slog.Logger
-	client *http.Client
-	once   func() *http.Client // for attempts with AtMostOnce
-	own    *http.Transport     // of this package's own client; nil if Config.Client is set
+	cfg              Config
+	log              *slog.Logger
+	client           *http.Client
+	atMostOnceClient func() *http.Client // for attempts with AtMostOnce
+	ownTransport     *http.Transport     // of this package's own client; nil if Config.Client is set
 
-	wake      chan struct{} // signals that new attempts wait
-	quit      chan struct{} // closed by Close
-	done      chan struct{} // closed when the timer goroutine has ended
-	closeOnce sync.Once
-	running   atomic.Int64
-	beginning atomic.Int64 // attempts that are due, but whose handlers have not been called yet
-	held      heldResults
-	workers   workers
-	term      atomic.Pointer[term]
+	wake         chan struct{} // signals that new attempts wait
+	quit         chan struct{} // closed by Close
+	done         chan struct{} // closed when the timer goroutine has ended
+	closeOnce    sync.Once
+	running      atomic.Int64
+	pendingCalls atomic.Int64 // attempts that are due, but whose handlers have not been called yet
+	held         heldResults
+	workers      workers
+	period       atomic.Pointer[activePeriod]
 
-	mu       sync.Mutex
-	handlers map[string]Handler
-	live     map[key]*Attempt // assigned and not yet reported
-	waiting  waitlist
-	stuck    map[*Attempt]struct{}
-	ended    endedAttempts
-	refusal  error           // if not nil, why no attempt is started
-	idle     []chan struct{} // closed when live becomes empty
+	mu           sync.Mutex
+	handlers     map[string]Handler
+	live         map[key]*Attempt // assigned and not yet reported
+	waiting      waitlist
+	stuck        map[*Attempt]struct{}
+	ended        endedAttempts
+	refusal      error           // if not nil, why no attempt is started
+	drainWaiters []chan struct{} // closed when live becomes empty
 }
 
 // New returns a Dispatcher that starts assigned attempts when they are due. Call Close to end
@@ -131,12 +131,12 @@ func New(cfg Config) *Dispatcher {
 		stuck:    make(map[*Attempt]struct{}),
 	}
 	d.workers = workers{d: d, receivers: make(map[receiverKey]*receiver)}
-	d.term.Store(&term{until: context.Background(), over: make(chan struct{})})
+	d.period.Store(&activePeriod{nodeCtx: context.Background(), drainBegun: make(chan struct{})})
 	if d.client == nil {
-		d.own = newTransport(cfg.BlockPrivate)
-		d.client = &http.Client{Transport: d.own}
+		d.ownTransport = newTransport(cfg.BlockPrivate)
+		d.client = &http.Client{Transport: d.ownTransport}
 	}
-	d.once = sync.OnceValue(func() *http.Client { return onceClient(d.client) })
+	d.atMostOnceClient = sync.OnceValue(func() *http.Client { return onceClient(d.client) })
 	go d.startWhenDue()
 	return d
 }
@@ -173,14 +173,14 @@ func (d *Dispatcher) Running() int {
 
 // Beginning returns how many attempts are due whose handlers have not been called yet.
 func (d *Dispatcher) Beginning() int {
-	return int(d.beginning.Load())
+	return int(d.pendingCalls.Load())
 }
 
 // rushMin is how many attempts at the same time count as a rush.
 const rushMin = 200
 
-// Rush reports whether many attempts are beginning now, or will begin within the given time.
-// Other work can then wait.
+// Rush reports whether many attempts (at least 200) are about to be started now, or are due within
+// the given time. The caller can then postpone other work, so that they start on time.
 func (d *Dispatcher) Rush(within time.Duration) bool {
 	if d.Beginning() >= rushMin {
 		return true
@@ -211,7 +211,7 @@ func (d *Dispatcher) Assign(attempts []*Attempt) {
 	var refused []*Attempt
 	now := time.Now()
 	d.mu.Lock()
-	reason := d.refusal
+	reason := d.refusal // not nil while draining or closed
 	for _, a := range attempts {
 		if a == nil || d.live[a.key()] != nil || d.ended.has(a.key()) {
 			continue
@@ -228,7 +228,7 @@ func (d *Dispatcher) Assign(attempts []*Attempt) {
 	d.mu.Unlock()
 	d.handBack(refused, reason)
 	select {
-	case d.wake <- struct{}{}:
+	case d.wake <- struct{}{}: // startWhenDue must set its timer again
 	default:
 	}
 }
@@ -289,7 +289,7 @@ func (d *Dispatcher) Cancel(id string, token uint64, cause error) bool {
 		a.state = ending
 		go d.reportUnstarted(a, Canceled, cause)
 	case starting, running:
-		a.stop = stopCancel
+		a.stopReason = stopCancel
 		d.stopLocked(a, cause)
 	default:
 		return false
@@ -348,10 +348,10 @@ func (d *Dispatcher) dropLocked(a *Attempt) {
 	if len(d.live) > 0 {
 		return
 	}
-	for _, c := range d.idle {
+	for _, c := range d.drainWaiters {
 		close(c)
 	}
-	d.idle = nil
+	d.drainWaiters = nil
 }
 
 // startWhenDue waits until attempts are due, and starts them. It is the only goroutine that does.
@@ -361,14 +361,14 @@ func (d *Dispatcher) startWhenDue() {
 	defer close(d.done)
 	timer := time.NewTimer(clockCheck)
 	defer timer.Stop()
-	precise := newPreciseTimer()
+	precise := newPreciseTimer() // covers the last millisecond, where Go's timers may be late
 	defer precise.close()
 	for {
-		batch, next, more := d.takeDue()
+		batch, nextDue, anyWaiting := d.takeDue()
 		d.launch(batch)
 		var fired <-chan time.Time
-		if more {
-			timer.Reset(min(precise.untilNextStep(next), clockCheck))
+		if anyWaiting {
+			timer.Reset(min(precise.untilNextStep(nextDue), clockCheck))
 			fired = timer.C
 		}
 		select {
@@ -396,13 +396,13 @@ func (d *Dispatcher) takeDue() (batch []*Attempt, next time.Time, more bool) {
 	}
 	batch = d.waiting.takeDue(now)
 	for _, a := range batch {
-		a.call = d.handlers[a.Handler]
+		a.handlerFunc = d.handlers[a.Handler]
 		a.setState(starting)
 	}
 	d.running.Add(int64(len(batch)))
-	d.beginning.Add(int64(len(batch)))
+	d.pendingCalls.Add(int64(len(batch)))
 	if first = d.waiting.first(); first == nil {
 		return batch, time.Time{}, false
 	}
-	return batch, first.at, true
+	return batch, first.monotonicStart, true
 }

@@ -13,9 +13,9 @@ const (
 	// reportSlack is how much longer than Grace a drain waits until Report has taken all
 	// results.
 	reportSlack = time.Second
-	// namedAfter is how long after their contexts have ended the log names handlers that have
+	// warnAfter is how long after their contexts have ended the log names handlers that have
 	// not returned.
-	namedAfter = time.Second
+	warnAfter = time.Second
 	// maxNamed is how many handlers an error of Drain names.
 	maxNamed = 10
 )
@@ -41,12 +41,13 @@ func (d *Dispatcher) Close() {
 		d.mu.Lock()
 		close(d.quit) // under the lock, because Resume reads it
 		d.mu.Unlock()
-		over, cancel := context.WithCancel(context.Background())
+		// With a context that has already ended, running attempts are stopped at once.
+		endedCtx, cancel := context.WithCancel(context.Background())
 		cancel()
-		err := d.drain(over, errClosed)
+		err := d.drain(endedCtx, errClosed)
 		<-d.done
-		if d.own != nil {
-			d.own.CloseIdleConnections()
+		if d.ownTransport != nil {
+			d.ownTransport.CloseIdleConnections()
 		}
 		if err != nil && !errors.Is(err, ErrStuck) {
 			d.log.Warn("chronos: closed before all results were taken", "error", err)
@@ -61,21 +62,21 @@ func (d *Dispatcher) Close() {
 func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 	d.mu.Lock()
 	d.refusal = reason
-	d.endTermLocked()
+	d.signalDrainLocked()
 	batch := d.waiting.takeAll()
 	for _, a := range batch {
 		a.setState(ending)
 	}
-	idle := make(chan struct{})
+	idle := make(chan struct{}) // closed when all attempts have been reported
 	if len(d.live) == 0 {
 		close(idle)
 	} else {
-		d.idle = append(d.idle, idle)
+		d.drainWaiters = append(d.drainWaiters, idle)
 	}
 	d.mu.Unlock()
 	d.handBack(batch, reason)
 
-	select {
+	select { // checked first, because the next select chooses at random if ctx has ended, too
 	case <-idle:
 		return d.errUnfinished()
 	default:
@@ -93,7 +94,7 @@ func (d *Dispatcher) drain(ctx context.Context, reason error) error {
 		return d.errUnfinished()
 	case <-limit.C:
 		return d.errUnfinished()
-	case <-time.After(namedAfter):
+	case <-time.After(warnAfter):
 	}
 	// The process may be killed before Grace has passed. Then this is the only report.
 	if err := d.errUnfinished(); err != nil {
@@ -122,8 +123,8 @@ func (d *Dispatcher) stopRunning() {
 	for _, a := range d.live {
 		a.mu.Lock()
 		if a.state == starting || a.state == running {
-			if a.stop == stopNone {
-				a.stop = stopDrain
+			if a.stopReason == stopNone {
+				a.stopReason = stopDrain
 			}
 			d.stopLocked(a, ErrDraining)
 		}
@@ -137,37 +138,37 @@ func (d *Dispatcher) errUnfinished() error {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	var names []string
-	name := func(a *Attempt) {
+	addName := func(a *Attempt) {
 		names = append(names, fmt.Sprintf("%s (job %s, attempt %d of %s)", a.target(), a.Job, a.Number, a.ID))
 	}
 	for a := range d.stuck {
-		name(a)
+		addName(a)
 	}
 	unreported := 0
 	for _, a := range d.live {
 		a.mu.Lock()
 		switch a.state {
 		case starting, running:
-			name(a)
+			addName(a)
 		case ending:
 			unreported++
 		}
 		a.mu.Unlock()
 	}
-	var text []string
+	var parts []string
 	if unreported > 0 {
-		text = append(text, fmt.Sprintf("%d results were not taken", unreported))
+		parts = append(parts, fmt.Sprintf("%d results were not taken", unreported))
 	}
 	if len(names) == 0 {
-		if text == nil {
+		if parts == nil {
 			return nil
 		}
-		return fmt.Errorf("dispatch: %s", text[0])
+		return fmt.Errorf("dispatch: %s", parts[0])
 	}
 	slices.Sort(names)
 	if more := len(names) - maxNamed; more > 0 {
 		names = append(names[:maxNamed], fmt.Sprintf("and %d more", more))
 	}
-	text = append(text, strings.Join(names, ", "))
-	return fmt.Errorf("%w: %s", ErrStuck, strings.Join(text, "; "))
+	parts = append(parts, strings.Join(names, ", "))
+	return fmt.Errorf("%w: %s", ErrStuck, strings.Join(parts, "; "))
 }

@@ -18,9 +18,11 @@ type endedAttempts struct {
 	addedSinceSearch int
 }
 
-// has reports whether an attempt is among those that ended last.
-func (e *endedAttempts) has(k key) bool {
-	if k.token > e.highestToken {
+// has reports whether an attempt is among the recently ended ones, which e.ring lists. Tokens grow,
+// so a new attempt usually needs no search. That is why the index of the ring is built only on
+// demand.
+func (e *endedAttempts) has(attempt key) bool {
+	if attempt.token > e.highestToken {
 		return false
 	}
 	if e.index == nil {
@@ -29,32 +31,34 @@ func (e *endedAttempts) has(k key) bool {
 			e.index[ended]++
 		}
 	}
-	e.addedSinceSearch = 0
-	return e.index[k] > 0
+	e.addedSinceSearch = 0 // add drops an index that stays unused for long
+	return e.index[attempt] > 0
 }
 
-// add notes that an attempt has ended. If endedMax attempts are noted, it forgets the oldest.
-func (e *endedAttempts) add(k key) {
-	e.highestToken = max(e.highestToken, k.token)
+// add remembers that an attempt has ended, so that it does not run again. The ring buffer holds
+// endedMax attempts; when it is full, the new one replaces the oldest.
+func (e *endedAttempts) add(attempt key) {
+	e.highestToken = max(e.highestToken, attempt.token)
 	if e.addedSinceSearch++; e.addedSinceSearch > endedMax {
-		e.index = nil // updating it has cost as much as building it again
+		e.index = nil // unused for long, so not worth updating; the next search rebuilds it
 	}
-	e.countInIndex(k, +1)
+	e.countInIndex(attempt, +1)
 	if len(e.ring) < endedMax {
-		e.ring = append(e.ring, k)
+		e.ring = append(e.ring, attempt)
 		return
 	}
 	e.countInIndex(e.ring[e.oldest], -1)
-	e.ring[e.oldest] = k
+	e.ring[e.oldest] = attempt
 	e.oldest = (e.oldest + 1) % endedMax
 }
 
-// countInIndex updates the index, if there is one, when a key enters (+1) or leaves (-1) the ring.
-func (e *endedAttempts) countInIndex(k key, change int) {
+// countInIndex records that an attempt enters (+1) or leaves (-1) the ring buffer of ended
+// attempts. The index counts how often each is in that buffer. It is nil while no search needs it.
+func (e *endedAttempts) countInIndex(attempt key, change int) {
 	if e.index == nil {
 		return
 	}
-	if e.index[k] += change; e.index[k] == 0 {
-		delete(e.index, k)
+	if e.index[attempt] += change; e.index[attempt] == 0 {
+		delete(e.index, attempt)
 	}
 }

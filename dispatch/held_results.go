@@ -24,7 +24,7 @@ func (h heldResult) result() *Result {
 	if h.res != nil {
 		return h.res
 	}
-	return newResult(h.a, returned{}, h.at)
+	return newResult(h.a, callResult{}, h.at)
 }
 
 // heldResultsMax and heldResultsWait limit how many results wait, and how long, when handlers begin
@@ -34,34 +34,36 @@ const (
 	heldResultsWait = 100 * time.Millisecond
 )
 
-// holdResult keeps a result while other due handlers still have to be called, and reports whether
-// it did. If not, the caller reports the result.
-func (d *Dispatcher) holdResult(one heldResult) bool {
+// holdResult postpones the report of a result while other due handlers still have to be called, so
+// that reporting does not delay their start. If it returns false, the caller must report the
+// result. Held results are released early when they are too many or too old.
+func (d *Dispatcher) holdResult(result heldResult) bool {
 	if len(d.cfg.Around) > 0 { // its functions run in the attempt's goroutine, and may be slow
 		return false
 	}
-	h := &d.held
-	h.mu.Lock()
-	defer h.mu.Unlock()
-	n := d.beginning.Load()
-	if n == 0 {
+	held := &d.held
+	held.mu.Lock()
+	defer held.mu.Unlock()
+	pending := d.pendingCalls.Load()
+	if pending == 0 {
 		return false
 	}
-	if h.list == nil { // allocated at once, because growing it would delay other attempts
-		h.list = make([]heldResult, 0, min(n+n/8+16, heldResultsMax))
+	if held.list == nil { // allocated at once, because growing it would delay other attempts
+		held.list = make([]heldResult, 0, min(pending+pending/8+16, heldResultsMax)) // one for each pending call, and a margin
 	}
-	h.list = append(h.list, one)
-	if len(h.list) >= heldResultsMax || one.at.Sub(h.list[0].at) >= heldResultsWait {
-		go d.reportHeld(h.list)
-		h.list = nil
+	held.list = append(held.list, result)
+	if len(held.list) >= heldResultsMax || result.at.Sub(held.list[0].at) >= heldResultsWait {
+		go d.reportHeld(held.list)
+		held.list = nil
 	}
 	return true
 }
 
-// doneBeginning counts down the due attempts whose handlers still have to be called: one of them is
-// being called now, or will not be. After the last one, it reports the held results.
-func (d *Dispatcher) doneBeginning() {
-	if d.beginning.Add(-1) > 0 {
+// countDownPendingCalls notes that the handler of one due attempt is being called now, or never
+// will be. Results are held back while such calls are pending, so that reporting does not delay
+// them. After the last one, it reports those results.
+func (d *Dispatcher) countDownPendingCalls() {
+	if d.pendingCalls.Add(-1) > 0 {
 		return
 	}
 	d.held.mu.Lock()
@@ -76,14 +78,14 @@ func (d *Dispatcher) doneBeginning() {
 // reportHeld reports results one after the other. If Config.Report ends the goroutine
 // (runtime.Goexit), another one reports the rest.
 func (d *Dispatcher) reportHeld(list []heldResult) {
-	n := 0
+	taken := 0
 	defer func() {
-		if n < len(list) {
-			go d.reportHeld(list[n:])
+		if taken < len(list) {
+			go d.reportHeld(list[taken:])
 		}
 	}()
-	for n < len(list) {
-		n++
-		d.callAfterAndReport(list[n-1].a, list[n-1].result())
+	for taken < len(list) {
+		taken++ // before the call, so that no result is reported twice
+		d.callAfterAndReport(list[taken-1].a, list[taken-1].result())
 	}
 }

@@ -14,10 +14,10 @@ import (
 // also fails if its child process gets the same signal. Such an attempt does not count as
 // failed: if the node is stopping, it is requeued.
 
-// term is a period in which attempts may start: from Resume to the next drain.
-type term struct {
-	until context.Context // ends when the node begins to stop
-	over  chan struct{}   // closed when the drain has begun
+// activePeriod is a period in which attempts may start: from Resume to the next drain.
+type activePeriod struct {
+	nodeCtx    context.Context // ends when the node begins to stop
+	drainBegun chan struct{}   // closed when the drain has begun
 }
 
 // stopWait is how long an interrupted attempt waits to learn whether the node is stopping. The
@@ -34,31 +34,32 @@ func (d *Dispatcher) ResumeUntil(ctx context.Context) {
 		return
 	default:
 	}
-	d.refusal = nil
-	d.term.Store(&term{until: ctx, over: make(chan struct{})})
+	d.refusal = nil // Assign accepts attempts again
+	d.period.Store(&activePeriod{nodeCtx: ctx, drainBegun: make(chan struct{})})
 }
 
 // stopping reports whether the node drains or is about to.
-func (d *Dispatcher) stopping() bool { return d.term.Load().until.Err() != nil }
+func (d *Dispatcher) stopping() bool { return d.period.Load().nodeCtx.Err() != nil }
 
 // awaitDrain reports whether the node is stopping. If so, it first waits until the drain has
 // begun: an attempt that is requeued earlier would be assigned to this node again.
 func (d *Dispatcher) awaitDrain() bool {
-	t := d.term.Load()
-	if t.until.Err() == nil {
+	period := d.period.Load()
+	if period.nodeCtx.Err() == nil {
 		return false
 	}
-	<-t.over
+	<-period.drainBegun
 	return true
 }
 
-// endTermLocked signals that the drain has begun.
-func (d *Dispatcher) endTermLocked() {
-	t := d.term.Load()
+// signalDrainLocked wakes the goroutines that wait for the dispatcher to stop accepting attempts
+// (to drain). It may be called repeatedly. The caller holds d.mu.
+func (d *Dispatcher) signalDrainLocked() {
+	period := d.period.Load()
 	select {
-	case <-t.over:
+	case <-period.drainBegun: // already closed
 	default:
-		close(t.over)
+		close(period.drainBegun)
 	}
 }
 
@@ -67,16 +68,16 @@ func (d *Dispatcher) endTermLocked() {
 // stopWait. If the node is stopping, it returns only when the drain has begun: an attempt that is
 // requeued earlier would be assigned to this node again.
 func (d *Dispatcher) interruptedByStop(err error) bool {
-	t := d.term.Load()
-	if !isInterruption(t.until, err) {
+	period := d.period.Load()
+	if !isInterruption(period.nodeCtx, err) {
 		return false
 	}
 	wait := time.NewTimer(stopWait)
 	defer wait.Stop()
 	select {
-	case <-t.until.Done():
-		<-t.over
-	case <-t.over:
+	case <-period.nodeCtx.Done():
+		<-period.drainBegun
+	case <-period.drainBegun:
 	case <-wait.C:
 		return false
 	}
@@ -87,12 +88,12 @@ func (d *Dispatcher) interruptedByStop(err error) bool {
 // canceled context, also as a gRPC status, or by a signal to a child process. It looks at
 // values and methods, never at the text. The methods may be those of your program, so it
 // recovers from their panics.
-func isInterruption(until context.Context, err error) (yes bool) {
+func isInterruption(nodeCtx context.Context, err error) (yes bool) {
 	defer func() { _ = recover() }()
 	if errors.Is(err, context.Canceled) || errors.Is(err, ErrDraining) {
 		return true
 	}
-	if cause := context.Cause(until); cause != nil && errors.Is(err, cause) {
+	if cause := context.Cause(nodeCtx); cause != nil && errors.Is(err, cause) {
 		return true
 	}
 	return isStopSignal(err) || isGRPCCanceled(err)
@@ -110,13 +111,14 @@ func isStopSignal(err error) bool {
 	if !errors.As(err, &exit) {
 		return false
 	}
-	asked := []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL}
+	stopSignals := []syscall.Signal{syscall.SIGINT, syscall.SIGTERM, syscall.SIGKILL}
 	status, ok := exit.Sys().(interface {
 		Signaled() bool
 		Signal() syscall.Signal
 	})
-	for _, s := range asked {
-		if ok && status.Signaled() && status.Signal() == s || exit.ExitCode() == 128+int(s) {
+	for _, s := range stopSignals {
+		killed := ok && status.Signaled() && status.Signal() == s
+		if killed || exit.ExitCode() == 128+int(s) {
 			return true
 		}
 	}
@@ -127,9 +129,10 @@ func isStopSignal(err error) bool {
 // error when a context ends, but does not wrap the context's error. It is found by its method, so
 // that this package does not depend on gRPC.
 func isGRPCCanceled(err error) bool {
-	if code, ok := callOnly(reflect.ValueOf(err).MethodByName("GRPCStatus")); ok && code.IsValid() {
-		code, ok = callOnly(code.MethodByName("Code"))
-		return ok && code.CanUint() && code.Uint() == 1
+	const canceled = 1 // codes.Canceled of gRPC
+	if code, ok := callGetter(reflect.ValueOf(err).MethodByName("GRPCStatus")); ok && code.IsValid() {
+		code, ok = callGetter(code.MethodByName("Code"))
+		return ok && code.CanUint() && code.Uint() == canceled
 	}
 	switch err := err.(type) { //nolint:errorlint // it walks over the tree itself
 	case interface{ Unwrap() error }:
@@ -140,8 +143,8 @@ func isGRPCCanceled(err error) bool {
 	return false
 }
 
-// callOnly calls a method without arguments that returns one value.
-func callOnly(method reflect.Value) (result reflect.Value, ok bool) {
+// callGetter calls a method without arguments that returns one value.
+func callGetter(method reflect.Value) (result reflect.Value, ok bool) {
 	if !method.IsValid() || method.Type().NumIn() != 0 || method.Type().NumOut() != 1 {
 		return reflect.Value{}, false
 	}

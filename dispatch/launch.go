@@ -18,9 +18,9 @@ type launch struct {
 // launchMin is the batch size from which launch is faster than starting all goroutines at once.
 const launchMin = 128
 
-// launch runs due attempts, each in a goroutine of its own. It starts the goroutines of a small
-// batch itself. In a large batch, one for each processor begins, and each starts the next; see the
-// type launch.
+// launch runs due attempts, each in its own goroutine. For a large batch it starts only one
+// goroutine per processor, and each of them starts the next. This avoids thousands of goroutines
+// that hold a stack while they wait to run.
 func (d *Dispatcher) launch(batch []*Attempt) {
 	if len(batch) < launchMin {
 		for _, a := range batch {
@@ -34,8 +34,8 @@ func (d *Dispatcher) launch(batch []*Attempt) {
 	}
 }
 
-// launchTurn is after how many starts the batch yields the processor to other goroutines.
-const launchTurn = 8_192
+// yieldEvery is after how many starts the batch yields the processor to other goroutines.
+const yieldEvery = 8_192
 
 // runNext takes the next attempt of the batch. First it starts the goroutine for the one after
 // that, because this attempt may take long. Then it runs its own.
@@ -44,15 +44,15 @@ func (l *launch) runNext() {
 	if i >= len(l.batch) {
 		return
 	}
-	if i%launchTurn == launchTurn-1 {
-		runtime.Gosched()
+	if i%yieldEvery == yieldEvery-1 {
+		runtime.Gosched() // a huge batch must not starve other goroutines
 	}
 	if i+1 < len(l.batch) {
 		go l.runNext()
 	}
 	a := l.batch[i]
 	l.batch[i] = nil // so that a long handler does not keep the other attempts in memory
-	growStack()
+	growStack()      // cheaper now than deep inside the call of the handler
 	l.d.run(a)
 }
 

@@ -12,9 +12,9 @@ type preciseTimer struct {
 	kernel *kernelTimer // created when it is first needed
 	woke   chan bool    // receives the result of each wait; false if the kernel timer failed
 
-	waiting bool
-	until   time.Time // the end of the newest wait
-	off     bool      // there is no kernel timer, or the clock is simulated (testing/synctest)
+	waiting  bool
+	lastDue  time.Time // the end of the newest wait
+	disabled bool      // there is no kernel timer, or the clock is simulated (testing/synctest)
 }
 
 const (
@@ -22,20 +22,21 @@ const (
 	// Go timer may be late.
 	kernelLead = 1_200 * time.Microsecond
 
-	// kernelRest is the minimum time between the ends of two waits. If attempts are due more often,
+	// kernelMinInterval is the minimum time between the ends of two waits. If attempts are due more often,
 	// the processors are busy, and Go's timers are precise.
-	kernelRest = 5 * time.Millisecond
+	kernelMinInterval = 5 * time.Millisecond
 )
 
 func newPreciseTimer() preciseTimer { return preciseTimer{woke: make(chan bool, 1)} }
 
-// untilNextStep returns for how long the caller must set its Go timer: until shortly before the due
-// time, when it calls untilNextStep again. That call starts the kernel timer, and returns the time
-// left.
+// untilNextStep returns how long the caller must sleep on a Go timer before it calls again. Go
+// timers may be 1 ms late, so the first sleep ends kernelLead before due. The next call starts a
+// precise kernel timer for the rest, and the Go timer is only a fallback.
 func (p *preciseTimer) untilNextStep(due time.Time) time.Duration {
 	left := time.Until(due)
+	busy := due.Sub(p.lastDue) < kernelMinInterval // on busy processors, Go timers are precise
 	switch {
-	case p.off || p.waiting || due.Sub(p.until) < kernelRest || left <= 0:
+	case p.disabled || p.waiting || busy || left <= 0: // start no kernel timer
 	case left > kernelLead:
 		return left - kernelLead
 	default:
@@ -44,16 +45,18 @@ func (p *preciseTimer) untilNextStep(due time.Time) time.Duration {
 	return left
 }
 
-// startKernelTimer starts the kernel timer in its own goroutine. Its end is reported on woke.
+// startKernelTimer waits for due in a new goroutine, on a timer of the operating system, which is
+// more precise than Go's. Then p.woke receives whether the wait worked. If there is no such timer,
+// it disables p.
 func (p *preciseTimer) startKernelTimer(due time.Time) {
 	if p.kernel == nil {
 		var err error
 		if p.kernel, err = newKernelTimer(); err != nil {
-			p.off = true
+			p.disabled = true
 			return
 		}
 	}
-	p.until, p.waiting = due, true
+	p.lastDue, p.waiting = due, true
 	kernel := p.kernel
 	go func() { p.woke <- kernel.wait(due) }()
 }
@@ -61,7 +64,7 @@ func (p *preciseTimer) startKernelTimer(due time.Time) {
 // waitEnded records what woke has reported. If the kernel timer failed, it is not used again.
 func (p *preciseTimer) waitEnded(ok bool) {
 	p.waiting = false
-	p.off = !ok
+	p.disabled = !ok
 }
 
 // close waits for the end of a current wait, and closes the kernel timer.

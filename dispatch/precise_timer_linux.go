@@ -21,8 +21,8 @@ func newKernelTimer() (*kernelTimer, error) {
 	return &kernelTimer{fd, os.NewFile(uintptr(fd), "timerfd")}, nil
 }
 
-// wait blocks until the given time. It returns false if the timer failed, or if the program's
-// clock did not advance meanwhile.
+// wait blocks until the given time, on a Linux timerfd. It returns false if the timer failed, or if
+// Go's clock did not advance meanwhile, as with the simulated clock of testing/synctest.
 func (k *kernelTimer) wait(at time.Time) bool {
 	left := time.Until(at)
 	if left <= 0 {
@@ -31,7 +31,7 @@ func (k *kernelTimer) wait(at time.Time) bool {
 	if err := unix.TimerfdSettime(k.fd, 0, &unix.ItimerSpec{Value: unix.NsecToTimespec(int64(left))}, nil); err != nil {
 		return false
 	}
-	var fired [8]byte
+	var fired [8]byte // the read blocks until the timer fires, and yields a count
 	if _, err := k.file.Read(fired[:]); err != nil {
 		return false
 	}

@@ -26,21 +26,21 @@ func TestPreciseTimer(t *testing.T) {
 		t.Errorf("due: %v, waiting %v", d, s.waiting)
 	}
 	var at time.Time
-	for !s.waiting && !s.off { // unless this goroutine has had no processor meanwhile
+	for !s.waiting && !s.disabled { // unless this goroutine has had no processor meanwhile
 		at = time.Now().Add(kernelLead / 2)
 		if d := s.untilNextStep(at); d > kernelLead/2 {
 			t.Fatalf("shortly before: %v", d)
 		}
 	}
-	s.until = time.Time{}
-	if s.untilNextStep(at); !s.until.IsZero() {
+	s.lastDue = time.Time{}
+	if s.untilNextStep(at); !s.lastDue.IsZero() {
 		t.Error("waits twice")
 	}
-	if s.close(); s.waiting || s.off || time.Now().Before(at) {
-		t.Errorf("waiting %v, off %v, before the due time %v", s.waiting, s.off, time.Now().Before(at))
+	if s.close(); s.waiting || s.disabled || time.Now().Before(at) {
+		t.Errorf("waiting %v, off %v, before the due time %v", s.waiting, s.disabled, time.Now().Before(at))
 	}
-	s.until = time.Now()
-	if s.untilNextStep(s.until.Add(kernelLead / 2)); s.waiting {
+	s.lastDue = time.Now()
+	if s.untilNextStep(s.lastDue.Add(kernelLead / 2)); s.waiting {
 		t.Error("waits again at once")
 	}
 	s.close() // nothing is under way
@@ -54,8 +54,8 @@ func TestPreciseTimerStandsStill(t *testing.T) {
 		if d := s.untilNextStep(at); d != kernelLead || !s.waiting {
 			t.Fatalf("%v, waiting %v", d, s.waiting)
 		}
-		if s.close(); !s.off || s.waiting {
-			t.Errorf("off %v, waiting %v", s.off, s.waiting)
+		if s.close(); !s.disabled || s.waiting {
+			t.Errorf("off %v, waiting %v", s.disabled, s.waiting)
 		}
 		for range 3 {
 			if d := s.untilNextStep(time.Now().Add(time.Minute)); d != time.Minute {

@@ -19,8 +19,8 @@ const (
 	// Otherwise a password of one letter would make a text unreadable.
 	shortSecret = 4
 
-	// derivedSecret is the length from which parts and encodings of a secret are replaced, too.
-	derivedSecret = 8
+	// minDerivedLen is the length from which parts and encodings of a secret are replaced, too.
+	minDerivedLen = 8
 )
 
 // redactor replaces the secrets of one webhook in texts.
@@ -43,13 +43,14 @@ func (w *Webhook) redactor() redactor {
 		r.add(value)
 		r.addPart(value)
 	}
-	if w.basic() {
+	if w.hasBasicAuth() {
 		r.addDerived(base64.StdEncoding.EncodeToString([]byte(w.BasicUser + ":" + w.BasicPassword)))
 	}
 	for _, secret := range w.Secrets {
 		r.add(secret)
 		r.addPart(strings.TrimPrefix(strings.TrimPrefix(secret, secretPrefix), privatePrefix))
 	}
+	// The longest come first, so that a whole secret is replaced before its parts.
 	slices.SortFunc(r.secrets, func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b))
 	})
@@ -73,28 +74,29 @@ func (r *redactor) add(secret string) {
 // forms returns the encodings in which a response or an error may repeat a text: in a URL, in
 // JSON, and quoted by Go once or twice.
 func forms(s string) []string {
-	inner := func(quoted string) string { return quoted[1 : len(quoted)-1] }
+	stripQuotes := func(quoted string) string { return quoted[1 : len(quoted)-1] }
 	inJSON, _ := json.Marshal(s)
-	once := inner(strconv.Quote(s))
+	goQuoted := stripQuotes(strconv.Quote(s))
 	return []string{
 		url.QueryEscape(s), url.PathEscape(s), (&url.URL{Path: "/" + s}).EscapedPath()[1:],
-		inner(string(inJSON)), once, inner(strconv.Quote(once)), (&url.URL{Path: "/" + once}).EscapedPath()[1:],
+		stripQuotes(string(inJSON)), goQuoted, stripQuotes(strconv.Quote(goQuoted)), (&url.URL{Path: "/" + goQuoted}).EscapedPath()[1:],
 	}
 }
 
-// addPart adds a part of a secret. It also adds the pieces between slashes, because a URL may
-// be split there.
+// addPart marks a part of a secret for redaction, such as the token of "Bearer token". It also
+// marks the pieces between slashes, because a URL may be split there. It skips short ones, which
+// would match harmless text.
 func (r *redactor) addPart(part string) {
-	for _, p := range append(strings.Split(part, "/"), part) {
-		if len(p) >= derivedSecret {
-			r.add(p)
+	for _, piece := range append(strings.Split(part, "/"), part) {
+		if len(piece) >= minDerivedLen {
+			r.add(piece)
 		}
 	}
 }
 
 // addDerived adds a text that is derived from a secret, unless it is too short.
 func (r *redactor) addDerived(secret string) {
-	if len(secret) >= derivedSecret {
+	if len(secret) >= minDerivedLen {
 		r.secrets = append(r.secrets, secret)
 	}
 }
@@ -118,7 +120,8 @@ func (r redactor) text(s string, cut bool) string {
 	return s
 }
 
-// replaceSecret replaces a secret everywhere, but a short one only as a whole word.
+// replaceSecret replaces a secret in s with "[redacted]". A very short secret is replaced only as a
+// whole word, because a password such as "e" would otherwise make the text unreadable.
 func replaceSecret(s, secret string) string {
 	if len(secret) >= shortSecret {
 		return strings.ReplaceAll(s, secret, redacted)
@@ -136,7 +139,8 @@ func replaceSecret(s, secret string) string {
 		}
 		end := i + len(secret)
 		b.WriteString(rest[:i])
-		if isWord(before) || end < len(rest) && isWord(rest[end]) {
+		insideWord := isWord(before) || end < len(rest) && isWord(rest[end])
+		if insideWord {
 			b.WriteString(secret)
 		} else {
 			b.WriteString(redacted)
@@ -175,20 +179,20 @@ func cleanURL(raw string) string {
 	return scheme + "://" + host + path
 }
 
-// capText returns s as valid UTF-8 of at most limit bytes.
+// capText returns s as valid UTF-8 of at most limit bytes. A text that it shortens ends with "…".
 func capText(s string, limit int) string {
 	const mark = "…"
 	// Replacing invalid UTF-8 can make a text longer, so truncate it before and after.
-	long := len(s) > limit
-	if long {
+	tooLong := len(s) > limit
+	if tooLong {
 		s = s[:limit]
 	}
 	s = strings.ToValidUTF8(s, string(utf8.RuneError))
-	if !long && len(s) <= limit {
+	if !tooLong && len(s) <= limit {
 		return s
 	}
 	s = s[:min(len(s), limit-len(mark))]
-	for len(s) > 0 {
+	for len(s) > 0 { // drop the bytes of a character that was cut in two
 		if r, n := utf8.DecodeLastRuneInString(s); r != utf8.RuneError || n > 1 {
 			break
 		}

@@ -16,9 +16,9 @@ const maxRetryAfter = 24 * time.Hour
 // 2xx if there are none. Of the failures, these allow a retry: 408, 425, 429, 5xx, RetryCodes, and
 // a response with a Retry-After header. All others are permanent, and 410 (Gone) also pauses the
 // job if PauseOnGone is set.
-func (w *Webhook) evaluate(resp *http.Response, now time.Time) returned {
+func (w *Webhook) evaluate(resp *http.Response, now time.Time) callResult {
 	code := resp.StatusCode
-	r := returned{status: code, protocol: resp.ProtoMajor}
+	r := callResult{httpStatus: code, httpVersion: resp.ProtoMajor}
 	if w.success(code) {
 		return r
 	}

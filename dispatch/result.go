@@ -70,14 +70,14 @@ type Result struct {
 	Revoked    bool // not reported; only the functions of Config.Around receive it
 }
 
-// returned is the immediate result of calling a handler or a webhook.
-type returned struct {
-	err      error
-	panicked bool
-	stack    string
-	status   int
-	protocol int // major HTTP version of the response; 0 if there was none
-	pause    bool
+// callResult is the immediate result of calling a handler or a webhook.
+type callResult struct {
+	err         error
+	panicked    bool
+	stack       string
+	httpStatus  int
+	httpVersion int // major HTTP version of the response; 0 if there was none
+	pause       bool
 }
 
 // advice is what a handler's error says about the next attempt.
@@ -92,62 +92,64 @@ type advice struct {
 
 // readError returns what a handler's error says: its text, and whether and when to try again. The
 // methods of the error may be those of your program, so readError recovers from their panics.
-func readError(err error) (v advice) {
+func readError(err error) (info advice) {
 	defer func() {
 		if p := recover(); p != nil {
-			v.text = fmt.Sprintf("an error of type %T, whose methods panic: %v", err, p)
+			info.text = fmt.Sprintf("an error of type %T, whose methods panic: %v", err, p)
 		}
 	}()
-	v.text = "an error of unknown text"
+	info.text = "an error of unknown text"
 	var permanent *permanentError
-	v.permanent = errors.As(err, &permanent)
+	info.permanent = errors.As(err, &permanent)
 	var retry *retryError
 	if errors.As(err, &retry) {
-		v.after, v.hasAfter = retry.after, true
-		v.snooze = retry.err == nil && !v.permanent
+		info.after, info.hasAfter = retry.after, true
+		info.snooze = retry.err == nil && !info.permanent // a delay without an error only asks to run later
 	}
 	var timeout interface{ Timeout() bool }
-	v.isDeadline = errors.As(err, &timeout) && timeout.Timeout()
-	v.text = err.Error()
-	return v
+	info.isDeadline = errors.As(err, &timeout) && timeout.Timeout()
+	info.text = err.Error()
+	return info
 }
 
 // newResult makes the result of an attempt from what its handler or webhook has returned. at is
 // when it did.
-func newResult(a *Attempt, r returned, at time.Time) *Result {
+func newResult(a *Attempt, call callResult, at time.Time) *Result {
 	res := a.commonResult(at)
 	res.Started = a.started
-	res.HTTPStatus = r.status
-	if r.err == nil {
+	res.HTTPStatus = call.httpStatus
+	if call.err == nil {
 		res.Outcome = Succeeded
 		return res
 	}
-	v := readError(r.err)
-	res.Outcome = outcome(a.ctx, a.stop, r.panicked, v.isDeadline)
-	if res.Outcome == HandedBack && (v.permanent || v.snooze) { // the error itself says what follows
+	errInfo := readError(call.err)
+	res.Outcome = outcome(a.ctx, a.stopReason, call.panicked, errInfo.isDeadline)
+	if res.Outcome == HandedBack && (errInfo.permanent || errInfo.snooze) {
+		// The handler has ruled out a retry, or asked to run later (snooze). That counts even
+		// while the node stops, when the attempt would otherwise be requeued.
 		res.Outcome = Failed
 	}
-	res.Permanent = v.permanent
-	res.RetryAfter, res.HasRetryAfter = v.after, v.hasAfter
-	res.Snooze = v.snooze && res.Outcome == Failed
-	res.PauseJob = r.pause
-	res.Error = a.errorText(addCause(a.ctx, v.text, a.stop))
-	res.Stack = capText(r.stack, maxStack)
+	res.Permanent = errInfo.permanent
+	res.RetryAfter, res.HasRetryAfter = errInfo.after, errInfo.hasAfter
+	res.Snooze = errInfo.snooze && res.Outcome == Failed
+	res.PauseJob = call.pause
+	res.Error = a.errorText(addCause(a.ctx, errInfo.text, a.stopReason))
+	res.Stack = capText(call.stack, maxStack)
 	return res
 }
 
 // outcome decides how an attempt with an error has ended. If several reasons apply, the first
 // of these counts: a cancellation, a panic, the timeout, the stop of the node, the handler's
 // own failure.
-func outcome(ctx context.Context, asked stop, panicked, isDeadline bool) Outcome {
+func outcome(ctx context.Context, reason stopReason, panicked, isTimeoutError bool) Outcome {
 	switch {
-	case asked == stopCancel:
+	case reason == stopCancel:
 		return Canceled
 	case panicked:
 		return Failed
-	case deadlineHit(ctx, isDeadline):
+	case deadlineHit(ctx, isTimeoutError):
 		return TimedOut
-	case asked == stopDrain:
+	case reason == stopDrain:
 		return HandedBack
 	}
 	return Failed
@@ -156,18 +158,18 @@ func outcome(ctx context.Context, asked stop, panicked, isDeadline bool) Outcome
 // deadlineHit reports whether the attempt's timeout ended it. A network connection has its own
 // timer for the same deadline, and may time out just before the context does. That counts if
 // the deadline has passed.
-func deadlineHit(ctx context.Context, isDeadline bool) bool {
+func deadlineHit(ctx context.Context, isTimeoutError bool) bool {
 	if err := ctx.Err(); err != nil {
 		return errors.Is(err, context.DeadlineExceeded)
 	}
-	at, ok := ctx.Deadline()
-	return ok && isDeadline && !time.Now().Before(at)
+	deadline, ok := ctx.Deadline()
+	return ok && isTimeoutError && !time.Now().Before(deadline)
 }
 
 // addCause adds the reason why a context ended to an error text, because "context canceled" does
 // not say it.
-func addCause(ctx context.Context, text string, asked stop) string {
-	if asked == stopNone || ctx.Err() == nil {
+func addCause(ctx context.Context, text string, stopped stopReason) string {
+	if stopped == stopNone || ctx.Err() == nil {
 		return text
 	}
 	cause := context.Cause(ctx)
@@ -197,7 +199,8 @@ func stuckResult(a *Attempt, grace time.Duration) *Result {
 	res.Started = a.started
 	res.Stuck = true
 	why := "it was canceled"
-	switch res.Outcome = outcome(a.ctx, a.stop, false, true); res.Outcome {
+	const panicked, isTimeoutError = false, true // a stuck handler has timed out if its deadline has passed
+	switch res.Outcome = outcome(a.ctx, a.stopReason, panicked, isTimeoutError); res.Outcome {
 	case TimedOut:
 		why = "its timeout"
 	case HandedBack:

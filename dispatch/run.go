@@ -16,7 +16,7 @@ var errGoexit = errors.New("handler called runtime.Goexit")
 // most webhooks on to a worker.
 func (d *Dispatcher) run(a *Attempt) {
 	begun := d.markRunning(a)
-	d.doneBeginning()
+	d.countDownPendingCalls()
 	if !begun {
 		d.reportNotStarted(a)
 		return
@@ -29,13 +29,14 @@ func (d *Dispatcher) run(a *Attempt) {
 }
 
 // callAndReport calls the handler or webhook of a running attempt, and reports its result.
-func (d *Dispatcher) callAndReport(a *Attempt) (r returned) {
+func (d *Dispatcher) callAndReport(a *Attempt) (r callResult) {
 	if a.timeout() > 0 {
 		release := d.enforceTimeout(a)
 		defer release()
 	}
-	// This runs however the handler ends, even by runtime.Goexit.
-	r = returned{err: errGoexit}
+	// invoke replaces errGoexit, unless the handler calls runtime.Goexit. The deferred call reports
+	// the result in both cases.
+	r = callResult{err: errGoexit}
 	defer func() { d.handlerReturned(a, r) }()
 	d.invoke(a, &r)
 	return r
@@ -50,8 +51,9 @@ func (d *Dispatcher) markRunning(a *Attempt) bool {
 	if d.cfg.MayStart != nil && !d.cfg.MayStart(a) {
 		a.revoked = true
 	}
-	if a.revoked || a.ctx.Err() != nil || a.call == nil && a.Webhook == nil || d.stopping() {
-		d.running.Add(-1)
+	handlerMissing := a.handlerFunc == nil && a.Webhook == nil
+	if a.revoked || a.ctx.Err() != nil || handlerMissing || d.stopping() {
+		d.running.Add(-1) // takeDue has counted it in advance
 		a.state = ending
 		return false
 	}
@@ -74,17 +76,17 @@ func (d *Dispatcher) enforceTimeout(a *Attempt) (release func()) {
 	return release
 }
 
-// reportNotStarted reports an attempt that markRunning has refused. It is requeued, unless it was
-// canceled.
+// reportNotStarted reports a due attempt whose handler was not called, with the reason. Unless it
+// was canceled, the outcome is HandedBack, which requeues it.
 func (d *Dispatcher) reportNotStarted(a *Attempt) {
 	var res *Result
 	cause := context.Cause(a.ctx)
 	switch {
-	case a.stop == stopCancel:
+	case a.stopReason == stopCancel:
 		res = notStartedResult(a, Canceled, cause)
 	case cause != nil:
 		res = notStartedResult(a, HandedBack, cause)
-	case d.awaitDrain():
+	case d.awaitDrain(): // the node is stopping
 		res = notStartedResult(a, HandedBack, ErrDraining)
 	default:
 		res = notStartedResult(a, HandedBack, fmt.Errorf("this node has no handler %q; "+
@@ -95,10 +97,10 @@ func (d *Dispatcher) reportNotStarted(a *Attempt) {
 
 // invoke calls the handler, or sends the webhook, and stores the outcome in r. A panic becomes an
 // error. If the handler calls runtime.Goexit, r stays as it was.
-func (d *Dispatcher) invoke(a *Attempt, r *returned) {
+func (d *Dispatcher) invoke(a *Attempt, r *callResult) {
 	defer func() {
 		if p := recover(); p != nil {
-			*r = returned{
+			*r = callResult{
 				err:      fmt.Errorf("panic: %v", p),
 				panicked: true,
 				stack:    stackOfPanic(),
@@ -107,14 +109,14 @@ func (d *Dispatcher) invoke(a *Attempt, r *returned) {
 	}()
 	ctx := d.callBeforeAttempt(a)
 	if len(d.cfg.Around) > 0 && a.ctx.Err() != nil { // Around took too long: another node may have the attempt by now
-		*r = returned{err: context.Cause(a.ctx)}
+		*r = callResult{err: context.Cause(a.ctx)}
 		return
 	}
 	if a.Webhook != nil {
 		*r = d.sendWebhook(ctx, a)
 		return
 	}
-	*r = returned{err: a.call(ctx, a)}
+	*r = callResult{err: a.handlerFunc(ctx, a)}
 }
 
 // stackOfPanic returns the stack of a panic, without the frames that handle it.
@@ -129,10 +131,10 @@ func stackOfPanic() string {
 // handlerReturned makes and reports the result of an attempt whose handler has returned. An attempt
 // that failed because the node is stopping is requeued. If the attempt was abandoned before, it
 // already has a result.
-func (d *Dispatcher) handlerReturned(a *Attempt, r returned) {
+func (d *Dispatcher) handlerReturned(a *Attempt, call callResult) {
 	a.mu.Lock()
-	late := a.state == stuck
-	if !late {
+	abandoned := a.state == stuck
+	if !abandoned {
 		a.state = ending
 		d.running.Add(-1)
 	}
@@ -141,18 +143,20 @@ func (d *Dispatcher) handlerReturned(a *Attempt, r returned) {
 	}
 	a.mu.Unlock()
 	switch at := time.Now(); {
-	case late:
+	case abandoned:
 		d.stuckHandlerReturned(a)
-	case r.err == nil && r.status == 0:
+	case call.err == nil && call.httpStatus == 0: // a handler has succeeded; a webhook would have a status
 		a.output.seal()
 		a.cancel(nil) // ends what the handler left running
+		// holdResult postpones the report while other due handlers still have to be called.
 		if !d.holdResult(heldResult{a: a, at: at}) {
-			d.callAfterAndReport(a, newResult(a, r, at))
+			d.callAfterAndReport(a, newResult(a, call, at))
 		}
 	default:
-		res := newResult(a, r, at)
+		res := newResult(a, call, at)
 		a.cancel(nil)
-		if res.Outcome == Failed && !r.panicked && r.status == 0 && !res.Permanent && d.interruptedByStop(r.err) {
+		mayBeInterrupted := res.Outcome == Failed && !call.panicked && call.httpStatus == 0 && !res.Permanent
+		if mayBeInterrupted && d.interruptedByStop(call.err) {
 			res.Outcome = HandedBack
 		}
 		if !d.holdResult(heldResult{a, at, res}) {
@@ -161,20 +165,25 @@ func (d *Dispatcher) handlerReturned(a *Attempt, r returned) {
 	}
 }
 
-// stuckHandlerReturned handles the return of a handler whose attempt was abandoned.
+// stuckHandlerReturned cleans up when a handler finally returns after it had ignored its ended
+// context for too long. The attempt was abandoned as stuck then, so the handler's own result is
+// dropped.
 func (d *Dispatcher) stuckHandlerReturned(a *Attempt) {
 	d.mu.Lock()
 	delete(d.stuck, a)
 	d.mu.Unlock()
 	d.log.Info("chronos: handler of an abandoned attempt has returned; dropping its result", a.logAttrs()...)
-	d.callAfterAttempt(a, stuckResult(a, d.cfg.Grace)) // in case it was stuck before Config.Around had returned
+	// If it was stuck inside Config.Around, the functions returned from there are still to be called.
+	d.callAfterAttempt(a, stuckResult(a, d.cfg.Grace))
 	d.requeueStuck(a)
 }
 
-// requeueStuck reports an attempt again if it was stuck when the node stopped. No other node can
-// have received it meanwhile, so it can now be requeued.
+// requeueStuck is called when a handler returns after its attempt was reported as stuck. If the
+// stop of the node had ended the attempt, it reports a second result, HandedBack, which requeues
+// it. That is safe, because no other node can have received the attempt meanwhile.
 func (d *Dispatcher) requeueStuck(a *Attempt) {
-	if a.revoked || outcome(a.ctx, a.stop, false, true) != HandedBack {
+	const panicked, isTimeoutError = false, true // a stuck handler has timed out if its deadline has passed
+	if a.revoked || outcome(a.ctx, a.stopReason, panicked, isTimeoutError) != HandedBack {
 		return
 	}
 	res := a.commonResult(time.Now())
@@ -198,11 +207,11 @@ func (d *Dispatcher) abandonAfterLocked(a *Attempt, wait time.Duration) {
 	a.abandonAt = until
 }
 
-// stopLocked ends the context of an attempt that is starting or running. A running one is
-// abandoned after Grace.
+// stopLocked ends the context of an attempt that is starting or running. If a running handler has
+// not returned after Config.Grace, the attempt is abandoned as stuck. The caller holds a.mu.
 func (d *Dispatcher) stopLocked(a *Attempt, cause error) {
 	a.cancel(cause)
-	a.leaveQueueLocked()
+	a.leaveQueueLocked() // a webhook may still wait for a worker
 	if a.state == running {
 		d.abandonAfterLocked(a, d.cfg.Grace)
 	}
@@ -214,15 +223,15 @@ func (d *Dispatcher) stopLocked(a *Attempt, cause error) {
 func (d *Dispatcher) abandon(a *Attempt) {
 	d.mu.Lock()
 	a.mu.Lock()
-	late, revoked := a.state == running, a.revoked
-	if late {
+	stillRunning, revoked := a.state == running, a.revoked
+	if stillRunning {
 		a.state = stuck
 		d.running.Add(-1)
 		d.stuck[a] = struct{}{}
 	}
 	a.mu.Unlock()
 	d.mu.Unlock()
-	if !late {
+	if !stillRunning {
 		return
 	}
 	if revoked {
@@ -242,11 +251,11 @@ func (d *Dispatcher) callAfterAndReport(a *Attempt, res *Result) {
 	var once sync.Once
 	report := func() { once.Do(func() { d.reportUnlessRevoked(a, res) }) }
 	defer report() // even if a function of Config.Around calls runtime.Goexit
-	patience := time.AfterFunc(d.cfg.Grace, func() {
+	graceTimer := time.AfterFunc(d.cfg.Grace, func() {
 		d.log.Error("chronos: Around did not return after an attempt; reporting the attempt without it", a.logAttrs()...)
 		report()
 	})
-	defer patience.Stop()
+	defer graceTimer.Stop()
 	d.callAfterAttempt(a, res)
 }
 
@@ -282,7 +291,8 @@ func (d *Dispatcher) reportUnstarted(a *Attempt, o Outcome, reason error) {
 func (d *Dispatcher) forget(a *Attempt, res *Result) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
-	if res.Outcome != HandedBack || !res.NotStarted || a.revoked {
+	requeuedUnstarted := res.Outcome == HandedBack && res.NotStarted
+	if !requeuedUnstarted || a.revoked {
 		d.ended.add(a.key())
 	}
 	d.dropLocked(a)

@@ -206,14 +206,14 @@ func TestMissingHandlerIsHandedBack(t *testing.T) {
 func TestSkipOnTheLastStep(t *testing.T) {
 	for _, c := range []struct {
 		name string
-		stop stop
+		stop stopReason
 		want Outcome
 	}{{"cancelled", stopCancel, Canceled}, {"draining", stopDrain, HandedBack}} {
 		d, rec := start(t, Config{})
 		a := attempt("x", "h")
 		a.prepare(time.Now(), 1)
-		a.call = func(context.Context, *Attempt) error { t.Error("called"); return nil }
-		a.stop, a.state = c.stop, starting
+		a.handlerFunc = func(context.Context, *Attempt) error { t.Error("called"); return nil }
+		a.stopReason, a.state = c.stop, starting
 		a.cancel(ErrDraining)
 		d.live[a.key()] = a
 		d.running.Store(1)

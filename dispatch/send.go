@@ -23,29 +23,29 @@ const (
 )
 
 // sendWebhook sends the request of a webhook and reads the response.
-func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
+func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) callResult {
 	w := a.Webhook
-	// abort ends a response that does not end. The bodies of net/http may be closed during a read. Other
-	// transports need a context for that, which costs each request time.
+	// abort interrupts the reading of an endless response. With an *http.Transport, closing the body
+	// does that. A custom transport needs a context to cancel, which is slower.
 	var abort context.CancelFunc
-	if transportOf(d.client) == nil {
+	if transportOf(d.client) == nil { // a custom transport
 		ctx, abort = context.WithCancel(ctx)
 		defer abort()
 	}
 	if a.LoadPayload != nil {
 		payload, err := a.LoadPayload(ctx)
 		if err != nil {
-			return returned{err: err}
+			return callResult{err: err}
 		}
 		a.Payload = payload
 	}
 	req, err := w.request(ctx, a, time.Now())
 	if err != nil {
-		return returned{err: Permanent(err)}
+		return callResult{err: Permanent(err)}
 	}
 	resp, err := d.do(req, a)
 	if err != nil {
-		return returned{err: sendError(req, err)}
+		return callResult{err: sendError(req, err)}
 	}
 	closeBody := sync.OnceFunc(func() { _ = resp.Body.Close() })
 	defer closeBody()
@@ -58,16 +58,17 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) returned {
 // do sends the request of an attempt. If the client has no redirects, cookies or timeout to handle, do
 // calls its transport directly, because Client.Do first copies all headers.
 func (d *Dispatcher) do(req *http.Request, a *Attempt) (*http.Response, error) {
-	w, client := a.Webhook, *d.client
+	webhook, client := a.Webhook, *d.client
 	if a.AtMostOnce {
-		client = *d.once()
+		client = *d.atMostOnceClient() // uses a new connection, so net/http never repeats the request
 	}
 	if transport := transportOf(&client); transport != nil {
 		client.Transport = transport
-		if len(w.Secrets) > 0 {
-			client.Transport = &signer{transport, w, a}
+		if len(webhook.Secrets) > 0 {
+			client.Transport = &signer{transport, webhook, a} // renews the signature once the connection is ready
 		}
-		if w.FollowRedirects == 0 && client.Jar == nil && client.Timeout == 0 && req.URL.User == nil {
+		transportSuffices := webhook.FollowRedirects == 0 && client.Jar == nil && client.Timeout == 0 && req.URL.User == nil
+		if transportSuffices {
 			resp, err := client.Transport.RoundTrip(req)
 			if err != nil {
 				return nil, &url.Error{Op: req.Method, URL: req.URL.String(), Err: err} // as Client.Do does
@@ -75,12 +76,12 @@ func (d *Dispatcher) do(req *http.Request, a *Attempt) (*http.Response, error) {
 			return resp, nil
 		}
 	}
-	client.CheckRedirect = w.redirect
+	client.CheckRedirect = webhook.redirect
 	return client.Do(req)
 }
 
 // readResponse makes the body of a response the attempt's output, without secrets, and judges the response.
-func (d *Dispatcher) readResponse(a *Attempt, resp *http.Response, abort func()) returned {
+func (d *Dispatcher) readResponse(a *Attempt, resp *http.Response, abort func()) callResult {
 	w := a.Webhook
 	if resp.Body == http.NoBody {
 		return w.evaluate(resp, time.Now())
@@ -107,13 +108,13 @@ func readBody(body io.Reader, limit int, abort func()) (text string, truncated b
 	if err != nil || len(b) <= limit {
 		return string(b[:min(len(b), limit)]), err != nil, err
 	}
-	var enough atomic.Bool
+	var timeIsUp atomic.Bool
 	timer := time.AfterFunc(discardTime, func() {
-		enough.Store(true)
+		timeIsUp.Store(true)
 		abort()
 	})
 	defer timer.Stop()
-	if _, err = io.CopyN(io.Discard, body, maxDiscard); errors.Is(err, io.EOF) || enough.Load() {
+	if _, err = io.CopyN(io.Discard, body, maxDiscard); errors.Is(err, io.EOF) || timeIsUp.Load() {
 		err = nil
 	}
 	return string(b[:limit]), true, err

@@ -148,7 +148,7 @@ func (w *Webhook) checkHeader(field, name, value string, secret bool) *FieldErro
 		return invalid(field, "is set by Chronos or by HTTP itself and cannot be overridden")
 	case !secret && sensitiveHeader(lower):
 		return invalid(field, "carries a secret and belongs into SecretHeaders, where it is never shown")
-	case lower == "authorization" && (w.basic() || w.Bearer != ""):
+	case lower == "authorization" && (w.hasBasicAuth() || w.Bearer != ""):
 		return invalid(field, "excludes BasicUser and Bearer, which set the same header")
 	}
 	return nil
@@ -184,7 +184,7 @@ func sensitiveHeader(lower string) bool {
 // authentication.
 func (w *Webhook) checkCredentials() *FieldError {
 	switch {
-	case w.basic() && w.Bearer != "":
+	case w.hasBasicAuth() && w.Bearer != "":
 		return invalid("Bearer", "excludes BasicUser and BasicPassword; set one of them")
 	case strings.Contains(w.BasicUser, ":"):
 		return invalid("BasicUser", "must not contain a colon")

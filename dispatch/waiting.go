@@ -7,166 +7,176 @@ import (
 	"github.com/chronos-go/chronos/internal/heap"
 )
 
-// moment is a start time with the attempts that wait for it, in the order in which they were
-// assigned. 10,000 jobs that are due at the full hour share one moment, so nothing has to be
-// sorted when it comes.
-type moment struct {
-	startAt  time.Time  // of all of them
-	at       time.Time  // the same on the monotonic clock
-	seq      uint64     // orders moments with the same time
-	attempts []*Attempt // nil for an attempt that was withdrawn
-	left     int        // how many of attempts are not nil
-	index    int        // position in the heap
+// startGroup is a start time with the attempts that wait for it, in the order in which they were
+// assigned. 10,000 jobs that are due at the full hour share one group, so nothing has to be
+// sorted when that hour comes.
+type startGroup struct {
+	startAt        time.Time  // of all of them
+	monotonicStart time.Time  // the same on the monotonic clock
+	seq            uint64     // orders groups with the same time
+	attempts       []*Attempt // nil for an attempt that was withdrawn
+	remaining      int        // how many of attempts are not nil
+	heapIndex      int        // position in the heap
 }
 
-// sameMoment is how far the monotonic times of two attempts in a moment may differ. They differ
+// maxGroupSpread is how far the monotonic times of two attempts in a group may differ. They differ
 // if the wall clock was set between the two assignments.
-const sameMoment = time.Millisecond
+const maxGroupSpread = time.Millisecond
 
-// waitlist holds waiting attempts by moment.
+// waitlist holds waiting attempts, grouped by start time.
 type waitlist struct {
-	next   heap.Heap[*moment] // the next one first
-	newest map[int64]*moment  // by StartAt
-	size   int
-	seq    uint64
+	groups      heap.Heap[*startGroup] // the next one first
+	byStartTime map[int64]*startGroup  // by StartAt
+	size        int
+	seq         uint64
 }
 
+// newWaitlist returns an empty list of attempts that wait for their start time. Attempts with the
+// same time form a group. A heap orders the groups by that time, then by order of creation (seq).
 func newWaitlist() waitlist {
 	return waitlist{
-		newest: map[int64]*moment{},
-		next: heap.Heap[*moment]{
-			Less:  func(a, b *moment) bool { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.seq, b.seq)) < 0 },
-			Moved: func(m *moment, index int) { m.index = index },
+		byStartTime: map[int64]*startGroup{},
+		groups: heap.Heap[*startGroup]{
+			Less: func(a, b *startGroup) bool {
+				return cmp.Or(a.monotonicStart.Compare(b.monotonicStart), cmp.Compare(a.seq, b.seq)) < 0
+			},
+			Moved: func(group *startGroup, index int) { group.heapIndex = index },
 		},
 	}
 }
 
-// add lets an attempt wait for its start time, together with the others that have the same one.
+// add puts an attempt into the group of those that wait for the same start time. It begins a new
+// group if there is none, or if the system clock was set since the group began: then the same
+// StartAt is another time on the monotonic clock.
 func (w *waitlist) add(a *Attempt) {
-	m := w.newest[a.StartAt.UnixNano()]
-	if m == nil || !m.startAt.Equal(a.StartAt) || a.at.Sub(m.at).Abs() > sameMoment {
-		m = w.addMoment(a)
-	} else if a.at.After(m.at) { // no attempt may start early
-		m.at = a.at
-		w.next.Fix(m.index)
+	group := w.byStartTime[a.StartAt.UnixNano()]
+	if group == nil || !group.startAt.Equal(a.StartAt) || a.monotonicStart.Sub(group.monotonicStart).Abs() > maxGroupSpread {
+		group = w.addGroup(a)
+	} else if a.monotonicStart.After(group.monotonicStart) { // no attempt may start early
+		group.monotonicStart = a.monotonicStart
+		w.groups.Fix(group.heapIndex)
 	}
-	a.moment, a.index = m, len(m.attempts)
-	m.attempts = append(m.attempts, a)
-	m.left++
+	a.group, a.indexInGroup = group, len(group.attempts)
+	group.attempts = append(group.attempts, a)
+	group.remaining++
 	w.size++
 }
 
-func (w *waitlist) addMoment(a *Attempt) *moment {
+func (w *waitlist) addGroup(a *Attempt) *startGroup {
 	w.seq++
-	m := &moment{startAt: a.StartAt, at: a.at, seq: w.seq}
-	w.newest[a.StartAt.UnixNano()] = m
-	w.next.Push(m)
-	return m
+	group := &startGroup{startAt: a.StartAt, monotonicStart: a.monotonicStart, seq: w.seq}
+	w.byStartTime[a.StartAt.UnixNano()] = group
+	w.groups.Push(group)
+	return group
 }
 
-// remove takes an attempt out of the list before its start time. If no other attempt waits for that
-// time, its moment is removed, too.
+// remove takes a waiting attempt out of the group of those with the same start time. It leaves a
+// nil in its place, so that the others keep their indexes. An empty group is removed, and a large
+// one that is mostly nil is compacted.
 func (w *waitlist) remove(a *Attempt) {
-	m := a.moment
-	m.attempts[a.index] = nil
-	a.moment = nil
-	m.left--
+	group := a.group
+	group.attempts[a.indexInGroup] = nil
+	a.group = nil
+	group.remaining--
 	w.size--
 	switch {
-	case m.left == 0:
-		w.next.Remove(m.index)
-		w.forgetMoment(m)
-	case len(m.attempts) > compactMin && m.left < len(m.attempts)/2:
-		m.compact()
+	case group.remaining == 0:
+		w.groups.Remove(group.heapIndex)
+		w.removeFromLookup(group)
+	case len(group.attempts) > compactMin && group.remaining < len(group.attempts)/2:
+		group.compact()
 	}
 }
 
-// compactMin is the size from which a moment releases the memory of withdrawn attempts.
+// compactMin is the size from which a group releases the memory of withdrawn attempts.
 const compactMin = 64
 
-// compact removes the gaps that withdrawn attempts have left.
-func (m *moment) compact() {
-	rest := make([]*Attempt, 0, m.left)
-	for _, a := range m.attempts {
+// compact frees memory by dropping the nil entries that removed attempts have left in the group.
+// The other attempts keep their order and get new indexes.
+func (group *startGroup) compact() {
+	rest := make([]*Attempt, 0, group.remaining)
+	for _, a := range group.attempts {
 		if a != nil {
-			a.index = len(rest)
+			a.indexInGroup = len(rest)
 			rest = append(rest, a)
 		}
 	}
-	m.attempts = rest
+	group.attempts = rest
 }
 
-func (w *waitlist) forgetMoment(m *moment) {
-	if key := m.startAt.UnixNano(); w.newest[key] == m {
-		delete(w.newest, key)
+func (w *waitlist) removeFromLookup(group *startGroup) {
+	if key := group.startAt.UnixNano(); w.byStartTime[key] == group {
+		delete(w.byStartTime, key)
 	}
 }
 
-// first returns the next moment, nil if no attempt waits.
-func (w *waitlist) first() *moment {
-	if w.next.Len() == 0 {
+// first returns the next group, nil if no attempt waits.
+func (w *waitlist) first() *startGroup {
+	if w.groups.Len() == 0 {
 		return nil
 	}
-	return w.next.First()
+	return w.groups.First()
 }
 
-// hasAtLeast reports whether n or more attempts are due at a time. It looks only at moments that
-// are due by then, however many others wait.
-func (w *waitlist) hasAtLeast(then time.Time, least int) bool {
-	moments := w.next.All()
+// hasAtLeast reports whether at least n waiting attempts are due by the given time. It walks the
+// heap of groups (attempts with the same start time) from its root, and skips the branches that are
+// not due.
+func (w *waitlist) hasAtLeast(by time.Time, n int) bool {
+	groups := w.groups.All()
 	found, todo := 0, []int{0}
-	for len(todo) > 0 && found < least {
+	for len(todo) > 0 && found < n {
 		i := todo[len(todo)-1]
 		todo = todo[:len(todo)-1]
-		if i < len(moments) && moments[i].due(then) { // otherwise those behind it are not due, either
-			found += moments[i].left
-			todo = append(todo, 2*i+1, 2*i+2)
+		if i < len(groups) && groups[i].due(by) { // otherwise its children are not due, either
+			found += groups[i].remaining
+			todo = append(todo, 2*i+1, 2*i+2) // the children of i in the heap
 		}
 	}
-	return found >= least
+	return found >= n
 }
 
 // takeDue removes and returns all attempts that are due, in order.
 func (w *waitlist) takeDue(now time.Time) (batch []*Attempt) {
-	for w.next.Len() > 0 && w.next.First().due(now) {
-		batch = w.takeFirst(batch)
+	for w.groups.Len() > 0 && w.groups.First().due(now) {
+		batch = w.takeEarliestGroup(batch)
 	}
 	return batch
 }
 
 // takeAll removes and returns all attempts.
 func (w *waitlist) takeAll() (batch []*Attempt) {
-	for w.next.Len() > 0 {
-		batch = w.takeFirst(batch)
+	for w.groups.Len() > 0 {
+		batch = w.takeEarliestGroup(batch)
 	}
 	return batch
 }
 
-// takeFirst removes the next moment, and appends its attempts to batch.
-func (w *waitlist) takeFirst(batch []*Attempt) []*Attempt {
-	m := w.next.Pop()
-	w.forgetMoment(m)
-	w.size -= m.left
-	if batch == nil && m.left == len(m.attempts) {
-		batch = m.attempts
+// takeEarliestGroup removes the waiting attempts that share the earliest start time, and returns
+// batch with them appended. The list must not be empty.
+func (w *waitlist) takeEarliestGroup(batch []*Attempt) []*Attempt {
+	group := w.groups.Pop()
+	w.removeFromLookup(group)
+	w.size -= group.remaining
+	noGaps := group.remaining == len(group.attempts) // an attempt that was removed earlier leaves a nil
+	if batch == nil && noGaps {
+		batch = group.attempts // reusing the slice saves a copy
 	} else {
-		for _, a := range m.attempts {
+		for _, a := range group.attempts {
 			if a != nil {
 				batch = append(batch, a)
 			}
 		}
 	}
-	for _, a := range m.attempts {
+	for _, a := range group.attempts {
 		if a != nil {
-			a.moment = nil
+			a.group = nil // it no longer waits
 		}
 	}
 	return batch
 }
 
-// due reports whether a moment has come, on the monotonic or on the wall clock. So setting the
-// wall clock back delays nothing, and after it is set forward, the moment comes at the new
-// time.
-func (m *moment) due(now time.Time) bool {
-	return !m.at.After(now) || !m.startAt.After(now)
+// due reports whether the group's start time has come, on the monotonic or on the wall clock. So
+// setting the wall clock back delays nothing, and setting it forward makes the group due sooner.
+func (group *startGroup) due(now time.Time) bool {
+	return !group.monotonicStart.After(now) || !group.startAt.After(now)
 }

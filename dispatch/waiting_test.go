@@ -28,26 +28,28 @@ func TestWaitlistOrder(t *testing.T) {
 				}
 			}
 		}
-		inOrder := func(a, b *Attempt) int { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.Number, b.Number)) }
+		inOrder := func(a, b *Attempt) int {
+			return cmp.Or(a.monotonicStart.Compare(b.monotonicStart), cmp.Compare(a.Number, b.Number))
+		}
 		left := w.size
 		got := w.takeDue(now)
 		if len(got) != c.due-gone || w.size != left-len(got) || !slices.IsSortedFunc(got, inOrder) {
 			t.Errorf("%+v: took %d, left %d", c, len(got), w.size)
 		}
-		for i, m := range w.next.All() {
-			if m.index != i || m.left == 0 || w.newest[m.startAt.UnixNano()] != m {
+		for i, m := range w.groups.All() {
+			if m.heapIndex != i || m.remaining == 0 || w.byStartTime[m.startAt.UnixNano()] != m {
 				t.Fatalf("%+v: moment %d is %+v", c, i, m)
 			}
 		}
 		rest := w.takeDue(now.Add(time.Hour))
-		if len(rest)+len(got) != left || !slices.IsSortedFunc(rest, inOrder) || w.size != 0 || len(w.newest) != 0 {
+		if len(rest)+len(got) != left || !slices.IsSortedFunc(rest, inOrder) || w.size != 0 || len(w.byStartTime) != 0 {
 			t.Errorf("%+v: of the rest %d, left %d", c, len(rest), w.size)
 		}
 	}
 }
 
 // TestWaitlistTaken: what is taken back while others are being taken is in no batch twice,
-// and attempts of a moment that has gone begin another.
+// and attempts of a group that has gone begin another.
 func TestWaitlistTaken(t *testing.T) {
 	now := time.Now()
 	w := newWaitlist()
@@ -64,7 +66,7 @@ func TestWaitlistTaken(t *testing.T) {
 	}
 	c := made()
 	w.remove(c)
-	if w.first() != nil || w.size != 0 || len(w.newest) != 0 {
+	if w.first() != nil || w.size != 0 || len(w.byStartTime) != 0 {
 		t.Errorf("left: %+v", w)
 	}
 	d := made()
@@ -73,7 +75,7 @@ func TestWaitlistTaken(t *testing.T) {
 	}
 }
 
-// TestWaitlistShrinks: a moment keeps no places of those who were taken back, and whoever is
+// TestWaitlistShrinks: a group keeps no places of those who were taken back, and whoever is
 // taken back next is the right one.
 func TestWaitlistShrinks(t *testing.T) {
 	now := time.Now()
@@ -87,7 +89,7 @@ func TestWaitlistShrinks(t *testing.T) {
 		w.add(a)
 		w.remove(a)
 	}
-	if n := len(w.first().attempts); n > compactMin+1 || w.first().attempts[keep.index] != keep {
+	if n := len(w.first().attempts); n > compactMin+1 || w.first().attempts[keep.indexInGroup] != keep {
 		t.Errorf("%d places for one attempt", n)
 	}
 	if got := w.takeAll(); len(got) != 1 || got[0] != keep {
@@ -95,7 +97,7 @@ func TestWaitlistShrinks(t *testing.T) {
 	}
 }
 
-// TestWaitlistMany counts across moments, and none beyond the horizon.
+// TestWaitlistMany counts across groups, and none beyond the horizon.
 func TestWaitlistMany(t *testing.T) {
 	now := time.Now()
 	w := newWaitlist()
@@ -119,12 +121,12 @@ func TestWaitlistClockSetBack(t *testing.T) {
 	first, second := &Attempt{StartAt: now.Add(time.Minute)}, &Attempt{StartAt: now.Add(time.Minute)}
 	first.prepare(now, 0)
 	second.prepare(now, 0)
-	second.at = second.at.Add(time.Hour)
+	second.monotonicStart = second.monotonicStart.Add(time.Hour)
 	w.add(first)
 	w.add(second)
 	// The wall clock is an hour behind: only the monotonic one has come to it.
 	seen := now.Add(time.Minute)
-	w.next.All()[0].startAt, w.next.All()[1].startAt = now.Add(time.Hour), now.Add(time.Hour)
+	w.groups.All()[0].startAt, w.groups.All()[1].startAt = now.Add(time.Hour), now.Add(time.Hour)
 	if got := w.takeDue(seen); len(got) != 1 || got[0] != first {
 		t.Errorf("took %d", len(got))
 	}

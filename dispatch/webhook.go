@@ -77,8 +77,8 @@ func (w *Webhook) method() string {
 	return w.Method
 }
 
-// basic reports whether the webhook uses basic authentication.
-func (w *Webhook) basic() bool { return w.BasicUser != "" || w.BasicPassword != "" }
+// hasBasicAuth reports whether the webhook uses basic authentication.
+func (w *Webhook) hasBasicAuth() bool { return w.BasicUser != "" || w.BasicPassword != "" }
 
 // request makes the HTTP request of an attempt, with all headers and the signature for the time
 // now. The webhook's own headers replace the defaults, and those of Config.Around replace both.
@@ -89,7 +89,7 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 	}
 	h := make(http.Header, maxOwnHeaders+len(w.Headers)+len(w.SecretHeaders))
 	req.Header = h
-	own := newOwnHeaders(h)
+	own := newOwnHeaders(h) // writes to h, with fewer allocations than h.Set
 	own.set("User-Agent", userAgent)
 	if len(a.Payload) > 0 {
 		own.set("Content-Type", contentType)
@@ -105,7 +105,7 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 		own.set("Content-Type", w.ContentType)
 	}
 	switch {
-	case w.basic():
+	case w.hasBasicAuth():
 		req.SetBasicAuth(w.BasicUser, w.BasicPassword)
 	case w.Bearer != "":
 		own.set("Authorization", "Bearer "+w.Bearer)
@@ -135,13 +135,14 @@ func (o *ownHeaders) set(name, value string) {
 	o.header[name] = slices.Clip(o.values[len(o.values)-1:])
 }
 
-// addFromAround adds the headers that Config.Around has set, if the webhook itself could have them.
-// It leaves out the others, because they would make the request fail.
+// addFromAround copies to h the headers that the middleware in Config.Around has added, such as a
+// trace ID. It skips invalid and reserved headers, so that they cannot make the request fail.
 func (w *Webhook) addFromAround(h, added http.Header) {
+	const field, secret = "", true // the error is not shown, and credentials are allowed
 	for name, values := range added {
 		var valid []string
 		for _, value := range values {
-			if w.checkHeader("", name, value, true) == nil {
+			if w.checkHeader(field, name, value, secret) == nil {
 				valid = append(valid, value)
 			}
 		}

@@ -282,7 +282,7 @@ func TestConnectionsAreReusedAndBounded(t *testing.T) {
 	results := make(chan Result, 1000)
 	d := New(Config{Report: func(r Result) { results <- r }})
 	defer d.Close()
-	d.own.MaxConnsPerHost = 4
+	d.ownTransport.MaxConnsPerHost = 4
 	var batch []*Attempt
 	for i := range 100 {
 		a := attempt(strconv.Itoa(i), "")

@@ -45,9 +45,9 @@ type receiver struct {
 	queue   list.List // of *Attempt
 }
 
-// receiverOf returns the receiver of an attempt. ok is false if the attempt needs its own
-// goroutine, because something else than its receiver may hold it up: a handler, a function of
-// Config.Around, or the target of a redirect.
+// receiverOf returns the key of the host that a webhook goes to; webhooks with the same key share
+// worker goroutines. ok is false if the attempt needs its own goroutine, because a handler, a
+// function of Config.Around or the target of a redirect could block a shared one.
 func (w *workers) receiverOf(a *Attempt) (key receiverKey, ok bool) {
 	if a.Webhook == nil || a.Webhook.FollowRedirects > 0 || len(w.d.cfg.Around) > 0 {
 		return key, false
@@ -59,19 +59,23 @@ func (w *workers) receiverOf(a *Attempt) (key receiverKey, ok bool) {
 	return receiverKey{strings.ToLower(scheme), host, a.AtMostOnce}, ok
 }
 
-// send passes a running attempt to a worker of its receiver, or queues it.
+// send passes a webhook attempt to one of the goroutines (workers) that serve its target host
+// (receiver). It prefers an idle worker, then a new one. At the limit of workers, it queues the
+// attempt.
 func (w *workers) send(key receiverKey, a *Attempt) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	r := w.receivers[key]
 	if r == nil {
-		r = &receiver{key: key, limit: w.limit(key.scheme == "http")}
+		http1 := key.scheme == "http" // with https, the version is not known yet
+		r = &receiver{key: key, limit: w.workerLimit(http1)}
 		w.receivers[key] = r
 	}
 	switch {
 	case r.idle.Len() > 0: // the newest, so that workers that are not needed end
-		r.idle.Remove(r.idle.Back()).(chan *Attempt) <- a
-	case r.allows(r.workers + 1):
+		inbox := r.idle.Remove(r.idle.Back()).(chan *Attempt)
+		inbox <- a
+	case r.allowsWorkers(r.workers + 1):
 		r.workers++
 		go w.work(r, a)
 	default:
@@ -79,21 +83,21 @@ func (w *workers) send(key receiverKey, a *Attempt) {
 	}
 }
 
-// limit returns how many requests the client sends to a receiver at once, 0 if that is not known.
-// It is known only for HTTP/1, where each request needs a connection. Over TLS, the first response
-// shows the protocol.
-func (w *workers) limit(http1 bool) int {
-	t := transportOf(w.d.client)
-	if !http1 || t == nil || t.Protocols != nil && !t.Protocols.HTTP1() {
+// workerLimit returns how many goroutines may send webhooks to one host, or 0 for no limit. With
+// HTTP/1 each request needs a connection, so more workers than the client's MaxConnsPerHost would
+// only wait.
+func (w *workers) workerLimit(http1 bool) int {
+	transport := transportOf(w.d.client)
+	if !http1 || transport == nil || transport.Protocols != nil && !transport.Protocols.HTTP1() {
 		return 0
 	}
 	if w.d.client.Timeout > 0 {
-		return 0 // the client's timeout includes the wait for a connection, so requests wait in the client
+		return 0 // the client's timeout would not cover a wait for a worker
 	}
-	if !keepsIdle(t, t.MaxConnsPerHost) {
-		return 0 // only requests that wait in the transport keep its connections open
+	if !keepsIdle(transport, transport.MaxConnsPerHost) {
+		return 0 // the transport would close connections between two requests of a worker
 	}
-	return max(t.MaxConnsPerHost, 0)
+	return max(transport.MaxConnsPerHost, 0)
 }
 
 // keepsIdle reports whether a transport keeps so many idle connections to one receiver.
@@ -101,23 +105,24 @@ func keepsIdle(t *http.Transport, n int) bool {
 	return cmp.Or(t.MaxIdleConnsPerHost, http.DefaultMaxIdleConnsPerHost) >= n && cmp.Or(t.MaxIdleConns, n) >= n
 }
 
-// allows reports whether the receiver may have so many workers.
-func (r *receiver) allows(workers int) bool { return r.limit == 0 || workers <= r.limit }
+// allowsWorkers reports whether the receiver may have so many workers.
+func (r *receiver) allowsWorkers(workers int) bool { return r.limit == 0 || workers <= r.limit }
 
-// enqueueLocked lets an attempt wait for a worker, until its deadline or until it is stopped. Thousands may
-// wait, so each has only a timer, which costs less than watching its context.
+// enqueueLocked queues a webhook attempt until a worker is free. If its deadline comes first, or it
+// is stopped, a timer takes it out and reports the failure. Thousands may wait, and a timer costs
+// less than watching each context.
 func (w *workers) enqueueLocked(r *receiver, a *Attempt) {
-	place := r.queue.PushBack(a)
+	entry := r.queue.PushBack(a)
 	a.mu.Lock()
 	defer a.mu.Unlock()
 	a.queueTimer = time.AfterFunc(time.Until(a.deadline()), func() {
 		w.mu.Lock()
-		r.queue.Remove(place)
+		r.queue.Remove(entry)
 		w.mu.Unlock()
 		w.d.callAndReport(a) // fails at once: net/http sends nothing with an ended context
 	})
 	if alreadyStopped := a.ctx.Err() != nil; alreadyStopped {
-		a.leaveQueueLocked()
+		a.leaveQueueLocked() // fires the timer now
 	}
 }
 
@@ -129,8 +134,9 @@ func (a *Attempt) leaveQueueLocked() {
 	}
 }
 
-// dequeue returns the attempt that has waited longest, nil if there is none. It skips those whose timer
-// has fired, because the timer's goroutine reports them.
+// dequeue removes and returns the webhook attempt that has waited longest for a worker, or nil. It
+// skips attempts that timed out or were stopped in the queue: their queueTimer has fired, and
+// reports them.
 func (r *receiver) dequeue() *Attempt {
 	for r.queue.Len() > 0 {
 		if a := r.queue.Remove(r.queue.Front()).(*Attempt); a.queueTimer.Stop() {
@@ -140,29 +146,31 @@ func (r *receiver) dequeue() *Attempt {
 	return nil
 }
 
-// work is a worker. It sends a webhook, and then others to the same receiver.
+// work is the loop of a worker goroutine. It sends the webhook of a, and then further ones to the
+// same host. It ends when it has been idle for too long, or there are too many workers.
 func (w *workers) work(r *receiver, a *Attempt) {
 	defer w.leave(r) // even if the client or Config.Report calls runtime.Goexit
 	inbox := make(chan *Attempt, 1)
 	for a != nil {
-		protocol := w.d.callAndReport(a).protocol
-		var idle *list.Element
-		if a, idle = w.next(r, protocol, inbox); idle != nil {
-			a = w.await(r, idle, inbox)
+		httpVersion := w.d.callAndReport(a).httpVersion
+		var idleEntry *list.Element
+		if a, idleEntry = w.next(r, httpVersion, inbox); idleEntry != nil {
+			a = w.await(r, idleEntry, inbox)
 		}
 	}
 }
 
-// next returns a queued attempt for a worker whose last response had the given protocol. If there
-// is none, it returns the worker's place among the idle ones. Both are nil if the worker must end.
-func (w *workers) next(r *receiver, protocol int, inbox chan *Attempt) (*Attempt, *list.Element) {
+// next decides what a worker does after it has sent a webhook. It returns the next queued attempt
+// or, if there is none, adds the worker's inbox to the idle list and returns that entry. Both are
+// nil if the worker must end, because there are too many.
+func (w *workers) next(r *receiver, httpVersion int, inbox chan *Attempt) (*Attempt, *list.Element) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	if protocol != 0 {
-		r.limit = w.limit(protocol == 1)
+	if httpVersion != 0 { // there was a response, and the limit depends on its HTTP version
+		r.limit = w.workerLimit(httpVersion == 1)
 		w.addWorkersLocked(r)
 	}
-	if !r.allows(r.workers) || r.idle.Len() >= idleWorkersMax {
+	if !r.allowsWorkers(r.workers) || r.idle.Len() >= idleWorkersMax {
 		return nil, nil
 	}
 	if a := r.dequeue(); a != nil {
@@ -171,8 +179,9 @@ func (w *workers) next(r *receiver, protocol int, inbox chan *Attempt) (*Attempt
 	return nil, r.idle.PushBack(inbox)
 }
 
-// await waits for an attempt for an idle worker. It returns nil if none comes.
-func (w *workers) await(r *receiver, idle *list.Element, inbox chan *Attempt) *Attempt {
+// await blocks an idle worker until an attempt arrives in its inbox. After workerIdle, or when the
+// dispatcher closes, it takes the worker off the idle list and returns nil.
+func (w *workers) await(r *receiver, idleEntry *list.Element, inbox chan *Attempt) *Attempt {
 	timer := time.NewTimer(workerIdle)
 	defer timer.Stop()
 	select {
@@ -183,8 +192,8 @@ func (w *workers) await(r *receiver, idle *list.Element, inbox chan *Attempt) *A
 	}
 	w.mu.Lock()
 	defer w.mu.Unlock()
-	r.idle.Remove(idle)
-	if len(inbox) > 0 { // send had the lock first
+	r.idle.Remove(idleEntry)
+	if len(inbox) > 0 { // an attempt arrived just before the worker left the list
 		return <-inbox
 	}
 	return nil
@@ -203,7 +212,7 @@ func (w *workers) leave(r *receiver) {
 
 // addWorkersLocked starts workers for queued attempts, up to the limit.
 func (w *workers) addWorkersLocked(r *receiver) {
-	for r.allows(r.workers + 1) {
+	for r.allowsWorkers(r.workers + 1) {
 		a := r.dequeue()
 		if a == nil {
 			return

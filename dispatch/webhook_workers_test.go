@@ -177,7 +177,7 @@ func TestWorkerLimitKeepsConnectionsOpen(t *testing.T) {
 		"few idle in total":      {&http.Transport{MaxConnsPerHost: 8, MaxIdleConnsPerHost: 8, MaxIdleConns: 4}, 0},
 	} {
 		d, _ := start(t, Config{Client: &http.Client{Transport: c.transport}})
-		if got := d.workers.limit(true); got != c.want {
+		if got := d.workers.workerLimit(true); got != c.want {
 			t.Errorf("%s: the limit is %d, want %d", name, got, c.want)
 		}
 	}
@@ -219,7 +219,7 @@ func TestSlowAroundOccupiesNoWorker(t *testing.T) {
 
 func TestNoQueueOutsideClientTimeout(t *testing.T) {
 	d, _ := start(t, Config{Client: &http.Client{Transport: newTransport(false), Timeout: time.Minute}})
-	if got := d.workers.limit(true); got != 0 {
+	if got := d.workers.workerLimit(true); got != 0 {
 		t.Errorf("beyond %d, webhooks wait where the client's timeout does not count", got)
 	}
 }

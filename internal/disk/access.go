@@ -60,9 +60,10 @@ func firstDenied(dir string) (path string, found bool) {
 // deniedParent returns the nearest existing parent of a missing dir, and reports whether this
 // process may not use it. If dir exists, it reports false.
 func deniedParent(dir string) (path string, found bool) {
+	const isDir = true
 	for at := dir; ; at = filepath.Dir(at) {
 		if _, err := os.Lstat(at); err == nil {
-			return at, at != dir && denied(at, true)
+			return at, at != dir && denied(at, isDir)
 		}
 		if at == filepath.Dir(at) {
 			return "", false

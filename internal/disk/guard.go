@@ -56,51 +56,52 @@ type GuardOptions struct {
 // space for what that work still writes. Once the floor and the reserve are free again, the guard
 // creates the reserve and accepts writes.
 type Guard struct {
-	dir     string
-	path    string
-	reserve int64
-	floor   int64
-	log     *slog.Logger
-	free    func(string) (uint64, uint64, error)
+	dir       string
+	path      string
+	reserve   int64
+	minFree   int64 // the floor; see GuardOptions.Floor
+	log       *slog.Logger
+	readSpace func(string) (uint64, uint64, error)
 
-	mu   sync.Mutex
-	held bool // the reserve exists
-	full bool // the free space fell below the floor, and has not returned to floor and reserve since
+	mu         sync.Mutex
+	hasReserve bool // the reserve exists
+	full       bool // the free space fell below the floor, and has not returned to floor and reserve since
 
-	fullness  lasting.Condition // logs that the disk is full
-	reserving lasting.Condition // logs that the reserve cannot be created
+	fullLog    lasting.Condition // logs that the disk is full
+	reserveLog lasting.Condition // logs that the reserve cannot be created
 }
 
 // NewGuard returns a Guard, which refuses writes before the disk of dir is full. dir must exist.
 // The guard keeps a part of the disk in reserve, as a file. It is created now if there is enough
 // free space.
-func NewGuard(dir string, o GuardOptions) (*Guard, error) {
-	g := &Guard{dir: dir, path: filepath.Join(dir, ReserveName), free: o.Free, log: o.Logger}
-	if g.free == nil {
-		g.free = freeSpace
+func NewGuard(dir string, opts GuardOptions) (*Guard, error) {
+	g := &Guard{dir: dir, path: filepath.Join(dir, ReserveName), readSpace: opts.Free, log: opts.Logger}
+	if g.readSpace == nil {
+		g.readSpace = freeSpace
 	}
 	if g.log == nil {
 		g.log = slog.New(slog.DiscardHandler)
 	}
-	free, total, err := g.free(dir)
+	free, total, err := g.readSpace(dir)
 	if err != nil {
 		return nil, fmt.Errorf("cannot read the free space of %q: %w", dir, err)
 	}
+	// Writes are refused when less than floor bytes are free. The defaults depend on the disk size.
 	floor := min(defaultFloor, int64(total/floorShare))
 	if total >= largeVolume {
 		floor = largeFloor
 	}
-	g.floor = sizeOr(o.Floor, floor)
-	g.reserve = sizeOr(o.Reserve, min(defaultReserve, int64(total/reserveShare)))
+	g.minFree = sizeOr(opts.Floor, floor)
+	g.reserve = sizeOr(opts.Reserve, min(defaultReserve, int64(total/reserveShare)))
 	if info, err := os.Stat(g.path); err == nil {
-		g.held = info.Size() > 0
+		g.hasReserve = info.Size() > 0
 	}
-	g.refill(int64(free))
+	g.ensureReserve(int64(free))
 	return g, nil
 }
 
 // HasLargeFloor reports whether the floor leaves enough space for large compactions.
-func (g *Guard) HasLargeFloor() bool { return g.floor >= largeFloor }
+func (g *Guard) HasLargeFloor() bool { return g.minFree >= largeFloor }
 
 // sizeOr returns the size that an option asks for: 0 means the standard, less means none.
 func sizeOr(asked, standard int64) int64 {
@@ -115,29 +116,29 @@ func sizeOr(asked, standard int64) int64 {
 }
 
 // Check returns an ErrFull if there is too little free space to write. Call it before each write.
-// When that begins, the reserve is released, so that what has begun can end. Writes are allowed
-// again when there is space for the reserve, too.
+// When the disk becomes full, it deletes the reserve, a file that only occupies space, so that
+// writes in progress can finish. Writes are allowed again when there is space for that file, too.
 func (g *Guard) Check() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	size, _, err := g.free(g.dir)
+	size, _, err := g.readSpace(g.dir)
 	if err != nil {
 		return nil // without an answer from the volume, writes are allowed
 	}
 	free := int64(size)
 	switch {
-	case free < g.floor && !g.full:
+	case free < g.minFree && !g.full:
 		g.full = true
-		g.release()
-	case g.full && free >= g.floor+g.reserve:
+		g.deleteReserve()
+	case g.full && free >= g.minFree+g.reserve:
 		g.full = false
 	}
 	if g.full {
-		g.fullness.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", g.floor+g.reserve)
-		return g.refusal(free, g.floor+g.reserve)
+		g.fullLog.Error(g.log, "chronos: disk full; refusing writes until there is free space", "path", g.dir, "free", free, "needed", g.minFree+g.reserve)
+		return g.refusal(free, g.minFree+g.reserve)
 	}
-	g.fullness.End(g.log, "chronos: disk has free space again; accepting writes", "path", g.dir, "free", free)
-	g.refill(free)
+	g.fullLog.End(g.log, "chronos: disk has free space again; accepting writes", "path", g.dir, "free", free)
+	g.ensureReserve(free)
 	return nil
 }
 
@@ -147,15 +148,16 @@ func (g *Guard) refusal(free, need int64) error {
 		"and writes continue once there is enough free space", ErrFull, g.dir, free>>20, (need+1<<20-1)>>20)
 }
 
-// CheckLast is Check for the last need bytes, which are written when a store is closed. They may
-// use up all free space and the reserve.
+// CheckLast returns an ErrFull if the need bytes that a closing store still writes do not fit on
+// the disk. Unlike Check it keeps no space free, and deletes the reserve file if necessary. If the
+// free space is unknown, it allows the write.
 func (g *Guard) CheckLast(need int64) error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	size, _, err := g.free(g.dir)
-	if err == nil && int64(size) < need && g.held {
-		g.release()
-		size, _, err = g.free(g.dir)
+	size, _, err := g.readSpace(g.dir)
+	if err == nil && int64(size) < need && g.hasReserve {
+		g.deleteReserve()
+		size, _, err = g.readSpace(g.dir)
 	}
 	if err != nil || int64(size) >= need {
 		return nil
@@ -163,15 +165,16 @@ func (g *Guard) CheckLast(need int64) error {
 	return g.refusal(int64(size), need)
 }
 
-// NextCheck returns how long to wait before the next Check. That is how long another process takes,
-// at full speed, to fill the space above the floor.
+// NextCheck returns how long to wait before checking the free space again. That is how long another
+// process, writing fillBytesPerSecond, needs to bring it down to the required minimum. The result
+// is between nextCheckMin and nextCheckMax.
 func (g *Guard) NextCheck() time.Duration {
-	size, _, err := g.free(g.dir)
-	above := int64(size) - g.floor
-	if err != nil || above > int64(nextCheckMax/time.Second)*fillBytesPerSecond {
+	free, _, err := g.readSpace(g.dir)
+	spare := int64(free) - g.minFree
+	if err != nil || spare > int64(nextCheckMax/time.Second)*fillBytesPerSecond {
 		return nextCheckMax
 	}
-	return max(nextCheckMin, time.Duration(above)*time.Second/fillBytesPerSecond)
+	return max(nextCheckMin, time.Duration(spare)*time.Second/fillBytesPerSecond)
 }
 
 // Reserve returns the size of the reserve.
@@ -187,34 +190,35 @@ func (g *Guard) Full() bool {
 // Space returns how many bytes may still be written to the volume, and its size. Both are zero if
 // they are not known.
 func (g *Guard) Space() (free, total uint64) {
-	free, total, err := g.free(g.dir)
+	free, total, err := g.readSpace(g.dir)
 	if err != nil {
 		return 0, 0
 	}
 	return free, total
 }
 
-// release deletes the reserve.
-func (g *Guard) release() {
+// deleteReserve deletes the reserve.
+func (g *Guard) deleteReserve() {
 	if err := os.Remove(g.path); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		g.log.Warn("chronos: cannot delete the disk reserve", "path", g.path, "error", err)
 		return
 	}
-	g.held = false
+	g.hasReserve = false
 }
 
-// refill creates the reserve file if it is missing, unless that would take the free space below the
-// floor.
-func (g *Guard) refill(free int64) {
-	if g.held || g.reserve == 0 || free < g.floor+g.reserve {
+// ensureReserve creates the reserve, a file that occupies space which can be freed when the disk is
+// full. It does nothing if the file exists, none is wanted, or less than minFree bytes would
+// remain.
+func (g *Guard) ensureReserve(free int64) {
+	if g.hasReserve || g.reserve == 0 || free < g.minFree+g.reserve {
 		return
 	}
 	err := createReserve(g.path, g.reserve)
 	if err != nil {
 		_ = os.Remove(g.path)
 	}
-	g.held = err == nil
-	g.reserving.Retried(g.log, slog.LevelWarn, err, "chronos: cannot create the disk reserve; retrying", "path", g.path)
+	g.hasReserve = err == nil
+	g.reserveLog.Retried(g.log, slog.LevelWarn, err, "chronos: cannot create the disk reserve; retrying", "path", g.path)
 }
 
 // createReserve creates a file that occupies size bytes. Its content cannot be compressed, so it
@@ -226,7 +230,7 @@ func createReserve(path string, size int64) (err error) {
 	}
 	defer func() { err = errors.Join(err, f.Close()) }()
 	if extend(f, size) {
-		return nil
+		return nil // the file system has allocated the blocks, so there is no need to write
 	}
 	random := rand.NewChaCha8([32]byte{})
 	chunk := make([]byte, 1<<16)

@@ -72,7 +72,7 @@ func TestGuard(t *testing.T) {
 			t.Errorf("step %d: %v", i, err)
 		}
 	}
-	if again := guardOn(t, dir, d); !again.held {
+	if again := guardOn(t, dir, d); !again.hasReserve {
 		t.Error("the reserve of an earlier run is not recognized")
 	}
 }
@@ -80,22 +80,22 @@ func TestGuard(t *testing.T) {
 func TestGuardScales(t *testing.T) {
 	small := func(string) (uint64, uint64, error) { return 64 << 20, 128 << 20, nil }
 	g, err := NewGuard(t.TempDir(), GuardOptions{Free: small})
-	if err != nil || g.floor != 64<<20 || g.reserve != 4<<20 {
-		t.Fatal(g.floor, g.reserve, err)
+	if err != nil || g.minFree != 64<<20 || g.reserve != 4<<20 {
+		t.Fatal(g.minFree, g.reserve, err)
 	}
 	if g.HasLargeFloor() {
 		t.Error("large compactions on a small volume")
 	}
 	medium := func(string) (uint64, uint64, error) { return 4 << 30, largeVolume - 1, nil }
-	if g, err = NewGuard(t.TempDir(), GuardOptions{Free: medium}); err != nil || g.floor != defaultFloor || g.HasLargeFloor() {
-		t.Fatal(g.floor, err)
+	if g, err = NewGuard(t.TempDir(), GuardOptions{Free: medium}); err != nil || g.minFree != defaultFloor || g.HasLargeFloor() {
+		t.Fatal(g.minFree, err)
 	}
 	large := func(string) (uint64, uint64, error) { return 4 << 30, largeVolume, nil }
-	if g, err = NewGuard(t.TempDir(), GuardOptions{Free: large}); err != nil || g.floor != largeFloor || !g.HasLargeFloor() {
-		t.Fatal(g.floor, err)
+	if g, err = NewGuard(t.TempDir(), GuardOptions{Free: large}); err != nil || g.minFree != largeFloor || !g.HasLargeFloor() {
+		t.Fatal(g.minFree, err)
 	}
-	if g, err = NewGuard(t.TempDir(), GuardOptions{}); err != nil || g.floor > largeFloor {
-		t.Fatal(g.floor, err)
+	if g, err = NewGuard(t.TempDir(), GuardOptions{}); err != nil || g.minFree > largeFloor {
+		t.Fatal(g.minFree, err)
 	}
 }
 

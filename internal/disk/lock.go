@@ -91,7 +91,7 @@ func lockWithin(path, dir string, limit time.Duration, notice func(holder string
 		if !errors.Is(err, errHeld) || waited >= limit {
 			break
 		}
-		if waited == lockNotice {
+		if waited == lockNotice { // a shorter wait is not worth a notice
 			if h := readHolder(path); h.process == thisProcess() {
 				limit = min(limit, lockWait) // this program has opened it twice: a long wait would not help
 			} else {
@@ -107,6 +107,7 @@ func lockWithin(path, dir string, limit time.Duration, notice func(holder string
 		}
 		return nil, fmt.Errorf("cannot lock %q: %w", dir, err)
 	}
+	// Describe this process in the file, for the messages of others. The lock works without that.
 	_ = f.Truncate(0)
 	_, _ = f.WriteAt(thisHolder().encode(), 0)
 	return &DirLock{f: f}, nil

@@ -49,7 +49,9 @@ func flatten(of any, ignored map[string]bool) flatValues {
 	return out
 }
 
-// add adds a field, or the fields and keys in it.
+// add stores v under path, unless it is zero. Structs and maps get one entry for each field or key,
+// such as "retry.max_attempts" or "labels[env]". A value with a String method is stored as that
+// text.
 func (f flatValues) add(path string, v reflect.Value) {
 	if v.IsZero() {
 		return

@@ -39,7 +39,8 @@ func (h *Heap[T]) Fix(index int) {
 	}
 }
 
-// Remove takes the value at an index out.
+// Remove removes and returns the value at an index. The last value takes its place, and moves down
+// or up until the heap is in order again.
 func (h *Heap[T]) Remove(index int) T {
 	last := len(h.items) - 1
 	if index != last {
@@ -52,7 +53,7 @@ func (h *Heap[T]) Remove(index int) T {
 	clear(h.items[last:])
 	h.items = h.items[:last]
 	if h.Moved != nil {
-		h.Moved(x, -1)
+		h.Moved(x, -1) // -1: it is no longer in the heap
 	}
 	return x
 }

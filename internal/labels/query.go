@@ -22,9 +22,9 @@ type Query struct{ terms []term }
 
 // term is one requirement of a Query.
 type term struct {
-	key    string
-	values []string // sorted; nil: any value
-	not    bool     // jobs must not meet it
+	key     string
+	values  []string // sorted; nil: any value
+	negated bool     // jobs must not meet it
 }
 
 // Matches reports whether a job with these labels is selected.
@@ -34,7 +34,7 @@ func (q Query) Matches(labels map[string]string) bool {
 		if met && t.values != nil {
 			_, met = slices.BinarySearch(t.values, value)
 		}
-		if met == t.not {
+		if met == t.negated { // a plain requirement is not met, or a negated one is
 			return false
 		}
 	}
@@ -53,15 +53,15 @@ func (q Query) String() string {
 			values[i] = quoted(v)
 		}
 		switch list := strings.Join(values, ","); {
-		case t.values == nil && t.not:
+		case t.values == nil && t.negated:
 			parts[i] = "!" + key
 		case t.values == nil:
 			parts[i] = key
-		case len(values) == 1 && t.not:
+		case len(values) == 1 && t.negated:
 			parts[i] = key + "!=" + list
 		case len(values) == 1:
 			parts[i] = key + "=" + list
-		case t.not:
+		case t.negated:
 			parts[i] = key + " notin (" + list + ")"
 		default:
 			parts[i] = key + " in (" + list + ")"
@@ -83,13 +83,13 @@ func endsWord(r rune) bool {
 	return strings.ContainsRune(`=!<>(),"`, r) || unicode.IsSpace(r) || !unicode.IsPrint(r) || r == unicode.ReplacementChar
 }
 
-// Parse reads the text of a selector.
+// Parse reads a label selector: requirements separated by commas, such as "env=prod,tier in (a,b)".
 func Parse(text string) (q Query, err error) {
 	if len(text) > MaxText {
 		return q, tooLong(text)
 	}
 	p := &parser{text: text}
-	for p.skipSpace(); p.at < len(text) || len(q.terms) > 0; { // an empty text is valid, a trailing comma is not
+	for p.skipSpace(); p.pos < len(text) || len(q.terms) > 0; { // an empty text is valid, a trailing comma is not
 		if len(q.terms) == MaxTerms {
 			return Query{}, p.error("more than %d requirements", MaxTerms)
 		}
@@ -98,7 +98,7 @@ func Parse(text string) (q Query, err error) {
 			return Query{}, err
 		}
 		q.terms = append(q.terms, t)
-		if p.at == len(text) {
+		if p.pos == len(text) {
 			break
 		}
 		if !p.accept(",") {
@@ -118,35 +118,36 @@ func tooLong(text string) error {
 // parser reads a selector. Between calls it is at the next character that is not a space.
 type parser struct {
 	text string
-	at   int
+	pos  int
 }
 
 // error says what is wrong at the next character.
 func (p *parser) error(format string, args ...any) error {
 	what := fmt.Sprintf(format, args...)
-	if p.at == len(p.text) {
+	if p.pos == len(p.text) {
 		return fmt.Errorf("%s at the end", what)
 	}
-	return fmt.Errorf("%s at byte %d, before %.20q", what, p.at, p.text[p.at:])
+	return fmt.Errorf("%s at byte %d, before %.20q", what, p.pos, p.text[p.pos:])
 }
 
 func (p *parser) skipSpace() {
-	p.at = len(p.text) - len(strings.TrimLeftFunc(p.text[p.at:], unicode.IsSpace))
+	p.pos = len(p.text) - len(strings.TrimLeftFunc(p.text[p.pos:], unicode.IsSpace))
 }
 
-// accept skips a sign if it comes next.
-func (p *parser) accept(sign string) bool {
-	if !strings.HasPrefix(p.text[p.at:], sign) {
+// accept reports whether the unread text begins with token, such as "," or "!=". If so, it skips
+// the token and the spaces after it.
+func (p *parser) accept(token string) bool {
+	if !strings.HasPrefix(p.text[p.pos:], token) {
 		return false
 	}
-	p.at += len(sign)
+	p.pos += len(token)
 	p.skipSpace()
 	return true
 }
 
 // word reads a key or a value, which may be empty and may be in quotes.
 func (p *parser) word(limit int) (string, error) {
-	rest := p.text[p.at:]
+	rest := p.text[p.pos:]
 	word, length := rest, len(rest)
 	if strings.HasPrefix(rest, `"`) {
 		text, err := strconv.QuotedPrefix(rest)
@@ -163,7 +164,7 @@ func (p *parser) word(limit int) (string, error) {
 	if len(word) > limit {
 		return "", p.error("more than %d bytes, which no label has there,", limit)
 	}
-	p.at += length
+	p.pos += length
 	p.skipSpace()
 	return word, nil
 }
@@ -171,45 +172,46 @@ func (p *parser) word(limit int) (string, error) {
 // term reads one requirement: "key", "!key", "key=value", "key!=value", "key in (a,b)" or "key
 // notin (a,b)".
 func (p *parser) term() (t term, err error) {
-	t.not = p.accept("!")
-	from := p.at
+	t.negated = p.accept("!")
+	from := p.pos
 	if t.key, err = p.word(MaxKey); err != nil {
 		return t, err
 	}
 	if t.key == "" {
-		p.at = from
+		p.pos = from
 		return t, p.error("a label is missing")
 	}
-	if t.not || p.at == len(p.text) || p.text[p.at] == ',' {
+	if t.negated || p.pos == len(p.text) || p.text[p.pos] == ',' {
 		return t, nil
 	}
 	switch {
 	case p.accept("!="):
-		t.not = true
+		t.negated = true
 		fallthrough
 	case p.accept("=="), p.accept("="):
 		value, err := p.word(MaxValue)
 		t.values = []string{value}
 		return t, err
 	}
-	return t, p.set(&t)
+	return t, p.valueList(&t)
 }
 
-// set reads the requirement that a label has one of several values, or none of them.
-func (p *parser) set(t *term) error {
-	from := p.at
+// valueList reads the "in (a,b)" or "notin (a,b)" that follows the key of a label, and stores it in
+// t.
+func (p *parser) valueList(t *term) error {
+	from := p.pos
 	switch operator, _ := p.word(MaxKey); operator {
 	case "in":
 	case "notin":
-		t.not = true
+		t.negated = true
 	default:
-		p.at = from
+		p.pos = from
 		return p.error("=, !=, in or notin is missing")
 	}
 	if !p.accept("(") {
 		return p.error("a list in parentheses is missing")
 	}
-	if strings.HasPrefix(p.text[p.at:], ")") {
+	if strings.HasPrefix(p.text[p.pos:], ")") {
 		return p.error("a value is missing")
 	}
 	for {

@@ -18,8 +18,8 @@ import (
 type Builder struct {
 	specs       []schedule.Spec // their union is the schedule; the zero Builder has none
 	err         error           // the first error of a constructor or method
-	owner       string          // ID of the stored job that it was read from; H hashes it
-	zoned       uint64          // one bit for each of specs whose zone was set by its text or by In
+	jobID       string          // ID of the stored job that it was read from; H hashes it
+	hasZoneBits uint64          // one bit for each of specs whose zone was set by its text or by In
 	zoneWarning string          // why Put warns that In has replaced the zone of the text; "": it has not
 	memo        *compiled       // the compiled specs
 }
@@ -49,7 +49,7 @@ func Parse(text string) (Builder, error) {
 		return Builder{}, err
 	}
 	b := New(nil, specs...)
-	b.zoned = schedule.Zoned(text, specs)
+	b.hasZoneBits = schedule.Zoned(text, specs)
 	return b, nil
 }
 
@@ -81,7 +81,7 @@ func (b Builder) WithError(field, reason, hint string) Builder {
 }
 
 // hasZone reports whether the zone of the i-th schedule was set explicitly.
-func (b Builder) hasZone(i int) bool { return b.zoned>>i&1 != 0 }
+func (b Builder) hasZone(i int) bool { return b.hasZoneBits>>i&1 != 0 }
 
 // checkZone refuses locations that other machines could not load by name.
 func (b Builder) checkZone(loc *time.Location) Builder {
@@ -94,7 +94,8 @@ func (b Builder) checkZone(loc *time.Location) Builder {
 	return b
 }
 
-// Compile returns the compiled schedule. For the zero Builder it returns nil without an error.
+// Compile returns the compiled schedule, which it computes only once. For the zero Builder it
+// returns nil without an error.
 func (b Builder) Compile() (*schedule.Schedule, error) {
 	if b.memo == nil {
 		return nil, nil
@@ -104,8 +105,8 @@ func (b Builder) Compile() (*schedule.Schedule, error) {
 			return
 		}
 		specs := b.specs
-		if b.owner != "" {
-			specs = schedule.For(b.owner, specs)
+		if b.jobID != "" {
+			specs = schedule.For(b.jobID, specs) // the job ID decides the values of H (hash) fields
 		}
 		b.memo.sched, b.memo.err = schedule.Compile(specs...)
 	})
@@ -119,14 +120,15 @@ func joined(list, more, sep string) string {
 	return list + sep + more
 }
 
-// Cron parses a text. If it is not valid, the result has the error.
+// Cron returns a Builder for a cron expression or another schedule text. If the text is not valid,
+// the Builder keeps it together with the error, which Err and Compile return.
 func Cron(expr string) Builder {
 	specs, err := schedule.Parse(expr)
 	if err != nil {
 		specs = []schedule.Spec{{Expr: expr}}
 	}
 	b := New(err, specs...)
-	b.zoned = schedule.Zoned(expr, specs)
+	b.hasZoneBits = schedule.Zoned(expr, specs)
 	return b
 }
 
@@ -134,10 +136,10 @@ func Cron(expr string) Builder {
 func Union(schedules ...Builder) Builder {
 	var specs []schedule.Spec
 	var err error
-	var zoned uint64
+	var hasZoneBits uint64
 	zoneWarning := ""
 	for _, b := range schedules {
-		zoned |= b.zoned << len(specs)
+		hasZoneBits |= b.hasZoneBits << len(specs) // bit i says that specs[i] names its time zone
 		specs = append(specs, b.specs...)
 		if err == nil {
 			err = b.err
@@ -148,7 +150,7 @@ func Union(schedules ...Builder) Builder {
 		err = &schedule.Error{Field: "union", Reason: "has no schedules", Hint: "join 1 to 64", Pos: -1}
 	}
 	out := New(err, specs...)
-	out.zoned, out.zoneWarning = zoned, zoneWarning
+	out.hasZoneBits, out.zoneWarning = hasZoneBits, zoneWarning
 	return out
 }
 
@@ -171,7 +173,7 @@ func (b Builder) In(loc *time.Location) Builder {
 			b.zoneWarning = fmt.Sprintf("its text says CRON_TZ=%s, and In sets %s; DefaultZone keeps the zone of the text", was, loc)
 		}
 	}
-	b.zoned = 1<<len(b.specs) - 1 // all have a zone now
+	b.hasZoneBits = 1<<len(b.specs) - 1 // one bit for each spec: all have a zone now
 	return b.With(func(spec *schedule.Spec) { spec.Zone = loc.String() })
 }
 
@@ -186,7 +188,7 @@ func (b Builder) DefaultZone(loc *time.Location) Builder {
 			specs[i].Zone = loc.String()
 		}
 	}
-	b.zoned = 1<<len(b.specs) - 1 // all have a zone now
+	b.hasZoneBits = 1<<len(b.specs) - 1 // one bit for each spec: all have a zone now
 	return b.withSpecs(specs)
 }
 
@@ -194,19 +196,20 @@ func (b Builder) DefaultZone(loc *time.Location) Builder {
 func (b Builder) Except(other Builder) Builder {
 	if b.err == nil && other.err != nil && !b.IsZero() {
 		b.err = other.err
-		b = b.withSpecs(b.specs)
+		b = b.withSpecs(b.specs) // drops the cached result of Compile
 	}
-	for _, out := range other.specs {
-		plain := schedule.Spec{Expr: out.Expr, Zone: out.Zone, AndDays: out.AndDays}
-		if out != plain || strings.ContainsAny(out.Expr, "+&") {
-			b = b.WithError("except", out.String()+" is not a plain cron expression", "leave out a cron expression without options, or days with ExceptDays")
+	for _, excluded := range other.specs {
+		plain := schedule.Spec{Expr: excluded.Expr, Zone: excluded.Zone, AndDays: excluded.AndDays}
+		// In Spec.Not, "+" separates the excluded expressions, and "&" stands for AndDays.
+		if excluded != plain || strings.ContainsAny(excluded.Expr, "+&") {
+			b = b.WithError("except", excluded.String()+" is not a plain cron expression", "leave out a cron expression without options, or days with ExceptDays")
 		}
 		for _, spec := range b.specs {
-			if out.Zone != "" && out.Zone != cmp.Or(spec.Zone, "UTC") {
-				b = b.WithError("except", out.String()+" is in another zone", "set the zone of both, or only of the whole, after Except")
+			if excluded.Zone != "" && excluded.Zone != cmp.Or(spec.Zone, "UTC") {
+				b = b.WithError("except", excluded.String()+" is in another zone", "set the zone of both, or only of the whole, after Except")
 			}
 		}
-		b = b.With(func(spec *schedule.Spec) { spec.Not = joined(spec.Not, out.AsNot(), "+") })
+		b = b.With(func(spec *schedule.Spec) { spec.Not = joined(spec.Not, excluded.AsNot(), "+") })
 	}
 	return b
 }
@@ -262,7 +265,7 @@ func (b Builder) ZoneWarning() string { return b.zoneWarning }
 // OfJob returns the schedule as that of a stored job, from whose ID H gets its value. Call it
 // before Compile.
 func (b Builder) OfJob(id string) Builder {
-	b.owner = id
+	b.jobID = id
 	return b
 }
 
@@ -273,24 +276,26 @@ type Cache struct {
 	known    map[schedule.Spec]*schedule.Schedule
 }
 
-// Get returns the compiled form of a schedule. Equal ones share it, except unions and those with H.
+// Get compiles a schedule, or returns the cached result for an equal one. It does not cache unions
+// of several schedules, nor those with a seed. The seed, by default the job ID, decides the value
+// of an H (hash) field in a cron expression.
 func (c *Cache) Get(b Builder) (*schedule.Schedule, error) {
 	if len(b.specs) == 0 || b.err != nil {
 		return b.Compile()
 	}
 	specs := b.specs
-	if b.owner != "" {
-		specs = schedule.For(b.owner, specs)
+	if b.jobID != "" {
+		specs = schedule.For(b.jobID, specs)
 	}
-	shared := len(specs) == 1 && specs[0].Seed == ""
-	if known := c.known[specs[0]]; shared && known != nil {
+	cacheable := len(specs) == 1 && specs[0].Seed == ""
+	if known := c.known[specs[0]]; cacheable && known != nil {
 		return known, nil
 	}
 	out, err := c.compiler.Compile(specs...)
 	if err != nil {
 		return nil, err
 	}
-	if shared {
+	if cacheable {
 		if c.known == nil {
 			c.known = map[schedule.Spec]*schedule.Schedule{}
 		}

@@ -13,12 +13,12 @@ type Link struct {
 	Each             bool // once for each execution
 }
 
-// arrival is the expected end of an execution that a job follows.
-type arrival struct {
-	at    time.Time
-	job   *job
-	each  bool
-	depth int // how many executions led to it by following each other
+// parentEnd is the expected end of an execution that a job follows.
+type parentEnd struct {
+	at         time.Time
+	follower   *job
+	runForEach bool
+	depth      int // how many executions led to it by following each other
 }
 
 // link connects the jobs with those that follow them.
@@ -29,54 +29,56 @@ func (s *simulation) link(links []Link) {
 	}
 }
 
-// tellFollowers queues a run of each job that follows j, for the time at which an execution of j
+// queueFollowers queues a run of each job that follows j, for the time at which an execution of j
 // ends. depth is the length of the chain of followers so far.
-func (s *simulation) tellFollowers(j *job, end time.Time, canceled bool, depth int) {
-	for _, l := range j.followers {
-		f := s.jobs[l.Follower]
-		paused := f.Paused && (f.PausedUntil.IsZero() || !end.After(f.PausedUntil))
-		wanted := l.Any || !canceled
+func (s *simulation) queueFollowers(j *job, end time.Time, canceled bool, depth int) {
+	for _, link := range j.followers {
+		follower := s.jobs[link.Follower]
+		paused := follower.Paused && (follower.PausedUntil.IsZero() || !end.After(follower.PausedUntil))
+		wanted := link.Any || !canceled // Any: also follow canceled executions
 		if wanted && !paused && !end.After(s.to) && depth <= store.DepthMax {
-			s.arrivals.Push(arrival{end, f, l.Each, depth})
+			s.parentEnds.Push(parentEnd{end, follower, link.Each, depth})
 		}
 	}
 }
 
-// runFollowers runs the jobs that follow executions which end before a time, or all of them if it is
-// the zero Time.
+// runFollowers simulates followers: jobs that run when an execution of another job, their parent,
+// ends. It handles the queued ends before the given time in order, or all of them for the zero
+// Time.
 func (s *simulation) runFollowers(before time.Time) {
-	for s.arrivals.Len() > 0 && (before.IsZero() || s.arrivals.First().at.Before(before)) {
-		a := s.arrivals.Pop()
-		s.addStarts(a.at)
-		s.follow(a)
+	for s.parentEnds.Len() > 0 && (before.IsZero() || s.parentEnds.First().at.Before(before)) {
+		end := s.parentEnds.Pop()
+		s.addStarts(end.at) // the load per minute is counted in order of time
+		s.follow(end)
 	}
 }
 
-// follow simulates the execution that the end of a parent job triggers. It is never skipped for
-// overlap: it waits while the follower is busy. Unless a.each is set, all ends during that wait
-// share one execution.
-func (s *simulation) follow(a arrival) {
-	j := a.job
+// follow simulates the execution of a job (the follower) that the end of its parent job triggers.
+// It is never skipped for overlap: it waits while the follower is busy. Unless runForEach is set,
+// all ends during that wait share one execution.
+func (s *simulation) follow(trigger parentEnd) {
+	j := trigger.follower
 	if s.out.Instants >= maxInstants {
 		if s.unfollowed++; s.unfollowed == 1 {
-			s.noteLimit("executions that follow others from %s on are not counted, because there are more than %d due times", a.at.UTC().Format(time.RFC3339Nano), maxInstants)
+			s.noteLimit("executions that follow others from %s on are not counted, because there are more than %d due times", trigger.at.UTC().Format(time.RFC3339Nano), maxInstants)
 		}
 		return
 	}
-	if !a.each && a.at.Before(j.batchStart) {
-		return // it joins the one that waits
+	if !trigger.runForEach && trigger.at.Before(j.sharedRunStart) {
+		return // an execution that has not started yet covers this end, too
 	}
 	policy := store.Overlap_OVERLAP_QUEUE
 	if j.Overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		policy = j.Overlap
 	}
-	f := Fire{Job: j.ID, Due: a.at.UTC()}
-	j.decideStart(&f, policy, a.at, a.at, s.limits)
-	if !a.each {
-		j.batchStart = f.Start
+	fire := Fire{Job: j.ID, Due: trigger.at.UTC()}
+	j.decideStart(&fire, policy, trigger.at, trigger.at, s.limits)
+	if !trigger.runForEach {
+		j.sharedRunStart = fire.Start
 	}
-	j.countInstant(&f)
-	end := f.Start.Add(j.row.Typical)
-	s.addExecution(f, a.at, end)
-	s.tellFollowers(j, end, false, a.depth+1)
+	j.countInstant(&fire)
+	end := fire.Start.Add(j.result.Typical)
+	s.addExecution(fire, trigger.at, end)
+	const canceled = false // neither policy above cancels an execution
+	s.queueFollowers(j, end, canceled, trigger.depth+1)
 }

@@ -10,18 +10,18 @@ import (
 // job is a job with what the simulation has found out about it.
 type job struct {
 	*Job
-	row           JobResult
-	due           time.Time // the current due time
-	next          time.Time // the one after it, zero if there is none; not of a fixed delay
-	runs          int
-	typical, slow lane
-	followers     []Link
-	batchStart    time.Time // start of the newest execution that stands for all ends before it
+	result         JobResult
+	due            time.Time // the current due time
+	next           time.Time // the one after it, zero if there is none; not of a fixed delay
+	runs           int
+	typical, slow  timeline
+	followers      []Link
+	sharedRunStart time.Time // start of the newest execution that stands for all ends before it
 }
 
 func newJob(in *Job, until time.Time) *job {
-	j := &job{Job: in, row: JobResult{Job: in.ID, Until: until, Samples: in.Samples, Typical: in.Typical, Slow: in.Slow}}
-	j.typical.takes, j.slow.takes = in.Typical, in.Slow
+	j := &job{Job: in, result: JobResult{Job: in.ID, Until: until, Samples: in.Samples, Typical: in.Typical, Slow: in.Slow}}
+	j.typical.duration, j.slow.duration = in.Typical, in.Slow
 	j.setNote()
 	return j
 }
@@ -30,32 +30,34 @@ func newJob(in *Job, until time.Time) *job {
 func (j *job) setNote() {
 	switch {
 	case j.Follows != "" && j.Schedule == nil && !j.Paused:
-		j.row.Note = "it has no schedule, and follows " + j.Follows
+		j.result.Note = "it has no schedule, and follows " + j.Follows
 	case j.Schedule == nil:
-		j.row.Note = "it has no schedule, and is due when it is triggered"
+		j.result.Note = "it has no schedule, and is due when it is triggered"
 	case j.Paused && !j.PausedUntil.IsZero():
-		j.row.Note = "it is paused, and not due until " + j.PausedUntil.UTC().Format(time.RFC3339)
+		j.result.Note = "it is paused, and not due until " + j.PausedUntil.UTC().Format(time.RFC3339)
 	case j.Paused:
-		j.row.Note = "it is paused, and not due until it is resumed"
-	case j.isFixedDelay() && j.row.Samples == 0:
-		j.row.Note = "its delay counts from the end of each execution, and without a past these are taken to take no time"
+		j.result.Note = "it is paused, and not due until it is resumed"
+	case j.isFixedDelay() && j.result.Samples == 0:
+		j.result.Note = "its delay counts from the end of each execution, and without a past these are taken to take no time"
 	case j.isFixedDelay():
-		j.row.Note = "its delay counts from the end of each execution, and these are taken to take the typical time"
+		j.result.Note = "its delay counts from the end of each execution, and these are taken to take the typical time"
 	case j.EveryNode:
-		j.row.Note = "it is for every node, and counted for one"
+		j.result.Note = "it is for every node, and counted for one"
 	case j.Follows != "":
-		j.row.Note = "it also follows " + j.Follows
+		j.result.Note = "it also follows " + j.Follows
 	}
 }
 
 // isFixedDelay reports whether due times count from the end of the last execution.
 func (j *job) isFixedDelay() bool { return j.Schedule.Is(schedule.KindAfter) }
 
-// begin finds the first due time, and reports whether there is one.
+// begin sets j.due to the job's first due time, and reports whether it lies between from and to and
+// the job has runs left. A job with a fixed delay is due a set time after its previous execution
+// has ended.
 func (j *job) begin(from, to time.Time) bool {
 	j.runs = j.Runs
 	if j.Paused { // the schedule counts from the end of the pause
-		from = later(from, j.PausedUntil.Add(1))
+		from = later(from, j.PausedUntil.Add(time.Nanosecond))
 	}
 	ok := true
 	switch {
@@ -80,11 +82,11 @@ func (j *job) hasRunsLeft() bool {
 // j.next.
 func (j *job) step(to time.Time) bool {
 	if j.isFixedDelay() {
-		takes := j.row.Typical
+		duration := j.result.Typical
 		if j.due.Equal(j.SkipDue) {
-			takes = 0
+			duration = 0 // a skipped execution takes no time
 		}
-		j.next, _ = j.Schedule.Next(j.due.Add(takes))
+		j.next, _ = j.Schedule.Next(j.due.Add(duration))
 	}
 	j.due = j.next
 	return !j.due.IsZero() && !j.due.After(to) && j.hasRunsLeft()
@@ -92,48 +94,48 @@ func (j *job) step(to time.Time) bool {
 
 // simulateFire decides what happens at the job's current due time: when the execution starts, or
 // why it does not. It also returns when the execution ends.
-func (j *job) simulateFire(limits rates) (f Fire, end time.Time) {
-	f = Fire{Job: j.ID, Due: j.due.UTC()}
+func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
+	fire = Fire{Job: j.ID, Due: j.due.UTC()}
 	start := j.due
 	if !j.isFixedDelay() { // a fixed delay has no jitter
 		j.next, _ = j.Schedule.Next(j.due)
-		start = start.Add(j.Schedule.Offset(j.ID, j.due, j.next))
+		start = start.Add(j.Schedule.Offset(j.ID, j.due, j.next)) // adds the jitter
 	}
-	if j.due.Equal(j.SkipDue) {
-		f.Status, f.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_REQUEST
-		j.countInstant(&f)
-		return f, time.Time{}
+	if j.due.Equal(j.SkipDue) { // a user has asked to skip this due time
+		fire.Status, fire.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_REQUEST
+		j.countInstant(&fire)
+		return fire, time.Time{}
 	}
-	j.decideStart(&f, j.Overlap, j.due, start, limits)
-	j.countInstant(&f)
-	if f.Start.IsZero() {
-		j.row.Lost++
+	j.decideStart(&fire, j.Overlap, j.due, start, limits)
+	j.countInstant(&fire)
+	if fire.Start.IsZero() {
+		j.result.Lost++ // the overlap policy has refused it
 	} else if j.due.After(j.LastDue) { // earlier ones are already counted for MaxRuns
 		j.runs++
 	}
-	end = f.Start.Add(j.row.Typical)
+	end = fire.Start.Add(j.result.Typical)
 	if stopsEarlier(j.Overlap) && !j.next.IsZero() && j.next.Before(end) {
-		end = j.next
+		end = j.next // the next execution cancels this one
 	}
-	return f, end
+	return fire, end
 }
 
-// decideStart sets in f when an execution starts, given the overlap policy and the rate limit, or
-// why it does not. It assumes the job's typical duration, and also counts whether there would be an
-// overlap if all executions were slow.
-func (j *job) decideStart(f *Fire, policy store.Overlap, due, earliest time.Time, limits rates) {
-	f.Overlap = j.typical.busyUntil.After(due)
-	if f.Overlap {
-		j.row.Overlaps++
+// decideStart sets in fire when an execution starts, given the overlap policy and the rate limit,
+// or why it does not. j.typical, where every execution takes the job's median time, decides that.
+// j.slow, where each takes the 95th percentile, only counts overlaps.
+func (j *job) decideStart(fire *Fire, policy store.Overlap, due, earliest time.Time, limits rates) {
+	fire.Overlap = j.typical.busyUntil.After(due)
+	if fire.Overlap {
+		j.result.Overlaps++
 	}
 	if j.slow.busyUntil.After(due) {
-		j.row.SlowOverlaps++
+		j.result.SlowOverlaps++
 	}
-	f.Start, f.Status, f.Reason = j.typical.applyOverlap(policy, due, earliest, j.BufferMax)
+	fire.Start, fire.Status, fire.Reason = j.typical.applyOverlap(policy, due, earliest, j.BufferMax)
 	j.slow.applyOverlap(policy, due, earliest, j.BufferMax)
-	if !f.Start.IsZero() {
-		wait := limits.delay(j, f.Start)
-		f.Start = f.Start.Add(wait).UTC()
+	if !fire.Start.IsZero() {
+		wait := limits.delay(j, fire.Start)
+		fire.Start = fire.Start.Add(wait).UTC()
 		j.typical.busyUntil, j.slow.busyUntil = j.typical.busyUntil.Add(wait), j.slow.busyUntil.Add(wait)
 	}
 }
@@ -145,43 +147,44 @@ func stopsEarlier(policy store.Overlap) bool {
 
 // countInstant adds a due time to the number of them.
 func (j *job) countInstant(f *Fire) {
-	j.row.Instants++
-	if j.row.First.IsZero() {
-		j.row.First = f.Due
+	j.result.Instants++
+	if j.result.First.IsZero() {
+		j.result.First = f.Due
 	}
-	j.row.Last = f.Due
+	j.result.Last = f.Due
 }
 
-// lane is a job under the assumption that all its executions take the same time.
-type lane struct {
-	takes     time.Duration
+// timeline is a job under the assumption that all its executions take the same time.
+type timeline struct {
+	duration  time.Duration
 	busyUntil time.Time   // until when earlier executions are unfinished, the buffer included
 	waiting   []time.Time // when those in the buffer start
 }
 
-// applyOverlap adds an execution to the lane, and returns when the overlap policy lets it start. If
-// the policy refuses it, the result is the zero Time with the status and reason for the ledger.
-func (l *lane) applyOverlap(policy store.Overlap, due, start time.Time, bufferMax int) (time.Time, store.Status, store.Reason) {
-	for len(l.waiting) > 0 && !l.waiting[0].After(due) { // it has started by now
-		l.waiting = l.waiting[1:]
+// applyOverlap returns when a new execution starts, given the job's policy for executions that
+// overlap, and records how long the job is then busy. If the policy refuses the execution, it
+// returns the zero Time, a status and a reason.
+func (t *timeline) applyOverlap(policy store.Overlap, due, start time.Time, bufferMax int) (time.Time, store.Status, store.Reason) {
+	for len(t.waiting) > 0 && !t.waiting[0].After(due) { // it has started by now
+		t.waiting = t.waiting[1:]
 	}
 	switch {
 	case policy == store.Overlap_OVERLAP_ALLOW_ALL:
-		l.busyUntil = later(l.busyUntil, start.Add(l.takes))
-	case !l.busyUntil.After(due) || stopsEarlier(policy):
-		l.busyUntil = start.Add(l.takes)
+		t.busyUntil = later(t.busyUntil, start.Add(t.duration))
+	case !t.busyUntil.After(due) || stopsEarlier(policy): // the job is idle, or the running execution is stopped
+		t.busyUntil = start.Add(t.duration)
 	case policy == store.Overlap_OVERLAP_QUEUE,
-		policy == store.Overlap_OVERLAP_BUFFER_ONE && len(l.waiting) == 0,
-		policy == store.Overlap_OVERLAP_BUFFER_ALL && len(l.waiting) < bufferMax:
-		start = later(start, l.busyUntil)
-		l.waiting = append(l.waiting, start)
-		l.busyUntil = start.Add(l.takes)
-	case policy == store.Overlap_OVERLAP_BUFFER_ALL:
+		policy == store.Overlap_OVERLAP_BUFFER_ONE && len(t.waiting) == 0,
+		policy == store.Overlap_OVERLAP_BUFFER_ALL && len(t.waiting) < bufferMax:
+		start = later(start, t.busyUntil)
+		t.waiting = append(t.waiting, start)
+		t.busyUntil = start.Add(t.duration)
+	case policy == store.Overlap_OVERLAP_BUFFER_ALL: // the buffer is full
 		return time.Time{}, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER
 	default:
 		return time.Time{}, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP
 	}
-	return start, 0, 0
+	return start, 0, 0 // not refused, so no status or reason
 }
 
 func later(a, b time.Time) time.Time {

@@ -13,20 +13,20 @@ import (
 // simulation goes through the due times of all jobs in order. So if there are too many, it cuts off
 // at the same time all jobs that have had their share.
 type simulation struct {
-	out         Result
-	from, to    time.Time
-	jobs        []*job               // in the order of out.Jobs
-	next        heap.Heap[*job]      // those that are due again, by due time
-	starts      heap.Heap[execution] // that lie ahead of the due time that is looked at, by start
-	ends        heap.Heap[execution] // of what is unfinished, by end
-	arrivals    heap.Heap[arrival]   // ends that other jobs follow, by time
-	unfollowed  int                  // arrivals beyond the bound
-	share       int                  // of the bound, of each job
-	stoppedJobs int                  // jobs that were cut off
-	limits      rates
-	minute      Minute
-	minutes     int
-	shiftsFound int // found, before the bound
+	out            Result
+	from, to       time.Time
+	jobs           []*job               // in the order of out.Jobs
+	dueJobs        heap.Heap[*job]      // those that are due again, by due time
+	starts         heap.Heap[execution] // that lie ahead of the due time that is looked at, by start
+	ends           heap.Heap[execution] // of what is unfinished, by end
+	parentEnds     heap.Heap[parentEnd] // ends that other jobs follow, by time
+	unfollowed     int                  // parentEnds beyond the bound
+	dueTimesPerJob int                  // of the bound, of each job
+	stoppedJobs    int                  // jobs that were cut off
+	limits         rates
+	minute         Minute
+	minutes        int
+	shiftsFound    int // found, before the bound
 }
 
 // execution is when an execution is expected to start and to end.
@@ -36,10 +36,12 @@ type execution struct{ at, end time.Time }
 // follow others.
 func Run(jobs []Job, links []Link, from, to time.Time) Result {
 	s := &simulation{out: Result{Until: to.UTC()}, from: from, to: to, limits: rates{}}
-	s.next.Less = func(a, b *job) bool { return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.ID, b.ID)) < 0 }
+	s.dueJobs.Less = func(a, b *job) bool { return cmp.Or(a.due.Compare(b.due), cmp.Compare(a.ID, b.ID)) < 0 }
 	s.starts.Less = func(a, b execution) bool { return a.at.Before(b.at) }
 	s.ends.Less = func(a, b execution) bool { return cmp.Or(a.end.Compare(b.end), a.at.Compare(b.at)) < 0 }
-	s.arrivals.Less = func(a, b arrival) bool { return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.job.ID, b.job.ID)) < 0 }
+	s.parentEnds.Less = func(a, b parentEnd) bool {
+		return cmp.Or(a.at.Compare(b.at), cmp.Compare(a.follower.ID, b.follower.ID)) < 0
+	}
 	s.jobs = make([]*job, 0, len(jobs))
 	for i := range jobs {
 		s.add(newJob(&jobs[i], s.out.Until))
@@ -52,37 +54,39 @@ func Run(jobs []Job, links []Link, from, to time.Time) Result {
 func (s *simulation) add(j *job) {
 	s.jobs = append(s.jobs, j)
 	if j.isScheduled() && j.begin(s.from, s.to) {
-		s.next.Push(j)
+		s.dueJobs.Push(j)
 	}
 }
 
 // isScheduled reports whether a job is due by a schedule, now or after a pause.
 func (j *job) isScheduled() bool { return j.Schedule != nil && (!j.Paused || !j.PausedUntil.IsZero()) }
 
-// run goes through the due times of all jobs in order, until to. If there are more than
-// maxInstants, it stops early for jobs that have had their share of them.
+// run simulates the due times of all jobs in order of time, up to s.to. To limit the work, once
+// maxInstants due times are simulated, it stops each job that has had its equal share of that
+// number.
 func (s *simulation) run() {
-	s.share = maxInstants / max(1, s.next.Len())
-	var last time.Time
-	for s.next.Len() > 0 {
-		j := s.next.First()
+	s.dueTimesPerJob = maxInstants / max(1, s.dueJobs.Len())
+	var lastDue time.Time
+	for s.dueJobs.Len() > 0 {
+		j := s.dueJobs.First()
 		s.runFollowers(j.due)
-		if s.mustStop(j, last) {
+		if s.mustStop(j, lastDue) {
 			s.stopJob(j)
-			s.next.Pop()
+			s.dueJobs.Pop()
 			continue
 		}
-		last = j.due
+		lastDue = j.due
 		s.addStarts(j.due)
 		s.addFire(j)
 		if j.step(s.to) {
-			s.next.Fix(0)
+			s.dueJobs.Fix(0) // sorts j in by its new due time
 		} else {
-			s.next.Pop()
+			s.dueJobs.Pop()
 		}
 	}
-	s.runFollowers(time.Time{})
-	s.addStarts(time.Time{})
+	var noLimit time.Time // handle all that is still queued
+	s.runFollowers(noLimit)
+	s.addStarts(noLimit)
 	s.endMinute()
 	s.addSummaries()
 }
@@ -91,42 +95,47 @@ func (s *simulation) run() {
 // No job stops until all that are due at lastDue are simulated, so that the result is complete up
 // to its Until.
 func (s *simulation) mustStop(j *job, lastDue time.Time) bool {
-	overLimit := s.out.Instants >= maxInstants && j.row.Instants >= s.share
+	overLimit := s.out.Instants >= maxInstants && j.result.Instants >= s.dueTimesPerJob
 	return overLimit && (s.stoppedJobs > 0 || j.due.After(lastDue))
 }
 
-// stopJob ends a job before its current due time, because it has had its share.
+// stopJob records that a job is not simulated from its current due time on, because the simulation
+// has reached its limit of due times. Notes in the result name the first maxNamed such jobs.
 func (s *simulation) stopJob(j *job) {
-	j.row.Until = j.due.Add(-1).UTC()
+	j.result.Until = j.due.Add(-time.Nanosecond).UTC()
 	if s.stoppedJobs++; s.stoppedJobs == 1 {
-		s.out.Until = j.row.Until
+		s.out.Until = j.result.Until // the whole result is complete only up to the first stop
 	}
 	if s.stoppedJobs <= maxNamed {
 		s.noteLimit("instants of job %q from %s on are not counted, because there are more than %d of all jobs", j.ID, j.due.UTC().Format(time.RFC3339Nano), maxInstants)
 	}
 }
 
-// addFire adds the current due time of a job to the result.
+// addFire simulates a job's current due time and adds it to the result. If an execution starts, it
+// also queues the jobs that run after this one (its followers).
 func (s *simulation) addFire(j *job) {
 	due := j.due
-	f, end := j.simulateFire(s.limits)
-	s.addExecution(f, due, end)
-	if !f.Start.IsZero() {
-		canceled := end.Before(f.Start.Add(j.row.Typical)) // by the next execution
-		s.tellFollowers(j, end, canceled, 1)
+	fire, end := j.simulateFire(s.limits)
+	s.addExecution(fire, due, end)
+	if !fire.Start.IsZero() {
+		canceled := end.Before(fire.Start.Add(j.result.Typical)) // by the next execution
+		const depth = 1                                          // they are the first in a chain of followers
+		s.queueFollowers(j, end, canceled, depth)
 	}
 }
 
-// addExecution adds what happens at a due time to the result.
-func (s *simulation) addExecution(f Fire, due, end time.Time) {
+// addExecution counts a due time, in total and for its minute, and lists it in the result unless
+// that list is full. If an execution starts for it, that is queued, to be counted in the minute of
+// its start.
+func (s *simulation) addExecution(fire Fire, due, end time.Time) {
 	s.out.Instants++
 	s.moveToMinute(due)
 	s.minute.Due++
 	if len(s.out.Fires) < maxFires {
-		s.out.Fires = append(s.out.Fires, f)
+		s.out.Fires = append(s.out.Fires, fire)
 	}
-	if !f.Start.IsZero() {
-		s.starts.Push(execution{f.Start, end})
+	if !fire.Start.IsZero() {
+		s.starts.Push(execution{fire.Start, end})
 	}
 }
 
@@ -142,12 +151,13 @@ func (s *simulation) moveToMinute(at time.Time) {
 // minute it records how many start, and the most that run at once.
 func (s *simulation) addStarts(before time.Time) {
 	for s.starts.Len() > 0 && (before.IsZero() || s.starts.First().at.Before(before)) {
-		x := s.starts.Pop()
-		s.moveToMinute(x.at)
-		for s.ends.Len() > 0 && s.ended(s.ends.First(), x.at) {
+		started := s.starts.Pop()
+		s.moveToMinute(started.at)
+		// s.ends holds the running executions. Drop those that have ended by this start.
+		for s.ends.Len() > 0 && s.ended(s.ends.First(), started.at) {
 			s.ends.Pop()
 		}
-		s.ends.Push(x)
+		s.ends.Push(started)
 		s.minute.Starts++
 		s.minute.Unfinished = max(s.minute.Unfinished, s.ends.Len())
 	}
@@ -159,7 +169,9 @@ func (s *simulation) ended(x execution, at time.Time) bool {
 	return !x.end.After(at) && x.at.Before(at)
 }
 
-// endMinute adds the current minute to the load, unless nothing happens in it.
+// endMinute adds the counts of the current simulated minute to the result, unless nothing was due
+// or started in it. Load lists at most maxMinutes minutes, and Peak is the one with the most
+// starts.
 func (s *simulation) endMinute() {
 	m := s.minute
 	if m.Due == 0 && m.Starts == 0 {
@@ -177,10 +189,11 @@ func (s *simulation) endMinute() {
 
 // addClockChange adds to the result a clock change, such as the start of daylight saving time, that
 // affects a job. The result keeps only the earliest maxShifts.
-func (s *simulation) addClockChange(job string, x schedule.Shift) {
+func (s *simulation) addClockChange(job string, change schedule.Shift) {
 	s.shiftsFound++
 	s.out.Clock = append(s.out.Clock, Shift{
-		Job: job, At: x.At, Zone: x.Zone, By: x.By, First: x.First.Format(time.TimeOnly), Times: x.Times, What: shiftText(x),
+		Job: job, At: change.At, Zone: change.Zone, By: change.By,
+		First: change.First.Format(time.TimeOnly), Times: change.Times, What: shiftText(change),
 	})
 	if len(s.out.Clock) >= 2*maxShifts { // trim in batches, because it sorts
 		s.keepEarliestClockChanges()
@@ -198,10 +211,10 @@ func (s *simulation) keepEarliestClockChanges() {
 func (s *simulation) addSummaries() {
 	s.out.Jobs = make([]*JobResult, 0, len(s.jobs))
 	for _, j := range s.jobs {
-		s.out.Jobs = append(s.out.Jobs, &j.row)
+		s.out.Jobs = append(s.out.Jobs, &j.result)
 		if j.isScheduled() {
-			j.Schedule.Shifts(s.from, j.row.Until, func(x schedule.Shift) bool {
-				s.addClockChange(j.ID, x)
+			j.Schedule.Shifts(s.from, j.result.Until, func(change schedule.Shift) bool {
+				s.addClockChange(j.ID, change)
 				return true
 			})
 		}
@@ -210,16 +223,16 @@ func (s *simulation) addSummaries() {
 	if more := s.stoppedJobs - maxNamed; more > 0 {
 		s.noteLimit("nor are those of %d more jobs: SimulatedJob.Until says up to where each was counted", more)
 	}
-	for _, b := range []struct {
-		what     string
-		got, has int
+	for _, list := range []struct {
+		what        string
+		kept, total int
 	}{
 		{"due times are in Fires", len(s.out.Fires), s.out.Instants},
 		{"minutes are in Load", len(s.out.Load), s.minutes},
 		{"shifts of the clock are in Clock", len(s.out.Clock), s.shiftsFound},
 	} {
-		if b.got < b.has {
-			s.noteLimit("the first %d of %d %s", b.got, b.has, b.what)
+		if list.kept < list.total {
+			s.noteLimit("the first %d of %d %s", list.kept, list.total, list.what)
 		}
 	}
 }
@@ -230,37 +243,37 @@ func (s *simulation) noteLimit(format string, args ...any) {
 
 // shiftText explains what a schedule does when clocks are put forward or back: whether due times
 // are missing or come twice, and which of them count.
-func shiftText(x schedule.Shift) string {
-	times := x.First.Format(time.TimeOnly)
-	if x.Times > 1 {
-		times = fmt.Sprintf("%d times from %s on", x.Times, times)
+func shiftText(change schedule.Shift) string {
+	times := change.First.Format(time.TimeOnly)
+	if change.Times > 1 {
+		times = fmt.Sprintf("%d times from %s on", change.Times, times)
 	}
-	at := x.At.Format(time.RFC3339)
-	if x.By > 0 {
+	at := change.At.Format(time.RFC3339)
+	if change.By > 0 { // clocks are put forward, so some times of day do not exist
 		missing := times + " is missing: "
-		if x.Times > 1 {
+		if change.Times > 1 {
 			missing = times + " are missing: "
 		}
 		switch {
-		case x.Correction:
+		case change.Correction: // the change is too large for daylight saving time
 			return missing + "nothing takes the place of what a correction of the clock leaves out"
-		case x.Fill:
+		case change.Fill:
 			return missing + "it is due once, right after the gap, at " + at
-		case x.Skip:
+		case change.Skip:
 			return missing + "left out (SkipGap)"
 		}
 		return missing + "nothing takes the place, because it is due by the clock's face"
 	}
 	twice := times + " comes twice: "
-	if x.Times > 1 {
+	if change.Times > 1 {
 		twice = times + " come twice: "
 	}
 	switch {
-	case x.Correction:
+	case change.Correction:
 		return twice + "it is due in both passes, because this is a correction of the clock"
-	case x.Repeat == schedule.RepeatFirst:
+	case change.Repeat == schedule.RepeatFirst:
 		return twice + "it is due in the first pass only"
-	case x.Repeat == schedule.RepeatLast:
+	case change.Repeat == schedule.RepeatLast:
 		return twice + "it is due in the second pass only, from " + at + " on"
 	}
 	return twice + "it is due in both passes"
