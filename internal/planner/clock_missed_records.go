@@ -101,16 +101,21 @@ const missedNote = "recorded as missed while the clock ran ahead"
 // clockBackfillID is fixed, so that the planner can look up whether it has backfilled a due time.
 const clockBackfillID = "clock"
 
-// backfillWronglyMissed returns a Backfill command for those runs of fire that a fast clock has already
-// recorded as missed, nil if there are none. A Fire does not run a due time that has a record; a backfill does.
+// backfillWronglyMissed returns a Backfill command for the due times in fire that are wrongly recorded as
+// missed, or nil if there are none.
+//
+// For example, a clock jumps from 12:00 to 15:00, so 13:00 is recorded as missed, and then the clock is
+// corrected. At the real 13:00, the usual command to run a job (fire) skips that time, because it has a
+// record. A Backfill runs it anyway.
 func backfillWronglyMissed(r *store.Reader, def *store.Definition, st *store.Schedule, fire *raftfsm.Fire, now int64) (*raftfsm.Command, error) {
 	if def.EveryNode {
 		return nil, nil // needsBackfill cannot find per-node executions, so the backfill would repeat endlessly
 	}
 	if def.FixedDelay > 0 {
-		return nil, nil // its Fire picks a time without a record
+		return nil, nil // such a job avoids the record by moving its due time; see firstWithoutRecord
 	}
-	startAt := now // a backfill starts at the time of its command, which must not be early for any run
+	// A backfill's runs may start from Command.Now on. Use the latest start time, so that none is early.
+	startAt := now
 	body := &raftfsm.Backfill{Job: fire.Job, Id: clockBackfillID}
 	for _, run := range fire.Runs {
 		needed, err := needsBackfill(r, st, fire, run.Due)

@@ -105,14 +105,17 @@ func firstValidDue(r *store.Reader, job string, st *store.Schedule, now int64) (
 	return st.NextDue, nil
 }
 
-// earliestSafeCatchUp returns where a job may begin to catch up after its next due time was set far
-// back. That is never before the job's oldest record: only a record keeps a due time from running twice,
-// and retention may have removed the earlier ones.
+// earliestSafeCatchUp returns the time from which a job may catch up after its next due time was set far
+// back. Only a record keeps a due time from running twice, and retention removes old records. So the job
+// begins no earlier than its oldest record or, if none is left, after the last due time that it has
+// handled.
 func earliestSafeCatchUp(r *store.Reader, job string, st *store.Schedule, now int64) (int64, error) {
 	safeFrom, err := oldestRecordedDue(r, job, st, now)
 	noRecordLeft := safeFrom == 0
 	lastHandledDue := st.LastDue
-	if noRecordLeft && lastHandledDue <= now { // one in the future is from a wrong clock
+	// A lastHandledDue in the future comes from a wrong clock and sets no limit. Without a record,
+	// safeFrom then stays 0, and the result is st.NextDue.
+	if noRecordLeft && lastHandledDue <= now {
 		safeFrom = lastHandledDue + 1
 	}
 	return max(safeFrom, st.NextDue), err

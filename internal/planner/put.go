@@ -166,38 +166,40 @@ func carryOverDelay(def *store.Definition, sched *schedule.Schedule, old StoredJ
 	return DueAfterPut{Next: next.UnixNano()}, ok
 }
 
-// StartsSoon is for the edit of a job that runs a fixed delay after its previous run ends. Each run is
-// committed a moment before it is due, and an edit in that moment must not restart the delay. soon reports
-// whether the job is in that moment and the edit, newDef, keeps the delay. in is the time until the run is
-// due.
-func (stored StoredJob) StartsSoon(newDef *store.Definition, now time.Time) (in time.Duration, soon bool) {
+// StartsSoon reports whether a job with a fixed delay between runs is about to start a run, and its edited
+// definition, newDef, has the same delay. A run is about to start if it is already committed to the log,
+// but not due yet. untilDue is the time that is left.
+func (stored StoredJob) StartsSoon(newDef *store.Definition, now time.Time) (untilDue time.Duration, soon bool) {
 	newestRunDue := stored.State.LastDue
-	in = time.Duration(newestRunDue - now.UnixNano())
+	untilDue = time.Duration(newestRunDue - now.UnixNano())
 	keepsFixedDelay := newDef.FixedDelay > 0 && stored.Job.GetDefinition().GetFixedDelay() == newDef.FixedDelay
-	// Such a job has no next due time from the commit of a run until its end.
+	// The delay counts from the end of a run, so the next due time is unknown (0) while a run is active.
 	hasCommittedRun := stored.State.Active > 0 && stored.Due() == 0
-	return in, keepsFixedDelay && hasCommittedRun && in > 0
+	return untilDue, keepsFixedDelay && hasCommittedRun && untilDue > 0
 }
 
-// keepMissedInBothSchedules handles a job that gets a new schedule, sched, while it has missed due
-// times. Only those that both schedules have may still run. If an hourly job has missed 1:00 and 2:00, and
-// is changed to even hours, 1:00 is recorded as missed and 2:00 is next. ok is false if both have no
-// missed time in common, or the former schedule cannot be read.
-func (d *DueTimes) keepMissedInBothSchedules(job string, sched *schedule.Schedule, old StoredJob, now time.Time) (out DueAfterPut, ok bool) {
+// keepMissedInBothSchedules finds the next due time of a job whose schedule is changed while the job is
+// late. A past due time may still run only if newSchedule has it too. ok is false if there is no such
+// time, or the old schedule cannot be read.
+//
+// For example, an hourly job has not run at 1:00 and 2:00, and is changed to even hours at 2:30. Then
+// out.Next is 2:00, and out.Missed holds 1:00, which never runs.
+func (d *DueTimes) keepMissedInBothSchedules(job string, newSchedule *schedule.Schedule, old StoredJob, now time.Time) (out DueAfterPut, ok bool) {
 	if old.Job.Definition.FixedDelay > 0 || old.Job.Definition.Schedule == "" {
 		return out, false // the job had no series of due times to compare
 	}
-	former, err := d.scheduleOfMissed(job, old, now)
+	oldSchedule, err := d.scheduleOfMissed(job, old, now)
 	if err != nil {
 		return out, false
 	}
-	beforeFirstMissed := time.Unix(0, old.Due()-1)
-	firstInBoth, ok := sched.WithFormer(former, now).NextInBoth(beforeFirstMissed)
+	beforeFirstMissed := time.Unix(0, old.Due()-1) // 1 ns earlier, so that the search includes old.Due()
+	firstInBoth, ok := newSchedule.WithFormer(oldSchedule, now).NextInBoth(beforeFirstMissed)
 	if !ok || firstInBoth.After(now) {
 		return out, false
 	}
-	missedBeforeIt := d.UnrecordedUpTo(job, old.withScheduleOfMissed(former), firstInBoth.Add(-time.Nanosecond), store.Reason_REASON_EDIT)
-	return DueAfterPut{Next: firstInBoth.UnixNano(), Missed: missedBeforeIt}, true
+	beforeFirstInBoth := firstInBoth.Add(-time.Nanosecond)
+	onlyInOld := d.UnrecordedUpTo(job, old.withScheduleOfMissed(oldSchedule), beforeFirstInBoth, store.Reason_REASON_EDIT)
+	return DueAfterPut{Next: firstInBoth.UnixNano(), Missed: onlyInOld}, true
 }
 
 // firstDueOfNewJob decides when a job is first due that does not exist yet. Normally that is the next due
@@ -256,13 +258,13 @@ func (d *DueTimes) justMissedDue(job string, sched *schedule.Schedule, now time.
 	return due, putID, err
 }
 
-// latePutCommandID returns a command ID that all nodes compute alike when they put a job just after its
-// due time. The state machine applies the first command with an ID, and repeats its answer to the others.
-//
-// The ID is nil while a deleted job of this name has unfinished executions. The Put is refused then,
-// and with a fixed ID each retry would be refused, too.
+// latePutCommandID returns the ID for a Put command that creates a job just after its due time. All nodes
+// compute the same ID, and the state machine applies an ID only once. So the job runs once, even if every
+// node sends the Put.
 func latePutCommandID(r *store.Reader, job string, due int64, newestVersion uint64) ([]byte, error) {
 	st, err := r.Schedule(job)
+	// While a deleted job of this name has unfinished executions, the Put is refused. Return no ID then:
+	// the state machine remembers its answer to an ID, and would repeat the refusal to every retry.
 	if err != nil || store.Unfinished(st) > 0 {
 		return nil, err
 	}

@@ -37,10 +37,10 @@ const (
 	blockedByRate
 )
 
-// takeSlotOrQueue takes a slot of the job's concurrency key for an execution, and checks the key's
-// rate. If either is not available, it queues the execution at the key. passed reports whether the
-// execution can get a node now. Without a key it always can.
-func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) (passed bool, err error) {
+// takeSlotOrQueue reports whether an execution may start under its job's concurrency key, and queues it at
+// the key if not. A key limits how many executions run at once (each takes a slot), and how often they
+// start (the rate). A job without a key has neither limit.
+func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) (mayStart bool, err error) {
 	def := job.definition()
 	key := def.ConcurrencyKey
 	if keyOfSlot(x) != key { // it may hold a slot of the key that the job had before an edit
@@ -53,7 +53,7 @@ func (e *entry) takeSlotOrQueue(job *jobState, exec string, x *store.Execution) 
 		return true, nil
 	}
 	if !e.m.hasWaiters(key) { // it must not overtake others
-		if blocker, err := e.tryTakeSlot(job, x); blocker == notBlocked || err != nil {
+		if blocker, err := e.checkRateAndTakeSlot(job, x); blocker == notBlocked || err != nil {
 			return err == nil, err
 		}
 	}
@@ -79,9 +79,9 @@ func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error
 // hasWaiters reports whether executions wait at a concurrency key.
 func (d *derived) hasWaiters(key string) bool { return d.waitingForSlot[key]+d.waitingForRate[key] > 0 }
 
-// tryTakeSlot gives an execution a slot of its job's concurrency key, if one is free and the key's rate
-// limit allows a start. Otherwise it returns which of the two blocks the execution.
-func (e *entry) tryTakeSlot(job *jobState, x *store.Execution) (keyBlocker, error) {
+// checkRateAndTakeSlot gives an execution a slot of its job's concurrency key, if one is free and the
+// key's rate limit allows a start. Otherwise it returns which of the two blocks the execution.
+func (e *entry) checkRateAndTakeSlot(job *jobState, x *store.Execution) (keyBlocker, error) {
 	def := job.definition()
 	keyRecord, err := e.keyStateOrEmpty(def.ConcurrencyKey)
 	if err != nil {
@@ -240,7 +240,7 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 		return 0, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
 	if !job.deletedSince(x) { // that of a deleted job only ends, and needs no slot
-		if blocker, err = e.tryTakeSlot(job, x); err != nil || blocker == blockedBySlots {
+		if blocker, err = e.checkRateAndTakeSlot(job, x); err != nil || blocker == blockedBySlots {
 			return blocker, err
 		}
 		if blocker == blockedByRate {

@@ -123,14 +123,14 @@ func (e *entry) startFixedDelay(job *jobState) error {
 	return e.setNextDue(job, next)
 }
 
-// scheduledRunWaits reports whether the execution of a job's newest due time still waits for its turn,
-// because the job was busy. The overlap policy decides where it waits: in the job's buffer or its queue.
-// If the job has a fixed delay between runs, that delay must not begin before this execution has ended.
+// scheduledRunWaits reports whether the execution for a job's newest due time waits for another execution
+// of the job to end. It waits in the job's buffer or in its queue, depending on the overlap policy.
 func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
-	if e.belowLevel(command.Level4) { // older releases in the cluster do not check this
+	if e.belowLevel(command.Level4) { // older releases lack this check, and all nodes must act alike
 		return false, nil
 	}
-	return e.hasRecord(job, store.ScheduledKey(job.state.LastDue, job.generation()), func(_ string, x *store.Execution) bool {
+	newestRunKey := store.ScheduledKey(job.state.LastDue, job.generation())
+	return e.hasRecord(job, newestRunKey, func(_ string, x *store.Execution) bool {
 		return x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue
 	})
 }
@@ -230,8 +230,8 @@ func (e *entry) writeEnd(job *jobState, exec string, x *store.Execution, status 
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// cancel ends an execution. A waiting one ends at once. A running one has its context canceled,
-// or ends in the ledger at once when Terminate is set. Both have the status PENDING, which means not ended.
+// cancel ends a waiting execution at once, and asks a running one to stop by canceling its context. With
+// c.Terminate, it records a running one as ended without waiting for its handler.
 func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 	job, x, err := e.loadExecution(c.Job, c.Execution)
 	if err != nil {
@@ -240,14 +240,15 @@ func (e *entry) cancel(c *command.Cancel) (*command.Result, error) {
 	if x == nil {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	}
-	startedOrEnded := x.Attempts > 0 || x.Status != store.Status_STATUS_PENDING
+	ended := x.Status != store.Status_STATUS_PENDING // PENDING means waiting or running
+	startedOrEnded := x.Attempts > 0 || ended
 	if c.UnlessStarted && startedOrEnded && x.Status != store.Status_STATUS_CANCELED { // a repeated cancel is not a conflict
 		return conflict("execution %s has started or ended (%s)", store.JoinID(c.Job, c.Execution), x.Status), nil
 	}
-	if x.Status != store.Status_STATUS_PENDING {
+	if ended {
 		return &command.Result{Status: x.Status}, nil
 	}
-	if x.Wait == store.Wait_WAIT_ASSIGNED && c.Terminate {
+	if onNode := x.Wait == store.Wait_WAIT_ASSIGNED; onNode && c.Terminate {
 		e.revokeToken(c.Job, c.Execution, x, store.Reason_REASON_REQUEST)
 		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_TERMINATED, store.Reason_REASON_REQUEST)
 	} else {

@@ -284,10 +284,11 @@ func (e *entry) followEach(job *jobState, endedRuns []*endedExecution) error {
 	return nil
 }
 
-// createFollowing creates the execution x, and stores the ended executions of other jobs that caused
-// it.
+// createFollowing creates the execution x of a job that runs after other jobs (Job.Follow). endedRuns are
+// the executions that cause x, earliest first; there is at least one. They are stored as x's parents.
 func (e *entry) createFollowing(job *jobState, endedRuns []*endedExecution, x *store.Execution) error {
-	exec := followKey(endedRuns[0])
+	earliest := endedRuns[0]
+	exec := followKey(earliest) // x's key; it places x in the job's history at the end time of earliest
 	if err := e.addParents(job, exec, x, endedRuns); err != nil {
 		return err
 	}

@@ -245,10 +245,12 @@ func (e *entry) stopFollowing(job *jobState) error {
 	return e.tx.PutFollower(rule.job, rule.since, rule.Follower)
 }
 
-// removeClosedFollowRules deletes the Job.Follow rules that an edit or deletion of their job has ended
-// (closed), as many as one log entry may.
+// removeClosedFollowRules deletes closed rules, as many as one log entry may. A rule says "run job B after
+// job A" (Job.Follow). It is closed if an edit or deletion of B has ended it, but it may still apply to
+// executions of A that ended earlier.
 func (e *entry) removeClosedFollowRules() error {
-	if e.hasStoredNotices() { // of ended executions, to which a closed rule may still apply
+	// A stored notice is an ended execution that has yet to be checked against the rules, closed ones too.
+	if e.hasStoredNotices() {
 		return nil
 	}
 	for len(e.m.followers.closed) > 0 {

@@ -310,14 +310,13 @@ func conflict(format, executionID string, status store.Status) *command.Result {
 	return &command.Result{Code: command.Code_CODE_CONFLICT, Status: status, Text: fmt.Sprintf(format, executionID, statusText)}
 }
 
-// endEntry runs after the last command of a log entry. It passes the executions that have ended (e.newNotices)
-// to the jobs that run after them (Job.Follow), and starts queued executions. It repeats both, because a
-// queued execution past its start deadline ends instead, which adds to e.newNotices.
+// endEntry runs after the last command of a log entry. It creates runs for the jobs that follow an ended
+// execution (Job.Follow), and starts queued executions.
 func (e *entry) endEntry() error {
-	// If all commands were retries, none has set e.now, so use the latest time in the log. Older releases
-	// leave it 0, and all nodes must act alike.
+	// Applying a command sets e.now. It is still 0 if the entry holds only duplicates of earlier commands.
+	// Below Level4 it stays 0, as in older releases, because all nodes must act alike.
 	if e.now == 0 && e.usesLevel(command.Level4) {
-		e.now = e.applied.LogTime
+		e.now = e.applied.LogTime // the latest time in the log
 	}
 	for {
 		if err := e.notifyFollowers(); err != nil {
@@ -329,6 +328,8 @@ func (e *entry) endEntry() error {
 		if err := e.startQueued(); err != nil {
 			return err
 		}
+		// startQueued ends executions that are past their start deadline. If other jobs follow those,
+		// e.newNotices lists them, and they need another round.
 		if len(e.newNotices) == 0 {
 			return nil
 		}

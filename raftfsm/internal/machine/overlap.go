@@ -249,7 +249,7 @@ func (e *entry) startBuffered(job *jobState) (err error) {
 	for i, exec := range waiting {
 		node := boundNodeOf(exec)
 		if !busyOn[node] {
-			if busyOn[node], err = e.staysBuffered(job, exec); err != nil {
+			if busyOn[node], err = e.giveWayToQueued(job, exec); err != nil {
 				return err
 			}
 		}
@@ -278,10 +278,10 @@ func setOf(keys []string) map[string]bool {
 	return set
 }
 
-// staysBuffered reports whether an execution in the job's buffer still has to wait for active ones. If
-// the job is free, older executions from its other waiting list (OverlapQueue) start first, and may make
-// it busy again.
-func (e *entry) staysBuffered(job *jobState, exec string) (bool, error) {
+// giveWayToQueued prepares the start of exec, which waits in the job's buffer. A job has two waiting lists,
+// the buffer and the queue (OverlapQueue). If the job is free, queued executions that have waited longer
+// than exec start first. stillWaits reports whether the job is busy afterwards, so that exec cannot start.
+func (e *entry) giveWayToQueued(job *jobState, exec string) (stillWaits bool, err error) {
 	waits, err := e.mustWait(job, boundNodeOf(exec))
 	if err != nil || waits || job.state.Queued == 0 {
 		return waits, err
@@ -290,7 +290,7 @@ func (e *entry) staysBuffered(job *jobState, exec string) (bool, error) {
 	if err != nil || x == nil {
 		return false, err
 	}
-	if ignoresOrEndsOthers(overlapOf(job.definition(), x)) { // such a policy does not take turns
+	if ignoresOrEndsOthers(overlapOf(job.definition(), x)) { // its overlap policy never waits for the queue
 		return false, nil
 	}
 	if err := e.letQueuedGoFirst(job, x); err != nil {

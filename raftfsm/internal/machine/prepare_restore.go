@@ -349,25 +349,28 @@ func (s *restorePreparer) recountTriggers(job *jobState) error {
 	return s.tx.EndedTriggers(id, store.TimedTrigger, count(&job.state.EndedTimedTriggers))
 }
 
-// missTriggers ends the triggers of a job that should have started by now, or all if the job was
-// deleted, as many as one transaction may. It reports whether there may be more.
+// missTriggers records a job's past-due triggers (requests for an extra run) as missed while a backup is
+// restored. They may have run after the backup was made, so they must not run now. If the job was deleted,
+// its future triggers are missed too.
+//
+// It handles as many as fit in one transaction, and reports whether there may be more.
 func (s *restorePreparer) missTriggers(id string) (more bool, err error) {
 	job, err := s.e.loadJob(id)
 	if err != nil || job.state.WaitingTriggers == 0 {
 		return false, err
 	}
-	passed, err := s.e.listTriggersWhile(job, func(x *store.Execution) bool {
+	missed, err := s.e.listTriggersWhile(job, func(x *store.Execution) bool {
 		return (x.ReadyAt <= s.now || !job.exists()) && s.e.tryReserveBudget(x)
 	})
-	if err != nil || len(passed) == 0 {
+	if err != nil || len(missed) == 0 {
 		return false, err
 	}
-	for _, one := range passed {
-		if err := s.e.endWithoutStartingNext(job, one.exec, one.x, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE); err != nil {
+	for _, trigger := range missed {
+		if err := s.e.endWithoutStartingNext(job, trigger.exec, trigger.x, store.Status_STATUS_MISSED, store.Reason_REASON_RESTORE); err != nil {
 			return false, err
 		}
 	}
-	s.summary.Missed += uint64(len(passed))
+	s.summary.Missed += uint64(len(missed))
 	if err := s.e.saveJob(job); err != nil {
 		return false, err
 	}

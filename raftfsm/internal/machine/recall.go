@@ -197,28 +197,31 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 	return e.startNextAfterEnd(job, boundToNode(x)) // executions that waited for this one may start now
 }
 
-// rewindSchedule keeps the due time of the deleted, unstarted run x from being lost. Creating an hourly
-// job's run for 12:00 has moved its schedule to 13:00, so this may move it back. recalledAt is the time of
-// the edit or pause that has caused the deletion, if one has.
+// rewindSchedule makes a job due again after its run x, which was created ahead of time, is deleted
+// unstarted. For example, creating the run for 12:00 has moved an hourly job's NextDue to 13:00, and this
+// moves it back to 12:00.
+//
+// If an edit or pause of the job deletes x, recalledAt is the time of that change. If x is deleted because
+// its node stops, recalledAt is notRecalled.
 func (e *entry) rewindSchedule(job *jobState, x *store.Execution, recalledAt int64) error {
 	switch {
-	case job.state.Paused: // the resume continues from the earliest due time
+	case job.state.Paused: // a paused job keeps its next due time in PausedDue
 		if job.state.PausedDue == never || x.Due < job.state.PausedDue {
 			job.state.PausedDue = x.Due
 		}
 		return nil
 	case job.definition().Schedule == "": // an edit has removed the schedule
 		return nil
-	case recalledAt != notRecalled:
-		if job.state.NextDue != never { // the edit, or the resume after the pause, has set the right time
+	case recalledAt != notRecalled: // the job was edited, or paused and resumed
+		if job.state.NextDue != never { // that change has already set a new due time
 			return nil
 		}
-		due, err := e.dueAfterRecall(job, x, recalledAt)
+		due, err := e.dueAfterRecall(job, x, recalledAt) // usually x.Due
 		if err != nil {
 			return err
 		}
 		return e.makeDueAgain(job, due)
-	case job.state.NextDue != never && job.state.NextDue < x.Due: // it reaches x.Due again by itself
+	case job.state.NextDue != never && job.state.NextDue < x.Due: // the schedule is already back before x
 		return nil
 	default:
 		return e.makeDueAgain(job, x.Due)

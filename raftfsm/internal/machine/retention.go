@@ -198,23 +198,24 @@ func (e *entry) pruneVersions(job *jobState, c *command.Prune) (more bool, err e
 }
 
 // selectOldVersions lists versions of a job that were replaced before c.ReplacedBefore, except the newest
-// c.KeepVersions and those in used. Version 3 was replaced when version 4 was written, so the scan decides
-// on each when it reads the next. resumeAt is the first version that it has not decided on.
+// c.KeepVersions and those in used. resumeAt is the version at which the next scan begins.
 func (e *entry) selectOldVersions(job *jobState, c *command.Prune, used map[uint64]bool) (old []uint64, resumeAt uint64, err error) {
 	lastRemovable := job.version() - c.KeepVersions
 	resumeAt = job.state.PruneVersionsFrom
-	previous := uint64(0)
-	err = e.tx.Versions(job.id, resumeAt, func(n uint64, successor *store.Version) (bool, error) {
-		if previous != 0 {
+	// A version stores when it was written, but not when it was replaced. So the scan must read version 4
+	// (the successor) to learn when version 3 (the candidate for removal) was replaced.
+	candidate := uint64(0) // none until the first version is read
+	err = e.tx.Versions(job.id, resumeAt, func(successorNumber uint64, successor *store.Version) (more bool, _ error) {
+		if candidate != 0 {
 			if replacedAt := successor.At; replacedAt >= c.ReplacedBefore {
 				return false, nil
 			}
-			if !used[previous] {
-				old = append(old, previous)
+			if !used[candidate] {
+				old = append(old, candidate)
 			}
 		}
-		previous, resumeAt = n, n
-		return n <= lastRemovable && len(old) < command.MaxRecordsPerCommand, nil
+		candidate, resumeAt = successorNumber, successorNumber
+		return candidate <= lastRemovable && len(old) < command.MaxRecordsPerCommand, nil
 	})
 	return old, resumeAt, err
 }

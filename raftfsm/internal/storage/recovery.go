@@ -338,10 +338,12 @@ func (r *recovery) forgetFailedStarts() error {
 	return r.startsFile.countStart(0)
 }
 
-// verifyStateAfterCrashLoop checks all records of the state, because damage may be why several starts in
-// a row have crashed. If it finds damage, it chooses a new repair plan, which rebuilds the state.
+// verifyStateAfterCrashLoop checks the state database for damage after several starts in a row have
+// crashed. If the state is sound, it resets the count of crashes. If it is damaged, it replaces the
+// recovery plan with one that rebuilds the state from snapshot and Raft log, or fails if that is
+// impossible.
 func (r *recovery) verifyStateAfterCrashLoop() error {
-	if !r.plan.verify { // the state is new, or is rebuilt anyway
+	if !r.plan.verify { // nothing to check: the state is new, or the plan already rebuilds it
 		return r.forgetFailedStarts()
 	}
 	r.log.Info("chronos: earlier processes ended soon after their start; verifying the state", "path", r.cfg.Dir, "count", r.earlierStarts.crashes)
@@ -349,13 +351,14 @@ func (r *recovery) verifyStateAfterCrashLoop() error {
 	switch {
 	case err == nil:
 		return r.forgetFailedStarts()
-	case !errors.Is(err, store.ErrCorrupt):
+	case !errors.Is(err, store.ErrCorrupt): // the check itself has failed
 		return err
-	case r.plan.needsSnapshotOfState: // the log lacks entries that the state has, so it cannot rebuild it
+	case r.plan.needsSnapshotOfState: // damaged, and the log lacks the entries to rebuild it
 		return r.evidence.errUnrecoverable(err.Error())
 	}
+	// choosePlan decides from r.evidence. Replace the suspicion (crashLoop) with the damage that was found.
 	r.evidence.state.err = err
-	r.evidence.state.crashLoop = false // its cause is found
+	r.evidence.state.crashLoop = false
 	return r.choosePlan()
 }
 

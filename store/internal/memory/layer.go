@@ -93,27 +93,28 @@ func Merge(layers []*Layer) *Layer {
 	out := make([]Change, 0, total)
 	for len(m) > 0 {
 		n := m.countBeforeOtherLayers()
-		out = appendStretch(out, m[0].changes[:n])
+		out = appendSortedChanges(out, m[0].changes[:n])
 		m.dropFirst(n)
 	}
-	out = dropLastIfNoOp(out) // created and deleted again; appendStretch has dropped the earlier ones
+	out = dropLastIfNoOp(out) // created and deleted again; appendSortedChanges has dropped the earlier ones
 	return NewLayer(out, layers[len(layers)-1].Applied)
 }
 
-// appendStretch appends consecutive changes of one layer to the sorted result of a merge. If the result
-// ends with an older change of the same record as the first, the newer value overwrites it.
-func appendStretch(out, changes []Change) []Change {
-	if last := len(out) - 1; last >= 0 && bytes.Equal(out[last].Key, changes[0].Key) {
-		out[last].Value = changes[0].Value
+// appendSortedChanges appends changes to merged, and keeps one change per key. Both lists are sorted by
+// key, and changes is not empty. Its first key is at least the last key of merged, so only these two can
+// be equal.
+func appendSortedChanges(merged, changes []Change) []Change {
+	if last := len(merged) - 1; last >= 0 && bytes.Equal(merged[last].Key, changes[0].Key) {
+		merged[last].Value = changes[0].Value // the same record; changes has the newer value
 		changes = changes[1:]
 	}
 	if len(changes) == 0 {
-		return out
+		return merged
 	}
-	// Higher keys follow, so the last record of out has its final value. If the layers have created it
-	// and deleted it again, there is nothing to write.
-	out = dropLastIfNoOp(out)
-	return append(out, changes...)
+	// Higher keys follow, so the last record of merged has its final value. Drop it if it was created
+	// and then deleted, which leaves nothing to write.
+	merged = dropLastIfNoOp(merged)
+	return append(merged, changes...)
 }
 
 // fillMergeHeap adds the layers that have changes to an empty heap, and orders it. It also returns the

@@ -277,14 +277,15 @@ func (p *Pending) Size() (changes, bytes int) {
 	return changes, bytes
 }
 
-// TakeForFlush returns the commits (layers) that a flush has to write, oldest first. If the previous
-// flush is unfinished, it returns the same ones again, and newer commits wait for another flush.
+// TakeForFlush returns the commits (layers) that a flush has to write from memory to Badger, oldest first.
+// If the previous flush is unfinished, it returns that flush's commits again, without any made since.
+// includesNewest is false if it has left out such newer commits, so that the caller must flush once more.
 func (p *Pending) TakeForFlush() (layers []*Layer, includesNewest bool) {
 	p.mu.Lock()
 	defer p.mu.Unlock()
 	if !p.flushUnfinished {
 		p.inFlush, p.awaitingFlush = p.awaitingFlush, nil
-		p.changes, p.bytes = 0, 0 // the size of awaitingFlush
+		p.changes, p.bytes = 0, 0 // they measure awaitingFlush, which is now empty
 	}
 	if p.heldBack != nil { // records that the last flush kept out of Badger
 		layers = append(layers, p.heldBack)
