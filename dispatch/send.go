@@ -60,7 +60,7 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) callResult {
 func (d *Dispatcher) do(req *http.Request, a *Attempt) (*http.Response, error) {
 	webhook, client := a.Webhook, *d.client
 	if a.AtMostOnce {
-		client = *d.atMostOnceClient() // uses a new connection, so net/http never repeats the request
+		client = *d.atMostOnceClient() // keeps an *http.Transport from repeating the request
 	}
 	if transport := transportOf(&client); transport != nil {
 		client.Transport = transport

@@ -35,8 +35,7 @@ func (f *flushRun) newPlan(commits []*memory.Layer) *flushPlan {
 }
 
 // mayHoldBack reports whether a flush may keep records out of Badger, in the hope that the next commits
-// delete them. Only a redo file then makes them durable, so it pays for a large flush, which writes one
-// anyway.
+// delete them. That needs a redo file, so only a large flush does it, which writes one anyway.
 func (f *flushRun) mayHoldBack(changes *memory.Layer) bool {
 	if f.urgency == flushAtClose || f.store.timeUntilIdle() <= 0 {
 		return false // no further commits are expected

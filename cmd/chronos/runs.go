@@ -71,7 +71,7 @@ dropped. Times are in this machine's zone; TZ=UTC changes that.`,
 }
 
 // runsTable makes a table with a row for each run; oneJob omits the column JOB, and verbose adds IDs
-// and logs. If the scheduler's program is not running (programStopped), runs that it had begun show
+// and logs. If the scheduler's program is not running (programStopped), runs that were under way show
 // as "interrupted". After an error, the table has the runs read so far.
 func (c *command) runsTable(items iter.Seq2[json.RawMessage, error], oneJob, verbose, programStopped bool) (*table, error) {
 	t := c.table([]string{"WHY", "JOB"}, "DUE", "JOB", "STATUS", "TOOK", "WHY")

@@ -54,7 +54,7 @@ func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 		"due", time.Unix(0, x.Due).UTC(), "late", time.Duration(c.At-x.Due).Round(time.Millisecond), "policy", policyOf(c.Definition))
 }
 
-// policyOf names, for a log line, why a missed due time still runs. For a one-time schedule (At or After)
+// policyOf names, for a log line, why a missed due time still runs. For At and After,
 // that is the kind of the schedule. For any other it is the job's misfire policy, in lower case.
 func policyOf(def *store.Definition) string {
 	specs, err := schedule.Parse(def.GetSchedule())

@@ -92,8 +92,7 @@ func (f *frozen) classify(k *checker, a *attempt, frozenPos, thawPos int) {
 	}
 }
 
-// superseded reports whether another attempt of the same execution began before this one was
-// over.
+// superseded reports whether an attempt of the same execution started with a higher fencing token.
 func (f *frozen) superseded(k *checker, a *attempt) bool {
 	return slices.ContainsFunc(k.byJob[a.start.Job], func(e event) bool {
 		return e.Kind == "start" && e.Exec == a.start.Exec && e.Token > a.start.Token

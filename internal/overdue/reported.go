@@ -42,7 +42,7 @@ func (m *Monitor) reportQueued() {
 	stillPending := m.unreported[:0]
 	for _, watched := range m.unreported {
 		switch {
-		case m.jobs[watched.id] != watched: // the job was deleted, or no longer has a deadline
+		case m.jobs[watched.id] != watched: // the job was deleted, or no longer has SucceedWithin
 		case m.toReread[watched.id]: // it may have recovered: keep the alert until the job is read
 			stillPending = append(stillPending, watched)
 			continue

@@ -18,7 +18,8 @@ func (p *Planner) inferSetBackFromLog(now int64) (setBack *clockSetBack, ownCloc
 		newestInLog := r.Applied().GetLogTime()
 		ownClockUnset = p.detectUnsetClock(r, now)
 		if newestInLog > now+clockSlack {
-			setBack = &clockSetBack{rewindTo: now, amount: newestInLog - now, noticed: moment{p.now(), r.Applied().GetSequence()}}
+			noticed := moment{p.now(), r.Applied().GetSequence()} // not now, which is older than this view
+			setBack = &clockSetBack{rewindTo: now, amount: newestInLog - now, noticed: noticed}
 		}
 		return nil
 	})

@@ -46,7 +46,7 @@ func (x *expression) plainDays(f field) bool {
 
 // dayTexts completes the English description of the day field f. To plainTexts, which describe its
 // plain values, it appends a phrase for each item such as L or FRI#2. It returns nil if the field
-// has a *, which needs no description.
+// has a bare *, which needs no description.
 func (x *expression) dayTexts(f field, plainTexts []string) []string {
 	texts := plainTexts
 	for _, p := range x.lists[f] {

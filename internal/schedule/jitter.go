@@ -21,7 +21,7 @@ func (s *Schedule) Offset(job string, due, next time.Time) time.Duration {
 	return time.Duration(scaled)
 }
 
-// jitter returns the longest random delay allowed for a start at due. Of several rules, the first
+// jitter returns the longest delay allowed for a start at due. Of several rules, the first
 // one decides that has jitter and is due at that time. The delay never reaches beyond that rule's
 // end (until).
 func (s *Schedule) jitter(due time.Time) time.Duration {

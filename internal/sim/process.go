@@ -21,7 +21,7 @@ import (
 type proc struct {
 	w             *world
 	name          string
-	startNumber   int // how many there were of this name before
+	startNumber   int // 1 for the node's first start
 	dir           string
 	labels        map[string]string
 	opened        int64        // when New had returned

@@ -186,7 +186,7 @@ func (s *Days) LongestRun(limit int64) (from, length int64) {
 	}
 	cycle := int64(14) // two weeks include a run across the end of a week
 	if s.yearly != [13]uint32{} {
-		cycle = 28*366 + 366 // dates and weekdays realign after 28 years; one more covers runs across New Year
+		cycle = 28*366 + 366 // 28 years contain every kind of year; one more covers runs across New Year
 	}
 	scan(0, cycle)
 	for _, r := range s.ranges {

@@ -72,8 +72,8 @@ func recalledBeforeDue(x *store.Execution, recalledAt int64) bool {
 // awaitsDeletionByRecall reports whether an execution will be deleted if its node gives it back as asked.
 func awaitsDeletionByRecall(x *store.Execution) bool { return recalledBeforeDue(x, x.RecallAt) }
 
-// dropRecallsOfDueExecutions withdraws the requests that nodes give back (recalls) the job's executions
-// that are due by now. Call it before the schedule moves past now: a recalled run may be deleted, and
+// dropRecallsOfDueExecutions lets nodes keep the job's executions that were asked back (recalled), but
+// are due by now. Call it before the schedule moves past now: a recalled run may be deleted, and
 // nothing would then record its due time.
 func (e *entry) dropRecallsOfDueExecutions(job *jobState) error {
 	passed, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
