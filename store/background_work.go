@@ -3,13 +3,10 @@ package store
 import (
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
-
-	"github.com/chronos-go/chronos/store/internal/badgerfile"
 )
 
 // Badger writes memtables and compacts tables in its own goroutines, through memory maps. On a full
@@ -211,62 +208,6 @@ func (s *Store) adjustBackground(g *generation, full bool) error {
 // releaseEvery is how often the pages are released at most. Retention reads the jobs in turn, also
 // while the background work is paused.
 const releaseEvery = time.Minute
-
-// releaseTables lets an idle store use less memory: it releases the pages of Badger's mapped table
-// files. It does so only while Badger's background work is paused, because then no table is opened or
-// closed. It goes table by table, so that a write waits for one table at most.
-func (g *generation) releaseTables() {
-	pause, ok := g.pauseDueForRelease()
-	if !ok {
-		return
-	}
-	for _, m := range badgerfile.MappedTables(g.realDir) {
-		if !g.whilePaused(pause, m.Release) {
-			return
-		}
-	}
-}
-
-// pauseDueForRelease returns the current pause of Badger's background work, if it is time to release the
-// memory pages of its tables. It notes the time, so that ok is true at most once in releaseEvery.
-func (g *generation) pauseDueForRelease() (pause *backgroundPause, ok bool) {
-	if !g.writing.TryLock() {
-		return nil, false
-	}
-	defer g.writing.Unlock()
-	if !g.isPaused() || g.closed || time.Since(g.tablesReleased) < releaseEvery {
-		return nil, false
-	}
-	g.tablesReleased = time.Now()
-	return g.currentPause, true
-}
-
-// whilePaused runs fn, unless the given pause of the background work has ended or a write is about
-// to end it. It reports whether fn ran.
-func (g *generation) whilePaused(pause *backgroundPause, fn func()) bool {
-	if !g.writing.TryLock() {
-		return false
-	}
-	defer g.writing.Unlock()
-	if g.currentPause != pause || g.closed {
-		return false
-	}
-	fn()
-	return true
-}
-
-// realPath returns the absolute path of a directory without links, which is how Linux lists mapped
-// files. It returns "" if it cannot find out.
-func realPath(dir string) string {
-	dir, err := filepath.Abs(dir)
-	if err != nil {
-		return ""
-	}
-	if dir, err = filepath.EvalSymlinks(dir); err != nil {
-		return ""
-	}
-	return dir
-}
 
 // collectEvery is how often the value log is collected. It is empty, because values are small
 // enough to stay in the tables.
