@@ -4,6 +4,7 @@ import (
 	"bytes"
 	"slices"
 	"strings"
+	"sync"
 	"unsafe"
 )
 
@@ -14,6 +15,7 @@ type cachedRecord struct {
 	committed  []byte // value before this transaction, nil if there is none
 	value      []byte // value in this transaction, nil if there is none
 	decodedJob *Job   // the decoded value of a job's record, nil until it is read
+	hash       uint32 // of the key, set by recordIndex
 	dirty      bool   // written by this transaction
 	evict      bool   // hardly read again: the commit drops it from the cache
 }
@@ -41,10 +43,10 @@ func (c *cachedRecord) cost() int {
 // does not go through the records of the others.
 type segment struct {
 	name          string
-	recent, older map[string]*cachedRecord // last used since the last rotation, and before it
-	dirtySorted   []*cachedRecord          // written by this transaction, by key
-	dirtyUnsorted []*cachedRecord          // written, too, and not sorted yet
-	cachesAbsence bool                     // keep records without a value: missing locks are read again and again
+	records       recordIndex
+	dirtySorted   []*cachedRecord // written by this transaction, by key
+	dirtyUnsorted []*cachedRecord // written, too, and not sorted yet
+	cachesAbsence bool            // keep records without a value: missing locks are read again and again
 }
 
 // txCache holds the records that a transaction has read or written. It outlives the transaction,
@@ -108,7 +110,7 @@ func (tc *txCache) segment(key []byte) *segment {
 	s := tc.segments[string(name)]
 	if s == nil {
 		// Missing locks are read again and again, so for locks the cache also remembers absence.
-		s = &segment{name: string(name), recent: map[string]*cachedRecord{}, cachesAbsence: string(name) == prefixLocks}
+		s = &segment{name: string(name), cachesAbsence: string(name) == prefixLocks}
 		tc.segments[s.name] = s
 	}
 	tc.byLetter[letter] = s
@@ -121,32 +123,38 @@ func (tc *txCache) find(key []byte) *cachedRecord {
 	if c := tc.last; c != nil && c.name == string(key) {
 		return c
 	}
-	s := tc.segment(key) // the part of the cache for this kind of record
-	c := s.recent[string(key)]
-	if c == nil {
-		if c = s.older[string(key)]; c == nil {
-			return nil
-		}
-		delete(s.older, c.name)
-		tc.addToRecent(c)
+	slot := tc.segment(key).records.find(key)
+	if slot == nil {
+		return nil
 	}
-	tc.last = c
-	return c
+	if !slot.recent {
+		slot.recent = true
+		tc.size += slot.record.cost()
+	}
+	tc.last = slot.record
+	return slot.record
+}
+
+// spareRecords has the records that commits have dropped from a cache. Each execution needs three for a
+// moment, and memory that was just used is faster than new memory.
+var spareRecords = sync.Pool{New: func() any { return new(cachedRecord) }}
+
+// drop removes a record at the end of a transaction, when nothing refers to it any more.
+func (tc *txCache) drop(c *cachedRecord) {
+	c.segment.records.remove(c)
+	tc.size -= c.cost()
+	*c = cachedRecord{}
+	spareRecords.Put(c)
 }
 
 // remember adds a key with its committed value.
 func (tc *txCache) remember(key, value []byte) *cachedRecord {
-	c := &cachedRecord{name: string(key), segment: tc.segment(key), committed: value, value: value}
-	tc.addToRecent(c)
+	c := spareRecords.Get().(*cachedRecord)
+	*c = cachedRecord{name: string(key), segment: tc.segment(key), committed: value, value: value}
+	c.segment.records.add(c)
+	tc.size += c.cost()
 	tc.last = c
 	return c
-}
-
-// addToRecent counts a record as recently used, so that it stays when the cache next drops unused
-// ones.
-func (tc *txCache) addToRecent(c *cachedRecord) {
-	c.segment.recent[c.name] = c
-	tc.size += c.cost()
 }
 
 // end prepares the cache for the next transaction. It keeps the writes of this one if it has
@@ -177,11 +185,10 @@ func (tc *txCache) endWrites(s *segment, written []*cachedRecord, keepWrites boo
 		rarelyReadAgain := keepWrites && c.evict // the writer has said so, as for an ended execution
 		// That a record does not exist is worth caching only for locks, which are looked up again and again.
 		uselessAbsence := c.committed == nil && !s.cachesAbsence
-		if rarelyReadAgain || uselessAbsence {
-			delete(s.recent, c.name)
-			tc.size -= c.cost()
-		}
 		c.dirty, c.evict = false, false
+		if rarelyReadAgain || uselessAbsence {
+			tc.drop(c)
+		}
 	}
 	clear(written)
 }
@@ -191,7 +198,7 @@ func (tc *txCache) endWrites(s *segment, written []*cachedRecord, keepWrites boo
 func (tc *txCache) rotate() {
 	tc.size = 0
 	for _, s := range tc.segments {
-		s.older, s.recent = s.recent, map[string]*cachedRecord{}
+		s.records.rotate()
 	}
 }
 

@@ -7,9 +7,9 @@ import (
 	"testing"
 )
 
-// TestOverlay: what a transaction knows from those before it is what the tables say,
+// TestCacheMatchesTables: what a transaction knows from those before it is what the tables say,
 // whether they were committed or discarded, and however little is remembered.
-func TestOverlay(t *testing.T) {
+func TestCacheMatchesTables(t *testing.T) {
 	for _, turn := range []int{0, 2_000, cacheRotateSize} {
 		t.Run(fmt.Sprint(turn), func(t *testing.T) {
 			s := open(t, Options{InMemory: true})
@@ -78,8 +78,8 @@ func same(t *testing.T, s *Store, want map[string]uint64) {
 	}
 }
 
-// TestOverlayMemory: what is remembered is bounded, values that were written included.
-func TestOverlayMemory(t *testing.T) {
+// TestCacheMemory: what is remembered is bounded, values that were written included.
+func TestCacheMemory(t *testing.T) {
 	const turn = 1 << 20
 	s := open(t, Options{InMemory: true})
 	o := s.live().txCache
@@ -101,17 +101,15 @@ func TestOverlayMemory(t *testing.T) {
 
 func remembered(o *txCache) (bytes int) {
 	for _, s := range o.segments {
-		for _, m := range []map[string]*cachedRecord{s.recent, s.older} {
-			for _, c := range m {
-				bytes += len(c.key()) + len(c.value) + 200
-			}
+		for slot := range usedSlots(s.records.slots) {
+			bytes += len(slot.record.key()) + len(slot.record.value) + 200
 		}
 	}
 	return bytes
 }
 
-// TestOverlayCountsJobs: a decoded job counts again after each rotation.
-func TestOverlayCountsJobs(t *testing.T) {
+// TestCacheCountsJobs: a decoded job counts again after each rotation.
+func TestCacheCountsJobs(t *testing.T) {
 	s := open(t, Options{InMemory: true})
 	s.live().txCache.rotateSize = 1 // a rotation after each transaction
 	jobs(t, s, 0, 1)
@@ -127,9 +125,9 @@ func TestOverlayCountsJobs(t *testing.T) {
 	}
 }
 
-// TestOverlayForgets: what is gone and what has ended is not remembered, and does not count;
+// TestCacheForgets: what is gone and what has ended is not remembered, and does not count;
 // what a discarded transaction said of an end is not believed.
-func TestOverlayForgets(t *testing.T) {
+func TestCacheForgets(t *testing.T) {
 	s := open(t, Options{InMemory: true})
 	o := s.live().txCache
 	at := DueEntry{At: 1, Kind: DueTick, Job: "j"}
@@ -137,7 +135,7 @@ func TestOverlayForgets(t *testing.T) {
 	change(t, s, func(tx *Tx) error {
 		return errors.Join(tx.PutExecution("j", "x", pending), tx.PutDue(at))
 	})
-	if n, size := len(o.segments[prefixExecutions].recent), o.size; n != 1 || size < 2*200 {
+	if n, size := o.segments[prefixExecutions].records.count, o.size; n != 1 || size < 2*200 {
 		t.Fatalf("%d executions, %d bytes", n, size)
 	}
 	tx := s.Begin()
@@ -145,13 +143,13 @@ func TestOverlayForgets(t *testing.T) {
 		t.Fatal(err)
 	}
 	tx.Discard()
-	if n := len(o.segments[prefixExecutions].recent); n != 1 {
+	if n := o.segments[prefixExecutions].records.count; n != 1 {
 		t.Fatalf("%d executions after a discarded transaction", n)
 	}
 	change(t, s, func(tx *Tx) error { // it ends, and begins again: not every end is one
 		return errors.Join(tx.PutExecution("j", "x", ended), tx.PutExecution("j", "x", pending))
 	})
-	if n := len(o.segments[prefixExecutions].recent); n != 1 {
+	if n := o.segments[prefixExecutions].records.count; n != 1 {
 		t.Fatalf("%d executions that are pending", n)
 	}
 	change(t, s, func(tx *Tx) error {
