@@ -48,7 +48,11 @@ func changeKey(job string, c ChangeID) []byte { return c.append(jobPrefix(prefix
 
 // groupKey returns the key changed/{group} of the index record that lists a change. groupSize
 // consecutive changes share one.
-func groupKey(c ChangeID) []byte { return (c / groupSize).append([]byte(prefixChangeIndex)) }
+func groupKey(c ChangeID) []byte { return appendGroupKey(nil, c) }
+
+func appendGroupKey(key []byte, c ChangeID) []byte {
+	return (c / groupSize).append(append(key, prefixChangeIndex...))
+}
 
 // PutChange records who edited, deleted, paused or resumed a job. id must be higher than all before.
 func (t *Tx) PutChange(job string, id ChangeID, c *JobChange) error {
@@ -73,15 +77,10 @@ func (t *Tx) DeleteChange(job string, id ChangeID) error {
 }
 
 // appendToChangeIndex adds an entry to the index of all jobs' changes. Consecutive entries share a record,
-// their group.
+// their group. It need not decode the group: in protobuf, the bytes of [a, b] followed by those of [c]
+// decode as [a, b, c].
 func (t *Tx) appendToChangeIndex(job string, id ChangeID) error {
-	entry := &record.ListedChange{Number: uint64(id), Job: job}
-	return t.appendToList(groupKey(id), &record.ChangeGroup{Changes: []*record.ListedChange{entry}})
-}
-
-// appendToList adds the entries of more to the list that is stored under key, or creates it. It need not
-// decode the stored list: in protobuf, the bytes of [a, b] followed by those of [c] decode as [a, b, c].
-func (t *Tx) appendToList(key []byte, more Message) error {
+	key := appendGroupKey(t.keyBuffer, id)
 	stored, err := t.value(key)
 	if err != nil {
 		return err
@@ -89,7 +88,8 @@ func (t *Tx) appendToList(key []byte, more Message) error {
 	if stored != nil {
 		stored = stored[codec.EnvelopeSize:] // without its checksum; SealPayload adds a new one
 	}
-	added, err := more.MarshalVT()
+	group := record.ChangeGroup{Changes: []*record.ListedChange{{Number: uint64(id), Job: job}}}
+	added, err := group.MarshalVT()
 	if err != nil {
 		return err
 	}

@@ -202,7 +202,7 @@ func TestGoldenKeys(t *testing.T) {
 		"backfill":       []byte(ExecutionKey(at, Origin_ORIGIN_BACKFILL, "b1")),
 		"floor":          []byte(KeyFloor(at)),
 		"id":             []byte(JoinID("a.job", "exec")),
-		"backfill-count": backfillKey("a.job", 3),
+		"backfill-count": appendBackfillKey(nil, "a.job", 3),
 		"change":         changeKey("a.job", 3),
 		"changed":        groupKey(100),
 		"events":         eventsKey(258),

@@ -339,9 +339,9 @@ func checkpointKey(job, exec string) []byte {
 // logsKey returns the key logs/{job}/{exec}.
 func logsKey(job, exec string) []byte { return append(jobPrefix(prefixLogs, job), exec...) }
 
-// backfillKey returns the key backfills/{job}/{number}.
-func backfillKey(job string, number uint64) []byte {
-	return binary.BigEndian.AppendUint64(jobPrefix(prefixBackfills, job), number)
+// appendBackfillKey appends backfills/{job}/{number}.
+func appendBackfillKey(key []byte, job string, number uint64) []byte {
+	return binary.BigEndian.AppendUint64(appendJobPrefix(key, prefixBackfills, job), number)
 }
 
 // numberAtEnd returns the number in the last eight bytes of a key, such as a version or the index of

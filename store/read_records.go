@@ -367,7 +367,7 @@ func (r records) Logs(job, exec string) (*Logs, error) {
 
 // Backfill reads backfills/{job}/{number}.
 func (r records) Backfill(job string, number uint64) (*BackfillCount, error) {
-	return read[BackfillCount](r.src, backfillKey(job, number))
+	return read[BackfillCount](r.src, appendBackfillKey(r.keyBuffer, job, number))
 }
 
 // Backfills returns the progress records of a job's backfills, oldest first.

@@ -194,10 +194,10 @@ func (t *Tx) DeleteLogs(job, exec string) error { return t.Delete(logsKey(job, e
 
 // PutBackfill writes backfills/{job}/{number}.
 func (t *Tx) PutBackfill(job string, c *BackfillCount) error {
-	return t.Put(backfillKey(job, c.Number), c)
+	return t.Put(appendBackfillKey(t.keyBuffer, job, c.Number), c)
 }
 
 // DeleteBackfill removes backfills/{job}/{number}.
 func (t *Tx) DeleteBackfill(job string, number uint64) error {
-	return t.Delete(backfillKey(job, number))
+	return t.Delete(appendBackfillKey(t.keyBuffer, job, number))
 }
