@@ -5,7 +5,7 @@
 //
 // A Command holds the result of a decision. Its proposer has already read the clock, the schedule
 // and the time zone, so every node applies the same change. Node.Propose packs the commands that
-// wait into one log entry, of less than 512 KiB. At most two entries are under way. When an entry
+// wait into one log entry, of less than 512 KiB. At most four entries are under way. When an entry
 // is committed, the state machine applies it to the store in one transaction, which also sets the
 // applied index. Then each caller gets the results of its own commands.
 //

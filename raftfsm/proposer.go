@@ -17,8 +17,8 @@ import (
 )
 
 // proposer commits all commands. It packs those that wait into one log entry, so that consensus and
-// fsync cost time per entry, not per command. Two lanes take turns: while one entry is being
-// committed, the next one fills. Each caller gets the results of its own commands.
+// fsync cost time per entry, not per command. Several lanes take turns, so that Raft syncs the next
+// entries while the state machine applies one. Each caller gets the results of its own commands.
 //
 // If Raft answers "leadership lost", or not at all, the entry may be applied or not. Then the
 // proposer proposes the same commands again. Those with an ID get their first answer, and those
@@ -58,11 +58,11 @@ type stopper interface {
 }
 
 const (
-	lanes      = 2
+	lanes      = 4
 	queueDepth = 1024
 	// pendingInRaftMax is how many entries Raft may owe an answer before a lane waits for its own, instead
 	// of proposing it again. Each retry adds to the log.
-	pendingInRaftMax = 8
+	pendingInRaftMax = 4 * lanes
 	retryMin         = 5 * time.Millisecond
 	retryMax         = 250 * time.Millisecond
 	// diskPollInterval is how often the disk is checked while an entry waits. If it is full, the

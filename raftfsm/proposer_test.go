@@ -442,7 +442,7 @@ func fullUnderLoad(t *testing.T, with func(*fakeRaft, *proposer)) {
 		wg.Go(call)
 	}
 	wg.Wait()
-	if n := open.Load(); n < 2 || n > 4 || sure.Load() != 100-n { // two entries of up to two commands were under way
+	if n := open.Load(); n < lanes || n > 2*lanes || sure.Load() != 100-n { // each lane had an entry of up to two commands
 		t.Errorf("%d calls are uncertain, %d are not", open.Load(), sure.Load())
 	}
 }

@@ -183,7 +183,7 @@ func (r *results) commitQueued() {
 			if len(batch) == 0 {
 				break
 			}
-			if !r.commit(batch) {
+			if !r.commitInParts(batch) {
 				return
 			}
 			r.waitForLargerBatch()

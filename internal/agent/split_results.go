@@ -1,0 +1,47 @@
+package agent
+
+import "github.com/chronos-go/chronos/raftfsm"
+
+// splitMin is the size from which a batch is split. It is about what one log entry holds, so splitting
+// adds few entries.
+const splitMin = 512
+
+// commitInParts commits a large batch of results as two parts at the same time. The log then syncs an
+// entry of one part while the state machine applies an entry of the other. It returns false when the
+// scheduler closes.
+func (r *results) commitInParts(batch []*raftfsm.Command) bool {
+	first, second := splitByJob(batch)
+	if len(second) == 0 {
+		return r.commit(first)
+	}
+	secondCommitted := make(chan bool, 1)
+	go func() { secondCommitted <- r.commit(second) }()
+	firstCommitted := r.commit(first)
+	return <-secondCommitted && firstCommitted
+}
+
+// splitByJob divides a large batch into two parts that may be committed in any order. The results of a job
+// stay in one part, in their order. second is empty if the batch is small, or has other commands than results.
+func splitByJob(batch []*raftfsm.Command) (first, second []*raftfsm.Command) {
+	if len(batch) < splitMin {
+		return batch, nil
+	}
+	inSecond := map[string]bool{} // by job
+	for _, c := range batch {
+		finish := c.GetFinish()
+		if finish == nil { // for example, a lock must be released after the results before it
+			return batch, nil
+		}
+		toSecond, seen := inSecond[finish.Job]
+		if !seen {
+			toSecond = len(second) < len(first)
+			inSecond[finish.Job] = toSecond
+		}
+		if toSecond {
+			second = append(second, c)
+		} else {
+			first = append(first, c)
+		}
+	}
+	return first, second
+}

@@ -1,0 +1,82 @@
+package agent
+
+import (
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// randomResults returns n results of so many jobs, with ascending tokens.
+func randomResults(n, jobs int) []*raftfsm.Command {
+	rnd := rand.New(rand.NewPCG(1, uint64(jobs)))
+	batch := make([]*raftfsm.Command, n)
+	for i := range batch {
+		finish := &raftfsm.Finish{Job: fmt.Sprint(rnd.IntN(jobs)), Token: uint64(i)}
+		batch[i] = &raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}}
+	}
+	return batch
+}
+
+func TestSplitKeepsTheOrderOfEachJob(t *testing.T) {
+	for _, jobs := range []int{2, 7, 5_000} {
+		batch := randomResults(batchMax, jobs)
+		first, second := splitByJob(batch)
+		if len(first)+len(second) != len(batch) || min(len(first), len(second)) < len(batch)/4 {
+			t.Fatalf("%d jobs: %d results are split into %d and %d", jobs, len(batch), len(first), len(second))
+		}
+		partOf, newestToken := map[string]int{}, map[string]uint64{}
+		for part, cmds := range [][]*raftfsm.Command{first, second} {
+			for _, c := range cmds {
+				f := c.GetFinish()
+				if earlierPart, seen := partOf[f.Job]; seen && (earlierPart != part || newestToken[f.Job] >= f.Token) {
+					t.Fatalf("%d jobs: result %d of job %s may overtake result %d", jobs, f.Token, f.Job, newestToken[f.Job])
+				}
+				partOf[f.Job], newestToken[f.Job] = part, f.Token
+			}
+		}
+	}
+}
+
+func TestBatchesThatStayWhole(t *testing.T) {
+	release := &raftfsm.Command{Body: &raftfsm.Command_Release{Release: &raftfsm.Release{}}}
+	for name, batch := range map[string][]*raftfsm.Command{
+		"small":              randomResults(splitMin-1, 10),
+		"one job":            randomResults(splitMin, 1),
+		"a lock is released": append(randomResults(splitMin, 10), release),
+	} {
+		if first, second := splitByJob(batch); !slices.Equal(first, batch) || len(second) != 0 {
+			t.Errorf("%s: %d results are split into %d and %d", name, len(batch), len(first), len(second))
+		}
+	}
+}
+
+// TestCommitInParts: both parts are applied when the call returns, which a stopping node relies on.
+func TestCommitInParts(t *testing.T) {
+	a := agentWithLoad(t, 1, 10*splitMin)
+	putAndTrigger(t, a, "long", 4*splitMin, &store.Definition{Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
+	before := a.node.Load("node", a.Incarnation())
+	var batch []*raftfsm.Command
+	err := a.node.Store().View(func(r *store.Reader) error {
+		for _, job := range []string{"plain", "long"} { // so the second part is by far the longer one
+			err := r.Executions(job, "", func(exec string, x *store.Execution) (bool, error) {
+				finish := &raftfsm.Finish{Job: job, Execution: exec, Token: x.Token, Status: store.Status_STATUS_SUCCEEDED}
+				batch = append(batch, &raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
+				return true, nil
+			})
+			if err != nil {
+				return err
+			}
+		}
+		return nil
+	})
+	if err != nil || !a.results.commitInParts(batch) {
+		t.Fatalf("the results are not committed: %v", err)
+	}
+	if ended := before - a.node.Load("node", a.Incarnation()); ended != 1+4*splitMin {
+		t.Errorf("%d of %d attempts have ended", ended, 1+4*splitMin)
+	}
+}
