@@ -285,6 +285,9 @@ func (s *Scheduler) fillList(list *declare.List, jobs []Job) error {
 // requireJobLevels enables the feature levels that jobs need. It fails if a member of the cluster does
 // not support them.
 func (s *Scheduler) requireJobLevels(ctx context.Context, jobs []Job) error {
+	if s.node.Level() == raftfsm.Level { // no field needs more, and a long list takes time to look through
+		return nil
+	}
 	for i := range jobs {
 		if err := s.requireJobLevel(ctx, &jobs[i]); err != nil {
 			return fmt.Errorf("job %s: %w", jobs[i].ID, err)

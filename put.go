@@ -115,10 +115,8 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 	if err := s.validateAll(jobs); err != nil {
 		return 0, err
 	}
-	for i := range jobs {
-		if err := s.requireJobLevel(ctx, &jobs[i]); err != nil {
-			return 0, fmt.Errorf("job %s: %w", jobs[i].ID, err)
-		}
+	if err := s.requireJobLevels(ctx, jobs); err != nil {
+		return 0, err
 	}
 	err = s.commits.Each(ctx, commit.Changes{
 		Jobs: len(jobs),
