@@ -1,6 +1,7 @@
 package dispatch
 
 import (
+	"container/list"
 	"context"
 	"net/http"
 	"slices"
@@ -56,6 +57,8 @@ type Attempt struct {
 	group        *startGroup // the group of attempts that it waits in; guarded by Dispatcher.mu
 	indexInGroup int         // its position in that group
 
+	queueEntry *list.Element // in the queue of queuedAt, nil once it has left; guarded by workers.mu
+
 	// mu guards the following fields until the state is ending or stuck; after that they do not
 	// change. Only the attempt's own goroutine may read ctx without it. Take it after
 	// Dispatcher.mu if you need both. Each attempt has its own lock, so that 10,000 attempts
@@ -69,9 +72,10 @@ type Attempt struct {
 	revoked      bool           // the result is not to be reported
 	abandonTimer *time.Timer    // abandons the running attempt when it fires
 	abandonAt    time.Time
-	// queueTimer ends a webhook that waits for a worker. Whoever stops it has the attempt. It is set with
-	// workers.mu held as well, so either lock suffices to read it.
-	queueTimer *time.Timer
+	webhookTimer *time.Timer // see startWebhookTimer; set before a worker gets the attempt
+	// queuedAt is the receiver for whose workers a webhook had to wait. It is set with workers.mu held as
+	// well, so either lock suffices to read it.
+	queuedAt *receiver
 }
 
 // state is the phase that an attempt is in.

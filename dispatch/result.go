@@ -155,17 +155,6 @@ func outcome(ctx context.Context, reason stopReason, panicked, isTimeoutError bo
 	return Failed
 }
 
-// deadlineHit reports whether the attempt's timeout ended it. A network connection has its own
-// timer for the same deadline, and may time out just before the context does. That counts if
-// the deadline has passed.
-func deadlineHit(ctx context.Context, isTimeoutError bool) bool {
-	if err := ctx.Err(); err != nil {
-		return errors.Is(err, context.DeadlineExceeded)
-	}
-	deadline, ok := ctx.Deadline()
-	return ok && isTimeoutError && !time.Now().Before(deadline)
-}
-
 // addCause adds the reason why a context ended to an error text, because "context canceled" does
 // not say it.
 func addCause(ctx context.Context, text string, stopped stopReason) string {

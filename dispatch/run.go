@@ -12,8 +12,7 @@ import (
 
 var errGoexit = errors.New("handler called runtime.Goexit")
 
-// run runs one attempt, from its start to its result, in the attempt's goroutine. It passes
-// most webhooks on to a worker.
+// run runs one attempt, from its start to its result, in the attempt's goroutine.
 func (d *Dispatcher) run(a *Attempt) {
 	begun := d.markRunning(a)
 	d.countDownPendingCalls()
@@ -21,16 +20,38 @@ func (d *Dispatcher) run(a *Attempt) {
 		d.reportNotStarted(a)
 		return
 	}
-	if receiver, ok := d.workers.receiverOf(a); ok {
-		d.workers.send(receiver, a)
-		return
-	}
 	d.callAndReport(a)
+}
+
+// passToWorker starts a webhook that needs no goroutine of its own, and does not wait for it. For any
+// other attempt it does nothing and returns false.
+func (d *Dispatcher) passToWorker(a *Attempt) bool {
+	receiver, ok := d.workers.receiverOf(a)
+	if !ok {
+		return false
+	}
+	begun := d.markRunning(a)
+	d.countDownPendingCalls()
+	if !begun {
+		go d.reportNotStarted(a) // it may wait for the drain
+		return true
+	}
+	if transportOf(d.client) != nil {
+		d.startWebhookTimer(a)
+	}
+	d.workers.send(receiver, a)
+	return true
 }
 
 // callAndReport calls the handler or webhook of a running attempt, and reports its result.
 func (d *Dispatcher) callAndReport(a *Attempt) (r callResult) {
-	if a.timeout() > 0 {
+	switch {
+	case a.webhookTimer != nil:
+		defer a.webhookTimer.Stop()
+		if !time.Now().Before(a.deadline()) { // the timer is about to fire, and no request must leave before
+			d.timeOutWebhook(a)
+		}
+	case a.timeout() > 0:
 		release := d.enforceTimeout(a)
 		defer release()
 	}
@@ -60,20 +81,6 @@ func (d *Dispatcher) markRunning(a *Attempt) bool {
 	a.state = running
 	a.started = time.Now()
 	return true
-}
-
-// enforceTimeout makes the context of a running attempt end at its deadline, and abandons the attempt
-// Grace later. Call release when the attempt has ended.
-func (d *Dispatcher) enforceTimeout(a *Attempt) (release func()) {
-	a.mu.Lock()
-	defer a.mu.Unlock()
-	if a.state == stuck { // it was stopped and abandoned before its call began
-		return func() {}
-	}
-	ctx, release := context.WithDeadline(a.ctx, a.deadline())
-	a.ctx = ctx
-	d.abandonAfterLocked(a, max(time.Until(a.deadline()), 0)+d.cfg.Grace)
-	return release
 }
 
 // reportNotStarted reports a due attempt whose handler was not called, with the reason. Unless it
@@ -211,7 +218,9 @@ func (d *Dispatcher) abandonAfterLocked(a *Attempt, wait time.Duration) {
 // not returned after Config.Grace, the attempt is abandoned as stuck. The caller holds a.mu.
 func (d *Dispatcher) stopLocked(a *Attempt, cause error) {
 	a.cancel(cause)
-	a.leaveQueueLocked() // a webhook may still wait for a worker
+	if a.queuedAt != nil { // a webhook may still wait for a worker
+		go d.workers.endIfQueued(a)
+	}
 	if a.state == running {
 		d.abandonAfterLocked(a, d.cfg.Grace)
 	}

@@ -47,9 +47,9 @@ type receiver struct {
 
 // receiverOf returns the key of the host that a webhook goes to; webhooks with the same key share
 // worker goroutines. ok is false if the attempt needs its own goroutine, because a handler, a
-// function of Config.Around or the target of a redirect could block a shared one.
+// function of Config.Around, LoadPayload or the target of a redirect could block a shared one.
 func (w *workers) receiverOf(a *Attempt) (key receiverKey, ok bool) {
-	if a.Webhook == nil || a.Webhook.FollowRedirects > 0 || len(w.d.cfg.Around) > 0 {
+	if a.Webhook == nil || a.Webhook.FollowRedirects > 0 || a.LoadPayload != nil || len(w.d.cfg.Around) > 0 {
 		return key, false
 	}
 	scheme, host, ok := strings.Cut(a.Webhook.URL, "://") // url.Parse would allocate, and the URL is validated
@@ -108,42 +108,45 @@ func keepsIdle(t *http.Transport, n int) bool {
 // allowsWorkers reports whether the receiver may have so many workers.
 func (r *receiver) allowsWorkers(workers int) bool { return r.limit == 0 || workers <= r.limit }
 
-// enqueueLocked queues a webhook attempt until a worker is free. If its deadline comes first, or it
-// is stopped, a timer takes it out and reports the failure. Thousands may wait, and a timer costs
-// less than watching each context.
+// enqueueLocked queues a webhook attempt until a worker is free, or the attempt is stopped.
 func (w *workers) enqueueLocked(r *receiver, a *Attempt) {
-	entry := r.queue.PushBack(a)
+	a.queueEntry = r.queue.PushBack(a)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.queueTimer = time.AfterFunc(time.Until(a.deadline()), func() {
-		w.mu.Lock()
-		r.queue.Remove(entry)
-		w.mu.Unlock()
-		w.d.callAndReport(a) // fails at once: net/http sends nothing with an ended context
-	})
+	a.queuedAt = r
 	if alreadyStopped := a.ctx.Err() != nil; alreadyStopped {
-		a.leaveQueueLocked() // fires the timer now
+		go w.endIfQueued(a)
 	}
 }
 
-// leaveQueueLocked ends a stopped webhook's wait for a worker, by letting its timer fire now. It does
-// nothing for an attempt that does not wait. The caller holds a.mu.
-func (a *Attempt) leaveQueueLocked() {
-	if a.queueTimer != nil && a.queueTimer.Stop() {
-		a.queueTimer.Reset(0)
+// endIfQueued takes a stopped webhook out of its queue and reports it. It does nothing if a worker has
+// the attempt by now.
+func (w *workers) endIfQueued(a *Attempt) {
+	w.mu.Lock()
+	queued := a.queueEntry != nil
+	if queued {
+		a.queuedAt.remove(a)
+	}
+	w.mu.Unlock()
+	if queued {
+		w.d.callAndReport(a) // fails at once: net/http sends nothing with an ended context
 	}
 }
 
-// dequeue removes and returns the webhook attempt that has waited longest for a worker, or nil. It
-// skips attempts that timed out or were stopped in the queue: their queueTimer has fired, and
-// reports them.
+// dequeue removes and returns the webhook attempt that has waited longest for a worker, or nil.
 func (r *receiver) dequeue() *Attempt {
-	for r.queue.Len() > 0 {
-		if a := r.queue.Remove(r.queue.Front()).(*Attempt); a.queueTimer.Stop() {
-			return a
-		}
+	if r.queue.Len() == 0 {
+		return nil
 	}
-	return nil
+	a := r.queue.Front().Value.(*Attempt)
+	r.remove(a)
+	return a
+}
+
+// remove takes an attempt out of the queue. The caller then has to call and report it.
+func (r *receiver) remove(a *Attempt) {
+	r.queue.Remove(a.queueEntry)
+	a.queueEntry = nil
 }
 
 // work is the loop of a worker goroutine. It sends the webhook of a, and then further ones to the

@@ -5,6 +5,7 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"net/url"
 	"runtime"
 	"sync/atomic"
 	"testing"
@@ -186,16 +187,13 @@ func TestWorkerLimitKeepsConnectionsOpen(t *testing.T) {
 func TestWorkerThatExitsIsReplaced(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		client, _ := twoConnections(t)
-		d, rec := start(t, Config{Client: client})
-		list := webhooksTo("http://fast/", 3)
-		for _, a := range list {
-			a.LoadPayload = func(context.Context) ([]byte, error) {
-				time.Sleep(time.Second)
-				runtime.Goexit()
-				return nil, nil
-			}
+		transportOf(client).Proxy = func(*http.Request) (*url.URL, error) {
+			time.Sleep(time.Second)
+			runtime.Goexit()
+			return nil, nil
 		}
-		d.Assign(list)
+		d, rec := start(t, Config{Client: client})
+		d.Assign(webhooksTo("http://fast/", 3))
 		time.Sleep(2 * time.Second)
 		wantEnds(t, rec, map[string]int{"failed after 1s": 2, "failed after 2s": 1})
 		wantWorkers(t, d, 0, 0)
