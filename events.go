@@ -131,7 +131,7 @@ func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event
 	}
 	stop := context.AfterFunc(ctx, func() { s.hub.remove(sub) })
 	s.overdueJobs.Wake() // to send the new listener the jobs that are overdue already
-	es := &eventStream{s: s, sub: sub, out: out, position: replay.FromStart()}
+	es := &eventStream{store: s.node.Store(), sync: s.Sync, now: s.now, sub: sub, out: out, position: replay.FromStart()}
 	if cursor != "" {
 		es.position = replay.After(replay.Parse(cursor))
 	}
@@ -146,7 +146,9 @@ func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event
 
 // eventStream sends events to a reader: those that the state has, and then those that happen.
 type eventStream struct {
-	s        *Scheduler
+	store    *store.Store
+	sync     func(context.Context) error // waits until this node has applied all that is committed
+	now      func() time.Time
 	sub      *subscriber
 	out      chan<- Event
 	position *replay.Reader // after the last event that was sent
@@ -156,7 +158,7 @@ type eventStream struct {
 // Whenever the reader falls behind the new ones, it goes back to the stored ones.
 func (es *eventStream) run(ctx context.Context) {
 	for es.cursorIsAheadOfNode() {
-		if err := es.s.Sync(ctx); err == nil {
+		if err := es.sync(ctx); err == nil {
 			break
 		}
 		select {
@@ -175,7 +177,7 @@ func (es *eventStream) run(ctx context.Context) {
 // cursorIsAheadOfNode reports whether the reader has seen, on another node, events that this node has
 // not applied yet.
 func (es *eventStream) cursorIsAheadOfNode() bool {
-	return es.cursor().Number > replay.Newest(es.s.node.Store().Applied()).Number
+	return es.cursor().Number > replay.Newest(es.store.Applied()).Number
 }
 
 // cursor returns the position of the last stored event that the reader has seen.
@@ -212,7 +214,7 @@ func (es *eventStream) sendLive() readerState {
 func (es *eventStream) sendStored() bool {
 	for more := true; more; {
 		var page []replay.Event
-		err := es.s.node.Store().View(func(r *store.Reader) (err error) {
+		err := es.store.View(func(r *store.Reader) (err error) {
 			page, more, err = es.position.Page(r)
 			return err
 		})
@@ -222,7 +224,7 @@ func (es *eventStream) sendStored() bool {
 		for _, c := range page {
 			ev := eventFrom(c.Change)
 			if c.Gap {
-				ev = Event{Kind: EventGap, At: es.s.now(), Cursor: ev.Cursor}
+				ev = Event{Kind: EventGap, At: es.now(), Cursor: ev.Cursor}
 			}
 			if es.send(ev) == readerGone {
 				return false

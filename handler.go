@@ -44,8 +44,12 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 	if s.closed() {
 		return ErrClosed
 	}
+	node := &handlerNode{
+		name: s.options.Node, agent: s.agent, view: s.view, parents: s.Parents,
+		proposeCheckpoint: s.proposeCheckpoint, tryEnableLevel: s.tryEnableLevel,
+	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
-		call, err := s.newHandlerCall(ctx, a)
+		call, err := newHandlerCall(ctx, node, a)
 		if err != nil {
 			return err
 		}
@@ -169,9 +173,19 @@ func Permanent(err error) error { return dispatch.Permanent(err) }
 // count.
 func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d, err) }
 
+// handlerNode is what a handler can use of the node that runs it.
+type handlerNode struct {
+	name              string
+	agent             *agent.Agent
+	view              func(func(*store.Reader) error) error
+	parents           func(ctx context.Context, id string) iter.Seq2[Parent, error]
+	proposeCheckpoint func(context.Context, *raftfsm.Checkpoint) (*raftfsm.Result, error)
+	tryEnableLevel    func(ctx context.Context, level uint32, feature string)
+}
+
 // handlerCall is one call of a handler. Functions such as SetOutput find it in the handler's context.
 type handlerCall struct {
-	s              *Scheduler
+	node           *handlerNode
 	attempt        *dispatch.Attempt
 	ctx            context.Context       // of the attempt
 	lastCheckpoint *store.Checkpoint     // of an earlier attempt, nil if there is none
@@ -187,7 +201,7 @@ func (c *handlerCall) fail(err error) { c.readErr.CompareAndSwap(nil, &err) }
 // run calls the handler. If the handler has called PreviousSuccess and that could not read the ledger,
 // the attempt fails whatever the handler returns, because it has worked with a wrong answer.
 func (c *handlerCall) run(h Handler) error {
-	x := executionOf(c.attempt, c.s.options.Node)
+	x := executionOf(c.attempt, c.node.name)
 	x.Payload = bytes.Clone(c.attempt.Payload) // a copy, because the job's attempts share it
 	err := h(context.WithValue(c.ctx, handlerCallKey{}, c), x)
 	if readErr := c.readErr.Load(); readErr != nil {
@@ -201,13 +215,13 @@ type handlerCallKey struct{}
 
 // newHandlerCall prepares the call of a handler. It reads the checkpoint now, because a handler that
 // cannot get it must not start from the beginning.
-func (s *Scheduler) newHandlerCall(ctx context.Context, a *dispatch.Attempt) (*handlerCall, error) {
-	c := &handlerCall{s: s, attempt: a, ctx: ctx}
+func newHandlerCall(ctx context.Context, node *handlerNode, a *dispatch.Attempt) (*handlerCall, error) {
+	c := &handlerCall{node: node, attempt: a, ctx: ctx}
 	if !a.HasCheckpoint {
 		return c, nil
 	}
 	job, exec, _ := store.SplitID(a.ID)
-	err := s.view(func(r *store.Reader) (err error) {
+	err := node.view(func(r *store.Reader) (err error) {
 		c.lastCheckpoint, err = r.Checkpoint(job, exec)
 		return err
 	})
@@ -286,7 +300,7 @@ func (c *handlerCall) checkpoint(ctx context.Context, data []byte) error {
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	body := &raftfsm.Checkpoint{Job: job, Execution: exec, Token: c.attempt.Token, Number: number, Data: data}
 	for {
-		res, err := c.s.proposeCheckpoint(ctx, body)
+		res, err := c.node.proposeCheckpoint(ctx, body)
 		if err == nil {
 			return resultError(res)
 		}
@@ -333,7 +347,7 @@ type ProgressReport struct {
 // nothing.
 func Progress(ctx context.Context, done, total int64) {
 	if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
-		c.s.agent.ReportProgress(c.attempt, done, total)
+		c.node.agent.ReportProgress(c.attempt, done, total)
 	}
 }
 
@@ -368,8 +382,8 @@ func PreviousSuccess(ctx context.Context) (Success, bool) {
 func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err error) {
 	before := c.attempt.Previous + "\x00" // the next possible key, so that the search includes Previous
 	if c.attempt.Previous == "" {         // below feature level 4, assignments do not have it
-		c.s.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess") // so that later ones do
-		before = store.KeyFloor(c.attempt.Due.UnixNano())          // search all that were due earlier
+		c.node.tryEnableLevel(ctx, raftfsm.Level4, "PreviousSuccess") // so that later ones do
+		before = store.KeyFloor(c.attempt.Due.UnixNano())             // search all that were due earlier
 	}
 	for {
 		if out, before, err = c.searchPageForSuccess(before); err != nil || before == "" {
@@ -383,7 +397,7 @@ func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err err
 func (c *handlerCall) searchPageForSuccess(before string) (found Success, nextBefore string, err error) {
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	node := store.KeyTarget(exec) // set if the job runs on every node; then only successes there count
-	err = c.s.view(func(r *store.Reader) error {
+	err = c.node.view(func(r *store.Reader) error {
 		read, lastKey := 0, ""
 		return r.ExecutionsReverse(job, before, func(key string, x *store.Execution) (more bool, _ error) {
 			switch {
@@ -433,9 +447,9 @@ func LogHandler(next slog.Handler) slog.Handler {
 // tries to enable that level.
 func (c *handlerCall) log(ctx context.Context, line []byte) {
 	if !c.logged.Swap(true) {
-		c.s.tryEnableLevel(ctx, raftfsm.Level4, "LogHandler")
+		c.node.tryEnableLevel(ctx, raftfsm.Level4, "LogHandler")
 	}
-	c.s.agent.Log(c.attempt, line)
+	c.node.agent.Log(c.attempt, line)
 }
 
 // Parents lists the executions that the current one follows (Job.Follow), oldest first. Call it in
@@ -446,5 +460,5 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 	if !ok || c.attempt.Parents == 0 {
 		return func(func(Parent, error) bool) {}
 	}
-	return c.s.Parents(ctx, c.attempt.ID)
+	return c.node.parents(ctx, c.attempt.ID)
 }
