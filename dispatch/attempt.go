@@ -57,7 +57,7 @@ type Attempt struct {
 	group        *startGroup // the group of attempts that it waits in; guarded by Dispatcher.mu
 	indexInGroup int         // its position in that group
 
-	queueEntry *list.Element // in the queue of queuedAt, nil once it has left; guarded by workers.mu
+	queueEntry *list.Element // in the queue of queuedFor, nil once it has left; guarded by workers.mu
 
 	// mu guards the following fields until the state is ending or stuck; after that they do not
 	// change. Only the attempt's own goroutine may read ctx without it. Take it after
@@ -73,9 +73,9 @@ type Attempt struct {
 	abandonTimer *time.Timer    // abandons the running attempt when it fires
 	abandonAt    time.Time
 	webhookTimer *time.Timer // see startWebhookTimer; set before a worker gets the attempt
-	// queuedAt is the receiver for whose workers a webhook had to wait. It is set with workers.mu held as
+	// queuedFor is the receiver for whose workers a webhook had to wait. It is set with workers.mu held as
 	// well, so either lock suffices to read it.
-	queuedAt *receiver
+	queuedFor *receiver
 }
 
 // state is the phase that an attempt is in.

@@ -24,11 +24,7 @@ const launchMin = 128
 func (d *Dispatcher) launch(batch []*Attempt) {
 	if len(batch) < launchMin {
 		for _, a := range batch {
-			go func() {
-				if !d.passToWorker(a) {
-					d.run(a)
-				}
-			}()
+			go d.run(a)
 		}
 		return
 	}
@@ -41,34 +37,23 @@ func (d *Dispatcher) launch(batch []*Attempt) {
 // yieldEvery is after how many starts the batch yields the processor to other goroutines.
 const yieldEvery = 8_192
 
-// runNext passes the next webhooks of the batch to workers, until it finds an attempt that needs a
-// goroutine. That attempt may take long, so it starts another goroutine for the rest before it runs it.
+// runNext takes the next attempt of the batch. First it starts the goroutine for the one after
+// that, because this attempt may take long. Then it runs its own.
 func (l *launch) runNext() {
-	a, more := l.takeNext()
-	for a != nil && l.d.passToWorker(a) {
-		a, more = l.takeNext()
-	}
-	if a == nil {
-		return
-	}
-	if more {
-		go l.runNext()
-	}
-	growStack() // cheaper now than deep inside the call of the handler
-	l.d.run(a)
-}
-
-// takeNext returns the next attempt of the batch, nil if none is left, and whether others follow it.
-func (l *launch) takeNext() (a *Attempt, more bool) {
 	i := int(l.next.Add(1)) - 1
 	if i >= len(l.batch) {
-		return nil, false
+		return
 	}
 	if i%yieldEvery == yieldEvery-1 {
 		runtime.Gosched() // a huge batch must not starve other goroutines
 	}
-	a, l.batch[i] = l.batch[i], nil // so that a long handler does not keep the other attempts in memory
-	return a, i+1 < len(l.batch)
+	if i+1 < len(l.batch) {
+		go l.runNext()
+	}
+	a := l.batch[i]
+	l.batch[i] = nil // so that a long handler does not keep the other attempts in memory
+	growStack()      // cheaper now than deep inside the call of the handler
+	l.d.run(a)
 }
 
 // growStack makes the stack of a new goroutine as large as the call of a handler needs it. The

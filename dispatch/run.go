@@ -12,7 +12,8 @@ import (
 
 var errGoexit = errors.New("handler called runtime.Goexit")
 
-// run runs one attempt, from its start to its result, in the attempt's goroutine.
+// run runs one attempt, from its start to its result, in the attempt's goroutine. It passes
+// most webhooks on to a worker.
 func (d *Dispatcher) run(a *Attempt) {
 	begun := d.markRunning(a)
 	d.countDownPendingCalls()
@@ -20,38 +21,20 @@ func (d *Dispatcher) run(a *Attempt) {
 		d.reportNotStarted(a)
 		return
 	}
-	d.callAndReport(a)
-}
-
-// passToWorker starts a webhook that needs no goroutine of its own, and does not wait for it. For any
-// other attempt it does nothing and returns false.
-func (d *Dispatcher) passToWorker(a *Attempt) bool {
 	receiver, ok := d.workers.receiverOf(a)
 	if !ok {
-		return false
-	}
-	begun := d.markRunning(a)
-	d.countDownPendingCalls()
-	if !begun {
-		go d.reportNotStarted(a) // it may wait for the drain
-		return true
+		d.callAndReport(a)
+		return
 	}
 	if transportOf(d.client) != nil {
 		d.startWebhookTimer(a)
 	}
 	d.workers.send(receiver, a)
-	return true
 }
 
 // callAndReport calls the handler or webhook of a running attempt, and reports its result.
 func (d *Dispatcher) callAndReport(a *Attempt) (r callResult) {
-	switch {
-	case a.webhookTimer != nil:
-		defer a.webhookTimer.Stop()
-		if !time.Now().Before(a.deadline()) { // the timer is about to fire, and no request must leave before
-			d.timeOutWebhook(a)
-		}
-	case a.timeout() > 0:
+	if a.timeout() > 0 {
 		release := d.enforceTimeout(a)
 		defer release()
 	}
@@ -218,7 +201,7 @@ func (d *Dispatcher) abandonAfterLocked(a *Attempt, wait time.Duration) {
 // not returned after Config.Grace, the attempt is abandoned as stuck. The caller holds a.mu.
 func (d *Dispatcher) stopLocked(a *Attempt, cause error) {
 	a.cancel(cause)
-	if a.queuedAt != nil { // a webhook may still wait for a worker
+	if a.queuedFor != nil { // a webhook may still wait for a worker
 		go d.workers.endIfQueued(a)
 	}
 	if a.state == running {

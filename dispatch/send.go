@@ -95,7 +95,7 @@ func (d *Dispatcher) readResponse(a *Attempt, resp *http.Response, abort func())
 	a.output.set([]byte(text[:min(len(text), limit)]), truncated || len(text) > limit)
 	r := w.evaluate(resp, time.Now())
 	if r.err == nil && err != nil {
-		r.err = fmt.Errorf("webhook answered %s, but its response broke off: %w", statusText(resp.StatusCode), err)
+		r.err = fmt.Errorf("webhook answered %s, but its response broke off: %w", statusText(resp.StatusCode), nameTimeout(a.ctx, err))
 	}
 	return r
 }
@@ -161,7 +161,7 @@ func sendError(req *http.Request, err error) error {
 	if errors.As(err, &notTLS) && string(notTLS.RecordHeader[:]) == "HTTP/" {
 		cause = http.ErrSchemeMismatch // as Client.Do reports it
 	}
-	described := fmt.Errorf("%s %s: %w", req.Method, cleanURL(target), cause)
+	described := fmt.Errorf("%s %s: %w", req.Method, cleanURL(target), nameTimeout(req.Context(), cause))
 	var blocked *BlockedError
 	if errors.As(err, &blocked) || errors.Is(err, errDowngrade) {
 		return Permanent(described)

@@ -2,7 +2,9 @@ package dispatch
 
 import (
 	"context"
+	"io"
 	"net/http"
+	"net/http/httptest"
 	"strings"
 	"testing"
 	"testing/synctest"
@@ -49,6 +51,58 @@ func TestLateTimerSendsNoRequest(t *testing.T) {
 		if n := requests.Load(); n != 2 {
 			t.Errorf("%d requests, want 2", n)
 		}
+	})
+}
+
+func TestTimeoutIsNamedInBothProtocols(t *testing.T) {
+	for _, http2 := range []bool{false, true} {
+		for _, stallsAt := range []string{"/head", "/body"} {
+			testEnded := make(chan struct{})
+			server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+				if r.URL.Path == "/body" {
+					_, _ = io.WriteString(w, "the beginning")
+					_ = http.NewResponseController(w).Flush()
+				}
+				<-testEnded
+			}))
+			server.EnableHTTP2 = http2
+			server.StartTLS()
+			results := make(chan Result, 1)
+			d := New(Config{Client: server.Client(), Report: func(r Result) { results <- r }})
+			webhooks := webhooksTo(server.URL+stallsAt, 1)
+			webhooks[0].Timeout = 200 * time.Millisecond
+			d.Assign(webhooks)
+			if r := <-results; r.Outcome != TimedOut || !strings.HasSuffix(r.Error, context.DeadlineExceeded.Error()) {
+				t.Errorf("HTTP/2: %v, %s: %v, %q", http2, stallsAt, r.Outcome, r.Error)
+			}
+			close(testEnded)
+			d.Close()
+			server.Close()
+		}
+	}
+}
+
+// Webhooks that wait for a worker do not hold their payloads in memory.
+func TestQueuedWebhookLoadsNoPayload(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		client, _ := twoConnections(t)
+		d, rec := start(t, Config{Client: client})
+		loaded := make(chan struct{}, 10)
+		webhooks := webhooksTo("http://slow/", cap(loaded))
+		for _, a := range webhooks {
+			a.Timeout = time.Second
+			a.LoadPayload = func(context.Context) ([]byte, error) {
+				loaded <- struct{}{}
+				return nil, nil
+			}
+		}
+		d.Assign(webhooks)
+		wantWorkers(t, d, 2, 8)
+		if len(loaded) != 2 {
+			t.Errorf("%d payloads are loaded, want 2", len(loaded))
+		}
+		time.Sleep(time.Second)
+		wantEnds(t, rec, map[string]int{"timed out after 1s": 10})
 	})
 }
 

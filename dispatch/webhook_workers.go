@@ -47,9 +47,9 @@ type receiver struct {
 
 // receiverOf returns the key of the host that a webhook goes to; webhooks with the same key share
 // worker goroutines. ok is false if the attempt needs its own goroutine, because a handler, a
-// function of Config.Around, LoadPayload or the target of a redirect could block a shared one.
+// function of Config.Around or the target of a redirect could block a shared one.
 func (w *workers) receiverOf(a *Attempt) (key receiverKey, ok bool) {
-	if a.Webhook == nil || a.Webhook.FollowRedirects > 0 || a.LoadPayload != nil || len(w.d.cfg.Around) > 0 {
+	if a.Webhook == nil || a.Webhook.FollowRedirects > 0 || len(w.d.cfg.Around) > 0 {
 		return key, false
 	}
 	scheme, host, ok := strings.Cut(a.Webhook.URL, "://") // url.Parse would allocate, and the URL is validated
@@ -113,7 +113,7 @@ func (w *workers) enqueueLocked(r *receiver, a *Attempt) {
 	a.queueEntry = r.queue.PushBack(a)
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.queuedAt = r
+	a.queuedFor = r
 	if alreadyStopped := a.ctx.Err() != nil; alreadyStopped {
 		go w.endIfQueued(a)
 	}
@@ -125,7 +125,7 @@ func (w *workers) endIfQueued(a *Attempt) {
 	w.mu.Lock()
 	queued := a.queueEntry != nil
 	if queued {
-		a.queuedAt.remove(a)
+		a.queuedFor.remove(a)
 	}
 	w.mu.Unlock()
 	if queued {
