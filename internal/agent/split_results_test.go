@@ -54,29 +54,59 @@ func TestBatchesThatStayWhole(t *testing.T) {
 	}
 }
 
+// resultsOfAll returns a success for each execution of some jobs.
+func resultsOfAll(t *testing.T, a *Agent, jobs ...string) (batch []*raftfsm.Command) {
+	t.Helper()
+	for _, job := range jobs {
+		err := a.node.Store().View(func(r *store.Reader) error {
+			return r.Executions(job, "", func(exec string, x *store.Execution) (bool, error) {
+				finish := &raftfsm.Finish{Job: job, Execution: exec, Token: x.Token, Status: store.Status_STATUS_SUCCEEDED, Started: 1}
+				batch = append(batch, &raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
+				return true, nil
+			})
+		})
+		if err != nil {
+			t.Fatal(err)
+		}
+	}
+	return batch
+}
+
 // TestCommitInParts: both parts are applied when the call returns, which a stopping node relies on.
 func TestCommitInParts(t *testing.T) {
 	a := agentWithLoad(t, 1, 10*splitMin)
 	putAndTrigger(t, a, "long", 4*splitMin, &store.Definition{Overlap: store.Overlap_OVERLAP_ALLOW_ALL})
 	before := a.node.Load("node", a.Incarnation())
-	var batch []*raftfsm.Command
+	batch := resultsOfAll(t, a, "plain", "long") // so the second part is by far the longer one
+	if a.results.orderAcrossJobsMatters() || !a.results.commitInParts(batch) {
+		t.Fatal("the results are not committed in parts")
+	}
+	if ended := before - a.node.Load("node", a.Incarnation()); ended != len(batch) {
+		t.Errorf("%d of %d attempts have ended", ended, len(batch))
+	}
+}
+
+func TestFollowerOfSeveralJobsSeesEndsInOrder(t *testing.T) {
+	a := agentWithLoad(t, 0, 10*splitMin)
+	labels := []*store.Label{{Key: "team", Value: "a"}}
+	putAndTrigger(t, a, "early", 4*splitMin, &store.Definition{Overlap: store.Overlap_OVERLAP_ALLOW_ALL, Labels: labels})
+	putAndTrigger(t, a, "late", 1, &store.Definition{Labels: labels})
+	putAndTrigger(t, a, "follower", 0, &store.Definition{Follow: &store.Follow{Labels: labels}})
+	if !a.results.commitInParts(resultsOfAll(t, a, "early", "late")) {
+		t.Fatal("the results are not committed")
+	}
+	var newest *store.Parent
 	err := a.node.Store().View(func(r *store.Reader) error {
-		for _, job := range []string{"plain", "long"} { // so the second part is by far the longer one
-			err := r.Executions(job, "", func(exec string, x *store.Execution) (bool, error) {
-				finish := &raftfsm.Finish{Job: job, Execution: exec, Token: x.Token, Status: store.Status_STATUS_SUCCEEDED}
-				batch = append(batch, &raftfsm.Command{Body: &raftfsm.Command_Finish{Finish: finish}})
+		return r.Executions("follower", "", func(exec string, _ *store.Execution) (bool, error) {
+			return true, r.Parents("follower", exec, 0, func(_ uint64, p *store.Parent) (bool, error) {
+				if p.Sequence > newest.GetSequence() {
+					newest = p
+				}
 				return true, nil
 			})
-			if err != nil {
-				return err
-			}
-		}
-		return nil
+		})
 	})
-	if err != nil || !a.results.commitInParts(batch) {
-		t.Fatalf("the results are not committed: %v", err)
-	}
-	if ended := before - a.node.Load("node", a.Incarnation()); ended != 1+4*splitMin {
-		t.Errorf("%d of %d attempts have ended", ended, 1+4*splitMin)
+	if err != nil || newest.GetJob() != "late" {
+		t.Errorf("the newest parent is %v, %v", newest, err)
 	}
 }
