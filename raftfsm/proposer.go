@@ -36,10 +36,11 @@ type proposer struct {
 	// applied here. It is nil if there are no other nodes.
 	forward func(ctx context.Context, body []byte) (results []*Result, index uint64, err error)
 
-	queue       chan *request
-	packing     chan struct{}         // held by the lane that packs
-	leftOver    *request              // did not fit into the last entry; guarded by packing
-	diskFullErr atomic.Pointer[error] // from the newest check; nil if there was free space
+	queue        chan *request
+	packing      chan struct{}         // held by the lane that packs
+	usingReserve chan struct{}         // one element for each lane that proposes on a full disk
+	leftOver     *request              // did not fit into the last entry; guarded by packing
+	diskFullErr  atomic.Pointer[error] // from the newest check; nil if there was free space
 
 	closing       chan struct{} // no new requests
 	abort         chan struct{} // no more waiting
@@ -60,6 +61,8 @@ type stopper interface {
 const (
 	lanes      = 4
 	queueDepth = 1024
+	// lanesOnFullDisk is how many entries may be under way on a full disk. reserveEntry has space for them.
+	lanesOnFullDisk = 2
 	// pendingInRaftMax is how many entries Raft may owe an answer before a lane waits for its own, instead
 	// of proposing it again. Each retry adds to the log.
 	pendingInRaftMax = 4 * lanes
@@ -77,6 +80,7 @@ var errNoAnswer = errors.New("no answer from Raft in time")
 func newProposer(p *proposer) *proposer {
 	p.queue = make(chan *request, queueDepth)
 	p.packing = make(chan struct{}, 1)
+	p.usingReserve = make(chan struct{}, lanesOnFullDisk)
 	p.closing = make(chan struct{})
 	p.abort = make(chan struct{})
 	p.ended = make(chan struct{})
@@ -168,13 +172,8 @@ func (p *proposer) usesReserve(r *request) bool {
 }
 
 // refuseForFullDisk refuses the requests of a batch that must wait because the disk is full, and
-// returns the rest. mayUseDiskReserve reports whether the disk is full, so that the rest uses the space that
-// was set aside for the log.
-func (p *proposer) refuseForFullDisk(batch []*request) (rest []*request, mayUseDiskReserve bool) {
-	full := p.checkSpace()
-	if full == nil {
-		return batch, false
-	}
+// returns the rest, which may use the space that was set aside for the log.
+func (p *proposer) refuseForFullDisk(batch []*request, full error) (rest []*request) {
 	for _, r := range batch {
 		if p.usesReserve(r) {
 			rest = append(rest, r)
@@ -182,7 +181,7 @@ func (p *proposer) refuseForFullDisk(batch []*request) (rest []*request, mayUseD
 			refuse([]*request{r}, full)
 		}
 	}
-	return rest, true
+	return rest
 }
 
 // checkSpace asks the disk guard for free space, and remembers the answer for whyRefused.
@@ -217,11 +216,11 @@ func (p *proposer) commit(batch []*request) {
 		if batch = stillWanted(batch); len(batch) == 0 {
 			return
 		}
-		var mayUseDiskReserve bool // the disk is full, and the batch uses space that was set aside
-		if batch, mayUseDiskReserve = p.refuseForFullDisk(batch); len(batch) == 0 {
+		var results []*Result
+		var err error
+		if batch, results, err = p.proposeWhatFits(batch); len(batch) == 0 {
 			return
 		}
-		results, err := p.proposeOnce(batch, mayUseDiskReserve)
 		if err == nil {
 			deliver(batch, results)
 			return
@@ -250,6 +249,21 @@ func (p *proposer) commit(batch []*request) {
 			return
 		}
 	}
+}
+
+// proposeWhatFits proposes a batch once. On a full disk, it refuses the requests that must wait, and
+// proposes only the rest.
+func (p *proposer) proposeWhatFits(batch []*request) (proposed []*request, results []*Result, err error) {
+	full := p.checkSpace()
+	if full != nil {
+		p.usingReserve <- struct{}{}
+		defer func() { <-p.usingReserve }()
+		if batch = p.refuseForFullDisk(batch, full); len(batch) == 0 {
+			return nil, nil, nil
+		}
+	}
+	results, err = p.proposeOnce(batch, full != nil)
+	return batch, results, err
 }
 
 // proposeOnce proposes a batch as one log entry, and returns its results. If this node does not lead, it

@@ -447,6 +447,30 @@ func fullUnderLoad(t *testing.T, with func(*fakeRaft, *proposer)) {
 	}
 }
 
+// TestProposerSparesTheReserve: the check of the reserve does not count entries that are under way.
+func TestProposerSparesTheReserve(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		f := &fakeRaft{delay: time.Second}
+		p := startProposer(f, func(p *proposer) {
+			p.checkFreeSpace = func() error { return store.ErrDiskFull }
+			p.mayUseReserve = func([]byte) bool { return true }
+		})
+		defer f.end(p)
+		var wg sync.WaitGroup
+		for range 3 * lanes {
+			wg.Go(func() {
+				if _, err := p.propose(t.Context(), []*Command{noted("", command.MaxBytes-1_000)}); err != nil {
+					t.Error(err)
+				}
+			})
+		}
+		wg.Wait()
+		if size := int(f.most.Load()) * command.MaxBytes; size > reserveEntry/2 {
+			t.Errorf("%d bytes were under way at once; Bolt needs as much again, and %d are set aside", size, reserveEntry)
+		}
+	})
+}
+
 // TestProposerFullLeader: what a leader has refused, because its disk is full, is not
 // proposed again, and certainly not applied.
 func TestProposerFullLeader(t *testing.T) {
