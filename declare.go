@@ -285,7 +285,7 @@ func (s *Scheduler) fillList(list *declare.List, jobs []Job) error {
 // requireJobLevels enables the feature levels that jobs need. It fails if a member of the cluster does
 // not support them.
 func (s *Scheduler) requireJobLevels(ctx context.Context, jobs []Job) error {
-	if s.node.Level() == raftfsm.Level { // no field needs more, and a long list takes time to look through
+	if atHighestLevel := s.node.Level() == raftfsm.Level; atHighestLevel { // saves going through a long list
 		return nil
 	}
 	for i := range jobs {

@@ -135,8 +135,8 @@ func (tc *txCache) find(key []byte) *cachedRecord {
 	return slot.record
 }
 
-// spareRecords has the records that commits have dropped from a cache. Each execution needs three for a
-// moment, and memory that was just used is faster than new memory.
+// spareRecords has the records that commits have dropped from a cache. Those of an execution live only
+// until it ends, and memory that was just used is faster than new memory.
 var spareRecords = sync.Pool{New: func() any { return new(cachedRecord) }}
 
 // drop removes a record at the end of a transaction, when nothing refers to it any more.
