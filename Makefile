@@ -46,7 +46,7 @@ telemetry: # the modules for Prometheus and OpenTelemetry; with promtool in the 
 race:
 	$(GO) test -race -timeout 60m ./...
 race-ci: # without what takes longest under it and runs the same code as other tests
-	$(GO) test -race -short -timeout 30m $$($(GO) list ./... | grep -v -e /integration/jobs -e /integration/operation -e /internal/faults -e /internal/machine)
+	$(GO) test -race -short -timeout 30m $$($(GO) list ./... | grep -v -e /integration/jobs -e /integration/operation -e /integration/clock -e /internal/faults -e /internal/machine)
 	$(GO) test -race -short -timeout 30m ./raftfsm/internal/machine -run 'TestReplay$$|TestTranscripts' -replay 200 # it has one goroutine
 
 .PHONY: vet
@@ -196,13 +196,22 @@ sim-mutants: # planted mistakes, each of which has to be seen
 sim-mutants-ci: # those that a short simulation catches, with the seeds that do
 	cd internal/sim && $(GO) test . -run 'TestMutants' -count=1 -timeout 15m -v -mutants 3 -quick
 
+.PHONY: stops
+stops: # real processes end within ten seconds of SIGTERM, which needs a machine that is not overloaded
+	$(GO) test ./internal/shutdown -count=1 -stops
+	$(GO) test ./internal/shutdown -count=1 -stops -race
+
+.PHONY: disks-ci
+disks-ci:
+	$(GO) test ./internal/faults -run 'TestBitRot|TestCleanupOnFullDisk' -count=1 -timeout 20m -flips 40 -cleanup
+
 .PHONY: bitrot
 bitrot:
 	$(GO) test ./internal/faults -run 'TestBitRot' -count=1 -timeout 4h -v -flips 1000
 
 .PHONY: fulldisk
 fulldisk:
-	$(GO) test ./internal/faults -run 'TestFullDisk' -count=1 -timeout 4h -v -fills 20
+	$(GO) test ./internal/faults -run 'TestFullDisk|TestCleanupOnFullDisk' -count=1 -timeout 4h -v -fills 20 -cleanup
 
 .PHONY: oracle oracle-ci
 oracle: # schedules against brute force, at every transition of every zone

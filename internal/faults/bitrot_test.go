@@ -188,6 +188,9 @@ func (r *refused) useful() error {
 // TestBitRot: whatever a disk does to a file at rest, New answers with
 // everything or not at all.
 func TestBitRot(t *testing.T) {
+	if *flips == 0 {
+		t.Skip("it takes long: make bitrot")
+	}
 	t.Parallel()
 	rng := random(t)
 	dir := memory(t)

@@ -30,6 +30,9 @@ func TestCleanupOnFullDisk(t *testing.T) {
 		cleanupChild(t, dir)
 		return
 	}
+	if !*cleanup {
+		t.Skip("it takes long: make fulldisk")
+	}
 	need(t)
 	vol, err := mountVolume(newImage(t, memory(t), 320<<20), filepath.Join(t.TempDir(), "mnt"))
 	if err != nil {

@@ -3,6 +3,7 @@ package shutdown_test
 import (
 	"bufio"
 	"encoding/json"
+	"flag"
 	"log/slog"
 	"net"
 	"net/http"
@@ -21,6 +22,19 @@ import (
 // grace is what docker stop gives a process before it kills it. It is the one duration of
 // the real clock that is a promise.
 const grace = 10 * time.Second
+
+var stops = flag.Bool("stops", false, "run the tests, which wait on the real clock and need an idle machine")
+
+// needStops skips a test unless it was asked for, and can send SIGTERM.
+func needStops(t *testing.T) {
+	t.Helper()
+	if !*stops {
+		t.Skip("it needs an idle machine: make stops")
+	}
+	if runtime.GOOS == "windows" {
+		t.Skip("a test cannot send SIGTERM there")
+	}
+}
 
 // process is a program that runs.
 type process struct {
@@ -118,9 +132,7 @@ func rows(t *testing.T, dir string) (out []chronos.Execution) {
 // A process with the default options ends in time after SIGTERM, whatever its job does, and
 // what it did not finish is there for the next one.
 func TestProcessEndsInTime(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("a test cannot send SIGTERM there")
-	}
+	needStops(t)
 	hung := make(chan struct{}, 1)
 	receiver := httptest.NewServer(http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) {
 		hung <- struct{}{}
@@ -163,9 +175,7 @@ func TestProcessEndsInTime(t *testing.T) {
 
 // The same for three processes of a cluster that are stopped at once.
 func TestClusterEndsInTime(t *testing.T) {
-	if runtime.GOOS == "windows" {
-		t.Skip("a test cannot send SIGTERM there")
-	}
+	needStops(t)
 	names := []string{"a", "b", "c"}
 	peers, files := make([]chronos.Peer, len(names)), make([]*os.File, len(names))
 	for i, name := range names {

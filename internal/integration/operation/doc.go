@@ -1,3 +1,3 @@
-// Package operation tests what operators meet: starts and stops, upgrades, wrong clocks, full
-// disks, backups, logs and alerts.
+// Package operation tests what operators meet: starts and stops, upgrades, full disks, backups
+// and logs.
 package operation

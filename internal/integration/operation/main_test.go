@@ -7,13 +7,4 @@ import (
 	"github.com/chronos-go/chronos/internal/integration/rig"
 )
 
-func TestMain(m *testing.M) {
-	dir, err := os.MkdirTemp("", "zones")
-	if err != nil {
-		panic(err)
-	}
-	os.Setenv("ZONEINFO", dir) // looked at first; see moveZone
-	code := rig.Main(m)
-	os.RemoveAll(dir)
-	os.Exit(code)
-}
+func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }

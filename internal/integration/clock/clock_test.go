@@ -1,4 +1,4 @@
-package operation
+package clock
 
 import (
 	"bytes"
@@ -390,7 +390,7 @@ func TestClockAheadWhileBuffered(t *testing.T) {
 			r.Set(0)
 			r.AdvanceTo("00:55:00")
 			records := r.Ledger("job")
-			second := records[slices.IndexFunc(records, func(x chronos.Execution) bool { return x.Due.Equal(rig.At("00:10:00").Add(day)) })]
+			second := records[slices.IndexFunc(records, func(x chronos.Execution) bool { return x.Due.Equal(rig.At("00:10:00").Add(24 * time.Hour)) })]
 			if late := second.Status == chronos.StatusMissed; late != (deadline > 0) {
 				t.Errorf("deadline %v: %s", deadline, rig.RecordText(second))
 			}
