@@ -255,7 +255,7 @@ func (d *Dispatcher) callAfterAndReport(a *Attempt, res *Result) {
 // node has the attempt now.
 func (d *Dispatcher) reportUnlessRevoked(a *Attempt, res *Result) {
 	if a.revoked {
-		d.forget(a, res)
+		d.removeEnded(a, res)
 		return
 	}
 	d.callReport(a, res)
@@ -263,7 +263,7 @@ func (d *Dispatcher) reportUnlessRevoked(a *Attempt, res *Result) {
 
 // callReport passes a result to Config.Report and then forgets the attempt, even if Report panics.
 func (d *Dispatcher) callReport(a *Attempt, res *Result) {
-	defer d.forget(a, res)
+	defer d.removeEnded(a, res)
 	defer func() {
 		if p := recover(); p != nil {
 			d.log.Error("chronos: Report panicked; the result of an attempt may be lost", append(a.logAttrs(), "panic", fmt.Sprint(p))...)
@@ -277,10 +277,10 @@ func (d *Dispatcher) reportUnstarted(a *Attempt, o Outcome, reason error) {
 	d.callReport(a, notStartedResult(a, o, reason))
 }
 
-// forget removes an attempt that has ended, and remembers its ID and token so that it does not
+// removeEnded removes an attempt that has ended, and remembers its ID and token so that it does not
 // run twice. It does not remember one that was requeued before it started, because that one may
 // be assigned again.
-func (d *Dispatcher) forget(a *Attempt, res *Result) {
+func (d *Dispatcher) removeEnded(a *Attempt, res *Result) {
 	d.mu.Lock()
 	defer d.mu.Unlock()
 	requeuedUnstarted := res.Outcome == HandedBack && res.NotStarted

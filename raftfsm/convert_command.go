@@ -14,7 +14,7 @@ func (c *Command) toLog() *command.Command {
 	return out
 }
 
-// copyJobBodyTo gives out the body of c if that is about jobs and their executions, and reports whether it is.
+// copyJobBodyTo copies the body of c to out if it is about jobs and their executions, and reports whether it is.
 func (c *Command) copyJobBodyTo(out *command.Command) bool {
 	switch b := c.GetBody().(type) {
 	case *Command_Put:
@@ -59,7 +59,7 @@ func (c *Command) copyJobBodyTo(out *command.Command) bool {
 	return out.Body != nil
 }
 
-// copyOtherBodyTo gives out the body of c if that is about the cluster, locks, backups or housekeeping.
+// copyOtherBodyTo copies the body of c to out if it is about the cluster, locks, backups or housekeeping.
 func (c *Command) copyOtherBodyTo(out *command.Command) {
 	switch b := c.GetBody().(type) {
 	case *Command_Open:

@@ -191,7 +191,7 @@ func newUpgradeTimer(cfg *Config) *upgradeTimer {
 
 // observe records the highest feature level that all members support, and returns for how long they
 // have. A change restarts that time. The cluster stays at the level inUse until the time reaches
-// Config.RollbackPeriod.
+// Config.RollbackPeriod. observe also has the time saved, so that it survives a restart.
 func (t *upgradeTimer) observe(supportedByAll, inUse uint32) storage.LevelAge {
 	t.mu.Lock()
 	defer t.mu.Unlock()

@@ -74,7 +74,7 @@ func (p *proposer) pack() ([]*request, bool) {
 	defer func() { <-p.packing }()
 	first := p.leftOver // it did not fit into the previous batch
 	p.leftOver = nil
-	for first == nil || !first.take() { // skips requests whose callers no longer wait
+	for first == nil || !first.claim() { // skips requests whose callers no longer wait
 		select {
 		case first = <-p.queue:
 			runtime.Gosched() // lets callers that are about to propose share the entry
@@ -90,7 +90,7 @@ func (p *proposer) pack() ([]*request, bool) {
 				p.leftOver = r
 				return batch, true
 			}
-			if r.take() {
+			if r.claim() {
 				batch, size, weight = append(batch, r), size+len(r.body), weight+r.weight
 			}
 		default:
@@ -99,8 +99,8 @@ func (p *proposer) pack() ([]*request, bool) {
 	}
 }
 
-// take claims the request for an entry. It returns false if the caller no longer waits.
-func (r *request) take() bool {
+// claim reserves the request for an entry. It returns false if the caller no longer waits.
+func (r *request) claim() bool {
 	if r.ctx.Err() != nil {
 		r.state.CompareAndSwap(requestWaits, requestDropped)
 	}

@@ -55,9 +55,9 @@ func (l *attemptLog) add(line []byte) {
 	}
 }
 
-// take closes an attempt's log, so that later lines are ignored, and returns its text. A log that grew too
+// closeAndRead closes an attempt's log, so that later lines are ignored, and returns its text. A log that grew too
 // long has only its first and last lines, with a note of how many were dropped between them.
-func (l *attemptLog) take() []byte {
+func (l *attemptLog) closeAndRead() []byte {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	l.taken = true
@@ -71,7 +71,7 @@ func (l *attemptLog) take() []byte {
 // takeLog returns what the attempt of a result has logged.
 func takeLog(res dispatch.Result) []byte {
 	if state, ok := res.Tag.(*attemptState); ok {
-		return state.log.take()
+		return state.log.closeAndRead()
 	}
 	return nil
 }

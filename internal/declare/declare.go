@@ -117,7 +117,7 @@ type Result struct {
 // higher one, so that an old release cannot undo an upgrade.
 func (d *Declarer) Declare(ctx context.Context, list List) (Result, error) {
 	call := d.newDeclaration(list)
-	d.revisions.forget(list.Owner) // the owner's previous list must not be repeated any more
+	d.revisions.forgetOwner(list.Owner) // the owner's previous list must not be repeated any more
 	if list.Revision > 0 {
 		return d.declareRevision(ctx, call)
 	}

@@ -56,7 +56,7 @@ func (d *Declarer) watchAllRetiring() {
 				d.Logger.Debug("chronos: a job that is no longer declared could not be removed yet", "job", job, "error", err)
 			}
 			if removed {
-				d.retiring.forget(job)
+				d.retiring.forgetJob(job)
 			}
 		}
 		if d.retiring.stopIfEmpty() {
@@ -80,7 +80,7 @@ func (l *retiring) list() []string {
 	return slices.Sorted(maps.Keys(l.jobs))
 }
 
-func (l *retiring) forget(job string) {
+func (l *retiring) forgetJob(job string) {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	delete(l.jobs, job)

@@ -155,9 +155,9 @@ func (d *Declarer) higherRevision(owner string, own uint64) (higher uint64, err 
 	return higher, err
 }
 
-// forget drops an owner's latest Declare call, and stops the goroutine that would repeat it if a newer
+// forgetOwner drops an owner's latest Declare call, and stops the goroutine that would repeat it if a newer
 // release of the program were rolled back.
-func (r *revisions) forget(owner string) {
+func (r *revisions) forgetOwner(owner string) {
 	r.mu.Lock()
 	defer r.mu.Unlock()
 	if entry := r.byOwner[owner]; entry != nil {

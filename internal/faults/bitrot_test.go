@@ -43,7 +43,7 @@ func grow(t *testing.T, dir, name string, rng *rand.Rand) *rotten {
 	}
 	if name == "killed" {
 		p := start(t, cfg)
-		if err := errors.Join(p.ready(30*time.Second), p.settle()); err != nil {
+		if err := errors.Join(p.ready(30*time.Second), p.bringToRest()); err != nil {
 			t.Fatal(err)
 		}
 		p.kill()

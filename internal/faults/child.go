@@ -211,7 +211,7 @@ func (c *child) work() int {
 	stopWorkers()
 	workers.Wait()
 	if order != "" {
-		if err := c.settle(); err != nil {
+		if err := c.bringToRest(); err != nil {
 			return fail("settle", err)
 		}
 		if err := c.dump(c.cfg.Dump); err != nil {
@@ -265,9 +265,9 @@ func (c *child) catchUp(ctx context.Context) error {
 	}
 }
 
-// settle brings the scheduler to rest, so that the ledger can be checked: it waits until nothing
+// bringToRest brings the scheduler to rest, so that the ledger can be checked: it waits until nothing
 // missed is left to handle, pauses every job, and waits until nothing is unfinished.
-func (c *child) settle() error {
+func (c *child) bringToRest() error {
 	ctx, cancel := context.WithTimeout(context.Background(), settleLimit)
 	defer cancel()
 	if err := c.catchUp(ctx); err != nil {

@@ -100,7 +100,7 @@ func TestClusterCut(t *testing.T) {
 	c.awaitReady()
 	time.Sleep(time.Second)
 	w.stop()
-	c.settle()
+	c.bringToRest()
 	k := c.examine()
 	c.checkTakeovers(k)
 	all := findPartitions(k, c.lease)

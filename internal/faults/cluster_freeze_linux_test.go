@@ -81,7 +81,7 @@ func TestClusterFrozen(t *testing.T) {
 	}
 	time.Sleep(time.Second)
 	w.stop()
-	c.settle()
+	c.bringToRest()
 	k := c.examine()
 	c.checkTakeovers(k)
 	judgeFrozen(t, k)

@@ -41,7 +41,7 @@ func TestClusterHistory(t *testing.T) {
 	time.Sleep(3 * time.Second)
 	g.end = time.Now()
 	w.stop()
-	c.settle()
+	c.bringToRest()
 	k := c.examine()
 	n, text := g.figures(k)
 	t.Log(text)

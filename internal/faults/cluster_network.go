@@ -147,7 +147,7 @@ func (w *proxyNetwork) connectNodes(caller net.Conn, dir direction) {
 	if !w.track(caller, dir) || !w.whenConnected(dir, nil) || !w.whenConnected(back, nil) {
 		return
 	}
-	defer w.forget(caller)
+	defer w.forgetConn(caller)
 	target, err := net.Dial("tcp", w.targets[dir.to])
 	if err != nil {
 		return
@@ -156,7 +156,7 @@ func (w *proxyNetwork) connectNodes(caller net.Conn, dir direction) {
 	if !w.track(target, dir) {
 		return
 	}
-	defer w.forget(target)
+	defer w.forgetConn(target)
 	var both sync.WaitGroup
 	both.Go(func() { w.copyData(dir, caller, target) })
 	both.Go(func() { w.copyData(back, target, caller) })
@@ -215,7 +215,7 @@ func (w *proxyNetwork) track(conn net.Conn, on direction) bool {
 	return true
 }
 
-func (w *proxyNetwork) forget(conn net.Conn) {
+func (w *proxyNetwork) forgetConn(conn net.Conn) {
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	delete(w.conns, conn)

@@ -68,7 +68,7 @@ func TestClusterRefusals(t *testing.T) {
 	c.awaitReady()
 	time.Sleep(time.Second)
 	w.stop()
-	c.settle()
+	c.bringToRest()
 	twice := overlapsByRefusal(c.examine())
 	t.Logf("jobs that ran twice at once, by what the proxy refused: %v", twice)
 	if twice["inbound"] > 0 || twice[""] > 0 {

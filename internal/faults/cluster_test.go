@@ -147,9 +147,9 @@ func (c *cluster) awaitReady() (leader *member) {
 	return leader
 }
 
-// settle ends the campaign: all nodes are up and have caught up, no job is due
+// bringToRest ends the campaign: all nodes are up and have caught up, no job is due
 // any more, and what was due ends within the limit for what a dead node held.
-func (c *cluster) settle() {
+func (c *cluster) bringToRest() {
 	c.t.Helper()
 	c.awaitReady()
 	count := func(op string) (int, error) {
@@ -288,7 +288,7 @@ func TestCluster(t *testing.T) {
 	}
 	time.Sleep(*clusterPeriod)
 	w.stop()
-	c.settle()
+	c.bringToRest()
 	k := c.examine()
 	t.Log(failoversOf(k))
 	c.checkTakeovers(k)

@@ -179,8 +179,8 @@ func (p *process) stop() error {
 	return p.wait(settleLimit + 30*time.Second)
 }
 
-// settle lets the child settle, and go on.
-func (p *process) settle() error {
+// bringToRest lets the child settle, and go on.
+func (p *process) bringToRest() error {
 	if _, err := io.WriteString(p.stdin, orderSettle+"\n"); err != nil {
 		return errors.Join(err, p.died())
 	}

@@ -139,7 +139,8 @@ func (m *Manager) register(name string, token, incarnation uint64) acquired {
 	return acquired{lock: l}
 }
 
-// addIfValid adds a lock if it is still valid, and reports whether it was.
+// addIfValid adds a lock if it is still valid, and reports whether it was. valid runs under m.mu, so
+// LoseAll cannot miss the lock between the check and the addition.
 func (m *Manager) addIfValid(l *Lock, valid func() bool) bool {
 	m.mu.Lock()
 	defer m.mu.Unlock()

@@ -203,12 +203,12 @@ func (m *Monitor) run() {
 // are overdue. It returns how long to sleep after that, or false to sleep until something changes.
 func (m *Monitor) readAndReport() (wait time.Duration, ok bool) {
 	if err := m.readAllIfNeeded(); err != nil {
-		return m.retry(err)
+		return m.retryAfterFailedRead(err)
 	}
 	for job, more := m.nextToRead(); more; job, more = m.nextToRead() {
 		if err := m.check(job); err != nil {
 			m.readAgain(job)
-			return m.retry(err)
+			return m.retryAfterFailedRead(err)
 		}
 	}
 	m.unreadable.End(m.cfg.Logger, "chronos: overdue jobs can be read again")
@@ -235,7 +235,9 @@ func (m *Monitor) untilNextCheck() (wait time.Duration, ok bool) {
 	return 0, true
 }
 
-func (m *Monitor) retry(err error) (time.Duration, bool) {
+// retryAfterFailedRead logs an error of the store, and returns what readAndReport returns then: to read
+// again after retryDelay.
+func (m *Monitor) retryAfterFailedRead(err error) (wait time.Duration, again bool) {
 	if m.ctx.Err() == nil {
 		m.unreadable.Warn(m.cfg.Logger, "chronos: cannot read whether jobs are overdue; retrying", "error", err)
 	}

@@ -205,7 +205,7 @@ func (e *end) Close() error {
 	e.out.ended = true
 	c.changed.Broadcast()
 	if c.ends[0].closed && c.ends[1].closed {
-		go c.net.forget(c) // in a goroutine: the network must not be locked while c.mu is held
+		go c.net.forgetConn(c) // in a goroutine: the network must not be locked while c.mu is held
 	}
 	return nil
 }

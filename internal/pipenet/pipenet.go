@@ -77,10 +77,10 @@ func (n *Network) Dialer(from string) func(ctx context.Context, to string) (net.
 		case l.in <- c.ends[1]:
 			return c.ends[0], nil
 		case <-l.done:
-			n.forget(c)
+			n.forgetConn(c)
 			return nil, errClosed
 		case <-ctx.Done():
-			n.forget(c)
+			n.forgetConn(c)
 			return nil, ctx.Err()
 		}
 	}
@@ -147,7 +147,7 @@ func (n *Network) connect(from, to string) *conn {
 	return c
 }
 
-func (n *Network) forget(c *conn) {
+func (n *Network) forgetConn(c *conn) {
 	n.mu.Lock()
 	defer n.mu.Unlock()
 	delete(n.conns, c)

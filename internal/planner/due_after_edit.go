@@ -50,7 +50,8 @@ func formerSchedules(r *store.Reader, id string, job *store.Job, since int64) (f
 }
 
 // withFormerSchedules links sched to the schedule that it has replaced, that one to its predecessor, and so
-// on. former is newest first. The chain ends before a schedule that is no longer valid.
+// on. A due time from before an edit may then run late only if both schedules have it (see
+// scheduleAcrossEdits). former is newest first. The chain ends before a schedule that is no longer valid.
 func withFormerSchedules(sched *schedule.Schedule, former []formerSchedule, schedules *schedule.Cache, id string) *schedule.Schedule {
 	if len(former) == 0 {
 		return sched

@@ -28,7 +28,7 @@ func (w *world) runSimulation() *dumps {
 	w.working.Wait()
 	w.log.say(noNode, noJob, "the simulation's time is over; everything is mended")
 	w.heal()
-	d := w.settle()
+	d := w.bringToRest()
 	w.closeAll()
 	w.running.Wait()
 	return d
@@ -64,9 +64,9 @@ func (w *world) keepOldStates() {
 	}
 }
 
-// settle brings the cluster to rest after the faults: it starts all nodes, pauses all jobs, and
+// bringToRest brings the cluster to rest after the faults: it starts all nodes, pauses all jobs, and
 // waits for all executions to end. It returns each node's data, or nil if a step fails.
-func (w *world) settle() *dumps {
+func (w *world) bringToRest() *dumps {
 	if !w.allUp() {
 		return nil
 	}

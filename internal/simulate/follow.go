@@ -76,7 +76,7 @@ func (s *simulation) follow(trigger parentEnd) {
 	if !trigger.runForEach {
 		j.sharedRunStart = fire.Start
 	}
-	j.countInstant(&fire)
+	j.countDueTime(&fire)
 	end := fire.Start.Add(j.result.Typical)
 	s.addExecution(fire, trigger.at, end)
 	const canceled = false // neither policy above cancels an execution

@@ -103,11 +103,11 @@ func (j *job) simulateFire(limits rates) (fire Fire, end time.Time) {
 	}
 	if j.due.Equal(j.SkipDue) { // a user has asked to skip this due time
 		fire.Status, fire.Reason = store.Status_STATUS_SKIPPED, store.Reason_REASON_REQUEST
-		j.countInstant(&fire)
+		j.countDueTime(&fire)
 		return fire, time.Time{}
 	}
 	j.decideStart(&fire, j.Overlap, j.due, start, limits)
-	j.countInstant(&fire)
+	j.countDueTime(&fire)
 	if fire.Start.IsZero() {
 		j.result.Lost++ // the overlap policy has refused it
 	} else if j.due.After(j.LastDue) { // earlier ones are already counted for MaxRuns
@@ -145,8 +145,8 @@ func stopsEarlier(policy store.Overlap) bool {
 	return policy == store.Overlap_OVERLAP_CANCEL_OTHER || policy == store.Overlap_OVERLAP_TERMINATE_OTHER
 }
 
-// countInstant adds a due time to the number of them.
-func (j *job) countInstant(f *Fire) {
+// countDueTime counts a due time in the result, which also notes the first and the last one.
+func (j *job) countDueTime(f *Fire) {
 	j.result.Instants++
 	if j.result.First.IsZero() {
 		j.result.First = f.Due

@@ -218,7 +218,7 @@ func (e *entry) isBeingRecalled(job *jobState, due int64) (bool, error) {
 		})
 	}
 	x, err := e.tx.Execution(job.id, base)
-	return wasRecalled(x), err
+	return wasRecalled(x), err // even if it has ended, as in older releases; the planner leaves such a run out
 }
 
 // mayHaveRecordPerNode reports whether a due time may have one execution for each node: the job runs on

@@ -126,7 +126,7 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // meant to end a timed pause that has changed since
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	unskipped := job.unskip()
+	unskipped := job.cancelSkip()
 	switch {
 	case !job.state.Paused && unskipped:
 		return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
@@ -225,8 +225,8 @@ func (e *entry) skipRun(c *command.SkipRun) (*command.Result, error) {
 	return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
 }
 
-// unskip has a run take place that was to be skipped. It reports whether there was one.
-func (job *jobState) unskip() bool {
+// cancelSkip withdraws a request to skip a run. It reports whether there was one.
+func (job *jobState) cancelSkip() bool {
 	was := job.state.SkipDue != 0
 	job.state.SkipDue, job.state.SkipActor = 0, ""
 	return was
@@ -236,7 +236,7 @@ func (job *jobState) unskip() bool {
 // next one.
 func (job *jobState) dropPassedSkip() {
 	if next := job.nextDue(); next == 0 || next > job.state.SkipDue {
-		job.unskip()
+		job.cancelSkip()
 	}
 }
 

@@ -82,8 +82,8 @@ func (p *pruning) shouldRemove(endedAt int64) bool {
 	return (tooOld || p.excess > 0) && len(p.selected) < p.maxSelected
 }
 
-// take selects a record for removal.
-func (p *pruning) take(exec string, x *store.Execution) {
+// selectForRemoval adds a record to those that this command removes.
+func (p *pruning) selectForRemoval(exec string, x *store.Execution) {
 	p.selected = append(p.selected, ledgerRecord{exec, x})
 	p.excess -= min(p.excess, 1)
 }
@@ -144,7 +144,7 @@ func (e *entry) selectEndedTrigger(job *jobState, p *pruning, exec string) error
 		return err
 	}
 	if !e.neededAsPreviousSuccess(job, exec) {
-		p.take(exec, x)
+		p.selectForRemoval(exec, x)
 		return nil
 	}
 	if p.hasAgeLimit() { // then the caller passes a trigger with a key only once that has expired
@@ -188,7 +188,7 @@ func (e *entry) selectOldest(job *jobState, p *pruning) (err error) {
 		if !p.shouldRemove(x.EndedAt) {
 			return false, nil
 		}
-		p.take(exec, x)
+		p.selectForRemoval(exec, x)
 		return true, nil
 	})
 	if err != nil || p.stoppedEarly {

@@ -9,9 +9,9 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// Detach makes a node the only member of its cluster, in a copy of its directory. It returns the
-// name of the node. A node that is alone already stays as it is. The error is fs.ErrNotExist if the
-// directory has no log.
+// Detach makes a node the only member of its cluster. It changes cfg.Dir, so pass a copy of the
+// node's directory. It returns the name of the node. A node that is alone already stays as it is. The
+// error is fs.ErrNotExist if the directory has no log.
 func Detach(cfg Config) (node string, err error) {
 	if _, err := os.Stat(filepath.Join(cfg.Dir, logName)); err != nil {
 		return "", err
