@@ -33,6 +33,10 @@ all: vet test lint
 test:
 	$(GO) test ./...
 
+.PHONY: test-long
+test-long: # also the tests that take long
+	CHRONOS_LONG_TESTS=1 $(GO) test ./...
+
 .PHONY: replay
 replay: # the state machine's random logs, three times as long as in "make test"
 	$(GO) test -timeout 30m ./raftfsm/internal/machine -replay 1500
@@ -44,7 +48,7 @@ telemetry: # the modules for Prometheus and OpenTelemetry; with promtool in the 
 
 .PHONY: race race-ci
 race:
-	$(GO) test -race -timeout 60m ./...
+	CHRONOS_LONG_TESTS=1 $(GO) test -race -timeout 60m ./...
 race-ci: # without what takes longest under it and runs the same code as other tests
 	$(GO) test -race -short -timeout 30m $$($(GO) list ./... | grep -v -e /integration/jobs -e /integration/operation -e /integration/clock -e /internal/faults -e /internal/machine)
 	$(GO) test -race -short -timeout 30m ./raftfsm/internal/machine -run 'TestReplay$$|TestTranscripts' -replay 200 # it has one goroutine
@@ -111,7 +115,7 @@ command: # the command-line tool
 
 .PHONY: cover
 cover:
-	$(GO) test -coverpkg=./... -coverprofile=coverage.out ./...
+	CHRONOS_LONG_TESTS=1 $(GO) test -coverpkg=./... -coverprofile=coverage.out ./...
 	$(GO) tool cover -func=coverage.out | tail -1
 
 .PHONY: bench
@@ -215,7 +219,7 @@ fulldisk:
 
 .PHONY: oracle oracle-ci
 oracle: # schedules against brute force, at every transition of every zone
-	$(GO) test ./internal/schedule -run 'TestOracle' -count=1 -timeout 4h -v -oracle $(EXPRESSIONS) -seed $$(date +%s)
+	CHRONOS_LONG_TESTS=1 $(GO) test ./internal/schedule -run 'TestOracle' -count=1 -timeout 4h -v -oracle $(EXPRESSIONS) -seed $$(date +%s)
 oracle-ci:
 	$(MAKE) oracle EXPRESSIONS=6
 

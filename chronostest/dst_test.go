@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronostest"
+	"github.com/chronos-go/chronos/internal/testlong"
 )
 
 // Would this have run on the DST Sunday? A fixed time in the gap, the same one left
@@ -92,6 +93,7 @@ func TestLeapDay(t *testing.T) {
 // A year of ten jobs of a host, run by the real scheduler. How long that takes is
 // told and not asserted.
 func TestAYear(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	if testing.Short() || raced {
 		t.Skip("takes ten seconds, or a minute or two with the race detector")
 	}

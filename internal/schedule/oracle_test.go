@@ -11,6 +11,8 @@ import (
 	"testing"
 	"time"
 	_ "time/tzdata"
+
+	"github.com/chronos-go/chronos/internal/testlong"
 )
 
 var (
@@ -168,6 +170,7 @@ func compareWindow(s *Schedule, list []moment, step int64, n naive, gap Gap, rep
 // TestOracleCatches is the control: a schedule with a mistake in it does not
 // pass the oracle.
 func TestOracleCatches(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	if testing.Short() {
 		t.Skip("long, and of one goroutine")
 	}

@@ -8,6 +8,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testlong"
 )
 
 // clockModel is what should happen to a job whose clock is set forward and back: it knows
@@ -66,6 +67,7 @@ func (m *clockModel) check(t *testing.T) {
 
 // Steps of all sizes, seen by a running process and at a start, with each misfire policy.
 func TestClockSteps(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	for _, ahead := range []time.Duration{24 * time.Hour, 30 * 24 * time.Hour, 10 * 365 * 24 * time.Hour, -30 * time.Minute} {
 		for _, misfire := range []chronos.Misfire{chronos.MisfireLatest, chronos.MisfireEarliest, chronos.MisfireAll, chronos.MisfireSkip} {
 			for _, restart := range []bool{false, true} {
@@ -90,6 +92,7 @@ func TestClockSteps(t *testing.T) {
 
 // Any steps, in any order, with and without restarts.
 func TestClockAnySteps(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			withClock(t, func(r *wrongClock) {

@@ -11,6 +11,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testlong"
 )
 
 // dayJob is a job of the simulated day, with a predicate that knows on its own
@@ -98,6 +99,7 @@ func dayJobs() []dayJob {
 // time, edits, pauses and two restarts of Run: every due instant stands in the
 // ledger exactly once, and nothing else does.
 func TestADayOfAHundredJobs(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	if testing.Short() {
 		t.Skip("long, and its scheduler is under the race detector in other tests, too")
 	}

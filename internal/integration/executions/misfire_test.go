@@ -7,6 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testlong"
 )
 
 // A job due every ten minutes, whose scheduler is away from 00:15 to 01:05.
@@ -212,6 +213,7 @@ func TestMisfireManyInstants(t *testing.T) {
 // A year of a per-second job costs seconds, and scheduling goes on, of other
 // jobs meanwhile, too.
 func TestMisfireYearOfSeconds(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	if testing.Short() {
 		t.Skip("takes seconds")
 	}

@@ -9,6 +9,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testlong"
 )
 
 // edited is a plain model of one job that is edited, paused and left alone at random. It
@@ -109,6 +110,7 @@ func (m *edited) resume() {
 
 // TestEditModel compares the ledger with the model.
 func TestEditModel(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	for seed := range uint64(40) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {

@@ -19,6 +19,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testlong"
 )
 
 // growth makes a field of a Job as large as n says, unless it is a plain number or bool. How large
@@ -339,6 +340,7 @@ func TestLimitsOnOneNode(t *testing.T) {
 // TestLimitsOnThreeNodes: the same in a cluster. All nodes restart at once, and have nothing but the
 // log to rebuild their states from.
 func TestLimitsOnThreeNodes(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	synctest.Test(t, func(t *testing.T) {
 		rc := rig.NewReceiver(accept)
 		client := rc.Start()

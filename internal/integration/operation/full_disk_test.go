@@ -11,6 +11,7 @@ import (
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/integration/rig"
 	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -129,6 +130,7 @@ func TestClusterRunOnFullDisk(t *testing.T) {
 // Thousands of jobs that cannot start on the full disk do not stand in the way of the one
 // that can.
 func TestRunOnFullDiskBehindManyJobs(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
 	full, all := fillableDisks(t), everyDisk
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(func(context.Context, chronos.Execution) error { return nil })
