@@ -1,4 +1,4 @@
-# golangci-lint v2. Run it with "make lint"; its version is pinned in internal/tools/go.mod.
+# golangci-lint v2. Run it with "make lint"; its version is pinned in .ci/tools/go.mod.
 version: "2"
 
 run:
@@ -208,7 +208,7 @@ linters:
         linters: [forbidigo, noctx]
       - path: (^|/)cmd/chronos/main\.go$ # a program may end itself
         linters: [forbidigo]
-      - path: (^|/)internal/faults/ # programs of the fault tests
+      - path: (^|/)test/faults/ # programs of the fault tests
         linters: [forbidigo, noctx]
       - path: _test\.go$
         linters: [bodyclose, errcheck, errorlint, forbidigo, gocritic, noctx, revive]

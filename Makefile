@@ -18,7 +18,7 @@ SOAK     ?= 10m
 # the newest commit with the format before this one
 PREVIOUS ?= baa7df4
 BENCHTIME ?= 1s
-# flags of internal/bench/peers
+# flags of test/bench/peers
 PEERS ?=
 
 # expressions at every transition
@@ -50,14 +50,14 @@ telemetry: # the modules for Prometheus and OpenTelemetry; with promtool in the 
 race:
 	CHRONOS_LONG_TESTS=1 $(GO) test -race -timeout 60m ./...
 race-ci: # without what takes longest under it and runs the same code as other tests
-	$(GO) test -race -short -timeout 30m $$($(GO) list ./... | grep -v -e /integration/jobs -e /integration/operation -e /integration/clock -e /internal/faults -e /internal/machine)
+	$(GO) test -race -short -timeout 30m $$($(GO) list ./... | grep -v -e /test/jobs -e /test/operation -e /test/clock -e /test/faults -e /internal/machine)
 	$(GO) test -race -short -timeout 30m ./raftfsm/internal/machine -run 'TestReplay$$|TestTranscripts' -replay 200 # it has one goroutine
 
 .PHONY: vet
 vet:
 	$(GO) vet ./...
-	cd internal/bench && $(GO) vet ./...
-	cd internal/sim && $(GO) vet ./...
+	cd test/bench && $(GO) vet ./...
+	cd test/sim && $(GO) vet ./...
 	cd prometheus && $(GO) vet ./...
 	cd otel && $(GO) vet ./...
 	cd chronoshttp && $(GO) vet ./...
@@ -65,7 +65,7 @@ vet:
 	cd examples/telemetry && $(GO) vet ./...
 	cd examples/kubernetes && $(GO) vet ./...
 	cd examples/outbox && $(GO) vet ./...
-	cd internal/tools && $(GO) vet ./licences ./proxy
+	cd .ci/tools && $(GO) vet ./licences ./proxy
 	cd jobfile/yaml && $(GO) vet ./...
 	cd gocronlock && $(GO) vet ./...
 	cd examples/moving && $(GO) vet ./...
@@ -75,8 +75,8 @@ vet:
 .PHONY: lint
 lint: $(BIN)/golangci-lint
 	$(BIN)/golangci-lint run ./...
-	cd internal/sim && $(BIN)/golangci-lint run ./...
-	cd internal/bench && $(BIN)/golangci-lint run ./...
+	cd test/sim && $(BIN)/golangci-lint run ./...
+	cd test/bench && $(BIN)/golangci-lint run ./...
 	cd prometheus && $(BIN)/golangci-lint run ./...
 	cd otel && $(BIN)/golangci-lint run ./...
 	cd chronoshttp && $(BIN)/golangci-lint run ./...
@@ -84,7 +84,7 @@ lint: $(BIN)/golangci-lint
 	cd examples/telemetry && $(BIN)/golangci-lint run ./...
 	cd examples/kubernetes && $(BIN)/golangci-lint run ./...
 	cd examples/outbox && $(BIN)/golangci-lint run ./...
-	cd internal/tools && $(BIN)/golangci-lint run ./licences ./proxy
+	cd .ci/tools && $(BIN)/golangci-lint run ./licences ./proxy
 	cd jobfile/yaml && $(BIN)/golangci-lint run ./...
 	cd gocronlock && $(BIN)/golangci-lint run ./...
 	cd examples/moving && $(BIN)/golangci-lint run ./...
@@ -124,12 +124,12 @@ bench:
 
 .PHONY: bench-peers
 bench-peers: # beside other schedulers, in one run: PEERS="-count 3 -postgres URL -redis ADDR"; see docs/performance.md
-	cd internal/bench && $(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
-	cd internal/bench && $(GO) run ./peers $(PEERS)
+	cd test/bench && $(GO) test -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
+	cd test/bench && $(GO) run ./peers $(PEERS)
 
 .PHONY: bench-peers-ci
 bench-peers-ci: # does every case still work, and is one that loses starts refused?
-	cd internal/bench && $(GO) test ./...
+	cd test/bench && $(GO) test ./...
 	$(MAKE) bench-peers BENCHTIME=20ms PEERS=-short
 
 ## Campaigns: see CONTRIBUTING.md. The targets that end in -ci are the share of
@@ -143,17 +143,17 @@ fuzz-ci:
 
 .PHONY: crash crash-ci
 crash:
-	$(GO) test ./internal/faults -run 'TestKill' -count=1 -timeout 4h -v -cycles $(CYCLES)
+	$(GO) test ./test/faults -run 'TestKill' -count=1 -timeout 4h -v -cycles $(CYCLES)
 crash-ci:
-	$(GO) test ./internal/faults -run 'TestKill' -count=1 -timeout 20m -v -cycles 20
+	$(GO) test ./test/faults -run 'TestKill' -count=1 -timeout 20m -v -cycles 20
 
 .PHONY: powercut powercut-ci
 powercut:
-	$(GO) test ./internal/faults -run 'TestPowerCut' -count=1 -timeout 4h -v -cuts $(CUTS)
+	$(GO) test ./test/faults -run 'TestPowerCut' -count=1 -timeout 4h -v -cuts $(CUTS)
 powercut-ci:
-	$(GO) test ./internal/faults -run 'TestPowerCut' -count=1 -timeout 20m -v -cuts 10
+	$(GO) test ./test/faults -run 'TestPowerCut' -count=1 -timeout 20m -v -cuts 10
 
-CLUSTER := $(GO) test ./internal/faults -count=1 -timeout 4h -v
+CLUSTER := $(GO) test ./test/faults -count=1 -timeout 4h -v
 
 .PHONY: cluster cluster-ci
 cluster: # three processes, one of which is killed, stands still or is cut off all the time
@@ -178,7 +178,7 @@ cluster-history: # a node joins a cluster with a long history
 
 .PHONY: upgrade
 upgrade: # from the program of PREVIOUS to this one and back: three processes one by one, and one alone
-	$(GO) test ./internal/upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS)
+	$(GO) test ./test/upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS)
 
 # Simulated clusters: SEED is the first seed, SEEDS how many, COUNT how often each is
 # run (a seed gives the same plan, not the same run), HOURS the length of each (0: its
@@ -191,31 +191,31 @@ FOR   ?= 0
 
 .PHONY: sim sim-ci sim-mutants sim-mutants-ci
 sim:
-	cd internal/sim && $(GO) test . -run 'TestSim$$' -count=1 -timeout 24h -v -seed $(SEED) -seeds $(SEEDS) -repeat $(COUNT) -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
+	cd test/sim && $(GO) test . -run 'TestSim$$' -count=1 -timeout 24h -v -seed $(SEED) -seeds $(SEEDS) -repeat $(COUNT) -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
 sim-ci: # the checker's tests, and fresh seeds for two minutes
-	cd internal/sim && $(GO) test . -skip 'TestSim$$|TestMutants' -count=1 -timeout 5m
-	cd internal/sim && $(GO) test . -run 'TestSim$$' -count=1 -timeout 25m -v -seed $(SEED) -seeds 1 -for 2m -limit 15m -shorter
+	cd test/sim && $(GO) test . -skip 'TestSim$$|TestMutants' -count=1 -timeout 5m
+	cd test/sim && $(GO) test . -run 'TestSim$$' -count=1 -timeout 25m -v -seed $(SEED) -seeds 1 -for 2m -limit 15m -shorter
 sim-mutants: # planted mistakes, each of which has to be seen
-	cd internal/sim && $(GO) test . -run 'TestMutants' -count=1 -timeout 24h -v -mutants 20
+	cd test/sim && $(GO) test . -run 'TestMutants' -count=1 -timeout 24h -v -mutants 20
 sim-mutants-ci: # those that a short simulation catches, with the seeds that do
-	cd internal/sim && $(GO) test . -run 'TestMutants' -count=1 -timeout 15m -v -mutants 3 -quick
+	cd test/sim && $(GO) test . -run 'TestMutants' -count=1 -timeout 15m -v -mutants 3 -quick
 
 .PHONY: stops
 stops: # real processes end within ten seconds of SIGTERM, which needs a machine that is not overloaded
-	$(GO) test ./internal/shutdown -count=1 -stops
-	$(GO) test ./internal/shutdown -count=1 -stops -race
+	$(GO) test ./test/shutdown -count=1 -stops
+	$(GO) test ./test/shutdown -count=1 -stops -race
 
 .PHONY: disks-ci
 disks-ci:
-	$(GO) test ./internal/faults -run 'TestBitRot|TestCleanupOnFullDisk' -count=1 -timeout 20m -flips 40 -cleanup
+	$(GO) test ./test/faults -run 'TestBitRot|TestCleanupOnFullDisk' -count=1 -timeout 20m -flips 40 -cleanup
 
 .PHONY: bitrot
 bitrot:
-	$(GO) test ./internal/faults -run 'TestBitRot' -count=1 -timeout 4h -v -flips 1000
+	$(GO) test ./test/faults -run 'TestBitRot' -count=1 -timeout 4h -v -flips 1000
 
 .PHONY: fulldisk
 fulldisk:
-	$(GO) test ./internal/faults -run 'TestFullDisk|TestCleanupOnFullDisk' -count=1 -timeout 4h -v -fills 20 -cleanup
+	$(GO) test ./test/faults -run 'TestFullDisk|TestCleanupOnFullDisk' -count=1 -timeout 4h -v -fills 20 -cleanup
 
 .PHONY: oracle oracle-ci
 oracle: # schedules against brute force, at every transition of every zone
@@ -225,7 +225,7 @@ oracle-ci:
 
 .PHONY: soak
 soak: # 1,000 jobs each second
-	$(GO) test ./internal/faults -run 'TestSoak' -count=1 -timeout 4h -v -soak $(SOAK)
+	$(GO) test ./test/faults -run 'TestSoak' -count=1 -timeout 4h -v -soak $(SOAK)
 
 ## Builds
 
@@ -258,7 +258,7 @@ release-check: # a release in a copy of the repository, installed as a user does
 
 .PHONY: licences
 licences: # of everything that the modules are built from
-	cd internal/tools && $(GO) test ./licences ./proxy
+	cd .ci/tools && $(GO) test ./licences ./proxy
 	./.ci/licences
 
 .PHONY: host
@@ -277,7 +277,7 @@ cross:
 	CGO_ENABLED=0 GOOS=windows GOARCH=amd64 $(GO) vet ./...
 
 ## Generated code is checked in. It needs protoc (protobuf-compiler); the plugins
-## are pinned in internal/tools/go.mod. Records are written and read in the state machine's one
+## are pinned in .ci/tools/go.mod. Records are written and read in the state machine's one
 ## goroutine, and commands read: both have an encoding of their own for that.
 
 PLUGINS := $(BIN)/protoc-gen-go $(BIN)/protoc-gen-go-vtproto
@@ -310,17 +310,17 @@ generate-check: $(PLUGINS)
 .PHONY: tools
 tools: $(BIN)/golangci-lint $(PLUGINS) $(BIN)/apidiff
 
-$(BIN)/golangci-lint: internal/tools/go.mod internal/tools/go.sum
-	cd internal/tools && $(GO) build -o $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
+$(BIN)/golangci-lint: .ci/tools/go.mod .ci/tools/go.sum
+	cd .ci/tools && $(GO) build -o $@ github.com/golangci/golangci-lint/v2/cmd/golangci-lint
 
-$(BIN)/protoc-gen-go: internal/tools/go.mod internal/tools/go.sum
-	cd internal/tools && $(GO) build -o $@ google.golang.org/protobuf/cmd/protoc-gen-go
+$(BIN)/protoc-gen-go: .ci/tools/go.mod .ci/tools/go.sum
+	cd .ci/tools && $(GO) build -o $@ google.golang.org/protobuf/cmd/protoc-gen-go
 
-$(BIN)/protoc-gen-go-vtproto: internal/tools/go.mod internal/tools/go.sum
-	cd internal/tools && $(GO) build -o $@ github.com/planetscale/vtprotobuf/cmd/protoc-gen-go-vtproto
+$(BIN)/protoc-gen-go-vtproto: .ci/tools/go.mod .ci/tools/go.sum
+	cd .ci/tools && $(GO) build -o $@ github.com/planetscale/vtprotobuf/cmd/protoc-gen-go-vtproto
 
-$(BIN)/apidiff: internal/tools/go.mod internal/tools/go.sum
-	cd internal/tools && $(GO) build -o $@ golang.org/x/exp/cmd/apidiff
+$(BIN)/apidiff: .ci/tools/go.mod .ci/tools/go.sum
+	cd .ci/tools && $(GO) build -o $@ golang.org/x/exp/cmd/apidiff
 
 .PHONY: ci
 ci:

@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // A leader dies while it resolves what a dead node ran. The next one goes on.

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 func TestMain(m *testing.M) { os.Exit(rig.Main(m)) }

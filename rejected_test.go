@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // TestClusterRejectedFire: a job whose fires cannot be carried out, because a key would be too long, is

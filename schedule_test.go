@@ -7,7 +7,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/integration/rig"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // Every way to make a schedule has a text form that makes it again, also

@@ -19,7 +19,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 

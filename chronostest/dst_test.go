@@ -7,7 +7,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronostest"
-	"github.com/chronos-go/chronos/internal/testlong"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // Would this have run on the DST Sunday? A fixed time in the gap, the same one left

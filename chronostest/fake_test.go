@@ -13,7 +13,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronostest"
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

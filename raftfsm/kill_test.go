@@ -15,7 +15,7 @@ import (
 	"testing"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 	"github.com/chronos-go/chronos/store"
 )
 

@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 )
 
 // When Badger cannot open a directory, it leaves these two behind.

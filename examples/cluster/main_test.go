@@ -15,7 +15,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 )
 
 // TestMain is main for the nodes, which are this program again.

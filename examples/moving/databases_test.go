@@ -11,7 +11,7 @@ import (
 	"github.com/riverqueue/river/riverdriver/riverpgxv5"
 	"github.com/riverqueue/river/rivermigrate"
 
-	"github.com/chronos-go/chronos/internal/testdb"
+	"github.com/chronos-go/chronos/internal/testutil/testdb"
 )
 
 // TestRiverBefore runs the code for River with PostgreSQL.

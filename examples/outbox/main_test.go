@@ -9,8 +9,8 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testdb"
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testdb"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 )
 
 func TestMain(m *testing.M) {

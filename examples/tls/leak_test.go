@@ -4,7 +4,7 @@ import (
 	"os"
 	"testing"
 
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

@@ -12,7 +12,7 @@ import (
 	"time"
 	_ "time/tzdata"
 
-	"github.com/chronos-go/chronos/internal/testlong"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 var (

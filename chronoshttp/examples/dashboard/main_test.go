@@ -9,7 +9,7 @@ import (
 	"strings"
 	"testing"
 
-	"github.com/chronos-go/chronos/internal/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testleak"
 )
 
 func TestMain(m *testing.M) { os.Exit(testleak.Run(m)) }

@@ -1,0 +1,3 @@
+// Package docs compares the documentation with the code: snippets, links, quoted messages and
+// schedules.
+package docs

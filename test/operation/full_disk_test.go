@@ -1,0 +1,153 @@
+package operation
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// fillableDisks lets a test fill the disks for which the function that it stores is true.
+// Something is set aside on them.
+func fillableDisks(t *testing.T) *atomic.Pointer[func(node string) bool] {
+	before := testhook.Raft
+	t.Cleanup(func() { testhook.Raft = before })
+	full := new(atomic.Pointer[func(string) bool])
+	testhook.Raft = func(c *raftfsm.Config) {
+		before(c)
+		node := c.ID
+		c.Guard.Reserve = 4 << 20
+		c.Guard.Free = func(string) (free, total uint64, err error) {
+			if is := full.Load(); is != nil && (*is)(node) {
+				return 0, 1 << 40, nil
+			}
+			return 1 << 40, 1 << 40, nil
+		}
+	}
+	return full
+}
+
+func everyDisk(string) bool { return true }
+
+// The jobs of a program whose disk is full for a day: the one that is for that case runs on
+// time, and how it ended is known after a restart. The others wait, and go on by their misfire
+// policy.
+func TestRunOnFullDisk(t *testing.T) {
+	full, all := fillableDisks(t), everyDisk
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(func(context.Context, chronos.Execution) error { return nil })
+		r.Start()
+		r.MustPut(chronos.Job{ID: "other", Schedule: chronos.Every(time.Hour)})
+		r.MustPut(chronos.Job{ID: "cleanup", Schedule: chronos.Every(time.Hour), RunOnFullDisk: true})
+		time.Sleep(30 * time.Minute)
+		full.Store(&all)
+		time.Sleep(24 * time.Hour)
+		if _, err := r.Trigger(r.Ctx, "other", chronos.TriggerRequest{}); !errors.Is(err, chronos.ErrDiskFull) {
+			t.Errorf("a trigger of another job on the full disk: %v", err)
+		}
+		if _, err := r.Trigger(r.Ctx, "cleanup", chronos.TriggerRequest{}); err != nil {
+			t.Errorf("a trigger on the full disk: %v", err)
+		}
+		time.Sleep(time.Second)
+		cleanups := 0
+		for _, x := range r.Calls() {
+			if x.Job == "other" {
+				t.Errorf("%s began on the full disk", x.ID)
+			} else if x.Origin == chronos.OriginSchedule {
+				cleanups++
+			}
+		}
+		if cleanups != 24 {
+			t.Errorf("the job began %d times in 24 hours", cleanups)
+		}
+		full.Store(nil)
+		time.Sleep(20 * time.Second)
+		missed, ran := 0, 0
+		for x, err := range r.Executions(r.Ctx, chronos.Query{Job: "other"}) {
+			if err != nil {
+				t.Fatal(err)
+			}
+			if x.Status == chronos.StatusSucceeded {
+				ran++
+			} else {
+				missed++
+			}
+		}
+		if ran != 1 || missed == 0 {
+			t.Errorf("of the other job %d executions ran and %d records say why not", ran, missed)
+		}
+	})
+}
+
+// In a cluster the job runs on time whose disk ever is full: its leader's, a follower's, or
+// that of all.
+func TestClusterRunOnFullDisk(t *testing.T) {
+	for name, pick := range map[string]func(leader string) func(string) bool{
+		"leader":    func(leader string) func(string) bool { return func(node string) bool { return node == leader } },
+		"followers": func(leader string) func(string) bool { return func(node string) bool { return node != leader } },
+		"all":       func(string) func(string) bool { return everyDisk },
+	} {
+		t.Run(name, func(t *testing.T) {
+			full := fillableDisks(t)
+			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+				c.MustPut(
+					chronos.Job{ID: "cleanup", Handler: "h", Schedule: chronos.Every(10 * time.Second), RunOnFullDisk: true},
+					chronos.Job{ID: "everywhere", Handler: "h", Schedule: chronos.Every(10 * time.Second), RunOnFullDisk: true, Placement: chronos.Placement{EveryNode: true}},
+				)
+				time.Sleep(5 * time.Second)
+				is := pick(c.Leader())
+				full.Store(&is)
+				begun := time.Now()
+				time.Sleep(2 * time.Minute)
+				ended := time.Now()
+				full.Store(nil)
+				time.Sleep(10 * time.Second)
+				count := map[string]int{}
+				for _, b := range c.Starts() {
+					if b.Due.After(begun) && b.Due.Before(ended) {
+						count[b.Job]++
+						if late := b.At.Sub(b.Due); late > time.Second {
+							t.Errorf("%s began %v late on %s", b.Job, late, b.Node)
+						}
+					}
+				}
+				if count["cleanup"] != 12 || count["everywhere"] != 36 {
+					t.Errorf("executions in two minutes: %v", count)
+				}
+			})
+		})
+	}
+}
+
+// Thousands of jobs that cannot start on the full disk do not stand in the way of the one
+// that can.
+func TestRunOnFullDiskBehindManyJobs(t *testing.T) {
+	testlong.SkipUnlessAsked(t)
+	full, all := fillableDisks(t), everyDisk
+	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(func(context.Context, chronos.Execution) error { return nil })
+		r.Start()
+		jobs := make([]chronos.Job, 4500) // the planner takes up 4,000 at once
+		for i := range jobs {
+			jobs[i] = chronos.Job{ID: fmt.Sprintf("job-%04d", i), Handler: "h", Schedule: chronos.Every(time.Hour)}
+		}
+		if _, err := r.PutAll(r.Ctx, jobs); err != nil {
+			t.Fatal(err)
+		}
+		r.MustPut(chronos.Job{ID: "cleanup", Schedule: chronos.Cron("1 * * * *"), RunOnFullDisk: true})
+		full.Store(&all)
+		time.Sleep(2 * time.Hour)
+		if n := len(r.Calls()); n != 2 {
+			t.Errorf("%d executions began on the full disk, want 2", n)
+		}
+		full.Store(nil)
+	})
+}
