@@ -5,7 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"io"
 	"log/slog"
 	"net/http"
 	"sync"
@@ -22,7 +21,6 @@ import (
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -218,70 +216,6 @@ func New(options Options) (*Scheduler, error) {
 	return s, nil
 }
 
-// makeParts creates the components that work on the log. It runs before the log is opened,
-// because opening it already reports committed changes to them. s.node is still nil, so they reach it
-// through closures.
-func (s *Scheduler) makeParts() {
-	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
-	s.commits = commit.Committer{View: s.view, Propose: s.proposeAll, Now: s.now, NewID: commandID}
-	s.declarer = declare.New(s.declarerConfig())
-	s.planner = planner.New(s.plannerConfig())
-	s.agent = agent.New(s.agentConfig())
-	s.dispatcher = s.agent.Dispatcher()
-	s.eventLog = eventlog.New(s.eventLogConfig())
-	s.overdueJobs = overdue.New(s.overdueConfig())
-}
-
-// plannerConfig connects the planner, which decides what is due, with the scheduler.
-func (s *Scheduler) plannerConfig() planner.Config {
-	retention := s.options.Retention
-	inSimulation := testhook.ProcessOf(s.log) != nil // a test marks a simulated process by its logger
-	return planner.Config{
-		View: s.viewStore,
-		Propose: func(ctx context.Context, c []*raftfsm.Command) ([]*raftfsm.Result, error) {
-			return s.node.Propose(ctx, c)
-		},
-		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
-		Retention:      planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
-		SimulatedClock: inSimulation,
-		DiskFull:       func() bool { return s.node.DiskFull() },
-	}
-}
-
-// applyTestHooks lets tests adjust the Raft node. Outside tests it does nothing.
-func (s *Scheduler) applyTestHooks(cfg *raftfsm.Config) {
-	if p := testhook.ProcessOf(s.log); p != nil { // a test marks a simulated process by its logger
-		testhook.ReduceBackgroundWork(cfg) // no compactions, syncs or short timeouts
-		p.OnKill(s.dispatcher.Close)
-	}
-	if testhook.Raft != nil {
-		testhook.Raft(cfg)
-	}
-}
-
-// applied passes a committed batch to the components of this node. It runs in the state
-// machine's goroutine between two batches, so it must not block. None may keep eff, which is reused.
-func (s *Scheduler) applied(eff *raftfsm.Effects) {
-	s.agent.Observe(eff)
-	if eff.Unlocked || eff.Restored { // a named lock may be free now
-		s.locks.WakeWaiters()
-	}
-	s.planner.Observe(eff)
-	s.overdueJobs.Observe(eff)
-	s.outcomes.observe(eff)
-	s.eventLog.Observe(eff)
-	s.hub.publish(eff)
-}
-
-// now returns the wall clock's time, which all due times and stored times refer to. Tests can
-// replace the clock.
-func (s *Scheduler) now() time.Time {
-	if c := testhook.ClockOf(s.log); c != nil {
-		return c.Now()
-	}
-	return time.Now()
-}
-
 // Close ends Run, if it is running, and waits for its drain. Then it releases this node's locks
 // and closes the directory. Later calls of other methods return ErrClosed.
 //
@@ -417,53 +351,21 @@ func (s *Scheduler) endRun() {
 	s.cancelRun = nil
 }
 
-// Backup writes the complete state to w: jobs with their versions, the ledger, pauses and
-// idempotency keys. You may call it on any node, while Run is running or not; it does not delay
-// other work. Restore reads the backup, and refuses an incomplete one.
-//
-// The backup is the state at one moment. It includes everything that any node acknowledged
-// before the call. For that, Backup needs a leader, as Sync does.
-//
-// Webhook secrets, payloads and outputs are not encrypted in it. Treat the file as a secret,
-// and encrypt it where others can reach it.
-//
-// If ctx ends or w fails, what was written so far is not a usable backup. An error of w is
-// wrapped.
-func (s *Scheduler) Backup(ctx context.Context, w io.Writer) error {
-	if err := s.begin(ctx); err != nil {
-		return err
-	}
-	return s.backups.Write(ctx, w)
-}
+// startLimit is how long New waits, without a cluster, until its own log accepts the node.
+const startLimit = time.Minute
 
-// Restore loads a backup into a new scheduler, one without jobs and history. Call it once, after
-// New and before Declare. When it returns, a majority of the voters has everything on disk.
-//
-// In a cluster, you may call it on any node that is up, but no other node may call Declare or Put
-// before it has returned. docs/operations.md#restore shows a way that ensures this.
-//
-// Nothing from the past runs. Due times between the backup and now are recorded as missed, with
-// ReasonRestore. Executions that were unfinished in the backup end as lost, with ReasonRestore,
-// whatever the job's Delivery: most of them probably continued after the backup was taken.
-//
-// Triggers whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
-// time has passed are recorded as missed, with ReasonRestore.
-//
-// From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from
-// now, and paused jobs stay paused. A Trigger with a key from before the backup returns its first
-// execution.
-//
-// Restore reads and checks the whole backup before it changes anything. If the backup is
-// incomplete, damaged or inconsistent, it returns ErrCorrupt. If the scheduler is not new, it
-// returns ErrConflict.
-//
-// After any other error, or if the process dies, the partly restored data is removed and you
-// may repeat Restore. The exception is an error that matches ErrUncertain: then look with Jobs
-// first. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists
-// are incomplete.
-func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
-	if err := s.begin(ctx); err != nil {
-		return err
+// join registers this start of the node in the log. In a cluster, it waits up to JoinTimeout
+// for a leader.
+func (s *Scheduler) join() error {
+	limit := startLimit
+	if c := s.options.Cluster; c != nil {
+		limit = c.JoinTimeout
 	}
-	return s.backups.Restore(ctx, r)
+	ctx, cancel := context.WithTimeout(context.Background(), limit)
+	defer cancel()
+	err := s.agent.Join(ctx)
+	if err != nil && ctx.Err() != nil {
+		return fmt.Errorf("%w after %v: waited for a leader that accepts this node's session; %s (%w)", ErrNoLeader, limit, s.node.Reach(), err)
+	}
+	return err
 }

@@ -3,19 +3,11 @@ package chronos
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
-	"maps"
 	"net"
-	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/backup"
-	"github.com/chronos-go/chronos/internal/locks"
 	"github.com/chronos-go/chronos/raftfsm"
-	"github.com/chronos-go/chronos/store"
 )
 
 // Cluster makes a scheduler one of several that share one log. Each due time runs once in the
@@ -165,77 +157,6 @@ func (c *Cluster) raftCluster() *raftfsm.Cluster {
 	return out
 }
 
-// levelPatience is how long a call waits until all members report their feature level. They do
-// so shortly after a cluster starts or is upgraded.
-const levelPatience = 5 * time.Second
-
-// requireJobLevel enables the feature level that a job needs. It refuses a job that a member of the
-// cluster would not understand.
-func (s *Scheduler) requireJobLevel(ctx context.Context, j *Job) error {
-	level, field := j.level()
-	return s.requireLevel(ctx, level, field)
-}
-
-// checkLevel refuses a job that a member of the cluster would not understand. Unlike requireJobLevel,
-// it changes nothing.
-func (s *Scheduler) checkLevel(j *Job) error {
-	level, field := j.level()
-	if s.node.Level() >= level {
-		return nil
-	}
-	tooOld, err := s.node.Below(level)
-	if err != nil || len(tooOld) == 0 {
-		return translate(err)
-	}
-	return memberTooOld(field, level, tooOld)
-}
-
-// requireLevel enables the feature level that a field or call needs. The level says which commands the
-// log may hold, so it rises only when all members' programs know it. requireLevel waits up to
-// levelPatience for that, and then refuses the field.
-func (s *Scheduler) requireLevel(ctx context.Context, level uint32, field string) error {
-	if s.node.Level() >= level {
-		return nil
-	}
-	if err := s.begin(ctx); err != nil {
-		return err
-	}
-	if _, err := actorOf(ctx); err != nil { // the call would fail, and a level cannot be lowered again
-		return err
-	}
-	for deadline := time.Now().Add(levelPatience); s.node.Level() < level; {
-		if s.closed() {
-			return ErrClosed
-		}
-		tooOld, err := s.node.Below(level)
-		if err != nil {
-			return translate(err)
-		}
-		if len(tooOld) == 0 {
-			return translate(s.node.RaiseTo(ctx, level, field+" needs it"))
-		}
-		if time.Now().After(deadline) {
-			return memberTooOld(field, level, tooOld)
-		}
-		select {
-		case <-time.After(20 * time.Millisecond):
-		case <-ctx.Done():
-			return ctx.Err()
-		}
-	}
-	return nil
-}
-
-// memberTooOld is the error that names a member whose version prevents the use of a field. tooOld has
-// the feature level of each such member, 0 if it has announced none.
-func memberTooOld(field string, level uint32, tooOld map[string]uint32) error {
-	node := slices.Min(slices.Collect(maps.Keys(tooOld)))
-	if tooOld[node] == 0 {
-		return invalid(field, "needs feature level %d, and member %q has not said yet what it knows; start it, or remove it", level, node)
-	}
-	return invalid(field, "needs feature level %d, and member %q runs an older Chronos, which knows level %d; upgrade it, or remove it", level, node, tooOld[node])
-}
-
 // RemoveMember permanently removes a node from the cluster, whether it is up or not. You may
 // call it on any node. When the removed node's lease has expired, its attempts are retried or
 // closed, as each job's Delivery says.
@@ -265,179 +186,11 @@ func (s *Scheduler) RemoveMember(ctx context.Context, node string) error {
 	return translate(s.node.Remove(ctx, node))
 }
 
-// nodeConfig derives the configuration of the Raft node from the options. With FastTakeover it also
-// sets s.heldListener, which keeps the port open after that node has closed.
-func (s *Scheduler) nodeConfig() raftfsm.Config {
-	o := &s.options
-	cfg := raftfsm.Config{
-		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied, ReuseEffects: true,
-		TrustView: o.TrustView, LockTimeout: o.LockTimeout,
-		Busy: s.dispatcher.Rush, // reports that many attempts are about to start, so flushes wait
-	}
-	if c := o.Cluster; c != nil {
-		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
-		if c.FastTakeover {
-			// The others take a closed port for a dead process, so keep it open while handlers run.
-			s.heldListener = agent.HoldListener(c.Listener)
-			cfg.Cluster.Listener = s.heldListener
-		}
-		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
-	}
-	s.applyTestHooks(&cfg)
-	return cfg
-}
-
 // releasePort closes the cluster port once no handler runs any more. With FastTakeover, the others
 // take a closed port for a dead process and repeat its attempts. Call it after the dispatcher was
 // closed.
 func (s *Scheduler) releasePort() {
 	if s.heldListener != nil {
 		s.heldListener.ReleaseAfter(s.dispatcher.Stuck)
-	}
-}
-
-// agentConfig derives the configuration of the agent, which runs this node's attempts.
-func (s *Scheduler) agentConfig() agent.Config {
-	o := &s.options
-	cfg := agent.Config{
-		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, DrainTimeout: o.DrainTimeout, Logger: s.log,
-		Dispatch: dispatch.Config{
-			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),
-			Grace: o.StuckAfter, // how long a canceled handler may take to return
-		},
-		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
-		SweepRestore: s.backups.RemoveAborted, // removes what an aborted restore has loaded
-		OriginName:   func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
-		ParentsPayload: s.parentsPayload,
-	}
-	if c := o.Cluster; c != nil {
-		cfg.Cluster = &agent.Cluster{
-			Addr: c.peerAddr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
-			Plan: s.planner.Run, Fenced: func() { s.locks.LoseAll(ErrFenced) }, // named locks end with the node's lease
-		}
-	}
-	return cfg
-}
-
-// startLimit is how long New waits, without a cluster, until its own log accepts the node.
-const startLimit = time.Minute
-
-// join registers this start of the node in the log. In a cluster, it waits up to JoinTimeout
-// for a leader.
-func (s *Scheduler) join() error {
-	limit := startLimit
-	if c := s.options.Cluster; c != nil {
-		limit = c.JoinTimeout
-	}
-	ctx, cancel := context.WithTimeout(context.Background(), limit)
-	defer cancel()
-	err := s.agent.Join(ctx)
-	if err != nil && ctx.Err() != nil {
-		return fmt.Errorf("%w after %v: waited for a leader that accepts this node's session; %s (%w)", ErrNoLeader, limit, s.node.Reach(), err)
-	}
-	return err
-}
-
-// enableMax limits how long a call waits for a feature level that it can do without.
-const enableMax = time.Second
-
-// tryEnableLevel enables a feature level for a call that can do without it, if all members know the
-// level.
-func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, call string) {
-	if s.node.Level() >= level {
-		return
-	}
-	ctx, cancel := context.WithTimeout(ctx, enableMax)
-	defer cancel()
-	if tooOld, err := s.node.Below(level); err == nil && len(tooOld) == 0 {
-		_ = s.node.RaiseTo(ctx, level, call+" needs it") // the next call tries again
-	}
-}
-
-// backupConfig connects backups and restores with the scheduler, whose log must be open.
-func (s *Scheduler) backupConfig() backup.Config {
-	o := &s.options
-	cfg := backup.Config{
-		Node: s.node, Name: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, DueTimes: &s.dueTimes,
-		Now: s.now, Incarnation: s.agent.Incarnation, NewID: commandID, Propose: s.propose, Sync: s.Sync, RequireLevel: s.requireLevel,
-		Translate: translate, ResultError: resultError, ErrConflict: ErrConflict, ErrNoLeader: ErrNoLeader,
-	}
-	if o.Cluster != nil {
-		cfg.ClusterID = o.Cluster.ID
-	}
-	return cfg
-}
-
-// Lock is a named lock that holds in the whole cluster. Without a cluster, it holds in this
-// process. Use it for your program's own work, such as that of a leader; jobs do not need it
-// (see Overlap).
-//
-// The lock is lost when this node's lease expires. Its Context then ends before another node
-// can get the lock. [Scheduler.Close] releases this node's locks without waiting for their holders.
-type Lock struct {
-	name  string
-	token uint64
-	ctx   context.Context
-	held  *locks.Lock
-}
-
-// Name returns the name of the lock.
-func (l *Lock) Name() string { return l.name }
-
-// FencingToken returns a number that grows with every holder of any lock. A resource that
-// remembers the highest token can refuse a former holder that does not yet know that it lost
-// the lock.
-func (l *Lock) FencingToken() uint64 { return l.token }
-
-// Context returns a context that ends when the lock is released or lost. context.Cause is
-// ErrFenced if it was lost, and ErrClosed if the scheduler was closed.
-func (l *Lock) Context() context.Context { return l.ctx }
-
-// Unlock releases the lock. It returns ErrFenced if the lock was already lost. After another
-// error, the scheduler keeps trying to release it.
-func (l *Lock) Unlock(ctx context.Context) error { return l.held.Unlock(ctx) }
-
-// Lock waits for a lock until ctx ends. Waiting callers get it in no particular order. The name
-// has at most 128 characters: letters, digits, '.', '_', '-' and '/'.
-func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
-	for {
-		freed := s.locks.MayBeFree()
-		l, err := s.TryLock(ctx, name)
-		tryAgain := errors.Is(err, ErrConflict) || errors.Is(err, ErrFenced) // taken, or this node's lease has expired
-		if !tryAgain {
-			return l, err
-		}
-		select {
-		case <-freed:
-		case <-time.After(time.Second): // this node may not learn when the lock is free
-		case <-ctx.Done():
-			return nil, errors.Join(err, ctx.Err())
-		}
-	}
-}
-
-// TryLock takes a lock without waiting for its holder. If the lock is taken, it returns
-// ErrConflict with the name of the node that holds it. A lock is not reentrant: its holder
-// cannot take it again.
-func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
-	if err := s.begin(ctx); err != nil {
-		return nil, err
-	}
-	if err := checkID("name", name); err != nil {
-		return nil, err
-	}
-	held, err := s.locks.TryLock(ctx, name)
-	if err != nil {
-		return nil, err
-	}
-	return &Lock{name: name, token: held.Token, ctx: held.Context, held: held}, nil
-}
-
-// locksConfig connects the locks with the scheduler, whose log must be open.
-func (s *Scheduler) locksConfig() locks.Config {
-	return locks.Config{
-		Node: s.node, Name: s.options.Node, InCluster: s.options.Cluster != nil, Logger: s.log,
-		Now: s.now, Incarnation: s.agent.Incarnation, Closed: s.closed, Propose: s.propose, Commit: s.agent.Commit,
-		ResultError: resultError, ErrConflict: ErrConflict, ErrFenced: ErrFenced, ErrUncertain: ErrUncertain,
 	}
 }

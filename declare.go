@@ -6,7 +6,6 @@ import (
 	"fmt"
 	"slices"
 	"strings"
-	"time"
 
 	"google.golang.org/protobuf/proto"
 
@@ -282,20 +281,6 @@ func (s *Scheduler) fillList(list *declare.List, jobs []Job) error {
 	return nil
 }
 
-// requireJobLevels enables the feature levels that jobs need. It fails if a member of the cluster does
-// not support them.
-func (s *Scheduler) requireJobLevels(ctx context.Context, jobs []Job) error {
-	if atHighestLevel := s.node.Level() == raftfsm.Level; atHighestLevel { // saves going through a long list
-		return nil
-	}
-	for i := range jobs {
-		if err := s.requireJobLevel(ctx, &jobs[i]); err != nil {
-			return fmt.Errorf("job %s: %w", jobs[i].ID, err)
-		}
-	}
-	return nil
-}
-
 // indexAndValidate notes in list.Index that job has position i, and validates the job.
 func (s *Scheduler) indexAndValidate(list *declare.List, i int, job *Job) error {
 	if err := checkID("Job.ID", job.ID); err != nil {
@@ -357,25 +342,6 @@ func failedJobsError(jobs []declare.Failure) error {
 // jobTakenError is the error for a job that another owner has taken during a Declare.
 func jobTakenError(job declare.Owned) error {
 	return fmt.Errorf("%w: somebody else has put the job meanwhile: %s", ErrConflict, OwnedJob(job))
-}
-
-// leaderPause is the time between two attempts to reach a leader.
-const leaderPause = 100 * time.Millisecond
-
-// retryWhileLeaderless calls do again, until ctx ends, while it fails for lack of a leader or of
-// contact with it.
-func (s *Scheduler) retryWhileLeaderless(ctx context.Context, do func() error) error {
-	for {
-		err := do()
-		if !errors.Is(err, ErrNoLeader) && !errors.Is(err, ErrFenced) {
-			return err
-		}
-		select {
-		case <-time.After(leaderPause):
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ctx.Err(), err)
-		}
-	}
 }
 
 // declarerConfig connects the declarer, which applies a list of jobs, with the scheduler.

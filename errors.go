@@ -4,14 +4,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"slices"
 	"strings"
-	"time"
-	"unicode"
-	"unicode/utf8"
 
-	"github.com/chronos-go/chronos/internal/labels"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -173,101 +167,6 @@ func resultError(res *raftfsm.Result) error {
 	default:
 		return fmt.Errorf("%w: %s", ErrConflict, res.Text)
 	}
-}
-
-// Limits of a job's fields. The documentation of Job states them.
-const (
-	maxID          = 128
-	maxHandler     = 128
-	maxPayload     = 256 << 10
-	maxLabels      = 32
-	maxLabelKey    = labels.MaxKey
-	maxLabelValue  = labels.MaxValue
-	maxDescription = 1 << 10
-	maxNote        = 1 << 10
-	maxActor       = 256
-	maxKey         = 256 // of an idempotency key
-	maxAttempts    = 10_000
-	maxPriority    = 100
-	bufferMax      = 1_000
-	maxSlots       = 1_000_000
-	maxRate        = 1_000_000_000
-	maxKeyName     = 128 // of a concurrency key
-	catchUpDefault = 100
-	catchUpMost    = 10_000
-	maxDuration    = 100 * 365 * 24 * time.Hour // so that adding it to a time never overflows
-)
-
-// checkID refuses an ID that is empty, too long, or has characters that are not allowed.
-func checkID(field, id string) error {
-	if id == "" {
-		return invalid(field, "is required")
-	}
-	if len(id) > maxID {
-		return invalid(field, "has %d bytes; at most %d are allowed", len(id), maxID)
-	}
-	for i, c := range id {
-		letter := c >= 'a' && c <= 'z' || c >= 'A' && c <= 'Z' || c >= '0' && c <= '9'
-		if letter || i > 0 && (c == '.' || c == '_' || c == '-' || c == '/') {
-			continue
-		}
-		return invalid(field, "%q has %q at byte %d; use letters, digits, '.', '_', '-' and '/', beginning with a letter or digit", id, c, i)
-	}
-	return nil
-}
-
-// checkText refuses a text that is too long, is not UTF-8 or has control characters.
-func checkText(field, text string, limit int) error {
-	switch {
-	case len(text) > limit:
-		return invalid(field, "has %d bytes; at most %d are allowed", len(text), limit)
-	case !utf8.ValidString(text):
-		return invalid(field, "is not valid UTF-8")
-	}
-	for _, r := range text {
-		if unicode.IsControl(r) && r != '\n' && r != '\t' {
-			return invalid(field, "contains the control character %U", r)
-		}
-	}
-	return nil
-}
-
-// checkAmount checks that a count or duration is neither negative nor so large that sums overflow.
-func checkAmount[T int | time.Duration](field string, v T) error {
-	if v < 0 {
-		return invalid(field, "is negative")
-	}
-	return checkNoOverflow(field, time.Duration(v))
-}
-
-// checkNoOverflow checks that d is small enough to be added to a time.
-func checkNoOverflow(field string, d time.Duration) error {
-	if d > maxDuration {
-		return invalid(field, "is above %v", maxDuration)
-	}
-	return nil
-}
-
-// checkLabels refuses too many labels, and keys or values that are not valid.
-func checkLabels(field string, labels map[string]string) error {
-	if len(labels) == 0 {
-		return nil
-	}
-	if len(labels) > maxLabels {
-		return invalid(field, "has %d entries; at most %d are allowed", len(labels), maxLabels)
-	}
-	for _, k := range slices.Sorted(maps.Keys(labels)) {
-		if k == "" {
-			return invalid(field, "has an empty key")
-		}
-		if err := checkText(field+" key", k, maxLabelKey); err != nil {
-			return err
-		}
-		if err := checkText(field+"["+k+"]", labels[k], maxLabelValue); err != nil {
-			return err
-		}
-	}
-	return nil
 }
 
 // scheduleError converts an error of the internal package to a *FieldError for Job.Schedule.

@@ -462,3 +462,11 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 	}
 	return c.node.parents(ctx, c.attempt.ID)
 }
+
+// proposeCheckpoint tries once to commit a checkpoint. All members must support checkpoints.
+func (s *Scheduler) proposeCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) (*raftfsm.Result, error) {
+	if err := s.requireLevel(ctx, raftfsm.Level4, "Checkpoint"); err != nil {
+		return nil, err
+	}
+	return s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}})
+}

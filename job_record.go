@@ -2,12 +2,10 @@ package chronos
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/fields"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/schedulebuilder"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -175,76 +173,6 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 	return j
 }
 
-// FieldChange is a field in which two definitions of a job differ.
-type FieldChange struct {
-	// Field is its name in job files and in the HTTP API, for example retry.max_attempts or
-	// labels[team].
-	Field string
-	// Before and After are texts, numbers, booleans or lists of these, and nil if the field is not
-	// set. Durations and schedules are texts. A secret is always SecretKept, as a text.
-	Before, After any
-}
-
-// String returns the field with both values.
-func (c FieldChange) String() string {
-	text := func(v any) string {
-		if v == nil {
-			return "not set"
-		}
-		return fmt.Sprintf("%v", v)
-	}
-	return c.Field + ": " + text(c.Before) + " -> " + text(c.After)
-}
-
-// nonDefinitionFields are the fields of Job that are not part of its definition.
-var nonDefinitionFields = map[string]bool{"ID": true, "Note": true, "Version": true, "State": true}
-
-// Diff returns what changes from this definition to another one, sorted by field. Both jobs have to
-// come from reads, for example Versions, or from Check: these fill in defaults. A secret counts as a
-// change only if it is added or removed.
-func (j Job) Diff(other Job) []FieldChange {
-	var out []FieldChange
-	for _, c := range fields.Diff(j, other, nonDefinitionFields) {
-		out = append(out, FieldChange{Field: c.Path, Before: c.Before, After: c.After})
-	}
-	return out
-}
-
-// level returns the feature level that a job needs, and the field that needs it. Each field needs the
-// level that introduced it, because older programs in the cluster would not understand it.
-func (j *Job) level() (level uint32, field string) {
-	p := j.Placement
-	switch {
-	case j.Overlap == OverlapQueue:
-		return raftfsm.Level4, "Job.Overlap"
-	case j.TriggerOverlap != "":
-		return raftfsm.Level4, "Job.TriggerOverlap"
-	case !j.Follow.isZero():
-		return raftfsm.Level4, "Job.Follow"
-	case j.Concurrency.Rate != 0:
-		return raftfsm.Level4, "Job.Concurrency.Rate"
-	case j.PauseAfterFailures != 0:
-		return raftfsm.Level4, "Job.PauseAfterFailures"
-	case j.Retention.Versions != 0:
-		return raftfsm.Level4, "Job.Retention.Versions"
-	case j.Retry.MaxLost != 0:
-		return raftfsm.Level3, "Job.Retry.MaxLost"
-	case schedule.NeedsLevel3(j.Schedule.builder.Specs()):
-		return raftfsm.Level3, "Job.Schedule"
-	case j.Webhook != nil && len(j.Webhook.RetryCodes) > 0:
-		return raftfsm.Level3, "Job.Webhook.RetryCodes"
-	case j.RunOnFullDisk:
-		return raftfsm.Level3, "Job.RunOnFullDisk"
-	case len(p.Labels) > 0 || p.EveryNode || p.Sticky:
-		return raftfsm.Level2, "Job.Placement"
-	case j.Concurrency.Key != "":
-		return raftfsm.Level2, "Job.Concurrency"
-	case j.SucceedWithin != 0:
-		return raftfsm.Level2, "Job.SucceedWithin"
-	}
-	return raftfsm.LevelFirst, ""
-}
-
 var endingNames = map[store.Ending]Ending{
 	store.Ending_ENDING_SUCCESS: FollowSuccess, store.Ending_ENDING_FAILURE: FollowFailure, store.Ending_ENDING_ANY: FollowAny,
 }
@@ -265,24 +193,32 @@ func followFrom(f *store.Follow) Follow {
 	return Follow{Job: f.Job, Labels: labelsFrom(f.Labels), On: endingNames[f.Ending], Each: f.Each}
 }
 
-// ownLabels returns the labels without OwnerLabel, which does not count against the limits.
-func (j *Job) ownLabels() map[string]string {
-	if _, owned := j.Labels[OwnerLabel]; !owned {
-		return j.Labels
-	}
-	out := maps.Clone(j.Labels)
-	delete(out, OwnerLabel)
-	return out
+// jobWithState converts a stored job, with its version and state.
+func (s *Scheduler) jobWithState(id string, rec *store.Job, st *store.Schedule) Job {
+	j := s.jobFrom(id, rec.Definition)
+	j.Version, j.Note = rec.Version, rec.Note
+	j.State = stateFrom(rec, st, s.now())
+	return j
 }
 
-// clampedUnixNano returns t in Unix nanoseconds if it is in the years 1970 to 2261, which records can store.
-// Otherwise it returns ifEarlier, as for the zero time, or ifLater.
-func clampedUnixNano(t time.Time, ifEarlier, ifLater int64) int64 {
-	switch {
-	case t.Year() < 1970:
-		return ifEarlier
-	case t.Year() > 2261:
-		return ifLater
+// stateFrom returns what the scheduler knows about a job at the time now, apart from its
+// definition.
+func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
+	out := JobState{
+		CreatedAt: timeFrom(rec.CreatedAt), UpdatedAt: timeFrom(rec.UpdatedAt), Actor: rec.Actor, Generation: rec.Generation,
 	}
-	return t.UnixNano()
+	if st == nil {
+		return out
+	}
+	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, timeFrom(st.PausedAt)
+	out.PausedUntil, out.SkipDue = timeFrom(st.PauseUntil), timeFrom(st.SkipDue)
+	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
+	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active), len(st.Buffer)+int(st.Queued)
+	out.Triggers, out.NextTrigger = int(st.WaitingTriggers), timeFrom(st.NextTrigger)
+	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
+	out.LastEnd, out.LastSuccess = timeFrom(st.LastEnd), timeFrom(st.LastSuccess)
+	out.SucceedBy = timeFrom(raftfsm.SucceedBy(rec.Definition, st))
+	out.Overdue = !out.SucceedBy.IsZero() && now.After(out.SucceedBy)
+	out.Retiring = raftfsm.Retired(rec.Definition)
+	return out
 }

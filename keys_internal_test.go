@@ -12,7 +12,7 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// longestKeys writes a record of each kind under the longest key that the limits of errors.go and job.go allow.
+// longestKeys writes a record of each kind under the longest key that the limits of validate.go allow.
 // Names of nodes and locks have the limit of a job's ID.
 var longestKeys = func() map[string]func(*store.Tx) error {
 	id, node, lock := strings.Repeat("j", maxID), strings.Repeat("n", maxID), strings.Repeat("l", maxID)

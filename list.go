@@ -8,9 +8,9 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/labels"
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/missing"
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -31,14 +31,6 @@ func (s *Scheduler) Get(ctx context.Context, id string) (Job, error) {
 		return Job{}, noJob(id)
 	}
 	return s.jobWithState(id, old.Job, old.State), nil
-}
-
-// jobWithState converts a stored job, with its version and state.
-func (s *Scheduler) jobWithState(id string, rec *store.Job, st *store.Schedule) Job {
-	j := s.jobFrom(id, rec.Definition)
-	j.Version, j.Note = rec.Version, rec.Note
-	j.State = stateFrom(rec, st, s.now())
-	return j
 }
 
 // source gives the ledger package what it needs to list records page by page.
@@ -379,68 +371,31 @@ func (q ChangeQuery) start() (*store.ChangeID, error) {
 	return &after, nil
 }
 
-// Selector picks jobs that have all of these labels with these values. An empty one picks every
-// job.
-type Selector map[string]string
-
-func (sel Selector) matches(labels map[string]string) bool {
-	for k, v := range sel {
-		if got, ok := labels[k]; !ok || got != v {
-			return false
-		}
+// clampedUnixNano returns t in Unix nanoseconds if it is in the years 1970 to 2261, which records can store.
+// Otherwise it returns ifEarlier, as for the zero time, or ifLater.
+func clampedUnixNano(t time.Time, ifEarlier, ifLater int64) int64 {
+	switch {
+	case t.Year() < 1970:
+		return ifEarlier
+	case t.Year() > 2261:
+		return ifLater
 	}
-	return true
+	return t.UnixNano()
 }
 
-// LabelQuery selects jobs by their labels, as a selector in Kubernetes does. ParseLabels makes one,
-// and JobsMatching and Query.Labels use it.
-// The zero LabelQuery selects all jobs.
-type LabelQuery struct{ query labels.Query }
-
-// ParseLabels reads a selector as in Kubernetes: requirements that are separated by commas. A job
-// has to meet all of them.
-//
-//	env=prod, env==prod    the label has this value
-//	env!=prod              it has another value, or the job does not have the label
-//	team in (a, b)         the label has one of these values
-//	team notin (a, b)      it has none of them, or the job does not have the label
-//	old                    the job has the label
-//	!old                   it does not
-//
-// A key or value with a space or one of the characters =!<>()," has to be in double quotes, as a
-// string in Go. A selector has at most 4 KiB and 64 requirements.
-func ParseLabels(text string) (LabelQuery, error) {
-	q, err := labels.Parse(text)
-	if err != nil {
-		return LabelQuery{}, invalid("labels", "%v", err)
-	}
-	return LabelQuery{q}, nil
+// readJob reads the current definition and schedule state of a job.
+func (s *Scheduler) readJob(job string) (out planner.StoredJob, err error) {
+	err = s.view(func(r *store.Reader) (err error) {
+		out, err = planner.ReadStoredJob(r, job)
+		return err
+	})
+	return out, err
 }
 
-// Matches reports whether a job with these labels is selected.
-func (q LabelQuery) Matches(labels map[string]string) bool { return q.query.Matches(labels) }
-
-// String returns a text that ParseLabels reads as the same query.
-func (q LabelQuery) String() string { return q.query.String() }
-
-// stateFrom returns what the scheduler knows about a job at the time now, apart from its
-// definition.
-func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
-	out := JobState{
-		CreatedAt: timeFrom(rec.CreatedAt), UpdatedAt: timeFrom(rec.UpdatedAt), Actor: rec.Actor, Generation: rec.Generation,
-	}
-	if st == nil {
-		return out
-	}
-	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, timeFrom(st.PausedAt)
-	out.PausedUntil, out.SkipDue = timeFrom(st.PauseUntil), timeFrom(st.SkipDue)
-	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
-	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active), len(st.Buffer)+int(st.Queued)
-	out.Triggers, out.NextTrigger = int(st.WaitingTriggers), timeFrom(st.NextTrigger)
-	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
-	out.LastEnd, out.LastSuccess = timeFrom(st.LastEnd), timeFrom(st.LastSuccess)
-	out.SucceedBy = timeFrom(raftfsm.SucceedBy(rec.Definition, st))
-	out.Overdue = !out.SucceedBy.IsZero() && now.After(out.SucceedBy)
-	out.Retiring = raftfsm.Retired(rec.Definition)
-	return out
+// view calls fn with the current state, and translates errors to those of this package.
+func (s *Scheduler) view(fn func(*store.Reader) error) error {
+	return translate(s.viewStore(fn))
 }
+
+// viewStore calls fn with the current state, and returns the store's errors as they are.
+func (s *Scheduler) viewStore(fn func(*store.Reader) error) error { return s.node.Store().View(fn) }

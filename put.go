@@ -5,10 +5,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"runtime"
-	"slices"
-	"strings"
-	"sync"
 	"time"
 
 	"google.golang.org/protobuf/proto"
@@ -135,59 +131,6 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		},
 	})
 	return changed, err
-}
-
-// validateAll validates a list of jobs and refuses IDs that occur twice.
-func (s *Scheduler) validateAll(jobs []Job) error {
-	valid, idErr := checkIDs(jobs)
-	if err := s.validateInParallel(jobs[:valid]); err != nil { // the error of the earliest job wins
-		return err
-	}
-	if idErr != nil {
-		return idErr
-	}
-	list := byID(jobs)
-	for i := range jobs {
-		if err := s.checkFollowCycle(&jobs[i], list); err != nil {
-			return fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
-		}
-	}
-	return nil
-}
-
-// checkIDs returns how many jobs at the beginning of a list have valid IDs that differ, and what is
-// wrong with the next one.
-func checkIDs(jobs []Job) (valid int, err error) {
-	ids := make(map[string]bool, len(jobs))
-	for i := range jobs {
-		if err := checkID("Job.ID", jobs[i].ID); err != nil {
-			return i, fmt.Errorf("job %d: %w", i, err)
-		}
-		if ids[jobs[i].ID] {
-			return i, fmt.Errorf("job %d: %w", i, invalid("Job.ID", "%q occurs twice", jobs[i].ID))
-		}
-		ids[jobs[i].ID] = true
-	}
-	return len(jobs), nil
-}
-
-// validateInParallel validates each job, on all processors. It returns the error of the first job
-// that is not valid.
-func (s *Scheduler) validateInParallel(jobs []Job) error {
-	jobsPerPart := max(100, len(jobs)/runtime.GOMAXPROCS(0)+1)
-	errs := make([]error, len(jobs)/jobsPerPart+1)
-	var parts sync.WaitGroup
-	for n := range errs {
-		parts.Go(func() {
-			for i := n * jobsPerPart; i < min((n+1)*jobsPerPart, len(jobs)) && errs[n] == nil; i++ {
-				if err := s.validate(&jobs[i]); err != nil {
-					errs[n] = fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
-				}
-			}
-		})
-	}
-	parts.Wait()
-	return cmp.Or(errs...)
 }
 
 // Rollback creates a new version of the job with the definition of an earlier version,
@@ -336,127 +279,5 @@ func (s *Scheduler) jobAfterPut(cmd *raftfsm.Command, res *raftfsm.Result) Job {
 func (s *Scheduler) exhaustedJob(job Job) Job {
 	out := s.jobFrom(job.ID, job.definition(nil))
 	out.Note, out.State.Exhausted = job.Note, true
-	return out
-}
-
-// checkScheduleCompiles refuses a malformed schedule. One that many jobs share is compiled only once.
-func (s *Scheduler) checkScheduleCompiles(job *Job) error {
-	if job.Schedule.builder.Err() == nil && !job.Schedule.IsZero() && s.schedules.Knows(job.Schedule.String(), job.ID, job.Schedule.builder.Specs()) {
-		return nil
-	}
-	return job.Schedule.HashKey(job.ID).Err() // has the errors of its constructor and methods
-}
-
-// checkDueTimeLeft refuses a schedule whose due times have all passed. There are three exceptions: the
-// stored job has that schedule already, the job has RemoveAfter, or a missed due time may still run.
-func (s *Scheduler) checkDueTimeLeft(job *Job) error {
-	text, now := job.Schedule.String(), s.now()
-	if text == "" {
-		return nil
-	}
-	sched, err := s.schedules.Get(text, job.ID)
-	if err != nil {
-		return scheduleError(err)
-	}
-	if _, ahead := sched.Next(now); ahead {
-		return nil
-	}
-	old, err := s.readJob(job.ID)
-	if err != nil {
-		return err
-	}
-	def := job.definition(old.Job.GetDefinition())
-	if nothingChanges := old.Job != nil && proto.Equal(old.Job.Definition, def); nothingChanges {
-		return nil
-	}
-	_, err = s.dueAfterPut(job, def, old, now) // a dry run: it fails unless one of the three exceptions applies
-	return err
-}
-
-// checkScheduleDialect looks for schedules that were copied from another scheduler and mean something
-// else here. It refuses one if that is certain, and warns once if it is possible. It accepts a
-// schedule that is already stored for the job.
-func (s *Scheduler) checkScheduleDialect(j *Job) error {
-	warnings, wrong := schedule.Review(j.Schedule.builder.Specs())
-	if j.Schedule.builder.ZoneWarning() != "" {
-		warnings = append(warnings, j.Schedule.builder.ZoneWarning())
-	}
-	if wrong == nil && len(warnings) == 0 {
-		return nil
-	}
-	text := j.Schedule.String()
-	old, err := s.readJob(j.ID)
-	if err != nil || old.Job.GetDefinition().GetSchedule() == text {
-		return err
-	}
-	if wrong != nil {
-		return scheduleError(wrong)
-	}
-	if s.schedules.FirstWarning(text) {
-		for _, reason := range warnings {
-			s.log.Warn("chronos: schedule may not say what was meant", "job", j.ID, "schedule", text, "reason", reason)
-		}
-	}
-	return nil
-}
-
-// validate checks a job before anything is changed. An error names the field.
-func (s *Scheduler) validate(j *Job) error {
-	for _, check := range []func() error{
-		func() error { return checkID("Job.ID", j.ID) },
-		j.checkTarget,
-		func() error { return s.checkScheduleCompiles(j) },
-		func() error { return s.checkScheduleDialect(j) },
-		j.checkTexts,
-		func() error { return checkLabels("Job.Labels", j.ownLabels()) },
-		j.checkPlacement,
-		j.checkFollow,
-		j.checkConcurrency,
-		j.checkPolicies,
-		j.checkNumbers,
-		j.Retry.check,
-		func() error { return s.checkWebhook(j) },
-		func() error { return s.checkDueTimeLeft(j) },
-	} {
-		if err := check(); err != nil {
-			return err
-		}
-	}
-	return nil
-}
-
-// checkFollowCycle refuses j if its chain of Follow.Job IDs leads back to j. The depth limit stops other
-// cycles, and those longer than store.DepthMax, when they run. list has the jobs of the same call,
-// which replace stored ones.
-func (s *Scheduler) checkFollowCycle(j *Job, list map[string]*Job) error {
-	chain := []string{j.ID}
-	for next := j.Follow.Job; next != "" && len(chain) <= store.DepthMax; {
-		chain = append(chain, next)
-		if next == j.ID {
-			return invalid("Job.Follow.Job", "makes the jobs follow each other in a circle: %s", strings.Join(chain, " follows "))
-		}
-		if other := list[next]; other != nil {
-			next = other.Follow.Job
-			continue
-		}
-		old, err := s.readJob(next)
-		if err != nil {
-			return err
-		}
-		next = old.Job.GetDefinition().GetFollow().GetJob()
-	}
-	return nil
-}
-
-// byID maps the IDs of jobs that are put together to these jobs, for checkFollowCycle. It returns nil
-// if none of them follows another job by ID, because then there is no circle to find.
-func byID(jobs []Job) map[string]*Job {
-	if !slices.ContainsFunc(jobs, func(j Job) bool { return j.Follow.Job != "" }) {
-		return nil
-	}
-	out := make(map[string]*Job, len(jobs))
-	for i := range jobs {
-		out[jobs[i].ID] = &jobs[i]
-	}
 	return out
 }

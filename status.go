@@ -7,9 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/eventlog"
 	"github.com/chronos-go/chronos/internal/missing"
-	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/replay"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -277,31 +275,4 @@ func (s *Scheduler) missing() (counts map[string]int, waits bool) {
 		}
 	}
 	return counts, waits
-}
-
-// eventLogConfig connects the event log, which writes log lines for operators, with the scheduler.
-func (s *Scheduler) eventLogConfig() eventlog.Config {
-	// All nodes apply each entry, but only the one that was the leader then logs its events.
-	wasLeaderAtLastEntry := func() bool { return s.node.Led(s.node.Store().Applied().GetTerm()) }
-	isLeaderNow := func() bool { return s.node.IsLeader() }
-	return eventlog.Config{
-		Logger: s.log, Leads: isLeaderNow, WasLeaderAtLastEntry: wasLeaderAtLastEntry, Alone: s.options.Cluster == nil,
-		Missing: s.missing, // handlers and labels that no node has
-	}
-}
-
-// overdueConfig connects the monitor that detects overdue jobs with the scheduler.
-func (s *Scheduler) overdueConfig() overdue.Config {
-	cfg := overdue.Config{
-		View: s.viewStore, Leads: func() bool { return s.node.IsLeader() }, Now: s.now,
-		Logger: s.log, EventLog: s.eventLog, Dir: s.options.Dir, Listeners: s.hub.overdueListeners(),
-	}
-	if c := s.options.Cluster; c != nil {
-		cfg.Lease = c.Lease // without contact to the leader, a node cannot tell what is overdue
-		cfg.Contact = func() overdue.Contact {
-			a := s.agent
-			return overdue.Contact{Alive: a.Alive(), Behind: a.Behind(), Removed: a.Removed(), Last: a.LastContact()}
-		}
-	}
-	return cfg
 }

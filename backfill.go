@@ -1,0 +1,290 @@
+package chronos
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"time"
+
+	"github.com/google/uuid"
+
+	"github.com/chronos-go/chronos/internal/ledger"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// BackfillRequest has the range and the options of a Backfill.
+type BackfillRequest struct {
+	From, To time.Time // both inclusive
+	// Overlap is the overlap policy for these executions. Default OverlapBufferAll, which runs
+	// them one after the other.
+	Overlap Overlap
+	// Key makes the call idempotent: with the same key for the same job, each due time is
+	// backfilled once. At most 256 bytes.
+	Key  string
+	Note string
+	// DryRun creates nothing. Backfill returns for how many due times it would create executions,
+	// and StartBackfill also returns these due times.
+	DryRun bool
+}
+
+// id returns the part of the execution IDs that distinguishes this backfill from others.
+func (req BackfillRequest) id(unique uuid.UUID) string {
+	if req.Key == "" {
+		return hexID(unique)
+	}
+	return backfillID(req.Key)
+}
+
+// backfillID returns the ID of a backfill with a key.
+func backfillID(key string) string { return hexID(uuid.NewSHA1(uuid.Nil, []byte(key))) }
+
+// These bound how many due times one Backfill may have. backfillMax equals the size of the overlap
+// buffer. With OverlapQueue, none wait there.
+const (
+	backfillMax      = bufferMax
+	backfillQueueMax = 100_000
+	backfillChunk    = 250 // executions that one entry of the log creates
+)
+
+// Backfill runs the job for due times in the past. It takes those that the job's current
+// schedule has in the range, at most 1,000, or 100,000 with OverlapQueue. It returns how many
+// executions it created.
+//
+// The executions keep their due times and have OriginBackfill. They are independent of what the
+// ledger already has for the same due times.
+func (s *Scheduler) Backfill(ctx context.Context, id string, req BackfillRequest) (int, error) {
+	const needsProgress = false // only StartBackfill promises a record of the progress
+	out, err := s.backfill(ctx, id, req, needsProgress)
+	return out.Created, err
+}
+
+// StartedBackfill is the result of StartBackfill.
+type StartedBackfill struct {
+	ID      string      // for BackfillStatus and CancelBackfill; the request's Key works, too
+	Created int         // how many executions it created; with BackfillRequest.DryRun, for how many due times it would
+	Due     []time.Time // with BackfillRequest.DryRun: their due times, in order
+}
+
+// StartBackfill is Backfill with more in its result. BackfillStatus then returns how far the
+// executions have come, and CancelBackfill cancels them.
+func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRequest) (StartedBackfill, error) {
+	needsProgress := !req.DryRun
+	return s.backfill(ctx, id, req, needsProgress)
+}
+
+// backfill runs a job for past due times, in several commands if there are many. It serves Backfill and
+// StartBackfill. Except in a dry run, the latter needs a record of how the executions end (needsProgress).
+// Older releases do not know that record, so the cluster must first move to feature level 4. If a member
+// is too old for that, the call fails.
+func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needsProgress bool) (out StartedBackfill, err error) {
+	if err := s.begin(ctx); err != nil {
+		return out, err
+	}
+	if err := checkID("id", id); err != nil {
+		return out, err
+	}
+	if err := s.syncInCluster(ctx); err != nil {
+		return out, err
+	}
+	if err := s.refuseRetired(id); err != nil {
+		return out, err
+	}
+	dues, err := s.backfillDues(id, req)
+	if err != nil {
+		return out, err
+	}
+	unique, err := commandID() // identifies a backfill that has no Key
+	if err != nil {
+		return out, err
+	}
+	if req.DryRun {
+		return s.planBackfill(id, req.id(unique), dues)
+	}
+	if err := s.requireOverlapLevel(ctx, req.Overlap, "BackfillRequest.Overlap"); err != nil {
+		return out, err
+	}
+	if needsProgress {
+		if err := s.requireLevel(ctx, raftfsm.Level4, "StartBackfill"); err != nil {
+			return out, err
+		}
+	}
+	out.ID = req.id(unique)
+	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
+	duesPerCommand := max(1, backfillChunk/s.executionsPerDueTime(id))
+	for some := range slices.Chunk(dues, duesPerCommand) {
+		recordProgress := s.node.Level() >= raftfsm.Level4
+		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: recordProgress}
+		res, err := s.commitCall(ctx, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}})
+		if err != nil {
+			return out, err
+		}
+		out.Created += int(res.Count)
+	}
+	return out, nil
+}
+
+// executionsPerDueTime returns how many executions a job can have for one due time. That is one, or
+// one for each member if the job runs on every node.
+func (s *Scheduler) executionsPerDueTime(id string) int {
+	old, err := s.readJob(id)
+	if err != nil || !old.Job.GetDefinition().GetEveryNode() {
+		return 1
+	}
+	return max(1, len(s.node.HasVoteByMember())) // it also lists members without a vote
+}
+
+// planBackfill returns what a backfill would create, for a dry run: the due times for which the
+// backfill with this ID has no execution yet.
+func (s *Scheduler) planBackfill(id, backfill string, dues []int64) (out StartedBackfill, err error) {
+	err = s.view(func(r *store.Reader) error {
+		canceled, err := ledger.IsCanceled(r, id, backfill)
+		if canceled {
+			return fmt.Errorf("%w: this backfill of job %q was canceled; use another key", ErrConflict, id)
+		}
+		if err == nil {
+			dues, err = ledger.NotBackfilled(r, id, backfill, dues)
+		}
+		return err
+	})
+	for _, due := range dues {
+		out.Due = append(out.Due, timeFrom(due))
+	}
+	out.Created = len(dues)
+	return out, err
+}
+
+// backfillDues checks the request and returns the due times in its range.
+func (s *Scheduler) backfillDues(id string, req BackfillRequest) ([]int64, error) {
+	if _, ok := storedValue(overlapNames, req.Overlap); !ok {
+		return nil, invalid("BackfillRequest.Overlap", "%q is not an overlap policy", req.Overlap)
+	}
+	if err := checkText("BackfillRequest.Note", req.Note, maxNote); err != nil {
+		return nil, err
+	}
+	switch {
+	case checkText("BackfillRequest.Key", req.Key, maxKey) != nil:
+		return nil, checkText("BackfillRequest.Key", req.Key, maxKey)
+	case req.From.IsZero():
+		return nil, invalid("BackfillRequest.From", "is required")
+	case req.To.Before(req.From):
+		return nil, invalid("BackfillRequest.To", "is before From")
+	case req.To.After(s.now()):
+		return nil, invalid("BackfillRequest.To", "is in the future")
+	}
+	old, err := s.readJob(id)
+	if err != nil {
+		return nil, err
+	}
+	if old.Job == nil {
+		return nil, noJob(id)
+	}
+	def := old.Job.Definition
+	if def.Schedule == "" || def.FixedDelay > 0 {
+		return nil, invalid("id", "job %q has no schedule to backfill", id)
+	}
+	sched, err := s.schedules.Get(def.Schedule, id)
+	if err != nil {
+		return nil, scheduleError(err)
+	}
+	limit, hint := backfillMax, fmt.Sprintf(", or OverlapQueue, which allows %d", backfillQueueMax)
+	if req.Overlap == OverlapQueue {
+		limit, hint = backfillQueueMax, ""
+	}
+	var dues []int64
+	for t, ok := sched.Next(req.From.Add(-1)); ok && !t.After(req.To); t, ok = sched.Next(t) {
+		if len(dues) == limit {
+			return nil, invalid("BackfillRequest.To", "the range has more than %d due times; take smaller ranges%s", limit, hint)
+		}
+		dues = append(dues, t.UnixNano())
+	}
+	return dues, nil
+}
+
+// BackfillProgress is how far a backfill has come. Each of its executions counts in one of the last six
+// fields.
+type BackfillProgress struct {
+	ID          string
+	At          time.Time // when it was started
+	Actor       string
+	First, Last time.Time // due times
+
+	Waiting, Running, Succeeded int
+	Failed                      int // or timed out, or lost
+	Canceled                    int // or terminated
+	Skipped                     int // or missed, or dropped
+}
+
+// Backfills lists the newest 20 backfills of a job, newest first. Backfills are tracked only once the
+// cluster uses feature level 4, so earlier ones are not listed. StartBackfill enables that level.
+func (s *Scheduler) Backfills(ctx context.Context, job string) (out []BackfillProgress, err error) {
+	if err := s.begin(ctx); err != nil {
+		return nil, err
+	}
+	if err := checkID("job", job); err != nil {
+		return nil, err
+	}
+	err = s.view(func(r *store.Reader) error {
+		all, err := ledger.Backfills(r, job)
+		for _, b := range all {
+			n := b.Count
+			out = append(out, BackfillProgress{
+				ID: n.Id, At: timeFrom(n.At), Actor: n.Actor, First: timeFrom(n.First), Last: timeFrom(n.Last), Waiting: b.Waiting, Running: b.Running,
+				Succeeded: int(n.Succeeded), Failed: int(n.Failed), Canceled: int(n.Canceled), Skipped: int(n.Skipped),
+			})
+		}
+		return err
+	})
+	return out, err
+}
+
+// BackfillStatus returns how far a backfill has come, by its Key or ID. It also counts executions whose
+// records retention has removed. If the backfill is not in Backfills, it returns ErrNotFound.
+func (s *Scheduler) BackfillStatus(ctx context.Context, job, keyOrID string) (BackfillProgress, error) {
+	all, err := s.Backfills(ctx, job)
+	if err != nil {
+		return BackfillProgress{}, err
+	}
+	for _, b := range all {
+		if b.ID == keyOrID || b.ID == backfillID(keyOrID) {
+			return b, nil
+		}
+	}
+	return BackfillProgress{}, fmt.Errorf("%w: job %q has no backfill %q among its newest %d", ErrNotFound, job, keyOrID, len(all))
+}
+
+// CancelBackfillOptions has the options of CancelBackfill.
+type CancelBackfillOptions struct {
+	Started bool // also cancel executions that have started
+}
+
+// CancelBackfill cancels the executions of a backfill that have not started, by its Key or ID, and
+// returns how many these were. The backfill cannot be continued: with the same Key, Backfill
+// returns ErrConflict. After an error, call it again.
+func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o CancelBackfillOptions) (n int, err error) {
+	if err := s.syncInCluster(ctx); err != nil {
+		return 0, err
+	}
+	b, err := s.BackfillStatus(ctx, job, keyOrID)
+	if err != nil {
+		return 0, err
+	}
+	// Cancel the waiting executions first, because the end of a running one would start the next.
+	rounds := []bool{false}
+	if o.Started {
+		rounds = append(rounds, true)
+	}
+	for _, alsoStarted := range rounds {
+		// Each command cancels some, and returns where to continue, or "" at the end.
+		for from, more := "", true; more; more = from != "" {
+			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: alsoStarted}
+			res, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}})
+			if err != nil {
+				return n, err
+			}
+			n, from = n+int(res.Count), res.Cursor
+		}
+	}
+	return n, nil
+}

@@ -1,0 +1,153 @@
+package chronos
+
+import (
+	"context"
+	"time"
+
+	"github.com/chronos-go/chronos/dispatch"
+	"github.com/chronos-go/chronos/internal/agent"
+	"github.com/chronos-go/chronos/internal/commit"
+	"github.com/chronos-go/chronos/internal/declare"
+	"github.com/chronos-go/chronos/internal/eventlog"
+	"github.com/chronos-go/chronos/internal/overdue"
+	"github.com/chronos-go/chronos/internal/planner"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// makeParts creates the components that work on the log. It runs before the log is opened,
+// because opening it already reports committed changes to them. s.node is still nil, so they reach it
+// through closures.
+func (s *Scheduler) makeParts() {
+	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
+	s.commits = commit.Committer{View: s.view, Propose: s.proposeAll, Now: s.now, NewID: commandID}
+	s.declarer = declare.New(s.declarerConfig())
+	s.planner = planner.New(s.plannerConfig())
+	s.agent = agent.New(s.agentConfig())
+	s.dispatcher = s.agent.Dispatcher()
+	s.eventLog = eventlog.New(s.eventLogConfig())
+	s.overdueJobs = overdue.New(s.overdueConfig())
+}
+
+// plannerConfig connects the planner, which decides what is due, with the scheduler.
+func (s *Scheduler) plannerConfig() planner.Config {
+	retention := s.options.Retention
+	inSimulation := testhook.ProcessOf(s.log) != nil // a test marks a simulated process by its logger
+	return planner.Config{
+		View: s.viewStore,
+		Propose: func(ctx context.Context, c []*raftfsm.Command) ([]*raftfsm.Result, error) {
+			return s.node.Propose(ctx, c)
+		},
+		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
+		Retention:      planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
+		SimulatedClock: inSimulation,
+		DiskFull:       func() bool { return s.node.DiskFull() },
+	}
+}
+
+// nodeConfig derives the configuration of the Raft node from the options. With FastTakeover it also
+// sets s.heldListener, which keeps the port open after that node has closed.
+func (s *Scheduler) nodeConfig() raftfsm.Config {
+	o := &s.options
+	cfg := raftfsm.Config{
+		ID: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, OnApply: s.applied, ReuseEffects: true,
+		TrustView: o.TrustView, LockTimeout: o.LockTimeout,
+		Busy: s.dispatcher.Rush, // reports that many attempts are about to start, so flushes wait
+	}
+	if c := o.Cluster; c != nil {
+		cfg.Cluster, cfg.StartTimeout = c.raftCluster(), c.JoinTimeout
+		if c.FastTakeover {
+			// The others take a closed port for a dead process, so keep it open while handlers run.
+			s.heldListener = agent.HoldListener(c.Listener)
+			cfg.Cluster.Listener = s.heldListener
+		}
+		cfg.LockTimeout = min(cfg.LockTimeout, c.JoinTimeout)
+	}
+	s.applyTestHooks(&cfg)
+	return cfg
+}
+
+// agentConfig derives the configuration of the agent, which runs this node's attempts.
+func (s *Scheduler) agentConfig() agent.Config {
+	o := &s.options
+	cfg := agent.Config{
+		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, DrainTimeout: o.DrainTimeout, Logger: s.log,
+		Dispatch: dispatch.Config{
+			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),
+			Grace: o.StuckAfter, // how long a canceled handler may take to return
+		},
+		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
+		SweepRestore: s.backups.RemoveAborted, // removes what an aborted restore has loaded
+		OriginName:   func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
+		ParentsPayload: s.parentsPayload,
+	}
+	if c := o.Cluster; c != nil {
+		cfg.Cluster = &agent.Cluster{
+			Addr: c.peerAddr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
+			Plan: s.planner.Run, Fenced: func() { s.locks.LoseAll(ErrFenced) }, // named locks end with the node's lease
+		}
+	}
+	return cfg
+}
+
+// eventLogConfig connects the event log, which writes log lines for operators, with the scheduler.
+func (s *Scheduler) eventLogConfig() eventlog.Config {
+	// All nodes apply each entry, but only the one that was the leader then logs its events.
+	wasLeaderAtLastEntry := func() bool { return s.node.Led(s.node.Store().Applied().GetTerm()) }
+	isLeaderNow := func() bool { return s.node.IsLeader() }
+	return eventlog.Config{
+		Logger: s.log, Leads: isLeaderNow, WasLeaderAtLastEntry: wasLeaderAtLastEntry, Alone: s.options.Cluster == nil,
+		Missing: s.missing, // handlers and labels that no node has
+	}
+}
+
+// overdueConfig connects the monitor that detects overdue jobs with the scheduler.
+func (s *Scheduler) overdueConfig() overdue.Config {
+	cfg := overdue.Config{
+		View: s.viewStore, Leads: func() bool { return s.node.IsLeader() }, Now: s.now,
+		Logger: s.log, EventLog: s.eventLog, Dir: s.options.Dir, Listeners: s.hub.overdueListeners(),
+	}
+	if c := s.options.Cluster; c != nil {
+		cfg.Lease = c.Lease // without contact to the leader, a node cannot tell what is overdue
+		cfg.Contact = func() overdue.Contact {
+			a := s.agent
+			return overdue.Contact{Alive: a.Alive(), Behind: a.Behind(), Removed: a.Removed(), Last: a.LastContact()}
+		}
+	}
+	return cfg
+}
+
+// applied passes a committed batch to the components of this node. It runs in the state
+// machine's goroutine between two batches, so it must not block. None may keep eff, which is reused.
+func (s *Scheduler) applied(eff *raftfsm.Effects) {
+	s.agent.Observe(eff)
+	if eff.Unlocked || eff.Restored { // a named lock may be free now
+		s.locks.WakeWaiters()
+	}
+	s.planner.Observe(eff)
+	s.overdueJobs.Observe(eff)
+	s.outcomes.observe(eff)
+	s.eventLog.Observe(eff)
+	s.hub.publish(eff)
+}
+
+// applyTestHooks lets tests adjust the Raft node. Outside tests it does nothing.
+func (s *Scheduler) applyTestHooks(cfg *raftfsm.Config) {
+	if p := testhook.ProcessOf(s.log); p != nil { // a test marks a simulated process by its logger
+		testhook.ReduceBackgroundWork(cfg) // no compactions, syncs or short timeouts
+		p.OnKill(s.dispatcher.Close)
+	}
+	if testhook.Raft != nil {
+		testhook.Raft(cfg)
+	}
+}
+
+// now returns the wall clock's time, which all due times and stored times refer to. Tests can
+// replace the clock.
+func (s *Scheduler) now() time.Time {
+	if c := testhook.ClockOf(s.log); c != nil {
+		return c.Now()
+	}
+	return time.Now()
+}
