@@ -16,6 +16,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // cleanupRuns is how often a job runs on the full disk that frees nothing: two days of one
@@ -30,9 +31,7 @@ func TestCleanupOnFullDisk(t *testing.T) {
 		cleanupChild(t, dir)
 		return
 	}
-	if !*cleanup {
-		t.Skip("it takes long: make fulldisk")
-	}
+	testlong.SkipUnlessAsked(t)
 	need(t)
 	vol, err := mountVolume(newImage(t, memory(t), 320<<20), filepath.Join(t.TempDir(), "mnt"))
 	if err != nil {

@@ -22,7 +22,6 @@ var (
 	cycles  = flag.Int("cycles", 5, "kills of TestKill")
 	cuts    = flag.Int("cuts", 2, "power cuts of TestPowerCut")
 	flips   = flag.Int("flips", 0, "damages of TestBitRot; 0 skips it")
-	cleanup = flag.Bool("cleanup", false, "run TestCleanupOnFullDisk")
 	fills   = flag.Int("fills", 1, "times that TestFullDisk fills the volume")
 	soak    = flag.Duration("soak", 0, "how long TestSoak runs; 0 skips it")
 	reopens = flag.Int("reopens", 30, "openings of TestLeaks")

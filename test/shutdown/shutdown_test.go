@@ -3,7 +3,6 @@ package shutdown_test
 import (
 	"bufio"
 	"encoding/json"
-	"flag"
 	"log/slog"
 	"net"
 	"net/http"
@@ -17,20 +16,18 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/testlong"
 )
 
 // grace is what docker stop gives a process before it kills it. It is the one duration of
 // the real clock that is a promise.
 const grace = 10 * time.Second
 
-var stops = flag.Bool("stops", false, "run the tests, which wait on the real clock and need an idle machine")
-
-// needStops skips a test unless it was asked for, and can send SIGTERM.
+// needStops skips a test unless long tests are asked for and it can send SIGTERM. These tests wait on
+// the real clock, and need an idle machine.
 func needStops(t *testing.T) {
 	t.Helper()
-	if !*stops {
-		t.Skip("it needs an idle machine: make stops")
-	}
+	testlong.SkipUnlessAsked(t)
 	if runtime.GOOS == "windows" {
 		t.Skip("a test cannot send SIGTERM there")
 	}

@@ -1,4 +1,4 @@
-// Package testlong keeps long tests out of a plain go test, which must stay under five minutes on two
+// Package testlong keeps long tests out of a plain go test, which must stay under 150 seconds on two
 // cores. CI and make test-long run them.
 package testlong
 
