@@ -9,6 +9,10 @@ import (
 // them.
 
 type (
+	// Batch is one log entry.
+	Batch = command.Batch
+	// Command is one change of the state.
+	Command = command.Command
 	// Span accounts for due times that do not run.
 	Span = command.Span
 	// Put creates or edits a job.
@@ -102,6 +106,45 @@ type (
 	Heard = command.Heard
 )
 
+// The bodies of a Command, one for each kind.
+//
+//nolint:revive // protobuf chooses the names, and each only wraps the type that it is named after
+type (
+	Command_Put            = command.Command_Put
+	Command_Delete         = command.Command_Delete
+	Command_Pause          = command.Command_Pause
+	Command_Resume         = command.Command_Resume
+	Command_Fire           = command.Command_Fire
+	Command_Trigger        = command.Command_Trigger
+	Command_Backfill       = command.Command_Backfill
+	Command_Cancel         = command.Command_Cancel
+	Command_Finish         = command.Command_Finish
+	Command_HandBack       = command.Command_HandBack
+	Command_Open           = command.Command_Open
+	Command_Resolve        = command.Command_Resolve
+	Command_Ready          = command.Command_Ready
+	Command_Prune          = command.Command_Prune
+	Command_Redrive        = command.Command_Redrive
+	Command_Barrier        = command.Command_Barrier
+	Command_Expire         = command.Command_Expire
+	Command_Acquire        = command.Command_Acquire
+	Command_Release        = command.Command_Release
+	Command_Raise          = command.Command_Raise
+	Command_Load           = command.Command_Load
+	Command_Unload         = command.Command_Unload
+	Command_Forget         = command.Command_Forget
+	Command_Hold           = command.Command_Hold
+	Command_StartTriggers  = command.Command_StartTriggers
+	Command_MoveTrigger    = command.Command_MoveTrigger
+	Command_SkipRun        = command.Command_SkipRun
+	Command_CheckRate      = command.Command_CheckRate
+	Command_Checkpoint     = command.Command_Checkpoint
+	Command_ReportProgress = command.Command_ReportProgress
+	Command_IndexFailures  = command.Command_IndexFailures
+	Command_PruneEvents    = command.Command_PruneEvents
+	Command_CancelBackfill = command.Command_CancelBackfill
+)
+
 // Code says whether a command was carried out, and if not, why.
 type Code = command.Code
 
@@ -123,6 +166,11 @@ var (
 	Code_value                 = command.Code_value
 	File_raftfsm_command_proto = command.File_raftfsm_command_proto
 )
+
+// File_raftfsm_propose_proto describes the file that declares Command and Batch.
+//
+// Deprecated: Use [File_raftfsm_command_proto], which is the same.
+var File_raftfsm_propose_proto = command.File_raftfsm_command_proto
 
 // TooBusyForVersions reports whether a job has too many unfinished executions for the removal of old
 // versions.

@@ -6,7 +6,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -102,7 +101,7 @@ func (n *Node) mayUseReserve(body []byte) bool {
 	if left < reserveEntry { // not enough for one more log entry
 		return false
 	}
-	batch := &command.Batch{}
+	batch := &Batch{}
 	if err := proto.Unmarshal(body, batch); err != nil {
 		return false
 	}
@@ -122,7 +121,7 @@ func (n *Node) mayUseReserve(body []byte) bool {
 
 // reserveShares returns for each command how much it may use of the space that was set aside for a
 // full disk.
-func (n *Node) reserveShares(cmds []*command.Command) (shares []reserveShare, err error) {
+func (n *Node) reserveShares(cmds []*Command) (shares []reserveShare, err error) {
 	err = n.st.View(func(r *store.Reader) error {
 		for _, c := range cmds {
 			share, err := reserveShareOf(r, c)
@@ -139,25 +138,25 @@ func (n *Node) reserveShares(cmds []*command.Command) (shares []reserveShare, er
 // reserveShareOf returns how much a command may use of the reserve: space that was set aside so that
 // the log can grow on a full disk. Commands that jobs with RunOnFullDisk depend on may use all of it.
 // Reports that other jobs' attempts have ended may use half. The rest must wait for free space.
-func reserveShareOf(r *store.Reader, c *command.Command) (reserveShare, error) {
+func reserveShareOf(r *store.Reader, c *Command) (reserveShare, error) {
 	var job string
 	forOrdinaryJob := noReserve
 	switch b := c.Body.(type) {
-	case *command.Command_Fire:
+	case *Command_Fire:
 		job = b.Fire.Job
-	case *command.Command_Ready:
+	case *Command_Ready:
 		job = b.Ready.Job
-	case *command.Command_Trigger:
+	case *Command_Trigger:
 		job = b.Trigger.Job
-	case *command.Command_Cancel:
+	case *Command_Cancel:
 		job = b.Cancel.Job
-	case *command.Command_Finish:
+	case *Command_Finish:
 		job, forOrdinaryJob = b.Finish.Job, halfReserve
-	case *command.Command_HandBack:
+	case *Command_HandBack:
 		job, forOrdinaryJob = b.HandBack.Job, halfReserve
-	case *command.Command_Checkpoint:
+	case *Command_Checkpoint:
 		job = b.Checkpoint.Job
-	case *command.Command_Open, *command.Command_Resolve, *command.Command_Hold, *command.Command_Expire:
+	case *Command_Open, *Command_Resolve, *Command_Hold, *Command_Expire:
 		return wholeReserve, nil // a node starts, stops or fails
 	default:
 		return noReserve, nil

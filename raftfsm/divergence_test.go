@@ -230,7 +230,7 @@ func TestMajority(t *testing.T) {
 // checkpoint, and the same sum there.
 func TestCheckpoints(t *testing.T) {
 	const entries = 3 * checkpointEvery
-	data, err := command.Encode(&command.Batch{Commands: []*command.Command{put("job-0001").toLog()}})
+	data, err := command.Encode(&Batch{Commands: []*Command{put("job-0001")}})
 	if err != nil {
 		t.Fatal(err)
 	}

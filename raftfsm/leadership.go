@@ -229,12 +229,12 @@ func (n *Node) markNodesUnschedulable() error {
 	if n.Level() < Level2 { // older members do not know the command
 		return nil
 	}
-	batch, applied := &command.Batch{}, n.st.Applied()
+	batch, applied := &Batch{}, n.st.Applied()
 	err := n.st.View(func(r *store.Reader) error {
 		return r.Sessions(func(node string, s *store.Session) (bool, error) {
 			if schedulable := s.Capacity > 0 && !s.Held && !s.Expired; schedulable {
 				hold := &Hold{Node: node, Incarnation: s.Incarnation, Term: n.raft.CurrentTerm(), Held: true}
-				batch.Commands = append(batch.Commands, &command.Command{Now: applied.GetLogTime(), Body: &command.Command_Hold{Hold: hold}})
+				batch.Commands = append(batch.Commands, &Command{Now: applied.GetLogTime(), Body: &Command_Hold{Hold: hold}})
 			}
 			return true, nil
 		})

@@ -41,13 +41,12 @@ func splitIntoRequests(cmds []*Command) ([]*request, error) {
 		if c == nil || c.Body == nil {
 			return nil, fmt.Errorf("command %d has no body", i)
 		}
-		logged := c.toLog()
-		body, err := command.Append(buffer[:0], logged)
+		body, err := command.Append(buffer[:0], c)
 		if err != nil {
 			return nil, fmt.Errorf("command %d: %w", i, err)
 		}
 		buffer = body
-		weight := command.Weight(logged, len(body)) // how many records it may write
+		weight := command.Weight(c, len(body)) // how many records it may write
 		if len(body) > command.MaxBytes || weight > command.MaxWeight {
 			return nil, fmt.Errorf("%w: command %d (%T) has %d bytes of at most %d, and touches up to %d cells of at most %d: split it",
 				ErrTooLarge, i, c.Body, len(body), command.MaxBytes, weight, command.MaxWeight)

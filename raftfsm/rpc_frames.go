@@ -135,7 +135,7 @@ const maxForwardedWeight = 2 * command.MaxWeight
 
 // decodeCommands reads and checks the commands that another node wants this leader to commit.
 func decodeCommands(body []byte, supportedLevel uint32) (*request, error) {
-	batch := &command.Batch{}
+	batch := &Batch{}
 	if err := proto.Unmarshal(body, batch); err != nil {
 		return nil, fmt.Errorf("%w: %v", errFrame, err)
 	}

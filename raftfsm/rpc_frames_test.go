@@ -13,7 +13,7 @@ import (
 
 // FuzzWire: what another node sends is read within bounds, or refused.
 func FuzzWire(f *testing.F) {
-	body, err := command.Append(nil, barrier().toLog())
+	body, err := command.Append(nil, barrier())
 	if err != nil {
 		f.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func TestWireRefuses(t *testing.T) {
 			t.Errorf("%s: accepted %d commands", name, r.commandCount)
 		}
 	}
-	raise, err := command.Append(nil, (&Command{Body: &Command_Raise{Raise: &Raise{Level: Level + 1}}}).toLog())
+	raise, err := command.Append(nil, &Command{Body: &Command_Raise{Raise: &Raise{Level: Level + 1}}})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -77,7 +77,7 @@ func TestDecodeCommandsOfEarlierRelease(t *testing.T) {
 	var body []byte
 	for i := range 857 {
 		put := &command.Put{Job: fmt.Sprintf("job-%04d", i), NextDue: 2, Definition: &store.Definition{Schedule: "@every 1h", Handler: "h"}}
-		one, err := command.Append(nil, &command.Command{Now: 1, Body: &command.Command_Put{Put: put}})
+		one, err := command.Append(nil, &Command{Now: 1, Body: &Command_Put{Put: put}})
 		if err != nil {
 			t.Fatal(err)
 		}
