@@ -291,3 +291,212 @@ func ExampleJob_Diff() {
 	// webhook.bearer: not set -> [secret]
 	// [secret]
 }
+
+// A job that pauses itself after three failures in a row, is paused during a maintenance, and
+// skips its next run.
+func Example_pause() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx := chronos.WithActor(context.Background(), "ann")
+	job, err := s.Put(ctx, chronos.Job{ID: "report", Handler: "report", Schedule: chronos.Cron("0 9 * * *"), PauseAfterFailures: 3})
+	if err != nil {
+		panic(err)
+	}
+
+	// The call names the run that ann has seen. If it has started meanwhile, the error is ErrConflict.
+	if err := s.SkipRun(ctx, "report", job.State.NextDue); err != nil {
+		panic(err)
+	}
+	if err := s.PauseUntil(ctx, "report", time.Now().Add(2*time.Hour), "database maintenance"); err != nil {
+		panic(err)
+	}
+	if job, err = s.Get(ctx, "report"); err != nil {
+		panic(err)
+	}
+	fmt.Println(job.State.PausedBy, "for:", job.State.PauseNote)
+
+	if err := s.Resume(ctx, "report"); err != nil { // ends the pause, and skips nothing
+		panic(err)
+	}
+	if job, err = s.Get(ctx, "report"); err != nil {
+		panic(err)
+	}
+	fmt.Println(job.State.Paused, job.State.SkipDue.IsZero())
+	// Output:
+	// ann for: database maintenance
+	// false true
+}
+
+// Changes says who paused a job, and why.
+func ExampleScheduler_Changes() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	deployment := chronos.WithActor(context.Background(), "deployment 12")
+	if _, err := s.Put(deployment, chronos.Job{ID: "report", Handler: "report", PauseAfterFailures: 3}); err != nil {
+		panic(err)
+	}
+	ann := chronos.WithActor(context.Background(), "ann")
+	if err := s.Pause(ann, "report", "wrong figures"); err != nil {
+		panic(err)
+	}
+	for c, err := range s.Changes(ann, chronos.ChangeQuery{Job: "report", Limit: 10}) {
+		if err != nil {
+			panic(err)
+		}
+		fmt.Printf("%s by %s %q\n", c.Kind, c.Actor, c.Note)
+	}
+	// Output:
+	// job.paused by ann "wrong figures"
+	// job.put by deployment 12 ""
+}
+
+// Selectors of Kubernetes pick jobs, and the executions of jobs.
+func ExampleParseLabels() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx := context.Background()
+	for id, env := range map[string]string{"invoices": "prod", "invoices-test": "test"} {
+		job := chronos.Job{ID: id, Handler: "send", Labels: map[string]string{"env": env, "team": "billing"}}
+		if _, err := s.Put(ctx, job); err != nil {
+			panic(err)
+		}
+	}
+
+	q, err := chronos.ParseLabels("env!=prod, team in (billing, sales)")
+	if err != nil {
+		panic(err)
+	}
+	for job, err := range s.JobsMatching(ctx, q, "") {
+		if err != nil {
+			panic(err)
+		}
+		fmt.Println(job.ID)
+	}
+	for x, err := range s.Executions(ctx, chronos.Query{Labels: q, Status: []chronos.Status{chronos.StatusFailed}}) {
+		fmt.Println(x.ID, x.Error, err)
+	}
+	// Output: invoices-test
+}
+
+// A report runs each time that an import has succeeded, and reads what it has imported.
+func ExampleFollow() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+
+	reported := make(chan bool)
+	err = s.Handle("import", func(ctx context.Context, x chronos.Execution) error {
+		chronos.SetOutput(ctx, []byte("412 orders"))
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	err = s.Handle("report", func(ctx context.Context, x chronos.Execution) error {
+		for p, err := range chronos.Parents(ctx) { // several, if the report was busy meanwhile
+			if err != nil {
+				return err
+			}
+			fmt.Printf("%s %s: %s\n", p.Job, p.Status, p.Output)
+		}
+		close(reported)
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	_, err = s.PutAll(ctx, []chronos.Job{
+		{ID: "import", Handler: "import", Schedule: chronos.Cron("0 3 * * *")},
+		{ID: "report", Handler: "report", Follow: chronos.Follow{Job: "import"}},
+	})
+	if err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+	if _, err := s.Trigger(ctx, "import", chronos.TriggerRequest{}); err != nil {
+		panic(err)
+	}
+	<-reported
+	// Output: import succeeded: 412 orders
+}
+
+// A report that must exist for each day, also after an outage. docs/policies.md explains each
+// policy.
+func Example_policies() {
+	report := chronos.Job{
+		ID:            "report/daily",
+		Schedule:      chronos.Cron("CRON_TZ=Europe/Berlin 0 6 * * *"),
+		Handler:       "report",                 // for the day x.Due.In(berlin): Due is in UTC
+		Overlap:       chronos.OverlapBufferAll, // a slow report delays the next one
+		Misfire:       chronos.MisfireAll,       // after an outage, each day gets its report
+		CatchUpMax:    14,
+		CatchUpWindow: 14 * 24 * time.Hour,
+		Retry:         chronos.Retry{MaxAttempts: 5, Initial: time.Minute},
+		Timeout:       time.Hour,
+		SucceedWithin: 26 * time.Hour, // report a day without a success
+	}
+	from := time.Date(2026, 3, 28, 0, 0, 0, 0, time.UTC)
+	sim, err := chronos.Simulate([]chronos.Job{report}, from, from.AddDate(0, 0, 3))
+	if err != nil {
+		panic(err)
+	}
+	for _, f := range sim.Fires {
+		fmt.Println(f.Due)
+	}
+	// Output:
+	// 2026-03-28 05:00:00 +0000 UTC
+	// 2026-03-29 04:00:00 +0000 UTC
+	// 2026-03-30 04:00:00 +0000 UTC
+}
+
+// Two jobs share an API that accepts 100 calls a minute. Here it is one call, so that the second
+// job has to wait.
+func Example_rate() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	if err := s.Handle("sync", func(context.Context, chronos.Execution) error { return nil }); err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+
+	api := chronos.Concurrency{Key: "billing-api", Rate: 1} // Per is a minute
+	for _, id := range []string{"customers", "invoices"} {
+		if _, err := s.Put(ctx, chronos.Job{ID: id, Handler: "sync", Concurrency: api}); err != nil {
+			panic(err)
+		}
+	}
+	first, err := s.Trigger(ctx, "customers", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	if first, err = s.Wait(ctx, first.ID); err != nil {
+		panic(err)
+	}
+	second, err := s.Trigger(ctx, "invoices", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(first.Status)
+	fmt.Println(second.Status, "for", second.Waiting)
+	// Output:
+	// succeeded
+	// pending for key
+}

@@ -2,7 +2,9 @@ package chronos_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
+	"time"
 
 	"github.com/chronos-go/chronos"
 )
@@ -61,4 +63,92 @@ func ExampleScheduler_EventsAfter() {
 	// Output:
 	// job.put report
 	// job.put cleanup
+}
+
+// The history says what ran, and why something did not.
+func ExampleScheduler_Executions() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx := context.Background()
+	if _, err := s.Put(ctx, chronos.Job{ID: "sync", Handler: "nobody-has-it-yet"}); err != nil {
+		panic(err)
+	}
+	if _, err := s.Trigger(ctx, "sync", chronos.TriggerRequest{}); err != nil {
+		panic(err)
+	}
+	if _, err := s.Trigger(ctx, "sync", chronos.TriggerRequest{}); err != nil { // the first one is unfinished
+		panic(err)
+	}
+
+	for x, err := range s.Executions(ctx, chronos.Query{Job: "sync", Limit: 10}) { // newest first
+		if err != nil {
+			panic(err)
+		}
+		fmt.Printf("%s: reason %q, waits for %q\n", x.Status, x.Reason, x.Waiting)
+	}
+	// Output:
+	// skipped: reason "overlap", waits for ""
+	// pending: reason "", waits for "room"
+}
+
+func ExampleScheduler_Wait() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	err = s.Handle("answer", func(ctx context.Context, _ chronos.Execution) error {
+		chronos.SetOutput(ctx, []byte("42"))
+		return nil
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "answer", Handler: "answer"}); err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+	x, err := s.Trigger(ctx, "answer", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+
+	patience, stop := context.WithTimeout(ctx, 10*time.Second)
+	defer stop()
+	x, err = s.Wait(patience, x.ID)
+	fmt.Println(x.Status, string(x.Output), err)
+	// Output:
+	// succeeded 42 <nil>
+}
+
+// A program that starts on a full disk frees space before it opens its scheduler.
+func Example_fullDisk() {
+	options := chronos.Options{InMemory: true}
+	deleteOldExports := func() {}
+	s, err := chronos.New(options)
+	if errors.Is(err, chronos.ErrDiskFull) {
+		deleteOldExports()
+		s, err = chronos.New(options)
+	}
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	fmt.Println(s.Status().DiskFull)
+	// Output: false
+}
+
+// A job that deletes files also starts when the disk is full.
+func Example_runOnFullDisk() {
+	cleanup := chronos.Job{
+		ID: "delete-old-exports", Handler: "delete-old-exports",
+		Schedule: chronos.Every(time.Hour), RunOnFullDisk: true,
+	}
+	fmt.Println(cleanup.ID, cleanup.RunOnFullDisk)
+	// Output: delete-old-exports true
 }

@@ -1,0 +1,318 @@
+package chronos_test
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"log/slog"
+	"net/http"
+	"net/http/httptest"
+	"os"
+	"strings"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/dispatch"
+)
+
+// A handler with a typed payload that is safe to repeat: it passes the execution's ID on as an
+// idempotency key.
+func Example_handler() {
+	type payment struct {
+		Customer string
+		Cents    int
+	}
+	errDeclined := errors.New("card declined")
+	pay := func(_ context.Context, idempotencyKey string, p payment) (receipt string, err error) {
+		if p.Cents > 10_000 {
+			return "", errDeclined
+		}
+		return fmt.Sprintf("%s paid %d cents", p.Customer, p.Cents), nil
+	}
+
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	err = s.Handle("charge", chronos.JSON(func(ctx context.Context, x chronos.Execution, p payment) error {
+		receipt, err := pay(ctx, x.ID, p) // the ID is the same in every attempt
+		if errors.Is(err, errDeclined) {
+			return chronos.Permanent(err) // a retry would not help
+		}
+		if err != nil {
+			return err // retried as Job.Retry says
+		}
+		chronos.SetOutput(ctx, []byte(receipt)) // kept in the history
+		return nil
+	}))
+	if err != nil {
+		panic(err)
+	}
+
+	ctx, stop := context.WithCancel(context.Background())
+	defer stop()
+	go s.Run(ctx)
+	if _, err := s.Put(ctx, chronos.Job{ID: "charge", Handler: "charge", Retry: chronos.Retry{MaxAttempts: 5}}); err != nil {
+		panic(err)
+	}
+	for _, payload := range []string{`{"Customer": "Ada", "Cents": 1250}`, `{"Customer": "Bob", "Cents": 99999}`} {
+		x, err := s.Trigger(ctx, "charge", chronos.TriggerRequest{Payload: []byte(payload)})
+		if err != nil {
+			panic(err)
+		}
+		x, err = s.Wait(ctx, x.ID)
+		if err != nil {
+			panic(err)
+		}
+		fmt.Printf("%s: %s%s\n", x.Status, x.Output, x.Error)
+	}
+	// Output:
+	// succeeded: Ada paid 1250 cents
+	// failed: card declined
+}
+
+// JSON decodes the payload. If that fails, the execution fails without a retry.
+func ExampleJSON() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+
+	type order struct{ ID, Items int }
+	err = s.Handle("ship", chronos.JSON(func(_ context.Context, _ chronos.Execution, o order) error {
+		fmt.Printf("order %d has %d items\n", o.ID, o.Items)
+		return nil
+	}))
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "ship", Handler: "ship", Retry: chronos.Retry{MaxAttempts: 5}}); err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+
+	for _, payload := range []string{`{"ID": 7, "Items": 2}`, `not JSON`} {
+		x, err := s.Trigger(ctx, "ship", chronos.TriggerRequest{Payload: []byte(payload)})
+		if err != nil {
+			panic(err)
+		}
+		x, err = s.Wait(ctx, x.ID)
+		if err != nil {
+			panic(err)
+		}
+		fmt.Println(x.Status, "after", x.Attempt, "attempt")
+	}
+	// Output:
+	// order 7 has 2 items
+	// succeeded after 1 attempt
+	// failed after 1 attempt
+}
+
+// Permanent ends an execution whose error no retry can fix.
+func ExamplePermanent() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	err = s.Handle("charge", func(context.Context, chronos.Execution) error {
+		return chronos.Permanent(errors.New("the card is stolen"))
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "charge", Handler: "charge", Retry: chronos.Retry{MaxAttempts: 10}}); err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+	x, err := s.Trigger(ctx, "charge", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	x, err = s.Wait(ctx, x.ID)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println(x.Status, x.Attempt, x.Error)
+	// Output:
+	// failed 1 the card is stolen
+}
+
+// RetryAfter sets the time of the next attempt. Without an error, it does not count as a failure.
+func ExampleRetryAfter() {
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	err = s.Handle("poll", func(_ context.Context, x chronos.Execution) error {
+		switch x.Attempt {
+		case 1:
+			return chronos.RetryAfter(10*time.Millisecond, errors.New("too many requests"))
+		case 2:
+			return chronos.RetryAfter(10*time.Millisecond, nil) // not ready yet
+		default:
+			return nil
+		}
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "poll", Handler: "poll", Retry: chronos.Retry{MaxAttempts: 2}}); err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+	x, err := s.Trigger(ctx, "poll", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	x, err = s.Wait(ctx, x.ID)
+	if err != nil {
+		panic(err)
+	}
+	for _, a := range x.Attempts {
+		fmt.Println(a.Number, a.Status, a.Error)
+	}
+	// Output:
+	// 1 failed too many requests
+	// 2 failed put off by 10ms
+	// 3 succeeded
+}
+
+// What a handler logs with its context is shown next to the attempt that failed.
+func ExampleLogHandler() {
+	log := slog.New(chronos.LogHandler(slog.NewJSONHandler(os.Stderr, nil)))
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	err = s.Handle("import", func(ctx context.Context, _ chronos.Execution) error {
+		log.WarnContext(ctx, "row is not valid", "row", 17)
+		return errors.New("1 row is not valid")
+	})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "import", Handler: "import"}); err != nil {
+		panic(err)
+	}
+	go s.Run(ctx)
+	x, err := s.Trigger(ctx, "import", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	if x, err = s.Wait(ctx, x.ID); err != nil {
+		panic(err)
+	}
+	logs, err := s.Logs(ctx, x.ID)
+	if err != nil {
+		panic(err)
+	}
+	_, text, _ := strings.Cut(logs[0].Text, " ") // without the time
+	fmt.Print(x.Status, ": ", text)
+	// Output:
+	// failed: level=WARN msg="row is not valid" row=17
+}
+
+// Around is called at the beginning and end of each attempt on this node.
+func ExampleOptions_around() {
+	dir, err := os.MkdirTemp("", "chronos")
+	if err != nil {
+		panic(err)
+	}
+	defer os.RemoveAll(dir)
+	around := func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {
+		began := time.Now()
+		return ctx, func(a chronos.Attempt) {
+			fmt.Printf("%s #%d: %s, late: %v\n", c.Execution.Job, a.Number, a.Status, began.Sub(c.Execution.ReadyAt) > time.Second)
+		}
+	}
+	s, err := chronos.New(chronos.Options{Dir: dir, Around: []chronos.Around{around}})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+
+	ctx, cancel := context.WithCancel(context.Background())
+	if err := s.Handle("mail", func(context.Context, chronos.Execution) error { return nil }); err != nil {
+		panic(err)
+	}
+	if _, err := s.Put(ctx, chronos.Job{ID: "report", Handler: "mail"}); err != nil {
+		panic(err)
+	}
+	done := make(chan error)
+	go func() { done <- s.Run(ctx) }()
+	x, err := s.Trigger(ctx, "report", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	if _, err := s.Wait(ctx, x.ID); err != nil {
+		panic(err)
+	}
+	cancel()
+	if err := <-done; err != nil {
+		panic(err)
+	}
+	// Output: report #1: succeeded, late: false
+}
+
+// A job that is an HTTP request, and a receiver that verifies it.
+func ExampleWebhook() {
+	const secret = "whsec_MfKQ9r8GKYqrTwjUPD8ILPZIo2LaLaSw" // from the specification; use your own
+	receiver := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		body, err := io.ReadAll(r.Body)
+		if err != nil {
+			panic(err)
+		}
+		if err := dispatch.Verify(secret, r.Header, body, time.Now(), 0); err != nil {
+			http.Error(w, err.Error(), http.StatusUnauthorized)
+			return
+		}
+		fmt.Fprintf(w, "%s of %s is verified", body, r.Header.Get("Chronos-Job"))
+	}))
+	defer receiver.Close()
+
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		panic(err)
+	}
+	defer s.Close()
+	ctx, cancel := context.WithCancel(context.Background())
+	defer cancel()
+	job, err := s.Put(ctx, chronos.Job{
+		ID:      "notify",
+		Payload: []byte(`{"n":1}`),
+		Webhook: &chronos.Webhook{URL: receiver.URL, Secrets: []chronos.Secret{secret}},
+		Retry:   chronos.Retry{MaxAttempts: 5},
+	})
+	if err != nil {
+		panic(err)
+	}
+	fmt.Println("reads show", job.Webhook.Secrets)
+
+	go s.Run(ctx)
+	x, err := s.Trigger(ctx, "notify", chronos.TriggerRequest{})
+	if err != nil {
+		panic(err)
+	}
+	x, err = s.Wait(ctx, x.ID)
+	if err != nil {
+		panic(err)
+	}
+	fmt.Printf("%s, HTTP %d: %s\n", x.Status, x.Attempts[0].HTTPStatus, x.Output)
+	// Output:
+	// reads show [[secret]]
+	// succeeded, HTTP 200: {"n":1} of notify is verified
+}
