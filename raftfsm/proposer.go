@@ -204,6 +204,14 @@ func (p *proposer) commitBatches() {
 		if !ok {
 			return
 		}
+		// A select picks any case that is ready, so pack may return a batch although the proposer
+		// closes. If it were proposed, its callers could get ErrUncertain instead of a plain ErrClosed.
+		select {
+		case <-p.closing:
+			refuse(batch, ErrClosed)
+			return
+		default:
+		}
 		p.commit(batch)
 	}
 }

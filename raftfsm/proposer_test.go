@@ -89,6 +89,14 @@ func (f *fakeRaft) seen() []*command.Batch {
 	return slices.Clone(f.entries)
 }
 
+// commands returns how many commands all entries have.
+func (f *fakeRaft) commands() (n int) {
+	for _, e := range f.seen() {
+		n += len(e.Commands)
+	}
+	return n
+}
+
 func startProposer(f *fakeRaft, with ...func(*proposer)) *proposer {
 	f.never = make(chan struct{})
 	p := &proposer{apply: f.apply, fsm: f, timeout: 10 * time.Second, leaderTimeout: 5 * time.Second}
@@ -135,10 +143,7 @@ func TestProposerPacksAndAnswersInOrder(t *testing.T) {
 			})
 		}
 		wg.Wait()
-		total := 0
-		for _, e := range f.seen() {
-			total += len(e.Commands)
-		}
+		total := f.commands()
 		if total != 20*(67+2*67+3*66) || len(f.seen()) > total/20 {
 			t.Errorf("%d commands in %d entries", total, len(f.seen()))
 		}
@@ -320,6 +325,8 @@ func TestProposerNoLeader(t *testing.T) {
 	})
 }
 
+// TestProposerClose: the calls whose entry Raft has are uncertain. Those in the queue are not
+// proposed any more, so their callers know that they had no effect.
 func TestProposerClose(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
 		f := &fakeRaft{answer: func(int, *command.Batch) (error, bool) { return nil, false }}
@@ -340,10 +347,14 @@ func TestProposerClose(t *testing.T) {
 			})
 		}
 		synctest.Wait()
+		proposed := f.commands()
 		f.end(p)
 		wg.Wait()
-		if open.Load() == 0 || sure.Load() == 0 {
-			t.Errorf("%d open, %d certain", open.Load(), sure.Load())
+		if late := f.commands() - proposed; late > 0 {
+			t.Errorf("%d commands went to Raft after close", late)
+		}
+		if open.Load() == 0 || sure.Load() == 0 || int(open.Load()) != proposed {
+			t.Errorf("%d open, %d certain, %d proposed", open.Load(), sure.Load(), proposed)
 		}
 		if _, err := p.propose(t.Context(), []*Command{noted("", 0)}); !errors.Is(err, ErrClosed) {
 			t.Errorf("after close: %v", err)
