@@ -4,12 +4,13 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math/rand/v2"
 	"sync"
 	"sync/atomic"
 	"testing"
 	"testing/synctest"
 	"time"
+
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
 // Every attempt is reported exactly once, or recalled or revoked; what was
@@ -40,21 +41,23 @@ func testRaces(t *testing.T) {
 	})
 	var recalled, revoked [attempts]atomic.Bool
 	var wg sync.WaitGroup
+	rnd := testseed.Rand(t)
 	batch := make([]*Attempt, attempts)
 	for i := range batch {
 		a := attempt(fmt.Sprint(i), "h")
 		a.Number = i
-		a.Timeout = time.Duration(1+rand.IntN(20)) * time.Millisecond
-		a.StartAt = time.Now().Add(time.Duration(rand.IntN(20)) * time.Millisecond)
+		a.Timeout = time.Duration(1+rnd.IntN(20)) * time.Millisecond
+		a.StartAt = time.Now().Add(time.Duration(rnd.IntN(20)) * time.Millisecond)
 		index.Store(a.ID, i)
 		batch[i] = a
 	}
 	for i := range attempts {
+		pause, action := time.Duration(rnd.IntN(20))*time.Millisecond, rnd.IntN(5)
 		wg.Go(func() {
 			d.Assign(batch[i : i+1])
-			time.Sleep(time.Duration(rand.IntN(20)) * time.Millisecond)
+			time.Sleep(pause)
 			id := batch[i].ID
-			switch rand.IntN(5) {
+			switch action {
 			case 0:
 				recalled[i].Store(d.Recall(id, 1))
 			case 1:

@@ -11,6 +11,7 @@ import (
 	"path/filepath"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -20,18 +21,18 @@ var flips = flag.Int("flips", 30, "flipped bits and cuts per class of file")
 // is healed or refused, never silently wrong, and never a crash.
 func TestFlippedBits(t *testing.T) {
 	b := makeBase(t)
-	file := func(pattern string) func(t *testing.T, dir string) string {
-		return func(t *testing.T, dir string) string {
+	file := func(pattern string) func(t *testing.T, rnd *rand.Rand, dir string) string {
+		return func(t *testing.T, rnd *rand.Rand, dir string) string {
 			found, err := filepath.Glob(filepath.Join(dir, pattern))
 			if err != nil || len(found) == 0 {
 				t.Fatalf("no %s: %v", pattern, err)
 			}
-			return found[rand.IntN(len(found))]
+			return found[rnd.IntN(len(found))]
 		}
 	}
 	for _, class := range []struct {
 		name    string
-		pick    func(t *testing.T, dir string) string
+		pick    func(t *testing.T, rnd *rand.Rand, dir string) string
 		noState bool // so that the file has to be used
 	}{
 		{"log", file(logName), false},
@@ -42,7 +43,7 @@ func TestFlippedBits(t *testing.T) {
 	} {
 		t.Run(class.name, func(t *testing.T) {
 			t.Parallel()
-			outcome := map[string]int{}
+			rnd, outcome := testseed.Rand(t), map[string]int{}
 			for i := range *flips {
 				dir, err := os.MkdirTemp(t.TempDir(), "")
 				if err != nil {
@@ -52,7 +53,7 @@ func TestFlippedBits(t *testing.T) {
 				if class.noState {
 					remove(t, dir, "state")
 				}
-				what := flipOne(t, class.pick(t, dir), i%10 == 9)
+				what := flipOne(t, rnd, class.pick(t, rnd, dir), i%10 == 9)
 				outcome[survey(t, dir, b, what)]++
 				remove(t, dir)
 			}
@@ -62,7 +63,7 @@ func TestFlippedBits(t *testing.T) {
 }
 
 // flipOne flips a random bit of what the file uses, or cuts it.
-func flipOne(t *testing.T, path string, cut bool) (what string) {
+func flipOne(t *testing.T, rnd *rand.Rand, path string, cut bool) (what string) {
 	t.Helper()
 	alter(t, path, func(b []byte) []byte {
 		used := len(b)
@@ -70,15 +71,15 @@ func flipOne(t *testing.T, path string, cut bool) (what string) {
 			used--
 		}
 		if cut {
-			at := rand.IntN(used)
+			at := rnd.IntN(used)
 			what = fmt.Sprintf("%s cut at %d of %d", filepath.Base(path), at, used)
 			return b[:at]
 		}
-		at := rand.IntN(used)
+		at := rnd.IntN(used)
 		for i := 0; i < 8 && b[at] == 0; i++ { // rather where something is
-			at = rand.IntN(used)
+			at = rnd.IntN(used)
 		}
-		bit := byte(1) << rand.IntN(8)
+		bit := byte(1) << rnd.IntN(8)
 		b[at] ^= bit
 		what = fmt.Sprintf("%s byte %d bit %#x", filepath.Base(path), at, bit)
 		return b

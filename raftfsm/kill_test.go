@@ -6,7 +6,6 @@ import (
 	"flag"
 	"fmt"
 	"log/slog"
-	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -66,8 +66,9 @@ func victim(dir string) {
 func TestKill(t *testing.T) {
 	dir := t.TempDir()
 	acked := map[string]bool{}
+	rnd := testseed.Rand(t)
 	for cycle := range *kills {
-		runVictim(t, dir, acked, cycle)
+		runVictim(t, dir, acked, cycle, time.Duration(rnd.IntN(400))*time.Millisecond)
 		if t.Failed() {
 			return
 		}
@@ -92,7 +93,7 @@ func TestKill(t *testing.T) {
 	t.Logf("%d jobs acknowledged in %d lives, log at %d", len(acked), *kills, n.Status().LastIndex)
 }
 
-func runVictim(t *testing.T, dir string, acked map[string]bool, cycle int) {
+func runVictim(t *testing.T, dir string, acked map[string]bool, cycle int, limit time.Duration) {
 	t.Helper()
 	c := exec.Command(os.Args[0], "-test.run=^$")
 	c.Env = append(os.Environ(), killDir+"="+dir)
@@ -106,7 +107,7 @@ func runVictim(t *testing.T, dir string, acked map[string]bool, cycle int) {
 	}
 	// Its time runs from the first of these words on: a busy machine may take any time
 	// to come so far. A quarter of the lives end while they open.
-	limit, from := time.Duration(rand.IntN(400))*time.Millisecond, []string{"put", "open", "open", ""}[cycle%4]
+	from := []string{"put", "open", "open", ""}[cycle%4]
 	begin := func(word string) {
 		if word == from {
 			timer := time.AfterFunc(limit, func() { _ = c.Process.Kill() })

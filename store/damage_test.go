@@ -15,6 +15,7 @@ import (
 	"sync/atomic"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/statedir"
 )
@@ -67,9 +68,7 @@ func damageCases(r *rand.Rand, im image, n int) []damageCase {
 // be right: nothing wrong, nothing empty, no panic.
 func TestDamage(t *testing.T) {
 	clean, unclean, want := damaged(t)
-	seed := rand.Uint64()
-	t.Log("seed", seed)
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := testseed.Rand(t)
 	for _, kind := range []damageCase{{"clean", clean}, {"unclean", unclean}} {
 		tryDamage(t, damageCase{"nothing", kind.im}, want, true)
 		cases := make(chan damageCase, 10_000)

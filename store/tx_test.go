@@ -10,6 +10,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store/internal/codec"
 )
 
@@ -76,9 +77,7 @@ func randomBounds(r *rand.Rand) (prefix, from string) {
 func first(keys []string, n int) []string { return keys[:min(n, len(keys))] }
 
 func TestTxAgainstModel(t *testing.T) {
-	seed := rand.Uint64()
-	t.Log("seed", seed)
-	r := rand.New(rand.NewPCG(seed, 0))
+	r := testseed.Rand(t)
 	for _, memory := range []bool{true, false} {
 		dir := t.TempDir()
 		o := Options{Dir: dir, InMemory: memory, NoSync: true}

@@ -1,14 +1,15 @@
 package heap
 
 import (
-	"math/rand/v2"
 	"slices"
 	"testing"
+
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
 func TestHeapGivesTheSmallestFirst(t *testing.T) {
 	h := Heap[int]{Less: func(a, b int) bool { return a < b }}
-	want := rand.Perm(1000)
+	want := testseed.Rand(t).Perm(1000)
 	for _, x := range want {
 		h.Push(x)
 	}
@@ -32,7 +33,7 @@ func TestHeapTellsWhereValuesAre(t *testing.T) {
 		Moved: func(x *item, index int) { x.index = index },
 	}
 	var all []*item
-	for _, x := range rand.Perm(100) {
+	for _, x := range testseed.Rand(t).Perm(100) {
 		all = append(all, &item{value: x})
 		h.Push(all[len(all)-1])
 	}

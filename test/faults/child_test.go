@@ -31,6 +31,7 @@ type childConfig struct {
 	Log     string // what the library logs; appended
 	Mode    string // modeWork or modeCheckOnly
 	Seed    uint64
+	Life    uint64 // set by start, so that a restarted child does not repeat its choices
 
 	NoSync   bool // control: nothing is fsynced
 	AckEarly bool // control: answers are given before the write
@@ -83,7 +84,7 @@ func childMain(configJSON string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 2
 	}
-	c := &child{cfg: cfg, journal: rec, rng: rand.New(rand.NewPCG(cfg.Seed, uint64(os.Getpid())))}
+	c := &child{cfg: cfg, journal: rec, rng: rand.New(rand.NewPCG(cfg.Seed, cfg.Life))}
 	if cfg.Cluster != nil {
 		rec.node = cfg.Cluster.Node
 		return c.runNode()

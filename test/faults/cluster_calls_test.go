@@ -49,17 +49,20 @@ func (w *callers) start() {
 		}
 		w.stop()
 	})
+	seeds := random(w.c.t)
 	for range 3 {
+		rng := rand.New(rand.NewPCG(seeds.Uint64(), 0)) // goroutines cannot share a generator
 		w.wg.Go(func() {
-			for sleep(ctx, time.Duration(50+rand.IntN(150))*time.Millisecond) {
-				w.call(opTrigger, w.plans[rand.IntN(len(w.plans))], rand.IntN(3))
+			for sleep(ctx, time.Duration(50+rng.IntN(150))*time.Millisecond) {
+				w.call(opTrigger, w.plans[rng.IntN(len(w.plans))], rng.IntN(3))
 			}
 		})
 	}
 	for i := range min(editedJobs, len(w.plans)) { // one caller a job: the order of its calls is known
+		rng := rand.New(rand.NewPCG(seeds.Uint64(), 0))
 		w.wg.Go(func() {
-			for sleep(ctx, time.Duration(200+rand.IntN(800))*time.Millisecond) {
-				w.call(opPut, w.plans[i], rand.IntN(3))
+			for sleep(ctx, time.Duration(200+rng.IntN(800))*time.Millisecond) {
+				w.call(opPut, w.plans[i], rng.IntN(3))
 			}
 		})
 	}

@@ -75,7 +75,7 @@ func (c *cluster) addMember(peers []chronos.Peer, i int) *member {
 	}
 	dir := filepath.Join(c.dir, peers[i].Node)
 	m := &member{t: c.t, rec: c.rec, cfg: childConfig{
-		Dir: dir, Journal: c.journal(), Dump: dir + ".dump", Log: dir + ".log", Seed: uint64(i),
+		Dir: dir, Journal: c.journal(), Dump: dir + ".dump", Log: dir + ".log", Seed: random(c.t).Uint64() + uint64(i),
 		Cluster: &nodeConfig{
 			Node: peers[i].Node, Peers: peers, Heartbeat: 300 * time.Millisecond, Lease: c.lease, Snapshot: c.snapshot, Identity: id, FastTakeover: *clusterFast,
 		},

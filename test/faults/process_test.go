@@ -12,10 +12,13 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
+	"github.com/chronos-go/chronos/internal/testutil/testseed"
 )
 
 var (
@@ -25,7 +28,7 @@ var (
 	fills   = flag.Int("fills", 1, "times that TestFullDisk fills the volume")
 	soak    = flag.Duration("soak", 0, "how long TestSoak runs; 0 skips it")
 	reopens = flag.Int("reopens", 30, "openings of TestLeaks")
-	seed    = flag.Uint64("seed", 0, "of the random choices; 0 takes one from the clock")
+	seed    = flag.Uint64("seed", 0, "of the random choices; 0 takes CHRONOS_TEST_SEED, or 1")
 	keep    = flag.String("keep", "", "directory for what a failed test leaves behind")
 )
 
@@ -40,7 +43,7 @@ func TestMain(m *testing.M) {
 func random(t *testing.T) *rand.Rand {
 	s := *seed
 	if s == 0 {
-		s = uint64(time.Now().UnixNano())
+		s = testseed.Seed(t)
 	}
 	t.Cleanup(func() {
 		if t.Failed() {
@@ -92,8 +95,13 @@ type process struct {
 	err    error // of Wait, once done
 }
 
+// lives counts the children that were started in each directory.
+var lives sync.Map // of *atomic.Uint64
+
 func start(t *testing.T, cfg childConfig) *process {
 	t.Helper()
+	count, _ := lives.LoadOrStore(cfg.Dir, new(atomic.Uint64))
+	cfg.Life = count.(*atomic.Uint64).Add(1)
 	text, err := json.Marshal(cfg)
 	if err != nil {
 		t.Fatal(err)
