@@ -80,11 +80,10 @@ linters:
           allow:
             - github.com/chronos-go/chronos/internal/disk
             - github.com/chronos-go/chronos/internal/lasting
-            - github.com/chronos-go/chronos/internal/testhook/storehook
             - github.com/chronos-go/chronos/store/internal
           deny:
             - pkg: github.com/chronos-go/chronos
-              desc: of the module, store imports only internal/disk, internal/lasting and its hook for tests
+              desc: of the module, store imports only internal/disk and internal/lasting
         mesh:
           list-mode: lax
           files: ["**/raftfsm/mesh/**"]

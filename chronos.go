@@ -21,6 +21,7 @@ import (
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -86,6 +87,8 @@ type Options struct {
 	Around []Around
 	// Logger receives problems and, at debug level, details. Default slog.Default().
 	Logger *slog.Logger
+
+	hooks testhook.Hooks // zero outside tests, which set it through testhook.Of
 }
 
 const (

@@ -14,7 +14,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -235,11 +234,10 @@ func writeLedger(b *testing.B, st *store.Store, jobs, each, failed int) {
 // olderDirectory returns options with a directory that a program of feature level 2 has created.
 func olderDirectory(t testing.TB) Options {
 	t.Helper()
-	before := testhook.Raft
-	defer func() { testhook.Raft = before }()
-	testhook.Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 }
 	o := Options{Dir: t.TempDir(), Logger: slog.New(slog.DiscardHandler)}
-	s, err := New(o)
+	older := o
+	older.hooks.Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 }
+	s, err := New(older)
 	if err == nil {
 		err = s.Close()
 	}

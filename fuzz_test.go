@@ -47,7 +47,7 @@ func FuzzIDs(f *testing.F) {
 	f.Add("a/", "a:x", "")
 	f.Add("", ":", "\x00")
 	f.Add("job", "job:vvvvvvvvvvvvv-t\xff@n", "é")
-	s, err := chronos.New(chronos.Options{InMemory: true, Logger: rig.Quiet})
+	s, err := rig.New(f, chronos.Options{InMemory: true, Logger: rig.Quiet})
 	if err != nil {
 		f.Fatal(err)
 	}

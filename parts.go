@@ -33,7 +33,6 @@ func (s *Scheduler) makeParts() {
 // plannerConfig connects the planner, which decides what is due, with the scheduler.
 func (s *Scheduler) plannerConfig() planner.Config {
 	retention := s.options.Retention
-	inSimulation := testhook.ProcessOf(s.log) != nil // a test marks a simulated process by its logger
 	return planner.Config{
 		View: s.viewStore,
 		Propose: func(ctx context.Context, c []*raftfsm.Command) ([]*raftfsm.Result, error) {
@@ -41,7 +40,8 @@ func (s *Scheduler) plannerConfig() planner.Config {
 		},
 		Schedules: &s.schedules, LookAhead: lookAhead, Logger: s.log,
 		Retention:      planner.Retention{Age: max(retention.Age, 0), Count: uint64(max(retention.Count, 0)), Versions: uint64(max(retention.Versions, 0))},
-		SimulatedClock: inSimulation,
+		Now:            s.now,
+		SimulatedClock: s.options.hooks.Process != nil,
 		DiskFull:       func() bool { return s.node.DiskFull() },
 	}
 }
@@ -77,7 +77,8 @@ func (s *Scheduler) agentConfig() agent.Config {
 			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),
 			Grace: o.StuckAfter, // how long a canceled handler may take to return
 		},
-		Now: s.now, Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
+		Now: s.now, ClockAhead: s.options.hooks.Clock.Ahead,
+		Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
 		SweepRestore: s.backups.RemoveAborted, // removes what an aborted restore has loaded
 		OriginName:   func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
@@ -134,20 +135,16 @@ func (s *Scheduler) applied(eff *raftfsm.Effects) {
 
 // applyTestHooks lets tests adjust the Raft node. Outside tests it does nothing.
 func (s *Scheduler) applyTestHooks(cfg *raftfsm.Config) {
-	if p := testhook.ProcessOf(s.log); p != nil { // a test marks a simulated process by its logger
+	hooks := s.options.hooks
+	if p := hooks.Process; p != nil {
 		testhook.ReduceBackgroundWork(cfg) // no compactions, syncs or short timeouts
 		p.OnKill(s.dispatcher.Close)
 	}
-	if testhook.Raft != nil {
-		testhook.Raft(cfg)
+	if hooks.Raft != nil {
+		hooks.Raft(cfg)
 	}
 }
 
 // now returns the wall clock's time, which all due times and stored times refer to. Tests can
 // replace the clock.
-func (s *Scheduler) now() time.Time {
-	if c := testhook.ClockOf(s.log); c != nil {
-		return c.Now()
-	}
-	return time.Now()
-}
+func (s *Scheduler) now() time.Time { return s.options.hooks.Clock.Now() }

@@ -10,6 +10,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 func TestClosedByDefault(t *testing.T) {
@@ -163,7 +164,7 @@ func TestCORS(t *testing.T) {
 }
 
 func TestConfig(t *testing.T) {
-	s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
+	s, err := testrig.New(t, chronos.Options{InMemory: true, Logger: quiet})
 	if err != nil {
 		t.Fatal(err)
 	}

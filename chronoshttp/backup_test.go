@@ -9,6 +9,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // TestBackup restores what the API gives into another scheduler.
@@ -16,7 +17,7 @@ func TestBackup(t *testing.T) {
 	bubble(t, Config{Authorize: anybody, AllowBackup: true}, func(t *testing.T, r *rig) {
 		r.put(chronos.Job{ID: "saved"})
 		got := r.get(base + "/backup").want(http.StatusOK)
-		s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
+		s, err := testrig.New(t, chronos.Options{InMemory: true, Logger: quiet})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -5,19 +5,16 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
+	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // TestListChanges: callers of the API are the actors of what they change.
 func TestListChanges(t *testing.T) {
 	t.Run("below feature level 4", func(t *testing.T) {
-		before := testhook.Raft
-		t.Cleanup(func() { testhook.Raft = before })
-		testhook.Raft = func(c *raftfsm.Config) {
-			before(c)
+		testrig.AdjustRaft(t, func(c *raftfsm.Config) {
 			c.MaxLevel = raftfsm.Level2
-		}
+		})
 		open(t, func(t *testing.T, r *rig) {
 			if before := decode[changesJSON](r.get(base + "/changes").want(http.StatusOK)); before.Recorded || before.Items == nil {
 				t.Errorf("below feature level 4: %+v", before)

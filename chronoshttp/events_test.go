@@ -14,6 +14,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // listener is a stream of events that a test reads. It stands in for a
@@ -219,7 +220,7 @@ func TestEventsEnd(t *testing.T) {
 // no event of it.
 func TestEventsStatus(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
+		s, err := testrig.New(t, chronos.Options{InMemory: true, Logger: quiet})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -18,9 +18,8 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
+	testrig "github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testleak"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // epoch is when every bubble begins.
@@ -29,7 +28,6 @@ var epoch = time.Date(2000, 1, 1, 0, 0, 0, 0, time.UTC)
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
 
 func TestMain(m *testing.M) {
-	testhook.Raft = func(c *raftfsm.Config) { c.NoCompaction, c.NoSync = true, true }
 	code := testleak.Run(m)
 	if code == 0 && flag.Lookup("test.run").Value.String() == "" {
 		for _, rt := range routes {
@@ -76,7 +74,7 @@ func anybody(*http.Request, Access) (string, error) { return "ann", nil }
 func bubble(t *testing.T, c Config, test func(t *testing.T, r *rig)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
+		s, err := testrig.New(t, chronos.Options{InMemory: true, Logger: quiet})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -173,11 +173,8 @@ func (k *Kit) schedulerOptions(name string) chronos.Options {
 			o.Cluster.Peers = append(o.Cluster.Peers, chronos.Peer{Node: peer, Addr: k.nodes[peer].addr})
 		}
 	}
-	if o.Logger == nil {
-		o.Logger = slog.Default()
-	}
-	n.process = testhook.NewProcess(o.Logger.Handler()) // the logger carries the hook that Kill uses
-	o.Logger = slog.New(n.process)
+	n.process = new(testhook.Process)
+	testhook.Of(&o).Process = n.process
 	return o
 }
 

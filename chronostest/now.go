@@ -40,7 +40,9 @@ func runNow(job chronos.Job, handler chronos.Handler) (x chronos.Execution, err 
 	if job.Handler == "" && job.Webhook == nil {
 		job.Handler = "handler"
 	}
-	s, err := chronos.New(chronos.Options{InMemory: true, Logger: slog.New(testhook.NewProcess(slog.DiscardHandler))})
+	options := chronos.Options{InMemory: true, Logger: slog.New(slog.DiscardHandler)}
+	testhook.Of(&options).Process = new(testhook.Process)
+	s, err := chronos.New(options)
 	if err != nil {
 		return x, err
 	}

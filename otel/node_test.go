@@ -4,7 +4,6 @@ import (
 	"context"
 	"io"
 	"log/slog"
-	"os"
 	"testing"
 	"testing/synctest"
 
@@ -15,17 +14,11 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/pipenet"
-	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 	chronosotel "github.com/chronos-go/chronos/otel"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
-
-func TestMain(m *testing.M) {
-	testhook.Raft = func(c *raftfsm.Config) { c.NoCompaction, c.NoSync = true, true }
-	os.Exit(m.Run())
-}
 
 // node is a scheduler whose spans and numbers stay in memory.
 type node struct {
@@ -48,7 +41,7 @@ func open(t *testing.T, spans *tracetest.InMemoryExporter, o chronosotel.Options
 	}
 	opts.Logger, opts.Around = quiet, []chronos.Around{n.tel.Around}
 	opts.InMemory = opts.Dir == ""
-	if n.Scheduler, err = chronos.New(opts); err != nil {
+	if n.Scheduler, err = rig.New(t, opts); err != nil {
 		t.Fatal(err)
 	}
 	if err := n.tel.Observe(n.Scheduler); err != nil {

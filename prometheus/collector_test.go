@@ -18,17 +18,11 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/pipenet"
-	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 	chronosprom "github.com/chronos-go/chronos/prometheus"
-	"github.com/chronos-go/chronos/raftfsm"
 )
 
 var quiet = slog.New(slog.NewTextHandler(io.Discard, nil))
-
-func TestMain(m *testing.M) {
-	testhook.Raft = func(c *raftfsm.Config) { c.NoCompaction, c.NoSync = true, true }
-	os.Exit(m.Run())
-}
 
 // node is a scheduler that is collected from.
 type node struct {
@@ -45,7 +39,7 @@ func open(t *testing.T, o chronosprom.Options, opts chronos.Options) *node {
 	n.reg.MustRegister(n.c)
 	opts.Logger, opts.Around = quiet, append(opts.Around, n.c.Around)
 	opts.InMemory = opts.Dir == ""
-	s, err := chronos.New(opts)
+	s, err := rig.New(t, opts)
 	if err != nil {
 		t.Fatal(err)
 	}

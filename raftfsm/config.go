@@ -71,6 +71,8 @@ type Config struct {
 	Busy func(within time.Duration) bool
 	// NoCompaction runs the store without compactors. For simulations.
 	NoCompaction bool
+	// HoldBackAlways makes the store defer writes at every flush, as it does under load. For tests.
+	HoldBackAlways bool
 	// SingleTimeout is the timeout of Raft's elections and heartbeats on a node that is alone. It
 	// does not delay the start, because such a node elects itself at once. Default 500 ms.
 	// Simulations of years set it higher, because a leader checks itself at this interval.
@@ -147,7 +149,7 @@ func (n *Node) storageConfig() storage.Config {
 		Dir: c.Dir, Node: c.ID, AcceptLostWrites: c.TrustView, LockTimeout: c.LockTimeout, Level: c.supportedLevel(),
 		SnapshotBytes: c.SnapshotBytes, Guard: c.Guard,
 		Logger: c.Logger, RaftLogger: raftLogger(c.Logger), OnCorrupt: n.stateDamaged, OnFailed: n.stateFailed,
-		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync,
+		Busy: c.Busy, NoCompaction: c.NoCompaction, NoSync: c.NoSync, HoldBackAlways: c.HoldBackAlways,
 		BeforeLogWrite: c.LogWrite, AtStep: c.atStep, // hooks for tests
 	}
 	if c.Cluster != nil {

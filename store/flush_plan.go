@@ -40,7 +40,7 @@ func (f *flushRun) mayHoldBack(changes *memory.Layer) bool {
 	if f.urgency == flushAtClose || f.store.timeUntilIdle() <= 0 {
 		return false // no further commits are expected
 	}
-	return isLarge(changes) || f.store.opts.holdBackAlways // an option for tests
+	return isLarge(changes) || f.store.opts.HoldBackAlways // an option for tests
 }
 
 // isLarge reports whether a layer exceeds what one Badger transaction takes.

@@ -30,7 +30,7 @@ func withHolding(t *testing.T, test func(t *testing.T, h *holding)) {
 	synctest.Test(t, func(t *testing.T) {
 		dir := fastDir(t)
 		h := &holding{t: t, disk: newVolume(1 << 30)}
-		o := Options{Dir: dir, Guard: guardOn(t, dir, h.disk), NoCompaction: true, holdBackAlways: true}
+		o := Options{Dir: dir, Guard: guardOn(t, dir, h.disk), NoCompaction: true, HoldBackAlways: true}
 		o.failpoint = func(step string) error {
 			if h.onStep != nil {
 				h.onStep(step)
@@ -142,7 +142,7 @@ func TestHoldBackForOneFlush(t *testing.T) {
 
 func TestOnlyLargeFlushesHoldBack(t *testing.T) {
 	withHolding(t, func(t *testing.T, h *holding) {
-		h.opts.holdBackAlways = false
+		h.opts.HoldBackAlways = false
 		h.begin("first", 10)
 		large(t, h.Store)
 		flush(t, h.Store)

@@ -14,7 +14,6 @@ import (
 	"google.golang.org/protobuf/proto"
 
 	"github.com/chronos-go/chronos/internal/disk"
-	"github.com/chronos-go/chronos/internal/testhook/storehook"
 	"github.com/chronos-go/chronos/store/internal/badgerfile"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/damage"
@@ -70,14 +69,15 @@ type Options struct {
 	// NoCompaction runs Badger without its compactors, in tests: their ticks take most of the time
 	// of a simulated day.
 	NoCompaction bool
+	// HoldBackAlways makes every flush hold records back, in tests. Otherwise only large flushes
+	// do, which take thousands of executions a second.
+	HoldBackAlways bool
 	// maxRecordsVerifiedInOpen replaces the constant of that name in tests.
 	maxRecordsVerifiedInOpen uint64
 	// largeCompactions is set if the disk has space for them.
 	largeCompactions bool
 	// memTable is the size of the memtable during a restore to disk.
 	memTable int64
-	// holdBackAlways lets small flushes hold records back, too, in tests.
-	holdBackAlways bool
 	// failpoint is called before each step of a restore or large flush, in tests.
 	failpoint func(step string) error
 }
@@ -132,9 +132,6 @@ func (o Options) withDefaults() Options {
 	}
 	if o.maxRecordsVerifiedInOpen == 0 {
 		o.maxRecordsVerifiedInOpen = maxRecordsVerifiedInOpen
-	}
-	if storehook.HoldBackAlways.Load() { // how tests of other packages set this unexported option
-		o.holdBackAlways = true
 	}
 	return o
 }

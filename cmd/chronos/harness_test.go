@@ -16,6 +16,7 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/chronoshttp"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 var update = flag.Bool("update", false, "write the files in testdata anew")
@@ -82,7 +83,7 @@ type incident struct {
 func inIncident(t *testing.T, test func(t *testing.T, i *incident)) {
 	t.Helper()
 	synctest.Test(t, func(t *testing.T) {
-		s, err := chronos.New(chronos.Options{InMemory: true, Logger: quiet})
+		s, err := rig.New(t, chronos.Options{InMemory: true, Logger: quiet})
 		if err != nil {
 			t.Fatal(err)
 		}

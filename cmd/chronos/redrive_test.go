@@ -9,7 +9,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -123,6 +123,5 @@ func TestWaitSaysWhatFor(t *testing.T) {
 
 // atLevel2 keeps the schedulers of a test at the feature level of a directory that was just upgraded.
 func atLevel2(t *testing.T) {
-	testhook.Raft = func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 }
-	t.Cleanup(func() { testhook.Raft = nil })
+	rig.AdjustRaft(t, func(c *raftfsm.Config) { c.MaxLevel = raftfsm.Level2 })
 }

@@ -33,6 +33,9 @@ type Config struct {
 
 	// Now is the wall clock.
 	Now func() time.Time
+	// ClockAhead returns by how much Now differs from time.Now, which the dispatcher goes by. Two
+	// readings of the clocks would not give an exact 0. Nil: they do not differ.
+	ClockAhead func() time.Duration
 	// Propose commits a command, and stamps it with the wall clock.
 	Propose func(context.Context, *raftfsm.Command) (*raftfsm.Result, error)
 	// EnableLevel enables a feature level for a call that works only then, if all members know it.
@@ -93,6 +96,9 @@ type Agent struct {
 
 // New returns an Agent with its dispatcher.
 func New(cfg Config) *Agent {
+	if cfg.ClockAhead == nil {
+		cfg.ClockAhead = func() time.Duration { return 0 }
+	}
 	a := &Agent{cfg: cfg, log: cfg.Logger}
 	a.sessionLock = make(chan struct{}, 1) // a channel, so that a context can end the wait for it
 	a.ctx, a.end = context.WithCancel(context.Background())

@@ -6,7 +6,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -105,7 +104,7 @@ func (a *Agent) startAt(readyAt int64) time.Time {
 	if now := a.cfg.Now(); at.Sub(now) > startAheadMax {
 		at = now
 	}
-	return at.Add(-testhook.Ahead(a.log)) // 0 unless a test shifts the clock
+	return at.Add(-a.cfg.ClockAhead()) // 0 unless a test shifts the clock
 }
 
 // timeOf is the time of stored nanoseconds; zero stays zero.

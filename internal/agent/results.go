@@ -8,7 +8,6 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/lasting"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -89,7 +88,7 @@ func (r *results) wallTime(t time.Time) time.Time {
 	if t.IsZero() {
 		return t
 	}
-	return t.Add(testhook.Ahead(r.a.log))
+	return t.Add(r.a.cfg.ClockAhead())
 }
 
 // attemptAttrs returns the log fields of an attempt. It reads the attempt's number from the execution's

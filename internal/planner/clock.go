@@ -7,7 +7,6 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -60,8 +59,8 @@ func (c *clock) mayLog(what string) bool {
 
 // time returns the time of the wall clock.
 func (c *Config) time() time.Time {
-	if clock := testhook.ClockOf(c.Logger); clock != nil {
-		return clock.Now()
+	if c.Now != nil {
+		return c.Now()
 	}
 	return time.Now()
 }

@@ -35,6 +35,8 @@ type Config struct {
 	Schedules *schedule.Cache
 	LookAhead time.Duration
 	Retention Retention // of jobs that set none of their own
+	// Now is the wall clock. Nil: time.Now.
+	Now func() time.Time
 	// SimulatedClock means that nothing but time moves the clock, and that the time-zone data stays the
 	// same. Then the planner checks both rarely, and also runs retention rarely. It is for
 	// simulated years, which would spend most of their time on these checks.

@@ -1,38 +1,39 @@
-// Package testhook lets tests that drive schedulers through the public API set
-// what that API deliberately does not offer: snapshots every few entries, the
-// control without fsync that must fail, a clock that nothing steps.
+// Package testhook lets tests that drive schedulers through the public API set what that API
+// deliberately does not offer: snapshots every few entries, a failing disk, a wrong clock.
+//
+// There is one way in: an unexported field of chronos.Options, which [Of] reaches. What a test sets
+// there concerns only the schedulers that are opened with these options.
 package testhook
 
 import (
-	"log/slog"
+	"reflect"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// Raft adjusts, when it is set, the configuration of every node that is opened
-// afterwards. Only a test's own process sets it, before it opens anything.
-var Raft func(*raftfsm.Config)
-
-// A Process is what a scheduler is told that is one of several processes in a test
-// and runs on a simulated clock, which moves by itself and is never stepped. What
-// it writes need not outlive the test. It leaves out what a simulated year would be
-// spent with: fsync, compaction, and looking at the clock every second.
-//
-// The handler of its logger is the way to tell it: that needs no state of a package,
-// and no field in the API.
-type Process struct {
-	slog.Handler
-	kill func()
+// Hooks is what a test changes about one scheduler. The zero value changes nothing.
+type Hooks struct {
+	// Raft adjusts the configuration of the node, just before it is opened.
+	Raft func(*raftfsm.Config)
+	// Clock replaces the wall clock.
+	Clock *Clock
+	// Process makes the scheduler a simulated process.
+	Process *Process
 }
 
-// NewProcess makes one that logs to a handler.
-func NewProcess(h slog.Handler) *Process { return &Process{Handler: h} }
+// Of returns the hooks in a chronos.Options, for the caller to set. It cannot name that type,
+// because package chronos imports this one, and it panics if it gets another.
+func Of[Options any](options *Options) *Hooks {
+	field := reflect.ValueOf(options).Elem().FieldByName("hooks")
+	return reflect.NewAt(field.Type(), field.Addr().UnsafePointer()).Interface().(*Hooks)
+}
 
-// ProcessOf finds the process that a logger belongs to, nil if there is none.
-func ProcessOf(l *slog.Logger) *Process {
-	p, _ := l.Handler().(*Process)
-	return p
+// A Process is one of several schedulers in a test. It runs on a simulated clock, which moves by
+// itself and is never stepped, and what it writes need not outlive the test. So it leaves out what
+// a simulated year would be spent with: fsync, compaction, and looking at the clock every second.
+type Process struct {
+	kill func()
 }
 
 // OnKill is for the scheduler: what ends all handlers, and begins no other.

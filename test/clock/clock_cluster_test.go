@@ -2,7 +2,6 @@ package clock
 
 import (
 	"fmt"
-	"log/slog"
 	"testing"
 	"testing/synctest"
 	"time"
@@ -20,10 +19,10 @@ func TestClusterClockAhead(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
 				c, clocks, log := rig.NewCluster(t, "a", "b", "c"), map[string]*testhook.Clock{}, &logText{}
 				for _, name := range c.Names {
-					clocks[name] = testhook.NewClock(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+					clocks[name] = new(testhook.Clock)
 				}
 				clocks["b"].Set(20 * time.Second) // nobody minds
-				c.Change = func(o *chronos.Options) { o.Logger = slog.New(clocks[o.Node]) }
+				c.Change = func(o *chronos.Options) { useClock(o, clocks[o.Node], log) }
 				c.Open(c.Names...)
 				for _, name := range c.Names {
 					c.Run(name, "h")
@@ -70,9 +69,9 @@ func TestClusterClockOfAnotherNodeAhead(t *testing.T) {
 		c, ahead, log := rig.NewCluster(t, "a", "b", "c"), "", &logText{}
 		clocks := map[string]*testhook.Clock{}
 		for _, name := range c.Names {
-			clocks[name] = testhook.NewClock(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+			clocks[name] = new(testhook.Clock)
 		}
-		c.Change = func(o *chronos.Options) { o.Logger = slog.New(clocks[o.Node]) }
+		c.Change = func(o *chronos.Options) { useClock(o, clocks[o.Node], log) }
 		c.Open(c.Names...)
 		for _, name := range c.Names {
 			c.Run(name, "h")

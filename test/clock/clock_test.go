@@ -45,22 +45,26 @@ func (l *logText) count(text string) int {
 	return strings.Count(l.String(), text)
 }
 
+// useClock gives a scheduler a clock that may be wrong, and a log for its warnings.
+func useClock(o *chronos.Options, clock *testhook.Clock, log *logText) {
+	o.Logger = slog.New(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
+	testhook.Of(o).Clock = clock
+}
+
 // withClock runs a test in a bubble with a directory and a clock that may be wrong.
 func withClock(t *testing.T, test func(r *wrongClock)) {
 	t.Helper()
-	log := &logText{}
-	clock := testhook.NewClock(slog.NewTextHandler(log, &slog.HandlerOptions{Level: slog.LevelWarn}))
-	rig.OnDisk(t, chronos.Options{Logger: slog.New(clock)}, func(r *rig.Node) { test(&wrongClock{r, clock, log}) })
+	var opts chronos.Options
+	clock, log := new(testhook.Clock), &logText{}
+	useClock(&opts, clock, log)
+	rig.OnDisk(t, opts, func(r *rig.Node) { test(&wrongClock{r, clock, log}) })
 }
 
 // atLevel has schedulers use a feature level from the start on, or soon after.
 func atLevel(t *testing.T, level uint32) {
-	before := testhook.Raft
-	testhook.Raft = func(cfg *raftfsm.Config) {
-		before(cfg)
+	rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
 		cfg.MaxLevel, cfg.RollbackPeriod = level, time.Minute
-	}
-	t.Cleanup(func() { testhook.Raft = before })
+	})
 }
 
 // onBothPaths is withClock at the levels below and from which one command moves a job that has

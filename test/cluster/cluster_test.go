@@ -258,7 +258,7 @@ func TestClusterRefusesDirectories(t *testing.T) {
 					c.Kill(gone)
 				}
 				begun := time.Now()
-				if _, err := chronos.New(c.Options(gone)); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "empty directory") {
+				if _, err := rig.New(t, c.Options(gone)); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "empty directory") {
 					t.Errorf("removed: %v", err)
 				}
 				if d := time.Since(begun); d > 30*time.Second {
@@ -266,7 +266,7 @@ func TestClusterRefusesDirectories(t *testing.T) {
 				}
 				o := c.Options(gone)
 				o.Cluster.ID = "another"
-				if _, err := chronos.New(o); !errors.Is(err, chronos.ErrConflict) {
+				if _, err := rig.New(t, o); !errors.Is(err, chronos.ErrConflict) {
 					t.Errorf("of another cluster: %v", err)
 				}
 				if err := os.RemoveAll(filepath.Join(c.Dir, gone)); err != nil {
@@ -298,12 +298,12 @@ func TestClusterOptions(t *testing.T) {
 		} {
 			o := c.Options("a")
 			change(&o)
-			_, err := chronos.New(o)
+			_, err := rig.New(t, o)
 			rig.WantField(t, err, field)
 		}
 		o := c.Options("a")
 		o.Cluster.JoinTimeout = 3 * time.Second
-		if _, err := chronos.New(o); !errors.Is(err, chronos.ErrNoLeader) {
+		if _, err := rig.New(t, o); !errors.Is(err, chronos.ErrNoLeader) {
 			t.Errorf("alone: %v", err)
 		}
 	})

@@ -68,7 +68,7 @@ func TestClusterRecoversFromLostMajority(t *testing.T) {
 			}
 		}
 		o := c.Options("b")
-		if s, err := chronos.New(o); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "recovered") {
+		if s, err := rig.New(t, o); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "recovered") {
 			t.Errorf("the dead came back: %v, %v", s, err)
 		}
 		if err := os.RemoveAll(filepath.Join(c.Dir, "b")); err != nil {
@@ -162,7 +162,7 @@ func TestClusterPeersFileRefused(t *testing.T) {
 			if err := os.WriteFile(path, []byte(text), 0o600); err != nil {
 				t.Fatal(err)
 			}
-			_, err := chronos.New(c.Options("a"))
+			_, err := rig.New(t, c.Options("a"))
 			rig.WantField(t, err, path)
 			if err != nil && !strings.Contains(err.Error(), want) {
 				t.Errorf("%s: %v", text, err)

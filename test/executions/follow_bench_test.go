@@ -14,7 +14,7 @@ import (
 // follows another job, and while one follows the busy job. The cases take turns, so that the load of
 // the machine is the same for all. Start it with -benchtime=5x.
 func BenchmarkFollow(b *testing.B) {
-	s, err := chronos.New(chronos.Options{Dir: b.TempDir(), Logger: rig.Quiet})
+	s, err := rig.New(b, chronos.Options{Dir: b.TempDir(), Logger: rig.Quiet})
 	if err != nil {
 		b.Fatal(err)
 	}

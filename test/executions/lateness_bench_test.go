@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // BenchmarkLateness reports by how much handlers start after their due
@@ -23,7 +24,7 @@ func BenchmarkLateness(b *testing.B) {
 
 func lateness(b *testing.B, jobs int) {
 	const warm, rounds = 2, 5
-	s, err := chronos.New(chronos.Options{Dir: b.TempDir(), Logger: slog.New(slog.DiscardHandler)})
+	s, err := rig.New(b, chronos.Options{Dir: b.TempDir(), Logger: slog.New(slog.DiscardHandler)})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -28,7 +28,7 @@ func BenchmarkWaitingTriggers(b *testing.B) {
 func dirWithTriggers(b *testing.B, n int) string {
 	const callers = 200
 	dir := b.TempDir()
-	s, err := chronos.New(chronos.Options{Dir: dir, Logger: rig.Quiet})
+	s, err := rig.New(b, chronos.Options{Dir: dir, Logger: rig.Quiet})
 	if err != nil {
 		b.Fatal(err)
 	}
@@ -59,7 +59,7 @@ func dirWithTriggers(b *testing.B, n int) string {
 // startUntilFirstRun returns the time from New to the first run, and the size of the heap then.
 func startUntilFirstRun(b *testing.B, dir string) (took time.Duration, heap uint64) {
 	began := time.Now()
-	s, err := chronos.New(chronos.Options{Dir: dir, Logger: rig.Quiet})
+	s, err := rig.New(b, chronos.Options{Dir: dir, Logger: rig.Quiet})
 	if err != nil {
 		b.Fatal(err)
 	}

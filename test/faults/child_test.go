@@ -16,7 +16,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/testhook"
-	"github.com/chronos-go/chronos/internal/testhook/storehook"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -70,15 +69,6 @@ func childMain(configJSON string) int {
 		fmt.Fprintln(os.Stderr, err)
 		return 2
 	}
-	// Snapshots all the time, so that faults find one under way.
-	testhook.Raft = func(c *raftfsm.Config) {
-		c.NoSync = cfg.NoSync
-		c.SnapshotThreshold, c.SnapshotInterval = 60, 150*time.Millisecond
-		if cfg.Cluster != nil {
-			c.SnapshotThreshold, c.SnapshotInterval = cfg.Cluster.Snapshot, time.Second
-		}
-	}
-	storehook.HoldBackAlways.Store(cfg.HoldBack) // makes the store defer writes as it does under load
 	rec, err := openRecorder(cfg.Journal)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
@@ -122,11 +112,23 @@ func (c *child) logger() *slog.Logger {
 	return slog.New(slog.NewTextHandler(f, nil)).With("pid", os.Getpid())
 }
 
+// newScheduler opens a scheduler that takes snapshots all the time, so that faults find one under way.
+func (c *child) newScheduler(options chronos.Options) (*chronos.Scheduler, error) {
+	testhook.Of(&options).Raft = func(node *raftfsm.Config) {
+		node.NoSync, node.HoldBackAlways = c.cfg.NoSync, c.cfg.HoldBack
+		node.SnapshotThreshold, node.SnapshotInterval = 60, 150*time.Millisecond
+		if c.cfg.Cluster != nil {
+			node.SnapshotThreshold, node.SnapshotInterval = c.cfg.Cluster.Snapshot, time.Second
+		}
+	}
+	return chronos.New(options)
+}
+
 // run opens a single scheduler, saves the state it finds to a file for the parent test, and returns
 // an exit code. In between it either only checks that writing works, or runs a workload until it is
 // stopped. Retention is unlimited (-1), because the test checks the whole history.
 func (c *child) run() int {
-	s, err := chronos.New(chronos.Options{
+	s, err := c.newScheduler(chronos.Options{
 		Dir: c.cfg.Dir, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
 	})
 	if err != nil {

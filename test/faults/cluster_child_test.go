@@ -72,7 +72,7 @@ func (c *child) openNode() error {
 	if err != nil {
 		return err
 	}
-	c.scheduler, err = chronos.New(chronos.Options{
+	c.scheduler, err = c.newScheduler(chronos.Options{
 		Dir: c.cfg.Dir, Node: n.Node, Retention: chronos.Retention{Age: -1, Count: -1}, Logger: c.logger(), DrainTimeout: 2 * time.Second,
 		Cluster: &chronos.Cluster{
 			ID: "faults", Listener: tls.NewListener(l, config), Dial: n.dialer(config),

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -18,7 +17,7 @@ import (
 // when the job is deleted before anybody could fire it.
 func TestDeleteOverdue(t *testing.T) {
 	synctest.Test(t, func(t *testing.T) {
-		s, err := chronos.New(chronos.Options{Dir: t.TempDir()})
+		s, err := rig.New(t, chronos.Options{Dir: t.TempDir()})
 		if err != nil {
 			t.Fatal(err)
 		}
@@ -58,17 +57,14 @@ func TestDeleteOverdue(t *testing.T) {
 // again. One of them has deleted it, and the other one is told that it is gone.
 func TestDeleteTwiceBehindAnEdit(t *testing.T) {
 	var slow atomic.Bool
-	before := testhook.Raft
-	defer func() { testhook.Raft = before }()
-	testhook.Raft = func(c *raftfsm.Config) {
-		before(c)
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
 		c.LogWrite = func() error {
 			if slow.Load() {
 				time.Sleep(10 * time.Millisecond)
 			}
 			return nil
 		}
-	}
+	})
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{})
 		slow.Store(true)

@@ -8,18 +8,14 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // lagging lets tests hold up what a node hears from its state machine, as a slow disk does.
 func lagging(t *testing.T) *atomic.Pointer[string] {
-	before := testhook.Raft
-	t.Cleanup(func() { testhook.Raft = before })
 	var slow atomic.Pointer[string]
-	testhook.Raft = func(c *raftfsm.Config) {
-		before(c)
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
 		node, apply := c.ID, c.OnApply
 		c.OnApply = func(e *raftfsm.Effects) {
 			for p := slow.Load(); p != nil && *p == node; p = slow.Load() {
@@ -27,7 +23,7 @@ func lagging(t *testing.T) *atomic.Pointer[string] {
 			}
 			apply(e)
 		}
-	}
+	})
 	return &slow
 }
 

@@ -6,11 +6,12 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
 )
 
 // BenchmarkJobs lists 10,000 jobs with 1,000 schedules.
 func BenchmarkJobs(b *testing.B) {
-	s, err := chronos.New(chronos.Options{InMemory: true})
+	s, err := rig.New(b, chronos.Options{InMemory: true})
 	if err != nil {
 		b.Fatal(err)
 	}

@@ -106,7 +106,7 @@ func TestClusterSecretsNeverComeBack(t *testing.T) {
 		if err := c.LeaderNode().Backup(t.Context(), &file); err != nil {
 			t.Fatal(err)
 		}
-		s, err := chronos.New(chronos.Options{InMemory: true, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
+		s, err := rig.New(t, chronos.Options{InMemory: true, Logger: slog.New(slog.NewTextHandler(&logged, nil))})
 		if err != nil {
 			t.Fatal(err)
 		}

@@ -28,7 +28,7 @@ func TestOldProcess(t *testing.T) {
 	}
 	ctx, stop := signal.NotifyContext(context.Background(), syscall.SIGTERM)
 	defer stop()
-	s, err := chronos.New(chronos.Options{Dir: dir, Logger: rig.Quiet})
+	s, err := rig.New(t, chronos.Options{Dir: dir, Logger: rig.Quiet})
 	if err != nil {
 		t.Fatal(err)
 	}
@@ -73,12 +73,12 @@ func TestNewProcessWaitsForTheOldOne(t *testing.T) {
 	lines := bufio.NewScanner(out)
 	for lines.Scan() && lines.Text() != "began" {
 	}
-	if _, err := chronos.New(chronos.Options{Dir: dir, LockTimeout: -1, Logger: rig.Quiet}); err == nil || !strings.Contains(err.Error(), fmt.Sprint("process ", old.Process.Pid)) {
+	if _, err := rig.New(t, chronos.Options{Dir: dir, LockTimeout: -1, Logger: rig.Quiet}); err == nil || !strings.Contains(err.Error(), fmt.Sprint("process ", old.Process.Pid)) {
 		t.Errorf("without waiting: %v", err)
 	}
 	var log bytes.Buffer
 	time.AfterFunc(time.Second, func() { _ = old.Process.Signal(syscall.SIGTERM) })
-	s, err := chronos.New(chronos.Options{Dir: dir, Logger: slog.New(slog.NewTextHandler(&log, nil))})
+	s, err := rig.New(t, chronos.Options{Dir: dir, Logger: slog.New(slog.NewTextHandler(&log, nil))})
 	if err != nil {
 		t.Fatalf("%v\n%s", err, &log)
 	}
@@ -103,7 +103,7 @@ func TestWaitForTheDirectoryIsBounded(t *testing.T) {
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		wait := func(o chronos.Options, want time.Duration, holder string) {
 			begun := time.Now()
-			_, err := chronos.New(o)
+			_, err := rig.New(t, o)
 			rig.WantError(r.T, err, chronos.ErrLocked)
 			if waited := time.Since(begun); waited != want || err == nil || !strings.Contains(err.Error(), holder) {
 				r.T.Errorf("LockTimeout %v, DrainTimeout %v: waited %v: %v", o.LockTimeout, o.DrainTimeout, waited, err)
@@ -134,7 +134,7 @@ func TestNewWithoutAMajority(t *testing.T) {
 		for _, name := range []string{"a", "b"} {
 			o := c.Options(name)
 			go func() {
-				s, err := chronos.New(o)
+				s, err := rig.New(t, o)
 				if err == nil {
 					_ = s.Close()
 				}
@@ -154,7 +154,7 @@ func TestNewWithoutAMajority(t *testing.T) {
 		o := c.Options("c") // and one that is new
 		o.Dir = t.TempDir()
 		begun = time.Now()
-		_, err := chronos.New(o)
+		_, err := rig.New(t, o)
 		rig.WantError(t, err, chronos.ErrNoLeader)
 		if took := time.Since(begun); took < 20*time.Second || took > 25*time.Second {
 			t.Errorf("a new one gave up after %v: %v", took, err)
@@ -168,7 +168,7 @@ func TestChangedHostName(t *testing.T) {
 		r.Stop()
 		o := r.Opts
 		o.Node = "web-2"
-		_, err := chronos.New(o)
+		_, err := rig.New(t, o)
 		rig.WantError(r.T, err, chronos.ErrConflict)
 		if err == nil || !strings.Contains(err.Error(), `set Options.Node to "web-1"`) {
 			r.T.Error(err)

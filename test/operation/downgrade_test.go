@@ -12,7 +12,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -30,10 +29,9 @@ func wantLevel(t *testing.T, s *chronos.Scheduler, want uint32, when string) {
 func restartAs(r *rig.Node, level uint32) {
 	r.T.Helper()
 	r.Stop()
-	before := testhook.Raft
-	rig.PlayOlder(r.T, level, "one")
+	upgrade := rig.PlayOlder(r.T, level, "one")
 	r.Open()
-	testhook.Raft = before
+	upgrade("one")
 }
 
 // For a week after an upgrade the older program opens the directory again; then the
@@ -122,12 +120,9 @@ func TestNewDirectoryLogsNothing(t *testing.T) {
 
 // shortWeek has clusters that are opened afterwards wait a minute instead of a week.
 func shortWeek(t *testing.T) {
-	before := testhook.Raft
-	testhook.Raft = func(cfg *raftfsm.Config) {
-		before(cfg)
+	rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
 		cfg.RollbackPeriod = time.Minute
-	}
-	t.Cleanup(func() { testhook.Raft = before })
+	})
 }
 
 // A cluster counts from when its last node was upgraded, whoever leads, and goes on

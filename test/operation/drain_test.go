@@ -183,7 +183,7 @@ func TestCloseFromAHandler(t *testing.T) {
 // A directory belongs to one process at a time, and to one node.
 func TestRegressionObanPy32TwoOfOneName(t *testing.T) {
 	rig.OnDisk(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
-		_, err := chronos.New(r.Opts)
+		_, err := rig.New(t, r.Opts)
 		rig.WantError(t, err, chronos.ErrLocked)
 		if err == nil || !strings.Contains(err.Error(), r.Opts.Dir) {
 			t.Errorf("the error does not name the directory: %v", err)
@@ -192,7 +192,7 @@ func TestRegressionObanPy32TwoOfOneName(t *testing.T) {
 		r.Stop()
 		other := r.Opts
 		other.Node = "two"
-		if s, err := chronos.New(other); err == nil {
+		if s, err := rig.New(t, other); err == nil {
 			t.Error("another node took the directory")
 			_ = s.Close()
 		}
@@ -215,7 +215,7 @@ func TestCloseLeavesNothing(t *testing.T) {
 	before, goroutines := fds(), ourGoroutines()
 	for range 20 {
 		synctest.Test(t, func(t *testing.T) {
-			s, err := chronos.New(chronos.Options{Dir: dir, Logger: rig.Quiet})
+			s, err := rig.New(t, chronos.Options{Dir: dir, Logger: rig.Quiet})
 			if err != nil {
 				t.Fatal(err)
 			}
@@ -271,13 +271,13 @@ func TestNewErrors(t *testing.T) {
 		"Options.StuckAfter":   {InMemory: true, StuckAfter: 1<<63 - 1},
 		"Options.MaxOutput":    {InMemory: true, MaxOutput: 1 << 20},
 	} {
-		_, err := chronos.New(opts)
+		_, err := rig.New(t, opts)
 		rig.WantField(t, err, field)
 	}
-	if _, err := chronos.New(chronos.Options{Dir: file, Logger: rig.Quiet}); err == nil {
+	if _, err := rig.New(t, chronos.Options{Dir: file, Logger: rig.Quiet}); err == nil {
 		t.Error("a file was taken for a directory")
 	}
-	if _, err := chronos.New(chronos.Options{Dir: filepath.Join(file, "under"), Logger: rig.Quiet}); err == nil || errors.Is(err, chronos.ErrLocked) {
+	if _, err := rig.New(t, chronos.Options{Dir: filepath.Join(file, "under"), Logger: rig.Quiet}); err == nil || errors.Is(err, chronos.ErrLocked) {
 		t.Errorf("got %v", err)
 	}
 }

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/internal/testutil/testlong"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -18,11 +17,8 @@ import (
 // fillableDisks lets a test fill the disks for which the function that it stores is true.
 // Something is set aside on them.
 func fillableDisks(t *testing.T) *atomic.Pointer[func(node string) bool] {
-	before := testhook.Raft
-	t.Cleanup(func() { testhook.Raft = before })
 	full := new(atomic.Pointer[func(string) bool])
-	testhook.Raft = func(c *raftfsm.Config) {
-		before(c)
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
 		node := c.ID
 		c.Guard.Reserve = 4 << 20
 		c.Guard.Free = func(string) (free, total uint64, err error) {
@@ -31,7 +27,7 @@ func fillableDisks(t *testing.T) *atomic.Pointer[func(node string) bool] {
 			}
 			return 1 << 40, 1 << 40, nil
 		}
-	}
+	})
 	return full
 }
 

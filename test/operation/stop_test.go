@@ -11,7 +11,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/internal/testutil/rig"
 	"github.com/chronos-go/chronos/raftfsm"
 )
@@ -21,14 +20,11 @@ const grace = 10 * time.Second
 
 // withDisk has the disks of all nodes that a test opens be slow or full.
 func withDisk(t *testing.T, write func() error, free func() uint64) {
-	before := testhook.Raft
-	t.Cleanup(func() { testhook.Raft = before })
-	testhook.Raft = func(c *raftfsm.Config) {
-		before(c)
+	rig.AdjustRaft(t, func(c *raftfsm.Config) {
 		c.LogWrite = write
 		c.Guard.Reserve = -1
 		c.Guard.Free = func(string) (uint64, uint64, error) { return free(), 1 << 40, nil }
-	}
+	})
 }
 
 // With the default options a process is gone within the ten seconds of docker stop,

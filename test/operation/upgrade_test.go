@@ -96,7 +96,7 @@ func TestOlderProgramIsRefused(t *testing.T) {
 func refused(t *testing.T, o chronos.Options) {
 	t.Helper()
 	o.Cluster.JoinTimeout = 20 * time.Second
-	s, err := chronos.New(o)
+	s, err := rig.New(t, o)
 	if err == nil {
 		_ = s.Close()
 	}
@@ -111,7 +111,7 @@ func TestLevelOfOneNode(t *testing.T) {
 		r.MustPut(chronos.Job{ID: "k", Concurrency: chronos.Concurrency{Key: "k"}})
 		r.Stop()
 		upgrade := rig.PlayOlder(r.T, raftfsm.LevelFirst, "one")
-		if _, err := chronos.New(r.Opts); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "upgrade it") {
+		if _, err := rig.New(t, r.Opts); !errors.Is(err, chronos.ErrConflict) || !strings.Contains(err.Error(), "upgrade it") {
 			r.T.Errorf("an older program: %v", err)
 		}
 		upgrade("one")

@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
 )
 
 // proc is a process: one opening of one node's directory.
@@ -68,6 +69,7 @@ func (p *proc) open() error {
 	if w.clustered {
 		options.Cluster = w.membership(p)
 	}
+	testhook.Of(&options).Raft = w.configureRaft
 	s, err := chronos.New(options)
 	if err != nil {
 		return err

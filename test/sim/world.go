@@ -18,8 +18,6 @@ import (
 
 	"github.com/chronos-go/chronos"
 	"github.com/chronos-go/chronos/internal/pipenet"
-	"github.com/chronos-go/chronos/internal/testhook"
-	"github.com/chronos-go/chronos/internal/testhook/storehook"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -87,9 +85,6 @@ func (w *world) addFirstMembers(nodes int) {
 	for _, n := range w.names {
 		w.dataDirs[n] = w.newDir(n)
 	}
-	testhook.Raft = w.configureRaft
-	// In three of four, even small flushes of the store postpone records, as only large ones normally do.
-	storehook.HoldBackAlways.Store(random(w.seed, "holds back").IntN(4) > 0)
 }
 
 // configureRaft sets the Raft options that only tests can set. It turns off fsync and compaction,
@@ -97,6 +92,8 @@ func (w *world) addFirstMembers(nodes int) {
 func (w *world) configureRaft(c *raftfsm.Config) {
 	c.NoCompaction, c.NoSync, c.CommitTimeout = true, true, w.profile.Commit
 	c.SnapshotThreshold, c.SnapshotInterval = w.profile.Snapshot, max(w.profile.Fault, 10*time.Second)
+	// In three of four worlds, even small flushes of the store postpone records, as only large ones normally do.
+	c.HoldBackAlways = random(w.seed, "holds back").IntN(4) > 0
 	w.mu.Lock()
 	defer w.mu.Unlock()
 	p := w.procs[c.ID]

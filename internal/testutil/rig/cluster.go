@@ -127,7 +127,7 @@ func (c *Cluster) Open(names ...string) {
 	for _, name := range names {
 		o := c.Options(name)
 		wg.Go(func() {
-			s, err := chronos.New(o)
+			s, err := New(c.T, o)
 			c.mu.Lock()
 			defer c.mu.Unlock()
 			if err != nil {

@@ -6,18 +6,14 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
-	"github.com/chronos-go/chronos/internal/testhook"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // FullDisks lets a test simulate a full disk on nodes that are opened afterwards. The node whose
 // name the test stores in the returned pointer sees no free space; all others see 1 TiB.
 func FullDisks(t *testing.T) *atomic.Pointer[string] {
-	before := testhook.Raft
-	t.Cleanup(func() { testhook.Raft = before })
 	var full atomic.Pointer[string]
-	testhook.Raft = func(c *raftfsm.Config) {
-		before(c)
+	AdjustRaft(t, func(c *raftfsm.Config) {
 		node := c.ID
 		c.Guard.Reserve = -1 // no reserve file to delete when the disk is full
 		c.Guard.Free = func(string) (free, total uint64, err error) {
@@ -26,7 +22,7 @@ func FullDisks(t *testing.T) *atomic.Pointer[string] {
 			}
 			return 1 << 40, 1 << 40, nil
 		}
-	}
+	})
 	return &full
 }
 
@@ -39,16 +35,11 @@ func PlayOlder(t *testing.T, level uint32, nodes ...string) (upgrade func(node s
 	for _, n := range nodes {
 		old[n] = true
 	}
-	before := testhook.Raft
-	testhook.Raft = func(cfg *raftfsm.Config) {
-		if before != nil {
-			before(cfg)
-		}
+	AdjustRaft(t, func(cfg *raftfsm.Config) {
 		if old[cfg.ID] {
 			cfg.MaxLevel = level
 		}
-	}
-	t.Cleanup(func() { testhook.Raft = before })
+	})
 	return func(node string) { delete(old, node) }
 }
 
@@ -70,13 +61,10 @@ func Upgraded(t *testing.T, opts chronos.Options, test func(r *Node)) {
 // SlowLog has each write to the log of nodes that are opened afterwards take a millisecond,
 // so that the test can act between two of them.
 func SlowLog(t *testing.T) {
-	before := testhook.Raft
-	t.Cleanup(func() { testhook.Raft = before })
-	testhook.Raft = func(c *raftfsm.Config) {
-		before(c)
+	AdjustRaft(t, func(c *raftfsm.Config) {
 		c.LogWrite = func() error {
 			time.Sleep(time.Millisecond)
 			return nil
 		}
-	}
+	})
 }

@@ -63,7 +63,7 @@ func (r *Node) Open() {
 	if r.Opts.Logger == nil {
 		r.Opts.Logger = Quiet
 	}
-	s, err := chronos.New(r.Opts)
+	s, err := New(r.T, r.Opts)
 	if err != nil {
 		r.T.Fatalf("New: %v", err)
 	}

@@ -41,10 +41,11 @@ type Config struct {
 	// more. Both may be called while Open runs.
 	OnCorrupt, OnFailed func(error)
 
-	// Busy, NoCompaction and NoSync are options of the store; NoSync applies to the log, too.
-	Busy         func(within time.Duration) bool
-	NoCompaction bool
-	NoSync       bool
+	// Busy, NoCompaction, HoldBackAlways and NoSync are options of the store; NoSync applies to the log, too.
+	Busy           func(within time.Duration) bool
+	NoCompaction   bool
+	HoldBackAlways bool
+	NoSync         bool
 
 	// BeforeLogWrite is called before entries are written to the log, once the directory is open. If
 	// it returns an error, the write fails with it. For tests.
@@ -138,7 +139,7 @@ func (r *recovery) prepareLog() error {
 func OpenMemory(cfg Config) (*Directory, error) {
 	state, err := store.Open(store.Options{
 		InMemory: true, Logger: cfg.Logger, OnCorrupt: cfg.OnCorrupt, OnFailed: cfg.OnFailed,
-		Busy: cfg.Busy, NoCompaction: cfg.NoCompaction,
+		Busy: cfg.Busy, NoCompaction: cfg.NoCompaction, HoldBackAlways: cfg.HoldBackAlways,
 	})
 	if err != nil {
 		return nil, err

@@ -295,7 +295,7 @@ func (r *recovery) logHasOtherTerm(index, term uint64) bool {
 func (r *recovery) openState() (err error) {
 	r.state, err = store.Open(store.Options{
 		Dir: r.cfg.Dir, Logger: r.log, Guard: r.guard, OnCorrupt: r.cfg.OnCorrupt, OnFailed: r.cfg.OnFailed, Busy: r.cfg.Busy,
-		NoSync: r.cfg.NoSync, NoCompaction: r.cfg.NoCompaction,
+		NoSync: r.cfg.NoSync, NoCompaction: r.cfg.NoCompaction, HoldBackAlways: r.cfg.HoldBackAlways,
 	})
 	return err
 }

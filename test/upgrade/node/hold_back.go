@@ -2,7 +2,15 @@
 
 package main
 
-import "github.com/chronos-go/chronos/internal/testhook/storehook"
+import (
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testhook"
+	"github.com/chronos-go/chronos/raftfsm"
+)
 
 // Only this tree has the hook, so older ones are built without the tag.
-func init() { storehook.HoldBackAlways.Store(true) }
+func init() {
+	adjustOptions = func(o *chronos.Options) {
+		testhook.Of(o).Raft = func(c *raftfsm.Config) { c.HoldBackAlways = true }
+	}
+}

@@ -66,6 +66,9 @@ func main() {
 	}
 }
 
+// adjustOptions is replaced by files with a build tag, which need not compile in older trees.
+var adjustOptions = func(*chronos.Options) {}
+
 // run runs one node of a cluster, or a scheduler of its own if peers is empty. The test that
 // started this process sends it orders on standard input.
 func run(node, dir, peers string) error {
@@ -87,10 +90,12 @@ func run(node, dir, peers string) error {
 			return err
 		}
 	}
-	s, err := chronos.New(chronos.Options{
+	options := chronos.Options{
 		Dir: dir, Node: node, Cluster: c, Retention: chronos.Retention{Age: -1, Count: -1},
 		Logger: slog.New(slog.NewTextHandler(os.Stderr, nil)),
-	})
+	}
+	adjustOptions(&options)
+	s, err := chronos.New(options)
 	if err != nil {
 		return err
 	}
