@@ -1,6 +1,9 @@
 // Package raftfsm commits every change of state to a Raft log, and applies it to the store of each
 // node.
 //
+// Programs use package chronos in place of this one. What it exports is for the other packages of
+// Chronos.
+//
 // # How a command is applied
 //
 // A Command holds the result of a decision. Its proposer has already read the clock, the schedule

@@ -2,6 +2,9 @@
 // executions, locks, and the due index. Only this package uses Badger. It knows nothing of Raft,
 // clocks or cron.
 //
+// Programs use package chronos in place of this one. What it exports is for the other packages of
+// Chronos.
+//
 // The Raft log and its snapshots have the full history. This package holds the state that follows
 // from them, in a form that can be read fast, with the position in the log. So it may return
 // ErrCorrupt whenever a check fails: the caller moves the state away with [Quarantine] and builds

@@ -1,5 +1,8 @@
 // Package mesh connects the nodes of a cluster over one port each.
 //
+// Programs use package chronos in place of this one: chronos.Cluster configures the connections.
+// What this package exports is for raftfsm.
+//
 // Every connection begins with a hello, which names the cluster, the node and the purpose. The
 // listening side answers with its own name or with a refusal. So two clusters never mix, and a node
 // notices if another one answers at an address. A node is identified by its name. Its address is
