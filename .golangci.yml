@@ -138,13 +138,13 @@ linters:
               desc: of the module, internal/planner imports only store, raftfsm and internal/schedule
         parts:
           list-mode: lax
-          files: ["**/internal/agent/**", "**/internal/leader/**", "**/internal/overdue/**", "**/internal/eventlog/**", "!$test"]
+          files: ["**/internal/agent/**", "**/internal/leader/**", "**/internal/overdue/**", "**/internal/logging/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root imports its parts, and gives them the functions that they need
         leader:
           list-mode: lax
-          files: ["**/internal/leader/**", "**/internal/overdue/**", "**/internal/eventlog/**", "!$test"]
+          files: ["**/internal/leader/**", "**/internal/overdue/**", "**/internal/logging/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos/internal/agent
               desc: internal/agent starts the leader's work, and nothing imports back

@@ -16,8 +16,8 @@ import (
 	"github.com/chronos-go/chronos/internal/backup"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/declare"
-	"github.com/chronos-go/chronos/internal/eventlog"
 	"github.com/chronos-go/chronos/internal/locks"
+	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
@@ -169,7 +169,7 @@ type Scheduler struct {
 	commits      commit.Committer
 	declarer     *declare.Declarer
 	overdueJobs  *overdue.Monitor
-	eventLog     *eventlog.Log
+	eventLog     *logging.Log
 	hub          *hub
 	outcomes     outcomeCounts
 	schedules    schedule.Cache // of stored jobs

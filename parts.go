@@ -8,7 +8,7 @@ import (
 	"github.com/chronos-go/chronos/internal/agent"
 	"github.com/chronos-go/chronos/internal/commit"
 	"github.com/chronos-go/chronos/internal/declare"
-	"github.com/chronos-go/chronos/internal/eventlog"
+	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/testhook"
@@ -26,7 +26,7 @@ func (s *Scheduler) makeParts() {
 	s.planner = planner.New(s.plannerConfig())
 	s.agent = agent.New(s.agentConfig())
 	s.dispatcher = s.agent.Dispatcher()
-	s.eventLog = eventlog.New(s.eventLogConfig())
+	s.eventLog = logging.New(s.eventLogConfig())
 	s.overdueJobs = overdue.New(s.overdueConfig())
 }
 
@@ -93,11 +93,11 @@ func (s *Scheduler) agentConfig() agent.Config {
 }
 
 // eventLogConfig connects the event log, which writes log lines for operators, with the scheduler.
-func (s *Scheduler) eventLogConfig() eventlog.Config {
+func (s *Scheduler) eventLogConfig() logging.Config {
 	// All nodes apply each entry, but only the one that was the leader then logs its events.
 	wasLeaderAtLastEntry := func() bool { return s.node.Led(s.node.Store().Applied().GetTerm()) }
 	isLeaderNow := func() bool { return s.node.IsLeader() }
-	return eventlog.Config{
+	return logging.Config{
 		Logger: s.log, Leads: isLeaderNow, WasLeaderAtLastEntry: wasLeaderAtLastEntry, Alone: s.options.Cluster == nil,
 		Missing: s.missing, // handlers and labels that no node has
 	}

@@ -10,9 +10,9 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/eventlog"
 	"github.com/chronos-go/chronos/internal/heap"
 	"github.com/chronos-go/chronos/internal/lasting"
+	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -23,7 +23,7 @@ type Config struct {
 	Leads    func() bool
 	Now      func() time.Time // the wall clock
 	Logger   *slog.Logger
-	EventLog *eventlog.Log
+	EventLog *logging.Log
 	// Dir is where the node saves which jobs it has reported. If it is empty, the node saves
 	// nothing.
 	Dir string

@@ -7,7 +7,7 @@ import (
 	"testing/synctest"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/eventlog"
+	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -24,7 +24,7 @@ func TestDeletedJobsAreDropped(t *testing.T) {
 		log := slog.New(slog.DiscardHandler)
 		no := func() bool { return false }
 		m := New(Config{
-			View: st.View, Leads: no, Now: time.Now, Logger: log, EventLog: eventlog.New(eventlog.Config{Logger: log}),
+			View: st.View, Leads: no, Now: time.Now, Logger: log, EventLog: logging.New(logging.Config{Logger: log}),
 			Listeners: Listeners{Any: no, AnyNew: no},
 		})
 		m.Start()

@@ -1,4 +1,4 @@
-// Package eventlog writes log lines about what was committed: executions that failed, or
+// Package logging writes log lines about what was committed: executions that failed, or
 // that no running node can run, jobs that changed or paused themselves, due times that were
 // missed.
 //
@@ -16,7 +16,7 @@
 // The state machine calls Observe, which does not wait for a log handler: a goroutine writes the
 // lines. At most 50 lines a minute are written with the same message. The others are counted, and
 // the count is written at the end of the minute.
-package eventlog
+package logging
 
 import (
 	"log/slog"

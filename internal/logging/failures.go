@@ -1,4 +1,4 @@
-package eventlog
+package logging
 
 import (
 	"log/slog"
