@@ -5,8 +5,8 @@ import (
 	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/overdue"
-	"github.com/chronos-go/chronos/internal/replay"
 	"github.com/chronos-go/chronos/internal/waiters"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -131,9 +131,9 @@ func (s *Scheduler) EventsAfter(ctx context.Context, cursor string) <-chan Event
 	}
 	stop := context.AfterFunc(ctx, func() { s.hub.remove(sub) })
 	s.overdueJobs.Wake() // to send the new listener the jobs that are overdue already
-	es := &eventStream{store: s.node.Store(), sync: s.Sync, now: s.now, sub: sub, out: out, position: replay.FromStart()}
+	es := &eventStream{store: s.node.Store(), sync: s.Sync, now: s.now, sub: sub, out: out, position: ledger.EventsFromStart()}
 	if cursor != "" {
-		es.position = replay.After(replay.Parse(cursor))
+		es.position = ledger.EventsAfter(ledger.ParsePosition(cursor))
 	}
 	go func() {
 		defer close(out)
@@ -151,7 +151,7 @@ type eventStream struct {
 	now      func() time.Time
 	sub      *subscriber
 	out      chan<- Event
-	position *replay.Reader // after the last event that was sent
+	position *ledger.EventReader // after the last event that was sent
 }
 
 // run sends the stored events after the cursor, and then new ones, until nobody reads any more.
@@ -177,11 +177,11 @@ func (es *eventStream) run(ctx context.Context) {
 // cursorIsAheadOfNode reports whether the reader has seen, on another node, events that this node has
 // not applied yet.
 func (es *eventStream) cursorIsAheadOfNode() bool {
-	return es.cursor().Number > replay.Newest(es.store.Applied()).Number
+	return es.cursor().Number > ledger.NewestPosition(es.store.Applied()).Number
 }
 
 // cursor returns the position of the last stored event that the reader has seen.
-func (es *eventStream) cursor() replay.Position { return es.position.At }
+func (es *eventStream) cursor() ledger.Position { return es.position.At }
 
 // readerState says how an eventStream continues.
 type readerState uint8
@@ -213,7 +213,7 @@ func (es *eventStream) sendLive() readerState {
 // any more, or if they cannot be read.
 func (es *eventStream) sendStored() bool {
 	for more := true; more; {
-		var page []replay.Event
+		var page []ledger.Event
 		err := es.store.View(func(r *store.Reader) (err error) {
 			page, more, err = es.position.Page(r)
 			return err
@@ -237,7 +237,7 @@ func (es *eventStream) sendStored() bool {
 // sendIfNext sends an event that has just happened, unless the reader has seen it or lacks earlier
 // ones. Stored events have consecutive numbers from 1 on.
 func (es *eventStream) sendIfNext(ev Event) readerState {
-	pos, lastSent := replay.Parse(ev.Cursor), es.cursor().Number
+	pos, lastSent := ledger.ParsePosition(ev.Cursor), es.cursor().Number
 	switch {
 	case pos.Number == 0:
 		return es.sendUnstored(ev)
@@ -347,7 +347,7 @@ func (h *hub) signalPossibleGap() {
 
 // eventFrom converts a committed change to an Event.
 func eventFrom(c raftfsm.Change) Event {
-	ev := Event{Kind: eventNames[c.Kind], At: timeFrom(c.At), Job: c.Job, Version: c.Version, Cursor: replay.PositionOf(c).String()}
+	ev := Event{Kind: eventNames[c.Kind], At: timeFrom(c.At), Job: c.Job, Version: c.Version, Cursor: ledger.PositionOf(c).String()}
 	if c.Execution != nil {
 		x := executionFrom(c.Job, c.Exec, c.Execution, timeFrom(c.At))
 		x.Output = nil // it can be large, and many events may wait for a slow reader
@@ -426,7 +426,7 @@ func (sub *subscriber) send(ev Event) {
 	case sub.ch <- ev:
 		sub.dropped = 0
 	default:
-		if !sub.canReplay() || replay.Parse(ev.Cursor).Number == 0 { // events without a number are not stored
+		if !sub.canReplay() || ledger.ParsePosition(ev.Cursor).Number == 0 { // events without a number are not stored
 			sub.dropped++
 		}
 		sub.signalMissed()

@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
-	"github.com/chronos-go/chronos/internal/missing"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -148,7 +147,7 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 	var lacks string
 	err = s.node.Store().View(func(r *store.Reader) (err error) {
 		if x, err = r.Execution(job, exec); err == nil && x != nil {
-			lacks, err = (&missing.Finder{Reader: r}).Of(job, x) // a handler or label that no node has
+			lacks, err = (&ledger.MissingFinder{Reader: r}).Of(job, x) // a handler or label that no node has
 		}
 		return err
 	})

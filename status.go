@@ -7,8 +7,7 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/missing"
-	"github.com/chronos-go/chronos/internal/replay"
+	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -155,7 +154,7 @@ func (s *Scheduler) Status() NodeStatus {
 		AppliedIndex: raft.AppliedIndex, CommitIndex: raft.CommitIndex, Term: raft.Term, SnapshotIndex: raft.SnapshotIndex,
 		LogBytes: raft.LogBytes, Queue: raft.Queue, DiskFull: raft.DiskFull, DiskFree: raft.DiskFree, DiskTotal: raft.DiskTotal,
 		Ended: s.outcomes.list(), Recovered: raft.Recovered,
-		Records: applied.GetRecords(), Cursor: replay.Newest(applied).String(), Level: int(s.node.Level()),
+		Records: applied.GetRecords(), Cursor: ledger.NewestPosition(applied).String(), Level: int(s.node.Level()),
 	}
 	out.Overdue, out.OverdueJobs = s.overdueJobs.Overdue()
 	if err := s.node.Err(); err != nil {
@@ -270,7 +269,7 @@ func (s *Scheduler) missing() (counts map[string]int, waits bool) {
 		if !b.Nobody { // some node is eligible
 			continue
 		}
-		if what := missing.Name(sessions, b.Handler, b.Node, b.Labels); what != "" {
+		if what := ledger.NameMissing(sessions, b.Handler, b.Node, b.Labels); what != "" {
 			counts[what] += b.Count
 		}
 	}

@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/heap"
-	"github.com/chronos-go/chronos/internal/missing"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -67,7 +66,7 @@ func ofJob(ctx context.Context, s Source, q Query, job, beforeKey string, pageSi
 	}
 	return Pages(ctx, s, func(r *store.Reader) (rows []Row, more bool, err error) {
 		read, bytes, now := 0, 0, s.Now()
-		missingFinder := missing.Finder{Reader: r} // explains why no node can run a waiting execution
+		missingFinder := MissingFinder{Reader: r} // explains why no node can run a waiting execution
 		err = r.ExecutionsReverse(job, beforeKey, func(exec string, x *store.Execution) (bool, error) {
 			if x.Due < q.From {
 				return false, nil
@@ -90,7 +89,7 @@ func ofJob(ctx context.Context, s Source, q Query, job, beforeKey string, pageSi
 	})
 }
 
-func newRow(missingFinder *missing.Finder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
+func newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
 	lack, err := missingFinder.Of(job, x)
 	return Row{ID: store.JoinID(job, exec), Job: job, Exec: exec, Record: x, Missing: lack, ReadAt: now}, err
 }

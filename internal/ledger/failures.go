@@ -8,7 +8,6 @@ import (
 	"math"
 	"slices"
 
-	"github.com/chronos-go/chronos/internal/missing"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -69,7 +68,7 @@ func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 	if err != nil {
 		return nil, false, err
 	}
-	now, bytes, missingFinder := l.Now(), 0, missing.Finder{Reader: r}
+	now, bytes, missingFinder := l.Now(), 0, MissingFinder{Reader: r}
 	for _, failure := range found {
 		if bytes >= pageBytes {
 			return rows, true, nil

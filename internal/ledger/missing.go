@@ -1,6 +1,4 @@
-// Package missing names the handlers, labels and nodes that executions wait for and that no
-// running node has.
-package missing
+package ledger
 
 import (
 	"fmt"
@@ -10,8 +8,9 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// Finder looks at the executions in one view of the state.
-type Finder struct {
+// MissingFinder names the handlers, labels and nodes that executions wait for and that no running
+// node has. It looks at one view of the state.
+type MissingFinder struct {
 	Reader   *store.Reader
 	sessions map[string]*store.Session // nil until they are needed
 	blockers map[string]blocker
@@ -26,7 +25,7 @@ type blocker struct {
 // Of names what an execution needs that no running node has, such as `handler "mail"`, or returns "". If
 // the execution waits behind an earlier one of its job, or was skipped because of one, it names what that
 // earlier one needs.
-func (f *Finder) Of(job string, x *store.Execution) (string, error) {
+func (f *MissingFinder) Of(job string, x *store.Execution) (string, error) {
 	waitsForNode, waitsForTriggerTime := x.Wait == store.Wait_WAIT_ROOM, x.Wait == store.Wait_WAIT_TRIGGER
 	if waitsForNode || waitsForTriggerTime {
 		return f.missingForNode(job, x)
@@ -46,7 +45,7 @@ func (f *Finder) Of(job string, x *store.Execution) (string, error) {
 // blockerOf finds a job's first unfinished execution that waits for a node (WAIT_ROOM) and that no running
 // node can run. The field blocker.lacks gives the cause, such as `handler "mail"`, and is empty if there
 // is no such execution. Results are cached.
-func (f *Finder) blockerOf(job string) (blocker, error) {
+func (f *MissingFinder) blockerOf(job string) (blocker, error) {
 	found, known := f.blockers[job]
 	if known {
 		return found, nil
@@ -72,7 +71,7 @@ func (f *Finder) blockerOf(job string) (blocker, error) {
 
 // missingForNode names the handler, labels or target node that an execution needs and that the running
 // nodes lack, such as `handler "mail"`. It returns "" if nothing is missing, or if the job is deleted.
-func (f *Finder) missingForNode(job string, x *store.Execution) (string, error) {
+func (f *MissingFinder) missingForNode(job string, x *store.Execution) (string, error) {
 	rec, err := f.Reader.Job(job)
 	if err != nil || rec == nil || rec.Deleted {
 		return "", err
@@ -84,13 +83,13 @@ func (f *Finder) missingForNode(job string, x *store.Execution) (string, error) 
 			return true, nil
 		})
 	}
-	return Name(f.sessions, rec.Definition.Handler, x.Target, rec.Definition.NodeLabels), err
+	return NameMissing(f.sessions, rec.Definition.Handler, x.Target, rec.Definition.NodeLabels), err
 }
 
-// Name says what keeps the running nodes from taking a job, such as `handler "mail"`. It returns ""
+// NameMissing says what keeps the running nodes from taking a job, such as `handler "mail"`. It returns ""
 // if one can take it, or if no node runs. handler is "" for a webhook. With a target, only that
 // node counts.
-func Name(sessions map[string]*store.Session, handler, target string, labels []*store.Label) string {
+func NameMissing(sessions map[string]*store.Session, handler, target string, labels []*store.Label) string {
 	var running []*store.Session
 	for _, sess := range sessions {
 		if sess.Capacity > 0 && !sess.Expired {

@@ -1,5 +1,4 @@
-// Package replay reads the events that the state keeps, for readers that were away.
-package replay
+package ledger
 
 import (
 	"fmt"
@@ -18,14 +17,14 @@ type Position struct {
 	Check  uint32 // of the log entry: events of other logs have the same numbers
 }
 
-// String returns the position as text, for Parse.
+// String returns the position as text, for ParsePosition.
 func (p Position) String() string {
 	return strconv.FormatUint(p.Number, 36) + "-" + strconv.FormatUint(uint64(p.Check), 36)
 }
 
-// Parse reads a position as Position.String writes it: the event number and a checksum, both in base 36,
+// ParsePosition reads a position as Position.String writes it: the event number and a checksum, both in base 36,
 // such as "2s-1x9k". For any other text it returns the zero Position, which matches no event.
-func Parse(text string) Position {
+func ParsePosition(text string) Position {
 	number, check, _ := strings.Cut(text, "-")
 	n, err := strconv.ParseUint(number, 36, 64)
 	c, err2 := strconv.ParseUint(check, 36, 32)
@@ -35,8 +34,8 @@ func Parse(text string) Position {
 	return Position{n, uint32(c)}
 }
 
-// Newest returns the position of the newest event of a state, and a zero one below feature level 4.
-func Newest(a *store.Applied) Position { return Position{a.GetEvents(), a.GetEventsCheck()} }
+// NewestPosition returns the position of the newest event of a state, and a zero one below feature level 4.
+func NewestPosition(a *store.Applied) Position { return Position{a.GetEvents(), a.GetEventsCheck()} }
 
 // PositionOf returns the position of a change. It is zero below feature level 4.
 func PositionOf(c raftfsm.Change) Position { return Position{c.Number, c.Check} }
@@ -48,33 +47,30 @@ type Event struct {
 	Gap bool
 }
 
-// Reader reads the events after a position.
-type Reader struct {
+// EventReader reads the events that the state keeps after a position, for subscribers that were away.
+type EventReader struct {
 	At         Position // of the last event that was read
 	fromStart  bool     // it begins with the oldest event that is kept
 	startFound bool     // At is a position in this log
 	inGap      bool     // the last thing that was read is a gap
 }
 
-// FromStart returns a reader of all events that are kept.
-func FromStart() *Reader { return &Reader{fromStart: true} }
+// EventsFromStart returns a reader of all events that are kept.
+func EventsFromStart() *EventReader { return &EventReader{fromStart: true} }
 
-// After returns a reader of the events after a position.
-func After(p Position) *Reader { return &Reader{At: p} }
+// EventsAfter returns a reader of the events after a position.
+func EventsAfter(p Position) *EventReader { return &EventReader{At: p} }
 
 // Pass notes that the caller has seen the next event elsewhere.
-func (f *Reader) Pass(p Position) { f.At, f.startFound, f.inGap = p, true, false }
+func (f *EventReader) Pass(p Position) { f.At, f.startFound, f.inGap = p, true, false }
 
-// pageEvents and pageBytes limit what one page reads, because a view holds up Close.
-const (
-	pageEvents = 500
-	pageBytes  = 1 << 20
-)
+// pageEvents limits what one page reads, as pageBytes does, because a view holds up Close.
+const pageEvents = 500
 
 // Page returns the next stored events after the position f.At, up to pageEvents or about pageBytes, and
 // advances f.At. more reports whether events remain. Events are numbered consecutively and stored in
 // batches; where some were deleted unread, the page has a gap marker.
-func (f *Reader) Page(r *store.Reader) (page []Event, more bool, err error) {
+func (f *EventReader) Page(r *store.Reader) (page []Event, more bool, err error) {
 	if err := f.seekStart(r, &page); err != nil {
 		return nil, false, err
 	}
@@ -117,7 +113,7 @@ func (f *Reader) Page(r *store.Reader) (page []Event, more bool, err error) {
 // seekStart sets the reader's position before its first page. The reader stays at the requested position if
 // all later events are still stored, and otherwise moves to just before the oldest stored event. Unless it
 // asked to start there, the page gets a marker that events are missing.
-func (f *Reader) seekStart(r *store.Reader, page *[]Event) error {
+func (f *EventReader) seekStart(r *store.Reader, page *[]Event) error {
 	if f.startFound {
 		return nil
 	}
@@ -146,7 +142,7 @@ func (f *Reader) seekStart(r *store.Reader, page *[]Event) error {
 // canResume reports whether all events after the reader's position are still stored. That is so if the
 // event at the position is stored itself, or is the newest one that was deleted. Its checksum (Check) must
 // match too, because another cluster uses the same event numbers.
-func (f *Reader) canResume(r *store.Reader) (bool, error) {
+func (f *EventReader) canResume(r *store.Reader) (bool, error) {
 	if f.At.Number == 0 { // not a valid position
 		return false, nil
 	}
@@ -163,7 +159,7 @@ func (f *Reader) canResume(r *store.Reader) (bool, error) {
 
 // addGap adds a marker to the page that events up to the reader's position are missing. Consecutive
 // gaps share one marker.
-func (f *Reader) addGap(out *[]Event) {
+func (f *EventReader) addGap(out *[]Event) {
 	gap := Event{Gap: true, Change: raftfsm.Change{Number: f.At.Number, Check: f.At.Check}}
 	switch last := len(*out) - 1; {
 	case !f.inGap:
@@ -177,7 +173,7 @@ func (f *Reader) addGap(out *[]Event) {
 // addEvent appends a stored event to the page, with its execution as it was then, and returns the size of the
 // execution in bytes. If a backup was loaded, or the execution was deleted as old history, it appends a
 // gap instead: a marker that events are missing.
-func (f *Reader) addEvent(r *store.Reader, page *[]Event, at Position, ev *store.Event) (size int, err error) {
+func (f *EventReader) addEvent(r *store.Reader, page *[]Event, at Position, ev *store.Event) (size int, err error) {
 	f.At = at
 	change := raftfsm.Change{
 		Kind: raftfsm.ChangeKind(ev.Kind), At: ev.At, Job: ev.Job, Exec: ev.Exec, Version: ev.Version, Instants: ev.Instants,
