@@ -11,7 +11,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/internal/schedulebuilder"
+	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -122,7 +122,7 @@ func TestJobFields(t *testing.T) {
 		if level, _ := job.level(); level != max(field.level, raftfsm.LevelFirst) {
 			t.Errorf("Job.%s asks for feature level %d, want %d: see Job.level", name, level, field.level)
 		}
-		var schedules schedulebuilder.Cache
+		var schedules schedule.BuilderCache
 		before, err := base.simulated(nil, &schedules)
 		if err != nil {
 			t.Fatal(err)

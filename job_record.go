@@ -7,7 +7,6 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/internal/schedule"
-	"github.com/chronos-go/chronos/internal/schedulebuilder"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -140,9 +139,9 @@ func labelsFrom(labels []*store.Label) map[string]string {
 func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 	// The schedule stays empty if the job is no longer declared (retired), or if it cannot be parsed,
 	// which the planner reports (NodeStatus.Trouble).
-	var sched schedulebuilder.Builder
+	var sched schedule.Builder
 	if specs, err := s.schedules.Specs(def.Schedule); err == nil && def.Schedule != "" && !raftfsm.Retired(def) {
-		sched = schedulebuilder.New(nil, specs...)
+		sched = schedule.NewBuilder(nil, specs...)
 	}
 	j := Job{
 		ID: id, Schedule: Schedule{sched.OfJob(id)}, Handler: def.Handler, Payload: def.Payload, Description: def.Description,

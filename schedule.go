@@ -6,9 +6,8 @@ import (
 	"strings"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/localzone"
 	"github.com/chronos-go/chronos/internal/schedule"
-	"github.com/chronos-go/chronos/internal/schedulebuilder"
+	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
 // Schedule is the set of times at which a job is due. It is a value: its methods return changed
@@ -18,7 +17,7 @@ import (
 // Schedules can be combined. [Union] joins them, Except and ExceptDays exclude times, From and
 // Until limit them, and OnBusinessDays moves them. A method of a union applies to each of its
 // schedules. docs/schedules.md has the rules and the grammar of expressions.
-type Schedule struct{ builder schedulebuilder.Builder }
+type Schedule struct{ builder schedule.Builder }
 
 // Cron is due when a cron expression matches, in UTC unless In sets another time zone. An
 // expression has 5 fields (minute hour day-of-month month day-of-week), 6 (seconds first) or 7
@@ -36,40 +35,40 @@ type Schedule struct{ builder schedulebuilder.Builder }
 //
 // Cron also accepts the complete text form, so that schedules from a configuration file need no
 // other function: "@every 90s", "CRON_TZ=Europe/Berlin 0 9 * * MON-FRI; except=12-25".
-func Cron(expr string) Schedule { return Schedule{schedulebuilder.Cron(expr)} }
+func Cron(expr string) Schedule { return Schedule{schedule.CronBuilder(expr)} }
 
 // Every is due every d, at least 1 ms. Its due times are aligned to an anchor,
 // 1970-01-01T00:00:00Z unless Anchor sets another one. So they are the same on every node and
 // after every restart. Every counts elapsed time and ignores daylight saving.
 func Every(d time.Duration) Schedule {
-	return Schedule{schedulebuilder.New(nil, schedule.Spec{Kind: schedule.KindEvery, Period: d})}
+	return Schedule{schedule.NewBuilder(nil, schedule.Spec{Kind: schedule.KindEvery, Period: d})}
 }
 
 // After is due d after the committed end of the job's last execution. It is first due d after
 // the job was put.
 func After(d time.Duration) Schedule {
-	return Schedule{schedulebuilder.New(nil, schedule.Spec{Kind: schedule.KindAfter, Period: d})}
+	return Schedule{schedule.NewBuilder(nil, schedule.Spec{Kind: schedule.KindAfter, Period: d})}
 }
 
 // At is due once. Put describes what happens if that time has passed.
 func At(t time.Time) Schedule {
-	return Schedule{schedulebuilder.New(nil, schedule.Spec{Kind: schedule.KindAt, Anchor: t})}
+	return Schedule{schedule.NewBuilder(nil, schedule.Spec{Kind: schedule.KindAt, Anchor: t})}
 }
 
 // Union is due whenever one of the schedules is, and only once if several are due at the same
 // time. It takes at most 64 schedules, none of them After. The jitter is that of the first due
 // schedule that has some.
 func Union(schedules ...Schedule) Schedule {
-	parts := make([]schedulebuilder.Builder, len(schedules))
+	parts := make([]schedule.Builder, len(schedules))
 	for i, s := range schedules {
 		parts[i] = s.builder
 	}
-	return Schedule{schedulebuilder.Union(parts...)}
+	return Schedule{schedule.UnionBuilder(parts...)}
 }
 
 // ParseSchedule reads the text form that String writes.
 func ParseSchedule(text string) (Schedule, error) {
-	b, err := schedulebuilder.Parse(text)
+	b, err := schedule.ParseBuilder(text)
 	if err != nil {
 		return Schedule{}, scheduleError(err)
 	}
@@ -172,7 +171,7 @@ func (s *Schedule) UnmarshalText(text []byte) error {
 // in Go. It fails if it cannot find the name, as on Windows, or if /etc/localtime is a copy. In
 // that case set TZ, or name the zone yourself.
 func LocalZone() (*time.Location, error) {
-	zone, err := localzone.Find()
+	zone, err := civil.LocalZone()
 	if err != nil {
 		return nil, fmt.Errorf("chronos: %w", err)
 	}

@@ -7,7 +7,7 @@ import (
 	"slices"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/schedulebuilder"
+	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/simulate"
 )
 
@@ -128,7 +128,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 	var errs []error
 	valid := make([]simulate.Job, 0, len(jobs))
 	checked := make([]*Job, 0, len(jobs)) // the same ones
-	var schedules schedulebuilder.Cache
+	var schedules schedule.BuilderCache
 	pastDurations := durations(past)
 	seen := map[string]bool{}
 	for i := range jobs {
@@ -150,7 +150,7 @@ func Simulate(jobs []Job, from, to time.Time, past ...Execution) (Simulation, er
 
 // simulated returns what a simulation needs to know about a job. It does not check the rest: a
 // stored job does not show its secrets, and a planned one may not have a handler yet.
-func (j *Job) simulated(pastDurations []time.Duration, compiler *schedulebuilder.Cache) (simulate.Job, error) {
+func (j *Job) simulated(pastDurations []time.Duration, compiler *schedule.BuilderCache) (simulate.Job, error) {
 	if err := checkID("Job.ID", j.ID); err != nil {
 		return simulate.Job{}, err
 	}

@@ -22,7 +22,6 @@ import (
 	"fmt"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/localzone"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
@@ -85,7 +84,7 @@ func zoneName(zone *time.Location) (string, error) {
 	case nil:
 		return "UTC", nil
 	case time.Local:
-		local, err := localzone.Find()
+		local, err := civil.LocalZone()
 		if err != nil {
 			return "", err
 		}

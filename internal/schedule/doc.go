@@ -3,8 +3,8 @@
 // A [Spec] describes a schedule: a cron expression, a period, a delay or one time, with a zone,
 // bounds and policies. [Compile] checks one or more Specs and turns them into a [Schedule], and
 // [Schedule.Next] computes its due times. The package reads no clock: the same Spec and the same
-// time give the same answer on every machine that has the same time-zone data. Package civil
-// has the arithmetic of dates and zones.
+// time give the same answer on every machine that has the same time-zone data. A [Builder] puts
+// Specs together step by step. Package civil has the arithmetic of dates and zones.
 //
 // # Range of due times
 //

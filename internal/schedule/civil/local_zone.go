@@ -1,5 +1,4 @@
-// Package localzone finds the IANA name of this machine's time zone, which time.Local does not know.
-package localzone
+package civil
 
 import (
 	"fmt"
@@ -9,14 +8,14 @@ import (
 	"time"
 )
 
-// Find returns the zone that TZ, /etc/localtime or /etc/timezone names, and UTC if none of them
-// exists.
-func Find() (*time.Location, error) {
-	return find(os.LookupEnv, os.Readlink, os.ReadFile)
+// LocalZone returns this machine's time zone under its IANA name, which time.Local does not know. It is
+// the zone that TZ, /etc/localtime or /etc/timezone names, and UTC if none of them exists.
+func LocalZone() (*time.Location, error) {
+	return findLocalZone(os.LookupEnv, os.Readlink, os.ReadFile)
 }
 
-// find is Find with replaceable access to the system, for tests.
-func find(env func(string) (string, bool), readlink func(string) (string, error), read func(string) ([]byte, error)) (*time.Location, error) {
+// findLocalZone is LocalZone with replaceable access to the system, for tests.
+func findLocalZone(env func(string) (string, bool), readlink func(string) (string, error), read func(string) ([]byte, error)) (*time.Location, error) {
 	const local = "/etc/localtime"
 	if name, set := env("TZ"); set {
 		return zoneFrom("TZ", strings.TrimPrefix(name, ":"))

@@ -1,11 +1,11 @@
-package localzone
+package civil
 
 import (
 	"io/fs"
 	"testing"
 )
 
-func TestFind(t *testing.T) {
+func TestLocalZone(t *testing.T) {
 	for _, c := range []struct {
 		name string
 		tz   string // "-" if it is not set
@@ -42,7 +42,7 @@ func TestFind(t *testing.T) {
 			}
 			return nil, fs.ErrNotExist
 		}
-		zone, err := find(env, readlink, read)
+		zone, err := findLocalZone(env, readlink, read)
 		if (err == nil) != (c.want != "") || err == nil && zone.String() != c.want {
 			t.Errorf("%s: got %v, %v, want %q", c.name, zone, err, c.want)
 		}

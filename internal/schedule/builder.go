@@ -1,6 +1,4 @@
-// Package schedulebuilder is the inside of chronos.Schedule. It collects what constructors and
-// methods say, keeps the first error, and compiles the result once.
-package schedulebuilder
+package schedule
 
 import (
 	"cmp"
@@ -10,51 +8,52 @@ import (
 	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/internal/schedule/civil"
 )
 
-// Builder is a schedule while it is put together. It is a value: its methods return changed copies.
+// Builder is a schedule while it is put together, and the inside of chronos.Schedule. It collects what
+// constructors and methods say, keeps the first error, and compiles the result once. It is a value:
+// its methods return changed copies.
 type Builder struct {
-	specs       []schedule.Spec // their union is the schedule; the zero Builder has none
-	err         error           // the first error of a constructor or method
-	jobID       string          // ID of the stored job that it was read from; H hashes it
-	hasZoneBits uint64          // one bit for each of specs whose zone was set by its text or by In
-	zoneWarning string          // why Put warns that In has replaced the zone of the text; "": it has not
-	memo        *compiled       // the compiled specs
+	specs       []Spec    // their union is the schedule; the zero Builder has none
+	err         error     // the first error of a constructor or method
+	jobID       string    // ID of the stored job that it was read from; H hashes it
+	hasZoneBits uint64    // one bit for each of specs whose zone was set by its text or by In
+	zoneWarning string    // why Put warns that In has replaced the zone of the text; "": it has not
+	memo        *compiled // the compiled specs
 }
 
 // compiled caches the compiled form and the text of a Builder. All copies of a value share it.
 type compiled struct {
 	once  sync.Once
-	sched *schedule.Schedule
+	sched *Schedule
 	err   error
 
 	written sync.Once
 	text    string
 }
 
-// New returns the union of specs. err is what went wrong in making them, or nil.
-func New(err error, specs ...schedule.Spec) Builder {
+// NewBuilder returns the union of specs. err is what went wrong in making them, or nil.
+func NewBuilder(err error, specs ...Spec) Builder {
 	return Builder{specs: specs, err: err, memo: new(compiled)}
 }
 
-// Parse reads the text form. It does not check whether the schedule can be due.
-func Parse(text string) (Builder, error) {
+// ParseBuilder reads the text form. It does not check whether the schedule can be due.
+func ParseBuilder(text string) (Builder, error) {
 	if text == "" {
 		return Builder{}, nil
 	}
-	specs, err := schedule.Parse(text)
+	specs, err := Parse(text)
 	if err != nil {
 		return Builder{}, err
 	}
-	b := New(nil, specs...)
-	b.hasZoneBits = schedule.Zoned(text, specs)
+	b := NewBuilder(nil, specs...)
+	b.hasZoneBits = Zoned(text, specs)
 	return b, nil
 }
 
 // With returns a copy in which change was applied to each schedule of the union.
-func (b Builder) With(change func(*schedule.Spec)) Builder {
+func (b Builder) With(change func(*Spec)) Builder {
 	if b.IsZero() {
 		return b
 	}
@@ -66,7 +65,7 @@ func (b Builder) With(change func(*schedule.Spec)) Builder {
 }
 
 // withSpecs returns a copy with other specs, to be compiled again.
-func (b Builder) withSpecs(specs []schedule.Spec) Builder {
+func (b Builder) withSpecs(specs []Spec) Builder {
 	b.specs, b.memo = specs, new(compiled)
 	return b
 }
@@ -76,7 +75,7 @@ func (b Builder) WithError(field, reason, hint string) Builder {
 	if b.err != nil || b.IsZero() {
 		return b
 	}
-	b.err = &schedule.Error{Field: field, Reason: reason, Hint: hint, Pos: -1}
+	b.err = &Error{Field: field, Reason: reason, Hint: hint, Pos: -1}
 	return b.withSpecs(b.specs)
 }
 
@@ -96,7 +95,7 @@ func (b Builder) checkZone(loc *time.Location) Builder {
 
 // Compile returns the compiled schedule, which it computes only once. For the zero Builder it
 // returns nil without an error.
-func (b Builder) Compile() (*schedule.Schedule, error) {
+func (b Builder) Compile() (*Schedule, error) {
 	if b.memo == nil {
 		return nil, nil
 	}
@@ -106,9 +105,9 @@ func (b Builder) Compile() (*schedule.Schedule, error) {
 		}
 		specs := b.specs
 		if b.jobID != "" {
-			specs = schedule.For(b.jobID, specs) // the job ID decides the values of H (hash) fields
+			specs = For(b.jobID, specs) // the job ID decides the values of H (hash) fields
 		}
-		b.memo.sched, b.memo.err = schedule.Compile(specs...)
+		b.memo.sched, b.memo.err = Compile(specs...)
 	})
 	return b.memo.sched, b.memo.err
 }
@@ -120,21 +119,21 @@ func joined(list, more, sep string) string {
 	return list + sep + more
 }
 
-// Cron returns a Builder for a cron expression or another schedule text. If the text is not valid,
+// CronBuilder returns a Builder for a cron expression or another schedule text. If the text is not valid,
 // the Builder keeps it together with the error, which Err and Compile return.
-func Cron(expr string) Builder {
-	specs, err := schedule.Parse(expr)
+func CronBuilder(expr string) Builder {
+	specs, err := Parse(expr)
 	if err != nil {
-		specs = []schedule.Spec{{Expr: expr}}
+		specs = []Spec{{Expr: expr}}
 	}
-	b := New(err, specs...)
-	b.hasZoneBits = schedule.Zoned(expr, specs)
+	b := NewBuilder(err, specs...)
+	b.hasZoneBits = Zoned(expr, specs)
 	return b
 }
 
-// Union joins schedules, and keeps the first error among them.
-func Union(schedules ...Builder) Builder {
-	var specs []schedule.Spec
+// UnionBuilder joins schedules, and keeps the first error among them.
+func UnionBuilder(schedules ...Builder) Builder {
+	var specs []Spec
 	var err error
 	var hasZoneBits uint64
 	zoneWarning := ""
@@ -147,9 +146,9 @@ func Union(schedules ...Builder) Builder {
 		zoneWarning = cmp.Or(zoneWarning, b.zoneWarning)
 	}
 	if err == nil && len(specs) == 0 {
-		err = &schedule.Error{Field: "union", Reason: "has no schedules", Hint: "join 1 to 64", Pos: -1}
+		err = &Error{Field: "union", Reason: "has no schedules", Hint: "join 1 to 64", Pos: -1}
 	}
-	out := New(err, specs...)
+	out := NewBuilder(err, specs...)
 	out.hasZoneBits, out.zoneWarning = hasZoneBits, zoneWarning
 	return out
 }
@@ -157,9 +156,9 @@ func Union(schedules ...Builder) Builder {
 // String returns the text form.
 func (b Builder) String() string {
 	if b.memo == nil {
-		return schedule.Format(b.specs)
+		return Format(b.specs)
 	}
-	b.memo.written.Do(func() { b.memo.text = schedule.Format(b.specs) })
+	b.memo.written.Do(func() { b.memo.text = Format(b.specs) })
 	return b.memo.text
 }
 
@@ -174,7 +173,7 @@ func (b Builder) In(loc *time.Location) Builder {
 		}
 	}
 	b.hasZoneBits = 1<<len(b.specs) - 1 // one bit for each spec: all have a zone now
-	return b.With(func(spec *schedule.Spec) { spec.Zone = loc.String() })
+	return b.With(func(spec *Spec) { spec.Zone = loc.String() })
 }
 
 // DefaultZone sets the time zone where none is set.
@@ -199,7 +198,7 @@ func (b Builder) Except(other Builder) Builder {
 		b = b.withSpecs(b.specs) // drops the cached result of Compile
 	}
 	for _, excluded := range other.specs {
-		plain := schedule.Spec{Expr: excluded.Expr, Zone: excluded.Zone, AndDays: excluded.AndDays}
+		plain := Spec{Expr: excluded.Expr, Zone: excluded.Zone, AndDays: excluded.AndDays}
 		// In Spec.Not, "+" separates the excluded expressions, and "&" stands for AndDays.
 		if excluded != plain || strings.ContainsAny(excluded.Expr, "+&") {
 			b = b.WithError("except", excluded.String()+" is not a plain cron expression", "leave out a cron expression without options, or days with ExceptDays")
@@ -209,7 +208,7 @@ func (b Builder) Except(other Builder) Builder {
 				b = b.WithError("except", excluded.String()+" is in another zone", "set the zone of both, or only of the whole, after Except")
 			}
 		}
-		b = b.With(func(spec *schedule.Spec) { spec.Not = joined(spec.Not, excluded.AsNot(), "+") })
+		b = b.With(func(spec *Spec) { spec.Not = joined(spec.Not, excluded.AsNot(), "+") })
 	}
 	return b
 }
@@ -222,39 +221,39 @@ func (b Builder) ExceptDays(days ...string) Builder {
 	if slices.Contains(days, "") {
 		b = b.WithError("except", "a day is empty", "name it, or leave it out")
 	}
-	return b.With(func(spec *schedule.Spec) { spec.Except = joined(spec.Except, strings.Join(days, ","), ",") })
+	return b.With(func(spec *Spec) { spec.Except = joined(spec.Except, strings.Join(days, ","), ",") })
 }
 
 // HashKey sets the text from which H gets its value.
 func (b Builder) HashKey(id string) Builder {
-	if !schedule.Hashed(b.specs) {
+	if !Hashed(b.specs) {
 		return b
 	}
-	return b.withSpecs(schedule.For(id, b.specs))
+	return b.withSpecs(For(id, b.specs))
 }
 
 // StartingAt aligns an interval to t, and begins it there.
 func (b Builder) StartingAt(t time.Time) Builder {
-	if slices.ContainsFunc(b.specs, func(spec schedule.Spec) bool { return spec.Kind != schedule.KindEvery }) {
+	if slices.ContainsFunc(b.specs, func(spec Spec) bool { return spec.Kind != KindEvery }) {
 		return b.WithError("anchor", "only Every starts at a time", "use From for the others")
 	}
-	return b.Anchor(t).With(func(spec *schedule.Spec) { spec.From, spec.FirstDay = t, "" })
+	return b.Anchor(t).With(func(spec *Spec) { spec.From, spec.FirstDay = t, "" })
 }
 
 // Anchor aligns an interval to t.
 func (b Builder) Anchor(t time.Time) Builder {
-	if slices.ContainsFunc(b.specs, func(spec schedule.Spec) bool { return spec.Kind == schedule.KindAt }) {
+	if slices.ContainsFunc(b.specs, func(spec Spec) bool { return spec.Kind == KindAt }) {
 		b = b.WithError("anchor", "At has none", "set it on Every, before Union")
 		return b
 	}
-	return b.With(func(spec *schedule.Spec) { spec.Anchor = t })
+	return b.With(func(spec *Spec) { spec.Anchor = t })
 }
 
 // IsZero reports whether the schedule is the zero Builder, which has no due times.
 func (b Builder) IsZero() bool { return b.memo == nil }
 
 // Specs returns the parts whose union is the schedule. The caller must not change them.
-func (b Builder) Specs() []schedule.Spec { return b.specs }
+func (b Builder) Specs() []Spec { return b.specs }
 
 // Err returns the first error of a constructor or method. Compile may find others.
 func (b Builder) Err() error { return b.err }
@@ -269,23 +268,23 @@ func (b Builder) OfJob(id string) Builder {
 	return b
 }
 
-// Cache compiles each schedule once, because many jobs have the same, and loads each time
-// zone once.
-type Cache struct {
-	compiler schedule.Compiler
-	known    map[schedule.Spec]*schedule.Schedule
+// BuilderCache compiles the schedule of each Builder once, because many jobs have the same, and loads
+// each time zone once. Unlike [Cache], it is not safe for concurrent use.
+type BuilderCache struct {
+	compiler Compiler
+	known    map[Spec]*Schedule
 }
 
 // Get compiles a schedule, or returns the cached result for an equal one. It does not cache unions
 // of several schedules, nor those with a seed. The seed, by default the job ID, decides the value
 // of an H (hash) field in a cron expression.
-func (c *Cache) Get(b Builder) (*schedule.Schedule, error) {
+func (c *BuilderCache) Get(b Builder) (*Schedule, error) {
 	if len(b.specs) == 0 || b.err != nil {
 		return b.Compile()
 	}
 	specs := b.specs
 	if b.jobID != "" {
-		specs = schedule.For(b.jobID, specs)
+		specs = For(b.jobID, specs)
 	}
 	cacheable := len(specs) == 1 && specs[0].Seed == ""
 	if known := c.known[specs[0]]; cacheable && known != nil {
@@ -297,7 +296,7 @@ func (c *Cache) Get(b Builder) (*schedule.Schedule, error) {
 	}
 	if cacheable {
 		if c.known == nil {
-			c.known = map[schedule.Spec]*schedule.Schedule{}
+			c.known = map[Spec]*Schedule{}
 		}
 		c.known[specs[0]] = out
 	}
