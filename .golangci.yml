@@ -124,7 +124,7 @@ linters:
               desc: of the module, raftfsm imports only store, internal/disk and internal/lasting
         below-root:
           list-mode: lax
-          files: ["**/internal/commit/**", "**/internal/declare/**", "**/internal/heap/**", "**/internal/ledger/**", "**/internal/simulate/**", "!$test"]
+          files: ["**/internal/heap/**", "**/internal/ledger/**", "**/internal/simulate/**", "!$test"]
           deny:
             - pkg: github.com/chronos-go/chronos$
               desc: the root wires its internal packages; they import what is below them
