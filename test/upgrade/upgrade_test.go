@@ -12,6 +12,7 @@ import (
 	"maps"
 	"math/rand/v2"
 	"net"
+	"net/url"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -27,15 +28,18 @@ import (
 
 var previous = flag.String("previous", "", "the commit to upgrade from; without it the test is skipped")
 
-// program builds the node. For the older one the tree of that commit is taken out
-// of the repository, and the node's source put into it.
+// program builds the node, once for all tests. For the older one the tree of that commit is taken
+// out of the repository, and the node's source put into it.
 func program(t *testing.T, commit string, tags ...string) string {
 	t.Helper()
 	root, err := filepath.Abs("../..")
 	if err != nil {
 		t.Fatal(err)
 	}
-	binary := filepath.Join(t.TempDir(), "node")
+	binary := filepath.Join(programDir, url.PathEscape("node-"+commit+"-"+strings.Join(tags, "-")))
+	if _, err := os.Stat(binary); err == nil {
+		return binary
+	}
 	tree := root
 	if commit != "" {
 		tree = t.TempDir()
@@ -368,7 +372,39 @@ func (c *cluster) awaitLedger(node, job, wanted string, has func([]chronos.Execu
 // newest is the feature level that needsMore asks for.
 const newest = 4
 
-// refuses reports whether the older program refuses a directory, and says what to do.
+// olderKnowsNewest reports whether the older program knows the feature level newest. The answer comes
+// from its source, so that a program which wrongly accepts the level still fails the tests.
+func olderKnowsNewest(t *testing.T) bool {
+	t.Helper()
+	err := command(t, "../..", "git", "grep", "-qw", fmt.Sprint("Level", newest), *previous, "--", "raftfsm").Run()
+	if exit := (*exec.ExitError)(nil); errors.As(err, &exit) && exit.ExitCode() == 1 {
+		return false
+	}
+	if err != nil {
+		t.Fatalf("git grep in %s: %v", *previous, err)
+	}
+	return true
+}
+
+// goesOn checks that the older program, on every node, continues the work of the newer one at the
+// level newest. One node after the other goes back, and stores the job of needsMore again.
+func (c *cluster) goesOn(older string, begin time.Time) {
+	c.t.Helper()
+	job, _ := needsMore()
+	for _, n := range c.names {
+		c.restart(n, older, syscall.SIGTERM)
+		job.PauseAfterFailures++
+		c.put(n, job)
+	}
+	back := time.Now()
+	c.awaitLedger("a", job.ID, "a success of the older program", func(rows []chronos.Execution) bool {
+		return slices.ContainsFunc(successes(rows), func(x chronos.Execution) bool { return x.Due.After(back) })
+	})
+	c.checkAll(begin)
+	c.checkNewer("a", job.ID)
+}
+
+// refuses checks that the older program refuses a directory, and says what to do.
 func (c *cluster) refuses(node, older string) {
 	c.t.Helper()
 	c.stop(node, syscall.SIGTERM)
@@ -396,7 +432,7 @@ func programs(t *testing.T) (older, newer string) {
 
 // A cluster at work is upgraded node by node, and goes back node by node; one node is killed each
 // time. No due time is lost, none runs twice. When a call has needed what is new, the older
-// program refuses.
+// program refuses, unless it knows that feature level.
 func TestClusterThereAndBack(t *testing.T) {
 	older, newer := programs(t)
 	c := newCluster(t, "a", "b", "c")
@@ -410,10 +446,11 @@ func TestClusterThereAndBack(t *testing.T) {
 	time.Sleep(2 * time.Second)
 	level := max(c.level("a"), 1)
 	job, field := needsMore()
+	knows := olderKnowsNewest(t)
 	roll := func(binary string) {
 		for i, n := range c.names {
 			c.restart(n, binary, []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL, syscall.SIGTERM}[i])
-			if i == 0 && binary == newer {
+			if i == 0 && binary == newer && !knows {
 				if _, err := c.ask(n, order{Op: "put", Job: job}); err == nil || !strings.Contains(err.Error(), field) {
 					t.Errorf("a job that needs more while 1 of 3 is upgraded: %v", err)
 				}
@@ -431,7 +468,11 @@ func TestClusterThereAndBack(t *testing.T) {
 	time.Sleep(4 * ratePeriod)
 	c.checkAll(begin)
 	c.checkNewer("c", job.ID)
-	c.refuses("c", older)
+	if knows {
+		c.goesOn(older, begin)
+	} else {
+		c.refuses("c", older)
+	}
 }
 
 // The same with one process.
@@ -457,7 +498,11 @@ func TestOneProcessThereAndBack(t *testing.T) {
 	time.Sleep(4 * ratePeriod)
 	c.checkAll(begin)
 	c.checkNewer("a", job.ID)
-	c.refuses("a", older)
+	if olderKnowsNewest(t) {
+		c.goesOn(older, begin)
+	} else {
+		c.refuses("a", older)
+	}
 }
 
 func (c *cluster) checkAll(begin time.Time) {
