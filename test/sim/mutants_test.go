@@ -7,6 +7,8 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"regexp"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -15,7 +17,7 @@ import (
 var (
 	mutantsFlag = flag.Int("mutants", 0, "with how many seeds at most each planted mistake is looked for; 0: not at all")
 	quickFlag   = flag.Bool("quick", false, "only planted mistakes that are caught soon, each with the seed where it is caught soonest, in short simulations")
-	mutantFlag  = flag.String("mutant", "", "only planted mistakes with this in their name")
+	mutantFlag  = flag.String("mutant", "", "only planted mistakes whose name matches this regular expression")
 )
 
 // A mutant is the library with a mistake in it, made when the test binary is built
@@ -62,13 +64,17 @@ func TestMutants(t *testing.T) {
 	if *mutantsFlag == 0 {
 		t.Skip("it builds the library a dozen times: -mutants N")
 	}
-	for _, m := range mutants {
-		if !strings.Contains(m.name, *mutantFlag) {
-			continue
-		}
-		if *quickFlag && m.seed == 0 {
-			continue
-		}
+	wanted, err := regexp.Compile(*mutantFlag)
+	if err != nil {
+		t.Fatal(err)
+	}
+	chosen := slices.DeleteFunc(slices.Clone(mutants), func(m mutant) bool {
+		return !wanted.MatchString(m.name) || *quickFlag && m.seed == 0
+	})
+	if len(chosen) == 0 {
+		t.Fatalf("no planted mistake matches %q", *mutantFlag)
+	}
+	for _, m := range chosen {
 		t.Run(m.name, func(t *testing.T) {
 			t.Parallel()
 			began := time.Now()

@@ -1,0 +1,47 @@
+name: nightly
+
+on:
+  schedule:
+    - cron: "17 2 * * *"
+  workflow_dispatch:
+    inputs:
+      seed:
+        description: The seed of an earlier run. Leave it empty for a fresh one.
+
+permissions:
+  contents: read
+
+jobs:
+  nightly:
+    runs-on: ubuntu-latest
+    timeout-minutes: 300
+    strategy:
+      fail-fast: false
+      matrix:
+        sections: # all those of .ci/nightly
+          - verify cross jsonv2 licences apidiff host release bench
+          - long race
+          - crash powercut disks stops soak
+          - cluster failover load upgrade
+          - oracle sim
+          - mutants
+          - fuzz
+    container:
+      image: golang:1.26-bookworm
+      # The power cuts and full disks need loop devices and FUSE.
+      options: --init --privileged --volume /dev:/dev
+    steps:
+      - uses: actions/checkout@v4
+        with:
+          fetch-depth: 0 # upgrades and apidiff build older commits
+          persist-credentials: false
+      - run: git config --global --add safe.directory "$GITHUB_WORKSPACE" && git config --global --add safe.directory "$GITHUB_WORKSPACE/.git"
+      - run: .ci/nightly ${{ matrix.sections }}
+        env:
+          SEED: ${{ inputs.seed }}
+      - name: Keep the inputs that fuzzing found
+        if: failure() && matrix.sections == 'fuzz'
+        uses: actions/upload-artifact@v4
+        with:
+          name: fuzz-inputs
+          path: "**/testdata/fuzz"

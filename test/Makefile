@@ -1,0 +1,157 @@
+# The campaigns: tests that break processes and disks, or try many random cases.
+# A target that ends in -ci is the short run that .ci/run can afford.
+
+GO ?= go
+
+# The seed of the random choices. Without one, the clock gives it, and make prints it with the command.
+ifndef SEED
+SEED := $(shell date +%s)
+endif
+
+# Two campaigns at once would disturb each other's clocks.
+.NOTPARALLEL:
+
+.PHONY: help
+help:
+	@echo "test/Makefile describes the campaigns. Name one, such as: make crash CYCLES=50"
+
+## One process and its disk
+
+FAULTS = $(GO) test ./faults -count=1 -timeout 4h -v -seed $(SEED)
+
+CYCLES ?= 200
+CUTS   ?= 200
+FLIPS  ?= 1000
+FILLS  ?= 20
+SOAK   ?= 10m
+
+.PHONY: crash crash-ci powercut powercut-ci bitrot bitrot-ci fulldisk fulldisk-ci soak stops stops-ci
+
+crash: # kill -9 at random moments
+	$(FAULTS) -run TestKill -cycles $(CYCLES)
+crash-ci:
+	$(MAKE) crash CYCLES=20
+
+powercut: # a disk that loses what was not flushed
+	$(FAULTS) -run TestPowerCut -cuts $(CUTS)
+powercut-ci:
+	$(MAKE) powercut CUTS=10
+
+bitrot: # flipped bits and truncated files
+	$(FAULTS) -run TestBitRot -flips $(FLIPS)
+bitrot-ci:
+	$(MAKE) bitrot FLIPS=40
+
+fulldisk: # a volume that fills up, and the cleanup on it
+	CHRONOS_LONG_TESTS=1 $(FAULTS) -run 'TestFullDisk|TestCleanupOnFullDisk' -fills $(FILLS)
+fulldisk-ci:
+	$(MAKE) fulldisk FILLS=1
+
+soak: # 1,000 jobs each second
+	$(FAULTS) -run TestSoak -soak $(SOAK)
+
+stops: stops-ci # real processes end within ten seconds of SIGTERM, on a machine that is not overloaded
+	CHRONOS_LONG_TESTS=1 $(GO) test ./shutdown -count=1 -race
+stops-ci:
+	CHRONOS_LONG_TESTS=1 $(GO) test ./shutdown -count=1
+
+## Three processes
+
+KILLS    ?= 100
+JOBS     ?= 50
+SPLITS   ?= 24
+DURATION ?= 5m
+RATE     ?= 1000
+HISTORY  ?= 1000000
+
+CLUSTER = $(FAULTS) -run TestCluster -cluster-kills $(KILLS) -cluster-jobs $(JOBS) -cluster-freezes 20 -cluster-cuts $(SPLITS)
+
+.PHONY: cluster cluster-ci cluster-fast cluster-load cluster-leaders cluster-takeover cluster-history
+
+cluster: # all the time, one node is killed, stands still or is cut off
+	$(CLUSTER)
+cluster-ci:
+	$(FAULTS) -run TestCluster -cluster-kills 10 -cluster-freezes 2 -cluster-cuts 6 -cluster-history 20000
+	$(MAKE) cluster-load DURATION=30s RATE=200
+
+cluster-fast: # the same with Cluster.FastTakeover, and a proxy that refuses connections
+	$(CLUSTER) -cluster-fast -cluster-refusals 10
+
+cluster-load: # many jobs each second, and a kill every ten seconds
+	$(FAULTS) -run TestClusterLoad -cluster-load $(DURATION) -cluster-rate $(RATE)
+
+cluster-leaders: # how long the loss of a leader delays executions
+	$(FAULTS) -run TestClusterLeaders -cluster-leaders $(KILLS)
+
+cluster-takeover: # how long the death of a node delays its attempts, without and with Cluster.FastTakeover
+	$(FAULTS) -run TestClusterTakeover -cluster-deaths $(KILLS)
+	$(FAULTS) -run TestClusterTakeover -cluster-deaths $(KILLS) -cluster-fast
+
+cluster-history: # a node joins a cluster with a long history
+	$(FAULTS) -run TestClusterHistory -cluster-history $(HISTORY)
+
+## Upgrades
+
+PREVIOUS ?= 7427a8a
+
+.PHONY: upgrade
+upgrade: # from the commit PREVIOUS to this tree and back, under load: three processes one by one, and one alone
+	$(GO) test ./upgrade -count=1 -timeout 20m -v -previous $(PREVIOUS)
+
+## Simulated clusters
+
+# SEEDS is the number of seeds from SEED on, and further ones follow until FOR has passed. Each runs
+# COUNT times, because a seed gives the same plan but not the same run. HOURS is the simulated
+# length; 0 takes that of the seed's profile.
+SEEDS ?= 10
+FOR   ?= 0
+COUNT ?= 1
+HOURS ?= 0
+
+SIM = $(GO) test -C sim . -count=1 -timeout 24h -v -seed $(SEED)
+
+.PHONY: sim sim-ci sim-mutants sim-mutants-quick sim-mutants-ci
+
+sim:
+	$(SIM) -run 'TestSim$$' -seeds $(SEEDS) -repeat $(COUNT) -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
+sim-ci:
+	$(SIM) -run 'TestSim$$' -seeds 3 -shorter -limit 15m
+
+sim-mutants: # the simulation must catch each planted mistake
+	$(SIM) -run 'TestMutants$$' -mutants 20
+sim-mutants-quick: # those that a short simulation catches, each with the seed that does
+	$(SIM) -run 'TestMutants$$' -mutants 3 -quick
+sim-mutants-ci: # three of them, because each compiles the library again
+	$(SIM) -run 'TestMutants$$' -mutants 3 -quick -mutant 'a fire is dropped|an attempt is run twice|tokens come again'
+
+## Random input
+
+EXPRESSIONS ?= 50
+FUZZTIME    ?= 60s
+
+.PHONY: oracle oracle-ci replay fuzz
+
+oracle: # schedules against brute force: EXPRESSIONS at every transition of every zone
+	CHRONOS_LONG_TESTS=1 $(GO) test ../internal/schedule -count=1 -timeout 4h -v -run TestOracle -oracle $(EXPRESSIONS) -seed $(SEED)
+oracle-ci:
+	$(MAKE) oracle EXPRESSIONS=2
+
+replay: # the state machine's random logs, three times as long as in "make test"
+	$(GO) test ../raftfsm/internal/machine -timeout 30m -replay 1500
+
+fuzz: # every fuzz target for FUZZTIME; "make test" runs their committed inputs
+	../.ci/fuzz $(FUZZTIME)
+
+## Benchmarks beside other schedulers: see docs/performance.md
+
+# PEERS has the flags of bench/peers, such as "-count 3 -postgres URL -redis ADDR".
+PEERS     ?=
+BENCHTIME ?= 1s
+
+.PHONY: bench-peers bench-peers-short
+
+bench-peers:
+	$(GO) test -C bench -run '^$$' -bench . -benchmem -benchtime $(BENCHTIME) .
+	$(GO) run -C bench ./peers $(PEERS)
+bench-peers-short: # shows that every case still works
+	$(MAKE) bench-peers BENCHTIME=20ms PEERS=-short
