@@ -483,6 +483,7 @@ func TestOneProcessThereAndBack(t *testing.T) {
 	c.awaitReady("a")
 	begin := c.work()
 	time.Sleep(2 * time.Second)
+	level := c.level("a") // a new directory begins at the highest level of its program
 	job, _ := needsMore()
 	for _, signal := range []syscall.Signal{syscall.SIGTERM, syscall.SIGKILL} {
 		for _, binary := range []string{newer, older} {
@@ -491,7 +492,7 @@ func TestOneProcessThereAndBack(t *testing.T) {
 		}
 	}
 	c.restart("a", newer, syscall.SIGTERM)
-	if at := c.level("a"); at >= newest {
+	if at := c.level("a"); at >= newest && at != level {
 		t.Errorf("level %d before anything has needed it", at)
 	}
 	c.put("a", job)
