@@ -113,9 +113,9 @@ SIM = $(GO) test -C sim . -count=1 -timeout 24h -v -seed $(SEED)
 .PHONY: sim sim-ci sim-mutants sim-mutants-quick sim-mutants-ci
 
 sim:
-	$(SIM) -run 'TestSim$$' -seeds $(SEEDS) -repeat $(COUNT) -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
-sim-ci:
-	$(SIM) -run 'TestSim$$' -seeds 3 -shorter -limit 15m
+	$(SIM) -run 'TestSim$$' -seeds $(SEEDS) -repeat $(COUNT) -profile '' -hours $(HOURS) -for $(FOR) $(SIMFLAGS)
+sim-ci: # "make test" runs three seeds of the dense profile
+	$(MAKE) sim SEEDS=1 HOURS=0.25 SIMFLAGS='-profile medium -nodes 5 -limit 15m'
 
 sim-mutants: # the simulation must catch each planted mistake
 	$(SIM) -run 'TestMutants$$' -mutants 20

@@ -11,12 +11,13 @@ import (
 	"time"
 )
 
+// The defaults make a short run for go test. "make sim" draws the profile, and runs its whole length.
 var (
 	seedFlag    = flag.Uint64("seed", 1, "the first seed")
 	countFlag   = flag.Int("seeds", 3, "how many seeds")
 	repeatFlag  = flag.Int("repeat", 1, "how often each seed is run: the plan is the same, the run is not")
-	hoursFlag   = flag.Float64("hours", 0, "length of each simulation; 0: the profile's")
-	profileFlag = flag.String("profile", "", "dense, medium, sparse, quiet or month; empty: drawn from the seed")
+	hoursFlag   = flag.Float64("hours", 0.02, "length of each simulation; 0: the profile's")
+	profileFlag = flag.String("profile", "dense", "dense, medium, sparse, quiet or month; empty: drawn from the seed")
 	nodesFlag   = flag.Int("nodes", 0, "1, 3 or 5; 0: drawn from the seed")
 	forFlag     = flag.Duration("for", 0, "go on with further seeds for this long")
 	liesFlag    = flag.Duration("lies", 0, "the control: what a kill leaves behind is up to so old")
@@ -140,7 +141,7 @@ func TestSim(t *testing.T) {
 			sum.add(w)
 			t.Logf("seed %d: %s, %d nodes, %v simulated in %v, %d starts", seed, w.profile.Name, len(w.founders), w.profile.Length, time.Since(began).Round(time.Millisecond), w.log.counts["starts"])
 			if len(w.log.violations) > 0 {
-				t.Fatalf("seed %d (%s, %d nodes):\n%s\n%s\n%d violations\n%sAgain: make sim SEED=%d COUNT=20", seed, w.profile.Name, len(w.founders), w.report(), formatCounts(w.log.counts), len(w.log.violations), w.briefly(), seed)
+				t.Fatalf("seed %d (%s, %d nodes):\n%s\n%s\n%d violations\n%sAgain: make sim SEED=%d SEEDS=1 COUNT=20 HOURS=%v SIMFLAGS='-profile %s -nodes %d'", seed, w.profile.Name, len(w.founders), w.report(), formatCounts(w.log.counts), len(w.log.violations), w.briefly(), seed, *hoursFlag, w.profile.Name, len(w.founders))
 			}
 		}
 	}
