@@ -125,7 +125,6 @@ RECORDS := Mstore/record.proto=$(MODULE)/store
 define generate
 $(call PROTOC,$(1)) --go-vtproto_opt=features=marshal+unmarshal+size store/record.proto
 $(call PROTOC,$(1)) --go_opt=$(RECORDS) --go-vtproto_opt=$(RECORDS),features=unmarshal raftfsm/command.proto
-$(call PROTOC,$(1)) --go-vtproto_opt=features=unmarshal raftfsm/propose.proto
 endef
 
 .PHONY: generate
