@@ -1,10 +1,13 @@
 package chronos
 
 import (
+	"bufio"
 	"context"
+	"fmt"
 	"io"
+	"time"
 
-	"github.com/chronos-go/chronos/internal/backup"
+	"github.com/chronos-go/chronos/store"
 )
 
 // Backup writes the complete state to w: jobs with their versions, the ledger, pauses and
@@ -20,54 +23,43 @@ import (
 // If ctx ends or w fails, what was written so far is not a usable backup. An error of w is
 // wrapped.
 func (s *Scheduler) Backup(ctx context.Context, w io.Writer) error {
-	if err := s.begin(ctx); err != nil {
+	if err := s.Sync(ctx); err != nil {
 		return err
 	}
-	return s.backups.Write(ctx, w)
-}
-
-// Restore loads a backup into a new scheduler, one without jobs and history. Call it once, after
-// New and before Declare. When it returns, a majority of the voters has everything on disk.
-//
-// In a cluster, you may call it on any node that is up, but no other node may call Declare or Put
-// before it has returned. docs/operations.md#restore shows a way that ensures this.
-//
-// Nothing from the past runs. Due times between the backup and now are recorded as missed, with
-// ReasonRestore. Executions that were unfinished in the backup end as lost, with ReasonRestore,
-// whatever the job's Delivery: most of them probably continued after the backup was taken.
-//
-// Triggers whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
-// time has passed are recorded as missed, with ReasonRestore.
-//
-// From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from
-// now, and paused jobs stay paused. A Trigger with a key from before the backup returns its first
-// execution.
-//
-// Restore reads and checks the whole backup before it changes anything. If the backup is
-// incomplete, damaged or inconsistent, it returns ErrCorrupt. If the scheduler is not new, it
-// returns ErrConflict.
-//
-// After any other error, or if the process dies, the partly restored data is removed and you
-// may repeat Restore. The exception is an error that matches ErrUncertain: then look with Jobs
-// first. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists
-// are incomplete.
-func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
-	if err := s.begin(ctx); err != nil {
+	if l, err := s.currentRestore(); err != nil {
 		return err
+	} else if l != nil {
+		return s.errRestoring(l)
 	}
-	return s.backups.Restore(ctx, r)
+	content := s.node.Store().Snapshot()
+	defer content.Release()
+	head := &store.Backup{LogId: s.node.Store().LogID(), Node: s.options.Node, At: time.Now().UnixNano()}
+	if c := s.options.Cluster; c != nil {
+		head.Cluster = c.ID
+	}
+	out := bufio.NewWriterSize(contextWriter{ctx, w}, backupBuffer)
+	err := content.WriteBackup(out, head)
+	if err == nil {
+		err = out.Flush()
+	}
+	if err != nil {
+		return translate(fmt.Errorf("backup: %w", err))
+	}
+	return nil
 }
 
-// backupConfig connects backups and restores with the scheduler, whose log must be open.
-func (s *Scheduler) backupConfig() backup.Config {
-	o := &s.options
-	cfg := backup.Config{
-		Node: s.node, Name: o.Node, Dir: o.Dir, InMemory: o.InMemory, Logger: s.log, DueTimes: &s.dueTimes,
-		Now: s.now, Incarnation: s.agent.Incarnation, NewID: commandID, Propose: s.propose, Sync: s.Sync, RequireLevel: s.requireLevel,
-		Translate: translate, ResultError: resultError, ErrConflict: ErrConflict, ErrNoLeader: ErrNoLeader,
+// backupBuffer is the size of the buffers for reading and writing a backup, in bytes.
+const backupBuffer = 256 << 10
+
+// contextWriter is a writer that fails when its context has ended.
+type contextWriter struct {
+	ctx context.Context
+	w   io.Writer
+}
+
+func (c contextWriter) Write(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
 	}
-	if o.Cluster != nil {
-		cfg.ClusterID = o.Cluster.ID
-	}
-	return cfg
+	return c.w.Write(p)
 }

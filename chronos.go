@@ -13,10 +13,6 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/backup"
-	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/internal/declare"
-	"github.com/chronos-go/chronos/internal/locks"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -166,16 +162,18 @@ type Scheduler struct {
 	dispatcher   *dispatch.Dispatcher // belongs to agent
 	planner      *planner.Planner
 	dueTimes     planner.DueTimes
-	commits      commit.Committer
-	declarer     *declare.Declarer
 	overdueJobs  *overdue.Monitor
 	eventLog     *logging.Log
 	hub          *hub
 	outcomes     outcomeCounts
-	schedules    schedule.Cache // of stored jobs
-	locks        locks.Manager
-	backups      backup.Manager
+	schedules    schedule.Cache      // of stored jobs
 	heldListener *agent.HeldListener // nil without Cluster.FastTakeover
+
+	locks      heldLocks
+	revisions  revisions
+	retiring   retiring
+	restoring  sync.Mutex     // one Restore at a time
+	background sync.WaitGroup // goroutines that outlive their calls, and end when the node is closed
 
 	mu          sync.Mutex
 	cancelRun   context.CancelFunc // not nil while Run is running
@@ -207,10 +205,9 @@ func New(options Options) (*Scheduler, error) {
 		s.releasePort()
 		return nil, translate(store.ExplainAccess(options.Dir, err))
 	}
-	s.locks.Config, s.backups.Config = s.locksConfig(), s.backupConfig()
 	s.agent.Open(s.node)
 	s.eventLog.Start()
-	if err := errors.Join(s.backups.RemoveScratch(), s.join()); err != nil { // scratch: files of an interrupted restore
+	if err := errors.Join(s.removeScratch(), s.join()); err != nil { // scratch: files of an interrupted restore
 		return nil, errors.Join(store.ExplainAccess(options.Dir, err), s.Close())
 	}
 	s.agent.Start()
@@ -226,7 +223,7 @@ func New(options Options) (*Scheduler, error) {
 // space, to release the directory. If the disk did not answer in time, another call waits for
 // it again.
 func (s *Scheduler) Close() error {
-	if drainIsUnlimited := s.options.DrainTimeout < 0; drainIsUnlimited {
+	if s.options.DrainTimeout < 0 {
 		// Interrupts the drain if this is the second Close, or if the drain began long ago.
 		s.stopTimer.NoteClose()
 	}
@@ -254,8 +251,8 @@ func (s *Scheduler) close() error {
 		<-runDone
 	}
 	s.agent.EndAnnouncement() // the drain may still be trying to commit that this node takes no attempts
-	s.locks.ReleaseAll(ErrClosed)
-	s.declarer.Close()
+	s.releaseLocks(s.locks.loseAll(ErrClosed))
+	s.revisions.stopWatchers()
 	s.overdueJobs.Stop()
 	s.agent.Stop()
 	s.eventLog.Stop()
@@ -265,7 +262,7 @@ func (s *Scheduler) close() error {
 		}
 	}
 	err := s.node.CloseWithin(s.stopTimer.CloseTimeout())
-	s.locks.Background.Wait()
+	s.background.Wait()
 	s.dispatcher.Close()
 	s.releasePort()
 	s.hub.close()

@@ -9,7 +9,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/internal/declare"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
@@ -17,7 +16,17 @@ import (
 
 // OwnerLabel is the label that records which owner has declared a job. Declare sets it, and
 // reads show it. It does not count against the 32 labels of a job.
-const OwnerLabel = declare.OwnerLabel
+const OwnerLabel = "chronos.owner"
+
+// ownerOf returns the owner of a job, "" if it has none.
+func ownerOf(def *store.Definition) string {
+	for _, l := range def.GetLabels() {
+		if l.Key == OwnerLabel {
+			return l.Value
+		}
+	}
+	return ""
+}
 
 // Declare makes the given list the complete set of an owner's jobs. Services call it at every
 // start. It adds new jobs and changes those that differ. It removes jobs that the same owner
@@ -107,7 +116,7 @@ type JobError struct {
 
 func (e *DeclareError) Error() string {
 	var b strings.Builder
-	if othersWereDeclared := e.Changed; othersWereDeclared { // Declare stopped before it removed unlisted jobs
+	if e.Changed { // Declare stopped before it removed unlisted jobs
 		fmt.Fprintf(&b, "chronos: %s could not be declared, so none was removed:", countJobs(e.Jobs))
 	} else {
 		fmt.Fprintf(&b, "chronos: %s cannot be declared, so nothing was changed:", countJobs(e.Jobs))
@@ -177,123 +186,271 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err := s.begin(ctx); err != nil {
 		return Declared{}, err
 	}
-	if s.options.Cluster == nil {
-		o.Revision = 0 // there is no other node to compare with
-	}
-	if mayBePostponed := o.Revision > 0; mayBePostponed {
-		// While another node has declared a higher Revision, the list is kept for later. By then
-		// the caller may have reused its slice.
-		jobs = slices.Clone(jobs)
-	}
-	list, err := s.buildList(ctx, owner, jobs, o)
-	if err != nil {
+	if err := checkDeclare(owner, jobs, o); err != nil {
 		return Declared{}, err
-	}
-	if err := s.requireJobLevels(ctx, jobs); err != nil {
-		return Declared{}, err
-	}
-	list.BuildPut = func(ctx context.Context, i int, old planner.StoredJob) (*raftfsm.Command, error) {
-		return s.putOwned(ctx, &jobs[i], owner, old)
-	}
-	s.setAdoptAndRemove(list, o)
-	setErrorConstructors(list)
-	out, err := s.declarer.Declare(ctx, *list)
-	return Declared(out), err
-}
-
-// setAdoptAndRemove passes on the caller's functions that decide which jobs are taken over and which
-// are removed. They take a Job, and the declarer has only its ID. ShouldRemove also returns the version that
-// was judged, so that a job which is edited meanwhile is not removed on that answer.
-func (s *Scheduler) setAdoptAndRemove(list *declare.List, o DeclareOptions) {
-	if o.Adopt != nil {
-		list.ShouldAdopt = func(ctx context.Context, id string) (adopt, exists bool, err error) {
-			job, err := s.Get(ctx, id)
-			if errors.Is(err, ErrNotFound) {
-				return false, false, nil
-			}
-			return err == nil && o.Adopt(job), true, err
-		}
-	}
-	if o.Remove != nil {
-		list.ShouldRemove = func(ctx context.Context, id string) (remove bool, version uint64, err error) {
-			job, err := s.Get(ctx, id)
-			if errors.Is(err, ErrNotFound) {
-				return false, 0, nil
-			}
-			return err == nil && o.Remove(job), job.Version, err
-		}
-	}
-}
-
-// setErrorConstructors gives the declarer the functions that make this package's errors.
-func setErrorConstructors(list *declare.List) {
-	list.ForeignJobsError = ownerErrorFor(list.Owner) // jobs belong to other owners
-	list.JobTakenError = jobTakenError                // another owner has put a job during the call
-	list.FailedJobsError = failedJobsError            // jobs could not be put
-}
-
-// buildList validates the arguments of a Declare, and returns them as a list for the declarer.
-func (s *Scheduler) buildList(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (*declare.List, error) {
-	if owner == "" {
-		return nil, invalid("owner", "is required: the name of the program or the file that declares the jobs; it stays the same over releases")
-	}
-	if err := checkText("owner", owner, maxLabelValue); err != nil {
-		return nil, err
 	}
 	actor, err := actorOf(ctx)
 	if err != nil {
-		return nil, err
-	}
-	if len(jobs) == 0 && !o.AllowEmpty {
-		return nil, invalid("jobs", "is empty, which would remove all jobs of owner %q; set DeclareOptions.AllowEmpty if you mean that", owner)
+		return Declared{}, err
 	}
 	if slices.ContainsFunc(jobs, func(j Job) bool { return j.Webhook != nil && j.Webhook.refersToStoredSecrets() }) {
 		// Catch up, because another node may have stored the secrets a moment ago.
 		if err := s.retryWhileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
-			return nil, err
+			return Declared{}, err
 		}
 	}
-	list := &declare.List{Owner: owner, Actor: actor, Revision: o.Revision}
-	if err := s.fillList(list, jobs); err != nil {
-		return nil, err
+	index, bad := s.checkList(jobs, owner)
+	if len(bad) > 0 {
+		return Declared{}, &DeclareError{Jobs: bad}
 	}
-	return list, nil
+	if err := s.requireJobLevels(ctx, jobs); err != nil {
+		return Declared{}, err
+	}
+	list := declaredList{owner: owner, actor: actor, jobs: jobs, index: index, options: o}
+	s.revisions.forgetOwner(owner) // the owner's previous list must not be repeated any more
+	if o.Revision > 0 && s.options.Cluster != nil {
+		// While another node has declared a higher Revision, the list is kept for later. By then
+		// the caller may have reused its slice.
+		list.jobs = slices.Clone(jobs)
+		return s.declareRevision(ctx, s.newDeclaration(list))
+	}
+	d := s.newDeclaration(list)
+	err = s.retryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
+	return d.result(err), err
 }
 
-// fillList validates jobs and enters their IDs in list. Its error names all jobs that are not valid.
-func (s *Scheduler) fillList(list *declare.List, jobs []Job) error {
-	list.Jobs, list.Index = make([]string, len(jobs)), make(map[string]int, len(jobs))
-	var bad []JobError
-	others := byID(jobs)
-	for i := range jobs {
-		list.Jobs[i] = jobs[i].ID
-		err := s.indexAndValidate(list, i, &jobs[i])
-		if err == nil {
-			err = s.checkFollowCycle(&jobs[i], others)
-		}
-		if err != nil {
-			bad = append(bad, JobError{i, jobs[i].ID, err})
-		}
+// checkDeclare refuses an owner that is not valid, and a list that is empty by mistake.
+func checkDeclare(owner string, jobs []Job, o DeclareOptions) error {
+	if owner == "" {
+		return invalid("owner", "is required: the name of the program or the file that declares the jobs; it stays the same over releases")
 	}
-	if len(bad) > 0 {
-		return &DeclareError{Jobs: bad}
+	if err := checkText("owner", owner, maxLabelValue); err != nil {
+		return err
+	}
+	if len(jobs) == 0 && !o.AllowEmpty {
+		return invalid("jobs", "is empty, which would remove all jobs of owner %q; set DeclareOptions.AllowEmpty if you mean that", owner)
 	}
 	return nil
 }
 
-// indexAndValidate notes in list.Index that job has position i, and validates the job.
-func (s *Scheduler) indexAndValidate(list *declare.List, i int, job *Job) error {
-	if err := checkID("Job.ID", job.ID); err != nil {
+// declaredList has the checked arguments of a Declare.
+type declaredList struct {
+	owner, actor string
+	jobs         []Job
+	index        map[string]int // of jobs, by ID
+	options      DeclareOptions
+}
+
+// declaration makes the stored jobs of an owner those of a list.
+type declaration struct {
+	declaredList
+	s        *Scheduler
+	outcomes []jobOutcome    // of jobs
+	adopted  map[string]bool // as DeclareOptions.Adopt has decided
+	obsolete []obsolete      // jobs that are no longer declared, by ID
+	removed  map[string]bool // of these, whether it is done
+}
+
+func (s *Scheduler) newDeclaration(list declaredList) *declaration {
+	return &declaration{declaredList: list, s: s, outcomes: make([]jobOutcome, len(list.jobs))}
+}
+
+// jobOutcome is what a declaration has done to one job.
+type jobOutcome struct {
+	effect declareEffect // by the first look: a later one may see what this call did
+	done   bool
+	err    error
+}
+
+type declareEffect uint8
+
+const (
+	notNoted declareEffect = iota
+	jobUnchanged
+	jobAdded
+	jobChanged
+)
+
+// obsolete is a job that the owner has declared earlier, at the version that was read.
+type obsolete struct {
+	id      string
+	version uint64
+}
+
+// apply makes the stored jobs of an owner those that are declared. After an error it may be called
+// again: what was done stays.
+func (d *declaration) apply(ctx context.Context) error {
+	if err := d.s.syncInCluster(ctx); err != nil {
 		return err
 	}
-	if first, twice := list.Index[job.ID]; twice {
-		return invalid("Job.ID", "%q is that of job %d, too", job.ID, first)
+	if err := d.findChanges(ctx); err != nil {
+		return err
 	}
-	list.Index[job.ID] = i
-	if owner, set := job.Labels[OwnerLabel]; set && owner != list.Owner {
-		return invalid("Job.Labels["+OwnerLabel+"]", "is %q, and the owner is %q; leave it out: Declare sets it", owner, list.Owner)
+	if err := d.putJobs(ctx); err != nil {
+		return err
 	}
-	return s.validate(job)
+	return d.retireObsolete(ctx)
+}
+
+// result lists the jobs that a Declare call has added, changed and removed. If the call has failed with
+// applyErr, it lists only the changes that are known to be committed.
+func (d *declaration) result(applyErr error) (out Declared) {
+	for i, outcome := range d.outcomes {
+		switch id := d.jobs[i].ID; {
+		case outcome.err != nil || !outcome.done && applyErr != nil: // failed, or not reached
+		case outcome.effect == jobAdded:
+			out.Added = append(out.Added, id)
+		case outcome.effect == jobChanged:
+			out.Changed = append(out.Changed, id)
+		default:
+			out.Unchanged++
+		}
+	}
+	for id, committed := range d.removed {
+		if committed || applyErr == nil {
+			out.Removed = append(out.Removed, id)
+		}
+	}
+	slices.Sort(out.Removed)
+	return out
+}
+
+// findChanges compares the stored jobs with the declared ones. It finds the jobs of this owner that
+// are no longer declared, and the declared ones that belong to another owner. The latter are an
+// error, unless the caller adopts them.
+func (d *declaration) findChanges(ctx context.Context) error {
+	d.obsolete, d.adopted = nil, map[string]bool{}
+	var foreign []OwnedJob
+	err := d.s.view(func(r *store.Reader) error {
+		return r.JobHeads(func(job *store.JobHead) error {
+			if job.Deleted {
+				return nil
+			}
+			owner := job.Label(OwnerLabel)
+			ownedByCaller := string(owner) == d.owner
+			_, declared := d.index[string(job.ID)]
+			needsConsent := len(owner) > 0 || d.options.Adopt != nil // by default, a job without an owner is taken over
+			switch {
+			case ownedByCaller && !declared:
+				d.obsolete = append(d.obsolete, obsolete{string(job.ID), job.Version})
+			case !ownedByCaller && declared && needsConsent:
+				foreign = append(foreign, OwnedJob{string(job.ID), string(owner)})
+			}
+			return nil
+		})
+	})
+	if err != nil {
+		return err
+	}
+	if err := d.chooseObsolete(ctx); err != nil {
+		return err
+	}
+	if foreign, err = d.adoptForeign(ctx, foreign); err != nil || len(foreign) == 0 {
+		return err
+	}
+	slices.SortFunc(foreign, func(a, b OwnedJob) int { return d.index[a.Job] - d.index[b.Job] }) // in the order of the list
+	return &OwnerError{Owner: d.owner, Jobs: foreign}
+}
+
+// chooseObsolete narrows d.obsolete, the stored jobs that are no longer declared, to those that
+// DeclareOptions.Remove agrees to remove. Without that callback, all of them stay on the list.
+func (d *declaration) chooseObsolete(ctx context.Context) error {
+	if d.options.Remove == nil {
+		return nil
+	}
+	var toRemove []obsolete
+	for _, candidate := range d.obsolete {
+		switch job, err := d.s.Get(ctx, candidate.id); {
+		case errors.Is(err, ErrNotFound):
+		case err != nil:
+			return err
+		case d.options.Remove(job): // an edit after this version is not removed on this answer
+			toRemove = append(toRemove, obsolete{job.ID, job.Version})
+		}
+	}
+	d.obsolete = toRemove
+	return nil
+}
+
+// adoptForeign asks DeclareOptions.Adopt whether to take over each declared job that does not belong
+// to this owner. It notes the accepted jobs in d.adopted, and returns the refused ones.
+func (d *declaration) adoptForeign(ctx context.Context, foreign []OwnedJob) (refused []OwnedJob, err error) {
+	if d.options.Adopt == nil {
+		return foreign, nil
+	}
+	for _, owned := range foreign {
+		switch job, err := d.s.Get(ctx, owned.Job); {
+		case errors.Is(err, ErrNotFound): // a job that was deleted meanwhile is not a conflict
+		case err != nil:
+			return nil, err
+		case d.options.Adopt(job):
+			d.adopted[owned.Job] = true
+		default:
+			refused = append(refused, owned)
+		}
+	}
+	return refused, nil
+}
+
+// mayChange reports whether the owner may change a job.
+func (d *declaration) mayChange(id string, job *store.Job) bool {
+	owner := ownerOf(job.GetDefinition())
+	return job == nil || owner == d.owner || owner == "" && d.options.Adopt == nil || d.adopted[id]
+}
+
+// putJobs adds the declared jobs that do not exist, and changes those that differ. A job that fails
+// does not stop the others.
+func (d *declaration) putJobs(ctx context.Context) error {
+	err := d.s.commitEach(ctx, jobChanges{
+		Jobs:    len(d.jobs),
+		ID:      func(i int) string { return d.jobs[i].ID },
+		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
+		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
+			if err == nil {
+				err = resultError(res)
+			}
+			d.outcomes[i].done, d.outcomes[i].err = true, err
+			return nil
+		},
+	})
+	if err != nil {
+		return err
+	}
+	var failed []JobError
+	for i, step := range d.outcomes {
+		if step.err != nil {
+			failed = append(failed, JobError{i, d.jobs[i].ID, step.err})
+		}
+	}
+	if len(failed) > 0 {
+		return &DeclareError{Jobs: failed, Changed: true}
+	}
+	return nil
+}
+
+// putCommand returns the command that adds or changes the declared job i, or nil if there is nothing to
+// store. It fails if another owner has the job. It also notes for the result whether the job is added,
+// changed or unchanged.
+func (d *declaration) putCommand(ctx context.Context, i int, stored planner.StoredJob) (*raftfsm.Command, error) {
+	if !d.mayChange(d.jobs[i].ID, stored.Job) {
+		taken := OwnedJob{Job: d.jobs[i].ID, Owner: ownerOf(stored.Job.Definition)}
+		return nil, fmt.Errorf("%w: somebody else has put the job meanwhile: %s", ErrConflict, taken)
+	}
+	cmd, err := d.s.putOwned(ctx, &d.jobs[i], d.owner, stored)
+	// Only the first answer counts: a retry may find the job that this call has added, and call it unchanged.
+	alreadyNoted := d.outcomes[i].effect != notNoted
+	if err != nil || alreadyNoted {
+		return cmd, err
+	}
+	switch {
+	case cmd == nil: // the stored job is the same, or the schedule has already ended
+		d.outcomes[i].effect = jobUnchanged
+	case stored.Job == nil:
+		d.outcomes[i].effect = jobAdded
+	default:
+		d.outcomes[i].effect = jobChanged
+	}
+	return cmd, nil
 }
 
 // putOwned returns the command that puts a job with its owner's label. It returns nil if the
@@ -317,76 +474,4 @@ func withOwner(labels []*store.Label, owner string) []*store.Label {
 		return labels
 	}
 	return slices.Insert(labels, at, &store.Label{Key: OwnerLabel, Value: owner})
-}
-
-// ownerErrorFor returns the function that makes the error for jobs of other owners.
-func ownerErrorFor(owner string) func([]declare.Owned) error {
-	return func(jobs []declare.Owned) error {
-		out := &OwnerError{Owner: owner}
-		for _, job := range jobs {
-			out.Jobs = append(out.Jobs, OwnedJob(job))
-		}
-		return out
-	}
-}
-
-// failedJobsError is the error of a Declare that has begun to put jobs, and could not put these.
-func failedJobsError(jobs []declare.Failure) error {
-	out := &DeclareError{Changed: true}
-	for _, job := range jobs {
-		out.Jobs = append(out.Jobs, JobError(job))
-	}
-	return out
-}
-
-// jobTakenError is the error for a job that another owner has taken during a Declare.
-func jobTakenError(job declare.Owned) error {
-	return fmt.Errorf("%w: somebody else has put the job meanwhile: %s", ErrConflict, OwnedJob(job))
-}
-
-// declarerConfig connects the declarer, which applies a list of jobs, with the scheduler.
-func (s *Scheduler) declarerConfig() declare.Config {
-	return declare.Config{
-		Node: s.options.Node, Incarnation: func() uint64 { return s.agent.Incarnation() }, Logger: s.log, Now: s.now,
-		View: s.view, Propose: s.proposeAll, ResultError: resultError, Commits: &s.commits, DueTimes: &s.dueTimes,
-		Sync: s.syncInCluster, Retry: s.retryWhileLeaderless,
-		Lock: func(ctx context.Context, name string) (*declare.Lock, error) {
-			l, err := s.Lock(ctx, name)
-			if err != nil {
-				return nil, err
-			}
-			return &declare.Lock{Context: l.Context(), Unlock: l.Unlock}, nil
-		},
-		Delete:  s.deleteAtVersion,
-		Go:      s.locks.Background.Go, // Close waits for these goroutines
-		Stopped: func() <-chan struct{} { return s.node.Stopped() },
-	}
-}
-
-// deleteAtVersion deletes a job for the declarer, and reports whether it did. It is not an error if
-// another node has deleted or changed the job first.
-func (s *Scheduler) deleteAtVersion(job string, version uint64) (bool, error) {
-	err := s.delete(WithActor(context.Background(), "chronos"), job, DeleteOptions{Version: version})
-	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
-		return false, nil
-	}
-	return err == nil, err
-}
-
-// refuseRetired refuses to run a job that is no longer declared and only waits for its
-// executions to end.
-func (s *Scheduler) refuseRetired(id string) error {
-	var job *store.Job
-	err := s.node.Store().View(func(r *store.Reader) error {
-		st, err := r.Schedule(id)
-		if err != nil || !st.GetExhausted() { // with due times left it is not retired: skip the job's large record
-			return err
-		}
-		job, err = r.Job(id)
-		return err
-	})
-	if err != nil || !raftfsm.Retired(job.GetDefinition()) {
-		return translate(err)
-	}
-	return fmt.Errorf("%w: job %q is no longer declared by %q, and is removed when its executions have ended; declare it again to run it", ErrConflict, id, declare.OwnerOf(job.Definition))
 }

@@ -2,12 +2,12 @@ package chronos
 
 import (
 	"context"
+	"slices"
 	"sync"
 	"time"
 
 	"github.com/chronos-go/chronos/internal/ledger"
 	"github.com/chronos-go/chronos/internal/overdue"
-	"github.com/chronos-go/chronos/internal/waiters"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -76,7 +76,7 @@ type hub struct {
 	mu      sync.Mutex
 	closed  bool
 	subs    map[*subscriber]bool
-	waiting waiters.List // calls of Wait, by execution ID
+	waiting waiters // calls of Wait, by execution ID
 }
 
 type subscriber struct {
@@ -306,7 +306,7 @@ func (h *hub) close() {
 	for sub := range h.subs {
 		h.removeLocked(sub)
 	}
-	h.waiting.Close()
+	h.waiting.close()
 }
 
 // publish sends a committed batch to the listeners, and wakes calls of Wait whose execution may
@@ -315,18 +315,18 @@ func (h *hub) publish(eff *raftfsm.Effects) {
 	h.mu.Lock()
 	defer h.mu.Unlock()
 	if eff.Restored { // a snapshot has replaced the state, so any execution may have ended
-		h.waiting.WakeAll()
+		h.waiting.wakeAll()
 	}
 	if eff.Restored || eff.Loaded { // a snapshot or backup brings changes without events
 		h.signalPossibleGap()
 	}
-	waiting := h.waiting.Any()
+	waiting := h.waiting.any()
 	if len(h.subs) == 0 && !waiting {
 		return
 	}
 	for _, c := range eff.Changes {
 		if waiting && (c.Kind == raftfsm.ExecutionEnded || c.Kind == raftfsm.ExecutionWithdrawn) {
-			h.waiting.Wake(store.JoinID(c.Job, c.Exec))
+			h.waiting.wake(store.JoinID(c.Job, c.Exec))
 		}
 		if len(h.subs) > 0 && eventNames[c.Kind] != "" { // some kinds of change are internal
 			h.send(eventFrom(c))
@@ -442,4 +442,77 @@ func (sub *subscriber) signalMissed() {
 	case sub.missed <- struct{}{}:
 	default:
 	}
+}
+
+// waiters has the channels of calls that wait for something with an ID. The zero value is ready to use.
+type waiters struct {
+	mu     sync.Mutex
+	closed bool
+	byID   map[string][]chan struct{}
+}
+
+// any reports whether a call waits.
+func (l *waiters) any() bool {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	return len(l.byID) > 0
+}
+
+// add returns a channel that wake closes. It is closed already if the list is.
+func (l *waiters) add(id string) <-chan struct{} {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	ch := make(chan struct{})
+	if l.closed {
+		close(ch)
+		return ch
+	}
+	if l.byID == nil {
+		l.byID = map[string][]chan struct{}{}
+	}
+	l.byID[id] = append(l.byID[id], ch)
+	return ch
+}
+
+// remove removes a channel that add returned.
+func (l *waiters) remove(id string, ch <-chan struct{}) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	rest := slices.DeleteFunc(l.byID[id], func(c chan struct{}) bool { return c == ch })
+	if len(rest) == 0 {
+		delete(l.byID, id)
+		return
+	}
+	l.byID[id] = rest
+}
+
+// wake closes the channels of an ID.
+func (l *waiters) wake(id string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	l.wakeLocked(id)
+}
+
+// wakeAll closes all channels.
+func (l *waiters) wakeAll() {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for id := range l.byID {
+		l.wakeLocked(id)
+	}
+}
+
+// close closes all channels, and those that add returns from now on.
+func (l *waiters) close() {
+	l.mu.Lock()
+	l.closed = true
+	l.mu.Unlock()
+	l.wakeAll()
+}
+
+func (l *waiters) wakeLocked(id string) {
+	for _, ch := range l.byID[id] {
+		close(ch)
+	}
+	delete(l.byID, id)
 }

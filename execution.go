@@ -294,10 +294,10 @@ func (s *Scheduler) Redrive(ctx context.Context, id string) (Execution, error) {
 // Wait blocks until the execution has ended, and returns its final state.
 func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 	for {
-		ended := s.hub.waiting.Add(id) // before the read, so that no end is missed
+		ended := s.hub.waiting.add(id) // before the read, so that no end is missed
 		x, err := s.Execution(ctx, id)
 		if err != nil || x.Final() {
-			s.hub.waiting.Remove(id, ended)
+			s.hub.waiting.remove(id, ended)
 			return x, err
 		}
 		select {
@@ -308,7 +308,7 @@ func (s *Scheduler) Wait(ctx context.Context, id string) (Execution, error) {
 		case <-s.node.Stopped():
 			err = translate(s.node.Err())
 		}
-		s.hub.waiting.Remove(id, ended)
+		s.hub.waiting.remove(id, ended)
 		return x, err
 	}
 }

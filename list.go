@@ -236,7 +236,7 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		out.AfterDue = due
 	}
 	out.From, out.To = q.bounds()
-	if !q.Labels.query.IsZero() {
+	if !q.Labels.isZero() {
 		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
 	}
 	if len(q.Status) > 0 {

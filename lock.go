@@ -3,9 +3,13 @@ package chronos
 import (
 	"context"
 	"errors"
+	"fmt"
+	"sync"
 	"time"
 
-	"github.com/chronos-go/chronos/internal/locks"
+	"github.com/google/uuid"
+
+	"github.com/chronos-go/chronos/raftfsm"
 )
 
 // Lock is a named lock that holds in the whole cluster. Without a cluster, it holds in this
@@ -15,10 +19,11 @@ import (
 // The lock is lost when this node's lease expires. Its Context then ends before another node
 // can get the lock. [Scheduler.Close] releases this node's locks without waiting for their holders.
 type Lock struct {
-	name  string
-	token uint64
-	ctx   context.Context
-	held  *locks.Lock
+	name   string
+	token  uint64
+	ctx    context.Context
+	cancel context.CancelCauseFunc
+	s      *Scheduler
 }
 
 // Name returns the name of the lock.
@@ -35,13 +40,31 @@ func (l *Lock) Context() context.Context { return l.ctx }
 
 // Unlock releases the lock. It returns ErrFenced if the lock was already lost. After another
 // error, the scheduler keeps trying to release it.
-func (l *Lock) Unlock(ctx context.Context) error { return l.held.Unlock(ctx) }
+func (l *Lock) Unlock(ctx context.Context) error {
+	if !l.s.locks.drop(l) {
+		if errors.Is(context.Cause(l.ctx), ErrFenced) {
+			return fmt.Errorf("%w: lock %q was lost", ErrFenced, l.name)
+		}
+		return nil // it was released before
+	}
+	cmd := l.releaseCommand()
+	res, err := l.s.propose(ctx, cmd)
+	if err != nil {
+		l.s.agent.Commit(cmd) // repeats it until it is committed
+		return err
+	}
+	return resultError(res)
+}
+
+func (l *Lock) releaseCommand() *raftfsm.Command {
+	return &raftfsm.Command{Now: l.s.now().UnixNano(), Body: &raftfsm.Command_Release{Release: &raftfsm.Release{Name: l.name, Token: l.token}}}
+}
 
 // Lock waits for a lock until ctx ends. Waiting callers get it in no particular order. The name
 // has at most 128 characters: letters, digits, '.', '_', '-' and '/'.
 func (s *Scheduler) Lock(ctx context.Context, name string) (*Lock, error) {
 	for {
-		freed := s.locks.MayBeFree()
+		freed := s.locks.mayBeFree()
 		l, err := s.TryLock(ctx, name)
 		tryAgain := errors.Is(err, ErrConflict) || errors.Is(err, ErrFenced) // taken, or this node's lease has expired
 		if !tryAgain {
@@ -66,18 +89,151 @@ func (s *Scheduler) TryLock(ctx context.Context, name string) (*Lock, error) {
 	if err := checkID("name", name); err != nil {
 		return nil, err
 	}
-	held, err := s.locks.TryLock(ctx, name)
-	if err != nil {
-		return nil, err
+	got := make(chan acquired, 1)
+	s.background.Go(func() { got <- s.acquireLock(name) })
+	select {
+	case result := <-got:
+		return result.lock, result.err
+	case <-ctx.Done():
+		s.background.Go(func() { // the lock may still be granted: release it then
+			if result := <-got; result.err == nil {
+				_ = result.lock.Unlock(context.Background())
+			}
+		})
+		return nil, ctx.Err()
 	}
-	return &Lock{name: name, token: held.Token, ctx: held.Context, held: held}, nil
 }
 
-// locksConfig connects the locks with the scheduler, whose log must be open.
-func (s *Scheduler) locksConfig() locks.Config {
-	return locks.Config{
-		Node: s.node, Name: s.options.Node, InCluster: s.options.Cluster != nil, Logger: s.log,
-		Now: s.now, Incarnation: s.agent.Incarnation, Closed: s.closed, Propose: s.propose, Commit: s.agent.Commit,
-		ResultError: resultError, ErrConflict: ErrConflict, ErrFenced: ErrFenced, ErrUncertain: ErrUncertain,
+// acquired is the result of acquireLock.
+type acquired struct {
+	lock *Lock
+	err  error
+}
+
+// acquireLock requests a lock. It repeats the request until it is certain whether the lock was
+// granted.
+func (s *Scheduler) acquireLock(name string) acquired {
+	incarnation := s.agent.Incarnation()
+	request := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewString()}
+	res, err := s.propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}})
+	for wait := 10 * time.Millisecond; errors.Is(err, ErrUncertain) && !s.closed(); wait = min(2*wait, time.Second) {
+		select {
+		case <-time.After(wait): // back off: the cause, such as a full disk, may last
+		case <-s.node.Stopped():
+		}
+		// Repeating is safe: if this Holder ID already has the lock, the request succeeds again.
+		res, err = s.propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}})
+	}
+	switch {
+	case err != nil:
+		return acquired{err: err}
+	case res.Code == raftfsm.Code_CODE_BUSY:
+		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, res.Text)}
+	case res.Code != raftfsm.Code_CODE_OK:
+		return acquired{err: resultError(res)}
+	}
+	return s.registerLock(name, res.Token, incarnation)
+}
+
+// registerLock records a lock that the cluster has granted, and returns it. The grant is tied to the node's
+// incarnation, a number that changes when the node starts a new session, as after losing its lease. If
+// that has changed or the node has closed meanwhile, registerLock fails: nothing would end the lock's context.
+func (s *Scheduler) registerLock(name string, token, incarnation uint64) acquired {
+	l := &Lock{name: name, token: token, s: s}
+	l.ctx, l.cancel = context.WithCancelCause(context.Background())
+	stillValid := func() bool { return s.agent.Incarnation() == incarnation && !s.closed() }
+	if !s.locks.addIfValid(l, stillValid) {
+		l.cancel(ErrFenced)
+		if s.closed() {
+			s.releaseLocks([]*Lock{l}) // so that other nodes need not wait for the lease to end
+		}
+		return acquired{err: fmt.Errorf("%w: the node was given up while it took lock %q", ErrFenced, name)}
+	}
+	return acquired{lock: l}
+}
+
+// releaseTimeout is how long a closing scheduler tries to release its locks. The other nodes may
+// be down, too.
+const releaseTimeout = time.Second
+
+// releaseLocks releases locks whose contexts have ended, so that other nodes can take them before
+// this node's lease ends. Without a cluster, the next start releases them.
+func (s *Scheduler) releaseLocks(locks []*Lock) {
+	if s.options.Cluster == nil || len(locks) == 0 {
+		return
+	}
+	cmds := make([]*raftfsm.Command, len(locks))
+	for i, l := range locks {
+		cmds[i] = l.releaseCommand()
+	}
+	ctx, cancel := context.WithTimeout(context.Background(), releaseTimeout)
+	defer cancel()
+	if _, err := s.node.Propose(ctx, cmds); err != nil {
+		s.log.Info("chronos: locks could not be given back; they are free when the lease of this node ends", "count", len(locks), "error", err)
+	}
+}
+
+// heldLocks has the locks that this process holds, and wakes the calls that wait for one.
+type heldLocks struct {
+	mu    sync.Mutex
+	locks map[*Lock]struct{}
+	wake  chan struct{} // closed when a lock may be free; nil if nobody waits
+}
+
+// addIfValid adds a lock if it is still valid, and reports whether it was. valid runs under h.mu, so
+// loseAll cannot miss the lock between the check and the addition.
+func (h *heldLocks) addIfValid(l *Lock, valid func() bool) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if !valid() {
+		return false
+	}
+	if h.locks == nil {
+		h.locks = map[*Lock]struct{}{}
+	}
+	h.locks[l] = struct{}{}
+	return true
+}
+
+// drop removes a lock and ends its context. It reports whether the lock was still held.
+func (h *heldLocks) drop(l *Lock) bool {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	_, ok := h.locks[l]
+	delete(h.locks, l)
+	l.cancel(context.Canceled)
+	return ok
+}
+
+// loseAll ends the contexts of all locks, removes them, and returns them.
+func (h *heldLocks) loseAll(cause error) []*Lock {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	lost := make([]*Lock, 0, len(h.locks))
+	for l := range h.locks {
+		l.cancel(cause)
+		lost = append(lost, l)
+	}
+	clear(h.locks)
+	return lost
+}
+
+// mayBeFree returns a channel that is closed when a lock may have become free.
+func (h *heldLocks) mayBeFree() <-chan struct{} {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.wake == nil {
+		h.wake = make(chan struct{})
+	}
+	return h.wake
+}
+
+// wakeWaiters wakes the callers that wait for a lock.
+func (h *heldLocks) wakeWaiters() {
+	h.mu.Lock()
+	defer h.mu.Unlock()
+	if h.wake != nil {
+		close(h.wake)
+		h.wake = nil
 	}
 }

@@ -6,8 +6,6 @@ import (
 
 	"github.com/chronos-go/chronos/dispatch"
 	"github.com/chronos-go/chronos/internal/agent"
-	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/internal/declare"
 	"github.com/chronos-go/chronos/internal/logging"
 	"github.com/chronos-go/chronos/internal/overdue"
 	"github.com/chronos-go/chronos/internal/planner"
@@ -21,8 +19,6 @@ import (
 // through closures.
 func (s *Scheduler) makeParts() {
 	s.dueTimes = planner.DueTimes{View: s.view, Schedules: &s.schedules, Level: func() uint32 { return s.node.Level() }}
-	s.commits = commit.Committer{View: s.view, Propose: s.proposeAll, Now: s.now, NewID: commandID}
-	s.declarer = declare.New(s.declarerConfig())
 	s.planner = planner.New(s.plannerConfig())
 	s.agent = agent.New(s.agentConfig())
 	s.dispatcher = s.agent.Dispatcher()
@@ -79,14 +75,14 @@ func (s *Scheduler) agentConfig() agent.Config {
 		},
 		Now: s.now, ClockAhead: s.options.hooks.Clock.Ahead,
 		Propose: s.propose, EnableLevel: s.tryEnableLevel, ResultError: resultError,
-		SweepRestore: s.backups.RemoveAborted, // removes what an aborted restore has loaded
+		SweepRestore: s.removeAbortedRestore,
 		OriginName:   func(o store.Origin) string { return string(originNames[o]) }, LabelMap: labelsFrom,
 		ParentsPayload: s.parentsPayload,
 	}
 	if c := o.Cluster; c != nil {
 		cfg.Cluster = &agent.Cluster{
 			Addr: c.peerAddr(o.Node), Lease: c.Lease, RemoveDeadAfter: c.RemoveDeadAfter, FastTakeover: c.FastTakeover,
-			Plan: s.planner.Run, Fenced: func() { s.locks.LoseAll(ErrFenced) }, // named locks end with the node's lease
+			Plan: s.planner.Run, Fenced: func() { s.locks.loseAll(ErrFenced) }, // named locks end with the node's lease
 		}
 	}
 	return cfg
@@ -124,7 +120,7 @@ func (s *Scheduler) overdueConfig() overdue.Config {
 func (s *Scheduler) applied(eff *raftfsm.Effects) {
 	s.agent.Observe(eff)
 	if eff.Unlocked || eff.Restored { // a named lock may be free now
-		s.locks.WakeWaiters()
+		s.locks.wakeWaiters()
 	}
 	s.planner.Observe(eff)
 	s.overdueJobs.Observe(eff)

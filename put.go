@@ -9,8 +9,6 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/internal/commit"
-	"github.com/chronos-go/chronos/internal/declare"
 	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/raftfsm"
@@ -41,7 +39,7 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 	if err := s.validate(&job); err != nil {
 		return Job{}, err
 	}
-	if err := s.checkFollowCycle(&job, nil); err != nil {
+	if err := s.checkFollowCycle(&job, noneListed); err != nil {
 		return Job{}, err
 	}
 	if _, err := actorOf(ctx); err != nil { // refuse an invalid actor now: the next step may change the cluster
@@ -73,7 +71,7 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 	if err := s.validate(&job); err != nil {
 		return Job{}, false, err
 	}
-	if err := s.checkFollowCycle(&job, nil); err != nil {
+	if err := s.checkFollowCycle(&job, noneListed); err != nil {
 		return Job{}, false, err
 	}
 	old, err := s.readJob(job.ID)
@@ -108,13 +106,16 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 	if err := s.begin(ctx); err != nil {
 		return 0, err
 	}
-	if err := s.validateAll(jobs); err != nil {
-		return 0, err
+	if _, bad := s.checkList(jobs, ""); len(bad) > 0 {
+		if checkID("Job.ID", bad[0].Job) != nil { // it may be long, or not printable
+			return 0, fmt.Errorf("job %d: %w", bad[0].Index, bad[0].Err)
+		}
+		return 0, fmt.Errorf("job %d (%s): %w", bad[0].Index, bad[0].Job, bad[0].Err)
 	}
 	if err := s.requireJobLevels(ctx, jobs); err != nil {
 		return 0, err
 	}
-	err = s.commits.Each(ctx, commit.Changes{
+	err = s.commitEach(ctx, jobChanges{
 		Jobs: len(jobs),
 		ID:   func(i int) string { return jobs[i].ID },
 		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
@@ -235,7 +236,7 @@ func newPut(job *Job, def *store.Definition, old planner.StoredJob) *raftfsm.Put
 func (s *Scheduler) dueAfterPut(job *Job, def *store.Definition, old planner.StoredJob, now time.Time) (planner.DueAfterPut, error) {
 	// A job may have removed itself after MaxRuns runs. Putting it again starts it over. But programs call
 	// Declare at every start, so a declared job (one with an owner) starts over only if it has a Version.
-	startOver := declare.OwnerOf(def) == "" || job.Version != 0
+	startOver := ownerOf(def) == "" || job.Version != 0
 	due, err := s.dueTimes.AfterPut(job.ID, def, old, startOver, now)
 	if errors.Is(err, planner.ErrPassed) {
 		err = invalid("Job.Schedule", "%s has no due time after now (%s); if the program puts it at every start, set RemoveAfter", def.Schedule, now.UTC().Format(time.RFC3339))

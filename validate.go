@@ -2,7 +2,6 @@ package chronos
 
 import (
 	"cmp"
-	"fmt"
 	"maps"
 	"math"
 	"runtime"
@@ -15,32 +14,33 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
-	"github.com/chronos-go/chronos/internal/labels"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/store"
 )
 
 // Limits of a job's fields. The documentation of Job states them.
 const (
-	maxID          = 128
-	maxHandler     = 128
-	maxPayload     = 256 << 10
-	maxLabels      = 32
-	maxLabelKey    = labels.MaxKey
-	maxLabelValue  = labels.MaxValue
-	maxDescription = 1 << 10
-	maxNote        = 1 << 10
-	maxActor       = 256
-	maxKey         = 256 // of an idempotency key
-	maxAttempts    = 10_000
-	maxPriority    = 100
-	bufferMax      = 1_000
-	maxSlots       = 1_000_000
-	maxRate        = 1_000_000_000
-	maxKeyName     = 128 // of a concurrency key
-	catchUpDefault = 100
-	catchUpMost    = 10_000
-	maxDuration    = 100 * 365 * 24 * time.Hour // so that adding it to a time never overflows
+	maxID            = 128
+	maxHandler       = 128
+	maxPayload       = 256 << 10
+	maxLabels        = 32
+	maxLabelKey      = 64
+	maxLabelValue    = 256
+	maxSelector      = 4 << 10 // bytes of the text of a LabelQuery
+	maxSelectorTerms = 64
+	maxDescription   = 1 << 10
+	maxNote          = 1 << 10
+	maxActor         = 256
+	maxKey           = 256 // of an idempotency key
+	maxAttempts      = 10_000
+	maxPriority      = 100
+	bufferMax        = 1_000
+	maxSlots         = 1_000_000
+	maxRate          = 1_000_000_000
+	maxKeyName       = 128 // of a concurrency key
+	catchUpDefault   = 100
+	catchUpMost      = 10_000
+	maxDuration      = 100 * 365 * 24 * time.Hour // so that adding it to a time never overflows
 )
 
 // validate checks a job before anything is changed. An error names the field.
@@ -66,59 +66,6 @@ func (s *Scheduler) validate(j *Job) error {
 		}
 	}
 	return nil
-}
-
-// validateAll validates a list of jobs and refuses IDs that occur twice.
-func (s *Scheduler) validateAll(jobs []Job) error {
-	valid, idErr := checkIDs(jobs)
-	if err := s.validateInParallel(jobs[:valid]); err != nil { // the error of the earliest job wins
-		return err
-	}
-	if idErr != nil {
-		return idErr
-	}
-	list := byID(jobs)
-	for i := range jobs {
-		if err := s.checkFollowCycle(&jobs[i], list); err != nil {
-			return fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
-		}
-	}
-	return nil
-}
-
-// checkIDs returns how many jobs at the beginning of a list have valid IDs that differ, and what is
-// wrong with the next one.
-func checkIDs(jobs []Job) (valid int, err error) {
-	ids := make(map[string]bool, len(jobs))
-	for i := range jobs {
-		if err := checkID("Job.ID", jobs[i].ID); err != nil {
-			return i, fmt.Errorf("job %d: %w", i, err)
-		}
-		if ids[jobs[i].ID] {
-			return i, fmt.Errorf("job %d: %w", i, invalid("Job.ID", "%q occurs twice", jobs[i].ID))
-		}
-		ids[jobs[i].ID] = true
-	}
-	return len(jobs), nil
-}
-
-// validateInParallel validates each job, on all processors. It returns the error of the first job
-// that is not valid.
-func (s *Scheduler) validateInParallel(jobs []Job) error {
-	jobsPerPart := max(100, len(jobs)/runtime.GOMAXPROCS(0)+1)
-	errs := make([]error, len(jobs)/jobsPerPart+1)
-	var parts sync.WaitGroup
-	for n := range errs {
-		parts.Go(func() {
-			for i := n * jobsPerPart; i < min((n+1)*jobsPerPart, len(jobs)) && errs[n] == nil; i++ {
-				if err := s.validate(&jobs[i]); err != nil {
-					errs[n] = fmt.Errorf("job %d (%s): %w", i, jobs[i].ID, err)
-				}
-			}
-		})
-	}
-	parts.Wait()
-	return cmp.Or(errs...)
 }
 
 // checkScheduleCompiles refuses a malformed schedule. One that many jobs share is compiled only once.
@@ -183,16 +130,16 @@ func (s *Scheduler) checkDueTimeLeft(job *Job) error {
 }
 
 // checkFollowCycle refuses j if its chain of Follow.Job IDs leads back to j. The depth limit stops other
-// cycles, and those longer than store.DepthMax, when they run. list has the jobs of the same call,
+// cycles, and those longer than store.DepthMax, when they run. listed finds the jobs of the same call,
 // which replace stored ones.
-func (s *Scheduler) checkFollowCycle(j *Job, list map[string]*Job) error {
+func (s *Scheduler) checkFollowCycle(j *Job, listed func(id string) *Job) error {
 	chain := []string{j.ID}
 	for next := j.Follow.Job; next != "" && len(chain) <= store.DepthMax; {
 		chain = append(chain, next)
 		if next == j.ID {
 			return invalid("Job.Follow.Job", "makes the jobs follow each other in a circle: %s", strings.Join(chain, " follows "))
 		}
-		if other := list[next]; other != nil {
+		if other := listed(next); other != nil {
 			next = other.Follow.Job
 			continue
 		}
@@ -203,19 +150,6 @@ func (s *Scheduler) checkFollowCycle(j *Job, list map[string]*Job) error {
 		next = old.Job.GetDefinition().GetFollow().GetJob()
 	}
 	return nil
-}
-
-// byID maps the IDs of jobs that are put together to these jobs, for checkFollowCycle. It returns nil
-// if none of them follows another job by ID, because then there is no circle to find.
-func byID(jobs []Job) map[string]*Job {
-	if !slices.ContainsFunc(jobs, func(j Job) bool { return j.Follow.Job != "" }) {
-		return nil
-	}
-	out := make(map[string]*Job, len(jobs))
-	for i := range jobs {
-		out[jobs[i].ID] = &jobs[i]
-	}
-	return out
 }
 
 // checkTarget requires exactly one of Handler and Webhook.
@@ -457,3 +391,68 @@ func (j *Job) ownLabels() map[string]string {
 	delete(out, OwnerLabel)
 	return out
 }
+
+// checkList validates the jobs of a PutAll or a Declare. It returns the position of each ID, and the
+// errors of all jobs that are not valid. owner is empty for PutAll.
+func (s *Scheduler) checkList(jobs []Job, owner string) (index map[string]int, bad []JobError) {
+	index = make(map[string]int, len(jobs))
+	errs := make([]error, len(jobs))
+	for i := range jobs {
+		errs[i] = checkListed(&jobs[i], owner, index)
+		if _, known := index[jobs[i].ID]; !known {
+			index[jobs[i].ID] = i
+		}
+	}
+	listed := func(id string) *Job {
+		if i, ok := index[id]; ok {
+			return &jobs[i]
+		}
+		return nil
+	}
+	inParallel(len(jobs), func(i int) {
+		if errs[i] == nil {
+			errs[i] = s.validate(&jobs[i])
+		}
+		if errs[i] == nil {
+			errs[i] = s.checkFollowCycle(&jobs[i], listed)
+		}
+	})
+	for i, err := range errs {
+		if err != nil {
+			bad = append(bad, JobError{i, jobs[i].ID, err})
+		}
+	}
+	return index, bad
+}
+
+// checkListed refuses a job whose ID is among the earlier ones of its list, or whose label names another
+// owner than the list's.
+func checkListed(j *Job, owner string, earlier map[string]int) error {
+	if err := checkID("Job.ID", j.ID); err != nil {
+		return err
+	}
+	if first, twice := earlier[j.ID]; twice {
+		return invalid("Job.ID", "%q is that of job %d, too", j.ID, first)
+	}
+	if label, set := j.Labels[OwnerLabel]; set && owner != "" && label != owner {
+		return invalid("Job.Labels["+OwnerLabel+"]", "is %q, and the owner is %q; leave it out: Declare sets it", label, owner)
+	}
+	return nil
+}
+
+// inParallel calls do with each number below n, on all processors.
+func inParallel(n int, do func(i int)) {
+	perPart := max(100, n/runtime.GOMAXPROCS(0)+1)
+	var parts sync.WaitGroup
+	for from := 0; from < n; from += perPart {
+		parts.Go(func() {
+			for i := from; i < min(from+perPart, n); i++ {
+				do(i)
+			}
+		})
+	}
+	parts.Wait()
+}
+
+// noneListed is for the checkFollowCycle of a call that puts one job.
+func noneListed(string) *Job { return nil }

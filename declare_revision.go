@@ -1,4 +1,4 @@
-package declare
+package chronos
 
 import (
 	"context"
@@ -48,8 +48,8 @@ type rememberedCall struct {
 // declareUnderLock applies a list of jobs while it holds a cluster-wide lock, so that only one node at a time
 // declares for the owner. If another live node has a higher revision (a newer release of the program), it
 // changes no job and returns that revision.
-func (d *Declarer) declareUnderLock(ctx context.Context, call *rememberedCall) (higher uint64, err error) {
-	lock, err := d.Lock(ctx, "chronos.declaring/"+digest(call.Owner))
+func (s *Scheduler) declareUnderLock(ctx context.Context, call *rememberedCall) (higher uint64, err error) {
+	lock, err := s.Lock(ctx, "chronos.declaring/"+digest(call.owner))
 	if err != nil {
 		return 0, err
 	}
@@ -60,18 +60,18 @@ func (d *Declarer) declareUnderLock(ctx context.Context, call *rememberedCall) (
 	}()
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
-	stopWatchingLock := context.AfterFunc(lock.Context, func() { cancel(context.Cause(lock.Context)) }) // abort if it is lost
+	stopWatchingLock := context.AfterFunc(lock.ctx, func() { cancel(context.Cause(lock.ctx)) }) // abort if it is lost
 	defer stopWatchingLock()
 	if err := call.announceRevision(ctx); err != nil {
 		return 0, err
 	}
-	if err := d.Sync(ctx); err != nil { // catch up with what other nodes have declared
+	if err := s.syncInCluster(ctx); err != nil { // catch up with what other nodes have declared
 		return 0, err
 	}
-	if higher, err = d.higherRevision(call.Owner, call.Revision); err != nil || higher > 0 {
+	if higher, err = s.higherRevision(call.owner, call.options.Revision); err != nil || higher > 0 {
 		return higher, err
 	}
-	if err := d.recordRevision(ctx, call.Owner, call.Revision); err != nil {
+	if err := s.recordRevision(ctx, call.owner, call.options.Revision); err != nil {
 		return 0, err
 	}
 	return 0, call.apply(ctx)
@@ -80,27 +80,27 @@ func (d *Declarer) declareUnderLock(ctx context.Context, call *rememberedCall) (
 // recordRevision records which revision (release number of the program) the owner's stored jobs belong to. A
 // named lock serves as the record, with the revision as its Holder, so an update is a release and an
 // acquire. It is called before any job changes, so that other nodes also notice a half-applied list.
-func (d *Declarer) recordRevision(ctx context.Context, owner string, revision uint64) error {
-	record, err := d.revisionRecord(owner)
+func (s *Scheduler) recordRevision(ctx context.Context, owner string, revision uint64) error {
+	record, err := s.revisionRecord(owner)
 	if err != nil || record.GetHolder() == strconv.FormatUint(revision, 10) {
 		return err
 	}
-	now := d.Now().UnixNano()
+	now := s.now().UnixNano()
 	release := &raftfsm.Release{Name: revisionRecordName(owner), Token: record.GetToken()}
-	acquire := &raftfsm.Acquire{Name: revisionRecordName(owner), Node: d.Node, Incarnation: d.Incarnation(), Holder: strconv.FormatUint(revision, 10)}
-	results, err := d.Propose(ctx, []*raftfsm.Command{
+	acquire := &raftfsm.Acquire{Name: revisionRecordName(owner), Node: s.options.Node, Incarnation: s.agent.Incarnation(), Holder: strconv.FormatUint(revision, 10)}
+	results, err := s.proposeAll(ctx, []*raftfsm.Command{
 		{Now: now, Body: &raftfsm.Command_Release{Release: release}}, {Now: now, Body: &raftfsm.Command_Acquire{Acquire: acquire}},
 	})
 	if err != nil {
 		return err
 	}
-	return d.ResultError(results[1]) // of the acquire
+	return resultError(results[1]) // of the acquire
 }
 
 func revisionRecordName(owner string) string { return "chronos.revision/" + digest(owner) }
 
-func (d *Declarer) revisionRecord(owner string) (noted *store.Held, err error) {
-	err = d.View(func(r *store.Reader) error {
+func (s *Scheduler) revisionRecord(owner string) (noted *store.Held, err error) {
+	err = s.view(func(r *store.Reader) error {
 		noted, err = r.Held(revisionRecordName(owner))
 		return err
 	})
@@ -110,10 +110,10 @@ func (d *Declarer) revisionRecord(owner string) (noted *store.Held, err error) {
 // announceRevision shows other nodes which revision (release number of the program) this node runs, so that older
 // releases do not overwrite its jobs. It does so by holding a lock named <prefix><revision>/<node>.
 func (call *rememberedCall) announceRevision(ctx context.Context) error {
-	if call.revisionLock != nil && call.revisionLock.Context.Err() == nil { // the lock is still held
+	if call.revisionLock != nil && call.revisionLock.ctx.Err() == nil { // the lock is still held
 		return nil
 	}
-	lock, err := call.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(call.Owner), call.Revision, digest(call.Node)))
+	lock, err := call.s.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(call.owner), call.options.Revision, digest(call.s.options.Node)))
 	if err == nil {
 		call.revisionLock = lock
 	}
@@ -130,15 +130,15 @@ func digest(text string) string {
 
 // higherRevision returns the highest revision (release number of the program) with which another live node
 // has declared the owner's jobs. It returns 0 if none is above own.
-func (d *Declarer) higherRevision(owner string, own uint64) (higher uint64, err error) {
-	err = d.View(func(r *store.Reader) error {
+func (s *Scheduler) higherRevision(owner string, own uint64) (higher uint64, err error) {
+	err = s.view(func(r *store.Reader) error {
 		var locks []*store.Held
 		var lockRevisions []uint64
 		prefix := revisionPrefix(owner)
 		err := r.HeldUnder(prefix, func(name string, lock *store.Held) {
 			// Each node holds a lock named <prefix><revision>/<node>.
 			text, _, _ := strings.Cut(strings.TrimPrefix(name, prefix), "/")
-			if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > own && lock.Node != d.Node {
+			if n, err := strconv.ParseUint(text, 10, 64); err == nil && n > own && lock.Node != s.options.Node {
 				locks, lockRevisions = append(locks, lock), append(lockRevisions, n)
 			}
 		})
@@ -175,24 +175,24 @@ func (r *revisions) remember(ctx context.Context, call *declaration) *remembered
 	entry := &rememberedCall{declaration: call}
 	// The watcher outlives the call, but needs the values of ctx, such as who makes the change.
 	entry.ctx, entry.stopWatcher = context.WithCancel(context.WithoutCancel(ctx))
-	if previous := r.byOwner[call.Owner]; previous != nil {
+	if previous := r.byOwner[call.owner]; previous != nil {
 		previous.stopWatcher()
 	}
 	if r.byOwner == nil {
 		r.byOwner = map[string]*rememberedCall{}
 	}
-	r.byOwner[call.Owner] = entry
+	r.byOwner[call.owner] = entry
 	return entry
 }
 
 // declareRevision declares a list of jobs that has a revision, the release number of the program. If a
 // live node runs a higher revision, it changes no job and reports that revision. Unless it fails, it
 // leaves a background watcher, which declares the list again if a higher revision is rolled back.
-func (d *Declarer) declareRevision(ctx context.Context, call *declaration) (Result, error) {
-	remembered := d.revisions.remember(ctx, call)
+func (s *Scheduler) declareRevision(ctx context.Context, call *declaration) (Declared, error) {
+	remembered := s.revisions.remember(ctx, call)
 	var higherRevision uint64
-	err := d.Retry(ctx, func() (err error) {
-		higherRevision, err = d.declareUnderLock(ctx, remembered)
+	err := s.retryWhileLeaderless(ctx, func() (err error) {
+		higherRevision, err = s.declareUnderLock(ctx, remembered)
 		return err
 	})
 	if err != nil {
@@ -203,11 +203,11 @@ func (d *Declarer) declareRevision(ctx context.Context, call *declaration) (Resu
 	}
 	out := call.result(nil)
 	if higherRevision > 0 {
-		d.Logger.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
-			"owner", remembered.Owner, "revision", remembered.Revision, "higher_revision", higherRevision)
-		out = Result{HigherRevision: higherRevision}
+		s.log.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
+			"owner", remembered.owner, "revision", remembered.options.Revision, "higher_revision", higherRevision)
+		out = Declared{HigherRevision: higherRevision}
 	}
-	d.Go(remembered.watchForRollback)
+	s.background.Go(remembered.watchForRollback)
 	return out, nil
 }
 
@@ -221,7 +221,7 @@ func (call *rememberedCall) watchForRollback() {
 		case <-time.After(rollbackCheckEvery):
 		case <-call.ctx.Done():
 			return
-		case <-call.Stopped():
+		case <-call.s.node.Stopped():
 			return
 		}
 		if needed, err := call.needsRedeclaring(); err != nil || !needed {
@@ -239,29 +239,29 @@ func (call *rememberedCall) needsRedeclaring() (bool, error) {
 	if err := call.announceRevision(call.ctx); err != nil { // in case the lock that shows this revision was lost
 		return false, err
 	}
-	higher, err := call.higherRevision(call.Owner, call.Revision)
+	higher, err := call.s.higherRevision(call.owner, call.options.Revision)
 	if err != nil || higher > 0 {
 		return false, err
 	}
-	record, err := call.revisionRecord(call.Owner)
+	record, err := call.s.revisionRecord(call.owner)
 	storedRevision := record.GetHolder()
-	return call.lastTryFailed || storedRevision != strconv.FormatUint(call.Revision, 10), err
+	return call.lastTryFailed || storedRevision != strconv.FormatUint(call.options.Revision, 10), err
 }
 
 // declareAgain applies this node's list of jobs once more, after the nodes with a higher revision (a newer
 // release of the program) have gone. It logs the outcome.
 func (call *rememberedCall) declareAgain() {
 	// A fresh declaration counts its results from zero. It takes over the lock that shows the revision.
-	again := &rememberedCall{declaration: call.newDeclaration(call.List), revisionLock: call.revisionLock}
-	higher, err := call.declareUnderLock(call.ctx, again)
+	again := &rememberedCall{declaration: call.s.newDeclaration(call.declaredList), revisionLock: call.revisionLock}
+	higher, err := call.s.declareUnderLock(call.ctx, again)
 	call.revisionLock, call.lastTryFailed = again.revisionLock, err != nil
 	switch {
 	case higher > 0 || call.ctx.Err() != nil: // superseded or stopped: nothing to log
 	case err != nil:
-		call.Logger.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", call.Owner, "revision", call.Revision, "error", err)
+		call.s.log.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", call.owner, "revision", call.options.Revision, "error", err)
 	default:
 		out := again.result(nil)
-		call.Logger.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", "owner", call.Owner, "revision", call.Revision,
+		call.s.log.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", "owner", call.owner, "revision", call.options.Revision,
 			"added", len(out.Added), "changed", len(out.Changed), "removed", len(out.Removed), "unchanged", out.Unchanged)
 	}
 }
@@ -276,11 +276,11 @@ func (call *rememberedCall) releaseRevisionLock() {
 	_ = call.revisionLock.Unlock(ctx)
 }
 
-// Close ends the watch over revisions.
-func (d *Declarer) Close() {
-	d.revisions.mu.Lock()
-	defer d.revisions.mu.Unlock()
-	for _, call := range d.revisions.byOwner {
+// stopWatchers ends the goroutines that would repeat declarations.
+func (r *revisions) stopWatchers() {
+	r.mu.Lock()
+	defer r.mu.Unlock()
+	for _, call := range r.byOwner {
 		call.stopWatcher()
 	}
 }

@@ -1,0 +1,323 @@
+package chronos
+
+import (
+	"bufio"
+	"bytes"
+	"context"
+	"errors"
+	"fmt"
+	"io"
+	"os"
+	"path/filepath"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Restore loads a backup into a new scheduler, one without jobs and history. Call it once, after
+// New and before Declare. When it returns, a majority of the voters has everything on disk.
+//
+// In a cluster, you may call it on any node that is up, but no other node may call Declare or Put
+// before it has returned. docs/operations.md#restore shows a way that ensures this.
+//
+// Nothing from the past runs. Due times between the backup and now are recorded as missed, with
+// ReasonRestore. Executions that were unfinished in the backup end as lost, with ReasonRestore,
+// whatever the job's Delivery: most of them probably continued after the backup was taken.
+//
+// Triggers whose time is still to come (TriggerRequest.At) are kept, with payload and key. Those whose
+// time has passed are recorded as missed, with ReasonRestore.
+//
+// From now on, every job follows its schedule. A fixed delay (After) and SucceedWithin count from
+// now, and paused jobs stay paused. A Trigger with a key from before the backup returns its first
+// execution.
+//
+// Restore reads and checks the whole backup before it changes anything. If the backup is
+// incomplete, damaged or inconsistent, it returns ErrCorrupt. If the scheduler is not new, it
+// returns ErrConflict.
+//
+// After any other error, or if the process dies, the partly restored data is removed and you
+// may repeat Restore. The exception is an error that matches ErrUncertain: then look with Jobs
+// first. During a restore, calls that change jobs return ErrConflict, nothing is due, and lists
+// are incomplete.
+func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
+	if err := s.begin(ctx); err != nil {
+		return err
+	}
+	if !s.restoring.TryLock() {
+		return fmt.Errorf("%w: Restore runs already", ErrConflict)
+	}
+	defer s.restoring.Unlock()
+	if err := s.requireLevel(ctx, raftfsm.Level2, "Restore"); err != nil {
+		return err
+	}
+	if err := s.requireEmpty(ctx); err != nil {
+		return err
+	}
+	scratch, err := s.openScratch()
+	if err != nil {
+		return err
+	}
+	err = s.restoreFrom(ctx, scratch, r)
+	return errors.Join(err, s.dropScratch(scratch))
+}
+
+// restoreFrom reads a backup into the temporary store scratch, brings it up to the present, and commits it
+// to all nodes.
+func (s *Scheduler) restoreFrom(ctx context.Context, scratch *store.Store, r io.Reader) error {
+	in := bufio.NewReaderSize(contextReader{ctx, r}, backupBuffer)
+	header, err := store.ReadBackup(in)
+	if err == nil {
+		err = scratch.Restore(in) // also checks the whole backup
+	}
+	if err != nil {
+		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
+	}
+	if err := s.awaitBackupLevel(ctx, scratch.Applied().GetLevel()); err != nil {
+		return err
+	}
+	tokenFloor := scratch.Applied().GetSequence() + tokenGap // above the fencing tokens issued since the backup
+	now := s.now()
+	// Unfinished executions end as lost, and due times since the backup are recorded as missed.
+	settled, err := raftfsm.Settle(ctx, scratch, now.UnixNano(), s.missedSinceBackup(scratch, now))
+	if err != nil {
+		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
+	}
+	if err := s.loadRestore(ctx, scratch, tokenFloor); err != nil {
+		return err
+	}
+	s.log.Info("chronos: a backup was restored", "of", time.Unix(0, header.At).UTC(), "node", header.Node, "jobs", settled.Jobs,
+		"lost", settled.Lost, "missed", settled.Missed, "paused", settled.Held)
+	return nil
+}
+
+// tokenGap is how far fencing tokens jump on a restore. The new ones must be above all that the
+// old scheduler issued after the backup.
+const tokenGap = 1 << 32
+
+// awaitBackupLevel enables the feature level (the version of the stored data and commands) that a backup
+// needs. It fails if this program, or another member of the cluster, is too old for that level.
+func (s *Scheduler) awaitBackupLevel(ctx context.Context, level uint32) error {
+	if supported := s.node.Knows(); level > supported {
+		return fmt.Errorf("%w: the backup is of feature level %d, this program knows %d: upgrade the module "+
+			"github.com/chronos-go/chronos", ErrConflict, level, supported)
+	}
+	return s.requireLevel(ctx, level, "Restore")
+}
+
+// requireEmpty returns an error if the scheduler has jobs or history, or if another live node is restoring
+// a backup. It first removes the partial data of a restore that has failed.
+func (s *Scheduler) requireEmpty(ctx context.Context) error {
+	if err := s.Sync(ctx); err != nil {
+		return err
+	}
+	restore, err := s.currentRestore()
+	if err != nil {
+		return err
+	}
+	if restore != nil && restore.Node != s.options.Node && s.restorerIsAlive(restore) {
+		return s.errRestoring(restore)
+	}
+	if restore != nil {
+		if err := s.unloadRestore(ctx, restore.Id); err != nil {
+			return err
+		}
+	}
+	blank := false
+	err = s.viewStore(func(r *store.Reader) (err error) {
+		blank, err = r.Blank()
+		return err
+	})
+	if err != nil {
+		return translate(err)
+	}
+	if !blank {
+		return fmt.Errorf("%w: this scheduler has jobs or a ledger already; call Restore on a new directory (in a cluster: "+
+			"new directories on all nodes), before Declare or Put", ErrConflict)
+	}
+	return nil
+}
+
+// missedSinceBackup returns a callback for restoring the backup in scratch. For one job, the callback
+// computes the span of due times that have passed between the backup and now, and the next due time.
+func (s *Scheduler) missedSinceBackup(scratch *store.Store, now time.Time) raftfsm.Passed {
+	return func(job string, rec *store.Job, st *store.Schedule) (span *raftfsm.Span, next int64, err error) {
+		err = scratch.View(func(r *store.Reader) error {
+			span, next, err = s.dueTimes.AfterRestore(r, job, rec, st, now)
+			return err
+		})
+		return span, next, err
+	}
+}
+
+// scratchDir is the directory that holds a backup while it is read. It is removed afterwards.
+func (s *Scheduler) scratchDir() string { return filepath.Join(s.options.Dir, "restore") }
+
+// openScratch opens an empty, temporary store into which a backup is read before it is restored.
+func (s *Scheduler) openScratch() (*store.Store, error) {
+	options := store.Options{InMemory: s.options.InMemory, Logger: s.log, NoSync: true, SmallCache: true}
+	if !options.InMemory {
+		options.Dir, options.Guard = s.scratchDir(), s.node.Store().Guard() // both stores share the guard against a full disk
+		if err := errors.Join(os.RemoveAll(options.Dir), os.MkdirAll(options.Dir, 0o700)); err != nil {
+			return nil, translate(err)
+		}
+	}
+	scratch, err := store.Open(options)
+	if err != nil {
+		return nil, errors.Join(translate(err), s.removeScratch())
+	}
+	return scratch, nil
+}
+
+func (s *Scheduler) dropScratch(scratch *store.Store) error {
+	return errors.Join(scratch.Close(), s.removeScratch())
+}
+
+// removeScratch removes the scratch directory, also one that a process left when it died.
+func (s *Scheduler) removeScratch() error {
+	if s.options.InMemory {
+		return nil
+	}
+	return os.RemoveAll(s.scratchDir())
+}
+
+// A backup is restored through the log, in parts, like every other change. So all nodes
+// get it, even if the leader changes meanwhile. Raft.Restore would write it only once. But its leader
+// takes over the backup before a majority has it, and ends the process if that fails.
+const (
+	partBytes   = 256 << 10
+	partRecords = 1_000
+	loadTries   = 12 // for each part; each attempt waits as long as any write
+)
+
+// loader collects the records of a restored state and commits them in parts.
+type loader struct {
+	s    *Scheduler
+	part *raftfsm.Load
+	size int
+}
+
+// loadRestore copies a backup from the temporary store scratch to all nodes, by committing its records in parts.
+// The last part makes new fencing tokens begin above tokenFloor. After a failure, it removes the parts
+// that were committed.
+func (s *Scheduler) loadRestore(ctx context.Context, scratch *store.Store, tokenFloor uint64) error {
+	restoreID, err := commandID()
+	if err != nil {
+		return err
+	}
+	sender := &loader{s: s, part: &raftfsm.Load{Restore: restoreID[:], Node: s.options.Node, Incarnation: s.agent.Incarnation()}}
+	err = scratch.View(func(r *store.Reader) error {
+		return r.Loadable(func(key, payload []byte) error { return sender.add(ctx, key, payload) })
+	})
+	if err == nil {
+		sender.part.Last, sender.part.Sequence = true, tokenFloor
+		err = sender.send(ctx)
+	}
+	if err == nil {
+		return nil
+	}
+	cleanupCtx, cancel := context.WithTimeout(context.WithoutCancel(ctx), 30*time.Second)
+	defer cancel()
+	if unloadErr := s.unloadRestore(cleanupCtx, restoreID[:]); unloadErr != nil {
+		s.log.Warn("chronos: what a failed restore has left could not be taken away yet", "error", unloadErr)
+	}
+	return fmt.Errorf("restore: %w", err)
+}
+
+// add collects one record. It first sends the current part if that is full.
+func (l *loader) add(ctx context.Context, key, payload []byte) error {
+	if n := len(l.part.Records); n > 0 && (n == partRecords || l.size+len(key)+len(payload) > partBytes) {
+		if err := l.send(ctx); err != nil {
+			return err
+		}
+	}
+	l.part.Records = append(l.part.Records, &raftfsm.Loaded{Key: bytes.Clone(key), Payload: bytes.Clone(payload)})
+	l.size += len(key) + len(payload)
+	return nil
+}
+
+// send commits the backup records collected so far as one part of a restore, and begins the next part. It
+// retries while there is no leader. Parts are numbered, so one whose answer was lost is not applied twice.
+func (l *loader) send(ctx context.Context) error {
+	id, err := commandID()
+	if err != nil {
+		return err
+	}
+	cmd := &raftfsm.Command{Id: id[:], Body: &raftfsm.Command_Load{Load: l.part}}
+	for try := 1; ; try++ {
+		res, err := l.s.propose(ctx, cmd)
+		if errors.Is(err, ErrNoLeader) && try < loadTries && ctx.Err() == nil {
+			continue
+		}
+		if err != nil {
+			return err
+		}
+		if err := resultError(res); errors.Is(err, ErrConflict) && l.part.Part == 0 { // somebody else wrote first
+			return fmt.Errorf("%w; until Restore returns, no other node may call Declare, Put or Restore: "+
+				"start again, with new directories on all nodes", err)
+		} else if err != nil {
+			return err
+		}
+		l.part.Part++
+		l.part.Records, l.size = nil, 0
+		return nil
+	}
+}
+
+// currentRestore returns the restore that is in progress, nil if there is none.
+func (s *Scheduler) currentRestore() (l *store.Loading, err error) {
+	err = s.viewStore(func(r *store.Reader) error {
+		l, err = r.Loading()
+		return err
+	})
+	return l, translate(err)
+}
+
+// restorerIsAlive reports whether the node that runs a restore is still connected with the same session.
+func (s *Scheduler) restorerIsAlive(l *store.Loading) (lives bool) {
+	err := s.viewStore(func(r *store.Reader) error {
+		sess, err := r.Session(l.Node)
+		lives = sess != nil && sess.Incarnation == l.Incarnation && !sess.Expired
+		return err
+	})
+	return lives || err != nil // if in doubt, leave its data alone
+}
+
+// removeAbortedRestore removes partly restored data if the process that restored it has ended.
+func (s *Scheduler) removeAbortedRestore(ctx context.Context) error {
+	restore, err := s.currentRestore()
+	if err != nil || restore == nil || s.restorerIsAlive(restore) {
+		return err
+	}
+	s.log.Warn("chronos: a restore was given up by its node; what it had brought is taken away", "node", restore.Node)
+	return s.unloadRestore(ctx, restore.Id)
+}
+
+// unloadRestore aborts the restore with the given ID and removes its data. One command removes only a limited
+// number of records, so it repeats the command until the result's Count is 0.
+func (s *Scheduler) unloadRestore(ctx context.Context, id []byte) error {
+	for {
+		res, err := s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Unload{Unload: &raftfsm.Unload{Restore: id}}})
+		if err != nil || res.Count == 0 {
+			return err
+		}
+	}
+}
+
+// errRestoring returns the error for a call that has to wait for the end of a restore.
+func (s *Scheduler) errRestoring(l *store.Loading) error {
+	return fmt.Errorf("%w: node %q restores a backup", ErrConflict, l.Node)
+}
+
+// contextReader is a reader that fails when its context has ended.
+type contextReader struct {
+	ctx context.Context
+	r   io.Reader
+}
+
+func (c contextReader) Read(p []byte) (int, error) {
+	if err := c.ctx.Err(); err != nil {
+		return 0, err
+	}
+	return c.r.Read(p)
+}
