@@ -10,7 +10,9 @@ import (
 	"os"
 	"path/filepath"
 	"testing"
+	"testing/synctest"
 
+	"github.com/chronos-go/chronos/internal/testutil/sparse"
 	"github.com/chronos-go/chronos/internal/testutil/testseed"
 	"github.com/chronos-go/chronos/store"
 )
@@ -20,6 +22,7 @@ var flips = flag.Int("flips", 30, "flipped bits and cuts per class of file")
 // TestFlippedBits: one flipped bit or a cut anywhere in raft.db or a snapshot
 // is healed or refused, never silently wrong, and never a crash.
 func TestFlippedBits(t *testing.T) {
+	t.Parallel()
 	b := makeBase(t)
 	file := func(pattern string) func(t *testing.T, rnd *rand.Rand, dir string) string {
 		return func(t *testing.T, rnd *rand.Rand, dir string) string {
@@ -66,10 +69,7 @@ func TestFlippedBits(t *testing.T) {
 func flipOne(t *testing.T, rnd *rand.Rand, path string, cut bool) (what string) {
 	t.Helper()
 	alter(t, path, func(b []byte) []byte {
-		used := len(b)
-		for used > 0 && b[used-1] == 0 {
-			used--
-		}
+		used := len(sparse.Trim(b))
 		if cut {
 			at := rnd.IntN(used)
 			what = fmt.Sprintf("%s cut at %d of %d", filepath.Base(path), at, used)
@@ -111,6 +111,7 @@ func survey(t *testing.T, dir string, b *base, what string) string {
 // TestFlippedMetaPage: with one flipped bit in the newer of Bolt's two meta pages Bolt takes
 // the older one. The entry that is lost by that is in the state, or missed.
 func TestFlippedMetaPage(t *testing.T) {
+	t.Parallel()
 	b := makeBase(t)
 	for _, dir := range []string{b.clean, b.killed, b.behind} {
 		alter(t, filepath.Join(dir, logName), func(file []byte) []byte {
@@ -135,6 +136,7 @@ func TestFlippedMetaPage(t *testing.T) {
 // TestFailedStarts: however many processes in a row end soon after their start, a healthy
 // state is checked and stays. One whose check ends the process several times is rebuilt.
 func TestFailedStarts(t *testing.T) {
+	t.Parallel()
 	b := makeBase(t)
 	dir := b.killed
 	quarantined := func() int {
@@ -237,7 +239,7 @@ func TestMixedDirectories(t *testing.T) {
 		}
 	}
 	mixed := copyDir(t, one)
-	if err := copyFile(filepath.Join(two, logName), filepath.Join(mixed, logName)); err != nil {
+	if err := sparse.CopyFile(filepath.Join(two, logName), filepath.Join(mixed, logName)); err != nil {
 		t.Fatal(err)
 	}
 	checkRefused(t, testConfig(t, mixed), "mixture")
@@ -255,7 +257,9 @@ func TestMixedDirectories(t *testing.T) {
 }
 
 // TestLocked: two nodes never share a directory.
-func TestLocked(t *testing.T) {
+func TestLocked(t *testing.T) { synctest.Test(t, testLocked) }
+
+func testLocked(t *testing.T) {
 	dir := t.TempDir()
 	n := mustOpen(t, testConfig(t, dir))
 	if _, err := OpenNode(testConfig(t, dir)); !errors.Is(err, store.ErrLocked) {

@@ -7,7 +7,6 @@ import (
 	"encoding/binary"
 	"encoding/hex"
 	"fmt"
-	"io"
 	"io/fs"
 	"os"
 	"path/filepath"
@@ -16,6 +15,7 @@ import (
 	"github.com/hashicorp/go-hclog"
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/testutil/sparse"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -120,48 +120,24 @@ func copyInto(t testing.TB, from, to string) {
 		if d.Name() == "reserve" {
 			return nil
 		}
-		return copyFile(path, filepath.Join(to, rel))
+		return sparse.CopyFile(path, filepath.Join(to, rel))
 	})
 	if err != nil {
 		t.Fatal(err)
 	}
 }
 
-func copyFile(from, to string) error {
-	in, err := os.Open(from)
-	if err != nil {
-		return err
-	}
-	defer in.Close()
-	out, err := os.Create(to)
-	if err != nil {
-		return err
-	}
-	defer out.Close()
-	buf, zero := make([]byte, 1<<16), make([]byte, 1<<16)
-	var at int64
-	for {
-		n, err := io.ReadFull(in, buf)
-		if n > 0 && string(buf[:n]) != string(zero[:n]) {
-			if _, err := out.WriteAt(buf[:n], at); err != nil {
-				return err
-			}
-		}
-		at += int64(n)
-		if err != nil {
-			return out.Truncate(at)
-		}
-	}
-}
-
 // alter changes a file in place.
 func alter(t testing.TB, path string, fn func([]byte) []byte) {
 	t.Helper()
-	content, err := os.ReadFile(path)
+	used, size, err := sparse.Read(path)
 	if err != nil {
 		t.Fatal(err)
 	}
-	if err := os.WriteFile(path, fn(content), 0o600); err != nil {
+	content := make([]byte, size)
+	copy(content, used)
+	content = fn(content)
+	if err := sparse.Write(path, content, int64(len(content))); err != nil {
 		t.Fatal(err)
 	}
 }

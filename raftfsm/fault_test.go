@@ -6,6 +6,7 @@ import (
 	"sync/atomic"
 	"syscall"
 	"testing"
+	"testing/synctest"
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -95,6 +96,7 @@ func TestFullDisk(t *testing.T) {
 // TestLogWriteErrors: no room in the log's file is passed on and passes; any
 // other write error is fail-stop and never acknowledged.
 func TestLogWriteErrors(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	var fault atomic.Pointer[error]
 	cfg := testConfig(t, dir)
@@ -134,7 +136,9 @@ func TestLogWriteErrors(t *testing.T) {
 
 // TestHungDisk: Propose and Close are bounded even when a write never ends;
 // the directory then stays locked, because the write may still come.
-func TestHungDisk(t *testing.T) {
+func TestHungDisk(t *testing.T) { synctest.Test(t, testHungDisk) }
+
+func testHungDisk(t *testing.T) {
 	dir := t.TempDir()
 	var hung atomic.Bool
 	free := make(chan struct{})

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"testing"
 
+	"github.com/chronos-go/chronos/internal/testutil/sparse"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -78,6 +79,7 @@ func flipMiddle(b []byte) []byte {
 // that was acknowledged, or refuses and says what to do. Where it is told that
 // what the state has will do, it comes back with that.
 func TestRecovery(t *testing.T) {
+	t.Parallel()
 	b := makeBase(t)
 	alterIn := func(fn func([]byte) []byte, parts ...string) func(t *testing.T, dir string) {
 		return func(t *testing.T, dir string) {
@@ -98,7 +100,7 @@ func TestRecovery(t *testing.T) {
 		return func(t *testing.T, dir string) { alter(t, filepath.Join(snapshotDirs(t, dir)[i], file), fn) }
 	}
 	oldLog := func(t *testing.T, dir string) {
-		if err := copyFile(filepath.Join(b.earlier, logName), filepath.Join(dir, logName)); err != nil {
+		if err := sparse.CopyFile(filepath.Join(b.earlier, logName), filepath.Join(dir, logName)); err != nil {
 			t.Fatal(err)
 		}
 	}

@@ -3,12 +3,14 @@ package store
 import (
 	"errors"
 	"fmt"
+	"io/fs"
 	"log/slog"
 	"math"
 	"os"
 	"path/filepath"
 	"reflect"
 	"runtime/debug"
+	"slices"
 	"strconv"
 	"strings"
 	"sync"
@@ -84,14 +86,48 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 func openBadger(dir string, o Options, log *slog.Logger) (db *badger.DB, err error) {
 	defer damage.Recover(&err)
 	defer debug.SetPanicOnFault(debug.SetPanicOnFault(true))
+	// Badger writes the memtables that it finds to tables, in the background and with its pool.
+	idle := o.NoCompaction && (o.InMemory || !hasMemtableLog(dir))
 	db, err = badger.Open(badgerOptions(dir, o, log))
 	if err != nil {
 		return nil, damage.Classify(fmt.Errorf("opening Badger in %q: %w", dir, err))
 	}
-	if isTestSetup := o.NoCompaction && o.InMemory; isTestSetup {
-		removeAllocPool(db) // stops a ticker of Badger that slows down tests in simulated time
+	// Only tests run without compaction. Two tickers of Badger slow them down in simulated time.
+	if idle {
+		removeAllocPool(db)
+	}
+	if o.NoCompaction {
+		stopSizeUpdates(db)
 	}
 	return db, nil
+}
+
+// hasMemtableLog reports whether dir may have the log of a memtable, as it does after a crash.
+func hasMemtableLog(dir string) bool {
+	entries, err := os.ReadDir(dir)
+	if err != nil {
+		return !errors.Is(err, fs.ErrNotExist)
+	}
+	return slices.ContainsFunc(entries, func(e fs.DirEntry) bool { return strings.HasSuffix(e.Name(), ".mem") })
+}
+
+// stopSizeUpdates ends the goroutine of Badger that walks its directory once a minute, for metrics
+// that the store has turned off. Badger has no option for this. If it renames the field, simulations
+// are slower and a test fails.
+func stopSizeUpdates(db *badger.DB) bool {
+	closers := reflect.ValueOf(db).Elem().FieldByName("closers")
+	if closers.Kind() != reflect.Struct {
+		return false
+	}
+	f := closers.FieldByName("updateSize")
+	if f.Kind() != reflect.Pointer || f.IsNil() {
+		return false
+	}
+	closer, ok := reflect.NewAt(f.Type().Elem(), f.UnsafePointer()).Interface().(interface{ SignalAndWait() })
+	if ok {
+		closer.SignalAndWait() // Close does it again, which is harmless
+	}
+	return ok
 }
 
 // badgerLog passes Badger's messages to slog. Reports of progress have the level Debug.
@@ -115,9 +151,9 @@ func badgerText(format string, args []any) string {
 
 // removeAllocPool removes Badger's pool of allocators, and ends the goroutine that checks the pool
 // every two seconds. Those checks take two thirds of the time of a simulated year. Badger has no
-// option for this, but accepts a nil pool and then builds each table with a new allocator. It works
-// only for a database in memory, because one on disk is already writing tables. If Badger renames
-// the field, simulations are slower and a test fails.
+// option for this, but accepts a nil pool and then builds each table with a new allocator. The caller
+// makes sure that Badger is not writing a table. If Badger renames the field, simulations are slower
+// and a test fails.
 func removeAllocPool(db *badger.DB) bool {
 	f := reflect.ValueOf(db).Elem().FieldByName("allocPool")
 	if !f.IsValid() || f.Kind() != reflect.Pointer || f.IsNil() {
@@ -141,7 +177,8 @@ const memAllocate = memTableSize + batchBytes + batchRecords*32
 // creates them sparse, and on a full disk a write to a page without a block raises a signal that
 // ends the process.
 type logSpace struct {
-	dir string
+	dir    string
+	sparse bool // Options.sparseLogs
 
 	mu            sync.Mutex
 	nextLogNumber int    // number of the next .mem file
@@ -152,8 +189,8 @@ type logSpace struct {
 // newLogSpace allocates disk space for the logs that Badger has created when it opened. Badger maps
 // them into memory, and on a full disk a write to such a page would end the process. It ignores
 // errors, so that a store opens on a full disk; checkSpace tries again before the first write.
-func newLogSpace(dir string) *logSpace {
-	m := &logSpace{dir: dir}
+func newLogSpace(dir string, sparse bool) *logSpace {
+	m := &logSpace{dir: dir, sparse: sparse}
 	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return m
@@ -199,6 +236,9 @@ func (m *logSpace) allocateAfterWrite(size int) error {
 // tryAllocate allocates disk blocks for a memtable log. On a full disk the path stays in m.unallocated,
 // for retryAllocation before the next write.
 func (m *logSpace) tryAllocate(path string) {
+	if m.sparse {
+		return
+	}
 	m.unallocated = path
 	_ = m.allocate()
 }

@@ -3,6 +3,7 @@ package store
 import (
 	"fmt"
 	"log/slog"
+	"reflect"
 	"testing"
 
 	"github.com/dgraph-io/badger/v4"
@@ -50,6 +51,34 @@ func TestRest(t *testing.T) {
 		t.Error(err)
 	}
 	closeResting(t, db)
+}
+
+// A simulated store on disk has no pool either, unless Badger needs it for the memtables of a crash.
+func TestRestOnDisk(t *testing.T) {
+	o := Options{Dir: t.TempDir(), NoCompaction: true, NoSync: true}
+	db := openResting(t, o)
+	if removeAllocPool(db) {
+		t.Error("a simulated store is opened with the pool")
+	}
+	if !stopSizeUpdates(db) {
+		t.Error("Badger's goroutine that measures the directory is not found: simulated time is slow")
+	}
+	if err := db.Update(func(tx *badger.Txn) error { return tx.Set([]byte("key"), nil) }); err != nil {
+		t.Fatal(err)
+	}
+	killed := takeImage(t, o.Dir)
+	closeResting(t, db)
+
+	o.Dir = t.TempDir()
+	killed.write(t, o.Dir)
+	db = openResting(t, o)
+	defer closeResting(t, db)
+	if reflect.ValueOf(db).Elem().FieldByName("allocPool").IsNil() {
+		t.Error("the pool is removed while Badger may use it")
+	}
+	if err := db.View(func(tx *badger.Txn) error { _, err := tx.Get([]byte("key")); return err }); err != nil {
+		t.Error(err)
+	}
 }
 
 func openResting(t *testing.T, o Options) *badger.DB {

@@ -67,6 +67,7 @@ func damageCases(r *rand.Rand, im image, n int) []damageCase {
 // TestDamage damages every file there is. Open must find it or the state must
 // be right: nothing wrong, nothing empty, no panic.
 func TestDamage(t *testing.T) {
+	t.Parallel()
 	clean, unclean, want := damaged(t)
 	r := testseed.Rand(t)
 	for _, kind := range []damageCase{{"clean", clean}, {"unclean", unclean}} {
@@ -145,7 +146,7 @@ func tryDamage(t *testing.T, c damageCase, want string, mustOpen bool) bool {
 	dir := fastDir(t)
 	defer os.RemoveAll(dir)
 	c.im.write(t, dir)
-	s, err := Open(Options{Dir: dir, Guard: noReserve(t, dir)})
+	s, err := Open(Options{Dir: dir, Guard: noReserve(t, dir), sparseLogs: true})
 	if err != nil {
 		if !errors.Is(err, ErrCorrupt) || mustOpen {
 			t.Errorf("%s: %v", c.how, err)

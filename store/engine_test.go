@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"encoding/hex"
 	"errors"
 	"flag"
 	"fmt"
@@ -12,6 +13,7 @@ import (
 	"testing"
 
 	"github.com/chronos-go/chronos/internal/disk"
+	"github.com/chronos-go/chronos/internal/testutil/sparse"
 	"github.com/chronos-go/chronos/store/internal/codec"
 	"github.com/chronos-go/chronos/store/internal/statedir"
 )
@@ -23,6 +25,7 @@ func open(t testing.TB, o Options) *Store {
 	if o.Dir == "" && !o.InMemory {
 		o.Dir = t.TempDir()
 	}
+	o.sparseLogs = strings.HasPrefix(o.Dir, filepath.Join(shm, fastDirPrefix))
 	s, err := Open(o)
 	if err != nil {
 		t.Fatal(err)
@@ -82,9 +85,13 @@ func flush(t testing.TB, s *Store) {
 // dump is everything two equal stores agree on, as text.
 func dump(t testing.TB, s *Store) string {
 	t.Helper()
-	var b bytes.Buffer
+	var b strings.Builder
+	var line []byte
 	err := s.Dump(func(key, value []byte) error {
-		_, err := fmt.Fprintf(&b, "%x %x\n", key, value)
+		line = append(hex.AppendEncode(line[:0], key), ' ')
+		line = append(hex.AppendEncode(line, value), '\n')
+		b.Grow(len(line)) // doubles the buffer, where Write adds a quarter
+		_, err := b.Write(line)
 		return err
 	})
 	if err != nil {
@@ -109,9 +116,9 @@ func takeImage(t testing.TB, dir string) image {
 		if err != nil || d.IsDir() || d.Name() == disk.ReserveName {
 			return err
 		}
-		content, err := os.ReadFile(path)
+		content, size, err := sparse.Read(path)
 		name, _ := filepath.Rel(dir, path)
-		im[name] = imageFile{int64(len(content)), bytes.Clone(bytes.TrimRight(content, "\x00"))}
+		im[name] = imageFile{size, bytes.Clone(content)}
 		return err
 	})
 	if err != nil {
@@ -136,15 +143,16 @@ func (im image) write(t testing.TB, dir string) {
 	}
 }
 
+const shm, fastDirPrefix = "/dev/shm", "chronos-store-"
+
 // fastDir is a directory in memory where the platform has such a thing: the
 // time of tests that open a thousand stores goes into fsync otherwise.
 func fastDir(t testing.TB) string {
 	t.Helper()
-	const shm = "/dev/shm"
 	if _, err := os.Stat(shm); err != nil {
 		return t.TempDir()
 	}
-	dir, err := os.MkdirTemp(shm, "chronos-store-")
+	dir, err := os.MkdirTemp(shm, fastDirPrefix)
 	if err != nil {
 		return t.TempDir()
 	}

@@ -91,7 +91,7 @@ func (h *holding) checkKill(when, want string) {
 	h.t.Helper()
 	dir := fastDir(h.t)
 	takeImage(h.t, h.opts.Dir).write(h.t, dir)
-	s, err := Open(Options{Dir: dir, Guard: noReserve(h.t, dir), NoCompaction: true})
+	s, err := Open(Options{Dir: dir, Guard: noReserve(h.t, dir), NoCompaction: true, sparseLogs: true})
 	if err != nil {
 		h.t.Errorf("killed %s: %v", when, err)
 		return
@@ -188,6 +188,7 @@ func TestHeldBackWrittenWhenIdle(t *testing.T) {
 // A kill before the marker moves leaves the state of the flush before, and any later kill that of
 // this flush. Three flushes use both redo files, and the first one again.
 func TestHeldBackKilledAtEveryStep(t *testing.T) {
+	t.Parallel()
 	withHolding(t, func(t *testing.T, h *holding) {
 		for n := range 3 {
 			before := dump(t, h.Store)
@@ -230,6 +231,7 @@ func (h *holding) flushUntilFull(step int) {
 }
 
 func TestHeldBackFullDisk(t *testing.T) {
+	t.Parallel()
 	for step := 1; step <= 3; step++ {
 		withHolding(t, func(t *testing.T, h *holding) {
 			h.round(1)
@@ -271,6 +273,7 @@ func TestRedoFileDoesNotFit(t *testing.T) {
 }
 
 func TestKilledWhileHeldBackIsWritten(t *testing.T) {
+	t.Parallel()
 	withHolding(t, func(t *testing.T, h *holding) {
 		for n := range 3 {
 			h.begin(fmt.Sprint(n), MaxBytes/3)
@@ -372,6 +375,7 @@ func TestRestoreDropsHeldBack(t *testing.T) {
 // The same random commits lead to the same state with and without holding back, and a reader finds
 // the right digest during each flush.
 func TestHeldBackReplay(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		withHolding(t, func(t *testing.T, h *holding) {
 			plain := &holding{t: t, Store: open(t, Options{InMemory: true, NoCompaction: true})}

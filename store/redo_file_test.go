@@ -50,6 +50,7 @@ func parts(t *testing.T, dir string, step func(n int) error) *Store {
 // TestRedoKilled: who is killed between two parts of a large layer finds the state that it
 // was on its way to, again and again.
 func TestRedoKilled(t *testing.T) {
+	t.Parallel()
 	dir := fastDir(t)
 	var images []image
 	seeing := false
@@ -99,6 +100,7 @@ func TestRedoKilled(t *testing.T) {
 // TestRedoFailed: a flush that fails between two parts ends the store; the next start
 // writes the rest.
 func TestRedoFailed(t *testing.T) {
+	t.Parallel()
 	dir := fastDir(t)
 	s := parts(t, dir, func(n int) error {
 		if n == 2 {
@@ -143,6 +145,7 @@ func fullAtPart(t *testing.T, dir string) (*Store, *volume) {
 // committed is read, and is written when there is room; a kill meanwhile loses nothing
 // of it.
 func TestRedoFullDisk(t *testing.T) {
+	t.Parallel()
 	dir := fastDir(t)
 	s, d := fullAtPart(t, dir)
 	largeLayer(t, s, 1)
@@ -225,6 +228,7 @@ func TestRedoLogID(t *testing.T) {
 
 // TestRedoDamaged: half of a layer whose file is not what it should be is no state.
 func TestRedoDamaged(t *testing.T) {
+	t.Parallel()
 	dir := fastDir(t)
 	var killed image
 	s := parts(t, dir, func(n int) error {
@@ -274,7 +278,7 @@ func TestRedoDamaged(t *testing.T) {
 			} else if err := os.WriteFile(file, b, 0o600); err != nil {
 				t.Fatal(err)
 			}
-			s, err := Open(Options{Dir: there, Guard: noReserve(t, there)})
+			s, err := Open(Options{Dir: there, Guard: noReserve(t, there), sparseLogs: true})
 			if err == nil {
 				closeStore(t, s)
 			}

@@ -78,6 +78,9 @@ type Options struct {
 	largeCompactions bool
 	// memTable is the size of the memtable during a restore to disk.
 	memTable int64
+	// sparseLogs leaves Badger's logs without disk blocks, in tests whose directory is in memory.
+	// There, each allocation clears 19 MiB.
+	sparseLogs bool
 	// failpoint is called before each step of a restore or large flush, in tests.
 	failpoint func(step string) error
 }

@@ -2,7 +2,6 @@ package rig
 
 import (
 	"context"
-	"os"
 	"slices"
 	"strings"
 	"sync"
@@ -11,6 +10,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/sparse"
 )
 
 // Node is a scheduler on a fake clock, with a record of what it ran.
@@ -127,7 +127,7 @@ func (r *Node) Crash() *Node {
 	r.T.Helper()
 	synctest.Wait()
 	dir := r.T.TempDir()
-	if err := os.CopyFS(dir, os.DirFS(r.Opts.Dir)); err != nil {
+	if err := sparse.CopyDir(r.Opts.Dir, dir); err != nil {
 		r.T.Fatal(err)
 	}
 	opts := r.Opts
