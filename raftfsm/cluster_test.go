@@ -303,6 +303,7 @@ func TestClusterForgotten(t *testing.T) {
 // Nodes join a cluster that is there, with a vote or without, and are removed; the
 // list that they were started with need not name all members.
 func TestClusterJoinAndRemove(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")
@@ -413,6 +414,7 @@ func TestClusterWorkerFirst(t *testing.T) {
 
 // A node that was away longer than the log reaches gets a snapshot.
 func TestClusterSnapshotInstall(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")
@@ -441,6 +443,7 @@ func TestClusterSnapshotInstall(t *testing.T) {
 // Callers on all nodes, while leaders come and go: nothing is applied twice,
 // and nothing acknowledged is lost.
 func TestClusterCommitsOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")

@@ -57,6 +57,7 @@ func TestPickDead(t *testing.T) {
 // A dead voter stays until it is replaced, a dead worker does not; one that comes
 // back with its directory is told what became of it.
 func TestClusterRemoveDead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const after = time.Minute
 		c := newTrio(t, "a", "b", "c")
@@ -107,6 +108,7 @@ func TestClusterRemoveDead(t *testing.T) {
 
 // A node that hears the leader and cannot reach it is not dead: it still votes.
 func TestClusterOneWayIsNotDead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c", "d")
 		c.start(c.names...)
@@ -141,6 +143,7 @@ func TestClusterOneWayIsNotDead(t *testing.T) {
 // A node that joins has no vote while it catches up: what it has not got yet must
 // not count as kept. It gets one when it has.
 func TestClusterJoinerVotesLast(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")
@@ -179,6 +182,7 @@ func TestClusterJoinerVotesLast(t *testing.T) {
 // A worker gets no vote, however long it is there, however often it starts, and
 // whoever leads.
 func TestClusterWorkerNeverVotes(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")

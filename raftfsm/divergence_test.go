@@ -78,6 +78,7 @@ func awaitStop(n *Node, limit time.Duration) (took time.Duration, err error) {
 // behind at its next start, and is filled anew. The control does not compare, and
 // does not find it.
 func TestClusterDiverged(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct{ leads, worker, off bool }{
 		"follower": {}, "leader": {leads: true}, "worker": {worker: true}, "control": {off: true},
 	} {

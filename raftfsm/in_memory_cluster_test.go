@@ -7,6 +7,7 @@ import (
 )
 
 func TestClusterInMemorySendsASnapshot(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.change = func(cfg *Config) { cfg.Dir, cfg.InMemory = "", true }

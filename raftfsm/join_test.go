@@ -44,6 +44,7 @@ func TestRemoveEndsOnAClosedNode(t *testing.T) {
 
 // The leader refuses to remove a member while its lease lasts, so the node asks many times.
 func TestEmptyDirectoryWarnsOnce(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")

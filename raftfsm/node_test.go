@@ -225,6 +225,7 @@ func TestRetryGetsFirstAnswer(t *testing.T) {
 // TestLogStaysBounded: the log reaches back to the older snapshot and no
 // further, and a snapshot is taken when it has grown by SnapshotBytes.
 func TestLogStaysBounded(t *testing.T) {
+	t.Parallel()
 	cfg := testConfig(t, t.TempDir())
 	cfg.SnapshotBytes = 256 << 10
 	n := mustOpen(t, cfg)
@@ -271,6 +272,7 @@ func eventually(t *testing.T, ok func() bool) {
 // TestSimulatedDay: the whole engine runs in a synctest bubble, and a day
 // costs little.
 func TestSimulatedDay(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	start := time.Now()
 	synctest.Test(t, func(t *testing.T) {

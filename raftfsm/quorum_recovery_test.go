@@ -99,6 +99,7 @@ func (c *trio) refused(name string, want error) {
 // One of three is left: it goes on alone with all it had, the lost ones are
 // refused with their disks and taken in with empty ones.
 func TestPeersFileOneOfThree(t *testing.T) {
+	t.Parallel()
 	for _, snapshots := range []int{0, 1, 3} {
 		t.Run(fmt.Sprintf("snapshots=%d", snapshots), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -161,6 +162,7 @@ func TestPeersFileOneOfThree(t *testing.T) {
 // Two of five are left, with logs of different lengths. What the longer one has
 // stays; they are a cluster again, and can be recovered once more.
 func TestPeersFileTwoOfFive(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c", "d", "e")
 		c.start(c.names...)
@@ -219,6 +221,7 @@ func (c *trio) leaderBut(not string) string {
 // as ever: nobody applies what another one does not. One of the survivors comes
 // late, with entries of a term that the others have not heard of.
 func TestPeersFileForks(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c", "d", "e")
 		c.start(c.names...)
@@ -406,6 +409,7 @@ func contents(t testing.TB, dir string) map[string]string {
 // A kill at any step of a recovery leaves the old node or the recovered one, with
 // the file or without; and the next start with the file arrives at the same end.
 func TestPeersFileKilled(t *testing.T) {
+	t.Parallel()
 	for _, history := range []struct {
 		name string
 		make func(c *trio)
@@ -529,6 +533,7 @@ func (c *trio) survey(step, dir string, want int) string {
 // A worker survives, too: with a voter it stays one; alone it can be made a voter,
 // because it holds a replica of all.
 func TestPeersFileWorker(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")
@@ -560,6 +565,7 @@ func TestPeersFileWorker(t *testing.T) {
 // A member whose files do not say any more who the others are must not guess it
 // from the host's list, which may name members that were removed long ago.
 func TestClusterMembersUnknown(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")

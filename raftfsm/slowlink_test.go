@@ -38,6 +38,7 @@ func (c narrow) Write(b []byte) (int, error) {
 // A follower that is behind by more than a slow link carries within one call's
 // time catches up all the same, in steps.
 func TestClusterSlowLink(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		var slow atomic.Bool

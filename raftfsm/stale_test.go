@@ -15,6 +15,7 @@ import (
 // TestStaleSnapshot: a leader's snapshot comes a second time, when the node has got on, and
 // its log begins behind it. The node keeps what it has, and goes on.
 func TestStaleSnapshot(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := newTrio(t, "a", "b", "c")
 		c.start("a", "b", "c")

@@ -48,6 +48,7 @@ func (m *logSpace) rotated() int {
 // do; reads go on; with room everything goes on. This is what shows that the
 // Badger of go.mod still stops the way hush relies on.
 func TestQuiet(t *testing.T) {
+	t.Parallel()
 	dir := fastDir(t)
 	d := newVolume(1 << 40)
 	o := Options{Dir: dir, Guard: guardOn(t, dir, d), NoSync: true}
@@ -124,6 +125,7 @@ func TestDozeOnlyLive(t *testing.T) {
 // TestDoze: Badger does nothing while there is nothing to write, once its compactors have
 // come to an end; reads go on, and the next write wakes it.
 func TestDoze(t *testing.T) {
+	t.Parallel()
 	dir := fastDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		d := newVolume(1 << 40)
@@ -206,6 +208,7 @@ func drowsy(t *testing.T, dir string, tables int) *Store {
 
 // TestDozeToCompact: a generation does not doze while its compactors have something to begin with.
 func TestDozeToCompact(t *testing.T) {
+	t.Parallel()
 	dir := fastDir(t)
 	synctest.Test(t, func(t *testing.T) {
 		s := drowsy(t, dir, 5)

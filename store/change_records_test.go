@@ -48,6 +48,7 @@ func changesInPages(r *Reader, job string, size int) (all []seenChange, err erro
 }
 
 func TestChangesAgainstModel(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(5) {
 		rnd, s := rand.New(rand.NewPCG(seed, 0)), open(t, Options{InMemory: true})
 		var all []seenChange

@@ -15,6 +15,7 @@ import (
 // TestAtOnce: commits, flushes, snapshots, restores and readers at once. Every view sums
 // up to its digest, and walked backwards it is what it is forwards.
 func TestAtOnce(t *testing.T) {
+	t.Parallel()
 	for name, o := range map[string]Options{
 		"memory": {InMemory: true},
 		"disk":   {Dir: fastDir(t), NoSync: true},

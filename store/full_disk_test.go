@@ -118,6 +118,7 @@ func TestFullDisk(t *testing.T) {
 // TestFullDiskBoundsMemory: what waits in memory for free space has a limit. A commit
 // beyond it leaves no trace, and works when there is free space.
 func TestFullDiskBoundsMemory(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	d := newVolume(1 << 30)
 	s := open(t, Options{Dir: dir, Guard: guardOn(t, dir, d), NoSync: true})
@@ -149,6 +150,7 @@ func TestFullDiskBoundsMemory(t *testing.T) {
 
 // TestAllocation: what Badger maps has blocks under it, after a rotation too.
 func TestAllocation(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	s := open(t, Options{Dir: dir, NoSync: true})
 	start := s.gen.logSpace.rotated()

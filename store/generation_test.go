@@ -10,6 +10,7 @@ import (
 // TestSimulatedClockGoesOn: on a simulated clock, too, a commit that waits for a flush
 // lets the time come that Badger's compactors wait for.
 func TestSimulatedClockGoesOn(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		s := open(t, Options{InMemory: true})
 		random := rand.NewChaCha8([32]byte{})

@@ -12,6 +12,7 @@ import (
 // is committed all the same, with the right digest, and is there after a
 // restart.
 func TestLargeCommit(t *testing.T) {
+	t.Parallel()
 	for name, fill := range map[string]func(tx *Tx, i int) error{
 		"cells": func(tx *Tx, i int) error { return tx.PutDue(DueEntry{At: int64(i), Kind: DueTick, Job: "j"}) },
 		"bytes": func(tx *Tx, i int) error {
@@ -77,6 +78,7 @@ func TestTornLargeCommit(t *testing.T) {
 // TestNoCompaction: without compactors a store takes as much as with them. Badger
 // waits for them when it has written out a few memtables.
 func TestNoCompaction(t *testing.T) {
+	t.Parallel()
 	for name, o := range map[string]Options{"memory": {InMemory: true}, "disk": {NoSync: true}} {
 		t.Run(name, func(t *testing.T) {
 			o.NoCompaction = true

@@ -25,6 +25,7 @@ type seen struct {
 // state of one commit, by key, forwards, backwards and as a whole; and so does the
 // transaction that is open. Commits, flushes and the ends of views come at random.
 func TestPendingReads(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(12) {
 		t.Run(fmt.Sprint(seed), func(t *testing.T) {
 			rng := rand.New(rand.NewPCG(seed, 1))
@@ -181,6 +182,7 @@ func walked(t *testing.T, scan scanFunc, prefix string, from []byte) (keys []str
 // newest that was flushed or a newer one, and never a mixture. What came and went
 // between two flushes leaves nothing.
 func TestPendingKilled(t *testing.T) {
+	t.Parallel()
 	rng := rand.New(rand.NewPCG(7, 7))
 	dir := fastDir(t)
 	s := open(t, Options{Dir: dir, Guard: noReserve(t, dir), NoCompaction: true})
@@ -211,6 +213,7 @@ func TestPendingKilled(t *testing.T) {
 // TestPendingFlushesByItself: a store is not asked to flush, and does not keep more
 // than so much in memory.
 func TestPendingFlushesByItself(t *testing.T) {
+	t.Parallel()
 	s := open(t, Options{InMemory: true})
 	for n := range 10 * memory.FlushBytes / 100_000 {
 		change(t, s, func(tx *Tx) error {

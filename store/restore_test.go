@@ -47,6 +47,7 @@ func origin(t testing.TB) *Store {
 }
 
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	from := origin(t)
 	stream := snapshotOf(t, from)
 	want := dump(t, from)
@@ -109,6 +110,7 @@ func TestSnapshotIsStable(t *testing.T) {
 // TestRestoreKilled takes an image at every step of a restore, as a kill at
 // that moment leaves it. A start from it finds the old state or the new one.
 func TestRestoreKilled(t *testing.T) {
+	t.Parallel()
 	from := origin(t)
 	stream, after := snapshotOf(t, from), dump(t, from)
 	dir := t.TempDir()
@@ -148,6 +150,7 @@ func TestRestoreKilled(t *testing.T) {
 
 // TestRestoreFails lets every step fail: the store goes on with what it had.
 func TestRestoreFails(t *testing.T) {
+	t.Parallel()
 	stream := snapshotOf(t, origin(t))
 	boom := errors.New("boom")
 	for _, memory := range []bool{false, true} {
@@ -247,6 +250,7 @@ func reframe(t *testing.T, stream []byte, edit func(i int, kind byte, content []
 }
 
 func TestBadSnapshots(t *testing.T) {
+	t.Parallel()
 	stream := snapshotOf(t, origin(t))
 	keep := func(_ int, k byte, c []byte) (byte, []byte) { return k, c }
 	if !bytes.Equal(reframe(t, stream, keep), stream) {

@@ -77,6 +77,7 @@ func randomBounds(r *rand.Rand) (prefix, from string) {
 func first(keys []string, n int) []string { return keys[:min(n, len(keys))] }
 
 func TestTxAgainstModel(t *testing.T) {
+	t.Parallel()
 	r := testseed.Rand(t)
 	for _, memory := range []bool{true, false} {
 		dir := t.TempDir()

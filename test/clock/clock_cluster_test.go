@@ -14,6 +14,7 @@ import (
 // A leader whose clock runs ahead plans for all. Then its clock is set back, or another
 // node takes over. Before and after that each due time runs once, and in time.
 func TestClusterClockAhead(t *testing.T) {
+	t.Parallel()
 	for _, leave := range []bool{false, true} {
 		t.Run(fmt.Sprint("the leader leaves: ", leave), func(t *testing.T) {
 			synctest.Test(t, func(t *testing.T) {
@@ -65,6 +66,7 @@ func TestClusterClockAhead(t *testing.T) {
 
 // A job that is put, and run, by a node whose clock is ahead goes by the leader's clock.
 func TestClusterClockOfAnotherNodeAhead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c, ahead, log := rig.NewCluster(t, "a", "b", "c"), "", &logText{}
 		clocks := map[string]*testhook.Clock{}

@@ -11,6 +11,7 @@ import (
 // The clock ran ahead by a day, and is right again at the next start. Each fake clock
 // begins at the same time, which sets it back.
 func TestClockAheadBeforeStart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	rig.InMemory(t, chronos.Options{Dir: dir}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)

@@ -83,6 +83,7 @@ const setBack = "the clock had run ahead and was set back"
 // An hourly job, and a clock that jumps ahead by three hours. In the end each due time has
 // one record; below level 3 the one of what was missed stays, too.
 func TestClockAheadForTenMinutes(t *testing.T) {
+	t.Parallel()
 	for level, want := range map[uint32][]string{
 		raftfsm.Level2: {
 			"02:09:00 succeeded", "backfill 03:09:00 succeeded", "03:09:00-04:09:00 x2 missed(catch_up)",
@@ -139,6 +140,7 @@ func TestClockAheadRecordsThatHavePassed(t *testing.T) {
 
 // A machine without a battery for its clock starts in 1970, and hears of the time later.
 func TestClockUnsetAtBoot(t *testing.T) {
+	t.Parallel()
 	withClock(t, func(r *wrongClock) {
 		r.Stop()
 		time.Sleep(time.Until(time.Date(2027, 2, 1, 8, 0, 0, 0, time.UTC)))
@@ -186,6 +188,7 @@ func TestClockUnsetAtBoot(t *testing.T) {
 // A new machine boots with a wrong date, its program makes its jobs, and then the clock is
 // set right: while the program runs, or before its next start.
 func TestClockAheadWhenJobIsMade(t *testing.T) {
+	t.Parallel()
 	for _, restart := range []bool{false, true} {
 		withClock(t, func(r *wrongClock) {
 			r.Set(30 * 24 * time.Hour)
@@ -209,6 +212,7 @@ func TestClockAheadWhenJobIsMade(t *testing.T) {
 
 // One date, before which the clock jumps ahead and back.
 func TestClockAheadOfOneDate(t *testing.T) {
+	t.Parallel()
 	onBothPaths(t, func(r *wrongClock) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("02:00:00"))})
@@ -253,6 +257,7 @@ func TestClockAheadWhileRetrying(t *testing.T) {
 
 // A job that succeeded while the clock was ahead, and does not any more, is overdue in time.
 func TestClockAheadDoesNotSilenceAlarms(t *testing.T) {
+	t.Parallel()
 	for _, restart := range []bool{false, true} {
 		withClock(t, func(r *wrongClock) {
 			var works atomic.Bool
@@ -293,6 +298,7 @@ func TestClockAheadDoesNotSilenceAlarms(t *testing.T) {
 // Retention leaves the records of due times alone that are still ahead, whatever their
 // number: without them those would run again.
 func TestClockAheadAndRetention(t *testing.T) {
+	t.Parallel()
 	withClock(t, func(r *wrongClock) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Cron("* * * * *"), Misfire: chronos.MisfireAll, CatchUpWindow: time.Hour, CatchUpMax: 100, Retention: chronos.Retention{Count: 5}, Overlap: chronos.OverlapAllowAll})
@@ -359,6 +365,7 @@ func startsOf(r *rig.Node) (out []string) {
 // A delay after completion that counts from an end which lies ahead begins anew at a start,
 // less what of it had passed by then as far as the log tells; and only once.
 func TestClockAheadOfADelay(t *testing.T) {
+	t.Parallel()
 	onBothPaths(t, func(r *wrongClock) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.After(5 * time.Hour)})
@@ -384,6 +391,7 @@ func TestClockAheadOfADelay(t *testing.T) {
 // What waits behind another execution when the clock is set back begins after that one, or
 // ends when it has waited for as long as it may.
 func TestClockAheadWhileBuffered(t *testing.T) {
+	t.Parallel()
 	for _, deadline := range []time.Duration{0, 30 * time.Minute} {
 		withClock(t, func(r *wrongClock) {
 			r.MustHandle(rig.Busy(time.Hour))
@@ -408,6 +416,7 @@ func TestClockAheadWhileBuffered(t *testing.T) {
 
 // A run that somebody has skipped stays skipped, also if a fast clock came to it first.
 func TestClockAheadOfASkippedRun(t *testing.T) {
+	t.Parallel()
 	atLevel(t, raftfsm.Level4)
 	withClock(t, func(r *wrongClock) {
 		r.MustHandle(rig.Succeed)

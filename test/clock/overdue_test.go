@@ -125,6 +125,7 @@ func TestOverdueNeverSucceeded(t *testing.T) {
 // An edit of the limit or of the schedule begins anew; another one does not, and
 // ends no breach: jobs are put with every deployment.
 func TestOverdueEdit(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		book := listenTo(r.Scheduler)
@@ -264,6 +265,7 @@ func TestOverdueLastInstant(t *testing.T) {
 // An orderly stop remembers what was reported. After a crash it is reported once more,
 // and is seen to be the same; so is what passed while nobody was there.
 func TestOverdueRestart(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		book := listenTo(r.Scheduler)
@@ -413,6 +415,7 @@ func listenAll(c *rig.Cluster) map[string]*alarmBook {
 
 // Each node reports it once, at the same instant, whoever leads and also when nobody can.
 func TestClusterOverdue(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		books := listenAll(c)
 		c.MustPut(chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second), SucceedWithin: time.Minute},
@@ -445,6 +448,7 @@ func TestClusterOverdue(t *testing.T) {
 // A node that was cut off, or was not there, and has not applied the successes of
 // meanwhile says nothing before it has.
 func TestClusterOverdueBehind(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second), SucceedWithin: 20 * time.Second})
 		time.Sleep(5 * time.Second)
@@ -496,6 +500,7 @@ func getJob(c *rig.Cluster, job string) chronos.Job {
 
 // A node that is no member any more hears of no success, and has nothing to say of jobs.
 func TestClusterOverdueRemoved(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second), SucceedWithin: 20 * time.Second})
 		time.Sleep(5 * time.Second)

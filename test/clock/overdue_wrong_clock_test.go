@@ -27,6 +27,7 @@ func TestOverdueAfterClockIsSetBack(t *testing.T) {
 
 // After the clock was set forward no job is reported before it had the chance to run.
 func TestOverdueAfterClockIsSetForward(t *testing.T) {
+	t.Parallel()
 	const limit = 3 * time.Hour
 	for _, step := range []time.Duration{0, 500 * time.Millisecond, 2 * time.Hour} {
 		for _, runs := range []bool{false, true} {

@@ -158,6 +158,7 @@ func TestTimeZoneDataChangesOver(t *testing.T) {
 // A clock that is behind when the process starts anew moves no job back: what
 // had passed when the job was put is not made up for when the clock is right.
 func TestClockBehindAtStart(t *testing.T) {
+	t.Parallel()
 	dir := t.TempDir()
 	rig.InMemory(t, chronos.Options{Dir: dir}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)

@@ -16,6 +16,7 @@ import (
 
 // Each due instant runs once in the whole cluster, and the work is spread.
 func TestClusterRunsOnce(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		var jobs []chronos.Job
 		for i := range 12 {
@@ -59,6 +60,7 @@ func TestClusterRunsOnce(t *testing.T) {
 
 // Planning begins as soon as somebody runs, whenever the leader last looked.
 func TestClusterPlansAtOnce(t *testing.T) {
+	t.Parallel()
 	for _, after := range []time.Duration{0, 70 * time.Millisecond, 140 * time.Millisecond, 210 * time.Millisecond} {
 		synctest.Test(t, func(t *testing.T) {
 			c := rig.NewCluster(t, "a", "b", "c")
@@ -116,6 +118,7 @@ func TestClusterHandlers(t *testing.T) {
 // may have them, the others go on within the lease, no instant is lost, and no
 // exclusive job has two live attempts. When it is back it takes part again.
 func TestClusterLeaderCutOff(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		for i := range 6 {
 			if _, err := c.LeaderNode().Put(t.Context(), chronos.Job{ID: fmt.Sprintf("job-%d", i), Handler: "h", Schedule: chronos.Every(time.Second)}); err != nil {
@@ -185,6 +188,7 @@ func TestClusterPlannedStop(t *testing.T) {
 // A worker takes its share without a vote; a member that is removed runs nothing
 // any more, and what it ran is resolved.
 func TestClusterWorkerAndRemoval(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		for i := range 8 {
 			if _, err := c.LeaderNode().Put(t.Context(), chronos.Job{ID: fmt.Sprintf("job-%d", i), Handler: "h", Schedule: chronos.Every(time.Second)}); err != nil {
@@ -237,6 +241,7 @@ func TestClusterWorkerAndRemoval(t *testing.T) {
 // removed, whether or not it was told before it stopped. One that runs stops by
 // itself. With an empty directory it joins again.
 func TestClusterRefusesDirectories(t *testing.T) {
+	t.Parallel()
 	for _, told := range []bool{true, false} {
 		t.Run(fmt.Sprintf("told=%v", told), func(t *testing.T) {
 			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {

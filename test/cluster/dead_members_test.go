@@ -26,6 +26,7 @@ func voters(s *chronos.Scheduler) (names []string) {
 // Two of five die one after the other, and a worker: all are taken out, so that
 // another one may die; three stay, whatever happens to them. No instant is lost.
 func TestClusterRemovesTheDead(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c", "d", "e")
 		defer c.CloseAll()
@@ -78,6 +79,7 @@ func TestClusterRemovesTheDead(t *testing.T) {
 // Processes with names of their own come and go, killed or removed. When what they
 // ran is resolved nothing is left of them, and their names can be used again.
 func TestClusterForgetsTheRemoved(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")
 		defer c.CloseAll()

@@ -23,6 +23,7 @@ func eventText(ev chronos.Event) string {
 // A reader that disconnects at random times, and continues on random nodes, sees each event once and in
 // order.
 func TestEventsAfterOnAnyNode(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {

@@ -50,6 +50,7 @@ func gapAfter(c *rig.Cluster, fault func(node string)) time.Duration {
 }
 
 func TestFastTakeover(t *testing.T) {
+	t.Parallel()
 	for _, fast := range []bool{true, false} {
 		withFastTakeover(t, fast, func(t *testing.T, c *rig.Cluster) {
 			c.MustPut(alone())
@@ -79,6 +80,7 @@ func TestFastTakeoverOfSilentNode(t *testing.T) {
 
 // Close and a drain refuse no connection while a handler runs.
 func TestFastTakeoverWhileStopping(t *testing.T) {
+	t.Parallel()
 	withFastTakeover(t, true, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(alone())
 		time.Sleep(3 * time.Second)

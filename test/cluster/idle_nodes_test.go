@@ -14,6 +14,7 @@ import (
 // several with as few the one whose name sorts first, whoever leads. So where all are
 // idle, one node runs everything.
 func TestClusterWhoGetsIt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")
 		c.Change = func(o *chronos.Options) {

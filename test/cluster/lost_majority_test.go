@@ -31,6 +31,7 @@ func peersFile(c *rig.Cluster, names ...string) {
 // peers file; what the dead ran is resolved after a lease, no instant is left out,
 // and the dead are refused with their disks and join with empty ones.
 func TestClusterRecoversFromLostMajority(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		for i := range 6 {
 			if _, err := c.Nodes["b"].Put(t.Context(), chronos.Job{ID: fmt.Sprintf("job-%d", i), Handler: "h", Schedule: chronos.Every(time.Second)}); err != nil {
@@ -116,6 +117,7 @@ func openRows(t *testing.T, s *chronos.Scheduler, job string) func(yield func(ch
 
 // Two of five are left: both are given the file, and are a cluster of two.
 func TestClusterRecoversTwoOfFive(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, c *rig.Cluster) {
 		if _, err := c.Nodes["e"].Put(t.Context(), chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second)}); err != nil {
 			t.Fatal(err)

@@ -24,6 +24,7 @@ func everySecond(n int, apart time.Duration) (jobs []chronos.Job) {
 // A node falls silent. What is due from the third missing beat on goes to the others,
 // in time: nobody waits for the lease. When it is back it gets work again.
 func TestClusterSilentNode(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		const jobs = 24
 		c.MustPut(everySecond(jobs, 0)...)
@@ -61,6 +62,7 @@ func TestClusterSilentNode(t *testing.T) {
 // A leader is cut off. The next one gives it nothing from the beginning, without waiting
 // for beats to be missed: all that is due since begins as soon as there is a leader.
 func TestClusterSilentLeader(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		const jobs = 48
 		c.MustPut(everySecond(jobs, time.Second/jobs)...)
@@ -98,6 +100,7 @@ func TestClusterSilentLeader(t *testing.T) {
 
 // Who leads after the one that held a dead node does not take it back: there was no beat.
 func TestClusterHeldStaysHeld(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c", "d", "e"}, func(t *testing.T, c *rig.Cluster) {
 		const jobs = 40
 		c.MustPut(everySecond(jobs, 0)...)

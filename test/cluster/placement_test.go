@@ -28,6 +28,7 @@ func rowsOf(c *rig.Cluster, node, job string) (rows []chronos.Execution) {
 // A job that asks for labels runs on nodes that have them, and on no other; while
 // there is none it waits and is seen to.
 func TestPlacementLabels(t *testing.T) {
+	t.Parallel()
 	zones := map[string]map[string]string{"a": {"zone": "x"}, "b": {"zone": "y", "gpu": "1"}, "c": {"zone": "y"}}
 	rig.InClusterWithLabels(t, zones, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(
@@ -66,6 +67,7 @@ func TestPlacementLabels(t *testing.T) {
 // A job for every node runs once on each at each instant, whatever happens to one
 // of them: a node that is down has no part in what comes due meanwhile.
 func TestPlacementEveryNode(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		c.MustPut(chronos.Job{ID: "all", Handler: "h", Schedule: chronos.Every(time.Second), Placement: chronos.Placement{EveryNode: true}})
 		time.Sleep(10 * time.Second)
@@ -179,6 +181,7 @@ func TestPlacementEveryNodeNowhere(t *testing.T) {
 // A sticky job stays where it is as long as that node takes it, and moves when it
 // is gone.
 func TestPlacementSticky(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		var jobs []chronos.Job
 		for i := range 6 {
@@ -214,6 +217,7 @@ func TestPlacementSticky(t *testing.T) {
 
 // A concurrency key holds over the whole cluster.
 func TestConcurrencyKeyInCluster(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		var jobs []chronos.Job
 		for i := range 9 {

@@ -15,6 +15,7 @@ import (
 // once, and come back in another order and one after the other. What was due since then starts, and
 // is not given to a node that is not up yet: nothing ends as lost without having been started.
 func TestClusterPowerFailure(t *testing.T) {
+	t.Parallel()
 	const jobs = 12
 	for seed := range uint64(6) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {

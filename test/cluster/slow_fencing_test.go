@@ -27,6 +27,7 @@ func (stallingLog) Handle(_ context.Context, r slog.Record) error {
 
 // A node that has lost its lease cancels its attempt before the next one starts, however slow its log is.
 func TestLostLeaseCancelsBeforeTheNextAttempt(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")
 		c.Change = func(o *chronos.Options) { o.Logger = slog.New(stallingLog{slog.NewTextHandler(io.Discard, nil)}) }

@@ -13,6 +13,7 @@ import (
 // Three voters and five workers share the work equally, within a tenth; a job
 // whose handler only some of them have is shared by those.
 func TestClusterSpread(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")
 		c.Open("a", "b", "c")

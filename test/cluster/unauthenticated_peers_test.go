@@ -148,6 +148,7 @@ func beset(c *rig.Cluster, knock func(addr string)) {
 // another authority. A node of another cluster, with a certificate, hears who
 // answers, and that it is in the wrong place.
 func TestClusterUnauthenticated(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")
 		ours := dressed(t, c)
@@ -241,6 +242,7 @@ func TestClusterMalformed(t *testing.T) {
 // Whoever has a certificate and opens connections without end, under one name and
 // under many, has a few of them in the end, and the others go on.
 func TestClusterCrowded(t *testing.T) {
+	t.Parallel()
 	const tries, allowed = 100, 32
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c")

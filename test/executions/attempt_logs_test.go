@@ -16,6 +16,7 @@ import (
 
 // Each attempt keeps what it has logged, bounded, and also when a stop interrupts it.
 func TestAttemptLogs(t *testing.T) {
+	t.Parallel()
 	log := slog.New(chronos.LogHandler(slog.NewTextHandler(io.Discard, nil))).With("by", "import")
 	rig.OnDisk(t, chronos.Options{DrainTimeout: time.Second}, func(r *rig.Node) {
 		handler := func(ctx context.Context, x chronos.Execution) error {

@@ -67,6 +67,7 @@ func TestBackfill(t *testing.T) {
 
 // Made beside what the ledger has, while paused, and bounded.
 func TestBackfillBesideTheLedger(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Count: -1}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Minute)})

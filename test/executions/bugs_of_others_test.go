@@ -21,6 +21,7 @@ import (
 
 // Killed 100 ms before a due instant: once (dkron #1210).
 func TestRegressionDkron1210KilledBeforeTheInstant(t *testing.T) {
+	t.Parallel()
 	for _, back := range []time.Duration{0, 50 * time.Millisecond, 5 * time.Second} {
 		t.Run(back.String(), func(t *testing.T) {
 			rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
@@ -64,6 +65,7 @@ func TestRegressionAwayWhileDue(t *testing.T) {
 
 // A weekly job while the process restarts every day (river #791).
 func TestRegressionRiver791WeeklyWithDailyRestarts(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		var starts []string
 		weekly := chronos.Job{Schedule: chronos.Cron("0 12 * * SUN")}
@@ -101,6 +103,7 @@ func TestRegressionHangfire546FirstRunWhileDown(t *testing.T) {
 // Killed in a Skip job: the next one runs, neither never (dkron #349) nor twice
 // (nomad #14505).
 func TestRegressionDkron349KilledInASkipJob(t *testing.T) {
+	t.Parallel()
 	for _, delivery := range []chronos.Delivery{chronos.AtLeastOnce, chronos.AtMostOnce} {
 		rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 			r.MustHandle(rig.Busy(30 * time.Second))
@@ -142,6 +145,7 @@ func TestRegressionSuspendedForEightHours(t *testing.T) {
 
 // Two thousand one-shots in one second (dkron #1322).
 func TestRegressionDkron1322TwoThousandOneShots(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		var jobs []chronos.Job
@@ -202,6 +206,7 @@ func TestRegressionRiver1302CompletionAfterTheEnd(t *testing.T) {
 
 // One job that is not valid any more, among others: they run, it is visible.
 func TestRegressionOneInvalidJobAmongMany(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		var jobs []chronos.Job
 		for i := range 300 {
@@ -245,6 +250,7 @@ func TestRegressionOneInvalidJobAmongMany(t *testing.T) {
 
 // Large outputs are cut, so that history stays bounded (dkron #1566).
 func TestRegressionDkron1566LargeOutputs(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		big := strings.Repeat("x", 3<<20)
 		r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
@@ -269,6 +275,7 @@ func TestRegressionDkron1566LargeOutputs(t *testing.T) {
 // A copy of an old directory, opened much later, fires nothing of the past but
 // what its policies ask for.
 func TestRegressionOldBackup(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Hour), Misfire: chronos.MisfireSkip})

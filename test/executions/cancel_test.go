@@ -11,6 +11,7 @@ import (
 )
 
 func TestCancelAndTerminate(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name      string
 		handler   chronos.Handler

@@ -43,6 +43,7 @@ func wantOutput(r *rig.Node, want string) {
 
 // After a crash and after a stop, the next attempt continues from the newest checkpoint.
 func TestCheckpointSurvivesCrashAndStop(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{DrainTimeout: 5 * time.Second, StuckAfter: 2 * time.Minute}, func(r *rig.Node) {
 		r.MustHandle(steps)
 		r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("01:00:00"))})

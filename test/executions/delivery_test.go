@@ -10,6 +10,7 @@ import (
 
 // A killed process: its directory is copied while an attempt runs, and opened.
 func TestDeliveryAfterACrash(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name  string
 		job   chronos.Job
@@ -77,6 +78,7 @@ func TestDeliveryCrashBeforeTheInstant(t *testing.T) {
 
 // One that takes its process down with it each time is spaced out, not spun.
 func TestDeliveryRepeatedLosses(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Busy(time.Hour))
 		r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("00:01:00")), Retry: chronos.Retry{Initial: time.Minute}})

@@ -14,6 +14,7 @@ var queued = chronos.TriggerRequest{Overlap: chronos.OverlapQueue}
 // More triggers than the overlap buffer may hold wait for their turn, also over a restart. Each
 // runs once, oldest first.
 func TestJobQueue(t *testing.T) {
+	t.Parallel()
 	const n = 1_200
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Busy(time.Second))

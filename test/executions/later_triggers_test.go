@@ -17,6 +17,7 @@ func at(clock string) chronos.TriggerRequest { return chronos.TriggerRequest{At:
 // Triggers start at their time, also after a restart, and two at one time both run. Meanwhile the
 // job's schedule goes on.
 func TestLaterTriggers(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Busy(10 * time.Second))
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Hour)})
@@ -137,6 +138,7 @@ func TestDeleteWithTriggers(t *testing.T) {
 // A job that is no longer declared keeps its waiting triggers, runs them under its last definition,
 // and goes. Without the handler they wait, and say for what.
 func TestRetiredJobRunsItsTriggers(t *testing.T) {
+	t.Parallel()
 	for _, handler := range []bool{true, false} {
 		t.Run(fmt.Sprint("handler ", handler), func(t *testing.T) {
 			rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
@@ -186,6 +188,7 @@ func TestTriggerOverlap(t *testing.T) {
 
 // For a job on every node, the nodes are those at the time of the trigger.
 func TestLaterTriggerOnEveryNode(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		time.Sleep(2 * time.Second)
 		ctx := context.Background()
@@ -226,6 +229,7 @@ func TestRedrivenTriggerWaitsForItsTime(t *testing.T) {
 
 // The newest success outlives retention, but its idempotency key does not.
 func TestKeyOfNewestSuccessExpires(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{})

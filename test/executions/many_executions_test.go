@@ -45,6 +45,7 @@ func TestLargeRetirement(t *testing.T) {
 
 // TestLargeBuffer: full buffers of many jobs are superseded in one moment.
 func TestLargeBuffer(t *testing.T) {
+	t.Parallel()
 	const jobs = 15
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		due := time.Now().Add(time.Minute)

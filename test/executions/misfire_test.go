@@ -13,6 +13,7 @@ import (
 // A job due every ten minutes, whose scheduler is away from 00:15 to 01:05.
 // The instants 00:20 to 01:00 pass meanwhile.
 func TestMisfirePolicies(t *testing.T) {
+	t.Parallel()
 	first := "00:10:00 succeeded"
 	then := "01:10:00 succeeded"
 	for _, tc := range []struct {
@@ -120,6 +121,7 @@ func TestMisfireThreshold(t *testing.T) {
 // the execution is handed back unstarted, and what happens after a long stop is
 // the misfire policy's to say.
 func TestMisfireStoppedInTheLookAhead(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name   string
 		job    chronos.Job
@@ -177,6 +179,7 @@ func TestMisfireStoppedInTheLookAhead(t *testing.T) {
 
 // 101 missed minutes (Kubernetes gives up at 100), and what they cost.
 func TestMisfireManyInstants(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name  string
 		sched chronos.Schedule
@@ -246,6 +249,7 @@ func TestMisfireYearOfSeconds(t *testing.T) {
 // A one-shot that came due while nobody was there runs late, whatever the
 // misfire policy, unless its start deadline says no.
 func TestMisfireOneShot(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name   string
 		job    chronos.Job

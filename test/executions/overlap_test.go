@@ -175,6 +175,7 @@ func TestOverlapLateResultRefused(t *testing.T) {
 
 // A thousand wait, the next is dropped.
 func TestOverlapBufferLimit(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Count: -1}}, func(r *rig.Node) {
 		r.MustHandle(rig.Busy(2000 * time.Second))
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Second), Overlap: chronos.OverlapBufferAll})

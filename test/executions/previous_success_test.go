@@ -12,6 +12,7 @@ import (
 // All attempts of an execution get the same previous success, with the start of its first attempt, and
 // retention keeps it.
 func TestPreviousSuccess(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
 		since := func(ctx context.Context, x chronos.Execution) error {
 			last, ok := chronos.PreviousSuccess(ctx)

@@ -13,6 +13,7 @@ import (
 )
 
 func TestRetryBackoff(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name    string
 		retry   chronos.Retry
@@ -79,6 +80,7 @@ func TestRetryBackoff(t *testing.T) {
 // The delay is capped whatever the number of the attempt (river #1402: 310
 // failures made it overflow).
 func TestRegressionRiver1402BackoffCapped(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{
@@ -134,6 +136,7 @@ func TestRetryJitter(t *testing.T) {
 
 // The instant of the next attempt survives a restart, and so does the ID.
 func TestRetryOverRestart(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{

@@ -12,6 +12,7 @@ import (
 )
 
 func TestTimeout(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name    string
 		handler chronos.Handler

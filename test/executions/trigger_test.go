@@ -202,6 +202,7 @@ func asked(x chronos.Execution) string { return x.Key + "|" + x.Actor + "|" + x.
 // A handler, and what stands around it, see who asked for the execution, in each of its
 // attempts, over a restart and a crash too; as the history does.
 func TestTriggerSeenInside(t *testing.T) {
+	t.Parallel()
 	var mu sync.Mutex
 	var around []string
 	see := func(ctx context.Context, c chronos.Call) (context.Context, func(chronos.Attempt)) {

@@ -99,6 +99,7 @@ func TestWebhookAtMostOnce(t *testing.T) {
 
 // Which answers are success, which are repeated, which are final.
 func TestWebhookAnswers(t *testing.T) {
+	t.Parallel()
 	header := func(code int, name, value string) func(int, http.ResponseWriter, *http.Request) {
 		return func(n int, w http.ResponseWriter, _ *http.Request) {
 			if n == 1 {

@@ -83,6 +83,7 @@ func TestDeleteIf(t *testing.T) {
 
 // It takes all that a job has unfinished with it, in as many steps as that takes.
 func TestDeleteIfUnfinished(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		job := r.MustPut(chronos.Job{Schedule: chronos.At(rig.At("00:00:01")), Overlap: chronos.OverlapAllowAll})
 		for range 3_000 {

@@ -47,6 +47,7 @@ func TestDeclareOnAllNodesAtOnce(t *testing.T) {
 // A program that starts during an election declares its jobs when there is a leader; one
 // whose context ends before says so.
 func TestDeclareWaitsForALeader(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		for _, n := range c.Names {
 			c.Net.Isolate("addr-" + n)
@@ -82,6 +83,7 @@ func TestDeclareWaitsForALeader(t *testing.T) {
 
 // A job that is no longer declared ends on the node that runs it.
 func TestUndeclaredJobFinishesInACluster(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		ended := make(chan error, 1)
 		for _, n := range c.Names {
@@ -119,6 +121,7 @@ func TestUndeclaredJobFinishesInACluster(t *testing.T) {
 // A process that dies in the middle of a Declare leaves a part of it. The next start
 // completes it.
 func TestDeclareCutShort(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		var jobs, more []chronos.Job
 		for i := range 3_000 {

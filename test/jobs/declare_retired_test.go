@@ -54,6 +54,7 @@ func TestUndeclaredJobWithoutHandlerGoes(t *testing.T) {
 // While a node of the old release still has the handler, also one that restarts, the
 // execution waits for it.
 func TestUndeclaredJobWaitsForANodeWithItsHandler(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		work := func(ctx context.Context, _ chronos.Execution) error {
 			return rig.Busy(2*time.Minute)(ctx, chronos.Execution{})

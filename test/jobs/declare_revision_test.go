@@ -102,6 +102,7 @@ func deployed(t *testing.T, test func(c *rig.Cluster, log *syncLog)) {
 // During a rolling deployment an old process that restarts does not bring the old jobs back.
 // To go back to the older release works the same way: node by node.
 func TestRollingDeploymentWithRevisions(t *testing.T) {
+	t.Parallel()
 	deployed(t, func(c *rig.Cluster, log *syncLog) {
 		restartRelease(c, "a", 42)
 		wantRelease(c, 42)
@@ -129,6 +130,7 @@ func TestRollingDeploymentWithRevisions(t *testing.T) {
 
 // A canary is taken away again. Nobody restarts, and the old release counts after a minute.
 func TestRevisionCountsAgainWhenHigherOnesAreGone(t *testing.T) {
+	t.Parallel()
 	for name, leave := range map[string]func(c *rig.Cluster, node string){
 		"closed": func(c *rig.Cluster, node string) { c.Close(node) },
 		"dead":   func(c *rig.Cluster, node string) { c.Net.Isolate("addr-" + node) },

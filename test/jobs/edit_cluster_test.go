@@ -31,6 +31,7 @@ func lagging(t *testing.T) *atomic.Pointer[string] {
 // the same, and is given work. When it goes on it hears first that it was to
 // run a job, and then that the job was edited before that: it does not begin the old one.
 func TestClusterEditUnheardOf(t *testing.T) {
+	t.Parallel()
 	for _, before := range []time.Duration{
 		1800 * time.Millisecond, // all are assigned to it by then, for in 200 ms
 		2200 * time.Millisecond, // their instant has passed

@@ -14,6 +14,7 @@ import (
 // something about a job. What came due meanwhile is what the misfire policy says, as if
 // nothing had been changed.
 func TestEditKeepsWhatWasMissed(t *testing.T) {
+	t.Parallel()
 	type schedules struct{ name, before, after string }
 	kinds := []schedules{
 		{"cron", "*/10 * * * *", "*/10 * * * *"},
@@ -83,6 +84,7 @@ func atTen(t *testing.T) string {
 // A delay counts from the last execution, however often the job is changed: with an hourly
 // deployment it would never run otherwise.
 func TestEditKeepsTheDelay(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		job := chronos.Job{Schedule: chronos.After(time.Hour)}
 		r.MustHandle(rig.Succeed)
@@ -103,6 +105,7 @@ func TestEditKeepsTheDelay(t *testing.T) {
 // The delay of a job whose time came during the deployment is over at once; one that waits
 // for the end of an execution goes on waiting.
 func TestEditOfADelay(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name   string
 		change func(*chronos.Job)
@@ -145,6 +148,7 @@ func TestEditOfADelay(t *testing.T) {
 // A changed schedule: what was missed and is due by both schedules is what the misfire
 // policy says; the others are recorded, and nothing runs that was never due.
 func TestEditOfTheScheduleKeepsWhatIsShared(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name          string
 		before, after string
@@ -214,6 +218,7 @@ func scheduleOf(t *testing.T, text string) chronos.Schedule {
 // time. An edit in that moment does not let its delay begin anew. Nor does one while a
 // trigger runs.
 func TestEditInTheLookAheadOfADelay(t *testing.T) {
+	t.Parallel()
 	for _, level := range []uint32{raftfsm.Level2} {
 		for name, away := range map[string]time.Duration{"there": 0, "away": 2 * time.Hour} {
 			t.Run(fmt.Sprint(name, " at level ", level), func(t *testing.T) {

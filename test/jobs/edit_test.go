@@ -15,6 +15,7 @@ import (
 // withdraws it: nothing starts under the old definition, and the instant still
 // has exactly one row.
 func TestEditInTheLookAhead(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name   string
 		job    chronos.Job

@@ -298,6 +298,7 @@ func accept(_ int, w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.
 // TestLimitsOnOneNode: whatever Put takes is fired, triggered, edited, and there after a restart. What asks
 // for labels that no node has waits until there is one.
 func TestLimitsOnOneNode(t *testing.T) {
+	t.Parallel()
 	rc := rig.NewReceiver(accept)
 	rig.InMemoryWith(t, chronos.Options{Dir: t.TempDir(), Node: strings.Repeat("n", 128)}, func(o *chronos.Options) { o.Client = rc.Start() }, func(r *rig.Node) {
 		t := r.T // of the bubble
@@ -388,6 +389,7 @@ var limitRow = regexp.MustCompile("(?m)^\\| `([\\w.]+)` \\| ([\\d,]*\\d)( KiB)?\
 
 // TestLimitsInDocs: Put takes what docs/limits.md says, and not more.
 func TestLimitsInDocs(t *testing.T) {
+	t.Parallel()
 	page, err := os.ReadFile("../../docs/limits.md")
 	if err != nil {
 		t.Fatal(err)

@@ -32,6 +32,7 @@ func jobsMatching(r *rig.Node, q chronos.LabelQuery, after string) (ids []string
 }
 
 func TestExecutionsFiltersAndPages(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Count: -1}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustHandleAs("bad", rig.Fail)
@@ -137,6 +138,7 @@ func compare(a, b string) int {
 
 // Rows that are added or pruned while a list is read neither repeat nor hide others.
 func TestExecutionsWhileRowsAreAdded(t *testing.T) {
+	t.Parallel()
 	for _, job := range []string{"job", ""} {
 		rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Count: -1}}, func(r *rig.Node) {
 			r.MustHandle(rig.Succeed)
@@ -182,6 +184,7 @@ func TestExecutionsWhileRowsAreAdded(t *testing.T) {
 
 // A list may be left early, and read twice.
 func TestListsMayBeLeftEarly(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		for i := range 600 {
 			r.MustPut(chronos.Job{ID: fmt.Sprintf("%03d", i), Labels: map[string]string{"odd": fmt.Sprint(i % 2)}})

@@ -32,6 +32,7 @@ func readAfter(r *rig.Node, cursor string) (kinds map[chronos.EventKind]int, las
 
 // What retention, a lower feature level or Restore keeps from a reader is a gap, never silence.
 func TestEventGaps(t *testing.T) {
+	t.Parallel()
 	rig.Upgraded(t, chronos.Options{Retention: chronos.Retention{Age: time.Hour}}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.Start()

@@ -16,6 +16,7 @@ import (
 // A program puts a job for one date whenever it starts. That is no error when the date has
 // passed, keeps no other job from being put, and runs nothing again.
 func TestPutOfAJobThatIsOver(t *testing.T) {
+	t.Parallel()
 	for name, job := range map[string]chronos.Job{
 		"date":                {Schedule: chronos.At(rig.At("01:00:00"))},
 		"dates":               {Schedule: chronos.Union(chronos.At(rig.At("00:30:00")), chronos.At(rig.At("01:00:00")))},
@@ -75,6 +76,7 @@ func TestPutOfAJobThatIsOver(t *testing.T) {
 // A job that is put for the first time, a little after its last due time, runs once, at
 // once. Later than that it does not run: with RemoveAfter that is no error.
 func TestPutOfALateJob(t *testing.T) {
+	t.Parallel()
 	all, side := chronos.MisfireAll, chronos.OverlapAllowAll
 	for _, tc := range []struct {
 		name   string

@@ -14,6 +14,7 @@ import (
 
 // What a schedule comes to when it is run.
 func TestSchedulesRun(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name    string
 		job     chronos.Job
@@ -91,6 +92,7 @@ func TestMaxRunsRaised(t *testing.T) {
 // Jitter delays the start, by the same for the same job and instant, and never
 // up to the next one. The due instant stays.
 func TestJitter(t *testing.T) {
+	t.Parallel()
 	record := func(id string, sched chronos.Schedule) (offsets []time.Duration) {
 		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 			r.MustHandle(func(_ context.Context, x chronos.Execution) error {

@@ -54,6 +54,7 @@ func TestSecretIsNotPrinted(t *testing.T) {
 // Nor does it come back from a cluster: not from another node, nor in the logs of
 // any, Raft's included, nor from a backup that is refused.
 func TestClusterSecretsNeverComeBack(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		const header, bearer = "s3cr3t-header", "s3cr3t-bearer"
 		var logged, seen rig.SafeBuffer

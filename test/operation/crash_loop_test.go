@@ -33,6 +33,7 @@ func doomed(r *rig.Node, most int) (last *rig.Node, starts int) {
 }
 
 func TestMaxLostEndsACrashLoop(t *testing.T) {
+	t.Parallel()
 	j := &logbook{}
 	rig.OnDisk(t, chronos.Options{Logger: j.logger("local")}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{Retry: chronos.Retry{MaxLost: 3}, PauseOnFailure: true, Schedule: chronos.Every(24 * time.Hour)})
@@ -56,6 +57,7 @@ func TestMaxLostEndsACrashLoop(t *testing.T) {
 
 // Without a limit it goes on as ever, and the log says once what to do about it.
 func TestCrashLoopIsLoggedWithAdvice(t *testing.T) {
+	t.Parallel()
 	j := &logbook{}
 	rig.OnDisk(t, chronos.Options{Logger: j.logger("local")}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{})
@@ -92,6 +94,7 @@ func TestMaxLostLeavesOutDrains(t *testing.T) {
 
 // A node that is cut off loses what it ran like one that is killed.
 func TestClusterMaxLost(t *testing.T) {
+	t.Parallel()
 	chorus(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster, _ *logbook) {
 		job := chronos.Job{ID: "job", Handler: "waits", Retry: chronos.Retry{MaxLost: 1}}
 		if _, err := c.LeaderNode().Put(t.Context(), job); err != nil {

@@ -73,6 +73,9 @@ func TestNewProcessWaitsForTheOldOne(t *testing.T) {
 	lines := bufio.NewScanner(out)
 	for lines.Scan() && lines.Text() != "began" {
 	}
+	// The rest waits on the real clock, so other tests run meanwhile. Not earlier: while a process
+	// starts, it shares the locks that other tests hold on their directories.
+	t.Parallel()
 	if _, err := rig.New(t, chronos.Options{Dir: dir, LockTimeout: -1, Logger: rig.Quiet}); err == nil || !strings.Contains(err.Error(), fmt.Sprint("process ", old.Process.Pid)) {
 		t.Errorf("without waiting: %v", err)
 	}
@@ -123,6 +126,7 @@ func TestWaitForTheDirectoryIsBounded(t *testing.T) {
 
 // A node that reaches no majority gives up after JoinTimeout, and says whom it has reached.
 func TestNewWithoutAMajority(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		c := rig.NewCluster(t, "a", "b", "c", "d", "e")
 		c.Change = func(o *chronos.Options) { o.Cluster.JoinTimeout = 20 * time.Second }

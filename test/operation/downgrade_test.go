@@ -37,6 +37,7 @@ func restartAs(r *rig.Node, level uint32) {
 // For a week after an upgrade the older program opens the directory again; then the
 // newer one uses what it knows.
 func TestOneNodeGoesBackWithinAWeek(t *testing.T) {
+	t.Parallel()
 	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 		restartAs(r, raftfsm.Level2)
 		r.MustPut(chronos.Job{})
@@ -68,6 +69,7 @@ func TestLevelRisesAtTheStart(t *testing.T) {
 // A clock that was wrong at the upgrade, as that of a machine that boots in 1970, does
 // not end the week.
 func TestWrongClockDoesNotEndTheWeek(t *testing.T) {
+	t.Parallel()
 	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 		r.Stop()
 		name := filepath.Join(r.Opts.Dir, "level.json")
@@ -128,6 +130,7 @@ func shortWeek(t *testing.T) {
 // A cluster counts from when its last node was upgraded, whoever leads, and goes on
 // when nodes are restarted and replaced.
 func TestClusterGoesBackWithinAWeek(t *testing.T) {
+	t.Parallel()
 	shortWeek(t)
 	synctest.Test(t, func(t *testing.T) {
 		upgrade := rig.PlayOlder(t, raftfsm.Level2, "a", "b", "c")

@@ -77,6 +77,7 @@ func TestEventsInOrder(t *testing.T) {
 
 // A reader that does not read holds up nothing; what it lost is counted.
 func TestEventsSlowReader(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{Retention: chronos.Retention{Count: -1}}, func(r *rig.Node) {
 		ctx, cancel := context.WithCancel(r.Ctx)
 		defer cancel()

@@ -42,6 +42,7 @@ func (j *journal) take() []string {
 // The disk of one node is full for two minutes in which much is due and its leases are
 // renewed: that is one line when it begins and one when it ends, on that node alone.
 func TestClusterFullDiskIsLoggedOnce(t *testing.T) {
+	t.Parallel()
 	for name, leads := range map[string]bool{"leader": true, "follower": false} {
 		t.Run(name, func(t *testing.T) {
 			full := rig.FullDisks(t)

@@ -37,6 +37,7 @@ func everyDisk(string) bool { return true }
 // time, and how it ended is known after a restart. The others wait, and go on by their misfire
 // policy.
 func TestRunOnFullDisk(t *testing.T) {
+	t.Parallel()
 	full, all := fillableDisks(t), everyDisk
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(func(context.Context, chronos.Execution) error { return nil })
@@ -86,6 +87,7 @@ func TestRunOnFullDisk(t *testing.T) {
 // In a cluster the job runs on time whose disk ever is full: its leader's, a follower's, or
 // that of all.
 func TestClusterRunOnFullDisk(t *testing.T) {
+	t.Parallel()
 	for name, pick := range map[string]func(leader string) func(string) bool{
 		"leader":    func(leader string) func(string) bool { return func(node string) bool { return node == leader } },
 		"followers": func(leader string) func(string) bool { return func(node string) bool { return node != leader } },

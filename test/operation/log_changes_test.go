@@ -33,6 +33,7 @@ func TestLogSaysWhoChangedAJob(t *testing.T) {
 }
 
 func TestLogSumsUpManyChanges(t *testing.T) {
+	t.Parallel()
 	logged(t, chronos.Options{}, func(r *rig.Node, j *logbook) {
 		jobs := make([]chronos.Job, 5_000)
 		for i := range jobs {
@@ -51,6 +52,7 @@ func TestLogSumsUpManyChanges(t *testing.T) {
 }
 
 func TestLogSaysThatAJobPausedItself(t *testing.T) {
+	t.Parallel()
 	logged(t, chronos.Options{}, func(r *rig.Node, j *logbook) {
 		r.MustHandle(rig.Fail)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Hour), PauseOnFailure: true})

@@ -44,6 +44,7 @@ func runFailing(c *rig.Cluster, name string) {
 // Whoever leads, dies, comes back or hands over: each failure is one line in the whole
 // cluster.
 func TestClusterLogsEachFailureOnce(t *testing.T) {
+	t.Parallel()
 	names := []string{"a", "b", "c"}
 	chorus(t, names, func(t *testing.T, c *rig.Cluster, j *logbook) {
 		made := 0
@@ -87,6 +88,7 @@ func TestClusterLogsEachFailureOnce(t *testing.T) {
 
 // An execution whose node died is one line, too, though that node cannot write it.
 func TestClusterLogsALostExecutionOnce(t *testing.T) {
+	t.Parallel()
 	names := []string{"a", "b", "c"}
 	chorus(t, names, func(t *testing.T, c *rig.Cluster, j *logbook) {
 		for _, name := range names {

@@ -41,6 +41,7 @@ func TestLogOneLineForEachFailedExecution(t *testing.T) {
 }
 
 func TestLogOfAJobThatKeepsFailing(t *testing.T) {
+	t.Parallel()
 	logged(t, chronos.Options{}, func(r *rig.Node, j *logbook) {
 		var bad atomic.Bool
 		bad.Store(true)

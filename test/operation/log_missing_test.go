@@ -42,6 +42,7 @@ func TestMissingHandlerIsNamed(t *testing.T) {
 }
 
 func TestLogSaysOnceThatAJobIsOverdue(t *testing.T) {
+	t.Parallel()
 	j := &logbook{}
 	rig.OnDisk(t, chronos.Options{Logger: j.logger("local")}, func(r *rig.Node) {
 		r.MustHandle(rig.Fail)

@@ -54,6 +54,7 @@ func unpack(t *testing.T, name, dir string) {
 // could not open any more. Its log has a fire of the job "long", whose node labels were too much for the
 // name of a queue. It opens, with nothing lost, also after starts that ended in a crash.
 func TestOpensAfterLongQueueName(t *testing.T) {
+	t.Parallel()
 	for _, crashed := range []int{0, 2} {
 		t.Run(fmt.Sprint(crashed, " crashes"), func(t *testing.T) {
 			dir := t.TempDir()

@@ -27,6 +27,7 @@ func outcomeCounts(r *rig.Node) (out []string) {
 // Status counts every instant that has ended, also those that share a row which
 // grows step by step, and those whose events are dropped.
 func TestStatusEnded(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustHandle(rig.Succeed)
 		r.MustPut(chronos.Job{Schedule: chronos.Every(time.Second)})

@@ -82,6 +82,7 @@ func countJobs(c *rig.Cluster, name string) (n int) {
 // TestClusterRestore: any node may take the backup, all have the same bytes
 // afterwards, each further instant runs once, and none of the past.
 func TestClusterRestore(t *testing.T) {
+	t.Parallel()
 	later := func(r *rig.Node) []byte {
 		file := backed(r)
 		r.AdvanceTo("01:00:00")
@@ -141,6 +142,7 @@ func beginRestore(ctx context.Context, s *chronos.Scheduler, file []byte) (resul
 // TestClusterRestoreLeaderDies: the leader is lost while a backup comes in by
 // another node. The next one takes the rest.
 func TestClusterRestoreLeaderDies(t *testing.T) {
+	t.Parallel()
 	rig.SlowLog(t)
 	restoring(t, func(r *rig.Node) []byte { return many(r, 4_000) }, func(r *rig.Node, c *rig.Cluster, file []byte) {
 		t := r.T
@@ -173,6 +175,7 @@ func TestClusterRestoreLeaderDies(t *testing.T) {
 // TestClusterRestoreCallerDies: the node that restores is lost in the middle. What
 // it had brought is taken away, and another one may restore.
 func TestClusterRestoreCallerDies(t *testing.T) {
+	t.Parallel()
 	t.Run("leader", func(t *testing.T) { restoreLost(t, true) })
 	t.Run("follower", func(t *testing.T) { restoreLost(t, false) })
 }
@@ -211,6 +214,7 @@ func restoreLost(t *testing.T, leader bool) {
 // TestRestoreInterrupted: the process ends while a backup comes in. The next one
 // has nothing, and may restore again.
 func TestRestoreInterrupted(t *testing.T) {
+	t.Parallel()
 	rig.SlowLog(t)
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		file := many(r, 6_000)

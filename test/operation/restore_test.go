@@ -183,6 +183,7 @@ func restored(t *testing.T, s *chronos.Scheduler, when time.Time) {
 // days later. Nothing of the past runs, every instant has its row, and from then
 // on each is due once.
 func TestRestore(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name, when string
 		disk       bool
@@ -354,6 +355,7 @@ func TestBackupFails(t *testing.T) {
 // TestRestoreDamaged: a backup that was cut off anywhere, or has a bit flipped, is
 // refused, and nothing has changed.
 func TestRestoreDamaged(t *testing.T) {
+	t.Parallel()
 	if testing.Short() {
 		t.Skip("long, and its scheduler is under the race detector in other tests, too")
 	}

@@ -84,6 +84,7 @@ func TestClusterStatus(t *testing.T) {
 // A node that hears no leader is not ready, and says since when; the leader tells how
 // far behind it is. One that was removed is not ready either, and one that is closed.
 func TestClusterReady(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		if _, err := c.LeaderNode().Put(t.Context(), chronos.Job{ID: "job", Handler: "h", Schedule: chronos.Every(time.Second)}); err != nil {
 			t.Fatal(err)
@@ -126,6 +127,7 @@ func TestClusterReady(t *testing.T) {
 
 // The next instant is known without Run, after an edit, and after a restart.
 func TestNextDue(t *testing.T) {
+	t.Parallel()
 	rig.OnDisk(t, chronos.Options{}, func(r *rig.Node) {
 		want := func(text string) {
 			t.Helper()

@@ -40,6 +40,7 @@ func (r *record) lines(level string) (out []string) {
 // Who stops a cluster in order finds nothing in the log that asks for a person: whether all
 // nodes stop at once, or one after the other, and with attempts under way.
 func TestOrderlyShutdownLogsNoErrors(t *testing.T) {
+	t.Parallel()
 	for _, c := range []struct {
 		name  string
 		apart time.Duration

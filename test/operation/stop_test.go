@@ -30,6 +30,7 @@ func withDisk(t *testing.T, write func() error, free func() uint64) {
 // With the default options a process is gone within the ten seconds of docker stop,
 // whatever its disk does, if its handlers respect their contexts.
 func TestStopFitsIntoTenSeconds(t *testing.T) {
+	t.Parallel()
 	const plenty = 1 << 39
 	for _, tc := range []struct {
 		name  string
@@ -121,6 +122,7 @@ func TestNoDrainTimeout(t *testing.T) {
 // A drain without a limit can be ended: by Close when the stop is under way, or by a
 // second Close. The executions are requeued as after any other drain.
 func TestNoDrainTimeoutCanBeEnded(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		close []time.Duration // after the stop began
 		want  time.Duration
@@ -160,6 +162,7 @@ func TestNoDrainTimeoutCanBeEnded(t *testing.T) {
 // failure of the job: the next start repeats it. Failures that have nothing to do with it
 // count, and so do successes.
 func TestProgramContextEnds(t *testing.T) {
+	t.Parallel()
 	for _, tc := range []struct {
 		name string
 		job  chronos.Job
@@ -219,6 +222,7 @@ func TestProgramContextEnds(t *testing.T) {
 // All nodes of a cluster are stopped at once. Those that have nothing to do stay until what
 // the last one runs is committed, and all are gone within ten seconds.
 func TestStopClusterAtOnce(t *testing.T) {
+	t.Parallel()
 	for name, tc := range map[string]struct {
 		takes time.Duration
 		want  chronos.Status // before the next start, as far as the log knows

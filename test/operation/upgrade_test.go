@@ -15,6 +15,7 @@ import (
 // A rolling upgrade: the cluster goes on while its nodes are restarted with a
 // newer program one by one, and uses what is new when the last of them knows it.
 func TestRollingUpgrade(t *testing.T) {
+	t.Parallel()
 	synctest.Test(t, func(t *testing.T) {
 		upgrade := rig.PlayOlder(t, raftfsm.LevelFirst, "a", "b", "c")
 		c := rig.NewCluster(t, "a", "b", "c")

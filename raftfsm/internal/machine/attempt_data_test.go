@@ -157,6 +157,7 @@ func (a *acknowledged) check(st *store.Store) error {
 // TestCheckpointsSurvive: whatever happens to nodes and attempts, the state has each checkpoint that was
 // acknowledged until its execution has succeeded, starts over or cannot run again.
 func TestCheckpointsSurvive(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(3) {
 		s := newScenario(t, seed+100)
 		s.saves = true

@@ -89,6 +89,7 @@ func (s *scenario) auditFailures() error {
 // TestFailureIndexOfOlderState: a state from an older release gets its index in steps, while jobs go on.
 // The index is exact after each entry, and the log gives the same bytes however often it is interrupted.
 func TestFailureIndexOfOlderState(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 11)
 	for range 500 {
 		s.step()

@@ -61,6 +61,7 @@ func (s *scenario) pass() {
 // TestManyFollowers: one end tells 3,000 jobs in bounded steps. Who begins to follow in between is
 // not told, and who stops is.
 func TestManyFollowers(t *testing.T) {
+	t.Parallel()
 	const many = 3_000
 	jobs := map[string]*store.Follow{"parent": nil, "zz-later": nil}
 	for i := range many {

@@ -191,6 +191,7 @@ func (s *scenario) busyCommand(i int) *command.Command {
 // TestEachEndCountedOnce: each end of an execution that ran is counted once in the ledger of each
 // job that followed it at that time, whatever is edited, paused or lost in between.
 func TestEachEndCountedOnce(t *testing.T) {
+	t.Parallel()
 	ends, left := 0, 0
 	for seed := range uint64(4) {
 		s := newScenario(t, seed)

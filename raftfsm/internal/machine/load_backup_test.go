@@ -64,6 +64,7 @@ func loads(t testing.TB, from *store.Store, restore string, now int64) (cmds []*
 // index and counter is right afterwards, at once and while that one goes on, and
 // its log leads to the same bytes however it is batched.
 func TestSettleAndLoad(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(4) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			old := newScenario(t, seed)

@@ -32,6 +32,7 @@ func (s *scenario) untilSwept(step func(after string) *command.Command) {
 // Their ends start queued ones, which the next step would pass. None of them may wait for the removed
 // node.
 func TestRemoveNodeWithQueues(t *testing.T) {
+	t.Parallel()
 	s := newScenario(t, 1)
 	do := func(c *command.Command) {
 		t.Helper()

@@ -130,6 +130,7 @@ func (r *rateTest) finishSome(all bool) {
 // TestRates: whatever happens, no job starts an attempt that its rate does not allow, and everything
 // gets its turn.
 func TestRates(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(1 + *replayEntries/200) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			r := newRateTest(t, seed)

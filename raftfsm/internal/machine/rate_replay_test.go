@@ -41,6 +41,7 @@ func TestSettleKeepsRate(t *testing.T) {
 
 // An entry whose commands all had their answers before counts starts at the time of the log.
 func TestRateAfterRepeatedEntry(t *testing.T) {
+	t.Parallel()
 	const rate = 1_500
 	s := newScenario(t, 1)
 	s.now = 10_000 * second

@@ -52,6 +52,7 @@ func (s *scenario) without(rejected map[uint64][]bool) []logEntry {
 // bytes of the same log without them, on every node, however it is batched and whoever
 // restarts. What is kept in memory is what the store says.
 func TestRejectedLeavesNothing(t *testing.T) {
+	t.Parallel()
 	kinds := map[string]int{}
 	for seed := range uint64(6) {
 		s := newScenario(t, seed)

@@ -47,6 +47,7 @@ func sameState(t testing.TB, what string, want, got map[string]string) {
 // TestReplay: the same log gives the same bytes, however it is batched, and
 // also when a snapshot is taken and restored in the middle.
 func TestReplay(t *testing.T) {
+	t.Parallel()
 	for seed := range uint64(5) {
 		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
 			s := newScenario(t, seed)

@@ -200,6 +200,7 @@ func (s *triggering) prune(before int64, keep uint64) (left map[string]bool, ste
 // An idempotency key lasts until its record is old enough, however many newer ones there are. Of the
 // others the newest by their end stay, however long they had waited.
 func TestKeysLastAndOthersGoByTheirEnd(t *testing.T) {
+	t.Parallel()
 	s := newTriggering(t)
 	rnd := rand.New(rand.NewPCG(1, 2))
 	some := func() int64 { return rnd.Int64N(2) * rnd.Int64N(3000) * second }
@@ -232,6 +233,7 @@ func TestKeysLastAndOthersGoByTheirEnd(t *testing.T) {
 
 // Retention passes records that stay once, not at each look.
 func TestRetentionPassesWaitingTriggersOnce(t *testing.T) {
+	t.Parallel()
 	s := newTriggering(t)
 	for range 30 {
 		s.trigger(400, "", func() int64 { return 1e6 * second })

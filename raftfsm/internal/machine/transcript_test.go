@@ -22,6 +22,7 @@ var update = flag.Bool("update", false, "write the transcripts anew")
 // there to be read; -update writes the answers anew. What a state machine that is
 // opened anew for each entry makes of it must be the same.
 func TestTranscripts(t *testing.T) {
+	t.Parallel()
 	files, err := filepath.Glob("testdata/transcripts/*.txt")
 	if err != nil || len(files) == 0 {
 		t.Fatalf("no transcripts: %v", err)
