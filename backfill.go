@@ -55,8 +55,7 @@ const (
 // The executions keep their due times and have OriginBackfill. They are independent of what the
 // ledger already has for the same due times.
 func (s *Scheduler) Backfill(ctx context.Context, id string, req BackfillRequest) (int, error) {
-	const needsProgress = false // only StartBackfill promises a record of the progress
-	out, err := s.backfill(ctx, id, req, needsProgress)
+	out, err := s.backfill(ctx, id, req, need{})
 	return out.Created, err
 }
 
@@ -70,19 +69,13 @@ type StartedBackfill struct {
 // StartBackfill is Backfill with more in its result. BackfillStatus then returns how far the
 // executions have come, and CancelBackfill cancels them.
 func (s *Scheduler) StartBackfill(ctx context.Context, id string, req BackfillRequest) (StartedBackfill, error) {
-	needsProgress := !req.DryRun
-	return s.backfill(ctx, id, req, needsProgress)
+	return s.backfill(ctx, id, req, need{raftfsm.Level4, "StartBackfill"}) // for the record of its progress
 }
 
-// backfill runs a job for past due times, in several commands if there are many. It serves Backfill and
-// StartBackfill. Except in a dry run, the latter needs a record of how the executions end (needsProgress).
-// Older releases do not know that record, so the cluster must first move to feature level 4. If a member
-// is too old for that, the call fails.
-func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needsProgress bool) (out StartedBackfill, err error) {
-	if err := s.begin(ctx); err != nil {
-		return out, err
-	}
-	if err := checkID("id", id); err != nil {
+// backfill runs a job for past due times, in several commands if there are many.
+func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest, needs need) (out StartedBackfill, err error) {
+	c, err := s.beginCall(ctx, checkID("id", id), req.check(s.now()))
+	if err != nil {
 		return out, err
 	}
 	if err := s.syncInCluster(ctx); err != nil {
@@ -91,7 +84,11 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if err := s.refuseRetired(id); err != nil {
 		return out, err
 	}
-	dues, err := s.backfillDues(id, req)
+	old, err := s.readJob(id) // all commands use the schedule that the job has now
+	if err != nil {
+		return out, err
+	}
+	dues, err := s.backfillDues(id, req, old.Job)
 	if err != nil {
 		return out, err
 	}
@@ -102,37 +99,44 @@ func (s *Scheduler) backfill(ctx context.Context, id string, req BackfillRequest
 	if req.DryRun {
 		return s.planBackfill(id, req.id(unique), dues)
 	}
-	if err := s.requireOverlapLevel(ctx, req.Overlap, "BackfillRequest.Overlap"); err != nil {
-		return out, err
-	}
-	if needsProgress {
-		if err := s.requireLevel(ctx, raftfsm.Level4, "StartBackfill"); err != nil {
-			return out, err
-		}
+	if req.Overlap == OverlapQueue {
+		needs = need{raftfsm.Level4, "BackfillRequest.Overlap"}
 	}
 	out.ID = req.id(unique)
 	overlap, _ := storedValue(overlapNames, cmp.Or(req.Overlap, OverlapBufferAll))
-	duesPerCommand := max(1, backfillChunk/s.executionsPerDueTime(id))
+	duesPerCommand := backfillChunk
+	if old.Job.Definition.EveryNode { // a due time has an execution for each member, also those without a vote
+		duesPerCommand = max(1, backfillChunk/max(1, len(s.node.HasVoteByMember())))
+	}
 	for some := range slices.Chunk(dues, duesPerCommand) {
-		recordProgress := s.node.Level() >= raftfsm.Level4
-		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: recordProgress}
-		res, err := s.commitCall(ctx, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}})
+		counted := max(needs.level, s.node.Level()) >= raftfsm.Level4
+		body := &raftfsm.Backfill{Job: id, Id: out.ID, Due: some, HasOverlap: true, Overlap: overlap, Counted: counted}
+		o, err := c.commit(ctx, fixed(needs, &raftfsm.Command{Note: req.Note, Body: &raftfsm.Command_Backfill{Backfill: body}}))
 		if err != nil {
 			return out, err
 		}
-		out.Created += int(res.Count)
+		out.Created += int(o.res.Count)
 	}
 	return out, nil
 }
 
-// executionsPerDueTime returns how many executions a job can have for one due time. That is one, or
-// one for each member if the job runs on every node.
-func (s *Scheduler) executionsPerDueTime(id string) int {
-	old, err := s.readJob(id)
-	if err != nil || !old.Job.GetDefinition().GetEveryNode() {
-		return 1
+// check refuses options that are not valid, and a range that is not in the past.
+func (req BackfillRequest) check(now time.Time) error {
+	if _, ok := storedValue(overlapNames, req.Overlap); !ok {
+		return invalid("BackfillRequest.Overlap", "%q is not an overlap policy", req.Overlap)
 	}
-	return max(1, len(s.node.HasVoteByMember())) // it also lists members without a vote
+	if err := cmp.Or(checkText("BackfillRequest.Note", req.Note, maxNote), checkText("BackfillRequest.Key", req.Key, maxKey)); err != nil {
+		return err
+	}
+	switch {
+	case req.From.IsZero():
+		return invalid("BackfillRequest.From", "is required")
+	case req.To.Before(req.From):
+		return invalid("BackfillRequest.To", "is before From")
+	case req.To.After(now):
+		return invalid("BackfillRequest.To", "is in the future")
+	}
+	return nil
 }
 
 // planBackfill returns what a backfill would create, for a dry run: the due times for which the
@@ -155,32 +159,12 @@ func (s *Scheduler) planBackfill(id, backfill string, dues []int64) (out Started
 	return out, err
 }
 
-// backfillDues checks the request and returns the due times in its range.
-func (s *Scheduler) backfillDues(id string, req BackfillRequest) ([]int64, error) {
-	if _, ok := storedValue(overlapNames, req.Overlap); !ok {
-		return nil, invalid("BackfillRequest.Overlap", "%q is not an overlap policy", req.Overlap)
-	}
-	if err := checkText("BackfillRequest.Note", req.Note, maxNote); err != nil {
-		return nil, err
-	}
-	switch {
-	case checkText("BackfillRequest.Key", req.Key, maxKey) != nil:
-		return nil, checkText("BackfillRequest.Key", req.Key, maxKey)
-	case req.From.IsZero():
-		return nil, invalid("BackfillRequest.From", "is required")
-	case req.To.Before(req.From):
-		return nil, invalid("BackfillRequest.To", "is before From")
-	case req.To.After(s.now()):
-		return nil, invalid("BackfillRequest.To", "is in the future")
-	}
-	old, err := s.readJob(id)
-	if err != nil {
-		return nil, err
-	}
-	if old.Job == nil {
+// backfillDues returns the due times that a job has in the range of a request.
+func (s *Scheduler) backfillDues(id string, req BackfillRequest, job *store.Job) ([]int64, error) {
+	if job == nil {
 		return nil, noJob(id)
 	}
-	def := old.Job.Definition
+	def := job.Definition
 	if def.Schedule == "" || def.FixedDelay > 0 {
 		return nil, invalid("id", "job %q has no schedule to backfill", id)
 	}
@@ -263,6 +247,10 @@ type CancelBackfillOptions struct {
 // returns how many these were. The backfill cannot be continued: with the same Key, Backfill
 // returns ErrConflict. After an error, call it again.
 func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o CancelBackfillOptions) (n int, err error) {
+	c, err := s.beginCall(ctx, checkID("job", job))
+	if err != nil {
+		return 0, err
+	}
 	if err := s.syncInCluster(ctx); err != nil {
 		return 0, err
 	}
@@ -279,11 +267,11 @@ func (s *Scheduler) CancelBackfill(ctx context.Context, job, keyOrID string, o C
 		// Each command cancels some, and returns where to continue, or "" at the end.
 		for from, more := "", true; more; more = from != "" {
 			body := &raftfsm.CancelBackfill{Job: job, Id: b.ID, From: from, Started: alsoStarted}
-			res, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}})
+			step, err := c.commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_CancelBackfill{CancelBackfill: body}}))
 			if err != nil {
 				return n, err
 			}
-			n, from = n+int(res.Count), res.Cursor
+			n, from = n+int(step.res.Count), step.res.Cursor
 		}
 	}
 	return n, nil

@@ -5,6 +5,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	"github.com/google/uuid"
@@ -14,46 +15,275 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// commandID returns an ID for a call. If the same command is sent again, it gets the answer of
-// the first one.
-func commandID() (uuid.UUID, error) {
-	id, err := uuid.NewV7()
-	if err != nil {
-		return id, fmt.Errorf("chronos: no randomness: %w", err)
-	}
-	return id, nil
+// Every call that changes jobs or executions takes the path in this file:
+//
+//  1. beginCall checks the scheduler, the context and the arguments.
+//  2. commitEach enables the feature level that the change needs (level.go),
+//  3. reads the job,
+//  4. lets the call check the job and build its command,
+//  5. proposes the command,
+//  6. repeats from step 3 if the job has changed meanwhile, and
+//  7. hands the result to the call.
+//
+// A call that fails has changed nothing, unless it says what it has done, or its error matches
+// ErrUncertain. So a call builds its answer without its context: the command is committed by then.
+
+// A call is one call of a method that changes the state. It may commit several commands, from one
+// goroutine.
+type call struct {
+	s          *Scheduler
+	actor      string
+	tookEffect bool // one of its commands has changed something
 }
 
-// commitCall commits a command on behalf of a caller and converts a refusal to an error. With
-// CODE_STALE there is no error: the job has changed meanwhile, and the caller must build the
-// command again.
-func (s *Scheduler) commitCall(ctx context.Context, c *raftfsm.Command) (*raftfsm.Result, error) {
-	if err := s.begin(ctx); err != nil {
+// beginCall refuses a call if the scheduler is closed or ctx has ended, and then with the first error
+// of the checks of its arguments.
+func (s *Scheduler) beginCall(ctx context.Context, checks ...error) (*call, error) {
+	actor, actorErr := actorOf(ctx)
+	if err := cmp.Or(s.begin(ctx), cmp.Or(checks...), actorErr); err != nil {
 		return nil, err
 	}
-	actor, err := actorOf(ctx)
+	return &call{s: s, actor: actor}, nil
+}
+
+// A change is one command of a call.
+type change struct {
+	needs need
+	job   string // the job that command receives; empty if it needs none
+	// command checks the job and returns the command for it, nil if there is nothing to do. It is
+	// called again if the job changes before the command is applied.
+	command func(old planner.StoredJob) (*raftfsm.Command, error)
+}
+
+// fixed returns the change for a command that does not depend on the state.
+func fixed(needs need, cmd *raftfsm.Command) change {
+	return change{needs: needs, command: func(planner.StoredJob) (*raftfsm.Command, error) { return cmd, nil }}
+}
+
+// An outcome says how a change has ended. All fields are nil if there was nothing to do.
+type outcome struct {
+	cmd *raftfsm.Command
+	res *raftfsm.Result
+	err error // why the call's checks or the state machine have refused the change
+}
+
+// changes are many changes, at most one for each job. The first three functions return the fields of
+// change i.
+type changes struct {
+	count   int
+	needs   func(i int) need // nil if no change needs a feature level
+	job     func(i int) string
+	command func(i int, old planner.StoredJob) (*raftfsm.Command, error)
+	// done is called once for each change, unless commitEach fails. After an error of done, no further
+	// commands are proposed.
+	done func(i int, o outcome) error
+}
+
+// commit makes one change. A refusal is an error, too.
+func (c *call) commit(ctx context.Context, one change) (out outcome, err error) {
+	err = c.commitEach(ctx, changes{
+		count:   1,
+		needs:   func(int) need { return one.needs },
+		job:     func(int) string { return one.job },
+		command: func(_ int, old planner.StoredJob) (*raftfsm.Command, error) { return one.command(old) },
+		done: func(_ int, o outcome) error {
+			out = o
+			return o.err
+		},
+	})
+	return out, err
+}
+
+const (
+	// batchSize is how many commands are proposed together.
+	batchSize = 1_000
+	// maxInFlight is how many batches wait for their answers at once.
+	maxInFlight = 2
+)
+
+// commitEach makes many changes. It returns the first error of done, or the error that prevents further
+// commits. Some changes may be committed then.
+func (c *call) commitEach(ctx context.Context, all changes) error {
+	answered, err := c.enableLevels(ctx, &all)
+	var inFlight []*batch
+	for from := 0; from < all.count && err == nil; from += batchSize {
+		next := &batch{call: c, changes: &all}
+		to := min(from+batchSize, all.count)
+		if err = next.build(from, to, answered); err != nil {
+			break
+		}
+		if len(inFlight) == maxInFlight {
+			err = inFlight[0].finish(ctx)
+			inFlight = inFlight[1:]
+		}
+		if err != nil {
+			break
+		}
+		if to == all.count {
+			next.propose(ctx)
+		} else { // the next batch is built meanwhile
+			next.proposing.Go(func() { next.propose(ctx) })
+		}
+		inFlight = append(inFlight, next)
+	}
+	for _, b := range inFlight {
+		switch batchErr := b.finish(ctx); {
+		case err == nil:
+			err = batchErr
+		case errors.Is(batchErr, ErrUncertain) && !errors.Is(err, ErrUncertain):
+			err = errors.Join(err, batchErr) // the caller must learn that more may be committed
+		}
+	}
+	return c.fail(err)
+}
+
+// fail adds ErrUncertain to an error that has interrupted a call after its first effect. A refusal stays
+// as it is, because repeating the call does not help.
+func (c *call) fail(err error) error {
+	if err == nil || !c.tookEffect || isRefusal(err) {
+		return err
+	}
+	return uncertain(err)
+}
+
+// buildCommand returns the command of change i for a job, with its time, actor and ID. It returns nil if
+// there is nothing to propose, and has then called done.
+func (c *call) buildCommand(all *changes, i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	cmd, err := all.command(i, old)
+	if cmd == nil || err != nil {
+		return nil, all.done(i, outcome{err: err})
+	}
+	if cmd.Now == 0 {
+		cmd.Now = c.s.now().UnixNano()
+	}
+	cmd.Actor = cmp.Or(cmd.Actor, c.actor)
+	if cmd.Id == nil && needsID(cmd, all.count) {
+		id, err := commandID()
+		if err != nil {
+			return nil, err
+		}
+		cmd.Id = id[:]
+	}
+	return cmd, nil
+}
+
+// needsID reports whether one of count commands gets an ID, by which it is applied only once even if it
+// is sent twice. Each ID costs a stored answer, so those that come in masses and are safe to repeat
+// have none: a Put in a list that expects no version, a checkpoint, and the request for a lock.
+func needsID(cmd *raftfsm.Command, count int) bool {
+	if put := cmd.GetPut(); put != nil && count > 1 {
+		return put.HasExpect
+	}
+	return cmd.GetCheckpoint() == nil && cmd.GetAcquire() == nil
+}
+
+// rebuildCommand is buildCommand with the job as it is now.
+func (c *call) rebuildCommand(all *changes, i int) (*raftfsm.Command, error) {
+	old, err := c.readJobs(all, i, i+1)
 	if err != nil {
 		return nil, err
 	}
-	id, err := commandID()
-	if err != nil {
-		return nil, err
+	return c.buildCommand(all, i, old[0])
+}
+
+// readJobs reads the jobs of the changes from..to-1 from one view of the state.
+func (c *call) readJobs(all *changes, from, to int) ([]planner.StoredJob, error) {
+	old := make([]planner.StoredJob, to-from)
+	if all.job(from) == "" {
+		return old, nil
 	}
-	c.Id, c.Actor = id[:], actor
-	res, err := s.propose(ctx, c)
-	if err != nil {
-		return nil, err
+	return old, c.s.view(func(r *store.Reader) (err error) {
+		for i := 0; i < len(old) && err == nil; i++ {
+			old[i], err = planner.ReadStoredJob(r, all.job(from+i))
+		}
+		return err
+	})
+}
+
+// answer hands the state machine's result for change i to the call.
+func (c *call) answer(all *changes, i int, cmd *raftfsm.Command, res *raftfsm.Result) error {
+	c.tookEffect = c.tookEffect || res.Changed
+	return all.done(i, outcome{cmd, res, resultError(res)})
+}
+
+// A batch is a part of many changes that is proposed together.
+type batch struct {
+	*call
+	changes   *changes
+	indexes   []int // which change each command is for
+	cmds      []*raftfsm.Command
+	proposing sync.WaitGroup
+	results   []*raftfsm.Result
+	err       error // with an error, results are what was applied before it
+}
+
+// build makes the commands for the changes from..to-1, except for those that are answered.
+func (b *batch) build(from, to int, answered map[int]bool) error {
+	old, err := b.readJobs(b.changes, from, to)
+	for i := from; i < to && err == nil; i++ {
+		if answered[i] {
+			continue
+		}
+		var cmd *raftfsm.Command
+		if cmd, err = b.buildCommand(b.changes, i, old[i-from]); cmd != nil {
+			b.indexes, b.cmds = append(b.indexes, i), append(b.cmds, cmd)
+		}
 	}
-	if res.Code == raftfsm.Code_CODE_STALE {
-		return res, nil // the caller looks again
+	return err
+}
+
+func (b *batch) propose(ctx context.Context) {
+	if len(b.cmds) > 0 {
+		b.results, b.err = b.s.proposeAll(ctx, b.cmds)
 	}
-	return res, resultError(res)
+}
+
+// finish waits for the results of a batch, and answers each change. It repeats those that are stale.
+func (b *batch) finish(ctx context.Context) (firstErr error) {
+	b.proposing.Wait()
+	for n, res := range b.results {
+		var err error
+		switch {
+		case res == nil: // the batch failed before this command had a result
+		case res.Code != raftfsm.Code_CODE_STALE:
+			err = b.answer(b.changes, b.indexes[n], b.cmds[n], res)
+		case firstErr == nil && b.err == nil: // after an error, nothing more is proposed
+			err = b.repeat(ctx, b.indexes[n], res)
+		}
+		firstErr = cmp.Or(firstErr, err)
+	}
+	return cmp.Or(firstErr, b.err)
+}
+
+// repeat builds and proposes change i again while it is stale, because its job changed after it was read.
+func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
+	var cmd *raftfsm.Command
+	for res.Code == raftfsm.Code_CODE_STALE {
+		err := ctx.Err()
+		if err == nil && res.Count > 0 { // a deleted job with this ID still has so many executions
+			_, err = b.s.propose(ctx, continueDeletion(b.changes.job(i)))
+		}
+		if err != nil {
+			return err
+		}
+		if cmd, err = b.rebuildCommand(b.changes, i); cmd == nil {
+			return err
+		}
+		if res, err = b.s.propose(ctx, cmd); err != nil {
+			return err
+		}
+	}
+	return b.answer(b.changes, i, cmd, res)
 }
 
 // Sync waits until this node has applied every change that any node acknowledged before the
 // call. Reads after it are linearizable.
 func (s *Scheduler) Sync(ctx context.Context) error {
-	_, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}})
+	c, err := s.beginCall(ctx)
+	if err != nil {
+		return err
+	}
+	_, err = c.commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}))
 	return err
 }
 
@@ -64,6 +294,16 @@ func (s *Scheduler) syncInCluster(ctx context.Context) error {
 		return s.begin(ctx)
 	}
 	return s.Sync(ctx)
+}
+
+// commandID returns an ID for a call. If the same command is sent again, it gets the answer of
+// the first one.
+func commandID() (uuid.UUID, error) {
+	id, err := uuid.NewV7()
+	if err != nil {
+		return id, fmt.Errorf("chronos: no randomness: %w", err)
+	}
+	return id, nil
 }
 
 // proposeAll commits commands and returns their results. With an error, it returns the results
@@ -86,6 +326,29 @@ func (s *Scheduler) propose(ctx context.Context, c *raftfsm.Command) (*raftfsm.R
 	return results[0], nil
 }
 
+// leaderPause is the time between two attempts to reach a leader.
+const leaderPause = 100 * time.Millisecond
+
+// retryWhileLeaderless calls do again, until ctx ends, while it fails for lack of a leader or of
+// contact with it.
+func (s *Scheduler) retryWhileLeaderless(ctx context.Context, do func() error) error {
+	for waited := false; ; waited = true {
+		err := do()
+		switch {
+		case errors.Is(err, ErrNoLeader), errors.Is(err, ErrFenced):
+		case waited && ctx.Err() != nil && errors.Is(err, ctx.Err()): // name the reason for the wait
+			return fmt.Errorf("%w: %w", err, ErrNoLeader)
+		default:
+			return err
+		}
+		select {
+		case <-time.After(leaderPause):
+		case <-ctx.Done():
+			return fmt.Errorf("%w: %w", ctx.Err(), err)
+		}
+	}
+}
+
 type actorKey struct{}
 
 // WithActor returns a context that names the person or program on whose behalf calls are made.
@@ -100,238 +363,4 @@ func WithActor(ctx context.Context, actor string) context.Context {
 func actorOf(ctx context.Context) (string, error) {
 	actor, _ := ctx.Value(actorKey{}).(string)
 	return actor, checkText("actor", actor, maxActor)
-}
-
-// commitOne changes one job and returns it as stored. command makes the change from the job's
-// current state, and is called again if the job changes meanwhile. If there is nothing to do,
-// commitOne returns the zero Job.
-func (s *Scheduler) commitOne(ctx context.Context, id string, command func(planner.StoredJob) (*raftfsm.Command, error)) (stored Job, err error) {
-	err = s.commitEach(ctx, jobChanges{
-		Jobs:    1,
-		ID:      func(int) string { return id },
-		Command: func(_ int, old planner.StoredJob) (*raftfsm.Command, error) { return command(old) },
-		Done: func(_ int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error {
-			if err = cmp.Or(err, resultError(res)); err == nil && cmd != nil {
-				stored = s.jobAfterPut(cmd, res)
-			}
-			return err
-		},
-	})
-	return stored, err
-}
-
-// leaderPause is the time between two attempts to reach a leader.
-const leaderPause = 100 * time.Millisecond
-
-// retryWhileLeaderless calls do again, until ctx ends, while it fails for lack of a leader or of
-// contact with it.
-func (s *Scheduler) retryWhileLeaderless(ctx context.Context, do func() error) error {
-	for {
-		err := do()
-		if !errors.Is(err, ErrNoLeader) && !errors.Is(err, ErrFenced) {
-			return err
-		}
-		select {
-		case <-time.After(leaderPause):
-		case <-ctx.Done():
-			return fmt.Errorf("%w: %w", ctx.Err(), err)
-		}
-	}
-}
-
-const (
-	// batchSize is how many commands are proposed in one call.
-	batchSize = 1_000
-	// maxInFlight is how many of these calls wait for their answers at once.
-	maxInFlight = 2
-)
-
-// jobChanges are changes of jobs, at most one each.
-type jobChanges struct {
-	Jobs int
-	ID   func(i int) string
-	// Command returns the command for a job in its current state, nil if there is nothing to do. It
-	// is called again if the job changes before the command is applied.
-	Command func(i int, old planner.StoredJob) (*raftfsm.Command, error)
-	// Done is called once for each job, unless commitEach fails. It receives the error of Command, or the
-	// command and its result. Both are nil if there was nothing to do. After an error of Done, no
-	// further commands are proposed.
-	Done func(i int, cmd *raftfsm.Command, res *raftfsm.Result, err error) error
-}
-
-// commitEach makes a change to each of many jobs. It reads the jobs in batches, proposes a command for
-// each, and calls Done with the result. Some batches are under way at the same time.
-//
-// It returns the first error of Done, or the error that prevents further commits. Some changes may
-// be committed then.
-func (s *Scheduler) commitEach(ctx context.Context, changes jobChanges) (err error) {
-	var inFlight []*proposal
-	for from := 0; from < changes.Jobs && err == nil; from += batchSize {
-		var next *proposal
-		if next, err = s.prepareBatch(ctx, &changes, from, min(from+batchSize, changes.Jobs)); err != nil {
-			break
-		}
-		if len(inFlight) == maxInFlight {
-			err = inFlight[0].finish()
-			inFlight = inFlight[1:]
-		}
-		if err == nil {
-			next.begin()
-			inFlight = append(inFlight, next)
-		}
-	}
-	for _, p := range inFlight {
-		batchErr := p.finish()
-		switch {
-		case err == nil:
-			err = batchErr
-		case errors.Is(batchErr, raftfsm.ErrUncertain) && !errors.Is(err, raftfsm.ErrUncertain):
-			err = errors.Join(err, batchErr) // the caller must learn that more may be committed
-		}
-	}
-	return err
-}
-
-// proposal is a batch of commands while it is committed.
-type proposal struct {
-	s          *Scheduler
-	ctx        context.Context
-	changes    *jobChanges
-	jobIndexes []int // which job each command is for
-	cmds       []*raftfsm.Command
-	ended      chan struct{}
-	results    []*raftfsm.Result
-	batchErr   error // with an error, results are what was applied before it
-}
-
-// prepareBatch reads the jobs from..to from one view of the state, and makes the commands that
-// change them. A job without a command is done at once.
-func (s *Scheduler) prepareBatch(ctx context.Context, all *jobChanges, from, to int) (*proposal, error) {
-	p := &proposal{s: s, ctx: ctx, changes: all, ended: make(chan struct{})}
-	old := make([]planner.StoredJob, to-from)
-	err := s.view(func(r *store.Reader) (err error) {
-		for i := range old {
-			if old[i], err = planner.ReadStoredJob(r, all.ID(from+i)); err != nil {
-				return err
-			}
-		}
-		return nil
-	})
-	if err != nil {
-		return nil, err
-	}
-	for i := range old {
-		cmd, err := all.Command(from+i, old[i])
-		if cmd == nil || err != nil {
-			if err := all.Done(from+i, nil, nil, err); err != nil {
-				return nil, err
-			}
-			continue
-		}
-		if err := p.assignID(cmd); err != nil {
-			return nil, err
-		}
-		p.jobIndexes, p.cmds = append(p.jobIndexes, from+i), append(p.cmds, cmd)
-	}
-	return p, nil
-}
-
-// begin proposes the commands. It does not wait for the results; see finish.
-func (p *proposal) begin() {
-	if len(p.cmds) == 0 {
-		close(p.ended)
-		return
-	}
-	go func() {
-		defer close(p.ended)
-		p.results, p.batchErr = p.s.proposeAll(p.ctx, p.cmds)
-	}()
-}
-
-// assignID gives a command an ID, so that it is applied only once even if it is sent twice. In a call for
-// many jobs, only a Put that expects a certain job version gets one: repeated, it would conflict with its
-// own effect.
-func (p *proposal) assignID(cmd *raftfsm.Command) error {
-	mayApplyTwice := p.changes.Jobs > 1 && !cmd.GetPut().GetHasExpect()
-	if cmd.Id != nil || mayApplyTwice {
-		return nil
-	}
-	id, err := commandID()
-	cmd.Id = id[:]
-	return err
-}
-
-// finish waits for the results of a batch of commands, and passes each to the caller's Done. A command
-// that is stale, because its job changed after it was read, is built and proposed again.
-func (p *proposal) finish() (firstErr error) {
-	<-p.ended
-	for i, res := range p.results {
-		var jobErr error
-		switch {
-		case res == nil: // the batch failed before this command had a result
-		case res.Code != raftfsm.Code_CODE_STALE:
-			jobErr = p.changes.Done(p.jobIndexes[i], p.cmds[i], res, nil)
-		case firstErr == nil && p.batchErr == nil: // after an error, nothing more is proposed
-			jobErr = p.retryStale(p.jobIndexes[i], res)
-		}
-		if firstErr == nil {
-			firstErr = jobErr
-		}
-	}
-	if firstErr == nil {
-		firstErr = p.batchErr
-	}
-	return firstErr
-}
-
-// retryStale handles a command that was rejected as stale, because job i changed after it was read.
-// It reads the job again and proposes a new command, until the result is not stale.
-func (p *proposal) retryStale(i int, res *raftfsm.Result) error {
-	for {
-		if err := p.continueDeletion(p.changes.ID(i), res); err != nil {
-			return err
-		}
-		var old planner.StoredJob
-		err := p.s.view(func(r *store.Reader) (err error) {
-			old, err = planner.ReadStoredJob(r, p.changes.ID(i))
-			return err
-		})
-		if err != nil {
-			return err
-		}
-		cmd, err := p.changes.Command(i, old)
-		if cmd == nil || err != nil {
-			return p.changes.Done(i, nil, nil, err)
-		}
-		if err := p.assignID(cmd); err != nil {
-			return err
-		}
-		if res, err = p.propose(cmd); err != nil {
-			return err
-		}
-		if res.Code != raftfsm.Code_CODE_STALE {
-			return p.changes.Done(i, cmd, res, nil)
-		}
-	}
-}
-
-// continueDeletion proposes the next step of a deletion that blocks a command. A large job is deleted in
-// several steps, and until the last one, a new job with its ID is rejected as stale. If the rejection has
-// another cause, it only checks the context.
-func (p *proposal) continueDeletion(job string, rejection *raftfsm.Result) error {
-	if blockedByDeletion := rejection.Count > 0; !blockedByDeletion {
-		return p.ctx.Err()
-	}
-	// Expecting version 0 ("no such job") protects a job that somebody has created meanwhile.
-	nextStep := &raftfsm.Delete{Job: job, HasExpect: true}
-	_, err := p.propose(&raftfsm.Command{Now: p.s.now().UnixNano(), Body: &raftfsm.Command_Delete{Delete: nextStep}})
-	return err
-}
-
-func (p *proposal) propose(cmd *raftfsm.Command) (*raftfsm.Result, error) {
-	results, err := p.s.proposeAll(p.ctx, []*raftfsm.Command{cmd})
-	if err != nil {
-		return nil, err
-	}
-	return results[0], nil
 }

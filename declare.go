@@ -183,13 +183,7 @@ func (e *OwnerError) Is(target error) bool { return target == ErrConflict }
 
 // DeclareWith is Declare with options.
 func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o DeclareOptions) (Declared, error) {
-	if err := s.begin(ctx); err != nil {
-		return Declared{}, err
-	}
-	if err := checkDeclare(owner, jobs, o); err != nil {
-		return Declared{}, err
-	}
-	actor, err := actorOf(ctx)
+	c, err := s.beginCall(ctx, checkDeclare(owner, jobs, o))
 	if err != nil {
 		return Declared{}, err
 	}
@@ -203,20 +197,22 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if len(bad) > 0 {
 		return Declared{}, &DeclareError{Jobs: bad}
 	}
-	if err := s.requireJobLevels(ctx, jobs); err != nil {
-		return Declared{}, err
+	// A member that is too old refuses the list before its revision is announced.
+	at, highest := s.highestNeed(len(jobs), func(i int) need { return jobs[i].needs() })
+	if err := s.awaitMembers(ctx, highest); err != nil {
+		return Declared{}, fmt.Errorf("job %s: %w", jobs[at].ID, err)
 	}
-	list := declaredList{owner: owner, actor: actor, jobs: jobs, index: index, options: o}
+	list := declaredList{owner: owner, jobs: jobs, index: index, options: o}
 	s.revisions.forgetOwner(owner) // the owner's previous list must not be repeated any more
 	if o.Revision > 0 && s.options.Cluster != nil {
 		// While another node has declared a higher Revision, the list is kept for later. By then
 		// the caller may have reused its slice.
 		list.jobs = slices.Clone(jobs)
-		return s.declareRevision(ctx, s.newDeclaration(list))
+		return s.declareRevision(ctx, c.newDeclaration(list))
 	}
-	d := s.newDeclaration(list)
+	d := c.newDeclaration(list)
 	err = s.retryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
-	return d.result(err), err
+	return d.result(err), c.fail(err)
 }
 
 // checkDeclare refuses an owner that is not valid, and a list that is empty by mistake.
@@ -235,24 +231,24 @@ func checkDeclare(owner string, jobs []Job, o DeclareOptions) error {
 
 // declaredList has the checked arguments of a Declare.
 type declaredList struct {
-	owner, actor string
-	jobs         []Job
-	index        map[string]int // of jobs, by ID
-	options      DeclareOptions
+	owner   string
+	jobs    []Job
+	index   map[string]int // of jobs, by ID
+	options DeclareOptions
 }
 
 // declaration makes the stored jobs of an owner those of a list.
 type declaration struct {
 	declaredList
-	s        *Scheduler
+	*call
 	outcomes []jobOutcome    // of jobs
 	adopted  map[string]bool // as DeclareOptions.Adopt has decided
 	obsolete []obsolete      // jobs that are no longer declared, by ID
 	removed  map[string]bool // of these, whether it is done
 }
 
-func (s *Scheduler) newDeclaration(list declaredList) *declaration {
-	return &declaration{declaredList: list, s: s, outcomes: make([]jobOutcome, len(list.jobs))}
+func (c *call) newDeclaration(list declaredList) *declaration {
+	return &declaration{declaredList: list, call: c, outcomes: make([]jobOutcome, len(list.jobs))}
 }
 
 // jobOutcome is what a declaration has done to one job.
@@ -401,15 +397,13 @@ func (d *declaration) mayChange(id string, job *store.Job) bool {
 // putJobs adds the declared jobs that do not exist, and changes those that differ. A job that fails
 // does not stop the others.
 func (d *declaration) putJobs(ctx context.Context) error {
-	err := d.s.commitEach(ctx, jobChanges{
-		Jobs:    len(d.jobs),
-		ID:      func(i int) string { return d.jobs[i].ID },
-		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
-		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
-			if err == nil {
-				err = resultError(res)
-			}
-			d.outcomes[i].done, d.outcomes[i].err = true, err
+	err := d.commitEach(ctx, changes{
+		count:   len(d.jobs),
+		needs:   func(i int) need { return d.jobs[i].needs() },
+		job:     func(i int) string { return d.jobs[i].ID },
+		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return d.putCommand(ctx, i, old) },
+		done: func(i int, o outcome) error {
+			d.outcomes[i].done, d.outcomes[i].err = true, o.err
 			return nil
 		},
 	})

@@ -23,9 +23,9 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	anyPaused := false
 	var failed []error
 	id := func(i int) string { return d.obsolete[i].id }
-	err := d.s.commitEach(ctx, jobChanges{
-		Jobs: len(d.obsolete), ID: id,
-		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	err := d.commitEach(ctx, changes{
+		count: len(d.obsolete), job: id,
+		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			if old.Job == nil || old.Job.Version != d.obsolete[i].version {
 				return nil, nil // somebody has removed it, or declared it again
 			}
@@ -39,12 +39,9 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			d.removed[id(i)] = false // planned; true once it is committed
 			return d.retire(id(i), old), nil
 		},
-		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
-			if err == nil {
-				err = resultError(res)
-			}
-			if err != nil {
-				failed = append(failed, fmt.Errorf("job %q: %w", id(i), err))
+		done: func(i int, o outcome) error {
+			if o.err != nil {
+				failed = append(failed, fmt.Errorf("job %q: %w", id(i), o.err))
 			} else if _, planned := d.removed[id(i)]; planned {
 				d.removed[id(i)] = true
 			}
@@ -61,12 +58,12 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 // ignores the result for each job: watchAllRetiring tries again.
 func (d *declaration) resumeRetired(ctx context.Context) error {
 	id := func(i int) string { return d.obsolete[i].id }
-	return d.s.commitEach(ctx, jobChanges{
-		Jobs: len(d.obsolete), ID: id,
-		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	return d.commitEach(ctx, changes{
+		count: len(d.obsolete), job: id,
+		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			return raftfsm.Unpause(id(i), old.Job, old.State, d.s.now().UnixNano()), nil
 		},
-		Done: func(int, *raftfsm.Command, *raftfsm.Result, error) error { return nil },
+		done: func(int, outcome) error { return nil },
 	})
 }
 
@@ -82,7 +79,7 @@ func (d *declaration) retire(id string, stored planner.StoredJob) *raftfsm.Comma
 		Overdue: d.s.dueTimes.UnrecordedUpTo(id, stored, now, store.Reason_REASON_DELETED),
 	}
 	note := fmt.Sprintf("%s no longer declares it", d.owner)
-	return &raftfsm.Command{Now: now.UnixNano(), Actor: d.actor, Note: note, Body: &raftfsm.Command_Put{Put: put}}
+	return &raftfsm.Command{Now: now.UnixNano(), Note: note, Body: &raftfsm.Command_Put{Put: put}}
 }
 
 const (

@@ -32,12 +32,12 @@ const (
 // revisions are the declarations with a revision that this process has made, by owner.
 type revisions struct {
 	mu      sync.Mutex
-	byOwner map[string]*rememberedCall
+	byOwner map[string]*rememberedDeclaration
 }
 
-// rememberedCall is a declaration that may have to be repeated: it counts again when no node with a
+// rememberedDeclaration is a declaration that may have to be repeated: it counts again when no node with a
 // higher revision is alive.
-type rememberedCall struct {
+type rememberedDeclaration struct {
 	*declaration
 	ctx           context.Context
 	stopWatcher   context.CancelFunc
@@ -48,8 +48,8 @@ type rememberedCall struct {
 // declareUnderLock applies a list of jobs while it holds a cluster-wide lock, so that only one node at a time
 // declares for the owner. If another live node has a higher revision (a newer release of the program), it
 // changes no job and returns that revision.
-func (s *Scheduler) declareUnderLock(ctx context.Context, call *rememberedCall) (higher uint64, err error) {
-	lock, err := s.Lock(ctx, "chronos.declaring/"+digest(call.owner))
+func (s *Scheduler) declareUnderLock(ctx context.Context, d *rememberedDeclaration) (higher uint64, err error) {
+	lock, err := s.Lock(ctx, "chronos.declaring/"+digest(d.owner))
 	if err != nil {
 		return 0, err
 	}
@@ -62,19 +62,19 @@ func (s *Scheduler) declareUnderLock(ctx context.Context, call *rememberedCall) 
 	defer cancel(nil)
 	stopWatchingLock := context.AfterFunc(lock.ctx, func() { cancel(context.Cause(lock.ctx)) }) // abort if it is lost
 	defer stopWatchingLock()
-	if err := call.announceRevision(ctx); err != nil {
+	if err := d.announceRevision(ctx); err != nil {
 		return 0, err
 	}
 	if err := s.syncInCluster(ctx); err != nil { // catch up with what other nodes have declared
 		return 0, err
 	}
-	if higher, err = s.higherRevision(call.owner, call.options.Revision); err != nil || higher > 0 {
+	if higher, err = s.higherRevision(d.owner, d.options.Revision); err != nil || higher > 0 {
 		return higher, err
 	}
-	if err := s.recordRevision(ctx, call.owner, call.options.Revision); err != nil {
+	if err := s.recordRevision(ctx, d.owner, d.options.Revision); err != nil {
 		return 0, err
 	}
-	return 0, call.apply(ctx)
+	return 0, d.apply(ctx)
 }
 
 // recordRevision records which revision (release number of the program) the owner's stored jobs belong to. A
@@ -109,13 +109,13 @@ func (s *Scheduler) revisionRecord(owner string) (noted *store.Held, err error) 
 
 // announceRevision shows other nodes which revision (release number of the program) this node runs, so that older
 // releases do not overwrite its jobs. It does so by holding a lock named <prefix><revision>/<node>.
-func (call *rememberedCall) announceRevision(ctx context.Context) error {
-	if call.revisionLock != nil && call.revisionLock.ctx.Err() == nil { // the lock is still held
+func (d *rememberedDeclaration) announceRevision(ctx context.Context) error {
+	if d.revisionLock != nil && d.revisionLock.ctx.Err() == nil { // the lock is still held
 		return nil
 	}
-	lock, err := call.s.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(call.owner), call.options.Revision, digest(call.s.options.Node)))
+	lock, err := d.s.Lock(ctx, fmt.Sprintf("%s%020d/%s", revisionPrefix(d.owner), d.options.Revision, digest(d.s.options.Node)))
 	if err == nil {
-		call.revisionLock = lock
+		d.revisionLock = lock
 	}
 	return err
 }
@@ -169,27 +169,27 @@ func (r *revisions) forgetOwner(owner string) {
 // remember stores a Declare call as its owner's latest, so that a background watcher can repeat it if a
 // newer release of the program is rolled back. It stops the watcher of the owner's previous call, and
 // returns the new entry.
-func (r *revisions) remember(ctx context.Context, call *declaration) *rememberedCall {
+func (r *revisions) remember(ctx context.Context, d *declaration) *rememberedDeclaration {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	entry := &rememberedCall{declaration: call}
+	entry := &rememberedDeclaration{declaration: d}
 	// The watcher outlives the call, but needs the values of ctx, such as who makes the change.
 	entry.ctx, entry.stopWatcher = context.WithCancel(context.WithoutCancel(ctx))
-	if previous := r.byOwner[call.owner]; previous != nil {
+	if previous := r.byOwner[d.owner]; previous != nil {
 		previous.stopWatcher()
 	}
 	if r.byOwner == nil {
-		r.byOwner = map[string]*rememberedCall{}
+		r.byOwner = map[string]*rememberedDeclaration{}
 	}
-	r.byOwner[call.owner] = entry
+	r.byOwner[d.owner] = entry
 	return entry
 }
 
 // declareRevision declares a list of jobs that has a revision, the release number of the program. If a
 // live node runs a higher revision, it changes no job and reports that revision. Unless it fails, it
 // leaves a background watcher, which declares the list again if a higher revision is rolled back.
-func (s *Scheduler) declareRevision(ctx context.Context, call *declaration) (Declared, error) {
-	remembered := s.revisions.remember(ctx, call)
+func (s *Scheduler) declareRevision(ctx context.Context, d *declaration) (Declared, error) {
+	remembered := s.revisions.remember(ctx, d)
 	var higherRevision uint64
 	err := s.retryWhileLeaderless(ctx, func() (err error) {
 		higherRevision, err = s.declareUnderLock(ctx, remembered)
@@ -199,9 +199,9 @@ func (s *Scheduler) declareRevision(ctx context.Context, call *declaration) (Dec
 		// A failed call is not repeated in the background, and must not block lower revisions.
 		remembered.stopWatcher()
 		remembered.releaseRevisionLock()
-		return call.result(err), err
+		return d.result(err), d.fail(err)
 	}
-	out := call.result(nil)
+	out := d.result(nil)
 	if higherRevision > 0 {
 		s.log.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
 			"owner", remembered.owner, "revision", remembered.options.Revision, "higher_revision", higherRevision)
@@ -214,20 +214,20 @@ func (s *Scheduler) declareRevision(ctx context.Context, call *declaration) (Dec
 // watchForRollback runs in the background, and brings this node's jobs back after a newer release of the
 // program is rolled back. It first waits for rollbackDelay, because the newer nodes may only be
 // restarting. It ends with the owner's next Declare, or when the node stops.
-func (call *rememberedCall) watchForRollback() {
-	defer call.releaseRevisionLock()
+func (d *rememberedDeclaration) watchForRollback() {
+	defer d.releaseRevisionLock()
 	for neededSince := time.Now(); ; {
 		select {
 		case <-time.After(rollbackCheckEvery):
-		case <-call.ctx.Done():
+		case <-d.ctx.Done():
 			return
-		case <-call.s.node.Stopped():
+		case <-d.s.node.Stopped():
 			return
 		}
-		if needed, err := call.needsRedeclaring(); err != nil || !needed {
+		if needed, err := d.needsRedeclaring(); err != nil || !needed {
 			neededSince = time.Now()
 		} else if time.Since(neededSince) >= rollbackDelay {
-			call.declareAgain()
+			d.declareAgain()
 		}
 	}
 }
@@ -235,52 +235,52 @@ func (call *rememberedCall) watchForRollback() {
 // needsRedeclaring reports whether this node must declare its jobs again, as after the rollback of a newer
 // revision (release) of the program. It must if no live node has a higher revision, and the stored jobs
 // come from another revision or its own last try failed.
-func (call *rememberedCall) needsRedeclaring() (bool, error) {
-	if err := call.announceRevision(call.ctx); err != nil { // in case the lock that shows this revision was lost
+func (d *rememberedDeclaration) needsRedeclaring() (bool, error) {
+	if err := d.announceRevision(d.ctx); err != nil { // in case the lock that shows this revision was lost
 		return false, err
 	}
-	higher, err := call.s.higherRevision(call.owner, call.options.Revision)
+	higher, err := d.s.higherRevision(d.owner, d.options.Revision)
 	if err != nil || higher > 0 {
 		return false, err
 	}
-	record, err := call.s.revisionRecord(call.owner)
+	record, err := d.s.revisionRecord(d.owner)
 	storedRevision := record.GetHolder()
-	return call.lastTryFailed || storedRevision != strconv.FormatUint(call.options.Revision, 10), err
+	return d.lastTryFailed || storedRevision != strconv.FormatUint(d.options.Revision, 10), err
 }
 
 // declareAgain applies this node's list of jobs once more, after the nodes with a higher revision (a newer
 // release of the program) have gone. It logs the outcome.
-func (call *rememberedCall) declareAgain() {
+func (d *rememberedDeclaration) declareAgain() {
 	// A fresh declaration counts its results from zero. It takes over the lock that shows the revision.
-	again := &rememberedCall{declaration: call.s.newDeclaration(call.declaredList), revisionLock: call.revisionLock}
-	higher, err := call.s.declareUnderLock(call.ctx, again)
-	call.revisionLock, call.lastTryFailed = again.revisionLock, err != nil
+	again := &rememberedDeclaration{declaration: d.newDeclaration(d.declaredList), revisionLock: d.revisionLock}
+	higher, err := d.s.declareUnderLock(d.ctx, again)
+	d.revisionLock, d.lastTryFailed = again.revisionLock, err != nil
 	switch {
-	case higher > 0 || call.ctx.Err() != nil: // superseded or stopped: nothing to log
+	case higher > 0 || d.ctx.Err() != nil: // superseded or stopped: nothing to log
 	case err != nil:
-		call.s.log.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", call.owner, "revision", call.options.Revision, "error", err)
+		d.s.log.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", d.owner, "revision", d.options.Revision, "error", err)
 	default:
 		out := again.result(nil)
-		call.s.log.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", "owner", call.owner, "revision", call.options.Revision,
+		d.s.log.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", "owner", d.owner, "revision", d.options.Revision,
 			"added", len(out.Added), "changed", len(out.Changed), "removed", len(out.Removed), "unchanged", out.Unchanged)
 	}
 }
 
 // releaseRevisionLock releases the lock by which other nodes see that this node declares the revision.
-func (call *rememberedCall) releaseRevisionLock() {
-	if call.revisionLock == nil {
+func (d *rememberedDeclaration) releaseRevisionLock() {
+	if d.revisionLock == nil {
 		return
 	}
 	ctx, cancel := context.WithTimeout(context.Background(), unlockTimeout)
 	defer cancel()
-	_ = call.revisionLock.Unlock(ctx)
+	_ = d.revisionLock.Unlock(ctx)
 }
 
 // stopWatchers ends the goroutines that would repeat declarations.
 func (r *revisions) stopWatchers() {
 	r.mu.Lock()
 	defer r.mu.Unlock()
-	for _, call := range r.byOwner {
-		call.stopWatcher()
+	for _, d := range r.byOwner {
+		d.stopWatcher()
 	}
 }

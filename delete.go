@@ -5,6 +5,7 @@ import (
 	"errors"
 	"fmt"
 
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -39,6 +40,8 @@ func (s *Scheduler) DeleteWith(ctx context.Context, id string, o DeleteOptions) 
 
 // DeleteIf is Delete on the condition that the job still has the version that the caller last
 // saw. Otherwise it returns ErrConflict.
+//
+// Deprecated: Use [Scheduler.DeleteWith] with DeleteOptions.Version.
 func (s *Scheduler) DeleteIf(ctx context.Context, id string, version uint64) error {
 	if version == 0 || version == MustNotExist {
 		return invalid("version", "is required: the Job.Version that a read gave")
@@ -46,81 +49,44 @@ func (s *Scheduler) DeleteIf(ctx context.Context, id string, version uint64) err
 	return s.delete(ctx, id, DeleteOptions{Version: version})
 }
 
-// delete removes a job and ends its executions.
+// delete removes a job and ends its executions. One command ends only a limited number, and its Count says
+// how many are left.
 func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) error {
-	if err := checkID("id", id); err != nil {
+	c, err := s.beginCall(ctx, checkID("id", id))
+	if err != nil {
 		return err
 	}
-	for {
-		cmd, err := s.deleteCommand(ctx, id, o.DropTriggers)
-		if err != nil {
-			return err
-		}
-		body := cmd.GetDelete()
-		body.HasExpect, body.ExpectVersion = o.Version != 0, o.Version
-		res, err := s.commitCall(ctx, cmd)
-		switch {
-		case refusedForTriggers(res, err):
-			return fmt.Errorf("%w: %s", ErrTriggersWaiting, res.Text)
-		case err != nil:
-			return err
-		case res.Code == raftfsm.Code_CODE_STALE:
-			continue // the job has changed since it was read, and nothing was done
-		case hasExecutionsLeft(res):
-			return s.endRemainingExecutions(ctx, id, o.DropTriggers)
-		}
-		return nil
+	last, err := c.commit(ctx, change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+		return s.deleteCommand(id, o, old), nil
+	}})
+	if errors.Is(err, ErrConflict) && last.res.GetCount() > 0 { // in a refusal, Count is the number of triggers
+		return fmt.Errorf("%w: %s", ErrTriggersWaiting, last.res.Text)
 	}
-}
-
-// endRemainingExecutions repeats the Delete command for a deleted job until all its executions have
-// ended, because one command ends only a limited number.
-func (s *Scheduler) endRemainingExecutions(ctx context.Context, id string, dropTriggers bool) error {
-	const versionOfNoJob = 0
-	for {
-		cmd, err := s.deleteCommand(ctx, id, dropTriggers)
-		if err != nil {
-			return err
-		}
-		body := cmd.GetDelete()
-		body.HasExpect, body.ExpectVersion = true, versionOfNoJob // spares a job that was put again
-		res, err := s.commitCall(ctx, cmd)
-		switch {
-		case errors.Is(err, ErrNotFound), errors.Is(err, ErrConflict):
-			return nil // another call has removed the rest, or the job was put again
-		case err != nil:
-			return err
-		case res.Code != raftfsm.Code_CODE_STALE && !hasExecutionsLeft(res):
-			return nil
+	for err == nil && last.res.Count > 0 {
+		last, err = c.commit(ctx, fixed(need{}, continueDeletion(id)))
+		if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
+			return nil // another call has ended the rest, or the job was put again
 		}
 	}
+	return err
 }
 
-// refusedForTriggers reports whether a Delete was refused because triggers wait. Count is their number.
-func refusedForTriggers(res *raftfsm.Result, err error) bool {
-	return errors.Is(err, ErrConflict) && res.GetCount() > 0
+// continueDeletion makes the command that ends more executions of a deleted job. It expects version 0, no
+// job, and so spares one that somebody has put again.
+func continueDeletion(id string) *raftfsm.Command {
+	return &raftfsm.Command{Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}
 }
-
-// hasExecutionsLeft reports whether an accepted Delete has left executions for another one to end.
-func hasExecutionsLeft(res *raftfsm.Result) bool { return res.Count != 0 }
 
 // deleteCommand makes the command that deletes a job. It records due times that passed while no node
 // was running, because nothing would record them after the deletion. The three Base fields identify the
 // state of the job that was read, so that the state machine can refuse an outdated command.
-func (s *Scheduler) deleteCommand(ctx context.Context, id string, dropTriggers bool) (*raftfsm.Command, error) {
-	if err := s.begin(ctx); err != nil {
-		return nil, err
-	}
-	old, err := s.readJob(id)
-	if err != nil {
-		return nil, err
-	}
+func (s *Scheduler) deleteCommand(id string, o DeleteOptions, old planner.StoredJob) *raftfsm.Command {
 	now := s.now()
-	unrecordedDueTimes := s.dueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED)
 	body := &raftfsm.Delete{
 		Job: id, BaseVersion: old.Job.GetVersion(), BaseDue: old.Due(), BaseWithdrawn: old.State.Withdrawn,
-		Overdue:      unrecordedDueTimes,
-		DropTriggers: dropTriggers && s.node.Level() >= raftfsm.Level4, // triggers with a time exist only from this level on
+		HasExpect: o.Version != 0, ExpectVersion: o.Version,
+		Overdue:      s.dueTimes.UnrecordedUpTo(id, old, now, store.Reason_REASON_DELETED),
+		DropTriggers: o.DropTriggers && s.node.Level() >= raftfsm.Level4, // triggers with a time exist only from this level on
 	}
-	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}, nil
+	return &raftfsm.Command{Now: now.UnixNano(), Body: &raftfsm.Command_Delete{Delete: body}}
 }

@@ -40,8 +40,10 @@ var (
 	ErrFenced = errors.New("chronos: fenced")
 	// ErrClosed means that the scheduler was closed.
 	ErrClosed = errors.New("chronos: closed")
-	// ErrUncertain accompanies another error if the call may have taken effect, or may still do
-	// so. These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume and Cancel, and
+	// ErrUncertain accompanies another error if the call may have taken effect, also in part, or
+	// may still do so.
+	//
+	// These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume and Cancel, and
 	// Trigger and Backfill with a Key.
 	ErrUncertain = errors.New("chronos: the outcome is uncertain")
 	// ErrDiskFull means that there is not enough free space to write safely. Nothing was
@@ -90,9 +92,22 @@ func noExecution(id string) error {
 // call may have taken effect.
 func translate(err error) error {
 	if errors.Is(err, raftfsm.ErrUncertain) && !errors.Is(err, ErrUncertain) {
-		return fmt.Errorf("%w (%w)", toPublic(err), ErrUncertain)
+		return uncertain(toPublic(err))
 	}
 	return toPublic(err)
+}
+
+// uncertain returns an error that also matches ErrUncertain.
+func uncertain(err error) error {
+	if errors.Is(err, ErrUncertain) {
+		return err
+	}
+	return fmt.Errorf("%w (%w)", err, ErrUncertain)
+}
+
+// isRefusal reports whether the arguments or the state are the reason for an error.
+func isRefusal(err error) bool {
+	return errors.Is(err, ErrInvalid) || errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) || errors.Is(err, ErrRejected)
 }
 
 // publicError adds a public error to an error of an internal package.

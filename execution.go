@@ -172,12 +172,16 @@ type Waiting string
 // What a pending execution can wait for.
 const (
 	WaitingNone     Waiting = ""
-	WaitingRoom     Waiting = "room"      // a node that is running, has the handler and has capacity
-	WaitingCapacity         = WaitingRoom // the same value under a clearer name
-	WaitingInstant  Waiting = "instant"   // the time of its next attempt, or of its trigger
-	WaitingOverlap  Waiting = "overlap"   // another execution of the job
-	WaitingKey      Waiting = "key"       // a slot of the job's concurrency key, or its rate
+	WaitingCapacity Waiting = "room"    // a node that is running, has the handler and has capacity
+	WaitingInstant  Waiting = "instant" // the time of its next attempt, or of its trigger
+	WaitingOverlap  Waiting = "overlap" // another execution of the job
+	WaitingKey      Waiting = "key"     // a slot of the job's concurrency key, or its rate
 )
+
+// WaitingRoom is another name for WaitingCapacity.
+//
+// Deprecated: Use [WaitingCapacity].
+const WaitingRoom Waiting = WaitingCapacity
 
 var (
 	statusNames = map[store.Status]Status{
@@ -202,7 +206,7 @@ var (
 		store.Origin_ORIGIN_BACKFILL: OriginBackfill, store.Origin_ORIGIN_FOLLOW: OriginFollow,
 	}
 	waitNames = map[store.Wait]Waiting{
-		store.Wait_WAIT_ROOM: WaitingRoom, store.Wait_WAIT_INSTANT: WaitingInstant,
+		store.Wait_WAIT_ROOM: WaitingCapacity, store.Wait_WAIT_INSTANT: WaitingInstant,
 		store.Wait_WAIT_OVERLAP: WaitingOverlap, store.Wait_WAIT_KEY: WaitingKey, store.Wait_WAIT_ASSIGNED: WaitingInstant,
 		store.Wait_WAIT_TURN: WaitingOverlap, store.Wait_WAIT_TRIGGER: WaitingInstant,
 	}
@@ -258,23 +262,24 @@ func timeFrom(ns int64) time.Time {
 // ends, and the execution is canceled when its handler returns an error. An execution that has
 // ended stays as it is.
 func (s *Scheduler) Cancel(ctx context.Context, id string) error {
-	return s.cancel(ctx, id, false)
+	return s.cancel(ctx, id, need{}, &raftfsm.Cancel{})
 }
 
 // Terminate ends an execution in the ledger at once, whether or not its handler respects its
 // context. A later result of the handler is refused.
 func (s *Scheduler) Terminate(ctx context.Context, id string) error {
-	return s.cancel(ctx, id, true)
+	return s.cancel(ctx, id, need{}, &raftfsm.Cancel{Terminate: true})
 }
 
-// cancel carries out Cancel and Terminate.
-func (s *Scheduler) cancel(ctx context.Context, id string, terminate bool) error {
-	job, exec, err := splitExecution(id)
+// cancel commits a Cancel command for an execution. body has its options.
+func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raftfsm.Cancel) error {
+	var idErr error
+	body.Job, body.Execution, idErr = splitExecution(id)
+	c, err := s.beginCall(ctx, idErr)
 	if err != nil {
 		return err
 	}
-	body := &raftfsm.Cancel{Job: job, Execution: exec, Terminate: terminate}
-	_, err = s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}})
+	_, err = c.commit(ctx, fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}}))
 	return err
 }
 
@@ -331,24 +336,34 @@ type RedriveOptions struct {
 
 // RedriveWith is Redrive with options.
 func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions) (Execution, error) {
-	job, exec, err := splitExecution(id)
+	job, exec, idErr := splitExecution(id)
+	c, err := s.beginCall(ctx, idErr)
 	if err != nil {
 		return Execution{}, err
 	}
 	if err := s.refuseRetired(job); err != nil {
 		return Execution{}, err
 	}
+	var needs need
 	if o.StartOver {
-		if err := s.requireLevel(ctx, raftfsm.Level4, "RedriveOptions.StartOver"); err != nil {
-			return Execution{}, err
-		}
+		needs = need{raftfsm.Level4, "RedriveOptions.StartOver"}
 	}
 	body := &raftfsm.Redrive{Job: job, Execution: exec, StartOver: o.StartOver}
-	res, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}})
+	redriven, err := c.commit(ctx, fixed(needs, &raftfsm.Command{Body: &raftfsm.Command_Redrive{Redrive: body}}))
 	if err != nil {
 		return Execution{}, err
 	}
-	return s.Execution(ctx, store.JoinID(job, res.Execution))
+	return s.executionAfter(job, redriven.res), nil
+}
+
+// executionAfter returns the execution that a committed command has created or changed. The call must not
+// fail any more. So if the scheduler has closed meanwhile, or the record is gone, it returns what the result says.
+func (s *Scheduler) executionAfter(job string, res *raftfsm.Result) Execution {
+	if x, err := s.readExecution(job, res.Execution); err == nil {
+		return x
+	}
+	due, _ := store.KeyDue(res.Execution)
+	return Execution{ID: store.JoinID(job, res.Execution), Job: job, Due: timeFrom(due), Status: statusNames[res.Status], Count: 1}
 }
 
 // AttemptLog is what an attempt has logged.

@@ -38,13 +38,14 @@ func ExpireInPart(ctx context.Context, leader *Scheduler, node string) error {
 func PutUnchecked(ctx context.Context, s *Scheduler, id, handler string) error {
 	def := &store.Definition{Schedule: Every(time.Second).String(), Handler: handler, Retry: &store.Retry{MaxAttempts: 1}}
 	body := &raftfsm.Put{Job: id, Definition: def, NextDue: time.Now().Add(time.Second).UnixNano()}
-	_, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Put{Put: body}})
+	_, err := (&call{s: s}).commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_Put{Put: body}}))
 	return err
 }
 
 // TriggerUnchecked triggers such a job.
 func TriggerUnchecked(ctx context.Context, s *Scheduler, id string) error {
 	exec := store.ExecutionKey(time.Now().UnixNano(), store.Origin_ORIGIN_TRIGGER, "1")
-	_, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Trigger{Trigger: &raftfsm.Trigger{Job: id, Execution: exec}}})
+	body := &raftfsm.Trigger{Job: id, Execution: exec}
+	_, err := (&call{s: s}).commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_Trigger{Trigger: body}}))
 	return err
 }

@@ -46,7 +46,7 @@ func (s *Scheduler) Handle(name string, h Handler) error {
 	}
 	node := &handlerNode{
 		name: s.options.Node, agent: s.agent, view: s.view, parents: s.Parents,
-		proposeCheckpoint: s.proposeCheckpoint, tryEnableLevel: s.tryEnableLevel,
+		commitCheckpoint: s.commitCheckpoint, tryEnableLevel: s.tryEnableLevel,
 	}
 	err := s.dispatcher.Handle(name, func(ctx context.Context, a *dispatch.Attempt) error {
 		call, err := newHandlerCall(ctx, node, a)
@@ -91,6 +91,8 @@ type Call struct {
 type Around func(ctx context.Context, c Call) (context.Context, func(Attempt))
 
 // Middleware is another name for Around, as other job libraries use it.
+//
+// Deprecated: Use [Around].
 type Middleware = Around
 
 // dispatchMiddleware adapts the functions of Options.Around to the dispatcher.
@@ -175,12 +177,12 @@ func RetryAfter(d time.Duration, err error) error { return dispatch.RetryAfter(d
 
 // handlerNode is what a handler can use of the node that runs it.
 type handlerNode struct {
-	name              string
-	agent             *agent.Agent
-	view              func(func(*store.Reader) error) error
-	parents           func(ctx context.Context, id string) iter.Seq2[Parent, error]
-	proposeCheckpoint func(context.Context, *raftfsm.Checkpoint) (*raftfsm.Result, error)
-	tryEnableLevel    func(ctx context.Context, level uint32, feature string)
+	name             string
+	agent            *agent.Agent
+	view             func(func(*store.Reader) error) error
+	parents          func(ctx context.Context, id string) iter.Seq2[Parent, error]
+	commitCheckpoint func(context.Context, *raftfsm.Checkpoint) error
+	tryEnableLevel   func(ctx context.Context, level uint32, feature string)
 }
 
 // handlerCall is one call of a handler. Functions such as SetOutput find it in the handler's context.
@@ -300,9 +302,9 @@ func (c *handlerCall) checkpoint(ctx context.Context, data []byte) error {
 	job, exec, _ := store.SplitID(c.attempt.ID)
 	body := &raftfsm.Checkpoint{Job: job, Execution: exec, Token: c.attempt.Token, Number: number, Data: data}
 	for {
-		res, err := c.node.proposeCheckpoint(ctx, body)
-		if err == nil {
-			return resultError(res)
+		err := c.node.commitCheckpoint(ctx, body)
+		if err == nil || errors.Is(err, ErrFenced) {
+			return err
 		}
 		if !errors.Is(err, ErrNoLeader) {
 			return c.wrapIfRevoked(err)
@@ -321,7 +323,7 @@ func (c *handlerCall) checkpoint(ctx context.Context, data []byte) error {
 func (c *handlerCall) outliveAttemptBriefly(ctx context.Context) (context.Context, context.CancelFunc) {
 	out, cancel := context.WithCancel(context.WithoutCancel(ctx))
 	stop := context.AfterFunc(ctx, func() {
-		if attemptEnded := c.ctx.Err() != nil; attemptEnded && !c.revoked() {
+		if c.ctx.Err() != nil && !c.revoked() {
 			select {
 			case <-time.After(saveGrace):
 			case <-out.Done():
@@ -463,10 +465,10 @@ func Parents(ctx context.Context) iter.Seq2[Parent, error] {
 	return c.node.parents(ctx, c.attempt.ID)
 }
 
-// proposeCheckpoint tries once to commit a checkpoint. All members must support checkpoints.
-func (s *Scheduler) proposeCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) (*raftfsm.Result, error) {
-	if err := s.requireLevel(ctx, raftfsm.Level4, "Checkpoint"); err != nil {
-		return nil, err
-	}
-	return s.propose(ctx, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}})
+// commitCheckpoint tries once to commit a checkpoint. It does without beginCall, because a handler may save
+// one while Close waits for it.
+func (s *Scheduler) commitCheckpoint(ctx context.Context, body *raftfsm.Checkpoint) error {
+	c := &call{s: s}
+	_, err := c.commit(ctx, fixed(need{raftfsm.Level4, "Checkpoint"}, &raftfsm.Command{Body: &raftfsm.Command_Checkpoint{Checkpoint: body}}))
+	return err
 }

@@ -2,6 +2,7 @@ package chronos
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,65 +12,117 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
+// A need is the feature level that a change needs, and the field or call that needs it. The level says
+// which commands the log may hold, so it rises only when all members' programs know it. The zero need
+// is always met.
+type need struct {
+	level uint32
+	field string
+}
+
+// enableLevels raises the feature level for changes that need it. That cannot be undone, and ends the
+// time in which a user can go back to an older release. So it is done only for a command that the state
+// machine accepts in a rehearsal. Other changes get their outcome here, and must not be proposed: answered
+// has their indexes.
+func (c *call) enableLevels(ctx context.Context, all *changes) (answered map[int]bool, err error) {
+	s := c.s
+	at, highest := s.highestNeed(all.count, all.needs)
+	if highest.level == 0 {
+		return nil, nil
+	}
+	if err := s.awaitMembers(ctx, highest); err != nil {
+		if all.count > 1 {
+			err = fmt.Errorf("job %s: %w", all.job(at), err)
+		}
+		return nil, err
+	}
+	if err := s.syncInCluster(ctx); err != nil { // a rehearsal uses this node's state
+		return nil, err
+	}
+	answered = map[int]bool{}
+	// The highest level comes first, so that one step is enough and no refusal follows it.
+	for level := highest.level; level > s.node.Level(); level-- {
+		for i := 0; i < all.count && level > s.node.Level() && err == nil; i++ {
+			if all.needs(i).level == level {
+				answered[i], err = c.raiseIfAccepted(ctx, all, i)
+			}
+		}
+	}
+	return answered, err
+}
+
+// raiseIfAccepted raises the feature level for change i, unless that has nothing to do or is refused. In
+// these cases it answers the change.
+func (c *call) raiseIfAccepted(ctx context.Context, all *changes, i int) (answered bool, err error) {
+	cmd, err := c.rebuildCommand(all, i)
+	if cmd == nil {
+		return true, err
+	}
+	needs := all.needs(i)
+	res, err := c.s.node.Rehearse(ctx, needs.level, cmd)
+	if err != nil {
+		return false, translate(err)
+	}
+	if res.Code != raftfsm.Code_CODE_OK && res.Code != raftfsm.Code_CODE_STALE {
+		return true, c.answer(all, i, cmd, res)
+	}
+	return false, c.s.raiseLevel(ctx, needs)
+}
+
+// highestNeed returns the first of count needs that has the highest level, and its index. It returns
+// the zero need if the level in use meets them all.
+func (s *Scheduler) highestNeed(count int, needs func(i int) need) (at int, highest need) {
+	inUse := s.node.Level()
+	if needs == nil || inUse == raftfsm.Level { // saves going through a long list
+		return 0, need{}
+	}
+	for i := range count {
+		if n := needs(i); n.level > max(inUse, highest.level) {
+			at, highest = i, n
+		}
+	}
+	return at, highest
+}
+
+// raiseLevel meets a need whose level all members know.
+func (s *Scheduler) raiseLevel(ctx context.Context, n need) error {
+	if s.node.Level() >= n.level {
+		return nil
+	}
+	return translate(s.node.RaiseTo(ctx, n.level, n.field+" needs it"))
+}
+
+// checkMembers refuses a need that a member of the cluster does not know.
+func (s *Scheduler) checkMembers(n need) error {
+	if s.node.Level() >= n.level {
+		return nil
+	}
+	tooOld, err := s.node.Below(n.level)
+	if err != nil || len(tooOld) == 0 {
+		return translate(err)
+	}
+	return memberTooOld(n.field, n.level, tooOld)
+}
+
 // levelPatience is how long a call waits until all members report their feature level. They do
 // so shortly after a cluster starts or is upgraded.
 const levelPatience = 5 * time.Second
 
-// requireJobLevel enables the feature level that a job needs. It refuses a job that a member of the
-// cluster would not understand.
-func (s *Scheduler) requireJobLevel(ctx context.Context, j *Job) error {
-	level, field := j.level()
-	return s.requireLevel(ctx, level, field)
-}
-
-// checkLevel refuses a job that a member of the cluster would not understand. Unlike requireJobLevel,
-// it changes nothing.
-func (s *Scheduler) checkLevel(j *Job) error {
-	level, field := j.level()
-	if s.node.Level() >= level {
-		return nil
-	}
-	tooOld, err := s.node.Below(level)
-	if err != nil || len(tooOld) == 0 {
-		return translate(err)
-	}
-	return memberTooOld(field, level, tooOld)
-}
-
-// requireLevel enables the feature level that a field or call needs. The level says which commands the
-// log may hold, so it rises only when all members' programs know it. requireLevel waits up to
-// levelPatience for that, and then refuses the field.
-func (s *Scheduler) requireLevel(ctx context.Context, level uint32, field string) error {
-	if s.node.Level() >= level {
-		return nil
-	}
-	if err := s.begin(ctx); err != nil {
-		return err
-	}
-	if _, err := actorOf(ctx); err != nil { // the call would fail, and a level cannot be lowered again
-		return err
-	}
-	for deadline := time.Now().Add(levelPatience); s.node.Level() < level; {
-		if s.closed() {
-			return ErrClosed
-		}
-		tooOld, err := s.node.Below(level)
-		if err != nil {
-			return translate(err)
-		}
-		if len(tooOld) == 0 {
-			return translate(s.node.RaiseTo(ctx, level, field+" needs it"))
-		}
-		if time.Now().After(deadline) {
-			return memberTooOld(field, level, tooOld)
+// awaitMembers is checkMembers with levelPatience.
+func (s *Scheduler) awaitMembers(ctx context.Context, n need) error {
+	for deadline := time.Now().Add(levelPatience); ; {
+		err := s.checkMembers(n)
+		if !errors.Is(err, ErrInvalid) || time.Now().After(deadline) {
+			return err
 		}
 		select {
 		case <-time.After(20 * time.Millisecond):
 		case <-ctx.Done():
-			return ctx.Err()
+		}
+		if err := s.begin(ctx); err != nil {
+			return err
 		}
 	}
-	return nil
 }
 
 // memberTooOld is the error that names a member whose version prevents the use of a field. tooOld has
@@ -87,71 +140,59 @@ const enableMax = time.Second
 
 // tryEnableLevel enables a feature level for a call that can do without it, if all members know the
 // level.
-func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, call string) {
+func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, feature string) {
 	if s.node.Level() >= level {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, enableMax)
 	defer cancel()
-	if tooOld, err := s.node.Below(level); err == nil && len(tooOld) == 0 {
-		_ = s.node.RaiseTo(ctx, level, call+" needs it") // the next call tries again
+	if n := (need{level, feature}); s.checkMembers(n) == nil {
+		_ = s.raiseLevel(ctx, n) // the next call tries again
 	}
 }
 
-// level returns the feature level that a job needs, and the field that needs it. Each field needs the
+// needs returns the feature level that a job needs, and the field that needs it. Each field needs the
 // level that introduced it, because older programs in the cluster would not understand it.
-func (j *Job) level() (level uint32, field string) {
+func (j *Job) needs() need {
 	p := j.Placement
 	switch {
 	case j.Overlap == OverlapQueue:
-		return raftfsm.Level4, "Job.Overlap"
+		return need{raftfsm.Level4, "Job.Overlap"}
 	case j.TriggerOverlap != "":
-		return raftfsm.Level4, "Job.TriggerOverlap"
+		return need{raftfsm.Level4, "Job.TriggerOverlap"}
 	case !j.Follow.isZero():
-		return raftfsm.Level4, "Job.Follow"
+		return need{raftfsm.Level4, "Job.Follow"}
 	case j.Concurrency.Rate != 0:
-		return raftfsm.Level4, "Job.Concurrency.Rate"
+		return need{raftfsm.Level4, "Job.Concurrency.Rate"}
 	case j.PauseAfterFailures != 0:
-		return raftfsm.Level4, "Job.PauseAfterFailures"
+		return need{raftfsm.Level4, "Job.PauseAfterFailures"}
 	case j.Retention.Versions != 0:
-		return raftfsm.Level4, "Job.Retention.Versions"
+		return need{raftfsm.Level4, "Job.Retention.Versions"}
 	case j.Retry.MaxLost != 0:
-		return raftfsm.Level3, "Job.Retry.MaxLost"
+		return need{raftfsm.Level3, "Job.Retry.MaxLost"}
 	case schedule.NeedsLevel3(j.Schedule.builder.Specs()):
-		return raftfsm.Level3, "Job.Schedule"
+		return need{raftfsm.Level3, "Job.Schedule"}
 	case j.Webhook != nil && len(j.Webhook.RetryCodes) > 0:
-		return raftfsm.Level3, "Job.Webhook.RetryCodes"
+		return need{raftfsm.Level3, "Job.Webhook.RetryCodes"}
 	case j.RunOnFullDisk:
-		return raftfsm.Level3, "Job.RunOnFullDisk"
+		return need{raftfsm.Level3, "Job.RunOnFullDisk"}
 	case len(p.Labels) > 0 || p.EveryNode || p.Sticky:
-		return raftfsm.Level2, "Job.Placement"
+		return need{raftfsm.Level2, "Job.Placement"}
 	case j.Concurrency.Key != "":
-		return raftfsm.Level2, "Job.Concurrency"
+		return need{raftfsm.Level2, "Job.Concurrency"}
 	case j.SucceedWithin != 0:
-		return raftfsm.Level2, "Job.SucceedWithin"
+		return need{raftfsm.Level2, "Job.SucceedWithin"}
 	}
-	return raftfsm.LevelFirst, ""
+	return need{raftfsm.LevelFirst, ""}
 }
 
-// requireJobLevels enables the feature levels that jobs need. It fails if a member of the cluster does
-// not support them.
-func (s *Scheduler) requireJobLevels(ctx context.Context, jobs []Job) error {
-	if atHighestLevel := s.node.Level() == raftfsm.Level; atHighestLevel { // saves going through a long list
-		return nil
+// needs returns the feature level that a trigger needs.
+func (req TriggerRequest) needs() need {
+	switch {
+	case req.Overlap == OverlapQueue:
+		return need{raftfsm.Level4, "TriggerRequest.Overlap"}
+	case !req.At.IsZero():
+		return need{raftfsm.Level4, "TriggerRequest.At"}
 	}
-	for i := range jobs {
-		if err := s.requireJobLevel(ctx, &jobs[i]); err != nil {
-			return fmt.Errorf("job %s: %w", jobs[i].ID, err)
-		}
-	}
-	return nil
-}
-
-// requireOverlapLevel enables the feature level that the overlap policy of a request needs. Only
-// OverlapQueue needs one, because older programs do not know it.
-func (s *Scheduler) requireOverlapLevel(ctx context.Context, overlap Overlap, field string) error {
-	if overlap != OverlapQueue {
-		return nil
-	}
-	return s.requireLevel(ctx, raftfsm.Level4, field)
+	return need{}
 }

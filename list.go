@@ -143,9 +143,14 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 	if err != nil {
 		return Execution{}, err
 	}
+	return s.readExecution(job, exec)
+}
+
+// readExecution reads one record of the ledger by its key.
+func (s *Scheduler) readExecution(job, exec string) (Execution, error) {
 	var x *store.Execution
 	var lacks string
-	err = s.node.Store().View(func(r *store.Reader) (err error) {
+	err := s.viewStore(func(r *store.Reader) (err error) {
 		if x, err = r.Execution(job, exec); err == nil && x != nil {
 			lacks, err = (&ledger.MissingFinder{Reader: r}).Of(job, x) // a handler or label that no node has
 		}
@@ -155,7 +160,7 @@ func (s *Scheduler) Execution(ctx context.Context, id string) (Execution, error)
 		return Execution{}, translate(err)
 	}
 	if x == nil {
-		return Execution{}, noExecution(id)
+		return Execution{}, noExecution(store.JoinID(job, exec))
 	}
 	out := executionFrom(job, exec, x, s.now())
 	out.Missing = lacks

@@ -39,7 +39,7 @@ func (l *Lock) FencingToken() uint64 { return l.token }
 func (l *Lock) Context() context.Context { return l.ctx }
 
 // Unlock releases the lock. It returns ErrFenced if the lock was already lost. After another
-// error, the scheduler keeps trying to release it.
+// error, the scheduler keeps trying to release it, so that error matches ErrUncertain.
 func (l *Lock) Unlock(ctx context.Context) error {
 	if !l.s.locks.drop(l) {
 		if errors.Is(context.Cause(l.ctx), ErrFenced) {
@@ -47,13 +47,12 @@ func (l *Lock) Unlock(ctx context.Context) error {
 		}
 		return nil // it was released before
 	}
-	cmd := l.releaseCommand()
-	res, err := l.s.propose(ctx, cmd)
-	if err != nil {
-		l.s.agent.Commit(cmd) // repeats it until it is committed
-		return err
+	o, err := (&call{s: l.s}).commit(ctx, fixed(need{}, l.releaseCommand()))
+	if err != nil && o.res == nil {
+		l.s.agent.Commit(l.releaseCommand()) // repeats it until it is committed
+		return uncertain(err)
 	}
-	return resultError(res)
+	return err
 }
 
 func (l *Lock) releaseCommand() *raftfsm.Command {
@@ -115,24 +114,26 @@ type acquired struct {
 func (s *Scheduler) acquireLock(name string) acquired {
 	incarnation := s.agent.Incarnation()
 	request := &raftfsm.Acquire{Name: name, Node: s.options.Node, Incarnation: incarnation, Holder: uuid.NewString()}
-	res, err := s.propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}})
+	ask := func() (outcome, error) {
+		cmd := &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}}
+		return (&call{s: s}).commit(context.Background(), fixed(need{}, cmd))
+	}
+	o, err := ask()
 	for wait := 10 * time.Millisecond; errors.Is(err, ErrUncertain) && !s.closed(); wait = min(2*wait, time.Second) {
 		select {
 		case <-time.After(wait): // back off: the cause, such as a full disk, may last
 		case <-s.node.Stopped():
 		}
 		// Repeating is safe: if this Holder ID already has the lock, the request succeeds again.
-		res, err = s.propose(context.Background(), &raftfsm.Command{Body: &raftfsm.Command_Acquire{Acquire: request}})
+		o, err = ask()
 	}
 	switch {
+	case o.res.GetCode() == raftfsm.Code_CODE_BUSY:
+		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, o.res.Text)}
 	case err != nil:
 		return acquired{err: err}
-	case res.Code == raftfsm.Code_CODE_BUSY:
-		return acquired{err: fmt.Errorf("%w: lock %q is held by node %q", ErrConflict, name, res.Text)}
-	case res.Code != raftfsm.Code_CODE_OK:
-		return acquired{err: resultError(res)}
 	}
-	return s.registerLock(name, res.Token, incarnation)
+	return s.registerLock(name, o.res.Token, incarnation)
 }
 
 // registerLock records a lock that the cluster has granted, and returns it. The grant is tied to the node's

@@ -4,9 +4,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"sync"
 	"time"
 
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
@@ -17,13 +17,11 @@ import (
 // end any more. A job that paused itself (Job.PauseOnFailure) can still become overdue
 // (Job.SucceedWithin). Pausing it stores the note, and ends the alarm.
 func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
-	if err := checkID("id", id); err != nil {
+	c, err := s.beginCall(ctx, checkID("id", id), checkText("note", note, maxNote))
+	if err != nil {
 		return err
 	}
-	if err := checkText("note", note, maxNote); err != nil {
-		return err
-	}
-	_, err := s.commitCall(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id}}})
+	_, err = c.commit(ctx, fixed(need{}, pauseCommand(id, 0, note)))
 	return err
 }
 
@@ -33,23 +31,28 @@ func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
 // The newest call counts. PauseUntil gives a paused job another end, and Pause takes the end
 // away. If the job pauses itself meanwhile (Job.PauseOnFailure), it stays paused until Resume.
 func (s *Scheduler) PauseUntil(ctx context.Context, id string, until time.Time, note string) error {
-	if err := checkID("id", id); err != nil {
+	c, err := s.beginCall(ctx, checkID("id", id), checkText("note", note, maxNote), checkPauseEnd(until, s.now()))
+	if err != nil {
 		return err
 	}
-	if err := checkText("note", note, maxNote); err != nil {
-		return err
-	}
+	_, err = c.commit(ctx, fixed(need{raftfsm.Level4, "PauseUntil"}, pauseCommand(id, until.UnixNano(), note)))
+	return err
+}
+
+// checkPauseEnd refuses a time that has passed or cannot be stored.
+func checkPauseEnd(until, now time.Time) error {
 	switch {
 	case until.Year() >= 2262: // Unix nanoseconds overflow in that year
 		return invalid("until", "%s is too far ahead; use Pause", until.UTC().Format(time.RFC3339))
-	case !until.After(s.now()):
+	case !until.After(now):
 		return invalid("until", "%s is not after now", until.UTC().Format(time.RFC3339))
 	}
-	if err := s.requireLevel(ctx, raftfsm.Level4, "PauseUntil"); err != nil {
-		return err
-	}
-	_, err := s.commitCall(ctx, &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id, Until: until.UnixNano()}}})
-	return err
+	return nil
+}
+
+// pauseCommand makes the command that pauses a job. until is 0 for a pause without an end.
+func pauseCommand(id string, until int64, note string) *raftfsm.Command {
+	return &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id, Until: until}}}
 }
 
 // SkipRun skips the job's next run. due is when that is, as the caller has seen it in
@@ -59,16 +62,15 @@ func (s *Scheduler) PauseUntil(ctx context.Context, id string, until time.Time, 
 // If that run is not the next one any more, SkipRun returns ErrConflict. Chronos commits a run
 // up to a second before it is due.
 func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error {
-	if err := checkID("id", id); err != nil {
+	c, err := s.beginCall(ctx, checkID("id", id))
+	if err != nil {
 		return err
 	}
 	if due.IsZero() {
 		return invalid("due", "is required: the JobState.NextDue that a read gave")
 	}
-	if err := s.requireLevel(ctx, raftfsm.Level4, "SkipRun"); err != nil {
-		return err
-	}
-	_, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_SkipRun{SkipRun: &raftfsm.SkipRun{Job: id, Due: due.UnixNano()}}})
+	cmd := &raftfsm.Command{Body: &raftfsm.Command_SkipRun{SkipRun: &raftfsm.SkipRun{Job: id, Due: due.UnixNano()}}}
+	_, err = c.commit(ctx, fixed(need{raftfsm.Level4, "SkipRun"}, cmd))
 	return err
 }
 
@@ -76,39 +78,22 @@ func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error
 // skipped. Use Backfill to run them late. Resume also takes back a SkipRun, and counts failures
 // from now (Job.PauseAfterFailures).
 func (s *Scheduler) Resume(ctx context.Context, id string) error {
-	if err := checkID("id", id); err != nil {
+	c, err := s.beginCall(ctx, checkID("id", id))
+	if err != nil {
 		return err
 	}
 	if err := s.syncInCluster(ctx); err != nil {
 		return err
 	}
-	return s.resume(ctx, id)
-}
-
-// resume is Resume without Sync. It builds the command again if the job has changed meanwhile.
-func (s *Scheduler) resume(ctx context.Context, id string) error {
-	for {
-		if err := s.begin(ctx); err != nil {
-			return err
-		}
-		cmd, err := s.resumeCommand(id)
-		if err != nil {
-			return err
-		}
-		res, err := s.commitCall(ctx, cmd)
-		if err != nil || res.Code == raftfsm.Code_CODE_OK { // else CODE_STALE
-			return err
-		}
-	}
+	_, err = c.commit(ctx, change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+		return s.resumeCommand(id, old)
+	}})
+	return err
 }
 
 // resumeCommand makes the command that resumes a job. It accounts for the due times of the
 // pause and sets the next one.
-func (s *Scheduler) resumeCommand(id string) (*raftfsm.Command, error) {
-	old, err := s.readJob(id)
-	if err != nil {
-		return nil, err
-	}
+func (s *Scheduler) resumeCommand(id string, old planner.StoredJob) (*raftfsm.Command, error) {
 	if old.Job == nil {
 		return nil, noJob(id)
 	}
@@ -122,58 +107,52 @@ func (s *Scheduler) resumeCommand(id string) (*raftfsm.Command, error) {
 
 // PauseAll pauses every job that the selector picks, and returns how many it paused.
 func (s *Scheduler) PauseAll(ctx context.Context, sel Selector, note string) (int, error) {
-	if err := checkText("note", note, maxNote); err != nil {
+	c, err := s.beginCall(ctx, checkText("note", note, maxNote))
+	if err != nil {
 		return 0, err
 	}
-	return s.forEachJob(ctx, sel, func(j Job) (bool, error) { return !j.State.Paused, s.Pause(ctx, j.ID, note) })
+	return c.setPaused(ctx, sel, true, func(id string, _ planner.StoredJob) (*raftfsm.Command, error) {
+		return pauseCommand(id, 0, note), nil
+	})
 }
 
 // ResumeAll resumes every paused job that the selector picks, and returns how many it resumed.
 func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
+	c, err := s.beginCall(ctx)
+	if err != nil {
+		return 0, err
+	}
 	if err := s.syncInCluster(ctx); err != nil {
 		return 0, err
 	}
-	return s.forEachJob(ctx, sel, func(j Job) (bool, error) { return j.State.Paused, s.resume(ctx, j.ID) })
+	return c.setPaused(ctx, sel, false, s.resumeCommand)
 }
 
-// concurrentJobs is how many jobs are changed concurrently, so that they share commits.
-const concurrentJobs = 64
-
-// forEachJob calls fn concurrently for the jobs that a selector picks, until one call fails. It
-// returns for how many jobs fn returned true.
-func (s *Scheduler) forEachJob(ctx context.Context, sel Selector, fn func(Job) (bool, error)) (n int, err error) {
-	var mu sync.Mutex
-	var firstErr error
-	var wg sync.WaitGroup
-	failed := func() error {
-		mu.Lock()
-		defer mu.Unlock()
-		return firstErr
-	}
-	slots := make(chan struct{}, concurrentJobs)
-	for job, err := range s.Jobs(ctx, sel) {
+// setPaused commits a command that pauses or resumes a job, for each job that a selector picks. It returns
+// how many of them were in the other state before.
+func (c *call) setPaused(ctx context.Context, sel Selector, paused bool, command func(id string, old planner.StoredJob) (*raftfsm.Command, error)) (n int, err error) {
+	var ids []string
+	var wasPaused []bool
+	for job, err := range c.s.Jobs(ctx, sel) {
 		if err != nil {
-			wg.Wait()
-			return n, err
+			return 0, err
 		}
-		if failed() != nil {
-			break
-		}
-		slots <- struct{}{}
-		wg.Go(func() {
-			defer func() { <-slots }()
-			counts, err := fn(job)
-			mu.Lock()
-			defer mu.Unlock()
+		ids, wasPaused = append(ids, job.ID), append(wasPaused, job.State.Paused)
+	}
+	err = c.commitEach(ctx, changes{
+		count:   len(ids),
+		job:     func(i int) string { return ids[i] },
+		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return command(ids[i], old) },
+		done: func(i int, o outcome) error {
 			switch {
-			case errors.Is(err, ErrNotFound): // deleted meanwhile
-			case err != nil && firstErr == nil:
-				firstErr = fmt.Errorf("job %s: %w", job.ID, err)
-			case err == nil && counts:
+			case errors.Is(o.err, ErrNotFound): // deleted meanwhile
+			case o.err != nil:
+				return fmt.Errorf("job %s: %w", ids[i], o.err)
+			case wasPaused[i] != paused:
 				n++
 			}
-		})
-	}
-	wg.Wait()
-	return n, firstErr
+			return nil
+		},
+	})
+	return n, err
 }

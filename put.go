@@ -1,7 +1,6 @@
 package chronos
 
 import (
-	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -33,26 +32,31 @@ import (
 // program may put such a job at every start. If you change its date, the job runs again. A job that was
 // removed after MaxRuns runs starts over if it has due times left.
 func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
-	if err := s.begin(ctx); err != nil {
+	c, err := s.beginCall(ctx, s.checkJob(&job))
+	if err != nil {
 		return Job{}, err
 	}
-	if err := s.validate(&job); err != nil {
+	o, err := c.commit(ctx, change{needs: job.needs(), job: job.ID, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+		return s.checkedPutCommand(ctx, &job, old)
+	}})
+	switch {
+	case err != nil:
 		return Job{}, err
+	case o.cmd == nil: // nothing was stored, because no due time is left
+		return s.exhaustedJob(job), nil
 	}
-	if err := s.checkFollowCycle(&job, noneListed); err != nil {
-		return Job{}, err
+	return s.jobAfterPut(o), nil
+}
+
+// checkedPutCommand checks a single job against the state, and makes the command that puts it.
+func (s *Scheduler) checkedPutCommand(ctx context.Context, job *Job, old planner.StoredJob) (*raftfsm.Command, error) {
+	if err := s.checkAgainstStored(job, old); err != nil {
+		return nil, err
 	}
-	if _, err := actorOf(ctx); err != nil { // refuse an invalid actor now: the next step may change the cluster
-		return Job{}, err
+	if err := s.checkFollowCycle(job, noneListed); err != nil {
+		return nil, err
 	}
-	if err := s.requireJobLevel(ctx, &job); err != nil {
-		return Job{}, err
-	}
-	stored, err := s.commitOne(ctx, job.ID, func(old planner.StoredJob) (*raftfsm.Command, error) { return s.putJobCommand(ctx, &job, old) })
-	if err == nil && stored.ID == "" { // nothing was stored, because no due time is left
-		stored = s.exhaustedJob(job)
-	}
-	return stored, err
+	return s.putJobCommand(ctx, job, old)
 }
 
 // Check reports what Put would do with the job, without doing it. It returns the job as it
@@ -62,27 +66,18 @@ func (s *Scheduler) Put(ctx context.Context, job Job) (Job, error) {
 // The errors are those of Put, including ErrConflict for Job.Version. Check uses what this node
 // knows; in a cluster, call Sync first to bring it up to date.
 func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes bool, err error) {
-	if err := s.begin(ctx); err != nil {
-		return Job{}, false, err
-	}
-	if err := s.checkLevel(&job); err != nil {
-		return Job{}, false, err
-	}
-	if err := s.validate(&job); err != nil {
-		return Job{}, false, err
-	}
-	if err := s.checkFollowCycle(&job, noneListed); err != nil {
+	if _, err := s.beginCall(ctx, s.checkJob(&job), s.checkMembers(job.needs())); err != nil {
 		return Job{}, false, err
 	}
 	old, err := s.readJob(job.ID)
 	if err != nil {
 		return Job{}, false, err
 	}
-	cmd, err := s.putJobCommand(ctx, &job, old)
+	cmd, err := s.checkedPutCommand(ctx, &job, old)
 	if err != nil {
 		return Job{}, false, err
 	}
-	if wouldNeverRun := cmd == nil; wouldNeverRun { // Put does not store such a job
+	if cmd == nil { // Put does not store a job that would never run
 		return s.exhaustedJob(job), false, nil
 	}
 	put := cmd.GetPut()
@@ -103,7 +98,8 @@ func (s *Scheduler) Check(ctx context.Context, job Job) (stored Job, changes boo
 // each of which is applied as a whole. After an error, some jobs may have been put; calling
 // PutAll again is safe.
 func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err error) {
-	if err := s.begin(ctx); err != nil {
+	c, err := s.beginCall(ctx)
+	if err != nil {
 		return 0, err
 	}
 	if _, bad := s.checkList(jobs, ""); len(bad) > 0 {
@@ -112,20 +108,18 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 		}
 		return 0, fmt.Errorf("job %d (%s): %w", bad[0].Index, bad[0].Job, bad[0].Err)
 	}
-	if err := s.requireJobLevels(ctx, jobs); err != nil {
-		return 0, err
-	}
-	err = s.commitEach(ctx, jobChanges{
-		Jobs: len(jobs),
-		ID:   func(i int) string { return jobs[i].ID },
-		Command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
+	err = c.commitEach(ctx, changes{
+		count: len(jobs),
+		needs: func(i int) need { return jobs[i].needs() },
+		job:   func(i int) string { return jobs[i].ID },
+		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
 			return s.putJobCommand(ctx, &jobs[i], old)
 		},
-		Done: func(i int, _ *raftfsm.Command, res *raftfsm.Result, err error) error {
-			if err = cmp.Or(err, resultError(res)); err != nil {
-				return fmt.Errorf("job %s: %w", jobs[i].ID, err)
+		done: func(i int, o outcome) error {
+			if o.err != nil {
+				return fmt.Errorf("job %s: %w", jobs[i].ID, o.err)
 			}
-			if res.GetChanged() {
+			if o.res.GetChanged() {
 				changed++
 			}
 			return nil
@@ -135,18 +129,22 @@ func (s *Scheduler) PutAll(ctx context.Context, jobs []Job) (changed int, err er
 }
 
 // Rollback creates a new version of the job with the definition of an earlier version,
-// including its secrets.
+// including its secrets. Like Put, it refuses jobs that would follow each other in a circle.
 func (s *Scheduler) Rollback(ctx context.Context, id string, version uint64) (Job, error) {
-	if err := s.begin(ctx); err != nil {
-		return Job{}, err
-	}
-	if err := checkID("id", id); err != nil {
+	c, err := s.beginCall(ctx, checkID("id", id))
+	if err != nil {
 		return Job{}, err
 	}
 	if err := s.syncInCluster(ctx); err != nil {
 		return Job{}, err
 	}
-	return s.commitOne(ctx, id, func(old planner.StoredJob) (*raftfsm.Command, error) { return s.rollbackCommand(ctx, id, version, old) })
+	o, err := c.commit(ctx, change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+		return s.rollbackCommand(ctx, id, version, old)
+	}})
+	if err != nil || o.cmd == nil {
+		return Job{}, err
+	}
+	return s.jobAfterPut(o), nil
 }
 
 // rollbackCommand makes the command that restores an earlier definition.
@@ -166,6 +164,9 @@ func (s *Scheduler) rollbackCommand(ctx context.Context, id string, version uint
 		return nil, fmt.Errorf("%w: job %q has no version %d to go back to", ErrNotFound, id, version)
 	}
 	job := s.jobFrom(id, v.Definition)
+	if err := s.checkFollowCycle(&job, noneListed); err != nil {
+		return nil, err
+	}
 	cmd, err := s.putCommand(ctx, &job, v.Definition, old)
 	if cmd != nil {
 		cmd.GetPut().RollbackTo = version
@@ -185,10 +186,6 @@ func (s *Scheduler) putJobCommand(ctx context.Context, job *Job, old planner.Sto
 // putCommand makes the command that gives a job a definition, or nil for a new job that would never run.
 // old is the job as this node has read it; the state machine notices if that is outdated.
 func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definition, old planner.StoredJob) (*raftfsm.Command, error) {
-	actor, err := actorOf(ctx)
-	if err != nil {
-		return nil, err
-	}
 	unchanged := old.Job != nil && proto.Equal(old.Job.Definition, def)
 	if !unchanged { // an edit could drop a run that is about to start, so it may wait up to a second
 		if err := s.letImminentRunStart(ctx, def, old); err != nil {
@@ -197,7 +194,7 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 	}
 	now := s.now()
 	put := newPut(job, def, old)
-	cmd := &raftfsm.Command{Now: now.UnixNano(), Actor: actor, Note: job.Note, Body: &raftfsm.Command_Put{Put: put}}
+	cmd := &raftfsm.Command{Now: now.UnixNano(), Note: job.Note, Body: &raftfsm.Command_Put{Put: put}}
 	if unchanged {
 		return cmd, nil // the state machine reports that nothing changed
 	}
@@ -205,7 +202,7 @@ func (s *Scheduler) putCommand(ctx context.Context, job *Job, def *store.Definit
 	if err != nil {
 		return nil, err
 	}
-	if expectsExistingJob := put.ExpectVersion != 0; due.Ended && !expectsExistingJob {
+	if due.Ended && put.ExpectVersion == 0 { // the caller expects no existing job
 		return nil, nil
 	}
 	put.NextDue = due.Next
@@ -265,13 +262,13 @@ func (s *Scheduler) letImminentRunStart(ctx context.Context, def *store.Definiti
 
 // jobAfterPut returns the job as this Put left it. The Put is committed, so later changes to the
 // job, or the end of the caller's context, must not turn it into an error.
-func (s *Scheduler) jobAfterPut(cmd *raftfsm.Command, res *raftfsm.Result) Job {
-	put := cmd.GetPut()
-	if current, err := s.readJob(put.Job); err == nil && current.Job.GetVersion() == res.Version {
+func (s *Scheduler) jobAfterPut(o outcome) Job {
+	put := o.cmd.GetPut()
+	if current, err := s.readJob(put.Job); err == nil && current.Job.GetVersion() == o.res.Version {
 		return s.jobWithState(put.Job, current.Job, current.State)
 	}
 	job := s.jobFrom(put.Job, put.Definition)
-	job.Version, job.Note = res.Version, cmd.Note
+	job.Version, job.Note = o.res.Version, o.cmd.Note
 	return job
 }
 

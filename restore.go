@@ -3,6 +3,7 @@ package chronos
 import (
 	"bufio"
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -48,7 +49,7 @@ func (s *Scheduler) Restore(ctx context.Context, r io.Reader) error {
 		return fmt.Errorf("%w: Restore runs already", ErrConflict)
 	}
 	defer s.restoring.Unlock()
-	if err := s.requireLevel(ctx, raftfsm.Level2, "Restore"); err != nil {
+	if err := s.awaitMembers(ctx, need{raftfsm.Level2, "Restore"}); err != nil {
 		return err
 	}
 	if err := s.requireEmpty(ctx); err != nil {
@@ -71,9 +72,11 @@ func (s *Scheduler) restoreFrom(ctx context.Context, scratch *store.Store, r io.
 		err = scratch.Restore(in) // also checks the whole backup
 	}
 	if err != nil {
-		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
+		// An ended context cuts the backup off, which must not read as damage.
+		return translate(fmt.Errorf("restore: nothing was changed: %w", cmp.Or(ctx.Err(), err)))
 	}
-	if err := s.awaitBackupLevel(ctx, scratch.Applied().GetLevel()); err != nil {
+	needs := need{max(scratch.Applied().GetLevel(), raftfsm.Level2), "Restore"}
+	if err := s.awaitBackupLevel(ctx, needs); err != nil {
 		return err
 	}
 	tokenFloor := scratch.Applied().GetSequence() + tokenGap // above the fencing tokens issued since the backup
@@ -82,6 +85,9 @@ func (s *Scheduler) restoreFrom(ctx context.Context, scratch *store.Store, r io.
 	settled, err := raftfsm.Settle(ctx, scratch, now.UnixNano(), s.missedSinceBackup(scratch, now))
 	if err != nil {
 		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
+	}
+	if err := s.raiseLevel(ctx, needs); err != nil { // only now: a backup that is refused changes nothing
+		return err
 	}
 	if err := s.loadRestore(ctx, scratch, tokenFloor); err != nil {
 		return err
@@ -95,14 +101,14 @@ func (s *Scheduler) restoreFrom(ctx context.Context, scratch *store.Store, r io.
 // old scheduler issued after the backup.
 const tokenGap = 1 << 32
 
-// awaitBackupLevel enables the feature level (the version of the stored data and commands) that a backup
-// needs. It fails if this program, or another member of the cluster, is too old for that level.
-func (s *Scheduler) awaitBackupLevel(ctx context.Context, level uint32) error {
-	if supported := s.node.Knows(); level > supported {
+// awaitBackupLevel fails if this program, or another member of the cluster, is too old for the feature
+// level that a backup needs.
+func (s *Scheduler) awaitBackupLevel(ctx context.Context, n need) error {
+	if supported := s.node.Knows(); n.level > supported {
 		return fmt.Errorf("%w: the backup is of feature level %d, this program knows %d: upgrade the module "+
-			"github.com/chronos-go/chronos", ErrConflict, level, supported)
+			"github.com/chronos-go/chronos", ErrConflict, n.level, supported)
 	}
-	return s.requireLevel(ctx, level, "Restore")
+	return s.awaitMembers(ctx, n)
 }
 
 // requireEmpty returns an error if the scheduler has jobs or history, or if another live node is restoring

@@ -91,6 +91,8 @@ type Ended struct {
 }
 
 // OutcomeCount is another name for Ended.
+//
+// Deprecated: Use [Ended].
 type OutcomeCount = Ended
 
 // Member is a node of a cluster, as it last described itself.

@@ -7,6 +7,7 @@ import (
 
 	"github.com/google/uuid"
 
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/raftfsm"
 	"github.com/chronos-go/chronos/store"
 )
@@ -38,39 +39,35 @@ type TriggerRequest struct {
 // the job is paused, and the overlap policy applies: the Status of the returned execution says
 // whether it was skipped. See Job.TriggerOverlap for triggers that must not be skipped.
 func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) (Execution, error) {
-	if err := checkID("id", id); err != nil {
-		return Execution{}, err
-	}
-	if err := req.check(); err != nil {
+	c, err := s.beginCall(ctx, checkID("id", id), req.check())
+	if err != nil {
 		return Execution{}, err
 	}
 	if err := s.refuseRetired(id); err != nil {
 		return Execution{}, err
 	}
-	if err := s.requireOverlapLevel(ctx, req.Overlap, "TriggerRequest.Overlap"); err != nil {
-		return Execution{}, err
-	}
-	if !req.At.IsZero() {
-		if err := s.requireLevel(ctx, raftfsm.Level4, "TriggerRequest.At"); err != nil {
-			return Execution{}, err
-		}
-	}
-	unique, err := commandID()
+	o, err := c.commit(ctx, change{needs: req.needs(), command: func(planner.StoredJob) (*raftfsm.Command, error) {
+		return req.command(id, s.now().UnixNano())
+	}})
 	if err != nil {
 		return Execution{}, err
 	}
-	now := s.now().UnixNano()
+	return s.executionAfter(id, o.res), nil
+}
+
+// command makes the command that triggers a job.
+func (req TriggerRequest) command(job string, now int64) (*raftfsm.Command, error) {
+	unique, err := commandID()
+	if err != nil {
+		return nil, err
+	}
 	overlap, _ := storedValue(overlapNames, req.Overlap)
 	body := &raftfsm.Trigger{
-		Job: id, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, hexID(unique)),
+		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, hexID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
 		At: triggerTime(req.At),
 	}
-	res, err := s.commitCall(ctx, &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}})
-	if err != nil {
-		return Execution{}, err
-	}
-	return s.Execution(ctx, store.JoinID(id, res.Execution))
+	return &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil
 }
 
 // check refuses options that are too long or not valid.
@@ -112,36 +109,23 @@ func triggerTime(at time.Time) int64 {
 // execution. Once it has started, it returns ErrConflict. If the new time has passed, the trigger
 // starts now.
 func (s *Scheduler) MoveTrigger(ctx context.Context, executionID string, at time.Time) (Execution, error) {
-	job, exec, err := splitExecution(executionID)
+	job, exec, idErr := splitExecution(executionID)
+	c, err := s.beginCall(ctx, idErr, checkTriggerTime("at", at))
 	if err != nil {
 		return Execution{}, err
 	}
-	if err := checkTriggerTime("at", at); err != nil {
-		return Execution{}, err
-	}
-	if err := s.requireLevel(ctx, raftfsm.Level4, "MoveTrigger"); err != nil {
-		return Execution{}, err
-	}
 	body := &raftfsm.MoveTrigger{Job: job, Execution: exec, At: triggerTime(at)}
-	if _, err := s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}); err != nil {
+	o, err := c.commit(ctx, fixed(need{raftfsm.Level4, "MoveTrigger"}, &raftfsm.Command{Body: &raftfsm.Command_MoveTrigger{MoveTrigger: body}}))
+	if err != nil {
 		return Execution{}, err
 	}
-	return s.Execution(ctx, executionID)
+	return s.executionAfter(job, o.res), nil
 }
 
 // CancelTrigger cancels a trigger that has not started. Unlike Cancel, it returns ErrConflict once it
 // has started.
 func (s *Scheduler) CancelTrigger(ctx context.Context, executionID string) error {
-	job, exec, err := splitExecution(executionID)
-	if err != nil {
-		return err
-	}
-	if err := s.requireLevel(ctx, raftfsm.Level4, "CancelTrigger"); err != nil {
-		return err
-	}
-	body := &raftfsm.Cancel{Job: job, Execution: exec, UnlessStarted: true}
-	_, err = s.commitCall(ctx, &raftfsm.Command{Body: &raftfsm.Command_Cancel{Cancel: body}})
-	return err
+	return s.cancel(ctx, executionID, need{raftfsm.Level4, "CancelTrigger"}, &raftfsm.Cancel{UnlessStarted: true})
 }
 
 // hexID formats a UUID for use in an execution's ID.

@@ -14,6 +14,7 @@ import (
 
 	"google.golang.org/protobuf/proto"
 
+	"github.com/chronos-go/chronos/internal/planner"
 	"github.com/chronos-go/chronos/internal/schedule"
 	"github.com/chronos-go/chronos/store"
 )
@@ -43,13 +44,12 @@ const (
 	maxDuration      = 100 * 365 * 24 * time.Hour // so that adding it to a time never overflows
 )
 
-// validate checks a job before anything is changed. An error names the field.
-func (s *Scheduler) validate(j *Job) error {
+// checkJob makes the checks of a job that need no state. An error names the field.
+func (s *Scheduler) checkJob(j *Job) error {
 	for _, check := range []func() error{
 		func() error { return checkID("Job.ID", j.ID) },
 		j.checkTarget,
 		func() error { return s.checkScheduleCompiles(j) },
-		func() error { return s.checkScheduleDialect(j) },
 		j.checkTexts,
 		func() error { return checkLabels("Job.Labels", j.ownLabels()) },
 		j.checkPlacement,
@@ -58,14 +58,41 @@ func (s *Scheduler) validate(j *Job) error {
 		j.checkPolicies,
 		j.checkNumbers,
 		j.Retry.check,
-		func() error { return s.checkWebhook(j) },
-		func() error { return s.checkDueTimeLeft(j) },
 	} {
 		if err := check(); err != nil {
 			return err
 		}
 	}
 	return nil
+}
+
+// checkAgainstStored makes the checks of a job that depend on the stored one that it replaces.
+func (s *Scheduler) checkAgainstStored(j *Job, old planner.StoredJob) error {
+	if err := s.checkScheduleDialect(j, old); err != nil {
+		return err
+	}
+	if err := j.checkWebhook(old.Job.GetDefinition()); err != nil {
+		return err
+	}
+	return s.checkDueTimeLeft(j, old)
+}
+
+// checkInList makes all checks of one job in a list. Most jobs pass whatever is stored, so it reads the
+// stored job only for the others.
+func (s *Scheduler) checkInList(j *Job, listed func(id string) *Job) error {
+	if err := s.checkJob(j); err != nil {
+		return err
+	}
+	if warnings, wrong := j.reviewSchedule(); j.Webhook != nil || wrong != nil || len(warnings) > 0 || s.scheduleHasEnded(j) {
+		old, err := s.readJob(j.ID)
+		if err != nil {
+			return err
+		}
+		if err := s.checkAgainstStored(j, old); err != nil {
+			return err
+		}
+	}
+	return s.checkFollowCycle(j, listed)
 }
 
 // checkScheduleCompiles refuses a malformed schedule. One that many jobs share is compiled only once.
@@ -79,18 +106,14 @@ func (s *Scheduler) checkScheduleCompiles(job *Job) error {
 // checkScheduleDialect looks for schedules that were copied from another scheduler and mean something
 // else here. It refuses one if that is certain, and warns once if it is possible. It accepts a
 // schedule that is already stored for the job.
-func (s *Scheduler) checkScheduleDialect(j *Job) error {
-	warnings, wrong := schedule.Review(j.Schedule.builder.Specs())
-	if j.Schedule.builder.ZoneWarning() != "" {
-		warnings = append(warnings, j.Schedule.builder.ZoneWarning())
-	}
+func (s *Scheduler) checkScheduleDialect(j *Job, old planner.StoredJob) error {
+	warnings, wrong := j.reviewSchedule()
 	if wrong == nil && len(warnings) == 0 {
 		return nil
 	}
 	text := j.Schedule.String()
-	old, err := s.readJob(j.ID)
-	if err != nil || old.Job.GetDefinition().GetSchedule() == text {
-		return err
+	if old.Job.GetDefinition().GetSchedule() == text {
+		return nil
 	}
 	if wrong != nil {
 		return scheduleError(wrong)
@@ -103,30 +126,41 @@ func (s *Scheduler) checkScheduleDialect(j *Job) error {
 	return nil
 }
 
+// reviewSchedule returns what may be, and what is, a mistake in a schedule that compiles.
+func (j *Job) reviewSchedule() (warnings []string, wrong error) {
+	warnings, wrong = schedule.Review(j.Schedule.builder.Specs())
+	if j.Schedule.builder.ZoneWarning() != "" {
+		warnings = append(warnings, j.Schedule.builder.ZoneWarning())
+	}
+	return warnings, wrong
+}
+
 // checkDueTimeLeft refuses a schedule whose due times have all passed. There are three exceptions: the
 // stored job has that schedule already, the job has RemoveAfter, or a missed due time may still run.
-func (s *Scheduler) checkDueTimeLeft(job *Job) error {
-	text, now := job.Schedule.String(), s.now()
-	if text == "" {
+func (s *Scheduler) checkDueTimeLeft(job *Job, old planner.StoredJob) error {
+	if !s.scheduleHasEnded(job) {
 		return nil
+	}
+	def := job.definition(old.Job.GetDefinition())
+	if old.Job != nil && proto.Equal(old.Job.Definition, def) {
+		return nil
+	}
+	_, err := s.dueAfterPut(job, def, old, s.now()) // a dry run: it fails unless one of the three exceptions applies
+	return err
+}
+
+// scheduleHasEnded reports whether a job has a schedule that gives no due time after now.
+func (s *Scheduler) scheduleHasEnded(job *Job) bool {
+	text := job.Schedule.String()
+	if text == "" {
+		return false
 	}
 	sched, err := s.schedules.Get(text, job.ID)
 	if err != nil {
-		return scheduleError(err)
+		return true // dueAfterPut reports the error
 	}
-	if _, ahead := sched.Next(now); ahead {
-		return nil
-	}
-	old, err := s.readJob(job.ID)
-	if err != nil {
-		return err
-	}
-	def := job.definition(old.Job.GetDefinition())
-	if nothingChanges := old.Job != nil && proto.Equal(old.Job.Definition, def); nothingChanges {
-		return nil
-	}
-	_, err = s.dueAfterPut(job, def, old, now) // a dry run: it fails unless one of the three exceptions applies
-	return err
+	_, ahead := sched.Next(s.now())
+	return !ahead
 }
 
 // checkFollowCycle refuses j if its chain of Follow.Job IDs leads back to j. The depth limit stops other
@@ -398,7 +432,7 @@ func (s *Scheduler) checkList(jobs []Job, owner string) (index map[string]int, b
 	index = make(map[string]int, len(jobs))
 	errs := make([]error, len(jobs))
 	for i := range jobs {
-		errs[i] = checkListed(&jobs[i], owner, index)
+		errs[i] = checkIDAndOwner(&jobs[i], owner, index)
 		if _, known := index[jobs[i].ID]; !known {
 			index[jobs[i].ID] = i
 		}
@@ -411,10 +445,7 @@ func (s *Scheduler) checkList(jobs []Job, owner string) (index map[string]int, b
 	}
 	inParallel(len(jobs), func(i int) {
 		if errs[i] == nil {
-			errs[i] = s.validate(&jobs[i])
-		}
-		if errs[i] == nil {
-			errs[i] = s.checkFollowCycle(&jobs[i], listed)
+			errs[i] = s.checkInList(&jobs[i], listed)
 		}
 	})
 	for i, err := range errs {
@@ -425,9 +456,9 @@ func (s *Scheduler) checkList(jobs []Job, owner string) (index map[string]int, b
 	return index, bad
 }
 
-// checkListed refuses a job whose ID is among the earlier ones of its list, or whose label names another
+// checkIDAndOwner refuses a job whose ID is among the earlier ones of its list, or whose label names another
 // owner than the list's.
-func checkListed(j *Job, owner string, earlier map[string]int) error {
+func checkIDAndOwner(j *Job, owner string, earlier map[string]int) error {
 	if err := checkID("Job.ID", j.ID); err != nil {
 		return err
 	}

@@ -94,18 +94,13 @@ func (w Webhook) Format(f fmt.State, verb rune) {
 }
 
 // checkWebhook validates a webhook together with the stored secrets that it keeps.
-func (s *Scheduler) checkWebhook(j *Job) error {
+func (j *Job) checkWebhook(old *store.Definition) error {
 	if j.Webhook == nil {
 		return nil
 	}
 	if len(j.Webhook.Secrets) > 0 && strings.Contains(j.ID, ".") {
 		return invalid("Job.ID", "%q has a '.', which the Standard Webhooks specification bars from a signed message's ID; use '-' or '_'", j.ID)
 	}
-	stored, err := s.readJob(j.ID)
-	if err != nil {
-		return err
-	}
-	old := stored.Job.GetDefinition()
 	rec := j.Webhook.record(old.GetWebhook())
 	if err := j.Webhook.checkKeptSecrets(rec, old.GetWebhook()); err != nil {
 		return err
@@ -113,7 +108,7 @@ func (s *Scheduler) checkWebhook(j *Job) error {
 	if err := j.Webhook.checkUTF8(); err != nil {
 		return err
 	}
-	err = agent.WebhookFrom(rec).Validate()
+	err := agent.WebhookFrom(rec).Validate()
 	var bad *dispatch.FieldError
 	if errors.As(err, &bad) {
 		return &FieldError{Field: "Job.Webhook." + bad.Field, Reason: bad.Reason}

@@ -317,7 +317,7 @@ func explain(x chronos.Execution) string {
 // whyPending explains, for a failure message, what a pending execution waits for.
 func whyPending(x chronos.Execution) string {
 	switch x.Waiting {
-	case chronos.WaitingRoom:
+	case chronos.WaitingCapacity:
 		return "no node that is up has its handler and room for it"
 	case chronos.WaitingInstant:
 		return "it waits for its next attempt, at " + x.ReadyAt.UTC().Format(time.RFC3339) + "; AdvanceToEnd gets there"

@@ -24,6 +24,8 @@ type fsm struct {
 	onApply func(*Effects)
 	log     *slog.Logger
 
+	writing chan struct{} // has an element while a goroutine changes the store, or rehearses a change
+
 	reuseEffects bool      // see Config.ReuseEffects
 	spareEffects sync.Pool // of *Effects; a pool, so that an idle node frees them
 
@@ -41,7 +43,7 @@ func newFSM(st *store.Store, level uint32, onApply func(*Effects), log *slog.Log
 	if onApply == nil {
 		onApply = func(*Effects) {}
 	}
-	f := &fsm{st: st, onApply: onApply, log: log, stopCh: make(chan struct{})}
+	f := &fsm{st: st, onApply: onApply, log: log, writing: make(chan struct{}, 1), stopCh: make(chan struct{})}
 	f.spareEffects.New = func() any { return &Effects{} }
 	var err error
 	if f.machine, err = machine.New(st, level); err != nil {
@@ -110,6 +112,8 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 	if err := f.stopped(); err != nil {
 		return 0, err
 	}
+	f.writing <- struct{}{}
+	defer func() { <-f.writing }()
 	tx := f.st.Begin()
 	defer tx.Discard()
 	eff := f.spareEffects.Get().(*Effects)

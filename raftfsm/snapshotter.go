@@ -48,6 +48,8 @@ func (f *fsm) Restore(r io.ReadCloser) error {
 	if index, ok := storage.SnapshotIndex(r); ok && index < f.st.Index() {
 		return fmt.Errorf("%w: the snapshot is of entry %d, the state of %d", errStale, index, f.st.Index())
 	}
+	f.writing <- struct{}{}
+	defer func() { <-f.writing }()
 	if err := f.st.Restore(r); err != nil {
 		return err
 	}

@@ -103,7 +103,7 @@ func TestClusterHandlers(t *testing.T) {
 		}
 		waits := 0
 		for _, x := range c.Ledger("c", "z") {
-			if x.Waiting == chronos.WaitingRoom {
+			if x.Waiting == chronos.WaitingCapacity {
 				waits++
 			}
 		}

@@ -48,7 +48,7 @@ func TestPlacementLabels(t *testing.T) {
 			t.Errorf("any: %v", n)
 		}
 		rows := rowsOf(c, "a", "x-gpu")
-		if oldest := rows[len(rows)-1]; len(c.StartsByNode("x-gpu")) != 0 || oldest.Waiting != chronos.WaitingRoom {
+		if oldest := rows[len(rows)-1]; len(c.StartsByNode("x-gpu")) != 0 || oldest.Waiting != chronos.WaitingCapacity {
 			t.Errorf("x-gpu: %v, %+v", c.StartsByNode("x-gpu"), oldest)
 		}
 		for _, m := range c.Nodes["a"].Status().Members {

@@ -35,7 +35,7 @@ func TestConcurrencyBelowTheLoad(t *testing.T) {
 		waiting := 0
 		for x, err := range r.Executions(r.Ctx, chronos.Query{Status: []chronos.Status{chronos.StatusPending}}) {
 			r.Must(err)
-			if x.Waiting == chronos.WaitingRoom {
+			if x.Waiting == chronos.WaitingCapacity {
 				waiting++
 			}
 		}

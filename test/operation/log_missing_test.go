@@ -24,7 +24,7 @@ func TestMissingHandlerIsNamed(t *testing.T) {
 				t.Errorf("%s lacks %q", rig.RecordText(x), x.Missing)
 			}
 		}
-		if x := r.MustExecution(x.ID); x.Waiting != chronos.WaitingRoom || x.Missing != `label "gpu"="yes"` {
+		if x := r.MustExecution(x.ID); x.Waiting != chronos.WaitingCapacity || x.Missing != `label "gpu"="yes"` {
 			t.Errorf("%s lacks %q", rig.RecordText(x), x.Missing)
 		}
 		wantLines(t, j.about("executions wait for"),

@@ -1,0 +1,267 @@
+package jobs
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"log/slog"
+	"strings"
+	"sync/atomic"
+	"testing"
+	"time"
+
+	"github.com/chronos-go/chronos"
+	"github.com/chronos-go/chronos/internal/testutil/rig"
+	"github.com/chronos-go/chronos/raftfsm"
+)
+
+// eachWriteCall runs a subtest for each call that writes.
+func eachWriteCall(t *testing.T, test func(t *testing.T, c writeCall)) {
+	for _, c := range writeCalls {
+		t.Run(c.name, func(t *testing.T) { test(t, c) })
+	}
+}
+
+// undisturbed makes a call on a fixture of its own. It returns the state afterwards, and how many log
+// entries the call took.
+func undisturbed(r *rig.Node, c writeCall) (after string, entries uint64) {
+	s := r.Scheduler
+	if c.blank {
+		var err error
+		s, err = chronos.New(chronos.Options{InMemory: true, Logger: slog.New(slog.DiscardHandler)})
+		r.Must(err)
+		defer func() { r.Must(s.Close()) }()
+	}
+	f := newFixture(r.T, s, "undisturbed", c)
+	before, first := f.state(), s.Status().AppliedIndex
+	r.Must(c.call(r.Ctx, f))
+	entries = s.Status().AppliedIndex - first
+	if after = f.state(); after == before {
+		r.T.Fatalf("the call changes nothing that the test can see:\n%s", before)
+	}
+	return after, entries
+}
+
+// wantUnchangedOrUncertain checks the promise of every failed call: it has changed nothing and will not,
+// unless its error matches ErrUncertain.
+func wantUnchangedOrUncertain(f *fixture, before string, err error) {
+	f.t.Helper()
+	if got := f.state(); got != before && !errors.Is(err, chronos.ErrUncertain) {
+		f.t.Errorf("%s: the call failed with %q, but changed\n%sto\n%s", f.name, err, before, got)
+	}
+}
+
+// endingContext is canceled at the moment when somebody looks at it for the n-th time.
+type endingContext struct {
+	context.Context
+	cancel func()
+	left   atomic.Int64
+}
+
+func endingAt(parent context.Context, n int) *endingContext {
+	c := &endingContext{}
+	c.Context, c.cancel = context.WithCancel(parent)
+	c.left.Store(int64(n))
+	return c
+}
+
+func (c *endingContext) look() context.Context {
+	if c.left.Add(-1) == 0 {
+		c.cancel()
+	}
+	return c.Context
+}
+
+func (c *endingContext) Err() error            { return c.look().Err() }
+func (c *endingContext) Done() <-chan struct{} { return c.look().Done() }
+
+func TestWriteWhoseContextEnds(t *testing.T) {
+	eachWriteCall(t, func(t *testing.T, c writeCall) {
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			want, _ := undisturbed(r, c)
+			for step, reached := 1, true; reached; step++ {
+				f := newFixture(r.T, r.Scheduler, fmt.Sprint("step-", step), c)
+				before, ctx := f.state(), endingAt(r.Ctx, step)
+				err := c.call(ctx, f)
+				reached = ctx.left.Load() <= 0
+				time.Sleep(time.Second) // what continues in the background ends
+				switch {
+				case err == nil && step == 1:
+					r.T.Error("the call ignores its context")
+				case err == nil && f.state() != want:
+					r.T.Errorf("step %d: the call succeeded and left\n%swant\n%s", step, f.state(), want)
+				case err != nil && !errors.Is(err, context.Canceled):
+					r.T.Errorf("step %d: %v", step, err)
+				case err != nil:
+					wantUnchangedOrUncertain(f, before, err)
+				}
+				if c.blank && f.state() != before {
+					return // the scheduler is not blank any more
+				}
+			}
+		})
+	})
+}
+
+// wantAllFail makes every call while a fault lasts, and looks at the state when it is over.
+func wantAllFail(t *testing.T, s *chronos.Scheduler, want error, beginFault, endFault func()) {
+	var fixtures []*fixture
+	var states []string
+	for _, c := range writeCalls {
+		f := newFixture(t, s, strings.ReplaceAll(c.name, " ", "-"), c)
+		fixtures, states = append(fixtures, f), append(states, f.state())
+	}
+	beginFault()
+	errs := make([]error, len(writeCalls))
+	for i, c := range writeCalls {
+		ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second) // Declare waits for a leader
+		errs[i] = c.call(ctx, fixtures[i])
+		cancel()
+	}
+	endFault()
+	for i, err := range errs {
+		if errors.Is(err, chronos.ErrFenced) && fixtures[i].lock != nil {
+			continue // the lock has ended with the node's lease
+		}
+		if !errors.Is(err, want) {
+			t.Errorf("%s: %v, want %v", writeCalls[i].name, err, want)
+		}
+		wantUnchangedOrUncertain(fixtures[i], states[i], err)
+	}
+}
+
+func TestWriteWithoutLeader(t *testing.T) {
+	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
+		node := c.Follower()
+		wantAllFail(t, c.Nodes[node], chronos.ErrNoLeader, func() {
+			c.Net.Isolate("addr-" + node)
+			time.Sleep(10 * time.Second)
+		}, func() {
+			c.Net.Join("addr-" + node)
+			time.Sleep(30 * time.Second)
+		})
+	})
+}
+
+func TestWriteOnFullDisk(t *testing.T) {
+	full, node := rig.FullDisks(t), "one"
+	rig.OnDisk(t, chronos.Options{Node: node}, func(r *rig.Node) {
+		wantAllFail(r.T, r.Scheduler, chronos.ErrDiskFull, func() {
+			full.Store(&node)
+			time.Sleep(10 * time.Second)
+		}, func() {
+			full.Store(nil)
+			time.Sleep(10 * time.Second)
+		})
+	})
+}
+
+// A call raises the feature level only if it needs it and takes effect, because that ends the time in
+// which a user can go back to the older release.
+func TestWriteAtOlderLevel(t *testing.T) {
+	eachWriteCall(t, func(t *testing.T, c writeCall) {
+		rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+			f := newFixture(r.T, r.Scheduler, "accepted", c)
+			r.Must(c.call(r.Ctx, f))
+			if got, want := r.Status().Level, int(max(c.level, raftfsm.Level2)); got != want {
+				r.T.Errorf("level %d, want %d", got, want)
+			}
+		})
+	})
+}
+
+func TestRefusedWriteKeepsTheLevel(t *testing.T) {
+	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+		f := newFixture(r.T, r.Scheduler, "refused", writeCall{})
+		before := f.state()
+		for _, c := range writeCalls {
+			if c.refused == nil {
+				continue
+			}
+			if err := c.refused(r.Ctx, f); !errors.Is(err, c.refusal) {
+				r.T.Errorf("%s: %v, want %v", c.name, err, c.refusal)
+			}
+			if got, level := f.state(), r.Status().Level; got != before || level != int(raftfsm.Level2) {
+				r.T.Fatalf("%s was refused, and left level %d and\n%s", c.name, level, got)
+			}
+		}
+	})
+}
+
+func TestWriteThatAMemberDoesNotKnow(t *testing.T) {
+	rig.PlayOlder(t, raftfsm.Level2, "one")
+	rig.InMemory(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
+		f := newFixture(r.T, r.Scheduler, "older", writeCall{})
+		before := f.state()
+		for _, c := range writeCalls {
+			if c.refused == nil || c.blank { // a scheduler with jobs refuses a Restore first
+				continue
+			}
+			if err := c.call(r.Ctx, f); !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), "needs feature level 4") {
+				r.T.Errorf("%s: %v", c.name, err)
+			}
+			if got := f.state(); got != before {
+				r.T.Fatalf("%s left\n%s", c.name, got)
+			}
+		}
+	})
+}
+
+// If the log does not answer in time, a command is proposed again, and both copies are applied.
+func TestWriteWhoseCommandIsRepeated(t *testing.T) {
+	eachWriteCall(t, func(t *testing.T, c writeCall) {
+		var slowOnce atomic.Bool
+		rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
+			cfg.EntryTimeout = time.Second
+			cfg.LogWrite = func() error {
+				if slowOnce.Swap(false) {
+					time.Sleep(1500 * time.Millisecond)
+				}
+				return nil
+			}
+		})
+		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+			want, entries := undisturbed(r, c)
+			f := newFixture(r.T, r.Scheduler, "repeated", c)
+			first := r.Status().AppliedIndex
+			slowOnce.Store(true)
+			r.Must(c.call(r.Ctx, f))
+			if r.Status().AppliedIndex-first <= entries {
+				r.T.Errorf("no command was repeated")
+			}
+			if got := f.state(); got != want {
+				r.T.Errorf("it left\n%swant\n%s", got, want)
+			}
+		})
+	})
+}
+
+func TestWriteAfterClose(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		f := newFixture(r.T, r.Scheduler, "closed", writeCall{})
+		r.Stop()
+		for _, c := range writeCalls {
+			if c.name == "Unlock" { // Close has released all locks
+				continue
+			}
+			if err := c.call(r.Ctx, f); !errors.Is(err, chronos.ErrClosed) {
+				r.T.Errorf("%s: %v", c.name, err)
+			}
+		}
+	})
+}
+
+func TestRollbackRefusesFollowCycle(t *testing.T) {
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustPut(chronos.Job{ID: "a", Follow: chronos.Follow{Job: "b"}})
+		r.MustPut(chronos.Job{ID: "a"})
+		r.MustPut(chronos.Job{ID: "b", Follow: chronos.Follow{Job: "a"}})
+		_, err := r.Rollback(r.Ctx, "a", 1)
+		if !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), "a follows b follows a") {
+			r.T.Errorf("Rollback: %v", err)
+		}
+		if got := r.MustGet("a").Version; got != 2 {
+			r.T.Errorf("version %d, want 2", got)
+		}
+	})
+}
