@@ -209,7 +209,7 @@ func TestPutAll(t *testing.T) {
 		}
 		_, err := r.PutAll(chronos.WithActor(r.Ctx, strings.Repeat("x", 300)), jobs)
 		none("actor", err, "actor")
-		if !strings.HasPrefix(err.Error(), "job 0000: chronos: invalid") {
+		if !strings.HasPrefix(err.Error(), "chronos: invalid actor") { // it is no fault of a job
 			t.Errorf("%v", err)
 		}
 		n, err := r.PutAll(r.Ctx, jobs)

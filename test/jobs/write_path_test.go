@@ -170,19 +170,48 @@ func TestWriteAtOlderLevel(t *testing.T) {
 	})
 }
 
+// wantRefusalsKeepLevel2 makes each call that is refused and would need a higher level.
+func wantRefusalsKeepLevel2(t *testing.T, s *chronos.Scheduler) {
+	f := newFixture(t, s, "refused", writeCall{})
+	before := f.state()
+	for _, c := range writeCalls {
+		if c.refused == nil {
+			continue
+		}
+		if err := c.refused(f.ctx, f); !errors.Is(err, c.refusal) {
+			t.Errorf("%s: %v, want %v", c.name, err, c.refusal)
+		}
+		if got, level := f.state(), s.Status().Level; got != before || level != int(raftfsm.Level2) {
+			t.Fatalf("%s was refused, and left level %d and\n%s", c.name, level, got)
+		}
+	}
+}
+
 func TestRefusedWriteKeepsTheLevel(t *testing.T) {
-	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
-		f := newFixture(r.T, r.Scheduler, "refused", writeCall{})
-		before := f.state()
-		for _, c := range writeCalls {
-			if c.refused == nil {
-				continue
-			}
-			if err := c.refused(r.Ctx, f); !errors.Is(err, c.refusal) {
-				r.T.Errorf("%s: %v, want %v", c.name, err, c.refusal)
-			}
-			if got, level := f.state(), r.Status().Level; got != before || level != int(raftfsm.Level2) {
-				r.T.Fatalf("%s was refused, and left level %d and\n%s", c.name, level, got)
+	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) { wantRefusalsKeepLevel2(r.T, r.Scheduler) })
+}
+
+// Only the node that takes a call rehearses its command, so a trace of that would make it diverge.
+func TestRehearsalLeavesNoTrace(t *testing.T) {
+	names := []string{"a", "b", "c"}
+	upgrade := rig.PlayOlder(t, raftfsm.Level2, names...)
+	rig.InCluster(t, names, func(t *testing.T, c *rig.Cluster) {
+		time.Sleep(5 * time.Second) // the cluster reaches level 2
+		for _, name := range names {
+			c.Close(name)
+			upgrade(name)
+			c.Open(name)
+		}
+		time.Sleep(5 * time.Second)
+		s := c.Nodes[c.Follower()]
+		wantRefusalsKeepLevel2(t, s)
+		f := newFixture(t, s, "accepted", writeCall{})
+		f.trigger(chronos.TriggerRequest{At: nextWeek})
+		time.Sleep(5 * time.Second) // the members compare their states
+		for name, node := range c.Nodes {
+			job, err := node.Get(f.ctx, f.id("job"))
+			if status := node.Status(); err != nil || job.State.Triggers != 1 || status.Err != nil || status.Level != int(raftfsm.Level4) {
+				t.Errorf("%s: %d triggers (%v) at level %d; stopped by %v", name, job.State.Triggers, err, status.Level, status.Err)
 			}
 		}
 	})
