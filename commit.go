@@ -27,6 +27,9 @@ import (
 //
 // A call that fails has changed nothing, unless it says what it has done, or its error matches
 // ErrUncertain. So a call builds its answer without its context: the command is committed by then.
+// Step 2 is a command of its own, so a call that is interrupted right after it leaves the level raised.
+//
+// Restore is the exception: it replaces the state, and has steps of its own (restore.go).
 
 // A call is one call of a method that changes the state. It may commit several commands, from one
 // goroutine.
@@ -67,7 +70,7 @@ type outcome struct {
 	err error // why the call's checks or the state machine have refused the change
 }
 
-// changes are many changes, at most one for each job. The first three functions return the fields of
+// changes are many changes, at most one for each job. needs, job and command return the fields of
 // change i.
 type changes struct {
 	count   int
@@ -192,12 +195,13 @@ func (c *call) readJobs(all *changes, from, to int) ([]planner.StoredJob, error)
 	if all.job(from) == "" {
 		return old, nil
 	}
-	return old, c.s.view(func(r *store.Reader) (err error) {
+	err := c.s.view(func(r *store.Reader) (err error) {
 		for i := 0; i < len(old) && err == nil; i++ {
 			old[i], err = planner.ReadStoredJob(r, all.job(from+i))
 		}
 		return err
 	})
+	return old, err
 }
 
 // answer hands the state machine's result for change i to the call.
@@ -260,7 +264,7 @@ func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
 	var cmd *raftfsm.Command
 	for res.Code == raftfsm.Code_CODE_STALE {
 		err := ctx.Err()
-		if err == nil && res.Count > 0 { // a deleted job with this ID still has so many executions
+		if err == nil && waitsForDeletion(res) {
 			_, err = b.s.propose(ctx, continueDeletion(b.changes.job(i)))
 		}
 		if err != nil {
@@ -279,11 +283,15 @@ func (b *batch) repeat(ctx context.Context, i int, res *raftfsm.Result) error {
 // Sync waits until this node has applied every change that any node acknowledged before the
 // call. Reads after it are linearizable.
 func (s *Scheduler) Sync(ctx context.Context) error {
-	c, err := s.beginCall(ctx)
-	if err != nil {
+	if _, err := s.beginCall(ctx); err != nil {
 		return err
 	}
-	_, err = c.commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}))
+	return s.barrier(ctx)
+}
+
+// barrier commits an empty command, and so waits until this node has applied all earlier ones.
+func (s *Scheduler) barrier(ctx context.Context) error {
+	_, err := (&call{s: s}).commit(ctx, fixed(need{}, &raftfsm.Command{Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}))
 	return err
 }
 

@@ -187,7 +187,7 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	if err != nil {
 		return Declared{}, err
 	}
-	if slices.ContainsFunc(jobs, func(j Job) bool { return j.Webhook != nil && j.Webhook.refersToStoredSecrets() }) {
+	if slices.ContainsFunc(jobs, func(j Job) bool { return j.keepsSecrets() }) {
 		// Catch up, because another node may have stored the secrets a moment ago.
 		if err := s.retryWhileLeaderless(ctx, func() error { return s.syncInCluster(ctx) }); err != nil {
 			return Declared{}, err

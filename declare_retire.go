@@ -180,8 +180,10 @@ func (s *Scheduler) finishRetiring(id string) (done bool, err error) {
 	if err != nil || !raftfsm.Retired(stored.Job.GetDefinition()) {
 		return err == nil, err
 	}
-	if cmd := raftfsm.Unpause(id, stored.Job, stored.State, s.now().UnixNano()); cmd != nil { // it is paused
-		_, err := s.proposeAll(context.Background(), []*raftfsm.Command{cmd})
+	if stored.State.Paused {
+		_, err := (&call{s: s}).commit(context.Background(), change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+			return raftfsm.Unpause(id, old.Job, old.State, s.now().UnixNano()), nil
+		}})
 		return false, err
 	}
 	if hasTriggers { // a trigger for a set time keeps the job, even if no node has the handler now

@@ -77,6 +77,11 @@ func continueDeletion(id string) *raftfsm.Command {
 	return &raftfsm.Command{Body: &raftfsm.Command_Delete{Delete: &raftfsm.Delete{Job: id, HasExpect: true}}}
 }
 
+// waitsForDeletion reports whether a Put is stale because a deleted job with its ID has executions left.
+func waitsForDeletion(res *raftfsm.Result) bool {
+	return res.Code == raftfsm.Code_CODE_STALE && res.Count > 0
+}
+
 // deleteCommand makes the command that deletes a job. It records due times that passed while no node
 // was running, because nothing would record them after the deletion. The three Base fields identify the
 // state of the job that was read, so that the state machine can refuse an outdated command.

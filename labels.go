@@ -63,7 +63,7 @@ func (q LabelQuery) Matches(labels map[string]string) bool {
 // isZero reports whether all jobs are selected, whatever their labels.
 func (q LabelQuery) isZero() bool { return len(q.terms) == 0 }
 
-// String returns a text that parseLabels reads as the same query.
+// String returns a text that ParseLabels reads as the same query.
 func (q LabelQuery) String() string {
 	parts := make([]string, len(q.terms))
 	for i, t := range q.terms {

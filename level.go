@@ -36,37 +36,66 @@ func (c *call) enableLevels(ctx context.Context, all *changes) (answered map[int
 		}
 		return nil, err
 	}
-	if err := s.syncInCluster(ctx); err != nil { // a rehearsal uses this node's state
-		return nil, err
+	if s.options.Cluster != nil { // a rehearsal uses this node's state
+		if err := s.barrier(ctx); err != nil {
+			return nil, err
+		}
 	}
 	answered = map[int]bool{}
 	// The highest level comes first, so that one step is enough and no refusal follows it.
-	for level := highest.level; level > s.node.Level(); level-- {
-		for i := 0; i < all.count && level > s.node.Level() && err == nil; i++ {
+	for level := highest.level; level > s.node.Level() && err == nil; level-- {
+		var candidates []int
+		for i := range all.count {
 			if all.needs(i).level == level {
-				answered[i], err = c.raiseIfAccepted(ctx, all, i)
+				candidates = append(candidates, i)
 			}
+		}
+		for len(candidates) > 0 && level > s.node.Level() && err == nil {
+			n := min(len(candidates), batchSize)
+			var stale []int
+			stale, err = c.raiseIfAccepted(ctx, all, candidates[:n], answered)
+			candidates = append(candidates[n:], stale...)
 		}
 	}
 	return answered, err
 }
 
-// raiseIfAccepted raises the feature level for change i, unless that has nothing to do or is refused. In
-// these cases it answers the change.
-func (c *call) raiseIfAccepted(ctx context.Context, all *changes, i int) (answered bool, err error) {
-	cmd, err := c.rebuildCommand(all, i)
-	if cmd == nil {
-		return true, err
+// raiseIfAccepted rehearses changes that need the same feature level, and raises it for the first that is
+// accepted. It answers those that are refused or have nothing to do, and returns those that were stale.
+func (c *call) raiseIfAccepted(ctx context.Context, all *changes, candidates []int, answered map[int]bool) (stale []int, err error) {
+	var indexes []int
+	var cmds []*raftfsm.Command
+	for _, i := range candidates {
+		switch cmd, err := c.rebuildCommand(all, i); {
+		case err != nil:
+			return nil, err
+		case cmd == nil:
+			answered[i] = true
+		default:
+			indexes, cmds = append(indexes, i), append(cmds, cmd)
+		}
 	}
-	needs := all.needs(i)
-	res, err := c.s.node.Rehearse(ctx, needs.level, cmd)
+	if len(cmds) == 0 {
+		return nil, nil
+	}
+	results, err := c.s.node.Rehearse(ctx, all.needs(indexes[0]).level, cmds)
 	if err != nil {
-		return false, translate(err)
+		return nil, translate(err)
 	}
-	if res.Code != raftfsm.Code_CODE_OK && res.Code != raftfsm.Code_CODE_STALE {
-		return true, c.answer(all, i, cmd, res)
+	for n, res := range results {
+		switch i := indexes[n]; {
+		case res.Code == raftfsm.Code_CODE_OK || waitsForDeletion(res):
+			return nil, c.s.raiseLevel(ctx, all.needs(i))
+		case res.Code == raftfsm.Code_CODE_STALE:
+			stale = append(stale, i)
+		default:
+			answered[i] = true
+			if err := c.answer(all, i, cmds[n], res); err != nil {
+				return nil, err
+			}
+		}
 	}
-	return false, c.s.raiseLevel(ctx, needs)
+	return stale, nil
 }
 
 // highestNeed returns the first of count needs that has the highest level, and its index. It returns
@@ -84,10 +113,11 @@ func (s *Scheduler) highestNeed(count int, needs func(i int) need) (at int, high
 	return at, highest
 }
 
-// raiseLevel meets a need whose level all members know.
+// raiseLevel meets a need, unless a member does not know its level. It looks at the members itself,
+// because one may have joined since the caller did.
 func (s *Scheduler) raiseLevel(ctx context.Context, n need) error {
-	if s.node.Level() >= n.level {
-		return nil
+	if err := s.checkMembers(n); err != nil || s.node.Level() >= n.level {
+		return err
 	}
 	return translate(s.node.RaiseTo(ctx, n.level, n.field+" needs it"))
 }
@@ -146,9 +176,7 @@ func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, feature st
 	}
 	ctx, cancel := context.WithTimeout(ctx, enableMax)
 	defer cancel()
-	if n := (need{level, feature}); s.checkMembers(n) == nil {
-		_ = s.raiseLevel(ctx, n) // the next call tries again
-	}
+	_ = s.raiseLevel(ctx, need{level, feature}) // the next call tries again
 }
 
 // needs returns the feature level that a job needs, and the field that needs it. Each field needs the

@@ -58,6 +58,7 @@ func (s *Scheduler) checkJob(j *Job) error {
 		j.checkPolicies,
 		j.checkNumbers,
 		j.Retry.check,
+		j.checkOwnWebhook,
 	} {
 		if err := check(); err != nil {
 			return err
@@ -71,8 +72,10 @@ func (s *Scheduler) checkAgainstStored(j *Job, old planner.StoredJob) error {
 	if err := s.checkScheduleDialect(j, old); err != nil {
 		return err
 	}
-	if err := j.checkWebhook(old.Job.GetDefinition()); err != nil {
-		return err
+	if j.keepsSecrets() {
+		if err := j.checkWebhook(old.Job.GetDefinition()); err != nil {
+			return err
+		}
 	}
 	return s.checkDueTimeLeft(j, old)
 }
@@ -83,7 +86,7 @@ func (s *Scheduler) checkInList(j *Job, listed func(id string) *Job) error {
 	if err := s.checkJob(j); err != nil {
 		return err
 	}
-	if warnings, wrong := j.reviewSchedule(); j.Webhook != nil || wrong != nil || len(warnings) > 0 || s.scheduleHasEnded(j) {
+	if warnings, wrong := j.reviewSchedule(); j.keepsSecrets() || wrong != nil || len(warnings) > 0 || s.scheduleHasEnded(j) {
 		old, err := s.readJob(j.ID)
 		if err != nil {
 			return err

@@ -93,11 +93,19 @@ func (w Webhook) Format(f fmt.State, verb rune) {
 	_, _ = fmt.Fprintf(f, fmt.FormatString(f, verb), plain(w))
 }
 
-// checkWebhook validates a webhook together with the stored secrets that it keeps.
-func (j *Job) checkWebhook(old *store.Definition) error {
-	if j.Webhook == nil {
+// keepsSecrets reports whether the job's webhook refers to a stored secret.
+func (j *Job) keepsSecrets() bool { return j.Webhook != nil && j.Webhook.refersToStoredSecrets() }
+
+// checkOwnWebhook validates a webhook that needs no stored secret.
+func (j *Job) checkOwnWebhook() error {
+	if j.Webhook == nil || j.keepsSecrets() {
 		return nil
 	}
+	return j.checkWebhook(nil)
+}
+
+// checkWebhook validates a webhook together with the stored secrets that it keeps.
+func (j *Job) checkWebhook(old *store.Definition) error {
 	if len(j.Webhook.Secrets) > 0 && strings.Contains(j.ID, ".") {
 		return invalid("Job.ID", "%q has a '.', which the Standard Webhooks specification bars from a signed message's ID; use '-' or '_'", j.ID)
 	}

@@ -73,12 +73,7 @@ func Retire(def *store.Definition) *store.Definition { return command.Retire(def
 // A job is retired when its program no longer declares it. It is then removed after its last execution,
 // but not while it is paused.
 func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
-	internal := command.Unpause(job, rec, st, now)
-	if internal == nil {
-		return nil
-	}
-	// The exported Command is a different Go type with the same fields.
-	return &Command{Now: internal.Now, Actor: internal.Actor, Body: &Command_Resume{Resume: internal.GetResume()}}
+	return command.Unpause(job, rec, st, now)
 }
 
 // SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0

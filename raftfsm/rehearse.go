@@ -3,46 +3,61 @@ package raftfsm
 import (
 	"context"
 	"fmt"
+	"time"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/raftfsm/internal/machine"
 )
 
-// Rehearse returns the result that a command would have in this node's state, if the cluster used a
-// feature level. It changes nothing. A level cannot be lowered again, so a caller asks this before it
-// raises one for the command.
+// Rehearse returns the results that commands would have in this node's state, if the cluster used a
+// feature level. The results end with the first command that is accepted. It changes nothing. A level
+// cannot be lowered again, so a caller asks this before it raises one.
 //
 // The node applies no entry meanwhile, and the time grows with the number of unfinished executions.
-func (n *Node) Rehearse(ctx context.Context, level uint32, c *Command) (*Result, error) {
-	// The round trip refuses what Propose refuses, and gives the state machine a copy of its own.
-	requests, err := splitIntoRequests([]*Command{c})
+func (n *Node) Rehearse(ctx context.Context, level uint32, cmds []*Command) (results []*Result, err error) {
+	// The round trip refuses what Propose refuses, and gives the state machine copies of its own.
+	requests, err := splitIntoRequests(cmds)
 	if err != nil {
 		return nil, err
 	}
-	batch, err := command.Decode(command.Seal(requests[0].body))
-	if err != nil {
-		return nil, err
+	var copies []*Command
+	for _, r := range requests {
+		batch, err := command.Decode(command.Seal(r.body))
+		if err != nil {
+			return nil, err
+		}
+		copies = append(copies, batch.Commands...)
 	}
-	return n.fsm.rehearse(ctx, level, batch.Commands[0])
-}
-
-// rehearse carries out a command between two batches of the log, in a transaction that it discards.
-func (f *fsm) rehearse(ctx context.Context, level uint32, c *Command) (res *Result, err error) {
-	select {
-	case f.writing <- struct{}{}:
-		defer func() { <-f.writing }()
-	case <-ctx.Done():
-		return nil, context.Cause(ctx)
+	if err := n.pauseApplying(ctx); err != nil {
+		return nil, err
 	}
 	defer func() {
 		if r := recover(); r != nil {
 			err = fmt.Errorf("raftfsm: rehearsal panicked: %v", r)
 		}
+		<-n.fsm.writing
 	}()
-	if err := f.stopped(); err != nil {
+	if err := n.fsm.stopped(); err != nil {
 		return nil, stoppedBy(err)
 	}
-	tx := f.st.Begin()
+	tx := n.st.Begin()
 	defer tx.Discard()
-	return machine.Rehearse(tx, level, c)
+	return machine.Rehearse(tx, level, copies)
+}
+
+// pauseApplying takes fsm.writing between two batches of the log. It fails on a full disk, where the
+// state machine may wait for space without a limit.
+func (n *Node) pauseApplying(ctx context.Context) error {
+	for {
+		if err := n.checkSpace(); err != nil {
+			return err
+		}
+		select {
+		case n.fsm.writing <- struct{}{}:
+			return nil
+		case <-ctx.Done():
+			return context.Cause(ctx)
+		case <-time.After(diskPollInterval):
+		}
+	}
 }

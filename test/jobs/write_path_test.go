@@ -217,6 +217,40 @@ func TestRehearsalLeavesNoTrace(t *testing.T) {
 	})
 }
 
+func TestWriteAtOlderLevelOnFullDisk(t *testing.T) {
+	full, node := rig.FullDisks(t), "one"
+	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+		f := newFixture(r.T, r.Scheduler, "full", writeCall{})
+		full.Store(&node)
+		defer full.Store(nil)
+		time.Sleep(10 * time.Second)
+		if err := f.PauseUntil(r.Ctx, f.id("job"), nextWeek, ""); !errors.Is(err, chronos.ErrDiskFull) || r.Status().Level != int(raftfsm.Level2) {
+			r.T.Errorf("%v at level %d", err, r.Status().Level)
+		}
+	})
+}
+
+// The jobs of a list that are refused do not keep the level from the others, nor do they use it.
+func TestDeclareWithRefusedJobsAtOlderLevel(t *testing.T) {
+	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
+		f := newFixture(r.T, r.Scheduler, "list", writeCall{})
+		var outdated []chronos.Job
+		for i := range 1_500 {
+			outdated = append(outdated, f.queueJob(fmt.Sprint(i), 7))
+		}
+		for _, tc := range []struct {
+			last  chronos.Job
+			level uint32
+		}{{f.newJob("plain"), raftfsm.Level2}, {f.queueJob("queue", 0), raftfsm.Level4}} {
+			declared, err := f.Declare(r.Ctx, "owner", append(outdated, tc.last))
+			var failed *chronos.DeclareError
+			if !errors.As(err, &failed) || len(failed.Jobs) != len(outdated) || len(declared.Added) != 1 || r.Status().Level != int(tc.level) {
+				r.T.Errorf("with %s: %v at level %d: %.200v", tc.last.ID, declared, r.Status().Level, err)
+			}
+		}
+	})
+}
+
 func TestWriteThatAMemberDoesNotKnow(t *testing.T) {
 	rig.PlayOlder(t, raftfsm.Level2, "one")
 	rig.InMemory(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
