@@ -59,6 +59,8 @@ func TestCheckSecret(t *testing.T) {
 }
 
 // DeleteIf takes no job that somebody has changed or put anew.
+//
+//nolint:staticcheck // the deprecated call keeps working
 func TestDeleteIf(t *testing.T) {
 	rig.InMemory(t, chronos.Options{Concurrency: 1}, func(r *rig.Node) {
 		first := r.MustPut(chronos.Job{})
@@ -82,6 +84,8 @@ func TestDeleteIf(t *testing.T) {
 }
 
 // It takes all that a job has unfinished with it, in as many steps as that takes.
+//
+//nolint:staticcheck // the deprecated call keeps working
 func TestDeleteIfUnfinished(t *testing.T) {
 	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
