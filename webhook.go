@@ -159,10 +159,14 @@ func (w *Webhook) checkUTF8() error {
 		"Bearer": string(w.Bearer), "ContentType": w.ContentType,
 	}
 	for name, value := range w.Headers {
-		texts["Headers"] += name + value
+		if !utf8.ValidString(name + value) {
+			texts["Headers"] = name + value
+		}
 	}
 	for name, value := range w.SecretHeaders {
-		texts["SecretHeaders"] += name + string(value)
+		if !utf8.ValidString(name + string(value)) {
+			texts["SecretHeaders"] = name + string(value)
+		}
 	}
 	for _, field := range slices.Sorted(maps.Keys(texts)) {
 		if !utf8.ValidString(texts[field]) {

@@ -76,6 +76,7 @@ func (c *endingContext) Err() error            { return c.look().Err() }
 func (c *endingContext) Done() <-chan struct{} { return c.look().Done() }
 
 func TestWriteWhoseContextEnds(t *testing.T) {
+	t.Parallel()
 	eachWriteCall(t, func(t *testing.T, c writeCall) {
 		rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 			want, _ := undisturbed(r, c)
@@ -131,6 +132,7 @@ func wantAllFail(t *testing.T, s *chronos.Scheduler, want error, beginFault, end
 }
 
 func TestWriteWithoutLeader(t *testing.T) {
+	t.Parallel()
 	rig.InCluster(t, []string{"a", "b", "c"}, func(t *testing.T, c *rig.Cluster) {
 		node := c.Follower()
 		wantAllFail(t, c.Nodes[node], chronos.ErrNoLeader, func() {
@@ -144,6 +146,7 @@ func TestWriteWithoutLeader(t *testing.T) {
 }
 
 func TestWriteOnFullDisk(t *testing.T) {
+	t.Parallel()
 	full, node := rig.FullDisks(t), "one"
 	rig.OnDisk(t, chronos.Options{Node: node}, func(r *rig.Node) {
 		wantAllFail(r.T, r.Scheduler, chronos.ErrDiskFull, func() {
@@ -159,6 +162,7 @@ func TestWriteOnFullDisk(t *testing.T) {
 // A call raises the feature level only if it needs it and takes effect, because that ends the time in
 // which a user can go back to the older release.
 func TestWriteAtOlderLevel(t *testing.T) {
+	t.Parallel()
 	eachWriteCall(t, func(t *testing.T, c writeCall) {
 		rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 			f := newFixture(r.T, r.Scheduler, "accepted", c)
@@ -188,11 +192,13 @@ func wantRefusalsKeepLevel2(t *testing.T, s *chronos.Scheduler) {
 }
 
 func TestRefusedWriteKeepsTheLevel(t *testing.T) {
+	t.Parallel()
 	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) { wantRefusalsKeepLevel2(r.T, r.Scheduler) })
 }
 
 // Only the node that takes a call rehearses its command, so a trace of that would make it diverge.
 func TestRehearsalLeavesNoTrace(t *testing.T) {
+	t.Parallel()
 	names := []string{"a", "b", "c"}
 	upgrade := rig.PlayOlder(t, raftfsm.Level2, names...)
 	rig.InCluster(t, names, func(t *testing.T, c *rig.Cluster) {
@@ -218,6 +224,7 @@ func TestRehearsalLeavesNoTrace(t *testing.T) {
 }
 
 func TestWriteAtOlderLevelOnFullDisk(t *testing.T) {
+	t.Parallel()
 	full, node := rig.FullDisks(t), "one"
 	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 		f := newFixture(r.T, r.Scheduler, "full", writeCall{})
@@ -232,6 +239,7 @@ func TestWriteAtOlderLevelOnFullDisk(t *testing.T) {
 
 // The jobs of a list that are refused do not keep the level from the others, nor do they use it.
 func TestDeclareWithRefusedJobsAtOlderLevel(t *testing.T) {
+	t.Parallel()
 	rig.Upgraded(t, chronos.Options{}, func(r *rig.Node) {
 		f := newFixture(r.T, r.Scheduler, "list", writeCall{})
 		var outdated []chronos.Job
@@ -252,6 +260,7 @@ func TestDeclareWithRefusedJobsAtOlderLevel(t *testing.T) {
 }
 
 func TestWriteThatAMemberDoesNotKnow(t *testing.T) {
+	t.Parallel()
 	rig.PlayOlder(t, raftfsm.Level2, "one")
 	rig.InMemory(t, chronos.Options{Node: "one"}, func(r *rig.Node) {
 		f := newFixture(r.T, r.Scheduler, "older", writeCall{})
@@ -272,6 +281,7 @@ func TestWriteThatAMemberDoesNotKnow(t *testing.T) {
 
 // If the log does not answer in time, a command is proposed again, and both copies are applied.
 func TestWriteWhoseCommandIsRepeated(t *testing.T) {
+	t.Parallel()
 	eachWriteCall(t, func(t *testing.T, c writeCall) {
 		var slowOnce atomic.Bool
 		rig.AdjustRaft(t, func(cfg *raftfsm.Config) {
@@ -300,6 +310,7 @@ func TestWriteWhoseCommandIsRepeated(t *testing.T) {
 }
 
 func TestWriteAfterClose(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		f := newFixture(r.T, r.Scheduler, "closed", writeCall{})
 		r.Stop()
@@ -315,6 +326,7 @@ func TestWriteAfterClose(t *testing.T) {
 }
 
 func TestRollbackRefusesFollowCycle(t *testing.T) {
+	t.Parallel()
 	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
 		r.MustPut(chronos.Job{ID: "a", Follow: chronos.Follow{Job: "b"}})
 		r.MustPut(chronos.Job{ID: "a"})
