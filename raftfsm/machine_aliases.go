@@ -17,6 +17,7 @@ const (
 	Level2     = command.Level2
 	Level3     = command.Level3
 	Level4     = command.Level4
+	Level5     = command.Level5
 	Level      = command.Level // the highest that this program knows
 )
 

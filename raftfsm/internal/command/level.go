@@ -28,8 +28,11 @@ const (
 	// an end, skipped runs, and rates of concurrency keys. Since then, most first versions of jobs have
 	// no record of their own until the job is edited.
 	Level4 uint32 = 4
+	// Level5 added what crowds need: indexes of executions, groups of triggers, and pauses that hold
+	// what has not started.
+	Level5 uint32 = 5
 	// Level is the highest level that this program knows.
-	Level = Level4
+	Level = Level5
 )
 
 // ErrLevel means that only a newer program knows a state or a command.
