@@ -73,6 +73,7 @@ type Execution struct {
 
 	At          time.Time         // TriggerRequest.At of a trigger
 	Key         string            // idempotency key of a trigger
+	Group       string            // TriggerRequest.Group of a trigger
 	Actor, Note string            // the caller (WithActor) and the note of a trigger or backfill
 	Labels      map[string]string // of the job; only inside a handler
 }
@@ -223,7 +224,7 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 		Output: x.Output, OutputTruncated: x.Truncated, Error: x.Error,
 		CreatedAt: timeFrom(x.CreatedAt), ReadyAt: timeFrom(x.ReadyAt), EndedAt: timeFrom(x.EndedAt),
 		Elided: int(x.Elided), RangeTo: timeFrom(x.RangeTo), Count: max(1, int(x.RangeCount)), CountIsFloor: x.RangeMore,
-		At: timeFrom(x.TriggerTime), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
+		At: timeFrom(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount), HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload,
 	}
 	if p := x.Progress; p != nil {
 		out.Progress = ProgressReport{Done: p.Done, Total: p.Total, At: timeFrom(p.At)}

@@ -217,6 +217,8 @@ func (j *Job) needs() need {
 // needs returns the feature level that a trigger needs.
 func (req TriggerRequest) needs() need {
 	switch {
+	case req.Group != "":
+		return need{raftfsm.Level5, "TriggerRequest.Group"}
 	case req.Overlap == OverlapQueue:
 		return need{raftfsm.Level4, "TriggerRequest.Overlap"}
 	case !req.At.IsZero():

@@ -27,6 +27,8 @@ type TriggerRequest struct {
 	// execution, also with another At. A key lasts until Retention.Age after the end of the
 	// execution. If the age has no limit, it lasts as long as the record. At most 256 bytes.
 	Key string
+	// Group says what the trigger is about: an order, a document, a tenant. At most 256 bytes.
+	Group string
 	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
 	Payload []byte
 	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution.
@@ -65,7 +67,7 @@ func (req TriggerRequest) command(job string, now int64) (*raftfsm.Command, erro
 	body := &raftfsm.Trigger{
 		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, hexID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
-		At: triggerTime(req.At),
+		At: triggerTime(req.At), Group: req.Group,
 	}
 	return &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil
 }
@@ -79,6 +81,9 @@ func (req TriggerRequest) check() error {
 		return invalid("TriggerRequest.Overlap", "%q is not an overlap policy", req.Overlap)
 	}
 	if err := checkText("TriggerRequest.Key", req.Key, maxKey); err != nil {
+		return err
+	}
+	if err := checkText("TriggerRequest.Group", req.Group, maxKey); err != nil {
 		return err
 	}
 	if !req.At.IsZero() {

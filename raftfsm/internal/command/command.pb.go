@@ -1360,15 +1360,17 @@ func (x *Run) GetStartAt() int64 {
 
 // Trigger creates an execution outside the schedule.
 type Trigger struct {
-	state         protoimpl.MessageState `protogen:"open.v1"`
-	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Key           string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
-	Execution     string                 `protobuf:"bytes,3,opt,name=execution,proto3" json:"execution,omitempty"` // ID suffix made by the proposer
-	HasPayload    bool                   `protobuf:"varint,4,opt,name=has_payload,json=hasPayload,proto3" json:"has_payload,omitempty"`
-	Payload       []byte                 `protobuf:"bytes,5,opt,name=payload,proto3" json:"payload,omitempty"`
-	HasOverlap    bool                   `protobuf:"varint,6,opt,name=has_overlap,json=hasOverlap,proto3" json:"has_overlap,omitempty"`
-	Overlap       store.Overlap          `protobuf:"varint,7,opt,name=overlap,proto3,enum=chronos.store.v1.Overlap" json:"overlap,omitempty"`
-	At            int64                  `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"` // when it starts; 0 = now. From feature level 4 on
+	state      protoimpl.MessageState `protogen:"open.v1"`
+	Job        string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Key        string                 `protobuf:"bytes,2,opt,name=key,proto3" json:"key,omitempty"`
+	Execution  string                 `protobuf:"bytes,3,opt,name=execution,proto3" json:"execution,omitempty"` // ID suffix made by the proposer
+	HasPayload bool                   `protobuf:"varint,4,opt,name=has_payload,json=hasPayload,proto3" json:"has_payload,omitempty"`
+	Payload    []byte                 `protobuf:"bytes,5,opt,name=payload,proto3" json:"payload,omitempty"`
+	HasOverlap bool                   `protobuf:"varint,6,opt,name=has_overlap,json=hasOverlap,proto3" json:"has_overlap,omitempty"`
+	Overlap    store.Overlap          `protobuf:"varint,7,opt,name=overlap,proto3,enum=chronos.store.v1.Overlap" json:"overlap,omitempty"`
+	At         int64                  `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"` // when it starts; 0 = now. From feature level 4 on
+	// From feature level 5 on.
+	Group         string `protobuf:"bytes,20,opt,name=group,proto3" json:"group,omitempty"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1457,6 +1459,13 @@ func (x *Trigger) GetAt() int64 {
 		return x.At
 	}
 	return 0
+}
+
+func (x *Trigger) GetGroup() string {
+	if x != nil {
+		return x.Group
+	}
+	return ""
 }
 
 // StartTriggers starts triggers of a job whose time has come, in bounded steps.
@@ -3913,7 +3922,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0ebase_withdrawn\x18\t \x01(\x04R\rbaseWithdrawn\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
-	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xec\x01\n" +
+	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\x82\x02\n" +
 	"\aTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -3924,7 +3933,8 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vhas_overlap\x18\x06 \x01(\bR\n" +
 	"hasOverlap\x123\n" +
 	"\aoverlap\x18\a \x01(\x0e2\x19.chronos.store.v1.OverlapR\aoverlap\x12\x0e\n" +
-	"\x02at\x18\b \x01(\x03R\x02at\">\n" +
+	"\x02at\x18\b \x01(\x03R\x02at\x12\x14\n" +
+	"\x05group\x18\x14 \x01(\tR\x05group\">\n" +
 	"\rStartTriggers\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1b\n" +
 	"\texpect_at\x18\x02 \x01(\x03R\bexpectAt\"M\n" +

@@ -79,7 +79,7 @@ func (e *entry) newTriggered(job *jobState, c *command.Trigger) *store.Execution
 	return &store.Execution{
 		Generation: job.generation(), Due: e.cmd.Now, ReadyAt: cmp.Or(c.At, e.cmd.Now), TriggerTime: c.At, Origin: store.Origin_ORIGIN_TRIGGER,
 		HasPayload: c.HasPayload, HasOverlap: c.HasOverlap, Overlap: c.Overlap,
-		Key: c.Key, Actor: e.cmd.Actor, Note: e.cmd.Note,
+		Key: c.Key, Group: c.Group, Actor: e.cmd.Actor, Note: e.cmd.Note,
 	}
 }
 
@@ -342,7 +342,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 		e.countWork(x)
 		return &store.Execution{
 			Generation: x.Generation, Due: x.Due, ReadyAt: x.ReadyAt, TriggerTime: x.TriggerTime, Origin: x.Origin, HasPayload: x.HasPayload,
-			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, Actor: x.Actor, Note: x.Note,
+			HasOverlap: x.HasOverlap, Overlap: x.Overlap, Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note,
 		}
 	}
 	copyPayload := func(exec string) error {

@@ -2048,8 +2048,10 @@ type Execution struct {
 	HasLogs               bool      `protobuf:"varint,63,opt,name=has_logs,json=hasLogs,proto3" json:"has_logs,omitempty"`                                        // logs/{job}/{exec} has what its attempts have logged
 	Backfill              uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`                                                     // number of the backfill that counts it; 0 = none
 	PreviousSuccessUpTo   string    `protobuf:"bytes,61,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
-	unknownFields         protoimpl.UnknownFields
-	sizeCache             protoimpl.SizeCache
+	// From feature level 5 on.
+	Group         string `protobuf:"bytes,90,opt,name=group,proto3" json:"group,omitempty"` // what a trigger is about; "" = nothing
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Execution) Reset() {
@@ -2435,6 +2437,13 @@ func (x *Execution) GetBackfill() uint64 {
 func (x *Execution) GetPreviousSuccessUpTo() string {
 	if x != nil {
 		return x.PreviousSuccessUpTo
+	}
+	return ""
+}
+
+func (x *Execution) GetGroup() string {
+	if x != nil {
+		return x.Group
 	}
 	return ""
 }
@@ -4645,7 +4654,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xf4\f\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x8a\r\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4707,7 +4716,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\bprogress\x18> \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12\x19\n" +
 	"\bhas_logs\x18? \x01(\bR\ahasLogs\x12\x1a\n" +
 	"\bbackfill\x18F \x01(\x04R\bbackfill\x123\n" +
-	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\"\xdc\x02\n" +
+	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\x12\x14\n" +
+	"\x05group\x18Z \x01(\tR\x05group\"\xdc\x02\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
