@@ -44,7 +44,7 @@ verify: # the downloaded dependencies are unchanged
 
 ## The same code, built in other ways
 
-.PHONY: race race-ci race-ci-build jsonv2 cross cover bench
+.PHONY: race race-ci race-ci-build newest-raft jsonv2 cross cover bench
 
 race:
 	CHRONOS_LONG_TESTS=1 $(GO) test -race -p 1 -timeout 60m ./...
@@ -58,6 +58,17 @@ race-ci:
 
 race-ci-build: # compiles for race-ci, and runs nothing
 	$(GO) list -race -export -test $(RACE_CI) > /dev/null
+
+# go.mod has the lowest Raft that works. This is the other end of the range.
+NEWEST_RAFT = GOFLAGS="$$GOFLAGS -modfile=$(BIN)/newest-raft.mod"
+RAFT_TESTS     ?= . ./raftfsm/... ./test/cluster ./test/operation
+RAFT_CAMPAIGNS ?= crash-ci cluster-ci
+
+newest-raft:
+	mkdir -p $(BIN) && cp go.mod $(BIN)/newest-raft.mod && cp go.sum $(BIN)/newest-raft.sum
+	$(NEWEST_RAFT) $(GO) get github.com/hashicorp/raft@latest
+	$(NEWEST_RAFT) $(GO) test -timeout 30m $(RAFT_TESTS)
+	$(NEWEST_RAFT) $(MAKE) -C test $(RAFT_CAMPAIGNS)
 
 jsonv2: # what reads JSON, with the encoding/json that Go 1.27 brings
 	GOEXPERIMENT=jsonv2 $(GO) test ./jobfile ./dispatch
@@ -108,7 +119,7 @@ release-check: # a release in a copy of the repository, installed as a user does
 licences: # of everything that the modules are built from
 	./.ci/licences
 
-host: # a program outside the repository: does it build, also after go get -u, and what does it weigh
+host: # a program outside the repository: does it build, also beside older libraries and after go get -u, and what does it weigh
 	./.ci/host
 
 ## Generated code is checked in. It needs protoc (protobuf-compiler); the plugins

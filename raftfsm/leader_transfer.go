@@ -10,7 +10,7 @@ import (
 	"github.com/hashicorp/raft"
 )
 
-// A leadership transfer can leave a leader that rejects every command (raft#696, in v1.8.0). Raft
+// A leadership transfer can leave a leader that rejects every command (raft#696, up to v1.8.0). Raft
 // marks the transfer as in progress and asks the follower's replication goroutine to catch up. If
 // that goroutine is stalled, a second transfer waits for it indefinitely, even after the leader has
 // stepped down. The mark stays, and counts again when the node is elected again. Only a restart of
@@ -150,7 +150,7 @@ func (n *Node) askRaft(ask func() raft.Future) <-chan error {
 }
 
 // setShutdownChannel makes f.Error return when end is closed, and reports whether that worked. It sets a
-// field that Raft v1.8.0 leaves empty for VerifyLeader and LeadershipTransfer, whose futures therefore
+// field that Raft (v1.7.3 to v1.8.0) leaves empty for VerifyLeader and LeadershipTransfer, whose futures therefore
 // hang after a shutdown. Only the goroutine that calls f.Error reads the field.
 func setShutdownChannel(f raft.Future, end chan struct{}) bool {
 	v := reflect.Indirect(reflect.ValueOf(f))

@@ -2,6 +2,7 @@ package raftfsm
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"io"
 	"log/slog"
@@ -9,6 +10,7 @@ import (
 	"time"
 
 	"github.com/hashicorp/go-hclog"
+	"github.com/hashicorp/raft"
 
 	"github.com/chronos-go/chronos/store"
 )
@@ -72,7 +74,7 @@ func (s *raftLogSink) levelFor(level hclog.Level, msg string, args []any) slog.L
 	isProblem := level == hclog.Warn || level == hclog.Error
 	harmless := msg == "found temporary snapshot" // one that is being written or removed
 	switch {
-	case !isProblem, harmless, aboutFullDisk(args), !s.isNew(msg):
+	case !isProblem, harmless, aboutKnownCause(args), !s.isNew(msg):
 		return slog.LevelDebug
 	case level == hclog.Warn:
 		return slog.LevelWarn
@@ -80,11 +82,12 @@ func (s *raftLogSink) levelFor(level hclog.Level, msg string, args []any) slog.L
 	return slog.LevelError
 }
 
-// aboutFullDisk reports whether the arguments of a Raft log message contain an error about a full disk.
-// The node with that disk logs it already.
-func aboutFullDisk(args []any) bool {
+// aboutKnownCause reports whether the arguments of a Raft log message contain an error that needs no
+// line: a full disk, which its node logs already, or a snapshot with nothing new, which Raft logs as an
+// error before v1.8.0.
+func aboutKnownCause(args []any) bool {
 	for _, a := range args {
-		if err, ok := a.(error); ok && store.DiskFull(err) {
+		if err, ok := a.(error); ok && (store.DiskFull(err) || errors.Is(err, raft.ErrNothingNewToSnapshot)) {
 			return true
 		}
 	}

@@ -1,0 +1,39 @@
+package raftfsm
+
+import (
+	"errors"
+	"io"
+	"log/slog"
+	"strings"
+	"testing"
+	"testing/synctest"
+
+	"github.com/hashicorp/raft"
+)
+
+// A Raft that has applied nothing has nothing to put into a snapshot. That is no error, whatever
+// the version of Raft says.
+func TestEmptySnapshotLogsNoError(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		var out strings.Builder
+		config := raft.DefaultConfig()
+		config.LocalID, config.Logger = "a", raftLogger(slog.New(slog.NewTextHandler(&out, nil)))
+		_, transport := raft.NewInmemTransport("a")
+		log := raft.NewInmemStore()
+		r, err := raft.NewRaft(config, &raft.MockFSM{}, log, log, raft.NewInmemSnapshotStore(), transport)
+		if err != nil {
+			t.Fatal(err)
+		}
+		err = r.Snapshot().Error()
+		if err := r.Shutdown().Error(); err != nil {
+			t.Fatal(err)
+		}
+		if !errors.Is(err, raft.ErrNothingNewToSnapshot) || out.Len() > 0 {
+			t.Errorf("got %v, and the log %q", err, &out)
+		}
+		config.Logger.Error("failed to take snapshot", "error", io.ErrShortWrite)
+		if !strings.Contains(out.String(), "level=ERROR") {
+			t.Errorf("another failure is logged as %q", &out)
+		}
+	})
+}
