@@ -177,6 +177,7 @@ const (
 	WaitingInstant  Waiting = "instant" // the time of its next attempt, or of its trigger
 	WaitingOverlap  Waiting = "overlap" // another execution of the job
 	WaitingKey      Waiting = "key"     // a slot of the job's concurrency key, or its rate
+	WaitingPaused   Waiting = "paused"  // the end of the job's pause
 )
 
 // WaitingRoom is another name for WaitingCapacity.
@@ -210,6 +211,7 @@ var (
 		store.Wait_WAIT_ROOM: WaitingCapacity, store.Wait_WAIT_INSTANT: WaitingInstant,
 		store.Wait_WAIT_OVERLAP: WaitingOverlap, store.Wait_WAIT_KEY: WaitingKey, store.Wait_WAIT_ASSIGNED: WaitingInstant,
 		store.Wait_WAIT_TURN: WaitingOverlap, store.Wait_WAIT_TRIGGER: WaitingInstant,
+		store.Wait_WAIT_PAUSE: WaitingPaused,
 	}
 )
 

@@ -75,7 +75,8 @@ type Job struct {
 	// program may put such a job at every start: it does not come back.
 	RemoveAfter bool
 	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries,
-	// or is lost.
+	// or is lost. Besides what Pause holds, such a pause holds all executions that the job has then,
+	// also their retries. A later Trigger without a time or group runs, so that you can try a repair.
 	PauseOnFailure bool
 	// PauseAfterFailures pauses the job when this many executions in a row have failed after all
 	// retries. After a Resume, it counts from the beginning. It excludes PauseOnFailure, which
@@ -121,6 +122,7 @@ type JobState struct {
 	PausedBy, PauseNote  string
 	PausedAt             time.Time
 	PausedUntil          time.Time // when the job resumes by itself (PauseUntil); zero if it does not
+	HoldsAll             bool      // the pause lets no attempt start (PauseOptions.HoldAll)
 	SkipDue              time.Time // the next run that is skipped (SkipRun); zero if there is none
 	NextDue              time.Time // zero if the job has no next due time
 	LastDue              time.Time // newest due time in the ledger

@@ -210,7 +210,7 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 		return out
 	}
 	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, timeFrom(st.PausedAt)
-	out.PausedUntil, out.SkipDue = timeFrom(st.PauseUntil), timeFrom(st.SkipDue)
+	out.PausedUntil, out.HoldsAll, out.SkipDue = timeFrom(st.PauseUntil), st.PauseHoldsAll, timeFrom(st.SkipDue)
 	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
 	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active), len(st.Buffer)+int(st.Queued)
 	out.Triggers, out.NextTrigger = int(st.WaitingTriggers), timeFrom(st.NextTrigger)

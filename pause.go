@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -10,49 +11,91 @@ import (
 	"github.com/chronos-go/chronos/raftfsm"
 )
 
-// Pause stops the job's schedule. Its current executions continue, and Trigger works. The note,
-// at most 1 KiB, says why.
+// Pause stops the job's schedule. Until Resume, it also holds each execution that has not started
+// and has a time (TriggerRequest.At) or a group, or follows another job. Other executions continue,
+// and a plain Trigger works: PauseWith can hold those, too. The note, at most 1 KiB, says why.
 //
 // Pausing a paused job changes nothing, with two exceptions. After PauseUntil, the pause has no
 // end any more. A job that paused itself (Job.PauseOnFailure) can still become overdue
 // (Job.SucceedWithin). Pausing it stores the note, and ends the alarm.
 func (s *Scheduler) Pause(ctx context.Context, id, note string) error {
-	c, err := s.beginCall(ctx, checkID("id", id), checkText("note", note, maxNote))
-	if err != nil {
-		return err
-	}
-	_, err = c.commit(ctx, fixed(need{}, pauseCommand(id, 0, note)))
-	return err
+	return s.pause(ctx, id, PauseOptions{Note: note}, checkText("note", note, maxNote))
 }
 
-// PauseUntil is Pause with an end: at that time the job resumes, as if somebody had called
-// Resume.
+// PauseUntil is Pause with an end: at that time the job resumes. A run that is due exactly then takes
+// place, and a SkipRun stays in force. If no process runs then, Job.Misfire decides about the due
+// times since the end.
 //
 // The newest call counts. PauseUntil gives a paused job another end, and Pause takes the end
 // away. If the job pauses itself meanwhile (Job.PauseOnFailure), it stays paused until Resume.
 func (s *Scheduler) PauseUntil(ctx context.Context, id string, until time.Time, note string) error {
-	c, err := s.beginCall(ctx, checkID("id", id), checkText("note", note, maxNote), checkPauseEnd(until, s.now()))
+	return s.pause(ctx, id, PauseOptions{Until: until, Note: note}, cmp.Or(checkText("note", note, maxNote), checkPauseEnd("until", until, s.now())))
+}
+
+// PauseOptions has the options of PauseWith and PauseAllWith. The zero value pauses as Pause does.
+type PauseOptions struct {
+	// Until is when the job resumes by itself, as with PauseUntil. Default: never.
+	Until time.Time
+	// HoldAll lets no attempt of the job start: plain triggers, backfills and retries wait, too.
+	// Running attempts continue. Trigger still accepts work, and the overlap policy skips none
+	// of what is held. The hold lasts until the pause ends, even if the job is paused again without it.
+	HoldAll bool
+	// Note says why. At most 1 KiB.
+	Note string
+}
+
+// PauseWith is Pause with options.
+func (s *Scheduler) PauseWith(ctx context.Context, id string, o PauseOptions) error {
+	return s.pause(ctx, id, o, o.check(s.now()))
+}
+
+// pause pauses one job. invalidOptions is the result of their check, which names them as the caller does.
+func (s *Scheduler) pause(ctx context.Context, id string, o PauseOptions, invalidOptions error) error {
+	c, err := s.beginCall(ctx, checkID("id", id), invalidOptions)
 	if err != nil {
 		return err
 	}
-	_, err = c.commit(ctx, fixed(need{raftfsm.Level4, "PauseUntil"}, pauseCommand(id, until.UnixNano(), note)))
+	_, err = c.commit(ctx, fixed(o.needs(), o.command(id)))
 	return err
 }
 
+// check refuses options that are too long or not valid.
+func (o PauseOptions) check(now time.Time) error {
+	if err := checkText("PauseOptions.Note", o.Note, maxNote); err != nil || o.Until.IsZero() {
+		return err
+	}
+	return checkPauseEnd("PauseOptions.Until", o.Until, now)
+}
+
 // checkPauseEnd refuses a time that has passed or cannot be stored.
-func checkPauseEnd(until, now time.Time) error {
+func checkPauseEnd(field string, until, now time.Time) error {
 	switch {
 	case until.Year() >= 2262: // Unix nanoseconds overflow in that year
-		return invalid("until", "%s is too far ahead; use Pause", until.UTC().Format(time.RFC3339))
+		return invalid(field, "%s is too far ahead; use Pause", until.UTC().Format(time.RFC3339))
 	case !until.After(now):
-		return invalid("until", "%s is not after now", until.UTC().Format(time.RFC3339))
+		return invalid(field, "%s is not after now", until.UTC().Format(time.RFC3339))
 	}
 	return nil
 }
 
-// pauseCommand makes the command that pauses a job. until is 0 for a pause without an end.
-func pauseCommand(id string, until int64, note string) *raftfsm.Command {
-	return &raftfsm.Command{Note: note, Body: &raftfsm.Command_Pause{Pause: &raftfsm.Pause{Job: id, Until: until}}}
+// needs returns the feature level that a pause needs.
+func (o PauseOptions) needs() need {
+	switch {
+	case o.HoldAll:
+		return need{raftfsm.Level5, "PauseOptions.HoldAll"}
+	case !o.Until.IsZero():
+		return need{raftfsm.Level4, "PauseUntil"}
+	}
+	return need{}
+}
+
+// command makes the command that pauses a job.
+func (o PauseOptions) command(id string) *raftfsm.Command {
+	body := &raftfsm.Pause{Job: id, HoldAll: o.HoldAll}
+	if !o.Until.IsZero() {
+		body.Until = o.Until.UnixNano()
+	}
+	return &raftfsm.Command{Note: o.Note, Body: &raftfsm.Command_Pause{Pause: body}}
 }
 
 // SkipRun skips the job's next run. due is when that is, as the caller has seen it in
@@ -74,9 +117,10 @@ func (s *Scheduler) SkipRun(ctx context.Context, id string, due time.Time) error
 	return err
 }
 
-// Resume continues the job's schedule from now. Due times during the pause are recorded as
-// skipped. Use Backfill to run them late. Resume also takes back a SkipRun, and counts failures
-// from now (Job.PauseAfterFailures).
+// Resume continues the job's schedule from now, and lets the executions that the pause has held
+// start, oldest first. Due times during the pause are recorded as skipped. Use Backfill to run
+// them late. Resume also takes back a SkipRun, and counts failures from now
+// (Job.PauseAfterFailures).
 func (s *Scheduler) Resume(ctx context.Context, id string) error {
 	c, err := s.beginCall(ctx, checkID("id", id))
 	if err != nil {
@@ -107,12 +151,23 @@ func (s *Scheduler) resumeCommand(id string, old planner.StoredJob) (*raftfsm.Co
 
 // PauseAll pauses every job that the selector picks, and returns how many it paused.
 func (s *Scheduler) PauseAll(ctx context.Context, sel Selector, note string) (int, error) {
-	c, err := s.beginCall(ctx, checkText("note", note, maxNote))
+	return s.pauseAll(ctx, sel, PauseOptions{Note: note}, checkText("note", note, maxNote))
+}
+
+// PauseAllWith is PauseAll with options. They also apply to the jobs that are paused already, which it
+// does not count.
+func (s *Scheduler) PauseAllWith(ctx context.Context, sel Selector, o PauseOptions) (int, error) {
+	return s.pauseAll(ctx, sel, o, o.check(s.now()))
+}
+
+// pauseAll is pause for every job that a selector picks.
+func (s *Scheduler) pauseAll(ctx context.Context, sel Selector, o PauseOptions, invalidOptions error) (int, error) {
+	c, err := s.beginCall(ctx, invalidOptions)
 	if err != nil {
 		return 0, err
 	}
-	return c.setPaused(ctx, sel, true, func(id string, _ planner.StoredJob) (*raftfsm.Command, error) {
-		return pauseCommand(id, 0, note), nil
+	return c.setPaused(ctx, sel, true, o.needs(), func(id string, _ planner.StoredJob) (*raftfsm.Command, error) {
+		return o.command(id), nil
 	})
 }
 
@@ -125,12 +180,12 @@ func (s *Scheduler) ResumeAll(ctx context.Context, sel Selector) (int, error) {
 	if err := s.syncInCluster(ctx); err != nil {
 		return 0, err
 	}
-	return c.setPaused(ctx, sel, false, s.resumeCommand)
+	return c.setPaused(ctx, sel, false, need{}, s.resumeCommand)
 }
 
 // setPaused commits a command that pauses or resumes a job, for each job that a selector picks. It returns
 // how many of them were in the other state before.
-func (c *call) setPaused(ctx context.Context, sel Selector, paused bool, command func(id string, old planner.StoredJob) (*raftfsm.Command, error)) (n int, err error) {
+func (c *call) setPaused(ctx context.Context, sel Selector, paused bool, needs need, command func(id string, old planner.StoredJob) (*raftfsm.Command, error)) (n int, err error) {
 	var ids []string
 	var wasPaused []bool
 	for job, err := range c.s.Jobs(ctx, sel) {
@@ -141,6 +196,7 @@ func (c *call) setPaused(ctx context.Context, sel Selector, paused bool, command
 	}
 	err = c.commitEach(ctx, changes{
 		count:   len(ids),
+		needs:   func(int) need { return needs },
 		job:     func(i int) string { return ids[i] },
 		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) { return command(ids[i], old) },
 		done: func(i int, o outcome) error {

@@ -37,9 +37,10 @@ type TriggerRequest struct {
 	Note string
 }
 
-// Trigger runs the job outside its schedule: now, or at TriggerRequest.At. Without At it works while
-// the job is paused, and the overlap policy applies: the Status of the returned execution says
-// whether it was skipped. See Job.TriggerOverlap for triggers that must not be skipped.
+// Trigger runs the job outside its schedule: now, or at TriggerRequest.At. Without At or Group
+// it works while the job is paused, unless the pause holds all (PauseOptions.HoldAll). The overlap
+// policy applies: the Status of the returned execution says whether it was skipped. See
+// Job.TriggerOverlap for triggers that must not be skipped.
 func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) (Execution, error) {
 	c, err := s.beginCall(ctx, checkID("id", id), req.check())
 	if err != nil {

@@ -220,6 +220,7 @@ const (
 	Wait_WAIT_ASSIGNED = record.Wait_WAIT_ASSIGNED
 	Wait_WAIT_TRIGGER  = record.Wait_WAIT_TRIGGER
 	Wait_WAIT_TURN     = record.Wait_WAIT_TURN
+	Wait_WAIT_PAUSE    = record.Wait_WAIT_PAUSE
 )
 
 // The names of values, and the values by name.

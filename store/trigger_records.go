@@ -97,3 +97,6 @@ func (r records) scanTriggers(prefix, from []byte, fn func(TriggerEntry) (bool, 
 		return fn(TriggerEntry{At: timeOfKey(binary.BigEndian.Uint64(rest)), Exec: string(rest[8:])})
 	})
 }
+
+// HasStarted reports whether an execution has had an attempt since it was created or last redriven.
+func HasStarted(x *Execution) bool { return x.Attempts > x.AttemptsBeforeRedrive }

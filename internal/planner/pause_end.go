@@ -9,12 +9,20 @@ import (
 
 // Resume returns the command that resumes a paused job. The command records the due times that passed
 // during the pause as skipped, and sets the next one. Its only error is an invalid schedule.
+//
+// A pause whose end has come was over at that time, however late this is. The next due time may then have
+// passed, and the misfire policy applies to it.
 func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm.Resume, error) {
 	st, def := stored.State, stored.Job.Definition
 	nextDueAtPause := st.PausedDue
+	lastPaused := now
+	endHasCome := st.PauseUntil != 0 && st.PauseUntil <= now.UnixNano()
+	if endHasCome {
+		lastPaused = time.Unix(0, st.PauseUntil-1) // a due time at the very end is not in the pause
+	}
 	var skippedDuringPause *raftfsm.Span
 	if st.Paused { // a caller may also resume a job that is not paused
-		skippedDuringPause = d.UnrecordedUpTo(job, stored, now, store.Reason_REASON_PAUSED)
+		skippedDuringPause = d.UnrecordedUpTo(job, stored, lastPaused, store.Reason_REASON_PAUSED)
 	}
 	// The state machine refuses the command if the job no longer matches the Base fields. Withdrawn counts
 	// the job's executions that were created ahead of time and then deleted unstarted.
@@ -26,7 +34,17 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 	if err != nil {
 		return nil, err
 	}
-	if next, ok := sched.Next(now); ok {
+	countFrom := lastPaused
+	switch {
+	case !endHasCome:
+	case def.FixedDelay > 0 && nextDueAtPause == st.PauseUntil:
+		countFrom = time.Unix(0, nextDueAtPause-def.FixedDelay)
+	case def.FixedDelay > 0:
+		countFrom = time.Unix(0, st.PauseUntil)
+	case nextDueAtPause > st.PauseUntil: // earlier due times have a record, or are from before an edit
+		countFrom = time.Unix(0, min(nextDueAtPause-1, now.UnixNano()))
+	}
+	if next, ok := sched.Next(countFrom); ok {
 		out.NextDue = next.UnixNano()
 	}
 	return out, nil

@@ -33,7 +33,7 @@ func TestPauseUntil(t *testing.T) {
 		r.MustHandle(rig.Succeed)
 		r.Start()
 		r.AdvanceTo("00:08:30")
-		r.WantLedger("00:01:00 succeeded", "00:02:00-00:03:00 x2 skipped(paused)", "00:04:00 succeeded", "00:05:00-00:07:00 x3 skipped(paused)", "00:08:00 succeeded")
+		r.WantLedger("00:01:00 succeeded", "00:02:00-00:03:00 x2 skipped(paused)", "00:04:00 succeeded", "00:05:00-00:06:00 x2 skipped(paused)", "00:07:00 succeeded", "00:08:00 succeeded")
 	})
 }
 

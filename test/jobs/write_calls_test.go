@@ -81,6 +81,18 @@ var writeCalls = []writeCall{
 		refused: func(ctx context.Context, f *fixture) error { return f.PauseUntil(ctx, f.id("none"), nextWeek, "") },
 	},
 	{
+		name: "PauseWith", level: raftfsm.Level5, refusal: chronos.ErrNotFound,
+		call: func(ctx context.Context, f *fixture) error {
+			return f.PauseWith(ctx, f.id("job"), chronos.PauseOptions{HoldAll: true})
+		},
+		refused: func(ctx context.Context, f *fixture) error {
+			return f.PauseWith(ctx, f.id("none"), chronos.PauseOptions{HoldAll: true})
+		},
+	},
+	{name: "PauseAllWith", call: func(ctx context.Context, f *fixture) error {
+		return errOf(f.PauseAllWith(ctx, f.selector(), chronos.PauseOptions{Note: "maintenance"}))
+	}},
+	{
 		name: "SkipRun", level: raftfsm.Level4, refusal: chronos.ErrConflict,
 		call:    func(ctx context.Context, f *fixture) error { return f.SkipRun(ctx, f.id("job"), f.nextDue) },
 		refused: func(ctx context.Context, f *fixture) error { return f.SkipRun(ctx, f.id("job"), nextWeek) },
@@ -157,7 +169,7 @@ var writeCalls = []writeCall{
 		call: func(ctx context.Context, f *fixture) error { return f.lock.Unlock(ctx) },
 	},
 	{
-		name: "Restore", level: raftfsm.Level4, refusal: chronos.ErrConflict, blank: true,
+		name: "Restore", level: raftfsm.Level5, refusal: chronos.ErrConflict, blank: true,
 		call:    func(ctx context.Context, f *fixture) error { return f.Restore(ctx, f.backup()) },
 		refused: func(ctx context.Context, f *fixture) error { return f.Restore(ctx, f.backup()) },
 	},

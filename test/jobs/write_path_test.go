@@ -269,7 +269,7 @@ func TestWriteThatAMemberDoesNotKnow(t *testing.T) {
 			if c.refused == nil || c.blank { // a scheduler with jobs refuses a Restore first
 				continue
 			}
-			if err := c.call(r.Ctx, f); !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), "needs feature level 4") {
+			if err := c.call(r.Ctx, f); !errors.Is(err, chronos.ErrInvalid) || !strings.Contains(err.Error(), fmt.Sprint("needs feature level ", c.level)) {
 				r.T.Errorf("%s: %v", c.name, err)
 			}
 			if got := f.state(); got != before {

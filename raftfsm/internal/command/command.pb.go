@@ -177,6 +177,8 @@ type Command struct {
 	//	*Command_IndexFailures
 	//	*Command_PruneEvents
 	//	*Command_CancelBackfill
+	//	*Command_FreeSlot
+	//	*Command_RewindQueued
 	Body          isCommand_Body `protobuf_oneof:"body"`
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -544,6 +546,24 @@ func (x *Command) GetCancelBackfill() *CancelBackfill {
 	return nil
 }
 
+func (x *Command) GetFreeSlot() *FreeSlot {
+	if x != nil {
+		if x, ok := x.Body.(*Command_FreeSlot); ok {
+			return x.FreeSlot
+		}
+	}
+	return nil
+}
+
+func (x *Command) GetRewindQueued() *RewindQueued {
+	if x != nil {
+		if x, ok := x.Body.(*Command_RewindQueued); ok {
+			return x.RewindQueued
+		}
+	}
+	return nil
+}
+
 type isCommand_Body interface {
 	isCommand_Body()
 }
@@ -680,6 +700,14 @@ type Command_CancelBackfill struct {
 	CancelBackfill *CancelBackfill `protobuf:"bytes,80,opt,name=cancel_backfill,json=cancelBackfill,proto3,oneof"`
 }
 
+type Command_FreeSlot struct {
+	FreeSlot *FreeSlot `protobuf:"bytes,110,opt,name=free_slot,json=freeSlot,proto3,oneof"`
+}
+
+type Command_RewindQueued struct {
+	RewindQueued *RewindQueued `protobuf:"bytes,111,opt,name=rewind_queued,json=rewindQueued,proto3,oneof"`
+}
+
 func (*Command_Put) isCommand_Body() {}
 
 func (*Command_Delete) isCommand_Body() {}
@@ -745,6 +773,10 @@ func (*Command_IndexFailures) isCommand_Body() {}
 func (*Command_PruneEvents) isCommand_Body() {}
 
 func (*Command_CancelBackfill) isCommand_Body() {}
+
+func (*Command_FreeSlot) isCommand_Body() {}
+
+func (*Command_RewindQueued) isCommand_Body() {}
 
 // Span accounts for due times that do not run.
 type Span struct {
@@ -959,6 +991,7 @@ type Delete struct {
 	BaseDue       int64                  `protobuf:"varint,5,opt,name=base_due,json=baseDue,proto3" json:"base_due,omitempty"`             // next due it saw, or paused_due
 	Overdue       *Span                  `protobuf:"bytes,6,opt,name=overdue,proto3" json:"overdue,omitempty"`                             // due times that had passed without a fire
 	BaseWithdrawn uint64                 `protobuf:"varint,7,opt,name=base_withdrawn,json=baseWithdrawn,proto3" json:"base_withdrawn,omitempty"`
+	Retired       bool                   `protobuf:"varint,15,opt,name=retired,proto3" json:"retired,omitempty"`                              // Chronos removes a job that is no longer declared, so a redrive brings it back; from feature level 5 on
 	DropTriggers  bool                   `protobuf:"varint,8,opt,name=drop_triggers,json=dropTriggers,proto3" json:"drop_triggers,omitempty"` // end the triggers that wait for their time; from feature level 4 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
@@ -1043,6 +1076,13 @@ func (x *Delete) GetBaseWithdrawn() uint64 {
 	return 0
 }
 
+func (x *Delete) GetRetired() bool {
+	if x != nil {
+		return x.Retired
+	}
+	return false
+}
+
 func (x *Delete) GetDropTriggers() bool {
 	if x != nil {
 		return x.DropTriggers
@@ -1054,7 +1094,8 @@ func (x *Delete) GetDropTriggers() bool {
 type Pause struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
-	Until         int64                  `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"` // the planner resumes it then; 0 = never. From feature level 4 on
+	Until         int64                  `protobuf:"varint,2,opt,name=until,proto3" json:"until,omitempty"`                    // the planner resumes it then; 0 = never. From feature level 4 on
+	HoldAll       bool                   `protobuf:"varint,3,opt,name=hold_all,json=holdAll,proto3" json:"hold_all,omitempty"` // no attempt starts; from feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1101,6 +1142,13 @@ func (x *Pause) GetUntil() int64 {
 		return x.Until
 	}
 	return 0
+}
+
+func (x *Pause) GetHoldAll() bool {
+	if x != nil {
+		return x.HoldAll
+	}
+	return false
 }
 
 // Resume lets a paused schedule go on.
@@ -3105,6 +3153,122 @@ func (x *Ready) GetDeadline() bool {
 	return false
 }
 
+// FreeSlot takes the slot of a concurrency key from a waiting execution that no running node can run.
+// From feature level 5 on.
+type FreeSlot struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *FreeSlot) Reset() {
+	*x = FreeSlot{}
+	mi := &file_raftfsm_command_proto_msgTypes[33]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *FreeSlot) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*FreeSlot) ProtoMessage() {}
+
+func (x *FreeSlot) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[33]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use FreeSlot.ProtoReflect.Descriptor instead.
+func (*FreeSlot) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+}
+
+func (x *FreeSlot) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *FreeSlot) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+// RewindQueued moves a queued execution back in time, because a clock that ran ahead has dated it. From
+// feature level 5 on.
+type RewindQueued struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
+	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
+	By            int64                  `protobuf:"varint,3,opt,name=by,proto3" json:"by,omitempty"` // how far the clock was set back
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *RewindQueued) Reset() {
+	*x = RewindQueued{}
+	mi := &file_raftfsm_command_proto_msgTypes[34]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *RewindQueued) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*RewindQueued) ProtoMessage() {}
+
+func (x *RewindQueued) ProtoReflect() protoreflect.Message {
+	mi := &file_raftfsm_command_proto_msgTypes[34]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use RewindQueued.ProtoReflect.Descriptor instead.
+func (*RewindQueued) Descriptor() ([]byte, []int) {
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+}
+
+func (x *RewindQueued) GetJob() string {
+	if x != nil {
+		return x.Job
+	}
+	return ""
+}
+
+func (x *RewindQueued) GetExecution() string {
+	if x != nil {
+		return x.Execution
+	}
+	return ""
+}
+
+func (x *RewindQueued) GetBy() int64 {
+	if x != nil {
+		return x.By
+	}
+	return 0
+}
+
 // Prune removes old records of a job's ledger.
 type Prune struct {
 	state  protoimpl.MessageState `protogen:"open.v1"`
@@ -3121,7 +3285,7 @@ type Prune struct {
 
 func (x *Prune) Reset() {
 	*x = Prune{}
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3133,7 +3297,7 @@ func (x *Prune) String() string {
 func (*Prune) ProtoMessage() {}
 
 func (x *Prune) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[33]
+	mi := &file_raftfsm_command_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3146,7 +3310,7 @@ func (x *Prune) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Prune.ProtoReflect.Descriptor instead.
 func (*Prune) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{33}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Prune) GetJob() string {
@@ -3205,7 +3369,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3217,7 +3381,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[34]
+	mi := &file_raftfsm_command_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3230,7 +3394,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{34}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Checkpoint) GetJob() string {
@@ -3281,7 +3445,7 @@ type ReportProgress struct {
 
 func (x *ReportProgress) Reset() {
 	*x = ReportProgress{}
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3293,7 +3457,7 @@ func (x *ReportProgress) String() string {
 func (*ReportProgress) ProtoMessage() {}
 
 func (x *ReportProgress) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[35]
+	mi := &file_raftfsm_command_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3306,7 +3470,7 @@ func (x *ReportProgress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ReportProgress.ProtoReflect.Descriptor instead.
 func (*ReportProgress) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{35}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *ReportProgress) GetJob() string {
@@ -3349,7 +3513,7 @@ type Redrive struct {
 
 func (x *Redrive) Reset() {
 	*x = Redrive{}
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3361,7 +3525,7 @@ func (x *Redrive) String() string {
 func (*Redrive) ProtoMessage() {}
 
 func (x *Redrive) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[36]
+	mi := &file_raftfsm_command_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3374,7 +3538,7 @@ func (x *Redrive) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Redrive.ProtoReflect.Descriptor instead.
 func (*Redrive) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{36}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Redrive) GetJob() string {
@@ -3407,7 +3571,7 @@ type Barrier struct {
 
 func (x *Barrier) Reset() {
 	*x = Barrier{}
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3419,7 +3583,7 @@ func (x *Barrier) String() string {
 func (*Barrier) ProtoMessage() {}
 
 func (x *Barrier) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[37]
+	mi := &file_raftfsm_command_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3432,7 +3596,7 @@ func (x *Barrier) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Barrier.ProtoReflect.Descriptor instead.
 func (*Barrier) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{37}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
 }
 
 // Result is the answer to one command.
@@ -3454,7 +3618,7 @@ type Result struct {
 
 func (x *Result) Reset() {
 	*x = Result{}
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3466,7 +3630,7 @@ func (x *Result) String() string {
 func (*Result) ProtoMessage() {}
 
 func (x *Result) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[38]
+	mi := &file_raftfsm_command_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3479,7 +3643,7 @@ func (x *Result) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Result.ProtoReflect.Descriptor instead.
 func (*Result) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{38}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Result) GetCode() Code {
@@ -3563,7 +3727,7 @@ type Mark struct {
 
 func (x *Mark) Reset() {
 	*x = Mark{}
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3575,7 +3739,7 @@ func (x *Mark) String() string {
 func (*Mark) ProtoMessage() {}
 
 func (x *Mark) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[39]
+	mi := &file_raftfsm_command_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3588,7 +3752,7 @@ func (x *Mark) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Mark.ProtoReflect.Descriptor instead.
 func (*Mark) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{39}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Mark) GetIndex() uint64 {
@@ -3615,7 +3779,7 @@ type Beat struct {
 
 func (x *Beat) Reset() {
 	*x = Beat{}
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3627,7 +3791,7 @@ func (x *Beat) String() string {
 func (*Beat) ProtoMessage() {}
 
 func (x *Beat) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[40]
+	mi := &file_raftfsm_command_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3640,7 +3804,7 @@ func (x *Beat) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Beat.ProtoReflect.Descriptor instead.
 func (*Beat) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{40}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Beat) GetMarks() []*Mark {
@@ -3664,7 +3828,7 @@ type Report struct {
 
 func (x *Report) Reset() {
 	*x = Report{}
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3676,7 +3840,7 @@ func (x *Report) String() string {
 func (*Report) ProtoMessage() {}
 
 func (x *Report) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[41]
+	mi := &file_raftfsm_command_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3689,7 +3853,7 @@ func (x *Report) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Report.ProtoReflect.Descriptor instead.
 func (*Report) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{41}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Report) GetNodes() []*Heard {
@@ -3742,7 +3906,7 @@ type Heard struct {
 
 func (x *Heard) Reset() {
 	*x = Heard{}
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3754,7 +3918,7 @@ func (x *Heard) String() string {
 func (*Heard) ProtoMessage() {}
 
 func (x *Heard) ProtoReflect() protoreflect.Message {
-	mi := &file_raftfsm_command_proto_msgTypes[42]
+	mi := &file_raftfsm_command_proto_msgTypes[44]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3767,7 +3931,7 @@ func (x *Heard) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Heard.ProtoReflect.Descriptor instead.
 func (*Heard) Descriptor() ([]byte, []int) {
-	return file_raftfsm_command_proto_rawDescGZIP(), []int{42}
+	return file_raftfsm_command_proto_rawDescGZIP(), []int{44}
 }
 
 func (x *Heard) GetNode() string {
@@ -3818,7 +3982,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\n" +
 	"\x15raftfsm/command.proto\x12\x12chronos.raftfsm.v1\x1a\x12store/record.proto\"@\n" +
 	"\x05Batch\x127\n" +
-	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xdd\x0f\n" +
+	"\bcommands\x18\x01 \x03(\v2\x1b.chronos.raftfsm.v1.CommandR\bcommands\"\xe3\x10\n" +
 	"\aCommand\x12\x0e\n" +
 	"\x02id\x18\x01 \x01(\fR\x02id\x12\x10\n" +
 	"\x03now\x18\x02 \x01(\x03R\x03now\x12\x14\n" +
@@ -3860,7 +4024,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0freport_progress\x183 \x01(\v2\".chronos.raftfsm.v1.ReportProgressH\x00R\x0ereportProgress\x12J\n" +
 	"\x0eindex_failures\x18F \x01(\v2!.chronos.raftfsm.v1.IndexFailuresH\x00R\rindexFailures\x12D\n" +
 	"\fprune_events\x18G \x01(\v2\x1f.chronos.raftfsm.v1.PruneEventsH\x00R\vpruneEvents\x12M\n" +
-	"\x0fcancel_backfill\x18P \x01(\v2\".chronos.raftfsm.v1.CancelBackfillH\x00R\x0ecancelBackfillB\x06\n" +
+	"\x0fcancel_backfill\x18P \x01(\v2\".chronos.raftfsm.v1.CancelBackfillH\x00R\x0ecancelBackfill\x12;\n" +
+	"\tfree_slot\x18n \x01(\v2\x1c.chronos.raftfsm.v1.FreeSlotH\x00R\bfreeSlot\x12G\n" +
+	"\rrewind_queued\x18o \x01(\v2 .chronos.raftfsm.v1.RewindQueuedH\x00R\frewindQueuedB\x06\n" +
 	"\x04body\"\xb8\x01\n" +
 	"\x04Span\x12\x12\n" +
 	"\x04from\x18\x01 \x01(\x03R\x04from\x12\x0e\n" +
@@ -3884,7 +4050,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vrollback_to\x18\n" +
 	" \x01(\x04R\n" +
 	"rollbackTo\x12%\n" +
-	"\x0ebase_withdrawn\x18\v \x01(\x04R\rbaseWithdrawn\"\x9e\x02\n" +
+	"\x0ebase_withdrawn\x18\v \x01(\x04R\rbaseWithdrawn\"\xb8\x02\n" +
 	"\x06Delete\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1d\n" +
 	"\n" +
@@ -3893,11 +4059,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\fbase_version\x18\x04 \x01(\x04R\vbaseVersion\x12\x19\n" +
 	"\bbase_due\x18\x05 \x01(\x03R\abaseDue\x122\n" +
 	"\aoverdue\x18\x06 \x01(\v2\x18.chronos.raftfsm.v1.SpanR\aoverdue\x12%\n" +
-	"\x0ebase_withdrawn\x18\a \x01(\x04R\rbaseWithdrawn\x12#\n" +
-	"\rdrop_triggers\x18\b \x01(\bR\fdropTriggers\"/\n" +
+	"\x0ebase_withdrawn\x18\a \x01(\x04R\rbaseWithdrawn\x12\x18\n" +
+	"\aretired\x18\x0f \x01(\bR\aretired\x12#\n" +
+	"\rdrop_triggers\x18\b \x01(\bR\fdropTriggers\"J\n" +
 	"\x05Pause\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x14\n" +
-	"\x05until\x18\x02 \x01(\x03R\x05until\"\xef\x01\n" +
+	"\x05until\x18\x02 \x01(\x03R\x05until\x12\x19\n" +
+	"\bhold_all\x18\x03 \x01(\bR\aholdAll\"\xef\x01\n" +
 	"\x06Resume\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12!\n" +
 	"\fbase_version\x18\x02 \x01(\x04R\vbaseVersion\x12\x19\n" +
@@ -4059,7 +4227,14 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x19\n" +
 	"\bready_at\x18\x03 \x01(\x03R\areadyAt\x12\x1a\n" +
-	"\bdeadline\x18\x04 \x01(\bR\bdeadline\"\xa9\x01\n" +
+	"\bdeadline\x18\x04 \x01(\bR\bdeadline\":\n" +
+	"\bFreeSlot\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\"N\n" +
+	"\fRewindQueued\x12\x10\n" +
+	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
+	"\texecution\x18\x02 \x01(\tR\texecution\x12\x0e\n" +
+	"\x02by\x18\x03 \x01(\x03R\x02by\"\xa9\x01\n" +
 	"\x05Prune\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x16\n" +
 	"\x06before\x18\x02 \x01(\x03R\x06before\x12\x12\n" +
@@ -4139,7 +4314,7 @@ func file_raftfsm_command_proto_rawDescGZIP() []byte {
 }
 
 var file_raftfsm_command_proto_enumTypes = make([]protoimpl.EnumInfo, 1)
-var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 43)
+var file_raftfsm_command_proto_msgTypes = make([]protoimpl.MessageInfo, 45)
 var file_raftfsm_command_proto_goTypes = []any{
 	(Code)(0),                // 0: chronos.raftfsm.v1.Code
 	(*Batch)(nil),            // 1: chronos.raftfsm.v1.Batch
@@ -4175,22 +4350,24 @@ var file_raftfsm_command_proto_goTypes = []any{
 	(*PruneEvents)(nil),      // 31: chronos.raftfsm.v1.PruneEvents
 	(*Unload)(nil),           // 32: chronos.raftfsm.v1.Unload
 	(*Ready)(nil),            // 33: chronos.raftfsm.v1.Ready
-	(*Prune)(nil),            // 34: chronos.raftfsm.v1.Prune
-	(*Checkpoint)(nil),       // 35: chronos.raftfsm.v1.Checkpoint
-	(*ReportProgress)(nil),   // 36: chronos.raftfsm.v1.ReportProgress
-	(*Redrive)(nil),          // 37: chronos.raftfsm.v1.Redrive
-	(*Barrier)(nil),          // 38: chronos.raftfsm.v1.Barrier
-	(*Result)(nil),           // 39: chronos.raftfsm.v1.Result
-	(*Mark)(nil),             // 40: chronos.raftfsm.v1.Mark
-	(*Beat)(nil),             // 41: chronos.raftfsm.v1.Beat
-	(*Report)(nil),           // 42: chronos.raftfsm.v1.Report
-	(*Heard)(nil),            // 43: chronos.raftfsm.v1.Heard
-	(store.Status)(0),        // 44: chronos.store.v1.Status
-	(store.Reason)(0),        // 45: chronos.store.v1.Reason
-	(*store.Definition)(nil), // 46: chronos.store.v1.Definition
-	(store.Overlap)(0),       // 47: chronos.store.v1.Overlap
-	(*store.Progress)(nil),   // 48: chronos.store.v1.Progress
-	(*store.Label)(nil),      // 49: chronos.store.v1.Label
+	(*FreeSlot)(nil),         // 34: chronos.raftfsm.v1.FreeSlot
+	(*RewindQueued)(nil),     // 35: chronos.raftfsm.v1.RewindQueued
+	(*Prune)(nil),            // 36: chronos.raftfsm.v1.Prune
+	(*Checkpoint)(nil),       // 37: chronos.raftfsm.v1.Checkpoint
+	(*ReportProgress)(nil),   // 38: chronos.raftfsm.v1.ReportProgress
+	(*Redrive)(nil),          // 39: chronos.raftfsm.v1.Redrive
+	(*Barrier)(nil),          // 40: chronos.raftfsm.v1.Barrier
+	(*Result)(nil),           // 41: chronos.raftfsm.v1.Result
+	(*Mark)(nil),             // 42: chronos.raftfsm.v1.Mark
+	(*Beat)(nil),             // 43: chronos.raftfsm.v1.Beat
+	(*Report)(nil),           // 44: chronos.raftfsm.v1.Report
+	(*Heard)(nil),            // 45: chronos.raftfsm.v1.Heard
+	(store.Status)(0),        // 46: chronos.store.v1.Status
+	(store.Reason)(0),        // 47: chronos.store.v1.Reason
+	(*store.Definition)(nil), // 48: chronos.store.v1.Definition
+	(store.Overlap)(0),       // 49: chronos.store.v1.Overlap
+	(*store.Progress)(nil),   // 50: chronos.store.v1.Progress
+	(*store.Label)(nil),      // 51: chronos.store.v1.Label
 }
 var file_raftfsm_command_proto_depIdxs = []int32{
 	2,  // 0: chronos.raftfsm.v1.Batch.commands:type_name -> chronos.raftfsm.v1.Command
@@ -4207,9 +4384,9 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	20, // 11: chronos.raftfsm.v1.Command.open:type_name -> chronos.raftfsm.v1.Open
 	21, // 12: chronos.raftfsm.v1.Command.resolve:type_name -> chronos.raftfsm.v1.Resolve
 	33, // 13: chronos.raftfsm.v1.Command.ready:type_name -> chronos.raftfsm.v1.Ready
-	34, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
-	37, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
-	38, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
+	36, // 14: chronos.raftfsm.v1.Command.prune:type_name -> chronos.raftfsm.v1.Prune
+	39, // 15: chronos.raftfsm.v1.Command.redrive:type_name -> chronos.raftfsm.v1.Redrive
+	40, // 16: chronos.raftfsm.v1.Command.barrier:type_name -> chronos.raftfsm.v1.Barrier
 	22, // 17: chronos.raftfsm.v1.Command.expire:type_name -> chronos.raftfsm.v1.Expire
 	25, // 18: chronos.raftfsm.v1.Command.acquire:type_name -> chronos.raftfsm.v1.Acquire
 	26, // 19: chronos.raftfsm.v1.Command.release:type_name -> chronos.raftfsm.v1.Release
@@ -4222,36 +4399,38 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	12, // 26: chronos.raftfsm.v1.Command.move_trigger:type_name -> chronos.raftfsm.v1.MoveTrigger
 	13, // 27: chronos.raftfsm.v1.Command.skip_run:type_name -> chronos.raftfsm.v1.SkipRun
 	14, // 28: chronos.raftfsm.v1.Command.check_rate:type_name -> chronos.raftfsm.v1.CheckRate
-	35, // 29: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
-	36, // 30: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
+	37, // 29: chronos.raftfsm.v1.Command.checkpoint:type_name -> chronos.raftfsm.v1.Checkpoint
+	38, // 30: chronos.raftfsm.v1.Command.report_progress:type_name -> chronos.raftfsm.v1.ReportProgress
 	30, // 31: chronos.raftfsm.v1.Command.index_failures:type_name -> chronos.raftfsm.v1.IndexFailures
 	31, // 32: chronos.raftfsm.v1.Command.prune_events:type_name -> chronos.raftfsm.v1.PruneEvents
 	16, // 33: chronos.raftfsm.v1.Command.cancel_backfill:type_name -> chronos.raftfsm.v1.CancelBackfill
-	44, // 34: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
-	45, // 35: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
-	46, // 36: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
-	3,  // 37: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 38: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
-	3,  // 39: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
-	3,  // 40: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
-	9,  // 41: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
-	47, // 42: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
-	47, // 43: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
-	44, // 44: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
-	48, // 45: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
-	49, // 46: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
-	29, // 47: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	48, // 48: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	0,  // 49: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	44, // 50: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	40, // 51: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	43, // 52: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	40, // 53: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	54, // [54:54] is the sub-list for method output_type
-	54, // [54:54] is the sub-list for method input_type
-	54, // [54:54] is the sub-list for extension type_name
-	54, // [54:54] is the sub-list for extension extendee
-	0,  // [0:54] is the sub-list for field type_name
+	34, // 34: chronos.raftfsm.v1.Command.free_slot:type_name -> chronos.raftfsm.v1.FreeSlot
+	35, // 35: chronos.raftfsm.v1.Command.rewind_queued:type_name -> chronos.raftfsm.v1.RewindQueued
+	46, // 36: chronos.raftfsm.v1.Span.status:type_name -> chronos.store.v1.Status
+	47, // 37: chronos.raftfsm.v1.Span.reason:type_name -> chronos.store.v1.Reason
+	48, // 38: chronos.raftfsm.v1.Put.definition:type_name -> chronos.store.v1.Definition
+	3,  // 39: chronos.raftfsm.v1.Put.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 40: chronos.raftfsm.v1.Delete.overdue:type_name -> chronos.raftfsm.v1.Span
+	3,  // 41: chronos.raftfsm.v1.Resume.paused:type_name -> chronos.raftfsm.v1.Span
+	3,  // 42: chronos.raftfsm.v1.Fire.spans:type_name -> chronos.raftfsm.v1.Span
+	9,  // 43: chronos.raftfsm.v1.Fire.runs:type_name -> chronos.raftfsm.v1.Run
+	49, // 44: chronos.raftfsm.v1.Trigger.overlap:type_name -> chronos.store.v1.Overlap
+	49, // 45: chronos.raftfsm.v1.Backfill.overlap:type_name -> chronos.store.v1.Overlap
+	46, // 46: chronos.raftfsm.v1.Finish.status:type_name -> chronos.store.v1.Status
+	50, // 47: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
+	51, // 48: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
+	29, // 49: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
+	50, // 50: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	0,  // 51: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	46, // 52: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	42, // 53: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	45, // 54: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	42, // 55: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	56, // [56:56] is the sub-list for method output_type
+	56, // [56:56] is the sub-list for method input_type
+	56, // [56:56] is the sub-list for extension type_name
+	56, // [56:56] is the sub-list for extension extendee
+	0,  // [0:56] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }
@@ -4293,6 +4472,8 @@ func file_raftfsm_command_proto_init() {
 		(*Command_IndexFailures)(nil),
 		(*Command_PruneEvents)(nil),
 		(*Command_CancelBackfill)(nil),
+		(*Command_FreeSlot)(nil),
+		(*Command_RewindQueued)(nil),
 	}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
@@ -4300,7 +4481,7 @@ func file_raftfsm_command_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_raftfsm_command_proto_rawDesc), len(file_raftfsm_command_proto_rawDesc)),
 			NumEnums:      1,
-			NumMessages:   43,
+			NumMessages:   45,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -18,6 +18,9 @@ const agingStep = minute
 // assignOrQueue gives a ready execution to a node, or queues it. It first needs a slot of its job's
 // concurrency key, then a node with free capacity.
 func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) error {
+	if e.pauseHolds(job, x) {
+		return e.hold(job, exec, x)
+	}
 	if passed, err := e.takeSlotOrQueue(job, exec, x); err != nil || !passed {
 		return err
 	}
@@ -254,6 +257,7 @@ func countDown[K comparable](counts map[K]int, key K) int {
 // because one step can unblock another: an execution that misses its deadline frees a slot, for example.
 func (e *entry) startQueued() error {
 	for {
+		detoursBefore := e.detours.total // one that leaves the queue for a node makes way for the next
 		if err := e.advanceJobQueues(); err != nil {
 			return err
 		}
@@ -263,7 +267,7 @@ func (e *entry) startQueued() error {
 		if err := e.assignQueuedExecutions(); err != nil {
 			return err
 		}
-		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0
+		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.detours.total == detoursBefore
 		if allChecked || e.hasLeftWork() {
 			return nil
 		}
@@ -322,9 +326,10 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 }
 
 // assignQueued removes an execution from the queue in which it waited for free capacity, and gives
-// it to a node. There are three exceptions:
+// it to a node. There are four exceptions:
 //
 //   - Its job was deleted, or its start deadline has passed: the execution ends.
+//   - A pause of the job holds it.
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
 func (e *entry) assignQueued(w store.WaitingEntry) error {
@@ -340,6 +345,11 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case e.pastStartDeadline(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	case e.pauseHolds(job, x):
+		if !e.takeDetour(job.id) {
+			return nil
+		}
+		err = e.holdQueued(job, w.Exec, x)
 	case nodeNeedsChanged(job.definition(), x):
 		err = e.requeue(job, w.Exec, x)
 	default:

@@ -16,7 +16,7 @@ import (
 // together: indexes and counters say exactly what the rows say.
 func (s *scenario) audit() error {
 	return s.f.st.View(func(r *store.Reader) error {
-		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, turns: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
+		a := &auditor{r: r, known: s.f.successPins, references: map[ledgerKey]int{}, turns: map[string]int{}, held: map[string]int{}, admitted: map[string]uint64{}, rateJobs: map[string]uint64{}, want: map[string]int{}, load: map[string]int64{}, slots: map[string]uint64{}, waitingForKey: map[string]int{}}
 		if err := a.jobs(); err != nil {
 			return err
 		}
@@ -48,6 +48,7 @@ type auditor struct {
 	load  map[string]int64
 	wait  int
 	turns map[string]int // executions in the queues of jobs
+	held  map[string]int // executions that pauses hold, by job
 
 	slots         map[string]uint64 // places of concurrency keys that rows hold
 	waitingForKey map[string]int    // and those that wait for one
@@ -208,6 +209,8 @@ func (a *auditor) job(id string) error {
 		return fmt.Errorf("has its next trigger at %d, the first is at %d", st.NextTrigger, c.firstTrigger)
 	}
 	switch {
+	case !st.Paused && a.held[id] > 0:
+		return fmt.Errorf("is not paused, and holds %d executions", a.held[id])
 	case st.Queued != c.queued:
 		return fmt.Errorf("counts %d in its queue, has %d", st.Queued, c.queued)
 	case st.Rows != c.rows:
@@ -341,6 +344,18 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		c.queuedOn[x.Target] = true
 		return nil
 	}
+	if x.Wait == store.Wait_WAIT_PAUSE {
+		a.held[id]++
+		a.want[fmt.Sprintf("waiting %s %d %s %s", heldQueue(id), x.ReadyAt, id, exec)]++
+		a.deadline(id, exec, x)
+		if x.Slot != "" {
+			return fmt.Errorf("%s is held, and has a slot of %q", exec, x.Slot)
+		}
+	}
+	if isHeldAside(x) {
+		c.queued++
+		return nil
+	}
 	previous := ""
 	if hasPreviousSuccessKey(x) {
 		previous = x.PreviousSuccessUpTo
@@ -370,6 +385,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.wait++
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
+	case store.Wait_WAIT_PAUSE:
 	case store.Wait_WAIT_INSTANT:
 		a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
 	case store.Wait_WAIT_ASSIGNED:
@@ -478,6 +494,9 @@ func (a *auditor) memory(f *applier) error {
 	}
 	if !maps.Equal(f.waitingInJobQueue, a.turns) {
 		return fmt.Errorf("%v wait for their turn, memory says %v", a.turns, f.waitingInJobQueue)
+	}
+	if !maps.Equal(f.held, a.held) {
+		return fmt.Errorf("%v are held, memory says %v", a.held, f.held)
 	}
 	if !maps.Equal(f.successPins, a.references) {
 		return fmt.Errorf("%v are referred to, memory says %v", a.references, f.successPins)

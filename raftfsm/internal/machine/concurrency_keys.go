@@ -35,6 +35,7 @@ const (
 	notBlocked keyBlocker = iota
 	blockedBySlots
 	blockedByRate
+	blockedByBudget // a pause holds it, and the log entry may move no more such executions
 )
 
 // takeSlotOrQueue reports whether an execution may start under its job's concurrency key, and queues it at
@@ -191,7 +192,7 @@ func (e *entry) advanceKeyQueue(key string) (moved bool, err error) {
 	}
 	for _, head := range heads {
 		blocker, err := e.startOrPostponeAtKey(key, head)
-		if err != nil || blocker == blockedByRate {
+		if err != nil || blocker == blockedByRate || blocker == blockedByBudget {
 			return false, err
 		}
 		if blocker == notBlocked {
@@ -239,6 +240,10 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 	if x == nil || x.Wait != waitsAtKey {
 		return 0, fmt.Errorf("execution %s:%s does not wait for %q", head.Job, head.Exec, key)
 	}
+	if e.pauseHolds(job, x) && !e.mayTakeDetour(job.id) {
+		e.revisitKey(key)
+		return blockedByBudget, nil
+	}
 	if !job.deletedSince(x) { // that of a deleted job only ends, and needs no slot
 		if blocker, err = e.checkRateAndTakeSlot(job, x); err != nil || blocker == blockedBySlots {
 			return blocker, err
@@ -262,6 +267,10 @@ func (e *entry) leaveKeyQueue(job *jobState, exec string, x *store.Execution) er
 	}
 	if e.pastStartDeadline(x) {
 		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	}
+	if e.pauseHolds(job, x) {
+		e.takeDetour(job.id) // the caller has made sure that it may
+		return e.holdQueued(job, exec, x)
 	}
 	if err := e.dequeue(job, exec, x); err != nil {
 		return err

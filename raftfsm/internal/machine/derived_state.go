@@ -23,6 +23,7 @@ type derived struct {
 	searchStarts        searchStarts                  // of the queues for capacity and for slots
 	hashedQueues        map[string]string             // full names of the queues that are stored under a hash
 	keysToRecheck       map[string]bool               // concurrency keys whose queues startQueued has to look at
+	held                map[string]int                // executions that a pause holds, by job
 	successPins         map[ledgerKey]int             // unfinished executions that refer to a previous success
 	answers             answers
 	loading             *store.Loading // nil unless a restore is under way
@@ -77,6 +78,7 @@ func derive(r records) (d derived, err error) {
 		hashedQueues:        map[string]string{},
 		keysToRecheck:       map[string]bool{},
 		successPins:         map[ledgerKey]int{},
+		held:                map[string]int{},
 		answers:             newAnswers(),
 	}
 	if d.loading, err = r.Loading(); err != nil {
@@ -116,6 +118,11 @@ func (d *derived) readQueues(r records) error {
 		queue := queueOf(w)
 		if strings.HasPrefix(queue, jobQueuePrefix) {
 			d.waitingInJobQueue[queue]++
+			d.jobsToRecheck[w.Job] = true
+			return true, nil
+		}
+		if strings.HasPrefix(queue, heldQueuePrefix) {
+			d.held[w.Job]++
 			d.jobsToRecheck[w.Job] = true
 			return true, nil
 		}

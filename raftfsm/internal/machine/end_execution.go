@@ -51,6 +51,8 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 		return e.unwatchDeadline(job, exec, x)
 	case waitsInJobQueue:
 		return e.leaveJobQueue(job, exec, x)
+	case waitsForResume:
+		return e.leaveHold(job, exec, x)
 	case waitsForTriggerTime:
 		return e.unparkTrigger(job, exec, x)
 	case store.Wait_WAIT_ASSIGNED:
@@ -131,7 +133,7 @@ func (e *entry) scheduledRunWaits(job *jobState) (bool, error) {
 	}
 	newestRunKey := store.ScheduledKey(job.state.LastDue, job.generation())
 	return e.hasRecord(job, newestRunKey, func(_ string, x *store.Execution) bool {
-		return x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue
+		return x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue || x.Wait == waitsForResume
 	})
 }
 

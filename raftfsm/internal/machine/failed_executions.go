@@ -234,6 +234,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 		// attempt.
 		x.AttemptsBeforeRedrive = x.Attempts
 	}
+	job.noteAccepted(x)
 	x.Failures, x.Losses, x.FirstStart, x.EndedAt, x.ReadyAt = 0, 0, 0, 0, e.now
 	return nil
 }

@@ -48,15 +48,35 @@ func (e *entry) finish(c *command.Finish) (*command.Result, error) {
 	if c.Progress != nil {
 		x.Progress = c.Progress
 	}
-	if err := e.afterAttempt(job, c, x); err != nil {
+	if err := e.pauseAndFollowUp(job, c, x); err != nil {
 		return nil, err
 	}
-	if c.PauseJob && job.exists() { // a webhook answered 410 (Gone), and PauseOnGone is set
-		if err := e.pauseAutomatically(job, fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution))); err != nil {
-			return nil, err
-		}
-	}
 	return &command.Result{Status: x.Status, Changed: true}, e.saveAndReleaseJob(job)
+}
+
+// pauseAndFollowUp is afterAttempt, and also pauses the job if the attempt asks for it: a webhook answered
+// 410 (Gone), and PauseOnGone is set. The pause comes first, or the end would start the next execution.
+// Releases below feature level 5 pause afterwards.
+func (e *entry) pauseAndFollowUp(job *jobState, c *command.Finish, x *store.Execution) error {
+	if !c.PauseJob {
+		return e.afterAttempt(job, c, x)
+	}
+	pause := func() error {
+		if !job.exists() {
+			return nil
+		}
+		return e.pauseAutomatically(job, fmt.Sprintf("execution %s asked for it", store.JoinID(c.Job, c.Execution)))
+	}
+	first, second := pause, func() error { return e.afterAttempt(job, c, x) }
+	// Such a job may have ended with x, and a pause would keep it from being removed.
+	mayBeRemoved := job.definitionOrNil().GetRemoveAfter() && job.countUnfinished() == 1
+	if e.belowLevel(command.Level5) || mayBeRemoved {
+		first, second = second, first
+	}
+	if err := first(); err != nil {
+		return err
+	}
+	return second()
 }
 
 // checkToken returns nil if a node's report has the fencing token of the execution's current attempt.
@@ -227,7 +247,8 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 // that the planner saw. The command is stale if that has changed, or if the execution is no longer
 // queued or buffered.
 func (e *entry) missDeadline(job *jobState, c *command.Ready, x *store.Execution) (*command.Result, error) {
-	queuedOrBuffered := x.Wait == waitsForNode || x.Wait == waitsAtKey || x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue
+	queuedOrBuffered := x.Wait == waitsForNode || x.Wait == waitsAtKey || x.Wait == waitsInBuffer || x.Wait == waitsInJobQueue ||
+		x.Wait == waitsForResume
 	// The planner sends the command early if a wrong clock has set the deadline too far ahead.
 	// Releases below feature level 3 refuse that.
 	refusedAsEarly := e.now < x.DeadlineAt && e.belowLevel(command.Level3)

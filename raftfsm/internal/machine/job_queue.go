@@ -77,6 +77,9 @@ func (e *entry) jobQueueNodes(job string) (out []string) {
 // not stored. A restarted node looks at all jobs with a queue, and gets the same result.
 func (e *entry) advanceJobQueues() error {
 	for _, job := range slices.Sorted(maps.Keys(e.m.jobsToRecheck)) {
+		if err := e.advanceHeld(job); err != nil {
+			return err
+		}
 		for _, boundNode := range e.jobQueueNodes(job) {
 			for moved := true; moved; {
 				if e.atWorkLimit() {
@@ -111,9 +114,13 @@ func (e *entry) advanceJobQueue(id, queue string) (moved bool, err error) {
 	if err != nil {
 		return false, err
 	}
-	busy, err := e.mustStayInJobQueue(job, x)
+	busy, err := e.mustStayInJobQueue(job, exec, x)
 	if err != nil || busy {
 		return false, err
+	}
+	if e.pauseHolds(job, x) && !e.takeDetour(id) {
+		e.revisitJob(id)
+		return false, nil
 	}
 	switch {
 	case job.deletedSince(x):
@@ -170,7 +177,7 @@ func (e *entry) startOlderQueued(job *jobState, queue string, readyAt int64) err
 		if err != nil {
 			return err
 		}
-		if busy, err := e.mustStayInJobQueue(job, x); busy || err != nil {
+		if busy, err := e.mustStayInJobQueue(job, exec, x); busy || err != nil {
 			return err
 		}
 		e.countWork(x)
@@ -192,13 +199,17 @@ func (e *entry) queuedExecution(job, exec string) (*store.Execution, error) {
 	return x, err
 }
 
-// mustStayInJobQueue reports whether an execution in the queue has to wait for active ones.
-func (e *entry) mustStayInJobQueue(job *jobState, x *store.Execution) (bool, error) {
+// mustStayInJobQueue reports whether an execution in the queue has to wait for active ones, or for older
+// ones that a pause has held.
+func (e *entry) mustStayInJobQueue(job *jobState, exec string, x *store.Execution) (bool, error) {
 	if !job.exists() || overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL {
 		return false, nil
 	}
 	overlapping, err := e.countOverlapping(job, x.Target)
-	return overlapping > 0, err
+	if err != nil || overlapping > 0 {
+		return true, err
+	}
+	return e.olderAwaitsRelease(job, exec, x)
 }
 
 // startFromJobQueue takes an execution out of the queue of its job, and makes it an active one.
@@ -209,8 +220,8 @@ func (e *entry) startFromJobQueue(job *jobState, exec string, x *store.Execution
 	return e.startAfterWaiting(job, exec, x)
 }
 
-// listQueuedWhile lists the executions that wait for earlier ones of their job (OverlapQueue), until fits
-// returns false. A job has one queue for executions that any node may run, and one for each node that
+// listQueuedWhile lists the executions that wait for earlier ones of their job (OverlapQueue) or for the
+// end of a pause, until fits returns false. A job has one queue for executions that any node may run, and one for each node that
 // executions are bound to.
 func (e *entry) listQueuedWhile(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	for _, boundNode := range e.jobQueueNodes(job.id) {
@@ -226,7 +237,8 @@ func (e *entry) listQueuedWhile(job *jobState, fits func(*store.Execution) bool)
 			out = append(out, ledgerRecord{w.Exec, x})
 		}
 	}
-	return out, nil
+	held, err := e.listHeldAsideWhile(job, fits)
+	return append(out, held...), err
 }
 
 // endJobQueuesFor ends the queued executions (OverlapQueue) that only a removed node could run, as many

@@ -99,7 +99,7 @@ func (e *entry) saveJob(job *jobState) error {
 	if job.record == nil { // the job never existed, or retention has removed it after its deletion
 		return nil
 	}
-	if job.state.Queued > 0 {
+	if job.state.Queued > 0 || e.m.held[job.id] > 0 {
 		e.m.jobsToRecheck[job.id] = true
 	}
 	job.dropPassedSkip() // a request to skip one run expires once the schedule is past that run
@@ -181,6 +181,7 @@ const (
 	waitsForTriggerTime = store.Wait_WAIT_TRIGGER
 	waitsInBuffer       = store.Wait_WAIT_OVERLAP
 	waitsInJobQueue     = store.Wait_WAIT_TURN
+	waitsForResume      = store.Wait_WAIT_PAUSE
 )
 
 // ledgerRecord is an execution with its key.
@@ -279,10 +280,10 @@ func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execu
 func isActive(x *store.Execution) bool { return inActiveIndex(x) && x.Wait != waitsInBuffer }
 
 // inActiveIndex reports whether an unfinished execution is in the index of active and buffered ones.
-// Those in the queue of their job and triggers that wait for their time are not, because there can be
-// very many.
+// Those in the queue of their job, triggers that wait for their time and most held ones are not, because
+// there can be very many.
 func inActiveIndex(x *store.Execution) bool {
-	return x.Wait != waitsInJobQueue && x.Wait != waitsForTriggerTime
+	return x.Wait != waitsInJobQueue && x.Wait != waitsForTriggerTime && !isHeldAside(x)
 }
 
 // deletedSince reports whether the job was deleted after an execution was created. A job that was

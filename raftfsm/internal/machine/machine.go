@@ -132,6 +132,7 @@ type entry struct {
 	removedBytes      int // payloads and checkpoints that went with an end
 
 	lookedBack int // records that setPreviousSuccess has read
+	detours    detours
 
 	newNotices    []*store.FollowNotice // of executions that ended in this entry; not yet delivered
 	followSteps   int                   // notifications of followers, and other small steps for them
@@ -331,6 +332,7 @@ func (e *entry) endEntry() error {
 		// startQueued ends executions that are past their start deadline. If other jobs follow those,
 		// e.newNotices lists them, and they need another round.
 		if len(e.newNotices) == 0 {
+			e.passOnRevisits()
 			return nil
 		}
 	}

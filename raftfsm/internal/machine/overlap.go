@@ -15,6 +15,7 @@ func (e *entry) createExecution(job *jobState, exec string, x *store.Execution) 
 	x.Version = job.version()
 	x.CreatedAt = e.now
 	x.Priority = def.Priority
+	job.noteAccepted(x)
 	job.countNewRecord()
 	e.reportWithJob(job, command.ExecutionCreated, exec, x)
 	if err := e.applyOverlap(job, exec, x); err != nil {
@@ -45,7 +46,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	if err != nil {
 		return err
 	}
-	if overlap == store.Overlap_OVERLAP_QUEUE && (overlapping > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0) {
+	if overlap == store.Overlap_OVERLAP_QUEUE && (overlapping > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 || e.isReleasing(job)) {
 		return e.enterJobQueue(job, exec, x)
 	}
 	if overlapping == 0 || overlap == store.Overlap_OVERLAP_ALLOW_ALL {

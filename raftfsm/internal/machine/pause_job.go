@@ -21,8 +21,9 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 		return notFound("job", c.Job), nil
 	}
 	samePauseInForce := job.state.Paused && job.state.PauseUntil == c.Until && successTimerStopped(job.state)
+	holdsMore := c.HoldAll && !job.state.PauseHoldsAll
 	switch {
-	case samePauseInForce:
+	case samePauseInForce && !holdsMore:
 		return &command.Result{Version: job.version()}, nil
 	case job.state.Paused:
 		err = e.recordPause(job, e.cmd.Actor, e.cmd.Note)
@@ -31,6 +32,12 @@ func (e *entry) pause(c *command.Pause) (*command.Result, error) {
 	}
 	if err != nil {
 		return nil, err
+	}
+	if holdsMore { // only the resume lets go, so that a pause of many jobs releases nothing by accident
+		job.state.PauseHoldsAll = true
+		if err := e.recallAhead(job); err != nil {
+			return nil, err
+		}
 	}
 	job.stopSuccessTimer()
 	if err := e.setPauseEnd(job, c.Until); err != nil {
@@ -83,6 +90,7 @@ func (e *entry) pauseAfterFailure(job *jobState, exec string) error {
 // countdown (the success timer), but an automatic pause lets it run.
 func (e *entry) pauseAutomatically(job *jobState, note string) error {
 	const actor = "chronos"
+	e.holdEarlierWork(job)
 	if !job.state.Paused {
 		return e.beginPause(job, actor, note)
 	}
@@ -126,7 +134,8 @@ func (e *entry) resume(c *command.Resume) (*command.Result, error) {
 	if c.ExpectUntil != 0 && c.ExpectUntil != job.state.PauseUntil { // meant to end a timed pause that has changed since
 		return &command.Result{Code: command.Code_CODE_STALE, Version: job.version()}, nil
 	}
-	unskipped := job.cancelSkip()
+	endsByItself := c.ExpectUntil != 0 && e.usesLevel(command.Level5) // nobody has asked to take the skip back
+	unskipped := !endsByItself && job.cancelSkip()
 	switch {
 	case !job.state.Paused && unskipped:
 		return &command.Result{Version: job.version(), Changed: true}, e.saveJob(job)
@@ -176,6 +185,12 @@ func (e *entry) recordPassedDueTimes(job *jobState, passed *command.Span) error 
 func (e *entry) restartSchedule(job *jobState, next int64) error {
 	def := job.definition()
 	waitsForActiveRun := def.FixedDelay > 0 && job.state.Active > 0 // the end of the active execution sets the next due time
+	if def.FixedDelay > 0 && !waitsForActiveRun && e.m.held[job.id] > 0 {
+		var err error
+		if waitsForActiveRun, err = e.scheduledRunWaits(job); err != nil {
+			return err
+		}
+	}
 	if reachedMaxRuns, err := e.hadAllRuns(job); err != nil {
 		return err
 	} else if reachedMaxRuns || waitsForActiveRun {
@@ -195,6 +210,7 @@ func (e *entry) clearPause(job *jobState) error {
 		return err
 	}
 	job.state.Paused, job.state.PausedDue, job.state.PausedAt, job.state.PauseActor, job.state.PauseNote = false, 0, 0, "", ""
+	job.state.PauseHoldsAll, job.state.SelfPause = false, 0
 	job.state.SkippedFollowRun = ""  // the next pause counts its skipped Job.Follow runs in a new record
 	if e.usesLevel(command.Level4) { // older releases do not know PauseAfterFailures, which counts from here
 		job.state.FailuresAtResume = job.state.Failures

@@ -272,6 +272,11 @@ func (s *restorePreparer) advanceToNow(job *jobState) error {
 	if !successTimerStopped(job.state) { // the job may have had successes that the backup lacks
 		s.e.restartSuccessTimer(job)
 	}
+	if until := job.state.PauseUntil; until != never && until < s.now { // due times since then may have run
+		if err := s.e.setPauseEnd(job, s.now); err != nil {
+			return err
+		}
+	}
 	if job.state.NextDue == 0 || job.state.NextDue > s.now {
 		return nil
 	}

@@ -18,6 +18,7 @@ func (s *scenario) pauseOrSkip() *command.Command {
 	if s.level() < command.Level4 {
 		return &command.Command{Body: &command.Command_Pause{Pause: pause}}
 	}
+	pause.HoldAll = s.level() >= command.Level5 && s.pick(3) == 0
 	switch s.pick(3) {
 	case 0:
 		pause.Until = s.now + int64(s.pick(5000))*1e6

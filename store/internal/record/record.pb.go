@@ -464,26 +464,28 @@ type Wait int32
 
 const (
 	Wait_WAIT_NONE     Wait = 0
-	Wait_WAIT_ROOM     Wait = 1 // for a live node with the handler and free capacity
-	Wait_WAIT_INSTANT  Wait = 2 // for the time of its next attempt
-	Wait_WAIT_OVERLAP  Wait = 3 // buffered behind another execution of the job
-	Wait_WAIT_KEY      Wait = 5 // for a slot of its concurrency key
-	Wait_WAIT_TRIGGER  Wait = 6 // for the time of its trigger; it is in no other index. From feature level 4 on
-	Wait_WAIT_TURN     Wait = 7 // in the queue of its job, behind other executions. From feature level 4 on
-	Wait_WAIT_ASSIGNED Wait = 4 // assigned to a node; it runs from ready_at on
+	Wait_WAIT_ROOM     Wait = 1  // for a live node with the handler and free capacity
+	Wait_WAIT_INSTANT  Wait = 2  // for the time of its next attempt
+	Wait_WAIT_OVERLAP  Wait = 3  // buffered behind another execution of the job
+	Wait_WAIT_KEY      Wait = 5  // for a slot of its concurrency key
+	Wait_WAIT_TRIGGER  Wait = 6  // for the time of its trigger; it is in no other index. From feature level 4 on
+	Wait_WAIT_TURN     Wait = 7  // in the queue of its job, behind other executions. From feature level 4 on
+	Wait_WAIT_PAUSE    Wait = 11 // for the end of its job's pause, in the queue of held executions. From feature level 5 on
+	Wait_WAIT_ASSIGNED Wait = 4  // assigned to a node; it runs from ready_at on
 )
 
 // Enum value maps for Wait.
 var (
 	Wait_name = map[int32]string{
-		0: "WAIT_NONE",
-		1: "WAIT_ROOM",
-		2: "WAIT_INSTANT",
-		3: "WAIT_OVERLAP",
-		5: "WAIT_KEY",
-		6: "WAIT_TRIGGER",
-		7: "WAIT_TURN",
-		4: "WAIT_ASSIGNED",
+		0:  "WAIT_NONE",
+		1:  "WAIT_ROOM",
+		2:  "WAIT_INSTANT",
+		3:  "WAIT_OVERLAP",
+		5:  "WAIT_KEY",
+		6:  "WAIT_TRIGGER",
+		7:  "WAIT_TURN",
+		11: "WAIT_PAUSE",
+		4:  "WAIT_ASSIGNED",
 	}
 	Wait_value = map[string]int32{
 		"WAIT_NONE":     0,
@@ -493,6 +495,7 @@ var (
 		"WAIT_KEY":      5,
 		"WAIT_TRIGGER":  6,
 		"WAIT_TURN":     7,
+		"WAIT_PAUSE":    11,
 		"WAIT_ASSIGNED": 4,
 	}
 )
@@ -1566,8 +1569,12 @@ type Schedule struct {
 	NewestSuccesses    []string `protobuf:"bytes,60,rep,name=newest_successes,json=newestSuccesses,proto3" json:"newest_successes,omitempty"`             // execution keys of the successes that were due last: one for each node if the job runs on every node
 	LastRange          string   `protobuf:"bytes,19,opt,name=last_range,json=lastRange,proto3" json:"last_range,omitempty"`                               // execution key of the newest range record, which the next one may extend
 	PruneVersionsFrom  uint64   `protobuf:"varint,71,opt,name=prune_versions_from,json=pruneVersionsFrom,proto3" json:"prune_versions_from,omitempty"`    // versions before this one are needed: retention need not look at them
-	unknownFields      protoimpl.UnknownFields
-	sizeCache          protoimpl.SizeCache
+	// Pauses and removals. From feature level 5 on.
+	PauseHoldsAll  bool   `protobuf:"varint,110,opt,name=pause_holds_all,json=pauseHoldsAll,proto3" json:"pause_holds_all,omitempty"`    // the pause lets no attempt start
+	SelfPause      uint64 `protobuf:"varint,111,opt,name=self_pause,json=selfPause,proto3" json:"self_pause,omitempty"`                  // sequence number of the moment when the job paused itself; 0 = it has not
+	DeletedForGood bool   `protobuf:"varint,112,opt,name=deleted_for_good,json=deletedForGood,proto3" json:"deleted_for_good,omitempty"` // a caller has deleted a job with remove_after, so no redrive brings it back
+	unknownFields  protoimpl.UnknownFields
+	sizeCache      protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -1859,6 +1866,27 @@ func (x *Schedule) GetPruneVersionsFrom() uint64 {
 	return 0
 }
 
+func (x *Schedule) GetPauseHoldsAll() bool {
+	if x != nil {
+		return x.PauseHoldsAll
+	}
+	return false
+}
+
+func (x *Schedule) GetSelfPause() uint64 {
+	if x != nil {
+		return x.SelfPause
+	}
+	return 0
+}
+
+func (x *Schedule) GetDeletedForGood() bool {
+	if x != nil {
+		return x.DeletedForGood
+	}
+	return false
+}
+
 // BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
 // created. From feature level 4 on.
 type BackfillCount struct {
@@ -2045,9 +2073,12 @@ type Execution struct {
 	StartReserved         bool      `protobuf:"varint,51,opt,name=start_reserved,json=startReserved,proto3" json:"start_reserved,omitempty"`                           // it counts in places.reserved_starts while it waits for a node with free capacity
 	HasCheckpoint         bool      `protobuf:"varint,60,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"`                           // checkpoints/{job}/{exec} says how far its attempts have come
 	Progress              *Progress `protobuf:"bytes,62,opt,name=progress,proto3" json:"progress,omitempty"`
-	HasLogs               bool      `protobuf:"varint,63,opt,name=has_logs,json=hasLogs,proto3" json:"has_logs,omitempty"`                                        // logs/{job}/{exec} has what its attempts have logged
-	Backfill              uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`                                                     // number of the backfill that counts it; 0 = none
-	PreviousSuccessUpTo   string    `protobuf:"bytes,61,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
+	HasLogs               bool      `protobuf:"varint,63,opt,name=has_logs,json=hasLogs,proto3" json:"has_logs,omitempty"`                                          // logs/{job}/{exec} has what its attempts have logged
+	Backfill              uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`                                                       // number of the backfill that counts it; 0 = none
+	AcceptedInSelfPause   uint64    `protobuf:"varint,110,opt,name=accepted_in_self_pause,json=acceptedInSelfPause,proto3" json:"accepted_in_self_pause,omitempty"` // schedule.self_pause when it was created or redriven. From feature level 5 on
+	KeptForRedrive        bool      `protobuf:"varint,111,opt,name=kept_for_redrive,json=keptForRedrive,proto3" json:"kept_for_redrive,omitempty"`                  // a trigger that never ran, and has kept its payload if it had one. From feature level 5 on
+	KeptUntilAge          bool      `protobuf:"varint,112,opt,name=kept_until_age,json=keptUntilAge,proto3" json:"kept_until_age,omitempty"`                        // it is in kept/ like a trigger with an idempotency key. From feature level 5 on
+	PreviousSuccessUpTo   string    `protobuf:"bytes,61,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"`   // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
 	// From feature level 5 on.
 	Group         string `protobuf:"bytes,90,opt,name=group,proto3" json:"group,omitempty"` // what a trigger is about; "" = nothing
 	unknownFields protoimpl.UnknownFields
@@ -2432,6 +2463,27 @@ func (x *Execution) GetBackfill() uint64 {
 		return x.Backfill
 	}
 	return 0
+}
+
+func (x *Execution) GetAcceptedInSelfPause() uint64 {
+	if x != nil {
+		return x.AcceptedInSelfPause
+	}
+	return 0
+}
+
+func (x *Execution) GetKeptForRedrive() bool {
+	if x != nil {
+		return x.KeptForRedrive
+	}
+	return false
+}
+
+func (x *Execution) GetKeptUntilAge() bool {
+	if x != nil {
+		return x.KeptUntilAge
+	}
+	return false
 }
 
 func (x *Execution) GetPreviousSuccessUpTo() string {
@@ -4590,7 +4642,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xed\t\n" +
+	"definition\"\xde\n" +
+	"\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4640,7 +4693,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\x10newest_successes\x18< \x03(\tR\x0fnewestSuccesses\x12\x1d\n" +
 	"\n" +
 	"last_range\x18\x13 \x01(\tR\tlastRange\x12.\n" +
-	"\x13prune_versions_from\x18G \x01(\x04R\x11pruneVersionsFromJ\x04\bF\x10G\"\xa5\x02\n" +
+	"\x13prune_versions_from\x18G \x01(\x04R\x11pruneVersionsFrom\x12&\n" +
+	"\x0fpause_holds_all\x18n \x01(\bR\rpauseHoldsAll\x12\x1d\n" +
+	"\n" +
+	"self_pause\x18o \x01(\x04R\tselfPause\x12(\n" +
+	"\x10deleted_for_good\x18p \x01(\bR\x0edeletedForGoodJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -4654,7 +4711,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x8a\r\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\x8f\x0e\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4716,6 +4773,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\bprogress\x18> \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12\x19\n" +
 	"\bhas_logs\x18? \x01(\bR\ahasLogs\x12\x1a\n" +
 	"\bbackfill\x18F \x01(\x04R\bbackfill\x123\n" +
+	"\x16accepted_in_self_pause\x18n \x01(\x04R\x13acceptedInSelfPause\x12(\n" +
+	"\x10kept_for_redrive\x18o \x01(\bR\x0ekeptForRedrive\x12$\n" +
+	"\x0ekept_until_age\x18p \x01(\bR\fkeptUntilAge\x123\n" +
 	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\x12\x14\n" +
 	"\x05group\x18Z \x01(\tR\x05group\"\xdc\x02\n" +
 	"\aAttempt\x12\x16\n" +
@@ -4931,7 +4991,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fORIGIN_SCHEDULE\x10\x00\x12\x12\n" +
 	"\x0eORIGIN_TRIGGER\x10\x01\x12\x13\n" +
 	"\x0fORIGIN_BACKFILL\x10\x02\x12\x11\n" +
-	"\rORIGIN_FOLLOW\x10\x03*\x8a\x01\n" +
+	"\rORIGIN_FOLLOW\x10\x03*\x9a\x01\n" +
 	"\x04Wait\x12\r\n" +
 	"\tWAIT_NONE\x10\x00\x12\r\n" +
 	"\tWAIT_ROOM\x10\x01\x12\x10\n" +
@@ -4939,7 +4999,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\fWAIT_OVERLAP\x10\x03\x12\f\n" +
 	"\bWAIT_KEY\x10\x05\x12\x10\n" +
 	"\fWAIT_TRIGGER\x10\x06\x12\r\n" +
-	"\tWAIT_TURN\x10\a\x12\x11\n" +
+	"\tWAIT_TURN\x10\a\x12\x0e\n" +
+	"\n" +
+	"WAIT_PAUSE\x10\v\x12\x11\n" +
 	"\rWAIT_ASSIGNED\x10\x04*X\n" +
 	"\aChanged\x12\x0f\n" +
 	"\vCHANGED_PUT\x10\x00\x12\x13\n" +

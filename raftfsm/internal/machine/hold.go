@@ -1,0 +1,225 @@
+package machine
+
+import (
+	"fmt"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A pause does not look for the executions that it holds, because a job may have 100,000 waiting. Each
+// is stopped at the moment when it would otherwise get a slot or a node. It then gives up its slot, and
+// waits in the job's queue of held executions, oldest first. After the resume, that queue is released in
+// bounded steps.
+//
+// A held execution usually stops being active, so that the triggers which a pause lets through do not
+// overlap with it. One that others must not overtake stays active (keepsTurnWhileHeld).
+
+// heldQueuePrefix begins the name of the queue of a job's held executions.
+const heldQueuePrefix = "held:"
+
+func heldQueue(job string) string { return heldQueuePrefix + job }
+
+// heldEntry is an execution's entry in the queue of its job's held executions.
+func heldEntry(job, exec string, x *store.Execution) store.WaitingEntry {
+	return store.WaitingEntry{Class: heldQueue(job), Rank: x.ReadyAt, Job: job, Exec: exec}
+}
+
+// pauseHolds reports whether the pause of a job keeps an execution from its next attempt.
+func (e *entry) pauseHolds(job *jobState, x *store.Execution) bool {
+	st := job.state
+	switch {
+	case !st.Paused || e.belowLevel(command.Level5):
+		return false
+	case st.PauseHoldsAll, st.SelfPause != 0 && x.AcceptedInSelfPause != st.SelfPause:
+		return true
+	}
+	return !store.HasStarted(x) && (isTimedTrigger(x) || x.Group != "" || x.Origin == store.Origin_ORIGIN_FOLLOW)
+}
+
+// holdEarlierWork has a job that pauses itself hold all executions that it has now. The number tells them
+// from later ones. The time could not: clocks differ, and two commands may carry the same.
+func (e *entry) holdEarlierWork(job *jobState) {
+	if job.state.SelfPause == 0 && e.usesLevel(command.Level5) {
+		job.state.SelfPause = e.nextSequence()
+	}
+}
+
+// noteAccepted marks an execution that is created or redriven now, so that it does not count as work from
+// before the job paused itself.
+func (job *jobState) noteAccepted(x *store.Execution) { x.AcceptedInSelfPause = job.state.SelfPause }
+
+// keepsTurnWhileHeld reports whether a held execution stays active. The later items of its group wait for
+// it, and so does all that waited while it had its earlier attempts.
+func keepsTurnWhileHeld(x *store.Execution) bool { return x.Group != "" || store.HasStarted(x) }
+
+// isHeldAside reports whether an execution is held, and not active meanwhile. It counts as queued.
+func isHeldAside(x *store.Execution) bool { return x.Wait == waitsForResume && !keepsTurnWhileHeld(x) }
+
+// hold has an active execution wait for the end of its job's pause. It must be in no queue.
+func (e *entry) hold(job *jobState, exec string, x *store.Execution) error {
+	if err := e.releaseSlot(x); err != nil {
+		return err
+	}
+	clearQueuePosition(x)
+	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForResume, "", 0, 0
+	if deadline := job.definition().StartDeadline; deadline > 0 && x.Attempts == 0 {
+		x.DeadlineAt = x.ReadyAt + deadline
+	}
+	if err := e.watchDeadline(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
+		return err
+	}
+	e.m.held[job.id]++
+	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
+		return err
+	}
+	if keepsTurnWhileHeld(x) {
+		return e.putInActiveIndex(job, exec, x)
+	}
+	job.state.Active--
+	job.state.Queued++
+	return e.removeFromActiveIndex(job, exec, x)
+}
+
+// holdQueued holds an execution whose turn has come in the queue for a slot or for a node.
+func (e *entry) holdQueued(job *jobState, exec string, x *store.Execution) error {
+	if err := e.dequeue(job, exec, x); err != nil {
+		return err
+	}
+	return e.hold(job, exec, x)
+}
+
+// leaveHold takes an execution out of the queue of its job's held executions.
+func (e *entry) leaveHold(job *jobState, exec string, x *store.Execution) error {
+	if err := e.unwatchDeadline(job, exec, x); err != nil {
+		return err
+	}
+	if isHeldAside(x) {
+		job.state.Queued--
+	}
+	if countDown(e.m.held, job.id) == 0 {
+		delete(e.m.searchStarts, heldQueue(job.id))
+	}
+	return e.tx.DeleteWaiting(heldEntry(job.id, exec, x))
+}
+
+// advanceHeld releases the held executions of a job that is not paused, as many as one entry may. It also
+// starts buffered executions that have waited for one which is held now.
+func (e *entry) advanceHeld(id string) error {
+	if e.m.held[id] == 0 {
+		return nil
+	}
+	job, err := e.loadJob(id)
+	if err != nil || !job.exists() { // the deletion ends them
+		return err
+	}
+	changed := false
+	if !job.state.Paused {
+		if changed, err = e.releaseHeld(job); err != nil {
+			return err
+		}
+	} else if changed = len(job.state.Buffer) > 0 && (job.state.Active == 0 || job.hasNodeBoundBuffered()); changed {
+		if err := e.startBuffered(job); err != nil {
+			return err
+		}
+	}
+	if !changed {
+		return nil
+	}
+	return e.saveJob(job)
+}
+
+// releaseHeld lets the oldest held executions of a job go on, and reports whether there were any.
+func (e *entry) releaseHeld(job *jobState) (released bool, err error) {
+	oldest, err := e.queueHead(heldQueue(job.id), detoursPerJob)
+	if err != nil {
+		return false, err
+	}
+	for _, w := range oldest {
+		if e.atWorkLimit() || !e.takeDetour(job.id) {
+			break
+		}
+		x, err := e.heldExecution(job.id, w.Exec)
+		if err != nil {
+			return false, err
+		}
+		if err := e.release(job, w.Exec, x); err != nil {
+			return false, err
+		}
+		e.countWork(x)
+		released = true
+	}
+	if e.m.held[job.id] > 0 {
+		e.revisitJob(job.id)
+	}
+	return released, nil
+}
+
+// release lets a held execution go on. If it has to wait for others of its job, it does so in the job's
+// queue, whatever its overlap policy: a pause skips nothing that it has held.
+func (e *entry) release(job *jobState, exec string, x *store.Execution) error {
+	switch {
+	case e.pastStartDeadline(x):
+		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
+	case isHeldAside(x) && boundToNode(x) && e.m.sessions[x.Target] == nil: // its node has left the cluster
+		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
+	}
+	if err := e.leaveHold(job, exec, x); err != nil {
+		return err
+	}
+	switch {
+	case keepsTurnWhileHeld(x):
+		x.Wait = store.Wait_WAIT_NONE
+		return e.assignOrPostponeIfTooBig(job, exec, x)
+	case overlapOf(job.definition(), x) == store.Overlap_OVERLAP_ALLOW_ALL:
+		return e.startAfterWaiting(job, exec, x)
+	}
+	return e.enterJobQueue(job, exec, x)
+}
+
+// isReleasing reports whether a job was resumed, and still has held executions.
+func (e *entry) isReleasing(job *jobState) bool { return !job.state.Paused && e.m.held[job.id] > 0 }
+
+// olderAwaitsRelease reports whether x would overtake a held execution that is about to be released.
+func (e *entry) olderAwaitsRelease(job *jobState, exec string, x *store.Execution) (bool, error) {
+	if !e.isReleasing(job) {
+		return false, nil
+	}
+	oldest, err := e.queueHead(heldQueue(job.id), 1)
+	return len(oldest) > 0 && oldest[0].Before(heldEntry(job.id, exec, x)), err
+}
+
+// heldExecution reads an execution that the queue of held ones names.
+func (e *entry) heldExecution(job, exec string) (*store.Execution, error) {
+	x, err := e.tx.Execution(job, exec)
+	if err == nil && x.GetWait() != waitsForResume {
+		err = fmt.Errorf("held execution %s:%s does not wait for a resume or %w", job, exec, errNoRecord)
+	}
+	return x, err
+}
+
+// listHeldAsideWhile lists the held executions of a job that are not active, until fits returns false. It
+// looks at no more than one log entry may change.
+func (e *entry) listHeldAsideWhile(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	oldest, err := e.queueHead(heldQueue(job.id), workMax)
+	if err != nil {
+		return nil, err
+	}
+	for _, w := range oldest {
+		x, err := e.heldExecution(job.id, w.Exec)
+		if err != nil {
+			return nil, err
+		}
+		if !isHeldAside(x) {
+			continue
+		}
+		if !fits(x) {
+			break
+		}
+		out = append(out, ledgerRecord{w.Exec, x})
+	}
+	return out, nil
+}
