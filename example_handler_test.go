@@ -189,8 +189,16 @@ func ExampleRetryAfter() {
 }
 
 // What a handler logs with its context is shown next to the attempt that failed.
-func ExampleLogHandler() {
-	log := slog.New(chronos.LogHandler(slog.NewJSONHandler(os.Stderr, nil)))
+func ExampleNewLogHandler() {
+	hidePasswords := func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == "password" {
+			a.Value = slog.StringValue("***")
+		}
+		return a
+	}
+	log := slog.New(chronos.NewLogHandler(os.Stderr, func(w io.Writer) slog.Handler {
+		return slog.NewTextHandler(w, &slog.HandlerOptions{ReplaceAttr: hidePasswords})
+	}))
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
 		panic(err)
@@ -199,7 +207,7 @@ func ExampleLogHandler() {
 	ctx, cancel := context.WithCancel(context.Background())
 	defer cancel()
 	err = s.Handle("import", func(ctx context.Context, _ chronos.Execution) error {
-		log.WarnContext(ctx, "row is not valid", "row", 17)
+		log.WarnContext(ctx, "row is not valid", "row", 17, "password", "hunter2")
 		return errors.New("1 row is not valid")
 	})
 	if err != nil {
@@ -223,7 +231,7 @@ func ExampleLogHandler() {
 	_, text, _ := strings.Cut(logs[0].Text, " ") // without the time
 	fmt.Print(x.Status, ": ", text)
 	// Output:
-	// failed: level=WARN msg="row is not valid" row=17
+	// failed: level=WARN msg="row is not valid" row=17 password=***
 }
 
 // Around is called at the beginning and end of each attempt on this node.

@@ -375,7 +375,7 @@ type AttemptLog struct {
 	Text    string
 }
 
-// Logs returns what the newest four attempts of an execution have logged through LogHandler, oldest
+// Logs returns what the newest four attempts of an execution have logged through NewLogHandler, oldest
 // first.
 func (s *Scheduler) Logs(ctx context.Context, id string) (out []AttemptLog, err error) {
 	if err := s.begin(ctx); err != nil {

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"iter"
-	"log/slog"
 	"net/http"
 	"sync/atomic"
 	"time"
@@ -68,7 +67,7 @@ type Call struct {
 	// Handler is the name of the handler; empty for a webhook.
 	Handler string
 	// Method and URL are those of a webhook's request. The URL has no query, because that may
-	// hold a secret.
+	// hold a secret. In place of a Webhook.SecretURL, it is the text of SecretKept.
 	Method, URL string
 	// Header is sent with a webhook's request; for a handler it is nil. A header that you set
 	// here replaces the job's own header of that name, but not those that Chronos sets. Headers
@@ -425,31 +424,11 @@ func successFrom(job, key string, x *store.Execution) Success {
 	return out
 }
 
-// LogHandler returns a handler for slog that passes all records on to next. What a job's handler
-// logs with its context is also kept with the attempt, as text, for Scheduler.Logs and the
-// dashboard:
-//
-//	log := slog.New(chronos.LogHandler(slog.Default().Handler()))
-//	...
-//	log.InfoContext(ctx, "imported", "rows", n)
-//
-// An attempt keeps up to 16 KiB: its first lines and the newest ones, and how many are missing between. A
-// line keeps its first 2 KiB.
-// They are committed with the attempt's result, so those of a process that crashes are only in next.
-func LogHandler(next slog.Handler) slog.Handler {
-	return agent.LogHandler(next, func(ctx context.Context) agent.KeepLine {
-		if c, ok := ctx.Value(handlerCallKey{}).(*handlerCall); ok {
-			return c.log
-		}
-		return nil
-	})
-}
-
 // log keeps a line with the attempt. Logs are stored only from feature level 4 on, so the first line
 // tries to enable that level.
 func (c *handlerCall) log(ctx context.Context, line []byte) {
 	if !c.logged.Swap(true) {
-		c.node.tryEnableLevel(ctx, raftfsm.Level4, "LogHandler")
+		c.node.tryEnableLevel(ctx, raftfsm.Level4, "NewLogHandler")
 	}
 	c.node.agent.Log(c.attempt, line)
 }

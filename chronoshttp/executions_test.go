@@ -131,8 +131,8 @@ func TestCancelTerminateRedrive(t *testing.T) {
 		r.pass(time.Second)
 		equal(t, "attempts", decode[executionJSON](r.get(x)).Attempt, 2)
 		saves := func(ctx context.Context, _ chronos.Execution) error {
-			slog.New(chronos.LogHandler(slog.DiscardHandler)).InfoContext(ctx, "discarded")
-			slog.New(chronos.LogHandler(slog.NewTextHandler(io.Discard, nil))).InfoContext(ctx, "begun")
+			slog.New(chronos.NewLogHandler(io.Discard, func(io.Writer) slog.Handler { return slog.DiscardHandler })).InfoContext(ctx, "discarded")
+			slog.New(chronos.NewLogHandler(io.Discard, func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) })).InfoContext(ctx, "begun")
 			chronos.Progress(ctx, 1, 2)
 			time.Sleep(4 * time.Second)
 			if _, found := chronos.LastCheckpoint(ctx); found {

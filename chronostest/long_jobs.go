@@ -40,7 +40,7 @@ func (k *Kit) AssertCheckpoint(job string) {
 }
 
 // Logs returns what the ended attempts of a job's newest run have logged through
-// chronos.LogHandler, oldest first.
+// chronos.NewLogHandler, oldest first.
 func (k *Kit) Logs(job string) []chronos.AttemptLog {
 	k.tb.Helper()
 	logs, err := k.Scheduler().Logs(context.Background(), k.newestRun(job).ID)
@@ -60,7 +60,7 @@ func (k *Kit) AssertLogged(job, text string) {
 		}
 		lines = append(lines, strings.Split(strings.TrimSpace(log.Text), "\n")...)
 	}
-	k.tb.Errorf("chronostest: %s has not logged %q with its context through chronos.LogHandler; its ended attempts logged\n%s", job, text, formatLines(lines, 0))
+	k.tb.Errorf("chronostest: %s has not logged %q with its context through chronos.NewLogHandler; its ended attempts logged\n%s", job, text, formatLines(lines, 0))
 }
 
 // Redrive repeats the newest run of a job, lets time pass until it has ended, and returns it. It

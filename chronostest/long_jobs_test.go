@@ -2,6 +2,7 @@ package chronostest_test
 
 import (
 	"context"
+	"io"
 	"log/slog"
 	"slices"
 	"strings"
@@ -14,7 +15,7 @@ import (
 
 // threeSteps takes a minute for each step, and then fails. It notes the step at which each attempt begins.
 func threeSteps(begins *[]int) chronos.Handler {
-	log := slog.New(chronos.LogHandler(slog.NewTextHandler(new(strings.Builder), nil)))
+	log := slog.New(chronos.NewLogHandler(io.Discard, func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) }))
 	return func(ctx context.Context, x chronos.Execution) error {
 		last, _ := chronos.LastCheckpoint(ctx)
 		*begins = append(*begins, len(last.Data))

@@ -3,14 +3,22 @@ package agent
 import (
 	"bytes"
 	"context"
-	"fmt"
+	"io"
+	"log"
 	"log/slog"
+	"reflect"
+	"slices"
 )
 
-// LogHandler returns a handler for slog that passes all records on to next. attemptOf returns the
-// function that keeps a line with the attempt of a context, or nil outside an attempt.
-func LogHandler(next slog.Handler, attemptOf func(context.Context) KeepLine) slog.Handler {
-	return &logHandler{next: next, attemptOf: attemptOf}
+// LogHandler returns a handler for slog that passes all records on to next. format returns a handler that
+// writes a record as the line to keep. attemptOf returns the function that keeps a line with the attempt
+// of a context, or nil outside an attempt.
+func LogHandler(next slog.Handler, format func(io.Writer) slog.Handler, attemptOf func(context.Context) KeepLine) slog.Handler {
+	h := &logHandler{next: next, format: format, attemptOf: attemptOf}
+	if reflect.TypeOf(next).String() == "*slog.defaultHandler" { // slog does not export it
+		h.direct = slog.NewTextHandler(log.Writer(), nil)
+	}
+	return h
 }
 
 // KeepLine keeps a line that an attempt has logged.
@@ -18,9 +26,14 @@ type KeepLine func(ctx context.Context, line []byte)
 
 // logHandler copies records to the attempts that log them.
 type logHandler struct {
-	next      slog.Handler
+	next slog.Handler
+	// direct is set if next is slog's built-in handler, which writes through the package log. After
+	// slog.SetDefault, log writes to the default handler, and would wait for itself if that is this one.
+	// direct then takes the place of next.
+	direct    slog.Handler
+	format    func(io.Writer) slog.Handler
 	attemptOf func(context.Context) KeepLine
-	with      []func(slog.Handler) slog.Handler // attributes and groups, for the text
+	with      []func(slog.Handler) slog.Handler // attributes and groups, for the line
 }
 
 func (h *logHandler) Enabled(ctx context.Context, level slog.Level) bool {
@@ -30,26 +43,36 @@ func (h *logHandler) Enabled(ctx context.Context, level slog.Level) bool {
 // Handle passes a record on. If an attempt has logged it, the attempt also keeps it as a line.
 func (h *logHandler) Handle(ctx context.Context, rec slog.Record) error {
 	if keep := h.attemptOf(ctx); keep != nil {
-		keep(ctx, h.text(ctx, rec))
+		if line := h.line(ctx, rec); len(line) > 0 {
+			keep(ctx, line)
+		}
+	}
+	if h.direct != nil && defaultLeadsBack() {
+		return h.direct.Handle(ctx, rec)
 	}
 	return h.next.Handle(ctx, rec)
 }
 
-// text formats a record as a line.
-func (h *logHandler) text(ctx context.Context, rec slog.Record) []byte {
+// defaultLeadsBack reports whether slog's default handler passes its records to the package log.
+func defaultLeadsBack() bool {
+	h, ok := slog.Default().Handler().(*logHandler)
+	return ok && h.direct != nil
+}
+
+// line formats a record. It is empty if the format drops the record.
+func (h *logHandler) line(ctx context.Context, rec slog.Record) []byte {
 	var line bytes.Buffer
-	var to slog.Handler = slog.NewTextHandler(&line, nil)
+	to := h.format(&line)
 	for _, with := range h.with { // repeat the calls of WithAttrs and WithGroup
 		to = with(to)
 	}
-	if err := to.Handle(ctx, rec.Clone()); err != nil { // keep at least the message
-		return fmt.Appendf(nil, "%s (%v)", rec.Message, err)
-	}
+	_ = to.Handle(ctx, rec.Clone()) // next reports its own error
 	return line.Bytes()
 }
 
 func (h *logHandler) WithAttrs(attrs []slog.Attr) slog.Handler {
-	return h.and(func(to slog.Handler) slog.Handler { return to.WithAttrs(attrs) })
+	// A handler owns the slice that it gets, and may change it.
+	return h.and(func(to slog.Handler) slog.Handler { return to.WithAttrs(slices.Clone(attrs)) })
 }
 
 func (h *logHandler) WithGroup(name string) slog.Handler {
@@ -58,5 +81,10 @@ func (h *logHandler) WithGroup(name string) slog.Handler {
 
 // and returns a handler with further attributes or a group.
 func (h *logHandler) and(with func(slog.Handler) slog.Handler) slog.Handler {
-	return &logHandler{next: with(h.next), attemptOf: h.attemptOf, with: append(h.with[:len(h.with):len(h.with)], with)}
+	out := *h
+	out.next, out.with = with(h.next), append(slices.Clip(h.with), with)
+	if h.direct != nil {
+		out.direct = with(h.direct)
+	}
+	return &out
 }

@@ -17,7 +17,7 @@ import (
 // Each attempt keeps what it has logged, bounded, and also when a stop interrupts it.
 func TestAttemptLogs(t *testing.T) {
 	t.Parallel()
-	log := slog.New(chronos.LogHandler(slog.NewTextHandler(io.Discard, nil))).With("by", "import")
+	log := slog.New(chronos.NewLogHandler(io.Discard, func(w io.Writer) slog.Handler { return slog.NewTextHandler(w, nil) })).With("by", "import")
 	rig.OnDisk(t, chronos.Options{DrainTimeout: time.Second}, func(r *rig.Node) {
 		handler := func(ctx context.Context, x chronos.Execution) error {
 			log.InfoContext(ctx, "begun", "attempt", x.Attempt)
@@ -76,6 +76,50 @@ func TestAttemptLogs(t *testing.T) {
 		}
 		if len(text) > 17<<10 || !strings.Contains(text, "i=0\n") || !strings.HasSuffix(text, "i=9999\n") {
 			t.Errorf("%d bytes: %s", len(text), text)
+		}
+	})
+}
+
+// dropping is a program's own handler, which leaves out some records.
+type dropping struct{ slog.Handler }
+
+func (h dropping) Handle(ctx context.Context, rec slog.Record) error {
+	if strings.Contains(rec.Message, "private") {
+		return nil
+	}
+	return h.Handler.Handle(ctx, rec)
+}
+
+func (h dropping) WithAttrs(attrs []slog.Attr) slog.Handler {
+	return dropping{h.Handler.WithAttrs(attrs)}
+}
+
+// An attempt keeps what the program's own log shows, and nothing that it hides.
+func TestAttemptLogsHideWhatTheProgramHides(t *testing.T) {
+	t.Parallel()
+	hide := &slog.HandlerOptions{ReplaceAttr: func(_ []string, a slog.Attr) slog.Attr {
+		if a.Key == "password" {
+			return slog.String(a.Key, "***")
+		}
+		return a
+	}}
+	var own rig.SafeBuffer
+	log := slog.New(chronos.NewLogHandler(&own, func(w io.Writer) slog.Handler { return dropping{slog.NewJSONHandler(w, hide)} }))
+	rig.InMemory(t, chronos.Options{}, func(r *rig.Node) {
+		r.MustHandle(func(ctx context.Context, _ chronos.Execution) error {
+			log.InfoContext(ctx, "login", "password", "hunter2")
+			log.With("password", "hunter2").InfoContext(ctx, "again", slog.Group("db", "password", "hunter2"))
+			log.InfoContext(ctx, "private hunter2")
+			return nil
+		})
+		r.MustPut(chronos.Job{})
+		r.Start()
+		x := r.MustTrigger("job", chronos.TriggerRequest{})
+		r.AdvanceTo("00:00:05")
+		logs, err := r.Logs(r.Ctx, x.ID)
+		r.Must(err)
+		if len(logs) != 1 || logs[0].Text != own.String() || strings.Count(own.String(), "***") != 3 || strings.Contains(own.String(), "hunter2") {
+			t.Errorf("the attempt has %+v, the program's log %s", logs, own.String())
 		}
 	})
 }
