@@ -69,6 +69,7 @@ var jobFields = map[string]jobField{
 	"Retention.Count":       {set: func(j *Job) { j.Retention.Count = 7 }},
 	"Retention.Versions":    {set: func(j *Job) { j.Retention.Versions = 7 }, level: raftfsm.Level4},
 	"Webhook.URL":           {set: func(j *Job) { j.Webhook.URL = "https://example.com" }, with: webhook},
+	"Webhook.SecretURL":     {set: func(j *Job) { j.Webhook.SecretURL = "x" }, with: webhook, level: raftfsm.Level5},
 	"Webhook.Method":        {set: func(j *Job) { j.Webhook.Method = "PUT" }, with: webhook},
 	"Webhook.Headers":       {set: func(j *Job) { j.Webhook.Headers = map[string]string{"X-A": "b"} }, with: webhook},
 	"Webhook.SecretHeaders": {set: func(j *Job) { j.Webhook.SecretHeaders = map[string]Secret{"X-A": "b"} }, with: webhook},

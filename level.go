@@ -184,6 +184,8 @@ func (s *Scheduler) tryEnableLevel(ctx context.Context, level uint32, feature st
 func (j *Job) needs() need {
 	p := j.Placement
 	switch {
+	case j.Webhook != nil && j.Webhook.SecretURL != "":
+		return need{raftfsm.Level5, "Job.Webhook.SecretURL"}
 	case j.Overlap == OverlapQueue:
 		return need{raftfsm.Level4, "Job.Overlap"}
 	case j.TriggerOverlap != "":

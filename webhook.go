@@ -57,14 +57,23 @@ func (s Secret) MarshalText() ([]byte, error) { return []byte(s.String()), nil }
 // Each request has these headers of the Standard Webhooks specification: webhook-id (the
 // execution's ID, the same in every attempt), webhook-timestamp and, if Secrets is set,
 // webhook-signature. It also has Chronos-Job, Chronos-Attempt, Chronos-Due and
-// Chronos-Fencing-Token.
+// Chronos-Fencing-Token. The specification bars dots from a signed ID, so a dot in the name of a node
+// (Placement.EveryNode) is written as %2E there.
+//
+// If the receiver closes a connection that was used before, without an answer, the attempt sends its
+// request a second time, unless the job is AtMostOnce. It never sends a third.
 //
 // A response of 2xx is success. After 408, 425, 429, 5xx and network errors, Chronos retries as
 // Job.Retry says, and respects Retry-After. Other responses fail without a retry. Link-local
 // and cloud metadata addresses are never called. Options.BlockPrivate also blocks private ones.
 type Webhook struct {
-	URL    string // absolute, http or https
-	Method string // default POST
+	// URL is absolute, with http or https. It is visible in reads, and without its query in spans.
+	// Errors and logs show only its scheme and host.
+	URL string
+	// SecretURL takes the place of URL if knowing the URL is enough to use the receiver, as with
+	// Slack and Microsoft Teams. No part of it is shown, not even the host.
+	SecretURL Secret
+	Method    string // default POST
 	// Headers are visible in reads. Put Authorization, Cookie and similar headers into
 	// SecretHeaders.
 	Headers       map[string]string
@@ -128,6 +137,9 @@ func (j *Job) checkWebhook(old *store.Definition) error {
 // is the stored webhook, and rec is w with the secrets of old filled in.
 func (w *Webhook) checkKeptSecrets(rec, old *store.Webhook) error {
 	const reason = "asks to keep the stored secret, but none is stored; set it"
+	if w.SecretURL == SecretKept && rec.SecretUrl == "" {
+		return invalid("Job.Webhook.SecretURL", reason)
+	}
 	if w.BasicPassword == SecretKept && rec.BasicPassword == "" {
 		return invalid("Job.Webhook.BasicPassword", reason)
 	}
@@ -156,7 +168,7 @@ func (w *Webhook) checkKeptSecrets(rec, old *store.Webhook) error {
 func (w *Webhook) checkUTF8() error {
 	texts := map[string]string{
 		"URL": w.URL, "Method": w.Method, "BasicUser": w.BasicUser, "BasicPassword": string(w.BasicPassword),
-		"Bearer": string(w.Bearer), "ContentType": w.ContentType,
+		"Bearer": string(w.Bearer), "SecretURL": string(w.SecretURL), "ContentType": w.ContentType,
 	}
 	for name, value := range w.Headers {
 		if !utf8.ValidString(name + value) {
@@ -180,7 +192,7 @@ func (w *Webhook) checkUTF8() error {
 // from old.
 func (w *Webhook) record(old *store.Webhook) *store.Webhook {
 	rec := &store.Webhook{
-		Url: w.URL, Method: cmp.Or(w.Method, "POST"), BasicUser: w.BasicUser,
+		Url: w.URL, SecretUrl: w.SecretURL.orStored(old.GetSecretUrl()), Method: cmp.Or(w.Method, "POST"), BasicUser: w.BasicUser,
 		BasicPassword: w.BasicPassword.orStored(old.GetBasicPassword()), Bearer: w.Bearer.orStored(old.GetBearer()),
 		MaxResponse: int64(w.MaxResponse), FollowRedirects: int32(w.FollowRedirects),
 		PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
@@ -235,7 +247,7 @@ func hidden(s string) Secret {
 // webhookFrom converts a stored webhook, without its secrets.
 func webhookFrom(rec *store.Webhook) *Webhook {
 	w := &Webhook{
-		URL: rec.Url, Method: rec.Method, BasicUser: rec.BasicUser, BasicPassword: hidden(rec.BasicPassword),
+		URL: rec.Url, SecretURL: hidden(rec.SecretUrl), Method: rec.Method, BasicUser: rec.BasicUser, BasicPassword: hidden(rec.BasicPassword),
 		Bearer: hidden(rec.Bearer), MaxResponse: int(rec.MaxResponse), FollowRedirects: int(rec.FollowRedirects),
 		PauseOnGone: rec.PauseOnGone, ContentType: rec.ContentType,
 	}
@@ -265,7 +277,7 @@ func webhookFrom(rec *store.Webhook) *Webhook {
 
 // refersToStoredSecrets reports whether the webhook refers to a stored secret.
 func (w *Webhook) refersToStoredSecrets() bool {
-	if w.Bearer == SecretKept || w.BasicPassword == SecretKept {
+	if w.SecretURL == SecretKept || w.Bearer == SecretKept || w.BasicPassword == SecretKept {
 		return true
 	}
 	for _, s := range w.SecretHeaders {

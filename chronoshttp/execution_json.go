@@ -63,7 +63,7 @@ type attemptJSON struct {
 	Error        string         `json:"error,omitempty" doc:"what the handler said"`
 	HTTPStatus   int            `json:"http_status,omitempty" doc:"what the webhook's receiver answered"`
 	Stuck        bool           `json:"stuck,omitempty" doc:"the handler ignored its context and was given up"`
-	Log          string         `json:"log,omitempty" doc:"what its handler has logged (chronos.LogHandler); not in lists"`
+	Log          string         `json:"log,omitempty" doc:"what its handler has logged (chronos.NewLogHandler); not in lists"`
 	Stack        string         `json:"stack,omitempty" doc:"of a panic; not in lists"`
 }
 

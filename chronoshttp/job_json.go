@@ -55,7 +55,8 @@ type definitionJSON struct {
 }
 
 type webhookJSON struct {
-	URL             string                    `json:"url" doc:"absolute, http or https"`
+	URL             string                    `json:"url,omitempty" doc:"absolute, http or https; required unless secret_url is set"`
+	SecretURL       chronos.Secret            `json:"secret_url,omitempty" doc:"in place of url; never shown"`
 	Method          string                    `json:"method,omitempty" doc:"default POST"`
 	Headers         map[string]string         `json:"headers,omitempty" doc:"shown to everybody who may read"`
 	SecretHeaders   map[string]chronos.Secret `json:"secret_headers,omitempty" doc:"never shown: reads have [secret], and a put with [secret] keeps what is stored"`
@@ -166,7 +167,7 @@ func showDefinition(j chronos.Job) definitionJSON {
 	d.Payload, d.PayloadBase64 = asText(j.Payload)
 	if w := j.Webhook; w != nil {
 		d.Webhook = &webhookJSON{
-			URL: w.URL, Method: w.Method, Headers: w.Headers, SecretHeaders: w.SecretHeaders, BasicUser: w.BasicUser,
+			URL: w.URL, SecretURL: w.SecretURL, Method: w.Method, Headers: w.Headers, SecretHeaders: w.SecretHeaders, BasicUser: w.BasicUser,
 			BasicPassword: w.BasicPassword, Bearer: w.Bearer, Secrets: w.Secrets, SuccessCodes: w.SuccessCodes, RetryCodes: w.RetryCodes,
 			MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
 		}
@@ -209,7 +210,7 @@ func (d definitionJSON) toJob(id string) (chronos.Job, error) {
 	}
 	if w := d.Webhook; w != nil {
 		j.Webhook = &chronos.Webhook{
-			URL: w.URL, Method: w.Method, Headers: w.Headers, SecretHeaders: w.SecretHeaders, BasicUser: w.BasicUser,
+			URL: w.URL, SecretURL: w.SecretURL, Method: w.Method, Headers: w.Headers, SecretHeaders: w.SecretHeaders, BasicUser: w.BasicUser,
 			BasicPassword: w.BasicPassword, Bearer: w.Bearer, Secrets: w.Secrets, SuccessCodes: w.SuccessCodes, RetryCodes: w.RetryCodes,
 			MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
 		}

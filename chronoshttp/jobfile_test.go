@@ -22,7 +22,7 @@ func TestSameAsJobFiles(t *testing.T) {
 	j.ID, j.Note, j.Schedule = "job", "", chronos.Cron("*/5 * * * *")
 	w := j.Webhook // as a read shows them
 	w.SecretHeaders, w.BasicPassword, w.Bearer = map[string]chronos.Secret{"x": chronos.SecretKept}, chronos.SecretKept, chronos.SecretKept
-	w.Secrets = []chronos.Secret{chronos.SecretKept}
+	w.SecretURL, w.Secrets = chronos.SecretKept, []chronos.Secret{chronos.SecretKept}
 
 	var text bytes.Buffer
 	if err := jobfile.Write(&text, []chronos.Job{j}, jobfile.WriteOptions{}); err != nil {

@@ -126,7 +126,7 @@ func (a *Attempt) key() key { return key{a.ID, a.Token} }
 // target names the handler or webhook of the attempt, for logs and errors.
 func (a *Attempt) target() string {
 	if a.Webhook != nil {
-		return "webhook " + cleanURL(a.Webhook.URL)
+		return "webhook " + a.Webhook.shown(a.Webhook.URL)
 	}
 	return "handler " + a.Handler
 }

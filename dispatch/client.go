@@ -41,17 +41,31 @@ func newTransportWith(dialer *net.Dialer) *http.Transport {
 	}
 }
 
-// onceClient returns a copy of c that opens a new connection for each request. Otherwise
-// net/http may repeat a request when a reused connection dies, and an attempt with AtMostOnce
-// could reach its receiver twice. A client whose transport is not an *http.Transport stays as
-// it is.
-func onceClient(c *http.Client) *http.Client {
+// unpooledClient returns a copy of c that opens a new connection for each request. A client whose
+// transport is not an *http.Transport stays as it is.
+func unpooledClient(c *http.Client) *http.Client {
 	transport := transportOf(c)
 	if transport == nil {
 		return c
 	}
 	transport = transport.Clone()
 	transport.DisableKeepAlives = true
+	if conf := transport.TLSClientConfig; conf != nil && slices.Contains(conf.NextProtos, "h2") {
+		transport.ForceAttemptHTTP2 = true // or the copy would offer HTTP/2 without speaking it
+	}
+	unpooled := *c
+	unpooled.Transport = transport
+	return &unpooled
+}
+
+// onceClient returns the client for attempts with AtMostOnce. They cannot be sent again, so they must
+// not meet a connection that the receiver is closing.
+func onceClient(c *http.Client) *http.Client {
+	once := unpooledClient(c)
+	transport := transportOf(once)
+	if transport == nil {
+		return c
+	}
 	// HTTP/2 is disabled, because its requests would share a connection.
 	if transport.Protocols == nil || transport.Protocols.HTTP1() {
 		transport.Protocols = new(http.Protocols)
@@ -62,9 +76,7 @@ func onceClient(c *http.Client) *http.Client {
 			transport.TLSClientConfig.NextProtos = nil
 		}
 	}
-	once := *c
-	once.Transport = transport
-	return &once
+	return once
 }
 
 // transportOf returns the client's transport if it is an *http.Transport, else nil.

@@ -33,7 +33,7 @@ func TestRedirectsAreNotFollowedByDefault(t *testing.T) {
 	server := httptest.NewServer(http.RedirectHandler("https://u:p@elsewhere/x?token=secret", http.StatusPermanentRedirect))
 	defer server.Close()
 	r := sendWith(t, Config{}, &Webhook{URL: server.URL})
-	if r.Outcome != Failed || !r.Permanent || r.HTTPStatus != 308 || !strings.Contains(r.Error, "https://elsewhere/x, which is not followed") ||
+	if r.Outcome != Failed || !r.Permanent || r.HTTPStatus != 308 || !strings.Contains(r.Error, "https://elsewhere, which is not followed") ||
 		strings.Contains(r.Error, "secret") || strings.Contains(r.Error, "u:p") {
 		t.Errorf("%+v", r)
 	}

@@ -81,6 +81,7 @@ type Dispatcher struct {
 	log              *slog.Logger
 	client           *http.Client
 	atMostOnceClient func() *http.Client // for attempts with AtMostOnce
+	resendClient     func() *http.Client // for the second request of an attempt
 	ownTransport     *http.Transport     // of this package's own client; nil if Config.Client is set
 
 	wake         chan struct{} // signals that new attempts wait
@@ -137,6 +138,7 @@ func New(cfg Config) *Dispatcher {
 		d.client = &http.Client{Transport: d.ownTransport}
 	}
 	d.atMostOnceClient = sync.OnceValue(func() *http.Client { return onceClient(d.client) })
+	d.resendClient = sync.OnceValue(func() *http.Client { return unpooledClient(d.client) })
 	go d.startWhenDue()
 	return d
 }

@@ -63,6 +63,9 @@
 // network errors, the webhook may be repeated, after the delay in Retry-After if there is one.
 // Every other response is a permanent failure.
 //
+// If a connection that was used before closes without an answer, the request is sent once more, over
+// a new one. With AtMostOnce it is not.
+//
 // Long-lived workers send the webhooks. Each receiver (scheme, host and port) has its own, so a
 // slow one does not delay others. Over HTTP/1, a receiver gets at most 256 requests at once, or
 // the MaxConnsPerHost of Config.Client. Further webhooks wait, and their timeout applies meanwhile.
@@ -73,8 +76,9 @@
 // Config.BlockPrivate also blocks private ranges. If you set Config.Client, that client must do
 // these checks itself; you can use [Guard] in its dialer.
 //
-// Secrets (SecretHeaders, password, bearer token, signing secrets) are sent but never returned:
-// they are replaced in errors and in the stored output.
+// Secrets (SecretURL, SecretHeaders, password, bearer token, signing secrets) are sent but never
+// returned: they are replaced in errors and in the stored output. Of other URLs, errors show only
+// scheme and host.
 //
 // # Caveats
 //

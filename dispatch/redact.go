@@ -13,7 +13,8 @@ import (
 )
 
 const (
-	redacted = "[redacted]"
+	redacted  = "[redacted]"
+	hiddenURL = "[secret]" // as reads show a secret
 
 	// shortSecret is the length below which a secret is replaced only as a whole word.
 	// Otherwise a password of one letter would make a text unreadable.
@@ -50,7 +51,53 @@ func (w *Webhook) redactor() redactor {
 		r.add(secret)
 		r.addPart(strings.TrimPrefix(strings.TrimPrefix(secret, secretPrefix), privatePrefix))
 	}
-	// The longest come first, so that a whole secret is replaced before its parts.
+	if w.SecretURL != "" {
+		r.addURL(w.SecretURL)
+	}
+	return r.sorted()
+}
+
+// pathRedactor replaces the path and query of a URL that is not secret. Errors reach logs and alerts,
+// and net/http quotes in them what a receiver has sent back.
+func (w *Webhook) pathRedactor() redactor {
+	var r redactor
+	if u, err := url.Parse(w.URL); err == nil {
+		r.addPathAndQuery(u)
+	}
+	return r.sorted()
+}
+
+// addURL adds a secret URL. Each part may be the secret: some services have it in the host name.
+func (r *redactor) addURL(raw string) {
+	r.add(raw)
+	u, err := url.Parse(raw)
+	if err != nil {
+		return
+	}
+	r.add(u.Hostname())
+	r.addPathAndQuery(u)
+	r.addPart(u.Path)
+	r.addPart(u.EscapedPath())
+	for pair := range strings.SplitSeq(u.RawQuery, "&") {
+		value := pair[strings.IndexByte(pair, '=')+1:]
+		r.addPart(value)
+		if decoded, err := url.QueryUnescape(value); err == nil {
+			r.addPart(decoded)
+		}
+	}
+}
+
+// addPathAndQuery adds the path and the query of a URL, each as a whole.
+func (r *redactor) addPathAndQuery(u *url.URL) {
+	for _, part := range []string{u.RequestURI(), u.Path, u.EscapedPath(), u.RawQuery} {
+		if len(part) >= shortSecret {
+			r.add(part)
+		}
+	}
+}
+
+// sorted puts the longest secrets first, so that a whole secret is replaced before its parts.
+func (r redactor) sorted() redactor {
 	slices.SortFunc(r.secrets, func(a, b string) int {
 		return cmp.Or(cmp.Compare(len(b), len(a)), cmp.Compare(a, b))
 	})
@@ -156,18 +203,24 @@ func isWord(c byte) bool {
 
 var urlInText = regexp.MustCompile(`(?i)\bhttps?://[^\s"'<>]+`)
 
-// scrubURLs removes user names, passwords and queries from the URLs in a text.
+// scrubURLs leaves only scheme and host of the URLs in a text.
 func scrubURLs(s string) string {
 	return urlInText.ReplaceAllStringFunc(s, cleanURL)
 }
 
-// cleanURL returns a URL without user, password, query and fragment.
+// cleanURL returns the scheme and host of a URL. Any other part may be a secret.
 func cleanURL(raw string) string {
+	origin, _ := splitURL(raw)
+	return origin
+}
+
+// splitURL returns the scheme and host of a URL, and its path. It drops user, password, query and fragment.
+func splitURL(raw string) (origin, path string) {
 	raw, _, _ = strings.Cut(raw, "#")
 	raw, _, _ = strings.Cut(raw, "?")
 	scheme, rest, ok := strings.Cut(raw, "://")
 	if !ok {
-		return raw
+		return raw, ""
 	}
 	host, path, slash := strings.Cut(rest, "/")
 	if i := strings.LastIndexByte(host, '@'); i >= 0 {
@@ -176,7 +229,7 @@ func cleanURL(raw string) string {
 	if slash {
 		path = "/" + path
 	}
-	return scheme + "://" + host + path
+	return scheme + "://" + host, path
 }
 
 // capText returns s as valid UTF-8 of at most limit bytes. A text that it shortens ends with "…".

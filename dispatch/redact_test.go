@@ -51,12 +51,12 @@ func TestRedact(t *testing.T) {
 
 func TestCleanURL(t *testing.T) {
 	for in, want := range map[string]string{
-		"https://h/p?q=1#f": "https://h/p",
-		"https://u:p@h:8/p": "https://h:8/p",
+		"https://h/p?q=1#f": "https://h",
+		"https://u:p@h:8/p": "https://h:8",
 		"https://u:p@x@h":   "https://h",
 		"http://h":          "http://h",
 		"nonsense":          "nonsense",
-		`Get "https://u:p@h/p?q=s": refused (HTTP://a@b?c)`: `Get "https://h/p": refused (HTTP://b`,
+		`Get "https://u:p@h/p?q=s": refused (HTTP://a@b?c)`: `Get "https://h": refused (HTTP://b`,
 	} {
 		if got := scrubURLs(in); got != want {
 			t.Errorf("%q: %q, want %q", in, got, want)

@@ -69,7 +69,7 @@ func (w *Webhook) redirectError(resp *http.Response, err error) error {
 		why = "which is not followed: it is one too many, or it would drop the method and the payload; " +
 			"put the final address into URL"
 	}
-	return fmt.Errorf("%w, a redirect to %s, %s", err, cleanURL(to.String()), why)
+	return fmt.Errorf("%w, a redirect to %s, %s", err, w.shown(to.String()), why)
 }
 
 // statusText returns the code with its standard name. It does not repeat the server's own text.

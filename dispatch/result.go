@@ -213,6 +213,7 @@ func (a *Attempt) errorText(text string) string {
 	text, long := text[:min(len(text), maxScan)], len(text) > maxScan
 	if a.Webhook != nil {
 		text = scrubURLs(a.Webhook.redactor().text(text, long))
+		text = a.Webhook.pathRedactor().text(text, long)
 	}
 	return capText(text, maxError)
 }

@@ -10,7 +10,6 @@ import (
 	"net/http/httptrace"
 	"net/url"
 	"strings"
-	"sync"
 	"sync/atomic"
 	"time"
 )
@@ -25,13 +24,8 @@ const (
 // sendWebhook sends the request of a webhook and reads the response.
 func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) callResult {
 	w := a.Webhook
-	// abort interrupts the reading of an endless response. With an *http.Transport, closing the body
-	// does that. A custom transport needs a context to cancel, which is slower.
-	var abort context.CancelFunc
-	if transportOf(d.client) == nil { // a custom transport
-		ctx, abort = context.WithCancel(ctx)
-		defer abort()
-	}
+	ctx, abort := context.WithCancel(ctx) // also interrupts the reading of an endless response
+	defer abort()
 	if a.LoadPayload != nil {
 		payload, err := a.LoadPayload(ctx)
 		if err != nil {
@@ -43,25 +37,18 @@ func (d *Dispatcher) sendWebhook(ctx context.Context, a *Attempt) callResult {
 	if err != nil {
 		return callResult{err: Permanent(err)}
 	}
-	resp, err := d.do(req, a)
+	resp, err := d.send(req, a)
 	if err != nil {
-		return callResult{err: sendError(req, err)}
+		return callResult{err: w.sendError(req, err)}
 	}
-	closeBody := sync.OnceFunc(func() { _ = resp.Body.Close() })
-	defer closeBody()
-	if abort == nil {
-		abort = closeBody
-	}
+	defer resp.Body.Close()
 	return d.readResponse(a, resp, abort)
 }
 
-// do sends the request of an attempt. If the client has no redirects, cookies or timeout to handle, do
-// calls its transport directly, because Client.Do first copies all headers.
-func (d *Dispatcher) do(req *http.Request, a *Attempt) (*http.Response, error) {
-	webhook, client := a.Webhook, *d.client
-	if a.AtMostOnce {
-		client = *d.atMostOnceClient() // keeps an *http.Transport from repeating the request
-	}
+// roundTrip passes the request of an attempt to a client. If that has no redirects, cookies or timeout to
+// handle, roundTrip calls its transport directly, because Client.Do first copies all headers.
+func roundTrip(client http.Client, req *http.Request, a *Attempt) (*http.Response, error) {
+	webhook := a.Webhook
 	if transport := transportOf(&client); transport != nil {
 		client.Transport = transport
 		if len(webhook.Secrets) > 0 {
@@ -148,7 +135,7 @@ var errLocation = errors.New("the answer is a redirect to what is not a URL")
 
 // sendError describes a request that got no response. Most such failures may be temporary. A
 // refused address or redirect is permanent.
-func sendError(req *http.Request, err error) error {
+func (w *Webhook) sendError(req *http.Request, err error) error {
 	target, cause := req.URL.String(), err
 	var wrapped *url.Error
 	if errors.As(err, &wrapped) {
@@ -161,7 +148,7 @@ func sendError(req *http.Request, err error) error {
 	if errors.As(err, &notTLS) && string(notTLS.RecordHeader[:]) == "HTTP/" {
 		cause = http.ErrSchemeMismatch // as Client.Do reports it
 	}
-	described := fmt.Errorf("%s %s: %w", req.Method, cleanURL(target), nameTimeout(req.Context(), cause))
+	described := fmt.Errorf("%s %s: %w", req.Method, w.shown(target), nameTimeout(req.Context(), cause))
 	var blocked *BlockedError
 	if errors.As(err, &blocked) || errors.Is(err, errDowngrade) {
 		return Permanent(described)

@@ -92,12 +92,28 @@ func checkID(id string) error {
 		return errors.New("the webhook ID is empty")
 	}
 	for i := range len(id) {
-		if c := id[i]; c <= ' ' || c >= 0x7f || c == '.' {
+		if c := id[i]; barredInID(c) {
 			return fmt.Errorf("the webhook ID has %q at byte %d; dots and all but visible ASCII are not allowed", c, i)
 		}
 	}
 	return nil
 }
+
+// signableID returns an execution's ID with the bytes that checkID refuses escaped as in a URL. The ID
+// may contain the name of a node, and host names have dots.
+func signableID(id string) string {
+	var b strings.Builder
+	for i := range len(id) {
+		if c := id[i]; barredInID(c) {
+			fmt.Fprintf(&b, "%%%02X", c)
+		} else {
+			b.WriteByte(c)
+		}
+	}
+	return b.String()
+}
+
+func barredInID(c byte) bool { return c <= ' ' || c >= 0x7f || c == '.' }
 
 // Sign returns the signature of one webhook, as the Standard Webhooks specification defines it.
 // The signature covers ID, seconds and body. As the specification requires, Sign refuses an ID

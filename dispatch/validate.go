@@ -48,19 +48,24 @@ func invalid(field, format string, args ...any) *FieldError {
 // checkURL requires an absolute http or https URL. It does not quote the URL, which may contain
 // a password.
 func (w *Webhook) checkURL() *FieldError {
-	const field = "URL"
-	if w.URL == "" {
-		return invalid(field, "is required")
+	field, address := "URL", w.address()
+	if w.SecretURL != "" {
+		field = "SecretURL"
 	}
-	if len(w.URL) > maxURL {
-		return invalid(field, "has %d bytes; at most %d are allowed", len(w.URL), maxURL)
+	switch {
+	case address == "":
+		return invalid(field, "is required, unless SecretURL is set")
+	case w.URL != "" && w.SecretURL != "":
+		return invalid(field, "and URL exclude each other; set one")
+	case len(address) > maxURL:
+		return invalid(field, "has %d bytes; at most %d are allowed", len(address), maxURL)
 	}
-	for i := range len(w.URL) {
-		if c := w.URL[i]; c <= ' ' || c == 0x7f {
+	for i := range len(address) {
+		if c := address[i]; c <= ' ' || c == 0x7f {
 			return invalid(field, "has a space or control character at byte %d", i)
 		}
 	}
-	u, err := url.Parse(w.URL)
+	u, err := url.Parse(address)
 	switch {
 	case err != nil:
 		return invalid(field, "is not a URL")

@@ -2,6 +2,7 @@ package dispatch
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -30,8 +31,9 @@ const (
 // Webhook is an HTTP request in place of a handler. Call Validate before you store one: a
 // webhook that Validate refuses is not safe to send.
 type Webhook struct {
-	URL    string // absolute, http or https
-	Method string // default POST
+	URL       string // absolute, http or https
+	SecretURL string `json:"-"` // in place of URL; never shown
+	Method    string // default POST
 
 	Headers       map[string]string
 	SecretHeaders map[string]string `json:"-"` // like Headers, but never shown
@@ -58,17 +60,34 @@ type Webhook struct {
 	ContentType     string // default application/json, if there is a payload
 }
 
-// Format prints only the method and the URL without secrets, whatever the verb.
+// Format prints only the method, and the scheme and host of the URL, whatever the verb.
 func (w Webhook) Format(f fmt.State, _ rune) {
-	fmt.Fprintf(f, "Webhook(%s %s)", w.method(), cleanURL(w.URL))
+	fmt.Fprintf(f, "Webhook(%s %s)", w.method(), w.shown(w.URL))
 }
 
 // LogValue returns the same text as Format, for logs.
 func (w Webhook) LogValue() slog.Value { return slog.StringValue(fmt.Sprint(w)) }
 
 // Target returns the method and the URL. It leaves out user, query and fragment, because they
-// may contain secrets.
-func (w *Webhook) Target() (method, url string) { return w.method(), cleanURL(w.URL) }
+// may contain secrets. In place of a SecretURL it returns "[secret]".
+func (w *Webhook) Target() (method, url string) {
+	if w.SecretURL != "" {
+		return w.method(), hiddenURL
+	}
+	origin, path := splitURL(w.URL)
+	return w.method(), origin + path
+}
+
+// address returns the URL to which the request goes.
+func (w *Webhook) address() string { return cmp.Or(w.SecretURL, w.URL) }
+
+// shown returns what errors and logs show of the webhook's URL, or of one to which that redirects.
+func (w *Webhook) shown(url string) string {
+	if w.SecretURL != "" {
+		return hiddenURL
+	}
+	return cleanURL(url)
+}
 
 func (w *Webhook) method() string {
 	if w.Method == "" {
@@ -83,7 +102,7 @@ func (w *Webhook) hasBasicAuth() bool { return w.BasicUser != "" || w.BasicPassw
 // request makes the HTTP request of an attempt, with all headers and the signature for the time
 // now. The webhook's own headers replace the defaults, and those of Config.Around replace both.
 func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http.Request, error) {
-	req, err := http.NewRequestWithContext(ctx, w.method(), w.URL, bytes.NewReader(a.Payload))
+	req, err := http.NewRequestWithContext(ctx, w.method(), w.address(), bytes.NewReader(a.Payload))
 	if err != nil {
 		return nil, errors.New("the webhook's URL or method is not valid")
 	}
@@ -115,7 +134,7 @@ func (w *Webhook) request(ctx context.Context, a *Attempt, now time.Time) (*http
 	own.set("Chronos-Due", a.Due.UTC().Format(time.RFC3339Nano))
 	own.set("Chronos-Fencing-Token", strconv.FormatUint(a.Token, 10))
 	if _, ok := h[headerIdempotency]; !ok && !a.AtMostOnce {
-		h[headerIdempotency] = []string{} // is not sent; it allows net/http to repeat a request if the receiver had just closed the connection
+		h[headerIdempotency] = []string{} // is not sent; net/http then asks to repeat a request whose connection was closed (resend.go)
 	}
 	return req, w.sign(own, a, now)
 }
@@ -155,11 +174,15 @@ func (w *Webhook) addFromAround(h, added http.Header) {
 // sign sets the headers that the Standard Webhooks specification defines: ID, timestamp, and a
 // signature for each secret. Without secrets there is no signature.
 func (w *Webhook) sign(h *ownHeaders, a *Attempt, now time.Time) error {
-	h.set(headerID, headerValue(a.ID))
+	id := headerValue(a.ID)
+	if len(w.Secrets) > 0 {
+		id = signableID(a.ID)
+	}
+	h.set(headerID, id)
 	h.set(headerTimestamp, strconv.FormatInt(now.Unix(), 10))
 	signatures := make([]string, 0, len(w.Secrets))
 	for _, secret := range w.Secrets {
-		s, err := Sign(secret, a.ID, now, a.Payload)
+		s, err := Sign(secret, id, now, a.Payload)
 		if err != nil {
 			return err
 		}

@@ -80,7 +80,7 @@ func TestRequestVariants(t *testing.T) {
 	for _, c := range []struct {
 		id   string
 		hook Webhook
-	}{{"x", Webhook{URL: "::"}}, {"a.b", Webhook{URL: "https://x", Secrets: []string{vectorSecret}}}, {"x", Webhook{URL: "https://x", Secrets: []string{"?"}}}} {
+	}{{"x", Webhook{URL: "::"}}, {"", Webhook{URL: "https://x", Secrets: []string{vectorSecret}}}, {"x", Webhook{URL: "https://x", Secrets: []string{"?"}}}} {
 		if _, err := c.hook.request(t.Context(), &Attempt{ID: c.id, Webhook: &c.hook}, vectorTime()); err == nil {
 			t.Errorf("%+v: no error", c)
 		}
@@ -129,7 +129,7 @@ func TestNetworkErrors(t *testing.T) {
 	for _, u := range []string{nobody, hangup.URL} {
 		hook := &Webhook{URL: u + "/path?token=query-secret", Bearer: "bearer-secret"}
 		r := sendWith(t, Config{}, hook)
-		if r.Outcome != Failed || r.Permanent || r.HTTPStatus != 0 || !strings.Contains(r.Error, "POST "+u+"/path: ") || strings.Contains(r.Error, "secret") {
+		if r.Outcome != Failed || r.Permanent || r.HTTPStatus != 0 || !strings.Contains(r.Error, "POST "+u+": ") || strings.Contains(r.Error, "secret") {
 			t.Errorf("%+v", r)
 		}
 	}
@@ -138,7 +138,7 @@ func TestNetworkErrors(t *testing.T) {
 		return nil, fmt.Errorf("no luck with %s and %s", r.URL, r.Header.Get("Authorization"))
 	})}
 	r := sendWith(t, Config{Client: leaky}, &Webhook{URL: "https://h/p?token=query-secret", Bearer: "bearer-secret"})
-	if want := "POST https://h/p: no luck with https://h/p and Bearer [redacted]"; r.Error != want || r.Permanent {
+	if want := "POST https://h: no luck with https://h and Bearer [redacted]"; r.Error != want || r.Permanent {
 		t.Errorf("got  %q\nwant %q", r.Error, want)
 	}
 	panicking := &http.Client{Transport: roundTripper(func(*http.Request) (*http.Response, error) { panic("bearer-secret") })}
@@ -255,7 +255,7 @@ func TestStuckWebhook(t *testing.T) {
 		d.Assign([]*Attempt{a})
 		time.Sleep(3 * time.Second)
 		r := rec.only(t)
-		if !r.Stuck || r.Outcome != TimedOut || !strings.Contains(r.Error, "webhook http://receiver/x must return") {
+		if !r.Stuck || r.Outcome != TimedOut || !strings.Contains(r.Error, "webhook http://receiver must return") {
 			t.Errorf("%+v", r)
 		}
 		close(release)

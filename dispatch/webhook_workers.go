@@ -52,7 +52,7 @@ func (w *workers) receiverOf(a *Attempt) (key receiverKey, ok bool) {
 	if a.Webhook == nil || a.Webhook.FollowRedirects > 0 || len(w.d.cfg.Around) > 0 {
 		return key, false
 	}
-	scheme, host, ok := strings.Cut(a.Webhook.URL, "://") // url.Parse would allocate, and the URL is validated
+	scheme, host, ok := strings.Cut(a.Webhook.address(), "://") // url.Parse would allocate, and the URL is validated
 	if end := strings.IndexAny(host, "/?#"); end >= 0 {
 		host = host[:end]
 	}

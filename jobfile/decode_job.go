@@ -215,7 +215,7 @@ func webhook(to **chronos.Webhook) func(located) {
 		w := &chronos.Webhook{}
 		*to = w
 		p.readFields(fields{
-			"url": text(&w.URL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
+			"url": text(&w.URL), "secret_url": secret(&w.SecretURL), "method": text(&w.Method), "headers": mapOf(&w.Headers, text[string]),
 			"secret_headers": mapOf(&w.SecretHeaders, secret), "basic_user": text(&w.BasicUser), "basic_password": secret(&w.BasicPassword),
 			"bearer": secret(&w.Bearer), "secrets": list(&w.Secrets, secret), "success_codes": list(&w.SuccessCodes, integer), "retry_codes": list(&w.RetryCodes, integer),
 			"max_response": integer(&w.MaxResponse), "follow_redirects": integer(&w.FollowRedirects),

@@ -86,6 +86,7 @@ type jobJSON struct {
 
 type webhookJSON struct {
 	URL             string               `json:"url,omitempty"`
+	SecretURL       *Reference           `json:"secret_url,omitempty"`
 	Method          string               `json:"method,omitempty"`
 	Headers         map[string]string    `json:"headers,omitempty"`
 	SecretHeaders   map[string]Reference `json:"secret_headers,omitempty"`
@@ -279,6 +280,7 @@ func webhookToJSON(job string, w *chronos.Webhook, o WriteOptions) (*webhookJSON
 	out := &webhookJSON{
 		URL: w.URL, Method: w.Method, Headers: w.Headers, BasicUser: w.BasicUser, SuccessCodes: w.SuccessCodes, RetryCodes: w.RetryCodes,
 		MaxResponse: w.MaxResponse, FollowRedirects: w.FollowRedirects, PauseOnGone: w.PauseOnGone, ContentType: w.ContentType,
+		SecretURL:     refs.optional("webhook.secret_url", w.SecretURL),
 		BasicPassword: refs.optional("webhook.basic_password", w.BasicPassword), Bearer: refs.optional("webhook.bearer", w.Bearer),
 	}
 	if out.Method == "POST" { // the default is not written

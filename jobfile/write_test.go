@@ -88,6 +88,8 @@ func TestRoundTrip(t *testing.T) {
 		w := job.Webhook
 		name := fmt.Sprintf("V%d", len(values))
 		switch {
+		case path == "webhook.secret_url":
+			values[name] = string(w.SecretURL)
 		case path == "webhook.bearer":
 			values[name] = string(w.Bearer)
 		case path == "webhook.basic_password":

@@ -13,13 +13,17 @@ import (
 // requestAttributes returns the attributes that OpenTelemetry's conventions define for the request
 // of a webhook.
 func requestAttributes(method, target string) []attribute.KeyValue {
-	attrs := []attribute.KeyValue{attribute.String("url.full", target)}
+	var attrs []attribute.KeyValue
 	switch method {
 	case http.MethodGet, http.MethodHead, http.MethodPost, http.MethodPut, http.MethodPatch, http.MethodDelete, http.MethodOptions:
 		attrs = append(attrs, attribute.String("http.request.method", method))
 	default: // a value that anybody can choose would make a series for each
 		attrs = append(attrs, attribute.String("http.request.method", "_OTHER"), attribute.String("http.request.method_original", method))
 	}
+	if target == string(chronos.SecretKept) {
+		return attrs
+	}
+	attrs = append(attrs, attribute.String("url.full", target))
 	u, err := url.Parse(target)
 	if err != nil {
 		return attrs

@@ -115,7 +115,7 @@ function definition(job) {
   return facts([
     ['Schedule', d.schedule ? [h('div', null, job.schedule_in_words), h('code', null, d.schedule)] : d.follow ? 'after other jobs' : 'only when triggered'],
     d.follow && ['Follows', [d.follow.job ? jobLink(d.follow.job) : ['all jobs with ', pairs(d.follow.labels)], ` (${{ failure: 'after failures', any: 'after any end' }[d.follow.on] || 'after successes'}${d.follow.each ? ', one by one' : ''})`]],
-    d.handler ? ['Handler', h('code', null, d.handler)] : ['Webhook', h('code', { class: 'clip' }, `${d.webhook.method || 'POST'} ${d.webhook.url}`)],
+    d.handler ? ['Handler', h('code', null, d.handler)] : ['Webhook', h('code', { class: 'clip' }, `${d.webhook.method || 'POST'} ${d.webhook.url || d.webhook.secret_url}`)],
     d.labels && ['Labels', pairs(d.labels)],
     d.payload && ['Payload', h('pre', null, d.payload.length > 2000 ? `${d.payload.slice(0, 2000)}…` : d.payload)],
     d.payload_base64 && ['Payload', 'binary data'],

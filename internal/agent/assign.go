@@ -118,7 +118,7 @@ func timeOf(ns int64) time.Time {
 // WebhookFrom converts a stored webhook to one that the dispatcher can send, secrets included.
 func WebhookFrom(rec *store.Webhook) *dispatch.Webhook {
 	w := &dispatch.Webhook{
-		URL: rec.Url, Method: rec.Method, BasicUser: rec.BasicUser, BasicPassword: rec.BasicPassword,
+		URL: rec.Url, SecretURL: rec.SecretUrl, Method: rec.Method, BasicUser: rec.BasicUser, BasicPassword: rec.BasicPassword,
 		Bearer: rec.Bearer, Secrets: rec.Secrets, MaxResponse: int(rec.MaxResponse),
 		FollowRedirects: int(rec.FollowRedirects), PauseOnGone: rec.PauseOnGone, ContentType: rec.ContentType,
 		Headers: map[string]string{}, SecretHeaders: map[string]string{},

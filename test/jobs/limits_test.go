@@ -61,6 +61,10 @@ var growth = map[string]func(j *chronos.Job, n int){
 	"Webhook.URL": func(j *chronos.Job, n int) {
 		hook(j).URL = "http://example.com/" + strings.Repeat("u", max(0, n-len("http://example.com/")))
 	},
+	"Webhook.SecretURL": func(j *chronos.Job, n int) {
+		hook(j).URL = ""
+		j.Webhook.SecretURL = chronos.Secret("http://example.com/" + strings.Repeat("u", max(0, n-len("http://example.com/"))))
+	},
 	"Webhook.Method":        func(j *chronos.Job, n int) { hook(j).Method = strings.Repeat("M", n) },
 	"Webhook.Headers":       func(j *chronos.Job, n int) { hook(j).Headers = headersOf[string]("Plain", n) },
 	"Webhook.SecretHeaders": func(j *chronos.Job, n int) { hook(j).SecretHeaders = headersOf[chronos.Secret]("Secret", n) },

@@ -1056,6 +1056,7 @@ type Webhook struct {
 	PauseOnGone     bool                   `protobuf:"varint,12,opt,name=pause_on_gone,json=pauseOnGone,proto3" json:"pause_on_gone,omitempty"`
 	ContentType     string                 `protobuf:"bytes,13,opt,name=content_type,json=contentType,proto3" json:"content_type,omitempty"`
 	RetryCodes      []int32                `protobuf:"varint,14,rep,packed,name=retry_codes,json=retryCodes,proto3" json:"retry_codes,omitempty"` // status codes that are retried in addition to the usual ones. From feature level 3 on
+	SecretUrl       string                 `protobuf:"bytes,15,opt,name=secret_url,json=secretUrl,proto3" json:"secret_url,omitempty"`            // in place of url; never shown. From feature level 5 on
 	unknownFields   protoimpl.UnknownFields
 	sizeCache       protoimpl.SizeCache
 }
@@ -1186,6 +1187,13 @@ func (x *Webhook) GetRetryCodes() []int32 {
 		return x.RetryCodes
 	}
 	return nil
+}
+
+func (x *Webhook) GetSecretUrl() string {
+	if x != nil {
+		return x.SecretUrl
+	}
+	return ""
 }
 
 // Header is an HTTP header of a webhook.
@@ -4583,7 +4591,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04each\x18\x04 \x01(\bR\x04each\"/\n" +
 	"\x05Label\x12\x10\n" +
 	"\x03key\x18\x01 \x01(\tR\x03key\x12\x14\n" +
-	"\x05value\x18\x02 \x01(\tR\x05value\"\xfb\x03\n" +
+	"\x05value\x18\x02 \x01(\tR\x05value\"\x9a\x04\n" +
 	"\aWebhook\x12\x10\n" +
 	"\x03url\x18\x01 \x01(\tR\x03url\x12\x16\n" +
 	"\x06method\x18\x02 \x01(\tR\x06method\x122\n" +
@@ -4601,7 +4609,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\rpause_on_gone\x18\f \x01(\bR\vpauseOnGone\x12!\n" +
 	"\fcontent_type\x18\r \x01(\tR\vcontentType\x12\x1f\n" +
 	"\vretry_codes\x18\x0e \x03(\x05R\n" +
-	"retryCodes\"2\n" +
+	"retryCodes\x12\x1d\n" +
+	"\n" +
+	"secret_url\x18\x0f \x01(\tR\tsecretUrl\"2\n" +
 	"\x06Header\x12\x12\n" +
 	"\x04name\x18\x01 \x01(\tR\x04name\x12\x14\n" +
 	"\x05value\x18\x02 \x01(\tR\x05value\"\xcf\x01\n" +
