@@ -139,6 +139,8 @@ func isSkippedByLoad(key []byte) bool {
 	switch string(segmentOf(key)) {
 	case prefixLocks, prefixHeld, prefixNodes, prefixResults:
 		return true // locks, sessions and answers belong to the old scheduler's nodes and callers
+	case prefixSweeps:
+		return true // a restore ends the executions that they are about
 	case prefixEnds, prefixEvents:
 		return true // these report what happened in the old scheduler, to following jobs and to readers of events
 	case prefixFailures, prefixIndexes:

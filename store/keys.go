@@ -26,6 +26,7 @@ const (
 	prefixDue             = "due/"         // index of what is due, by time
 	prefixActive          = "active/"      // index of unfinished executions, by job
 	prefixWaiting         = "waiting/"     // queues of executions
+	prefixSweeps          = "sweeps/"      // changes that have yet to reach all active executions of a job
 	prefixNodes           = "nodes/"       // sessions of nodes
 	prefixResults         = "results/"     // answers to commands, for repeated ones
 	prefixTriggers        = "keys/"        // idempotency keys of triggers

@@ -82,6 +82,11 @@ type (
 	// Active is the record active/{job}/{exec}. Every unfinished execution has one, except those in
 	// the queue of a job and triggers that wait for their time.
 	Active = record.Active
+	// Sweep is the record sweeps/{job}. It exists while a change has yet to reach some of the job's
+	// active executions.
+	Sweep = record.Sweep
+	// Replacement ends the executions that were active when a newer one took their place.
+	Replacement = record.Replacement
 	// Session is the record nodes/{id}: what a node last reported about itself.
 	Session = record.Session
 	// Applied is the record meta/applied: the position in the log that the state has reached. Every

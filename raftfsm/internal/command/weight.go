@@ -94,9 +94,10 @@ func weightOfRecord(bytes int) int { return 1 + weightOfBytes(bytes) }
 const busyMax = 5_000
 
 // TooBusyForVersions reports whether the removal of a job's old versions must wait. The removal reads
-// every unfinished execution to keep the versions in use, and one log entry reads at most busyMax.
+// every unfinished execution to keep the versions in use, and one log entry reads at most busyMax. It does
+// not read the queue of the job, so it also waits while retries are there.
 func TooBusyForVersions(st *store.Schedule) bool {
-	return st.GetActive()+uint64(len(st.GetBuffer())) > busyMax
+	return st.GetActive()+uint64(len(st.GetBuffer())) > busyMax || st.GetQueuedRetries() > 0
 }
 
 // effectiveLimit returns how many executions a command with this limit ends or deletes at most. A limit

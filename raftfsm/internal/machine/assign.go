@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"fmt"
 	"maps"
 	"slices"
@@ -41,11 +42,11 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 	if err := e.reserveStart(job, x); err != nil { // while it waits, it counts against the job's rate limit
 		return err
 	}
-	e.m.waitingForNode[nameOrHash]++
+	addToCount(e, e.m.waitingForNode, nameOrHash, +1)
 	if isHash := nameOrHash != queue; isHash {
-		e.m.hashedQueues[nameOrHash] = queue
+		setKey(e, e.m.hashedQueues, nameOrHash, queue)
 	}
-	e.m.totalWaitingForNode++
+	setValue(e, &e.m.totalWaitingForNode, e.m.totalWaitingForNode+1)
 	return e.enqueue(job, exec, x, queue, waitsForNode)
 }
 
@@ -62,7 +63,7 @@ func (job *jobState) preferredNode() string {
 // the first attempt, the start deadline of the job applies.
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, wait store.Wait) error {
 	x.Wait = wait
-	rank := max(x.ReadyAt, e.now) - int64(x.Priority)*agingStep
+	rank := max(x.ReadyAt, cmp.Or(job.requeuedAt, e.now)) - int64(x.Priority)*agingStep
 	setQueuePosition(x, queue, rank)
 	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
 	if x.Attempts == 0 && job.definition().StartDeadline > 0 {
@@ -83,7 +84,9 @@ func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue st
 
 // insertIntoQueue writes a new entry of a queue, and makes sure that the next search finds it.
 func (e *entry) insertIntoQueue(w store.WaitingEntry) error {
-	e.m.searchStarts.moveBackTo(w)
+	if e.m.searchStarts.wouldMiss(w) {
+		setKey(e, e.m.searchStarts, queueOf(w), w)
+	}
 	return e.tx.insertWaiting(w)
 }
 
@@ -108,18 +111,18 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 
 // assign gives the next attempt of an execution to a node, with a new fencing token. If the job's
 // executions must not overlap, the execution also takes the job's lock. If another one still has
-// that, which happens only after an edit, this one waits for its turn instead (moveToBuffer).
+// that, which happens only after an edit, this one waits for its turn instead (waitForTurn).
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
 	exclusive := overlapOf(job.definition(), x) != store.Overlap_OVERLAP_ALLOW_ALL
 	if exclusive {
-		if lock, err := e.tx.Lock(lockOf(job.id, x)); err != nil {
+		if waits, err := e.mustWaitForTurn(job, exec, x); err != nil {
 			return err
-		} else if lock != nil && lock.Execution != exec {
-			return e.moveToBuffer(job, exec, x)
+		} else if waits {
+			return e.waitForTurn(job, exec, x)
 		}
 	}
 	sess := e.m.sessions[node]
-	sess.load++
+	setValue(e, &sess.load, sess.load+1)
 	if err := e.unwatchDeadline(job, exec, x); err != nil { // its start deadline no longer applies
 		return err
 	}
@@ -155,16 +158,6 @@ func (e *entry) assign(job *jobState, exec string, x *store.Execution, node stri
 	return e.tx.PutExecution(job.id, exec, x)
 }
 
-// moveToBuffer makes an active execution a buffered one, which waits for the others of its job. A
-// buffered execution neither counts as active nor holds a slot of a concurrency key.
-func (e *entry) moveToBuffer(job *jobState, exec string, x *store.Execution) error {
-	job.state.Active--
-	if err := e.releaseSlot(x); err != nil {
-		return err
-	}
-	return e.buffer(job, exec, x)
-}
-
 // payloadOf returns the payload of an execution: its own, or else that of its job.
 func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byte, error) {
 	if !x.HasPayload {
@@ -184,7 +177,7 @@ func (e *entry) payloadOf(job *jobState, exec string, x *store.Execution) ([]byt
 // again, and so is the lock that keeps the job's executions from overlapping.
 func (e *entry) releaseAttempt(job *jobState, exec string, x *store.Execution) error {
 	if sess := e.m.sessions[x.Node]; sess != nil && sess.Incarnation == x.Incarnation { // a node that has restarted no longer counts it
-		sess.load--
+		setValue(e, &sess.load, sess.load-1)
 	}
 	x.Wait = store.Wait_WAIT_NONE
 	lock, err := e.tx.Lock(lockOf(job.id, x))
@@ -219,6 +212,8 @@ func (e *entry) requeue(job *jobState, exec string, x *store.Execution) error {
 	if err := e.stopWaiting(job, exec, x); err != nil {
 		return err
 	}
+	job.requeuedAt = e.m.sweeps[job.id].GetEditedAt() // so that executions from after the edit do not overtake it
+	defer func() { job.requeuedAt = never }()
 	return e.assignOrQueue(job, exec, x)
 }
 
@@ -231,26 +226,16 @@ func (e *entry) countDequeued(wait store.Wait, queue string) {
 			counts, key = e.m.waitingForRate, strings.TrimPrefix(queue, rateQueuePrefix)
 		}
 		e.m.keysToRecheck[key] = true // another one may be the first now
-		if countDown(counts, key) == 0 {
-			delete(e.m.searchStarts, queue)
+		if addToCount(e, counts, key, -1) == 0 {
+			deleteKey(e, e.m.searchStarts, queue)
 		}
 		return
 	}
-	e.m.totalWaitingForNode--
-	if countDown(e.m.waitingForNode, queue) == 0 {
-		delete(e.m.searchStarts, queue)
-		delete(e.m.hashedQueues, queue)
+	setValue(e, &e.m.totalWaitingForNode, e.m.totalWaitingForNode-1)
+	if addToCount(e, e.m.waitingForNode, queue, -1) == 0 {
+		deleteKey(e, e.m.searchStarts, queue)
+		deleteKey(e, e.m.hashedQueues, queue)
 	}
-}
-
-// countDown subtracts one from the count of a key, and returns what is left. At 0 it deletes the key.
-func countDown[K comparable](counts map[K]int, key K) int {
-	counts[key]--
-	left := counts[key]
-	if left == 0 {
-		delete(counts, key)
-	}
-	return left
 }
 
 // startQueued starts all queued executions that can start, as the last step of a log entry. It loops,
@@ -328,7 +313,7 @@ func (e *entry) firstInQueues() ([]store.WaitingEntry, error) {
 // assignQueued removes an execution from the queue in which it waited for free capacity, and gives
 // it to a node. There are four exceptions:
 //
-//   - Its job was deleted, or its start deadline has passed: the execution ends.
+//   - Its job was deleted, a newer one has replaced it, or its start deadline has passed: it ends.
 //   - A pause of the job holds it.
 //   - An edit of the job changed which nodes can run it: it moves to the queue for those.
 //   - Attempts of other jobs have used up its rate: it goes back to its concurrency key.
@@ -343,6 +328,8 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 	switch {
 	case job.deletedSince(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	case e.wasReplaced(job, x):
+		err = e.endReplaced(job, w.Exec, x)
 	case e.pastStartDeadline(x):
 		err = e.endExecution(job, w.Exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	case e.pauseHolds(job, x):
@@ -350,7 +337,7 @@ func (e *entry) assignQueued(w store.WaitingEntry) error {
 			return nil
 		}
 		err = e.holdQueued(job, w.Exec, x)
-	case nodeNeedsChanged(job.definition(), x):
+	case nodeNeedsChanged(job.definition(), x), e.awaitsSweep(job, x):
 		err = e.requeue(job, w.Exec, x)
 	default:
 		err = e.assignIfRateAllows(job, w.Exec, x, queuedNodeNeeds(x))
@@ -380,11 +367,10 @@ func nodeNeedsChanged(def *store.Definition, x *store.Execution) bool {
 // execution leaves, because that may let in another one with any rank.
 type searchStarts map[string]store.WaitingEntry
 
-// moveBackTo makes searches of w's queue begin at w, unless they begin before it already.
-func (s searchStarts) moveBackTo(w store.WaitingEntry) {
-	if start, ok := s[queueOf(w)]; !ok || w.Before(start) {
-		s[queueOf(w)] = w
-	}
+// wouldMiss reports whether searches of w's queue begin after w, or nowhere.
+func (s searchStarts) wouldMiss(w store.WaitingEntry) bool {
+	start, ok := s[queueOf(w)]
+	return !ok || w.Before(start)
 }
 
 // queueHead lists up to limit executions from the beginning of a queue, in order. It remembers where
@@ -398,8 +384,8 @@ func (e *entry) queueHead(queue string, limit int64) (out []store.WaitingEntry, 
 		out = append(out, w)
 		return int64(len(out)) < limit, nil
 	})
-	if len(out) > 0 {
-		e.m.searchStarts[queue] = out[0]
+	if len(out) > 0 && out[0] != front {
+		setKey(e, e.m.searchStarts, queue, out[0])
 	}
 	return out, err
 }

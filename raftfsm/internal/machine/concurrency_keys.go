@@ -69,7 +69,7 @@ func (e *entry) waitForKey(job *jobState, exec string, x *store.Execution) error
 	if hasSlot := keyOfSlot(x) == key; hasSlot {
 		queue, counts = rateQueue(key), e.m.waitingForRate
 	}
-	counts[key]++
+	addToCount(e, counts, key, +1)
 	// Jobs that share a key can have different limits, so x may be able to start where others cannot.
 	if err := e.scheduleKeyRecheck(key); err != nil {
 		return err
@@ -245,6 +245,9 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 		return blockedByBudget, nil
 	}
 	if !job.deletedSince(x) { // that of a deleted job only ends, and needs no slot
+		if e.awaitsSweep(job, x) {
+			return blockedBySlots, nil
+		}
 		if blocker, err = e.checkRateAndTakeSlot(job, x); err != nil || blocker == blockedBySlots {
 			return blocker, err
 		}
@@ -264,6 +267,9 @@ func (e *entry) startQueuedAtKey(key string, head store.WaitingEntry) (blocker k
 func (e *entry) leaveKeyQueue(job *jobState, exec string, x *store.Execution) error {
 	if job.deletedSince(x) {
 		return e.endExecution(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
+	}
+	if e.wasReplaced(job, x) {
+		return e.endReplaced(job, exec, x)
 	}
 	if e.pastStartDeadline(x) {
 		return e.endExecution(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)

@@ -10,7 +10,7 @@ import (
 )
 
 // derived is the part of the state that is kept in memory, because Apply needs it often.
-// All of it can be read from the store.
+// All of it can be read from the store. Change it with the functions of undo.go.
 type derived struct {
 	sessions            map[string]*session
 	waitingForNode      map[string]int                // executions that wait for capacity, by queue
@@ -25,10 +25,12 @@ type derived struct {
 	keysToRecheck       map[string]bool               // concurrency keys whose queues startQueued has to look at
 	held                map[string]int                // executions that a pause holds, by job
 	successPins         map[ledgerKey]int             // unfinished executions that refer to a previous success
-	answers             answers
-	loading             *store.Loading // nil unless a restore is under way
-	followers           followerIndex
-	firstPendingNotice  uint64 // sequence number of the first end in the store, 0 if there is none
+	sweeps              map[string]*store.Sweep       // by job
+	activeIndex
+	answers            answers
+	loading            *store.Loading // nil unless a restore is under way
+	followers          followerIndex
+	firstPendingNotice uint64 // sequence number of the first end in the store, 0 if there is none
 }
 
 // records reads a store, or a store as a transaction sees it.
@@ -37,6 +39,7 @@ type records interface {
 	Sessions(fn func(node string, s *store.Session) (bool, error)) error
 	Active(job, afterJob, afterExec string, fn func(job, exec string, a *store.Active) (bool, error)) error
 	Waiting(queue string, fn func(store.WaitingEntry) (bool, error)) error
+	Sweeps(fn func(job string, s *store.Sweep) (bool, error)) error
 	Execution(job, exec string) (*store.Execution, error)
 	Followers(fn func(job string, since uint64, f *store.Follower) (bool, error)) error
 	FollowNotices(from uint64, fn func(*store.FollowNotice) (bool, error)) error
@@ -79,6 +82,8 @@ func derive(r records) (d derived, err error) {
 		keysToRecheck:       map[string]bool{},
 		successPins:         map[ledgerKey]int{},
 		held:                map[string]int{},
+		sweeps:              map[string]*store.Sweep{},
+		activeIndex:         newActiveIndex(),
 		answers:             newAnswers(),
 	}
 	if d.loading, err = r.Loading(); err != nil {
@@ -91,7 +96,8 @@ func derive(r records) (d derived, err error) {
 	if err != nil {
 		return d, err
 	}
-	err = r.Active("", "", "", func(job, _ string, a *store.Active) (bool, error) {
+	err = r.Active("", "", "", func(job, exec string, a *store.Active) (bool, error) {
+		d.activeIndex.read(job, exec, a)
 		if a.PreviousSuccessUpTo != "" { // retention must keep the previous success of this execution
 			d.successPins[ledgerKey{job, a.PreviousSuccessUpTo}]++
 		}
@@ -101,6 +107,9 @@ func derive(r records) (d derived, err error) {
 		return true, nil
 	})
 	if err != nil {
+		return d, err
+	}
+	if err := d.readSweeps(r); err != nil {
 		return d, err
 	}
 	if err := d.readFollowRules(r); err != nil {
@@ -114,8 +123,10 @@ func derive(r records) (d derived, err error) {
 // check whether they can start.
 func (d *derived) readQueues(r records) error {
 	err := r.Waiting("", func(w store.WaitingEntry) (bool, error) {
-		d.searchStarts.moveBackTo(w)
 		queue := queueOf(w)
+		if d.searchStarts.wouldMiss(w) {
+			d.searchStarts[queue] = w
+		}
 		if strings.HasPrefix(queue, jobQueuePrefix) {
 			d.waitingInJobQueue[queue]++
 			d.jobsToRecheck[w.Job] = true

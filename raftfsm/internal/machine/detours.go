@@ -32,7 +32,7 @@ func (e *entry) takeDetour(job string) bool {
 		e.detours.byJob = map[string]int{}
 	}
 	e.detours.total++
-	e.detours.byJob[job]++
+	addToCount(e, e.detours.byJob, job, +1)
 	if !e.mayTakeDetour(job) {
 		e.continueInNextEntry()
 	}

@@ -62,8 +62,11 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 	}
 }
 
-// without returns a copy of list that lacks one.
+// without returns a list that lacks one, and leaves the elements of list as they are.
 func without(list []string, one string) []string {
+	if len(list) > 0 && list[0] == one { // the usual case needs no copy
+		return list[1:]
+	}
 	out := list[:0:0]
 	for _, s := range list {
 		if s != one {

@@ -165,41 +165,6 @@ func cutTexts(rec *store.Answers) error {
 // nodes get that error alike, so they can undo the step and continue.
 func recordTooBig(err error) bool { return errors.Is(err, store.ErrTooBig) }
 
-// savepoint holds an entry as it was before one of its steps.
-type savepoint struct {
-	entry entry
-	eff   command.Effects
-	mark  store.Mark
-}
-
-func (e *entry) savepoint() savepoint { return savepoint{*e, *e.eff, e.tx.Mark()} }
-
-// undo reverts all changes since a savepoint. It derives what is kept in memory from the state
-// again. That is slow, but happens only when a command is rejected.
-func (e *entry) undo(to savepoint) error {
-	e.undoWritesAndEffects(to)
-	return e.rebuildMemoryState()
-}
-
-// undoWritesAndEffects sets the transaction, the entry and its effects back to a savepoint. The caller
-// has to call rebuildMemoryState.
-func (e *entry) undoWritesAndEffects(to savepoint) {
-	e.tx.Undo(to.mark)
-	*e, *e.eff = to.entry, to.eff
-}
-
-// rebuildMemoryState rebuilds the machine's counts and indexes in memory from the transaction. It is
-// needed after an undo, which takes back only the writes to the store.
-func (e *entry) rebuildMemoryState() error {
-	d, err := derive(e.tx)
-	if err != nil {
-		return err
-	}
-	d.answers = e.m.answers // the saved replies to recent commands; the undone step has not changed them
-	e.m.derived = d
-	return nil
-}
-
 // carryOutOrReject carries out a command. If a record would become too large by it, the command
 // changes nothing, and its answer is that it was rejected.
 func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
@@ -209,9 +174,7 @@ func (e *entry) carryOutOrReject(c *command.Command) (*command.Result, error) {
 	if !recordTooBig(err) {
 		return res, err
 	}
-	if undoErr := e.undo(before); undoErr != nil {
-		return nil, undoErr
-	}
+	e.undo(before)
 	// Undoing the entry's first command also unsets e.now, which endEntry needs.
 	if e.now == 0 {
 		e.now = c.Now
@@ -232,9 +195,7 @@ func (e *entry) tryOrPostponeIfTooBig(w store.WaitingEntry, step func() error) (
 	if err = step(); !recordTooBig(err) {
 		return false, err
 	}
-	if undoErr := e.undo(before); undoErr != nil {
-		return false, undoErr
-	}
+	e.undo(before)
 	if postponeErr := e.postpone(w); postponeErr != nil {
 		return false, fmt.Errorf("execution %s:%s can be neither started (%w) nor postponed: %w", w.Job, w.Exec, err, postponeErr)
 	}
@@ -251,22 +212,9 @@ func (e *entry) assignOrPostponeIfTooBig(job *jobState, exec string, x *store.Ex
 	if !recordTooBig(err) {
 		return err
 	}
-	if err := e.undoAssignment(job, exec, x, before, unassigned); err != nil {
-		return err
-	}
-	return e.waitUntil(job, exec, x, e.retryTime(x))
-}
-
-// undoAssignment reverts a failed assignOrQueue in the store, in job and x, and in the counts in memory.
-func (e *entry) undoAssignment(job *jobState, exec string, x *store.Execution, before savepoint, unassigned beforeAssign) error {
-	e.undoWritesAndEffects(before)
+	e.undo(before)
 	unassigned.restore(job, x)
-	// After the undo, the index of active executions may list x under the node of its previous attempt.
-	// Correct that first, because rebuildMemoryState counts each node's attempts from this index.
-	if err := e.putInActiveIndex(job, exec, x); err != nil {
-		return err
-	}
-	return e.rebuildMemoryState()
+	return e.waitUntil(job, exec, x, e.retryTime(x))
 }
 
 // beforeAssign holds what assignOrQueue may change in its arguments, which a savepoint does not cover.
@@ -275,16 +223,21 @@ type beforeAssign struct {
 	active    uint64
 	lastNode  string
 	buffer    []string
+
+	queued, queuedRetries uint64
+	queuedSuccessUpTo     string
 }
 
 // copyBeforeAssign copies all that assignOrQueue may change in job and x, so that it can be undone.
 func copyBeforeAssign(job *jobState, x *store.Execution) beforeAssign {
-	return beforeAssign{proto.CloneOf(x), job.state.Active, job.state.LastNode, job.state.Buffer}
+	st := job.state
+	return beforeAssign{proto.CloneOf(x), st.Active, st.LastNode, st.Buffer, st.Queued, st.QueuedRetries, st.QueuedSuccessUpTo}
 }
 
 // restore sets job and x back to what copyBeforeAssign has copied.
 func (b beforeAssign) restore(job *jobState, x *store.Execution) {
 	job.state.Active, job.state.LastNode, job.state.Buffer = b.active, b.lastNode, b.buffer
+	job.state.Queued, job.state.QueuedRetries, job.state.QueuedSuccessUpTo = b.queued, b.queuedRetries, b.queuedSuccessUpTo
 	proto.Reset(x)
 	proto.Merge(x, b.execution)
 }

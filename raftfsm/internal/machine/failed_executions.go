@@ -148,7 +148,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	case wouldOverlap && usesJobQueue(job.definition(), x):
 		err = e.enterJobQueue(job, c.Execution, x)
 	default:
-		job.state.Active++
+		e.countActivated(job, x)
 		err = e.assignOrQueue(job, c.Execution, x)
 	}
 	if err != nil {

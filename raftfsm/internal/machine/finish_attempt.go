@@ -232,9 +232,12 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 	if err := e.tx.DeleteDue(store.DueEntry{At: x.ReadyAt, Kind: store.DueReady, Job: c.Job, Exec: c.Execution}); err != nil {
 		return nil, err
 	}
-	if job.deletedSince(x) {
+	switch {
+	case job.deletedSince(x):
 		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
-	} else {
+	case e.wasReplaced(job, x):
+		err = e.endReplaced(job, c.Execution, x)
+	default:
 		err = e.assignOrQueue(job, c.Execution, x)
 	}
 	if err != nil {

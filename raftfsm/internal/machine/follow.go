@@ -181,7 +181,8 @@ func (e *entry) tryRunFollower(f *followRule, endedRuns []*endedExecution) error
 	defer e.tx.releaseSavepoints()
 	err := e.runFollower(f, endedRuns)
 	if recordTooBig(err) {
-		return e.undo(before)
+		e.undo(before)
+		return nil
 	}
 	return err
 }

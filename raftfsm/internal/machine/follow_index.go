@@ -211,6 +211,13 @@ func (d *derived) readFollowRules(r records) error {
 	})
 }
 
+// rereadFollowRules replaces the rules in memory by those that a restore has loaded or removed.
+func (e *entry) rereadFollowRules() error {
+	followers, firstPending := e.m.followers, e.m.firstPendingNotice
+	e.onUndo(func() { e.m.followers, e.m.firstPendingNotice = followers, firstPending })
+	return e.m.readFollowRules(e.tx)
+}
+
 // updateFollowRule records after which other jobs a job runs from now on (Job.Follow). It is called when
 // the job is created or edited.
 func (e *entry) updateFollowRule(job *jobState) error {
@@ -227,6 +234,7 @@ func (e *entry) updateFollowRule(job *jobState) error {
 	// Ends of executions are numbered. Only those after the current number count.
 	f := &followRule{job: job.id, since: e.applied.Sequence, Follower: &store.Follower{Generation: job.record.Generation, Follow: want}}
 	e.m.followers.add(f)
+	e.onUndo(func() { e.m.followers.remove(f) })
 	return e.tx.PutFollower(f.job, f.since, f.Follower)
 }
 
@@ -242,6 +250,11 @@ func (e *entry) stopFollowing(job *jobState) error {
 		return e.deleteFollowRule(rule)
 	}
 	e.m.followers.close(rule, until)
+	e.onUndo(func() {
+		e.m.followers.remove(rule)
+		rule.Until = 0
+		e.m.followers.add(rule)
+	})
 	return e.tx.PutFollower(rule.job, rule.since, rule.Follower)
 }
 
@@ -270,6 +283,7 @@ func (e *entry) removeClosedFollowRules() error {
 // and the sequence number since which it applies.
 func (e *entry) deleteFollowRule(f *followRule) error {
 	e.m.followers.remove(f)
+	e.onUndo(func() { e.m.followers.add(f) })
 	return e.tx.DeleteFollower(f.job, f.since)
 }
 

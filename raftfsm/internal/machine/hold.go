@@ -72,7 +72,7 @@ func (e *entry) hold(job *jobState, exec string, x *store.Execution) error {
 	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
 		return err
 	}
-	e.m.held[job.id]++
+	addToCount(e, e.m.held, job.id, +1)
 	if err := e.insertIntoQueue(heldEntry(job.id, exec, x)); err != nil {
 		return err
 	}
@@ -100,8 +100,8 @@ func (e *entry) leaveHold(job *jobState, exec string, x *store.Execution) error 
 	if isHeldAside(x) {
 		job.state.Queued--
 	}
-	if countDown(e.m.held, job.id) == 0 {
-		delete(e.m.searchStarts, heldQueue(job.id))
+	if addToCount(e, e.m.held, job.id, -1) == 0 {
+		deleteKey(e, e.m.searchStarts, heldQueue(job.id))
 	}
 	return e.tx.DeleteWaiting(heldEntry(job.id, exec, x))
 }

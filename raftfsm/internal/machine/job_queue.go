@@ -39,7 +39,8 @@ func (e *entry) enterJobQueue(job *jobState, exec string, x *store.Execution) er
 	}
 	w := jobQueueEntry(job.id, exec, x)
 	job.state.Queued++
-	e.m.waitingInJobQueue[queueOf(w)]++
+	job.countQueuedRetry(x)
+	addToCount(e, e.m.waitingInJobQueue, queueOf(w), +1)
 	if err := e.insertIntoQueue(w); err != nil {
 		return err
 	}
@@ -54,8 +55,9 @@ func (e *entry) leaveJobQueue(job *jobState, exec string, x *store.Execution) er
 	w := jobQueueEntry(job.id, exec, x)
 	queue := queueOf(w)
 	job.state.Queued--
-	if countDown(e.m.waitingInJobQueue, queue) == 0 { // forget an empty queue
-		delete(e.m.searchStarts, queue)
+	job.uncountQueuedRetry(x)
+	if addToCount(e, e.m.waitingInJobQueue, queue, -1) == 0 { // forget an empty queue
+		deleteKey(e, e.m.searchStarts, queue)
 	}
 	return e.tx.DeleteWaiting(w)
 }

@@ -16,6 +16,7 @@ type jobState struct {
 	state  *store.Schedule // next due time, pause and counters
 
 	takenFromBuffer map[string]bool // buffered executions that startBuffered has yet to look at
+	requeuedAt      int64           // while requeue runs: the time by which the execution ranks, if that is not now
 
 	autoRemovalSuspended bool // RemoveAfter does not apply, because the job may only look finished
 }
@@ -30,7 +31,7 @@ func (e *entry) loadJob(id string) (*jobState, error) {
 		err := e.tx.assumeNoSchedule(id)
 		return &jobState{id: id, state: &store.Schedule{}}, err
 	}
-	st, err := e.tx.scheduleForUpdate(id)
+	st, err := e.readSchedule(id)
 	if err != nil {
 		return nil, err
 	}
@@ -99,17 +100,20 @@ func (e *entry) saveJob(job *jobState) error {
 	if job.record == nil { // the job never existed, or retention has removed it after its deletion
 		return nil
 	}
+	if err := e.shortenBuffer(job); err != nil {
+		return err
+	}
 	if job.state.Queued > 0 || e.m.held[job.id] > 0 {
 		e.m.jobsToRecheck[job.id] = true
 	}
 	job.dropPassedSkip() // a request to skip one run expires once the schedule is past that run
-	return e.tx.PutSchedule(job.id, job.state)
+	return e.writeSchedule(job.id, job.state)
 }
 
 // saveAndReleaseJob is saveJob for a caller that does not use job afterwards. It hands the decoded
 // schedule state to the store, which makes the next loadJob of the same job faster.
 func (e *entry) saveAndReleaseJob(job *jobState) error {
-	if err := e.saveJob(job); err != nil || job.record == nil {
+	if err := e.saveJob(job); err != nil || job.record == nil || e.longSchedules[job.id] != nil {
 		return err
 	}
 	e.tx.ReuseSchedule(job.id, job.state)
@@ -191,7 +195,7 @@ type ledgerRecord struct {
 }
 
 // listActiveOrBuffered lists the active and buffered executions of a job for which want returns true. It
-// has no limit, because an overlap policy or an edit applies to all of them.
+// reads all of them, so ask tryReserveSweep first.
 func (e *entry) listActiveOrBuffered(job *jobState, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
 	err = e.eachActiveOrBuffered(job, math.MaxInt, func(exec string, x *store.Execution) bool {
 		if want(x) {
@@ -223,13 +227,21 @@ func (e *entry) eachActiveOrBuffered(job *jobState, limit int, fn func(exec stri
 		return nil
 	}
 	var keys []string
-	err := e.tx.Active(job.id, "", "", func(_, exec string, _ *store.Active) (bool, error) {
+	err := e.tx.Active(job.id, job.id, e.searchActiveAfter(job), func(_, exec string, _ *store.Active) (bool, error) {
 		keys = append(keys, exec)
 		return len(keys) < limit, nil
 	})
 	if err != nil {
 		return err
 	}
+	if len(keys) == limit {
+		e.noteFirstActive(job, keys[0])
+	}
+	return e.eachOf(job, keys, fn)
+}
+
+// eachOf calls fn with the executions that keys from the active index name, until fn returns false.
+func (e *entry) eachOf(job *jobState, keys []string, fn func(exec string, x *store.Execution) bool) error {
 	for _, exec := range keys {
 		x, err := e.tx.Execution(job.id, exec)
 		if err != nil {
@@ -261,6 +273,9 @@ func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution)
 			return err
 		}
 	}
+	if err := e.noteListed(job, exec, a); err != nil {
+		return err
+	}
 	return e.tx.PutActive(job.id, exec, a)
 }
 
@@ -271,6 +286,9 @@ func (e *entry) removeFromActiveIndex(job *jobState, exec string, x *store.Execu
 		if err := e.unpinPreviousSuccess(job, exec, x.PreviousSuccessUpTo); err != nil {
 			return err
 		}
+	}
+	if err := e.noteUnlisted(job, exec); err != nil {
+		return err
 	}
 	return e.tx.DeleteActive(job.id, exec)
 }

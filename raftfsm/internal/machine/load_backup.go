@@ -30,9 +30,9 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 			return nil, err
 		}
 	}
-	restore.Parts++
+	setValue(e, &restore.Parts, restore.Parts+1)
 	if !c.Last {
-		e.m.loading = restore
+		setValue(e, &e.m.loading, restore)
 		return &command.Result{Changed: true}, e.tx.PutLoading(restore)
 	}
 	return e.completeRestore(c.Sequence)
@@ -45,11 +45,11 @@ func isPartOf(c *command.Load, restore *store.Loading) bool {
 
 // completeRestore puts a backup into effect after its last part was loaded.
 func (e *entry) completeRestore(backupSequence uint64) (*command.Result, error) {
-	e.m.loading = nil
+	setValue(e, &e.m.loading, nil)
 	e.applied.Sequence = max(e.applied.Sequence, backupSequence) // new fencing tokens must be above those of the backup
 	e.eff.Loaded = true
 	e.eff.Changes = append(e.eff.Changes, command.Change{Kind: command.StateLoaded, At: e.now})
-	if err := e.m.readFollowRules(e.tx); err != nil { // which of the restored jobs run after others
+	if err := e.rereadFollowRules(); err != nil { // which of the restored jobs run after others
 		return nil, err
 	}
 	return &command.Result{Changed: true}, e.tx.DeleteLoading()
@@ -95,13 +95,13 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 		return nil, err
 	}
 	if n == 0 {
-		e.m.loading = nil
-		if err := e.m.readFollowRules(e.tx); err != nil { // forget which jobs of the backup run after others
+		setValue(e, &e.m.loading, nil)
+		if err := e.rereadFollowRules(); err != nil { // forget which jobs of the backup run after others
 			return nil, err
 		}
 		return &command.Result{Changed: true}, e.tx.DeleteLoading()
 	}
-	restore.GivenUp = true
+	setValue(e, &restore.GivenUp, true)
 	return &command.Result{Count: uint64(n), Changed: true}, e.tx.PutLoading(restore)
 }
 

@@ -95,6 +95,7 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	eff.More = false
 	defer func() { eff.More = eff.More || leftByEarlier }()
 	e := &entry{m: m, tx: transaction{tx}, eff: eff, index: index, applied: tx.Applied(), cmd: &command.Command{}}
+	e.longSchedules = map[string]*longSchedule{}
 	firstChange := len(eff.Changes)
 	e.growEventBuffer(len(batch.Commands))
 	results := make([]*command.Result, len(batch.Commands))
@@ -105,6 +106,9 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 		results[i].Index = index
 	}
 	if err := e.endEntry(); err != nil {
+		return nil, err
+	}
+	if err := e.writeLongSchedules(); err != nil {
 		return nil, err
 	}
 	if err := e.saveEvents(eff.Changes[firstChange:], command.Checksum(data)); err != nil {
@@ -130,6 +134,12 @@ type entry struct {
 	changedExecutions int
 	workBytes         int
 	removedBytes      int // payloads and checkpoints that went with an end
+
+	journal       []func()                 // takes back the changes in memory; see undo.go
+	longSchedules map[string]*longSchedule // by job; nil if schedules are written at once
+
+	swept, sweptBytes int // active executions that edits and replacements have looked at
+	unbuffered        int // executions that shortenBuffer has moved
 
 	lookedBack int // records that setPreviousSuccess has read
 	detours    detours
@@ -318,6 +328,9 @@ func (e *entry) endEntry() error {
 	// Below Level4 it stays 0, as in older releases, because all nodes must act alike.
 	if e.now == 0 && e.usesLevel(command.Level4) {
 		e.now = e.applied.LogTime // the latest time in the log
+	}
+	if err := e.continueSweeps(); err != nil {
+		return err
 	}
 	for {
 		if err := e.notifyFollowers(); err != nil {

@@ -29,14 +29,14 @@ func (e *entry) openSession(c *command.Open) (*command.Result, error) {
 	if old := e.m.sessions[c.Node]; old != nil && old.Incarnation == c.Incarnation {
 		next.load = old.load // it still holds its attempts
 	}
-	e.m.sessions[c.Node] = next
+	setKey(e, e.m.sessions, c.Node, next)
 	return &command.Result{Changed: true}, e.tx.PutSession(c.Node, rec)
 }
 
 // recoverNode recovers the attempts of earlier incarnations of a node. It works in bounded
 // steps: Result.Cursor is where the next one begins, empty when none is left.
 func (e *entry) recoverNode(c *command.Resolve) (*command.Result, error) {
-	return e.recoverAttempts(c.After, func(a *store.Active) bool { return a.Node == c.Node && a.Incarnation != c.Incarnation })
+	return e.recoverAttempts(c.After, func(h holder) bool { return h.node == c.Node && h.incarnation != c.Incarnation })
 }
 
 // expireSession ends the session of a node whose lease has run out, and recovers its attempts. If there
@@ -49,7 +49,8 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 		return &command.Result{Code: command.Code_CODE_STALE}, nil
 	}
 	if !sess.Expired {
-		sess.Capacity, sess.Expired = 0, true
+		setValue(e, &sess.Capacity, 0)
+		setValue(e, &sess.Expired, true)
 		e.eff.Unlocked = true // its named locks are free
 		e.eff.Expired = append(e.eff.Expired, sessionID{Node: c.Node, Incarnation: c.Incarnation})
 		if err := e.tx.PutSession(c.Node, sess.Session); err != nil {
@@ -57,7 +58,7 @@ func (e *entry) expireSession(c *command.Expire) (*command.Result, error) {
 		}
 	}
 	cursor := c.After // the Result.Cursor of the previous command
-	ofAnyIncarnation := func(a *store.Active) bool { return a.Node == c.Node }
+	ofAnyIncarnation := func(h holder) bool { return h.node == c.Node }
 	return e.recoverAttempts(cursor, ofAnyIncarnation)
 }
 
@@ -92,7 +93,7 @@ func (e *entry) removeNode(c *command.Forget) (*command.Result, error) {
 	if err != nil || res.Cursor != "" {
 		return res, err
 	}
-	delete(e.m.sessions, c.Node)
+	deleteKey(e, e.m.sessions, c.Node)
 	e.eff.Forgotten = append(e.eff.Forgotten, c.Node)
 	res.Changed = true
 	return res, e.tx.DeleteSession(c.Node)
@@ -171,13 +172,20 @@ func (e *entry) setUnschedulable(c *command.Hold) (*command.Result, error) {
 	if sess.Held == c.Held {
 		return &command.Result{}, nil
 	}
-	sess.Held = c.Held
+	setValue(e, &sess.Held, c.Held)
 	return &command.Result{Changed: true}, e.tx.PutSession(c.Node, sess.Session)
 }
 
 // recoverAttempts recovers attempts of nodes that have ended, as many as one entry may.
-func (e *entry) recoverAttempts(after string, gone func(*store.Active) bool) (*command.Result, error) {
-	return e.sweepUnfinished(after, func(_ string, a *store.Active) bool { return gone(a) }, e.recoverAttempt)
+func (e *entry) recoverAttempts(after string, gone func(holder) bool) (*command.Result, error) {
+	afterJob, afterExec, _ := store.SplitID(after)
+	found, res := e.m.attempts.list(sweptExecution{afterJob, afterExec}, gone), &command.Result{}
+	if len(found) >= command.MaxRecordsPerCommand {
+		found = found[:command.MaxRecordsPerCommand]
+		last := found[len(found)-1]
+		res.Cursor = store.JoinID(last.job, last.exec)
+	}
+	return res, e.processSwept(found, res, e.recoverAttempt)
 }
 
 // sweepUnfinished calls do for the unfinished executions of all jobs that want selects, beginning
@@ -186,12 +194,14 @@ func (e *entry) recoverAttempts(after string, gone func(*store.Active) bool) (*c
 func (e *entry) sweepUnfinished(after string, want func(exec string, a *store.Active) bool, do func(job, exec string) error) (*command.Result, error) {
 	afterJob, afterExec, _ := store.SplitID(after)
 	var found []sweptExecution
-	res := &command.Result{}
+	res, read := &command.Result{}, 0
 	err := e.tx.Active("", afterJob, afterExec, func(job, exec string, a *store.Active) (bool, error) {
 		if want(exec, a) {
 			found = append(found, sweptExecution{job, exec})
 		}
-		if len(found) >= command.MaxRecordsPerCommand {
+		read++
+		readEnough := read >= indexReadMax && e.usesLevel(command.Level5) // older releases read on
+		if len(found) >= command.MaxRecordsPerCommand || readEnough {
 			res.Cursor = store.JoinID(job, exec)
 			return false, nil
 		}
@@ -214,9 +224,8 @@ func (e *entry) processSwept(found []sweptExecution, res *command.Result, do fun
 		before := e.savepoint()
 		err := do(one.job, one.exec)
 		if recordTooBig(err) { // skip this execution, so that it does not block the others
-			err = e.undo(before)
-		}
-		if err != nil {
+			e.undo(before)
+		} else if err != nil {
 			return err
 		}
 		res.Count++

@@ -42,6 +42,9 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 		}
 	}
 	overlap := overlapOf(def, x)
+	if overlap == store.Overlap_OVERLAP_ALLOW_ALL {
+		return e.start(job, exec, x)
+	}
 	overlapping, err := e.countOverlapping(job, x.Target) // x.Target: the node that x is bound to, "" for any
 	if err != nil {
 		return err
@@ -49,7 +52,7 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 	if overlap == store.Overlap_OVERLAP_QUEUE && (overlapping > 0 || e.m.waitingInJobQueue[jobQueue(job.id, x.Target)] > 0 || e.isReleasing(job)) {
 		return e.enterJobQueue(job, exec, x)
 	}
-	if overlapping == 0 || overlap == store.Overlap_OVERLAP_ALLOW_ALL {
+	if overlapping == 0 {
 		return e.start(job, exec, x)
 	}
 	if x.Origin == store.Origin_ORIGIN_FOLLOW { // a run after another job is never skipped for overlap
@@ -111,7 +114,7 @@ const aheadMax = 5 * second
 
 // start makes an execution an active one of its job, and gives it a node when it is ready.
 func (e *entry) start(job *jobState, exec string, x *store.Execution) error {
-	job.state.Active++
+	e.countActivated(job, x)
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}
@@ -159,6 +162,9 @@ func (e *entry) replaceOthers(job *jobState, exec string, x *store.Execution, po
 	defer func() { job.autoRemovalSuspended = false }()
 	if err := e.skipBuffered(job, x.Target); err != nil {
 		return err
+	}
+	if !e.tryReserveSweep(job) {
+		return e.replaceInSteps(job, exec, x, policy)
 	}
 	if policy == store.Overlap_OVERLAP_CANCEL_OTHER {
 		return e.cancelOther(job, exec, x)
@@ -335,7 +341,7 @@ func (e *entry) startOneBuffered(job *jobState, exec string) error {
 // gives it a node when it is ready.
 func (e *entry) startAfterWaiting(job *jobState, exec string, x *store.Execution) error {
 	x.Wait = store.Wait_WAIT_NONE
-	job.state.Active++
+	e.countActivated(job, x)
 	if x.ReadyAt > e.now+aheadMax { // too early to occupy a node
 		return e.waitUntil(job, exec, x, x.ReadyAt)
 	}

@@ -5,6 +5,7 @@ import (
 	"slices"
 	"strings"
 
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
 	"github.com/chronos-go/chronos/store"
 )
 
@@ -229,6 +230,9 @@ func (e *entry) recordNotRun(job *jobState, base string, x *store.Execution, sta
 func (e *entry) countOverlapping(job *jobState, boundNode string) (uint64, error) {
 	if boundNode == anyNode || job.state.Active == 0 {
 		return job.state.Active, nil
+	}
+	if e.usesLevel(command.Level5) {
+		return job.state.Active - e.countActiveElsewhere(job, boundNode), nil
 	}
 	// The index also lists buffered executions, which are not active. While startBuffered runs, some of
 	// them are in job.takenFromBuffer instead of the buffer.

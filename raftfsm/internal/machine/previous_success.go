@@ -99,7 +99,8 @@ type ledgerKey struct{ job, exec string }
 // neededAsPreviousSuccess reports whether retention has to keep a record, because a later execution can ask
 // for it: it is the newest success, or an unfinished execution refers to it.
 func (e *entry) neededAsPreviousSuccess(job *jobState, exec string) bool {
-	return job.exists() && (e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
+	mayBeNeededInQueue := exec <= job.state.QueuedSuccessUpTo // see countQueuedRetry
+	return job.exists() && (mayBeNeededInQueue || e.m.successPins[ledgerKey{job.id, exec}] > 0 || slices.Contains(job.state.NewestSuccesses, exec))
 }
 
 // pinPreviousSuccess counts exec, once, among the executions whose handlers may ask for the successful run
@@ -108,7 +109,7 @@ func (e *entry) pinPreviousSuccess(job *jobState, exec, successKey string) error
 	if counted, err := e.holdsSuccessPin(job, exec); err != nil || counted {
 		return err
 	}
-	e.m.successPins[ledgerKey{job.id, successKey}]++
+	addToCount(e, e.m.successPins, ledgerKey{job.id, successKey}, +1)
 	return nil
 }
 
@@ -125,7 +126,7 @@ func (e *entry) unpinPreviousSuccess(job *jobState, exec, successKey string) err
 	if counted, err := e.holdsSuccessPin(job, exec); err != nil || !counted {
 		return err
 	}
-	countDown(e.m.successPins, ledgerKey{job.id, successKey})
+	addToCount(e, e.m.successPins, ledgerKey{job.id, successKey}, -1)
 	if !e.neededAsPreviousSuccess(job, successKey) {
 		job.revisitInRetention(successKey)
 	}

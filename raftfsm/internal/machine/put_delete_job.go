@@ -142,7 +142,7 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	if err := e.recallAhead(job); err != nil { // takes back runs that were prepared under the old version
 		return err
 	}
-	if err := e.requeueEdited(job); err != nil {
+	if err := e.requeueEdited(job, old); err != nil {
 		return err
 	}
 	if err := e.rescheduleEdited(job, c); err != nil {
@@ -195,7 +195,7 @@ func (e *entry) hadAllRuns(job *jobState) (bool, error) {
 	if limit == 0 || job.state.Runs < limit {
 		return false, nil
 	}
-	recalled, err := e.listActiveOrBuffered(job, awaitsDeletionByRecall)
+	recalled, err := e.listAssigned(job, awaitsDeletionByRecall)
 	return job.state.Runs-uint64(len(recalled)) >= limit, err
 }
 
@@ -244,11 +244,17 @@ func (e *entry) recordServesAsFirstVersion(job *jobState, rolledBackTo uint64) b
 const noRollback = 0
 
 // requeueEdited moves queued executions to the queue that the edited job calls for, because
-// there may be no node with the old handler.
-func (e *entry) requeueEdited(job *jobState) error {
+// there may be no node with the old handler. If they are many, a sweep moves them.
+func (e *entry) requeueEdited(job *jobState, old *store.Definition) error {
 	def := job.definition()
 	if err := e.scheduleKeyRecheck(def.ConcurrencyKey); err != nil { // its limit may be higher now
 		return err
+	}
+	if e.usesLevel(command.Level5) && sameQueues(old, def) {
+		return nil
+	}
+	if !e.tryReserveSweep(job) {
+		return e.requeueInSteps(job, old)
 	}
 	moved, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return inWrongQueue(def, x) })
 	if err != nil {
@@ -260,6 +266,11 @@ func (e *entry) requeueEdited(job *jobState) error {
 		}
 	}
 	return nil
+}
+
+// sameQueues reports whether executions wait in the same queues under both definitions.
+func sameQueues(a, b *store.Definition) bool {
+	return a.ConcurrencyKey == b.ConcurrencyKey && encodeNodeNeeds(a, nil) == encodeNodeNeeds(b, nil)
 }
 
 // inWrongQueue reports whether an execution is queued for another kind of node, or under another
@@ -366,6 +377,9 @@ func (e *entry) markDeleted(job *jobState) error {
 	}
 	// Executions that wait at its concurrency key end when the key is checked.
 	if err := e.scheduleKeyRecheck(job.record.Definition.ConcurrencyKey); err != nil {
+		return err
+	}
+	if err := e.endSweep(job.id); err != nil {
 		return err
 	}
 	job.makeRecordWritable()

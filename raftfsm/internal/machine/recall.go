@@ -9,7 +9,7 @@ import (
 // pause has made them outdated. If one is on a node, the node is asked to give it back (a recall): only
 // the node knows whether it has started.
 func (e *entry) recallAhead(job *jobState) error {
-	ahead, err := e.listActiveOrBuffered(job, e.needsRecallOrDeletion)
+	ahead, err := e.listAssignedOrAhead(job, e.needsRecallOrDeletion)
 	if err != nil {
 		return err
 	}
@@ -76,7 +76,7 @@ func awaitsDeletionByRecall(x *store.Execution) bool { return recalledBeforeDue(
 // are due by now. Call it before the schedule moves past now: a recalled run may be deleted, and
 // nothing would then record its due time.
 func (e *entry) dropRecallsOfDueExecutions(job *jobState) error {
-	passed, err := e.listActiveOrBuffered(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
+	passed, err := e.listAssigned(job, func(x *store.Execution) bool { return wasRecalled(x) && x.Due <= e.now })
 	if err != nil {
 		return err
 	}

@@ -184,7 +184,7 @@ func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
 	start, known := e.m.triggerSearchStarts[job.id]
 	beforeStart := known && cmp.Or(cmp.Compare(t.At, start.At), strings.Compare(t.Exec, start.Exec)) < 0
 	if job.state.WaitingTriggers == 1 || beforeStart {
-		e.m.triggerSearchStarts[job.id] = t
+		setKey(e, e.m.triggerSearchStarts, job.id, t)
 	}
 	if err := e.tx.AssumeNoWaitingTrigger(job.id, t); err != nil { // the entry is new, which saves the store a lookup
 		return err
@@ -196,7 +196,7 @@ func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
 // caller sets the time of the next one.
 func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
 	if job.state.WaitingTriggers--; job.state.WaitingTriggers == 0 {
-		delete(e.m.triggerSearchStarts, job.id)
+		deleteKey(e, e.m.triggerSearchStarts, job.id)
 	}
 	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
 }
@@ -254,7 +254,8 @@ func (e *entry) firstTriggers(job *jobState, most int, until int64) (out []store
 	first := true
 	err = e.tx.WaitingTriggers(job.id, from, func(t store.TriggerEntry) (bool, error) {
 		if first {
-			e.m.triggerSearchStarts[job.id], first = t, false
+			setKey(e, e.m.triggerSearchStarts, job.id, t)
+			first = false
 		}
 		if t.At > until {
 			return false, nil

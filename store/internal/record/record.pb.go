@@ -1581,8 +1581,11 @@ type Schedule struct {
 	PauseHoldsAll  bool   `protobuf:"varint,110,opt,name=pause_holds_all,json=pauseHoldsAll,proto3" json:"pause_holds_all,omitempty"`    // the pause lets no attempt start
 	SelfPause      uint64 `protobuf:"varint,111,opt,name=self_pause,json=selfPause,proto3" json:"self_pause,omitempty"`                  // sequence number of the moment when the job paused itself; 0 = it has not
 	DeletedForGood bool   `protobuf:"varint,112,opt,name=deleted_for_good,json=deletedForGood,proto3" json:"deleted_for_good,omitempty"` // a caller has deleted a job with remove_after, so no redrive brings it back
-	unknownFields  protoimpl.UnknownFields
-	sizeCache      protoimpl.SizeCache
+	// From feature level 5 on.
+	QueuedRetries     uint64 `protobuf:"varint,120,opt,name=queued_retries,json=queuedRetries,proto3" json:"queued_retries,omitempty"`                // executions in the queue of the job that have had an attempt
+	QueuedSuccessUpTo string `protobuf:"bytes,121,opt,name=queued_success_up_to,json=queuedSuccessUpTo,proto3" json:"queued_success_up_to,omitempty"` // the highest previous_success_up_to among them
+	unknownFields     protoimpl.UnknownFields
+	sizeCache         protoimpl.SizeCache
 }
 
 func (x *Schedule) Reset() {
@@ -1895,6 +1898,20 @@ func (x *Schedule) GetDeletedForGood() bool {
 	return false
 }
 
+func (x *Schedule) GetQueuedRetries() uint64 {
+	if x != nil {
+		return x.QueuedRetries
+	}
+	return 0
+}
+
+func (x *Schedule) GetQueuedSuccessUpTo() string {
+	if x != nil {
+		return x.QueuedSuccessUpTo
+	}
+	return ""
+}
+
 // BackfillCount is the record backfills/{job}/{number}: what became of the executions that a backfill
 // created. From feature level 4 on.
 type BackfillCount struct {
@@ -2082,6 +2099,7 @@ type Execution struct {
 	HasCheckpoint         bool      `protobuf:"varint,60,opt,name=has_checkpoint,json=hasCheckpoint,proto3" json:"has_checkpoint,omitempty"`                           // checkpoints/{job}/{exec} says how far its attempts have come
 	Progress              *Progress `protobuf:"bytes,62,opt,name=progress,proto3" json:"progress,omitempty"`
 	HasLogs               bool      `protobuf:"varint,63,opt,name=has_logs,json=hasLogs,proto3" json:"has_logs,omitempty"`                                          // logs/{job}/{exec} has what its attempts have logged
+	ActivatedAfter        uint64    `protobuf:"varint,120,opt,name=activated_after,json=activatedAfter,proto3" json:"activated_after,omitempty"`                    // from feature level 5 on: replacements up to this sequence number spare it
 	Backfill              uint64    `protobuf:"varint,70,opt,name=backfill,proto3" json:"backfill,omitempty"`                                                       // number of the backfill that counts it; 0 = none
 	AcceptedInSelfPause   uint64    `protobuf:"varint,110,opt,name=accepted_in_self_pause,json=acceptedInSelfPause,proto3" json:"accepted_in_self_pause,omitempty"` // schedule.self_pause when it was created or redriven. From feature level 5 on
 	KeptForRedrive        bool      `protobuf:"varint,111,opt,name=kept_for_redrive,json=keptForRedrive,proto3" json:"kept_for_redrive,omitempty"`                  // a trigger that never ran, and has kept its payload if it had one. From feature level 5 on
@@ -2464,6 +2482,13 @@ func (x *Execution) GetHasLogs() bool {
 		return x.HasLogs
 	}
 	return false
+}
+
+func (x *Execution) GetActivatedAfter() uint64 {
+	if x != nil {
+		return x.ActivatedAfter
+	}
+	return 0
 }
 
 func (x *Execution) GetBackfill() uint64 {
@@ -3867,6 +3892,129 @@ func (x *Held) GetAt() int64 {
 	return 0
 }
 
+// Sweep is the record sweeps/{job}. It exists while a change has yet to reach some of the job's active
+// executions, because they are too many for one log entry. From feature level 5 on.
+type Sweep struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	After         string                 `protobuf:"bytes,1,opt,name=after,proto3" json:"after,omitempty"`                        // execution key: the change has reached this one and all lower ones
+	EditedAt      int64                  `protobuf:"varint,2,opt,name=edited_at,json=editedAt,proto3" json:"edited_at,omitempty"` // time of the edit that moves executions to other queues; 0 = none
+	Replacements  []*Replacement         `protobuf:"bytes,3,rep,name=replacements,proto3" json:"replacements,omitempty"`          // at most one for each target
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Sweep) Reset() {
+	*x = Sweep{}
+	mi := &file_store_record_proto_msgTypes[31]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Sweep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Sweep) ProtoMessage() {}
+
+func (x *Sweep) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[31]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
+func (*Sweep) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{31}
+}
+
+func (x *Sweep) GetAfter() string {
+	if x != nil {
+		return x.After
+	}
+	return ""
+}
+
+func (x *Sweep) GetEditedAt() int64 {
+	if x != nil {
+		return x.EditedAt
+	}
+	return 0
+}
+
+func (x *Sweep) GetReplacements() []*Replacement {
+	if x != nil {
+		return x.Replacements
+	}
+	return nil
+}
+
+// Replacement ends the executions that were active when a newer one took their place.
+type Replacement struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Target        string                 `protobuf:"bytes,1,opt,name=target,proto3" json:"target,omitempty"` // the node that the newer one is for; "" = any
+	Sequence      uint64                 `protobuf:"varint,2,opt,name=sequence,proto3" json:"sequence,omitempty"`
+	Status        Status                 `protobuf:"varint,3,opt,name=status,proto3,enum=chronos.store.v1.Status" json:"status,omitempty"` // how they end
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Replacement) Reset() {
+	*x = Replacement{}
+	mi := &file_store_record_proto_msgTypes[32]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Replacement) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Replacement) ProtoMessage() {}
+
+func (x *Replacement) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[32]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
+func (*Replacement) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{32}
+}
+
+func (x *Replacement) GetTarget() string {
+	if x != nil {
+		return x.Target
+	}
+	return ""
+}
+
+func (x *Replacement) GetSequence() uint64 {
+	if x != nil {
+		return x.Sequence
+	}
+	return 0
+}
+
+func (x *Replacement) GetStatus() Status {
+	if x != nil {
+		return x.Status
+	}
+	return Status_STATUS_UNSPECIFIED
+}
+
 // Active is the record active/{job}/{exec}. Every unfinished execution has one, except those in the
 // queue of a job and triggers that wait for their time.
 type Active struct {
@@ -3881,7 +4029,7 @@ type Active struct {
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3893,7 +4041,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3906,7 +4054,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Active) GetNode() string {
@@ -3955,7 +4103,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3967,7 +4115,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3980,7 +4128,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -4066,7 +4214,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4078,7 +4226,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4091,7 +4239,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -4175,7 +4323,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4187,7 +4335,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4200,7 +4348,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -4228,7 +4376,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4240,7 +4388,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4253,7 +4401,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -4274,7 +4422,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4286,7 +4434,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4299,7 +4447,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -4326,7 +4474,7 @@ type Reference struct {
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4338,7 +4486,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4351,7 +4499,7 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Reference) GetExecution() string {
@@ -4376,7 +4524,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4388,7 +4536,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4401,7 +4549,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Backup) GetLogId() string {
@@ -4461,7 +4609,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4473,7 +4621,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4486,7 +4634,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Loading) GetId() []byte {
@@ -4652,8 +4800,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xde\n" +
-	"\n" +
+	"definition\"\xb6\v\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4707,7 +4854,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fpause_holds_all\x18n \x01(\bR\rpauseHoldsAll\x12\x1d\n" +
 	"\n" +
 	"self_pause\x18o \x01(\x04R\tselfPause\x12(\n" +
-	"\x10deleted_for_good\x18p \x01(\bR\x0edeletedForGoodJ\x04\bF\x10G\"\xa5\x02\n" +
+	"\x10deleted_for_good\x18p \x01(\bR\x0edeletedForGood\x12%\n" +
+	"\x0equeued_retries\x18x \x01(\x04R\rqueuedRetries\x12/\n" +
+	"\x14queued_success_up_to\x18y \x01(\tR\x11queuedSuccessUpToJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x04R\x06number\x12\x0e\n" +
 	"\x02id\x18\x02 \x01(\tR\x02id\x12\x0e\n" +
@@ -4721,7 +4870,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\x8f\x0e\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xb8\x0e\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4781,7 +4930,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0estart_reserved\x183 \x01(\bR\rstartReserved\x12%\n" +
 	"\x0ehas_checkpoint\x18< \x01(\bR\rhasCheckpoint\x126\n" +
 	"\bprogress\x18> \x01(\v2\x1a.chronos.store.v1.ProgressR\bprogress\x12\x19\n" +
-	"\bhas_logs\x18? \x01(\bR\ahasLogs\x12\x1a\n" +
+	"\bhas_logs\x18? \x01(\bR\ahasLogs\x12'\n" +
+	"\x0factivated_after\x18x \x01(\x04R\x0eactivatedAfter\x12\x1a\n" +
 	"\bbackfill\x18F \x01(\x04R\bbackfill\x123\n" +
 	"\x16accepted_in_self_pause\x18n \x01(\x04R\x13acceptedInSelfPause\x12(\n" +
 	"\x10kept_for_redrive\x18o \x01(\bR\x0ekeptForRedrive\x12$\n" +
@@ -4891,7 +5041,15 @@ const file_store_record_proto_rawDesc = "" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x12\x16\n" +
 	"\x06holder\x18\x04 \x01(\tR\x06holder\x12\x0e\n" +
-	"\x02at\x18\x05 \x01(\x03R\x02at\"\x89\x01\n" +
+	"\x02at\x18\x05 \x01(\x03R\x02at\"}\n" +
+	"\x05Sweep\x12\x14\n" +
+	"\x05after\x18\x01 \x01(\tR\x05after\x12\x1b\n" +
+	"\tedited_at\x18\x02 \x01(\x03R\beditedAt\x12A\n" +
+	"\freplacements\x18\x03 \x03(\v2\x1d.chronos.store.v1.ReplacementR\freplacements\"s\n" +
+	"\vReplacement\x12\x16\n" +
+	"\x06target\x18\x01 \x01(\tR\x06target\x12\x1a\n" +
+	"\bsequence\x18\x02 \x01(\x04R\bsequence\x120\n" +
+	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\x89\x01\n" +
 	"\x06Active\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
@@ -5032,7 +5190,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 40)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -5074,15 +5232,17 @@ var file_store_record_proto_goTypes = []any{
 	(*Parent)(nil),        // 37: chronos.store.v1.Parent
 	(*Lock)(nil),          // 38: chronos.store.v1.Lock
 	(*Held)(nil),          // 39: chronos.store.v1.Held
-	(*Active)(nil),        // 40: chronos.store.v1.Active
-	(*Session)(nil),       // 41: chronos.store.v1.Session
-	(*Applied)(nil),       // 42: chronos.store.v1.Applied
-	(*Format)(nil),        // 43: chronos.store.v1.Format
-	(*Answers)(nil),       // 44: chronos.store.v1.Answers
-	(*Answer)(nil),        // 45: chronos.store.v1.Answer
-	(*Reference)(nil),     // 46: chronos.store.v1.Reference
-	(*Backup)(nil),        // 47: chronos.store.v1.Backup
-	(*Loading)(nil),       // 48: chronos.store.v1.Loading
+	(*Sweep)(nil),         // 40: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 41: chronos.store.v1.Replacement
+	(*Active)(nil),        // 42: chronos.store.v1.Active
+	(*Session)(nil),       // 43: chronos.store.v1.Session
+	(*Applied)(nil),       // 44: chronos.store.v1.Applied
+	(*Format)(nil),        // 45: chronos.store.v1.Format
+	(*Answers)(nil),       // 46: chronos.store.v1.Answers
+	(*Answer)(nil),        // 47: chronos.store.v1.Answer
+	(*Reference)(nil),     // 48: chronos.store.v1.Reference
+	(*Backup)(nil),        // 49: chronos.store.v1.Backup
+	(*Loading)(nil),       // 50: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -5120,13 +5280,15 @@ var file_store_record_proto_depIdxs = []int32{
 	11, // 32: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
 	4,  // 33: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
 	5,  // 34: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	11, // 35: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	45, // 36: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
-	37, // [37:37] is the sub-list for method output_type
-	37, // [37:37] is the sub-list for method input_type
-	37, // [37:37] is the sub-list for extension type_name
-	37, // [37:37] is the sub-list for extension extendee
-	0,  // [0:37] is the sub-list for field type_name
+	41, // 35: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	4,  // 36: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
+	11, // 37: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
+	47, // 38: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	39, // [39:39] is the sub-list for method output_type
+	39, // [39:39] is the sub-list for method input_type
+	39, // [39:39] is the sub-list for extension type_name
+	39, // [39:39] is the sub-list for extension extendee
+	0,  // [0:39] is the sub-list for field type_name
 }
 
 func init() { file_store_record_proto_init() }
@@ -5140,7 +5302,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   40,
+			NumMessages:   42,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,190 @@
+package machine
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// activeIndex answers questions about the index of active and buffered executions without a scan of it,
+// because one job can have 100,000 entries there that wait for a slot or a node. Its own size depends on
+// the capacity of the nodes, and not on how many executions wait.
+type activeIndex struct {
+	attempts attemptsByJob
+	bound    map[jobOnNode]int // entries that are bound to a node; under anyNode, the sum for the job
+	// firstActive has a key before which a job has no entries, while its executions are ended in steps. A
+	// search from the beginning would pass the tombstones of all earlier steps.
+	firstActive map[string]string
+}
+
+// attemptsByJob has the node of each assigned execution, by job and key.
+type attemptsByJob map[string]map[string]holder
+
+// holder is the incarnation of a node that has an attempt.
+type holder struct {
+	node        string
+	incarnation uint64
+}
+
+type jobOnNode struct{ job, node string }
+
+func newActiveIndex() activeIndex {
+	return activeIndex{attempts: attemptsByJob{}, bound: map[jobOnNode]int{}, firstActive: map[string]string{}}
+}
+
+// read adds an entry that the store has.
+func (x *activeIndex) read(job, exec string, a *store.Active) {
+	if node := boundNodeOf(exec); node != anyNode {
+		x.bound[jobOnNode{job, node}]++
+		x.bound[jobOnNode{job, anyNode}]++
+	}
+	if a.Node == "" {
+		return
+	}
+	if x.attempts[job] == nil {
+		x.attempts[job] = map[string]holder{}
+	}
+	x.attempts[job][exec] = holder{a.Node, a.Incarnation}
+}
+
+// noteListed keeps the memory in step with an entry that is about to be written.
+func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
+	if exec < e.m.firstActive[job.id] {
+		deleteKey(e, e.m.firstActive, job.id)
+	}
+	if a.Node == "" {
+		e.forgetAttempt(job, exec)
+	} else {
+		if e.m.attempts[job.id] == nil {
+			setKey(e, e.m.attempts, job.id, map[string]holder{})
+		}
+		setKey(e, e.m.attempts[job.id], exec, holder{a.Node, a.Incarnation})
+	}
+	return e.countBound(job, exec, +1)
+}
+
+// noteUnlisted keeps the memory in step with an entry that is about to be removed.
+func (e *entry) noteUnlisted(job *jobState, exec string) error {
+	if job.state.Active == 0 && len(job.state.Buffer) == 0 {
+		deleteKey(e, e.m.firstActive, job.id)
+	}
+	e.forgetAttempt(job, exec)
+	return e.countBound(job, exec, -1)
+}
+
+// noteFirstActive has later searches of a job's entries begin at first.
+func (e *entry) noteFirstActive(job *jobState, first string) {
+	setKey(e, e.m.firstActive, job.id, first)
+}
+
+// searchActiveAfter returns a text that sorts before all entries of a job, as closely as is known.
+func (e *entry) searchActiveAfter(job *jobState) string {
+	first := e.m.firstActive[job.id]
+	return first[:max(len(first)-1, 0)]
+}
+
+// forgetAttempt notes that an execution is on no node.
+func (e *entry) forgetAttempt(job *jobState, exec string) {
+	ofJob := e.m.attempts[job.id]
+	if _, assigned := ofJob[exec]; assigned && len(ofJob) == 1 {
+		deleteKey(e, e.m.attempts, job.id)
+	} else {
+		deleteKey(e, ofJob, exec)
+	}
+}
+
+// countBound counts an entry that is about to be written (+1) or removed (-1), if it is bound to a node.
+func (e *entry) countBound(job *jobState, exec string, change int) error {
+	node := boundNodeOf(exec)
+	if node == anyNode {
+		return nil
+	}
+	old, err := e.tx.ActiveRecord(job.id, exec)
+	if wasListed, willBeListed := old != nil, change > 0; err != nil || wasListed == willBeListed {
+		return err
+	}
+	addToCount(e, e.m.bound, jobOnNode{job.id, node}, change)
+	addToCount(e, e.m.bound, jobOnNode{job.id, anyNode}, change)
+	return nil
+}
+
+// countActiveElsewhere counts the active executions of a job that are bound to another node than this one.
+func (e *entry) countActiveElsewhere(job *jobState, node string) uint64 {
+	n := e.m.bound[jobOnNode{job.id, anyNode}] - e.m.bound[jobOnNode{job.id, node}]
+	uncount := func(buffered string) { // the index lists it, but it is not active
+		if !mayShareNode(node, boundNodeOf(buffered)) {
+			n--
+		}
+	}
+	for _, exec := range job.state.Buffer {
+		if !job.takenFromBuffer[exec] {
+			uncount(exec)
+		}
+	}
+	for exec := range job.takenFromBuffer {
+		uncount(exec)
+	}
+	return uint64(n)
+}
+
+// list returns the assigned executions whose holder want selects, in the order of the index, beginning
+// after an execution.
+func (all attemptsByJob) list(after sweptExecution, want func(holder) bool) (out []sweptExecution) {
+	compare := func(a, b sweptExecution) int {
+		return cmp.Or(strings.Compare(a.job, b.job), strings.Compare(a.exec, b.exec))
+	}
+	for job, ofJob := range all {
+		for exec, h := range ofJob {
+			if one := (sweptExecution{job, exec}); want(h) && compare(one, after) > 0 {
+				out = append(out, one)
+			}
+		}
+	}
+	slices.SortFunc(out, compare)
+	return out
+}
+
+// listAssigned lists the executions of a job that are on a node, and for which want returns true. Below
+// feature level 5 it also offers all that wait to want, as older releases do.
+func (e *entry) listAssigned(job *jobState, want func(*store.Execution) bool) ([]ledgerRecord, error) {
+	return e.listAssignedAnd(job, nil, want)
+}
+
+// listAssignedOrAhead is listAssigned, but also offers the scheduled runs that are not due yet to want.
+func (e *entry) listAssignedOrAhead(job *jobState, want func(*store.Execution) bool) ([]ledgerRecord, error) {
+	if job.state.Active == 0 || e.belowLevel(command.Level5) {
+		return e.listAssigned(job, want)
+	}
+	var ahead []string
+	err := e.tx.Active(job.id, job.id, store.KeyFloor(e.now+1), func(_, exec string, a *store.Active) (bool, error) { // keys sort by due time
+		if isScheduled := store.KeyGeneration(exec) != 0; isScheduled && a.Node == "" {
+			ahead = append(ahead, exec)
+		}
+		return true, nil
+	})
+	if err != nil {
+		return nil, err
+	}
+	return e.listAssignedAnd(job, ahead, want)
+}
+
+// listAssignedAnd is listAssigned, but also offers the executions with these keys to want.
+func (e *entry) listAssignedAnd(job *jobState, keys []string, want func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	if e.belowLevel(command.Level5) {
+		return e.listActiveOrBuffered(job, want)
+	}
+	for exec := range e.m.attempts[job.id] {
+		keys = append(keys, exec)
+	}
+	slices.Sort(keys)
+	err = e.eachOf(job, keys, func(exec string, x *store.Execution) bool {
+		if want(x) {
+			out = append(out, ledgerRecord{exec, x})
+		}
+		return true
+	})
+	return out, err
+}

@@ -1,0 +1,239 @@
+package machine
+
+import (
+	"maps"
+	"slices"
+
+	"google.golang.org/protobuf/proto"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// Two changes concern all active executions of a job: an edit that moves them to other queues, and a new
+// execution that replaces them (OverlapCancelOther, OverlapTerminateOther). If they are too many for one
+// log entry, the job gets a sweep: a record that says what is left to do. Each entry then takes one step
+// through the active index.
+//
+// The change counts from its own entry on. An execution whose turn comes before the sweep has reached it
+// is moved or ended then, and never starts as if nothing had happened.
+
+// These bound what one log entry looks at for such changes. They come on top of workMax, so that a sweep
+// and the start of queued executions never hold each other up.
+const (
+	sweepMax      = workMax / 2
+	sweepBytesMax = workBytesMax / 2
+)
+
+// tryReserveSweep reports whether this log entry may look at all active and buffered executions of a job
+// at once, and counts them if so. Below feature level 5 it always may, as in older releases.
+func (e *entry) tryReserveSweep(job *jobState) bool {
+	n := int(job.state.Active) + len(job.state.Buffer)
+	if job.state.Active > 0 && e.swept+n > sweepMax && e.usesLevel(command.Level5) {
+		return false
+	}
+	e.swept += n
+	return true
+}
+
+// requeueInSteps begins the sweep that moves the executions of an edited job out of the queues of its old
+// definition.
+func (e *entry) requeueInSteps(job *jobState, old *store.Definition) error {
+	if err := e.scheduleKeyRecheck(old.ConcurrencyKey); err != nil { // its first in line may wait for the sweep now
+		return err
+	}
+	sweep := e.restartedSweep(job)
+	sweep.EditedAt = e.now
+	return e.saveSweep(job.id, sweep)
+}
+
+// replaceInSteps is cancelOther or terminateOther for a job with many active executions. Those on a node
+// are stopped at once, and a sweep ends those that wait.
+func (e *entry) replaceInSteps(job *jobState, exec string, x *store.Execution, policy store.Overlap) error {
+	r := &store.Replacement{Target: x.Target, Sequence: e.nextSequence(), Status: store.Status_STATUS_TERMINATED}
+	waitsForOthers := policy == store.Overlap_OVERLAP_CANCEL_OTHER
+	if waitsForOthers {
+		r.Status = store.Status_STATUS_CANCELED
+	}
+	sweep := e.restartedSweep(job)
+	others := slices.DeleteFunc(sweep.Replacements, func(o *store.Replacement) bool { return o.Target == r.Target })
+	sweep.Replacements = slices.Insert(others, 0, r)
+	if err := e.saveSweep(job.id, sweep); err != nil {
+		return err
+	}
+	assigned, err := e.listAssigned(job, func(o *store.Execution) bool { return mayShareNode(x.Target, o.Target) })
+	if err != nil {
+		return err
+	}
+	for _, o := range assigned {
+		if err := e.endReplaced(job, o.exec, o.x); err != nil {
+			return err
+		}
+	}
+	if waitsForOthers {
+		return e.buffer(job, exec, x)
+	}
+	return e.start(job, exec, x)
+}
+
+// restartedSweep returns a copy of the job's sweep, or a new one, that begins at the first execution.
+func (e *entry) restartedSweep(job *jobState) *store.Sweep {
+	sweep := &store.Sweep{}
+	if old := e.m.sweeps[job.id]; old != nil {
+		sweep = proto.CloneOf(old)
+	}
+	sweep.After = ""
+	return sweep
+}
+
+// countActivated counts an execution that has passed the overlap policy. Earlier replacements spare it.
+func (e *entry) countActivated(job *jobState, x *store.Execution) {
+	job.state.Active++
+	if len(e.m.sweeps[job.id].GetReplacements()) > 0 {
+		x.ActivatedAfter = e.applied.Sequence
+	}
+}
+
+// replacementOf returns the newest replacement that ends an active execution, nil if there is none.
+func (e *entry) replacementOf(job *jobState, x *store.Execution) *store.Replacement {
+	for _, r := range e.m.sweeps[job.id].GetReplacements() {
+		if r.Sequence > x.ActivatedAfter && mayShareNode(r.Target, x.Target) {
+			return r
+		}
+	}
+	return nil
+}
+
+// wasReplaced reports whether an active execution must not start, because a sweep is about to end it.
+func (e *entry) wasReplaced(job *jobState, x *store.Execution) bool {
+	return e.replacementOf(job, x) != nil
+}
+
+// endReplaced cancels or terminates an execution for which wasReplaced is true.
+func (e *entry) endReplaced(job *jobState, exec string, x *store.Execution) error {
+	if e.replacementOf(job, x).Status == store.Status_STATUS_CANCELED {
+		return e.requestCancel(job, exec, x, store.Reason_REASON_OVERLAP)
+	}
+	e.revokeToken(job.id, exec, x, store.Reason_REASON_OVERLAP)
+	return e.endExecution(job, exec, x, store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP)
+}
+
+// awaitsSweep reports whether an execution is still in a queue of its job's earlier definition.
+func (e *entry) awaitsSweep(job *jobState, x *store.Execution) bool {
+	return e.m.sweeps[job.id] != nil && inWrongQueue(job.definition(), x)
+}
+
+// continueSweeps takes the next step of the sweeps, in the order of their jobs, and asks for another log
+// entry while one is left.
+func (e *entry) continueSweeps() error {
+	if len(e.m.sweeps) == 0 {
+		return nil
+	}
+	e.swept = 0 // the commands of busy entries must not keep the sweeps from ending
+	for _, job := range slices.Sorted(maps.Keys(e.m.sweeps)) {
+		if e.atSweepLimit() {
+			break
+		}
+		if err := e.continueSweep(job); err != nil {
+			return err
+		}
+	}
+	if len(e.m.sweeps) > 0 {
+		e.continueInNextEntry()
+	}
+	return nil
+}
+
+func (e *entry) atSweepLimit() bool {
+	return e.swept >= sweepMax || e.sweptBytes >= sweepBytesMax || e.removedBytes >= removedBytesMax
+}
+
+// continueSweep visits the next active executions of a job, and ends its sweep after the last.
+func (e *entry) continueSweep(job string) error {
+	var keys []string
+	limit := sweepMax - e.swept
+	err := e.tx.Active(job, job, e.m.sweeps[job].After, func(_, exec string, _ *store.Active) (bool, error) {
+		keys = append(keys, exec)
+		return len(keys) <= limit, nil // one beyond the limit shows that more are left
+	})
+	if err != nil {
+		return err
+	}
+	e.swept += max(1-len(keys), 0) // a search that finds nothing is work, too
+	for i, exec := range keys {
+		if i > 0 && e.atSweepLimit() {
+			return e.suspendSweep(job, keys[i-1])
+		}
+		if err := e.visitInSweep(job, exec); err != nil {
+			return err
+		}
+	}
+	return e.endSweep(job)
+}
+
+// visitInSweep ends an execution if it was replaced, and moves it if it is in the wrong queue.
+func (e *entry) visitInSweep(id, exec string) error {
+	job, x, err := e.loadExecution(id, exec)
+	if err != nil {
+		return err
+	}
+	e.swept++
+	e.sweptBytes += x.SizeVT()
+	if x == nil || !isUnfinished(x) || !isActive(x) || !job.exists() { // the end of an earlier one may have changed it
+		return nil
+	}
+	change := e.requeue
+	if e.wasReplaced(job, x) {
+		change = e.endReplaced
+	} else if !e.awaitsSweep(job, x) {
+		return nil
+	}
+	step := func() error {
+		if err := change(job, exec, x); err != nil {
+			return err
+		}
+		return e.saveAndReleaseJob(job)
+	}
+	if x.Wait == waitsForNode || x.Wait == waitsAtKey { // it must not stay in its queue
+		_, err := e.tryOrPostponeIfTooBig(waitingEntry(id, exec, x), step)
+		return err
+	}
+	before := e.savepoint()
+	if err := step(); !recordTooBig(err) {
+		return err
+	}
+	e.undo(before) // skip this execution, so that it does not block the others
+	return nil
+}
+
+// suspendSweep notes after which execution the next log entry continues.
+func (e *entry) suspendSweep(job, after string) error {
+	if e.m.sweeps[job] == nil { // the job was removed after its last execution
+		return nil
+	}
+	sweep := proto.CloneOf(e.m.sweeps[job])
+	sweep.After = after
+	return e.saveSweep(job, sweep)
+}
+
+func (e *entry) saveSweep(job string, sweep *store.Sweep) error {
+	setKey(e, e.m.sweeps, job, sweep)
+	return e.tx.PutSweep(job, sweep)
+}
+
+// endSweep removes the sweep of a job, if it has one.
+func (e *entry) endSweep(job string) error {
+	if e.m.sweeps[job] == nil {
+		return nil
+	}
+	deleteKey(e, e.m.sweeps, job)
+	return e.tx.DeleteSweep(job)
+}
+
+// readSweeps reads the sweeps that are under way.
+func (d *derived) readSweeps(r records) error {
+	return r.Sweeps(func(job string, s *store.Sweep) (bool, error) {
+		d.sweeps[job] = s
+		return true, nil
+	})
+}
