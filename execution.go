@@ -71,6 +71,10 @@ type Execution struct {
 	HasCheckpoint bool // its next attempt continues from a checkpoint (LastCheckpoint)
 	HasPayload    bool // it is a trigger with a payload of its own, which only Redrive can use again
 
+	// Duplicate reports that TriggerRequest.Key was in use, so the call has changed nothing and returned
+	// the earlier execution. Only Trigger and TriggerAll set it.
+	Duplicate bool
+
 	At          time.Time         // TriggerRequest.At of a trigger
 	Key         string            // idempotency key of a trigger
 	Group       string            // TriggerRequest.Group of a trigger
@@ -153,6 +157,7 @@ const (
 	ReasonStuck      Reason = "stuck"        // the handler ignored its context
 	ReasonNode       Reason = "node"         // for a job that runs on every node: there was no node, or its node was removed
 	ReasonMaxLost    Reason = "max_lost"     // as many attempts were lost as Job.Retry.MaxLost allows
+	ReasonReplaced   Reason = "replaced"     // by a newer trigger of its group (TriggerRequest.Replace)
 	ReasonDepth      Reason = "depth"        // more than 16 jobs followed each other (Job.Follow)
 )
 
@@ -175,7 +180,7 @@ const (
 	WaitingNone     Waiting = ""
 	WaitingCapacity Waiting = "room"    // a node that is running, has the handler and has capacity
 	WaitingInstant  Waiting = "instant" // the time of its next attempt, or of its trigger
-	WaitingOverlap  Waiting = "overlap" // another execution of the job
+	WaitingOverlap  Waiting = "overlap" // another execution of the job, or of its group
 	WaitingKey      Waiting = "key"     // a slot of the job's concurrency key, or its rate
 	WaitingPaused   Waiting = "paused"  // the end of the job's pause
 )
@@ -194,7 +199,8 @@ var (
 		store.Status_STATUS_MISSED: StatusMissed, store.Status_STATUS_DROPPED: StatusDropped,
 	}
 	reasonNames = map[store.Reason]Reason{
-		store.Reason_REASON_OVERLAP: ReasonOverlap, store.Reason_REASON_DEADLINE: ReasonDeadline,
+		store.Reason_REASON_REPLACED: ReasonReplaced,
+		store.Reason_REASON_OVERLAP:  ReasonOverlap, store.Reason_REASON_DEADLINE: ReasonDeadline,
 		store.Reason_REASON_PAUSED: ReasonPaused, store.Reason_REASON_WINDOW: ReasonWindow,
 		store.Reason_REASON_CATCH_UP: ReasonCatchUp, store.Reason_REASON_CATCH_UP_MAX: ReasonCatchUpMax,
 		store.Reason_REASON_BUFFER: ReasonBuffer, store.Reason_REASON_EDIT: ReasonEdit,
@@ -208,7 +214,8 @@ var (
 		store.Origin_ORIGIN_BACKFILL: OriginBackfill, store.Origin_ORIGIN_FOLLOW: OriginFollow,
 	}
 	waitNames = map[store.Wait]Waiting{
-		store.Wait_WAIT_ROOM: WaitingCapacity, store.Wait_WAIT_INSTANT: WaitingInstant,
+		store.Wait_WAIT_GROUP: WaitingOverlap,
+		store.Wait_WAIT_ROOM:  WaitingCapacity, store.Wait_WAIT_INSTANT: WaitingInstant,
 		store.Wait_WAIT_OVERLAP: WaitingOverlap, store.Wait_WAIT_KEY: WaitingKey, store.Wait_WAIT_ASSIGNED: WaitingInstant,
 		store.Wait_WAIT_TURN: WaitingOverlap, store.Wait_WAIT_TRIGGER: WaitingInstant,
 		store.Wait_WAIT_PAUSE: WaitingPaused,

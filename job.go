@@ -209,8 +209,8 @@ type Placement struct {
 // cluster. Jobs with the same key share these slots.
 //
 // An execution takes its slot when it is ready to start, and keeps it until it has ended. It
-// also keeps it while it waits for a node or for its next attempt. Executions without a slot
-// wait (WaitingKey), by priority and age.
+// also keeps it while it waits for a node or, unless it has a group, for its next attempt.
+// Executions without a slot wait (WaitingKey), by priority and age.
 type Concurrency struct {
 	// Key names what the jobs share, for example "tenant-7". If it is empty, there is no limit.
 	// At most 128 bytes.
@@ -227,6 +227,10 @@ type Concurrency struct {
 	Rate int
 	// Per is the period for Rate, at least a second. Default: a minute.
 	Per time.Duration
+	// PerGroup is how many executions of one group of this job (TriggerRequest.Group) run at once, or
+	// wait for a retry. They start in order. It needs no Key. Default 1, or no limit with
+	// OverlapAllowAll. If the job or the trigger names another overlap policy, that allows only one.
+	PerGroup int
 }
 
 // Retry says how failed attempts are repeated. The delay before attempt n+1 is Initial ×

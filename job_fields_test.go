@@ -58,6 +58,7 @@ var jobFields = map[string]jobField{
 	"Follow.Each":           {set: func(j *Job) { j.Follow.Each = true }, with: func(j *Job) { j.Follow.Job = "x" }, level: raftfsm.Level4, simulated: true},
 	"Concurrency.Rate":      {set: func(j *Job) { j.Concurrency.Rate = 7 }, with: func(j *Job) { j.Concurrency.Key = "x" }, level: raftfsm.Level4, simulated: true},
 	"Concurrency.Per":       {set: func(j *Job) { j.Concurrency.Per = time.Hour }, with: func(j *Job) { j.Concurrency = Concurrency{Key: "x", Rate: 7} }, level: raftfsm.Level4, simulated: true},
+	"Concurrency.PerGroup":  {set: func(j *Job) { j.Concurrency.PerGroup = 7 }, level: raftfsm.Level5},
 	"Priority":              {set: func(j *Job) { j.Priority = 7 }},
 	"MaxRuns":               {set: func(j *Job) { j.MaxRuns = 7 }, simulated: true},
 	"RemoveAfter":           {set: func(j *Job) { j.RemoveAfter = true }},

@@ -58,6 +58,7 @@ func (j *Job) definition(old *store.Definition) *store.Definition {
 		RunOnFullDisk: j.RunOnFullDisk, Follow: j.Follow.record(),
 		PauseAfterFailures: int32(j.PauseAfterFailures),
 	}
+	def.PerGroup = int64(j.Concurrency.PerGroup)
 	if j.Concurrency.Key != "" {
 		def.ConcurrencyKey, def.ConcurrencyLimit = j.Concurrency.Key, int64(cmp.Or(j.Concurrency.Limit, 1))
 	}
@@ -152,7 +153,7 @@ func (s *Scheduler) jobFrom(id string, def *store.Definition) Job {
 		RemoveAfter: def.RemoveAfter, PauseOnFailure: def.PauseOnFailure, SucceedWithin: time.Duration(def.SucceedWithin),
 		Retention:          Retention{Age: time.Duration(def.KeepAge), Count: int(def.KeepCount), Versions: int(def.KeepVersions)},
 		Placement:          Placement{Labels: labelsFrom(def.NodeLabels), EveryNode: def.EveryNode, Sticky: def.Sticky},
-		Concurrency:        Concurrency{Key: def.ConcurrencyKey, Limit: int(def.ConcurrencyLimit), Rate: int(def.RateLimit), Per: time.Duration(def.RatePeriod)},
+		Concurrency:        Concurrency{Key: def.ConcurrencyKey, Limit: int(def.ConcurrencyLimit), Rate: int(def.RateLimit), Per: time.Duration(def.RatePeriod), PerGroup: int(def.PerGroup)},
 		RunOnFullDisk:      def.RunOnFullDisk,
 		Follow:             followFrom(def.Follow),
 		PauseAfterFailures: int(def.PauseAfterFailures),
@@ -212,7 +213,7 @@ func stateFrom(rec *store.Job, st *store.Schedule, now time.Time) JobState {
 	out.Paused, out.PausedBy, out.PauseNote, out.PausedAt = st.Paused, st.PauseActor, st.PauseNote, timeFrom(st.PausedAt)
 	out.PausedUntil, out.HoldsAll, out.SkipDue = timeFrom(st.PauseUntil), st.PauseHoldsAll, timeFrom(st.SkipDue)
 	out.NextDue, out.LastDue, out.Exhausted = timeFrom(st.NextDue), timeFrom(st.LastDue), st.Exhausted
-	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active), len(st.Buffer)+int(st.Queued)
+	out.Runs, out.Unfinished, out.Buffered = int(st.Runs), int(st.Active+st.ActiveGrouped), len(st.Buffer)+int(st.Queued)
 	out.Triggers, out.NextTrigger = int(st.WaitingTriggers), timeFrom(st.NextTrigger)
 	out.Failures, out.LastStatus = int(st.Failures), statusNames[st.LastStatus]
 	out.LastEnd, out.LastSuccess = timeFrom(st.LastEnd), timeFrom(st.LastSuccess)

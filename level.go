@@ -186,6 +186,8 @@ func (j *Job) needs() need {
 	switch {
 	case j.Webhook != nil && j.Webhook.SecretURL != "":
 		return need{raftfsm.Level5, "Job.Webhook.SecretURL"}
+	case j.Concurrency.PerGroup != 0:
+		return need{raftfsm.Level5, "Job.Concurrency.PerGroup"}
 	case j.Overlap == OverlapQueue:
 		return need{raftfsm.Level4, "Job.Overlap"}
 	case j.TriggerOverlap != "":

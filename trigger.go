@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -24,11 +25,21 @@ type TriggerRequest struct {
 	// own then, in place of the one that Trigger returned.
 	At time.Time
 	// Key makes the call idempotent: calls with the same key for the same job return the same
-	// execution, also with another At. A key lasts until Retention.Age after the end of the
+	// execution, also with another At, and set Execution.Duplicate. A key lasts until Retention.Age after the end of the
 	// execution. If the age has no limit, it lasts as long as the record. At most 256 bytes.
 	Key string
 	// Group says what the trigger is about: an order, a document, a tenant. At most 256 bytes.
+	//
+	// The overlap policy applies within the group. By default its triggers run one by one, in the order
+	// in which their time comes, and none is skipped. Different groups run side by side, and take
+	// turns for slots, rates and the capacity of nodes. See docs/queue.md.
 	Group string
+	// Replace replaces the triggers of the Group that have not started. The first of them keeps its ID,
+	// and gets this payload, time and note. Any others end as canceled, with ReasonReplaced.
+	Replace bool
+	// MaxDelay limits how far Replace postpones a trigger: to this long after the first call of those
+	// that have replaced each other, or to the time that it has, if that is later. Default: no limit.
+	MaxDelay time.Duration
 	// Payload replaces the job's payload if it is not nil. At most 256 KiB.
 	Payload []byte
 	// Overlap replaces the job's policy for triggers (Job.TriggerOverlap) for this execution.
@@ -55,7 +66,15 @@ func (s *Scheduler) Trigger(ctx context.Context, id string, req TriggerRequest) 
 	if err != nil {
 		return Execution{}, err
 	}
-	return s.executionAfter(id, o.res), nil
+	x := s.executionAfter(id, o.res)
+	x.Duplicate = o.isDuplicate()
+	return x, nil
+}
+
+// isDuplicate reports whether the key of a trigger has led to the execution of an earlier call. A
+// command that was sent twice finds its own.
+func (o outcome) isDuplicate() bool {
+	return !o.res.Changed && store.KeyOccurrence(o.res.Execution) != o.cmd.GetTrigger().GetExecution()
 }
 
 // command makes the command that triggers a job.
@@ -68,7 +87,7 @@ func (req TriggerRequest) command(job string, now int64) (*raftfsm.Command, erro
 	body := &raftfsm.Trigger{
 		Job: job, Key: req.Key, Execution: store.ExecutionKey(now, store.Origin_ORIGIN_TRIGGER, hexID(unique)),
 		HasPayload: req.Payload != nil, Payload: req.Payload, HasOverlap: req.Overlap != "", Overlap: overlap,
-		At: triggerTime(req.At), Group: req.Group,
+		At: triggerTime(req.At), Group: req.Group, Replace: req.Replace, MaxDelay: int64(req.MaxDelay),
 	}
 	return &raftfsm.Command{Now: now, Note: req.Note, Body: &raftfsm.Command_Trigger{Trigger: body}}, nil
 }
@@ -84,7 +103,7 @@ func (req TriggerRequest) check() error {
 	if err := checkText("TriggerRequest.Key", req.Key, maxKey); err != nil {
 		return err
 	}
-	if err := checkText("TriggerRequest.Group", req.Group, maxKey); err != nil {
+	if err := req.checkGroup(); err != nil {
 		return err
 	}
 	if !req.At.IsZero() {
@@ -93,6 +112,17 @@ func (req TriggerRequest) check() error {
 		}
 	}
 	return checkText("TriggerRequest.Note", req.Note, maxNote)
+}
+
+// checkGroup refuses a group that is not valid, and options that would have no effect.
+func (req TriggerRequest) checkGroup() error {
+	switch {
+	case req.Replace && req.Group == "":
+		return invalid("TriggerRequest.Group", "is required with Replace")
+	case req.MaxDelay != 0 && !req.Replace:
+		return invalid("TriggerRequest.Replace", "is required with MaxDelay")
+	}
+	return cmp.Or(checkAmount("TriggerRequest.MaxDelay", req.MaxDelay), checkText("TriggerRequest.Group", req.Group, maxKey))
 }
 
 // checkTriggerTime refuses a time that cannot be stored.

@@ -199,7 +199,7 @@ func follow(to *chronos.Follow) func(located) {
 
 func concurrency(to *chronos.Concurrency) func(located) {
 	return func(p located) {
-		p.readFields(fields{"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per)})
+		p.readFields(fields{"key": text(&to.Key), "limit": integer(&to.Limit), "rate": integer(&to.Rate), "per": duration(&to.Per), "per_group": integer(&to.PerGroup)})
 	}
 }
 

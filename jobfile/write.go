@@ -126,10 +126,11 @@ type followJSON struct {
 }
 
 type concurrencyJSON struct {
-	Key   string       `json:"key,omitempty"`
-	Limit int          `json:"limit,omitempty"`
-	Rate  int          `json:"rate,omitempty"`
-	Per   durationJSON `json:"per,omitzero"`
+	Key      string       `json:"key,omitempty"`
+	Limit    int          `json:"limit,omitempty"`
+	Rate     int          `json:"rate,omitempty"`
+	Per      durationJSON `json:"per,omitzero"`
+	PerGroup int          `json:"per_group,omitempty"`
 }
 
 type retentionJSON struct {
@@ -160,7 +161,7 @@ func jobToJSON(j chronos.Job, o WriteOptions) (jobJSON, error) {
 			MaxAttempts: j.Retry.MaxAttempts, Initial: durationJSON(j.Retry.Initial), Multiplier: j.Retry.Multiplier,
 			Max: durationJSON(j.Retry.Max), MaxElapsed: durationJSON(j.Retry.MaxElapsed), NoJitter: j.Retry.NoJitter, MaxLost: j.Retry.MaxLost,
 		},
-		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per)}, Retention: retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
+		Concurrency: concurrencyJSON{j.Concurrency.Key, j.Concurrency.Limit, j.Concurrency.Rate, durationJSON(j.Concurrency.Per), j.Concurrency.PerGroup}, Retention: retentionJSON{durationJSON(j.Retention.Age), j.Retention.Count, j.Retention.Versions},
 		Priority: j.Priority, MaxRuns: j.MaxRuns, RemoveAfter: j.RemoveAfter, PauseOnFailure: j.PauseOnFailure, PauseAfter: j.PauseAfterFailures, RunOnFullDisk: j.RunOnFullDisk,
 	}
 	if _, owned := j.Labels[OwnerLabel]; owned {

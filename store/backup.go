@@ -120,6 +120,8 @@ func newLoadable(key []byte) Message {
 		return &Places{} // the slots of a concurrency key
 	case isJobItem && (prefix == prefixTriggers || prefix == prefixWaitingTriggers || prefix == prefixEndedTriggers):
 		return &Reference{} // an entry of an index
+	case prefix == prefixMembers && isJobItem:
+		return &Reference{}
 	case prefix == prefixDue && isJobDueKey(key):
 		return &Reference{}
 	}
@@ -197,7 +199,7 @@ func (t *Tx) Load(key, payload []byte) error {
 // most records and returns their number, so repeat it until that is 0.
 func (t *Tx) Unload(most int) (int, error) {
 	var keys [][]byte
-	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
+	for _, prefix := range []string{prefixDue, prefixPlaces, prefixFollowers, prefixParents, prefixCheckpoints, prefixLogs, prefixMembers, prefixWaitingTriggers, prefixEndedTriggers, prefixBackfills, prefixChangeIndex, prefixChanges, prefixPayloads, prefixExecutions, prefixTriggers, prefixSchedule, prefixVersions, prefixJobs} {
 		err := t.Scan([]byte(prefix), nil, func(key []byte, _ func(Message) error) (bool, error) {
 			if len(keys) < most {
 				keys = append(keys, bytes.Clone(key))

@@ -42,6 +42,7 @@ type backupCheck struct {
 	jobs, schedules                 int
 	waitingTriggers, waitingEntries int // executions, and their index entries
 	endedTriggers, endedEntries     int
+	groupedTriggers, members        int
 
 	// These save reading the same job or execution for consecutive records.
 	lastJobID      string
@@ -60,10 +61,15 @@ func (c *backupCheck) count(key []byte, m Message) {
 		c.waitingEntries++
 	case prefixEndedTriggers:
 		c.endedEntries++
+	case prefixMembers:
+		c.members++
 	}
 	if x, ok := m.(*Execution); ok {
 		if x.Wait == Wait_WAIT_TRIGGER {
 			c.waitingTriggers++
+		}
+		if x.Wait == Wait_WAIT_TRIGGER && x.Group != "" {
+			c.groupedTriggers++
 		}
 		if x.InEndedTriggers {
 			c.endedTriggers++
@@ -76,6 +82,9 @@ func (c *backupCheck) count(key []byte, m Message) {
 func (c *backupCheck) checkCounts() error {
 	if c.jobs != c.schedules {
 		return damage.Errorf("there are not as many jobs as records of their schedules")
+	}
+	if c.groupedTriggers != c.members {
+		return damage.Errorf("%d waiting triggers have a group, and groups list %d", c.groupedTriggers, c.members)
 	}
 	waiting, ended := c.waitingTriggers-c.waitingEntries, c.endedTriggers-c.endedEntries
 	if waiting != 0 || ended != 0 {
@@ -101,6 +110,8 @@ func (c *backupCheck) checkReferences(key []byte, m Message) error {
 		return c.checkWaitingTrigger(key)
 	case prefixEndedTriggers:
 		return c.checkEndedTrigger(key)
+	case prefixMembers:
+		return c.checkMember(key, m.(*Reference).Execution)
 	case prefixParents:
 		return c.checkChild(key)
 	case prefixChanges:
@@ -177,6 +188,20 @@ func (c *backupCheck) checkWaitingTrigger(key []byte) error {
 		want := waitingTriggerKey(job, TriggerEntry{At: x.ReadyAt, Exec: exec})
 		return x.Wait == Wait_WAIT_TRIGGER && bytes.Equal(key, want)
 	})
+}
+
+// checkMember checks an entry of members/: the execution must be a trigger of that group, and wait for its time.
+func (c *backupCheck) checkMember(key []byte, exec string) error {
+	m, err := parseMemberKey(key)
+	if err != nil {
+		return damage.Errorf("record %q: %w", key, err)
+	}
+	m.Exec = exec
+	x, err := c.r.Execution(m.Group.Job, exec)
+	if err == nil && (x.GetWait() != Wait_WAIT_TRIGGER || TimedMember(m.Group.Job, exec, x) != m || m.Position > c.r.view.Applied.GetSequence()) {
+		return damage.Errorf("record %q: no execution %s has it", key, JoinID(m.Group.Job, exec))
+	}
+	return err
 }
 
 // checkEndedTrigger checks the index entry kept/{job}/{kind}{time}{exec}: the execution must be a trigger of

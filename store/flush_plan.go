@@ -95,7 +95,7 @@ func unfinishedIn(l *memory.Layer) func(key []byte) bool {
 	activeForExecutions, activeForPayloads := l.Finder(prefixActive), l.Finder(prefixActive)
 	return func(key []byte) bool {
 		switch kind := segmentOf(key); string(kind) {
-		case prefixActive, prefixWaiting:
+		case prefixActive, prefixWaiting, prefixGroups:
 			return true
 		case prefixExecutions:
 			return activeForExecutions.HasValue(key[len(kind):])

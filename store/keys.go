@@ -27,6 +27,9 @@ const (
 	prefixActive          = "active/"      // index of unfinished executions, by job
 	prefixWaiting         = "waiting/"     // queues of executions
 	prefixSweeps          = "sweeps/"      // changes that have yet to reach all active executions of a job
+	prefixGroups          = "groups/"      // counts of groups of triggers
+	prefixMembers         = "members/"     // index of unfinished executions, by group
+	prefixGroupSweeps     = "groupsweeps/" // work on groups that later log entries continue
 	prefixNodes           = "nodes/"       // sessions of nodes
 	prefixResults         = "results/"     // answers to commands, for repeated ones
 	prefixTriggers        = "keys/"        // idempotency keys of triggers

@@ -352,7 +352,7 @@ func (t *Tx) ExecutionsBefore(job, before string, fn func(exec string, x *Execut
 // Unfinished returns how many executions of a job have not ended: those that run or may start, those
 // in its buffer and its queue, and triggers that wait for their time.
 func Unfinished(st *Schedule) uint64 {
-	return st.GetActive() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetWaitingTriggers()
+	return st.GetActive() + st.GetActiveGrouped() + uint64(len(st.GetBuffer())) + st.GetQueued() + st.GetWaitingTriggers()
 }
 
 // Checkpoint reads checkpoints/{job}/{exec}.

@@ -87,6 +87,10 @@ type (
 	Sweep = record.Sweep
 	// Replacement ends the executions that were active when a newer one took their place.
 	Replacement = record.Replacement
+	// Group is the record groups/{job}/{name}/{node}: the counts of a group of triggers.
+	Group = record.Group
+	// GroupSweep is a record of groupsweeps/: work on groups that later log entries continue.
+	GroupSweep = record.GroupSweep
 	// Session is the record nodes/{id}: what a node last reported about itself.
 	Session = record.Session
 	// Applied is the record meta/applied: the position in the log that the state has reached. Every
@@ -188,6 +192,7 @@ const (
 	Reason_REASON_ZONE         = record.Reason_REASON_ZONE
 	Reason_REASON_NODE         = record.Reason_REASON_NODE
 	Reason_REASON_RESTORE      = record.Reason_REASON_RESTORE
+	Reason_REASON_REPLACED     = record.Reason_REASON_REPLACED
 	Reason_REASON_MAX_LOST     = record.Reason_REASON_MAX_LOST
 	Reason_REASON_DEPTH        = record.Reason_REASON_DEPTH
 )
@@ -218,6 +223,7 @@ const (
 // The values of Wait.
 const (
 	Wait_WAIT_NONE     = record.Wait_WAIT_NONE
+	Wait_WAIT_GROUP    = record.Wait_WAIT_GROUP
 	Wait_WAIT_ROOM     = record.Wait_WAIT_ROOM
 	Wait_WAIT_INSTANT  = record.Wait_WAIT_INSTANT
 	Wait_WAIT_OVERLAP  = record.Wait_WAIT_OVERLAP

@@ -27,12 +27,13 @@ type blocker struct {
 // earlier one needs.
 func (f *MissingFinder) Of(job string, x *store.Execution) (string, error) {
 	waitsForNode, waitsForTriggerTime := x.Wait == store.Wait_WAIT_ROOM, x.Wait == store.Wait_WAIT_TRIGGER
-	if waitsForNode || waitsForTriggerTime {
+	waitsInGroup := x.Group != "" && (x.Wait == store.Wait_WAIT_TURN || x.Wait == store.Wait_WAIT_GROUP) // the earlier one needs the same
+	if waitsForNode || waitsForTriggerTime || waitsInGroup {
 		return f.missingForNode(job, x)
 	}
 	waitsForEarlier := x.Wait == store.Wait_WAIT_OVERLAP || x.Wait == store.Wait_WAIT_TURN
 	skippedForEarlier := x.Status == store.Status_STATUS_SKIPPED && x.Reason == store.Reason_REASON_OVERLAP
-	if !waitsForEarlier && !skippedForEarlier {
+	if !waitsForEarlier && !skippedForEarlier || x.Group != "" {
 		return "", nil
 	}
 	earlier, err := f.blockerOf(job)

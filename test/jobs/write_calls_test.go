@@ -113,6 +113,15 @@ var writeCalls = []writeCall{
 		},
 	},
 	{
+		name: "TriggerAll", level: raftfsm.Level5, refusal: chronos.ErrNotFound,
+		call: func(ctx context.Context, f *fixture) error {
+			return errOf(f.TriggerAll(ctx, f.id("job"), []chronos.TriggerRequest{{}, {Group: "a"}, {Group: "a", Replace: true, At: nextWeek}}))
+		},
+		refused: func(ctx context.Context, f *fixture) error {
+			return errOf(f.TriggerAll(ctx, f.id("none"), []chronos.TriggerRequest{{}, {Group: "a"}}))
+		},
+	},
+	{
 		name: "MoveTrigger", level: raftfsm.Level4, refusal: chronos.ErrConflict,
 		prepare: func(f *fixture) { f.pending = f.trigger(chronos.TriggerRequest{At: nextWeek.Add(time.Hour)}) },
 		call:    func(ctx context.Context, f *fixture) error { return errOf(f.MoveTrigger(ctx, f.pending, nextWeek)) },

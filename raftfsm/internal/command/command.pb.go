@@ -1419,6 +1419,8 @@ type Trigger struct {
 	At         int64                  `protobuf:"varint,8,opt,name=at,proto3" json:"at,omitempty"` // when it starts; 0 = now. From feature level 4 on
 	// From feature level 5 on.
 	Group         string `protobuf:"bytes,20,opt,name=group,proto3" json:"group,omitempty"`
+	Replace       bool   `protobuf:"varint,21,opt,name=replace,proto3" json:"replace,omitempty"`                   // it replaces the executions of its group that have not started
+	MaxDelay      int64  `protobuf:"varint,22,opt,name=max_delay,json=maxDelay,proto3" json:"max_delay,omitempty"` // after the first of these was created, by when it starts; 0 = no limit
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -1514,6 +1516,20 @@ func (x *Trigger) GetGroup() string {
 		return x.Group
 	}
 	return ""
+}
+
+func (x *Trigger) GetReplace() bool {
+	if x != nil {
+		return x.Replace
+	}
+	return false
+}
+
+func (x *Trigger) GetMaxDelay() int64 {
+	if x != nil {
+		return x.MaxDelay
+	}
+	return 0
 }
 
 // StartTriggers starts triggers of a job whose time has come, in bounded steps.
@@ -4090,7 +4106,7 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\x0ebase_withdrawn\x18\t \x01(\x04R\rbaseWithdrawn\"2\n" +
 	"\x03Run\x12\x10\n" +
 	"\x03due\x18\x01 \x01(\x03R\x03due\x12\x19\n" +
-	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\x82\x02\n" +
+	"\bstart_at\x18\x02 \x01(\x03R\astartAt\"\xb9\x02\n" +
 	"\aTrigger\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x10\n" +
 	"\x03key\x18\x02 \x01(\tR\x03key\x12\x1c\n" +
@@ -4102,7 +4118,9 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"hasOverlap\x123\n" +
 	"\aoverlap\x18\a \x01(\x0e2\x19.chronos.store.v1.OverlapR\aoverlap\x12\x0e\n" +
 	"\x02at\x18\b \x01(\x03R\x02at\x12\x14\n" +
-	"\x05group\x18\x14 \x01(\tR\x05group\">\n" +
+	"\x05group\x18\x14 \x01(\tR\x05group\x12\x18\n" +
+	"\areplace\x18\x15 \x01(\bR\areplace\x12\x1b\n" +
+	"\tmax_delay\x18\x16 \x01(\x03R\bmaxDelay\">\n" +
 	"\rStartTriggers\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1b\n" +
 	"\texpect_at\x18\x02 \x01(\x03R\bexpectAt\"M\n" +

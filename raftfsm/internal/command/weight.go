@@ -97,7 +97,7 @@ const busyMax = 5_000
 // every unfinished execution to keep the versions in use, and one log entry reads at most busyMax. It does
 // not read the queue of the job, so it also waits while retries are there.
 func TooBusyForVersions(st *store.Schedule) bool {
-	return st.GetActive()+uint64(len(st.GetBuffer())) > busyMax || st.GetQueuedRetries() > 0
+	return st.GetActive()+st.GetActiveGrouped()+uint64(len(st.GetBuffer())) > busyMax || st.GetQueuedRetries() > 0
 }
 
 // effectiveLimit returns how many executions a command with this limit ends or deletes at most. A limit

@@ -14,7 +14,7 @@ import (
 // the capacity of the nodes, and not on how many executions wait.
 type activeIndex struct {
 	attempts attemptsByJob
-	bound    map[jobOnNode]int // entries that are bound to a node; under anyNode, the sum for the job
+	bound    map[jobOnNode]int // entries without a group that are bound to a node; under anyNode, the sum for the job
 	// firstActive has a key before which a job has no entries, while its executions are ended in steps. A
 	// search from the beginning would pass the tombstones of all earlier steps.
 	firstActive map[string]string
@@ -37,7 +37,7 @@ func newActiveIndex() activeIndex {
 
 // read adds an entry that the store has.
 func (x *activeIndex) read(job, exec string, a *store.Active) {
-	if node := boundNodeOf(exec); node != anyNode {
+	if node := boundNodeOf(exec); node != anyNode && !a.Grouped {
 		x.bound[jobOnNode{job, node}]++
 		x.bound[jobOnNode{job, anyNode}]++
 	}
@@ -63,12 +63,15 @@ func (e *entry) noteListed(job *jobState, exec string, a *store.Active) error {
 		}
 		setKey(e, e.m.attempts[job.id], exec, holder{a.Node, a.Incarnation})
 	}
+	if a.Grouped { // it overlaps only with its group
+		return nil
+	}
 	return e.countBound(job, exec, +1)
 }
 
 // noteUnlisted keeps the memory in step with an entry that is about to be removed.
 func (e *entry) noteUnlisted(job *jobState, exec string) error {
-	if job.state.Active == 0 && len(job.state.Buffer) == 0 {
+	if job.state.Active+job.state.ActiveGrouped == 0 && len(job.state.Buffer) == 0 {
 		deleteKey(e, e.m.firstActive, job.id)
 	}
 	e.forgetAttempt(job, exec)
@@ -103,7 +106,7 @@ func (e *entry) countBound(job *jobState, exec string, change int) error {
 		return nil
 	}
 	old, err := e.tx.ActiveRecord(job.id, exec)
-	if wasListed, willBeListed := old != nil, change > 0; err != nil || wasListed == willBeListed {
+	if wasListed, willBeListed := old != nil, change > 0; err != nil || wasListed == willBeListed || old.GetGrouped() {
 		return err
 	}
 	addToCount(e, e.m.bound, jobOnNode{job.id, node}, change)

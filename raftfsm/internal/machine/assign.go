@@ -19,6 +19,11 @@ const agingStep = minute
 // assignOrQueue gives a ready execution to a node, or queues it. It first needs a slot of its job's
 // concurrency key, then a node with free capacity.
 func (e *entry) assignOrQueue(job *jobState, exec string, x *store.Execution) error {
+	if isGrouped(x) {
+		if contends, err := e.contendOrWait(job, exec, x); err != nil || !contends {
+			return err
+		}
+	}
 	if e.pauseHolds(job, x) {
 		return e.hold(job, exec, x)
 	}
@@ -39,6 +44,13 @@ func (e *entry) findNodeOrQueue(job *jobState, exec string, x *store.Execution) 
 			return e.assign(job, exec, x, node)
 		}
 	}
+	return e.waitForNode(job, exec, x)
+}
+
+// waitForNode queues an execution until a node that can run it has free capacity.
+func (e *entry) waitForNode(job *jobState, exec string, x *store.Execution) error {
+	queue := encodeNodeNeeds(job.definition(), x)
+	nameOrHash := store.QueueName(queue, job.id, exec)
 	if err := e.reserveStart(job, x); err != nil { // while it waits, it counts against the job's rate limit
 		return err
 	}
@@ -63,7 +75,11 @@ func (job *jobState) preferredNode() string {
 // the first attempt, the start deadline of the job applies.
 func (e *entry) enqueue(job *jobState, exec string, x *store.Execution, queue string, wait store.Wait) error {
 	x.Wait = wait
-	rank := max(x.ReadyAt, cmp.Or(job.requeuedAt, e.now)) - int64(x.Priority)*agingStep
+	since := max(x.ReadyAt, cmp.Or(job.requeuedAt, e.now))
+	if isGrouped(x) && job.requeuedAt == 0 {
+		since = e.nextTurn(job)
+	}
+	rank := since - int64(x.Priority)*agingStep
 	setQueuePosition(x, queue, rank)
 	x.Node, x.Incarnation, x.DeadlineAt = "", 0, 0
 	if x.Attempts == 0 && job.definition().StartDeadline > 0 {
@@ -113,7 +129,12 @@ func waitingEntry(job, exec string, x *store.Execution) store.WaitingEntry {
 // executions must not overlap, the execution also takes the job's lock. If another one still has
 // that, which happens only after an edit, this one waits for its turn instead (waitForTurn).
 func (e *entry) assign(job *jobState, exec string, x *store.Execution, node string) error {
-	exclusive := overlapOf(job.definition(), x) != store.Overlap_OVERLAP_ALLOW_ALL
+	if isGrouped(x) {
+		if starts, err := e.startOrReturn(job, exec, x); err != nil || !starts {
+			return err
+		}
+	}
+	exclusive := !isGrouped(x) && overlapOf(job.definition(), x) != store.Overlap_OVERLAP_ALLOW_ALL
 	if exclusive {
 		if waits, err := e.mustWaitForTurn(job, exec, x); err != nil {
 			return err
@@ -180,6 +201,9 @@ func (e *entry) releaseAttempt(job *jobState, exec string, x *store.Execution) e
 		setValue(e, &sess.load, sess.load-1)
 	}
 	x.Wait = store.Wait_WAIT_NONE
+	if isGrouped(x) {
+		return e.countAttemptEnded(job, x)
+	}
 	lock, err := e.tx.Lock(lockOf(job.id, x))
 	if err != nil {
 		return err
@@ -249,11 +273,12 @@ func (e *entry) startQueued() error {
 		if err := e.advanceKeyQueues(); err != nil {
 			return err
 		}
+		e.queuedContender = false
 		if err := e.assignQueuedExecutions(); err != nil {
 			return err
 		}
 		allChecked := len(e.m.keysToRecheck) == 0 && len(e.m.jobsToRecheck) == 0 && e.detours.total == detoursBefore
-		if allChecked || e.hasLeftWork() {
+		if allChecked && !e.queuedContender || e.hasLeftWork() {
 			return nil
 		}
 	}

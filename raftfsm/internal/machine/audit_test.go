@@ -20,6 +20,9 @@ func (s *scenario) audit() error {
 		if err := a.jobs(); err != nil {
 			return err
 		}
+		if err := auditGroups(r, s.f); err != nil {
+			return err
+		}
 		if err := a.orphans(); err != nil {
 			return err
 		}
@@ -335,6 +338,11 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		}
 		return nil
 	}
+	if x.Wait == store.Wait_WAIT_TURN && isGrouped(x) {
+		a.deadline(id, exec, x)
+		c.queued++
+		return nil
+	}
 	if x.Wait == store.Wait_WAIT_TURN {
 		w := jobQueueEntry(id, exec, x)
 		a.turns[w.Class]++
@@ -386,6 +394,7 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 		a.want[fmt.Sprintf("waiting %s %d %s %s", store.QueueName(x.Class, id, exec), x.Rank, id, exec)]++
 		a.deadline(id, exec, x)
 	case store.Wait_WAIT_PAUSE:
+	case store.Wait_WAIT_GROUP:
 	case store.Wait_WAIT_INSTANT:
 		a.want[fmt.Sprintf("due %d %d %s %s", x.ReadyAt, store.DueReady, id, exec)]++
 	case store.Wait_WAIT_ASSIGNED:
@@ -397,8 +406,10 @@ func (a *auditor) row(c *counts, id, exec string, rec *store.Job, x *store.Execu
 	default:
 		return fmt.Errorf("%s is unfinished and waits for nothing", exec)
 	}
-	c.active++
-	c.on[x.Target] = true
+	if !isGrouped(x) { // auditGroups counts those
+		c.active++
+		c.on[x.Target] = true
+	}
 	return nil
 }
 

@@ -20,6 +20,8 @@ type derived struct {
 	waitingInJobQueue   map[string]int                // executions in the queues of their jobs, by queue
 	triggerSearchStarts map[string]store.TriggerEntry // where the waiting triggers of a job begin, as far as known
 	jobsToRecheck       map[string]bool               // jobs whose queues startQueued has to look at
+	lineSearchStarts    map[string]store.Member       // where the lines of a job's groups begin, as far as known
+	groupSweeps         map[store.GroupSweepID]bool   // that are under way
 	searchStarts        searchStarts                  // of the queues for capacity and for slots
 	hashedQueues        map[string]string             // full names of the queues that are stored under a hash
 	keysToRecheck       map[string]bool               // concurrency keys whose queues startQueued has to look at
@@ -41,6 +43,7 @@ type records interface {
 	Waiting(queue string, fn func(store.WaitingEntry) (bool, error)) error
 	Sweeps(fn func(job string, s *store.Sweep) (bool, error)) error
 	Execution(job, exec string) (*store.Execution, error)
+	GroupSweeps(fn func(store.GroupSweepID)) error
 	Followers(fn func(job string, since uint64, f *store.Follower) (bool, error)) error
 	FollowNotices(from uint64, fn func(*store.FollowNotice) (bool, error)) error
 }
@@ -77,6 +80,8 @@ func derive(r records) (d derived, err error) {
 		waitingInJobQueue:   map[string]int{},
 		triggerSearchStarts: map[string]store.TriggerEntry{},
 		jobsToRecheck:       map[string]bool{},
+		lineSearchStarts:    map[string]store.Member{},
+		groupSweeps:         map[store.GroupSweepID]bool{},
 		searchStarts:        searchStarts{},
 		hashedQueues:        map[string]string{},
 		keysToRecheck:       map[string]bool{},
@@ -107,6 +112,9 @@ func derive(r records) (d derived, err error) {
 		return true, nil
 	})
 	if err != nil {
+		return d, err
+	}
+	if err := r.GroupSweeps(func(id store.GroupSweepID) { d.groupSweeps[id] = true }); err != nil {
 		return d, err
 	}
 	if err := d.readSweeps(r); err != nil {

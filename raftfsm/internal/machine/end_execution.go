@@ -15,6 +15,9 @@ func (e *entry) endExecution(job *jobState, exec string, x *store.Execution, sta
 			return err
 		}
 	}
+	if isGrouped(x) { // saveJob starts the next of its group, and no other has waited for it
+		return e.removeIfDone(job)
+	}
 	return e.startNextAfterEnd(job, boundToNode(x))
 }
 
@@ -29,7 +32,9 @@ func (e *entry) endWithoutStartingNext(job *jobState, exec string, x *store.Exec
 		return err
 	}
 	if wasActive {
-		job.state.Active--
+		if err := e.deactivate(job, exec, x); err != nil {
+			return err
+		}
 		e.countOutcome(job, status)
 	}
 	if err := e.writeEnd(job, exec, x, status, reason); err != nil || !wasIndexed {
@@ -49,7 +54,12 @@ func (e *entry) stopWaiting(job *jobState, exec string, x *store.Execution) erro
 	case waitsInBuffer:
 		job.state.Buffer = without(job.state.Buffer, exec)
 		return e.unwatchDeadline(job, exec, x)
+	case waitsForGroupTurn:
+		return e.stopWaitingInGroup(job, exec, x)
 	case waitsInJobQueue:
+		if isGrouped(x) {
+			return e.stopWaitingInGroup(job, exec, x)
+		}
 		return e.leaveJobQueue(job, exec, x)
 	case waitsForResume:
 		return e.leaveHold(job, exec, x)

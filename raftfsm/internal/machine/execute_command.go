@@ -207,8 +207,13 @@ func (e *entry) tryOrPostponeIfTooBig(w store.WaitingEntry, step func() error) (
 // execution tries again later. The command that caused the call, such as the end of a node, still
 // takes effect.
 func (e *entry) assignOrPostponeIfTooBig(job *jobState, exec string, x *store.Execution) error {
+	return e.placeOrPostponeIfTooBig(job, exec, x, (*entry).assignOrQueue)
+}
+
+// placeOrPostponeIfTooBig is assignOrPostponeIfTooBig with another way to assign or queue.
+func (e *entry) placeOrPostponeIfTooBig(job *jobState, exec string, x *store.Execution, place func(*entry, *jobState, string, *store.Execution) error) error {
 	before, unassigned := e.savepoint(), copyBeforeAssign(job, x)
-	err := e.assignOrQueue(job, exec, x)
+	err := place(e, job, exec, x)
 	if !recordTooBig(err) {
 		return err
 	}
@@ -224,20 +229,21 @@ type beforeAssign struct {
 	lastNode  string
 	buffer    []string
 
-	queued, queuedRetries uint64
-	queuedSuccessUpTo     string
+	queued, queuedRetries, activeGrouped uint64
+	queuedSuccessUpTo                    string
 }
 
 // copyBeforeAssign copies all that assignOrQueue may change in job and x, so that it can be undone.
 func copyBeforeAssign(job *jobState, x *store.Execution) beforeAssign {
 	st := job.state
-	return beforeAssign{proto.CloneOf(x), st.Active, st.LastNode, st.Buffer, st.Queued, st.QueuedRetries, st.QueuedSuccessUpTo}
+	return beforeAssign{proto.CloneOf(x), st.Active, st.LastNode, st.Buffer, st.Queued, st.QueuedRetries, st.ActiveGrouped, st.QueuedSuccessUpTo}
 }
 
 // restore sets job and x back to what copyBeforeAssign has copied.
 func (b beforeAssign) restore(job *jobState, x *store.Execution) {
 	job.state.Active, job.state.LastNode, job.state.Buffer = b.active, b.lastNode, b.buffer
 	job.state.Queued, job.state.QueuedRetries, job.state.QueuedSuccessUpTo = b.queued, b.queuedRetries, b.queuedSuccessUpTo
+	job.state.ActiveGrouped = b.activeGrouped
 	proto.Reset(x)
 	proto.Merge(x, b.execution)
 }

@@ -127,6 +127,9 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	}
 	boundNode := x.Target
 	overlapping, err := e.countOverlapping(job, boundNode)
+	if isGrouped(x) && err == nil {
+		overlapping, err = e.countInWayOfRedrive(job, x)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -145,6 +148,8 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	case tooEarly:
 		x.ReadyAt = x.TriggerTime
 		err = e.parkTrigger(job, c.Execution, x)
+	case isGrouped(x):
+		err = e.joinGroup(job, c.Execution, x)
 	case wouldOverlap && usesJobQueue(job.definition(), x):
 		err = e.enterJobQueue(job, c.Execution, x)
 	default:
@@ -207,6 +212,9 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 // allowsOrQueuesOverlap reports whether an execution's policy lets it start, or wait in its job's queue,
 // while others of the job are active.
 func allowsOrQueuesOverlap(def *store.Definition, x *store.Execution) bool {
+	if isGrouped(x) {
+		return groupOverlapOf(def, x) != store.Overlap_OVERLAP_SKIP
+	}
 	return usesJobQueue(def, x) || overlapOf(def, x) == store.Overlap_OVERLAP_ALLOW_ALL
 }
 

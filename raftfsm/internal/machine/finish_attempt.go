@@ -166,6 +166,11 @@ func retriesExhausted(r *store.Retry, x *store.Execution, c *command.Finish) boo
 // waitUntil has an execution wait for the time of its next attempt. It still counts as active
 // for the overlap policy.
 func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int64) error {
+	if isGrouped(x) { // it holds up only its group
+		if err := e.releaseSlot(x); err != nil {
+			return err
+		}
+	}
 	x.Wait, x.ReadyAt, x.Node, x.Incarnation = waitsForReadyTime, at, "", 0
 	x.RecallAt = notRecalled // it is on no node now, so drop any request that its node give it back
 	e.wakePlannerAt(at)

@@ -240,7 +240,11 @@ func (e *entry) listQueuedWhile(job *jobState, fits func(*store.Execution) bool)
 		}
 	}
 	held, err := e.listHeldAsideWhile(job, fits)
-	return append(out, held...), err
+	if err != nil {
+		return nil, err
+	}
+	inLines, err := e.listLinesWhile(job, fits)
+	return slices.Concat(out, held, inLines), err
 }
 
 // endJobQueuesFor ends the queued executions (OverlapQueue) that only a removed node could run, as many

@@ -18,6 +18,8 @@ type jobState struct {
 	takenFromBuffer map[string]bool // buffered executions that startBuffered has yet to look at
 	requeuedAt      int64           // while requeue runs: the time by which the execution ranks, if that is not now
 
+	groupsToAdvance []store.GroupID // changed groups, which saveJob gives their next contender
+
 	autoRemovalSuspended bool // RemoveAfter does not apply, because the job may only look finished
 }
 
@@ -99,6 +101,9 @@ func (job *jobState) makeRecordWritable() {
 func (e *entry) saveJob(job *jobState) error {
 	if job.record == nil { // the job never existed, or retention has removed it after its deletion
 		return nil
+	}
+	if err := e.advanceGroups(job); err != nil {
+		return err
 	}
 	if err := e.shortenBuffer(job); err != nil {
 		return err
@@ -183,6 +188,7 @@ const (
 	waitsAtKey          = store.Wait_WAIT_KEY
 	waitsForReadyTime   = store.Wait_WAIT_INSTANT
 	waitsForTriggerTime = store.Wait_WAIT_TRIGGER
+	waitsForGroupTurn   = store.Wait_WAIT_GROUP
 	waitsInBuffer       = store.Wait_WAIT_OVERLAP
 	waitsInJobQueue     = store.Wait_WAIT_TURN
 	waitsForResume      = store.Wait_WAIT_PAUSE
@@ -223,7 +229,7 @@ func (e *entry) listActiveOrBufferedWhile(job *jobState, fits func(*store.Execut
 // or has seen limit of them. It leaves out those in the queue of the job, and triggers that wait for
 // their time.
 func (e *entry) eachActiveOrBuffered(job *jobState, limit int, fn func(exec string, x *store.Execution) bool) error {
-	if job.state.Active == 0 && len(job.state.Buffer) == 0 {
+	if job.state.Active+job.state.ActiveGrouped == 0 && len(job.state.Buffer) == 0 {
 		return nil
 	}
 	var keys []string
@@ -263,7 +269,7 @@ func (e *entry) eachOf(job *jobState, keys []string, fn func(exec string, x *sto
 // Its handler may ask for the job's previous successful run. So that run's record is pinned: retention
 // does not remove it while x is listed.
 func (e *entry) putInActiveIndex(job *jobState, exec string, x *store.Execution) error {
-	a := &store.Active{}
+	a := &store.Active{Grouped: isGrouped(x)}
 	if x.Wait == store.Wait_WAIT_ASSIGNED {
 		a.Node, a.Incarnation, a.Token = x.Node, x.Incarnation, x.Token
 	}

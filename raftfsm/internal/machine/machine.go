@@ -144,6 +144,8 @@ type entry struct {
 	lookedBack int // records that setPreviousSuccess has read
 	detours    detours
 
+	queuedContender bool // a group's next execution has entered a queue, which startQueued has to look at again
+
 	newNotices    []*store.FollowNotice // of executions that ended in this entry; not yet delivered
 	followSteps   int                   // notifications of followers, and other small steps for them
 	notifiedBytes int
@@ -329,6 +331,9 @@ func (e *entry) endEntry() error {
 	if e.now == 0 && e.usesLevel(command.Level4) {
 		e.now = e.applied.LogTime // the latest time in the log
 	}
+	if err := e.continueGroupSweeps(); err != nil {
+		return err
+	}
 	if err := e.continueSweeps(); err != nil {
 		return err
 	}
@@ -346,6 +351,9 @@ func (e *entry) endEntry() error {
 		// e.newNotices lists them, and they need another round.
 		if len(e.newNotices) == 0 {
 			e.passOnRevisits()
+			if len(e.m.groupSweeps) > 0 {
+				e.continueInNextEntry()
+			}
 			return nil
 		}
 	}

@@ -41,6 +41,9 @@ func (e *entry) applyOverlap(job *jobState, exec string, x *store.Execution) err
 			return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 		}
 	}
+	if isGrouped(x) {
+		return e.applyGroupOverlap(job, exec, x)
+	}
 	overlap := overlapOf(def, x)
 	if overlap == store.Overlap_OVERLAP_ALLOW_ALL {
 		return e.start(job, exec, x)

@@ -274,9 +274,9 @@ func (job *jobState) hasNodeBoundBuffered() bool {
 // has one for each node.
 func lockOf(job string, x *store.Execution) string { return store.TargetKey(job, x.Target) }
 
-// onSameNode narrows a choice of executions to those that may be on the same node as x.
+// onSameNode narrows a choice of executions to those without a group that may be on the same node as x.
 func onSameNode(x *store.Execution, want func(*store.Execution) bool) func(*store.Execution) bool {
-	return func(o *store.Execution) bool { return mayShareNode(x.Target, o.Target) && want(o) }
+	return func(o *store.Execution) bool { return !isGrouped(o) && mayShareNode(x.Target, o.Target) && want(o) }
 }
 
 // splitBuffer splits the keys of waiting executions into those that may run on boundNode, and those that

@@ -68,6 +68,9 @@ func prepareRestore(ctx context.Context, st *store.Store, now int64, dueSinceBac
 	if err := s.forgetRates(); err != nil {
 		return s.summary, err
 	}
+	if err := s.finishGroupSweeps(); err != nil {
+		return s.summary, err
+	}
 	if err := s.prepareJobs(ctx); err != nil {
 		return s.summary, err
 	}
@@ -80,6 +83,19 @@ func prepareRestore(ctx context.Context, st *store.Store, now int64, dueSinceBac
 		}
 		return r.CheckLoadable(ctx)
 	})
+}
+
+// finishGroupSweeps finishes the work on groups that was under way, so that no replaced trigger comes back.
+func (s *restorePreparer) finishGroupSweeps() error {
+	for len(s.m.groupSweeps) > 0 {
+		if err := s.e.continueGroupSweeps(); err != nil {
+			return asCorrupt(err)
+		}
+		if err := s.commitTx(); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 // prepareJobs prepares all jobs of the backup. It reads their IDs page by page.
@@ -246,6 +262,7 @@ func (s *restorePreparer) endUnfinished(id string) (more bool, err error) {
 		}
 	}
 	s.summary.Lost += len(some)
+	job.groupsToAdvance = nil // the rest of their lines ends, too
 	if err := s.e.saveJob(job); err != nil {
 		return false, err
 	}

@@ -131,6 +131,9 @@ func (e *entry) editJob(job *jobState, c *command.Put) error {
 	if err := e.updateRateLimit(old, c.Definition); err != nil {
 		return err
 	}
+	if err := e.advanceGroupsAfterEdit(job, old); err != nil {
+		return err
+	}
 	e.updateSuccessTimer(job, old)
 	if err := e.updateFollowRule(job); err != nil {
 		return err

@@ -82,7 +82,11 @@ func auditRecordExpired(job *jobState, c *command.Prune, change *store.JobChange
 // into one transaction. When one is used up, rest is left to the next command.
 func (e *entry) removeSelected(job *jobState, c *command.Prune, selected []ledgerRecord) (rest []ledgerRecord, err error) {
 	attachmentBudget, parentBudget := attachmentsMax, uint64(parentsPerExecution*pruneLimit(c))
+	keyBudget := command.MaxRecordsPerCommand
 	for i, one := range selected {
+		if more, err := e.removeEarlierKeys(job, one, &keyBudget); more || err != nil {
+			return selected[i:], err
+		}
 		if attachmentBudget -= e.countAttachments(one.x); attachmentBudget < 0 {
 			return selected[i:], nil
 		}

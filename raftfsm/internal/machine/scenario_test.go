@@ -34,6 +34,8 @@ type scenario struct {
 	keeps bool
 	// follows has jobs follow others.
 	follows bool
+	// grouped has most triggers name a group, and makes them frequent.
+	grouped bool
 	// saves has attempts save checkpoints; saved counts them.
 	saves bool
 	saved uint64
@@ -136,6 +138,9 @@ func (s *scenario) step() []*command.Result {
 func (s *scenario) command() *command.Command {
 	if s.saves && s.pick(6) == 0 {
 		return s.checkpoint()
+	}
+	if s.grouped && s.pick(3) == 0 {
+		return s.groupCommand()
 	}
 	switch k := s.pick(100); {
 	case k < 10:
@@ -255,6 +260,9 @@ func (s *scenario) put() *command.Command {
 		def.Overlap = []store.Overlap{store.Overlap_OVERLAP_ALLOW_ALL, store.Overlap_OVERLAP_BUFFER_ALL, store.Overlap_OVERLAP_QUEUE}[s.pick(3)]
 	}
 	s.follow(def)
+	if s.grouped {
+		def.PerGroup = int64(s.pick(4))
+	}
 	put := &command.Put{Job: job, Definition: def, NextDue: s.now + int64(s.pick(3000))*1e6, BaseDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
 	if rec != nil && !rec.Deleted {
 		put.BaseVersion = rec.Version

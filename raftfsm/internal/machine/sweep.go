@@ -28,8 +28,9 @@ const (
 // tryReserveSweep reports whether this log entry may look at all active and buffered executions of a job
 // at once, and counts them if so. Below feature level 5 it always may, as in older releases.
 func (e *entry) tryReserveSweep(job *jobState) bool {
-	n := int(job.state.Active) + len(job.state.Buffer)
-	if job.state.Active > 0 && e.swept+n > sweepMax && e.usesLevel(command.Level5) {
+	active := job.state.Active + job.state.ActiveGrouped
+	n := int(active) + len(job.state.Buffer)
+	if active > 0 && e.swept+n > sweepMax && e.usesLevel(command.Level5) {
 		return false
 	}
 	e.swept += n
@@ -61,7 +62,7 @@ func (e *entry) replaceInSteps(job *jobState, exec string, x *store.Execution, p
 	if err := e.saveSweep(job.id, sweep); err != nil {
 		return err
 	}
-	assigned, err := e.listAssigned(job, func(o *store.Execution) bool { return mayShareNode(x.Target, o.Target) })
+	assigned, err := e.listAssigned(job, func(o *store.Execution) bool { return !isGrouped(o) && mayShareNode(x.Target, o.Target) })
 	if err != nil {
 		return err
 	}
@@ -97,7 +98,7 @@ func (e *entry) countActivated(job *jobState, x *store.Execution) {
 // replacementOf returns the newest replacement that ends an active execution, nil if there is none.
 func (e *entry) replacementOf(job *jobState, x *store.Execution) *store.Replacement {
 	for _, r := range e.m.sweeps[job.id].GetReplacements() {
-		if r.Sequence > x.ActivatedAfter && mayShareNode(r.Target, x.Target) {
+		if !isGrouped(x) && r.Sequence > x.ActivatedAfter && mayShareNode(r.Target, x.Target) {
 			return r
 		}
 	}

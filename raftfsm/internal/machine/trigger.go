@@ -23,7 +23,15 @@ func (e *entry) trigger(c *command.Trigger) (*command.Result, error) {
 	if first, err := e.findTriggered(job, c); first != nil || err != nil {
 		return first, err
 	}
+	if strings.ContainsRune(c.Group, 0) { // it separates the parts of keys
+		return &command.Result{Code: command.Code_CODE_INVALID, Text: "the group contains a zero byte"}, nil
+	}
 	startsLater := c.At != 0 && (c.At > e.now || job.state.Paused) // without c.At, even a paused job runs
+	if c.Replace && c.Group != "" {
+		if res, err := e.replace(job, c, startsLater); res != nil || err != nil {
+			return res, err
+		}
+	}
 	if startsLater {
 		return e.triggerLater(job, c)
 	}
@@ -127,6 +135,11 @@ func (e *entry) findTriggered(job *jobState, c *command.Trigger) (*command.Resul
 	if x != nil && x.Generation == job.generation() { // one of a deleted job with the same ID does not count
 		return &command.Result{Execution: exec, Status: x.Status}, nil
 	}
+	if x == nil && exec != proposedExec && e.usesLevel(command.Level5) { // the key of a replaced trigger, which has copies by now
+		if answer, err := e.findCopy(job, exec); answer != nil || err != nil {
+			return answer, err
+		}
+	}
 	// A job that runs on every node has no record under the proposed key itself, but one per node.
 	return e.findTriggeredPerNode(job, proposedExec)
 }
@@ -138,6 +151,11 @@ func (e *entry) findTriggeredPerNode(job *jobState, keyWithoutNode string) (answ
 	if !mayHaveRecordPerNode(job, e.cmd.Now) || e.belowLevel(command.Level4) { // older releases in the cluster do not check this
 		return nil, nil
 	}
+	return e.findCopy(job, keyWithoutNode)
+}
+
+// findCopy returns the answer that names the first execution under keyWithoutNode, for whichever node, or nil.
+func (e *entry) findCopy(job *jobState, keyWithoutNode string) (answer *command.Result, err error) {
 	answerIfOfThisJob := func(exec string, x *store.Execution) (stop bool) {
 		if x.Generation == job.generation() {
 			answer = &command.Result{Execution: exec, Status: x.Status}
@@ -163,6 +181,9 @@ func isTimedTrigger(x *store.Execution) bool { return x.TriggerTime != 0 }
 // watches only the earliest of these times (NextTrigger), and none while the job is paused.
 func (e *entry) parkTrigger(job *jobState, exec string, x *store.Execution) error {
 	x.Wait, x.Node, x.Incarnation, x.DeadlineAt = waitsForTriggerTime, "", 0, 0
+	if err := e.listTimedInGroup(job, exec, x); err != nil {
+		return err
+	}
 	t := triggerEntry(exec, x)
 	if err := e.indexWaitingTrigger(job, t); err != nil {
 		return err
@@ -197,6 +218,9 @@ func (e *entry) indexWaitingTrigger(job *jobState, t store.TriggerEntry) error {
 func (e *entry) unindexWaitingTrigger(job *jobState, exec string, x *store.Execution) error {
 	if job.state.WaitingTriggers--; job.state.WaitingTriggers == 0 {
 		deleteKey(e, e.m.triggerSearchStarts, job.id)
+	}
+	if err := e.unlistTimedInGroup(job, exec, x); err != nil {
+		return err
 	}
 	return e.tx.DeleteWaitingTrigger(job.id, triggerEntry(exec, x))
 }
@@ -323,6 +347,11 @@ func (e *entry) waitingTrigger(job, exec string) (*store.Execution, error) {
 // startTrigger starts a trigger whose time has come, under the definition that the job has now.
 func (e *entry) startTrigger(job *jobState, exec string, x *store.Execution) error {
 	x.Wait, x.Priority = store.Wait_WAIT_NONE, job.definition().Priority
+	if replaced, err := e.awaitsReplacement(job, exec, x); err != nil {
+		return err
+	} else if replaced {
+		return e.writeEnd(job, exec, x, store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
+	}
 	if boundToNode(x) && e.m.sessions[x.Target] == nil { // its node has left the cluster
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
@@ -361,7 +390,7 @@ func (e *entry) startOnEachNode(job *jobState, exec string, x *store.Execution) 
 		return e.writeEnd(job, exec, x, store.Status_STATUS_MISSED, store.Reason_REASON_NODE)
 	}
 	if x.Key != "" { // the idempotency key now refers to the first copy
-		if err := e.tx.PutTriggerKey(job.id, x.Key, keys[0]); err != nil {
+		if err := e.redirectTriggerKey(job, x.Key, keys[0]); err != nil {
 			return err
 		}
 	}

@@ -333,6 +333,7 @@ const (
 	Reason_REASON_RESTORE      Reason = 15 // the job was restored from an older backup
 	Reason_REASON_MAX_LOST     Reason = 16 // the job allows no more lost attempts
 	Reason_REASON_DEPTH        Reason = 17 // too many jobs followed one another. From feature level 4 on
+	Reason_REASON_REPLACED     Reason = 90 // a newer trigger of its group replaced it. From feature level 5 on
 )
 
 // Enum value maps for Reason.
@@ -356,6 +357,7 @@ var (
 		15: "REASON_RESTORE",
 		16: "REASON_MAX_LOST",
 		17: "REASON_DEPTH",
+		90: "REASON_REPLACED",
 	}
 	Reason_value = map[string]int32{
 		"REASON_NONE":         0,
@@ -376,6 +378,7 @@ var (
 		"REASON_RESTORE":      15,
 		"REASON_MAX_LOST":     16,
 		"REASON_DEPTH":        17,
+		"REASON_REPLACED":     90,
 	}
 )
 
@@ -464,6 +467,7 @@ type Wait int32
 
 const (
 	Wait_WAIT_NONE     Wait = 0
+	Wait_WAIT_GROUP    Wait = 20 // its next attempt waits for the turn of its group. From feature level 5 on
 	Wait_WAIT_ROOM     Wait = 1  // for a live node with the handler and free capacity
 	Wait_WAIT_INSTANT  Wait = 2  // for the time of its next attempt
 	Wait_WAIT_OVERLAP  Wait = 3  // buffered behind another execution of the job
@@ -478,6 +482,7 @@ const (
 var (
 	Wait_name = map[int32]string{
 		0:  "WAIT_NONE",
+		20: "WAIT_GROUP",
 		1:  "WAIT_ROOM",
 		2:  "WAIT_INSTANT",
 		3:  "WAIT_OVERLAP",
@@ -489,6 +494,7 @@ var (
 	}
 	Wait_value = map[string]int32{
 		"WAIT_NONE":     0,
+		"WAIT_GROUP":    20,
 		"WAIT_ROOM":     1,
 		"WAIT_INSTANT":  2,
 		"WAIT_OVERLAP":  3,
@@ -624,6 +630,7 @@ type Definition struct {
 	RateLimit          int64   `protobuf:"varint,36,opt,name=rate_limit,json=rateLimit,proto3" json:"rate_limit,omitempty"`                              // at most so many attempts with the concurrency key start within rate_period; 0 = unlimited
 	RatePeriod         int64   `protobuf:"varint,37,opt,name=rate_period,json=ratePeriod,proto3" json:"rate_period,omitempty"`
 	KeepVersions       int64   `protobuf:"varint,70,opt,name=keep_versions,json=keepVersions,proto3" json:"keep_versions,omitempty"` // newest versions of the definition to keep; 0 = the scheduler's default
+	PerGroup           int64   `protobuf:"varint,90,opt,name=per_group,json=perGroup,proto3" json:"per_group,omitempty"`             // at most so many executions of a group are active; 0 = as the overlap policy says. From feature level 5 on
 	unknownFields      protoimpl.UnknownFields
 	sizeCache          protoimpl.SizeCache
 }
@@ -913,6 +920,13 @@ func (x *Definition) GetRatePeriod() int64 {
 func (x *Definition) GetKeepVersions() int64 {
 	if x != nil {
 		return x.KeepVersions
+	}
+	return 0
+}
+
+func (x *Definition) GetPerGroup() int64 {
+	if x != nil {
+		return x.PerGroup
 	}
 	return 0
 }
@@ -1538,33 +1552,35 @@ func (x *Version) GetDefinition() *Definition {
 
 // Schedule is the record schedule/{job}: how far a job has come.
 type Schedule struct {
-	state       protoimpl.MessageState `protogen:"open.v1"`
-	Generation  uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
-	NextDue     int64                  `protobuf:"varint,2,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"` // 0 = none: the schedule has ended, the job is paused, or a fixed delay waits for the end of a run
-	LastDue     int64                  `protobuf:"varint,3,opt,name=last_due,json=lastDue,proto3" json:"last_due,omitempty"` // newest due time that the ledger accounts for
-	Paused      bool                   `protobuf:"varint,5,opt,name=paused,proto3" json:"paused,omitempty"`
-	PauseActor  string                 `protobuf:"bytes,6,opt,name=pause_actor,json=pauseActor,proto3" json:"pause_actor,omitempty"`
-	PauseNote   string                 `protobuf:"bytes,7,opt,name=pause_note,json=pauseNote,proto3" json:"pause_note,omitempty"`
-	PausedAt    int64                  `protobuf:"varint,8,opt,name=paused_at,json=pausedAt,proto3" json:"paused_at,omitempty"`
-	PausedDue   int64                  `protobuf:"varint,9,opt,name=paused_due,json=pausedDue,proto3" json:"paused_due,omitempty"` // next_due when the pause began
-	Runs        uint64                 `protobuf:"varint,10,opt,name=runs,proto3" json:"runs,omitempty"`                           // scheduled executions created; counts against max_runs
-	Active      uint64                 `protobuf:"varint,11,opt,name=active,proto3" json:"active,omitempty"`                       // unfinished executions, without buffered ones
-	Buffer      []string               `protobuf:"bytes,12,rep,name=buffer,proto3" json:"buffer,omitempty"`                        // execution keys blocked by overlap, oldest first
-	Rows        uint64                 `protobuf:"varint,13,opt,name=rows,proto3" json:"rows,omitempty"`                           // ledger records of this job
-	Failures    uint32                 `protobuf:"varint,14,opt,name=failures,proto3" json:"failures,omitempty"`                   // final failures in a row
-	LastSuccess int64                  `protobuf:"varint,15,opt,name=last_success,json=lastSuccess,proto3" json:"last_success,omitempty"`
-	LastEnd     int64                  `protobuf:"varint,16,opt,name=last_end,json=lastEnd,proto3" json:"last_end,omitempty"`
-	LastStatus  Status                 `protobuf:"varint,17,opt,name=last_status,json=lastStatus,proto3,enum=chronos.store.v1.Status" json:"last_status,omitempty"`
-	Exhausted   bool                   `protobuf:"varint,18,opt,name=exhausted,proto3" json:"exhausted,omitempty"`                        // the schedule has no further due time
-	CaughtUp    uint64                 `protobuf:"varint,20,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`          // executions created by the catch-up under way
-	CatchingUp  bool                   `protobuf:"varint,21,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`    // more missed due times have no record yet
-	Withdrawn   uint64                 `protobuf:"varint,22,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                        // records of fires that were withdrawn: an earlier read may have shown them
-	LastNode    string                 `protobuf:"bytes,23,opt,name=last_node,json=lastNode,proto3" json:"last_node,omitempty"`           // node that a sticky job was last assigned to
-	SucceedFrom int64                  `protobuf:"varint,24,opt,name=succeed_from,json=succeedFrom,proto3" json:"succeed_from,omitempty"` // start of succeed_within, unless a success is later; 0 = it does not apply
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Generation    uint64                 `protobuf:"varint,1,opt,name=generation,proto3" json:"generation,omitempty"`
+	NextDue       int64                  `protobuf:"varint,2,opt,name=next_due,json=nextDue,proto3" json:"next_due,omitempty"` // 0 = none: the schedule has ended, the job is paused, or a fixed delay waits for the end of a run
+	LastDue       int64                  `protobuf:"varint,3,opt,name=last_due,json=lastDue,proto3" json:"last_due,omitempty"` // newest due time that the ledger accounts for
+	Paused        bool                   `protobuf:"varint,5,opt,name=paused,proto3" json:"paused,omitempty"`
+	PauseActor    string                 `protobuf:"bytes,6,opt,name=pause_actor,json=pauseActor,proto3" json:"pause_actor,omitempty"`
+	PauseNote     string                 `protobuf:"bytes,7,opt,name=pause_note,json=pauseNote,proto3" json:"pause_note,omitempty"`
+	PausedAt      int64                  `protobuf:"varint,8,opt,name=paused_at,json=pausedAt,proto3" json:"paused_at,omitempty"`
+	PausedDue     int64                  `protobuf:"varint,9,opt,name=paused_due,json=pausedDue,proto3" json:"paused_due,omitempty"`              // next_due when the pause began
+	Runs          uint64                 `protobuf:"varint,10,opt,name=runs,proto3" json:"runs,omitempty"`                                        // scheduled executions created; counts against max_runs
+	Active        uint64                 `protobuf:"varint,11,opt,name=active,proto3" json:"active,omitempty"`                                    // unfinished executions, without buffered ones
+	Buffer        []string               `protobuf:"bytes,12,rep,name=buffer,proto3" json:"buffer,omitempty"`                                     // execution keys blocked by overlap, oldest first
+	ActiveGrouped uint64                 `protobuf:"varint,90,opt,name=active_grouped,json=activeGrouped,proto3" json:"active_grouped,omitempty"` // active executions with a group, which active leaves out. From feature level 5 on
+	LastTurn      int64                  `protobuf:"varint,91,opt,name=last_turn,json=lastTurn,proto3" json:"last_turn,omitempty"`                // time by which the newest contender of a group was ranked. From feature level 5 on
+	Rows          uint64                 `protobuf:"varint,13,opt,name=rows,proto3" json:"rows,omitempty"`                                        // ledger records of this job
+	Failures      uint32                 `protobuf:"varint,14,opt,name=failures,proto3" json:"failures,omitempty"`                                // final failures in a row
+	LastSuccess   int64                  `protobuf:"varint,15,opt,name=last_success,json=lastSuccess,proto3" json:"last_success,omitempty"`
+	LastEnd       int64                  `protobuf:"varint,16,opt,name=last_end,json=lastEnd,proto3" json:"last_end,omitempty"`
+	LastStatus    Status                 `protobuf:"varint,17,opt,name=last_status,json=lastStatus,proto3,enum=chronos.store.v1.Status" json:"last_status,omitempty"`
+	Exhausted     bool                   `protobuf:"varint,18,opt,name=exhausted,proto3" json:"exhausted,omitempty"`                        // the schedule has no further due time
+	CaughtUp      uint64                 `protobuf:"varint,20,opt,name=caught_up,json=caughtUp,proto3" json:"caught_up,omitempty"`          // executions created by the catch-up under way
+	CatchingUp    bool                   `protobuf:"varint,21,opt,name=catching_up,json=catchingUp,proto3" json:"catching_up,omitempty"`    // more missed due times have no record yet
+	Withdrawn     uint64                 `protobuf:"varint,22,opt,name=withdrawn,proto3" json:"withdrawn,omitempty"`                        // records of fires that were withdrawn: an earlier read may have shown them
+	LastNode      string                 `protobuf:"bytes,23,opt,name=last_node,json=lastNode,proto3" json:"last_node,omitempty"`           // node that a sticky job was last assigned to
+	SucceedFrom   int64                  `protobuf:"varint,24,opt,name=succeed_from,json=succeedFrom,proto3" json:"succeed_from,omitempty"` // start of succeed_within, unless a success is later; 0 = it does not apply
 	// From feature level 4 on.
 	WaitingTriggers    uint64   `protobuf:"varint,25,opt,name=waiting_triggers,json=waitingTriggers,proto3" json:"waiting_triggers,omitempty"`            // triggers that wait for their time
 	NextTrigger        int64    `protobuf:"varint,26,opt,name=next_trigger,json=nextTrigger,proto3" json:"next_trigger,omitempty"`                        // time of the first of them, in the due index; 0 = none, or the job is paused
-	Queued             uint64   `protobuf:"varint,27,opt,name=queued,proto3" json:"queued,omitempty"`                                                     // executions that wait for their turn in the queue of the job, without the buffer
+	Queued             uint64   `protobuf:"varint,27,opt,name=queued,proto3" json:"queued,omitempty"`                                                     // executions that wait for their turn in the queue of the job or the line of a group, without the buffer
 	PauseUntil         int64    `protobuf:"varint,28,opt,name=pause_until,json=pauseUntil,proto3" json:"pause_until,omitempty"`                           // when the planner resumes the job; 0 = never
 	SkipDue            int64    `protobuf:"varint,29,opt,name=skip_due,json=skipDue,proto3" json:"skip_due,omitempty"`                                    // this due time is skipped, because a caller asked for it; 0 = none
 	UnstartedFollowRun string   `protobuf:"bytes,30,opt,name=unstarted_follow_run,json=unstartedFollowRun,proto3" json:"unstarted_follow_run,omitempty"`  // execution key of the follower that new ends join until it starts
@@ -1693,6 +1709,20 @@ func (x *Schedule) GetBuffer() []string {
 		return x.Buffer
 	}
 	return nil
+}
+
+func (x *Schedule) GetActiveGrouped() uint64 {
+	if x != nil {
+		return x.ActiveGrouped
+	}
+	return 0
+}
+
+func (x *Schedule) GetLastTurn() int64 {
+	if x != nil {
+		return x.LastTurn
+	}
+	return 0
 }
 
 func (x *Schedule) GetRows() uint64 {
@@ -2106,7 +2136,8 @@ type Execution struct {
 	KeptUntilAge          bool      `protobuf:"varint,112,opt,name=kept_until_age,json=keptUntilAge,proto3" json:"kept_until_age,omitempty"`                        // it is in kept/ like a trigger with an idempotency key. From feature level 5 on
 	PreviousSuccessUpTo   string    `protobuf:"bytes,61,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"`   // execution key: the job's previous success is the newest one with this key or a lower one; "" = not fixed
 	// From feature level 5 on.
-	Group         string `protobuf:"bytes,90,opt,name=group,proto3" json:"group,omitempty"` // what a trigger is about; "" = nothing
+	Group         string `protobuf:"bytes,90,opt,name=group,proto3" json:"group,omitempty"`                                       // what a trigger is about; "" = nothing
+	GroupPosition uint64 `protobuf:"varint,91,opt,name=group_position,json=groupPosition,proto3" json:"group_position,omitempty"` // in the lists of its group
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -2533,6 +2564,209 @@ func (x *Execution) GetGroup() string {
 	return ""
 }
 
+func (x *Execution) GetGroupPosition() uint64 {
+	if x != nil {
+		return x.GroupPosition
+	}
+	return 0
+}
+
+// Group is the record groups/{job}/{name}/{node}. It counts the entries that a group has in members/, and
+// exists while it has unfinished executions whose time has come. From feature level 5 on.
+type Group struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Active        uint64                 `protobuf:"varint,1,opt,name=active,proto3" json:"active,omitempty"`
+	InLine        uint64                 `protobuf:"varint,2,opt,name=in_line,json=inLine,proto3" json:"in_line,omitempty"`
+	Retries       uint64                 `protobuf:"varint,3,opt,name=retries,proto3" json:"retries,omitempty"`    // active ones with WAIT_GROUP
+	Running       uint64                 `protobuf:"varint,4,opt,name=running,proto3" json:"running,omitempty"`    // active ones that are on a node
+	Contender     string                 `protobuf:"bytes,5,opt,name=contender,proto3" json:"contender,omitempty"` // execution key of the active one that waits for a slot or a node; "" = none
+	NextPosition  uint64                 `protobuf:"varint,6,opt,name=next_position,json=nextPosition,proto3" json:"next_position,omitempty"`
+	ActiveFrom    uint64                 `protobuf:"varint,7,opt,name=active_from,json=activeFrom,proto3" json:"active_from,omitempty"` // the list has no entry before this position
+	LineFrom      uint64                 `protobuf:"varint,8,opt,name=line_from,json=lineFrom,proto3" json:"line_from,omitempty"`
+	RetriesFrom   uint64                 `protobuf:"varint,9,opt,name=retries_from,json=retriesFrom,proto3" json:"retries_from,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *Group) Reset() {
+	*x = Group{}
+	mi := &file_store_record_proto_msgTypes[11]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *Group) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*Group) ProtoMessage() {}
+
+func (x *Group) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[11]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use Group.ProtoReflect.Descriptor instead.
+func (*Group) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{11}
+}
+
+func (x *Group) GetActive() uint64 {
+	if x != nil {
+		return x.Active
+	}
+	return 0
+}
+
+func (x *Group) GetInLine() uint64 {
+	if x != nil {
+		return x.InLine
+	}
+	return 0
+}
+
+func (x *Group) GetRetries() uint64 {
+	if x != nil {
+		return x.Retries
+	}
+	return 0
+}
+
+func (x *Group) GetRunning() uint64 {
+	if x != nil {
+		return x.Running
+	}
+	return 0
+}
+
+func (x *Group) GetContender() string {
+	if x != nil {
+		return x.Contender
+	}
+	return ""
+}
+
+func (x *Group) GetNextPosition() uint64 {
+	if x != nil {
+		return x.NextPosition
+	}
+	return 0
+}
+
+func (x *Group) GetActiveFrom() uint64 {
+	if x != nil {
+		return x.ActiveFrom
+	}
+	return 0
+}
+
+func (x *Group) GetLineFrom() uint64 {
+	if x != nil {
+		return x.LineFrom
+	}
+	return 0
+}
+
+func (x *Group) GetRetriesFrom() uint64 {
+	if x != nil {
+		return x.RetriesFrom
+	}
+	return 0
+}
+
+// GroupSweep is the record groupsweeps/{job}/{kind}{name}/{node}: work on groups that later log entries
+// continue. From feature level 5 on.
+type GroupSweep struct {
+	state         protoimpl.MessageState `protogen:"open.v1"`
+	Below         uint64                 `protobuf:"varint,1,opt,name=below,proto3" json:"below,omitempty"`                                   // it applies to members with a lower position
+	Spared        string                 `protobuf:"bytes,2,opt,name=spared,proto3" json:"spared,omitempty"`                                  // execution key of one to which it does not apply
+	List          uint32                 `protobuf:"varint,3,opt,name=list,proto3" json:"list,omitempty"`                                     // how many of the group's lists it has been through
+	FromPosition  uint64                 `protobuf:"varint,4,opt,name=from_position,json=fromPosition,proto3" json:"from_position,omitempty"` // where it continues in the next one
+	FromGroup     string                 `protobuf:"bytes,5,opt,name=from_group,json=fromGroup,proto3" json:"from_group,omitempty"`           // where it continues, if it goes through the groups of a job
+	FromNode      string                 `protobuf:"bytes,6,opt,name=from_node,json=fromNode,proto3" json:"from_node,omitempty"`
+	unknownFields protoimpl.UnknownFields
+	sizeCache     protoimpl.SizeCache
+}
+
+func (x *GroupSweep) Reset() {
+	*x = GroupSweep{}
+	mi := &file_store_record_proto_msgTypes[12]
+	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+	ms.StoreMessageInfo(mi)
+}
+
+func (x *GroupSweep) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*GroupSweep) ProtoMessage() {}
+
+func (x *GroupSweep) ProtoReflect() protoreflect.Message {
+	mi := &file_store_record_proto_msgTypes[12]
+	if x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use GroupSweep.ProtoReflect.Descriptor instead.
+func (*GroupSweep) Descriptor() ([]byte, []int) {
+	return file_store_record_proto_rawDescGZIP(), []int{12}
+}
+
+func (x *GroupSweep) GetBelow() uint64 {
+	if x != nil {
+		return x.Below
+	}
+	return 0
+}
+
+func (x *GroupSweep) GetSpared() string {
+	if x != nil {
+		return x.Spared
+	}
+	return ""
+}
+
+func (x *GroupSweep) GetList() uint32 {
+	if x != nil {
+		return x.List
+	}
+	return 0
+}
+
+func (x *GroupSweep) GetFromPosition() uint64 {
+	if x != nil {
+		return x.FromPosition
+	}
+	return 0
+}
+
+func (x *GroupSweep) GetFromGroup() string {
+	if x != nil {
+		return x.FromGroup
+	}
+	return ""
+}
+
+func (x *GroupSweep) GetFromNode() string {
+	if x != nil {
+		return x.FromNode
+	}
+	return ""
+}
+
 // Attempt is one attempt in the history of an execution.
 type Attempt struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -2554,7 +2788,7 @@ type Attempt struct {
 
 func (x *Attempt) Reset() {
 	*x = Attempt{}
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[13]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2566,7 +2800,7 @@ func (x *Attempt) String() string {
 func (*Attempt) ProtoMessage() {}
 
 func (x *Attempt) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[11]
+	mi := &file_store_record_proto_msgTypes[13]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2579,7 +2813,7 @@ func (x *Attempt) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Attempt.ProtoReflect.Descriptor instead.
 func (*Attempt) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{11}
+	return file_store_record_proto_rawDescGZIP(), []int{13}
 }
 
 func (x *Attempt) GetNumber() int32 {
@@ -2677,7 +2911,7 @@ type Payload struct {
 
 func (x *Payload) Reset() {
 	*x = Payload{}
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[14]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2689,7 +2923,7 @@ func (x *Payload) String() string {
 func (*Payload) ProtoMessage() {}
 
 func (x *Payload) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[12]
+	mi := &file_store_record_proto_msgTypes[14]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2702,7 +2936,7 @@ func (x *Payload) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Payload.ProtoReflect.Descriptor instead.
 func (*Payload) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{12}
+	return file_store_record_proto_rawDescGZIP(), []int{14}
 }
 
 func (x *Payload) GetData() []byte {
@@ -2724,7 +2958,7 @@ type Progress struct {
 
 func (x *Progress) Reset() {
 	*x = Progress{}
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[15]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2736,7 +2970,7 @@ func (x *Progress) String() string {
 func (*Progress) ProtoMessage() {}
 
 func (x *Progress) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[13]
+	mi := &file_store_record_proto_msgTypes[15]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2749,7 +2983,7 @@ func (x *Progress) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Progress.ProtoReflect.Descriptor instead.
 func (*Progress) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{13}
+	return file_store_record_proto_rawDescGZIP(), []int{15}
 }
 
 func (x *Progress) GetDone() int64 {
@@ -2783,7 +3017,7 @@ type Logs struct {
 
 func (x *Logs) Reset() {
 	*x = Logs{}
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[16]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2795,7 +3029,7 @@ func (x *Logs) String() string {
 func (*Logs) ProtoMessage() {}
 
 func (x *Logs) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[14]
+	mi := &file_store_record_proto_msgTypes[16]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2808,7 +3042,7 @@ func (x *Logs) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Logs.ProtoReflect.Descriptor instead.
 func (*Logs) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{14}
+	return file_store_record_proto_rawDescGZIP(), []int{16}
 }
 
 func (x *Logs) GetAttempts() []*AttemptLog {
@@ -2829,7 +3063,7 @@ type AttemptLog struct {
 
 func (x *AttemptLog) Reset() {
 	*x = AttemptLog{}
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[17]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2841,7 +3075,7 @@ func (x *AttemptLog) String() string {
 func (*AttemptLog) ProtoMessage() {}
 
 func (x *AttemptLog) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[15]
+	mi := &file_store_record_proto_msgTypes[17]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2854,7 +3088,7 @@ func (x *AttemptLog) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use AttemptLog.ProtoReflect.Descriptor instead.
 func (*AttemptLog) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{15}
+	return file_store_record_proto_rawDescGZIP(), []int{17}
 }
 
 func (x *AttemptLog) GetNumber() int32 {
@@ -2886,7 +3120,7 @@ type Checkpoint struct {
 
 func (x *Checkpoint) Reset() {
 	*x = Checkpoint{}
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[18]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2898,7 +3132,7 @@ func (x *Checkpoint) String() string {
 func (*Checkpoint) ProtoMessage() {}
 
 func (x *Checkpoint) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[16]
+	mi := &file_store_record_proto_msgTypes[18]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2911,7 +3145,7 @@ func (x *Checkpoint) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Checkpoint.ProtoReflect.Descriptor instead.
 func (*Checkpoint) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{16}
+	return file_store_record_proto_rawDescGZIP(), []int{18}
 }
 
 func (x *Checkpoint) GetData() []byte {
@@ -2967,7 +3201,7 @@ type ChangeGroup struct {
 
 func (x *ChangeGroup) Reset() {
 	*x = ChangeGroup{}
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[19]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -2979,7 +3213,7 @@ func (x *ChangeGroup) String() string {
 func (*ChangeGroup) ProtoMessage() {}
 
 func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[17]
+	mi := &file_store_record_proto_msgTypes[19]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -2992,7 +3226,7 @@ func (x *ChangeGroup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ChangeGroup.ProtoReflect.Descriptor instead.
 func (*ChangeGroup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{17}
+	return file_store_record_proto_rawDescGZIP(), []int{19}
 }
 
 func (x *ChangeGroup) GetChanges() []*ListedChange {
@@ -3013,7 +3247,7 @@ type ListedChange struct {
 
 func (x *ListedChange) Reset() {
 	*x = ListedChange{}
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[20]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3025,7 +3259,7 @@ func (x *ListedChange) String() string {
 func (*ListedChange) ProtoMessage() {}
 
 func (x *ListedChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[18]
+	mi := &file_store_record_proto_msgTypes[20]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3038,7 +3272,7 @@ func (x *ListedChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use ListedChange.ProtoReflect.Descriptor instead.
 func (*ListedChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{18}
+	return file_store_record_proto_rawDescGZIP(), []int{20}
 }
 
 func (x *ListedChange) GetNumber() uint64 {
@@ -3069,7 +3303,7 @@ type JobChange struct {
 
 func (x *JobChange) Reset() {
 	*x = JobChange{}
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[21]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3081,7 +3315,7 @@ func (x *JobChange) String() string {
 func (*JobChange) ProtoMessage() {}
 
 func (x *JobChange) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[19]
+	mi := &file_store_record_proto_msgTypes[21]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3094,7 +3328,7 @@ func (x *JobChange) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use JobChange.ProtoReflect.Descriptor instead.
 func (*JobChange) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{19}
+	return file_store_record_proto_rawDescGZIP(), []int{21}
 }
 
 func (x *JobChange) GetAt() int64 {
@@ -3144,7 +3378,7 @@ type Events struct {
 
 func (x *Events) Reset() {
 	*x = Events{}
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[22]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3156,7 +3390,7 @@ func (x *Events) String() string {
 func (*Events) ProtoMessage() {}
 
 func (x *Events) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[20]
+	mi := &file_store_record_proto_msgTypes[22]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3169,7 +3403,7 @@ func (x *Events) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Events.ProtoReflect.Descriptor instead.
 func (*Events) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{20}
+	return file_store_record_proto_rawDescGZIP(), []int{22}
 }
 
 func (x *Events) GetCheck() uint32 {
@@ -3204,7 +3438,7 @@ type RemovedEvents struct {
 
 func (x *RemovedEvents) Reset() {
 	*x = RemovedEvents{}
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[23]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3216,7 +3450,7 @@ func (x *RemovedEvents) String() string {
 func (*RemovedEvents) ProtoMessage() {}
 
 func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[21]
+	mi := &file_store_record_proto_msgTypes[23]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3229,7 +3463,7 @@ func (x *RemovedEvents) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RemovedEvents.ProtoReflect.Descriptor instead.
 func (*RemovedEvents) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{21}
+	return file_store_record_proto_rawDescGZIP(), []int{23}
 }
 
 func (x *RemovedEvents) GetNumber() uint64 {
@@ -3260,7 +3494,7 @@ type FailureIndex struct {
 
 func (x *FailureIndex) Reset() {
 	*x = FailureIndex{}
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[24]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3272,7 +3506,7 @@ func (x *FailureIndex) String() string {
 func (*FailureIndex) ProtoMessage() {}
 
 func (x *FailureIndex) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[22]
+	mi := &file_store_record_proto_msgTypes[24]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3285,7 +3519,7 @@ func (x *FailureIndex) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FailureIndex.ProtoReflect.Descriptor instead.
 func (*FailureIndex) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{22}
+	return file_store_record_proto_rawDescGZIP(), []int{24}
 }
 
 func (x *FailureIndex) GetJob() string {
@@ -3325,7 +3559,7 @@ type Places struct {
 
 func (x *Places) Reset() {
 	*x = Places{}
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[25]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3337,7 +3571,7 @@ func (x *Places) String() string {
 func (*Places) ProtoMessage() {}
 
 func (x *Places) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[23]
+	mi := &file_store_record_proto_msgTypes[25]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3350,7 +3584,7 @@ func (x *Places) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Places.ProtoReflect.Descriptor instead.
 func (*Places) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{23}
+	return file_store_record_proto_rawDescGZIP(), []int{25}
 }
 
 func (x *Places) GetTaken() uint64 {
@@ -3400,7 +3634,7 @@ type RateWindow struct {
 
 func (x *RateWindow) Reset() {
 	*x = RateWindow{}
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[26]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3412,7 +3646,7 @@ func (x *RateWindow) String() string {
 func (*RateWindow) ProtoMessage() {}
 
 func (x *RateWindow) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[24]
+	mi := &file_store_record_proto_msgTypes[26]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3425,7 +3659,7 @@ func (x *RateWindow) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use RateWindow.ProtoReflect.Descriptor instead.
 func (*RateWindow) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{24}
+	return file_store_record_proto_rawDescGZIP(), []int{26}
 }
 
 func (x *RateWindow) GetPeriod() int64 {
@@ -3460,7 +3694,7 @@ type Started struct {
 
 func (x *Started) Reset() {
 	*x = Started{}
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[27]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3472,7 +3706,7 @@ func (x *Started) String() string {
 func (*Started) ProtoMessage() {}
 
 func (x *Started) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[25]
+	mi := &file_store_record_proto_msgTypes[27]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3485,7 +3719,7 @@ func (x *Started) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Started.ProtoReflect.Descriptor instead.
 func (*Started) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{25}
+	return file_store_record_proto_rawDescGZIP(), []int{27}
 }
 
 func (x *Started) GetLast() int64 {
@@ -3516,7 +3750,7 @@ type Follower struct {
 
 func (x *Follower) Reset() {
 	*x = Follower{}
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[28]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3528,7 +3762,7 @@ func (x *Follower) String() string {
 func (*Follower) ProtoMessage() {}
 
 func (x *Follower) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[26]
+	mi := &file_store_record_proto_msgTypes[28]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3541,7 +3775,7 @@ func (x *Follower) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Follower.ProtoReflect.Descriptor instead.
 func (*Follower) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{26}
+	return file_store_record_proto_rawDescGZIP(), []int{28}
 }
 
 func (x *Follower) GetGeneration() uint64 {
@@ -3578,7 +3812,7 @@ type FollowNotice struct {
 
 func (x *FollowNotice) Reset() {
 	*x = FollowNotice{}
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[29]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3590,7 +3824,7 @@ func (x *FollowNotice) String() string {
 func (*FollowNotice) ProtoMessage() {}
 
 func (x *FollowNotice) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[27]
+	mi := &file_store_record_proto_msgTypes[29]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3603,7 +3837,7 @@ func (x *FollowNotice) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use FollowNotice.ProtoReflect.Descriptor instead.
 func (*FollowNotice) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{27}
+	return file_store_record_proto_rawDescGZIP(), []int{29}
 }
 
 func (x *FollowNotice) GetParent() *Parent {
@@ -3646,7 +3880,7 @@ type Parent struct {
 
 func (x *Parent) Reset() {
 	*x = Parent{}
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[30]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3658,7 +3892,7 @@ func (x *Parent) String() string {
 func (*Parent) ProtoMessage() {}
 
 func (x *Parent) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[28]
+	mi := &file_store_record_proto_msgTypes[30]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3671,7 +3905,7 @@ func (x *Parent) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Parent.ProtoReflect.Descriptor instead.
 func (*Parent) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{28}
+	return file_store_record_proto_rawDescGZIP(), []int{30}
 }
 
 func (x *Parent) GetJob() string {
@@ -3758,7 +3992,7 @@ type Lock struct {
 
 func (x *Lock) Reset() {
 	*x = Lock{}
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[31]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3770,7 +4004,7 @@ func (x *Lock) String() string {
 func (*Lock) ProtoMessage() {}
 
 func (x *Lock) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[29]
+	mi := &file_store_record_proto_msgTypes[31]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3783,7 +4017,7 @@ func (x *Lock) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Lock.ProtoReflect.Descriptor instead.
 func (*Lock) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{29}
+	return file_store_record_proto_rawDescGZIP(), []int{31}
 }
 
 func (x *Lock) GetExecution() string {
@@ -3829,7 +4063,7 @@ type Held struct {
 
 func (x *Held) Reset() {
 	*x = Held{}
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[32]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3841,7 +4075,7 @@ func (x *Held) String() string {
 func (*Held) ProtoMessage() {}
 
 func (x *Held) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[30]
+	mi := &file_store_record_proto_msgTypes[32]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3854,7 +4088,7 @@ func (x *Held) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Held.ProtoReflect.Descriptor instead.
 func (*Held) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{30}
+	return file_store_record_proto_rawDescGZIP(), []int{32}
 }
 
 func (x *Held) GetNode() string {
@@ -3905,7 +4139,7 @@ type Sweep struct {
 
 func (x *Sweep) Reset() {
 	*x = Sweep{}
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3917,7 +4151,7 @@ func (x *Sweep) String() string {
 func (*Sweep) ProtoMessage() {}
 
 func (x *Sweep) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[31]
+	mi := &file_store_record_proto_msgTypes[33]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3930,7 +4164,7 @@ func (x *Sweep) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Sweep.ProtoReflect.Descriptor instead.
 func (*Sweep) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{31}
+	return file_store_record_proto_rawDescGZIP(), []int{33}
 }
 
 func (x *Sweep) GetAfter() string {
@@ -3966,7 +4200,7 @@ type Replacement struct {
 
 func (x *Replacement) Reset() {
 	*x = Replacement{}
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -3978,7 +4212,7 @@ func (x *Replacement) String() string {
 func (*Replacement) ProtoMessage() {}
 
 func (x *Replacement) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[32]
+	mi := &file_store_record_proto_msgTypes[34]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3991,7 +4225,7 @@ func (x *Replacement) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Replacement.ProtoReflect.Descriptor instead.
 func (*Replacement) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{32}
+	return file_store_record_proto_rawDescGZIP(), []int{34}
 }
 
 func (x *Replacement) GetTarget() string {
@@ -4023,13 +4257,14 @@ type Active struct {
 	Incarnation         uint64                 `protobuf:"varint,2,opt,name=incarnation,proto3" json:"incarnation,omitempty"`
 	Token               uint64                 `protobuf:"varint,3,opt,name=token,proto3" json:"token,omitempty"`
 	PreviousSuccessUpTo string                 `protobuf:"bytes,4,opt,name=previous_success_up_to,json=previousSuccessUpTo,proto3" json:"previous_success_up_to,omitempty"` // as in the execution; "" = not fixed, or there is none
+	Grouped             bool                   `protobuf:"varint,90,opt,name=grouped,proto3" json:"grouped,omitempty"`                                                      // the execution has a group. From feature level 5 on
 	unknownFields       protoimpl.UnknownFields
 	sizeCache           protoimpl.SizeCache
 }
 
 func (x *Active) Reset() {
 	*x = Active{}
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4041,7 +4276,7 @@ func (x *Active) String() string {
 func (*Active) ProtoMessage() {}
 
 func (x *Active) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[33]
+	mi := &file_store_record_proto_msgTypes[35]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4054,7 +4289,7 @@ func (x *Active) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Active.ProtoReflect.Descriptor instead.
 func (*Active) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{33}
+	return file_store_record_proto_rawDescGZIP(), []int{35}
 }
 
 func (x *Active) GetNode() string {
@@ -4085,6 +4320,13 @@ func (x *Active) GetPreviousSuccessUpTo() string {
 	return ""
 }
 
+func (x *Active) GetGrouped() bool {
+	if x != nil {
+		return x.Grouped
+	}
+	return false
+}
+
 // Session is the record nodes/{id}: what a node last reported about itself.
 type Session struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
@@ -4103,7 +4345,7 @@ type Session struct {
 
 func (x *Session) Reset() {
 	*x = Session{}
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4115,7 +4357,7 @@ func (x *Session) String() string {
 func (*Session) ProtoMessage() {}
 
 func (x *Session) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[34]
+	mi := &file_store_record_proto_msgTypes[36]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4128,7 +4370,7 @@ func (x *Session) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Session.ProtoReflect.Descriptor instead.
 func (*Session) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{34}
+	return file_store_record_proto_rawDescGZIP(), []int{36}
 }
 
 func (x *Session) GetIncarnation() uint64 {
@@ -4214,7 +4456,7 @@ type Applied struct {
 
 func (x *Applied) Reset() {
 	*x = Applied{}
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4226,7 +4468,7 @@ func (x *Applied) String() string {
 func (*Applied) ProtoMessage() {}
 
 func (x *Applied) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[35]
+	mi := &file_store_record_proto_msgTypes[37]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4239,7 +4481,7 @@ func (x *Applied) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Applied.ProtoReflect.Descriptor instead.
 func (*Applied) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{35}
+	return file_store_record_proto_rawDescGZIP(), []int{37}
 }
 
 func (x *Applied) GetIndex() uint64 {
@@ -4323,7 +4565,7 @@ type Format struct {
 
 func (x *Format) Reset() {
 	*x = Format{}
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4335,7 +4577,7 @@ func (x *Format) String() string {
 func (*Format) ProtoMessage() {}
 
 func (x *Format) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[36]
+	mi := &file_store_record_proto_msgTypes[38]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4348,7 +4590,7 @@ func (x *Format) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Format.ProtoReflect.Descriptor instead.
 func (*Format) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{36}
+	return file_store_record_proto_rawDescGZIP(), []int{38}
 }
 
 func (x *Format) GetVersion() uint32 {
@@ -4376,7 +4618,7 @@ type Answers struct {
 
 func (x *Answers) Reset() {
 	*x = Answers{}
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4388,7 +4630,7 @@ func (x *Answers) String() string {
 func (*Answers) ProtoMessage() {}
 
 func (x *Answers) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[37]
+	mi := &file_store_record_proto_msgTypes[39]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4401,7 +4643,7 @@ func (x *Answers) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answers.ProtoReflect.Descriptor instead.
 func (*Answers) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{37}
+	return file_store_record_proto_rawDescGZIP(), []int{39}
 }
 
 func (x *Answers) GetAnswers() []*Answer {
@@ -4422,7 +4664,7 @@ type Answer struct {
 
 func (x *Answer) Reset() {
 	*x = Answer{}
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[40]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4434,7 +4676,7 @@ func (x *Answer) String() string {
 func (*Answer) ProtoMessage() {}
 
 func (x *Answer) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[38]
+	mi := &file_store_record_proto_msgTypes[40]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4447,7 +4689,7 @@ func (x *Answer) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Answer.ProtoReflect.Descriptor instead.
 func (*Answer) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{38}
+	return file_store_record_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *Answer) GetCommand() []byte {
@@ -4468,13 +4710,14 @@ func (x *Answer) GetResult() []byte {
 type Reference struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Execution     string                 `protobuf:"bytes,1,opt,name=execution,proto3" json:"execution,omitempty"`
+	EarlierKey    string                 `protobuf:"bytes,2,opt,name=earlier_key,json=earlierKey,proto3" json:"earlier_key,omitempty"` // that the execution had before a trigger with this one replaced it. From feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
 
 func (x *Reference) Reset() {
 	*x = Reference{}
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[41]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4486,7 +4729,7 @@ func (x *Reference) String() string {
 func (*Reference) ProtoMessage() {}
 
 func (x *Reference) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[39]
+	mi := &file_store_record_proto_msgTypes[41]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4499,12 +4742,19 @@ func (x *Reference) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Reference.ProtoReflect.Descriptor instead.
 func (*Reference) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{39}
+	return file_store_record_proto_rawDescGZIP(), []int{41}
 }
 
 func (x *Reference) GetExecution() string {
 	if x != nil {
 		return x.Execution
+	}
+	return ""
+}
+
+func (x *Reference) GetEarlierKey() string {
+	if x != nil {
+		return x.EarlierKey
 	}
 	return ""
 }
@@ -4524,7 +4774,7 @@ type Backup struct {
 
 func (x *Backup) Reset() {
 	*x = Backup{}
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[42]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4536,7 +4786,7 @@ func (x *Backup) String() string {
 func (*Backup) ProtoMessage() {}
 
 func (x *Backup) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[40]
+	mi := &file_store_record_proto_msgTypes[42]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4549,7 +4799,7 @@ func (x *Backup) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Backup.ProtoReflect.Descriptor instead.
 func (*Backup) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{40}
+	return file_store_record_proto_rawDescGZIP(), []int{42}
 }
 
 func (x *Backup) GetLogId() string {
@@ -4609,7 +4859,7 @@ type Loading struct {
 
 func (x *Loading) Reset() {
 	*x = Loading{}
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[43]
 	ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 	ms.StoreMessageInfo(mi)
 }
@@ -4621,7 +4871,7 @@ func (x *Loading) String() string {
 func (*Loading) ProtoMessage() {}
 
 func (x *Loading) ProtoReflect() protoreflect.Message {
-	mi := &file_store_record_proto_msgTypes[41]
+	mi := &file_store_record_proto_msgTypes[43]
 	if x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -4634,7 +4884,7 @@ func (x *Loading) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use Loading.ProtoReflect.Descriptor instead.
 func (*Loading) Descriptor() ([]byte, []int) {
-	return file_store_record_proto_rawDescGZIP(), []int{41}
+	return file_store_record_proto_rawDescGZIP(), []int{43}
 }
 
 func (x *Loading) GetId() []byte {
@@ -4683,7 +4933,7 @@ var File_store_record_proto protoreflect.FileDescriptor
 
 const file_store_record_proto_rawDesc = "" +
 	"\n" +
-	"\x12store/record.proto\x12\x10chronos.store.v1\"\xa8\v\n" +
+	"\x12store/record.proto\x12\x10chronos.store.v1\"\xc5\v\n" +
 	"\n" +
 	"Definition\x12\x1a\n" +
 	"\bschedule\x18\x01 \x01(\tR\bschedule\x12\x18\n" +
@@ -4731,7 +4981,8 @@ const file_store_record_proto_rawDesc = "" +
 	"rate_limit\x18$ \x01(\x03R\trateLimit\x12\x1f\n" +
 	"\vrate_period\x18% \x01(\x03R\n" +
 	"ratePeriod\x12#\n" +
-	"\rkeep_versions\x18F \x01(\x03R\fkeepVersions\"\x91\x01\n" +
+	"\rkeep_versions\x18F \x01(\x03R\fkeepVersions\x12\x1b\n" +
+	"\tper_group\x18Z \x01(\x03R\bperGroup\"\x91\x01\n" +
 	"\x06Follow\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12/\n" +
 	"\x06labels\x18\x02 \x03(\v2\x17.chronos.store.v1.LabelR\x06labels\x120\n" +
@@ -4800,7 +5051,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xb6\v\n" +
+	"definition\"\xfa\v\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4818,7 +5069,9 @@ const file_store_record_proto_rawDesc = "" +
 	"\x04runs\x18\n" +
 	" \x01(\x04R\x04runs\x12\x16\n" +
 	"\x06active\x18\v \x01(\x04R\x06active\x12\x16\n" +
-	"\x06buffer\x18\f \x03(\tR\x06buffer\x12\x12\n" +
+	"\x06buffer\x18\f \x03(\tR\x06buffer\x12%\n" +
+	"\x0eactive_grouped\x18Z \x01(\x04R\ractiveGrouped\x12\x1b\n" +
+	"\tlast_turn\x18[ \x01(\x03R\blastTurn\x12\x12\n" +
 	"\x04rows\x18\r \x01(\x04R\x04rows\x12\x1a\n" +
 	"\bfailures\x18\x0e \x01(\rR\bfailures\x12!\n" +
 	"\flast_success\x18\x0f \x01(\x03R\vlastSuccess\x12\x19\n" +
@@ -4870,7 +5123,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\bcanceled\x18\n" +
 	" \x01(\x04R\bcanceled\x12\x18\n" +
 	"\askipped\x18\v \x01(\x04R\askipped\x12\x16\n" +
-	"\x06closed\x18\f \x01(\bR\x06closed\"\xb8\x0e\n" +
+	"\x06closed\x18\f \x01(\bR\x06closed\"\xdf\x0e\n" +
 	"\tExecution\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -4937,7 +5190,28 @@ const file_store_record_proto_rawDesc = "" +
 	"\x10kept_for_redrive\x18o \x01(\bR\x0ekeptForRedrive\x12$\n" +
 	"\x0ekept_until_age\x18p \x01(\bR\fkeptUntilAge\x123\n" +
 	"\x16previous_success_up_to\x18= \x01(\tR\x13previousSuccessUpTo\x12\x14\n" +
-	"\x05group\x18Z \x01(\tR\x05group\"\xdc\x02\n" +
+	"\x05group\x18Z \x01(\tR\x05group\x12%\n" +
+	"\x0egroup_position\x18[ \x01(\x04R\rgroupPosition\"\x90\x02\n" +
+	"\x05Group\x12\x16\n" +
+	"\x06active\x18\x01 \x01(\x04R\x06active\x12\x17\n" +
+	"\ain_line\x18\x02 \x01(\x04R\x06inLine\x12\x18\n" +
+	"\aretries\x18\x03 \x01(\x04R\aretries\x12\x18\n" +
+	"\arunning\x18\x04 \x01(\x04R\arunning\x12\x1c\n" +
+	"\tcontender\x18\x05 \x01(\tR\tcontender\x12#\n" +
+	"\rnext_position\x18\x06 \x01(\x04R\fnextPosition\x12\x1f\n" +
+	"\vactive_from\x18\a \x01(\x04R\n" +
+	"activeFrom\x12\x1b\n" +
+	"\tline_from\x18\b \x01(\x04R\blineFrom\x12!\n" +
+	"\fretries_from\x18\t \x01(\x04R\vretriesFrom\"\xaf\x01\n" +
+	"\n" +
+	"GroupSweep\x12\x14\n" +
+	"\x05below\x18\x01 \x01(\x04R\x05below\x12\x16\n" +
+	"\x06spared\x18\x02 \x01(\tR\x06spared\x12\x12\n" +
+	"\x04list\x18\x03 \x01(\rR\x04list\x12#\n" +
+	"\rfrom_position\x18\x04 \x01(\x04R\ffromPosition\x12\x1d\n" +
+	"\n" +
+	"from_group\x18\x05 \x01(\tR\tfromGroup\x12\x1b\n" +
+	"\tfrom_node\x18\x06 \x01(\tR\bfromNode\"\xdc\x02\n" +
 	"\aAttempt\x12\x16\n" +
 	"\x06number\x18\x01 \x01(\x05R\x06number\x12\x12\n" +
 	"\x04node\x18\x02 \x01(\tR\x04node\x12\x14\n" +
@@ -5049,12 +5323,13 @@ const file_store_record_proto_rawDesc = "" +
 	"\vReplacement\x12\x16\n" +
 	"\x06target\x18\x01 \x01(\tR\x06target\x12\x1a\n" +
 	"\bsequence\x18\x02 \x01(\x04R\bsequence\x120\n" +
-	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\x89\x01\n" +
+	"\x06status\x18\x03 \x01(\x0e2\x18.chronos.store.v1.StatusR\x06status\"\xa3\x01\n" +
 	"\x06Active\x12\x12\n" +
 	"\x04node\x18\x01 \x01(\tR\x04node\x12 \n" +
 	"\vincarnation\x18\x02 \x01(\x04R\vincarnation\x12\x14\n" +
 	"\x05token\x18\x03 \x01(\x04R\x05token\x123\n" +
-	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\"\x82\x02\n" +
+	"\x16previous_success_up_to\x18\x04 \x01(\tR\x13previousSuccessUpTo\x12\x18\n" +
+	"\agrouped\x18Z \x01(\bR\agrouped\"\x82\x02\n" +
 	"\aSession\x12 \n" +
 	"\vincarnation\x18\x01 \x01(\x04R\vincarnation\x12\x1a\n" +
 	"\bhandlers\x18\x02 \x03(\tR\bhandlers\x12\x1a\n" +
@@ -5084,9 +5359,11 @@ const file_store_record_proto_rawDesc = "" +
 	"\aanswers\x18\x01 \x03(\v2\x18.chronos.store.v1.AnswerR\aanswers\":\n" +
 	"\x06Answer\x12\x18\n" +
 	"\acommand\x18\x01 \x01(\fR\acommand\x12\x16\n" +
-	"\x06result\x18\x02 \x01(\fR\x06result\")\n" +
+	"\x06result\x18\x02 \x01(\fR\x06result\"J\n" +
 	"\tReference\x12\x1c\n" +
-	"\texecution\x18\x01 \x01(\tR\texecution\"\x87\x01\n" +
+	"\texecution\x18\x01 \x01(\tR\texecution\x12\x1f\n" +
+	"\vearlier_key\x18\x02 \x01(\tR\n" +
+	"earlierKey\"\x87\x01\n" +
 	"\x06Backup\x12\x15\n" +
 	"\x06log_id\x18\x01 \x01(\tR\x05logId\x12\x18\n" +
 	"\acluster\x18\x02 \x01(\tR\acluster\x12\x12\n" +
@@ -5134,7 +5411,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0eSTATUS_SKIPPED\x10\t\x12\x11\n" +
 	"\rSTATUS_MISSED\x10\n" +
 	"\x12\x12\n" +
-	"\x0eSTATUS_DROPPED\x10\v*\xe6\x02\n" +
+	"\x0eSTATUS_DROPPED\x10\v*\xfb\x02\n" +
 	"\x06Reason\x12\x0f\n" +
 	"\vREASON_NONE\x10\x00\x12\x12\n" +
 	"\x0eREASON_OVERLAP\x10\x01\x12\x13\n" +
@@ -5154,14 +5431,17 @@ const file_store_record_proto_rawDesc = "" +
 	"\vREASON_NODE\x10\x0e\x12\x12\n" +
 	"\x0eREASON_RESTORE\x10\x0f\x12\x13\n" +
 	"\x0fREASON_MAX_LOST\x10\x10\x12\x10\n" +
-	"\fREASON_DEPTH\x10\x11*Y\n" +
+	"\fREASON_DEPTH\x10\x11\x12\x13\n" +
+	"\x0fREASON_REPLACED\x10Z*Y\n" +
 	"\x06Origin\x12\x13\n" +
 	"\x0fORIGIN_SCHEDULE\x10\x00\x12\x12\n" +
 	"\x0eORIGIN_TRIGGER\x10\x01\x12\x13\n" +
 	"\x0fORIGIN_BACKFILL\x10\x02\x12\x11\n" +
-	"\rORIGIN_FOLLOW\x10\x03*\x9a\x01\n" +
+	"\rORIGIN_FOLLOW\x10\x03*\xaa\x01\n" +
 	"\x04Wait\x12\r\n" +
-	"\tWAIT_NONE\x10\x00\x12\r\n" +
+	"\tWAIT_NONE\x10\x00\x12\x0e\n" +
+	"\n" +
+	"WAIT_GROUP\x10\x14\x12\r\n" +
 	"\tWAIT_ROOM\x10\x01\x12\x10\n" +
 	"\fWAIT_INSTANT\x10\x02\x12\x10\n" +
 	"\fWAIT_OVERLAP\x10\x03\x12\f\n" +
@@ -5190,7 +5470,7 @@ func file_store_record_proto_rawDescGZIP() []byte {
 }
 
 var file_store_record_proto_enumTypes = make([]protoimpl.EnumInfo, 9)
-var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 42)
+var file_store_record_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
 var file_store_record_proto_goTypes = []any{
 	(Ending)(0),           // 0: chronos.store.v1.Ending
 	(Overlap)(0),          // 1: chronos.store.v1.Overlap
@@ -5212,37 +5492,39 @@ var file_store_record_proto_goTypes = []any{
 	(*Schedule)(nil),      // 17: chronos.store.v1.Schedule
 	(*BackfillCount)(nil), // 18: chronos.store.v1.BackfillCount
 	(*Execution)(nil),     // 19: chronos.store.v1.Execution
-	(*Attempt)(nil),       // 20: chronos.store.v1.Attempt
-	(*Payload)(nil),       // 21: chronos.store.v1.Payload
-	(*Progress)(nil),      // 22: chronos.store.v1.Progress
-	(*Logs)(nil),          // 23: chronos.store.v1.Logs
-	(*AttemptLog)(nil),    // 24: chronos.store.v1.AttemptLog
-	(*Checkpoint)(nil),    // 25: chronos.store.v1.Checkpoint
-	(*ChangeGroup)(nil),   // 26: chronos.store.v1.ChangeGroup
-	(*ListedChange)(nil),  // 27: chronos.store.v1.ListedChange
-	(*JobChange)(nil),     // 28: chronos.store.v1.JobChange
-	(*Events)(nil),        // 29: chronos.store.v1.Events
-	(*RemovedEvents)(nil), // 30: chronos.store.v1.RemovedEvents
-	(*FailureIndex)(nil),  // 31: chronos.store.v1.FailureIndex
-	(*Places)(nil),        // 32: chronos.store.v1.Places
-	(*RateWindow)(nil),    // 33: chronos.store.v1.RateWindow
-	(*Started)(nil),       // 34: chronos.store.v1.Started
-	(*Follower)(nil),      // 35: chronos.store.v1.Follower
-	(*FollowNotice)(nil),  // 36: chronos.store.v1.FollowNotice
-	(*Parent)(nil),        // 37: chronos.store.v1.Parent
-	(*Lock)(nil),          // 38: chronos.store.v1.Lock
-	(*Held)(nil),          // 39: chronos.store.v1.Held
-	(*Sweep)(nil),         // 40: chronos.store.v1.Sweep
-	(*Replacement)(nil),   // 41: chronos.store.v1.Replacement
-	(*Active)(nil),        // 42: chronos.store.v1.Active
-	(*Session)(nil),       // 43: chronos.store.v1.Session
-	(*Applied)(nil),       // 44: chronos.store.v1.Applied
-	(*Format)(nil),        // 45: chronos.store.v1.Format
-	(*Answers)(nil),       // 46: chronos.store.v1.Answers
-	(*Answer)(nil),        // 47: chronos.store.v1.Answer
-	(*Reference)(nil),     // 48: chronos.store.v1.Reference
-	(*Backup)(nil),        // 49: chronos.store.v1.Backup
-	(*Loading)(nil),       // 50: chronos.store.v1.Loading
+	(*Group)(nil),         // 20: chronos.store.v1.Group
+	(*GroupSweep)(nil),    // 21: chronos.store.v1.GroupSweep
+	(*Attempt)(nil),       // 22: chronos.store.v1.Attempt
+	(*Payload)(nil),       // 23: chronos.store.v1.Payload
+	(*Progress)(nil),      // 24: chronos.store.v1.Progress
+	(*Logs)(nil),          // 25: chronos.store.v1.Logs
+	(*AttemptLog)(nil),    // 26: chronos.store.v1.AttemptLog
+	(*Checkpoint)(nil),    // 27: chronos.store.v1.Checkpoint
+	(*ChangeGroup)(nil),   // 28: chronos.store.v1.ChangeGroup
+	(*ListedChange)(nil),  // 29: chronos.store.v1.ListedChange
+	(*JobChange)(nil),     // 30: chronos.store.v1.JobChange
+	(*Events)(nil),        // 31: chronos.store.v1.Events
+	(*RemovedEvents)(nil), // 32: chronos.store.v1.RemovedEvents
+	(*FailureIndex)(nil),  // 33: chronos.store.v1.FailureIndex
+	(*Places)(nil),        // 34: chronos.store.v1.Places
+	(*RateWindow)(nil),    // 35: chronos.store.v1.RateWindow
+	(*Started)(nil),       // 36: chronos.store.v1.Started
+	(*Follower)(nil),      // 37: chronos.store.v1.Follower
+	(*FollowNotice)(nil),  // 38: chronos.store.v1.FollowNotice
+	(*Parent)(nil),        // 39: chronos.store.v1.Parent
+	(*Lock)(nil),          // 40: chronos.store.v1.Lock
+	(*Held)(nil),          // 41: chronos.store.v1.Held
+	(*Sweep)(nil),         // 42: chronos.store.v1.Sweep
+	(*Replacement)(nil),   // 43: chronos.store.v1.Replacement
+	(*Active)(nil),        // 44: chronos.store.v1.Active
+	(*Session)(nil),       // 45: chronos.store.v1.Session
+	(*Applied)(nil),       // 46: chronos.store.v1.Applied
+	(*Format)(nil),        // 47: chronos.store.v1.Format
+	(*Answers)(nil),       // 48: chronos.store.v1.Answers
+	(*Answer)(nil),        // 49: chronos.store.v1.Answer
+	(*Reference)(nil),     // 50: chronos.store.v1.Reference
+	(*Backup)(nil),        // 51: chronos.store.v1.Backup
+	(*Loading)(nil),       // 52: chronos.store.v1.Loading
 }
 var file_store_record_proto_depIdxs = []int32{
 	12, // 0: chronos.store.v1.Definition.webhook:type_name -> chronos.store.v1.Webhook
@@ -5265,25 +5547,25 @@ var file_store_record_proto_depIdxs = []int32{
 	4,  // 17: chronos.store.v1.Execution.status:type_name -> chronos.store.v1.Status
 	5,  // 18: chronos.store.v1.Execution.reason:type_name -> chronos.store.v1.Reason
 	7,  // 19: chronos.store.v1.Execution.wait:type_name -> chronos.store.v1.Wait
-	20, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
+	22, // 20: chronos.store.v1.Execution.history:type_name -> chronos.store.v1.Attempt
 	1,  // 21: chronos.store.v1.Execution.overlap:type_name -> chronos.store.v1.Overlap
-	22, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
+	24, // 22: chronos.store.v1.Execution.progress:type_name -> chronos.store.v1.Progress
 	4,  // 23: chronos.store.v1.Attempt.status:type_name -> chronos.store.v1.Status
 	5,  // 24: chronos.store.v1.Attempt.reason:type_name -> chronos.store.v1.Reason
-	24, // 25: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
-	27, // 26: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
+	26, // 25: chronos.store.v1.Logs.attempts:type_name -> chronos.store.v1.AttemptLog
+	29, // 26: chronos.store.v1.ChangeGroup.changes:type_name -> chronos.store.v1.ListedChange
 	8,  // 27: chronos.store.v1.JobChange.changed:type_name -> chronos.store.v1.Changed
-	33, // 28: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
-	34, // 29: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
+	35, // 28: chronos.store.v1.Places.windows:type_name -> chronos.store.v1.RateWindow
+	36, // 29: chronos.store.v1.RateWindow.started:type_name -> chronos.store.v1.Started
 	10, // 30: chronos.store.v1.Follower.follow:type_name -> chronos.store.v1.Follow
-	37, // 31: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
+	39, // 31: chronos.store.v1.FollowNotice.parent:type_name -> chronos.store.v1.Parent
 	11, // 32: chronos.store.v1.FollowNotice.labels:type_name -> chronos.store.v1.Label
 	4,  // 33: chronos.store.v1.Parent.status:type_name -> chronos.store.v1.Status
 	5,  // 34: chronos.store.v1.Parent.reason:type_name -> chronos.store.v1.Reason
-	41, // 35: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
+	43, // 35: chronos.store.v1.Sweep.replacements:type_name -> chronos.store.v1.Replacement
 	4,  // 36: chronos.store.v1.Replacement.status:type_name -> chronos.store.v1.Status
 	11, // 37: chronos.store.v1.Session.labels:type_name -> chronos.store.v1.Label
-	47, // 38: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
+	49, // 38: chronos.store.v1.Answers.answers:type_name -> chronos.store.v1.Answer
 	39, // [39:39] is the sub-list for method output_type
 	39, // [39:39] is the sub-list for method input_type
 	39, // [39:39] is the sub-list for extension type_name
@@ -5302,7 +5584,7 @@ func file_store_record_proto_init() {
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: unsafe.Slice(unsafe.StringData(file_store_record_proto_rawDesc), len(file_store_record_proto_rawDesc)),
 			NumEnums:      9,
-			NumMessages:   42,
+			NumMessages:   44,
 			NumExtensions: 0,
 			NumServices:   0,
 		},

@@ -1,0 +1,238 @@
+package machine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// One command can concern all executions of a group, or all groups of a job, and there may be more than a
+// log entry can change. A sweep does such work in steps: its record says how far it has come, and each
+// entry continues it. Nothing leaves the line of a group while a sweep ends its members, so the command
+// has its effect at once.
+
+// groupSweepMax is the share of a log entry's work that sweeps may use. The rest is for starts.
+const groupSweepMax = workMax / 2
+
+// sweptLists has the lists of a group that each kind of sweep goes through, in order.
+var sweptLists = map[store.SweepKind][]store.GroupList{
+	store.SweepReplace:   {store.LineList, store.TimedList},
+	store.SweepCancel:    {store.LineList, store.ActiveList},
+	store.SweepTerminate: {store.LineList, store.ActiveList},
+}
+
+// isSwept reports whether a sweep has yet to end members of a group.
+func (d *derived) isSwept(id store.GroupID) bool {
+	under := func(kind store.SweepKind) bool { return d.groupSweeps[store.GroupSweepID{Group: id, Kind: kind}] }
+	return len(d.groupSweeps) > 0 && (under(store.SweepReplace) || under(store.SweepCancel) || under(store.SweepTerminate))
+}
+
+// sweepGroup ends the present members of a group as the kind of sweep says, except for spared. It begins
+// with the contender, which could start otherwise.
+func (e *entry) sweepGroup(job *jobState, id store.GroupSweepID, spared string) error {
+	g, err := e.loadGroup(id.Group)
+	if err != nil {
+		return err
+	}
+	sweep := &store.GroupSweep{Below: e.nextSequence(), Spared: spared}
+	g.NextPosition = sweep.Below
+	if err := e.saveGroup(job, g); err != nil {
+		return err
+	}
+	if g.Contender != "" {
+		if err := e.sweepMember(job, id, sweep, g.Contender); err != nil {
+			return err
+		}
+	}
+	return e.continueGroupSweep(job, id, sweep)
+}
+
+// advanceGroupsAfterEdit has the lines of all groups of a job looked at, if an edit has changed how many
+// executions of a group may run at once.
+func (e *entry) advanceGroupsAfterEdit(job *jobState, old *store.Definition) error {
+	def := job.definition()
+	sameLimit := def.PerGroup == old.PerGroup && def.Overlap == old.Overlap &&
+		def.HasTriggerOverlap == old.HasTriggerOverlap && def.TriggerOverlap == old.TriggerOverlap
+	if sameLimit || job.state.ActiveGrouped == 0 {
+		return nil
+	}
+	return e.saveGroupSweep(store.GroupSweepID{Group: store.GroupID{Job: job.id}, Kind: store.SweepAdvance}, &store.GroupSweep{})
+}
+
+func (e *entry) saveGroupSweep(id store.GroupSweepID, sweep *store.GroupSweep) error {
+	setKey(e, e.m.groupSweeps, id, true)
+	return e.tx.PutGroupSweep(id, sweep)
+}
+
+func (e *entry) endGroupSweep(id store.GroupSweepID) error {
+	if !e.m.groupSweeps[id] { // it was done in one step
+		return nil
+	}
+	deleteKey(e, e.m.groupSweeps, id)
+	return e.tx.DeleteGroupSweep(id)
+}
+
+// groupSweepBudget returns how many more executions or groups the sweeps of this log entry may look at.
+func (e *entry) groupSweepBudget() int {
+	if e.atWorkLimit() {
+		return 0
+	}
+	return max(0, groupSweepMax-e.changedExecutions)
+}
+
+// continueGroupSweeps continues the sweeps that are under way, as far as this log entry may.
+func (e *entry) continueGroupSweeps() error {
+	if len(e.m.groupSweeps) == 0 {
+		return nil
+	}
+	for _, id := range slices.SortedFunc(maps.Keys(e.m.groupSweeps), compareSweeps) {
+		if e.groupSweepBudget() == 0 {
+			return nil
+		}
+		job, err := e.loadJob(id.Group.Job)
+		if err != nil {
+			return err
+		}
+		sweep, err := e.tx.GroupSweep(id)
+		if err != nil {
+			return err
+		}
+		if err := e.continueGroupSweep(job, id, sweep); err != nil {
+			return err
+		}
+		if err := e.removeIfDone(job); err != nil {
+			return err
+		}
+		if err := e.saveJob(job); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func compareSweeps(a, b store.GroupSweepID) int {
+	return cmp.Or(cmp.Compare(a.Group.Job, b.Group.Job), cmp.Compare(a.Group.Name, b.Group.Name),
+		cmp.Compare(a.Group.Node, b.Group.Node), cmp.Compare(a.Kind, b.Kind))
+}
+
+// continueGroupSweep does the next step of a sweep, and saves or ends it. The caller saves the job.
+func (e *entry) continueGroupSweep(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep) error {
+	step := e.sweepMembers
+	if id.Kind == store.SweepAdvance {
+		step = e.sweepGroups
+	}
+	if job.exists() { // a deletion ends all executions itself
+		done, err := step(job, id, sweep)
+		if err != nil {
+			return err
+		}
+		if !done {
+			return e.saveGroupSweep(id, sweep)
+		}
+	}
+	return e.endGroupSweep(id)
+}
+
+// sweepGroups has saveJob advance the next groups of a job.
+func (e *entry) sweepGroups(job *jobState, _ store.GroupSweepID, sweep *store.GroupSweep) (done bool, err error) {
+	done = true
+	err = e.tx.Groups(store.GroupID{Job: job.id, Name: sweep.FromGroup, Node: sweep.FromNode}, func(id store.GroupID) bool {
+		if done = e.groupSweepBudget() > 0; !done {
+			sweep.FromGroup, sweep.FromNode = id.Name, id.Node
+			return false
+		}
+		e.changedExecutions++
+		job.groupsToAdvance = append(job.groupsToAdvance, id)
+		return true
+	})
+	return done, err
+}
+
+// sweepMembers ends the next members of a group.
+func (e *entry) sweepMembers(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep) (done bool, err error) {
+	for lists := sweptLists[id.Kind]; int(sweep.List) < len(lists); sweep.List, sweep.FromPosition = sweep.List+1, 0 {
+		members, err := e.nextToSweep(id.Group, lists[sweep.List], sweep)
+		if err != nil {
+			return false, err
+		}
+		for _, m := range members {
+			if e.groupSweepBudget() == 0 {
+				sweep.FromPosition = m.Position
+				return false, nil
+			}
+			if err := e.sweepMember(job, id, sweep, m.Exec); err != nil {
+				return false, err
+			}
+		}
+	}
+	job.groupsToAdvance = append(job.groupsToAdvance, id.Group)
+	return true, nil
+}
+
+// nextToSweep lists the members in one list that a sweep has yet to look at: one more than it may, if
+// there are so many.
+func (e *entry) nextToSweep(id store.GroupID, list store.GroupList, sweep *store.GroupSweep) (members []store.Member, err error) {
+	from := store.Member{Group: id, List: list, Position: sweep.FromPosition}
+	if list != store.TimedList { // the group's record does not count those
+		g, err := e.loadGroup(id)
+		length, first := g.list(list)
+		if err != nil || *length == 0 {
+			return nil, err
+		}
+		from.Position = max(from.Position, *first)
+	}
+	err = e.tx.Members(from, func(m store.Member) bool {
+		if m.Position >= sweep.Below {
+			return false
+		}
+		members = append(members, m)
+		return len(members) <= e.groupSweepBudget()
+	})
+	return members, err
+}
+
+// sweepMember ends one member of a group, if the sweep applies to it.
+func (e *entry) sweepMember(job *jobState, id store.GroupSweepID, sweep *store.GroupSweep, exec string) error {
+	one, err := e.loadMember(id.Group, exec)
+	if err != nil {
+		return err
+	}
+	x := one.x
+	e.countWork(x)
+	end := func(status store.Status, reason store.Reason) error {
+		return e.endWithoutStartingNext(job, exec, x, status, reason)
+	}
+	switch {
+	case id.Kind == store.SweepReplace && !replaces(sweep, exec, x):
+		return nil
+	case id.Kind == store.SweepReplace:
+		return end(store.Status_STATUS_CANCELED, store.Reason_REASON_REPLACED)
+	case x.Wait == waitsInJobQueue:
+		return end(store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
+	case id.Kind == store.SweepTerminate:
+		e.revokeToken(job.id, exec, x, store.Reason_REASON_OVERLAP) // its late result is refused
+		return end(store.Status_STATUS_TERMINATED, store.Reason_REASON_OVERLAP)
+	case x.Wait == store.Wait_WAIT_ASSIGNED:
+		return e.requestCancel(job, exec, x, store.Reason_REASON_OVERLAP)
+	default:
+		return end(store.Status_STATUS_CANCELED, store.Reason_REASON_OVERLAP)
+	}
+}
+
+// replaces reports whether a sweep for TriggerRequest.Replace applies to an execution of its group.
+func replaces(sweep *store.GroupSweep, exec string, x *store.Execution) bool {
+	return x.GroupPosition < sweep.Below && exec != sweep.Spared && x.Attempts == 0
+}
+
+// awaitsReplacement reports whether a trigger that has waited for its time was replaced by a sweep that
+// has not reached it yet.
+func (e *entry) awaitsReplacement(job *jobState, exec string, x *store.Execution) (bool, error) {
+	id := store.GroupSweepID{Group: store.TimedMember(job.id, exec, x).Group, Kind: store.SweepReplace}
+	if !isGrouped(x) || !e.m.groupSweeps[id] {
+		return false, nil
+	}
+	sweep, err := e.tx.GroupSweep(id)
+	return err == nil && replaces(sweep, exec, x), err
+}

@@ -1,0 +1,474 @@
+package machine
+
+import (
+	"cmp"
+	"fmt"
+	"math"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// A trigger can name a group, within which the overlap policy then applies. When its time has come, it
+// joins the line of its group, and leaves that in order to become active. Groups are in the store
+// only, so their number costs no memory.
+//
+// Of the active executions of a group, at most one waits for a slot, a rate or a node: the contender.
+// When that has its node, the next one takes its place at the end of the queue. So groups take turns,
+// however long their lines are.
+//
+// A pause holds the contender, and with it the line.
+//
+// Whatever changes a group notes it in the jobState, and saveJob gives the group its next contender.
+// So between commands, a group without a contender has nothing that may start, unless a sweep is under
+// way (group_sweeps.go).
+//
+// Grouped executions count in Schedule.ActiveGrouped instead of Active, so they block none of the job's
+// other executions.
+
+func isGrouped(x *store.Execution) bool { return x.Group != "" }
+
+// groupState is a group while a step works on it.
+type groupState struct {
+	*store.Group
+	id store.GroupID
+}
+
+func groupOf(job *jobState, x *store.Execution) store.GroupID {
+	return store.GroupID{Job: job.id, Name: x.Group, Node: x.Target}
+}
+
+// loadGroup reads a group, an empty one if it has no record.
+func (e *entry) loadGroup(id store.GroupID) (groupState, error) {
+	rec, err := e.tx.Group(id)
+	if rec == nil {
+		rec = &store.Group{}
+	}
+	return groupState{rec, id}, err
+}
+
+// saveGroup writes a group, or removes it if it is empty. It has saveJob look for the next contender.
+func (e *entry) saveGroup(job *jobState, g groupState) error {
+	if g.size() == 0 {
+		return e.tx.DeleteGroup(g.id)
+	}
+	if g.Contender == "" && g.InLine+g.Retries > 0 {
+		job.groupsToAdvance = append(job.groupsToAdvance, g.id)
+	}
+	return e.tx.PutGroup(g.id, g.Group)
+}
+
+// changeGroup reads, changes and saves the group of x.
+func (e *entry) changeGroup(job *jobState, x *store.Execution, change func(groupState) error) error {
+	g, err := e.loadGroup(groupOf(job, x))
+	if err != nil {
+		return err
+	}
+	if err := change(g); err != nil {
+		return err
+	}
+	return e.saveGroup(job, g)
+}
+
+// size counts the unfinished executions of the group whose time has come.
+func (g groupState) size() uint64 { return g.Active + g.InLine }
+
+// list returns the length of one of the group's lists, and a position before which it has no entry.
+// Searches begin there, because entries that have left remain in the store's tables for a while.
+func (g groupState) list(list store.GroupList) (length, from *uint64) {
+	switch list {
+	case store.LineList:
+		return &g.InLine, &g.LineFrom
+	case store.RetryList:
+		return &g.Retries, &g.RetriesFrom
+	default:
+		return &g.Active, &g.ActiveFrom
+	}
+}
+
+func (e *entry) addMember(g groupState, list store.GroupList, exec string, x *store.Execution) error {
+	length, from := g.list(list)
+	if *length++; *length == 1 || x.GroupPosition < *from {
+		*from = x.GroupPosition
+	}
+	return e.tx.InsertMember(store.Member{Group: g.id, List: list, Position: x.GroupPosition, Exec: exec})
+}
+
+func (e *entry) removeMember(g groupState, list store.GroupList, x *store.Execution) error {
+	length, from := g.list(list)
+	if *length--; *length == 0 {
+		*from = 0
+	} else if x.GroupPosition == *from {
+		*from++
+	}
+	return e.tx.DeleteMember(store.Member{Group: g.id, List: list, Position: x.GroupPosition})
+}
+
+// firstMember returns the first execution in a list of a group, which must not be empty. Positions are
+// mostly consecutive, so a search is rarely needed.
+func (e *entry) firstMember(g groupState, list store.GroupList) (first ledgerRecord, err error) {
+	_, from := g.list(list)
+	at := store.Member{Group: g.id, List: list, Position: *from}
+	if at.Exec, err = e.tx.MemberAt(at); err == nil && at.Exec == "" {
+		err = e.tx.Members(at, func(m store.Member) bool {
+			at = m
+			return false
+		})
+	}
+	if err != nil {
+		return first, err
+	}
+	*from = at.Position
+	return e.loadMember(g.id, at.Exec)
+}
+
+// loadMember reads an execution that a group names.
+func (e *entry) loadMember(id store.GroupID, exec string) (ledgerRecord, error) {
+	x, err := e.tx.Execution(id.Job, exec)
+	if err == nil && (x == nil || !isUnfinished(x)) {
+		err = fmt.Errorf("execution %s:%s of group %q has ended or %w", id.Job, exec, id.Name, errNoRecord)
+	}
+	return ledgerRecord{exec, x}, err
+}
+
+// groupOverlapOf returns the overlap policy of a grouped execution. It differs from that of other triggers
+// in its default, which skips nothing.
+func groupOverlapOf(def *store.Definition, x *store.Execution) store.Overlap {
+	switch {
+	case x.HasOverlap:
+		return x.Overlap
+	case def.HasTriggerOverlap || def.Overlap != store.Overlap_OVERLAP_SKIP:
+		return triggerOverlapOf(def, x)
+	case def.PerGroup > 1:
+		return store.Overlap_OVERLAP_ALLOW_ALL
+	default:
+		return store.Overlap_OVERLAP_QUEUE
+	}
+}
+
+// hasRoomFor reports whether the overlap policy and PerGroup let x start beside so many others of its group.
+func hasRoomFor(def *store.Definition, x *store.Execution, others uint64) bool {
+	if groupOverlapOf(def, x) != store.Overlap_OVERLAP_ALLOW_ALL {
+		return others == 0
+	}
+	return others < cmp.Or(uint64(def.PerGroup), math.MaxUint64)
+}
+
+// groupLetsStart reports whether x may have its next attempt. One that has started is ahead of the line,
+// and waits only for running ones. Any other waits for all that are active.
+func (e *entry) groupLetsStart(job *jobState, g groupState, x *store.Execution, otherActive uint64) bool {
+	if store.HasStarted(x) {
+		return hasRoomFor(job.definition(), x, g.Running)
+	}
+	return !e.m.isSwept(g.id) && hasRoomFor(job.definition(), x, otherActive)
+}
+
+// applyGroupOverlap is applyOverlap for a grouped execution.
+func (e *entry) applyGroupOverlap(job *jobState, exec string, x *store.Execution) error {
+	g, err := e.loadGroup(groupOf(job, x))
+	if err != nil {
+		return err
+	}
+	def := job.definition()
+	switch policy, others := groupOverlapOf(def, x), g.size(); {
+	case others == 0:
+	case policy == store.Overlap_OVERLAP_SKIP, policy == store.Overlap_OVERLAP_BUFFER_ONE && others > 1:
+		return e.writeEnd(job, exec, x, store.Status_STATUS_SKIPPED, store.Reason_REASON_OVERLAP)
+	case policy == store.Overlap_OVERLAP_BUFFER_ALL && others > cmp.Or(uint64(def.BufferMax), bufferDefault):
+		return e.writeEnd(job, exec, x, store.Status_STATUS_DROPPED, store.Reason_REASON_BUFFER)
+	case policy == store.Overlap_OVERLAP_CANCEL_OTHER:
+		err = e.sweepGroup(job, store.GroupSweepID{Group: g.id, Kind: store.SweepCancel}, "")
+	case policy == store.Overlap_OVERLAP_TERMINATE_OTHER:
+		err = e.sweepGroup(job, store.GroupSweepID{Group: g.id, Kind: store.SweepTerminate}, "")
+	}
+	if err != nil {
+		return err
+	}
+	return e.joinGroup(job, exec, x)
+}
+
+// countInWayOfRedrive counts the executions of x's group that it would have to wait for.
+func (e *entry) countInWayOfRedrive(job *jobState, x *store.Execution) (uint64, error) {
+	g, err := e.loadGroup(groupOf(job, x))
+	return g.size(), err
+}
+
+// joinGroup puts an execution behind the others of its group, or starts it if none is in its way. The
+// order is that of the log, so the clocks of the callers do not matter.
+func (e *entry) joinGroup(job *jobState, exec string, x *store.Execution) error {
+	g, err := e.loadGroup(groupOf(job, x))
+	if err != nil {
+		return err
+	}
+	// Each position uses up a sequence number, so no position is above the next one of these.
+	x.GroupPosition = cmp.Or(g.NextPosition, e.nextSequence())
+	g.NextPosition = x.GroupPosition + 1
+	if othersWait := g.Contender != "" || g.InLine+g.Retries > 0; othersWait || !e.groupLetsStart(job, g, x, g.Active) {
+		if err := e.enterLine(job, g, exec, x); err != nil {
+			return err
+		}
+		return e.saveGroup(job, g)
+	}
+	if err := e.activateInGroup(job, g, exec, x); err != nil {
+		return err
+	}
+	if err := e.makeContender(job, g, exec, x); err != nil {
+		return err
+	}
+	if isTimedTrigger(x) { // one command starts many of these, and one oversized record must not fail them all
+		return e.assignOrPostponeIfTooBig(job, exec, x)
+	}
+	return e.assignOrQueue(job, exec, x)
+}
+
+// enterLine puts an execution into the line of its group, at its position. The caller saves the group.
+func (e *entry) enterLine(job *jobState, g groupState, exec string, x *store.Execution) error {
+	x.Wait, x.Node, x.Incarnation = waitsInJobQueue, "", 0
+	job.state.Queued++
+	deleteKey(e, e.m.lineSearchStarts, job.id)
+	if err := e.watchDeadline(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.addMember(g, store.LineList, exec, x); err != nil {
+		return err
+	}
+	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// leaveLine takes an execution out of the line of its group. The caller saves the group.
+func (e *entry) leaveLine(job *jobState, g groupState, exec string, x *store.Execution) error {
+	if job.state.Queued--; job.state.Queued == 0 {
+		deleteKey(e, e.m.lineSearchStarts, job.id)
+	}
+	if err := e.unwatchDeadline(job, exec, x); err != nil {
+		return err
+	}
+	return e.removeMember(g, store.LineList, x)
+}
+
+// stopWaitingInGroup takes an execution out of the line or the retries of its group.
+func (e *entry) stopWaitingInGroup(job *jobState, exec string, x *store.Execution) error {
+	return e.changeGroup(job, x, func(g groupState) error {
+		if x.Wait == waitsForGroupTurn {
+			return e.removeMember(g, store.RetryList, x)
+		}
+		return e.leaveLine(job, g, exec, x)
+	})
+}
+
+// activateInGroup counts an execution among the active ones of its group. The caller saves the group.
+func (e *entry) activateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
+	job.state.ActiveGrouped++
+	return e.addMember(g, store.ActiveList, exec, x)
+}
+
+// deactivate notes that an execution does not count as active any more, in its job or its group.
+func (e *entry) deactivate(job *jobState, exec string, x *store.Execution) error {
+	if !isGrouped(x) {
+		job.state.Active--
+		return nil
+	}
+	return e.changeGroup(job, x, func(g groupState) error { return e.deactivateInGroup(job, g, exec, x) })
+}
+
+// deactivateInGroup reverses activateInGroup. The caller saves the group.
+func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *store.Execution) error {
+	job.state.ActiveGrouped--
+	if g.Contender == exec {
+		g.Contender = ""
+	}
+	return e.removeMember(g, store.ActiveList, x)
+}
+
+// makeContender makes an active execution the one of its group that waits for a slot and a node, and
+// saves the group.
+func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
+	g.Contender = exec
+	x.Wait = store.Wait_WAIT_NONE
+	x.ReadyAt = min(x.ReadyAt, e.now) // its time has come, even if the clock that said so ran ahead
+	return e.saveGroup(job, g)
+}
+
+// contendOrWait reports whether an active, grouped execution may ask for a slot and a node. If another
+// one of its group does, or is in its way, it waits in the group instead.
+func (e *entry) contendOrWait(job *jobState, exec string, x *store.Execution) (contends bool, err error) {
+	g, err := e.loadGroup(groupOf(job, x))
+	switch {
+	case err != nil:
+		return false, err
+	case g.Contender == exec:
+		return true, nil
+	case g.Contender == "" && g.Retries == 0 && e.groupLetsStart(job, g, x, g.Active-1):
+		return true, e.makeContender(job, g, exec, x)
+	default:
+		return false, e.returnToGroup(job, exec, x)
+	}
+}
+
+// startOrReturn reports whether a contender may start now that a node is free, and counts it as running.
+// After an edit it may not, and waits in its group again.
+func (e *entry) startOrReturn(job *jobState, exec string, x *store.Execution) (starts bool, err error) {
+	g, err := e.loadGroup(groupOf(job, x))
+	if err != nil {
+		return false, err
+	}
+	if !e.groupLetsStart(job, g, x, g.Active-1) {
+		return false, e.returnToGroup(job, exec, x)
+	}
+	g.Contender = ""
+	g.Running++
+	return true, e.saveGroup(job, g)
+}
+
+// countAttemptEnded notes that an execution of a group is not on a node any more.
+func (e *entry) countAttemptEnded(job *jobState, x *store.Execution) error {
+	return e.changeGroup(job, x, func(g groupState) error {
+		g.Running--
+		return nil
+	})
+}
+
+// returnToGroup has an active execution that is in no queue wait in its group, at its old position.
+// Only one that has started stays active.
+func (e *entry) returnToGroup(job *jobState, exec string, x *store.Execution) error {
+	clearQueuePosition(x)
+	if err := e.releaseSlot(x); err != nil {
+		return err
+	}
+	if !store.HasStarted(x) {
+		if err := e.removeFromActiveIndex(job, exec, x); err != nil {
+			return err
+		}
+		return e.changeGroup(job, x, func(g groupState) error {
+			if err := e.deactivateInGroup(job, g, exec, x); err != nil {
+				return err
+			}
+			return e.enterLine(job, g, exec, x)
+		})
+	}
+	x.Wait, x.Node, x.Incarnation = waitsForGroupTurn, "", 0
+	if err := e.putInActiveIndex(job, exec, x); err != nil {
+		return err
+	}
+	if err := e.tx.PutExecution(job.id, exec, x); err != nil {
+		return err
+	}
+	return e.changeGroup(job, x, func(g groupState) error {
+		if g.Contender == exec {
+			g.Contender = ""
+		}
+		return e.addMember(g, store.RetryList, exec, x)
+	})
+}
+
+// advanceGroups gives each changed group of a job its next contender, if it may have one.
+func (e *entry) advanceGroups(job *jobState) error {
+	changed := job.groupsToAdvance
+	job.groupsToAdvance = nil
+	if !job.exists() {
+		return nil
+	}
+	for _, id := range changed {
+		if err := e.advanceGroup(job, id); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+// advanceGroup makes the first retry of a group its contender, or else the first in its line.
+func (e *entry) advanceGroup(job *jobState, id store.GroupID) error {
+	g, err := e.loadGroup(id)
+	if err != nil || g.Contender != "" || g.InLine+g.Retries == 0 {
+		return err
+	}
+	list := store.LineList
+	if g.Retries > 0 {
+		list = store.RetryList
+	}
+	next, err := e.firstMember(g, list)
+	if err != nil || !e.groupLetsStart(job, g, next.x, g.Active) {
+		return err
+	}
+	if list == store.RetryList {
+		err = e.removeMember(g, list, next.x)
+	} else if err = e.leaveLine(job, g, next.exec, next.x); err == nil {
+		err = e.activateInGroup(job, g, next.exec, next.x)
+	}
+	if err != nil {
+		return err
+	}
+	if err := e.makeContender(job, g, next.exec, next.x); err != nil {
+		return err
+	}
+	return e.placeOrPostponeIfTooBig(job, next.exec, next.x, (*entry).queueForTurn)
+}
+
+// queueForTurn puts a group's next contender at the end of the queue for a slot or a node, even if one
+// is free. Otherwise its start would lead to the next one's, and one group would take all.
+func (e *entry) queueForTurn(job *jobState, exec string, x *store.Execution) error {
+	if e.pauseHolds(job, x) {
+		return e.hold(job, exec, x)
+	}
+	e.queuedContender = true
+	if job.definition().ConcurrencyKey != "" {
+		return e.waitForKey(job, exec, x)
+	}
+	return e.waitForNode(job, exec, x)
+}
+
+// nextTurn returns the time by which a contender is ranked. It is later than that of the job's earlier
+// contenders, also if the clock has not moved, unless the clock was set back.
+func (e *entry) nextTurn(job *jobState) int64 {
+	if last := job.state.LastTurn; last < e.now || last > e.now+rateSlack {
+		job.state.LastTurn = e.now
+	} else {
+		job.state.LastTurn++
+	}
+	return job.state.LastTurn
+}
+
+// listTimedInGroup lists a trigger that waits for its time in its group, if it has one.
+func (e *entry) listTimedInGroup(job *jobState, exec string, x *store.Execution) error {
+	if !isGrouped(x) {
+		return nil
+	}
+	x.GroupPosition = e.nextSequence()
+	return e.tx.InsertMember(store.TimedMember(job.id, exec, x))
+}
+
+// unlistTimedInGroup reverses listTimedInGroup.
+func (e *entry) unlistTimedInGroup(job *jobState, exec string, x *store.Execution) error {
+	if !isGrouped(x) {
+		return nil
+	}
+	return e.tx.DeleteMember(store.TimedMember(job.id, exec, x))
+}
+
+// listLinesWhile lists the executions in the lines of a job's groups, until fits returns false. It lists
+// at most as many as one log entry may change. The next search begins where this one has found the first.
+func (e *entry) listLinesWhile(job *jobState, fits func(*store.Execution) bool) (out []ledgerRecord, err error) {
+	if job.state.Queued == 0 {
+		return nil, nil
+	}
+	from, ok := e.m.lineSearchStarts[job.id]
+	if !ok {
+		from = store.Member{Group: store.GroupID{Job: job.id}, List: store.LineList}
+	}
+	var members []store.Member
+	err = e.tx.MembersOfJob(from, func(m store.Member) bool {
+		members = append(members, m)
+		return len(members) < workMax
+	})
+	if err != nil || len(members) == 0 {
+		return nil, err
+	}
+	setKey(e, e.m.lineSearchStarts, job.id, members[0])
+	for _, m := range members {
+		one, err := e.loadMember(m.Group, m.Exec)
+		if err != nil || !fits(one.x) {
+			return out, err
+		}
+		out = append(out, one)
+	}
+	return out, nil
+}

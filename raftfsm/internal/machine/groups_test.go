@@ -1,0 +1,171 @@
+package machine
+
+import (
+	"fmt"
+	"maps"
+	"math/rand/v2"
+	"testing"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// groupCommand triggers a job for one of few groups, or helps such triggers along.
+func (s *scenario) groupCommand() *command.Command {
+	switch s.pick(8) {
+	case 0:
+		return s.startTriggers()
+	case 1:
+		return s.readyDue()
+	}
+	cmd := s.trigger()
+	t := cmd.GetTrigger()
+	t.Group, t.Replace = []string{"x", "xy"}[s.pick(2)], s.pick(5) == 0
+	if s.pick(2) == 0 {
+		t.At = 0
+	}
+	if t.Key != "" {
+		t.Key = fmt.Sprint("key-", s.pick(200))
+	}
+	if t.Replace {
+		t.MaxDelay = int64(s.pick(3)) * 2e9
+	}
+	return cmd
+}
+
+// groupAudit has what the executions say about their groups.
+type groupAudit struct {
+	members map[store.Member]bool
+	counts  map[store.GroupID]*store.Group
+	first   map[store.GroupID]*store.Execution // the next contender
+	active  map[string]uint64                  // by job
+}
+
+// auditGroups holds the records of groups against the executions, and finds groups that could go on.
+func auditGroups(r *store.Reader, f *applier) error {
+	a := groupAudit{map[store.Member]bool{}, map[store.GroupID]*store.Group{}, map[store.GroupID]*store.Execution{}, map[string]uint64{}}
+	err := r.AllExecutions("", "", func(job, exec string, x *store.Execution) (bool, error) { return true, a.add(job, exec, x) })
+	if err != nil {
+		return err
+	}
+	sweeps := map[store.GroupSweepID]bool{}
+	if err := r.GroupSweeps(func(id store.GroupSweepID) { sweeps[id] = true }); err != nil || !maps.Equal(sweeps, f.groupSweeps) {
+		return fmt.Errorf("sweeps %v are under way, memory says %v (%v)", sweeps, f.groupSweeps, err)
+	}
+	listed, recorded := map[store.Member]bool{}, 0
+	err = r.Jobs("", func(job string, _ func() (*store.Job, error)) (bool, error) {
+		for _, list := range []store.GroupList{store.TimedList, store.LineList, store.ActiveList, store.RetryList} {
+			if err := r.MembersOfJob(store.Member{Group: store.GroupID{Job: job}, List: list}, func(m store.Member) bool { listed[m] = true; return true }); err != nil {
+				return false, err
+			}
+		}
+		if st, err := r.Schedule(job); err != nil || st.ActiveGrouped != a.active[job] {
+			return false, fmt.Errorf("job %s counts %d active in groups, has %d (%v)", job, st.GetActiveGrouped(), a.active[job], err)
+		}
+		return true, r.Groups(store.GroupID{Job: job}, func(store.GroupID) bool { recorded++; return true })
+	})
+	if err != nil {
+		return err
+	}
+	if !maps.Equal(listed, a.members) || recorded != len(a.counts) {
+		return fmt.Errorf("%d groups list %v, and the executions of %d call for %v", recorded, listed, len(a.counts), a.members)
+	}
+	for id := range a.counts {
+		if err := a.check(r, id, len(sweeps) > 0); err != nil {
+			return fmt.Errorf("group %v: %w", id, err)
+		}
+	}
+	return nil
+}
+
+func (a groupAudit) add(job, exec string, x *store.Execution) error {
+	if !isGrouped(x) || !isUnfinished(x) {
+		return nil
+	}
+	if x.Slot != "" && x.Wait != waitsForNode && x.Wait != waitsAtKey && x.Wait != store.Wait_WAIT_ASSIGNED {
+		return fmt.Errorf("%s holds a slot in %v", exec, x.Wait)
+	}
+	if x.Wait == waitsForTriggerTime {
+		a.members[store.TimedMember(job, exec, x)] = true
+		return nil
+	}
+	id := store.GroupID{Job: job, Name: x.Group, Node: x.Target}
+	if a.counts[id] == nil {
+		a.counts[id] = &store.Group{}
+	}
+	g := a.counts[id]
+	list := func(l store.GroupList, count *uint64) {
+		a.members[store.Member{Group: id, List: l, Position: x.GroupPosition, Exec: exec}] = true
+		*count++
+	}
+	if x.Wait == waitsInJobQueue || x.Wait == waitsForGroupTurn {
+		if old := a.first[id]; old == nil || old.Wait == x.Wait && x.GroupPosition < old.GroupPosition || old.Wait != x.Wait && x.Wait == waitsForGroupTurn {
+			a.first[id] = x
+		}
+	}
+	if x.Wait == waitsInJobQueue {
+		list(store.LineList, &g.InLine)
+		return nil
+	}
+	list(store.ActiveList, &g.Active)
+	a.active[job]++
+	switch x.Wait {
+	case waitsForGroupTurn:
+		list(store.RetryList, &g.Retries)
+	case store.Wait_WAIT_ASSIGNED:
+		g.Running++
+	case waitsForReadyTime:
+	default:
+		if g.Contender != "" {
+			return fmt.Errorf("%s and %s both contend for group %v", g.Contender, exec, id)
+		}
+		g.Contender = exec
+	}
+	return nil
+}
+
+func (a groupAudit) check(r *store.Reader, id store.GroupID, swept bool) error {
+	want := a.counts[id]
+	g, err := r.Group(id)
+	if err != nil {
+		return err
+	}
+	if g.GetActive() != want.Active || g.GetInLine() != want.InLine || g.GetRetries() != want.Retries || g.GetRunning() != want.Running || g.GetContender() != want.Contender {
+		return fmt.Errorf("its record is {%v}, and its executions say {%v}", g, want)
+	}
+	rec, err := r.Job(id.Job)
+	next := a.first[id]
+	if err != nil || next == nil || g.Contender != "" || swept {
+		return err
+	}
+	others := g.Active
+	if next.Wait == waitsForGroupTurn {
+		others = g.Running
+	}
+	if hasRoomFor(rec.Definition, next, others) {
+		return fmt.Errorf("it has room, and no contender: {%v}", g)
+	}
+	return nil
+}
+
+// TestGroupsInRandomLogs mixes grouped triggers with all other commands. The records of groups stay
+// exact, no group is stuck, and restarts change nothing.
+func TestGroupsInRandomLogs(t *testing.T) {
+	t.Parallel()
+	for seed := range uint64(max(1, *replayEntries/500)) {
+		t.Run(fmt.Sprint("seed ", seed), func(t *testing.T) {
+			s := newScenario(t, 100+seed)
+			s.grouped, s.keeps, s.crowded, s.jobs = true, true, seed%5 == 4, s.jobs[:2+seed%2]
+			s.entry(&command.Command{Now: s.now, Body: &command.Command_Raise{Raise: &command.Raise{Level: command.Level5}}})
+			for range 300 {
+				s.step()
+				if err := s.audit(); err != nil {
+					t.Fatalf("after entry %d: %v", len(s.logs), err)
+				}
+			}
+			want := dump(t, s.f.st)
+			sameState(t, "other batches", want, dump(t, replay(t, memoryStore(t), s.logs, rand.New(rand.NewPCG(seed, 2)))))
+			sameState(t, "restarts", want, dump(t, replayRestarting(t, memoryStore(t), s.logs)))
+		})
+	}
+}

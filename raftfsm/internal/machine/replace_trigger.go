@@ -1,0 +1,216 @@
+package machine
+
+import (
+	"cmp"
+	"maps"
+	"slices"
+
+	"github.com/chronos-go/chronos/raftfsm/internal/command"
+	"github.com/chronos-go/chronos/store"
+)
+
+// A trigger with Replace takes over the first execution of its group that has not started, and ends the
+// others. So a stream of replacements has one record, and one that is due keeps its place in a queue.
+//
+// The idempotency keys of all replacements refer to that execution, so a repeated old call does not bring
+// its payload back. The execution has the newest key, and the record of each key names the one before.
+
+// replace has a trigger replace the unstarted executions of its group. It returns nil if there is none to
+// take over, so that the trigger needs its own.
+func (e *entry) replace(job *jobState, c *command.Trigger, startsLater bool) (*command.Result, error) {
+	if def := job.definition(); def.EveryNode && !startsLater && len(e.eligibleNodes(def)) == 0 {
+		return nil, nil // the trigger is refused, and must change nothing
+	}
+	first, err := e.replaceUnstarted(job, c)
+	switch {
+	case err != nil:
+		return nil, err
+	case first.x == nil:
+		return nil, e.saveJob(job)
+	}
+	return e.takeOver(job, c, first.exec, first.x)
+}
+
+// replaceUnstarted ends the unstarted executions of the trigger's group, except for the first, which it
+// returns. That has no record if there is none.
+func (e *entry) replaceUnstarted(job *jobState, c *command.Trigger) (first ledgerRecord, err error) {
+	id := store.GroupID{Job: job.id, Name: c.Group}
+	first, hasOthers, err := e.firstUnstarted(id)
+	if err == nil && hasOthers {
+		err = e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepReplace}, first.exec)
+	}
+	if err != nil || job.state.ActiveGrouped+job.state.Queued == 0 {
+		return first, err
+	}
+	for _, id.Node = range slices.Sorted(maps.Keys(e.m.sessions)) { // the job may run on every node, or have done so
+		g, err := e.loadGroup(id)
+		if err == nil && g.size() > 0 {
+			err = e.sweepGroup(job, store.GroupSweepID{Group: id, Kind: store.SweepReplace}, "")
+		}
+		if err != nil {
+			return first, err
+		}
+	}
+	return first, nil
+}
+
+// firstUnstarted returns the execution of a group that a replacement takes over, if there is one. hasOthers
+// reports whether the group may have further ones that have not started.
+func (e *entry) firstUnstarted(id store.GroupID) (first ledgerRecord, hasOthers bool, err error) {
+	g, err := e.loadGroup(id)
+	if err != nil {
+		return first, false, err
+	}
+	var candidates []string
+	if g.Contender != "" {
+		candidates = append(candidates, g.Contender)
+	}
+	if g.InLine > 0 {
+		head, err := e.firstMember(g, store.LineList)
+		if err != nil {
+			return first, false, err
+		}
+		candidates = append(candidates, head.exec)
+	}
+	due := len(candidates)
+	err = e.tx.Members(store.Member{Group: id, List: store.TimedList}, func(m store.Member) bool {
+		candidates = append(candidates, m.Exec)
+		return len(candidates) < due+2
+	})
+	if err != nil {
+		return first, false, err
+	}
+	for _, exec := range candidates {
+		one, err := e.loadMember(id, exec)
+		if err != nil {
+			return first, false, err
+		}
+		if one.x.Attempts == 0 && !boundToNode(one.x) {
+			return one, len(candidates) > 1 || g.InLine > 1, nil
+		}
+	}
+	return first, len(candidates) > 0, nil
+}
+
+// takeOver gives an unstarted execution the payload, time and options of a trigger that replaces it.
+func (e *entry) takeOver(job *jobState, c *command.Trigger, exec string, x *store.Execution) (*command.Result, error) {
+	at := replacedTime(c, x)
+	startsLater := at > e.now || job.definition().EveryNode // the planner's command chooses the nodes
+	keepsPlace := !startsLater && (x.Wait == waitsInJobQueue || x.Wait == waitsAtKey || x.Wait == waitsForNode)
+	var err error
+	if keepsPlace {
+		err = e.unwatchDeadline(job, exec, x)
+	} else {
+		err = e.withdrawFromGroup(job, exec, x)
+	}
+	if err != nil {
+		return nil, err
+	}
+	if err := e.copyRequest(job, c, exec, x); err != nil {
+		return nil, err
+	}
+	x.TriggerTime, x.ReadyAt, x.DeadlineAt = at, cmp.Or(at, e.now), 0
+	switch {
+	case startsLater:
+		err = e.parkTrigger(job, exec, x)
+	case keepsPlace:
+		job.groupsToAdvance = append(job.groupsToAdvance, groupOf(job, x)) // its new policy may let it start
+		err = e.restartDeadline(job, exec, x)
+	default:
+		x.Wait = store.Wait_WAIT_NONE
+		err = e.applyOverlap(job, exec, x)
+	}
+	if err != nil {
+		return nil, err
+	}
+	return &command.Result{Execution: exec, Status: x.Status, Changed: true}, e.saveJob(job)
+}
+
+// replacedTime returns the time of x after a replacement, 0 for now. With MaxDelay, no replacement
+// postpones x further than that long after the first call.
+func replacedTime(c *command.Trigger, x *store.Execution) int64 {
+	if c.MaxDelay == 0 {
+		return c.At
+	}
+	return min(c.At, max(x.CreatedAt+c.MaxDelay, x.TriggerTime))
+}
+
+// withdrawFromGroup takes an unstarted execution out of all queues, indexes and counts.
+func (e *entry) withdrawFromGroup(job *jobState, exec string, x *store.Execution) error {
+	wasActive := isActive(x)
+	if err := e.stopWaiting(job, exec, x); err != nil || !wasActive {
+		return err
+	}
+	clearQueuePosition(x)
+	if err := e.releaseSlot(x); err != nil {
+		return err
+	}
+	if err := e.deactivate(job, exec, x); err != nil {
+		return err
+	}
+	return e.removeFromActiveIndex(job, exec, x)
+}
+
+// copyRequest gives x the payload, key and options of a trigger. The caller writes x.
+func (e *entry) copyRequest(job *jobState, c *command.Trigger, exec string, x *store.Execution) (err error) {
+	x.HasOverlap, x.Overlap, x.Actor, x.Note = c.HasOverlap, c.Overlap, e.cmd.Actor, e.cmd.Note
+	switch {
+	case c.HasPayload:
+		x.HasPayload = true
+		err = e.tx.PutPayload(job.id, exec, c.Payload)
+	case x.HasPayload:
+		err = e.removePayload(job, exec, x)
+	}
+	if err != nil || c.Key == "" {
+		return err
+	}
+	earlier := x.Key
+	x.Key = c.Key
+	return e.tx.PutTriggerKeyAfter(job.id, c.Key, exec, earlier)
+}
+
+// restartDeadline writes a waiting execution, with a start deadline that counts from its new time.
+func (e *entry) restartDeadline(job *jobState, exec string, x *store.Execution) error {
+	if within := job.definition().StartDeadline; within > 0 {
+		x.DeadlineAt = x.ReadyAt + within
+	}
+	if err := e.watchDeadline(job, exec, x); err != nil {
+		return err
+	}
+	return e.tx.PutExecution(job.id, exec, x)
+}
+
+// redirectTriggerKey has an idempotency key refer to another execution, with the keys before it.
+func (e *entry) redirectTriggerKey(job *jobState, key, exec string) error {
+	old, err := e.tx.TriggerKey(job.id, key)
+	if err != nil {
+		return err
+	}
+	return e.tx.PutTriggerKeyAfter(job.id, key, exec, old.GetEarlierKey())
+}
+
+// removeEarlierKeys removes the idempotency keys that an execution has had before its newest one, and
+// takes their number from budget. more reports whether that was too small.
+func (e *entry) removeEarlierKeys(job *jobState, one ledgerRecord, budget *int) (more bool, err error) {
+	if !isGrouped(one.x) || one.x.Key == "" {
+		return false, nil
+	}
+	newest, err := e.tx.TriggerKey(job.id, one.x.Key)
+	if err != nil || newest.GetExecution() != one.exec {
+		return false, err
+	}
+	for key := newest.EarlierKey; key != ""; *budget-- {
+		if *budget <= 0 {
+			return true, e.tx.PutTriggerKeyAfter(job.id, one.x.Key, one.exec, key)
+		}
+		ref, err := e.tx.TriggerKey(job.id, key)
+		if err != nil || ref.GetExecution() != store.KeyOccurrence(one.exec) { // a new job with the same ID uses the key
+			return false, err
+		}
+		if err := e.tx.DeleteTriggerKey(job.id, key); err != nil {
+			return false, err
+		}
+		key = ref.EarlierKey
+	}
+	return false, nil
+}
