@@ -43,7 +43,8 @@ func ownerOf(def *store.Definition) string {
 // A job that is no longer declared starts nothing new. Its running and waiting executions end
 // as usual, including retries. Then it is removed, and its history stays as Retention says.
 // Until then [JobState].Retiring is set, and Trigger and Backfill return ErrConflict. If the
-// job is declared again before it is removed, it continues.
+// job is declared again before it is removed, it continues. A paused job stays paused: what it
+// holds waits for Resume or Delete, and [NodeStatus].Trouble names the job meanwhile.
 //
 // Declare checks all jobs first. If any is not valid, it changes nothing and returns a
 // *DeclareError that names them. An empty list is not valid unless DeclareOptions.AllowEmpty is

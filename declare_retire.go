@@ -20,7 +20,7 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 	if d.removed == nil {
 		d.removed = make(map[string]bool, len(d.obsolete))
 	}
-	anyPaused := false
+	paused := map[string]bool{} // the state machine does not remove these
 	var failed []error
 	id := func(i int) string { return d.obsolete[i].id }
 	err := d.commitEach(ctx, changes{
@@ -29,7 +29,9 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			if old.Job == nil || old.Job.Version != d.obsolete[i].version {
 				return nil, nil // somebody has removed it, or declared it again
 			}
-			anyPaused = anyPaused || old.State.Paused
+			if old.State.Paused {
+				paused[id(i)] = true
+			}
 			if old.State.Paused || store.Unfinished(old.State) > 0 {
 				d.s.watchRetiring(id(i)) // it may get stuck, so check on it in the background
 			}
@@ -48,23 +50,37 @@ func (d *declaration) retireObsolete(ctx context.Context) error {
 			return nil
 		},
 	})
-	if err = errors.Join(err, errors.Join(failed...)); err != nil || !anyPaused {
+	if err = errors.Join(err, errors.Join(failed...)); err != nil {
 		return err
 	}
-	return d.resumeRetired(ctx) // a paused job would never be removed
+	return d.settlePaused(ctx, slices.Sorted(maps.Keys(paused)))
 }
 
-// resumeRetired resumes the retired jobs that are paused, because a paused job is never removed. It
-// ignores the result for each job: watchAllRetiring tries again.
-func (d *declaration) resumeRetired(ctx context.Context) error {
-	id := func(i int) string { return d.obsolete[i].id }
-	return d.commitEach(ctx, changes{
-		count: len(d.obsolete), job: id,
+// settlePaused removes the paused, retired jobs that have nothing left to run, and reports the others as
+// stuck. It ignores the result for each job: watchAllRetiring tries again.
+func (d *declaration) settlePaused(ctx context.Context, jobs []string) error {
+	err := d.commitEach(ctx, changes{
+		count: len(jobs), job: func(i int) string { return jobs[i] },
 		command: func(i int, old planner.StoredJob) (*raftfsm.Command, error) {
-			return raftfsm.Unpause(id(i), old.Job, old.State, d.s.now().UnixNano()), nil
+			if !raftfsm.Retired(old.Job.GetDefinition()) || store.Unfinished(old.State) > 0 {
+				return nil, nil
+			}
+			return d.s.removalCommand(jobs[i], old.Job.Version, old), nil
 		},
 		done: func(int, outcome) error { return nil },
 	})
+	for i := 0; i < len(jobs) && err == nil; i++ {
+		d.s.checkRetiring(ctx, jobs[i])
+	}
+	return err
+}
+
+// removalCommand makes the command that deletes a version of a retired job, so that a redrive can bring
+// it back.
+func (s *Scheduler) removalCommand(id string, version uint64, old planner.StoredJob) *raftfsm.Command {
+	cmd := s.deleteCommand(id, DeleteOptions{Version: version}, old)
+	cmd.Actor, cmd.GetDelete().Retired = "chronos", s.node.Level() >= raftfsm.Level5
+	return cmd
 }
 
 // retire returns the command that retires a job which is no longer declared: it starts nothing new, and is
@@ -93,7 +109,7 @@ const (
 // retiring are jobs that are no longer declared, and that had executions.
 type retiring struct {
 	mu   sync.Mutex
-	jobs map[string]bool // nil: nobody watches
+	jobs map[string]bool // whether each was stuck at its last check; nil: nobody watches
 }
 
 // watchRetiring adds a job that is no longer declared to those that a background goroutine checks, and
@@ -107,7 +123,9 @@ func (s *Scheduler) watchRetiring(job string) {
 		watched.jobs = map[string]bool{}
 		s.background.Go(s.watchAllRetiring)
 	}
-	watched.jobs[job] = true
+	if _, known := watched.jobs[job]; !known {
+		watched.jobs[job] = false
+	}
 }
 
 // watchAllRetiring removes retired jobs that the state machine cannot remove by itself, because
@@ -121,13 +139,7 @@ func (s *Scheduler) watchAllRetiring() {
 			return
 		}
 		for _, job := range s.retiring.list() {
-			removed, err := s.finishRetiring(job)
-			if err != nil && !s.closed() {
-				s.log.Debug("chronos: a job that is no longer declared could not be removed yet", "job", job, "error", err)
-			}
-			if removed {
-				s.retiring.forgetJob(job)
-			}
+			s.checkRetiring(context.Background(), job)
 		}
 		if s.retiring.stopIfEmpty() {
 			return
@@ -139,6 +151,28 @@ func (l *retiring) list() []string {
 	l.mu.Lock()
 	defer l.mu.Unlock()
 	return slices.Sorted(maps.Keys(l.jobs))
+}
+
+func (l *retiring) listStuck() (stuck []string) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	for job, isStuck := range l.jobs {
+		if isStuck {
+			stuck = append(stuck, job)
+		}
+	}
+	return stuck
+}
+
+// setStuck notes whether a watched job is stuck, and reports whether it has just become so.
+func (l *retiring) setStuck(job string, stuck bool) (isNew bool) {
+	l.mu.Lock()
+	defer l.mu.Unlock()
+	was, watched := l.jobs[job]
+	if watched {
+		l.jobs[job] = stuck
+	}
+	return watched && stuck && !was
 }
 
 func (l *retiring) forgetJob(job string) {
@@ -159,54 +193,82 @@ func (l *retiring) stopIfEmpty() bool {
 	return true
 }
 
-// finishRetiring unblocks the removal of a retired job, one that is no longer declared and is removed
-// after its last execution. It resumes the job if it is paused, and deletes it if no node can run its
-// executions. done is true if the job is gone or is declared again.
-func (s *Scheduler) finishRetiring(id string) (done bool, err error) {
-	var stored planner.StoredJob
-	nodes, hasTriggers := map[string]*store.Session{}, false
-	err = s.view(func(r *store.Reader) (err error) {
-		if stored, err = planner.ReadStoredJob(r, id); err != nil {
-			return err
-		}
-		if hasTriggers, err = hasTimedTriggers(r, id, stored.State); err != nil {
-			return err
-		}
-		return r.Sessions(func(node string, sess *store.Session) (bool, error) {
-			nodes[node] = sess
-			return true, nil
-		})
-	})
-	if err != nil || !raftfsm.Retired(stored.Job.GetDefinition()) {
-		return err == nil, err
+// checkRetiring removes a watched job if it can, and notes what has become of it.
+func (s *Scheduler) checkRetiring(ctx context.Context, id string) {
+	job, err := s.readRetired(id)
+	if err == nil && job.removable {
+		job.gone, err = s.removeRetired(ctx, id, job)
 	}
-	if stored.State.Paused {
-		_, err := (&call{s: s}).commit(context.Background(), change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
-			return raftfsm.Unpause(id, old.Job, old.State, s.now().UnixNano()), nil
-		}})
-		return false, err
+	switch {
+	case err != nil && !s.closed():
+		s.log.Debug("chronos: a job that is no longer declared could not be removed yet", "job", id, "error", err)
+	case job.gone:
+		s.retiring.forgetJob(id)
+	case s.retiring.setStuck(id, job.stuck != ""):
+		s.log.Warn("chronos: a job that is no longer declared cannot finish", "job", id, "reason", job.stuck)
 	}
-	if hasTriggers { // a trigger for a set time keeps the job, even if no node has the handler now
-		return false, nil
-	}
-	return s.deleteIfNoNodeCanRun(id, stored.Job, nodes)
 }
 
-// deleteIfNoNodeCanRun deletes a job that is no longer declared, if none of the nodes can run its
-// remaining executions. It does nothing while a node may still be registering its handlers.
-func (s *Scheduler) deleteIfNoNodeCanRun(id string, job *store.Job, nodes map[string]*store.Session) (removed bool, err error) {
-	def := job.Definition
-	for _, node := range nodes {
+// retiredJob says what keeps a job that is no longer declared from being removed after its last execution.
+type retiredJob struct {
+	planner.StoredJob
+	gone      bool   // it is removed, or declared again
+	removable bool   // nothing is left for which it has to stay
+	stuck     string // why a person has to act; "" if nobody has to
+}
+
+// readRetired looks at a job that was retired. Only a person ends its pause, so a paused job stays as long
+// as it has unfinished executions.
+func (s *Scheduler) readRetired(id string) (job retiredJob, err error) {
+	err = s.view(func(r *store.Reader) (err error) {
+		if job.StoredJob, err = planner.ReadStoredJob(r, id); err != nil {
+			return err
+		}
+		if job.gone = !raftfsm.Retired(job.Job.GetDefinition()); job.gone {
+			return nil
+		}
+		st := job.State
+		unfinished := store.Unfinished(st)
+		if st.Paused {
+			job.removable = unfinished == 0
+			if unfinished > 0 && st.PauseUntil == 0 {
+				job.stuck = fmt.Sprintf("it is no longer declared, and is paused with %d unfinished executions; call Resume to run them, or DeleteWith to drop them", unfinished)
+			}
+			return nil
+		}
+		if runnable, err := s.someNodeMayRun(r, job.Job.Definition); runnable || err != nil {
+			return err
+		}
+		hasTriggers, err := hasTimedTriggers(r, id, st) // they keep the job, even if no node has the handler now
+		if job.removable = !hasTriggers; hasTriggers {
+			job.stuck = fmt.Sprintf("it is no longer declared, and no node can run its %d unfinished executions; deploy a node that can, or call DeleteWith to drop them", unfinished)
+		}
+		return err
+	})
+	return job, err
+}
+
+// someNodeMayRun reports whether a node can run a job, or may still be registering its handlers.
+func (s *Scheduler) someNodeMayRun(r *store.Reader, def *store.Definition) (found bool, err error) {
+	err = r.Sessions(func(_ string, node *store.Session) (bool, error) {
 		mayStillRegister := s.now().Sub(time.Unix(0, node.At)) < registrationGrace
-		if mayStillRegister || canRun(node, def) {
-			return false, nil
+		found = mayStillRegister || canRun(node, def)
+		return !found, nil
+	})
+	return found, err
+}
+
+// trouble returns the jobs that cannot be scheduled or cannot finish, and why. It reads the retired ones
+// again, because somebody may have acted since the last check.
+func (s *Scheduler) trouble() map[string]string {
+	out := map[string]string{}
+	maps.Copy(out, s.planner.Trouble())
+	for _, id := range s.retiring.listStuck() {
+		if job, err := s.readRetired(id); err == nil && job.stuck != "" {
+			out[id] = job.stuck
 		}
 	}
-	removed, err = s.deleteAtVersion(id, job.Version)
-	if removed {
-		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", def.Handler)
-	}
-	return removed, err
+	return out
 }
 
 // hasTimedTriggers reports whether a job has unfinished executions that were triggered for a set time,
@@ -235,14 +297,27 @@ func canRun(node *store.Session, def *store.Definition) bool {
 	return def.Webhook != nil || slices.Contains(node.Handlers, def.Handler)
 }
 
-// deleteAtVersion deletes a retired job, and reports whether it did. It is not an error if
-// another node has deleted or changed the job first.
-func (s *Scheduler) deleteAtVersion(job string, version uint64) (bool, error) {
-	err := s.delete(WithActor(context.Background(), "chronos"), job, DeleteOptions{Version: version})
+// removeRetired deletes a retired job, and reports whether it did. It is not an error if another node has
+// deleted or changed the job first.
+func (s *Scheduler) removeRetired(ctx context.Context, id string, job retiredJob) (bool, error) {
+	c := &call{s: s, actor: "chronos"}
+	err := c.deleteInSteps(ctx, id, func(old planner.StoredJob) (*raftfsm.Command, error) {
+		return s.removalCommand(id, job.Job.Version, old), nil
+	})
 	if errors.Is(err, ErrNotFound) || errors.Is(err, ErrConflict) {
 		return false, nil
 	}
+	if err == nil && store.Unfinished(job.State) > 0 {
+		s.log.Warn("chronos: no node has the handler of a job that is no longer declared; canceled its executions", "job", id, "handler", job.Job.Definition.Handler)
+	}
 	return err == nil, err
+}
+
+// watchIfRetired watches a job that has got another execution, in case it is retired.
+func (s *Scheduler) watchIfRetired(id string) {
+	if errors.Is(s.refuseRetired(id), ErrConflict) {
+		s.watchRetiring(id)
+	}
 }
 
 // refuseRetired refuses to run a job that is no longer declared and only waits for its

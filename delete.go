@@ -15,8 +15,8 @@ import (
 // as Retention says. A job that is later put under the same ID is a new generation, which
 // nothing old affects.
 //
-// While triggers wait for their time (TriggerRequest.At), Delete changes nothing and returns
-// ErrTriggersWaiting with their number. DeleteWith can drop them.
+// While triggers with a time (TriggerRequest.At) have not started, even if that time has come, Delete
+// changes nothing and returns ErrTriggersWaiting with their number. DeleteWith can drop them.
 func (s *Scheduler) Delete(ctx context.Context, id string) error {
 	return s.delete(ctx, id, DeleteOptions{})
 }
@@ -26,7 +26,7 @@ type DeleteOptions struct {
 	// Version is the Job.Version that the caller last saw. If the job has another one by now,
 	// it is not deleted (ErrConflict). Default: any.
 	Version uint64
-	// DropTriggers cancels triggers that wait for their time.
+	// DropTriggers cancels triggers with a time that have not started.
 	DropTriggers bool
 }
 
@@ -56,9 +56,19 @@ func (s *Scheduler) delete(ctx context.Context, id string, o DeleteOptions) erro
 	if err != nil {
 		return err
 	}
-	last, err := c.commit(ctx, change{job: id, command: func(old planner.StoredJob) (*raftfsm.Command, error) {
+	if !o.DropTriggers {
+		if err := s.refuseUnstartedTriggers(ctx, id, o.Version); err != nil {
+			return err
+		}
+	}
+	return c.deleteInSteps(ctx, id, func(old planner.StoredJob) (*raftfsm.Command, error) {
 		return s.deleteCommand(id, o, old), nil
-	}})
+	})
+}
+
+// deleteInSteps commits the command that deletes a job, and then those that end the rest of its executions.
+func (c *call) deleteInSteps(ctx context.Context, id string, first func(planner.StoredJob) (*raftfsm.Command, error)) error {
+	last, err := c.commit(ctx, change{job: id, command: first})
 	if errors.Is(err, ErrConflict) && last.res.GetCount() > 0 { // in a refusal, Count is the number of triggers
 		return fmt.Errorf("%w: %s", ErrTriggersWaiting, last.res.Text)
 	}

@@ -299,6 +299,10 @@ func (s *Scheduler) cancel(ctx context.Context, id string, needs need, body *raf
 // If the execution was triggered with a payload, Redrive uses that payload again. It refuses if the
 // execution ended below feature level 4, where such payloads are not kept.
 //
+// From feature level 5 on, Redrive also runs a trigger that was missed, skipped or dropped; if its job is
+// busy, it waits for its turn. And a job that Job.RemoveAfter or Declare has removed comes back, without
+// a due time, until the execution has ended. After Delete, Redrive returns ErrNotFound.
+//
 // A trigger that was canceled before its time waits for that time again. In one case the ID changes:
 // if that time has passed and the job runs on every node, the trigger is replaced by one execution
 // per node. Redrive returns the first of them.
@@ -351,9 +355,6 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	if err != nil {
 		return Execution{}, err
 	}
-	if err := s.refuseRetired(job); err != nil {
-		return Execution{}, err
-	}
 	var needs need
 	if o.StartOver {
 		needs = need{raftfsm.Level4, "RedriveOptions.StartOver"}
@@ -363,6 +364,7 @@ func (s *Scheduler) RedriveWith(ctx context.Context, id string, o RedriveOptions
 	if err != nil {
 		return Execution{}, err
 	}
+	s.watchIfRetired(job)
 	return s.executionAfter(job, redriven.res), nil
 }
 

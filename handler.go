@@ -361,8 +361,10 @@ type Success struct {
 }
 
 // PreviousSuccess returns the job's previous success: the newest one that was due before this
-// execution. It returns false if there is none, and outside a handler. With it, a handler can work on
-// everything since last time, without a table of its own.
+// execution, or before the time of its trigger (TriggerRequest.At). It returns false if there is none, and
+// outside a handler. With it, a handler can work on everything since last time, without a table of its own.
+// If retention has removed the earlier successes, as before a late Redrive, it returns the job's newest,
+// except in a backfill.
 //
 // Continue from Start, not from the end: otherwise you lose what arrived while the previous execution
 // ran. All attempts of an execution get the same success, and retention keeps it for the next one. For
@@ -387,10 +389,36 @@ func (c *handlerCall) previousSuccess(ctx context.Context) (out Success, err err
 		before = store.KeyFloor(c.attempt.Due.UnixNano())             // search all that were due earlier
 	}
 	for {
-		if out, before, err = c.searchPageForSuccess(before); err != nil || before == "" {
+		if out, before, err = c.searchPageForSuccess(before); err != nil || out.ID != "" {
 			return out, err
 		}
+		if before == "" {
+			return c.standInSuccess()
+		}
 	}
+}
+
+// standInSuccess returns the job's newest success if a search has found none because of retention. The
+// state machine does that itself, unless it has left the search to this node.
+func (c *handlerCall) standInSuccess() (out Success, err error) {
+	if c.attempt.Previous == "" || c.attempt.Previous == raftfsm.NoPreviousSuccess {
+		return out, nil
+	}
+	job, exec, _ := store.SplitID(c.attempt.ID)
+	origin, _ := storedValue(originNames, Origin(c.attempt.Origin))
+	err = c.node.view(func(r *store.Reader) error {
+		st, err := r.Schedule(job)
+		key := raftfsm.StandInSuccess(st, origin, store.KeyTarget(exec))
+		if err != nil || key == "" {
+			return err
+		}
+		x, err := r.Execution(job, key)
+		if x != nil && x.Generation == c.attempt.Generation {
+			out = successFrom(job, key, x)
+		}
+		return err
+	})
+	return out, err
 }
 
 // searchPageForSuccess looks for the job's newest success among the records before a key. It reads one

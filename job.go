@@ -72,7 +72,8 @@ type Job struct {
 	MaxRuns int
 	// RemoveAfter deletes the job when its schedule has no further due time and its last
 	// execution has ended. A paused job stays. The history stays as Retention says. Your
-	// program may put such a job at every start: it does not come back.
+	// program may put such a job at every start: it does not come back. Redrive still runs
+	// an execution that has failed.
 	RemoveAfter bool
 	// PauseOnFailure pauses the job when an execution has failed or timed out after all retries,
 	// or is lost. Besides what Pause holds, such a pause holds all executions that the job has then,
@@ -253,6 +254,9 @@ type Retry struct {
 
 // Retention limits a job's history. Zero fields take the default, negative ones set no limit.
 // Records are removed in batches, so a job may temporarily have up to a tenth more.
+//
+// Count does not apply to triggers with a Key, nor to unsuccessful ones with their own payload or a
+// Group. They stay for Age, and forever if that has no limit.
 type Retention struct {
 	Age   time.Duration // counted from an execution's end
 	Count int

@@ -79,6 +79,9 @@ func (s *Scheduler) restoreFrom(ctx context.Context, scratch *store.Store, r io.
 	if err := s.awaitBackupLevel(ctx, needs); err != nil {
 		return err
 	}
+	if err := raiseScratchLevel(scratch, s.node.Level()); err != nil {
+		return translate(fmt.Errorf("restore: nothing was changed: %w", err))
+	}
 	tokenFloor := scratch.Applied().GetSequence() + tokenGap // above the fencing tokens issued since the backup
 	now := s.now()
 	// Unfinished executions end as lost, and due times since the backup are recorded as missed.
@@ -95,6 +98,15 @@ func (s *Scheduler) restoreFrom(ctx context.Context, scratch *store.Store, r io.
 	s.log.Info("chronos: a backup was restored", "of", time.Unix(0, header.At).UTC(), "node", header.Node, "jobs", settled.Jobs,
 		"lost", settled.Lost, "missed", settled.Missed, "paused", settled.Held)
 	return nil
+}
+
+// raiseScratchLevel brings an older backup to the feature level in use. The triggers that the restore ends
+// then keep their payloads, as any that end here.
+func raiseScratchLevel(scratch *store.Store, level uint32) error {
+	tx := scratch.Begin()
+	defer tx.Discard()
+	tx.Applied().Level = max(tx.Applied().Level, level)
+	return tx.Commit()
 }
 
 // tokenGap is how far fencing tokens jump on a restore. The new ones must be above all that the

@@ -52,7 +52,8 @@ type NodeStatus struct {
 	// as a whole; it then misses the executions that ended meanwhile.
 	Ended []Ended
 	// Trouble names jobs that cannot be scheduled, and why. Other jobs are not affected. In a
-	// cluster, only the leader knows them.
+	// cluster, only the leader knows them. It also names jobs that are no longer declared and cannot
+	// finish, because they are paused or no node can run them. Each node that calls Declare knows those.
 	Trouble map[string]string
 
 	Level                           int // feature level in use, which all members know
@@ -152,7 +153,7 @@ func (s *Scheduler) Status() NodeStatus {
 		Attempts: s.dispatcher.Running(), Assigned: s.dispatcher.Pending(), Stuck: s.dispatcher.Stuck(),
 		Handlers:     slices.Clone(s.dispatcher.Handlers()),
 		Waiting:      s.backlog(sessions),
-		Trouble:      maps.Clone(s.planner.Trouble()),
+		Trouble:      s.trouble(),
 		AppliedIndex: raft.AppliedIndex, CommitIndex: raft.CommitIndex, Term: raft.Term, SnapshotIndex: raft.SnapshotIndex,
 		LogBytes: raft.LogBytes, Queue: raft.Queue, DiskFull: raft.DiskFull, DiskFree: raft.DiskFree, DiskTotal: raft.DiskTotal,
 		Ended: s.outcomes.list(), Recovered: raft.Recovered,

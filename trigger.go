@@ -25,8 +25,8 @@ type TriggerRequest struct {
 	// own then, in place of the one that Trigger returned.
 	At time.Time
 	// Key makes the call idempotent: calls with the same key for the same job return the same
-	// execution, also with another At, and set Execution.Duplicate. A key lasts until Retention.Age after the end of the
-	// execution. If the age has no limit, it lasts as long as the record. At most 256 bytes.
+	// execution, also with another At, and set Execution.Duplicate. A key lasts until Retention.Age after
+	// the end of the execution. If the age has no limit, neither has the key. At most 256 bytes.
 	Key string
 	// Group says what the trigger is about: an order, a document, a tenant. At most 256 bytes.
 	//

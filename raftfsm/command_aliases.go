@@ -175,3 +175,8 @@ var File_raftfsm_propose_proto = command.File_raftfsm_command_proto
 // TooBusyForVersions reports whether a job has too many unfinished executions for the removal of old
 // versions.
 func TooBusyForVersions(st *store.Schedule) bool { return command.TooBusyForVersions(st) }
+
+// KeysOutlastCount reports whether retention removes triggers with an idempotency key by their age alone.
+func KeysOutlastCount(level uint32, hasAgeLimit bool) bool {
+	return command.KeysOutlastCount(level, hasAgeLimit)
+}

@@ -70,11 +70,13 @@ func Retired(def *store.Definition) bool { return command.Retired(def) }
 // its last execution has ended.
 func Retire(def *store.Definition) *store.Definition { return command.Retire(def) }
 
-// Unpause returns the Resume command for a job that is both retired and paused, and nil for any other job.
-// A job is retired when its program no longer declares it. It is then removed after its last execution,
-// but not while it is paused.
-func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
-	return command.Unpause(job, rec, st, now)
+// NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success.
+const NoPreviousSuccess = machine.NoPreviousSuccess
+
+// StandInSuccess returns the key of the success that an execution gets as its previous one if retention has
+// removed those that were due before it, "" for none.
+func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) string {
+	return machine.StandInSuccess(st, origin, boundNode)
 }
 
 // SucceedBy returns the latest time at which a job may succeed without being overdue. It returns 0

@@ -10,14 +10,14 @@ type EndedTriggerKind byte
 
 // The kinds of ended triggers.
 const (
-	KeyedTrigger EndedTriggerKind = 1 // it has an idempotency key, which lasts as long as Retention.Age
+	KeyedTrigger EndedTriggerKind = 1 // it stays for Retention.Age: for its idempotency key, or for a redrive
 	TimedTrigger EndedTriggerKind = 2 // it had a time of its own
 )
 
 // EndedTriggerKindOf returns under which kind an ended trigger is indexed for retention. That depends on
-// whether it has an idempotency key.
+// whether it has an idempotency key, or is kept as long as one.
 func EndedTriggerKindOf(x *Execution) EndedTriggerKind {
-	if x.Key != "" {
+	if x.Key != "" || x.KeptUntilAge {
 		return KeyedTrigger
 	}
 	return TimedTrigger

@@ -30,7 +30,8 @@ func (j *janitor) pruneCommandIfNeeded(r *store.Reader, id string, job *store.Jo
 		return nil, err
 	}
 	canForgetJob := job.Deleted && st.Rows == 0 && job.UpdatedAt < cutoff // deleted long ago, and no record is left
-	if needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(st, maxAge, maxRecords); !needed {
+	keysOutlastCount := raftfsm.KeysOutlastCount(r.Applied().GetLevel(), maxAge > 0)
+	if needed := tooOld || tooManyVersions || canForgetJob || hasTooManyRecords(st, keysOutlastCount, maxRecords); !needed {
 		return nil, nil
 	}
 	const recordsPerCommand = 500
@@ -56,9 +57,9 @@ func retentionCutoff(job *store.Job, maxAge, now int64) (cutoff int64) {
 
 // hasTooManyRecords reports whether a job has clearly more ended executions on record than maxCount.
 // Tolerating a few more (slack) lets one command remove many records. A limit of 0 means none.
-func hasTooManyRecords(st *store.Schedule, maxAge int64, maxCount uint64) bool {
+func hasTooManyRecords(st *store.Schedule, keysOutlastCount bool, maxCount uint64) bool {
 	ended := st.Rows - min(st.Rows, store.Unfinished(st)) // Rows counts all records; min prevents an underflow
-	if maxAge > 0 {
+	if keysOutlastCount {
 		ended -= min(ended, st.EndedKeyedTriggers) // triggers with an idempotency key are removed by age only
 	}
 	slack := max(maxCount/slackShare, slackMin)

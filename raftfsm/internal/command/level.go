@@ -48,3 +48,7 @@ func CheckLevel(level, known uint32) error {
 	}
 	return nil
 }
+
+// KeysOutlastCount reports whether retention removes triggers with an idempotency key by their age alone,
+// however many there are. Below Level5 it does so only if the age has a limit.
+func KeysOutlastCount(level uint32, hasAgeLimit bool) bool { return hasAgeLimit || level >= Level5 }

@@ -29,15 +29,3 @@ func Retire(def *store.Definition) *store.Definition {
 	}
 	return out
 }
-
-// Unpause returns the command that resumes a paused, retired job, and nil for any other job. A job is
-// retired when its program no longer declares it. It is then removed after its last execution, but not
-// while it is paused.
-func Unpause(job string, rec *store.Job, st *store.Schedule, now int64) *Command {
-	if rec == nil || rec.Deleted || !Retired(rec.Definition) || !st.GetPaused() {
-		return nil
-	}
-	// With the Base fields, the command is refused if the job changes meanwhile.
-	body := &Resume{Job: job, BaseVersion: rec.Version, BaseDue: st.PausedDue, BaseWithdrawn: st.Withdrawn}
-	return &Command{Now: now, Actor: "chronos", Body: &Command_Resume{Resume: body}}
-}

@@ -125,6 +125,9 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if x == nil {
 		return notFound("execution", store.JoinID(c.Job, c.Execution)), nil
 	}
+	if err := e.planComeback(job, x); err != nil {
+		return nil, err
+	}
 	boundNode := x.Target
 	overlapping, err := e.countOverlapping(job, boundNode)
 	if isGrouped(x) && err == nil {
@@ -141,6 +144,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 	if !tooEarly && needsCopyPerNode(job.definition(), x) {
 		return e.redriveOnEachNode(job, c, x)
 	}
+	queues := wouldOverlap && (usesJobQueue(job.definition(), x) || x.KeptForRedrive)
 	if err := e.reopenExecution(job, c, x); err != nil {
 		return nil, err
 	}
@@ -150,7 +154,7 @@ func (e *entry) redrive(c *command.Redrive) (*command.Result, error) {
 		err = e.parkTrigger(job, c.Execution, x)
 	case isGrouped(x):
 		err = e.joinGroup(job, c.Execution, x)
-	case wouldOverlap && usesJobQueue(job.definition(), x):
+	case queues:
 		err = e.enterJobQueue(job, c.Execution, x)
 	default:
 		e.countActivated(job, x)
@@ -194,9 +198,9 @@ func (e *entry) refuseRedrive(job *jobState, c *command.Redrive, x *store.Execut
 	switch {
 	case job.deletedSince(x):
 		return notFound("job", c.Job), nil
-	case !canRunAgain(x.Status):
+	case !isRedrivable(x):
 		return conflict("execution %s is %s: only one that ended without success can be run again", id, x.Status), nil
-	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x):
+	case wouldOverlap && !allowsOrQueuesOverlap(job.definition(), x) && !x.KeptForRedrive: // that one waits for its turn
 		return conflict("execution %s has to wait: the job has another one unfinished (%s)", id, job.state.LastStatus), nil
 	case boundToNode(x) && e.m.sessions[x.Target] == nil:
 		return conflict("execution %s was for a node that is no member any more (%s): trigger the job anew", id, x.Status), nil
@@ -221,6 +225,12 @@ func allowsOrQueuesOverlap(def *store.Definition, x *store.Execution) bool {
 // reopenExecution makes an ended execution pending again for a redrive, with a fresh retry budget. It
 // removes the end from indexes and counts.
 func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Execution) error {
+	if err := e.completeComeback(job); err != nil {
+		return err
+	}
+	if err := e.forgetRemovedSuccess(job, x); err != nil {
+		return err
+	}
 	if c.StartOver {
 		if err := e.removeCheckpoint(job, c.Execution, x); err != nil {
 			return err
@@ -236,7 +246,7 @@ func (e *entry) reopenExecution(job *jobState, c *command.Redrive, x *store.Exec
 		return err
 	}
 	x.Status, x.Reason, x.Cancel = store.Status_STATUS_PENDING, store.Reason_REASON_NONE, false
-	x.Output, x.Truncated = nil, false
+	x.Output, x.Truncated, x.KeptForRedrive = nil, false, false
 	if e.usesLevel(command.Level4) { // older releases in the cluster do not know the field
 		// Remember the attempts so far. Jobs that run after this one run again only after a further
 		// attempt.

@@ -21,6 +21,7 @@ type jobState struct {
 	groupsToAdvance []store.GroupID // changed groups, which saveJob gives their next contender
 
 	autoRemovalSuspended bool // RemoveAfter does not apply, because the job may only look finished
+	comesBack            bool // the job is removed in the store, and record has it as a redrive brings it back
 }
 
 // loadJob reads a job and its schedule state. For an unknown ID it returns an empty jobState.

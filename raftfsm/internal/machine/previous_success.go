@@ -1,6 +1,7 @@
 package machine
 
 import (
+	"cmp"
 	"slices"
 
 	"github.com/chronos-go/chronos/raftfsm/internal/command"
@@ -10,13 +11,19 @@ import (
 // A handler can ask for the previous success of its job: the newest one that was due before its own due
 // time. The first assignment fixes it, so that all attempts get the same. For a job that runs on every
 // node, the successes on the same node count.
+//
+// A trigger with a time counts as due then. If retention has removed the earlier successes, the newest one
+// stands in: a handler that continues from it repeats no work, and without any it would repeat all.
 
 // lookBackMax limits how many records an entry reads to find previous successes. Where it stops,
 // Execution.PreviousSuccessUpTo says where the node of the attempt continues.
 const lookBackMax = 1_000
 
 // noPrevious is lower than every execution key: there is no previous success.
-const noPrevious = "0"
+const noPrevious = NoPreviousSuccess
+
+// NoPreviousSuccess is the Execution.PreviousSuccessUpTo of an execution that has no previous success.
+const NoPreviousSuccess = "0"
 
 // noteSuccess remembers exec as the job's newest success, which the handlers of later runs can ask for. A
 // job that runs on every node has one newest success per node, so exec replaces only that of its own node.
@@ -46,10 +53,43 @@ func (e *entry) noteSuccess(job *jobState, exec string) {
 // at the first assignment, so that all attempts get the same answer.
 func (e *entry) setPreviousSuccess(job *jobState, x *store.Execution) (err error) {
 	assignedBefore := x.Attempts > 0 || x.PreviousSuccessUpTo != ""
+	if e.usesLevel(command.Level5) { // see forgetRemovedSuccess
+		assignedBefore = store.HasStarted(x) || x.PreviousSuccessUpTo != ""
+	}
 	if assignedBefore || e.belowLevel(command.Level4) { // older releases do not know the field
 		return nil
 	}
 	x.PreviousSuccessUpTo, err = e.locatePreviousSuccess(job, x)
+	if x.PreviousSuccessUpTo == noPrevious {
+		x.PreviousSuccessUpTo = cmp.Or(StandInSuccess(job.state, x.Origin, x.Target), noPrevious)
+	}
+	return err
+}
+
+// StandInSuccess returns the key of the success that an execution gets if none was due before it, "" for
+// none. A backfill gets none, because later runs have not done the work of its due time.
+func StandInSuccess(st *store.Schedule, origin store.Origin, boundNode string) string {
+	if !st.GetSuccessRemoved() || origin == store.Origin_ORIGIN_BACKFILL {
+		return ""
+	}
+	for _, newest := range st.NewestSuccesses {
+		if boundNodeOf(newest) == boundNode {
+			return newest
+		}
+	}
+	return ""
+}
+
+// forgetRemovedSuccess has a redriven execution look for its previous success again, if retention has
+// removed the one of its earlier attempts.
+func (e *entry) forgetRemovedSuccess(job *jobState, x *store.Execution) error {
+	if !hasPreviousSuccessKey(x) || e.belowLevel(command.Level5) {
+		return nil
+	}
+	old, err := e.tx.Execution(job.id, x.PreviousSuccessUpTo)
+	if err == nil && old == nil {
+		x.PreviousSuccessUpTo, job.state.SuccessRemoved = "", true
+	}
 	return err
 }
 
@@ -60,6 +100,9 @@ func (e *entry) locatePreviousSuccess(job *jobState, x *store.Execution) (string
 		return noPrevious, nil
 	}
 	keyAtDue := store.KeyFloor(x.Due) // keys sort by due time, so lower ones were due before x
+	if x.TriggerTime > x.Due && e.usesLevel(command.Level5) {
+		keyAtDue = store.KeyFloor(x.TriggerTime)
+	}
 	for _, newest := range job.state.NewestSuccesses {
 		if sameNode := boundNodeOf(newest) == x.Target; sameNode && newest < keyAtDue {
 			return newest, nil

@@ -309,6 +309,7 @@ func (e *entry) delete(c *command.Delete) (*command.Result, error) {
 		if err := e.markDeleted(job); err != nil {
 			return nil, err
 		}
+		job.state.DeletedForGood = !c.Retired && e.usesLevel(command.Level5)
 	}
 	if err := e.cancelUnfinished(job); err != nil {
 		return nil, err
@@ -331,6 +332,8 @@ func refuseDelete(job *jobState, c *command.Delete) *command.Result {
 		return nil // an earlier Delete has left executions to end
 	case changedSinceNodeRead:
 		return &command.Result{Code: command.Code_CODE_STALE, Version: version}
+	case c.Retired && job.state.Paused && job.countUnfinished() > 0:
+		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Text: fmt.Sprintf("job %q is paused, and has unfinished executions", c.Job)}
 	case triggers > 0 && !c.DropTriggers:
 		text := fmt.Sprintf("job %q has %d triggers that wait for their time; drop them with it, or cancel them", c.Job, triggers)
 		return &command.Result{Code: command.Code_CODE_CONFLICT, Version: version, Count: triggers, Text: text}

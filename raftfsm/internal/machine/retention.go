@@ -84,6 +84,11 @@ func (e *entry) removeSelected(job *jobState, c *command.Prune, selected []ledge
 	attachmentBudget, parentBudget := attachmentsMax, uint64(parentsPerExecution*pruneLimit(c))
 	keyBudget := command.MaxRecordsPerCommand
 	for i, one := range selected {
+		if kept, err := e.keepIfOnlyTooMany(job, c, one); err != nil {
+			return nil, err
+		} else if kept {
+			continue
+		}
 		if more, err := e.removeEarlierKeys(job, one, &keyBudget); more || err != nil {
 			return selected[i:], err
 		}
@@ -119,6 +124,9 @@ func (e *entry) leaveToNextPrune(job *jobState, rest []ledgerRecord) (*command.R
 // removeRecord removes a record from the ledger, with the idempotency key that refers to it.
 func (e *entry) removeRecord(job *jobState, one ledgerRecord) error {
 	job.countRemovedRecord()
+	if IsSuccessOf(one.x, job.state.Generation, one.x.Target) && e.usesLevel(command.Level5) {
+		job.state.SuccessRemoved = true
+	}
 	if job.state.LastRange == one.exec { // later missed due times must not be added to this record
 		job.state.LastRange = ""
 	}

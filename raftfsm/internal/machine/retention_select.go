@@ -12,7 +12,8 @@ import (
 // Retention removes the oldest records of a ledger, and the ledger is in the order of due times. For
 // a trigger that is the time of the call, which may be months before its end. So ended triggers with a
 // time or an idempotency key of their own are in an index by their end. A key lasts as long as
-// Retention.Age says, and its record with it, however many newer ones there are.
+// Retention.Age says, and its record with it, however many newer ones there are. So does an unsuccessful
+// trigger whose work nothing else records (staysUntilAge).
 
 // indexForRetention makes sure that retention, which scans old records by due time, finds an execution that
 // has ended. Two kinds of triggers go into an index by end time instead. One with a start time may end
@@ -21,7 +22,8 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	if e.belowLevel(command.Level4) { // older releases have no such index, and always scan from the oldest record
 		return nil
 	}
-	if hasIdempotencyKey := x.Key != ""; !hasIdempotencyKey && !isTimedTrigger(x) {
+	x.KeptUntilAge = e.staysUntilAge(x)
+	if hasIdempotencyKey := x.Key != ""; !hasIdempotencyKey && !isTimedTrigger(x) && !x.KeptUntilAge {
 		job.revisitInRetention(exec) // an earlier scan may have moved past x while x was unfinished
 		return nil
 	}
@@ -31,13 +33,34 @@ func (e *entry) indexForRetention(job *jobState, exec string, x *store.Execution
 	return e.tx.PutEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
 
+// staysUntilAge reports whether an ended execution is an unsuccessful trigger with its own payload or group,
+// which no number of newer records displaces. One with an idempotency key stays as long anyway.
+func (e *entry) staysUntilAge(x *store.Execution) bool {
+	return x.Status != store.Status_STATUS_SUCCEEDED && (x.HasPayload || x.Group != "") && x.Key == "" && e.usesLevel(command.Level5)
+}
+
+// keepIfOnlyTooMany saves a record from removal if it has to stay until the age limit, but has ended before
+// the feature level rose, and so was counted like any other. It reports whether it has.
+func (e *entry) keepIfOnlyTooMany(job *jobState, c *command.Prune, one ledgerRecord) (kept bool, err error) {
+	if tooOld := one.x.EndedAt < c.Before; tooOld || one.x.KeptUntilAge || !e.staysUntilAge(one.x) {
+		return false, nil
+	}
+	if err := e.unindexEndedTrigger(job, one.exec, one.x); err != nil {
+		return false, err
+	}
+	if err := e.indexForRetention(job, one.exec, one.x); err != nil {
+		return false, err
+	}
+	return true, e.tx.PutExecution(job.id, one.exec, one.x)
+}
+
 // unindexEndedTrigger removes a trigger from the index of ended triggers, if it is there.
 func (e *entry) unindexEndedTrigger(job *jobState, exec string, x *store.Execution) error {
 	if !x.InEndedTriggers {
 		return nil
 	}
-	x.InEndedTriggers = false
 	kind := store.EndedTriggerKindOf(x)
+	x.InEndedTriggers, x.KeptUntilAge = false, false
 	*job.endedTriggerCounter(kind)--
 	return e.tx.DeleteEndedTrigger(job.id, kind, store.TriggerEntry{At: x.EndedAt, Exec: exec})
 }
@@ -93,13 +116,14 @@ func (p *pruning) selectForRemoval(exec string, x *store.Execution) {
 func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, err error) {
 	p = &pruning{endedBefore: c.Before, maxSelected: pruneLimit(c)}
 	byAgeOrNumber := []store.EndedTriggerKind{store.KeyedTrigger, store.TimedTrigger}
-	if c.Before != 0 { // a trigger with an idempotency key then stays until that age, however many there are
+	level := command.LevelOf(e.applied)
+	if command.KeysOutlastCount(level, c.Before != 0) {
 		byAgeOrNumber = []store.EndedTriggerKind{store.TimedTrigger}
 		if err := e.selectExpiredKeyedTriggers(job, p); err != nil {
 			return nil, err
 		}
 	}
-	p.excess = job.recordsOverLimit(c)
+	p.excess = job.recordsOverLimit(c, command.KeysOutlastCount(level, c.Before > 0))
 	if p.triggers, err = e.oldestEndedTriggers(job, p.maxSelected, p.shouldRemove, byAgeOrNumber...); err != nil {
 		return nil, err
 	}
@@ -107,13 +131,13 @@ func (e *entry) selectForRemoval(job *jobState, c *command.Prune) (p *pruning, e
 }
 
 // recordsOverLimit returns how many more ended records a job has than c.Keep allows, if that is set.
-func (job *jobState) recordsOverLimit(c *command.Prune) uint64 {
+func (job *jobState) recordsOverLimit(c *command.Prune, keysOutlastCount bool) uint64 {
 	if c.Keep == 0 {
 		return 0
 	}
 	minus := func(a, b uint64) uint64 { return a - min(a, b) } // stops at 0
 	ended := minus(job.ledgerSize(), job.countUnfinished())
-	if hasAgeLimit := c.Before > 0; hasAgeLimit { // triggers with an idempotency key then expire by age only
+	if keysOutlastCount {
 		ended = minus(ended, job.state.EndedKeyedTriggers)
 	}
 	return minus(ended, c.Keep)

@@ -1596,7 +1596,8 @@ type Schedule struct {
 	// Pauses and removals. From feature level 5 on.
 	PauseHoldsAll  bool   `protobuf:"varint,110,opt,name=pause_holds_all,json=pauseHoldsAll,proto3" json:"pause_holds_all,omitempty"`    // the pause lets no attempt start
 	SelfPause      uint64 `protobuf:"varint,111,opt,name=self_pause,json=selfPause,proto3" json:"self_pause,omitempty"`                  // sequence number of the moment when the job paused itself; 0 = it has not
-	DeletedForGood bool   `protobuf:"varint,112,opt,name=deleted_for_good,json=deletedForGood,proto3" json:"deleted_for_good,omitempty"` // a caller has deleted a job with remove_after, so no redrive brings it back
+	DeletedForGood bool   `protobuf:"varint,112,opt,name=deleted_for_good,json=deletedForGood,proto3" json:"deleted_for_good,omitempty"` // a caller has deleted the job, so no redrive brings it back
+	SuccessRemoved bool   `protobuf:"varint,113,opt,name=success_removed,json=successRemoved,proto3" json:"success_removed,omitempty"`   // retention has removed the record of a success
 	// From feature level 5 on.
 	QueuedRetries     uint64 `protobuf:"varint,120,opt,name=queued_retries,json=queuedRetries,proto3" json:"queued_retries,omitempty"`                // executions in the queue of the job that have had an attempt
 	QueuedSuccessUpTo string `protobuf:"bytes,121,opt,name=queued_success_up_to,json=queuedSuccessUpTo,proto3" json:"queued_success_up_to,omitempty"` // the highest previous_success_up_to among them
@@ -1924,6 +1925,13 @@ func (x *Schedule) GetSelfPause() uint64 {
 func (x *Schedule) GetDeletedForGood() bool {
 	if x != nil {
 		return x.DeletedForGood
+	}
+	return false
+}
+
+func (x *Schedule) GetSuccessRemoved() bool {
+	if x != nil {
+		return x.SuccessRemoved
 	}
 	return false
 }
@@ -5051,7 +5059,7 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0erolled_back_to\x18\x06 \x01(\x04R\frolledBackTo\x12<\n" +
 	"\n" +
 	"definition\x18\a \x01(\v2\x1c.chronos.store.v1.DefinitionR\n" +
-	"definition\"\xfa\v\n" +
+	"definition\"\xa3\f\n" +
 	"\bSchedule\x12\x1e\n" +
 	"\n" +
 	"generation\x18\x01 \x01(\x04R\n" +
@@ -5107,7 +5115,8 @@ const file_store_record_proto_rawDesc = "" +
 	"\x0fpause_holds_all\x18n \x01(\bR\rpauseHoldsAll\x12\x1d\n" +
 	"\n" +
 	"self_pause\x18o \x01(\x04R\tselfPause\x12(\n" +
-	"\x10deleted_for_good\x18p \x01(\bR\x0edeletedForGood\x12%\n" +
+	"\x10deleted_for_good\x18p \x01(\bR\x0edeletedForGood\x12'\n" +
+	"\x0fsuccess_removed\x18q \x01(\bR\x0esuccessRemoved\x12%\n" +
 	"\x0equeued_retries\x18x \x01(\x04R\rqueuedRetries\x12/\n" +
 	"\x14queued_success_up_to\x18y \x01(\tR\x11queuedSuccessUpToJ\x04\bF\x10G\"\xa5\x02\n" +
 	"\rBackfillCount\x12\x16\n" +

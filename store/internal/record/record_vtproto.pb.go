@@ -985,6 +985,18 @@ func (m *Schedule) MarshalToSizedBufferVT(dAtA []byte) (int, error) {
 		i--
 		dAtA[i] = 0xc0
 	}
+	if m.SuccessRemoved {
+		i--
+		if m.SuccessRemoved {
+			dAtA[i] = 1
+		} else {
+			dAtA[i] = 0
+		}
+		i--
+		dAtA[i] = 0x7
+		i--
+		dAtA[i] = 0x88
+	}
 	if m.DeletedForGood {
 		i--
 		if m.DeletedForGood {
@@ -4405,6 +4417,9 @@ func (m *Schedule) SizeVT() (n int) {
 		n += 2 + protohelpers.SizeOfVarint(uint64(m.SelfPause))
 	}
 	if m.DeletedForGood {
+		n += 3
+	}
+	if m.SuccessRemoved {
 		n += 3
 	}
 	if m.QueuedRetries != 0 {
@@ -8993,6 +9008,26 @@ func (m *Schedule) UnmarshalVT(dAtA []byte) error {
 				}
 			}
 			m.DeletedForGood = bool(v != 0)
+		case 113:
+			if wireType != 0 {
+				return fmt.Errorf("proto: wrong wireType = %d for field SuccessRemoved", wireType)
+			}
+			var v int
+			for shift := uint(0); ; shift += 7 {
+				if shift >= 64 {
+					return protohelpers.ErrIntOverflow
+				}
+				if iNdEx >= l {
+					return io.ErrUnexpectedEOF
+				}
+				b := dAtA[iNdEx]
+				iNdEx++
+				v |= int(b&0x7F) << shift
+				if b < 0x80 {
+					break
+				}
+			}
+			m.SuccessRemoved = bool(v != 0)
 		case 120:
 			if wireType != 0 {
 				return fmt.Errorf("proto: wrong wireType = %d for field QueuedRetries", wireType)
