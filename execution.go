@@ -251,10 +251,9 @@ func executionFrom(job, exec string, x *store.Execution, now time.Time) Executio
 	return out
 }
 
-// statusAt returns the status of an execution at a time. "Running" is not stored: an execution is
-// assigned in advance, and counts as running from the time at which it may start.
+// statusAt returns the status of an execution at a time.
 func statusAt(x *store.Execution, now time.Time) Status {
-	if x.Wait == store.Wait_WAIT_ASSIGNED && x.ReadyAt <= now.UnixNano() {
+	if ledger.IsRunning(x, now) {
 		return StatusRunning
 	}
 	return statusNames[x.Status]

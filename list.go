@@ -1,6 +1,7 @@
 package chronos
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"iter"
@@ -167,15 +168,13 @@ func (s *Scheduler) readExecution(job, exec string) (Execution, error) {
 	return out, nil
 }
 
-// Query selects records of the ledger. The zero Query selects all.
+// Query selects records of the ledger: those that match all of its fields. The zero Query selects all.
+//
+// From feature level 5 on, an index finds the records, so a list costs little more than what it returns. A
+// directory from an older release gets that index in the background. Until then, a query without Job may read
+// every job.
 type Query struct {
-	// Job selects the records of one job. If it is empty, the records of all jobs are merged.
-	// That reads every job before it returns the first record, and keeps one record of each job
-	// in memory.
-	//
-	// A query for what failed in all jobs does not: if Status has nothing but failed, timed out,
-	// lost, canceled and terminated, it reads an index. A directory from an older release gets
-	// the index in the background, once all members know it.
+	// Job selects the records of one job. Default: those of all jobs.
 	Job string
 	// Labels selects the records of jobs with these labels (ParseLabels). The labels that a job has
 	// now decide, also for older records. Those of a deleted job are the last that it had. Default:
@@ -186,6 +185,12 @@ type Query struct {
 	// From and To limit the due time; both are inclusive. A record for a range of due times
 	// counts with its first one.
 	From, To time.Time
+	// EndedFrom and EndedTo limit Execution.EndedAt; both are inclusive. With either, unfinished executions
+	// are left out. Use them to ask what has failed recently: a trigger is due when it is made, which may be
+	// days before it runs.
+	EndedFrom, EndedTo time.Time
+	// Group and Key select the triggers with this TriggerRequest.Group or TriggerRequest.Key.
+	Group, Key string
 	// After is the ID of the last record that the caller has seen, for paging.
 	After string
 	// Limit is how many records the list has at most. Default: no limit.
@@ -220,11 +225,14 @@ func (s *Scheduler) Executions(ctx context.Context, q Query) iter.Seq2[Execution
 
 // ledger checks a query, and converts it for the ledger.
 func (q Query) ledger() (out ledger.Query, err error) {
-	out = ledger.Query{Job: q.Job, After: q.After, Limit: q.Limit}
+	out = ledger.Query{Job: q.Job, Group: q.Group, Key: q.Key, After: q.After, Limit: q.Limit}
 	if q.Job != "" {
 		if err := checkID("Query.Job", q.Job); err != nil {
 			return out, err
 		}
+	}
+	if err := cmp.Or(checkText("Query.Group", q.Group, maxKey), checkText("Query.Key", q.Key, maxKey)); err != nil {
+		return out, err
 	}
 	if q.Limit < 0 {
 		return out, invalid("Query.Limit", "is negative")
@@ -240,49 +248,39 @@ func (q Query) ledger() (out ledger.Query, err error) {
 		}
 		out.AfterDue = due
 	}
-	out.From, out.To = q.bounds()
+	out.Due, out.Ended, out.Statuses = period(q.From, q.To), period(q.EndedFrom, q.EndedTo), q.statuses()
 	if !q.Labels.isZero() {
 		out.Labels = func(l []*store.Label) bool { return q.Labels.Matches(labelsFrom(l)) }
-	}
-	if len(q.Status) > 0 {
-		out.FailedStatuses = q.indexedFailures() // if only failures are wanted, their index saves reading all records
-		out.Filter = func(x *store.Execution, now time.Time) bool { return slices.Contains(q.Status, statusAt(x, now)) }
 	}
 	return out, nil
 }
 
-// indexedFailures returns the stored statuses to look up in the index of failures. It returns nil if
-// the query asks for a status that the index does not cover.
-func (q Query) indexedFailures() (out []store.Status) {
-	if slices.Contains(q.Status, StatusRunning) { // not a stored status, so the loop would miss it
+// statuses returns the statuses that the query asks for, nil if it asks for any.
+func (q Query) statuses() *ledger.Statuses {
+	if len(q.Status) == 0 {
 		return nil
 	}
+	out := &ledger.Statuses{Pending: slices.Contains(q.Status, StatusPending), Running: slices.Contains(q.Status, StatusRunning)}
 	for stored, status := range statusNames {
-		if !slices.Contains(q.Status, status) {
-			continue
+		if status != StatusPending && slices.Contains(q.Status, status) {
+			out.Final = append(out.Final, stored)
 		}
-		if !store.InFailureIndex(stored) {
-			return nil
-		}
-		out = append(out, stored)
 	}
 	return out
 }
 
-// bounds returns the range of due times that the query asks for, in Unix nanoseconds, both inclusive. A
-// zero From or To leaves that side open. Records can only store the years 1970 to 2261. So an earlier time
-// becomes a value below every due time, and a later time a value above every due time.
-func (q Query) bounds() (from, to int64) {
-	const earliest, latest = math.MinInt64, math.MaxInt64
-	from, to = earliest, latest
-	if !q.From.IsZero() {
-		from = clampedUnixNano(q.From, earliest, latest)
+// period converts a range of times, in which a zero time leaves that side open. Records can only store the years
+// 1970 to 2261. So an earlier time becomes a value below all that are stored, and a later time one above them.
+func period(from, to time.Time) store.Period {
+	const earlier, later = math.MinInt64 + 1, math.MaxInt64 - 1
+	out := store.Always
+	if !from.IsZero() {
+		out.From = clampedUnixNano(from, earlier, later)
 	}
-	if !q.To.IsZero() {
-		const beforeAllRecords = earliest + 1
-		to = clampedUnixNano(q.To, beforeAllRecords, latest)
+	if !to.IsZero() {
+		out.To = clampedUnixNano(to, earlier, later)
 	}
-	return from, to
+	return out
 }
 
 // Version is one definition that a job had, or its deletion.

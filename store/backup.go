@@ -145,7 +145,7 @@ func isSkippedByLoad(key []byte) bool {
 		return true // a restore ends the executions that they are about
 	case prefixEnds, prefixEvents:
 		return true // these report what happened in the old scheduler, to following jobs and to readers of events
-	case prefixFailures, prefixIndexes:
+	case prefixFailures, prefixOrder, prefixNamed, prefixIndexes:
 		return true // the new scheduler builds these indexes itself
 	}
 	return false

@@ -43,7 +43,9 @@ const (
 	prefixWaitingTriggers = "later/"       // index of triggers that wait for their time
 	prefixEndedTriggers   = "kept/"        // index of ended triggers, by their end
 	prefixFailures        = "failures/"    // index of executions without success, by status
-	prefixIndexes         = "indexes/"     // how far the index of failures has come, and which events are gone
+	prefixOrder           = "order/"       // query index: executions by due time, and jobs by condition
+	prefixNamed           = "named/"       // query index: triggers by group and by idempotency key
+	prefixIndexes         = "indexes/"     // how far indexes have come, and which events are gone
 	prefixChanges         = "changes/"     // who changed a job, by job
 	prefixChangeIndex     = "changed/"     // index of these changes, newest of all jobs last
 	prefixBackfills       = "backfills/"   // how far backfills have come

@@ -55,6 +55,8 @@ type (
 	RemovedEvents = record.RemovedEvents
 	// FailureIndex is the record indexes/failures: how far the index of failures has come.
 	FailureIndex = record.FailureIndex
+	// QueryIndex is the record indexes/queries: how far the query index has come, and the numbers of jobs.
+	QueryIndex = record.QueryIndex
 	// Places is the record places/{concurrency key}. It exists while slots are taken, while a job
 	// with a rate has the key, or while attempts count against a rate.
 	Places = record.Places

@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"errors"
 	"fmt"
 	"maps"
@@ -190,6 +191,7 @@ func (t *Tx) set(key, value []byte) error {
 		t.dirtyRecords++
 		t.bytes += len(key) + len(value) + memory.ChangeCost
 	}
+	t.cache.index.note(c)
 	t.cache.undo = append(t.cache.undo, c.undoEntry())
 	t.cache.change(c, value, nil) // nil: not decoded yet
 	c.evict = false               // a request to drop it from the cache was about the previous value
@@ -283,7 +285,7 @@ func (t *Tx) Commit() error {
 	if t.endErr != nil {
 		return t.endErr
 	}
-	if err := t.s.failure(); err != nil {
+	if err := cmp.Or(t.s.failure(), t.UpdateQueryIndex()); err != nil {
 		t.abort(err)
 		return err
 	}

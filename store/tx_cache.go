@@ -16,6 +16,7 @@ type cachedRecord struct {
 	value      []byte // value in this transaction, nil if there is none
 	decodedJob *Job   // the decoded value of a job's record, nil until it is read
 	hash       uint32 // of the key, set by recordIndex
+	noted      int32  // its place in indexUpdate.noted, from 1; 0 if it is not there
 	dirty      bool   // written by this transaction
 	evict      bool   // hardly read again: the commit drops it from the cache
 }
@@ -47,6 +48,7 @@ type segment struct {
 	dirtySorted   []*cachedRecord // written by this transaction, by key
 	dirtyUnsorted []*cachedRecord // written, too, and not sorted yet
 	cachesAbsence bool            // keep records without a value: missing locks are read again and again
+	feedsIndex    bool            // the query index depends on these records
 }
 
 // txCache holds the records that a transaction has read or written. It outlives the transaction,
@@ -62,6 +64,7 @@ type txCache struct {
 	rotateSize int           // the size above which the cache rotates
 	undo       []undoEntry
 	schedule   decodedSchedule // see Tx.ReuseSchedule
+	index      indexUpdate
 }
 
 // decodedSchedule is the current value of a record in decoded form.
@@ -110,7 +113,7 @@ func (tc *txCache) segment(key []byte) *segment {
 	s := tc.segments[string(name)]
 	if s == nil {
 		// Missing locks are read again and again, so for locks the cache also remembers absence.
-		s = &segment{name: string(name), cachesAbsence: string(name) == prefixLocks}
+		s = &segment{name: string(name), cachesAbsence: string(name) == prefixLocks, feedsIndex: feedsQueryIndex(string(name))}
 		tc.segments[s.name] = s
 	}
 	tc.byLetter[letter] = s
@@ -161,6 +164,7 @@ func (tc *txCache) remember(key, value []byte) *cachedRecord {
 // committed, and reverts them otherwise.
 func (tc *txCache) end(committed bool) {
 	tc.clearUndo()
+	tc.index.forget()
 	tc.last, tc.schedule = nil, decodedSchedule{} // shortcuts to records that may now be reverted or dropped
 	for _, s := range tc.segments {               // one for each kind of record; two lists hold what was written
 		tc.endWrites(s, s.dirtySorted, committed)

@@ -125,6 +125,9 @@ func TestCacheCountsJobs(t *testing.T) {
 	}
 }
 
+// queryIndexAbsence is what the cache takes to remember that there is no query index.
+var queryIndexAbsence = (&cachedRecord{name: string(keyQueryIndex)}).cost()
+
 // TestCacheForgets: what is gone and what has ended is not remembered, and does not count;
 // what a discarded transaction said of an end is not believed.
 func TestCacheForgets(t *testing.T) {
@@ -155,7 +158,7 @@ func TestCacheForgets(t *testing.T) {
 	change(t, s, func(tx *Tx) error {
 		return errors.Join(tx.PutExecution("j", "x", ended), tx.DeleteDue(at))
 	})
-	if size := remembered(o); size != 0 || o.size != 0 {
+	if size := remembered(o); size != queryIndexAbsence || o.size != queryIndexAbsence {
 		t.Errorf("%d bytes are remembered, %d counted", size, o.size)
 	}
 	tx = s.Begin()
@@ -182,7 +185,7 @@ func TestCreatedJobsLeaveCache(t *testing.T) {
 		t.Fatal(err)
 	}
 	change(t, s, func(tx *Tx) error { return tx.Load(jobKey("k"), payload) })
-	if size := remembered(o); size != 0 || o.size != 0 {
+	if size := remembered(o); size != queryIndexAbsence || o.size != queryIndexAbsence {
 		t.Errorf("%d bytes are remembered, %d counted", size, o.size)
 	}
 	tx := s.Begin()

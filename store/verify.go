@@ -2,6 +2,7 @@ package store
 
 import (
 	"bytes"
+	"cmp"
 	"context"
 
 	"github.com/chronos-go/chronos/store/internal/codec"
@@ -13,7 +14,7 @@ import (
 const maxRecordsVerifiedInOpen = 200_000
 
 // Verify reads and checks all records, and compares their digest and count with those of the newest
-// commit. It returns ErrCorrupt if they differ.
+// commit, and the query index with the records. It returns ErrCorrupt if they differ.
 func (s *Store) Verify(ctx context.Context) error {
 	return s.View(func(r *Reader) error { return r.verify(ctx) })
 }
@@ -22,17 +23,21 @@ func (s *Store) Verify(ctx context.Context) error {
 // has noted. Reading also checks the checksum of each record.
 func (r *Reader) verify(ctx context.Context) error {
 	var digest, count uint64
-	err := r.eachRecord(func(key, value []byte) error {
+	index, err := r.newIndexCheck()
+	if err != nil {
+		return err
+	}
+	err = r.eachRecord(func(key, value []byte) error {
 		digest += codec.Hash(key, value)
-		if count++; count%1024 == 0 {
+		if count++; count%1024 == 0 && ctx.Err() != nil {
 			return ctx.Err()
 		}
-		return nil
+		return index.add(key, value)
 	})
 	if err != nil {
 		return err
 	}
-	return r.compareDigest(digest, count)
+	return cmp.Or(r.compareDigest(digest, count), index.result())
 }
 
 // compareDigest compares digest and count with those of the newest commit.

@@ -19,74 +19,100 @@ type Row struct {
 	ReadAt    time.Time // when the record was read
 }
 
-// Query selects executions.
-type Query struct {
-	Job      string // "": all jobs
-	From, To int64  // due times, both inclusive
-	// After is the ID of the execution after which the list begins, AfterDue its due time. The list
-	// begins with the newest one if After is empty.
-	After    string
-	AfterDue int64
-	// Filter reports whether an execution belongs to the list. Nil: they all do.
-	Filter func(x *store.Execution, now time.Time) bool
-	// Labels reports whether executions belong to the list whose job has these labels. Nil: they all do.
-	Labels func([]*store.Label) bool
-	// FailedStatuses selects executions that ended with one of these statuses. It requires that the index of
-	// failures has them all (store.InFailureIndex). Nil: the ledgers are read.
-	FailedStatuses []store.Status
-	// Limit is how many executions the caller reads at most; 0 is any number. It saves reading more.
-	Limit int
+// Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
+// read, so the caller must stop at the limit itself.
+func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
+	_, afterKey, _ := store.SplitID(q.After)
+	_, afterHasPosition := store.KeyDue(afterKey)
+	switch {
+	case q.Job == "":
+		return fromIndex(ctx, s, q)
+	case q.After != "" && !afterHasPosition:
+		return ifSelected(ctx, s, q, withoutIndex)
+	case q.Group != "" || q.Key != "":
+		return ifSelected(ctx, s, q, fromIndex)
+	}
+	return ifSelected(ctx, s, q, ofJobWhileDense)
 }
 
-// Executions lists the executions that a query selects, newest first. Query.Limit only reduces how much is
-// read at a time, so the caller must stop at the limit itself.
-func Executions(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
+// withoutIndex lists the executions that a query selects without the query index.
+func withoutIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	switch {
 	case q.Job != "":
-		beforeKey := ""
-		if q.After != "" { // continue an earlier list after this execution
-			_, beforeKey, _ = store.SplitID(q.After)
-		}
-		pageSize := PageSize
-		if q.Limit > 0 && q.Filter == nil { // with a filter, more than Limit records may be needed
-			pageSize = min(pageSize, q.Limit)
-		}
-		return ifSelected(ctx, s, q, ofJob(ctx, s, q, q.Job, beforeKey, pageSize))
-	case q.FailedStatuses != nil:
+		return Pages(ctx, s, newJobList(s, q).page)
+	case q.Statuses.onlyFailures():
 		return failures(ctx, s, q)
 	}
 	return ofAllJobs(ctx, s, q)
 }
 
-// ofJob lists the executions of one job that are due from q.From to q.To, newest first, reading at most
-// pageSize records at a time. Keys sort by due time. If beforeKey is set, the list begins below that key.
-func ofJob(ctx context.Context, s Source, q Query, job, beforeKey string, pageSize int) iter.Seq2[Row, error] {
-	if beforeKey == "" && q.To != math.MaxInt64 {
-		beforeKey = store.KeyFloor(q.To + 1)
+// denseShare is the part of a job's records that a query must select, so that reading them all is worthwhile.
+const denseShare = 8
+
+// ofJobWhileDense lists the executions of one job. It reads the job's records while enough of them belong to the
+// list. Then it turns to the query index, where it has to pass the entries of other jobs instead.
+func ofJobWhileDense(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
+	return func(yield func(Row, error) bool) {
+		list, sparse := newJobList(s, q), false
+		page := func(r *store.Reader) (rows []Row, more bool, err error) {
+			rows, more, err = list.page(r)
+			sparse = more && list.read == PageSize && len(rows) < PageSize/denseShare
+			return rows, more && !sparse, err
+		}
+		for row, err := range Pages(ctx, s, page) {
+			if !yield(row, err) || err != nil {
+				return
+			}
+		}
+		if sparse {
+			q.After, q.AfterDue = store.JoinID(q.Job, list.beforeKey), list.lastDue
+			fromIndex(ctx, s, q)(yield)
+		}
 	}
-	return Pages(ctx, s, func(r *store.Reader) (rows []Row, more bool, err error) {
-		read, bytes, now := 0, 0, s.Now()
-		missingFinder := MissingFinder{Reader: r} // explains why no node can run a waiting execution
-		err = r.ExecutionsReverse(job, beforeKey, func(exec string, x *store.Execution) (bool, error) {
-			if x.Due < q.From {
-				return false, nil
-			}
-			if read == pageSize || bytes >= pageBytes {
-				more = true
-				return false, nil
-			}
-			read++
-			bytes += len(x.Output)
-			beforeKey = exec // where the next page continues
-			if x.Due > q.To || q.Filter != nil && !q.Filter(x, now) {
-				return true, nil
-			}
-			row, err := newRow(&missingFinder, job, exec, x, now)
-			rows = append(rows, row)
-			return err == nil, err
-		})
-		return rows, more, err
+}
+
+// jobList is a list of the executions of one job that comes from its records, whose keys sort by due time.
+type jobList struct {
+	Source
+	Query
+	beforeKey string // the next page begins below this key; "" is the end of the ledger
+	lastDue   int64  // of the record that was read last
+	read      int    // how many records the last page has read
+}
+
+func newJobList(s Source, q Query) *jobList {
+	l := &jobList{Source: s, Query: q}
+	_, l.beforeKey, _ = store.SplitID(q.After)
+	if q.Due.To != math.MaxInt64 {
+		if end := store.KeyFloor(q.Due.To + 1); l.beforeKey == "" || end < l.beforeKey {
+			l.beforeKey = end
+		}
+	}
+	return l
+}
+
+// page reads the next page, with at most Query.Limit rows.
+func (l *jobList) page(r *store.Reader) (rows []Row, more bool, err error) {
+	bytes, now := 0, l.Now()
+	missingFinder := MissingFinder{Reader: r} // explains why no node can run a waiting execution
+	l.read = 0
+	err = r.ExecutionsReverse(l.Job, l.beforeKey, func(exec string, x *store.Execution) (bool, error) {
+		if x.Due < l.Due.From {
+			return false, nil
+		}
+		if more = l.read == PageSize || bytes >= pageBytes || l.Limit > 0 && len(rows) == l.Limit; more {
+			return false, nil
+		}
+		l.read, bytes = l.read+1, bytes+len(x.Output)
+		l.beforeKey, l.lastDue = exec, x.Due
+		if !l.selectsRecord(x, now) {
+			return true, nil
+		}
+		row, err := newRow(&missingFinder, l.Job, exec, x, now)
+		rows = append(rows, row)
+		return err == nil, err
 	})
+	return rows, more, err
 }
 
 func newRow(missingFinder *MissingFinder, job, exec string, x *store.Execution, now time.Time) (Row, error) {
@@ -147,16 +173,17 @@ func ofAllJobs(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 // execution, q.After. The caller must stop them, also after an error.
 func openCursors(ctx context.Context, s Source, q Query) (*heap.Heap[*jobCursor], error) {
 	cursors := &heap.Heap[*jobCursor]{Less: func(a, b *jobCursor) bool { return a.current.before(&b.current) }}
-	beforeKey := ""
+	ofJob := q
+	ofJob.After, ofJob.Limit = "", 1 // keeps only one execution of each job in memory
 	if q.After != "" {
-		beforeKey = store.KeyFloor(q.AfterDue + 1) // includes AfterDue, which other executions may share
+		ofJob.Due.To = min(q.Due.To, q.AfterDue) // other executions may share AfterDue
 	}
-	const pageSize = 1 // keeps only one execution of each job in memory
 	for job, err := range jobs(ctx, s, q) {
 		if err != nil {
 			return cursors, err
 		}
-		next, stop := iter.Pull2(ofJob(ctx, s, q, job, beforeKey, pageSize))
+		ofJob.Job = job
+		next, stop := iter.Pull2(Pages(ctx, s, newJobList(s, ofJob).page))
 		row, err, ok := next()
 		for err == nil && ok && q.After != "" && row.Record.Due == q.AfterDue && row.ID >= q.After {
 			row, err, ok = next() // it was listed before
@@ -173,7 +200,7 @@ func openCursors(ctx context.Context, s Source, q Query) (*heap.Heap[*jobCursor]
 	return cursors, nil
 }
 
-// jobs lists the IDs of the jobs whose labels match a query. It includes deleted jobs, because their
+// jobs lists the IDs of the jobs that may have executions of a query. It includes deleted jobs, because their
 // executions may still be stored.
 func jobs(ctx context.Context, s Source, q Query) iter.Seq2[string, error] {
 	from := ""
@@ -185,6 +212,11 @@ func jobs(ctx context.Context, s Source, q Query) iter.Seq2[string, error] {
 			}
 			read++
 			from = id + "\x00" // the lowest ID after this one, where the next page begins
+			if q.Statuses.onlyUnfinished() {
+				if st, err := r.Schedule(id); err != nil || store.Unfinished(st) == 0 {
+					return true, err
+				}
+			}
 			if q.Labels != nil {
 				job, err := decode()
 				if err != nil {

@@ -3,7 +3,6 @@ package ledger
 import (
 	"cmp"
 	"context"
-	"fmt"
 	"iter"
 	"math"
 	"slices"
@@ -26,18 +25,18 @@ type failureList struct {
 	indexIncomplete bool // the index is not complete, so the list has ended early
 }
 
-// failures lists the executions of all jobs that ended with one of q.FailedStatuses, newest first. It uses
-// the store's index of failures. While that index is incomplete, it falls back to reading the executions
+// failures lists the executions of all jobs that ended with one of q.Statuses, newest first. It uses the
+// index of failures, which feature level 4 has. While that index is incomplete, it falls back to reading the executions
 // of every job.
 func failures(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 	return func(yield func(Row, error) bool) {
 		list := &failureList{Source: s, Query: q, pageSize: PageSize, beforeDue: math.MaxInt64, labelFilter: newSelection(q)}
-		if q.Limit > 0 && q.Labels == nil {
+		if q.Limit > 0 && q.Labels == nil && q.Ended == store.Always && q.Group == "" && q.Key == "" {
 			list.pageSize = min(list.pageSize, q.Limit)
 		}
-		// The list goes back in time from q.To or from q.After, where an earlier list ended, whichever is older.
-		if q.To != math.MaxInt64 {
-			list.beforeDue = q.To + 1
+		// The list goes back in time from q.Due.To or from q.After, where an earlier list ended, whichever is older.
+		if q.Due.To != math.MaxInt64 {
+			list.beforeDue = q.Due.To + 1
 		}
 		if q.After != "" && q.AfterDue < list.beforeDue {
 			list.beforeDue, list.beforeID = q.AfterDue, q.After
@@ -60,9 +59,10 @@ func failures(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
 // page reads the next page of failed executions from the index of failures, newest first. If the index is
 // incomplete, it returns nothing and sets indexIncomplete, so that the caller scans all jobs instead.
 func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
-	if index, err := r.FailureIndex(); err != nil || !index.GetComplete() {
-		l.indexIncomplete = true
-		return nil, false, err
+	index, err := r.FailureIndex()
+	successor, successorErr := r.QueryIndex() // takes entries away while it is built
+	if l.indexIncomplete = !index.GetComplete() || successor != nil; l.indexIncomplete || successorErr != nil {
+		return nil, false, cmp.Or(err, successorErr)
 	}
 	found, err := l.find(r)
 	if err != nil {
@@ -79,12 +79,12 @@ func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 		} else if !selected {
 			continue
 		}
-		x, err := r.Execution(failure.Job, failure.Exec)
-		if err == nil && x == nil {
-			err = fmt.Errorf("%w: the index of failures has execution %s, and the ledger does not", store.ErrCorrupt, store.JoinID(failure.Job, failure.Exec))
-		}
+		x, err := indexedExecution(r, failure.Job, failure.Exec)
 		if err != nil {
 			return nil, false, err
+		}
+		if !l.selectsRecord(x, now) {
+			continue
 		}
 		row, err := newRow(&missingFinder, failure.Job, failure.Exec, x, now)
 		if err != nil {
@@ -99,10 +99,10 @@ func (l *failureList) page(r *store.Reader) (rows []Row, more bool, err error) {
 // find returns the next l.pageSize entries from the index of failures, newest first. The index is split by
 // status, such as failed or timed out, so it reads a page of each wanted status and keeps the newest.
 func (l *failureList) find(r *store.Reader) (found []store.Failure, err error) {
-	for _, status := range l.FailedStatuses {
+	for _, status := range l.Statuses.Final {
 		n := 0
 		err := r.FailuresReverse(status, l.beforeDue, l.beforeID, func(f store.Failure) bool {
-			if f.Due < l.From {
+			if f.Due < l.Due.From {
 				return false
 			}
 			found = append(found, f)

@@ -21,11 +21,11 @@ func (q Query) selects(r *store.Reader, id string, job *store.Job) (bool, error)
 	return q.Labels(def.GetLabels()), nil
 }
 
-// ifSelected returns list, the executions of the job q.Job, if that job has the labels that the query asks
+// ifSelected returns what list returns for a query of one job, if that job has the labels that the query asks
 // for. Otherwise the sequence is empty.
-func ifSelected(ctx context.Context, s Source, q Query, list iter.Seq2[Row, error]) iter.Seq2[Row, error] {
+func ifSelected(ctx context.Context, s Source, q Query, list func(context.Context, Source, Query) iter.Seq2[Row, error]) iter.Seq2[Row, error] {
 	if q.Labels == nil {
-		return list
+		return list(ctx, s, q)
 	}
 	return func(yield func(Row, error) bool) {
 		err := s.CheckOpen(ctx)
@@ -40,26 +40,36 @@ func ifSelected(ctx context.Context, s Source, q Query, list iter.Seq2[Row, erro
 		case err != nil:
 			yield(Row{}, err)
 		case selected:
-			list(yield)
+			list(ctx, s, q)(yield)
 		}
 	}
 }
 
 // selection answers for one job after the other whether a query selects it by its labels.
 type selection struct {
-	query Query
-	known map[string]bool // jobs that were looked up; at most selectionMax
+	query   Query
+	known   map[string]bool // jobs that were looked up; at most selectionMax
+	refused int             // lookups of jobs that are not selected
+	all     map[string]bool // all selected jobs; nil until they are read
 }
 
-// selectionMax limits the memory of a selection.
-const selectionMax = 4096
+const (
+	// selectionMax limits the memory of the lookups.
+	selectionMax = 4096
+	// jobsPerLookup is how many jobs a scan reads in the time of one lookup.
+	jobsPerLookup = 8
+)
 
 func newSelection(q Query) *selection { return &selection{query: q, known: map[string]bool{}} }
 
-// matches reports whether a job's labels match the query. It caches up to selectionMax answers.
+// matches reports whether a job's labels match the query. It looks up single jobs, until those that do not
+// match have cost as much as reading all jobs.
 func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	if s.query.Labels == nil {
 		return true, nil
+	}
+	if s.all != nil {
+		return s.all[id], nil
 	}
 	if selected, known := s.known[id]; known {
 		return selected, nil
@@ -75,6 +85,33 @@ func (s *selection) matches(r *store.Reader, id string) (bool, error) {
 	if len(s.known) == selectionMax {
 		clear(s.known)
 	}
-	s.known[id] = selected
-	return selected, nil
+	if s.known[id] = selected; selected {
+		return true, nil
+	}
+	if s.refused++; s.refused%PageSize != 0 {
+		return false, nil
+	}
+	if index, err := r.QueryIndex(); !index.GetComplete() || uint64(s.refused*jobsPerLookup) < index.Jobs {
+		return false, err
+	}
+	return false, s.readAll(r)
 }
+
+// readAll finds all jobs that the query selects.
+func (s *selection) readAll(r *store.Reader) error {
+	s.all = map[string]bool{}
+	return r.Jobs("", func(id string, decode func() (*store.Job, error)) (bool, error) {
+		job, err := decode()
+		if err != nil {
+			return false, err
+		}
+		selected, err := s.query.selects(r, id, job)
+		if selected {
+			s.all[id] = true
+		}
+		return true, err
+	})
+}
+
+// selectsNone reports whether it is known that the query selects no job.
+func (s *selection) selectsNone() bool { return s.all != nil && len(s.all) == 0 }

@@ -52,6 +52,7 @@ type Planner struct {
 	agenda         agenda
 	firstDueFinder firstDueFinder
 	janitor        *janitor
+	indexer        *indexer
 	clock          *clock
 	wake           chan struct{}
 	diskFull       bool // the disk was full in the newest pass
@@ -59,7 +60,7 @@ type Planner struct {
 
 // New returns a planner. It does nothing until Run.
 func New(cfg Config) *Planner {
-	p := &Planner{cfg: cfg, janitor: newJanitor(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
+	p := &Planner{cfg: cfg, janitor: newJanitor(cfg), indexer: newIndexer(cfg), clock: newClock(), wake: make(chan struct{}, 1)}
 	p.agenda.reset()
 	p.firstDueFinder.reset()
 	return p
@@ -74,6 +75,7 @@ func (p *Planner) Observe(eff *raftfsm.Effects) {
 		p.clock.noteChangesDatedInFuture(eff, p.now())
 	}
 	p.firstDueFinder.observe(eff)
+	p.indexer.observe(eff)
 	if replacesState(eff) {
 		p.agenda.reset()
 		p.wakeUp()
@@ -110,6 +112,7 @@ func (p *Planner) Run(ctx context.Context) {
 	var tasks sync.WaitGroup
 	defer tasks.Wait()
 	tasks.Go(func() { p.janitor.run(ctx) })
+	tasks.Go(func() { p.indexer.run(ctx) })
 	tasks.Go(func() { p.adjustDueTimes(ctx) })
 	timer := time.NewTimer(0)
 	defer timer.Stop()

@@ -64,9 +64,8 @@ func (j *janitor) observe(eff *raftfsm.Effects) (thisNodePlans bool) {
 	return j.running
 }
 
-// run removes old records and events once a minute, until ctx ends. It also builds the index of
-// failed executions, which the state of an older release or a backup lacks. It has its own goroutine,
-// so that this delays no fire.
+// run removes old records and events once a minute, until ctx ends. It has its own goroutine, so that this
+// delays no fire.
 func (j *janitor) run(ctx context.Context) {
 	j.setRunning(true)
 	defer j.setRunning(false)
@@ -80,9 +79,6 @@ func (j *janitor) run(ctx context.Context) {
 		}
 		if err := j.removeOldEvents(ctx); err != nil && ctx.Err() == nil {
 			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: retention is held up and will be tried again", "error", err)
-		}
-		if err := j.completeFailureIndex(ctx); err != nil && ctx.Err() == nil {
-			j.cfg.Logger.Log(ctx, raftfsm.RetryLevel(err), "chronos: cannot complete the index of failures yet; retrying", "error", err)
 		}
 	}
 }

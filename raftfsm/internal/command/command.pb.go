@@ -2964,6 +2964,7 @@ func (x *Loaded) GetPayload() []byte {
 
 // IndexFailures adds the next executions of a state from an older release, or from a backup, to the index
 // of failures, in bounded steps. Result.changed is false once the index is complete. From feature level 4 on.
+// From level 5 on, it extends the query index instead.
 type IndexFailures struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Limit         uint32                 `protobuf:"varint,1,opt,name=limit,proto3" json:"limit,omitempty"` // executions to read, at most; 0 = as many as one entry may

@@ -17,6 +17,10 @@ func (a *auditor) failure(id, exec string, x *store.Execution) error {
 	if err != nil || i == nil {
 		return err
 	}
+	successor, err := a.r.QueryIndex()
+	if err != nil || store.QueryIndexCovers(successor, id, exec) {
+		return err
+	}
 	covers := i.Complete || id < i.Job || id == i.Job && exec <= i.Execution
 	switch x.Status {
 	case store.Status_STATUS_FAILED, store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST, store.Status_STATUS_CANCELED, store.Status_STATUS_TERMINATED:

@@ -2,6 +2,7 @@ package machine
 
 import (
 	"bytes"
+	"cmp"
 	"fmt"
 	"math"
 
@@ -21,7 +22,7 @@ func (e *entry) loadPart(c *command.Load) (*command.Result, error) {
 	}
 	if restore == nil {
 		restore = &store.Loading{Id: c.Restore, Node: c.Node, Incarnation: c.Incarnation, At: e.now}
-		if err := e.restartFailureIndex(); err != nil { // the index of failed executions has to be built for the backup
+		if err := e.restartIndexes(); err != nil {
 			return nil, err
 		}
 	}
@@ -52,7 +53,7 @@ func (e *entry) completeRestore(backupSequence uint64) (*command.Result, error) 
 	if err := e.rereadFollowRules(); err != nil { // which of the restored jobs run after others
 		return nil, err
 	}
-	return &command.Result{Changed: true}, e.tx.DeleteLoading()
+	return &command.Result{Changed: true}, cmp.Or(e.tx.DeleteLoading(), e.beginQueryIndex())
 }
 
 // refuseLoad returns why a part of a backup must not be loaded, or nil. restore is the one under way,
@@ -99,7 +100,7 @@ func (e *entry) unload(c *command.Unload) (*command.Result, error) {
 		if err := e.rereadFollowRules(); err != nil { // forget which jobs of the backup run after others
 			return nil, err
 		}
-		return &command.Result{Changed: true}, e.tx.DeleteLoading()
+		return &command.Result{Changed: true}, cmp.Or(e.tx.DeleteLoading(), e.beginQueryIndex())
 	}
 	setValue(e, &restore.GivenUp, true)
 	return &command.Result{Count: uint64(n), Changed: true}, e.tx.PutLoading(restore)

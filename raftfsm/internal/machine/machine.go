@@ -111,6 +111,9 @@ func (m *Machine) Apply(tx *store.Tx, eff *command.Effects, index, term uint64, 
 	if err := e.writeLongSchedules(); err != nil {
 		return nil, err
 	}
+	if err := tx.UpdateQueryIndex(); err != nil {
+		return nil, err
+	}
 	if err := e.saveEvents(eff.Changes[firstChange:], command.Checksum(data)); err != nil {
 		return nil, err
 	}
@@ -261,7 +264,7 @@ func (e *entry) applyClusterWide(c *command.Command) (*command.Result, error) {
 	case *command.Command_PruneEvents:
 		return e.pruneEvents(b.PruneEvents)
 	case *command.Command_IndexFailures:
-		return e.indexFailures(b.IndexFailures)
+		return e.extendIndex(b.IndexFailures)
 	case *command.Command_Barrier:
 		return &command.Result{}, nil
 	default:

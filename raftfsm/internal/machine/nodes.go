@@ -330,7 +330,7 @@ func (e *entry) raiseLevel(c *command.Raise) (*command.Result, error) {
 	}
 	e.applied.Level = c.Level
 	e.eff.Raised = true
-	return &command.Result{Changed: true}, nil
+	return &command.Result{Changed: true}, e.beginQueryIndex()
 }
 
 // acquireLock gives a lock to a node, unless a node with a valid session has it. A node whose own

@@ -1,0 +1,200 @@
+package ledger
+
+import (
+	"context"
+	"fmt"
+	"iter"
+
+	"github.com/chronos-go/chronos/internal/heap"
+	"github.com/chronos-go/chronos/store"
+)
+
+// entriesPerPage is how many entries of the index one page looks at. An entry that the query does not select is
+// passed without reading its record, which costs about a hundredth.
+const entriesPerPage = 64 * PageSize
+
+// indexList is a list of executions that comes from the store's query index.
+type indexList struct {
+	Source
+	Query
+	below store.Position // where the next page continues
+	left  int            // how many more rows the caller reads; negative if there is no limit
+
+	labels     *selection
+	incomplete bool // the index is not complete, so the list has ended early
+}
+
+// fromIndex lists the executions that a query selects from the query index. While that is incomplete, it
+// lists them without it.
+func fromIndex(ctx context.Context, s Source, q Query) iter.Seq2[Row, error] {
+	return func(yield func(Row, error) bool) {
+		list := &indexList{Source: s, Query: q, below: store.PositionAfter(q.Due.To), left: -1, labels: newSelection(q)}
+		if job, exec, ok := store.SplitID(q.After); ok {
+			list.below = min(list.below, store.PositionOf(q.AfterDue, job, exec))
+		}
+		if q.Limit > 0 {
+			list.left = q.Limit
+		}
+		for row, err := range Pages(ctx, s, list.page) {
+			if !yield(row, err) || err != nil {
+				return
+			}
+			q.After, q.AfterDue = row.ID, row.Record.Due
+		}
+		if list.incomplete {
+			withoutIndex(ctx, s, q)(yield)
+		}
+	}
+}
+
+// page reads the next page. It opens its cursors anew: executions move between the sets of the index, and one
+// would be missed if the sets were read at different times.
+func (l *indexList) page(r *store.Reader) (rows []Row, more bool, err error) {
+	if index, err := r.QueryIndex(); err != nil || !index.GetComplete() {
+		l.incomplete = true
+		return nil, false, err
+	}
+	entries, err := l.open(r)
+	if err != nil {
+		return nil, false, err
+	}
+	now, missingFinder := l.Now(), MissingFinder{Reader: r}
+	for seen, read, bytes := 0, 0, 0; seen < entriesPerPage && read < PageSize && bytes < pageBytes; seen++ {
+		entry, inAll, ok, err := entries.next(&l.below)
+		if err != nil || !ok {
+			return rows, false, err
+		}
+		job := entry.Position.Job()
+		if !inAll || l.Job != "" && job != l.Job || l.Ended != store.Always && !l.Ended.Has(entry.EndedAt) {
+			continue
+		}
+		if selected, err := l.labels.matches(r, job); err != nil {
+			return nil, false, err
+		} else if !selected {
+			continue
+		}
+		exec := entry.Position.Exec()
+		x, err := indexedExecution(r, job, exec)
+		if err != nil {
+			return nil, false, err
+		}
+		if read, bytes = read+1, bytes+len(x.Output); !l.selectsRecord(x, now) {
+			continue
+		}
+		row, err := newRow(&missingFinder, job, exec, x, now)
+		if rows, l.left = append(rows, row), l.left-1; err != nil || l.left == 0 {
+			return rows, false, err
+		}
+	}
+	return rows, !l.labels.selectsNone(), nil
+}
+
+// indexedExecution reads an execution that an index names.
+func indexedExecution(r *store.Reader, job, exec string) (*store.Execution, error) {
+	x, err := r.Execution(job, exec)
+	if err == nil && x == nil {
+		err = fmt.Errorf("%w: an index has execution %s, and the ledger does not", store.ErrCorrupt, store.JoinID(job, exec))
+	}
+	return x, err
+}
+
+// open returns the parts of the index that each have all executions of the query.
+func (l *indexList) open(r *store.Reader) (all intersection, err error) {
+	if l.Key != "" {
+		all = append(all, newUnion(r.NamedCursor(store.ByKey, l.Key, l.Due)))
+	}
+	if l.Group != "" {
+		all = append(all, newUnion(r.NamedCursor(store.ByGroup, l.Group, l.Due)))
+	}
+	if len(all) > 0 && l.Statuses == nil && l.Ended == store.Always {
+		return all, nil
+	}
+	cursors, err := l.statusCursors(r)
+	return append(all, newUnion(cursors...)), err
+}
+
+// statusCursors returns the cursors that together have the executions with the statuses and ends of the query.
+func (l *indexList) statusCursors(r *store.Reader) (cursors []*store.Cursor, err error) {
+	wanted := l.Statuses
+	if wanted == nil {
+		wanted = &anyStatus
+	}
+	if wanted.Pending && l.Ended == store.Always {
+		cursors = append(cursors, r.WaitingCursor(l.Due))
+	}
+	if (wanted.Pending || wanted.Running) && l.Ended == store.Always { // a node gets an execution before it is due
+		cursors = append(cursors, r.AssignedCursor(l.Due))
+	}
+	for _, status := range wanted.Final {
+		more, err := r.EndedCursors(status, l.Due, l.Ended)
+		if err != nil {
+			return nil, err
+		}
+		cursors = append(cursors, more...)
+	}
+	return cursors, nil
+}
+
+// union merges cursors, from the highest position down.
+type union struct {
+	unread []*store.Cursor
+	heads  heap.Heap[*head]
+}
+
+// head is a cursor with the entry at which it stands.
+type head struct {
+	cursor *store.Cursor
+	entry  store.IndexEntry
+}
+
+func newUnion(cursors ...*store.Cursor) *union {
+	return &union{unread: cursors, heads: heap.Heap[*head]{Less: func(a, b *head) bool { return a.entry.Position > b.entry.Position }}}
+}
+
+// below is Cursor.Below for all cursors together.
+func (u *union) below(p store.Position) (store.IndexEntry, bool, error) {
+	for _, c := range u.unread {
+		u.heads.Push(&head{c, store.IndexEntry{Position: p}}) // the loop below reads its first entry
+	}
+	u.unread = nil
+	for u.heads.Len() > 0 {
+		first := u.heads.First()
+		if first.entry.Position < p {
+			return first.entry, true, nil
+		}
+		entry, ok, err := first.cursor.Below(p)
+		if err != nil {
+			return entry, false, err
+		}
+		if first.entry = entry; ok {
+			u.heads.Fix(0)
+		} else {
+			u.heads.Pop()
+		}
+	}
+	return store.IndexEntry{}, false, nil
+}
+
+// intersection finds the executions that each of several unions has. Each jumps to where another one stands, so
+// the work depends on the smallest.
+type intersection []*union
+
+// next makes one step from a position down, and moves that position. inAll reports whether the step has found an
+// entry that all unions have; it is that of the last one. ok is false at the end.
+func (all intersection) next(below *store.Position) (entry store.IndexEntry, inAll, ok bool, err error) {
+	if entry, ok, err = all[0].below(*below); !ok {
+		return entry, false, false, err
+	}
+	candidate := entry.Position
+	for _, u := range all[1:] {
+		if entry, ok, err = u.below(candidate.Next()); !ok {
+			return entry, false, false, err
+		}
+		if entry.Position != candidate {
+			*below = entry.Position.Next()
+			return entry, false, true, nil
+		}
+	}
+	*below = candidate
+	return entry, true, true, nil
+}

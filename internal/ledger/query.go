@@ -1,0 +1,69 @@
+package ledger
+
+import (
+	"slices"
+	"time"
+
+	"github.com/chronos-go/chronos/store"
+)
+
+// Query selects executions.
+type Query struct {
+	Job        string // "": all jobs
+	Group, Key string // "": any
+	Due        store.Period
+	Ended      store.Period // any period but store.Always leaves out unfinished executions
+	Statuses   *Statuses    // nil: any
+	// Labels reports whether executions belong to the list whose job has these labels. Nil: they all do.
+	Labels func([]*store.Label) bool
+	// After is the ID of the execution after which the list begins, AfterDue its due time. The list
+	// begins with the newest one if After is empty.
+	After    string
+	AfterDue int64
+	// Limit is how many executions the caller reads at most; 0 is any number. It saves reading more.
+	Limit int
+}
+
+// Statuses is a set of statuses.
+type Statuses struct {
+	Pending, Running bool // both are stored as pending
+	Final            []store.Status
+}
+
+var anyStatus = Statuses{Pending: true, Running: true, Final: []store.Status{
+	store.Status_STATUS_SUCCEEDED, store.Status_STATUS_FAILED, store.Status_STATUS_CANCELED, store.Status_STATUS_TERMINATED,
+	store.Status_STATUS_TIMED_OUT, store.Status_STATUS_LOST, store.Status_STATUS_SKIPPED, store.Status_STATUS_MISSED, store.Status_STATUS_DROPPED,
+}}
+
+// IsRunning reports whether an execution runs at a time. That is not stored: an execution is assigned in
+// advance, and counts as running from the time at which it may start.
+func IsRunning(x *store.Execution, now time.Time) bool {
+	return x.Wait == store.Wait_WAIT_ASSIGNED && x.ReadyAt <= now.UnixNano()
+}
+
+// has reports whether the status that an execution has at a time is in the set.
+func (s *Statuses) has(x *store.Execution, now time.Time) bool {
+	switch {
+	case s == nil:
+		return true
+	case IsRunning(x, now):
+		return s.Running
+	case x.Status == store.Status_STATUS_PENDING:
+		return s.Pending
+	}
+	return slices.Contains(s.Final, x.Status)
+}
+
+// onlyUnfinished reports whether the set has no final status.
+func (s *Statuses) onlyUnfinished() bool { return s != nil && len(s.Final) == 0 }
+
+// onlyFailures reports whether the index of failures has all executions with a status in the set.
+func (s *Statuses) onlyFailures() bool {
+	return s != nil && !s.Pending && !s.Running && !slices.ContainsFunc(s.Final, func(one store.Status) bool { return !store.InFailureIndex(one) })
+}
+
+// selectsRecord reports whether the query selects an execution, apart from its job.
+func (q *Query) selectsRecord(x *store.Execution, now time.Time) bool {
+	endMatches := q.Ended == store.Always || x.Status != store.Status_STATUS_PENDING && q.Ended.Has(x.EndedAt)
+	return q.Due.Has(x.Due) && endMatches && q.Statuses.has(x, now) && (q.Group == "" || x.Group == q.Group) && (q.Key == "" || x.Key == q.Key)
+}

@@ -1,0 +1,175 @@
+package chronos
+
+import (
+	"cmp"
+	"errors"
+	"fmt"
+	"math/rand/v2"
+	"slices"
+	"testing"
+	"testing/synctest"
+	"time"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// ledgerModel writes random records into a scheduler's state, and answers queries by looking at all of them.
+type ledgerModel struct {
+	rnd  *rand.Rand
+	jobs []string
+	all  []Execution // newest first
+}
+
+func newLedgerModel(t *testing.T, s *Scheduler, records int) *ledgerModel {
+	t.Helper()
+	m := &ledgerModel{rnd: rand.New(rand.NewPCG(3, 4)), jobs: []string{"a", "a-b", "a/b", "a0", "b"}} // an ID that begins another one sorts in its own way
+	tx, unfinished := s.node.Store().Begin(), map[string]uint64{}
+	var err error
+	for i := range records {
+		job, x := m.jobs[m.rnd.IntN(len(m.jobs))], m.record()
+		exec := store.TargetKey(store.ExecutionKey(x.Due, x.Origin, fmt.Sprint(i/2)), []string{"", "n"}[i%2])
+		if x.Status == store.Status_STATUS_PENDING {
+			unfinished[job]++
+		}
+		m.all = append(m.all, executionFrom(job, exec, x, time.Now()))
+		err = errors.Join(err, tx.PutExecution(job, exec, x))
+	}
+	for _, id := range m.jobs {
+		def := &store.Definition{Handler: "h", Labels: labelRecords(map[string]string{"length": fmt.Sprint(len(id))})}
+		err = errors.Join(err, tx.PutJob(id, &store.Job{Generation: 1, Version: 1, Definition: def}), tx.PutSchedule(id, &store.Schedule{Generation: 1, Active: unfinished[id]}))
+	}
+	if err := errors.Join(err, tx.Commit()); err != nil {
+		t.Fatal(err)
+	}
+	slices.SortFunc(m.all, func(a, b Execution) int { return cmp.Or(b.Due.Compare(a.Due), cmp.Compare(b.ID, a.ID)) })
+	return m
+}
+
+// span returns from a minute to two years, with many repetitions.
+func (m *ledgerModel) span() time.Duration { return time.Minute << m.rnd.IntN(21) }
+
+func (m *ledgerModel) record() *store.Execution {
+	x := &store.Execution{Generation: 1, Due: time.Now().Add(-m.span()).UnixNano(), Status: store.Status_STATUS_SUCCEEDED}
+	if m.rnd.IntN(3) == 0 {
+		x.Origin, x.Group, x.Key = store.Origin_ORIGIN_TRIGGER, m.name(), m.name()
+	}
+	switch m.rnd.IntN(10) {
+	case 0:
+		x.Status, x.ReadyAt = store.Status_STATUS_PENDING, time.Now().Add(time.Duration(m.rnd.IntN(2))*time.Hour).UnixNano()
+		x.Wait = []store.Wait{store.Wait_WAIT_ASSIGNED, store.Wait_WAIT_INSTANT}[m.rnd.IntN(2)]
+		return x
+	case 1, 2:
+		x.Status += store.Status(m.rnd.IntN(9))
+	}
+	x.EndedAt = x.Due + int64(m.span())*int64(m.rnd.IntN(3)-1) + int64(m.rnd.IntN(3)-1) // at and beside the limits of the index's classes
+	return x
+}
+
+func (m *ledgerModel) name() string { return []string{"", "x", "xy", "y"}[m.rnd.IntN(4)] }
+
+func (m *ledgerModel) query(t *testing.T) (q Query) {
+	t.Helper()
+	some := func() Execution { return m.all[m.rnd.IntN(len(m.all))] }
+	after := some()
+	for _, set := range []func(){
+		func() { q.Job = after.Job },
+		func() { q.After = after.ID },
+		func() { q.Group = m.name() },
+		func() { q.Key = m.name() },
+		func() { q.From = some().Due },
+		func() { q.To = some().Due },
+		func() { q.EndedFrom = some().EndedAt },
+		func() { q.EndedTo = some().EndedAt },
+		func() { q.Status = append(q.Status, some().Status) },
+		func() {
+			q.Status = append(q.Status, []Status{StatusPending, StatusRunning, StatusFailed, StatusMissed}[m.rnd.IntN(4)])
+		},
+		func() { q.Labels, _ = ParseLabels("length notin (1,2)") },
+	} {
+		if m.rnd.IntN(4) == 0 {
+			set()
+		}
+	}
+	q.Limit = []int{0, 1, 5, 20, 20, 20, 20, 300}[m.rnd.IntN(8)]
+	return q
+}
+
+func (m *ledgerModel) answer(q Query) (ids []string) {
+	within := func(at, from, to time.Time) bool {
+		return from.IsZero() && to.IsZero() || !at.IsZero() && !at.Before(from) && (to.IsZero() || !at.After(to))
+	}
+	for _, x := range m.all[slices.IndexFunc(m.all, func(x Execution) bool { return x.ID == q.After })+1:] {
+		if cmp.Or(q.Job, x.Job) == x.Job && cmp.Or(q.Group, x.Group) == x.Group && cmp.Or(q.Key, x.Key) == x.Key &&
+			within(x.Due, q.From, q.To) && within(x.EndedAt, q.EndedFrom, q.EndedTo) && (q.Status == nil || slices.Contains(q.Status, x.Status)) &&
+			(q.Labels.isZero() || len(x.Job) > 2) && (q.Limit == 0 || len(ids) < q.Limit) {
+			ids = append(ids, x.ID)
+		}
+	}
+	return ids
+}
+
+func (m *ledgerModel) compare(t *testing.T, s *Scheduler, queries int, when string) {
+	t.Helper()
+	found := 0
+	for range queries {
+		q := m.query(t)
+		got, want := idsOf(t, s.Executions(t.Context(), q), 0), m.answer(q)
+		if !slices.Equal(got, want) {
+			t.Fatalf("%s, %+v: %d executions, want %d:\n%.500v\n%.500v", when, q, len(got), len(want), fmt.Sprint(got), fmt.Sprint(want))
+		}
+		found += len(want)
+	}
+	if found < queries {
+		t.Errorf("%s, the queries found %d executions: that shows little", when, found)
+	}
+}
+
+// TestQueriesAgainstModel: each query has the same answer without an index, with the index of failures, while
+// the query index is built, and from it.
+func TestQueriesAgainstModel(t *testing.T) {
+	synctest.Test(t, func(t *testing.T) {
+		s, err := New(olderDirectory(t))
+		if err != nil {
+			t.Fatal(err)
+		}
+		defer func() { _ = s.Close() }()
+		synctest.Wait()
+		m := newLedgerModel(t, s, 3_000)
+		raise := func(level uint32) {
+			if err := s.node.RaiseTo(t.Context(), level, "the test needs it"); err != nil {
+				t.Fatal(err)
+			}
+		}
+		raise(raftfsm.Level4)
+		s.completeIndex(t)
+		m.compare(t, s, 40, "at level 4")
+		raise(raftfsm.Level5)
+		m.compare(t, s, 20, "while the index is built")
+		s.completeIndex(t)
+		m.compare(t, s, 600, "with the index")
+
+		newest := m.all[0].Due
+		for _, q := range []Query{
+			{Limit: 50}, {After: m.all[2_000].ID, Limit: 50}, {Status: []Status{StatusRunning}}, {Status: []Status{StatusSkipped}},
+			{From: newest.Add(time.Second)}, {EndedFrom: newest.Add(time.Second), EndedTo: newest.Add(time.Hour)},
+			{Group: "x"}, {Key: "none"}, {Job: "a", Key: "y"}, {Group: "x", Status: []Status{StatusFailed}},
+		} {
+			if reads, found := s.countReads(t, q); found != len(m.answer(q)) || reads > 1+found/200 {
+				t.Errorf("%+v: %d executions took %d reads", q, found, reads)
+			}
+		}
+	})
+}
+
+// completeIndex makes all steps of the index that the feature level has.
+func (s *Scheduler) completeIndex(t testing.TB) {
+	t.Helper()
+	for more := true; more; {
+		res, err := s.propose(t.Context(), &raftfsm.Command{Body: &raftfsm.Command_IndexFailures{IndexFailures: &raftfsm.IndexFailures{}}})
+		if err != nil {
+			t.Fatal(err)
+		}
+		more = res.Changed
+	}
+}

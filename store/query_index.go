@@ -1,0 +1,264 @@
+package store
+
+import (
+	"bytes"
+	"encoding/binary"
+	"math"
+
+	"google.golang.org/protobuf/encoding/protowire"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
+
+// The query index finds executions and jobs without reading the others. From feature level 5 on, it has:
+//
+//   - Each execution, in exactly one packed set (order/). An unfinished one is in the set of those that wait, or
+//     of those that a node has. An ended one is in the set of its status and of its delay, the time from its due
+//     time to its end. Each set is in the order of due times, so a list merges the sets that it needs. The delays
+//     of a set say at which due times it can have executions that ended within a period.
+//   - Each execution with a group or an idempotency key under that name (named/).
+//   - The jobs of each JobCondition in a packed set, and the numbers of jobs (indexes/queries).
+//
+// The index is a function of the records, which this file defines. A transaction derives its changes from those of
+// the records (UpdateQueryIndex), so no writer of records has to know of it.
+
+var keyQueryIndex = []byte(prefixIndexes + "queries")
+
+// QueryIndex reads indexes/queries, which says how much the query index covers. It is nil until
+// ExtendQueryIndex is called.
+func (r records) QueryIndex() (*QueryIndex, error) { return read[QueryIndex](r.src, keyQueryIndex) }
+
+// covers reports whether the query index has come as far as a record of executions/ or jobs/.
+func covers(index *QueryIndex, key []byte) bool {
+	return index != nil && (index.Complete || bytes.Compare(key, index.UpTo) <= 0)
+}
+
+// QueryIndexCovers reports whether the query index has come as far as an execution.
+func QueryIndexCovers(index *QueryIndex, job, exec string) bool {
+	return index.GetComplete() || index != nil && covers(index, executionKey(job, exec))
+}
+
+const minute = int64(60_000_000_000)
+
+// delayLimits divide delays into classes: class i has those from limit i up to, but without, limit i+1. Clocks
+// differ, so slightly negative delays are common.
+var delayLimits = [...]int64{math.MinInt64, -minute, minute, minute << 3, minute << 6, minute << 9, minute << 12, minute << 15, minute << 18, math.MaxInt64}
+
+const delayClasses = len(delayLimits) - 1
+
+// The high four bits of a setID are a status. The low ones are the class of the delay, or one of these.
+const (
+	setWaiting  = setID(Status_STATUS_PENDING) << 4
+	setAssigned = setWaiting | 1
+	setsOfJobs  = setID(0xf0) // with a JobCondition
+)
+
+// endedSet returns the set of the executions that ended with a status and a class of delay.
+func endedSet(s Status, class int) setID { return setID(min(uint32(s), 14))<<4 | setID(class) }
+
+// NameKind says what kind of name a trigger is found by.
+type NameKind byte
+
+// The kinds of names.
+const (
+	ByGroup NameKind = 'g'
+	ByKey   NameKind = 'k' // the idempotency key
+)
+
+// appendNamePrefix appends named/{kind}{length}{name}, which a Position follows. A name can contain any byte.
+func appendNamePrefix(key []byte, kind NameKind, name []byte) []byte {
+	key = append(append(key, prefixNamed...), byte(kind))
+	return append(binary.AppendUvarint(key, uint64(len(name))), name...)
+}
+
+// Numbers of the fields in record.proto on which the query index depends.
+const (
+	executionDue     = 3
+	executionOrigin  = 4
+	executionStatus  = 5
+	executionEndedAt = 9
+	executionWait    = 10
+	executionIdemKey = 28
+	executionGroup   = 90
+
+	schedulePaused   = 5
+	scheduleActive   = 11
+	scheduleBuffer   = 12
+	scheduleFailures = 14
+	scheduleQueued   = 27
+	scheduleGrouped  = 90
+)
+
+// indexedExecution is what the query index says about an execution. The zero value stands for no execution.
+type indexedExecution struct {
+	exists     bool
+	set        setID
+	due, delay int64
+	key, group []byte
+}
+
+// indexedExecutionOf reads a stored execution, which may be nil, without decoding more than it needs.
+func indexedExecutionOf(key, value []byte) (x indexedExecution) {
+	if value == nil {
+		return x
+	}
+	var origin, status, endedAt, wait uint64
+	scanFields(value, func(num protowire.Number, n uint64, data []byte) bool {
+		switch num {
+		case executionDue:
+			x.due = int64(n)
+		case executionOrigin:
+			origin = n
+		case executionStatus:
+			status = n
+		case executionEndedAt:
+			endedAt = n
+		case executionWait:
+			wait = n
+		case executionIdemKey:
+			x.key = data
+		case executionGroup:
+			x.group = data
+		}
+		return num < executionWait || Origin(origin) == Origin_ORIGIN_TRIGGER // only triggers have names
+	})
+	const room = 32 // for times and separators
+	if len(key)+max(len(x.key), len(x.group))+room > entryMax {
+		return indexedExecution{}
+	}
+	switch x.exists = true; {
+	case Status(status) != Status_STATUS_PENDING:
+		x.delay = int64(endedAt) - x.due
+		class := 0
+		for class < delayClasses-1 && x.delay >= delayLimits[class+1] {
+			class++
+		}
+		x.set = endedSet(Status(status), class)
+	case Wait(wait) == Wait_WAIT_ASSIGNED:
+		x.set = setAssigned
+	default:
+		x.set = setWaiting
+	}
+	return x
+}
+
+// scanFields calls fn with the fields of a stored record, until it returns false. Fields are stored in the order of
+// their numbers. The record has passed its checksum, and those who decode it report a malformed one.
+func scanFields(value []byte, fn func(num protowire.Number, n uint64, data []byte) bool) {
+	for b := value[codec.EnvelopeSize:]; len(b) > 0; {
+		tag, size := protowire.ConsumeVarint(b)
+		if size < 0 {
+			return
+		}
+		num, kind := protowire.DecodeTag(tag)
+		var n uint64
+		var data []byte
+		switch b = b[size:]; kind {
+		case protowire.VarintType:
+			n, size = protowire.ConsumeVarint(b)
+		case protowire.BytesType:
+			data, size = protowire.ConsumeBytes(b)
+		default:
+			size = protowire.ConsumeFieldValue(num, kind, b)
+		}
+		if size < 0 || !fn(num, n, data) {
+			return
+		}
+		b = b[size:]
+	}
+}
+
+// sameEntry reports whether two states of an execution have the same entry in the same set.
+func (x *indexedExecution) sameEntry(o *indexedExecution) bool {
+	return x.exists == o.exists && x.set == o.set && x.due == o.due && x.delay == o.delay
+}
+
+// sameNames reports whether two states of an execution have the same keys in named/.
+func (x *indexedExecution) sameNames(o *indexedExecution) bool {
+	return x.due == o.due && bytes.Equal(x.key, o.key) && bytes.Equal(x.group, o.group)
+}
+
+// appendEntry appends {Position}\x00{delay}, the entry of the execution with a key of executions/.
+func (x *indexedExecution) appendEntry(b, key []byte) []byte {
+	return binary.AppendVarint(append(x.appendPosition(b, key), 0), x.delay)
+}
+
+func (x *indexedExecution) appendPosition(b, key []byte) []byte {
+	job, exec, _ := bytes.Cut(key[len(prefixExecutions):], []byte{0})
+	return appendPosition(b, x.due, job, exec)
+}
+
+// appendNameKeys appends the keys that the execution with a key of executions/ has in named/.
+func (x *indexedExecution) appendNameKeys(keys [][]byte, key []byte) [][]byte {
+	add := func(kind NameKind, name []byte) {
+		if len(name) > 0 {
+			keys = append(keys, x.appendPosition(appendNamePrefix(make([]byte, 0, len(name)+len(key)+16), kind, name), key))
+		}
+	}
+	add(ByGroup, x.group)
+	add(ByKey, x.key)
+	return keys
+}
+
+// JobCondition is a condition by which the query index finds jobs.
+type JobCondition uint8
+
+// The conditions of jobs. A deleted job has none.
+const (
+	JobFailing JobCondition = iota // its newest execution has failed
+	JobPaused
+	JobActive // it has unfinished executions other than triggers that wait for their time
+	jobExists // only counted
+)
+
+func (c JobCondition) set() setID { return setsOfJobs | setID(c) }
+
+// jobConditions has a bit for each JobCondition.
+type jobConditions uint8
+
+func (cs jobConditions) has(c JobCondition) bool { return cs&(1<<c) != 0 }
+
+// conditionsOfSchedule returns the conditions that a stored schedule, which may be nil, gives its job.
+func conditionsOfSchedule(value []byte) (cs jobConditions) {
+	if value == nil {
+		return 0
+	}
+	scanFields(value, func(num protowire.Number, _ uint64, _ []byte) bool { // a field that is 0 is not stored
+		switch num {
+		case scheduleFailures:
+			cs |= 1 << JobFailing
+		case schedulePaused:
+			cs |= 1 << JobPaused
+		case scheduleActive, scheduleBuffer, scheduleQueued, scheduleGrouped:
+			cs |= 1 << JobActive
+		}
+		return num < scheduleGrouped
+	})
+	return cs
+}
+
+// conditionsOfJob returns the conditions of a stored job, which may be nil, whose schedule has ofSchedule.
+func conditionsOfJob(key, value []byte, ofSchedule jobConditions) jobConditions {
+	exists := value != nil && len(key) <= entryMax
+	if exists {
+		scanFields(value, func(num protowire.Number, _ uint64, _ []byte) bool {
+			exists = num != jobDeleted
+			return exists
+		})
+	}
+	if !exists {
+		return 0
+	}
+	return ofSchedule | 1<<jobExists
+}
+
+// jobCounts has the number of jobs with each JobCondition.
+type jobCounts [jobExists + 1]uint64
+
+func countsOf(index *QueryIndex) jobCounts {
+	return jobCounts{JobFailing: index.GetFailing(), JobPaused: index.GetPaused(), JobActive: index.GetActive(), jobExists: index.GetJobs()}
+}
+
+func (n jobCounts) storeIn(index *QueryIndex) {
+	index.Failing, index.Paused, index.Active, index.Jobs = n[JobFailing], n[JobPaused], n[JobActive], n[jobExists]
+}

@@ -1,0 +1,107 @@
+package store
+
+import (
+	"errors"
+	"fmt"
+	"testing"
+
+	"google.golang.org/protobuf/reflect/protoreflect"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+)
+
+// indexedStore returns a store whose query index is complete.
+func indexedStore(t *testing.T) *Store {
+	t.Helper()
+	s := open(t, Options{InMemory: true})
+	change(t, s, func(tx *Tx) error {
+		_, err := tx.ExtendQueryIndex(1, 1, nil)
+		return err
+	})
+	return s
+}
+
+// TestCrowdChangesFewIndexRecords: the index does not cost a record for each execution.
+func TestCrowdChangesFewIndexRecords(t *testing.T) {
+	const crowd, due = 2000, 9 * 60 * minute
+	s := indexedStore(t)
+	for _, x := range []*Execution{
+		{Due: due, Status: Status_STATUS_PENDING, Wait: Wait_WAIT_ROOM},
+		{Due: due, Status: Status_STATUS_PENDING, Wait: Wait_WAIT_ASSIGNED},
+		{Due: due, Status: Status_STATUS_SUCCEEDED, EndedAt: due + minute/2},
+	} {
+		change(t, s, func(tx *Tx) (err error) {
+			for i := range crowd {
+				err = errors.Join(err, tx.PutExecution(fmt.Sprintf("customer/%07d", i), ScheduledKey(due, uint64(i)), x))
+			}
+			err = errors.Join(err, tx.UpdateQueryIndex())
+			if written, _ := tx.Size(); written == crowd || written > crowd+crowd/25 {
+				t.Errorf("%d executions became %v in %d records", crowd, x, written)
+			}
+			return err
+		})
+	}
+	if err := s.Verify(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestUndoneWritesLeaveIndex: a write that is undone does not reach the index.
+func TestUndoneWritesLeaveIndex(t *testing.T) {
+	s, x := indexedStore(t), &Execution{Due: 1, Origin: Origin_ORIGIN_TRIGGER, Status: Status_STATUS_PENDING, Group: "g"}
+	change(t, s, func(tx *Tx) error {
+		err := tx.PutExecution("j", "kept", x)
+		mark := tx.Mark()
+		err = errors.Join(err, tx.DeleteExecution("j", "kept"), tx.PutExecution("j", "undone", x))
+		tx.Undo(mark)
+		return err
+	})
+	if err := s.Verify(t.Context()); err != nil {
+		t.Fatal(err)
+	}
+}
+
+// TestVerifyComparesQueryIndex: an index that differs from the records is damage, although the digest is right.
+func TestVerifyComparesQueryIndex(t *testing.T) {
+	x := &Execution{Due: 1, Origin: Origin_ORIGIN_TRIGGER, Status: Status_STATUS_PENDING, Key: "k"}
+	for name, key := range map[string][]byte{
+		"executions": setWaiting.lastPageKey(),
+		"jobs":       JobPaused.set().lastPageKey(),
+		"names":      append(appendNamePrefix(nil, ByKey, []byte("k")), PositionOf(1, "j", "x")...),
+	} {
+		s := indexedStore(t)
+		change(t, s, func(tx *Tx) error {
+			return errors.Join(tx.PutJob("j", &Job{Version: 1}), tx.PutSchedule("j", &Schedule{Paused: true}), tx.PutExecution("j", "x", x))
+		})
+		if err := s.Verify(t.Context()); err != nil {
+			t.Fatal(err)
+		}
+		change(t, s, func(tx *Tx) error { return tx.Delete(key) })
+		if err := s.Verify(t.Context()); !errors.Is(err, ErrCorrupt) {
+			t.Errorf("without its %s: %v", name, err)
+		}
+	}
+}
+
+// TestConditionsOfSchedule: the index reads each field that makes a job active, paused or failing, and no other.
+func TestConditionsOfSchedule(t *testing.T) {
+	fields := (&Schedule{}).ProtoReflect().Descriptor().Fields()
+	for i := range fields.Len() {
+		st := &Schedule{}
+		goldenFill(st.ProtoReflect(), 0)
+		st.ProtoReflect().Range(func(f protoreflect.FieldDescriptor, _ protoreflect.Value) bool {
+			if f != fields.Get(i) {
+				st.ProtoReflect().Clear(f)
+			}
+			return true
+		})
+		value, err := codec.Seal(nil, st)
+		if err != nil {
+			t.Fatal(err)
+		}
+		got := conditionsOfSchedule(value)
+		if got.has(JobActive) != (Unfinished(st) > st.WaitingTriggers) || got.has(JobPaused) != st.Paused || got.has(JobFailing) != (st.Failures > 0) {
+			t.Errorf("%v has the conditions %b", st, got)
+		}
+	}
+}

@@ -1,0 +1,108 @@
+package store
+
+import (
+	"bytes"
+
+	"github.com/chronos-go/chronos/store/internal/codec"
+	"github.com/chronos-go/chronos/store/internal/damage"
+	"github.com/chronos-go/chronos/store/internal/record"
+)
+
+// indexCheck compares the query index with the records that it covers. It takes all records in key order, adds a
+// hash for each entry that they call for, and subtracts one for each entry that the index has.
+type indexCheck struct {
+	r       *Reader
+	index   *QueryIndex
+	balance uint64
+	counts  jobCounts
+
+	entry []byte
+	page  entryList
+}
+
+func (r *Reader) newIndexCheck() (*indexCheck, error) {
+	index, err := r.QueryIndex()
+	return &indexCheck{r: r, index: index}, err
+}
+
+func hashEntry(set setID, entry []byte) uint64 { return codec.Hash([]byte{byte(set)}, entry) }
+
+// add takes the next record.
+func (c *indexCheck) add(key, value []byte) error {
+	switch prefix := string(segmentOf(key)); {
+	case prefix == prefixExecutions && covers(c.index, key):
+		c.addExecution(key, value)
+	case prefix == prefixJobs && covers(c.index, key):
+		if conditionsOfJob(key, value, 0).has(jobExists) {
+			c.counts[jobExists]++
+		}
+	case prefix == prefixSchedule && c.index != nil:
+		return c.addSchedule(key[len(prefixSchedule):], value)
+	case prefix == prefixNamed:
+		c.balance -= codec.Hash(key, nil)
+	case prefix == prefixOrder:
+		return c.addPage(key, value)
+	}
+	return nil
+}
+
+func (c *indexCheck) addExecution(key, value []byte) {
+	x := indexedExecutionOf(key, value)
+	if !x.exists {
+		return
+	}
+	c.entry = x.appendEntry(c.entry[:0], key)
+	c.balance += hashEntry(x.set, c.entry)
+	for _, name := range x.appendNameKeys(nil, key) {
+		c.balance += codec.Hash(name, nil)
+	}
+}
+
+func (c *indexCheck) addSchedule(id, value []byte) error {
+	conditions := conditionsOfSchedule(value)
+	if conditions == 0 {
+		return nil
+	}
+	key := jobKey(string(id))
+	job, err := c.r.value(key)
+	if err != nil || !covers(c.index, key) {
+		return err
+	}
+	conditions = conditionsOfJob(key, job, conditions)
+	for one := range jobExists {
+		if conditions.has(one) {
+			c.counts[one]++
+			c.balance += hashEntry(one.set(), id)
+		}
+	}
+	return nil
+}
+
+func (c *indexCheck) addPage(key, value []byte) error {
+	var page record.IndexPage
+	if len(key) < pageKeyHead {
+		return damage.Errorf("record %q: %w", key, errKey)
+	}
+	if err := codec.Decode(key, value[codec.EnvelopeSize:], &page); err != nil {
+		return err
+	}
+	c.page.reset()
+	if err := c.page.addPage(key, page.Entries); err != nil {
+		return err
+	}
+	for _, entry := range c.page.entries {
+		if key[pageKeyHead-1] == innerPage && bytes.Compare(entry, key[pageKeyHead:]) > 0 {
+			return damage.Errorf("record %q: entry %q belongs in a later page", key, entry)
+		}
+		c.balance -= hashEntry(setID(key[len(prefixOrder)]), entry)
+	}
+	return nil
+}
+
+// result returns ErrCorrupt if the index differs from the records.
+func (c *indexCheck) result() error {
+	if c.balance != 0 || c.counts != countsOf(c.index) {
+		return damage.Errorf("at index %d the query index does not match the executions and jobs", c.r.view.Applied.Index)
+	}
+	return nil
+}
