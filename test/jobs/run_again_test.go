@@ -291,8 +291,8 @@ func TestPreviousSuccessOutlastsRetention(t *testing.T) {
 		canceled := r.MustTrigger("job", chronos.TriggerRequest{At: rig.At("00:01:40"), Payload: []byte("p")})
 		r.Must(r.Cancel(r.Ctx, canceled.ID))
 		r.AdvanceTo("00:40:40")
-		wantRedriven(r, failed.ID, "p")
 		wantRedriven(r, canceled.ID, "p")
+		wantRedriven(r, failed.ID, "p")
 		for _, x := range []chronos.Execution{later, failed, canceled} {
 			if got := previous[x.ID]; got.Before(rig.At("00:40:00")) {
 				t.Errorf("the trigger for %v continues from %s", x.At, got)
