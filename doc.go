@@ -53,6 +53,7 @@
 // all versions of a job; [Scheduler.Rollback] restores one.
 //
 // [Scheduler.Trigger] runs a job now, [Scheduler.Backfill] for due times in the past.
+// [TriggerRequest.Group] orders the work for each customer, and [Scheduler.TriggerAll] stores much at once.
 // [Follow] runs a job after other jobs. [Scheduler.Pause], [Scheduler.Resume], [Scheduler.Cancel]
 // and [Scheduler.Delete] do what their names say.
 //

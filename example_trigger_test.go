@@ -52,7 +52,7 @@ func ExampleScheduler_Trigger() {
 	// succeeded: accepted
 }
 
-// The end of a trial period is a trigger with a time and a key. The customer can end it earlier.
+// The end of a trial period is a trigger with a time, in the group of its customer. The customer can end it earlier.
 func ExampleScheduler_MoveTrigger() {
 	s, err := chronos.New(chronos.Options{InMemory: true})
 	if err != nil {
@@ -73,7 +73,7 @@ func ExampleScheduler_MoveTrigger() {
 		panic(err)
 	}
 
-	in14Days := chronos.TriggerRequest{Key: "customer-7", Payload: []byte("customer-7"), At: time.Now().AddDate(0, 0, 14)}
+	in14Days := chronos.TriggerRequest{Group: "customer-7", Payload: []byte("customer-7"), At: time.Now().AddDate(0, 0, 14)}
 	x, err := s.Trigger(ctx, "end-trial", in14Days)
 	if err != nil {
 		panic(err)

@@ -139,7 +139,7 @@ func executionOf(a *dispatch.Attempt, node string) Execution {
 	return Execution{
 		ID: a.ID, Job: a.Job, Generation: a.Generation, Version: a.Version, Due: a.Due, Origin: Origin(a.Origin),
 		Status: StatusRunning, Attempt: a.Number, FencingToken: a.Token, Node: node, Target: store.KeyTarget(a.ID),
-		ReadyAt: a.StartAt, Count: 1, At: a.At, Key: a.Key, Actor: a.Actor, Note: a.Note, Labels: a.Labels, Parents: a.Parents, HasCheckpoint: a.HasCheckpoint,
+		ReadyAt: a.StartAt, Count: 1, At: a.At, Key: a.Key, Group: a.Group, Actor: a.Actor, Note: a.Note, Labels: a.Labels, Parents: a.Parents, HasCheckpoint: a.HasCheckpoint,
 	}
 }
 

@@ -117,6 +117,7 @@ type ClockShift struct {
 //
 // It assumes that a scheduler with free capacity is always running, and that every execution
 // succeeds. It ignores Job.Misfire, StartDeadline, Retry, Concurrency.Limit and the number of nodes.
+// It predicts no triggers. Those with a group never overlap with a due time, so they would skip none.
 //
 // An error matches ErrInvalid and names the jobs whose schedule or policies Put would refuse,
 // or whose ID occurs twice. The simulation then covers the other jobs. It is empty if the range

@@ -41,6 +41,8 @@ type executionJSON struct {
 	Parents         int             `json:"parents,omitempty" doc:"how many executions it follows"`
 	At              time.Time       `json:"at,omitzero" doc:"when a trigger was to run, if it named a time"`
 	Key             string          `json:"key,omitempty" doc:"idempotency key of a trigger"`
+	Group           string          `json:"group,omitempty" doc:"what a trigger is about"`
+	Duplicate       bool            `json:"duplicate,omitempty" doc:"in the answer to a trigger: its key was in use, so this is the earlier execution"`
 	Actor           string          `json:"actor,omitempty" doc:"who asked, for triggers and backfills"`
 	Note            string          `json:"note,omitempty" doc:"and why"`
 }
@@ -75,7 +77,7 @@ func showExecution(x chronos.Execution, whole bool) executionJSON {
 		Status: x.Status, Final: x.Final(), Reason: x.Reason, Waiting: x.Waiting, Missing: x.Missing, Attempt: x.Attempt, FencingToken: x.FencingToken,
 		Node: x.Node, Target: x.Target, OutputTruncated: x.OutputTruncated, Error: x.Error,
 		CreatedAt: x.CreatedAt, ReadyAt: x.ReadyAt, EndedAt: x.EndedAt, Elided: x.Elided, RangeTo: x.RangeTo,
-		Count: x.Count, CountIsFloor: x.CountIsFloor, HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload, Parents: x.Parents, At: x.At, Key: x.Key, Actor: x.Actor, Note: x.Note,
+		Count: x.Count, CountIsFloor: x.CountIsFloor, HasCheckpoint: x.HasCheckpoint, HasPayload: x.HasPayload, Parents: x.Parents, At: x.At, Key: x.Key, Duplicate: x.Duplicate, Group: x.Group, Actor: x.Actor, Note: x.Note,
 		Attempts: make([]attemptJSON, len(x.Attempts)),
 	}
 	if p := x.Progress; !p.At.IsZero() {

@@ -96,10 +96,11 @@ type followJSON struct {
 }
 
 type concurrencyJSON struct {
-	Key   string   `json:"key,omitempty" doc:"names what is shared, such as tenant-7; all jobs with this key share the limit"`
-	Limit int      `json:"limit,omitempty" doc:"how many executions with the key run at once; default 1, or no limit with a rate"`
-	Rate  int      `json:"rate,omitempty" doc:"how many attempts with the key may start within any per; default: no limit"`
-	Per   duration `json:"per,omitzero" doc:"the period for rate; default 1m"`
+	Key      string   `json:"key,omitempty" doc:"names what is shared, such as tenant-7; all jobs with this key share the limit"`
+	Limit    int      `json:"limit,omitempty" doc:"how many executions with the key run at once; default 1, or no limit with a rate"`
+	Rate     int      `json:"rate,omitempty" doc:"how many attempts with the key may start within any per; default: no limit"`
+	Per      duration `json:"per,omitzero" doc:"the period for rate; default 1m"`
+	PerGroup int      `json:"per_group,omitempty" doc:"how many triggers of one group run at once; default 1, or no limit with allow_all; needs no key"`
 }
 
 type retentionJSON struct {
@@ -182,7 +183,7 @@ func showDefinition(j chronos.Job) definitionJSON {
 		d.Follow = (*followJSON)(&f)
 	}
 	if c := j.Concurrency; c != (chronos.Concurrency{}) {
-		d.Concurrency = &concurrencyJSON{c.Key, c.Limit, c.Rate, duration(c.Per)}
+		d.Concurrency = &concurrencyJSON{c.Key, c.Limit, c.Rate, duration(c.Per), c.PerGroup}
 	}
 	if r := j.Retention; r != (chronos.Retention{}) {
 		d.Retention = &retentionJSON{duration(r.Age), r.Count, r.Versions}
@@ -226,7 +227,7 @@ func (d definitionJSON) toJob(id string) (chronos.Job, error) {
 		j.Follow = chronos.Follow(*f)
 	}
 	if c := d.Concurrency; c != nil {
-		j.Concurrency = chronos.Concurrency{Key: c.Key, Limit: c.Limit, Rate: c.Rate, Per: time.Duration(c.Per)}
+		j.Concurrency = chronos.Concurrency{Key: c.Key, Limit: c.Limit, Rate: c.Rate, Per: time.Duration(c.Per), PerGroup: c.PerGroup}
 	}
 	if r := d.Retention; r != nil {
 		j.Retention = chronos.Retention{Age: time.Duration(r.Age), Count: r.Count, Versions: r.Versions}

@@ -64,6 +64,7 @@ type problem struct {
 	Errors    []fieldProblem `json:"errors,omitempty" doc:"the fields that are not valid"`
 	Uncertain bool           `json:"uncertain,omitempty" doc:"the call may have taken effect all the same, or may yet"`
 	Version   uint64         `json:"version,omitempty" doc:"the version that the job has, when another one was expected"`
+	Stored    []string       `json:"stored,omitempty" doc:"of a list of triggers: the IDs of the executions that were stored before the error, in order"`
 
 	challenge string
 	allow     string

@@ -73,6 +73,10 @@ var jobRoutes = []route{
 		header: []param{headerKey}, body: triggerJSON{}, empty: true, status: http.StatusAccepted, result: executionJSON{}, run: triggerJob,
 	},
 	{
+		method: "POST", path: base + "/jobs/{id}:trigger-all", action: ActionTrigger, name: "triggerAll", doc: "Store many triggers of a job, in order",
+		body: triggersJSON{}, status: http.StatusAccepted, result: triggeredJSON{}, run: triggerAll,
+	},
+	{
 		method: "POST", path: base + "/jobs/{id}:backfill", action: ActionBackfill, name: "backfillJob", doc: "Make executions for the due times of a range of the past: at most 1000, or 100000 with the overlap policy queue",
 		header: []param{headerKey}, body: backfillJSON{}, status: http.StatusAccepted, result: backfilledJSON{}, run: backfillJob,
 	},

@@ -1,6 +1,10 @@
 package chronoshttp
 
 import (
+	"cmp"
+	"errors"
+	"fmt"
+	"strings"
 	"time"
 
 	"github.com/chronos-go/chronos"
@@ -13,6 +17,19 @@ type triggerJSON struct {
 	Overlap       chronos.Overlap `json:"overlap,omitempty" doc:"in place of the job's policy"`
 	At            time.Time       `json:"at,omitzero" doc:"when to run it; default: now"`
 	Note          string          `json:"note,omitempty" doc:"kept with the execution; at most 1 KiB"`
+	Key           string          `json:"key,omitempty" doc:"the idempotency key; a single trigger may have it in the header Idempotency-Key instead"`
+	Group         string          `json:"group,omitempty" doc:"what it is about, such as an order or a tenant; a group's triggers run in order, and groups take turns; at most 256 bytes"`
+	Replace       bool            `json:"replace,omitempty" doc:"replaces the group's triggers that have not started"`
+	MaxDelay      duration        `json:"max_delay,omitzero" doc:"how long after the first call replacements may postpone it; default: no limit"`
+}
+
+// request converts the body to a request. path precedes the fields in errors.
+func (t triggerJSON) request(path string) (chronos.TriggerRequest, error) {
+	payload, err := textOrBase64(path+"payload", t.Payload, t.PayloadBase64)
+	return chronos.TriggerRequest{
+		Key: t.Key, Payload: payload, Overlap: t.Overlap, At: t.At, Note: t.Note,
+		Group: t.Group, Replace: t.Replace, MaxDelay: time.Duration(t.MaxDelay),
+	}, err
 }
 
 // triggerJob runs a job now, outside its schedule.
@@ -21,17 +38,71 @@ func triggerJob(c *call) error {
 	if err := c.readBody(&body); err != nil {
 		return err
 	}
-	payload, err := textOrBase64("payload", body.Payload, body.PayloadBase64)
+	inHeader := c.r.Header.Get("Idempotency-Key")
+	if body.Key = cmp.Or(body.Key, inHeader); inHeader != "" && inHeader != body.Key {
+		return invalid("key", "differs from the header Idempotency-Key; send only one of them")
+	}
+	req, err := body.request("")
 	if err != nil {
 		return err
 	}
-	x, err := c.sched().Trigger(c.ctx, c.id, chronos.TriggerRequest{
-		Key: c.r.Header.Get("Idempotency-Key"), Payload: payload, Overlap: body.Overlap, At: body.At, Note: body.Note,
-	})
+	x, err := c.sched().Trigger(c.ctx, c.id, req)
 	if err != nil {
 		return err
 	}
 	return c.send(showExecution(x, true))
+}
+
+// triggersJSON is the body of a request for many triggers.
+type triggersJSON struct {
+	Triggers []triggerJSON `json:"triggers" doc:"they take effect in this order"`
+}
+
+// triggeredJSON is the answer to a request for many triggers.
+type triggeredJSON struct {
+	Executions []executionJSON `json:"executions" doc:"one for each trigger, in the same order"`
+}
+
+// triggerAll stores many triggers of a job.
+func triggerAll(c *call) error {
+	var body triggersJSON
+	if err := c.readBody(&body); err != nil {
+		return err
+	}
+	if c.r.Header.Get("Idempotency-Key") != "" { // the caller would believe that repeating the call is safe
+		return invalid("Idempotency-Key", "does not apply to a list; give each trigger a key")
+	}
+	requests := make([]chronos.TriggerRequest, len(body.Triggers))
+	for i, t := range body.Triggers {
+		var err error
+		if requests[i], err = t.request(fmt.Sprintf("triggers[%d].", i)); err != nil {
+			return err
+		}
+	}
+	stored, err := c.sched().TriggerAll(c.ctx, c.id, requests)
+	if err != nil {
+		return triggersProblem(err, stored)
+	}
+	out := triggeredJSON{Executions: make([]executionJSON, len(stored))}
+	for i, x := range stored {
+		out.Executions[i] = showExecution(x, false)
+	}
+	return c.send(out)
+}
+
+// triggersProblem explains why a list of triggers has failed, and which of them are stored.
+func triggersProblem(err error, stored []chronos.Execution) problem {
+	p := problemOf(err)
+	for _, x := range stored {
+		p.Stored = append(p.Stored, x.ID)
+	}
+	var bad *chronos.FieldError
+	if errors.As(err, &bad) {
+		if name, ofTrigger := strings.CutPrefix(bad.Field, "TriggerRequest."); ofTrigger {
+			p.Errors[0].Field, p.Detail = "triggers."+snakeCase(name), err.Error() // the text has the index
+		}
+	}
+	return p
 }
 
 // moveJSON is the body of a request to move a trigger.

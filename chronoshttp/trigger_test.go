@@ -36,3 +36,22 @@ func TestTriggerLater(t *testing.T) {
 		r.call("DELETE", base+"/jobs/job?drop_triggers=true", nil, "If-Match", "*").want(http.StatusNoContent)
 	})
 }
+
+func TestTriggerGroups(t *testing.T) {
+	open(t, func(t *testing.T, r *rig) {
+		r.put(chronos.Job{ID: "job"})
+		first := decode[executionJSON](r.call("POST", base+"/jobs/job:trigger", `{"group": "doc", "at": "2000-01-01T00:01:00Z"}`).want(http.StatusAccepted))
+		all := decode[triggeredJSON](r.call("POST", base+"/jobs/job:trigger-all", `{"triggers": [
+			{"key": "k", "group": "doc", "replace": true, "max_delay": "5m", "at": "2000-01-01T01:00:00Z"},
+			{"key": "k"},
+			{"group": "other"}]}`).want(http.StatusAccepted)).Executions
+		equal(t, "replaced", fmt.Sprint(all[0].ID, all[0].Group, all[0].At.Sub(first.CreatedAt), all[0].Duplicate), fmt.Sprint(first.ID, "doc", 5*time.Minute, false))
+		equal(t, "same key", fmt.Sprint(all[1].ID, all[1].Duplicate), fmt.Sprint(first.ID, true))
+		equal(t, "third", all[2].Group, "other")
+
+		r.call("POST", base+"/jobs/job:trigger", `{"replace": true}`).problem(http.StatusBadRequest, codeInvalid, "group")
+		r.call("POST", base+"/jobs/job:trigger-all", `{"triggers": [{}, {"replace": true}]}`).problem(http.StatusBadRequest, codeInvalid, "triggers.group")
+		r.call("POST", base+"/jobs/job:trigger-all", `{"triggers": [{}]}`, "Idempotency-Key", "k").problem(http.StatusBadRequest, codeInvalid, "Idempotency-Key")
+		r.call("POST", base+"/jobs/none:trigger-all", `{"triggers": [{}]}`).problem(http.StatusNotFound, codeNotFound, "")
+	})
+}

@@ -40,9 +40,11 @@ func (k *Kit) Executions(job string) []chronos.Execution {
 //	2026-03-29T04:05:00+02:00 running, attempt 2
 //	2026-03-29T04:10:00+02:00 pending(room)
 //	2026-03-29T04:15:00+02:00 pending(instant) after 2 attempts
+//	2026-03-29T04:16:00+02:00 trigger for "order-7" succeeded
 //
 // The word after pending is what the execution waits for. The number of attempts is shown if
-// there was more than one. The records of a job for every node end in "on" and the node.
+// there was more than one. The records of a job for every node end in "on" and the node. A
+// trigger with a group names it after "for".
 func (k *Kit) Ledger(job string) []string {
 	k.tb.Helper()
 	rows := k.Executions(job)
@@ -67,6 +69,9 @@ func (k *Kit) formatRecord(x chronos.Execution) string {
 	}
 	if x.Origin != chronos.OriginSchedule && x.Origin != "" {
 		b.WriteString(" " + string(x.Origin))
+	}
+	if x.Group != "" {
+		fmt.Fprintf(&b, " for %q", x.Group)
 	}
 	b.WriteString(" " + outcome(x.Status, x.Reason))
 	if x.Waiting != chronos.WaitingNone {
@@ -305,6 +310,8 @@ func explain(x chronos.Execution) string {
 		return whyPending(x)
 	case x.Error != "":
 		return fmt.Sprintf("%.300s", x.Error)
+	case x.Status == chronos.StatusSkipped && x.Reason == chronos.ReasonOverlap && x.Group != "":
+		return "another trigger of its group was unfinished (Job.TriggerOverlap)"
 	case x.Status == chronos.StatusSkipped && x.Reason == chronos.ReasonOverlap:
 		return "it was due while another execution of the job was unfinished (Job.Overlap)"
 	}
@@ -322,6 +329,9 @@ func whyPending(x chronos.Execution) string {
 	case chronos.WaitingInstant:
 		return "it waits for its next attempt, at " + x.ReadyAt.UTC().Format(time.RFC3339) + "; AdvanceToEnd gets there"
 	case chronos.WaitingOverlap:
+		if x.Group != "" {
+			return "it waits for earlier triggers of its group (Job.Concurrency.PerGroup)"
+		}
 		return "it waits until another execution of the job has ended (Job.Overlap)"
 	case chronos.WaitingKey:
 		return "it waits for a place of its concurrency key (Job.Concurrency)"
@@ -346,5 +356,6 @@ var reasons = map[chronos.Reason]string{
 	chronos.ReasonStuck:      "the handler ignored its ended context",
 	chronos.ReasonNode:       "the job is for every node, and there was none",
 	chronos.ReasonMaxLost:    "as many of its attempts were lost as Job.Retry.MaxLost allows",
+	chronos.ReasonReplaced:   "a newer trigger of its group replaced it (TriggerRequest.Replace)",
 	chronos.ReasonDepth:      "more than 16 jobs followed each other (Job.Follow)",
 }

@@ -31,6 +31,7 @@ type Attempt struct {
 	At         time.Time         // time that a trigger named; zero if it did not
 	Key        string            // idempotency key of a trigger
 	Actor      string            // who asked for a trigger or backfill
+	Group      string            // what a trigger is about
 	Note       string            // the note of a trigger or backfill
 	Parents    int               // how many executions it follows
 	Payload    []byte

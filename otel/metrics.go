@@ -245,7 +245,7 @@ var outcomes = map[chronos.Status][]chronos.Reason{
 	chronos.StatusFailed:     {chronos.ReasonNone, chronos.ReasonStuck},
 	chronos.StatusTimedOut:   {chronos.ReasonNone, chronos.ReasonStuck},
 	chronos.StatusLost:       {chronos.ReasonNone, chronos.ReasonShutdown, chronos.ReasonMaxLost},
-	chronos.StatusCanceled:   {chronos.ReasonRequest, chronos.ReasonOverlap, chronos.ReasonDeleted},
+	chronos.StatusCanceled:   {chronos.ReasonRequest, chronos.ReasonOverlap, chronos.ReasonReplaced, chronos.ReasonDeleted},
 	chronos.StatusTerminated: {chronos.ReasonRequest, chronos.ReasonOverlap},
 	chronos.StatusSkipped:    {chronos.ReasonOverlap, chronos.ReasonPaused, chronos.ReasonDepth},
 	chronos.StatusMissed: {

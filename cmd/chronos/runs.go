@@ -138,7 +138,7 @@ var shortReasons = map[string]string{
 	"overlap": "still running", "paused": "job was paused", "deadline": "could not start in time", "window": "missed too long ago",
 	"catch_up": "another missed run ran", "catch_up_max": "too many were missed", "buffer": "too many were waiting", "edit": "job was changed",
 	"node": "no node for it", "restore": "backup was restored", "request": "somebody asked", "zone": "time zone has changed",
-	"deleted": "job was deleted", "max_lost": "too many attempts lost", "depth": "too many jobs in a row",
+	"deleted": "job was deleted", "max_lost": "too many attempts lost", "depth": "too many jobs in a row", "replaced": "a newer trigger replaced it",
 }
 
 var waitsFor = map[string]string{"room": "capacity", "instant": "its time", "overlap": "an earlier run", "key": "a slot of its concurrency key"}

@@ -78,7 +78,7 @@ func (a *Agent) attemptFrom(as raftfsm.Assignment, webhooks map[*store.Webhook]*
 		ID: store.JoinID(as.Job, as.Exec), Job: as.Job, Labels: a.cfg.LabelMap(def.Labels),
 		Generation: x.Generation, Version: x.Version, Number: int(x.Attempts), Token: x.Token, Session: x.Incarnation,
 		Due: timeOf(x.Due), StartAt: a.startAt(x.ReadyAt), Origin: a.cfg.OriginName(x.Origin),
-		At: timeOf(x.TriggerTime), Key: x.Key, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
+		At: timeOf(x.TriggerTime), Key: x.Key, Group: x.Group, Actor: x.Actor, Note: x.Note, Parents: int(x.ParentCount),
 		Payload: as.Payload, Handler: def.Handler, Timeout: time.Duration(def.Timeout),
 		AtMostOnce:    def.Delivery == store.Delivery_DELIVERY_AT_MOST_ONCE,
 		HasCheckpoint: x.HasCheckpoint, Previous: x.PreviousSuccessUpTo,

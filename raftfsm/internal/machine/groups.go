@@ -284,7 +284,9 @@ func (e *entry) deactivateInGroup(job *jobState, g groupState, exec string, x *s
 func (e *entry) makeContender(job *jobState, g groupState, exec string, x *store.Execution) error {
 	g.Contender = exec
 	x.Wait = store.Wait_WAIT_NONE
-	x.ReadyAt = min(x.ReadyAt, e.now) // its time has come, even if the clock that said so ran ahead
+	if x.ReadyAt > e.now+aheadMax { // its time has come, so the clock that set this ran ahead
+		x.ReadyAt = e.now
+	}
 	return e.saveGroup(job, g)
 }
 

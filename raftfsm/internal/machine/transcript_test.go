@@ -196,7 +196,7 @@ func (p *player) command(verb string, a map[string]string) *command.Command {
 			NodeLabels: labels(a["on"]), EveryNode: a["every"] == "yes", Sticky: a["sticky"] == "yes",
 			SucceedWithin: p.at(a, "within"),
 			Labels:        labels(a["labels"]), Follow: p.follow(a),
-			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"),
+			ConcurrencyKey: a["key"], ConcurrencyLimit: p.int(a, "limit"), PerGroup: p.int(a, "each"),
 			Retry: &store.Retry{MaxAttempts: int32(max(1, p.int(a, "attempts"))), Initial: 1e9, Multiplier: 2, Max: 60e9},
 		}}
 		return &command.Command{Body: &command.Command_Put{Put: put}}
@@ -254,7 +254,10 @@ func (p *player) rest(verb string, a map[string]string, exec string) *command.Co
 	case "skip":
 		return &command.Command{Body: &command.Command_SkipRun{SkipRun: &command.SkipRun{Job: job, Due: p.at(a, "due")}}}
 	case "trigger":
-		return &command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{Job: job, Execution: a["id"], Key: a["key"], At: p.at(a, "at")}}}
+		return &command.Command{Body: &command.Command_Trigger{Trigger: &command.Trigger{
+			Job: job, Execution: a["id"], Key: a["key"], At: p.at(a, "at"),
+			Group: a["group"], Replace: a["replace"] == "yes", MaxDelay: p.at(a, "max"),
+		}}}
 	case "start":
 		return &command.Command{Body: &command.Command_StartTriggers{StartTriggers: &command.StartTriggers{Job: job, ExpectAt: st.NextTrigger}}}
 	case "postpone":
