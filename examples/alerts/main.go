@@ -5,7 +5,7 @@
 // reports nothing.
 //
 // The services are in this program, on the loopback interface. It prints what they receive, and ends
-// by itself after a few seconds. messages.go is what you copy.
+// by itself after a few seconds. Copy messages.go, and from this file services, jobs and alert.
 //
 //	go run ./examples/alerts
 package main
@@ -90,8 +90,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 }
 
 // services returns the URL path and message format of each alerting service, by the ID of its webhook
-// job. Use your own URLs in your program. Those of Slack and Teams are secrets, and anyone who can
-// read the jobs sees them.
+// job. In your program, read the URLs from the environment: those of Slack and Teams are secrets.
 func services() map[string]service {
 	return map[string]service{
 		"alert-slack":        {"/slack", slack},
@@ -122,17 +121,20 @@ func jobs(url string) []chronos.Job {
 	team := map[string]string{"team": "billing"}
 	out := []chronos.Job{{
 		ID: "alerts", Handler: "alerts", Retry: chronos.Retry{MaxAttempts: 10},
-		Follow: chronos.Follow{Labels: team, On: chronos.FollowFailure},
+		Follow: chronos.Follow{Labels: team, On: chronos.FollowFailure}, // only jobs with this label are reported
 		// At most one message in this time. Choose minutes in your program.
 		Concurrency: chronos.Concurrency{Key: "alerts", Rate: 1, Per: 2 * time.Second},
 	}, {
 		// A monitor raises an alarm when these calls stop. Choose minutes in your program.
 		ID: "heartbeat", Schedule: chronos.Every(time.Second), Misfire: chronos.MisfireSkip,
-		Webhook: &chronos.Webhook{URL: url + "/heartbeat"},
+		Webhook: &chronos.Webhook{SecretURL: chronos.Secret(url + "/heartbeat")},
 	}}
 	for id, to := range services() {
 		out = append(out, chronos.Job{
-			ID: id, Webhook: &chronos.Webhook{URL: url + to.path}, Overlap: chronos.OverlapQueue, Retry: chronos.Retry{MaxAttempts: 10},
+			ID:      id,
+			Webhook: &chronos.Webhook{SecretURL: chronos.Secret(url + to.path)}, // reads, logs and errors do not show it
+			Overlap: chronos.OverlapQueue,                                       // else a message is skipped while an earlier one is sent or retried
+			Retry:   chronos.Retry{MaxAttempts: 10},                             // by default, a message is lost if the service fails once
 		})
 	}
 	now := time.Now()

@@ -42,6 +42,14 @@ func TestAlerts(t *testing.T) {
 	}
 }
 
+func TestURLsAreSecret(t *testing.T) {
+	for _, job := range jobs("https://hidden.example") {
+		if w := job.Webhook; w != nil && strings.Contains(fmt.Sprint(w), "hidden") {
+			t.Errorf("%s shows its URL: %v", job.ID, w)
+		}
+	}
+}
+
 // Many failures with long errors fit into a message, and markup in an error is text.
 func TestLongMessages(t *testing.T) {
 	f := failures{total: 5000}
@@ -96,6 +104,10 @@ var formats = map[string]func([]byte) error{
 						Weight  string `json:"weight"`
 						Spacing string `json:"spacing"`
 						Wrap    bool   `json:"wrap"`
+						Inlines []struct {
+							Type string `json:"type"`
+							Text string `json:"text"`
+						} `json:"inlines"`
 					} `json:"body"`
 				} `json:"content"`
 			} `json:"attachments"`
@@ -110,9 +122,12 @@ var formats = map[string]func([]byte) error{
 		if card.ContentType != "application/vnd.microsoft.card.adaptive" || card.Content.Type != "AdaptiveCard" || card.Content.Version != "1.4" || len(card.Content.Body) < 2 {
 			return fmt.Errorf("no card: %+v", card)
 		}
-		for _, block := range card.Content.Body {
-			if block.Type != "TextBlock" || block.Text == "" {
-				return fmt.Errorf("no text: %+v", block)
+		if title := card.Content.Body[0]; title.Type != "TextBlock" || title.Text == "" {
+			return fmt.Errorf("no title: %+v", title)
+		}
+		for _, block := range card.Content.Body[1:] { // of all elements, only a TextRun is not Markdown
+			if block.Type != "RichTextBlock" || len(block.Inlines) != 1 || block.Inlines[0].Type != "TextRun" || block.Inlines[0].Text == "" {
+				return fmt.Errorf("no plain text: %+v", block)
 			}
 		}
 		return nil

@@ -63,11 +63,12 @@ func slack(f failures) any {
 }
 
 // teams returns the body for a workflow of Microsoft Teams that begins with "When a Teams webhook
-// request is received": an Adaptive Card.
+// request is received": an Adaptive Card. Teams reads a TextBlock as Markdown, so an error that quotes a
+// stranger's input could show a link there. A TextRun is plain text.
 func teams(f failures) any {
 	body := []object{{"type": "TextBlock", "text": f.title(), "weight": "Bolder", "wrap": true}}
 	for _, line := range f.lines() {
-		body = append(body, object{"type": "TextBlock", "text": line, "wrap": true, "spacing": "None"})
+		body = append(body, object{"type": "RichTextBlock", "spacing": "None", "inlines": []object{{"type": "TextRun", "text": line}}})
 	}
 	return object{"type": "message", "attachments": []object{{
 		"contentType": "application/vnd.microsoft.card.adaptive",

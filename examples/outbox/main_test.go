@@ -2,7 +2,9 @@ package main
 
 import (
 	"bytes"
+	"context"
 	"database/sql"
+	"errors"
 	"os"
 	"path/filepath"
 	"strings"
@@ -89,5 +91,60 @@ func TestDrainKeepsWhatFails(t *testing.T) {
 	}
 	if job, err := s.Get(ctx, "confirm"); err != nil || job.State.Unfinished != items-3 {
 		t.Errorf("%d executions wait, %v", job.State.Unfinished, err)
+	}
+}
+
+// Whoever copies outbox.go has jobs of their own. No overlap policy loses an item.
+func TestNoPolicyLosesItems(t *testing.T) {
+	ctx := t.Context()
+	db, err := sql.Open("sqlite", sqlite(filepath.Join(t.TempDir(), "shop.db")))
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer db.Close()
+	if _, err := db.ExecContext(ctx, outboxTable); err != nil {
+		t.Fatal(err)
+	}
+	s, err := chronos.New(chronos.Options{InMemory: true})
+	if err != nil {
+		t.Fatal(err)
+	}
+	defer s.Close()
+	if err := s.Handle("work", func(ctx context.Context, _ chronos.Execution) error { return ctx.Err() }); err != nil {
+		t.Fatal(err)
+	}
+	tx, err := db.BeginTx(ctx, nil)
+	if err != nil {
+		t.Fatal(err)
+	}
+	const each = 50
+	policies := []chronos.Overlap{"", chronos.OverlapBufferOne, chronos.OverlapCancelOther, chronos.OverlapAllowAll}
+	for _, policy := range policies {
+		job := chronos.Job{ID: "job-" + string(policy), Handler: "work", Overlap: policy}
+		if _, err := s.Put(ctx, job); err != nil {
+			t.Fatal(err)
+		}
+		for i := range each {
+			if err := enqueue(ctx, tx, job.ID, i); err != nil {
+				t.Fatal(err)
+			}
+		}
+	}
+	if err := errors.Join(tx.Commit(), drain(ctx, db, s)); err != nil { // nothing runs yet, so each job is busy
+		t.Fatal(err)
+	}
+	go func() { _ = s.Run(ctx) }()
+	succeeded := 0
+	for x, err := range s.Executions(ctx, chronos.Query{}) {
+		if err == nil {
+			x, err = s.Wait(ctx, x.ID)
+		}
+		if err != nil || x.Status != chronos.StatusSucceeded {
+			t.Fatalf("%s: %s, %v", x.ID, x.Status, err)
+		}
+		succeeded++
+	}
+	if succeeded != each*len(policies) {
+		t.Errorf("%d items have succeeded", succeeded)
 	}
 }

@@ -22,6 +22,9 @@ const outboxTable = `CREATE TABLE IF NOT EXISTS outbox (
 )`
 
 // enqueue writes an item of work for a job. It exists if the caller's transaction commits.
+//
+// Give that job a Retry: by default, an item whose handler fails once stays failed until you call Redrive.
+// Give it no StartDeadline, which drops items that have waited longer.
 func enqueue(ctx context.Context, tx *sql.Tx, job string, payload any) error {
 	text, err := json.Marshal(payload)
 	if err != nil {
@@ -35,7 +38,8 @@ func enqueue(ctx context.Context, tx *sql.Tx, job string, payload any) error {
 	return err
 }
 
-// drainJob is the job that empties the outbox. It runs on one node at a time.
+// drainJob is the job that empties the outbox. It runs on one node at a time. Register a handler "outbox"
+// that calls drain. The scheduler needs a Dir: with InMemory, a restart loses the items that drain has deleted.
 func drainJob() chronos.Job {
 	return chronos.Job{
 		ID: "outbox", Handler: "outbox", Schedule: chronos.Every(time.Second),
@@ -100,7 +104,9 @@ func triggerAll(ctx context.Context, s *chronos.Scheduler, items []item) (passed
 	var all sync.WaitGroup
 	for n, i := range items {
 		all.Go(func() {
-			_, errs[n] = s.Trigger(ctx, i.job, chronos.TriggerRequest{Key: i.id, Payload: []byte(i.payload)})
+			// With At, an item waits for its turn while the job is busy or paused. Without it, a job
+			// with the default overlap policy skips the item.
+			_, errs[n] = s.Trigger(ctx, i.job, chronos.TriggerRequest{Key: i.id, Payload: []byte(i.payload), At: time.Now()})
 		})
 	}
 	all.Wait()

@@ -41,7 +41,7 @@ func newShop(ctx context.Context, db *sql.DB, s *chronos.Scheduler) (*shop, erro
 	}
 	_, err = s.PutAll(ctx, []chronos.Job{drainJob(), {
 		ID: "confirm", Handler: "confirm", // no schedule: it runs only when it is triggered
-		Overlap: chronos.OverlapAllowAll, // else an order is skipped while another is confirmed
+		Overlap: chronos.OverlapAllowAll, // else orders are confirmed one by one
 		Retry:   chronos.Retry{MaxAttempts: 20},
 	}})
 	return p, err

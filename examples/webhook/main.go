@@ -53,7 +53,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 	defer func() { err = errors.Join(err, receiver.Close()) }()
 
 	// InMemory, because this is a demonstration: give a Dir in your program.
-	s, err := chronos.New(chronos.Options{InMemory: true})
+	s, err := chronos.New(chronos.Options{InMemory: true}) // give a Dir in your program
 	if err != nil {
 		return err
 	}
@@ -63,7 +63,7 @@ func show(ctx context.Context, out io.Writer) (err error) {
 		Schedule: chronos.Cron("0 6 1 * *"), // at 06:00 on the first of the month
 		Webhook:  &chronos.Webhook{URL: url, Secrets: []chronos.Secret{chronos.Secret(secret)}},
 		Payload:  []byte(`{"month":"2026-11"}`),
-		Retry:    chronos.Retry{MaxAttempts: 5},
+		Retry:    chronos.Retry{MaxAttempts: 5}, // by default, not even a 503 is retried
 	})
 	if err != nil {
 		return err
