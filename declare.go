@@ -213,7 +213,35 @@ func (s *Scheduler) DeclareWith(ctx context.Context, owner string, jobs []Job, o
 	}
 	d := c.newDeclaration(list)
 	err = s.retryWhileLeaderless(ctx, func() error { return d.apply(ctx) })
-	return d.result(err), c.fail(err)
+	return d.report(err), c.fail(err)
+}
+
+// report returns the result of a Declare call, and logs who has changed jobs. The lines about single jobs
+// do not tell: the leader writes them, which may be another node.
+func (d *declaration) report(applyErr error) Declared {
+	out := d.result(applyErr)
+	if len(out.Added)+len(out.Changed)+len(out.Removed) == 0 {
+		return out
+	}
+	attrs := append(d.logAttrs(), out.logAttrs()...)
+	if applyErr != nil {
+		attrs = append(attrs, "error", applyErr)
+	}
+	d.s.log.Info("chronos: declared jobs", attrs...)
+	return out
+}
+
+// logAttrs returns the log fields that say who declares.
+func (d *declaration) logAttrs() []any {
+	attrs := []any{"owner", d.owner, "node", d.s.node.ID()}
+	if d.options.Revision > 0 {
+		attrs = append(attrs, "revision", d.options.Revision)
+	}
+	return attrs
+}
+
+func (d Declared) logAttrs() []any {
+	return []any{"added", len(d.Added), "changed", len(d.Changed), "removed", len(d.Removed), "unchanged", d.Unchanged}
 }
 
 // checkDeclare refuses an owner that is not valid, and a list that is empty by mistake.

@@ -199,12 +199,12 @@ func (s *Scheduler) declareRevision(ctx context.Context, d *declaration) (Declar
 		// A failed call is not repeated in the background, and must not block lower revisions.
 		remembered.stopWatcher()
 		remembered.releaseRevisionLock()
-		return d.result(err), d.fail(err)
+		return d.report(err), d.fail(err)
 	}
-	out := d.result(nil)
+	out := d.report(nil)
 	if higherRevision > 0 {
 		s.log.Warn("chronos: a live node has declared a higher revision; ignoring the jobs of this one",
-			"owner", remembered.owner, "revision", remembered.options.Revision, "higher_revision", higherRevision)
+			append(d.logAttrs(), "higher_revision", higherRevision)...)
 		out = Declared{HigherRevision: higherRevision}
 	}
 	s.background.Go(remembered.watchForRollback)
@@ -258,11 +258,9 @@ func (d *rememberedDeclaration) declareAgain() {
 	switch {
 	case higher > 0 || d.ctx.Err() != nil: // superseded or stopped: nothing to log
 	case err != nil:
-		d.s.log.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", "owner", d.owner, "revision", d.options.Revision, "error", err)
+		d.s.log.Warn("chronos: cannot declare the jobs of the highest live revision yet; trying again", append(d.logAttrs(), "error", err)...)
 	default:
-		out := again.result(nil)
-		d.s.log.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", "owner", d.owner, "revision", d.options.Revision,
-			"added", len(out.Added), "changed", len(out.Changed), "removed", len(out.Removed), "unchanged", out.Unchanged)
+		d.s.log.Info("chronos: no live node has a higher revision any more; declared the jobs of this one", append(d.logAttrs(), again.result(nil).logAttrs()...)...)
 	}
 }
 

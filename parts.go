@@ -2,6 +2,7 @@ package chronos
 
 import (
 	"context"
+	"log/slog"
 	"time"
 
 	"github.com/chronos-go/chronos/dispatch"
@@ -69,6 +70,7 @@ func (s *Scheduler) agentConfig() agent.Config {
 	o := &s.options
 	cfg := agent.Config{
 		Name: o.Node, Labels: labelRecords(o.Labels), Concurrency: o.Concurrency, DrainTimeout: o.DrainTimeout, Logger: s.log,
+		Warn: func(message string, args ...any) { s.eventLog.Say(true, slog.LevelWarn, message, args...) },
 		Dispatch: dispatch.Config{
 			MaxOutput: o.MaxOutput, Client: o.Client, BlockPrivate: o.BlockPrivate, Logger: s.log, Around: s.dispatchMiddleware(),
 			Grace: o.StuckAfter, // how long a canceled handler may take to return

@@ -24,6 +24,8 @@ type Config struct {
 	Concurrency  int
 	DrainTimeout time.Duration // negative: no limit
 	Logger       *slog.Logger
+	// Warn logs what may concern many attempts at once. It limits the number of lines.
+	Warn func(message string, args ...any)
 	// Dispatch says how attempts run. The agent adds the functions by which the dispatcher
 	// reports to it.
 	Dispatch dispatch.Config

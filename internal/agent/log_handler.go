@@ -4,7 +4,7 @@ import (
 	"bytes"
 	"context"
 	"io"
-	"log"
+	"log" //nolint:depguard // only to learn where slog's built-in handler writes
 	"log/slog"
 	"reflect"
 	"slices"

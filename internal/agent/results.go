@@ -30,10 +30,11 @@ type results struct {
 
 // attemptState is what the agent knows of an attempt that the dispatcher runs.
 type attemptState struct {
-	failures int // with retry, it decides when a failed attempt is repeated
-	retry    *store.Retry
-	progress progress
-	log      attemptLog
+	failures    int // with retry, it decides when a failed attempt is repeated
+	retry       *store.Retry
+	interrupted int // attempts before this one that a stop or a crash has ended, in a row
+	progress    progress
+	log         attemptLog
 }
 
 const (
@@ -78,6 +79,9 @@ func (r *results) handBack(job, exec string, res dispatch.Result) {
 	}
 	if back.Started && r.a.node.Level() >= raftfsm.Level4 { // older members do not know these fields
 		back.Output, back.Truncated, back.Log = res.Output, res.Truncated, takeLog(res)
+	}
+	if back.Started {
+		r.warnIfInterruptedOften(job, exec, res)
 	}
 	r.add(&raftfsm.Command{Body: &raftfsm.Command_HandBack{HandBack: back}})
 }
