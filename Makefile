@@ -83,6 +83,14 @@ cross:
 	GOOS=darwin  GOARCH=arm64 $(MAKE) vet MODULES=". cmd/chronos"
 	GOOS=windows GOARCH=amd64 $(MAKE) vet MODULES=". cmd/chronos"
 
+# 32-bit programs run on an amd64 machine as they are. Those for arm64 need qemu-user.
+.PHONY: test-386 test-arm64
+test-386:
+	CGO_ENABLED=0 GOARCH=386 $(GO) test -short -vet=off ./store
+
+test-arm64:
+	CGO_ENABLED=0 GOARCH=arm64 $(GO) test -short -vet=off -timeout 60m -exec qemu-aarch64 ./store/...
+
 cover:
 	CHRONOS_LONG_TESTS=1 $(GO) test -p 1 -coverpkg=./... -coverprofile=coverage.out ./...
 	$(GO) tool cover -func=coverage.out | tail -1

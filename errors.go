@@ -46,9 +46,9 @@ var (
 	// These calls are safe to repeat: Put, PutAll, Delete, Pause, Resume and Cancel, and
 	// Trigger and Backfill with a Key.
 	ErrUncertain = errors.New("chronos: the outcome is uncertain")
-	// ErrDiskFull means that there is not enough free space to write safely. Nothing was
-	// changed, unless ErrUncertain comes with it. Service resumes by itself when there is free
-	// space again.
+	// ErrDiskFull means that there is not enough free space to write safely, or that file
+	// descriptors or inodes have run out; the text says which. Nothing was changed, unless
+	// ErrUncertain comes with it. Service resumes by itself when there are enough again.
 	ErrDiskFull = errors.New("chronos: disk full")
 	// ErrLocked means that another process has the directory open.
 	ErrLocked = errors.New("chronos: directory in use")
@@ -120,7 +120,8 @@ type publicError struct {
 // "chronos: X: details".
 func (e *publicError) Error() string {
 	text := "chronos: " + e.cause.Error()
-	if e.omitRepeatedPrefix && strings.HasPrefix(text, e.public.Error()) {
+	_, isShortage := errors.AsType[*store.ShortageError](e.cause) // "disk full" would mislead
+	if isShortage || e.omitRepeatedPrefix && strings.HasPrefix(text, e.public.Error()) {
 		return text
 	}
 	return e.public.Error() + ": " + e.cause.Error()
@@ -141,6 +142,7 @@ func toPublic(err error) error {
 		{raftfsm.ErrClosed, ErrClosed},
 		{raftfsm.ErrDiverged, ErrDiverged},
 		{raftfsm.ErrStopped, ErrStopped},
+		{store.ErrDisplaced, ErrStopped},
 		{raftfsm.ErrNoLeader, ErrNoLeader},
 		{raftfsm.ErrTooLarge, ErrInvalid},
 		{raftfsm.ErrWrongNode, ErrConflict},

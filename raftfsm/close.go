@@ -60,7 +60,7 @@ func (n *Node) closeAll(limit time.Duration) error {
 // verify the state. It does nothing if the state is marked for a rebuild, because the same file has
 // that mark.
 func (n *Node) startSucceeded() {
-	if !n.cfg.InMemory && !n.rebuildMarked.Load() {
+	if !n.cfg.InMemory && !n.rebuildMarked.Load() && n.ownsDirectory() {
 		storage.StartSucceeded(n.cfg.Dir)
 	}
 }

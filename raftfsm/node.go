@@ -377,13 +377,22 @@ func (n *Node) maintain() {
 				n.markStateForRebuild(err)
 			}
 		case <-n.upgradeTimer.unsaved:
-			n.upgradeTimer.save()
+			n.saveUpgradeTimer()
 		case <-n.closing:
-			n.upgradeTimer.save()
+			n.saveUpgradeTimer()
 			return
 		}
 	}
 }
+
+func (n *Node) saveUpgradeTimer() {
+	if n.ownsDirectory() {
+		n.upgradeTimer.save()
+	}
+}
+
+// ownsDirectory reports whether this node's files are still in Config.Dir. If not, it may be another's.
+func (n *Node) ownsDirectory() bool { return n.st.Displaced() == nil }
 
 // Store returns the node's state, for reading.
 func (n *Node) Store() *store.Store { return n.st }
@@ -419,6 +428,11 @@ func (n *Node) Snapshot() error {
 	}
 	if err := n.checkSpace(); err != nil {
 		return err
+	}
+	if n.guard != nil {
+		if err := n.guard.CheckNewFiles(); err != nil {
+			return err
+		}
 	}
 	err := n.raft.Snapshot().Error()
 	switch {

@@ -7,6 +7,8 @@ import (
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
+
+	"github.com/chronos-go/chronos/internal/disk"
 )
 
 // Badger writes memtables and compacts tables in its own goroutines, through memory maps. On a full
@@ -66,7 +68,7 @@ func (s *Store) pauseLocked(g *generation) (err error) {
 	if !g.onDisk() || g.isPaused() || g.closed {
 		return nil
 	}
-	g.currentPause, err = beginPause(g.db, s.format())
+	g.currentPause, err = beginPause(g, s.format())
 	return err
 }
 
@@ -75,11 +77,13 @@ func (s *Store) pauseLocked(g *generation) (err error) {
 // Badger has no call for that, so this uses PrepareIncremental, which has three steps: it stops the
 // background work, fails if the memtable has data, and may then compact all tables. Only the first step
 // is wanted. So beginPause makes the second fail, by rewriting the format record, and ignores that error.
-func beginPause(db *badger.DB, format *Format) (*backgroundPause, error) {
-	if err := writeMeta(db, format, nil); err != nil {
-		return nil, err
+func beginPause(g *generation, format *Format) (*backgroundPause, error) {
+	if !g.memtable.Full() { // a full one has data, and a write would need a new file
+		if err := writeMeta(g.db, format, nil); err != nil {
+			return nil, err
+		}
 	}
-	w := db.NewStreamWriter()
+	w := g.db.NewStreamWriter()
 	if err := w.PrepareIncremental(); errors.Is(err, badger.ErrBlockedWrites) {
 		return nil, err // the first step has failed
 	}
@@ -113,7 +117,10 @@ func (s *Store) pauseWhenIdle(g *generation) error {
 	if err := s.pauseLocked(g); err != nil {
 		return err
 	}
-	return g.allocateAfterWrite(pauseRecordSize)
+	if err := g.allocateAfterWrite(pauseRecordSize); !disk.LacksDescriptors(err) { // else the next write tries again
+		return err
+	}
+	return nil
 }
 
 // hasCompactions reports whether Badger has a level to compact. It follows Badger's rule: an adjusted
@@ -146,7 +153,7 @@ func (g *generation) resumeLocked() {
 
 // watchDisk starts a goroutine that pauses Badger's background work while the disk is full or the store
 // is idle. It polls the free space, because other processes may fill the disk: the less there is, the
-// more often.
+// more often. It also notices within a second if the files are displaced.
 func (s *Store) watchDisk() {
 	if s.guard == nil || s.opts.NoCompaction { // no disk, or no compactions to pause
 		return
@@ -177,9 +184,9 @@ func (s *Store) wakeDiskWatch(err error) error {
 
 // checkDisk pauses or resumes the background work, and returns when to check again.
 func (s *Store) checkDisk() time.Duration {
-	full := s.guard.Check() != nil
+	mustRest := s.Displaced() != nil || s.guard.Check() != nil
 	for _, g := range s.openGenerations() {
-		if err := s.adjustBackground(g, full); err != nil {
+		if err := s.adjustBackground(g, mustRest); err != nil {
 			_ = s.fail(err)
 		}
 	}

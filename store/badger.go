@@ -66,6 +66,9 @@ func badgerOptions(dir string, o Options, log *slog.Logger) badger.Options {
 		b.NumCompactors = 0
 		b.NumLevelZeroTablesStall = math.MaxInt // without compactors this wait would not end
 	}
+	if Narrow {
+		avoidOverflow(&b)
+	}
 	b.ValueThreshold = maxValue // no record is larger, so the value log stays empty
 	b.ValueLogFileSize = valueLogFileSize
 	b.Compression = options.None
@@ -224,13 +227,24 @@ func (m *logSpace) allocateAfterWrite(size int) error {
 		if _, err := os.Stat(path); err != nil { // Badger has begun no further log
 			return nil
 		}
-		m.memtableBytes = int64(size) // the new log holds at most this write
-		m.nextLogNumber++
 		m.tryAllocate(path)
 		if err := disk.SyncDir(m.dir); err != nil {
-			return err
+			return err // the next call tries again
 		}
+		m.memtableBytes = int64(size) // the new log holds at most this write
+		m.nextLogNumber++
 	}
+}
+
+// prepareNewLogs is allocateAfterWrite for a log that Badger has just begun, before the write that fills it.
+func (m *logSpace) prepareNewLogs() error {
+	if err := m.allocateAfterWrite(0); err != nil {
+		return err
+	}
+	if err := m.retryAllocation(); disk.LacksDescriptors(err) {
+		return err
+	}
+	return nil // checkSpace reports a full disk, except to Close, which may use the space that is kept free
 }
 
 // tryAllocate allocates disk blocks for a memtable log. On a full disk the path stays in m.unallocated,
@@ -258,6 +272,9 @@ func (m *logSpace) allocate() error {
 		return nil
 	}
 	err := disk.Allocate(m.unallocated, memAllocate)
+	if disk.LacksDescriptors(err) {
+		return err
+	}
 	if errors.Is(err, syscall.ENOSPC) {
 		return fmt.Errorf("%w: no room for %d bytes of %q", ErrDiskFull, memAllocate, m.unallocated)
 	}

@@ -1,6 +1,9 @@
 package store
 
-import "errors"
+import (
+	"cmp"
+	"errors"
+)
 
 // Close closes the store and marks the stop as clean. It waits for open views, snapshots and the
 // open transaction; scans end early with ErrClosed. If there is too little free space for what
@@ -17,6 +20,7 @@ func (s *Store) Close() error {
 	g.retire() // admits no new readers
 	s.wg.Wait()
 	<-g.readersGone
+	displaced := s.Displaced()
 	stayOpen, err := s.flushBeforeClose(g)
 	if stayOpen {
 		return err
@@ -25,7 +29,7 @@ func (s *Store) Close() error {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.gen = nil
-	return err
+	return cmp.Or(displaced, err) // Badger's errors follow from it
 }
 
 // flushBeforeClose writes the commits that are still in memory to Badger, unless an earlier write has
@@ -72,7 +76,7 @@ func (s *Store) closeGeneration(g *generation) error {
 // checkSpaceToClose returns ErrDiskFull if the disk cannot take what closing g writes: the pending
 // commits and Badger's memtables. These last writes may use the space that is otherwise kept free.
 func (s *Store) checkSpaceToClose(g *generation) error {
-	if s.guard == nil { // the store is in memory
+	if s.guard == nil || s.displaced.Load() != nil { // the store writes no file
 		return nil
 	}
 	changes, size := g.pending.Size()

@@ -15,6 +15,8 @@ type (
 	DirLock = disk.DirLock
 	// Guard keeps a full disk from ending the process.
 	Guard = disk.Guard
+	// ShortageError is the ErrDiskFull for a lack of file descriptors or inodes.
+	ShortageError = disk.ShortageError
 	// GuardOptions sets the sizes of a Guard. The zero value suits most programs.
 	GuardOptions = disk.GuardOptions
 )

@@ -1,6 +1,7 @@
 package store
 
 import (
+	"cmp"
 	"errors"
 	"time"
 
@@ -31,7 +32,7 @@ func (s *Store) flushNow(u urgency) error {
 		return err
 	}
 	defer g.leave()
-	if err := s.failure(); err != nil {
+	if err := cmp.Or(s.failure(), s.Displaced()); err != nil {
 		return err
 	}
 	if err := s.checkSpace(g); err != nil {
@@ -141,6 +142,9 @@ func (f *flushRun) writeCommits(commits []*memory.Layer) error {
 func (f *flushRun) writePlan(p *flushPlan) error {
 	format := &Format{Version: formatOf(p.merged.Applied), LogId: f.store.LogID()}
 	if !p.needsRedo {
+		if err := f.store.prepareWrite(f.gen); err != nil {
+			return err
+		}
 		return f.gen.writeLastPart(p, p.toBadger, p.merged.Size, format)
 	}
 	if f.gen.onDisk() && !p.redoReady { // a retry after ErrDiskFull may have its file already
@@ -234,7 +238,7 @@ func (s *Store) flushInBackground() (wait time.Duration, again bool) {
 	switch err := s.flushNow(flushBackground); {
 	case errors.Is(err, ErrDiskFull):
 		return flushDelay, true
-	case errors.Is(err, ErrClosed):
+	case errors.Is(err, ErrClosed), errors.Is(err, ErrDisplaced): // OnFailed has reported the latter
 		return 0, false
 	case err != nil:
 		s.log.Error("chronos: cannot write committed changes to the state", "path", s.layout.Path, "error", err)

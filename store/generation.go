@@ -3,14 +3,17 @@ package store
 import (
 	"errors"
 	"log/slog"
+	"path/filepath"
 	"sync"
 	"sync/atomic"
 	"time"
 
 	"github.com/dgraph-io/badger/v4"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/store/internal/damage"
 	"github.com/chronos-go/chronos/store/internal/memory"
+	"github.com/chronos-go/chronos/store/internal/memtable"
 	"github.com/chronos-go/chronos/store/internal/redo"
 	"github.com/chronos-go/chronos/store/internal/statedir"
 )
@@ -23,6 +26,8 @@ type generation struct {
 	realDir string // absolute and without links, as the system lists mapped files
 	db      *badger.DB
 
+	memtable  *memtable.Control   // nil in memory
+	heldFile  disk.HeldFile       // shows whether dir is still in its place
 	logSpace  *logSpace           // nil in memory
 	watermark *statedir.Watermark // nil in memory
 	redo      redo.Files          // nil in memory
@@ -75,7 +80,11 @@ func openGeneration(name, dir string, o Options, log *slog.Logger) (*generation,
 	if g.watermark, err = statedir.OpenWatermark(dir, !o.NoSync); err != nil {
 		return nil, errors.Join(err, db.Close())
 	}
-	if g.redo, err = redo.Open(dir); err != nil {
+	g.memtable = memtable.Of(db)
+	if g.heldFile, err = disk.NoteHeld(filepath.Join(dir, statedir.WatermarkName)); err == nil {
+		g.redo, err = redo.Open(dir)
+	}
+	if err != nil {
 		g.watermark.Close()
 		return nil, errors.Join(err, db.Close())
 	}

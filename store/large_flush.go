@@ -24,6 +24,9 @@ func (f *flushRun) writeRedo(changes *memory.Layer, format *Format) error {
 	if err := f.checkSpace(); err != nil { // the file may have taken the space that Badger needs
 		return err // without emptying it, or each retry would pass the first check and write it again
 	}
+	if err := s.prepareWrite(g); err != nil {
+		return err
+	}
 	return g.redo.Switch(g.db, file, changes.Applied)
 }
 
@@ -54,7 +57,10 @@ func (f *flushRun) beforePart() error {
 	if err := f.store.failpoint("part"); err != nil {
 		return err
 	}
-	return f.checkSpace()
+	if err := f.checkSpace(); err != nil {
+		return err
+	}
+	return f.store.prepareWrite(f.gen)
 }
 
 // checkSpace returns ErrDiskFull if there is too little free space to continue the flush.

@@ -139,19 +139,29 @@ func (s *Store) copyRecords(g *generation, in *snapshotReader) error {
 			return err
 		}
 		var err error
-		if done, err = copySomeRecords(g, in); err != nil {
+		if done, err = s.copySomeRecords(g, in); err != nil {
 			return err
 		}
 	}
 	if err := s.failpoint("meta"); err != nil {
 		return err
 	}
-	return g.writeToBadger(func() error { return writeMeta(g.db, in.format, in.applied) })
+	return s.writeRestored(g, func() error { return writeMeta(g.db, in.format, in.applied) })
+}
+
+// writeRestored runs commit, which commits one Badger transaction to a generation that is being restored.
+func (s *Store) writeRestored(g *generation, commit func() error) error {
+	return g.writeToBadger(func() error {
+		if err := s.prepareWrite(g); err != nil {
+			return err
+		}
+		return commit()
+	})
 }
 
 // copySomeRecords writes the next records of a snapshot in one Badger transaction. It returns true
 // after the last one.
-func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
+func (s *Store) copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 	w := g.db.NewTransaction(true)
 	defer w.Discard()
 	size := 0
@@ -170,7 +180,7 @@ func copySomeRecords(g *generation, in *snapshotReader) (done bool, err error) {
 		}
 		size += len(both) + memory.ChangeCost
 	}
-	if err := g.writeToBadger(w.Commit); err != nil {
+	if err := s.writeRestored(g, w.Commit); err != nil {
 		return false, err
 	}
 	return done, g.allocateAfterWrite(size)
@@ -213,6 +223,9 @@ func (s *Store) makeCurrent(g *generation) error {
 	}
 	if !g.onDisk() {
 		return nil
+	}
+	if err := s.checkNewFiles(); err != nil {
+		return s.abandonRestored(g, err)
 	}
 	if err := s.layout.SetCurrent(g.name); err != nil {
 		err = s.fail(err) // ends all writing, because it is not known which copy a start would open
@@ -276,7 +289,7 @@ func (s *Store) removeWhenPossible(g *generation) {
 // remove closes a generation without readers, and deletes its files.
 func (s *Store) remove(g *generation) {
 	err := s.stopGeneration(g)
-	if g.onDisk() {
+	if g.onDisk() && s.displaced.Load() == nil {
 		err = errors.Join(err, os.RemoveAll(g.dir))
 	}
 	if err != nil {

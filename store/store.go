@@ -33,6 +33,8 @@ var (
 	// ErrDiskFull means that there is too little free space to write. Nothing was changed, and the
 	// same call works once there is more.
 	ErrDiskFull = disk.ErrFull
+	// ErrDisplaced means that the store's files were removed, moved or replaced while it was open.
+	ErrDisplaced = disk.ErrDisplaced
 	// ErrClosed means that the store is closed, or that the transaction has ended.
 	ErrClosed = errors.New("closed")
 	// ErrTooBig means that a record or its key is larger than the store accepts.
@@ -83,6 +85,8 @@ type Options struct {
 	sparseLogs bool
 	// failpoint is called before each step of a restore or large flush, in tests.
 	failpoint func(step string) error
+	// beforeNextMemtable is called between the check that files can be created and Badger's attempt, in tests.
+	beforeNextMemtable func()
 }
 
 // Store is the state of one node. All goroutines may call its methods.
@@ -94,10 +98,11 @@ type Store struct {
 	dirLock *DirLock
 	unclean bool
 
-	applied atomic.Pointer[Applied]
-	logID   atomic.Pointer[string]
-	failed  atomic.Pointer[error]
-	txOpen  atomic.Bool
+	applied   atomic.Pointer[Applied]
+	logID     atomic.Pointer[string]
+	failed    atomic.Pointer[error]
+	displaced atomic.Pointer[error]
+	txOpen    atomic.Bool
 
 	opened     time.Time
 	lastCommit atomic.Int64 // as a duration since opened, which no change of the clock affects
@@ -105,7 +110,8 @@ type Store struct {
 	restoreOrClose sync.Mutex // one Restore or Close at a time
 	mu             sync.Mutex // guards the fields up to closed
 	gen            *generation
-	generations    []*generation // every one whose Badger is open
+	generations    []*generation   // every one whose Badger is open
+	watched        []disk.HeldFile // besides one of gen
 	closed         bool
 
 	stop      context.CancelFunc
@@ -200,6 +206,12 @@ func (s *Store) openDisk() error {
 		return err
 	}
 	s.dirLock = lock
+	held, err := disk.NoteHeld(s.layout.LockFile())
+	if err != nil {
+		return err
+	}
+	held.MustKeepSize = true // in a copy of a closed directory, it is empty
+	s.watched = append(s.watched, held)
 	if s.guard = s.opts.Guard; s.guard == nil {
 		if s.guard, err = NewGuard(s.opts.Dir, GuardOptions{Logger: s.log}); err != nil {
 			return err
@@ -313,6 +325,9 @@ func (s *Store) SetLogID(id string) error {
 		if err := s.failure(); err != nil { // another write may have failed meanwhile
 			return err
 		}
+		if err := s.prepareWrite(g); err != nil {
+			return err
+		}
 		if err := writeMeta(g.db, &Format{Version: formatOf(s.applied.Load()), LogId: id}, nil); err != nil {
 			return s.fail(err)
 		}
@@ -348,6 +363,12 @@ func (s *Store) pin() (*generation, error) {
 // startGeneration opens a generation (one copy of the state). It registers it, so that watchDisk can
 // pause its background work on a full disk.
 func (s *Store) startGeneration(name, dir string, o Options) (*generation, error) {
+	if dir != "" {
+		// A Badger that fails to open keeps its descriptors and leaves a log, so each try would need more.
+		if err := s.guard.CheckOpen(dir); errors.Is(err, ErrDiskFull) {
+			return nil, err
+		}
+	}
 	g, err := openGeneration(name, dir, o, s.log)
 	if err == nil {
 		s.mu.Lock()
@@ -359,6 +380,9 @@ func (s *Store) startGeneration(name, dir string, o Options) (*generation, error
 
 // stopGeneration closes a generation, and removes it from those that watchDisk controls.
 func (s *Store) stopGeneration(g *generation) error {
+	if s.displaced.Load() != nil {
+		s.detach(g)
+	}
 	err := g.close()
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -389,7 +413,7 @@ func (s *Store) checkSpace(g *generation) error {
 	}
 	err := s.guard.Check()
 	if err == nil {
-		err = g.logSpace.retryAllocation()
+		err = s.guard.Explain(g.logSpace.retryAllocation())
 	}
 	if err != nil {
 		return s.wakeDiskWatch(err)
@@ -405,12 +429,17 @@ func (s *Store) failure() error {
 	return nil
 }
 
-// fail ends all writing, and returns the ErrFailed for cause. The first call also runs OnFailed.
+// fail ends all writing, and returns the ErrFailed for cause.
 func (s *Store) fail(cause error) error {
 	err := fmt.Errorf("%w: close it and open it again: %w", ErrFailed, cause)
 	if errors.Is(cause, ErrDiskFull) { // keep only its text, or callers would wait for free space and retry
 		err = fmt.Errorf("%w: close it and open it again: %v", ErrFailed, cause)
 	}
+	return s.stopWriting(err)
+}
+
+// stopWriting ends all writing, and returns err. The first call also runs OnFailed.
+func (s *Store) stopWriting(err error) error {
 	if s.failed.CompareAndSwap(nil, &err) && s.opts.OnFailed != nil {
 		s.opts.OnFailed(err)
 	}

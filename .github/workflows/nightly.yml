@@ -19,7 +19,7 @@ jobs:
       fail-fast: false
       matrix:
         sections: # all those of .ci/nightly
-          - verify cross jsonv2 licences apidiff host raft release bench
+          - verify cross arm64 jsonv2 licences apidiff host raft release bench
           - long race
           - crash powercut disks stops soak
           - cluster failover load upgrade

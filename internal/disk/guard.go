@@ -67,8 +67,11 @@ type Guard struct {
 	hasReserve bool // the reserve exists
 	full       bool // the free space fell below the floor, and has not returned to floor and reserve since
 
-	fullLog    lasting.Condition // logs that the disk is full
-	reserveLog lasting.Condition // logs that the reserve cannot be created
+	short bool // new files could not be created when that was last tried
+
+	shortageLog lasting.Condition // logs that files cannot be created
+	fullLog     lasting.Condition // logs that the disk is full
+	reserveLog  lasting.Condition // logs that the reserve cannot be created
 }
 
 // NewGuard returns a Guard, which refuses writes before the disk of dir is full. dir must exist.
@@ -115,12 +118,17 @@ func sizeOr(asked, standard int64) int64 {
 	}
 }
 
-// Check returns an ErrFull if there is too little free space to write. Call it before each write.
+// Check returns an ErrFull if there is too little free space to write, or a shortage lasts. Call it before each write.
 // When the disk becomes full, it deletes the reserve, a file that only occupies space, so that
 // writes in progress can finish. Writes are allowed again when there is space for that file, too.
 func (g *Guard) Check() error {
 	g.mu.Lock()
 	defer g.mu.Unlock()
+	if g.short {
+		if err := g.noteShortage(g.probe(probeFiles)); err != nil {
+			return err
+		}
+	}
 	size, _, err := g.readSpace(g.dir)
 	if err != nil {
 		return nil // without an answer from the volume, writes are allowed
@@ -148,7 +156,7 @@ func (g *Guard) refusal(free, need int64) error {
 		"and writes continue once there is enough free space", ErrFull, g.dir, free>>20, (need+1<<20-1)>>20)
 }
 
-// CheckLast returns an ErrFull if the need bytes that a closing store still writes do not fit on
+// CheckLast returns an ErrFull if the need bytes that a closing store still writes to a new file do not fit on
 // the disk. Unlike Check it keeps no space free, and deletes the reserve file if necessary. If the
 // free space is unknown, it allows the write.
 func (g *Guard) CheckLast(need int64) error {
@@ -159,10 +167,14 @@ func (g *Guard) CheckLast(need int64) error {
 		g.deleteReserve()
 		size, _, err = g.readSpace(g.dir)
 	}
-	if err != nil || int64(size) >= need {
-		return nil
+	if err == nil && int64(size) < need {
+		return g.refusal(int64(size), need)
 	}
-	return g.refusal(int64(size), need)
+	if err := g.probe(1); err == nil || !g.hasReserve || LacksDescriptors(err) {
+		return err
+	}
+	g.deleteReserve() // frees an inode
+	return g.probe(1)
 }
 
 // NextCheck returns how long to wait before checking the free space again. That is how long another
@@ -184,7 +196,7 @@ func (g *Guard) Reserve() int64 { return g.reserve }
 func (g *Guard) Full() bool {
 	g.mu.Lock()
 	defer g.mu.Unlock()
-	return g.full
+	return g.full || g.short
 }
 
 // Space returns how many bytes may still be written to the volume, and its size. Both are zero if

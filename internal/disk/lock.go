@@ -113,6 +113,9 @@ func lockWithin(path, dir string, limit time.Duration, notice func(holder string
 	return &DirLock{f: f}, nil
 }
 
+// Path returns the path of the lock file.
+func (l *DirLock) Path() string { return l.f.Name() }
+
 // Unlock releases the lock. The file stays, because removing it would let two processes lock two
 // files of the same name.
 func (l *DirLock) Unlock() {

@@ -101,6 +101,9 @@ func Open(cfg Config) (*Directory, error) {
 	if err == nil {
 		err = r.prepareLog()
 	}
+	if err == nil {
+		err = r.state.Watch(r.lock.Path(), r.logs.path)
+	}
 	if err != nil {
 		return nil, errors.Join(err, r.release())
 	}

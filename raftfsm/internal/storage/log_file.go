@@ -116,7 +116,7 @@ func (c *logDraft) rename() error {
 func openLog(dir string, noSync bool, snapshotBytes int64) (*LogStore, error) {
 	path := filepath.Join(dir, logName)
 	if err := checkBoltFile(path); err != nil {
-		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) {
+		if errors.Is(err, fs.ErrNotExist) || errors.Is(err, fs.ErrPermission) || disk.LacksDescriptors(err) {
 			return nil, err
 		}
 		return nil, &DamageError{Path: path, Reason: err.Error(), Remedy: remedyNoLog}

@@ -13,6 +13,7 @@ import (
 
 	"github.com/hashicorp/raft"
 
+	"github.com/chronos-go/chronos/internal/disk"
 	"github.com/chronos-go/chronos/raftfsm/mesh"
 	"github.com/chronos-go/chronos/store"
 )
@@ -92,7 +93,10 @@ func (r *recovery) openDiskGuard() (err error) {
 	if r.guard, err = store.NewGuard(r.cfg.Dir, r.cfg.Guard); err != nil {
 		return err
 	}
-	return r.guard.Check()
+	if err := r.guard.Check(); err != nil {
+		return err
+	}
+	return r.guard.CheckNewFiles() // a file that cannot be opened would look damaged
 }
 
 // detectCrashLoop reads how many starts in a row have crashed, because a damaged state may be the cause.
@@ -232,6 +236,9 @@ func (r *recovery) verifyLogEntries() error {
 			r.logs.sinceSnapshot.Add(int64(len(l.Data))) // enough new bytes cause the next snapshot
 		}
 	})
+	if disk.LacksDescriptors(err) {
+		return err
+	}
 	if err != nil {
 		return &DamageError{Path: r.logs.path, Reason: err.Error(), Remedy: remedyNoLog}
 	}
@@ -303,6 +310,9 @@ func (r *recovery) openState() (err error) {
 // choosePlan decides how to make the directory usable. If no plan works with the present log and the
 // operator accepts lost writes, it plans again without that log.
 func (r *recovery) choosePlan() (err error) {
+	if err := r.guard.CheckNewFiles(); err != nil { // the state may have taken the descriptors for reading snapshots
+		return err
+	}
 	r.plan, err = r.evidence.choosePlan()
 	if err != nil && r.cfg.AcceptLostWrites && !r.evidence.noUsableLog {
 		if err := r.abandonLog(err); err != nil {

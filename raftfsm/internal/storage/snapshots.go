@@ -183,6 +183,9 @@ func (s *snapshotStore) List() ([]*raft.SnapshotMeta, error) {
 	var good []*raft.SnapshotMeta
 	for _, m := range all {
 		logID, err := s.logIDOf(m)
+		if disk.LacksDescriptors(err) {
+			return nil, err
+		}
 		if err == nil && s.logID != "" && logID != s.logID {
 			err = fmt.Errorf("belongs to log %q, not %q", logID, s.logID)
 		}

@@ -79,7 +79,7 @@ func (l Layout) CheckClean(gen string) (bool, error) {
 		path := filepath.Join(l.GenerationDir(gen), f.name)
 		hash, err := hashFile(path)
 		if err != nil {
-			return false, damage.Errorf("%w", err)
+			return false, damage.Classify(err)
 		}
 		if hash != f.hash {
 			return false, damage.Errorf("%q has changed since the last stop", path)

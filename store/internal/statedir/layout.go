@@ -40,9 +40,12 @@ func (l Layout) CleanFile() string { return filepath.Join(l.Path, "CLEAN") }
 // GenerationDir returns the directory of a generation: one copy of the state.
 func (l Layout) GenerationDir(name string) string { return filepath.Join(l.Path, name) }
 
+// LockFile returns the path of the file that an open store locks.
+func (l Layout) LockFile() string { return filepath.Join(l.Path, "LOCK") }
+
 // Lock keeps other stores from opening the state.
 func (l Layout) Lock() (*disk.DirLock, error) {
-	return disk.LockFile(filepath.Join(l.Path, "LOCK"), l.Path)
+	return disk.LockFile(l.LockFile(), l.Path)
 }
 
 // SetCurrent durably notes which generation the next start opens.

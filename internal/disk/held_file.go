@@ -1,0 +1,55 @@
+package disk
+
+import (
+	"errors"
+	"fmt"
+	"io/fs"
+	"os"
+	"path/filepath"
+	"syscall"
+)
+
+// ErrDisplaced means that a file which this process has open was removed, moved or replaced.
+var ErrDisplaced = errors.New("files were removed or replaced while they were open")
+
+// HeldFile is a file that this process keeps open. Writes to it go on succeeding after
+// it is removed, and its lock does not keep another process from creating a file of the same name.
+type HeldFile struct {
+	path string // absolute, because the program may change its working directory
+	info fs.FileInfo
+	// MustKeepSize is for a file that this process does not write again. Another size shows that something was copied over it.
+	MustKeepSize bool
+}
+
+// NoteHeld notes which file has a path at the moment.
+func NoteHeld(path string) (HeldFile, error) {
+	path, err := filepath.Abs(path)
+	if err != nil {
+		return HeldFile{}, err
+	}
+	info, err := os.Stat(path)
+	if err != nil {
+		return HeldFile{}, err
+	}
+	os.SameFile(info, info) // Windows reads the file's identity at the first comparison
+	return HeldFile{path: path, info: info}, nil
+}
+
+// Check returns an ErrDisplaced if the path does not lead to the file. It writes nothing and needs no
+// descriptor. Without an answer from the volume, it returns nil.
+func (f HeldFile) Check() error {
+	var what string
+	switch info, err := os.Stat(f.path); {
+	case errors.Is(err, fs.ErrNotExist), errors.Is(err, syscall.ENOTDIR), errors.Is(err, syscall.ESTALE):
+		what = "is gone"
+	case err != nil:
+		return nil
+	case !os.SameFile(info, f.info):
+		what = "is another file"
+	case f.MustKeepSize && info.Size() != f.info.Size():
+		what = "was overwritten"
+	default:
+		return nil
+	}
+	return fmt.Errorf("%w: %q %s; close the scheduler, put the directory or a backup back, and open it again", ErrDisplaced, f.path, what)
+}

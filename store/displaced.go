@@ -1,0 +1,56 @@
+package store
+
+import (
+	"slices"
+
+	"github.com/chronos-go/chronos/internal/disk"
+)
+
+// When the files of an open store are removed, moved or replaced, what it writes is lost, and their paths
+// may belong to another process. So the store fails, and creates and removes no file from then on.
+
+// Watch makes the store fail with ErrDisplaced if one of these files is removed or replaced, as it does for
+// its own. The caller keeps them open until it has closed the store.
+func (s *Store) Watch(paths ...string) error {
+	for _, path := range paths {
+		f, err := disk.NoteHeld(path)
+		if err != nil {
+			return err
+		}
+		s.mu.Lock()
+		s.watched = append(s.watched, f)
+		s.mu.Unlock()
+	}
+	return nil
+}
+
+// Displaced returns an ErrDisplaced if the store's files are not in their place, or were not at an earlier
+// call. The store then writes nothing any more.
+func (s *Store) Displaced() error {
+	if err := s.displaced.Load(); err != nil {
+		return *err
+	}
+	s.mu.Lock()
+	files, g := slices.Clone(s.watched), s.gen
+	s.mu.Unlock()
+	if g == nil || !g.onDisk() {
+		return nil
+	}
+	for _, f := range append(files, g.heldFile) {
+		// A restore removes the files of the generation that it has replaced.
+		if err := f.Check(); err != nil && s.live() == g {
+			s.displaced.CompareAndSwap(nil, &err)
+			return s.stopWriting(err)
+		}
+	}
+	return nil
+}
+
+// detach stops Badger's background work, and makes closing g leave the directory as it is.
+func (s *Store) detach(g *generation) {
+	g.lockWriting()
+	defer g.unlockWriting()
+	if s.pauseLocked(g) == nil && g.isPaused() && !g.closed {
+		g.memtable.Detach()
+	}
+}

@@ -1,0 +1,49 @@
+package store
+
+import "time"
+
+// queuePoll is how often a write looks whether Badger has written a memtable that it waits for.
+const queuePoll = 2 * time.Millisecond
+
+// prepareWrite makes sure that the next Badger transaction needs no new file. If there are no descriptors
+// or inodes for one, it returns an error that matches ErrDiskFull, and may be called again. Nothing else
+// may write to g meanwhile.
+func (s *Store) prepareWrite(g *generation) error {
+	if !g.onDisk() {
+		return nil
+	}
+	if g.memtable.Full() {
+		if err := s.beginNextMemtable(g); err != nil {
+			return s.guard.Explain(err)
+		}
+	}
+	return s.guard.Explain(g.logSpace.prepareNewLogs())
+}
+
+// beginNextMemtable replaces Badger's full memtable. It waits for Badger here, where reads continue.
+func (s *Store) beginNextMemtable(g *generation) error {
+	for polls := 0; ; polls++ {
+		waits := g.memtable.QueueFull()
+		if !waits || polls%500 == 0 { // Badger may be waiting for a file itself
+			if err := s.checkNewFiles(); err != nil {
+				return err
+			}
+		}
+		if !waits {
+			break
+		}
+		time.Sleep(queuePoll)
+	}
+	if s.opts.beforeNextMemtable != nil {
+		s.opts.beforeNextMemtable()
+	}
+	return g.memtable.Next()
+}
+
+// checkNewFiles returns an error if the store cannot create files, or must not.
+func (s *Store) checkNewFiles() error {
+	if err := s.Displaced(); err != nil {
+		return err
+	}
+	return s.guard.CheckNewFiles()
+}
