@@ -97,6 +97,7 @@ func (s *Scheduler) eventLogConfig() logging.Config {
 	isLeaderNow := func() bool { return s.node.IsLeader() }
 	return logging.Config{
 		Logger: s.log, Leads: isLeaderNow, WasLeaderAtLastEntry: wasLeaderAtLastEntry, Alone: s.options.Cluster == nil,
+		Missed:  s.planner.Missed,
 		Missing: s.missing, // handlers and labels that no node has
 	}
 }

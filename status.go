@@ -40,6 +40,10 @@ type NodeStatus struct {
 	// NextDue is the earliest time at which something is due in the whole cluster, including
 	// retries and start deadlines. It is zero if nothing is.
 	NextDue time.Time
+	// Behind is how late Chronos starts jobs because more is due than it can record at once, as when a
+	// million are due at 09:00. None is missed for that. It is zero up to a second. In a cluster, only the
+	// leader knows it.
+	Behind time.Duration
 	// Waiting counts due executions that wait for capacity, or for a slot or the rate of a
 	// concurrency key.
 	Waiting []Backlog
@@ -153,6 +157,7 @@ func (s *Scheduler) Status() NodeStatus {
 		Attempts: s.dispatcher.Running(), Assigned: s.dispatcher.Pending(), Stuck: s.dispatcher.Stuck(),
 		Handlers:     slices.Clone(s.dispatcher.Handlers()),
 		Waiting:      s.backlog(sessions),
+		Behind:       s.planner.Behind(),
 		Trouble:      s.trouble(),
 		AppliedIndex: raft.AppliedIndex, CommitIndex: raft.CommitIndex, Term: raft.Term, SnapshotIndex: raft.SnapshotIndex,
 		LogBytes: raft.LogBytes, Queue: raft.Queue, DiskFull: raft.DiskFull, DiskFree: raft.DiskFree, DiskTotal: raft.DiskTotal,

@@ -133,14 +133,15 @@ func (f *fsm) applySome(logs []*raft.Log, out []any) (n int, err error) {
 	return n, nil
 }
 
-// recycle empties effects that have been reported, and keeps their two long lists for a later commit.
+// recycle empties effects that have been reported, and keeps their long lists for a later commit.
 func (f *fsm) recycle(eff *Effects) {
 	if !f.reuseEffects {
 		return
 	}
 	clear(eff.Assigned) // lets the garbage collector free the records
 	clear(eff.Changes)
-	*eff = Effects{Assigned: eff.Assigned[:0], Changes: eff.Changes[:0]}
+	clear(eff.DueEntries)
+	*eff = Effects{Assigned: eff.Assigned[:0], Changes: eff.Changes[:0], DueEntries: eff.DueEntries[:0]}
 	f.spareEffects.Put(eff)
 }
 

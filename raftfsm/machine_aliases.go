@@ -32,6 +32,8 @@ type (
 	Assignment = command.Assignment
 	// Opened is a session of a node, and the node's address.
 	Opened = command.Opened
+	// DueEntry is an entry of the due index with the definition of its job, nil if it has none.
+	DueEntry = command.DueEntry
 	// Holding is an attempt that a node holds.
 	Holding = command.Holding
 	// ChangeKind says what happened to a job or an execution.

@@ -185,8 +185,18 @@ func (r records) ExecutionKeys(job, from string, fn func(exec string) bool) erro
 // Due calls fn with the entries of the due index, which says when the planner has to act, from a time
 // on. Entries of one time come in the order of their DueKind.
 func (r records) Due(from int64, fn func(DueEntry) (bool, error)) error {
-	start := dueKey(from, 0, "", "")
-	return r.src.Scan([]byte(prefixDue), start, func(key []byte, _ func(Message) error) (bool, error) {
+	return r.DueFrom(DueEntry{At: from}, fn)
+}
+
+// HasDue reports whether the due index has an entry.
+func (r records) HasDue(e DueEntry) (bool, error) {
+	value, err := r.src.value(appendDueKey(r.keyBuffer, e))
+	return value != nil, err
+}
+
+// DueFrom is like Due. It starts at an entry, or at the next one if that does not exist.
+func (r records) DueFrom(from DueEntry, fn func(DueEntry) (bool, error)) error {
+	return r.src.Scan([]byte(prefixDue), dueKey(from.At, from.Kind, from.Job, from.Exec), func(key []byte, _ func(Message) error) (bool, error) {
 		e, err := parseDueKey(key)
 		if err != nil {
 			return false, err

@@ -43,6 +43,13 @@ func (s *Store) newReader(g *generation) (*Reader, error) {
 	return r, nil
 }
 
+// InOrder makes reads of many records fast if the keys of each kind mostly ascend. Goroutines must not
+// share the reader afterwards.
+func (r *Reader) InOrder() {
+	r.view.InOrder()
+	r.keyBuffer = make([]byte, 0, 256)
+}
+
 // Applied returns the position in the log of this state.
 func (r *Reader) Applied() *Applied { return proto.CloneOf(r.view.Applied) }
 

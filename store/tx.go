@@ -56,6 +56,7 @@ func (s *Store) Begin() *Tx {
 		t.endErr = err
 		return t
 	}
+	v.InOrder() // the commands for a crowd come in the order of its IDs
 	t.gen, t.cache, t.view = g, g.txCache, v
 	t.applied, t.keyBuffer = s.Applied(), make([]byte, 0, 256)
 	return t

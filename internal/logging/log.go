@@ -25,6 +25,7 @@ import (
 	"time"
 
 	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
 )
 
 // Config is what a Log needs from its scheduler.
@@ -38,6 +39,8 @@ type Config struct {
 	// Missing counts the executions that wait for what no running node has, by what that
 	// is, and reports whether any execution waits for a node.
 	Missing func() (counts map[string]int, waits bool)
+	// Missed reports whether a due time fell into an outage. Nil: every late one did.
+	Missed func(job string, def *store.Definition, due int64) bool
 	// Alone means that there is no other node that could write the open summaries.
 	Alone bool
 }

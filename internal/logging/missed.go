@@ -47,6 +47,9 @@ func (l *Log) logIfLate(now time.Time, c *raftfsm.Change) {
 	if x.Origin != store.Origin_ORIGIN_SCHEDULE || c.At-x.Due <= lateAfter || x.Status != store.Status_STATUS_PENDING {
 		return
 	}
+	if l.cfg.Missed != nil && !l.cfg.Missed(c.Job, c.Definition, x.Due) { // the planner logs overload
+		return
+	}
 	entry := l.addToOutage(now, c.Job, x.Due, x.Due)
 	l.outage.late++
 	entry.runsLate, entry.priority = true, x.Priority

@@ -9,24 +9,31 @@ import (
 	"github.com/chronos-go/chronos/store"
 )
 
-// agenda is what the planner keeps in memory: how far it has processed the due index, and which
-// entries it has to look at again. Idle jobs take no memory in it.
+// agenda is what the planner keeps in memory: what is due within the horizon, and how far it has read the
+// due index. Idle jobs take no memory in it.
+//
+// Each entry of the due index is in one of four places: at or after unread, in added, in the lineup, or
+// in the hands of the current pass.
 type agenda struct {
-	mu sync.Mutex
-	// scanFrom is where the next scan starts: everything below is processed or put aside. Seeking from
-	// it skips the tombstones of earlier entries.
-	scanFrom           int64
-	nextDue            int64               // earliest due time known beyond the last scan, or noneKnown
-	putAside           map[string]*revisit // by entryKey
-	becameIdle         map[string]bool     // jobs that were put aside and are no longer busy
-	whyUnplannable     map[string]string   // by job; see Planner.Trouble
-	jobByRejectedEntry map[string]string   // by entryKey; the state machine has rejected their commands
-	machineHasWorkLeft bool                // the state machine needs another log entry to finish its work
+	mu     sync.Mutex
+	unread store.DueEntry // where reading continues; its time is noneKnown at the end of the index
+	// until is the horizon. The state machine's new entries up to it go to added; later ones are read later.
+	until  int64
+	added  []raftfsm.DueEntry
+	lineup lineup
+	// skipped is the earliest time of the entries that were added beyond the horizon since a read began.
+	skipped int64
+	resets  uint64 // so that a read notices that it is outdated
+
+	putAside           map[string]revisit // by entryKey; they are in the lineup, too
+	whyUnplannable     map[string]string  // by job; see Planner.Trouble
+	jobByRejectedEntry map[string]string  // by entryKey; the state machine has rejected their commands
+	machineHasWorkLeft bool               // the state machine needs another log entry to finish its work
 }
 
-// revisit is a due entry that the planner has put aside for a time.
+// revisit is a task that the planner has put aside for a time.
 type revisit struct {
-	entry     store.DueEntry
+	task
 	notBefore int64
 }
 
@@ -37,12 +44,13 @@ const (
 	noneKnown = maxTime
 )
 
-// reset forgets everything, so that the next pass reads the whole due index.
+// reset forgets everything, so that the next pass reads the due index from its beginning.
 func (a *agenda) reset() {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.scanFrom, a.nextDue = minTime, minTime
-	a.putAside, a.becameIdle, a.whyUnplannable, a.jobByRejectedEntry = map[string]*revisit{}, map[string]bool{}, map[string]string{}, map[string]string{}
+	a.unread, a.until, a.added, a.lineup = store.DueEntry{At: minTime}, minTime, nil, lineup{}
+	a.resets++
+	a.putAside, a.whyUnplannable, a.jobByRejectedEntry = map[string]revisit{}, map[string]string{}, map[string]string{}
 }
 
 // entryKey returns the map key for a piece of due work that the planner has to look at again later. A
@@ -57,30 +65,34 @@ func entryKey(e store.DueEntry) string {
 
 // observe updates the agenda after a committed batch, and reports whether the planner should wake up
 // now. It should in three cases: something is due earlier than known; a job that was put aside
-// is no longer busy; or the state machine has left work for the next log entry.
-func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
+// is no longer busy or has changed; or the state machine has left work for the next log entry.
+func (a *agenda) observe(eff *raftfsm.Effects, now int64) (wake bool) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if eff.Due != 0 { // the earliest time that the batch added to the due index
-		a.scanFrom = min(a.scanFrom, eff.Due)
-		if eff.Due < a.nextDue {
-			a.nextDue = eff.Due
-			wake = true
+	for _, added := range eff.DueEntries {
+		at := added.Entry.At
+		if at <= a.until {
+			a.added, wake = append(a.added, added), true
+			continue
+		}
+		a.skipped = min(a.skipped, at)
+		if at <= a.unread.At {
+			wake = wake || at < a.unread.At
+			a.unread = store.DueEntry{At: at}
 		}
 	}
 	for _, job := range eff.Freed { // its last unfinished execution has ended
-		if a.waitsUntilIdle(job) {
-			a.becameIdle[job] = true
-			wake = true
+		if wasRejected := a.jobByRejectedEntry[job] != ""; !wasRejected { // then it waits its full delay
+			wake = a.bringBack(job, now) || wake
 		}
 	}
-	for _, c := range eff.Changes {
-		switch c.Kind {
+	for i := range eff.Changes {
+		switch c := &eff.Changes[i]; c.Kind {
 		case raftfsm.JobPut, raftfsm.JobDeleted, raftfsm.JobPaused:
 			// The job has changed, so the reasons for not planning it are outdated.
 			delete(a.whyUnplannable, c.Job)
-			delete(a.putAside, c.Job)
 			a.forgetRejections(c.Job)
+			wake = a.bringBack(c.Job, now) || wake
 		}
 	}
 	if eff.More { // a Barrier, an empty command, lets the state machine continue
@@ -89,33 +101,93 @@ func (a *agenda) observe(eff *raftfsm.Effects) (wake bool) {
 	return wake
 }
 
-// waitsUntilIdle reports whether a job is put aside, and may be planned as soon as it is idle. After a
-// rejected command, it has to wait its full delay instead. The caller holds a.mu.
-func (a *agenda) waitsUntilIdle(job string) bool {
-	key := entryKey(store.DueEntry{Kind: store.DueTick, Job: job})
-	wasRejected := a.jobByRejectedEntry[key] != ""
-	return a.putAside[key] != nil && !wasRejected
+// bringBack lines up the next due time of a job at once, and reports whether that was put aside. The caller
+// holds a.mu.
+func (a *agenda) bringBack(job string, now int64) bool {
+	visit, ok := a.putAside[job]
+	if ok {
+		delete(a.putAside, job)
+		a.lineup.add(visit.task, now)
+	}
+	return ok
 }
 
-// startScan begins a pass of the planner over the due index, which lists by time what has to be done. It
-// returns the work for this pass, and removes that work from the agenda:
-//   - from is the time from which to read the index.
-//   - ready holds entries that the planner has postponed, and whose delay is over or whose job is now idle.
-//   - machineHasWorkLeft means that the state machine needs another log entry to finish its work.
-func (a *agenda) startScan(now int64) (from int64, ready []store.DueEntry, machineHasWorkLeft bool) {
+// takeAdded removes the new entries within the horizon, which the caller lines up.
+func (a *agenda) takeAdded() (added []raftfsm.DueEntry) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	for key, visit := range a.putAside {
-		if visit.notBefore <= now || a.becameIdle[key] {
-			ready = append(ready, visit.entry)
-			delete(a.putAside, key)
+	added, a.added = a.added, nil
+	return added
+}
+
+// lineUp adds tasks to the lineup, each from the time at which its command may be committed.
+func (a *agenda) lineUp(tasks []task, lookAhead int64) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	for _, t := range tasks {
+		a.lineup.add(t, max(t.At-lookAhead, earliestCommitTime(t.DueEntry)))
+	}
+}
+
+// A readPosition is the part of the due index that a pass has to read.
+type readPosition struct {
+	from   store.DueEntry
+	until  int64
+	resets uint64
+}
+
+// startRead moves the horizon, and returns what there is to read. Open the view of the state afterwards:
+// an entry is then in the view, or the agenda gets it from the state machine.
+func (a *agenda) startRead(until int64) (_ readPosition, needed bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	a.until, a.skipped = until, noneKnown
+	return readPosition{a.unread, until, a.resets}, a.unread.At <= until
+}
+
+// endRead notes that next is the first entry which a read has left.
+func (a *agenda) endRead(read readPosition, next store.DueEntry) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	switch {
+	case read.resets != a.resets:
+	case a.skipped <= next.At: // the view did not have that entry
+		a.unread = store.DueEntry{At: a.skipped}
+	default:
+		a.unread = next
+	}
+}
+
+// take removes at most limit tasks whose turn has come, each once. machineHasWorkLeft means that the state
+// machine needs another log entry to finish its work.
+func (a *agenda) take(now int64, limit int) (tasks []task, machineHasWorkLeft bool) {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	lined := a.lineup.take(now, limit)
+	tasks, seen := lined[:0], make(map[store.DueEntry]bool, len(lined))
+	for _, t := range lined {
+		if !seen[t.DueEntry] && a.endWait(t.DueEntry, now) {
+			tasks, seen[t.DueEntry] = append(tasks, t), true
 		}
 	}
-	clear(a.becameIdle)
-	from, machineHasWorkLeft = a.scanFrom, a.machineHasWorkLeft
-	a.machineHasWorkLeft = false
-	a.scanFrom, a.nextDue = noneKnown, noneKnown // until endScan or a new due entry sets them
-	return from, ready, machineHasWorkLeft
+	machineHasWorkLeft, a.machineHasWorkLeft = a.machineHasWorkLeft, false
+	return tasks, machineHasWorkLeft
+}
+
+// endWait reports whether an entry may be planned now. If it is put aside for longer, it may not, and the
+// lineup has it again for that time. The caller holds a.mu.
+func (a *agenda) endWait(e store.DueEntry, now int64) bool {
+	if len(a.putAside) == 0 {
+		return true
+	}
+	key := entryKey(e)
+	if visit, ok := a.putAside[key]; ok && visit.DueEntry == e {
+		if visit.notBefore > now {
+			return false
+		}
+		delete(a.putAside, key)
+	}
+	return true
 }
 
 // barrierStillNeeded notes that the state machine still has work left for the next log entry. The next
@@ -126,31 +198,26 @@ func (a *agenda) barrierStillNeeded() {
 	a.machineHasWorkLeft = true
 }
 
-// endScan notes how far the scan of the due index came, and the next due time beyond that. Earlier
-// times stay, because entries may have been added during the scan.
-func (a *agenda) endScan(scanned, next int64) {
+// planAgain lines up a task for the next pass.
+func (a *agenda) planAgain(t task, now int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.scanFrom = min(a.scanFrom, scanned)
-	a.nextDue = min(a.nextDue, next)
+	a.lineup.add(t, min(t.At, now))
 }
 
-// rescanFrom makes the next scan of the due index go back to the time at, and the planner wake up
-// for it. It acts like a scan that has stopped there.
-func (a *agenda) rescanFrom(at int64) { a.endScan(at, at) }
-
-// revisitAt puts a due entry aside until the time at. Scans of the due index skip it meanwhile.
-func (a *agenda) revisitAt(e store.DueEntry, at int64) {
+// revisitAt puts a task aside until the time at.
+func (a *agenda) revisitAt(t task, at int64) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	a.putAside[entryKey(e)] = &revisit{e, at}
+	a.putAside[entryKey(t.DueEntry)] = revisit{t, at}
+	a.lineup.add(t, at)
 }
 
 // isPutAside reports whether a due entry is put aside for later.
 func (a *agenda) isPutAside(e store.DueEntry) bool {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	return a.putAside[entryKey(e)] != nil
+	return a.putAside[entryKey(e)].DueEntry == e
 }
 
 // setTrouble notes why a job cannot be planned. It reports whether that is new.
@@ -167,24 +234,28 @@ func (a *agenda) setTrouble(job, why string) bool {
 func (a *agenda) clearTrouble(job string) {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	if !a.hasRejected(job) {
+	if _, inTrouble := a.whyUnplannable[job]; inTrouble && !a.hasRejected(job) {
 		delete(a.whyUnplannable, job)
 	}
 }
 
-// nextTimes returns the earliest due time that waits, and the earliest time at which the planner
-// has to act: lookAhead before the next due time, or when an entry that was put aside has waited enough.
-func (a *agenda) nextTimes(lookAhead int64) (earliestDue, wakeAt int64) {
+// wakeAt returns when the planner has to act next: at once if there is something to line up.
+func (a *agenda) wakeAt(lookAhead int64) int64 {
 	a.mu.Lock()
 	defer a.mu.Unlock()
-	earliestDue, wakeAt = a.nextDue, noneKnown
-	if a.nextDue != noneKnown {
-		wakeAt = max(a.nextDue, minTime+lookAhead) - lookAhead // max prevents an overflow
+	switch {
+	case len(a.added) > 0 || a.unread.At <= a.until:
+		return minTime
+	case a.unread.At == noneKnown:
+		return a.lineup.firstTime()
 	}
-	for _, visit := range a.putAside {
-		dueAt := visit.entry.At
-		earliestDue = min(earliestDue, dueAt)
-		wakeAt = min(wakeAt, visit.notBefore)
-	}
-	return earliestDue, wakeAt
+	return min(a.lineup.firstTime(), a.unread.At-lookAhead)
+}
+
+// waitingSince returns from when the task that has waited longest could have been planned, noneKnown if
+// there is none.
+func (a *agenda) waitingSince() int64 {
+	a.mu.Lock()
+	defer a.mu.Unlock()
+	return a.lineup.firstTime()
 }

@@ -14,7 +14,7 @@ func TestCatchUpAhead(t *testing.T) {
 	fire := &raftfsm.Fire{}
 	st := &store.Schedule{NextDue: 10 * sec}
 	def := &store.Definition{Misfire: store.Misfire_MISFIRE_SKIP}
-	catchUp(fire, compile(t, "@every 10s"), def, st, recordedDueTimes{20 * sec: mustNotRunAgain, 50 * sec: mustNotRunAgain}, 55*sec)
+	catchUp(fire, compile(t, "@every 10s"), def, st, recordedDueTimes{20 * sec: mustNotRunAgain, 50 * sec: mustNotRunAgain}, afterOutage(55*sec))
 	if len(fire.Runs) != 0 || len(fire.Spans) != 1 || fire.NextDue != 60*sec {
 		t.Fatalf("fire is %v", fire)
 	}
@@ -40,7 +40,7 @@ func TestCatchUpBeyondRows(t *testing.T) {
 		{store.Misfire_MISFIRE_ALL, nil, 2, 0},
 	} {
 		fire := &raftfsm.Fire{}
-		catchUp(fire, compile(t, "@every 10s"), &store.Definition{Misfire: c.misfire, CatchUpMax: 9}, st, c.has, 25*sec)
+		catchUp(fire, compile(t, "@every 10s"), &store.Definition{Misfire: c.misfire, CatchUpMax: 9}, st, c.has, afterOutage(25*sec))
 		if len(fire.Runs) != c.runs || len(fire.Spans) != c.spans || fire.NextDue != 30*sec {
 			t.Errorf("%v with %v: fire is %v", c.misfire, c.has, fire)
 		}

@@ -32,9 +32,9 @@ type missedRecorder struct {
 }
 
 // addRun adds a missed due time that runs late. That ends the current range of those that do not.
-func (m *missedRecorder) addRun(due int64) {
+func (m *missedRecorder) addRun(due, start int64) {
 	m.closeSpan()
-	m.fire.Runs = append(m.fire.Runs, &raftfsm.Run{Due: due, StartAt: due})
+	m.fire.Runs = append(m.fire.Runs, &raftfsm.Run{Due: due, StartAt: start})
 }
 
 // addMissed records a due time that does not run. Consecutive ones with the same reason share one
@@ -79,21 +79,22 @@ func (m *missedRecorder) closeSpan() {
 	}
 }
 
-// catchUp adds the due times that a job has missed, from st.NextDue up to now, to a Fire command: to run
+// catchUp adds the due times of a job that have passed, from st.NextDue up to now, to a Fire command: to run
 // late if the job's policy allows, otherwise as missed. records lists those that are on record already. If
 // there are too many for one Fire, CatchingUp is set, and the next Fire continues.
-func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, now int64) {
+func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, records recordedDueTimes, t present) {
 	m := &missedRecorder{fire: fire, spanLimit: spansMax}
 	if st.CatchingUp { // not the first Fire: a long outage must not flood the history
 		m.spanLimit = oneSpanPerReason
 	}
-	policy := newLateRunPolicy(sched, def, st, now)
+	policy := newLateRunPolicy(sched, def, st, t)
 	due, hasPassed := st.NextDue, true
 	for handled := 0; hasPassed && handled < missedPerFireMax && len(fire.Runs) < runsPerFireMax; handled++ {
-		next, nextHasPassed := nextAndWhetherPassed(sched, due, now)
-		switch run, reasonIfNot := policy.decide(due, !nextHasPassed); {
+		next, nextHasPassed := nextAndWhetherPassed(sched, due, t.now)
+		start := startOf(sched, fire.Job, due, next)
+		switch run, reasonIfNot := policy.decide(due, start, !nextHasPassed); {
 		case run && records[due] != mustNotRunAgain:
-			m.addRun(due)
+			m.addRun(due, start)
 			policy.lateRuns++
 		case records[due] == noRecord:
 			m.addMissed(due, reasonIfNot)
@@ -108,10 +109,10 @@ func catchUp(fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition
 
 // lateRunPolicy decides which missed due times of a job still run.
 type lateRunPolicy struct {
-	sched    *schedule.Schedule
-	def      *store.Definition
-	st       *store.Schedule
-	now      int64
+	sched *schedule.Schedule
+	def   *store.Definition
+	st    *store.Schedule
+	present
 	lateRuns int64 // so far, including those of the earlier Fires of this catch-up
 
 	// latestKeptByEdit is the last missed due time that the schedule has both before and after an edit, 0 if
@@ -122,37 +123,44 @@ type lateRunPolicy struct {
 // newLateRunPolicy returns the policy that decides which of a job's missed due times, from st.NextDue up to
 // now, still run. With MISFIRE_LATEST, only the latest one runs. If the schedule was edited meanwhile, that
 // means the latest one which the edit has kept, so it is looked up here.
-func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, st *store.Schedule, now int64) lateRunPolicy {
-	p := lateRunPolicy{sched: sched, def: def, st: st, now: now, lateRuns: int64(st.CaughtUp)}
+func newLateRunPolicy(sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) lateRunPolicy {
+	p := lateRunPolicy{sched: sched, def: def, st: st, present: t, lateRuns: int64(st.CaughtUp)}
 	if wasEdited := sched.HasFormer(); wasEdited && def.Misfire == store.Misfire_MISFIRE_LATEST {
 		// Last considers only due times that both the old and the new schedule have.
-		if last, ok := sched.Last(time.Unix(0, st.NextDue), time.Unix(0, now)); ok {
+		if last, ok := sched.Last(time.Unix(0, st.NextDue), time.Unix(0, t.now)); ok {
 			p.latestKeptByEdit = last.UnixNano()
 		}
 	}
 	return p
 }
 
-// decide reports whether a passed due time still runs. isLatest means that no later one has passed.
-// The misfire policy decides, with some exceptions if the schedule was edited while the job was overdue.
-func (p *lateRunPolicy) decide(due int64, isLatest bool) (run bool, reasonIfNot store.Reason) {
-	if wasEdited := p.sched.HasFormer(); !wasEdited {
-		return p.applyMisfirePolicy(due, isLatest)
-	}
-	removedByEdit := !p.sched.Counts(time.Unix(0, due))
-	onTime := due == p.st.NextDue && !isLate(p.st, p.now)
+// decide reports whether a passed due time still runs. start includes its jitter, and isLatest means that no
+// later one has passed. The latest runs unless an outage has missed it. For the others the misfire policy
+// decides, with some exceptions if the schedule was edited while the job was overdue.
+func (p *lateRunPolicy) decide(due, start int64, isLatest bool) (run bool, reasonIfNot store.Reason) {
+	wasEdited, isFirst := p.sched.HasFormer(), due == p.st.NextDue && !p.st.CatchingUp
+	onlyWaited := start > p.outageEnd || isFirst && !p.missed(start)
 	switch {
-	case removedByEdit:
+	case wasEdited && !p.sched.Counts(time.Unix(0, due)):
 		return false, store.Reason_REASON_EDIT
-	case onTime, p.sched.Is(schedule.KindAt): // a fixed date runs however late it is
+	case wasEdited && (isFirst && !isLate(p.st, p.now) || p.sched.Is(schedule.KindAt)): // a fixed date runs however late it is
 		return true, store.Reason_REASON_NONE
-	case p.def.Misfire == store.Misfire_MISFIRE_LATEST:
+	case onlyWaited && isLatest:
+		return true, store.Reason_REASON_NONE
+	case onlyWaited && skipsNewer(p.def.Overlap): // it would take the place of the latest
+		return false, store.Reason_REASON_CATCH_UP
+	case wasEdited && p.def.Misfire == store.Misfire_MISFIRE_LATEST:
 		isLatest = due == p.latestKeptByEdit
 	}
 	return p.applyMisfirePolicy(due, isLatest)
 }
 
-// isLate reports whether a job's next due time counts as missed: it is overdue by more than misfireAfter, or
+// skipsNewer reports whether an overlap policy may skip the last of several runs that are created together.
+func skipsNewer(overlap store.Overlap) bool {
+	return overlap == store.Overlap_OVERLAP_SKIP || overlap == store.Overlap_OVERLAP_BUFFER_ONE
+}
+
+// isLate reports whether a job's next due time is overdue by more than misfireAfter, or
 // the job is still working through a series of missed ones.
 func isLate(st *store.Schedule, now int64) bool {
 	return now-st.NextDue > misfireAfter || st.CatchingUp

@@ -24,7 +24,7 @@ func (p *Planner) shortenWaits(setBack *clockSetBack, now int64) error {
 			if e.Kind == store.DueDeadline {
 				deadlines[e] = correctedEnd
 			} else if alreadyRescheduled := p.agenda.isPutAside(e); !alreadyRescheduled {
-				p.agenda.revisitAt(e, correctedEnd) // the attempt is planned then, before its stored time
+				p.agenda.revisitAt(task{DueEntry: e}, correctedEnd) // the attempt is planned then, before its stored time
 			}
 		})
 	})

@@ -9,9 +9,14 @@
 // schedule and handler. For a busy job this is not possible, because it may still become free. Such
 // a job is put aside until it is free, or until its due time.
 //
+// # Crowds
+//
+// What is due within the next seconds is read once, and waits in the lineup. Each pass plans a small part
+// of it: the highest priority first, and among equals the jobs that are due again soonest.
+//
 // # Misfires
 //
-// A due time that is overdue by more than a second is a misfire, and the job's misfire policy
-// decides whether it runs late. However many due times an outage has missed, they are recorded in
-// steps of limited size. Between the steps, other jobs are planned.
+// A start that an outage has delayed by more than a second is a misfire, and the job's misfire policy
+// decides whether it runs late. One that only waited for its turn runs. However many due times an outage has
+// missed, they are recorded in steps of limited size. Between the steps, other jobs are planned.
 package planner

@@ -53,7 +53,7 @@ func (d *DueTimes) Resume(job string, stored StoredJob, now time.Time) (*raftfsm
 // endPause returns the command that resumes a job whose pause has come to its end. It returns nil
 // if the pause has another end by now. If the job cannot be read now, or its schedule is invalid,
 // it also returns nil, and tries again later.
-func (p *Planner) endPause(r *store.Reader, e store.DueEntry, now int64) *raftfsm.Command {
+func (p *Planner) endPause(r *store.Reader, e task, now int64) *raftfsm.Command {
 	stored, err := ReadStoredJob(r, e.Job)
 	if err != nil {
 		p.agenda.revisitAt(e, now+int64(retryDelay)) // the store cannot read it now

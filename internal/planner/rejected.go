@@ -18,21 +18,23 @@ const busyDelay = 10 * time.Millisecond
 func (p *Planner) putAsideRefused(work []item, results []*raftfsm.Result) {
 	now := p.now()
 	for i, res := range results {
-		entry := work[i].entry
+		entry := work[i].task
 		switch {
 		case work[i].isBarrier(): // belongs to no due entry, so there is nothing to plan again
 		case res.Code == raftfsm.Code_CODE_STALE && entry.Kind == store.DueResume: // the job was edited just as its pause ended
 			p.agenda.revisitAt(entry, now+int64(busyDelay))
+		case res.Code == raftfsm.Code_CODE_STALE && entry.Kind == store.DueTick: // the job has changed, and may still be due
+			p.agenda.planAgain(entry, now)
 		case res.Code == raftfsm.Code_CODE_BUSY:
 			p.agenda.revisitAt(entry, max(entry.At, now+int64(busyDelay)))
 		case res.Code == raftfsm.Code_CODE_REJECTED:
 			p.agenda.revisitAt(entry, now+unplannableDelay)
-			if isNew := p.agenda.reject(entry, res.Text); isNew {
+			if isNew := p.agenda.reject(entry.DueEntry, res.Text); isNew {
 				p.cfg.Logger.Error("chronos: execution cannot be started; trying again every minute",
-					"job", entry.Job, "execution", publicID(entry), "reason", res.Text)
+					"job", entry.Job, "execution", publicID(entry.DueEntry), "reason", res.Text)
 			}
 		default:
-			p.agenda.accept(entry) // forgets an earlier rejection
+			p.agenda.accept(entry.DueEntry) // forgets an earlier rejection
 		}
 	}
 }

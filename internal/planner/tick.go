@@ -10,55 +10,48 @@ import (
 )
 
 const (
-	// misfireAfter is how late a due time must be to count as missed.
+	// misfireAfter is by how much an outage must delay a start, so that it counts as missed.
 	misfireAfter = int64(time.Second)
 )
 
-// planFire decides what happens at a job's next due time, and returns that as a Fire command, with
-// the job's priority. On time, the execution starts. Late, the misfire policy decides. If the
-// time-zone data has changed, the schedule moves and nothing runs.
+// planFire decides what happens at a job's next due time, and returns that as a Fire command. After an
+// outage the misfire policy decides; otherwise the execution starts. If the time-zone data has changed, the
+// schedule moves and nothing runs.
 //
 // The Fire is nil if the job is not due any more, or is put aside until later: the clock is
 // not set, the job is busy, or another command has to be committed first.
-func (p *Planner) planFire(r *store.Reader, e store.DueEntry, now int64) (*raftfsm.Fire, int32, error) {
-	job, err := r.Job(e.Job)
-	if err != nil {
-		return nil, 0, err
-	}
+func (p *Planner) planFire(r *store.Reader, e task, t present) (*raftfsm.Fire, error) {
 	st, err := r.Schedule(e.Job)
-	if err != nil {
-		return nil, 0, err
+	if err != nil || st == nil || st.Paused || st.NextDue != e.At { // another due time has its own entry
+		return nil, err
 	}
-	if job == nil || job.Deleted || st == nil || st.Paused || st.NextDue == 0 {
-		return nil, 0, nil
+	job, err := r.Job(e.Job)
+	if err != nil || job == nil || job.Deleted {
+		return nil, err
 	}
-	due := st.NextDue
-	if due > now+int64(p.cfg.LookAhead) {
-		return nil, 0, nil // e is outdated: an edit has moved the due time, which has its own entry
+	due, now := st.NextDue, t.now
+	if from := due - int64(p.cfg.LookAhead); from > now { // the clock was set back
+		p.agenda.revisitAt(e, from)
+		return nil, nil
 	}
 	p.clock.noteReading(now)        // to notice if the clock is set back from this reading
 	if p.detectUnsetClock(r, now) { // the machine has not learned the time since it booted
 		p.agenda.revisitAt(e, now+sleepMax)
-		return nil, 0, nil
+		return nil, nil
 	}
-	def := job.Definition
-	busy := st.Active > 0 && def.Overlap != store.Overlap_OVERLAP_ALLOW_ALL
+	busy := st.Active > 0 && job.Definition.Overlap != store.Overlap_OVERLAP_ALLOW_ALL
 	skipRequested := due == st.SkipDue        // a caller has asked to skip this run
 	if due > now && (busy || skipRequested) { // either may still change, so decide at the due time
-		p.agenda.revisitAt(store.DueEntry{At: due, Kind: store.DueTick, Job: e.Job}, due)
-		return nil, 0, nil
+		p.agenda.revisitAt(e, due)
+		return nil, nil
 	}
-	fire, err := p.fireBySchedule(r, e, job, st, now)
-	if err != nil {
-		return nil, 0, err
-	}
-	return fire, def.Priority, nil
+	return p.fireBySchedule(r, e, job, st, t)
 }
 
 // fireBySchedule returns the Fire for a job whose next due time can be committed now. It returns nil if the
 // job has to wait for a backfill, which runs due times that a fast clock has wrongly recorded as missed.
-func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.Job, st *store.Schedule, now int64) (*raftfsm.Fire, error) {
-	def, due := job.Definition, st.NextDue
+func (p *Planner) fireBySchedule(r *store.Reader, e task, job *store.Job, st *store.Schedule, t present) (*raftfsm.Fire, error) {
+	def, due, now := job.Definition, st.NextDue, t.now
 	sched, err := scheduleAcrossEdits(r, p.cfg.Schedules, e.Job, job, due, now)
 	if err != nil {
 		if _, invalid := p.cfg.Schedules.Get(def.Schedule, e.Job); invalid != nil {
@@ -71,7 +64,7 @@ func (p *Planner) fireBySchedule(r *store.Reader, e store.DueEntry, job *store.J
 		// Only new time-zone data takes a stored due time out of a schedule.
 		return zoneCorrectionWhenDue(r, sched, e.Job, job, st, now), nil
 	}
-	fire, err := newFire(r, e.Job, job, st, sched, now)
+	fire, err := newFire(r, e.Job, job, st, sched, t)
 	if err != nil {
 		return nil, err
 	}
@@ -101,22 +94,23 @@ func omitRunEndedDuringRecall(r *store.Reader, fire *raftfsm.Fire, st *store.Sch
 	return err
 }
 
-// newFire returns the Fire command for a job's next due time. If that was missed, the Fire also covers the
+// newFire returns the Fire command for a job's next due time. If that has passed, the Fire also covers the
 // later ones up to now.
-func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, now int64) (fire *raftfsm.Fire, err error) {
+func newFire(r *store.Reader, id string, job *store.Job, st *store.Schedule, sched *schedule.Schedule, t present) (fire *raftfsm.Fire, err error) {
 	fire = emptyFire(id, job, st)
 	fixedDelay, fixedDates := sched.Is(schedule.KindAfter), sched.Is(schedule.KindAt) // both run however late they are
 	editedWhileOverdue := sched.HasFormer()
 	switch {
 	case fixedDelay:
 		err = fireAfterDelay(r, fire, st)
-	case isLate(st, now) && !fixedDates:
-		err = fireLate(r, fire, sched, job.Definition, st, now)
+	case isLate(st, t.now) && !fixedDates:
+		err = fireLate(r, fire, sched, job.Definition, st, t)
 	case editedWhileOverdue: // the edit may have removed the due time
-		err = firePassedDueTimes(r, fire, sched, job.Definition, st, now)
+		err = firePassedDueTimes(r, fire, sched, job.Definition, st, t)
 	default:
-		fireOnTime(fire, id, sched, st.NextDue)
+		fireOnTime(fire, sched, st.NextDue)
 	}
+	spreadMissedRuns(fire, job.Definition, t)
 	return fire, err
 }
 
@@ -130,8 +124,8 @@ func fireAfterDelay(r *store.Reader, fire *raftfsm.Fire, st *store.Schedule) err
 
 // fireLate makes a Fire catch up on a job's missed due times. But if the job only seems late, because a wrong
 // clock made it due in 1970 for example, the Fire just moves it ahead.
-func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, now int64) error {
-	validFrom, err := firstValidDue(r, fire.Job, st, now)
+func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) error {
+	validFrom, err := firstValidDue(r, fire.Job, st, t.now)
 	if err != nil {
 		return err
 	}
@@ -139,15 +133,15 @@ func fireLate(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def
 		skipAheadTo(fire, sched, st.NextDue, validFrom)
 		return nil
 	}
-	return firePassedDueTimes(r, fire, sched, def, st, now)
+	return firePassedDueTimes(r, fire, sched, def, st, t)
 }
 
 // firePassedDueTimes makes a Fire run, or record as missed, a job's due times up to now. It first looks up
 // which have a record already, so that none runs twice.
-func firePassedDueTimes(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, now int64) error {
-	recorded, err := dueTimesWithRecord(r, sched, fire.Job, st, st.NextDue, now)
+func firePassedDueTimes(r *store.Reader, fire *raftfsm.Fire, sched *schedule.Schedule, def *store.Definition, st *store.Schedule, t present) error {
+	recorded, err := dueTimesWithRecord(r, sched, fire.Job, st, st.NextDue, t.now)
 	if err == nil {
-		catchUp(fire, sched, def, st, recorded, now)
+		catchUp(fire, sched, def, st, recorded, t)
 	}
 	return err
 }
@@ -165,16 +159,10 @@ func emptyFire(id string, job *store.Job, st *store.Schedule) *raftfsm.Fire {
 	return &raftfsm.Fire{Job: id, Generation: job.Generation, Version: job.Version, ExpectDue: st.NextDue, BaseWithdrawn: st.Withdrawn}
 }
 
-// fireOnTime makes a Fire run one due time and move the schedule to the next. The job's jitter (Offset)
-// delays the start, but never as far as that next due time.
-func fireOnTime(fire *raftfsm.Fire, job string, sched *schedule.Schedule, due int64) {
-	at := time.Unix(0, due)
-	next, ok := sched.Next(at)
-	if ok {
-		fire.NextDue = next.UnixNano()
-	}
-	start := due + int64(sched.Offset(job, at, next))
-	fire.Runs = []*raftfsm.Run{{Due: due, StartAt: start}}
+// fireOnTime makes a Fire run one due time and move the schedule to the next.
+func fireOnTime(fire *raftfsm.Fire, sched *schedule.Schedule, due int64) {
+	fire.NextDue = nextAfter(sched, due)
+	fire.Runs = []*raftfsm.Run{{Due: due, StartAt: startOf(sched, fire.Job, due, fire.NextDue)}}
 }
 
 // countDue returns how many due times a schedule has from first up to and including until, and the

@@ -24,6 +24,13 @@ func compile(t testing.TB, text string) *schedule.Schedule {
 
 const sec = int64(1e9)
 
+// afterOutage is the moment at which an outage ends.
+func afterOutage(now int64) present { return present{now: now, outageEnd: now} }
+
+func tickOf(job string, at int64) task {
+	return task{DueEntry: store.DueEntry{At: at, Kind: store.DueTick, Job: job}}
+}
+
 // text writes a Fire in seconds: what runs, what is passed over, what is next.
 func text(f *raftfsm.Fire) string {
 	var parts []string
@@ -67,7 +74,7 @@ func TestCatchUp(t *testing.T) {
 			}
 			st.NextDue = 100 * sec
 			fire := &raftfsm.Fire{}
-			catchUp(fire, compile(t, "@every 10s"), c.def, st, nil, 155*sec)
+			catchUp(fire, compile(t, "@every 10s"), c.def, st, nil, afterOutage(155*sec))
 			if got := text(fire); got != c.want {
 				t.Errorf("got  %s\nwant %s", got, c.want)
 			}
@@ -84,7 +91,7 @@ func TestCatchUpInSteps(t *testing.T) {
 	counted, runs, steps := uint64(0), 0, 0
 	for more := true; more; steps++ {
 		fire := &raftfsm.Fire{}
-		catchUp(fire, sched, &store.Definition{}, st, nil, year*sec)
+		catchUp(fire, sched, &store.Definition{}, st, nil, afterOutage(year*sec))
 		runs += len(fire.Runs)
 		for _, s := range fire.Spans {
 			counted += s.Count
@@ -127,7 +134,7 @@ func TestCount(t *testing.T) {
 // TestTroubleEnds: a job that can be planned again is no longer named.
 func TestTroubleEnds(t *testing.T) {
 	p := New(Config{Schedules: new(schedule.Cache), LookAhead: time.Second, Logger: slog.New(slog.DiscardHandler)})
-	p.putAsideUnplannable(store.DueEntry{Kind: store.DueTick, Job: "j"}, 0, errors.New("unreadable"))
+	p.putAsideUnplannable(tickOf("j", 0), 0, errors.New("unreadable"))
 	if len(p.Trouble()) != 1 {
 		t.Fatal("a job that cannot be planned is not named")
 	}
@@ -145,54 +152,16 @@ func TestTroubleEnds(t *testing.T) {
 	if err != nil {
 		t.Fatal(err)
 	}
-	var work []item
+	var cmd *raftfsm.Command
 	err = st.View(func(r *store.Reader) error {
-		p.plan(r, store.DueEntry{At: 10 * sec, Kind: store.DueTick, Job: "j"}, 10*sec, &work)
+		cmd = p.plan(r, tickOf("j", 10*sec), afterOutage(10*sec))
 		return nil
 	})
-	if err != nil || len(work) != 1 {
-		t.Fatalf("%v, %d commands", err, len(work))
+	if err != nil || cmd == nil {
+		t.Fatalf("%v, command %v", err, cmd)
 	}
 	if trouble := p.Trouble(); len(trouble) != 0 {
 		t.Errorf("it is planned, and still named: %v", trouble)
-	}
-}
-
-func TestAgenda(t *testing.T) {
-	var a agenda
-	a.reset()
-	if from, _, _ := a.startScan(0); from != minTime {
-		t.Fatalf("the first scan starts at %d, not at the beginning", from)
-	}
-	// While the scan runs, something earlier is put: the next scan starts there.
-	a.observe(&raftfsm.Effects{Due: 50})
-	a.endScan(100, 200)
-	if from, _, _ := a.startScan(0); from != 50 {
-		t.Fatalf("the next scan starts at %d, not at 50", from)
-	}
-	a.endScan(100, 200)
-	if next, act := a.nextTimes(10); next != 200 || act != 190 {
-		t.Fatalf("next %d, to act at %d", next, act)
-	}
-
-	tick := store.DueEntry{At: 150, Kind: store.DueTick, Job: "j"}
-	a.revisitAt(tick, 150)
-	if _, act := a.nextTimes(10); act != 150 {
-		t.Fatalf("a held entry is to be looked at at %d, not at 150", act)
-	}
-	if _, ready, _ := a.startScan(100); len(ready) != 0 {
-		t.Fatal("a held entry came up before its instant")
-	}
-	if !a.observe(&raftfsm.Effects{Freed: []string{"j"}}) {
-		t.Fatal("a job that became free does not wake the planner")
-	}
-	if _, ready, _ := a.startScan(100); len(ready) != 1 || ready[0] != tick {
-		t.Fatalf("a job that became free does not come up: %v", ready)
-	}
-	a.revisitAt(tick, 150)
-	a.observe(&raftfsm.Effects{Changes: []raftfsm.Change{{Kind: raftfsm.JobPut, Job: "j"}}})
-	if a.isPutAside(tick) {
-		t.Fatal("an edited job is still held for the old definition")
 	}
 }
 
@@ -215,7 +184,7 @@ func TestUnreadableVersion(t *testing.T) {
 		t.Fatal(err)
 	}
 	err = st.View(func(r *store.Reader) error {
-		_, _, err := p.planFire(r, store.DueEntry{At: 10 * sec, Kind: store.DueTick, Job: "j"}, 12*sec)
+		_, err := p.planFire(r, tickOf("j", 10*sec), afterOutage(12*sec))
 		return err
 	})
 	var invalid *scheduleError
@@ -240,7 +209,7 @@ func TestUnreadableVersionAtEndOfPause(t *testing.T) {
 	}
 	var cmd *raftfsm.Command
 	err = st.View(func(r *store.Reader) error {
-		cmd = p.endPause(r, store.DueEntry{At: 35 * sec, Kind: store.DueResume, Job: "p"}, 35*sec)
+		cmd = p.endPause(r, task{DueEntry: store.DueEntry{At: 35 * sec, Kind: store.DueResume, Job: "p"}}, 35*sec)
 		return nil
 	})
 	if err != nil || cmd.GetResume().GetNextDue() != 40*sec || len(p.Trouble()) != 0 {

@@ -3106,8 +3106,9 @@ type Ready struct {
 	state         protoimpl.MessageState `protogen:"open.v1"`
 	Job           string                 `protobuf:"bytes,1,opt,name=job,proto3" json:"job,omitempty"`
 	Execution     string                 `protobuf:"bytes,2,opt,name=execution,proto3" json:"execution,omitempty"`
-	ReadyAt       int64                  `protobuf:"varint,3,opt,name=ready_at,json=readyAt,proto3" json:"ready_at,omitempty"` // compare and swap
-	Deadline      bool                   `protobuf:"varint,4,opt,name=deadline,proto3" json:"deadline,omitempty"`              // the start deadline passed
+	ReadyAt       int64                  `protobuf:"varint,3,opt,name=ready_at,json=readyAt,proto3" json:"ready_at,omitempty"`             // compare and swap
+	Deadline      bool                   `protobuf:"varint,4,opt,name=deadline,proto3" json:"deadline,omitempty"`                          // the start deadline passed
+	Missed        store.Reason           `protobuf:"varint,5,opt,name=missed,proto3,enum=chronos.store.v1.Reason" json:"missed,omitempty"` // why it does not start after an outage; from feature level 5 on
 	unknownFields protoimpl.UnknownFields
 	sizeCache     protoimpl.SizeCache
 }
@@ -3168,6 +3169,13 @@ func (x *Ready) GetDeadline() bool {
 		return x.Deadline
 	}
 	return false
+}
+
+func (x *Ready) GetMissed() store.Reason {
+	if x != nil {
+		return x.Missed
+	}
+	return store.Reason(0)
 }
 
 // FreeSlot takes the slot of a concurrency key from a waiting execution that no running node can run.
@@ -4241,12 +4249,13 @@ const file_raftfsm_command_proto_rawDesc = "" +
 	"\vPruneEvents\x12\x18\n" +
 	"\athrough\x18\x01 \x01(\x04R\athrough\"\"\n" +
 	"\x06Unload\x12\x18\n" +
-	"\arestore\x18\x01 \x01(\fR\arestore\"n\n" +
+	"\arestore\x18\x01 \x01(\fR\arestore\"\xa0\x01\n" +
 	"\x05Ready\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\x12\x19\n" +
 	"\bready_at\x18\x03 \x01(\x03R\areadyAt\x12\x1a\n" +
-	"\bdeadline\x18\x04 \x01(\bR\bdeadline\":\n" +
+	"\bdeadline\x18\x04 \x01(\bR\bdeadline\x120\n" +
+	"\x06missed\x18\x05 \x01(\x0e2\x18.chronos.store.v1.ReasonR\x06missed\":\n" +
 	"\bFreeSlot\x12\x10\n" +
 	"\x03job\x18\x01 \x01(\tR\x03job\x12\x1c\n" +
 	"\texecution\x18\x02 \x01(\tR\texecution\"N\n" +
@@ -4439,17 +4448,18 @@ var file_raftfsm_command_proto_depIdxs = []int32{
 	50, // 47: chronos.raftfsm.v1.Finish.progress:type_name -> chronos.store.v1.Progress
 	51, // 48: chronos.raftfsm.v1.Open.labels:type_name -> chronos.store.v1.Label
 	29, // 49: chronos.raftfsm.v1.Load.records:type_name -> chronos.raftfsm.v1.Loaded
-	50, // 50: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
-	0,  // 51: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
-	46, // 52: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
-	42, // 53: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
-	45, // 54: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
-	42, // 55: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
-	56, // [56:56] is the sub-list for method output_type
-	56, // [56:56] is the sub-list for method input_type
-	56, // [56:56] is the sub-list for extension type_name
-	56, // [56:56] is the sub-list for extension extendee
-	0,  // [0:56] is the sub-list for field type_name
+	47, // 50: chronos.raftfsm.v1.Ready.missed:type_name -> chronos.store.v1.Reason
+	50, // 51: chronos.raftfsm.v1.ReportProgress.progress:type_name -> chronos.store.v1.Progress
+	0,  // 52: chronos.raftfsm.v1.Result.code:type_name -> chronos.raftfsm.v1.Code
+	46, // 53: chronos.raftfsm.v1.Result.status:type_name -> chronos.store.v1.Status
+	42, // 54: chronos.raftfsm.v1.Beat.marks:type_name -> chronos.raftfsm.v1.Mark
+	45, // 55: chronos.raftfsm.v1.Report.nodes:type_name -> chronos.raftfsm.v1.Heard
+	42, // 56: chronos.raftfsm.v1.Report.odd:type_name -> chronos.raftfsm.v1.Mark
+	57, // [57:57] is the sub-list for method output_type
+	57, // [57:57] is the sub-list for method input_type
+	57, // [57:57] is the sub-list for extension type_name
+	57, // [57:57] is the sub-list for extension extendee
+	0,  // [0:57] is the sub-list for field type_name
 }
 
 func init() { file_raftfsm_command_proto_init() }

@@ -5,22 +5,29 @@ import "github.com/chronos-go/chronos/store"
 // Effects is what follows from one committed batch. A node starts an attempt when it
 // finds the assignment here, so the log itself dispatches.
 type Effects struct {
-	Assigned  []Assignment
-	Recalled  []Holding // the job changed: requeue the attempt if it has not started
-	Canceled  []Holding // end the attempt; its result still counts
-	Revoked   []Holding // end the attempt; its token is void, and its result will be refused
-	Changes   []Change
-	Due       int64    // earliest time that entered the due index, 0 if none
-	Freed     []string // jobs whose last unfinished execution ended
-	More      bool     // work was left for the next entry: propose a Barrier
-	LogTime   int64
-	Opened    []Opened
-	Expired   []Opened // sessions that were ended
-	Forgotten []string // nodes whose sessions were removed
-	Unlocked  bool     // a lock of your program may be free
-	Raised    bool     // the feature level rose
-	Restored  bool     // the whole state was replaced: read it again
-	Loaded    bool     // a backup was loaded completely: all jobs are new
+	Assigned   []Assignment
+	Recalled   []Holding // the job changed: requeue the attempt if it has not started
+	Canceled   []Holding // end the attempt; its result still counts
+	Revoked    []Holding // end the attempt; its token is void, and its result will be refused
+	Changes    []Change
+	Due        int64      // earliest time that entered the due index, 0 if none
+	DueEntries []DueEntry // what entered the due index, or is to be planned again
+	Freed      []string   // jobs whose last unfinished execution ended
+	More       bool       // work was left for the next entry: propose a Barrier
+	LogTime    int64
+	Opened     []Opened
+	Expired    []Opened // sessions that were ended
+	Forgotten  []string // nodes whose sessions were removed
+	Unlocked   bool     // a lock of your program may be free
+	Raised     bool     // the feature level rose
+	Restored   bool     // the whole state was replaced: read it again
+	Loaded     bool     // a backup was loaded completely: all jobs are new
+}
+
+// DueEntry is an entry of the due index with the definition of its job, nil if it has none.
+type DueEntry struct {
+	Entry      store.DueEntry
+	Definition *store.Definition
 }
 
 // Assignment gives an execution's next attempt to a node.

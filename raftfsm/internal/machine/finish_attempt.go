@@ -173,8 +173,7 @@ func (e *entry) waitUntil(job *jobState, exec string, x *store.Execution, at int
 	}
 	x.Wait, x.ReadyAt, x.Node, x.Incarnation = waitsForReadyTime, at, "", 0
 	x.RecallAt = notRecalled // it is on no node now, so drop any request that its node give it back
-	e.wakePlannerAt(at)
-	if err := e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}); err != nil {
+	if err := e.putDue(store.DueEntry{At: at, Kind: store.DueReady, Job: job.id, Exec: exec}, job.definitionOrNil()); err != nil {
 		return err
 	}
 	if err := e.putInActiveIndex(job, exec, x); err != nil {
@@ -242,6 +241,10 @@ func (e *entry) ready(c *command.Ready) (*command.Result, error) {
 		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_CANCELED, store.Reason_REASON_DELETED)
 	case e.wasReplaced(job, x):
 		err = e.endReplaced(job, c.Execution, x)
+	case c.Missed != store.Reason_REASON_NONE:
+		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, c.Missed)
+	case e.usesLevel(command.Level5) && x.Attempts == 0 && e.pastStartDeadline(x):
+		err = e.endExecution(job, c.Execution, x, store.Status_STATUS_MISSED, store.Reason_REASON_DEADLINE)
 	default:
 		err = e.assignOrQueue(job, c.Execution, x)
 	}

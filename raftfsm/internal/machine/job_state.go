@@ -144,8 +144,13 @@ func (e *entry) setNextDue(job *jobState, due int64) error {
 	if due == 0 {
 		return nil
 	}
-	e.wakePlannerAt(due)
-	return e.tx.insertDue(store.DueEntry{At: due, Kind: store.DueTick, Job: job.id})
+	e.tellPlanner(job.nextTick(), job.definitionOrNil())
+	return e.tx.insertDue(job.nextTick())
+}
+
+// nextTick returns the schedule's entry in the due index.
+func (job *jobState) nextTick() store.DueEntry {
+	return store.DueEntry{At: job.state.NextDue, Kind: store.DueTick, Job: job.id}
 }
 
 // clearNextDue removes the schedule from the due index.
@@ -153,7 +158,7 @@ func (e *entry) clearNextDue(job *jobState) error {
 	if job.state.NextDue == 0 {
 		return nil
 	}
-	old := store.DueEntry{At: job.state.NextDue, Kind: store.DueTick, Job: job.id}
+	old := job.nextTick()
 	job.state.NextDue = 0
 	return e.tx.DeleteDue(old)
 }

@@ -308,12 +308,18 @@ func (e *entry) reportRunsNotMade(job, exec string, x *store.Execution, count ui
 // errNoRecord says that an index names an execution which the ledger does not have.
 var errNoRecord = errors.New("has no record")
 
-// wakePlannerAt tells the planner about a new time at which it has to act, so that it wakes up in time.
-// Only the earliest one matters.
-func (e *entry) wakePlannerAt(at int64) {
-	if e.eff.Due == 0 || at < e.eff.Due {
-		e.eff.Due = at
+// putDue writes an entry of the due index. def is the definition of its job, nil if it has none.
+func (e *entry) putDue(d store.DueEntry, def *store.Definition) error {
+	e.tellPlanner(d, def)
+	return e.tx.PutDue(d)
+}
+
+// tellPlanner hands an entry of the due index to the planner, which reads the index only once.
+func (e *entry) tellPlanner(d store.DueEntry, def *store.Definition) {
+	if e.eff.Due == 0 || d.At < e.eff.Due {
+		e.eff.Due = d.At
 	}
+	e.eff.DueEntries = append(e.eff.DueEntries, command.DueEntry{Entry: d, Definition: def})
 }
 
 func notFound(what, id string) *command.Result {

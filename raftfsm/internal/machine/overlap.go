@@ -146,8 +146,7 @@ func (e *entry) watchDeadline(job *jobState, exec string, x *store.Execution) er
 	if x.DeadlineAt == 0 {
 		return nil
 	}
-	e.wakePlannerAt(x.DeadlineAt)
-	return e.tx.PutDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec})
+	return e.putDue(store.DueEntry{At: x.DeadlineAt, Kind: store.DueDeadline, Job: job.id, Exec: exec}, job.definitionOrNil())
 }
 
 func (e *entry) unwatchDeadline(job *jobState, exec string, x *store.Execution) error {

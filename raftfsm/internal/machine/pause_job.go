@@ -66,8 +66,7 @@ func (e *entry) setPauseEnd(job *jobState, until int64) error {
 	if until == 0 {
 		return nil
 	}
-	e.wakePlannerAt(until)
-	return e.tx.PutDue(store.DueEntry{At: until, Kind: store.DueResume, Job: job.id})
+	return e.putDue(store.DueEntry{At: until, Kind: store.DueResume, Job: job.id}, job.definitionOrNil())
 }
 
 // pauseAfterFailure pauses a job if its policy asks for it now that an execution has failed.

@@ -184,8 +184,7 @@ func (e *entry) setRateTimer(key string, keyRecord *keyState, at int64) error {
 	if keyRecord.CheckAt = at; at == noTimer {
 		return nil
 	}
-	e.wakePlannerAt(at)
-	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueRate, Exec: key})
+	return e.putDue(store.DueEntry{At: at, Kind: store.DueRate, Exec: key}, nil)
 }
 
 // checkRate carries out the planner's notice that the timer of a concurrency key (CheckAt) has run out,

@@ -181,7 +181,7 @@ func (e *entry) deleteUnstarted(job *jobState, exec string, x *store.Execution, 
 		return err
 	}
 	if job.state.NextDue != 0 {
-		e.wakePlannerAt(job.state.NextDue)
+		e.tellPlanner(job.nextTick(), job.definitionOrNil())
 	}
 	e.report(command.ExecutionWithdrawn, job.id, exec, x)
 	if err := e.removeFromActiveIndex(job, exec, x); err != nil {

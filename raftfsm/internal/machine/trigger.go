@@ -262,8 +262,7 @@ func (e *entry) setNextTrigger(job *jobState, at int64) error {
 	if at == 0 {
 		return nil
 	}
-	e.wakePlannerAt(at)
-	return e.tx.PutDue(store.DueEntry{At: at, Kind: store.DueTrigger, Job: job.id})
+	return e.putDue(store.DueEntry{At: at, Kind: store.DueTrigger, Job: job.id}, job.definitionOrNil())
 }
 
 // firstTriggers lists the earliest waiting triggers of a job whose start time is not after until. most

@@ -59,6 +59,9 @@ type View struct {
 	badgerState *badgerState
 	layers      []*Layer // newest first
 	Applied     *record.Applied
+
+	inOrder bool
+	trails  []*trail // one for each kind of record that was read in order
 }
 
 // View returns the newest state for reading: Badger's tables, and above them the commits that are
@@ -104,6 +107,9 @@ func (p *Pending) openBadgerState() (*badgerState, error) {
 
 // Release ends the use of a view.
 func (v *View) Release() {
+	for _, t := range v.trails {
+		t.close()
+	}
 	v.from.mu.Lock()
 	defer v.from.mu.Unlock()
 	v.badgerState.release()
@@ -121,6 +127,9 @@ func (b *badgerState) release() {
 // else from Badger. New jobs often have ascending IDs, so it skips each source whose last job sorts
 // before the key.
 func (v *View) Get(key []byte) ([]byte, error) {
+	if v.inOrder {
+		return v.trailOf(key).get(key)
+	}
 	isJob := bytes.HasPrefix(key, jobsPrefix)
 	for _, l := range v.layers {
 		if isJob && bytes.Compare(key, l.lastJob) > 0 {
@@ -130,7 +139,12 @@ func (v *View) Get(key []byte) ([]byte, error) {
 			return c.Value, nil
 		}
 	}
-	if isJob && v.badgerState.isAfterLastJob(key) {
+	return v.readBadger(key)
+}
+
+// readBadger looks a key up in Badger.
+func (v *View) readBadger(key []byte) ([]byte, error) {
+	if bytes.HasPrefix(key, jobsPrefix) && v.badgerState.isAfterLastJob(key) {
 		return nil, nil
 	}
 	return Read(v.badgerState.txn, key)

@@ -1,0 +1,208 @@
+package planner
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"slices"
+
+	"github.com/chronos-go/chronos/raftfsm"
+	"github.com/chronos-go/chronos/store"
+)
+
+// pass plans the next tasks that are due by now plus the look-ahead.
+func (p *Planner) pass(ctx context.Context) error {
+	began := p.now()
+	work, err := p.collect()
+	if err == nil && len(work) > 0 {
+		err = p.propose(ctx, work)
+	}
+	stopped := ctx.Err() != nil && p.now()-began <= misfireAfter // as for a handover, which is no outage
+	p.attendance.notePass(began, (err == nil || stopped) && !p.diskFull)
+	return err
+}
+
+// item is one command, and the task that it answers.
+type item struct {
+	task
+	cmd *raftfsm.Command
+}
+
+// isBarrier reports whether the command is the empty one that lets the state machine continue its
+// work. Only that one answers no due entry.
+func (it item) isBarrier() bool { return it.Kind == 0 }
+
+// byDueThenPriority orders tasks by due time. Among equal due times the highest priority comes first, and
+// so receives free capacity first. Then comes the order of the due index, in which the store reads fastest.
+func byDueThenPriority(a, b task) int {
+	if a.At != b.At || a.rank.priority != b.rank.priority {
+		return cmp.Or(cmp.Compare(a.At, b.At), cmp.Compare(b.rank.priority, a.rank.priority))
+	}
+	return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Job, b.Job), cmp.Compare(a.Exec, b.Exec))
+}
+
+// collect returns the commands for the tasks whose turn has come, earliest first. If the state machine has
+// left work for the next log entry, it adds a Barrier, an empty command.
+func (p *Planner) collect() (work []item, err error) {
+	p.refreshDiskFull()
+	t := p.attendance.at(p.now())
+	if step, needed := p.agenda.startRead(t.now + horizon); needed {
+		if err := p.viewInOrder(func(r *store.Reader) error { return p.readAhead(r, step, t.now) }); err != nil {
+			return nil, err
+		}
+	}
+	p.lineUpNew()
+	t = p.attendance.at(p.now())
+	tasks, machineHasWorkLeft := p.agenda.take(t.now, batchMax)
+	if len(tasks) > 0 {
+		work, err = p.planAll(tasks, t)
+	}
+	if machineHasWorkLeft && (p.diskFull || err != nil) { // a later pass sends the Barrier
+		p.agenda.barrierStillNeeded()
+	} else if machineHasWorkLeft {
+		work = append(work, item{cmd: &raftfsm.Command{Now: t.now, Body: &raftfsm.Command_Barrier{Barrier: &raftfsm.Barrier{}}}})
+	}
+	return work, err
+}
+
+// viewInOrder calls fn with a reader for many jobs in the order of their IDs.
+func (p *Planner) viewInOrder(fn func(*store.Reader) error) error {
+	return p.cfg.View(func(r *store.Reader) error {
+		r.InOrder()
+		return fn(r)
+	})
+}
+
+// planAll returns the commands for tasks. After an error, the next pass repeats them all.
+func (p *Planner) planAll(tasks []task, t present) ([]item, error) {
+	slices.SortFunc(tasks, byDueThenPriority)
+	work := make([]item, 0, len(tasks)+1)
+	err := p.viewInOrder(func(r *store.Reader) error {
+		for _, e := range tasks {
+			if cmd := p.plan(r, e, t); cmd != nil {
+				work = append(work, item{e, cmd})
+			}
+		}
+		return nil
+	})
+	if err != nil {
+		for _, e := range tasks {
+			p.agenda.planAgain(e, t.now)
+		}
+	}
+	return work, err
+}
+
+// plan returns the command for a task. It returns nil if the task is outdated, or has to wait and is put
+// aside for a later pass.
+func (p *Planner) plan(r *store.Reader, e task, t present) *raftfsm.Command {
+	if e.Kind != store.DueTick { // planFire checks these by the job's schedule state
+		if exists, err := r.HasDue(e.DueEntry); err == nil && !exists {
+			return nil
+		}
+	}
+	if p.diskFull && !runsOnFullDisk(r, e.Job) {
+		p.agenda.revisitAt(e, t.now+fullDiskDelay) // so that it does not block the jobs that do run
+		return nil
+	}
+	if earliest := earliestCommitTime(e.DueEntry); earliest > t.now {
+		p.agenda.revisitAt(e, earliest)
+		return nil
+	}
+	return p.commandFor(r, e, t)
+}
+
+// earliestCommitTime returns from when on the command for a due entry may be committed. Most are
+// committed ahead of their time, so that no disk write delays the start.
+func earliestCommitTime(e store.DueEntry) int64 {
+	switch e.Kind {
+	case store.DueResume, store.DueRate:
+		return e.At // committed ahead, it would end the pause or the rate limit too early
+	case store.DueTrigger:
+		return e.At // until then, the trigger may still be moved or canceled
+	case store.DueDeadline:
+		return e.At + 1 // the execution may still start at e.At
+	}
+	return minTime
+}
+
+// commandFor returns the command for a task, nil if the task is outdated or has to wait.
+func (p *Planner) commandFor(r *store.Reader, e task, t present) *raftfsm.Command {
+	cmd := &raftfsm.Command{Now: t.now}
+	switch e.Kind {
+	case store.DueResume:
+		return p.endPause(r, e, t.now)
+	case store.DueRate: // a rate limit may let more executions start
+		concurrencyKey := e.Exec // this kind of entry has no execution, and reuses the field
+		cmd.Body = &raftfsm.Command_CheckRate{CheckRate: &raftfsm.CheckRate{Key: concurrencyKey, At: e.At}}
+	case store.DueTick: // the next due time of the job's schedule
+		fire := p.fireOrPutAside(r, e, t)
+		if fire == nil {
+			return nil
+		}
+		cmd.Body = &raftfsm.Command_Fire{Fire: fire}
+	case store.DueReady: // the next attempt of an execution may start
+		ready := p.readyCommand(r, e, t)
+		if ready == nil {
+			return nil
+		}
+		cmd.Body = &raftfsm.Command_Ready{Ready: ready}
+	case store.DueDeadline: // an execution has not started in time
+		return deadlinePassedCommand(e.DueEntry, t.now)
+	case store.DueTrigger: // a trigger that was made for a later time
+		cmd.Body = &raftfsm.Command_StartTriggers{StartTriggers: &raftfsm.StartTriggers{Job: e.Job, ExpectAt: e.At}}
+	}
+	return cmd
+}
+
+// fireOrPutAside returns the Fire for a job that is due, or nil if there is nothing to commit now. After an
+// error it puts the task aside, so that other jobs continue: briefly if the store cannot be read, for
+// longer if the job's schedule is invalid.
+func (p *Planner) fireOrPutAside(r *store.Reader, e task, t present) *raftfsm.Fire {
+	fire, err := p.planFire(r, e, t)
+	if err == nil {
+		if fire != nil {
+			p.agenda.clearTrouble(e.Job)
+		}
+		return fire
+	}
+	if _, invalid := errors.AsType[*scheduleError](err); invalid {
+		p.putAsideUnplannable(e, t.now, err)
+	} else {
+		p.agenda.revisitAt(e, t.now+int64(retryDelay))
+		p.logRetry(err)
+	}
+	return nil
+}
+
+// putAsideUnplannable keeps a job that cannot be planned away from the planner for unplannableDelay. The other
+// jobs continue, and Trouble returns this one.
+func (p *Planner) putAsideUnplannable(e task, now int64, err error) {
+	p.agenda.revisitAt(e, now+unplannableDelay)
+	if p.agenda.setTrouble(e.Job, err.Error()) {
+		p.cfg.Logger.Error("chronos: job cannot be scheduled, put it again with a valid definition", "job", e.Job, "error", err)
+	}
+}
+
+// propose commits the commands of work. After an error, the next pass plans them all again. A task whose
+// command was refused is planned again after a delay.
+func (p *Planner) propose(ctx context.Context, work []item) error {
+	cmds := make([]*raftfsm.Command, len(work))
+	for i, it := range work {
+		cmds[i] = it.cmd
+	}
+	results, err := p.cfg.Propose(ctx, cmds)
+	if err != nil {
+		now := p.now()
+		for _, it := range work {
+			if it.isBarrier() {
+				p.agenda.barrierStillNeeded()
+			} else {
+				p.agenda.planAgain(it.task, now)
+			}
+		}
+		return err
+	}
+	p.putAsideRefused(work, results)
+	return nil
+}

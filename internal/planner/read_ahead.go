@@ -1,0 +1,97 @@
+package planner
+
+import (
+	"math"
+	"math/bits"
+	"time"
+
+	"github.com/chronos-go/chronos/internal/schedule"
+	"github.com/chronos-go/chronos/store"
+)
+
+const (
+	// horizon is how long before their time the entries of the due index are lined up. That is enough to read
+	// some millions, so that the ranks in a crowd are known when it comes due.
+	horizon = int64(15 * time.Second)
+	// readStep is how many entries one pass reads, and readStepWhenDue how many if they are due already. The
+	// first must not make other jobs late. With the second, the most urgent job may be among those not read.
+	readStep        = 2_000
+	readStepWhenDue = 50_000
+)
+
+// lineUpNew lines up what the state machine has added to the due index within the horizon.
+func (p *Planner) lineUpNew() {
+	added := p.agenda.takeAdded()
+	ranks := ranker{schedules: p.cfg.Schedules}
+	tasks := make([]task, len(added))
+	for i, a := range added {
+		tasks[i] = task{a.Entry, ranks.of(a.Entry, a.Definition)}
+	}
+	p.agenda.lineUp(tasks, int64(p.cfg.LookAhead))
+}
+
+// readAhead lines up the next entries of the due index that the horizon has reached. It reads each entry
+// once, so it never passes the tombstones of those that are done.
+func (p *Planner) readAhead(r *store.Reader, step readPosition, now int64) error {
+	limit := readStep
+	if step.from.At <= now+int64(p.cfg.LookAhead) {
+		limit = readStepWhenDue
+	}
+	var tasks []task
+	ranks, next := ranker{schedules: p.cfg.Schedules}, store.DueEntry{At: noneKnown}
+	err := r.DueFrom(step.from, func(e store.DueEntry) (bool, error) {
+		if e.At > step.until || len(tasks) == limit {
+			next = e
+			return false, nil
+		}
+		job, _ := r.Job(e.Job) // planning the task reports the error
+		tasks = append(tasks, task{e, ranks.of(e, job.GetDefinition())})
+		return true, nil
+	})
+	if err != nil {
+		return err
+	}
+	p.agenda.lineUp(tasks, int64(p.cfg.LookAhead))
+	p.agenda.endRead(step, next)
+	return nil
+}
+
+// A ranker ranks some entries whose times are close. It computes the period of each schedule once.
+type ranker struct {
+	schedules *schedule.Cache
+	periods   map[string]uint8 // by the text of the schedule
+}
+
+// of returns the rank of an entry. def is the definition of its job, nil if it has none.
+func (r *ranker) of(e store.DueEntry, def *store.Definition) rank {
+	switch {
+	case def == nil: // the timer of a concurrency key, at which jobs of any priority may wait
+		return rank{priority: math.MaxInt32}
+	case e.Kind != store.DueTick: // work that has begun goes before new work
+		return rank{priority: def.Priority}
+	}
+	period, known := r.periods[def.Schedule]
+	if !known {
+		period = uint8(bits.Len64(uint64(r.period(e, def) / int64(time.Second))))
+		if r.periods == nil {
+			r.periods = map[string]uint8{}
+		}
+		r.periods[def.Schedule] = period
+	}
+	return rank{def.Priority, period}
+}
+
+// period returns how long after an entry its job is due again, maxTime if it is not.
+func (r *ranker) period(e store.DueEntry, def *store.Definition) int64 {
+	if def.FixedDelay > 0 {
+		return def.FixedDelay
+	}
+	sched, err := r.schedules.Get(def.Schedule, e.Job)
+	if err != nil { // planning the task reports it
+		return maxTime
+	}
+	if next := nextAfter(sched, e.At); next != 0 {
+		return next - e.At
+	}
+	return maxTime
+}
